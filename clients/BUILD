@@ -424,6 +424,36 @@ python_test(
     ],
 )
 
+[
+    python_test(
+        name = name,
+        src = "testing/%s.py" % name,
+        data = DATA,
+        needs = [],
+        tags = [
+            "external",  # a part may have been skipped
+            "slow",
+        ],
+    )
+    for name in [
+        "cancelled_calls_test",
+        "other_cluster_test",
+    ]
+]
+
+python_test(
+    name = "cookies_test",
+    src = "testing/cookies_test.py",
+    data = DATA,
+    needs = [
+        "chromium",
+        "django",
+        "express",
+        "fastify",
+    ],
+    tags = ["slow"],
+)
+
 python_test(
     name = "address_timing_test",
     src = "testing/address_timing_test.py",

@@ -18,7 +18,7 @@ const operations = {
   put: ({ key, value }, session) => db.put(key, value, { session }),
   create: ({ key, value }, session) => db.put(key, value, { ifAbsent: true, session }),
   add: ({ key }, session) => db.increment(key, 1, { session }),
-  sign: (_, session) => cookies.fieldsOf(session, false).value,
+  sign: (_, session) => cookies.valueFor(session),
   verify: ({ session: name, cookie }) => void sessions.set(name, cookies.sessionOf(`tidemark=${cookie}`)),
 };
 

@@ -34,7 +34,9 @@ class Browser:
         self.forgets = forgets
 
     def ask(self, port, method, path):
-        cookies = self.cookies | ({"tidemark": NEW} if self.forgets else {})
+        cookies = self.cookies
+        if self.forgets:
+            cookies = {name: cookies[name] for name in cookies if not name.startswith("tidemark")} | {"tidemark": NEW}
         connection = http.client.HTTPConnection("127.0.0.1", port, timeout=TIMEOUT)
         try:
             connection.request(method, path, headers={"Cookie": "; ".join(map("=".join, cookies.items()))})
@@ -42,6 +44,8 @@ class Browser:
             for line in response.headers.get_all("Set-Cookie", []):
                 name, _, value = line.partition(";")[0].partition("=")
                 self.cookies[name] = value
+                if "Max-Age=0" in line:
+                    del self.cookies[name]
             # A browser follows a redirect without waiting for its body.
             return "moved" if response.status == 303 else response.read().decode() if response.status == 200 else None
         finally:

@@ -357,6 +357,28 @@ func TestAPostThatSendsHeadersEarlySetsTheWritePendingCookie(t *testing.T) {
 	}
 }
 
+func TestAMarkerAboveTheCookieMakesTheSessionUnsure(t *testing.T) {
+	signed := someToken + "." + signature("secret", someToken)
+	index := Verify(signed, "secret").index()
+	for marker, want := range map[uint64]string{index: signed, index + 1: "none"} {
+		cookie := fmt.Sprintf("tidemark=%s; tidemark_w%d=1", signed, marker)
+		_, body, _ := visit("GET", cookie, func(w http.ResponseWriter, r *http.Request) {
+			fmt.Fprint(w, SessionFrom(r.Context()).Sign("secret"))
+		})
+		equal(t, body, want)
+	}
+}
+
+func TestAWriteReplacesTheMarkersAndKeepsAForwardedToken(t *testing.T) {
+	own, _ := parseToken("9f3a1c20:12:2:5be1c09a")
+	later := "9f3a1c20:15:2:5be1c09a." + signature("secret", "9f3a1c20:15:2:5be1c09a")
+	_, _, cookies := visit("POST", "tidemark_w7=1", func(w http.ResponseWriter, r *http.Request) {
+		*SessionFrom(r.Context()) = Session{tokens: []token{own}, changed: true}
+		http.SetCookie(w, &http.Cookie{Name: "tidemark", Value: later})
+	})
+	equal(t, cookies, map[string]string{"tidemark": later, "tidemark_w15": "1", "tidemark_w7": ""})
+}
+
 func TestTheCookieIsSetEvenIfTheHandlerPanicsAfterWriting(t *testing.T) {
 	response, _, cookies := visit("POST", "", func(_ http.ResponseWriter, r *http.Request) {
 		must(connect(t).Put(r.Context(), t.Name(), 1, 0))

@@ -126,10 +126,11 @@ class Pages(unittest.TestCase):
         self.assertIn(f"<output>{self.note}</output>", page.text)
         self.assertIn("no-store", page.getheader("Cache-Control"))
 
-    def test_a_page_that_calls_an_action_renders_after_a_save_which_sets_only_the_token(self):
+    def test_a_page_that_calls_an_action_renders_after_a_save_which_sets_only_the_token_and_its_marker(self):
         page = self.post(0, "/loads", self.action_of("/loads"))
         self.assertIn(f"<output>{self.note}</output>", page.text)
-        self.assertEqual([line.partition("=")[0] for line in page.headers.get_all("Set-Cookie")], ["tidemark"])
+        self.assertEqual([re.match("[a-z_]+", line)[0] for line in page.headers.get_all("Set-Cookie")],
+                         ["tidemark", "tidemark_w"])
 
     def test_the_answer_to_a_browser_with_scripts_shows_the_write_of_an_action(self):
         for path in "/", "/redirects":

@@ -96,6 +96,11 @@ class Cookie {
     return session;
   }
 
+  /** @param {Session} session */
+  valueFor(session) {
+    return signToken(session, this.#secrets) || NO_TOKEN;
+  }
+
   /**
    * Returns the cookies to set for a request with this Cookie header.
    * @param {Session} session @param {string} header @param {boolean} isPending @param {() => boolean} isHttps
@@ -105,9 +110,10 @@ class Cookie {
     const cookies = [];
     // Set the token cookie only after a write. Otherwise a slow read's response could overwrite a newer token.
     if (session.wrote) {
-      const [{ maxAgeMs, assumeNew }, signed] = [this.#options, signToken(session, this.#secrets)];
-      cookies.push([this.name, signed || NO_TOKEN, signed || assumeNew ? maxAgeMs : NO_TOKEN_MS]);
-      const index = String(signed ? indexOf(session) : UNKNOWN_INDEX + BigInt(randomInt(2 ** 47)));
+      const [{ maxAgeMs, assumeNew }, value] = [this.#options, this.valueFor(session)];
+      const hasToken = value !== NO_TOKEN;
+      cookies.push([this.name, value, hasToken || assumeNew ? maxAgeMs : NO_TOKEN_MS]);
+      const index = String(hasToken ? indexOf(session) : UNKNOWN_INDEX + BigInt(randomInt(2 ** 47)));
       if (this.#isLongBurst(header)) isPending = true;
       else if (index !== "0") cookies.push([`${this.name}_w${index}`, "1", MARKER_MS]);
       const covered = this.#markersIn(header).filter((marker) => marker !== index).slice(0, MAX_REMOVED_MARKERS);

@@ -11,9 +11,9 @@ const { Queue, fixture, monotonicClock, never, nodes, problem, times } = require
 async function hanging(t) {
   const [{ client, proxy, key }, move, arrivals] = [await fixture(t), monotonicClock(t), new Queue()];
   const db = client([proxy.endpoint, nodes.endpoints[0]], { timeoutMs: 1_000_000, batchReads: false });
-  const hang = () => (arrivals.put(), never());
+  const hang = ({ url }) => (url === "/readyz" || arrivals.put(), never());
   async function abort(ms, { count = 1, reason, call = (signal) => db.get(key, { signal }) } = {}) {
-    proxy.meddle = (request) => (request.url.includes("max_wait_ms=0") ? request.forward() : hang());
+    proxy.meddle = (request) => (request.url.includes("max_wait_ms=0") ? request.forward() : hang(request));
     const stop = new AbortController();
     const calls = times(count, () => assert.rejects(call(stop.signal)));
     await Promise.all(times(count, () => arrivals.get()));

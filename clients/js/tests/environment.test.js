@@ -9,7 +9,7 @@ const { test } = require("node:test");
 const { Client } = require("../index.js");
 const { Access } = require("../lib/access.js");
 const { Endpoint } = require("../lib/endpoint.js");
-const { fixture, monotonicClock, nodes, virtualTime, virtualTime } = require("./support.js");
+const { fixture, monotonicClock, nodes, virtualTime } = require("./support.js");
 
 function setVariables(t, variables) {
   const { env } = process;

@@ -127,17 +127,18 @@ test("the cookie has its options, and is Secure if the request was", async (t) =
     }));
     const { headers, body } = await send(endpoint, { url: "/" });
     const { cookieName = "tidemark" } = options;
-    assert.deepEqual(headers["set-cookie"], [`${cookieName}=${signed(body, "newer")}; ${expected}`]);
+    assert.deepEqual(headers["set-cookie"], [`${cookieName}=${signed(body, "newer")}; ${expected}`,
+      `${cookieName}_w${indexOf(body)}=1; ${expected.replace(/Max-Age=\d+/, "Max-Age=300")}`]);
   }
 });
 
-test("a read sets no cookie, and a write in doubt removes it", async (t) => {
+test("a read sets no cookie, and a write in doubt takes its token out", async (t) => {
   const { app, visit, through, proxy, key } = await site(t);
   await visit("/login");
   assert.deepEqual((await visit("/read")).set, {});
   proxy.script("PUT", then(CUT), problem(401, 10, "access_denied"));
   app.get("/", (req, res) => through.put(key, 1).catch(() => res.end()));
-  assert.match((await visit("/")).headers["set-cookie"][0], /^tidemark=; Path=\/; Max-Age=0;/);
+  assert.match((await visit("/")).headers["set-cookie"][0], /^tidemark=none; Path=\/; Max-Age=3600;/);
 });
 
 test("a hook that throws ends the request of a refused token", async (t) => {

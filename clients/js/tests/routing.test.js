@@ -71,10 +71,11 @@ test("a refusal by the next endpoint does not fail a slow try", async (t) => {
   await db.put(key, 0);
   const { exchange } = Endpoint.prototype;
   t.mock.method(Endpoint.prototype, "exchange", function (...all) {
-    return exchange.apply(this, all).finally(() => this.name === second.endpoint && refusals.put());
+    const isRefused = this.name === second.endpoint && all[0].target !== "/readyz";
+    return exchange.apply(this, all).finally(() => isRefused && refusals.put());
   });
   proxy.meddle = (request) => (makeOverdue(), refusals.get().then(request.forward));
-  second.meddle = () => DENIED;
+  Object.assign(second, { meddle: () => DENIED, ignoresProbes: true });
   await db.put(key, 1);
   assert.deepEqual([await db.get(key), second.seen.length], [1, 2]);
 });
@@ -105,6 +106,7 @@ test("an aborted call ends all its tries and frees their connections", async (t)
   const [{ client, proxy, key }, { proxy: second }] = [await fixture(t), await fixture(t)];
   const db = client([proxy.endpoint, second.endpoint], { timeoutMs: 10_000, maxConnections: 1 });
   const stop = new AbortController();
+  proxy.ignoresProbes = second.ignoresProbes = true;
   proxy.script("GET", never, BUSY);
   second.script("GET", () => (stop.abort(), never()));
   await assert.rejects(db.get(key, { signal: stop.signal }), { name: "AbortError" });

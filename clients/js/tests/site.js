@@ -4,7 +4,7 @@
 const express = require("express");
 const session = require("express-session");
 const { middleware, sessionStore } = require("../express.js");
-const { Queue, all, fixture, listen, send } = require("./support.js");
+const { Queue, all, fixture, isMarker, listen, send } = require("./support.js");
 
 /** `before` and `after` are middleware on either side of Tidemark's. `wrap` wraps the store. */
 async function site(t, { before = [], after = [], wrap = (store) => store, ...options } = {}, ofSession = {}) {
@@ -29,6 +29,10 @@ async function site(t, { before = [], after = [], wrap = (store) => store, ...op
     const response = await send(endpoint, { url, ...more, headers: { cookie, ...more.headers } });
     const set = Object.fromEntries((response.headers["set-cookie"] ?? []).map((line) => line.split(";")[0].split("=")));
     Object.assign(cookies, set);
+    for (const name of Object.keys(set).filter(isMarker)) {
+      if (!set[name]) delete cookies[name];
+      delete set[name];
+    }
     return { ...response, set };
   }
   /** Returns a request that has loaded its session, and that the test ends. */

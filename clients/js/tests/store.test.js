@@ -173,7 +173,7 @@ test("a logout that names only the id, outside of any context, holds too", async
   const { req, end } = await park();
   await freeze(proxy);
   req.sessionStore.destroy(req.sessionID);
-  assert.deepEqual([(await end()).set, (await visit("/me")).body], [{ tidemark: "" }, "nobody"]);
+  assert.deepEqual([(await end()).set.tidemark, (await visit("/me")).body], ["none", "nobody"]);
 });
 
 test("a session is not loaded with the token of another request", async (t) => {

@@ -10,13 +10,13 @@ const { Session, Unavailable, currentSession, signToken } = require("../index.js
 const { nextSessions } = require("../next.js");
 const { withSession } = require("../web.js");
 const {
-  HOUR, Queue, all, fixture, foreignToken, listen, monotonicClock, never, nodes, problem, send,
+  HOUR, Queue, all, fixture, foreignToken, isMarker, listen, monotonicClock, never, nodes, problem, send,
 } = require("./support.js");
 
 const secret = "secret";
 const SSE = { "Content-Type": "text/event-stream" };
 const cookieOf = (session) => `tidemark=${signToken(session, secret)}`;
-const namesIn = (lines) => (lines ?? []).map((line) => line.split("=")[0]);
+const namesIn = (lines) => (lines ?? []).map((line) => line.split("=")[0]).filter((name) => !isMarker(name));
 const open = (headers) => new Response(new ReadableStream(), { headers });
 const visit = (handler, cookie = "", { method, headers, more = [], ...options } = {}) =>
   withSession(handler, { secret, ...options })(
@@ -240,7 +240,7 @@ test("a thrown redirect or refusal keeps its status, and reaches a framework tha
   const throwing = (thrown) => () => db.put(key, 1).then(() => Promise.reject(thrown));
   const [redirect, cookies] = [{ status: 303, location: "/next" }, new Map()];
   await assert.rejects(visit(throwing(redirect), "", { more: [{ event: { cookies } }] }), (one) => one === redirect);
-  assert.deepEqual([...cookies.keys()], ["tidemark"]);
+  assert.deepEqual(namesIn([...cookies.keys()]), ["tidemark"]);
   for (const [thrown, expected] of [[redirect, "/next"], [{ status: 429, body: { why: "no" } }, '{"why":"no"}']]) {
     const response = await visit(throwing(thrown));
     assert.deepEqual([response.status, response.headers.get("location") ?? await response.text()],
@@ -256,7 +256,7 @@ test("an action that a page calls never fails it, and warns only if it writes", 
   const { action, page } = nextSessions({ headers: () => headers, cookies: () => jar }, { secret });
   const [save, load] = [action((value) => db.put(key, value)), action(() => db.get(key))];
   await save(1);
-  assert.deepEqual(jar.set.mock.calls.map((call) => call.arguments[0].name), ["tidemark"]);
+  assert.deepEqual(namesIn(jar.set.mock.calls.map((call) => call.arguments[0].name)), ["tidemark"]);
   jar.set = () => assert.fail("Cookies can only be modified in a Server Action or Route Handler");
   assert.deepEqual([await page(load)(), await load(), warn.mock.callCount()], [1, 1, 0]);
   await save(2);

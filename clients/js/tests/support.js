@@ -82,6 +82,8 @@ async function fixture(t) {
   };
   const proxy = {
     seen: [],
+    /** If true, /readyz is forwarded, and neither seen nor meddled with. */
+    ignoresProbes: false,
     meddle: (request) => request.forward(),
     /** The next requests with this method get these answers, or those of these functions. */
     script(method, ...steps) {
@@ -97,8 +99,9 @@ async function fixture(t) {
     const request = { method, url, headers, port: socket.remotePort, body: await whole(incoming).catch(() => {}) };
     if (request.body === undefined) return; // the client has given up
     request.forward = () => send(nodes.endpoints[0], request);
-    proxy.seen.push(request);
-    const answer = await proxy.meddle(request);
+    const isIgnored = proxy.ignoresProbes && url === "/readyz";
+    if (!isIgnored) proxy.seen.push(request);
+    const answer = await (isIgnored ? request.forward() : proxy.meddle(request));
     if (answer === CUT) socket.destroy();
     else response.writeHead(answer.status, { ...answer.headers, connection: "keep-alive" }).end(answer.body);
   });
@@ -144,7 +147,10 @@ function virtualTime(t, { hangs = () => false, earlyMs = 0 } = {}) {
 
 const indexOf = (token) => Number(token.split(":")[1]);
 
+/** Most tests ignore the markers among the cookies, which testing/cookies_test.py tests. */
+const isMarker = (name) => /^tidemark_w\d/.test(name);
+
 module.exports = {
-  CUT, HOUR, Queue, all, bare, control, fixture, foreignToken, indexOf, isPoll, listen, monotonicClock, never, nodes,
-  problem, send, then, times, virtualTime, withoutOpenFeature,
+  CUT, HOUR, Queue, all, bare, control, fixture, foreignToken, indexOf, isMarker, isPoll, listen, monotonicClock, never,
+  nodes, problem, send, then, times, virtualTime, withoutOpenFeature,
 };

@@ -29,7 +29,7 @@ test("an immutable response, a thrown one and an error get the cookie", async (t
   const [redirect, fail] = [Response.redirect("http://localhost/"), () => Promise.reject(new Error("bug"))];
   for (const [end, status] of [[() => redirect, 302], [() => Promise.reject(redirect), 302], [fail, 500]]) {
     const response = await visit(() => db.put(key, 1).then(end)).catch((thrown) => thrown);
-    assert.deepEqual([response.status, response.headers.getSetCookie().length], [status, 1]);
+    assert.deepEqual([response.status, response.headers.getSetCookie().length], [status, 2]);
   }
   await assert.rejects(visit(fail), /bug/);
   assert.equal(log.mock.callCount(), 1);
@@ -46,7 +46,7 @@ test("an action that ends last keeps the token of a later write, and a page that
   const { db, key } = await fixture(t);
   const warn = t.mock.method(process, "emitWarning", () => {});
   let [headers, cookie] = [new Headers()];
-  const jar = { get: () => cookie, set: (fields) => (cookie = fields) };
+  const jar = { get: () => cookie, set: (fields) => fields.name === "tidemark" && (cookie = fields) };
   const { action, page } = nextSessions({ headers: async () => headers, cookies: async () => jar }, { secret });
   const { modIndex } = await action(() => db.put(key, 1).then(action(() => db.put(key, 2))))();
   assert.deepEqual([indexOf(cookie.value), await page(() => db.get(key))(), warn.mock.callCount()], [modIndex, 2, 0]);
@@ -62,7 +62,7 @@ test("a mounted application sees the outer one's write, and the last cookie cove
     const inner = async () => Response.json([await db.get(key), (await db.put(key, "inner")).modIndex]);
     const outer = () => db.put(key, "outer").then(() => visit(inner, {}, { assumeNew: !headers.cookie }));
     const response = await visit(outer, headers);
-    assert.deepEqual(await response.json(), ["outer", indexOf(response.headers.getSetCookie().at(-1))]);
+    assert.deepEqual(await response.json(), ["outer", indexOf(response.headers.getSetCookie().at(-2))]);
   }
 });
 

@@ -7,7 +7,7 @@ from unittest import mock
 
 import nodes
 import tidemark
-from support import STACK, Case, virtual_time, virtual_time
+from support import STACK, Case, virtual_time
 
 
 class Environment(Case):

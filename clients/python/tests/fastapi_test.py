@@ -30,7 +30,7 @@ class FastApi(Case):
         for app, page in [(added, b"sorry"), (tidemark.asgi.Middleware(self.application(), "secret"), b"sorry"),
                           (tidemark.asgi.Middleware(bare, "secret"), b"Internal Server Error")]:
             start, body = self.respond(app)
-            index = int(dict(start["headers"])[b"set-cookie"].split(b":")[1])
+            index = int(dict(reversed(start["headers"]))[b"set-cookie"].split(b":")[1])
             self.assertEqual((start["status"], body["body"], index), (500, page, self.db.read(self.key).mod_index))
 
 

@@ -62,7 +62,7 @@ class Signing(unittest.TestCase):
     def test_a_user_whose_write_is_in_doubt_is_not_assumed_to_be_new(self):
         cookie = Cookie("secret", assume_new=True)
         (session := cookie.session("", None))._doubt()
-        header = dict(cookie.add_to([], session, False))["Set-Cookie"]
+        header = cookie.add_to([], session, False)[0][1]
         self.assertNotIn("Max-Age=0", header)
         self.assertIsNone(cookie.session(header.partition(";")[0], None).token)
 
@@ -106,7 +106,7 @@ class Wsgi(Case):
 
     def test_only_a_write_sets_the_cookie_and_the_next_request_sends_its_token(self):
         self.assertEqual((self.request(False), self.sent()), ([], None))
-        header, = self.request(True)
+        header, _ = self.request(True)
         cookie, _, attributes = header.partition("; ")
         self.assertEqual(attributes, "Path=/; Max-Age=31536000; HttpOnly; SameSite=Lax")
         self.assertEqual(self.request(False, f'a="b; tidemark=wrong; {cookie}; c'), [])
@@ -114,7 +114,9 @@ class Wsgi(Case):
         self.assertTrue(self.request(True, scheme="https")[0].endswith("; Secure"))
 
     def test_the_options_of_the_cookie(self):
-        header, = self.request(True, cookie_name="t", domain="example.com", same_site="Strict", max_age=5, secure=True)
+        header, marker = self.request(True, cookie_name="t", domain="example.com", same_site="Strict", max_age=5,
+                                      secure=True)
+        self.assertRegex(marker, r"^t_w\d+=1; Path=/; Max-Age=300; HttpOnly; SameSite=Strict; Domain=example.com; Sec")
         self.assertRegex(header, r"^t=[^;]+; Path=/; Max-Age=5; HttpOnly; SameSite=Strict; Domain=example.com; Secure$")
         self.request(False, header.partition(";")[0], cookie_name="t")
         self.assertIsNotNone(self.sent())
@@ -159,7 +161,7 @@ class Wsgi(Case):
         token, lost = self.foreign_token(), []
         cookie = "tidemark=" + Cookie("secret").value(tidemark.Session(token))
         with self.assertLogs("tidemark"):
-            header, = self.request(False, cookie, on_lost=lambda request, error: lost.append(error.reason))
+            header, _ = self.request(False, cookie, on_lost=lambda request, error: lost.append(error.reason))
         self.assertEqual((self.request(False, header.partition(";")[0]), lost), ([], ["token_other_cluster"]))
         self.assertNotIn(self.sent(), (None, token))
 
@@ -209,7 +211,7 @@ class WsgiBodies(Case):
             self.assertEqual(next(parts), b"Internal Server Error")
             self.assertRaises(ZeroDivisionError, next, parts)
             status, headers = started.pop()
-            index = int(dict(headers)["Set-Cookie"].split(":")[1])
+            index = int(next(value for name, value in headers if name == "Set-Cookie").split(":")[1])
             self.assertEqual((status[:3], index), ("500", self.db.read(self.key).mod_index))
 
     def call(self, app):
@@ -250,7 +252,7 @@ class WsgiBodies(Case):
 
         self.assertEqual(self.call(app)[1:], ([("200 OK", {}, None), ("500 Oops", {}, "the error")], [b"a"]))
 
-    def test_a_write_with_an_open_outcome_removes_the_cookie(self):
+    def test_a_write_with_an_open_outcome_takes_the_token_out_of_the_cookie(self):
         proxy = self.proxy()
         proxy.script("PUT", bare(400))
 
@@ -259,7 +261,9 @@ class WsgiBodies(Case):
             start_response("200 OK", [])
             return []
 
-        self.assertIn("tidemark=; Path=/; Max-Age=0;", self.call(app)[1][0][1]["Set-Cookie"])
+        headers = []
+        tidemark.wsgi.Middleware(app, "secret")({}, lambda _, given: headers.extend(given))
+        self.assertIn("tidemark=none; Path=/; Max-Age=3600;", headers[0][1])
 
 
 if __name__ == "__main__":

@@ -111,7 +111,7 @@ class Routes(Case):
         make_overdue = self.enterContext(virtual_time())
         db.put(self.key, 0)
         self.first.meddle = lambda one: make_overdue() or (has_refused.wait() and one.forward())
-        self.second.meddle = lambda _: DENIED
+        self.second.meddle, self.second.ignores_probes = lambda _: DENIED, True
         with mock.patch("tidemark._calls.Caller._assess", lambda *given: (assess(*given), has_refused.set())[0]):
             for call in lambda: db.put(self.key, 1).value, lambda: db.get(self.key):
                 has_refused.clear()
@@ -161,6 +161,7 @@ class Processes(Case):
 
     def test_a_cancelled_call_ends_all_its_tries_and_frees_their_connections(self):
         first, second, is_overdue, never = self.proxy(), self.proxy(), self.gate(), self.gate()
+        first.ignores_probes = second.ignores_probes = True
         first.script("GET", lambda _: never.wait() and "cut")
         second.script("GET", lambda _: is_overdue.set() or (never.wait() and "cut"))
 

@@ -45,7 +45,7 @@ class Lazy(Case):
         cookie, job = Cookie("secret"), tidemark.Session()
         self.db.put(self.key, "new", session=job)
         self.user.include(job)
-        line = dict(cookie.add_to([], self.user, False))["Set-Cookie"]
+        line = cookie.add_to([], self.user, False)[0][1]
         self.assertIn("Max-Age=3600;", line)
         mirror = self.db.mirror(self.prefix, assume_new=True)
         self.assertEqual(mirror.get(self.key, session=cookie.session(line, None)), "new")

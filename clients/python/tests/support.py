@@ -51,6 +51,7 @@ class Proxy(http.server.ThreadingHTTPServer):
     """`meddle(request)` returns status, headers and body, or CUT. It may call `request.forward()`."""
 
     request_queue_size = 100
+    ignores_probes = False  # if true, /readyz is forwarded, and neither seen nor meddled with
 
     def __init__(self, target):
         super().__init__(("127.0.0.1", 0), Handler)
@@ -92,8 +93,11 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def do_GET(self):
         self.body = self.rfile.read(int(self.headers["Content-Length"] or 0))
-        self.server.seen.append(Seen(self.command, self.path, self.headers, self.client_address[1]))
-        answer = self.server.meddle(self)
+        if self.server.ignores_probes and self.path == "/readyz":
+            answer = self.forward()
+        else:
+            self.server.seen.append(Seen(self.command, self.path, self.headers, self.client_address[1]))
+            answer = self.server.meddle(self)
         if answer == CUT:
             self.close_connection = True
             return

@@ -170,6 +170,9 @@ class Cookie:
             session._doubt(wrote=False)
         return session
 
+    def value(self, session: Session) -> str:
+        return sign_token(session, self._secrets) or _NO_TOKEN
+
     def is_secure(self, is_https: bool) -> bool:
         return is_https or self.same_site == "None" if self._secure is None else self._secure
 
@@ -178,10 +181,10 @@ class Cookie:
         cookies = []
         # Set the token only if `session.wrote`. Otherwise a read's late response could overwrite a write's newer token.
         if session.wrote:
-            signed = sign_token(session, self._secrets)
-            max_age = self.max_age if signed or self._assume_new else _NO_TOKEN_SECONDS
-            cookies.append((self.name, signed or _NO_TOKEN, max_age))
-            index = _index_of(session) if signed else _UNKNOWN_INDEX + random.SystemRandom().getrandbits(48)
+            value = self.value(session)
+            has_token = value != _NO_TOKEN
+            cookies.append((self.name, value, self.max_age if has_token or self._assume_new else _NO_TOKEN_SECONDS))
+            index = _index_of(session) if has_token else _UNKNOWN_INDEX + random.SystemRandom().getrandbits(48)
             if self._is_long_burst(header):
                 is_pending = True
             elif index:
@@ -199,8 +202,8 @@ class Cookie:
         count = self._bursts[hash(header)] = self._bursts.get(hash(header), 0) + 1
         return count > (_MAX_BURST if header else _MAX_BURST_WITHOUT_COOKIES)
 
-    def add_to(self, headers: list[tuple[str, str]], session: Session, header: str, is_https: bool,
-               is_pending: bool) -> list[tuple[str, str]]:
+    def add_to(self, headers: list[tuple[str, str]], session: Session, is_https: bool, is_pending: bool = False,
+               header: str = "") -> list[tuple[str, str]]:
         """Returns the response headers plus the cookies to set.
 
         After a write, also replaces the cache headers, so that no shared cache stores the user's token.

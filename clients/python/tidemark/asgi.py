@@ -142,7 +142,7 @@ class _Response:
         exchange.include_forwarded(headers)
         session, is_pending = exchange.session, exchange.send(is_finished)
         if session.wrote or is_pending:
-            headers = self._cookie.add_to(headers, session, exchange.header, self._is_https, is_pending)
+            headers = self._cookie.add_to(headers, session, self._is_https, is_pending, exchange.header)
             message = {**message, "headers": [
                 (name.lower().encode("latin-1"), value.encode("latin-1")) for name, value in headers]}
         await self._send(message)

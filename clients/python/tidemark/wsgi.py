@@ -31,7 +31,7 @@ class Middleware:
             exchange.wait_for_writes()
             exchange.include_forwarded(headers)
             is_https, is_pending = environ.get("wsgi.url_scheme") == "https", exchange.send(is_finished)
-            headers = self._cookie.add_to(headers, session, exchange.header, is_https, is_pending)
+            headers = self._cookie.add_to(headers, session, is_https, is_pending, exchange.header)
             return start_response(status, headers, *exc_info)
 
         response = _Response(context, exchange, start_with_cookie)

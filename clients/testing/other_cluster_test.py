@@ -1,0 +1,86 @@
+"""A client whose cluster is down follows a successor of that cluster, and no other one that its list names."""
+
+import concurrent.futures
+import contextlib
+import itertools
+import pathlib
+import sys
+import unittest
+import urllib.request
+
+import nodes
+import tidemark
+from languages import runnable
+from loopback import wait_for
+from router_world import started
+from stack import Stack
+
+HERE = pathlib.Path(__file__).absolute().parent
+# Each line makes a write and a read. The answer names the node's owner, and says whether the client has ever warned.
+PYTHON = """import logging, sys, tidemark
+warnings = []
+logging.getLogger("tidemark").warning = lambda *words: warnings.append(words)
+db = tidemark.Client(sys.argv[1], route=sys.argv[2], timeout=2)
+for key in sys.stdin:
+    try:
+        owner = db.put(key.strip(), 1) and db.get("owner")
+    except tidemark.Error:
+        owner = "nobody"
+    print(owner, bool(warnings), flush=True)"""
+JAVASCRIPT = """const [folder, endpoints, route] = process.argv.slice(1);
+const db = new (require(folder).Client)(endpoints, { route, timeoutMs: 2000 });
+let warned = "False";
+process.emitWarning = () => (warned = "True");
+require("node:readline").createInterface({ input: process.stdin }).on("line", async (key) =>
+  console.log(await db.put(key, 1).then(() => db.get("owner")).catch(() => "nobody"), warned));"""
+PROGRAMS = runnable({"python": [sys.executable, "-c", PYTHON],
+                     "javascript": ["node", "-e", JAVASCRIPT, HERE.parent / "js"]})
+
+
+def owned(cluster, owner):
+    with tidemark.Client(cluster.endpoints, timeout=100) as db:
+        db.put("owner", owner)
+    return cluster
+
+
+class OtherCluster(unittest.TestCase):
+    def setUp(self):
+        self.stack = self.enterContext(Stack())
+        self.own, self.stranger = (owned(nodes.single(self.stack), owner) for owner in ("own", "stranger"))
+
+    def after_a_crash(self, others, check):
+        """Runs `check` for each client, which has begun at its own cluster."""
+        endpoints = ",".join(cluster.endpoints[0] for cluster in (self.own, *others))
+        users = []
+        for program, route in itertools.product(PROGRAMS.values(), ("ordered", "nearest")):
+            # On a busy machine, the own cluster may be too slow for a client's first call.
+            def begin(words=(*program, endpoints, route)):
+                ask = started(self.enterContext(contextlib.ExitStack()), words)
+                return ask("before").startswith("own") and ask
+
+            users.append(wait_for(begin))
+        self.own.kill(0)
+        with concurrent.futures.ThreadPoolExecutor(len(users)) as pool:
+            list(pool.map(check, users))
+        with tidemark.Client(self.stranger.endpoints, timeout=100) as db:
+            self.assertIsNone(db.get("after"))
+
+    def test_an_unrelated_cluster_gets_no_call(self):
+        def check(ask):
+            answers = [ask("after").split() for _ in range(5)]  # "nearest" gives its cluster up within this time
+            self.assertEqual(({owner for owner, _ in answers}, answers[-1][1]), ({"nobody"}, "True"))
+
+        self.after_a_crash([self.stranger], check)
+
+    def test_a_restored_cluster_is_followed(self):
+        backup = self.stack.dir / "backup"
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        with opener.open(f"http://{self.own.endpoints[0]}/v1/backup") as response:
+            backup.write_bytes(response.read())
+        successor = owned(nodes.single(self.stack, backup), "successor")
+        self.after_a_crash([self.stranger, successor],
+                           lambda ask: wait_for(lambda: ask("after").startswith("successor")))
+
+
+if __name__ == "__main__":
+    unittest.main()
