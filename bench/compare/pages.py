@@ -59,6 +59,8 @@ class Site:
         for line in response.headers.get_all("Set-Cookie", []):
             name, _, value = line.strip().partition(";")[0].partition("=")
             jar[name] = value
+            if "max-age=0" in line.lower():
+                del jar[name]
         return response.read().decode()
 
     def _visit_page(self, page: str, user: str) -> None:

@@ -31,7 +31,8 @@ class Package(InFolder):
         with Served(NODE, self.folder, ["n1"], http=True) as cluster:
             cluster.start_all()
             endpoint = cluster.address("n1", "http")
-            # The packages accept each other's cookie.
+            # The packages accept each other's cookie. A marker of a later write would override its token.
+            cookies = {name: value for name, value in cookies.items() if not name.startswith("tidemark_w")}
             for cookie in (known[one]["cookies"]["tidemark"] for one in SITES if one in known):
                 found = visit(site, endpoint, cookies | {"tidemark": cookie}, {})
                 self.assertEqual((found["session"], found["token"]), (session, cookie.partition(".")[0]))

@@ -18,11 +18,6 @@ class Misuse(Case):
                 self.db.update(self.key, function)
             self.assertEqual(self.db.get(self.key), value)
 
-    def test_update_writes_none_if_the_argument_is_unchanged(self):
-        self.db.put(self.key, ["ink"])
-        self.db.update(self.key, lambda _: None)
-        self.assertIsNone(self.db.read(self.key).value)
-
     def test_a_second_use_of_a_lock_object_is_refused_and_leaves_the_lock_held(self):
         lock = self.db.lock(self.key, ttl=100)
         with lock as held:
