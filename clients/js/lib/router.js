@@ -21,7 +21,7 @@ const [FIRST_CHANCE, CHANCE_GROWTH, SHRUNK] = [0.04, 1.5, 0.9];
 const [LONG_QUEUE_MS, OVERLOAD_MS] = [500, 30_000];
 const HEDGE_EVERY_MS = 5000;
 const [SILENT_AFTER_MS, SILENT_IN_OVERLOAD_MS] = [1500, 10_000];
-const TRUST_ANSWER_MS = 10_000;
+const [TRUST_ANSWER_MS, SUSPECT_MS] = [10_000, 10_000];
 const [REMEMBER_DENIAL_MS, SKIP_SILENT_MS] = [30_000, 5000];
 
 class Router {
@@ -38,8 +38,10 @@ class Router {
   #all = new Map();
   #nextId = 0;
   #plan;
-  #clusters = new ClusterChoice();
+  #clusters;
   #movedAt = -Infinity;
+  /** Until this time, "ordered" probes all endpoints. */
+  #suspectsUntil = -Infinity;
   #drawAt = Infinity;
   #isLazy = false;
   #hedgeAt = -Infinity;
@@ -76,6 +78,7 @@ class Router {
     this.#isNearest = isNearest;
     this.#random = random;
     this.#plan = new ProbePlan(isNearest);
+    this.#clusters = new ClusterChoice(isNearest);
     /** Whether the client has made its initial choice of endpoint. Until then, calls wait for probes. */
     this.isSettled = !isNearest;
     for (let rank = 0; rank < count; ++rank) this.add(rank);
@@ -86,9 +89,13 @@ class Router {
     return !this.#probesAll || this.#clusters.isAgreed;
   }
 
-  /** Whether the client has chosen a cluster, and avoids the endpoints of other clusters. */
+  /** Whether the probes have chosen a cluster. */
   get hasCluster() {
     return this.#probesAll && this.#clusters.cluster !== undefined;
+  }
+
+  get cluster() {
+    return this.#clusters.cluster;
   }
 
   get #probesAll() {
@@ -162,7 +169,7 @@ class Router {
       const isUsable = one.isUsable(now);
       const distance = !this.#isNearest ? one.rank : isUsable ? one.best : one.unloaded;
       return [one.at !== this.home, !isUsable, distance];
-    }).map(({ at }) => at);
+    }).concat([...this.#all.values()].filter((one) => this.#isLastResort(one, now))).map(({ at }) => at);
   }
 
   /**
@@ -170,6 +177,8 @@ class Router {
    * @param {number} at @param {number} now
    */
   needsCheck(at, now) {
+    if (this.foreign(at)) return true;
+    if (!this.#isNearest) return this.cluster !== undefined && this.#clusters.isUnknown(at);
     if (!this.hasCluster) return false;
     const answeredAt = this.#all.get(at)?.answeredAt ?? -Infinity;
     return answeredAt + TRUST_ANSWER_MS <= (at === this.home ? this.#movedAt : now);
@@ -179,8 +188,42 @@ class Router {
   checked(at, answer, now) {
     const one = this.#all.get(at);
     if (!one) return;
-    one.answeredAt = now;
-    this.#hear(at, answer, now);
+    one.answeredAt = one.checkedAt = now;
+    this.#clusters.heard(at, answer);
+    if (this.foreign(at)) this.#clusters.reached(at);
+    this.#keepToCluster(now);
+  }
+
+  /**
+   * Whether to ask the endpoint if its cluster is a successor of the client's, and to pass that to `judged`.
+   * @param {number} at
+   */
+  needsJudging(at) {
+    return this.#clusters.needsJudging(at);
+  }
+
+  /** @param {number} at @param {boolean} isSuccessor @param {number} now */
+  judged(at, isSuccessor, now) {
+    const other = this.foreign(at);
+    if (!other) return;
+    this.#clusters.judged(other, isSuccessor);
+    this.#clusters.reached(at);
+    this.#keepToCluster(now);
+  }
+
+  /** Whether a reply of `cluster` there is no news for `served`. @param {number} at @param {string} cluster */
+  isExpected(at, cluster) {
+    return this.#isNearest || this.#clusters.isConfirmed(at, cluster);
+  }
+
+  /**
+   * Records the cluster in a reply's session token, from which "ordered" learns it without a probe.
+   * @param {number} at @param {string} cluster @param {number} now
+   */
+  served(at, cluster, now) {
+    if (!this.#all.has(at)) return;
+    this.#clusters.served(at, cluster);
+    this.#keepToCluster(now);
   }
 
   /**
@@ -189,7 +232,7 @@ class Router {
    */
   due(now) {
     if (now < this.probesAt) return [];
-    const candidates = [...this.#all.values()].filter((one) => this.#probesAll || one.rank < this.#home.rank);
+    const candidates = [...this.#all.values()].filter((one) => this.#isProbed(one, now));
     this.probesAt = candidates.length ? now + PROBE_EVERY_MS : Infinity;
     if (this.#probesAll) {
       this.#clusters.round();
@@ -211,15 +254,17 @@ class Router {
   probed(at, answer, now) {
     const one = this.#all.get(at);
     // Ignore the result if the endpoint was removed while the probe was in flight. With the route "ordered", also
-    // ignore the result if the client now uses this endpoint or an endpoint that is listed earlier.
-    if (!one || (!this.#isNearest && one.rank >= this.#home.rank)) return [at];
+    // ignore the result if the client no longer probes this endpoint.
+    if (!one || !(this.#isNearest || this.#isProbed(one, now))) return [at];
     one.probed(answer, now);
+    const hasQueue = at === this.home && one.isReady && answer.ms > one.unloaded + LONG_QUEUE_MS;
+    if (this.#isNearest && hasQueue) this.foundQueue(now);
+    this.#clusters.heard(at, answer);
+    this.#keepToCluster(now);
     if (this.#isNearest) {
-      if (at === this.home && one.isReady && answer.ms > one.unloaded + LONG_QUEUE_MS) this.foundQueue(now);
-      this.#hear(at, answer, now);
       if (this.isSettled && this.#isFree(now)) this.#compare(one, now);
       if (answer.health === "ready" && !answer.isClosed && this.#plan.isSteady(one)) return [];
-    } else if (one.isUsable(now)) {
+    } else if (one.rank < this.#home.rank && this.#isUsable(one, now)) {
       this.#move(one, "returned", now);
       // The client has failed back to this endpoint, and now probes only the endpoints listed before it. Mark this
       // endpoint and those listed after it as ready, because no probe will clear their earlier failures.
@@ -252,23 +297,45 @@ class Router {
   failed(at, began, how, now) {
     const one = this.#all.get(at);
     if (!one || (at === this.home && began < this.#movedAt)) return;
-    if (at === this.home && one.isReady && now >= one.failing.until) one.failing.begin(now);
-    Object.assign(one, { older: Infinity, newer: Infinity, isProbed: true, lags: false });
-    if (how !== "error") [one.silentAt, one.answeredAt] = [now, -Infinity];
+    this.#markFailed(one, how, now);
     if (at !== this.home) return;
     this.#choose("failed", this.#usable(now), now);
     if (how === "slow" && at !== this.home) this.#leftSilence(now);
   }
 
+  /** Records that aborted calls have waited for a while, and starts the probes for `hung`. @param {number} now */
+  suspect(now) {
+    if (this.#isNearest || this.#all.size === 1) return;
+    this.probesAt = Math.min(this.probesAt, now + (now < this.#suspectsUntil ? PROBE_EVERY_MS : 0));
+    this.#suspectsUntil = now + SUSPECT_MS;
+  }
+
   /**
    * Records that aborted calls have waited too long at this endpoint. Such calls end before they try another endpoint,
-   * and "ordered" does not probe later endpoints. So the client switches even if all other endpoints have failed too.
+   * so the client must move for them. It prefers an endpoint that is ready, then one that answers but is not ready, and
+   * then a silent one.
    * @param {number} at @param {number} began @param {number} now
    */
   hung(at, began, now) {
-    this.failed(at, began, "slow", now);
-    if (at !== this.home || began < this.#movedAt || this.#isNearest) return;
-    this.#move(this.#own().reduce((best, one) => (one.silentAt < best.silentAt ? one : best)), "failed", now);
+    const one = this.#all.get(at);
+    if (!one || (at === this.home && began < this.#movedAt)) return;
+    const answering = this.#own().filter(({ answeredAt }) => now < answeredAt + PROBE_EVERY_MS + SILENT_AFTER_MS);
+    const ready = answering.filter((other) => other !== one && other.isUsable(now));
+    // No node can serve these calls, but this one may serve others, such as reads with stale-if-error.
+    if (answering.includes(one) && !ready.length) return;
+    this.#markFailed(one, "slow", now);
+    if (at !== this.home) return;
+    const usable = this.#usable(now);
+    if (ready.length || (this.#isNearest && usable.length)) {
+      this.#choose("failed", ready.length ? ready : usable, now);
+      this.#leftSilence(now);
+    } else if (answering.length) {
+      this.#move(this.#closest(answering), "failed", now);
+    } else if (usable.length) {
+      this.#choose("failed", usable, now);
+    } else if (!this.#isNearest) { // with "nearest", overloaded clients would all move from node to node
+      this.#move(this.#own().reduce((best, other) => (other.silentAt < best.silentAt ? other : best)), "failed", now);
+    }
   }
 
   /**
@@ -439,10 +506,36 @@ class Router {
     this.#leftSilenceAt = now;
   }
 
-  /** @param {number} at @param {Answer} answer @param {number} now */
-  #hear(at, answer, now) {
-    this.#clusters.heard(at, answer);
+  /** @param {Evidence} one @param {"broken" | "slow" | "error"} how @param {number} now */
+  #markFailed(one, how, now) {
+    if (one.at === this.home && one.isReady && now >= one.failing.until) one.failing.begin(now);
+    Object.assign(one, { older: Infinity, newer: Infinity, isProbed: true, lags: false });
+    if (how !== "error") [one.silentAt, one.answeredAt] = [now, -Infinity];
+  }
+
+  /** @param {Evidence} one @param {number} now */
+  #isProbed(one, now) {
+    return this.#probesAll || now < this.#suspectsUntil || one.rank < this.#home.rank;
+  }
+
+  /** @param {Evidence[]} among */
+  #closest(among) {
+    return sortedBy(among, (one) => [this.#isNearest ? one.unloaded : one.rank])[0];
+  }
+
+  /** @param {number} now */
+  #keepToCluster(now) {
     if (this.foreign(this.home)) this.#leave(now);
+  }
+
+  /**
+   * Whether a call should check an endpoint of another cluster, once those of the client's own have failed.
+   * @param {Evidence} one @param {number} now
+   */
+  #isLastResort({ at, checkedAt }, now) {
+    if (this.#isNearest || !this.foreign(at)) return this.needsJudging(at);
+    // "ordered" may not probe this endpoint, so only a check can notice that its cluster has changed.
+    return now >= checkedAt + TRUST_ANSWER_MS || this.needsJudging(at) || this.#clusters.isReplacement(at);
   }
 
   /** @param {number} now */
@@ -492,7 +585,7 @@ class Router {
   #leave(now) {
     const usable = this.#usable(now);
     if (usable.length) this.#choose("unready", usable, now);
-    else this.#move(sortedBy(this.#own(), (one) => [this.#isNearest ? one.unloaded : one.rank])[0], "unready", now);
+    else this.#move(this.#closest(this.#own()), "unready", now);
   }
 
   /**

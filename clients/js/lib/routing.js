@@ -2,7 +2,6 @@
 // Holds a client's router and endpoints, and runs the probes and DNS lookups that the router needs. Probes and
 // lookups are started only during API calls, so an idle client sends nothing.
 
-const { unescape } = require("node:querystring");
 const { setImmediate } = require("node:timers");
 const { MARGIN_MS } = require("./evidence.js");
 const { Router } = require("./router.js");
@@ -12,22 +11,16 @@ const { Router } = require("./router.js");
  * @typedef {import("./endpoint.js").Endpoint} Endpoint
  * @typedef {import("./evidence.js").Answer} Answer
  * @typedef {import("./connection.js").Response} Response
+ * @typedef {import("./connection.js").Broken} Broken
+ * @typedef {Response | Broken} Result
  * @typedef {{signal?: AbortSignal, inBackground?: boolean}} Waiter
  */
 
 const PROBE = { method: "GET", target: "/readyz", inBackground: true, isProbe: true };
+const FOREIGN = "it is not of this client's cluster";
 const MAX_FIRST_WAIT_MS = 1000;
 const MAX_LOOKUP_WAIT_MS = 250;
 const LOOKUP_TURNS_MS = 60;
-
-/** @param {string} body the body of a probe's response */
-function nodeIn(body) {
-  try {
-    return JSON.parse(body).node;
-  } catch {
-    return undefined;
-  }
-}
 
 /** @param {Response} response @param {boolean} isNearest @param {number} ms @returns {Answer} */
 function answerOf({ status, headers }, isNearest, ms) {
@@ -39,6 +32,13 @@ function answerOf({ status, headers }, isNearest, ms) {
     health, ms, cluster: headers["tidemark-cluster"]?.match(/^[0-9a-f]+$/)?.[0],
     hasLeader: Boolean(headers["tidemark-leader"]) && health !== "stale", isReplica: "tidemark-replica" in headers,
   };
+}
+
+/** Returns a node's verdict on a read's session token, or undefined if there is none. @param {Result} result */
+function verdictIn(result) {
+  if ("error" in result) return undefined;
+  if (result.status < 300 || result.status === 404) return result.headers["tidemark-session"] && "accepted";
+  return /"reason":\s*"(token_\w+)"/.exec(result.body)?.[1];
 }
 
 class Routing {
@@ -53,13 +53,6 @@ class Routing {
   #forProbes = new Map();
   /** The probes in flight. @type {Map<number, import("./connection.js").Handle>} */
   #probes = new Map();
-  /**
-   * For each endpoint that reports no cluster id, the name of the node that answered the probe. Such nodes (release
-   * 0.7) do not report that they have forwarded a read. The client detects forwarding by comparing this name with the
-   * node that served the read.
-   * @type {Map<number, string | undefined>}
-   */
-  #nodes = new Map();
   /**
    * For each endpoint that belongs to another cluster, the cluster id that the client last warned about, so that the
    * warning is not repeated.
@@ -204,23 +197,46 @@ class Routing {
   }
 
   /**
-   * Records the endpoint's answer to /readyz. Returns whether the request may now be sent to that endpoint.
-   * @param {number} at @param {Response} response
+   * Asks the endpoint which cluster it belongs to. Returns an error unless a request may be sent there.
+   * @param {number} at @param {(target: string, headers: Record<string, string>) => Promise<Result>} get
+   * @param {Record<string, string>} access @returns {Promise<Broken | undefined>}
    */
-  checked(at, response) {
-    this.change((now) => this.router.checked(at, answerOf(response, true, Infinity), now));
+  async check(at, get, access) {
+    const result = await get("/readyz", {});
+    if ("error" in result) return { ...result, sent: false };
+    const { router } = this;
+    this.change((now) => router.checked(at, answerOf(result, true, Infinity), now));
+    if (router.needsJudging(at)) {
+      // Only a cluster that was restored or forced from the client's cluster knows that cluster's tokens.
+      const [own, other] = [router.cluster, router.foreign(at)];
+      const verdict = verdictIn(await get("/v1/key?key=", { ...access, "Tidemark-Session": `${own}:1:1:00000000` }));
+      if (verdict && own === router.cluster && other === router.foreign(at)) {
+        this.change((now) => router.judged(at, verdict !== "token_other_cluster", now));
+      }
+    }
     this.#notify();
-    return this.endpoints.has(at) && !this.router.foreign(at);
+    if (this.endpoints.has(at) && !router.foreign(at)) return undefined;
+    return { error: new Error(FOREIGN), sent: false, wasKept: false, timedOut: false, untrusted: false };
+  }
+
+  /**
+   * Whether a reply with this session token comes from the client's cluster.
+   * @param {number} at @param {import("./session.js").Token} token
+   */
+  accepts(at, { text }) {
+    const cluster = text.slice(0, 8);
+    if (this.router.isExpected(at, cluster)) return true;
+    this.change((now) => this.router.served(at, cluster, now));
+    this.#notify();
+    return !this.router.foreign(at);
   }
 
   /**
    * Reports to the router how long a read with a session token took, and whether the node forwarded the read.
    * @param {number} at @param {number} began @param {Record<string, any>} headers the headers of the response
    */
-  sample(at, began, { "tidemark-served-by": servedBy, "tidemark-waited-ms": waitedMs, "tidemark-forwarded": mark }) {
-    const node = this.#nodes.get(at);
-    const isForwarded = node && servedBy ? node !== unescape(servedBy) : Boolean(mark);
-    this.change((now) => this.router.sampled(at, now - began, Number(waitedMs) || 0, isForwarded, now));
+  sample(at, began, { "tidemark-waited-ms": waitedMs, "tidemark-forwarded": mark }) {
+    this.change((now) => this.router.sampled(at, now - began, Number(waitedMs) || 0, Boolean(mark), now));
   }
 
   /**
@@ -241,7 +257,7 @@ class Routing {
       for (const [at] of gone.sort(([a], [b]) => Number(a === this.router.home) - Number(b === this.router.home))) {
         this.router.remove(at, now);
         for (const table of [this.endpoints, this.#forProbes]) table.get(at)?.retire();
-        for (const table of [this.endpoints, this.#forProbes, this.#nodes, this.#warned]) table.delete(at);
+        for (const table of [this.endpoints, this.#forProbes, this.#warned]) table.delete(at);
       }
     });
     this.lookAt = Math.min(this.lookAt, dueAt);
@@ -313,7 +329,6 @@ class Routing {
     if (!this.endpoints.has(at)) return this.#notify();
     if (!("error" in result)) {
       const answer = answerOf(result, this.#isNearest, performance.now() - sentAt);
-      this.#nodes.set(at, answer.cluster ? undefined : nodeIn(result.body) ?? this.#nodes.get(at));
       this.#conclude(at, { ...answer, isClosed: !endpoint.hasConnection });
       if (answer.health === "unready" && !endpoint.hasConnection) this.fallBack(this.endpoint(at), began);
     } else if (result.wasKept && !result.timedOut && !isRepeated) {
@@ -341,4 +356,4 @@ class Routing {
   }
 }
 
-module.exports = { Routing };
+module.exports = { FOREIGN, Routing };

@@ -10,8 +10,6 @@
  * @property {import("./attempts.js").Attempt} attempt
  * @property {Endpoint} endpoint
  * @property {import("./slots.js").Slots} [slots] the endpoint's connection slots, if this try holds one
- * @property {boolean} byPath
- * @property {boolean} withStale
  * @property {boolean} wasLazy
  * @property {import("./fallbacks.js").Dial} dial
  * @property {boolean} isFallback the try runs in parallel with a slow one, and goes to the other IP family
@@ -137,7 +135,7 @@ class Tries {
 
   /**
    * Starts a try. If `needsCheck` is set, the try first checks that the endpoint belongs to the client's cluster.
-   * @param {Try} one @param {Request} request the request, already adapted to this try's endpoint
+   * @param {Try} one @param {Request} request
    * @param {Record<string, string>} headers @param {boolean} needsCheck
    */
   start(one, request, headers, needsCheck) {
@@ -242,7 +240,10 @@ class Tries {
   noteAbort(patienceMs) {
     for (const one of [...this.open].reverse()) {
       const { endpoint, attempt: { at, began } } = one;
-      if (!this.#silenceOf(endpoint).add(began, patienceMs, performance.now())) continue;
+      const silence = this.#silenceOf(endpoint);
+      const isHung = silence.add(began, patienceMs, performance.now());
+      if (isHung || silence.isSuspicious(patienceMs)) this.#routing.change((now) => this.#routing.router.suspect(now));
+      if (!isHung) continue;
       this.#routing.change((now) => this.#routing.router.hung(at, began, now));
       this.#fallBack(one);
       this.#renew([at]);
@@ -316,11 +317,15 @@ class Tries {
     const check = { onTimeout: one.onTimeout, dial: one.dial };
     one.cancel = () => (check.cancel?.(), false);
     const [{ signal, inBackground }, { turn }] = [request, one.endpoint.resolver.fallbacks];
+    const { Authorization } = headers;
+    /** @param {string} target @param {Record<string, string>} own */
+    const get = (target, own) => {
+      if (!this.open.includes(one) || signal?.aborted) throw new Error("the call has ended");
+      return one.endpoint.exchange({ method: "GET", target, signal, inBackground }, own, overdueMs, check);
+    };
     try {
-      const result = await one.endpoint.exchange({ method: "GET", target: "/readyz", signal, inBackground }, {},
-        overdueMs, check);
-      if ("error" in result) return { ...result, sent: false };
-      if (!this.#routing.checked(one.attempt.at, result)) throw new Error("it is not of this client's cluster");
+      const failure = await this.#routing.check(one.attempt.at, get, Authorization ? { Authorization } : {});
+      if (failure) return failure;
       one.endpoint.checkedTurn = turn;
       if (!this.open.includes(one) || signal?.aborted) throw new Error("the call has ended");
       return one.endpoint.exchange(request, headers, overdueMs, one);

@@ -51,6 +51,7 @@ class Evidence:
     is_stale: bool = False
     is_replica: bool = False
     answered_at: float = -math.inf
+    checked_at: float = -math.inf  # when a call last asked which cluster the endpoint belongs to
     silent_at: float = -math.inf  # when a probe or try last went unanswered; reset when a probe is answered
     forwards_until: float = -math.inf
     failing: Backoff = dataclasses.field(default_factory=lambda: Backoff(2))
@@ -108,6 +109,9 @@ class Silence:
 
     def end(self, now: float) -> None:
         self._seconds, self._counted_until = 0, now
+
+    def is_suspicious(self, patience: float) -> bool:
+        return self._seconds >= patience / 4
 
     def add(self, began: float, patience: float, now: float) -> bool:
         """Returns whether the endpoint counts as hung. Concurrent tries count once, and one try is never enough."""

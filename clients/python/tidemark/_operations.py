@@ -39,16 +39,13 @@ _PAGE_SIZE = 1000
 _LEADER_WAIT_SECONDS = 2
 _BOUND = re.compile(r"(?<=[?&])max_staleness_ms=([0-9]+)&?")
 _JSON = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"))
-_TOO_OLD = "needs nodes of release 0.4 or later, and this node is older"
-# Matches the error with which a node of release 0.3 rejects a newer operation.
-_UNKNOWN_OPERATION = re.compile(r'expected "r" or "w" or "append" or "if_index", got ("(add|delete|set_ttl\w*)")')
 
 
 @dataclasses.dataclass(frozen=True)
 class Entry:
     key: str
     value: Any
-    version: str | None  # None during an upgrade from a release without versions, or if a proxy drops the ETag
+    version: str | None  # None if a proxy drops the ETag
     ttl: float | None = None  # seconds until the key expires; None if it does not expire
     served_by: str | None = None
     stale_age: float | None = None  # the age in seconds (infinite if unknown) if served under `stale_if_error`
@@ -91,7 +88,7 @@ def number(value: float, name: str) -> float:
     return value
 
 
-def _target(path: str, **query: Any) -> str:
+def target_of(path: str, **query: Any) -> str:
     given = {name: "true" if value is True else value for name, value in query.items()
              if value is not None and value is not False}
     return f"{path}?{urllib.parse.urlencode(given, quote_via=urllib.parse.quote)}" if given else path
@@ -111,7 +108,7 @@ def version_of(key: str, expected: Entry | None) -> str:
     if expected.key != key:
         raise ValueError(f"expected is an entry of the key {expected.key!r}, not of {key!r}")
     if expected.version is None:
-        raise ValueError("expected has no version: the cluster is still being upgraded, or a proxy removes the ETag")
+        raise ValueError("expected has no version: a proxy removes the header ETag")
     return expected.version
 
 
@@ -249,11 +246,6 @@ class Operations:
         request.target += f"{'&' if '?' in plain else '?'}{option}"
         try:
             reply = yield from self.caller.call(request, session)
-        except NoEffect as error:
-            if 'unknown parameter "stale_if_error_ms"' not in str(error):
-                raise
-            # An older node does not know the option, so retry without it.
-            return (yield from self.caller.call(dataclasses.replace(request, target=plain), session))
         finally:
             request.target = plain
         reply.stale_age = _stale_age(request, reply)
@@ -274,14 +266,9 @@ class Operations:
             raise TypeError("keys must be a list of strings, not one string")
         if not (listed := [text(key, "a key") for key in keys]):
             return {}
-        target = _target("/v1/batch-read", max_staleness_ms=self.bound(max_staleness))
+        target = target_of("/v1/batch-read", max_staleness_ms=self.bound(max_staleness))
         request = Request("POST", target, encode({"keys": listed}))
-        try:
-            page = (yield from self._fetch(request, session, stale_if_error)).body
-        except NoEffect as error:
-            if (error.status, error.code) == (404, 10):
-                raise NoEffect(f"get_many {_TOO_OLD}", error.problem) from None
-            raise
+        page = (yield from self._fetch(request, session, stale_if_error)).body
         if not isinstance(page, dict) or "items" not in page:
             raise NoEffect("the answer to POST /v1/batch-read is not a node's")
         return {item["key"]: item["value"] for item in page["items"] if "value" in item}
@@ -296,12 +283,7 @@ class Operations:
 
     def txn(self, operations: Iterable[Sequence[Any]], session: Session) -> Steps[list[list[Any]]]:
         request = Request("POST", "/v1/txn", encode({"txn": list(map(_with_milliseconds, operations))}), writes=True)
-        try:
-            return (yield from self.write(request, session)).body["txn"]
-        except NoEffect as error:
-            if unknown := _UNKNOWN_OPERATION.search(str(error)):
-                raise NoEffect(f"the operation {unknown[1]} {_TOO_OLD}", error.problem) from None
-            raise
+        return (yield from self.write(request, session)).body["txn"]
 
     def increment(self, key: str, by: int, ttl: Duration | None, session: Session) -> Steps[int]:
         if isinstance(by, bool) or not isinstance(by, int):
@@ -344,11 +326,11 @@ class Operations:
             read_at = time.monotonic()
             # Copy `default`, so that a function that mutates its argument gets the same default on each attempt.
             old = entry.value if entry else _copy_of(default)
-            before, value = repr(old), function(old)
+            value = function(old)
             if inspect.isawaitable(value):
                 value = yield Await(value)
-            if value is None and repr(old) != before:
-                raise TypeError("the function of update() changed its argument and returned None: return the new value")
+            if value is None:
+                raise TypeError("the function of update() must return the new value; to store None, use compare_and_set")
             passed = time.monotonic() - read_at
             remaining = None if entry is None or entry.ttl is None else max(entry.ttl - passed, 0.001)
             try:
@@ -404,7 +386,7 @@ class Operations:
 
     def page(self, path: str, session: Session, max_staleness: Duration | None, waits: float = 0,
              timeout: float = math.inf, stale_if_error: MaxAge = None, **query: Any) -> Steps[Reply]:
-        target = _target(path, max_staleness_ms=self.bound(max_staleness), **query)
+        target = target_of(path, max_staleness_ms=self.bound(max_staleness), **query)
         request = Request("GET", target, waits=waits, has_position=bool(query.get("since")), timeout=timeout,
                           has_soft_bound=isinstance(max_staleness, SoftBound))
         reply = yield from self._fetch(request, session, stale_if_error)
@@ -458,24 +440,31 @@ class Scanner:
             return True
         return key < self._last if self._query["reverse"] else key > self._last
 
+    def next_page(self) -> Steps[list[dict[str, Any]] | None]:
+        """Returns the next page's items as the node has sent them, or None after the last page."""
+        if not self._more:
+            return None
+        self.reply = yield from self._operations.page(
+            "/v1/keys", self._session, self._max_staleness, stale_if_error=self._max_age, meta=True,
+            limit=min(self._page_size, self._left or self._page_size), **self._query, **self._after)
+        page = self.reply.body
+        self.since = self.since or page["since"]
+        if items := [item for item in page["items"] if self._is_new(item["key"])]:
+            self._last = items[-1]["key"]
+        if self._left is not None:
+            self._left -= len(items)
+        self._more = page["more"] and self._left != 0
+        self._after = _continuation(page)
+        return items
+
     def next(self) -> Steps[Entry | None]:
-        while self._more and not self._ready:
-            self.reply = yield from self._operations.page(
-                "/v1/keys", self._session, self._max_staleness, stale_if_error=self._max_age, meta=True,
-                limit=min(self._page_size, self._left or self._page_size), **self._query, **self._after)
-            page = self.reply.body
-            self.since = self.since or page["since"]
-            items = [item for item in page["items"] if self._is_new(item["key"])]
+        while not self._ready and (items := (yield from self.next_page())) is not None:
+            assert self.reply
+            node, stale_age = self.reply.body.get("served_by"), self.reply.stale_age
             for item in items:
-                self._last = item["key"]
                 ttl = item["ttl_ms"] / 1000 if "ttl_ms" in item else None
                 version = f"{item['mod_index']}-{item['mod_stamp']}"
-                self._ready.append(Entry(item["key"], item.get("value"), version, ttl, page.get("served_by"),
-                                         self.reply.stale_age))
-            if self._left is not None:
-                self._left -= len(items)
-            self._more = page["more"] and self._left != 0
-            self._after = _continuation(page)
+                self._ready.append(Entry(item["key"], item.get("value"), version, ttl, node, stale_age))
         return self._ready.popleft() if self._ready else None
 
 

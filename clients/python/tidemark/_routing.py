@@ -5,17 +5,19 @@ import logging
 import math
 import random
 import threading
-import urllib.parse
 from collections.abc import Callable, Iterator, Sequence
 from typing import NamedTuple
 
 from ._evidence import MARGIN
 from ._fallbacks import Address, Dial
 from ._http import Broken, Endpoint, Headers, Response
-from ._probe import Probe, answer_of, node_of
+from ._messages import Reply, parse_response
+from ._probe import Probe, answer_of
 from ._router import Reason, Router
+from ._session import Token
 from ._steps import Pause, Steps, Task, Wait, any_of
 
+FOREIGN = "it is not of this client's cluster"
 _MAX_FIRST_WAIT = 1
 _MAX_LOOKUP_WAIT = 0.25
 _log = logging.getLogger("tidemark")
@@ -45,9 +47,6 @@ class Routing:
         self._names = [entry.resolver for entry in entries if not entry.resolver.is_literal]
         # For each configured host, the IP addresses for which endpoints have been created.
         self._followed: dict[int, list[Address]] = {}
-        # The name of the node that answered each endpoint's probe. It is kept only if the node reports no cluster id,
-        # as nodes of release 0.7 do, and is used to detect reads that such a node has forwarded.
-        self._nodes: dict[int, str | None] = {}
         # For each endpoint that belongs to another cluster, the cluster id that has already been logged in a warning.
         self._warned: dict[int, str] = {}
         self._settle_at = self._agree_at = math.inf
@@ -122,7 +121,6 @@ class Routing:
                 self.router.remove(at, self.clock())
                 self.endpoints.pop(at).close()
                 self._for_probes.pop(at, None)
-                self._nodes.pop(at, None)
                 self._warned.pop(at, None)
 
     def renew(self, at: int, writes: bool) -> None:
@@ -156,14 +154,13 @@ class Routing:
             endpoint.close()
 
     def sample(self, at: int, began: float, headers: Headers) -> None:
-        node, served_by = self._nodes.get(at), urllib.parse.unquote(headers.get("tidemark-served-by"))
-        is_forwarded = bool(node != served_by if node and served_by else headers.get("tidemark-forwarded"))
+        is_forwarded = bool(headers.get("tidemark-forwarded"))
         waited = int(text) / 1000 if (text := headers.get("tidemark-waited-ms")).isdecimal() else 0
         now = self.clock()
         with self.changing() as router:
             router.sampled(at, now - began, waited, is_forwarded, now)
 
-    def check(self, at: int, endpoint: Endpoint, dial: Dial, deadline: float,
+    def check(self, at: int, endpoint: Endpoint, dial: Dial, deadline: float, access: dict[str, str],
               exchange: Steps[Response | Broken]) -> Steps[Response | Broken]:
         """Asks /readyz which cluster the endpoint belongs to, and then sends the request `exchange`.
 
@@ -175,12 +172,35 @@ class Routing:
             return result._replace(sent=False)
         with self.changing() as router:
             router.checked(at, answer_of(result, True), self.clock())
-            is_usable = at in self.endpoints and not router.foreign(at)
+            needs_judging = router.needs_judging(at)
+        if needs_judging:
+            yield from self._judge(at, endpoint, dial, deadline, access)
         self._warn()
-        if not is_usable:
-            return Broken(ConnectionError("it is not of this client's cluster"), sent=False, was_kept=False)
+        if at not in self.endpoints or router.foreign(at):
+            return Broken(ConnectionError(FOREIGN), sent=False, was_kept=False)
         endpoint.checked_turn = turn
         return (yield from exchange)
+
+    def _judge(self, at: int, endpoint: Endpoint, dial: Dial, deadline: float, access: dict[str, str]) -> Steps[None]:
+        """Asks whether the endpoint's cluster is a successor of the client's. Only a successor knows its tokens."""
+        asked = self.router.cluster, self.router.foreign(at)
+        headers = access | {"Tidemark-Session": f"{asked[0]}:1:1:00000000"}
+        result = yield from endpoint.exchange("GET", "/v1/key?key=", headers, None, deadline, dial)
+        answer = parse_response(result, False) if isinstance(result, Response) else None
+        reason = answer.get("reason") if isinstance(answer, dict) else None
+        if isinstance(answer, Reply) or str(reason).startswith("token_"):
+            with self.changing() as router:
+                if asked == (router.cluster, router.foreign(at)):
+                    router.judged(at, reason != "token_other_cluster", self.clock())
+
+    def accepts(self, at: int, token: Token) -> bool:
+        """Returns whether a reply with this session token comes from the client's cluster."""
+        if self.router.is_expected(at, cluster := token.text[:8]):
+            return True
+        with self.changing() as router:
+            router.served(at, cluster, self.clock())
+        self._warn()
+        return not router.foreign(at)
 
     def prepare(self, writes: bool, patience: float, deadline: float) -> Steps[None]:
         """Waits for the DNS lookups and first probes that are needed to choose an endpoint."""
@@ -295,8 +315,6 @@ class Routing:
         if answer.health == "silent" and at == self.router.home:
             probe.endpoint.resolver.hurry()
         with self.changing() as router:
-            if isinstance(probe.task.result, Response) and at in self.endpoints:
-                self._nodes[at] = None if answer.cluster else node_of(probe.task.result) or self._nodes.get(at)
             for needless in router.probed(at, answer, now):
                 if needless in self._for_probes:
                     self._for_probes[needless].close()

@@ -20,7 +20,6 @@ class Try:
     attempt: Attempt
     endpoint: Endpoint
     permits: Semaphore | None
-    key_in_path: bool
     was_lazy: bool
     dial: Dial
     is_fallback: bool  # whether this try uses another address of an endpoint whose earlier try is slow
@@ -230,8 +229,12 @@ class Tries:
         routing, now = self._routing, self._routing.clock()
         for one in reversed(self.open):
             at, began = one.attempt.at, one.attempt.began
+            silence = one.endpoint.silences[self.attempts.kind != "read"]
             with routing.changing() as router:
-                if is_hung := one.endpoint.silences[self.attempts.kind != "read"].add(began, patience, now):
+                is_hung = silence.add(began, patience, now)
+                if is_hung or silence.is_suspicious(patience):
+                    router.suspect(now)
+                if is_hung:
                     router.hung(at, began, now)
             if is_hung:
                 routing.fall_back(one.endpoint, began)
