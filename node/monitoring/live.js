@@ -305,7 +305,7 @@ function drawFleet(isFeeding) {
     row.cells[0].style.paddingLeft = `${Math.min(replica.tier - 1, 8)}rem`;
   }
   say("#missing", [
-    whyNoFleet || (replicas.length === 0 && "No replica has sent a report. Those of release 0.4 send none."),
+    whyNoFleet || (replicas.length === 0 && "No replica has sent a report."),
     unlisted.replicas && `There are ${number(unlisted.replicas)} more, with ${number(unlisted.reads_per_second)} reads a second.`,
     unanswered.length && `No reports have come from ${unanswered.join(", ")}.`,
   ].filter(Boolean).join(" "));

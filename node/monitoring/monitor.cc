@@ -85,17 +85,7 @@ void ServeReadiness(const Parts* parts, http::Exchange* exchange, Readiness want
       .prefer_follower = true,
       .bounds = {bound, protocol::IfBehind::kWait, exchange->site().stale_if_error}};
   if (wanted == Readiness::kMember) read.bounds.stale_if_error.reset();
-  const auto finish = std::bind_front(FinishProbe, parts, wanted);
-  exchange->Ask(
-      {.body = std::move(read)}, [finish](protocol::Reply&& reply, http::Exchange* answered) {
-        const auto* const error = std::get_if<protocol::Error>(&reply.body);
-        if (error == nullptr || error->reason != protocol::Reason::kLevelTooLow) {
-          return finish(std::move(reply), answered);
-        }
-        // Staleness bounds are not supported until all members are upgraded. HTTP reads are
-        // linearizable until then, so probe with a linearizable read.
-        answered->Ask({.body = protocol::ReadRequest{std::string(net::kProbedKey)}}, finish);
-      });
+  exchange->Ask({.body = std::move(read)}, std::bind_front(FinishProbe, parts, wanted));
 }
 
 }  // namespace

@@ -23,7 +23,7 @@ struct CollectedReports {
 using OnReports = std::function<void(const std::shared_ptr<const CollectedReports>&)>;
 
 // A node appends this marker to its metrics if it can report on read replicas. Nodes without it are
-// not asked for reports: release 0.4 would misread the request as metrics.
+// not asked for reports.
 inline constexpr std::string_view kOffersReports = "# replicas\n";
 
 // Collects the members' reports on read replicas. Use it only from the server's step loop.
