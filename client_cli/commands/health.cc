@@ -38,10 +38,7 @@ std::string WhyNoReports(const client::AttemptsResult& attempts,
   if (error != nullptr && error->reason == protocol::Reason::kAccessDenied) {
     return "it shows them only with an access token or a certificate that may read all keys";
   }
-  const bool is_unknown = error != nullptr && !error->reason &&
-                          (error->code == protocol::ErrorCode::kMalformed ||
-                           error->code == protocol::ErrorCode::kNotSupported);
-  return is_unknown ? "it runs a release before 0.5" : client::ErrorTextIn(attempts.reply->typed);
+  return client::ErrorTextIn(attempts.reply->typed);
 }
 
 std::vector<Probe> MembersWithoutReports(const std::vector<Probe>& probes) {
