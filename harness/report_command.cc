@@ -5,6 +5,8 @@
 #include <memory>
 
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
+#include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/process/counts.h"
 #include "common/process/progress.h"
@@ -14,6 +16,7 @@
 #include "harness/report/read_file.h"
 #include "harness/report/svg.h"
 #include "harness/report/text.h"
+#include "harness/report/timeline.h"
 #include "harness/transcript/files.h"
 #include "harness/transcript/terminal.h"
 
@@ -22,6 +25,7 @@ namespace {
 
 constexpr int kNoRunToDraw = 2;
 constexpr int kCannotWrite = 3;
+constexpr size_t kDefaultEvents = 400;
 
 struct Arguments {
   std::string path;
@@ -30,9 +34,11 @@ struct Arguments {
   bool svg = false;
   bool text = false;
   int64_t from_ms = 0;
-  int64_t to_ms = 0;    // the end of the time range to draw; 0: the end of the run
-  size_t events = 400;  // the most events to draw with --svg or --text
+  int64_t to_ms = 0;               // the end of the time range to draw; 0: the end of the run
+  size_t events = kDefaultEvents;  // the most events to draw with --svg or --text
 };
+
+bool IsSvgPath(const std::string& path) { return absl::EndsWithIgnoreCase(path, ".svg"); }
 
 int Fail(int status, const absl::Status& why) {
   transcript::ReportError("report", MessageOf(why));
@@ -45,9 +51,10 @@ std::string PicturePath(const Arguments& arguments) {
 }
 
 absl::Status Draw(const Arguments& arguments, const report::Run& run) {
-  if (!arguments.svg && !arguments.text) return WritePage(run, PicturePath(arguments));
+  const bool svg = arguments.svg || (!arguments.text && IsSvgPath(arguments.out));
+  if (!svg && !arguments.text) return WritePage(run, PicturePath(arguments));
   const report::Run part = report::Excerpt(run, arguments.events);
-  const std::string picture = arguments.svg ? report::Svg(part) : report::Text(part);
+  const std::string picture = svg ? report::Svg(part) : report::Text(part);
   if (arguments.text && arguments.out.empty()) {
     Progress::Hide();
     std::fwrite(picture.data(), 1, picture.size(), stdout);
@@ -71,6 +78,11 @@ int Report(const Arguments& arguments) {
   if (!spared.ok()) return Fail(kNoRunToDraw, spared);
   absl::StatusOr<report::Run> run = report::ReadRun(path, TimeUnitNamed(arguments.time_unit));
   if (!run.ok()) return Fail(kNoRunToDraw, run.status());
+  if (report::UsOfMs(arguments.from_ms) > run->end_us()) {
+    return Fail(kNoRunToDraw, absl::InvalidArgumentError(
+                                  Concat("--from-ms is after the end of the run, which is at ",
+                                         report::MillisText(run->end_us()))));
+  }
   if (arguments.from_ms > 0 || arguments.to_ms > 0) {
     const int64_t to = arguments.to_ms > 0 ? report::UsOfMs(arguments.to_ms) : run->end_us();
     *run = report::Window(*run, report::UsOfMs(arguments.from_ms), to);
@@ -82,7 +94,9 @@ int Report(const Arguments& arguments) {
 }  // namespace
 
 absl::Status WritePage(const report::Run& run, const std::string& path) {
-  absl::Status status = transcript::WriteFileAtomically(path, report::Page(run));
+  absl::Status status = transcript::WriteFileAtomically(
+      path,
+      IsSvgPath(path) ? report::Svg(report::Excerpt(run, kDefaultEvents)) : report::Page(run));
   Progress::Hide();
   if (status.ok() && !SharesStdout(path))
     std::printf("a picture of this run, for a browser: %s\n", OneLine(path).c_str());
@@ -102,7 +116,7 @@ void AddReportCommand(CLI::App* app, int* exit_status) {
                    "Where to write the picture [run.html; run.svg; text goes to stdout]")
       ->type_name("FILE");
   CLI::Option* const svg =
-      command->add_flag("--svg", arguments->svg, "Write an SVG image instead of a page");
+      command->add_flag("--svg", arguments->svg, "Write an SVG image, as with --out FILE.svg");
   command->add_flag("--text", arguments->text, "Draw with characters instead")->excludes(svg);
   command
       ->add_option("--events", arguments->events,

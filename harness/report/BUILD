@@ -25,6 +25,7 @@ SCRIPTS = ["page/%s.js" % name for name in [
     "strip",
     "details",
     "view",
+    "search",
     "controls",
 ]]
 

@@ -64,6 +64,7 @@ class Encoder {
     ConcatTo(&out_, ",\"hasTimes\":", run_.has_times ? "true" : "false", ",\"nodes\":",
              std::count_if(run_.lanes.begin(), run_.lanes.end(),
                            [](const Lane& lane) { return lane.is_node; }));
+    ConcatTo(&out_, ",\"hasReplies\":", run_.has_replies ? "true" : "false");
     ConcatTo(&out_, ",\"services\":", std::ranges::count_if(run_.lanes, &Lane::is_service));
     AppendColumn(
         "lanes", run_.lanes, [](const Lane& lane) { return lane.name; }, &out_);
@@ -133,7 +134,8 @@ class Encoder {
     });
     column("lane", [](const Operation& op) { return op.lane; });
     column("node", [](const Operation& op) { return op.node; });
-    column("server", [](const Operation& op) { return op.served_by; });
+    AppendColumn(
+        "row", RowsOf(run_), [](int64_t row) { return row; }, &out_);
     column("outcome", [](const Operation& op) { return static_cast<int64_t>(op.outcome); });
     column("writes", [](const Operation& op) { return int64_t{op.writes}; });
     column("wrong", [](const Operation& op) { return int64_t{op.wrong}; });
@@ -141,6 +143,8 @@ class Encoder {
     column("index", [](const Operation& op) { return op.index; });
     AddTexts("asked", operations, [](const Operation& op) { return op.asked; });
     AddTexts("answered", operations, [](const Operation& op) { return op.answered; });
+    AddTexts("service", operations, [](const Operation& op) { return op.service.text; });
+    AddTexts("serviceLabel", operations, [](const Operation& op) { return op.service.label; });
     out_.push_back('}');
   }
 

@@ -1,5 +1,6 @@
 #include "harness/report/read_file.h"
 
+#include <algorithm>
 #include <string_view>
 
 #include "common/base/concat.h"
@@ -23,8 +24,19 @@ absl::StatusOr<Run> ReadHistoryFile(const std::string& path, std::string_view te
 
 absl::StatusOr<Run> ReadTranscriptFile(const std::string& path, std::string_view text) {
   absl::StatusOr<Run> run = ReadTranscript(text);
-  if (run.ok()) return run;
-  return absl::Status(run.status().code(), Concat(path, ":", MessageOf(run.status())));
+  if (!run.ok())
+    return absl::Status(run.status().code(), Concat(path, ":", MessageOf(run.status())));
+  // A transcript that the harness judges by its checks, such as the test of a failed run, has no
+  // replies. A recording, which has times, has all that there were.
+  const auto is_open = [](const Operation& one) { return one.returned_us == kNone; };
+  if (!run->has_times && !run->operations.empty() &&
+      std::ranges::all_of(run->operations, is_open)) {
+    run->has_replies = false;
+    run->left_out =
+        "This file has no replies. To see what a node answers, replay the file with "
+        "--report=run.html.";
+  }
+  return run;
 }
 
 }  // namespace

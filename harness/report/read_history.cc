@@ -5,8 +5,10 @@
 #include <string>
 #include <utility>
 
+#include "absl/strings/str_replace.h"
 #include "common/base/concat.h"
 #include "harness/check/describe.h"
+#include "harness/report/timeline.h"
 #include "harness/report/words.h"
 
 namespace tidemark::report {
@@ -106,12 +108,27 @@ Operation Convert(const History& history, size_t number, const Clock& clock) {
   return operation;
 }
 
-Problem Convert(const check::Violation& violation, Run* run) {
+// Rewrites the times that a violation's text gives for an operation as they are on the page's axis.
+void ConvertTimes(const check::Operation& from, const Operation& to, bool has_times,
+                  std::string* text) {
+  const auto on_axis = [has_times](int64_t us) {
+    return has_times ? MillisText(us) : Concat("step ", us / 1000);
+  };
+  const bool returned = from.returned != check::kNever;
+  absl::StrReplaceAll(
+      {{Concat(", time ", from.invoked, returned ? Concat(" to ", from.returned) : "", ")"),
+        Concat(", ", on_axis(to.invoked_us), returned ? " to " + on_axis(to.returned_us) : "",
+               ")")}},
+      text);
+}
+
+Problem Convert(const check::Violation& violation, const History& history, Run* run) {
   Problem problem = {violation.check, violation.text, kNone, {}};
   for (const size_t number : violation.operations) {
     if (number >= run->operations.size()) continue;
     problem.operations.push_back(number);
     Operation& operation = run->operations[number];
+    ConvertTimes(history.operations()[number], operation, run->has_times, &problem.text);
     operation.wrong |= std::ranges::count(violation.wrong, number) > 0;
     problem.at_us = std::max({problem.at_us, operation.invoked_us, operation.returned_us});
   }
@@ -137,7 +154,7 @@ Run FromHistory(const History& history, const std::vector<check::Violation>& vio
     run.operations.back().lane = lanes[history.operations()[i].session];
   }
   for (const check::Violation& violation : violations) {
-    run.problems.push_back(Convert(violation, &run));
+    run.problems.push_back(Convert(violation, history, &run));
   }
   return run;
 }

@@ -20,7 +20,9 @@
 #include "common/json/json.h"
 #include "common/json/nested_limits.h"
 #include "common/text/text_file.h"
+#include "harness/report/service.h"
 #include "harness/report/states.h"
+#include "harness/report/timeline.h"
 #include "harness/report/words.h"
 #include "harness/transcript/script/directive.h"
 #include "harness/transcript/script/pattern.h"
@@ -205,8 +207,21 @@ class Reader {
 
   using RequestName = std::tuple<std::string, std::string, uint64_t>;  // client, node, msg_id
 
+  struct OpenRequest {
+    size_t operation = 0;
+    int64_t stated_us = 0;  // `stated_us_` when the request arrived
+  };
+
+  // Without timestamps, only the `advance_ms` directives tell that time has passed.
+  std::string TimeTakenBy(const OpenRequest& request) const {
+    const Operation& operation = run_.operations[request.operation];
+    if (run_.has_times) return MillisText(operation.returned_us - operation.invoked_us);
+    const int64_t stated = stated_us_ - request.stated_us;
+    return stated == 0 ? "" : Concat("at least ", stated / kMs, " ms");
+  }
+
   void Ask(const Event& event, RequestName name, const Json& body) {
-    open_[std::move(name)] = run_.operations.size();
+    open_[std::move(name)] = {run_.operations.size(), stated_us_};
     Operation operation;
     operation.lane = event.from;
     operation.node = event.to;
@@ -221,15 +236,14 @@ class Reader {
   void Answer(const Event& event, const RequestName& name, const Json& body) {
     const auto found = open_.find(name);
     if (found == open_.end()) return;
-    Operation& operation = run_.operations[found->second];
-    open_.erase(found);
+    Operation& operation = run_.operations[found->second.operation];
     operation.returned_us = event.at_us;
+    operation.service = ServiceOf(body, std::get<1>(name), TimeTakenBy(found->second));
+    open_.erase(found);
     operation.outcome =
         event.kind == "error" ? Operation::Outcome::kFailed : Operation::Outcome::kOk;
     operation.answered = AnsweredText(body);
     operation.index = IndexOf(body, std::get<1>(name), operation.writes);
-    const auto server = nodes_.find(TextAt(body, "served_by"));
-    if (server != nodes_.end()) operation.served_by = server->second;
   }
 
   void FindStaleReads() {
@@ -366,7 +380,9 @@ class Reader {
                        Concat(MessagesOn(delay.link), " take ", delay.span.ToMillis(), " ms"));
             },
             [&](const cluster::Partition& partition) { AddFault(kNone, WordsFor(partition)); },
-            [](const cluster::Drop&) {},  // a drop is drawn only as a band
+            [&](const cluster::Drop& drop) {
+              AddFault(kNone, MessagesOn({drop.from, drop.to}) + " are dropped");
+            },
             [&](const cluster::HoldEntries& hold) {
               at(hold.node, hold.until_read ? " is held until a read" : " is held");
             },
@@ -515,7 +531,7 @@ class Reader {
   std::map<std::string, int64_t> lanes_;
   std::map<std::string, int64_t> nodes_;
   std::map<std::string, Json> roles_;  // the node name for each role
-  std::map<RequestName, size_t> open_;
+  std::map<RequestName, OpenRequest> open_;
   // Each node's last stop, as indexes into `run_.events` and `faults_.periods()`.
   std::map<std::string, std::pair<size_t, size_t>> stops_;
   std::map<size_t, int64_t> late_stops_us_;  // stop times moved by StopAfter, by fault period

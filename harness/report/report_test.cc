@@ -86,7 +86,7 @@ TEST(ReadTranscript, ARecordedRun) {
   EXPECT_EQ(write.index, 42u);
   const Operation& read = run.operations[1];
   EXPECT_EQ(read.answered, R"("old")");
-  EXPECT_EQ(read.served_by, 2);
+  EXPECT_THAT(read.service.text, testing::StartsWith("served by n3"));
   EXPECT_TRUE(read.wrong);
   ASSERT_EQ(run.problems.size(), 1u);
   EXPECT_EQ(run.problems[0].text, "ryw_read x: needed ≥ 42, got 39");

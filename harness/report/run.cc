@@ -1,7 +1,9 @@
 #include "harness/report/run.h"
 
 #include <algorithm>
+#include <map>
 #include <numeric>
+#include <set>
 #include <unordered_map>
 #include <utility>
 
@@ -82,10 +84,29 @@ void PutNodesFirst(Run* run) {
   for (Operation& operation : run->operations) {
     move(&operation.lane);
     move(&operation.node);
-    move(&operation.served_by);
   }
   for (State& state : run->states) move(&state.lane);
   for (Band& band : run->bands) move(&band.lane);
+}
+
+std::vector<int64_t> RowsOf(const Run& run) {
+  struct Rows {
+    std::multimap<int64_t, int64_t> taken;  // by the time from which they are free
+    std::set<int64_t> free;
+  };
+  std::vector<Rows> lanes(run.lanes.size());
+  std::vector<int64_t> rows;
+  rows.reserve(run.operations.size());
+  for (const Operation& operation : run.operations) {
+    auto& [taken, free] = lanes[static_cast<size_t>(operation.lane)];
+    for (; !taken.empty() && taken.begin()->first <= operation.invoked_us;
+         taken.erase(taken.begin())) {
+      free.insert(taken.begin()->second);
+    }
+    rows.push_back(free.empty() ? std::ssize(taken) : free.extract(free.begin()).value());
+    taken.emplace(std::max(operation.returned_us, operation.invoked_us + 1), rows.back());
+  }
+  return rows;
 }
 
 Run Window(const Run& run, int64_t from_us, int64_t to_us) {
@@ -93,6 +114,7 @@ Run Window(const Run& run, int64_t from_us, int64_t to_us) {
   part.title = run.title;
   part.source = run.source;
   part.has_times = run.has_times;
+  part.has_replies = run.has_replies;
   part.lanes = run.lanes;
   part.left_out = run.left_out;
   for (const Event& event : run.events) {

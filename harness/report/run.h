@@ -39,6 +39,12 @@ struct Event {
   size_t line = 0;   // the line in the source file, from 1; 0: none
 };
 
+// How a read was served, as far as its reply says.
+struct Service {
+  std::string text;   // for example "served by n2 after it had waited 30 ms"
+  std::string label;  // for example "waited 30 ms"; empty unless the read waited or was redirected
+};
+
 // A client's request and its reply.
 struct Operation {
   enum class Outcome { kOk, kFailed, kOpen };
@@ -51,11 +57,11 @@ struct Operation {
   std::string answered;  // for example "ok" or "3"
   std::vector<std::string> keys;
   bool writes = false;
-  uint64_t need = 0;          // the minimum log index that the request demands; 0: none
-  uint64_t index = 0;         // the log index in the reply; 0: none
-  int64_t node = kNone;       // the lane of the node that received the request
-  int64_t served_by = kNone;  // the lane of the serving node, if the reply names it
-  bool wrong = false;         // its result violates a guarantee, or is not the expected one
+  uint64_t need = 0;     // the minimum log index that the request demands; 0: none
+  uint64_t index = 0;    // the log index in the reply; 0: none
+  int64_t node = kNone;  // the lane of the node that received the request
+  bool wrong = false;    // its result violates a guarantee, or is not the expected one
+  Service service = {};
 };
 
 // A node's Raft state from `at_us` until its next State.
@@ -95,6 +101,8 @@ struct Run {
   std::string source;  // the file or command that the run comes from
   // False if the file does not say when things happened, but only in which order.
   bool has_times = true;
+  // False if the file has only requests, so that it does not say whether they were answered.
+  bool has_replies = true;
   std::vector<Lane> lanes;            // the diagram's rows: nodes before client sessions
   std::vector<Event> events;          // in the order of at_us
   std::vector<Operation> operations;  // in the order of invoked_us
@@ -109,6 +117,10 @@ struct Run {
 // Marks the services, and reorders the lanes: nodes and then services by their names, then sessions
 // in the order in which they appeared.
 void PutNodesFirst(Run* run);
+
+// Returns each operation's row within its lane, from 0. Operations that overlap get different rows.
+// One without an answer keeps its row until a later operation of its session begins.
+std::vector<int64_t> RowsOf(const Run& run);
 
 // Returns the part of the run that overlaps this time span, and renumbers the operations in
 // `problems` to match.

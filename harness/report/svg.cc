@@ -27,6 +27,7 @@ constexpr int64_t kMaxWidth = 2400;
 constexpr int64_t kRightMargin = 110;  // for the labels of the last messages
 constexpr int64_t kNodeHeight = 84;
 constexpr int64_t kSessionHeight = 62;
+constexpr int64_t kRowHeight = 24;  // for each further row of a session's overlapping operations
 constexpr int64_t kCurveHeight = 24;
 constexpr int64_t kLineHeight = 17;
 constexpr size_t kMaxSessions = 16;
@@ -58,7 +59,9 @@ std::string Paint(std::string_view attribute, std::string_view colour) {
 }
 
 std::string WordsOf(const Operation& op) {
-  return op.answered.empty() ? op.asked : Concat(op.asked, " → ", op.answered);
+  if (op.answered.empty()) return op.asked;
+  const std::string& label = op.service.label;
+  return Concat(op.asked, " → ", op.answered, label.empty() ? "" : Concat(" (", label, ")"));
 }
 
 struct Drawn {
@@ -83,7 +86,8 @@ Timeline TimelineOf(const Run& run, const std::vector<Drawn>& events) {
   }
   std::vector<Timeline::Span> spans;
   for (const Operation& op : run.operations) {
-    const int64_t width = std::min<int64_t>(TextWidth(WordsOf(op)) + 16, 240);
+    const int64_t width =
+        std::min<int64_t>(TextWidth(WordsOf(op)) + 16, op.service.label.empty() ? 240 : 360);
     spans.push_back({op.invoked_us, op.returned_us == kNone ? run.end_us() : op.returned_us,
                      static_cast<double>(width)});
   }
@@ -146,11 +150,16 @@ class SvgRenderer {
     for (const Operation& op : run_.operations) {
       if (busy.size() < kMaxSessions) busy.insert(op.lane);
     }
+    std::vector<int64_t> last_rows(run_.lanes.size());
+    for (const Operation& op : run_.operations) {
+      int64_t& last = last_rows[static_cast<size_t>(op.lane)];
+      last = std::max(last, RowOf(op));
+    }
     for (size_t i = 0; i < run_.lanes.size(); ++i) {
       const auto lane = static_cast<int64_t>(i);
       if (!IsNode(lane) && !busy.contains(lane)) continue;
       tops_[lane] = y_;
-      y_ += IsNode(lane) ? kNodeHeight : kSessionHeight;
+      y_ += IsNode(lane) ? kNodeHeight : kSessionHeight + last_rows[i] * kRowHeight;
       gutter_ = std::max(gutter_, TextWidth(NameOf(lane)) + 28);
     }
     bottom_ = y_;
@@ -185,6 +194,10 @@ class SvgRenderer {
   }
   // Returns the y of the lane's horizontal line, on which message arrows begin and end.
   int64_t Wire(int64_t lane) const { return tops_.at(lane) + (IsNode(lane) ? 36 : 12); }
+  int64_t RowOf(const Operation& op) const {
+    return rows_[static_cast<size_t>(&op - run_.operations.data())];
+  }
+  int64_t BoxTop(const Operation& op) const { return Wire(op.lane) + RowOf(op) * kRowHeight; }
   bool HasArrow(const Event& event) const {
     return event.from != event.to && tops_.contains(event.from) && tops_.contains(event.to);
   }
@@ -368,7 +381,7 @@ class SvgRenderer {
   void DrawOperation(const Operation& op) {
     if (!tops_.contains(op.lane)) return;
     const int64_t x = X(op.invoked_us);
-    Box(x, Wire(op.lane), std::max<int64_t>(EndX(op.returned_us) - x, 3), 20,
+    Box(x, BoxTop(op), std::max<int64_t>(EndX(op.returned_us) - x, 3), 20,
         Concat(Paint("fill", GroundOf(op)),
                Paint("stroke", op.wrong    ? "wrong"
                                : op.writes ? "write"
@@ -381,7 +394,7 @@ class SvgRenderer {
   void NameOperation(const Operation& op) {
     if (!tops_.contains(op.lane)) return;
     const int64_t x = X(op.invoked_us);
-    const int64_t y = Wire(op.lane) + 10;
+    const int64_t y = BoxTop(op) + 10;
     const auto below = [&](std::string_view text, const SvgLabels::Style& style) {
       const int64_t left = std::min(x + 6, width_ - 4 - TextWidth(text));
       return labels_.Add(text, style, {{left, y + 19}, {left, y + 33}});
@@ -453,6 +466,7 @@ class SvgRenderer {
   }
 
   const Run& run_;
+  const std::vector<int64_t> rows_ = RowsOf(run_);
   const std::vector<Drawn> events_;
   const Timeline timeline_;
   const int64_t width_ =

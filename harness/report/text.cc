@@ -157,10 +157,12 @@ class TextRenderer {
     const Operation* const answered = Take(&answered_[{event.to, event.from, event.at_us}],
                                            &Operation::answered, AnsweredText(body));
     if (answered == nullptr) return Concat(ends, event.kind);
-    if (event.kind == "error") return Concat(ends, answered->answered);
+    const std::string& how = answered->service.text;
+    const std::string service = how.empty() ? "" : Concat(" (", how, ")");
+    if (event.kind == "error") return Concat(ends, answered->answered, service);
     const std::string old = TooOld(*answered);
     return Concat(ends, event.kind, answered->answered == "ok" ? "" : " " + answered->answered,
-                  old.empty() ? "" : "  ✖ ", old);
+                  service, old.empty() ? "" : "  ✖ ", old);
   }
 
   using Moment = std::tuple<int64_t, int64_t, int64_t>;  // session, node, time

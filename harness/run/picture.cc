@@ -7,6 +7,8 @@
 
 #include "cluster/plain_reply.h"
 #include "common/base/concat.h"
+#include "harness/report/service.h"
+#include "harness/report/timeline.h"
 #include "harness/report/words.h"
 
 namespace tidemark::run {
@@ -57,9 +59,9 @@ class PictureBuilder {
     op.outcome = call.ok ? report::Operation::Outcome::kOk : report::Operation::Outcome::kFailed;
     const json::Json reply = cluster::NormalizeReply(*call.reply);
     op.answered = report::AnsweredText(reply);
+    op.service =
+        report::ServiceOf(reply, call.node, report::MillisText(op.returned_us - op.invoked_us));
     op.index = op.writes ? report::NumberAt(reply, "commit_index") : judged.index;
-    const auto server = lanes_.find(report::TextAt(reply, "served_by"));
-    if (server != lanes_.end()) op.served_by = server->second;
   }
 
   void AddMessage(const Trace::Message& message) {

@@ -144,6 +144,18 @@ def gossip_run():
     ])
 
 
+def session_reads():
+    """Writes a transcript with a read that waits, and one that is redirected while its client sends an echo."""
+    return transcript("reads", [
+        {"start": ["n1", "n2"]},
+        sent("c1", "n2", "ryw_read", msg_id=1, key="x"),
+        sent("n2", "c1", "ryw_read_ok", in_reply_to=1, value=1, served_by="n2", waited_ms=30),
+        sent("c1", "n2", "ryw_read", msg_id=2, key="y"), {"advance_ms": 99},
+        sent("c1", "n2", "echo", msg_id=3, echo="still silent"), sent("n2", "c1", "echo_ok", in_reply_to=3), {"advance_ms": 1},
+        sent("n2", "c1", "ryw_read_ok", in_reply_to=2, value=2, served_by="n1", reason="follower_behind_redirected_to_leader"),
+    ])
+
+
 def busy_run():
     """Writes a run of 3,000 operations, in which a read misses a write that was 1,000 operations before it."""
     lines = [{"start": ["n1", "n2", "n3"]}]
@@ -333,21 +345,69 @@ class Pages(unittest.TestCase):
 
     def test_a_click_selects(self):
         self.open(self.stale)
-        canvas = self.browser.find_element(By.ID, "picture")
-
-        def click(x, y):
-            middle = self.value("[picture.width / 2, picture.height / 2]")
-            ActionChains(self.browser).move_to_element_with_offset(canvas, x - middle[0], y - middle[1]).click().perform()
-
         self.press("0")
-        self.browser.execute_async_script("requestAnimationFrame(arguments[0])")  # after the frame that the key asked for
-        click(*self.value("[picture.box(0).left + 5, picture.box(0).top + 5]"))
+        self.await_frame()  # after the frame that the key asked for
+        self.click_at(*self.value("[picture.box(0).left + 5, picture.box(0).top + 5]"))
         self.assertIn("Committed at index 42", self.text("details"))
         reply = self.value("run.events.kind.findIndex((kind) => run.texts[kind] === 'append_reply')")
         at = "run.events.at[%d] - tookOf(run, %d) / 2" % (reply, reply)
-        click(*self.value(f"[picture.x({at}), (picture.wire(0) + picture.wire(1)) / 2]"))
+        self.click_at(*self.value(f"[picture.x({at}), (picture.wire(0) + picture.wire(1)) / 2]"))
         self.assertIn("n2 → n1: append_reply", self.text("details"))
         self.assertIn("match_index", self.text("details"))
+
+    def click_at(self, x, y):
+        middle = self.value("[picture.width / 2, picture.height / 2]")
+        canvas = self.browser.find_element(By.ID, "picture")
+        ActionChains(self.browser, duration=0).move_to_element_with_offset(canvas, x - middle[0], y - middle[1]).click().perform()
+        self.await_frame()
+
+    def await_frame(self):
+        self.browser.execute_async_script("requestAnimationFrame(arguments[0])")
+
+    def click_operation(self, number, share=0.5):
+        box = self.value(f"picture.box({number})")
+        self.click_at(box["left"] + share * (box["right"] - box["left"]), box["top"] + 10)
+
+    def test_a_read_says_who_served_it_after_what_wait_and_why(self):
+        self.open(page_of(session_reads(), "reads.html"))
+        self.assertLessEqual({"ryw_read x → 1 (waited 30 ms)", "ryw_read y → 2 (redirected to n1)"}, set(self.labels()))
+        self.click_operation(0)
+        self.assertIn("It was served by n2 after it had waited 30 ms.", self.text("details"))
+        for share in 0.05, 0.3, 0.5, 0.7, 0.95:  # the echo happens meanwhile
+            self.click_operation(1, share)
+            self.assertIn("served by n1: n2 redirected the read, because it was behind the session; the answer took at least 100 ms",
+                          self.text("details"))
+        self.click_operation(2)
+        self.assertIn("still silent", self.text("details"))
+        self.browser.save_screenshot(os.path.join(PICTURES, "reads.png"))
+
+    def test_overlapping_requests_have_rows_of_their_own(self):
+        for count in 7, 60:
+            self.open(page_of(transcript("rows", [
+                *(sent("c1", "n1", "write", msg_id=i, key="k", value=i) for i in range(count)),
+                *(sent("n1", "c1", "write_ok", in_reply_to=i) for i in range(count))]), "rows.html"))
+            self.assertEqual(self.value("new Set([...run.operations.at.keys()].map((i) => picture.box(i).top)).size"), count)
+            self.assertEqual("more requests: drag up or down" in self.labels(), count == 60)
+            for i in 0, count - 1, 3:
+                self.browser.execute_script(f"selectOperation({i}); select(NONE, NONE, NONE)")  # scrolls to its row
+                self.await_frame()
+                self.click_operation(i)
+                self.assertIn(f"c1: write k = {i}\n", self.text("details"))
+
+    def test_the_search_finds_the_texts_of_the_picture(self):
+        for page, text, details in ((page_of(session_reads(), "reads.html"), "waited 30 ms", "ryw_read x"),
+                                    (self.stale, "needed ≥ 42", "Stale"), (self.gossip, "down", "Select something")):
+            self.open(page)
+            self.press("/", text, Keys.ENTER)
+            self.assertEqual(self.text("found"), "1 found")
+            self.assertIn(details, self.text("details"))
+
+    def test_a_violation_has_the_same_times_in_the_headline_and_the_details(self):
+        self.open(page_of("testdata/histories/sessions_stale.history", "history.html"))
+        self.press(Keys.ESCAPE, "V")
+        times = re.search(r"([\d.]+) ms to ([\d.]+) ms", self.text("details")).groups()
+        stated = re.findall(r"([\d.]+) ms to ([\d.]+) ms", self.text("problems"))
+        self.assertIn(list(map(float, times)), [list(map(float, pair)) for pair in stated])
 
     def test_keys_step_zoom_and_search(self):
         self.open(self.stale)

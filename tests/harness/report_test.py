@@ -47,6 +47,23 @@ class Report(HarnessCase):
                 self.harness(0, "report", self.file.name, "--svg")
                 self.harness(0, "report", self.file.name, "--text")
 
+    def test_a_window_after_the_end_of_the_run_is_refused(self):
+        self.save(RUN)
+        for ms in 22, 2**63 - 1:
+            self.harness(2, "report", self.file.name, f"--from-ms={ms}")
+            self.assertFalse((self.folder / "run.html").exists())
+
+    def test_a_file_named_svg_gets_an_image(self):
+        self.save(RUN)
+        self.harness(0, "report", self.file.name, "-o", "x.svg")
+        self.assertRegex((self.folder / "x.svg").read_text(), "^<svg ")
+
+    def test_a_file_without_replies_says_so(self):
+        self.save([{"src": "c1", "dest": "n1", "body": {"type": "read", "msg_id": 1, "key": "x"}}])
+        self.assertIn("has no replies", self.page()["leftOut"])
+        self.save(RUN[2:3])  # a recording, in which the node has really not answered
+        self.assertEqual(self.page()["leftOut"], "")
+
     def test_times_at_the_limits_of_their_type_stay_in_order(self):
         most = 2**63 - 1
 
@@ -54,7 +71,7 @@ class Report(HarnessCase):
             page = self.page()
             for part in page["events"], page["operations"]:
                 self.assertGreaterEqual(min(part["at"] + part["took"], default=0), 0)
-            for words in ["--svg"], ["--text"], ["--text", "--events=1"], ["--text", f"--from-ms={most}"]:
+            for words in ["--svg"], ["--text"], ["--text", "--events=1"], ["--text", "--to-ms=1000000000"]:
                 self.harness(0, "report", self.file.name, *words)
 
         untimed = [{name: value for name, value in line.items() if name != "us"} for line in RUN]

@@ -1,6 +1,7 @@
 // Handles user input: pan, zoom, select, step, filter and search.
-import {describeDiff, element, paragraph, placeName} from './details.js';
-import {GROUPS, NONE, OTHER, answered, asked, eventText, firstFrom, kindOf} from './run.js';
+import {describeDiff, element, paragraph} from './details.js';
+import {GROUPS, NONE, OTHER, firstFrom, kindOf} from './run.js';
+import {nextMatch, search} from './search.js';
 import {$, filter, look, neighbour, pan, picture, redraw, run, select, selectEvent, selectOperation} from './view.js';
 import {showBeginning, showProblem, showWholeRun, strip, zoom} from './view.js';
 
@@ -24,47 +25,6 @@ function stepOperations(direction) {
   const {operations} = picture.shown;
   const shown = direction > 0 ? operations.indexOf(1, next) : next < 0 ? NONE : operations.lastIndexOf(1, next);
   if (shown !== NONE) selectOperation(shown);
-}
-
-// --- Searching ---
-
-function search() {
-  const wanted = $('search').value.toLowerCase();
-  picture.matches = null;
-  let found = 0;
-  let hidden = 0;
-  if (wanted) {
-    picture.matches = new Uint8Array(run.groups.length);
-    const {from, to} = run.events;
-    for (let i = 0; i < run.groups.length; ++i) {
-      const text = `${placeName(run, from[i])} → ${placeName(run, to[i])} ${kindOf(run, i)} ${eventText(run, i)}`;
-      found += picture.matches[i] = text.toLowerCase().includes(wanted) ? 1 : 0;
-      if (!picture.shown.events[i]) hidden += picture.matches[i];
-    }
-    if (!run.groups.length) found = run.operations.at.reduce((sum, _, i) => sum + matchesOperation(i, wanted), 0);
-  }
-  $('found').textContent = wanted ? `${found.toLocaleString('en')} found${hidden ? `, ${hidden.toLocaleString('en')} of them hidden` : ''}` : '';
-  redraw();
-}
-
-/** @param {number} i @param {string} wanted */
-function matchesOperation(i, wanted) {
-  return `${run.lanes[run.operations.lane[i]]} ${asked(run, i)} ${answered(run, i)}`.toLowerCase().includes(wanted) ? 1 : 0;
-}
-
-/** @param {number} direction */
-function nextMatch(direction) {
-  const wanted = $('search').value.toLowerCase();
-  if (!wanted) return;
-  const isHistory = !run.groups.length;
-  const count = isHistory ? run.operations.at.length : run.groups.length;
-  const now = isHistory ? picture.operation : picture.event === NONE ? firstFrom(run.events.at, picture.moment) - 1 : picture.event;
-  for (let n = 1; n <= count; ++n) {
-    const i = (((now + n * direction) % count) + count) % count;
-    if (isHistory ? matchesOperation(i, wanted) && picture.shown.operations[i] : picture.matches?.[i] && picture.shown.events[i]) {
-      return isHistory ? selectOperation(i) : selectEvent(i);
-    }
-  }
 }
 
 // --- Violations ---
@@ -132,7 +92,7 @@ const SYMBOLS = [
   'The colour around the line of a node is its term. The line is thick while the node leads.',
   'The grey steps below a node are the index up to which it knows entries to be committed, the dotted ones what it has applied. All nodes have the same scale, so a node with lower steps is behind.',
   'Hatched: a fault, such as a node that is down or cut off.',
-  'A box is a request of a client: blue reads, orange writes. Dashed: it failed, or has no answer.',
+  'A box is a request of a client: blue reads, orange writes. Dashed: it failed, or has no answer. Requests that overlap have rows of their own.',
   'The green thread is the token of a session: from its write to each request. The node that is asked must answer as of at least this index.',
   'Above: the slowest answers of the whole run, and below them the share of the requests that were answered. Drag there to move.',
 ];
@@ -176,7 +136,7 @@ function listen() {
       if (event.key === 'Escape') $('search').blur();
       return;
     }
-    const action = ACTIONS[event.key];
+    const action = ACTIONS[event.key] ?? ACTIONS[event.key.toLowerCase()];
     if (!action) return;
     event.preventDefault();
     action(event);

@@ -1,5 +1,6 @@
 // Builds the text panels around the diagram: details of the selection, and message diffs.
-import {NONE, OPEN, WORDS, answered, asked, durationText, endOf, eventText, isLost, kindOf, timeText, tooOld, tookOf} from './run.js';
+import {NONE, OPEN, WORDS, answered, asked, durationText, endOf, eventText, isLost, kindOf, service} from './run.js';
+import {timeText, tooOld, tookOf} from './run.js';
 
 /** @typedef {import('./run.js').Run} Run */
 
@@ -18,17 +19,16 @@ export const placeName = (run, lane) => lane === NONE ? 'the cluster' : run.lane
 
 /** @param {Run} run @param {number} i */
 export function describeOperation(run, i) {
-  const {lane, at, took, node, server, outcome, need, index, writes} = run.operations;
+  const {lane, at, took, node, outcome, need, index, writes} = run.operations;
   const parts = [paragraph(`${run.lanes[lane[i]]}: ${asked(run, i)}`, 'heading')];
-  const answer = outcome[i] === OPEN ? 'It got no answer.' : answered(run, i) ? `Answer: ${answered(run, i)}` : '';
+  const noAnswer = run.hasReplies ? 'It got no answer.' : 'This file has no replies.';
+  const answer = outcome[i] === OPEN ? noAnswer : answered(run, i) ? `Answer: ${answered(run, i)}` : '';
   if (answer) parts.push(paragraph(answer));
+  if (service(run, i)) parts.push(paragraph(`It was ${service(run, i)}.`));
   const old = tooOld(run, i);
   if (old) parts.push(paragraph(`✖ Stale: ${old}. The session had seen index ${need[i]}, and this answer is older.`, 'wrong'));
   if (need[i] && !old) parts.push(paragraph(`The session had seen index ${need[i]}, so the answer must not be older.`));
   if (index[i]) parts.push(paragraph(writes[i] ? `Committed at index ${index[i]}.` : `The answer is as of index ${index[i]}.`));
-  if (server[i] !== NONE && server[i] !== node[i]) {
-    parts.push(paragraph(`${run.lanes[node[i]]} passed the request on to ${run.lanes[server[i]]}, which served it.`));
-  }
   const until = took[i] < 0 ? '' : ` to ${timeText(run, endOf(run, i))}`;
   parts.push(paragraph(`${node[i] === NONE ? '' : `At ${run.lanes[node[i]]}, `}${timeText(run, at[i])}${until}`, 'faint'));
   return parts;

@@ -47,8 +47,8 @@ export function drawHints(picture) {
     const texts = [`${more} ${run.groups.length ? 'event' : 'operation'}${later === 1 ? '' : 's'}: drag, or press D →`, `${more} →`];
     labels.add({...style, texts: texts.slice(picture.width < 600 ? 1 : 0), places: (width) => [[picture.width - 8 - width, y]], colour: '--ink'});
   }
-  if (!outOfView) return;
-  const more = `${outOfView} more session${outOfView === 1 ? '' : 's'}`;
+  if (!picture.hasRowsOutOfView) return;
+  const more = outOfView ? `${outOfView} more session${outOfView === 1 ? '' : 's'}` : 'more requests';
   labels.add({...style, texts: [`${more}: drag up or down`, more], places: () => [[picture.gutter + 4, y]]});
 }
 

@@ -8,7 +8,7 @@ import {NONE, OK, endOf, tooOld, wordsOf, wrongMessageOf} from './run.js';
 /** @param {Picture} picture */
 export function drawOperations(picture) {
   const {context} = picture;
-  const {wrong, lane, writes} = picture.run.operations;
+  const {wrong, writes} = picture.run.operations;
   const last = new Map();
   /** @type {number[]} */
   const later = [];
@@ -24,9 +24,10 @@ export function drawOperations(picture) {
     if (wrong[i] || i === picture.operation || picture.shown.involved.includes(i)) return void later.push(i);
     const box = picture.box(i);
     const small = box.right - box.left < 6;
-    if (box.right < picture.gutter || (small && box.right < (last.get(lane[i]) ?? -Infinity) + 1)) return;
-    last.set(lane[i], box.right);
+    if (box.right < picture.gutter || (small && box.right < (last.get(box.top) ?? -Infinity) + 1)) return;
+    last.set(box.top, box.right);
     const colour = small ? picture.colour(writes[i] ? '--write' : '--read') : '';
+    if (colour) picture.drawnBoxes.push([i, box]);
     if (colour && colour === bar.colour && box.top === bar.top && box.left <= bar.right) {
       bar.right = box.right;
       return;
@@ -42,8 +43,9 @@ export function drawOperations(picture) {
 /** @param {Picture} picture @param {number} i @param {boolean} stressed */
 function drawOperation(picture, i, stressed) {
   const {context, run, labels} = picture;
-  const {outcome, writes, wrong} = run.operations;
+  const {lane, outcome, writes, wrong} = run.operations;
   const box = picture.box(i);
+  picture.drawnBoxes.push([i, box]);
   const {left, right, top, bottom} = box;
   const colour = wrong[i] ? '--wrong' : writes[i] ? '--write' : '--read';
   const ground = `${colour}-ground`;
@@ -65,7 +67,7 @@ function drawOperation(picture, i, stressed) {
   const style = {colour: '--ink', font: SMALL, rank};
   // The label may wrap onto rows below the box. A highlighted operation's label is not wrapped: if too long, it moves
   // outside the box.
-  const rows = stressed ? 1 : 1 + Math.max(0, Math.floor((picture.sessionHeight - 38) / 14));
+  const rows = stressed || run.lastRows[lane[i]] ? 1 : 1 + Math.max(0, Math.floor((picture.sessionHeight - 38) / 14));
   const lines = (stressed ? texts.slice(0, 1) : texts).map((text) => labels.wrap(text, SMALL, end - begin - 8, rows)).find((some) => some.length);
   if (!lines && stressed) labels.add({...style, texts, places: outside});
   /** @type {import('./labels.js').Label | undefined} */

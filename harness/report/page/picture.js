@@ -12,6 +12,7 @@ const LANES_TOP = AXIS + 22;  // leaves a row for cluster-wide events below the 
 const LEAST_NODE_HEIGHT = 48;
 const LEAST_SESSION_HEIGHT = 42;
 const BOX_HEIGHT = 21;
+const ROW_HEIGHT = 24;  // for each further row of a session's overlapping operations
 
 export class Picture {
   /** @param {HTMLCanvasElement} canvas @param {import('./run.js').Run} run */
@@ -28,6 +29,8 @@ export class Picture {
     this.event = NONE;  // the selected event
     this.operation = NONE;
     this.cursor = NONE;  // the time that is selected
+    /** @type {[operation: number, box: import('./labels.js').Area][]} the boxes on the canvas, the topmost last */
+    this.drawnBoxes = [];
     this.labels = new Labels(this.context);
     this.layer = new Layer();  // caches the drawn messages
     this.drawnCount = 0;  // the message count that `layer` was drawn for
@@ -45,6 +48,7 @@ export class Picture {
     this.width = this.height = this.gutter = this.room = this.ratio = this.pixel = 1;
     this.nodeHeight = this.sessionHeight = this.sessionsTop = this.outOfView = 0;
     this.showsStates = false;
+    this.hasRowsOutOfView = false;
     this.laneTop = new Float64Array(run.lanes.length);
   }
 
@@ -90,18 +94,26 @@ export class Picture {
     // The nodes' height does not depend on which sessions are in view, so it is stable while panning.
     const room = this.height - LANES_TOP;
     const count = this.shown.onlyProblem ? this.shown.involved.length : this.sessions.length;
-    const forNodes = room - Math.min(count * 72, room * 0.55);
+    const forNodes = room - Math.min(count * 72 + this.heightOfRows(this.sessions), room * 0.55);
     this.nodeHeight = run.nodes && Math.floor(Math.max(LEAST_NODE_HEIGHT, Math.min(140, forNodes / run.nodes)));
     this.sessionsTop = LANES_TOP + run.nodes * this.nodeHeight;
     const sessions = this.chooseSessions();
-    const rest = this.height - this.sessionsTop - 16;
+    const rest = this.height - this.sessionsTop - 16 - this.heightOfRows(sessions);
     this.sessionHeight = Math.floor(Math.max(LEAST_SESSION_HEIGHT, Math.min(84, rest / Math.max(1, sessions.length))));
     this.top = Math.max(0, Math.min(this.top, sessions.length * this.sessionHeight - rest));
     this.laneTop.fill(-1e6);
     for (let node = 0; node < run.nodes; ++node) this.laneTop[node] = LANES_TOP + node * this.nodeHeight;
-    sessions.forEach((lane, row) => { this.laneTop[lane] = this.sessionsTop + row * this.sessionHeight - this.top; });
+    let top = this.sessionsTop - this.top;
+    for (const lane of sessions) {
+      this.laneTop[lane] = top;
+      top += this.sessionHeight + this.heightOfRows([lane]);
+    }
     this.outOfView = sessions.filter((lane) => this.hidden(lane)).length;
+    this.hasRowsOutOfView = sessions.some((lane) => this.hiddenRow(lane, 0) || this.hiddenRow(lane, run.lastRows[lane]));
   }
+
+  /** Returns the height that the lanes need for their rows after the first. @param {number[]} lanes */
+  heightOfRows(lanes) { return lanes.reduce((sum, lane) => sum + this.run.lastRows[lane] * ROW_HEIGHT, 0); }
 
   // Returns the session lanes to draw: those in the selected violation, then (unless `onlyProblem`) the others. With
   // more than 8 sessions, omits others that are idle in the view and not selected.
@@ -130,10 +142,22 @@ export class Picture {
    * Returns the y of the lane's horizontal line, on which message arrows begin and end.
    * @param {number} lane
    */
-  wire(lane) { return lane === NONE ? AXIS + 11 : Math.round(this.laneTop[lane]) + (this.isNode(lane) ? 24.5 : 18.5); }
+  wire(lane) { return lane === NONE ? AXIS + 11 : Math.round(this.visibleTop(lane)) + (this.isNode(lane) ? 24.5 : 18.5); }
+  /** A session's name and line stay in view while its rows scroll. @param {number} lane */
+  visibleTop(lane) {
+    const top = this.laneTop[lane];
+    return this.isNode(lane) ? top : Math.max(top, Math.min(this.sessionsTop, top + this.run.lastRows[lane] * ROW_HEIGHT));
+  }
+  /** @param {number} lane @param {number} row */
+  rowTop(lane, row) { return Math.round(this.laneTop[lane]) + 18.5 + row * ROW_HEIGHT; }
+  /** @param {number} lane @param {number} row */
+  hiddenRow(lane, row) {
+    const top = this.rowTop(lane, row);
+    return this.hidden(lane) || top < this.wire(lane) || top + BOX_HEIGHT > this.height - 14;
+  }
   /** @param {number} lane */
   hidden(lane) {
-    return !this.isNode(lane) && (this.laneTop[lane] < this.sessionsTop - 10 || this.wire(lane) + BOX_HEIGHT > this.height - 14);
+    return !this.isNode(lane) && (this.visibleTop(lane) < this.sessionsTop - 10 || this.wire(lane) + BOX_HEIGHT > this.height - 14);
   }
 
   /**
@@ -153,9 +177,9 @@ export class Picture {
    * @param {number} i
    */
   box(i) {
-    const {at, took, lane} = this.run.operations;
+    const {at, took, lane, row} = this.run.operations;
     const left = this.column(this.shown.begins[i]);
-    const top = this.wire(lane[i]);
+    const top = this.rowTop(lane[i], row[i]);
     let right = this.column(this.shown.ends[i]);
     if (took[i] < 0) {
       const own = this.run.operationsOf[lane[i]].at;
@@ -209,17 +233,19 @@ export class Picture {
 
   /** @param {(operation: number) => void} visit */
   visibleOperations(visit) {
-    for (const lane of this.sessions) if (!this.hidden(lane)) this.operationsInView(lane).forEach(visit);
+    const {row} = this.run.operations;
+    for (const lane of this.sessions) {
+      if (!this.hidden(lane)) for (const i of this.operationsInView(lane)) if (!this.hiddenRow(lane, row[i])) visit(i);
+    }
   }
 
   /** Returns the operation or event at the point (x, y). @param {number} x @param {number} y */
   at(x, y) {
-    let operation = NONE;
-    this.visibleOperations((i) => {
-      const {left, right, top, bottom} = this.box(i);
-      if (x >= left - 2 && x <= right + 2 && y >= top && y <= bottom) operation = i;
-    });
-    if (operation !== NONE) return {operation, event: NONE};
+    const topmostFirst = [...this.drawnBoxes].reverse();
+    for (const margin of x < this.gutter ? [] : [0, 2]) {
+      const hit = topmostFirst.find(([, box]) => x >= box.left - margin && x <= box.right + margin && y >= box.top && y <= box.bottom);
+      if (hit) return {operation: hit[0], event: NONE};
+    }
     let event = NONE;
     let nearest = 8;
     this.visible((i) => {
@@ -238,6 +264,7 @@ export class Picture {
     this.layOut();
     const {context, labels} = this;
     this.colours.clear();
+    this.drawnBoxes = [];
     labels.clear();
     context.fillStyle = this.colour('--paper');
     context.fillRect(0, 0, this.width, this.height);

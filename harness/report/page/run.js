@@ -34,6 +34,7 @@ export class Run {
     /** @type {string} */ this.source = data.source;
     /** @type {string} */ this.leftOut = data.leftOut;
     /** @type {boolean} */ this.hasTimes = data.hasTimes;
+    /** @type {boolean} */ this.hasReplies = data.hasReplies;
     /** @type {number} */ this.nodes = data.nodes;
     /** @type {number} */ this.services = data.services; // how many of the last nodes are services
     /** @type {string[]} */ this.lanes = data.lanes;
@@ -41,7 +42,8 @@ export class Run {
     /** @type {[lane: number, from: number, to: number, text: string][]} */ this.bands = data.bands;
     /** @type {Problem[]} */ this.problems = data.problems;
     /** @type {Record<string, string[]>} */
-    this.words = {text: data.events.textWords, asked: data.operations.askedWords, answered: data.operations.answeredWords};
+    this.words = {text: data.events.textWords};
+    for (const name of ['asked', 'answered', 'service', 'serviceLabel']) this.words[name] = data.operations[name + 'Words'];
     const events = this.events = columnsOf(data.events);
     const operations = this.operations = columnsOf(data.operations);
     const states = this.states = columnsOf(data.states);
@@ -61,6 +63,8 @@ export class Run {
     this.longestOperation = operations.took.reduce((a, b) => Math.max(a, b), 0);
 
     this.operationsOf = ofEachLane(this.lanes, operations);
+    // Operations of one session that overlap have different rows.
+    this.lastRows = this.operationsOf.map(({rows}) => rows.reduce((last, i) => Math.max(last, operations.row[i]), 0));
     /** @type {Set<number>} the reply events of operations that took no time */
     this.instantAnswers = new Set();
     operations.took.forEach((took, i) => {
@@ -146,14 +150,20 @@ export const eventText = (run, i) => textOf(run, run.events, 'text', i);
 export const asked = (run, i) => textOf(run, run.operations, 'asked', i);
 /** @type {(run: Run, operation: number) => string} */
 export const answered = (run, i) => textOf(run, run.operations, 'answered', i);
+/** Says who served a read, after what wait, and why. @type {(run: Run, operation: number) => string} */
+export const service = (run, i) => textOf(run, run.operations, 'service', i);
+/** Is '' unless the read waited or was redirected. @type {(run: Run, operation: number) => string} */
+export const serviceLabel = (run, i) => textOf(run, run.operations, 'serviceLabel', i);
 
 /** Returns alternative labels for an operation, from longest to shortest. @param {Run} run @param {number} i */
 export function wordsOf(run, i) {
   const question = asked(run, i);
-  const answer = run.operations.outcome[i] === OPEN ? 'no answer' : answered(run, i);
+  const answer = run.operations.outcome[i] === OPEN && run.hasReplies ? 'no answer' : answered(run, i);
   // If an error's text was truncated, show only its code; the details panel has the text.
   const brief = /^error \d+/.exec(answer)?.[0] ?? answer;
   const answers = answer ? [answer.includes('…') ? brief : answer, brief] : [];
+  const label = serviceLabel(run, i);
+  if (label) answers.unshift(...answers.map((one) => `${one} (${label})`));
   return [...new Set([...answers.map((one) => `${question} → ${one}`), question, question.split(' ')[0]])];
 }
 

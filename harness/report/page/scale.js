@@ -1,5 +1,5 @@
 // Maps each time to a position ("place") on the horizontal axis. One unit is meant to be about one pixel.
-import {NONE, drawnEndOf, firstFrom, tookOf, wordsOf} from './run.js';
+import {NONE, drawnEndOf, firstFrom, serviceLabel, tookOf, wordsOf} from './run.js';
 
 // An idle interval at least this long is compressed to a fixed width, as in timeline.cc for SVG.
 const IDLE_US = 20_000;
@@ -75,7 +75,7 @@ export function foldedScale(run, events, operations) {
     const last = firstFrom(moments, drawnEndOf(run, operation));
     // Leave a gap before the operation, to separate it from the previous reply.
     if (first > 1) places[first - 1] = Math.max(places[first - 1], 12);
-    const most = 240;
+    const most = serviceLabel(run, operation) ? 360 : 240;
     let width = 0;
     for (let i = first; i <= last && width < most; ++i) width += places[i];
     if (width >= most) return;

@@ -70,14 +70,17 @@ export function pan(part) {
   look(picture.left + by, picture.right + by);
 }
 
-/** Moves so that this time and this lane are in view. @param {number} time @param {number} lane */
-function reveal(time, lane) {
+/**
+ * Moves so that this time and this row of the lane are in view.
+ * @param {number} time @param {number} lane @param {number} row
+ */
+export function reveal(time, lane, row = 0) {
   const place = picture.scale.place(time);
   const span = picture.right - picture.left;
   if (place < picture.left + span * 0.01 || place > picture.right - span * 0.02) look(place - span / 2, place + span / 2);
   picture.layOut();
-  if (!picture.hidden(lane)) return;
-  picture.top += picture.laneTop[lane] - picture.sessionsTop;
+  if (picture.isNode(lane) || !picture.hiddenRow(lane, row)) return;
+  picture.top += picture.rowTop(lane, row) - picture.rowTop(lane, 0) + picture.laneTop[lane] - picture.sessionsTop;
 }
 
 /** Applies a filter change, keeping the same time range in view. @param {() => void} change */
@@ -96,14 +99,15 @@ export function filter(change) {
 export function selectEvent(event) {
   if (event === NONE) return;
   const {at, from, to} = run.events;
-  select(event, operationOf(run, event), at[event]);
-  reveal(at[event], Math.max(from[event], to[event]));
+  const operation = operationOf(run, event);
+  select(event, operation, at[event]);
+  reveal(at[event], Math.max(from[event], to[event]), run.operations.row[operation]);
 }
 
 /** @param {number} operation */
 export function selectOperation(operation) {
   select(NONE, operation, endOf(run, operation));
-  reveal(picture.cursor, run.operations.lane[operation]);
+  reveal(picture.cursor, run.operations.lane[operation], run.operations.row[operation]);
 }
 
 /** @param {number} event @param {number} operation @param {number} cursor */
