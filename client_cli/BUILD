@@ -170,6 +170,7 @@ bundled_library(
         "//common/text:files",
         "//common/text:spelling",
         "//protocol:codec",
+        "//protocol/health",
         "//protocol/replica_tree",
         "//third_party:absl",
     ],

@@ -333,7 +333,7 @@ template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, StatusOk> status) {
   auto& [node, cluster, role, unlisted, term, leader, last_index, commit_index, applied_index,
          peers, uptime_ms, rejected_messages, snapshot_index, diverged, awaits, learner, version,
-         level, knows_level, data_bytes, max_data_bytes, certificates] = status;
+         level, knows_level, data_bytes, max_data_bytes, certificates, disk_full] = status;
   visit.Name("node_id", node.id);
   visit.Identity("incarnation", node.incarnation);
   visit.IdentityOrNull("cluster", cluster);
@@ -372,6 +372,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, StatusOk> status) {
       visit.Count("max_data_bytes", max_data_bytes);
     }
     if (visit.Has("certificates", !certificates.empty())) visit.Rows("certificates", certificates);
+    DescribeFlag(visit, "disk_full", disk_full);
   }
 }
 

@@ -377,6 +377,7 @@ struct StatusOk {
   uint64_t max_data_bytes = 0;
   // The certificate expiries of the ports that use TLS. The I/O layer fills them in.
   std::vector<CertificateStatus> certificates;
+  bool disk_full = false;  // the disk has no room for log entries
   bool operator==(const StatusOk&) const = default;
 };
 

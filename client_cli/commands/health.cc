@@ -48,7 +48,7 @@ std::vector<Probe> MembersWithoutReports(const std::vector<Probe>& probes) {
   std::vector<Probe> missing;
   for (const protocol::MemberState& member : informed->members->members) {
     const Probe* const probe = ProbeOf(member, probes);
-    const std::string problem = probe == nullptr ? kMemberHasNoEndpoint : probe->problem;
+    const std::string problem = probe == nullptr ? protocol::kMemberHasNoEndpoint : probe->problem;
     if (!problem.empty()) missing.push_back({.name = member.node, .problem = problem});
   }
   return missing;

@@ -1,91 +1,17 @@
-// Decides from the nodes' replies whether a cluster is healthy.
+// Renders a cluster's health as a table, or as JSON.
 #ifndef TIDEMARK_CLIENT_CLI_OUTPUT_HEALTH_H_
 #define TIDEMARK_CLIENT_CLI_OUTPUT_HEALTH_H_
 
-#include <cstddef>
-#include <cstdint>
-#include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
 #include "common/json/json.h"
-#include "protocol/requests.h"
+#include "protocol/health/health.h"
 
 namespace tidemark::cli {
 
-// The problem of a member that none of the endpoints belongs to.
-inline constexpr char kMemberHasNoEndpoint[] =
-    "the client has no address for this member; add one to --connect";
-
-// One endpoint's replies to the health queries.
-struct Probe {
-  std::string name;  // the node's name, or the endpoint's address if that is unknown
-  std::optional<protocol::StatusOk> status = {};
-  std::optional<protocol::MembersOk> members = {};
-  std::string problem = {};  // why the node failed the command's request; empty on success
-  bool refuses = false;      // the node seems up, but rejects this client, as for a missing token
-  bool removed = false;      // the node knows that the cluster has removed or replaced it
-  bool denied = false;       // `problem` is that this client lacks the right to read
-};
-
-// Returns the probe with the newest member list, or null. Considers only one cluster: that of the
-// first node with a list, or else of the first read replica with one.
-const Probe* NewestMembersView(const std::vector<Probe>& probes);
-// Returns the sorted ids of the clusters to which the probed members belong.
-std::vector<ClusterId> ClustersOfMembers(const std::vector<Probe>& probes);
-// Returns the probes without those that belong to another cluster.
-std::vector<Probe> ProbesFor(ClusterId cluster, std::vector<Probe> probes);
-// Whether the probed node is an old machine that had `member`'s name. Such a node was removed from
-// the cluster, or lists itself at another address than `member`'s.
-bool IsFormerMachine(const Probe& probe, const protocol::MemberState& member);
-// Returns the probe of the endpoint that best matches this member, or null if there is none.
-const Probe* ProbeOf(const protocol::MemberState& member, const std::vector<Probe>& probes);
-
-struct Health {
-  struct Node {
-    std::string name;
-    std::optional<MemberRole> role;  // nullopt if the node is not a member
-    std::string problem;             // empty if the node is ready
-    bool is_replica = false;
-    bool leads = false;
-    bool is_unknown = false;  // this client could not check the node
-    ClusterId cluster = {};   // set only if there are several `clusters`
-  };
-  // Nodes of the cluster `replaced` are fenced, because the cluster `successor` was forced.
-  struct Fence {
-    std::string replaced;
-    std::string successor;
-    auto operator<=>(const Fence&) const = default;
-  };
-  std::vector<Node> nodes;
-  std::set<Fence> fences;
-  // The clusters of the probed members, if there are several; otherwise empty. With several, each
-  // node is checked within its own cluster, all voters are counted together, and no leader is
-  // named.
-  std::vector<ClusterId> clusters;
-  std::string leader;
-  size_t voters = 0;
-  size_t ready_voters = 0;
-  bool serves = false;    // some member is ready, or `through_replica` is set
-  bool healthy = false;   // all members are ready, and no endpoint is in another cluster
-  bool changing = false;  // a membership change is in progress
-  // Whether health was inferred from a linearizable read at a read replica, because this client
-  // could check no member. Then `healthy` means only that no member is known to be down.
-  bool through_replica = false;
-  uint64_t data_bytes = 0;
-  uint64_t max_data_bytes = 0;  // zero: there is no limit
-  std::vector<std::string> certificate_warnings;
-  // A voter that could not restart, because its certificate has expired. Empty if there is none.
-  std::string unable_to_return;
-
-  // Whether any one node can be stopped without losing the majority, and could start again.
-  bool may_stop() const {
-    return clusters.empty() && !changing && unable_to_return.empty() &&
-           ready_voters > voters / 2 + 1;
-  }
-};
-Health JudgeHealth(const std::vector<Probe>& probes);
+using protocol::Health;
+using protocol::Probe;
 
 std::string RenderHealth(const Health& health);
 std::vector<json::Json::Member> HealthAsJson(const Health& health);

@@ -56,6 +56,23 @@ TEST(Health, NoNodeMayStopWhileOneDoesNotCountOrTheMembersChange) {
   EXPECT_FALSE(JudgeHealth(changing).may_stop());
 }
 
+TEST(Health, AFullDiskDegradesTheClusterAlthoughReadsAreServed) {
+  std::vector<Probe> probes = ProbesOf(3);
+  probes[2].status->disk_full = true;
+  EXPECT_EQ(
+      RenderHealth(JudgeHealth(probes)),
+      "n1  voter  ready\nn2  voter  ready\nn3  voter  ready, but its disk is full\n"
+      "degraded: the disk of n3 is full; 3 of 3 voters are ready; one node may be stopped now");
+  probes[1].status->disk_full = true;
+  probes[1].problem = "no answer";
+  const Health health = JudgeHealth(probes);
+  EXPECT_FALSE(health.healthy);
+  EXPECT_THAT(
+      RenderHealth(health),
+      testing::AllOf(testing::HasSubstr("n2  voter  not ready: its disk is full; no answer"),
+                     testing::HasSubstr("degraded: the disks of n2, n3 are full; 2 of 3")));
+}
+
 // Forces a cluster of its own on the node.
 void Force(Probe* probe) {
   probe->status->cluster = ClusterId(8);
@@ -72,10 +89,8 @@ void Fence(Probe* probe) {
 constexpr char kWaysOut[] =
     "To move a fenced node to the new cluster, start it with --join=00000008 and add it as a "
     "member.\n"
-    "If the new cluster is a mistake, a fenced node resumes as soon as it reaches a member that "
-    "has had a leader.\n"
-    "If no member has, stop the nodes of cluster 00000008 and then restart those of cluster "
-    "00000007.\n";
+    "If the new cluster is a mistake, stop the nodes of cluster 00000008 and then restart those "
+    "of cluster 00000007.\n";
 
 TEST(Health, FencedNodesGetBothWaysOutAndNoAdviceAgainstARestart) {
   std::vector<Probe> probes = ProbesOf(3);
