@@ -54,6 +54,7 @@ bundled_library(
         "//node/server:interface",
         "//protocol",
         "//protocol:codec",
+        "//protocol/health",
         "//protocol/replica_tree",
         "//third_party:absl",
     ],

@@ -1,9 +1,10 @@
-// Shows the metrics of all members, which the node that serves this page collects (monitor.h). A read replica serves
-// only its own metrics. The table of replicas comes from /v1/replicas. Text from a node is inserted only as plain text,
-// never as HTML.
+// Shows the metrics of all members and the verdict on their health, which come from the node that serves this page
+// (cluster_view.h). A read replica serves only its own metrics. The table of replicas comes from /v1/replicas. Text
+// from a node is inserted only as plain text, never as HTML.
 
 /** @typedef {{name: string, labels: Record<string, string>, value: number}} Sample */
-/** @typedef {{node: string, silent_ms: number, metrics: string, voter: boolean, not_ready?: string}} Member */
+/** @typedef {{node: string, silent?: boolean, silent_ms: number, metrics: string, not_ready: string}} Member */
+/** @typedef {{node: string, members: Member[], state?: string, verdict?: string, advice?: string[]}} Cluster */
 /** @typedef {{reads_per_second: number, forwarded_per_second: number}} Rates */
 /**
  * @typedef {Rates & {name: string, upstream: string, tier: number, prefix: string, state: string, lag: number,
@@ -12,8 +13,9 @@
 /** @typedef {{replicas: Replica[], unlisted: Rates & {replicas: number}, unanswered: string[]}} Fleet */
 
 const POLL_MS = 1000;
-const SILENT_MS = 2500; // a round trip may take a second
-const STARTUP_POLLS = 4; // this many polls take about SILENT_MS
+const STARTUP_POLLS = 4; // after this many polls, each member has answered or counts as silent
+const LISTED_MS = 120_000; // how long a silent replica stays in the list
+const TOKEN_ITEM = "tidemark access token";
 const WINDOW_S = 5;
 const POINTS = 61;
 
@@ -70,9 +72,10 @@ class Recent {
 
   /** @param {Metrics} metrics */
   add(metrics) {
-    if (metrics.time < (this.seen[0]?.time ?? 0)) this.seen = []; // the node was restarted
+    if (metrics.time < (this.last?.time ?? 0)) this.seen = []; // the node was restarted
     if (metrics.time > (this.last?.time ?? 0)) this.seen.push(metrics);
-    while (this.seen.length > 2 && metrics.time - this.seen[1].time >= WINDOW_S) this.seen.shift();
+    // The polls are a little over a second apart.
+    this.seen = this.seen.filter(({ time }) => metrics.time - time <= WINDOW_S + 0.5);
   }
 
   get last() {
@@ -105,6 +108,9 @@ class Recent {
 const total = (values) => values.reduce((sum, value) => sum + value, 0);
 /** @param {number} value */
 const number = (value) => value.toLocaleString("en", { maximumFractionDigits: value < 10 ? 1 : 0 });
+
+/** @param {string} text */
+const capitalized = (text) => text.replace(/^(it|its|the|there)\b/, (word) => word[0].toUpperCase() + word.slice(1));
 
 /** @param {number} bytes */
 function size(bytes) {
@@ -143,35 +149,23 @@ let nodes = new Map();
 const rates = [];
 let polls = 0;
 let token = "";
+/** @type {number | undefined} when the figures on the page arrived */
+let drawnAt;
 /** @type {Fleet} */
 const NO_FLEET = { replicas: [], unlisted: { replicas: 0, reads_per_second: 0, forwarded_per_second: 0 }, unanswered: [] };
 let fleet = NO_FLEET;
+let fleetAt = 0;
 let whyNoFleet = "";
 let awaitsFleet = false;
-
-/**
- * Returns why a member cannot serve reads, or "" if no problem is known.
- * @param {Member} member
- * @param {Metrics | undefined} metrics
- */
-function whyNotReady(member, metrics) {
-  if (member.silent_ms >= SILENT_MS) return `No answer for at least ${duration(member.silent_ms)}`;
-  if (!metrics) return "";
-  if (metrics.role === "replica") return member.not_ready ?? "";
-  if (metrics.sum("removed")) return "It was removed from the cluster";
-  if (metrics.sum("diverged")) return "Its state may differ, so it serves nothing";
-  if (!metrics.all("info")[0]?.labels.cluster_id) return "It has no cluster yet. A new one needs --bootstrap at all nodes";
-  if (!metrics.sum("has_leader")) return "It knows no leader";
-  return member.voter && metrics.role === "learner" ? "It has yet to catch up, and has no vote until then" : "";
-}
 
 /**
  * @param {Member} member
  * @param {Metrics | undefined} metrics
  */
 function troubleOf(member, metrics) {
+  const silence = member.silent_ms < 1000 ? "No answer" : `No answer for at least ${duration(member.silent_ms)}`;
   return [
-    whyNotReady(member, metrics),
+    member.silent ? silence : capitalized(member.not_ready),
     metrics?.sum("disk_full") && "Its disk is full",
     metrics?.sum("reload_failed") && "It cannot reload its certificates or access tokens: see its log",
   ].filter(Boolean).join(". ");
@@ -189,25 +183,12 @@ function sayVerdict(state, text, warning = "") {
   say("#verdict strong", warning);
 }
 
-/**
- * Shows whether the cluster is healthy, degraded or unavailable, like the `health` command.
- * @param {{member: Member, metrics: Metrics | undefined}[]} all
- */
-function drawVerdict(all) {
-  // Show no verdict at first: when the page opens, the other members' metrics have not arrived yet.
-  const isPending = all.some(({ member, metrics }) => !metrics && member.silent_ms < SILENT_MS);
-  if (isPending && polls < STARTUP_POLLS) return sayVerdict("", "");
-  const notReady = all.filter(({ member, metrics }) => !metrics || whyNotReady(member, metrics)).map(({ member }) => member);
-  const voters = all.filter(({ member }) => member.voter).length;
-  const readyVoters = voters - notReady.filter(({ voter }) => voter).length;
-  const state = notReady.length === 0 ? "healthy" : notReady.length < all.length ? "degraded" : "unavailable";
-  const count = voters ? `${readyVoters} of ${voters} ${voters === 1 ? "voter is" : "voters are"} ready` : "no voters are known yet";
-  const names = notReady.length ? `; not ready: ${notReady.map(({ node }) => node).join(", ")}` : "";
-  const troubles = ["silent", "stale"].flatMap((trouble) => {
+/** Returns the counts of the replicas that are silent or stale, to be appended to the verdict. */
+function fleetWarning() {
+  return ["silent", "stale"].flatMap((trouble) => {
     const { length } = fleet.replicas.filter((replica) => replica.state === trouble);
     return length ? `; ${number(length)} read ${length === 1 ? "replica is" : "replicas are"} ${trouble}` : [];
-  });
-  sayVerdict(state, `${state}: ${count}${names}`, troubles.join(""));
+  }).join("");
 }
 
 /**
@@ -220,7 +201,8 @@ function drawReplica(member, metrics) {
   const [age] = metrics.all("replica_age_seconds");
   const state = member.not_ready ? "unavailable" : upstream ? "healthy" : "degraded";
   sayVerdict(state, `${member.not_ready ? "not ready" : "ready"}: ${upstream ? `fed by ${upstream}` : "no upstream feeds this replica"}`);
-  say("#age", age ? `${number(age.value)} s` : "unknown");
+  // The age is an upper bound, so round it up.
+  say("#age", age ? `${number(age.value < 10 ? Math.max(1, Math.ceil(10 * age.value)) / 10 : Math.ceil(age.value))} s` : "unknown");
 }
 
 /**
@@ -261,12 +243,14 @@ function drawShares(card, recent) {
 function drawNode(member, { recent, card }, leader) {
   const metrics = recent.last;
   const ofPeer = (/** @type {string} */ name) => leader?.all(name).find(({ labels }) => labels.peer === member.node);
-  const isKnown = leader && (leader === metrics || ofPeer("peer_silence_seconds") || ofPeer("peer_match_index"));
+  // A new leader has no match index for a member that has not answered it yet, and so does not know its lag.
+  const isKnown = leader && (leader === metrics || ofPeer("peer_match_index"));
+  const role = !metrics || (metrics.role === "leader" && metrics !== leader) ? "unknown" : metrics.role;
   say(".name", member.node, card);
-  say(".role", metrics?.role ?? "unknown", card);
-  find(".role", card).dataset.role = metrics?.role;
+  say(".role", role, card);
+  find(".role", card).dataset.role = role;
   // If a member hangs with its connection open, only the leader can tell how long it has been silent.
-  const silenceAtLeader = member.silent_ms >= SILENT_MS ? 1000 * (ofPeer("peer_silence_seconds")?.value ?? 0) : 0;
+  const silenceAtLeader = member.silent ? 1000 * (ofPeer("peer_silence_seconds")?.value ?? 0) : 0;
   say(".trouble", troubleOf({ ...member, silent_ms: Math.max(member.silent_ms, silenceAtLeader) }, metrics), card);
   say(".term", metrics ? number(metrics.sum("term")) : "–", card);
   say(".applied", metrics ? number(metrics.sum("applied_index")) : "–", card);
@@ -305,12 +289,12 @@ function drawFleet(isFeeding) {
     row.cells[0].style.paddingLeft = `${Math.min(replica.tier - 1, 8)}rem`;
   }
   say("#missing", [
-    whyNoFleet || (replicas.length === 0 && "No replica has sent a report."),
+    whyNoFleet || (replicas.length + unanswered.length === 0 && "No replica has sent a report."),
     unlisted.replicas && `There are ${number(unlisted.replicas)} more, with ${number(unlisted.reads_per_second)} reads a second.`,
     unanswered.length && `No reports have come from ${unanswered.join(", ")}.`,
   ].filter(Boolean).join(" "));
   find("#replicas").hidden = replicas.length === 0;
-  find("#fleet").hidden = !isFeeding && replicasBelow().length === 0;
+  find("#fleet").hidden = !isFeeding && replicasBelow().length + unanswered.length === 0;
 }
 
 /** Returns the replicas in the fleet, except the replica that serves this page, which lists itself too. */
@@ -327,50 +311,62 @@ function drawTotals(all) {
   // A rate needs two samples. Wait until every node has them, or the curve would start falsely low.
   const measured = all.filter(({ seen }) => seen.length > 1).length;
   const isComplete = measured === all.length && (fleet !== NO_FLEET || whyNoFleet !== "");
-  if (isComplete || (measured > 0 && polls > STARTUP_POLLS)) {
+  const isMeasured = isComplete || (measured > 0 && polls > STARTUP_POLLS);
+  if (isMeasured) {
     rates.push({ reads: total([...all.map((one) => one.rate(READS)), ...ofReplicas]), writes: total(all.map((one) => one.rate(WRITES))) });
   }
   if (rates.length > POINTS) rates.shift();
   for (const kind of /** @type {const} */ (["reads", "writes"])) {
     const values = rates.map((rate) => rate[kind]);
     const top = Math.max(1, ...values);
-    say(`#${kind}`, values.length ? number(values[values.length - 1]) : "–");
+    say(`#${kind}`, isMeasured ? number(values[values.length - 1]) : "–");
     const points = values.map((value, i) => `${(60 * i) / Math.max(1, values.length - 1)},${20 - (20 * value) / top}`);
     find(`#${kind}-line`).setAttribute("points", points.join(" "));
   }
   say("#prevented", number(total(all.map((one) => one.last?.sum("stale_reads_prevented_total") ?? 0))));
 }
 
-/** @param {{node: string, members: Member[]}} cluster */
-function draw({ node: self, members }) {
+/** @param {Cluster} cluster */
+function draw({ node: self, members, state = "", verdict = "", advice = [] }) {
   polls += 1;
   const before = nodes;
   nodes = new Map();
   const shown = members.map((member) => {
     const template = /** @type {HTMLTemplateElement} */ (find("#node"));
     const node = before.get(member.node) ?? { recent: new Recent(), card: find("article", document.importNode(template.content, true)) };
-    if (member.silent_ms >= SILENT_MS) node.recent = new Recent();
-    else if (member.metrics) node.recent.add(new Metrics(member.metrics));
+    if (member.metrics) node.recent.add(new Metrics(member.metrics));
+    else node.recent = new Recent();
     nodes.set(member.node, node);
     return { member, node };
   });
   const latest = shown.flatMap(({ node }) => node.recent.last ?? []);
-  // Pick the leader with the highest term: a partitioned old leader may still report that it leads.
-  const [leader] = latest.filter(({ role }) => role === "leader").sort((a, b) => b.sum("term") - a.sum("term"));
+  // A former leader may not know yet that the others have gone on to a later term.
+  const term = Math.max(...latest.map((metrics) => metrics.sum("term")));
+  const leader = latest.find((metrics) => metrics.role === "leader" && metrics.sum("term") === term);
   for (const { member, node } of shown) drawNode(member, node, leader);
   if (JSON.stringify([...before.keys()]) !== JSON.stringify([...nodes.keys()])) {
     find("#nodes").replaceChildren(...shown.map(({ node }) => node.card));
   }
-  drawTotals(shown.filter(({ member }) => member.silent_ms < SILENT_MS).map(({ node }) => node.recent));
+  drawTotals(shown.filter(({ member }) => !member.silent).map(({ node }) => node.recent));
   drawFleet(latest.some((metrics) => metrics.sum("subscribers") > 0));
   const own = nodes.get(self)?.recent.last;
   find("main").classList.toggle("replica", own?.role === "replica");
   if (own?.role === "replica") drawReplica(members[0], own);
-  else drawVerdict(shown.map(({ member, node }) => ({ member, metrics: node.recent.last })));
+  else sayVerdict(state, verdict, fleetWarning());
+  say("#advice", advice.join("\n"));
   const { cluster_id: cluster = "", version = "" } = own?.all("info")[0]?.labels ?? {};
   say("#about", `${cluster ? `cluster ${cluster}` : "no cluster"}, seen from ${self}, release ${version}`);
   say("#keys", number((leader ?? own)?.sum("keys") ?? 0));
   say("#bytes", size((leader ?? own)?.sum("state_bytes") ?? 0));
+}
+
+/** Returns the storage that ends with this tab, unless the browser blocks it, as it does where cookies are forbidden. */
+function tabStorage() {
+  try {
+    return sessionStorage;
+  } catch {
+    return undefined;
+  }
 }
 
 /** Resolves when the user has entered an access token. */
@@ -381,13 +377,28 @@ async function askForToken() {
   input.focus();
   await new Promise((resolve) => find("#login").addEventListener("submit", resolve, { once: true }));
   // Replace everything but printable ASCII, so that the token is valid in an HTTP header.
-  token = input.value.trim().replace(/[^!-~]/g, "?");
+  token = input.value.trim().replace(/[^!-~]/g, "?") || "?";
   input.value = "";
   find("#login").hidden = true;
 }
 
 /** @param {string} path */
 const get = (path) => fetch(path, { headers: token ? { Authorization: `Bearer ${token}` } : {}, signal: AbortSignal.timeout(5 * POLL_MS) });
+
+/**
+ * Returns the replicas of the previous list whose reports came through a member that no longer answers, as silent ones.
+ * @param {Fleet} reported
+ */
+function replicasCutOff({ replicas, unanswered }) {
+  const listed = new Set(replicas.map(({ name }) => name));
+  let member = "";
+  return fleet.replicas.flatMap((replica) => {
+    if (replica.tier === 1) member = replica.upstream; // each replica is followed by those below it
+    const ago = replica.reported_ms_ago + performance.now() - fleetAt;
+    const isCutOff = unanswered.includes(member) && !listed.has(replica.name) && ago < LISTED_MS;
+    return isCutOff ? [{ ...replica, state: "silent", reported_ms_ago: ago }] : [];
+  });
+}
 
 /** Fetches the list of read replicas. The page does not await this, because a silent member delays it. */
 async function refreshFleet() {
@@ -396,7 +407,9 @@ async function refreshFleet() {
   try {
     const response = await get("v1/replicas");
     if (!response.ok) throw Error(response.status === 403 ? "this access token may not read all keys" : `status ${response.status}`);
-    fleet = await response.json();
+    const reported = await response.json();
+    fleet = { ...reported, replicas: [...reported.replicas, ...replicasCutOff(reported)] };
+    fleetAt = performance.now();
     whyNoFleet = "";
   } catch (error) {
     fleet = NO_FLEET;
@@ -410,29 +423,47 @@ async function refresh() {
   const response = await get("live.json");
   if (response.status === 401 || response.status === 403) {
     say("#problem", token ? "The node does not accept this access token." : "");
+    tabStorage()?.removeItem(TOKEN_ITEM);
     await askForToken();
     return 0;
   }
   if (!response.ok) throw Error(`status ${response.status}`);
-  draw(await response.json());
+  if (token) tabStorage()?.setItem(TOKEN_ITEM, token);
+  /** @type {Cluster} */
+  const cluster = await response.json();
   refreshFleet();
+  // The first responses only trigger the collection of the other members' answers. Old figures stay grey until then.
+  const isPending = cluster.verdict === "";
+  if (isPending && find("main").classList.contains("old")) return POLL_MS / 3;
+  draw(cluster);
+  drawnAt = Date.now();
   say("#problem", "");
   find("main").hidden = false;
   find("main").classList.remove("old");
-  // Poll again sooner after the first response, which only triggers the collection of the other members' metrics.
-  return polls === 1 ? POLL_MS / 3 : POLL_MS;
+  return isPending || polls === 1 ? POLL_MS / 3 : POLL_MS;
+}
+
+/** Greys the figures, and removes the verdict, until there are new ones. */
+function markAsOld() {
+  sayVerdict("", "");
+  say("#advice", "");
+  find("main").classList.add("old");
+  // The curves have no way to show a gap.
+  rates.length = polls = 0;
 }
 
 async function run() {
   find("#login").addEventListener("submit", (event) => event.preventDefault());
+  token = tabStorage()?.getItem(TOKEN_ITEM) ?? "";
   for (;;) {
     let pause = POLL_MS;
     try {
-      if (!document.hidden) pause = await refresh();
+      if (document.hidden) markAsOld();
+      else pause = await refresh();
     } catch (error) {
-      say("#problem", `This node does not answer (${error instanceof Error ? error.message : error}). The page keeps trying.`);
-      sayVerdict("", "");
-      find("main").classList.add("old");
+      const age = drawnAt === undefined ? "" : ` The figures below are ${duration(Date.now() - drawnAt)} old.`;
+      say("#problem", `This node does not answer (${error instanceof Error ? error.message : error}).${age} The page keeps trying.`);
+      markAsOld();
     }
     await new Promise((resolve) => setTimeout(resolve, pause));
   }

@@ -1,7 +1,9 @@
 #include "node/monitoring/monitor.h"
 
 #include <algorithm>
+#include <ctime>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -16,6 +18,7 @@
 #include "node/net/clients/request_counts.h"
 #include "node/net/http/problem.h"
 #include "node/net/http/translation.h"
+#include "protocol/health/health.h"
 
 namespace tidemark::monitoring {
 namespace {
@@ -92,7 +95,10 @@ void ServeReadiness(const Parts* parts, http::Exchange* exchange, Readiness want
 
 Monitor::Monitor(Parts parts)
     : parts_(std::move(parts)),
-      started_at_(net::Now()),
+      view_{.self = parts_.node->server().node_id(), .started_at = net::Now()},
+      self_check_({.why_no_read = [this] { return WhyNoRead(); },
+                   .run_soon = [this](net::Task task) { parts_.core->Put(std::move(task)); },
+                   .run_after = std::bind_front(&Monitor::RunAfter, this)}),
       replicas_({.other_members = [this] { return OtherMembers(); },
                  .own_reports = [this] { return parts_.node->server().replicas(net::Now()); },
                  .send_note = std::bind_front(&Monitor::SendNote, this),
@@ -111,11 +117,12 @@ void Monitor::AddRoutes(std::vector<http::Route>* routes) {
 void Monitor::ServeCluster(http::Exchange* exchange) {
   parts_.core->Put([this, resume = exchange->Suspend()] {
     const Time now = net::Now();
-    // Use this node's metrics from the previous poll, so that they are as old as the peers'.
-    // Fresher ones could show a follower ahead of its leader.
-    const std::string own = now > asked_at_ + kMaxPause ? "" : own_;
-    AskMembers(now);
-    resume([json = ClusterJson(now, own.empty() ? own_ : own)](http::Exchange* resumed) {
+    if (now >= next_ask_at_) AskMembers(now);
+    for (auto& [member, heard] : view_.members) {
+      if (member != view_.self)
+        heard.disconnected_for = parts_.peers->links().DisconnectedFor(now, member);
+    }
+    resume([json = LivePageJson(view_, now)](http::Exchange* resumed) {
       resumed->Respond(200, http::kJson, json);
     });
   });
@@ -124,7 +131,7 @@ void Monitor::ServeCluster(http::Exchange* exchange) {
 std::string Monitor::MetricsOfCore(Exposition::Form form) const {
   const Time now = net::Now();
   Exposition out(form);
-  ExposeUptime(now - started_at_, &out);
+  ExposeUptime(now - view_.started_at, &out);
   ExposeServer(parts_.node->server(), now, &out);
   parts_.observer->Expose(now, &out);
   ExposeLongestStep(*parts_.longest_step_cpu, &out);
@@ -135,10 +142,15 @@ std::string Monitor::MetricsOfCore(Exposition::Form form) const {
 
 std::vector<NodeId> Monitor::OtherMembers() const {
   const Membership& wanted = parts_.node->server().machine().membership();
+  const raft::Configuration* const configuration =
+      parts_.node->server().raft().log().configuration();
   std::vector<NodeId> members;
   for (const NodeId& peer : parts_.node->server().raft().peer_ids()) {
     // Skip nodes that --cluster names but that have left the cluster.
-    if (wanted.members.empty() || wanted.Find(peer) != nullptr) members.push_back(peer);
+    if (wanted.members.empty() || wanted.Find(peer) != nullptr ||
+        (configuration != nullptr && configuration->Find(peer) != nullptr)) {
+      members.push_back(peer);
+    }
   }
   return members;
 }
@@ -153,48 +165,49 @@ void Monitor::RunAfter(Duration delay, net::Task task) const {
 }
 
 void Monitor::AskMembers(Time now) {
-  if (now < asked_at_ + kBetweenAsks) return;
-  if (now > std::exchange(asked_at_, now) + kMaxPause) heard_.clear();
-  std::map<NodeId, Heard> members;
+  std::map<NodeId, Heard> earlier = std::exchange(view_.members, {});
+  if (now > discard_at_) earlier.clear();
+  next_ask_at_ = now + kBetweenAsks;
+  discard_at_ = now + kMaxPause;
   for (const NodeId& peer : OtherMembers()) {
-    Heard& heard = members[peer] = std::move(heard_[peer]);
+    Heard& heard = view_.members[peer] = std::move(earlier[peer]);
     heard.asked_at = std::min(heard.asked_at, now);
     SendNote(peer, "");
   }
-  heard_ = std::move(members);
-  own_ = MetricsOfCore(Exposition::Form::kTerse);
+  // This node's answer is shown at the next poll, like those of its peers. A fresher one could show
+  // a follower ahead of its leader.
+  Heard& own = view_.members[view_.self] = std::move(earlier[view_.self]);
+  if (own.metrics.empty()) own.metrics = MetricsOfCore(Exposition::Form::kTerse);
+  Answer([this](std::string note) { Hear(view_.self, std::move(note)); });
+}
+
+// Without a leader, a read would wait until its timeout, and delay a shutdown.
+std::string Monitor::WhyNoRead() const {
+  const server::Server& server = parts_.node->server();
+  if (!server.fence_reason().empty()) return server.fence_reason();
+  return server.raft().leader().empty() ? protocol::kKnowsNoLeader : "";
+}
+
+void Monitor::Answer(std::function<void(std::string)> done) {
+  self_check_.Run([this, done = std::move(done)](CheckResult result) {
+    if (auto* const status = std::get_if<protocol::StatusOk>(&result.status)) {
+      status->certificates = parts_.security->CertificatesAt(std::time(nullptr));
+    }
+    done(Concat(MetricsOfCore(Exposition::Form::kTerse), EncodeCheck(result), kOffersReports));
+  });
+}
+
+void Monitor::Hear(const NodeId& member, std::string note) {
+  const auto asked = view_.members.find(member);
+  if (asked == view_.members.end()) return;
+  std::optional<CheckResult> check = TakeCheck(&note);
+  asked->second = {.metrics = ManyLines(note), .check = std::move(check)};
 }
 
 void Monitor::HandleNote(const NodeId& peer, const std::string& note) {
   if (!parts_.node->server().raft().IsPeer(peer) || replicas_.HandleNote(peer, note)) return;
-  if (note.empty()) {
-    SendNote(peer, Concat(MetricsOfCore(Exposition::Form::kTerse), kOffersReports));
-  } else if (const auto asked = heard_.find(peer); asked != heard_.end()) {
-    asked->second = {.metrics = ManyLines(note)};
-  }
-}
-
-std::string Monitor::ClusterJson(Time now, const std::string& own) const {
-  const NodeId& self = parts_.node->server().node_id();
-  std::map<NodeId, Heard> all = heard_;
-  all[self] = {.metrics = own};
-  std::string json = Concat(R"({"node": )", JsonString(self), R"(, "members": [)");
-  const raft::Configuration* const configuration =
-      parts_.node->server().raft().log().configuration();
-  std::string_view before;
-  for (const auto& [node, heard] : all) {
-    // A member's silence includes the time for which it has been disconnected, because it may have
-    // been down since before the page was opened.
-    const Duration silent = std::max(now - std::min(heard.asked_at, now),
-                                     parts_.peers->links().DisconnectedFor(now, node));
-    const raft::ConfiguredMember* const member =
-        configuration != nullptr ? configuration->Find(node) : nullptr;
-    const bool votes = member != nullptr && member->votes();
-    ConcatTo(&json, std::exchange(before, ", "), R"({"node": )", JsonString(node),
-             R"(, "silent_ms": )", silent.ToMillis(), R"(, "metrics": )", JsonString(heard.metrics),
-             R"(, "voter": )", votes ? "true" : "false", "}");
-  }
-  return json + "]}\n";
+  if (!note.empty()) return Hear(peer, note);
+  Answer([this, peer](std::string answer) { SendNote(peer, std::move(answer)); });
 }
 
 }  // namespace tidemark::monitoring

@@ -1,19 +1,21 @@
 // A node's HTTP endpoints for operators: health checks, metrics and the live page.
 //
 // The live page may query only the node that served it. So while a page is open, that node collects
-// the other members' metrics in notes, which are text frames on the peer connections.
+// the other members' metrics and checks in notes, which are text frames on the peer connections.
 #ifndef TIDEMARK_NODE_MONITORING_MONITOR_H_
 #define TIDEMARK_NODE_MONITORING_MONITOR_H_
 
-#include <map>
+#include <functional>
 #include <string>
 #include <vector>
 
 #include "common/base/time.h"
 #include "node/host/local_node.h"
+#include "node/monitoring/cluster_view.h"
 #include "node/monitoring/exposition.h"
 #include "node/monitoring/observer.h"
 #include "node/monitoring/replica_collector.h"
+#include "node/monitoring/self_check.h"
 #include "node/net/clients/client_port.h"
 #include "node/net/http/exchange.h"
 #include "node/net/http/routes.h"
@@ -46,13 +48,9 @@ class Monitor {
   // Handles a monitoring message from `peer`: a request for metrics (an empty `note`), the peer's
   // metrics, or a request or reply about read replicas.
   void HandleNote(const NodeId& peer, const std::string& note);
+  SelfCheck& self_check() { return self_check_; }
 
  private:
-  struct Heard {
-    std::string metrics;            // empty until the first reply
-    Time asked_at = Time::Never();  // time of the oldest unanswered request
-  };
-
   void ServeCluster(http::Exchange* exchange);
 
   std::string MetricsOfCore(Exposition::Form form) const;
@@ -60,13 +58,16 @@ class Monitor {
   void SendNote(const NodeId& peer, std::string note) const;
   void RunAfter(Duration delay, net::Task task) const;
   void AskMembers(Time now);
-  std::string ClusterJson(Time now, const std::string& own) const;
+  std::string WhyNoRead() const;
+  // Checks this node, and calls `done` with the note that answers a request for metrics.
+  void Answer(std::function<void(std::string)> done);
+  void Hear(const NodeId& member, std::string note);
 
   const Parts parts_;
-  const Time started_at_;
-  std::map<NodeId, Heard> heard_;  // the other members' latest metrics
-  Time asked_at_;
-  std::string own_;  // this node's metrics as of `asked_at_`
+  ClusterView view_;
+  Time next_ask_at_;
+  Time discard_at_;  // when `view_` is too old to be shown
+  SelfCheck self_check_;
   ReplicaCollector replicas_;
 };
 

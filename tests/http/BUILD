@@ -19,7 +19,7 @@ script_tests(
             "//common/tls:chains_for_test.sh",
         ]},
         "monitor_test": MONITORING,
-        "page_test": MONITORING,
+        "page_test": {"data": ["//client_cli:without_harness"]},
         "proxies_test": {"data": [
             "//docs:manual",
             "//packaging:nginx.conf",

@@ -5,10 +5,12 @@ import os
 import pathlib
 import re
 import shutil
+import subprocess
 import threading
 import unittest
 
 from loopback import wait_for
+from rig.programs import CLIENT
 from rig.watched import Cluster
 
 try:
@@ -26,6 +28,16 @@ COLOURS = """
   return [...document.body.querySelectorAll("*")].filter((element) => element.innerText && element.offsetParent)
     .map((element) => [getComputedStyle(element).color, behind(element)]);
 """
+
+# Records each state that the page goes through, however briefly.
+RECORD = """
+  const texts = (selector) => [...document.querySelectorAll(selector)].map((one) => one.offsetParent ? one.innerText : "");
+  window.states = [];
+  new MutationObserver(() => states.push({
+    verdict: texts("#verdict")[0], problem: texts("#problem")[0], roles: texts(".role"), lags: texts(".lag"), writes: texts("#writes")[0],
+  })).observe(document.body, {subtree: true, childList: true, attributes: true});
+"""
+ONE_VOTER = "1 of 1 voter is ready; do not stop a voter now, because no majority would be left"
 
 
 def luminance(colour):
@@ -58,6 +70,20 @@ class Page(unittest.TestCase):
 
     def numbers(self, selector):
         return [float(text.replace(",", "").replace("–", "nan") or "nan") for text in self.texts(selector)]
+
+    def await_the_verdict_of_health(self, node, beginning):
+        """Waits until the page's verdict begins like this, and is the last line of `tidemark health` at the node."""
+        def agree():
+            if not (shown := self.texts("#verdict span")[0]).startswith(beginning):
+                return False
+            health = subprocess.run([CLIENT, "--connect", node.client, "health"], capture_output=True, text=True, check=False)
+            return health.stdout.splitlines()[-1] == shown
+
+        wait_for(agree)
+
+    def leader_of(self, cluster):
+        wait_for(lambda: "leader" in self.texts(".role"))
+        return cluster.nodes[self.texts(".role").index("leader")]
 
     def keep_busy(self, cluster, replicas):
         """Writes at the leader, and reads each write at all nodes and replicas."""
@@ -118,27 +144,104 @@ class Page(unittest.TestCase):
         wait_for(lambda: self.texts(".role") == ["learner", "leader", "learner"])
         self.assertEqual(self.texts(".name"), sorted(names))
         self.assertEqual(self.texts("img"), [])
-        wait_for(lambda: self.texts("#verdict") == ["healthy: 1 of 1 voter is ready"])
+        wait_for(lambda: self.texts("#verdict") == [f"healthy: {ONE_VOTER}"])
         other.relay.flows.clear()
         before = json.loads(leader.put("x", 1)[1])["commit_index"]
         wait_for(lambda: self.texts(".trouble")[0].startswith("No answer for") and self.numbers(".lag")[0] > 0)
         wait_for(lambda: self.numbers(".applied")[1:] == [before, before])
-        wait_for(lambda: self.texts("#verdict") == [f"degraded: 1 of 1 voter is ready; not ready: {names[2]}"])
+        wait_for(lambda: self.texts("#verdict") == [f"degraded: {ONE_VOTER}"])
         self.assertEqual(self.texts("img"), [])
         own.process.kill()
-        wait_for(lambda: "This node does not answer" in self.texts("#problem")[0])
+        wait_for(lambda: re.search(r"This node does not answer .* figures below are [1-9]\d* s old", self.texts("#problem")[0]))
         self.assertEqual(self.texts("#verdict"), [""])
 
-    def test_the_verdict_counts_the_voters_that_are_ready(self):
-        own, second, third = self.enterContext(Cluster()).nodes
+    def test_a_killed_leader_is_never_shown_beside_its_successor(self):
+        cluster = self.enterContext(Cluster())
+        self.open(cluster.nodes[0])
+        leader = self.leader_of(cluster)
+        own, other = (node for node in cluster.nodes if node is not leader)
+        for number in range(30):
+            leader.put("x", number)
         self.open(own)
-        wait_for(lambda: self.texts("#verdict") == ["healthy: 3 of 3 voters are ready"])
-        third.process.kill()
-        for _ in "with the page open", "before the page opens":
-            wait_for(lambda: self.texts("#verdict") == ["degraded: 2 of 3 voters are ready; not ready: n3"])
-            self.browser.refresh()
-        second.process.kill()
-        wait_for(lambda: self.texts("#verdict") == ["unavailable: 0 of 3 voters are ready; not ready: n1, n2, n3"])
+        self.await_the_verdict_of_health(own, "healthy: 3 of 3 voters are ready")
+        self.browser.execute_script(RECORD)
+        leader.process.kill()
+        self.await_the_verdict_of_health(own, "degraded: 2 of 3 voters are ready")
+        self.assertIsNot(self.leader_of(cluster), leader)
+        dead = cluster.nodes.index(leader)
+        for state in self.browser.execute_script("return states"):
+            self.assertLessEqual(state["roles"].count("leader"), 1, state)
+            self.assertIn(state["lags"][dead], ("0", "–"), state)
+            if state["verdict"].startswith("healthy"):
+                self.assertEqual(state["roles"][dead], "leader", state)
+        self.browser.refresh()
+        self.await_the_verdict_of_health(own, "degraded: 2 of 3 voters are ready")
+        other.process.kill()
+        self.await_the_verdict_of_health(own, "unavailable: 0 of 3 voters are ready")
+        self.assertEqual(self.texts(".trouble")[cluster.nodes.index(own)], "It knows no leader")
+
+    def test_it_follows_a_partition_of_the_leader_and_its_end(self):
+        cluster = self.enterContext(Cluster())
+        self.open(cluster.nodes[0])
+        leader = self.leader_of(cluster)
+        own = next(node for node in cluster.nodes if node is not leader)
+        self.open(own)
+        self.await_the_verdict_of_health(own, "healthy: 3 of 3")
+        self.browser.execute_script(RECORD)
+        leader.relay.flows.clear()
+        self.await_the_verdict_of_health(own, "degraded: 2 of 3")
+        self.assertRegex(self.texts(".trouble")[cluster.nodes.index(leader)], "^No answer")
+        leader.relay.flows.set()
+        self.await_the_verdict_of_health(own, "healthy: 3 of 3")
+        self.assertEqual(max(state["roles"].count("leader") for state in self.browser.execute_script("return states")), 1)
+
+    def test_a_restarted_node_shows_no_verdict_from_before(self):
+        cluster = self.enterContext(Cluster(on_disk=True))
+        own = cluster.nodes[1]
+        self.open(own)
+        self.await_the_verdict_of_health(own, "healthy: 3 of 3")
+        for node in cluster.nodes:
+            node.kill()
+        wait_for(lambda: "does not answer" in self.texts("#problem")[0])
+        self.browser.execute_script(RECORD)
+        cluster.ends(subprocess.Popen(own.process.args))
+        self.await_the_verdict_of_health(own, "unavailable: 0 of 3")
+        for state in self.browser.execute_script("return states"):
+            self.assertTrue(state["problem"] or state["verdict"].startswith("unavailable"), state)
+
+    def test_a_member_that_has_yet_to_start_has_a_card(self):
+        leader, follower = self.enterContext(Cluster(["n1", "n2"], one_voter=True)).nodes
+        subprocess.run([CLIENT, "--connect", leader.client, "members", "add", f"n4={leader.host}:7499"], check=True)
+        for node in leader, follower:
+            self.open(node)
+            self.await_the_verdict_of_health(node, "degraded: 1 of 1")
+            self.assertEqual(self.texts(".name"), ["n1", "n2", "n4"])
+            self.assertRegex(self.texts(".trouble")[2], "^No answer")
+
+    def test_the_replicas_of_a_dead_member_are_silent(self):
+        cluster = self.enterContext(Cluster(["n1", "n2"], one_voter=True))
+        cluster.replica(cluster.nodes[1], name="west")
+        self.open(cluster.nodes[0])
+        wait_for(lambda: self.texts("td")[:2] == ["west", "ok"])
+        cluster.nodes[1].kill()
+        wait_for(lambda: re.fullmatch(r"west silent for \d+ s", " ".join(self.texts("td")[:2])))
+        self.assertIn("1 read replica is silent", self.texts("#verdict")[0])
+        self.browser.refresh()
+        wait_for(lambda: self.texts("#missing") == ["No reports have come from n2."])
+
+    def test_rates_leave_out_what_happened_while_the_tab_was_hidden(self):
+        (node,) = self.enterContext(Cluster(["n1"])).nodes
+        self.open(node)
+        wait_for(lambda: self.texts("#writes") == ["0"])
+        self.browser.execute_script("Object.defineProperty(document, 'hidden', {value: true, configurable: true})")
+        wait_for(lambda: self.texts("#verdict") == [""])
+        for number in range(50):
+            node.put("x", number)
+        written_at = node.metrics()["uptime_seconds"]
+        wait_for(lambda: node.metrics()["uptime_seconds"] > written_at + 6)
+        self.browser.execute_script(RECORD + "delete document.hidden")
+        wait_for(lambda: self.texts("#verdict, #writes") == [f"healthy: {ONE_VOTER}", "0"])
+        self.assertLessEqual({state["writes"] for state in self.browser.execute_script("return states")}, {"–", "0"})
 
     def test_downtime_counts_from_before_the_page_was_opened(self):
         leader, own, other = self.enterContext(Cluster(one_voter=True)).nodes
@@ -160,7 +263,7 @@ class Page(unittest.TestCase):
         self.open(replica)
         wait_for(lambda: self.texts("#verdict") == [f"ready: fed by {node.client}"])
         self.assertEqual(self.texts("#prevented, .role, .term, .loads, .lag, .subscribers"), ["", "replica", "", "1", "0", ""])
-        self.assertRegex(self.texts("#age")[0], r"^[\d.]+ s$")
+        self.assertRegex(self.texts("#age")[0], r"^(?!0 s)[\d.]+ s$")
         wait_for(lambda: replica.get("/v1/keys/b", Tidemark_Session="new") and self.texts(".shares") == ["100 % its upstream"])
         self.assertEqual(self.texts(".wait"), [""])
         if outputs := os.environ.get("TEST_UNDECLARED_OUTPUTS_DIR"):
@@ -178,7 +281,8 @@ class Page(unittest.TestCase):
             other.report({"name": name, "number": 1, "prefix": name, "reads_per_second": 400, "forwarded_per_second": 100},
                          {"name": "gone", "number": 2, "above": 1, "upstream": name, "reads_per_second": 7, "silent": True})
             return self.texts("#verdict, #reads, tr:first-child td") == [
-                "healthy: 1 of 1 voter is ready; 1 read replica is silent", "300", name, "ok", "n2", f'"{name}"', "0", "5 ms", "400", "25 %"]
+                f"healthy: {ONE_VOTER}; 1 read replica is silent",
+                "300", name, "ok", "n2", f'"{name}"', "0", "5 ms", "400", "25 %"]
 
         wait_for(shows_the_reports)
         plain, verdict, warning = (self.browser.find_element("css selector", one).value_of_css_property("color")
@@ -192,15 +296,23 @@ class Page(unittest.TestCase):
         self.open(cluster.nodes[0])
         field = self.browser.find_element("id", "token")
         wait_for(field.is_displayed)
+        field.send_keys("  \n")
+        wait_for(lambda: "does not accept" in self.texts("#problem")[0] and field.is_displayed())
+        self.browser.refresh()
+        field = self.browser.find_element("id", "token")
+        wait_for(field.is_displayed)
         field.send_keys("test.wröng€\n")
         wait_for(lambda: "does not accept" in self.texts("#problem")[0])
         self.assertEqual(self.texts(".role"), [])
         field.send_keys(f" {cluster.token}\n")
         wait_for(lambda: self.texts(".role") == ["leader"])
         self.assertEqual(self.browser.execute_script("return [location.search, localStorage.length, document.cookie]"), ["", 0, ""])
-        (cluster.dir / "tokens").unlink()
+        self.browser.refresh()
+        wait_for(lambda: self.texts(".role") == ["leader"])
+        with open(cluster.dir / "tokens", "a", encoding="utf-8") as tokens:
+            tokens.write("a bad line\n")
         wait_for(lambda: "cannot reload" in self.texts(".trouble")[0])
-        self.assertEqual(self.texts("#verdict"), ["healthy: 1 of 1 voter is ready"])
+        wait_for(lambda: self.texts("#verdict") == [f"healthy: {ONE_VOTER}"])
 
 
 if __name__ == "__main__":
