@@ -18,7 +18,7 @@ void RunShowMembers(const ShowMembers& members, const ShellOptions& options, con
 void RunChangeMember(const client::ChangeMember& change, const Sender& sender,
                      const NodeFinder& finder, ClusterControl* cluster, WriteSender* writes,
                      Printer* out);
-// Runs a membership change with --wait.
+// Runs a membership change, and waits until it is complete.
 void RunCompleteChange(const CompleteChange& command, const ShellOptions& options,
                        const Sender& sender, const NodeFinder& finder, ClusterControl* cluster,
                        WriteSender* writes, ReplyPrinter* replies);
