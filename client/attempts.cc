@@ -225,8 +225,7 @@ void Attempts::OnFailure(Problem problem, Time now) {
   TM_ASSERT(asked.sent == (problem.kind == Problem::Kind::kDisconnected));
   result_.uncertain |= asked.sent;
   if (router_ != nullptr) NoteFailure(asked, problem.kind, now);
-  if (problem.kind != Problem::Kind::kDenied && problem.kind != Problem::Kind::kTooOld &&
-      !GivesUpOn(problem.endpoint, now)) {
+  if (problem.kind != Problem::Kind::kDenied && !GivesUpOn(problem.endpoint, now)) {
     Repeat(asked.candidate, Duration{0}, now);
   }
   AddProblem(std::move(problem));

@@ -62,7 +62,6 @@ struct Problem {
     kDenied,        // the endpoint denies this client access
     kDisconnected,  // the connection ended after the request was sent
     kSilent,
-    kTooOld,  // not sent, because the node's release does not support the request
   };
   size_t endpoint = 0;
   Kind kind = Kind::kSilent;
@@ -108,8 +107,7 @@ class Attempts {
   // Reports that the client has closed the connection of a sent request, and will send it again.
   void OnWithdrawn(size_t endpoint);
   void OnReply(Reply reply, Time now);
-  // Reports that an endpoint will not answer. After kDenied or kTooOld, the endpoint is not
-  // retried.
+  // Reports that an endpoint will not answer. After kDenied, the endpoint is not retried.
   // REQUIRES: `problem.kind` is not kSilent, and is kDisconnected only if OnSent was called.
   void OnFailure(Problem problem, Time now);
 

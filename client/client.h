@@ -11,7 +11,6 @@
 #define TIDEMARK_CLIENT_CLIENT_H_
 
 #include <chrono>
-#include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -19,8 +18,6 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <tuple>
-#include <type_traits>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -300,47 +297,6 @@ class Client {
   std::unique_ptr<ClientImpl> impl_;
 };
 
-// --- Structured bindings ---
-
-// BoundMembers lists the members that a structured binding such as `auto [key, value] = write`
-// unpacks. The list is fixed, so that such programs still compile when a struct gains a member.
-constexpr auto BoundMembers(std::type_identity<Write>) {
-  return std::tuple(&Write::key, &Write::value);
-}
-constexpr auto BoundMembers(std::type_identity<Delete>) { return std::tuple(&Delete::key); }
-constexpr auto BoundMembers(std::type_identity<Read>) { return std::tuple(&Read::key); }
-constexpr auto BoundMembers(std::type_identity<RywRead>) {
-  return std::tuple(&RywRead::key, &RywRead::prefer_follower, &RywRead::max_wait, &RywRead::explain,
-                    &RywRead::index);
-}
-constexpr auto BoundMembers(std::type_identity<ReadOk>) {
-  return std::tuple(&ReadOk::value, &ReadOk::served_by, &ReadOk::explanation);
-}
-constexpr auto BoundMembers(std::type_identity<Failure>) {
-  return std::tuple(&Failure::kind, &Failure::text);
-}
-constexpr auto BoundMembers(std::type_identity<Tls>) {
-  return std::tuple(&Tls::ca, &Tls::certificate, &Tls::key);
-}
-
-template <typename Struct>
-concept Bound = requires {
-  client::BoundMembers(std::type_identity<Struct>());
-};
-
-template <size_t kIndex, typename Reference, Bound Struct = std::remove_cvref_t<Reference>>
-constexpr auto&& get(Reference&& whole) {
-  return std::forward<Reference>(whole).*
-         std::get<kIndex>(BoundMembers(std::type_identity<Struct>()));
-}
-
 }  // namespace tidemark::client
-
-template <tidemark::client::Bound Struct>
-struct std::tuple_size<Struct>
-    : std::tuple_size<decltype(tidemark::client::BoundMembers(std::type_identity<Struct>()))> {};
-template <size_t kIndex, tidemark::client::Bound Struct>
-struct std::tuple_element<kIndex, Struct>
-    : std::remove_reference<decltype(tidemark::client::get<kIndex>(std::declval<Struct&>()))> {};
 
 #endif  // TIDEMARK_CLIENT_CLIENT_H_

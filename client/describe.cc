@@ -101,10 +101,6 @@ std::string DescribeProblems(const AttemptsResult& result, const EndpointWords& 
     phrases.Add(List(names), names.size() == 1 ? " denies" : " deny", " access",
                 InParentheses(detail));
   }
-  for (const auto& [detail, names] : WithProblem(Problem::Kind::kTooOld, result, words)) {
-    phrases.Add(List(names), names.size() == 1 ? " runs" : " run",
-                " a release that does not know this request, and must be upgraded");
-  }
   AddErrors(result, /*shown=*/nullptr, words, &phrases);
   return phrases.Take();
 }
@@ -122,9 +118,6 @@ std::string SummarizeProblems(const AttemptsResult& result, const EndpointWords&
   }
   for (const auto& [detail, names] : WithProblem(Problem::Kind::kSilent, result, words)) {
     phrases.Add(List(names), " did not answer");
-  }
-  for (const auto& [detail, names] : WithProblem(Problem::Kind::kTooOld, result, words)) {
-    phrases.Add(List(names), names.size() == 1 ? " runs" : " run", " an earlier release");
   }
   AddErrors(result, result.reply ? ErrorIn(result.reply->typed) : nullptr, words, &phrases);
   return phrases.Take();

@@ -16,9 +16,6 @@
 namespace tidemark::client {
 namespace {
 
-// The feature level that introduced key versions, TTLs, scans, changes and staleness bounds.
-constexpr uint32_t kStoreLevel = 2;
-
 std::optional<Duration> DurationOf(std::optional<std::chrono::milliseconds> time) {
   constexpr int64_t kMaxMs = INT64_MAX / 1000;  // avoids overflow; nodes have lower limits
   if (!time) return std::nullopt;
@@ -52,29 +49,6 @@ bool IsBounded(const auto& read) { return read.max_staleness > std::chrono::mill
 bool IsTokenRead(const auto& read) {
   return read.prefer_follower && read.max_staleness != std::chrono::milliseconds(0) &&
          read.if_behind != IfBehind::kRedirect;
-}
-
-uint32_t StoreLevelIf(bool needed) { return needed ? kStoreLevel : 0; }
-
-uint32_t LevelOf(const Write& write) { return StoreLevelIf(write.if_index || write.ttl); }
-uint32_t LevelOf(const Cas& /*cas*/) { return 0; }
-uint32_t LevelOf(const Delete& deletion) { return StoreLevelIf(deletion.if_index.has_value()); }
-uint32_t LevelOf(const Txn& txn) {
-  uint32_t level = 0;
-  for (const Operation& one : txn.operations) {
-    if (one.f == "r" || one.f == "w" || one.f == "append") continue;
-    level = std::max(level, one.f == "if_index" ? kStoreLevel : kBatchLevel);
-  }
-  return level;
-}
-uint32_t LevelOf(const ChangeMember& /*change*/) { return 0; }
-uint32_t LevelOf(const Read& read) { return StoreLevelIf(read.meta); }
-uint32_t LevelOf(const RywRead& read) {
-  return StoreLevelIf(read.meta || read.max_staleness || read.if_behind);
-}
-
-uint32_t LevelFor(const auto& request) {
-  return std::visit([](const auto& one) { return LevelOf(one); }, request);
 }
 
 protocol::ChangeMember::Kind ChangeOf(ChangeMember::Kind kind) {
@@ -170,10 +144,8 @@ Call ScanCall(const Scan& scan, bool count_only, SessionState* session) {
       .prefer_follower = scan.prefer_follower,
       .max_wait = DurationOf(scan.max_wait),
       .bounds = BoundsOf(scan)};
-  return {.body = protocol::RequestText(request),
-          .session = session,
-          .level = kStoreLevel,
-          .is_bounded = IsBounded(scan)};
+  return {
+      .body = protocol::RequestText(request), .session = session, .is_bounded = IsBounded(scan)};
 }
 
 // Parses the log position from which a watch starts. It has the format of a single session token;
@@ -212,7 +184,7 @@ Txn IncrementOf(Json key, int64_t by, std::optional<std::chrono::milliseconds> t
 }
 
 Call CallOf(const WriteRequest& request, SessionState* session, bool wait) {
-  Call call{.is_write = true, .session = session, .level = LevelFor(request)};
+  Call call{.is_write = true, .session = session};
   call.body = protocol::RequestText(
       protocol::WriteRequest{std::visit(ToOperation{&call.problem}, request), {}, wait});
   AddSeenIndex(session, &call.body);
@@ -227,7 +199,6 @@ Call CallOf(const ReadRequest& request, SessionState* session) {
   return {.body = std::move(body),
           .session = session,
           .shows_token = !IsByIndexAlone(request),
-          .level = LevelFor(request),
           .is_bounded = ryw != nullptr && IsBounded(*ryw),
           .is_token_read = ryw != nullptr && IsTokenRead(*ryw)};
 }
@@ -246,7 +217,6 @@ Call CallOf(const BatchRead& request, SessionState* session) {
                               .bounds = BoundsOf(request)};
   return {.body = protocol::RequestText(std::move(batch)),
           .session = session,
-          .level = kBatchLevel,
           .is_bounded = IsBounded(request),
           .is_token_read = IsTokenRead(request)};
 }
@@ -267,7 +237,7 @@ Call CountingCallOf(const Scan& request, SessionState* session) {
 
 Call CallOf(const Changes& request, SessionState* session) {
   constexpr Duration kMaxWait = Duration::Millis(60'000);  // the longest that a node holds a poll
-  Call call{.session = session, .level = kStoreLevel};
+  Call call{.session = session};
   call.wait = std::clamp(DurationOf(request.max_wait).value_or(Duration{}), {}, kMaxWait);
   call.body = protocol::RequestText(
       protocol::ChangesRequest{.watch = {.key = TextOrNone(request.key),

@@ -1,4 +1,4 @@
-// Tests requests that earlier releases do not know, long polls, and restored clusters.
+// Tests long polls and restored clusters.
 #include <chrono>
 #include <string>
 #include <variant>
@@ -31,13 +31,6 @@ class StoreTest : public ::testing::Test {
     protocol::AppendSession(token, &member);
     return member;
   }
-  static Replies Knows(int level) {
-    return {1, Concat(R"({"type": "status_ok", "node_id": "n", "knows_level": )", level, "}")};
-  }
-  static Replies IsReleased() { return {1, R"({"type": "status_ok", "node_id": "n"})"}; }
-  static Replies Opens() {
-    return {1, R"({"type": "open_ok", "client": 37, "key": "00000000000000ab"})"};
-  }
   static Replies Finds(const Token& token = kParent) {
     return {1, Concat(R"({"type": "read_ok", "value": 1, )", Member("session", token), "}")};
   }
@@ -47,9 +40,6 @@ class StoreTest : public ::testing::Test {
   }
   static Replies Refuses(int code, std::string_view reason) {
     return {1, Concat(R"({"type": "error", "code": )", code, R"(, "reason": ")", reason, "\"}")};
-  }
-  static auto Status(std::string_view node) {
-    return HasSubstr(Concat(node, R"( <- {"type": "status", "meta": true})"));
   }
 
   // Plans the call as the library does.
@@ -69,131 +59,48 @@ class StoreTest : public ::testing::Test {
   SessionState session_;
 };
 
-// --- Nodes of earlier releases ---
-
-TEST_F(StoreTest, AConditionGoesOnlyToANodeThatKnowsIt) {
-  endpoints_.Play("n1", {Opens(), IsReleased()});
-  endpoints_.Play("n2", {Knows(2), Replies{1, R"({"type": "write_ok", "commit_index": 4})"}});
-  EXPECT_EQ(ErrorText(ToWriteResult(Run(Write{"x", 1, 0}), words_)), "");
-  EXPECT_THAT(endpoints_.TakeSent(),
-              ElementsAre(HasSubstr("open"), Status("n1"), Status("n2"),
-                          AllOf(HasSubstr("n2 <- "), HasSubstr(R"("if_index": 0)"))));
-}
-
-TEST_F(StoreTest, WithOldNodesAloneEachNewRequestFailsAtOnce) {
-  endpoints_.Play("n1", {Opens(), IsReleased()});
-  endpoints_.Play("n2", {Knows(1)});
-  EXPECT_EQ(std::get<Failure>(ToWriteResult(Run(Write{"x", 1, 0}), words_)).text,
-            "n1 and n2 run a release that does not know this request, and must be upgraded; "
-            "nothing was written");
-  endpoints_.TakeSent();
-  Run(Write{.key = "x", .value = 1, .ttl = milliseconds(5)});
-  Run(Delete{"x", 3});
-  Run(Txn{{{"if_index", "x", 3}}});
-  Run(Read{"x", true});
-  Run(RywRead{.key = "x", .meta = true});
-  Run(RywRead{.key = "x", .max_staleness = milliseconds(0)});
-  Run(RywRead{.key = "x", .if_behind = IfBehind::kWait});
-  Run(Scan{});
-  Run(Changes{});
-  EXPECT_THAT(endpoints_.TakeSent(), ElementsAre());
-  EXPECT_EQ(endpoints_.now_ms(), 3);
-}
-
-TEST_F(StoreTest, ANodeOfLevelTwoGetsNothingOfLevelThree) {
-  endpoints_.Play("n1", {Opens(), Knows(2), Finds()});
-  endpoints_.Play("n2", {Knows(2)});
-  for (const char* f : {"add", "delete", "set_ttl", "set_ttl_if_none"}) {
-    EXPECT_THAT(ErrorText(ToWriteResult(Run(Txn{{{f, "x", 1}}}), words_)), HasSubstr("upgraded"));
-  }
-  EXPECT_THAT(ErrorText(ToBatchReadResult(Run(BatchRead{{"x"}}), words_)), HasSubstr("upgraded"));
-  endpoints_.TakeSent();
-  Call read = CallOf(RywRead{.key = "x", .max_staleness = milliseconds(5)}, &session_);
-  read.plan = {{0}, endpoints_.After(100), Duration::Millis(100)};
-  read.stale_if_error = kAnyAge;
-  EXPECT_EQ(ErrorText(ToReadResult(endpoints_.Run(read), words_)), "");
-  EXPECT_THAT(endpoints_.TakeSent(), ElementsAre(Not(HasSubstr("stale_if_error"))));
-}
-
-TEST_F(StoreTest, CallsShareOneQuestionAndOthersDoNotWaitForIt) {
-  endpoints_.Play("n1", {Knows(2), Finds(), Finds(), Finds()});
-  Start(Read{"a", true});
-  Start(Read{"b", true});
-  Start(Read{"c"});
-  endpoints_.Pass();
-  EXPECT_THAT(endpoints_.TakeSent(),
-              ElementsAre(Status("n1"), HasSubstr(R"("key": "c")"), HasSubstr(R"("key": "a")"),
-                          HasSubstr(R"("key": "b")")));
-}
-
-// The node may have been rolled back to the release before.
-TEST_F(StoreTest, ANewConnectionIsAskedAgain) {
-  endpoints_.Play("n1", {Knows(2), Finds(), IsReleased()});
-  endpoints_.Play("n2", {Knows(2), Finds()});
-  Run(Read{"x", true});
-  endpoints_.TakeSent();
-  endpoints_.core().Handle(Disconnected{0, ""}, endpoints_.Now());
-  Run(Read{"x", true});
-  EXPECT_THAT(endpoints_.TakeSent(), ElementsAre(Status("n1"), Status("n2"), HasSubstr("n2 <- ")));
-}
-
-TEST_F(StoreTest, AWriteWhoseNodesNeverTellTheirLevelHadNoEffect) {
-  endpoints_.Play("n1", {Opens()});
-  EXPECT_TRUE(std::holds_alternative<Failure>(ToWriteResult(Run(Write{"x", 1, 0}), words_)));
-  endpoints_.TakeSent();
-  endpoints_.Play("n1", {Knows(2), Finds()});
-  EXPECT_TRUE(Run(Read{"x", true}).attempts.decided) << "a lost question is asked again";
-}
-
-TEST_F(StoreTest, ARefusedQuestionIsTheCallsFailure) {
-  endpoints_.Play("n1", {Refuses(10, "access_denied")});
-  EXPECT_EQ(std::get<Failure>(ToScanResult(Run(Scan{}), words_)).kind,
-            Failure::Kind::kAccessDenied);
-}
-
 // --- Waiting for changes ---
 
 TEST_F(StoreTest, ALongPollIsNoSilence) {
-  endpoints_.Play("n1", {Knows(2), HasNoChanges(29'999)});
+  endpoints_.Play("n1", {HasNoChanges(29'999)});
   EXPECT_EQ(ErrorText(ToChangesResult(Run(Changes{.max_wait = milliseconds(30'000)}), words_)), "");
-  EXPECT_THAT(endpoints_.TakeSent(),
-              ElementsAre(Status("n1"), HasSubstr(R"("max_wait_ms": 29999)")));
+  EXPECT_THAT(endpoints_.TakeSent(), ElementsAre(HasSubstr(R"("max_wait_ms": 30000)")));
 }
 
 TEST_F(StoreTest, TheNextNodeGetsTheRestOfTheWait) {
-  endpoints_.Play("n1", {Knows(2), Disconnects{24'998}});
-  endpoints_.Play("n2", {Knows(2), HasNoChanges(5'000)});
+  endpoints_.Play("n1", {Disconnects{25'000}});
+  endpoints_.Play("n2", {HasNoChanges(5'000)});
   EXPECT_TRUE(Run(Changes{.max_wait = milliseconds(30'000)}).attempts.decided);
   EXPECT_THAT(endpoints_.TakeSent().back(), HasSubstr(R"(25000 n2 <- {"max_wait_ms": 5000, )"));
 }
 
 TEST_F(StoreTest, ANodeThatHangsIsLeftAfterTheWait) {
-  endpoints_.Play("n1", {Knows(2), IsSilent{}});
-  endpoints_.Play("n2", {Knows(2), HasNoChanges(1)});
+  endpoints_.Play("n1", {IsSilent{}});
+  endpoints_.Play("n2", {HasNoChanges(1)});
   EXPECT_TRUE(Run(Changes{.max_wait = kWatchPoll}).attempts.decided);
   EXPECT_THAT(endpoints_.TakeSent().back(),
-              AllOf(HasSubstr("4001 n2"), Not(HasSubstr("max_wait"))));
+              AllOf(HasSubstr("4000 n2"), Not(HasSubstr("max_wait"))));
 }
 
 // A node that has restarted remembers less than the others.
 TEST_F(StoreTest, WhatOneNodeHasCompactedAnotherMayKnow) {
-  endpoints_.Play("n1", {Knows(2), Refuses(22, "compacted"), Refuses(22, "compacted")});
-  endpoints_.Play("n2", {Knows(2), HasNoChanges(1), Refuses(11, "stale")});
+  endpoints_.Play("n1", {Refuses(22, "compacted"), Refuses(22, "compacted")});
+  endpoints_.Play("n2", {HasNoChanges(1), Refuses(11, "stale")});
   const Changes request{.since = ToText(kParent)};
   EXPECT_EQ(ErrorText(ToChangesResult(Run(request), words_)), "");
   const auto failure = std::get<Failure>(ToChangesResult(Run(request), words_));
   EXPECT_EQ(failure.reason, "compacted");
   EXPECT_EQ(failure.kind, Failure::Kind::kConditionFailed);
-  EXPECT_EQ(endpoints_.now_ms(), 6);
+  EXPECT_EQ(endpoints_.now_ms(), 4);
 }
 
 TEST_F(StoreTest, AReadThatIsToFailIfBehindIsNotRepeated) {
-  endpoints_.Play("n1", {Knows(2), Refuses(11, "behind")});
+  endpoints_.Play("n1", {Refuses(11, "behind")});
   endpoints_.SetReachable("n2", false);
   const ReadResult read =
       ToReadResult(Run(RywRead{.key = "x", .if_behind = IfBehind::kFail}), words_);
   EXPECT_EQ(std::get<Failure>(read).reason, "behind");
-  EXPECT_EQ(endpoints_.now_ms(), 2);
+  EXPECT_EQ(endpoints_.now_ms(), 1);
 }
 
 TEST_F(StoreTest, AMalformedPositionIsNotTakenForNow) {

@@ -96,8 +96,7 @@ class ErraticEndpoints {
                        .repeat = Below(3) > 0,
                        .then_all = true,
                        .is_routed = is_routed_},
-              .is_write = true,
-              .level = Below(4) == 0 ? kBatchLevel : 0};
+              .is_write = true};
     writes_.push_back({.call = core_.Start(std::move(call), now_)});
   }
 
@@ -133,8 +132,8 @@ class ErraticEndpoints {
       return Concat(R"("type": "open_ok", "key": "00000000000000ab", "client": )", ++clients_);
     }
     if (type != "status") return R"("type": "ryw_read_ok", "value": 1, "served_by": "n1")";
-    return Concat(R"("type": "status_ok", "node_id": "n1", "applied_index": 7, "knows_level": )",
-                  Below(5) == 0 ? 1 : kBatchLevel);
+    return R"("type": "status_ok", "node_id": "n1", "applied_index": 7, "leader": "n1", )"
+           R"("cluster": "0000000a")";
   }
 
   std::string ReplyToWrite(WriteRecord* write) {

@@ -11,8 +11,8 @@
 
 namespace tidemark::cli {
 
-// The file cannot hold an index without a token, because older clients would refuse such a file. So
-// Load and Save do nothing while a session has only an index.
+// The file holds only tokens, which name their cluster. So Load and Save do nothing while a session
+// has only an index.
 class SessionFile {
  public:
   // If `path` is empty or a device such as /dev/null, the session is not saved.

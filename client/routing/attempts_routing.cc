@@ -122,7 +122,6 @@ void Attempts::NoteReply(const Asked& asked, const protocol::Reply& reply, Time 
 // final, unless its write may have taken effect.
 void Attempts::NoteFailure(const Asked& asked, Problem::Kind kind, Time now) {
   const size_t endpoint = asked.candidate.endpoint;
-  if (kind == Problem::Kind::kTooOld) return;
   if (kind != Problem::Kind::kDenied) {
     return Blame(endpoint, asked.at, Router::Failure::kBroken, now);
   }

@@ -83,7 +83,7 @@ bool ClientCore::IsForeign(const Running& call, size_t endpoint) const {
 // another cluster is asked again, because a replica's cluster id changes when its upstream is
 // restored from a backup.
 bool ClientCore::MustIdentify(const Running& call, size_t endpoint, Time now) const {
-  if (endpoints_.at(endpoint).knows_level) return IsForeign(call, endpoint);
+  if (endpoints_.at(endpoint).is_identified) return IsForeign(call, endpoint);
   const Router& router = routing_->router();
   return call.write || call.call.plan.is_write || router.Foreign(endpoint) ||
          router.NeedsCheck(endpoint, now);

@@ -23,12 +23,6 @@ std::string ReadProbe(uint64_t applied_index) {
                 R"(, "max_staleness_ms": 1000, "if_behind": "wait")");
 }
 
-// Returns whether the reply to a probe's read shows a ready node. kLevelTooLow counts as ready:
-// until all members are upgraded, nodes refuse the staleness bound but serve other reads.
-bool ShowsReadiness(const protocol::Reply& reply) {
-  return !IsFailureOfNode(reply) || ErrorIn(reply)->reason == protocol::Reason::kLevelTooLow;
-}
-
 const protocol::Served* ServedIn(const protocol::Reply& reply) {
   if (const auto* const ok = std::get_if<protocol::RywReadOk>(&reply.body)) return &ok->served;
   if (const auto* const ok = std::get_if<protocol::ScanOk>(&reply.body)) return &ok->served;
@@ -188,7 +182,7 @@ void Routing::On(const LineReceived& event, Time now, ClientCore::Output* out) {
   if (reply && probe.step == Probe::Step::kAsksStatus) {
     return TakeStatus(endpoint, *reply, now, out);
   }
-  Conclude(endpoint, reply && ShowsReadiness(*reply), now, out);
+  Conclude(endpoint, reply && !IsFailureOfNode(*reply), now, out);
 }
 
 void Routing::TakeStatus(size_t endpoint, const protocol::Reply& reply, Time now,

@@ -149,8 +149,8 @@ class RoutedCalls : public ::testing::Test {
     int64_t ms = node.round_trip_ms;
     std::string members = node.error;
     if (type == "status") {
-      members = Concat(R"("type": "status_ok", "knows_level": 3, "node_id": ")", name,
-                       R"(", "applied_index": )", node.applied_index);
+      members = Concat(R"("type": "status_ok", "node_id": ")", name, R"(", "applied_index": )",
+                       node.applied_index);
       if (!node.cluster.empty()) {
         ConcatTo(&members, R"(, "leader": "n0", "cluster": ")", node.cluster, "\"");
       }
@@ -594,6 +594,30 @@ TEST_F(RoutedCalls, NoWriteGoesToAnAddressJustReassignedToAnotherCluster) {
   core_->Handle(Disconnected{0}, now_);
   EXPECT_EQ(Put().reply->endpoint, 1U);
   EXPECT_EQ(nodes_[0].writes, 0);
+}
+
+class OnANewConnection : public RoutedCalls {
+ protected:
+  OnANewConnection() {
+    Begin(kNearest, {{.round_trip_ms = 1, .cluster = kOurs}, {.is_down = true}});
+    EXPECT_TRUE(IsOk(Put()));
+    core_->Handle(Disconnected{0}, now_);
+    nodes_[0].calls = nodes_[0].writes = 0;
+  }
+};
+
+TEST_F(OnANewConnection, WritesShareOneQuestionForTheCluster) {
+  const uint64_t first = Start(WriteCall());
+  EXPECT_TRUE(IsOk(Put()));
+  EXPECT_TRUE(IsOk(Await(first)));
+  EXPECT_EQ(nodes_[0].calls, 1 + 2);
+}
+
+TEST_F(OnANewConnection, AWriteWhoseNodeNeverNamesItsClusterHadNoEffect) {
+  nodes_[0].is_silent = true;
+  EXPECT_FALSE(Put().uncertain);
+  nodes_[0].is_silent = false;
+  EXPECT_TRUE(IsOk(Put())) << "a lost question is asked again";
 }
 
 TEST_F(RoutedCalls, AWriteReachesTheRestoredClusterEvenIfOneOldNodeStaysDown) {

@@ -28,7 +28,7 @@ using std::chrono::milliseconds;
 
 // Whether the failure is transient, so that a retry may succeed.
 bool IsPassing(const client::AttemptsResult& attempts) {
-  if (!attempts.reply) return ReasonOf(attempts) != "denied" && ReasonOf(attempts) != "too_old";
+  if (!attempts.reply) return ReasonOf(attempts) != "denied";
   const protocol::Error* const error = client::ErrorIn(attempts.reply->typed);
   return error != nullptr && (error->code == protocol::ErrorCode::kUnavailable ||
                               error->code == protocol::ErrorCode::kIndefinite);

@@ -111,12 +111,7 @@ void Importer::SendBatch() {
   }
   client::Call call = keys.ToCall(session_);
   call.plan = Plan();
-  // Send batches with TTLs without retries, until one such batch has succeeded. A cluster in the
-  // middle of an upgrade would reject every retry until the timeout.
-  const bool is_trial = keys.has_lifetimes() && !has_set_lifetimes_;
-  if (is_trial) call.plan.repeat = false;
-  sent_.push_back(
-      {caller_->Start(std::move(call)), std::move(keys), is_trial, sent_.size() + 1, repeats});
+  sent_.push_back({caller_->Start(std::move(call)), std::move(keys), sent_.size() + 1, repeats});
 }
 
 // Reads the keys, and counts those that already exist as skipped. Fails the import if no node
@@ -133,7 +128,7 @@ client::BatchReadResult Importer::ReadKeys(std::vector<client::Json> keys, const
   if (const auto* const ok = std::get_if<client::BatchReadOk>(&found)) {
     const auto exists = [](const client::Item& item) { return item.value.has_value(); };
     Keep(attempts.reply->endpoint, std::ranges::count_if(ok->items, exists));
-  } else if (attempts.decided || ReasonOf(attempts) == "too_old") {
+  } else if (attempts.decided) {
     LearnFrom(attempts);
   } else {
     FailWrite(first, attempts);
@@ -183,12 +178,10 @@ void Importer::AwaitOldestBatch() {
   const client::AttemptsResult& attempts = result.attempts;
   const client::WriteResult written = client::ToWriteResult(result, words_);
   const bool unknown = std::holds_alternative<client::Unsettled>(written);
-  const bool may_pass_singly = attempts.decided || (oldest.is_trial && !attempts.cancelled);
   if (std::holds_alternative<client::WriteOk>(written)) {
-    has_set_lifetimes_ |= keys.has_lifetimes();
     if (attempts.took >= kLongLink) window_.OnAnswer(attempts.took, oldest.in_flight);
     Succeed(keys.place(0), attempts.reply->endpoint, keys.size());
-  } else if (unknown || !may_pass_singly) {
+  } else if (unknown || !attempts.decided) {
     if (unknown) unknown_ += keys.size();
     FailWrite(keys.place(0), attempts);
   } else if (failed()) {
@@ -207,9 +200,7 @@ void Importer::LearnFrom(const client::AttemptsResult& refusal) {
   if (error != nullptr && error->limit) {
     max_batch_bytes_ = std::min<size_t>(max_batch_bytes_, error->limit->bytes / 2);
   }
-  const bool too_old = error == nullptr ? ReasonOf(refusal) == "too_old"
-                                        : error->reason == protocol::Reason::kLevelTooLow;
-  if (too_old || max_batch_bytes_ < kMinBatchBytes) max_batch_bytes_ = 0;
+  if (max_batch_bytes_ < kMinBatchBytes) max_batch_bytes_ = 0;
 }
 
 // --- Single writes ---

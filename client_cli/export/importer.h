@@ -71,8 +71,6 @@ class Importer {
   struct SentBatch {
     uint64_t call = 0;
     KeyBatch keys;
-    // Whether the batch has TTLs, and was sent before any batch with TTLs had succeeded.
-    bool is_trial = false;
     size_t in_flight = 0;  // batches in flight just after this one was sent
     size_t repeats = 0;    // objects skipped as duplicates of a key in `keys`
   };
@@ -119,7 +117,6 @@ class Importer {
   // The size limit of one transaction, initially half of a cluster's default limit. 0 means that
   // transactions cannot be used.
   size_t max_batch_bytes_ = size_t{1} << 19;
-  bool has_set_lifetimes_ = false;  // whether a transaction with TTLs has succeeded
   KeyBatch collected_;
   Time collected_since_;
   std::deque<SentBatch> sent_;  // in flight; no key is in two batches, or also in `pending_`

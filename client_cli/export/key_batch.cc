@@ -30,7 +30,6 @@ void KeyBatch::Add(const KeyPlace& place, const client::Write& write) {
   ConcatTo(&operations_, key, ",", value, "]");
   if (write.ttl) ConcatTo(&operations_, R"(,["set_ttl",)", key, ",", ttl_ms, "]");
   bytes_ += BytesOf(write);
-  has_lifetimes_ |= write.ttl.has_value();
 }
 
 client::Write KeyBatch::write(size_t i) const {
@@ -53,7 +52,6 @@ bool KeyBatch::SharesAKeyWith(const KeyBatch& other) const {
 client::Call KeyBatch::ToCall(client::SessionState* session) const {
   client::Call call = client::CallOf(client::Txn{}, session);
   call.body.insert(call.body.find("[]") + 1, operations_);
-  if (has_lifetimes_ || if_missing_) call.level = client::kBatchLevel;
   call.ignores_operations = true;
   return call;
 }

@@ -32,7 +32,6 @@ class KeyBatch {
   bool empty() const { return keys_.empty(); }
   size_t size() const { return keys_.size(); }
   size_t bytes() const { return bytes_; }  // the sum of BytesOf
-  bool has_lifetimes() const { return has_lifetimes_; }
   const KeyPlace& place(size_t i) const { return keys_[i].place; }
   client::Write write(size_t i) const;
   std::string_view key(size_t i) const { return TextOf(keys_[i]); }
@@ -57,7 +56,6 @@ class KeyBatch {
   std::string operations_;  // the operations as JSON text, ready for the request
   std::vector<Key> keys_;
   size_t bytes_ = 0;
-  bool has_lifetimes_ = false;
   bool if_missing_ = false;
 };
 

@@ -74,8 +74,6 @@ class LargeWrite {
     const size_t bytes = body.size();
     has_sent_ = true;
     client::Call call{.body = std::move(body), .compact = true};
-    if (write_.if_index) call.level = client::CallOf(client::Write{"", {}, 0}, session_).level;
-    if (write_.ttl && !items_.empty()) call.level = client::kBatchLevel;  // for `set_ttl`
     call.plan = caller_->PlanFor({endpoint_}, plan_.attempt_timeout);
     call.plan.is_write = true;
     attempts_ = caller_->Run(std::move(call)).attempts;

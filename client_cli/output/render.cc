@@ -221,7 +221,7 @@ std::string Render(const RequestContext& context, const protocol::SetLimitOk& ok
 
 // Renders the reply for the `limit` command.
 std::string Render(const RequestContext& context, const protocol::StatusOk& ok) {
-  if (!ok.data_bytes) return Concat("this release has no limit for the data ", By(context));
+  if (!ok.data_bytes) return Concat("the node does not report its data size ", By(context));
   const std::string limit = ok.max_data_bytes == 0 ? "none" : Concat(ok.max_data_bytes);
   return Concat("the data has ", *ok.data_bytes, " bytes; limit: ", limit, " ", By(context));
 }

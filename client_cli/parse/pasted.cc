@@ -22,14 +22,6 @@ void RemoveMember(std::string_view name, json::Json* body) {
   std::erase_if(body->mutable_members(), [name](const auto& one) { return one.first == name; });
 }
 
-// Returns the feature level that the request's fields need. Older nodes would silently ignore them.
-uint32_t LevelOfFields(const json::Json& body) {
-  if (body.Find("stale_if_error_ms") != nullptr) return client::kBatchLevel;
-  constexpr std::string_view kFields[] = {"if_index", "if_exists", "ttl_ms", "max_staleness_ms"};
-  const auto has = [&body](std::string_view name) { return body.Find(name) != nullptr; };
-  return std::ranges::any_of(kFields, has) ? 2 : 0;
-}
-
 }  // namespace
 
 absl::StatusOr<Command> ParsePasted(const std::vector<Word>& words) {
@@ -69,7 +61,7 @@ bool IsWriteWithoutId(const Pasted& request) {
 
 client::Call CallOfPasted(const Pasted& request, client::SessionState* session) {
   json::Json body = request.body;
-  client::Call call{.level = LevelOfFields(body)};
+  client::Call call;
   const json::Json* const own = body.Find("session");
   if (own == nullptr || *own == json::Json::Object()) {
     call.session = session;

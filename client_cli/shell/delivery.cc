@@ -7,6 +7,7 @@
 #include "client/request_text.h"
 #include "client_cli/output/advice.h"
 #include "common/base/concat.h"
+#include "common/base/overloaded.h"
 #include "protocol/error_phrases.h"
 
 namespace tidemark::cli {
@@ -26,6 +27,21 @@ bool Reads(const client::WriteRequest& write) {
                                        [](const client::Operation& one) {
                                          return one.f == "r" || one.f == "add" || one.f == "delete";
                                        });
+}
+
+// Whether any Maelstrom node understands the write. Such a node would ignore a condition or a TTL.
+bool IsPlainWrite(const client::WriteRequest& request) {
+  const auto is_plain = [](const client::Operation& one) {
+    return one.f == "r" || one.f == "w" || one.f == "append";
+  };
+  return std::visit(
+      Overloaded{
+          [](const client::Write& write) { return !write.if_index && !write.ttl; },
+          [](const client::Cas&) { return true; },
+          [](const client::Delete& deletion) { return !deletion.if_index; },
+          [&](const client::Txn& txn) { return std::ranges::all_of(txn.operations, is_plain); },
+          [](const client::ChangeMember&) { return false; }},
+      request);
 }
 
 bool LacksOpen(const client::CallResult& result) {
@@ -54,8 +70,7 @@ std::string_view ReasonOf(const client::AttemptsResult& attempts) {
   };
   if (has(Kind::kSilent)) return "no_answer";
   if (has(Kind::kDenied)) return "denied";
-  if (has(Kind::kDisconnected)) return "disconnected";
-  return has(Kind::kTooOld) ? "too_old" : "unreachable";
+  return has(Kind::kDisconnected) ? "disconnected" : "unreachable";
 }
 
 Delivery::Delivery(Caller* caller, client::SessionState* session, Reporter* reporter,
@@ -95,7 +110,7 @@ ExitStatus Delivery::DeliverWithoutId(const client::WriteRequest& write,
                                       const std::vector<size_t>& endpoints) {
   client::Call call = client::CallOf(write, session_);
   call.is_write = false;
-  if (call.level > 0 || std::holds_alternative<client::ChangeMember>(write)) {
+  if (!IsPlainWrite(write)) {
     reporter_->ReportFailure("not_possible",
                              "this command needs Tidemark's own nodes; nothing was written",
                              std::nullopt);

@@ -92,7 +92,7 @@ class Delivery {
 };
 
 // Returns a machine-readable code for why no reply came: "no_answer", "denied", "disconnected",
-// "too_old", "unreachable" or "interrupted".
+// "unreachable" or "interrupted".
 std::string_view ReasonOf(const client::AttemptsResult& attempts);
 
 }  // namespace tidemark::cli

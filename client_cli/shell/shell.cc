@@ -9,7 +9,6 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_join.h"
 #include "client/core.h"
-#include "client/request_text.h"
 #include "client/routing/routing.h"
 #include "client_cli/commands/backup.h"
 #include "client_cli/commands/export.h"
@@ -55,11 +54,15 @@ bool NeedsSession(const Command& command) {
       command);
 }
 
-// Whether to refuse the command if the nodes are not Tidemark's. It would first request `status` or
-// a client id, which may crash another server program.
-bool NeedsOwnNodes(const Command& command, client::SessionState* session) {
-  if (const auto* const read = std::get_if<client::ReadRequest>(&command)) {
-    return client::CallOf(*read, session).level > 0;
+// Whether to refuse the command if the nodes are not Tidemark's. Another program would ignore a
+// read's options, and may crash on a request that it does not know.
+bool NeedsOwnNodes(const Command& command) {
+  if (const auto* const request = std::get_if<client::ReadRequest>(&command)) {
+    return std::visit(Overloaded{[](const Read& read) { return read.meta; },
+                                 [](const RywRead& read) {
+                                   return read.meta || read.max_staleness || read.if_behind;
+                                 }},
+                      *request);
   }
   return std::visit(
       []<typename T>(const T&) {
@@ -141,7 +144,7 @@ bool Shell::Execute(const Line& line, std::string_view typed, const LineSource* 
   const size_t printed = out_.printed();
   if (!line.command.ok()) {
     ReportSyntaxError(line, options_, &out_);
-  } else if (kind_.is_plain() && NeedsOwnNodes(*line.command, session_)) {
+  } else if (kind_.is_plain() && NeedsOwnNodes(*line.command)) {
     out_.Fail("not_possible", "this command needs Tidemark's own nodes");
   } else if (const absl::Status ready =
                  NeedsSession(*line.command) ? startup_.CatchUp() : absl::OkStatus();

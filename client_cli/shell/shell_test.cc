@@ -485,9 +485,6 @@ class ShellOfManyRequestsTest : public ShellTest {
  protected:
   static constexpr char kRefusal[] = R"("type": "error", "code": 12, "text": "refused")";
 
-  ShellOfManyRequestsTest() {
-    cluster_.replies["status"] = R"("type": "status_ok", "level": 3, "knows_level": 3)";
-  }
   static std::string Position(int index) {
     return Concat(R"({"cluster": "66fe2c42", "index": )", index,
                   R"(, "term": 1, "stamp": "94be54a9"})");

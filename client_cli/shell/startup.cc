@@ -55,7 +55,7 @@ void Startup::AwaitLeader() {
   const protocol::Error* const error =
       attempts.reply ? client::ErrorIn(attempts.reply->typed) : nullptr;
   if (!probes && error != nullptr &&
-      error->code == protocol::ErrorCode::kNotSupported) {  // an older release without `scan`
+      error->code == protocol::ErrorCode::kNotSupported) {  // a user's own node without `scan`
     attempts = sender_->Run(sender_->CallFor(kReadOfNoKey, {sender_->InUse()}, options_.timeout));
   }
   if (options_.any_program && ShowsAnotherProgram(attempts)) {

@@ -1,6 +1,5 @@
-// The prompt's history file. It uses libedit's format, for compatibility with earlier releases, but
-// not libedit's file functions, which garble some characters (such as the ideographic space) and
-// hide most errors.
+// The prompt's history file. It has libedit's format, but the client does not use libedit's file
+// functions, which garble some characters (such as the ideographic space) and hide most errors.
 #ifndef TIDEMARK_CLIENT_CLI_TERMINAL_HISTORY_FILE_H_
 #define TIDEMARK_CLIENT_CLI_TERMINAL_HISTORY_FILE_H_
 

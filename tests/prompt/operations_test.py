@@ -1,11 +1,11 @@
 """Batch reads, counters, imports in transactions, stale reads and read replicas at the command line."""
 
 import json
+import re
 import subprocess
 import unittest
 
 from loopback import NODE, wait_for
-from rig.links import line_proxy
 from served import Served
 
 
@@ -56,9 +56,13 @@ class Commands(Served):
     def test_another_port_of_the_node_names_the_right_one(self):
         node = self.nodes[0]
         for self.connect in node.http, node.peer:
-            for words, status in (["get", "x"], 1), (["write", "x", "1"], 1), (["count"], 3):
+            for words, status in (["get", "x"], 1), (["write", "x", "1"], 1), (["count"], 1):
                 self.client(*words, status=status)
                 self.assertIn(f"use port {node.client_port}", self.errors)
+
+    def test_a_listing_takes_one_request(self):
+        self.client("--trace", "keys")
+        self.assertEqual(re.findall(r'^to .*?"type": "(\w+)"', self.errors, re.MULTILINE), ["scan"])
 
     def test_a_read_replica(self):
         port = self.stack.port()
@@ -73,13 +77,6 @@ class Commands(Served):
 
 
 class Import(Served):
-    def pose_as_level_two(self):
-        """Returns the list of the requests that the node gets."""
-        requests = []
-        self.connect = line_proxy(self, self.nodes[0], on_request=requests.append,
-                                  on_reply=lambda reply: reply.replace(b'"knows_level": 4', b'"knows_level": 2'))
-        return requests
-
     def import_file(self, rows, status=0):
         file = self.stack.dir / "keys.jsonl"
         file.write_text(lines_of(rows))
@@ -105,13 +102,6 @@ class Import(Served):
         self.serve(1, "--max-line-bytes=20000", "--max-answer-bytes=10000")
         self.import_file({"key": i, "value": "x" * 500} for i in range(3000))
         self.assertEqual(self.client("count"), "3000\n")
-
-    def test_an_older_node_gets_lifetimes_in_single_writes(self):
-        self.serve(1)
-        requests = self.pose_as_level_two()
-        self.import_file([{"key": "a", "value": 1}, {"key": "b", "value": 1, "ttl_ms": 3_600_000}, {"key": "a", "value": 2}])
-        self.assertRegex(self.client("export"), r'^{"key": "a", "value": 2}\n{"key": "b", "value": 1, "ttl_ms": \d+}\n$')
-        self.assertNotIn(b"set_ttl", b"".join(requests))
 
     def test_a_line_does_not_wait_for_the_next_one(self):
         self.serve(1)
