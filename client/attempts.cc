@@ -7,7 +7,6 @@
 
 #include "client/reply.h"
 #include "common/base/assert.h"
-#include "protocol/error_phrases.h"
 
 namespace tidemark::client {
 namespace {
@@ -25,17 +24,6 @@ constexpr int kErrorsBeforePause = 5;
 Duration PauseAfter(int failures) {
   constexpr int kDoublings = 6;
   return std::min(kMaxPause, kFirstPause * (int64_t{1} << std::min(failures, kDoublings)));
-}
-
-// Returns whether to retry a fenced node, even if the plan does not repeat. Such a node refuses at
-// once instead of waiting for a leader, but may be fenced only briefly. The retries last about two
-// seconds.
-bool MayBeFencedBriefly(const protocol::Reply& reply, int failures) {
-  constexpr int kRepetitions = 7;
-  const protocol::Error* const error = ErrorIn(reply);
-  return failures < kRepetitions && CertaintyOf(reply) == Certainty::kNoEffect &&
-         error->reason == protocol::Reason::kNoLeader &&
-         error->text.find(protocol::phrases::kForcedCluster) != std::string::npos;
 }
 
 }  // namespace
@@ -189,11 +177,7 @@ void Attempts::OnReply(Reply reply, Time now) {
   const bool says_less = !result_.decided && certainty != Certainty::kUnknown && result_.reply &&
                          (CertaintyOf(result_.reply->typed) == Certainty::kUnknown ||
                           IsLackOfOneNode(result_.reply->typed));
-  if (MayBeFencedBriefly(reply.typed, asked.candidate.failures)) {
-    AskAgain(asked.candidate, Duration::Millis(pause), now);
-  } else if (!result_.decided && !refused) {
-    Repeat(asked.candidate, Duration::Millis(pause), now);
-  }
+  if (!result_.decided && !refused) Repeat(asked.candidate, Duration::Millis(pause), now);
   if (!says_less) result_.reply = std::move(reply);
   TakeHeldRefusal();
 }
@@ -234,10 +218,6 @@ void Attempts::OnFailure(Problem problem, Time now) {
 
 void Attempts::Repeat(Candidate candidate, Duration pause, Time now) {
   if (!plan_.repeat) return given_up_.push_back(candidate);
-  AskAgain(candidate, pause, now);
-}
-
-void Attempts::AskAgain(Candidate candidate, Duration pause, Time now) {
   candidate.not_before = now + std::max(pause, PauseAfter(candidate.failures));
   ++candidate.failures;
   candidates_.push_back(candidate);

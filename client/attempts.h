@@ -145,8 +145,6 @@ class Attempts {
   void TakeLack(Reply reply, Time now);
   void TakeHeldRefusal();
   void Repeat(Candidate candidate, Duration pause, Time now);
-  // Like Repeat, but also if the plan does not repeat.
-  void AskAgain(Candidate candidate, Duration pause, Time now);
   void AddProblem(Problem problem);
   void NoteError(const Reply& reply);
 

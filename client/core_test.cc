@@ -151,27 +151,6 @@ TEST_F(CoreTest, RepeatsUntilTheDeadline) {
               ElementsAre(HasSubstr("0 n1 <- "), HasSubstr("100 n1 <- "), HasSubstr("140 n1 <- ")));
 }
 
-TEST_F(CoreTest, AFencedNodeIsAskedAgainForAMomentEvenIfThePlanDoesNotRepeat) {
-  const auto fenced = [](int code) {
-    return Replies{0, Concat(R"({"type": "error", "reason": "no_leader", "code": )", code,
-                             R"(, "text": "n1 is fenced, because n3 has forced the new cluster )",
-                             R"(00000008 in place of 00000007"})")};
-  };
-  const auto ask_n1 = [this] {
-    return endpoints_.Run({kRead, {{0}, endpoints_.After(60'000), Duration::Millis(60'000)}});
-  };
-  endpoints_.Play("n1", {fenced(11), fenced(11), Replies{0, kReadOk}});
-  EXPECT_TRUE(ask_n1().attempts.decided);
-
-  endpoints_.Play("n1", {fenced(13)});
-  EXPECT_EQ(ask_n1().attempts.sent, 1) << "a write without an id could take effect twice";
-
-  endpoints_.Play("n1", std::vector<Reaction>(100, fenced(11)));
-  const AttemptsResult refused = ask_n1().attempts;
-  EXPECT_EQ(refused.took, Duration::Millis(2'260));
-  EXPECT_THAT(ErrorTextIn(refused.reply->typed), HasSubstr("is fenced"));
-}
-
 TEST_F(CoreTest, ACancelledCallEndsAtOnce) {
   endpoints_.CancelAt(400);
   const CallResult result = Read();
