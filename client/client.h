@@ -51,6 +51,8 @@ struct Options {
   // Limits the total request size of all calls in progress.
   size_t max_request_bytes = size_t{64} << 20;
   size_t max_reply_bytes = size_t{16} << 20;  // limits the size of each reply
+  // Allows sending the access token without TLS, where anybody on the network can read it.
+  bool insecure_network = false;
 };
 
 struct LockOptions {
@@ -86,8 +88,8 @@ class Watcher;
 using LockResult = std::variant<HeldLock, Failure>;
 using WatchResult = std::variant<Watcher, Failure>;
 
-// A series of calls that never see older data than earlier calls saw. Copies of a Session share
-// their state.
+// A series of calls that never see older data than earlier calls saw. A new session also sees all
+// writes that were acknowledged before its first call. Copies of a Session share their state.
 class Session {
  public:
   // Waits for the result, at most for `timeout`, or Options::timeout if that is zero. Must not be
@@ -156,8 +158,8 @@ class Session {
                     std::chrono::milliseconds timeout = {});
 
   // Returns a copy of this session that accepts data up to `max_age` old while the cluster has no
-  // majority. This affects only reads and scans with a max_staleness above zero. They still include
-  // everything that the session has seen.
+  // majority. This affects reads and scans with a max_staleness above zero, and those of a new
+  // session. They still include everything that the session has seen.
   Session StaleIfError(std::chrono::milliseconds max_age) const;
   // For a session from StaleIfError (and its copies), returns the greatest age of the stale answers
   // so far, or kAnyAge if one had an unknown age. Returns nullopt if all answers were fresh.

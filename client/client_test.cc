@@ -151,6 +151,23 @@ TEST_F(ClientTest, AReadByIndexDoesNotReplaceTheToken) {
   EXPECT_EQ(std::get<Failure>(read.get()).kind, Failure::Kind::kHistoryLost);
 }
 
+TEST_F(ClientTest, ANewSessionReadsLinearizablyUntilItHasSeenAllEarlierWrites) {
+  session_ = MakeClient().NewSession();
+  std::future<ReadResult> old = Start<ReadResult>(&*session_, RywRead{.key = "x", .index = 0});
+  FakeConnection connection = first_.Accept();
+  const std::string served = Concat(R"({"type": "ryw_read_ok", "value": 1, )", kSession);
+  EXPECT_THAT(connection.Receive(), ::testing::Not(HasSubstr("max_staleness_ms")));
+  connection.Reply(served);
+  old.wait();
+  for (const bool is_linearizable : {true, false}) {
+    std::future<ReadResult> read = Start<ReadResult>(&*session_, RywRead{"x"});
+    const std::string request = connection.Receive();
+    EXPECT_EQ(request.find(R"("max_staleness_ms": 0)") != request.npos, is_linearizable) << request;
+    connection.Reply(served);
+    read.wait();
+  }
+}
+
 TEST_F(ClientTest, AMissingKeyIsAnAnswer) {
   session_ = MakeClient().NewSession();
   std::future<ReadResult> read = StartRead();
@@ -358,9 +375,17 @@ TEST_F(ClientTest, ATimeoutMayBeTheLongestThereIs) {
 
 // --- Tokens, limits, wrong options ---
 
+TEST_F(ClientTest, AnAccessTokenIsNotSentWithoutTls) {
+  session_ = MakeClient({.token = "id.secret"}).NewSession();
+  const Failure failure = std::get<Failure>(StartRead().get());
+  EXPECT_EQ(failure.kind, Failure::Kind::kMisconfigured);
+  EXPECT_THAT(failure.text, HasSubstr("Options::insecure_network"));
+}
+
 TEST_F(ClientTest, AuthenticatesFirst) {
   Options options;
   options.token = "id.secret";
+  options.insecure_network = true;
   session_ = MakeClient(std::move(options)).NewSession();
   std::future<ReadResult> read = StartRead();
   FakeConnection connection = first_.Accept();
@@ -374,6 +399,7 @@ TEST_F(ClientTest, AuthenticatesFirst) {
 TEST_F(ClientTest, ATokenThatIsNotAcceptedIsNotSentAgain) {
   Options options;
   options.token = "id.secret";
+  options.insecure_network = true;
   session_ = MakeClient(std::move(options)).NewSession();
   std::future<ReadResult> read = StartRead();
   for (FakeNode* node : {&first_, &second_}) {
@@ -393,6 +419,7 @@ TEST_F(ClientTest, ANodeThatHasTooManyConnectionsIsAskedAgain) {
   second_.Close();
   Options options;
   options.token = "id.secret";
+  options.insecure_network = true;
   session_ = MakeClient(std::move(options)).NewSession();
   std::future<ReadResult> read = StartRead();
   FakeConnection refused = first_.Accept();

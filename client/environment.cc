@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
@@ -99,6 +100,11 @@ absl::StatusOr<Options> OptionsFromEnvironment() {
   if (!token.ok()) return token.status();
   Options options{.endpoints = absl::StrSplit(*endpoints, ',', absl::SkipWhitespace()),
                   .token = *std::move(token)};
+  const std::string insecure = VariableOrEmpty("TIDEMARK_INSECURE_NETWORK");
+  if (!insecure.empty() && !absl::SimpleAtob(insecure, &options.insecure_network)) {
+    return absl::InvalidArgumentError(Concat(
+        "TIDEMARK_INSECURE_NETWORK must be true or false, not \"", OneLine(insecure, 100), "\""));
+  }
   Tls tls{VariableOrEmpty("TIDEMARK_CA"), VariableOrEmpty("TIDEMARK_CERT"),
           VariableOrEmpty("TIDEMARK_KEY"), VariableOrEmpty("TIDEMARK_KEY_PASSWORD_FILE")};
   if (!tls.ca.empty()) {

@@ -51,6 +51,16 @@ bool IsTokenRead(const auto& read) {
          read.if_behind != IfBehind::kRedirect;
 }
 
+Freshness FreshnessOf(const auto& read) {
+  if (!read.max_staleness) return Freshness::kSession;
+  return IsBounded(read) ? Freshness::kChosen : Freshness::kLatest;
+}
+
+Freshness FreshnessOfRead(const RywRead* read) {
+  if (read == nullptr) return Freshness::kLatest;
+  return read->index ? Freshness::kChosen : FreshnessOf(*read);
+}
+
 protocol::ChangeMember::Kind ChangeOf(ChangeMember::Kind kind) {
   using Kind = protocol::ChangeMember::Kind;
   switch (kind) {
@@ -144,8 +154,10 @@ Call ScanCall(const Scan& scan, bool count_only, SessionState* session) {
       .prefer_follower = scan.prefer_follower,
       .max_wait = DurationOf(scan.max_wait),
       .bounds = BoundsOf(scan)};
-  return {
-      .body = protocol::RequestText(request), .session = session, .is_bounded = IsBounded(scan)};
+  return {.body = protocol::RequestText(request),
+          .session = session,
+          .is_bounded = IsBounded(scan),
+          .freshness = FreshnessOf(scan)};
 }
 
 // Parses the log position from which a watch starts. It has the format of a single session token;
@@ -200,7 +212,8 @@ Call CallOf(const ReadRequest& request, SessionState* session) {
           .session = session,
           .shows_token = !IsByIndexAlone(request),
           .is_bounded = ryw != nullptr && IsBounded(*ryw),
-          .is_token_read = ryw != nullptr && IsTokenRead(*ryw)};
+          .is_token_read = ryw != nullptr && IsTokenRead(*ryw),
+          .freshness = FreshnessOfRead(ryw)};
 }
 
 Call CallOf(const BatchRead& request, SessionState* session) {
@@ -218,11 +231,22 @@ Call CallOf(const BatchRead& request, SessionState* session) {
   return {.body = protocol::RequestText(std::move(batch)),
           .session = session,
           .is_bounded = IsBounded(request),
-          .is_token_read = IsTokenRead(request)};
+          .is_token_read = IsTokenRead(request),
+          .freshness = FreshnessOf(request)};
 }
 
 Call CallOf(const Scan& request, SessionState* session) {
   return ScanCall(request, /*count_only=*/false, session);
+}
+
+void SeeEarlierWrites(Call* call) {
+  if (call->freshness != Freshness::kSession || call->session->is_caught_up()) return;
+  // Nodes give a stale answer in an outage only to a read whose bound is above zero.
+  call->is_bounded = call->stale_if_error.has_value();
+  call->body.insert(call->body.size() - 1,
+                    Concat(R"(, "max_staleness_ms": )", call->is_bounded ? 1 : 0));
+  call->is_token_read = false;
+  if (!call->is_bounded) call->freshness = Freshness::kLatest;
 }
 
 Call ReleaseCall() {
@@ -237,7 +261,7 @@ Call CountingCallOf(const Scan& request, SessionState* session) {
 
 Call CallOf(const Changes& request, SessionState* session) {
   constexpr Duration kMaxWait = Duration::Millis(60'000);  // the longest that a node holds a poll
-  Call call{.session = session};
+  Call call{.session = session, .freshness = FreshnessOf(request)};
   call.wait = std::clamp(DurationOf(request.max_wait).value_or(Duration{}), {}, kMaxWait);
   call.body = protocol::RequestText(
       protocol::ChangesRequest{.watch = {.key = TextOrNone(request.key),

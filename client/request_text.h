@@ -33,6 +33,10 @@ Call CallOf(const Changes& request, SessionState* session);
 // range.
 Call CountingCallOf(const Scan& request, SessionState* session);
 
+// If `call` is a read that may be of any age, and its session has not caught up, makes the read see
+// all acknowledged writes. Set the call's `stale_if_error` first.
+void SeeEarlierWrites(Call* call);
+
 // Returns an empty write that lets the cluster free memory: the cluster keeps a write's reply,
 // including deleted values, until the same client writes again. If no deleted value is kept, the
 // call ends at once.

@@ -61,6 +61,16 @@ std::optional<Seen> SessionState::seen() const {
   return Seen(known_.tokens, known_.last_write_index);
 }
 
+bool SessionState::is_caught_up() const {
+  const MutexLock lock(mutex_);
+  return is_caught_up_;
+}
+
+void SessionState::SetCaughtUp() {
+  const MutexLock lock(mutex_);
+  is_caught_up_ = true;
+}
+
 void SessionState::Observe(const protocol::Reply& reply, const std::optional<Token>& sent,
                            bool accepts_restored) {
   if (!HasSeenTheState(reply)) return;
@@ -100,6 +110,7 @@ void SessionState::TurnTo(const Seen& other) {
 
 bool SessionState::TakeOver(const Seen& other) {
   const MutexLock lock(mutex_);
+  is_caught_up_ = true;
   TurnTo(other);
   const Known before = known_;
   known_.Add(other);
@@ -120,6 +131,7 @@ void SessionState::Merge(const Seen& other, const std::optional<Seen>& common) {
 void SessionState::SetIndex(uint64_t index) {
   const MutexLock lock(mutex_);
   known_ = {{}, index};
+  is_caught_up_ = index > 0;
   aside_.clear();
 }
 

@@ -27,6 +27,10 @@ class SessionState {
   // Returns the tokens and index from which another session can continue; nullopt if there is no
   // token yet.
   std::optional<Seen> seen() const;
+  // Whether the session includes all writes that were acknowledged before it began, or continues
+  // from a position that the user gave. Until then, its position says nothing about what is new.
+  bool is_caught_up() const;
+  void SetCaughtUp();
 
   // Updates the session from a reply; replies may come in any order. If the reply's token is newer,
   // it replaces `sent`, the token in the request. If the two tokens are from different clusters, as
@@ -70,6 +74,7 @@ class SessionState {
 
   mutable Mutex mutex_;
   Known known_ TM_GUARDED_BY(mutex_);
+  bool is_caught_up_ TM_GUARDED_BY(mutex_) = false;
   // The tokens of other clusters that TakeOver has set aside, by cluster id.
   std::map<uint32_t, Known> aside_ TM_GUARDED_BY(mutex_);
 };

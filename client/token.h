@@ -49,7 +49,8 @@ struct Seen {
 // Several tokens are joined by "+", after their count:
 // "2+9f3a1c20:12:2:5be1c09a+9f3a1c20:15:3:00c0ffee".
 std::string ToText(const Seen& seen);
-// Parses exactly what ToText writes. Errors: InvalidArgument, which says what is wrong.
+// Parses what ToText writes, or a token as JSON: that text as a string, or the object in a reply.
+// Errors: InvalidArgument, which says what is wrong.
 absl::StatusOr<Seen> ParseToken(std::string_view text);
 
 }  // namespace tidemark::client

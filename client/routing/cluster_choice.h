@@ -1,10 +1,10 @@
-// Decides which cluster a client with Route::kNearest uses if its endpoints belong to different
-// clusters.
+// Decides which cluster a client uses if its endpoints belong to different clusters.
 #ifndef TIDEMARK_CLIENT_ROUTING_CLUSTER_CHOICE_H_
 #define TIDEMARK_CLIENT_ROUTING_CLUSTER_CHOICE_H_
 
 #include <cstddef>
 #include <map>
+#include <set>
 
 #include "client/routing/evidence.h"
 #include "protocol/ids.h"
@@ -20,6 +20,10 @@ class ClusterChoice {
   // Returns the endpoint's cluster if it is known to differ from the chosen one, and otherwise
   // zero.
   ClusterId Foreign(size_t at) const;
+  // Whether the cluster at this endpoint may take the place of the chosen one. That is so if it is
+  // a successor, or if it answers where the chosen one has answered. Any other cluster is listed by
+  // mistake.
+  bool MayFollow(size_t at) const;
 
   void Add(size_t at, size_t rank) { voices_[at] = {.rank = rank}; }
   void Remove(size_t at);
@@ -31,6 +35,9 @@ class ClusterChoice {
   // To be called at the start of each round of probes.
   void Round();
   void Heard(size_t at, const ProbeAnswer& answer);
+  // For a client that does not probe all its endpoints. It uses the first cluster that answers, and
+  // leaves it as soon as a cluster answers that it may follow.
+  void Answered(size_t at, ClusterId cluster, bool is_successor);
 
  private:
   struct Voice {
@@ -41,14 +48,19 @@ class ClusterChoice {
     bool has_leader = false;
     bool is_nameless = false;  // the endpoint is ready but reports no cluster id
     int misses = 0;            // consecutive probes without an answer
+    bool was_chosen = false;   // the chosen cluster has answered here
+    bool is_successor = false;
   };
 
   bool MustLetGo() const;
   void Decide();
+  void Choose(ClusterId cluster);
+  void NoteIfChosen(Voice* voice);
 
   ClusterId cluster_;
   bool is_agreed_ = false;
   std::map<size_t, Voice> voices_;
+  std::set<size_t> chosen_ranks_;  // the listed hosts at which the chosen cluster has answered
   int leaderless_rounds_ = 0;
 };
 

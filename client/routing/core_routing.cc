@@ -85,6 +85,7 @@ bool ClientCore::IsForeign(const Running& call, size_t endpoint) const {
 bool ClientCore::MustIdentify(const Running& call, size_t endpoint, Time now) const {
   if (endpoints_.at(endpoint).is_identified) return IsForeign(call, endpoint);
   const Router& router = routing_->router();
+  if (!routing_->wants_nearest()) return router.NeedsCheck(endpoint, now);
   return call.write || call.call.plan.is_write || router.Foreign(endpoint) ||
          router.NeedsCheck(endpoint, now);
 }

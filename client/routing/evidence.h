@@ -41,6 +41,7 @@ struct ProbeAnswer {
   ClusterId cluster = {};
   bool has_leader = false;
   bool is_replica = false;
+  bool is_successor = false;  // `cluster` was restored or forced from the client's cluster
 };
 
 // An exponential backoff timer. Begin starts a wait that lasts `least`. But if the previous wait

@@ -148,6 +148,7 @@ bool Router::HasBetter(Time now) const {
 
 bool Router::NeedsCheck(size_t at, Time now) const {
   if (!keeps_to_cluster()) return false;
+  if (!is_nearest_) return !clusters_.MayFollow(at);
   const auto one = all_.find(at);
   return one == all_.end() ||
          one->second.answered_at + kTrustAnswer <= (at == home_ ? moved_at_ : now);

@@ -73,14 +73,19 @@ class Router {
 
   // --- One cluster ---
 
-  bool keeps_to_cluster() const { return probes_all() && clusters_.cluster(); }
+  bool keeps_to_cluster() const { return size() > 1 && clusters_.cluster(); }
   ClusterId cluster() const { return clusters_.cluster(); }
   // Returns the endpoint's cluster if it is known to differ from the client's, and otherwise zero.
-  ClusterId Foreign(size_t at) const { return clusters_.Foreign(at); }
+  // Route::kOrdered has no probes that would keep this up to date, so it checks at each call.
+  ClusterId Foreign(size_t at) const { return is_nearest_ ? clusters_.Foreign(at) : ClusterId(); }
   // Whether the client must ask endpoint `at` for its cluster id before sending it a call. Pass the
   // answer to Checked().
   bool NeedsCheck(size_t at, Time now) const;
   void Checked(size_t at, const ProbeAnswer& answer, Time now);
+  // Reports the cluster of a node that has answered on the connection for calls.
+  void Answered(size_t at, ClusterId cluster, bool is_successor = false) {
+    if (!probes_all()) clusters_.Answered(at, cluster, is_successor);
+  }
   // Commits to the cluster chosen so far, without waiting for the remaining probes. Called when the
   // client's first write cannot wait any longer.
   void Agree() { clusters_.Agree(); }

@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "client/reply.h"
+#include "client/routing/succession.h"
 #include "common/base/concat.h"
 #include "protocol/reply_codec.h"
 
@@ -98,6 +99,7 @@ void Routing::OnLookedUp(Time now) {
 }
 
 void Routing::OnStatus(size_t endpoint, const protocol::StatusOk& status, Time now) {
+  router_.Answered(endpoint, status.cluster);
   if (!wants_nearest_ || !status.cluster) return;
   router_.Checked(endpoint, AnswerOf(status), now);
   may_warn_ = true;
@@ -173,7 +175,7 @@ void Routing::On(const Disconnected& event, Time now, ClientCore::Output* out) {
 
 void Routing::On(const LineReceived& event, Time now, ClientCore::Output* out) {
   const size_t endpoint = EndpointOf(event.endpoint);
-  const Probe& probe = probes_.at(endpoint);
+  Probe& probe = probes_.at(endpoint);
   if (probe.step == Probe::Step::kIdle) return;
   const std::optional<json::Json> body = BodyOfMessage(event.line);
   const std::optional<uint64_t> request = body ? UintOf(*body, "in_reply_to") : std::nullopt;
@@ -181,6 +183,10 @@ void Routing::On(const LineReceived& event, Time now, ClientCore::Output* out) {
   const std::optional<protocol::Reply> reply = request ? protocol::ReadReply(*body) : std::nullopt;
   if (reply && probe.step == Probe::Step::kAsksStatus) {
     return TakeStatus(endpoint, *reply, now, out);
+  }
+  if (reply && probe.step == Probe::Step::kAsksSuccession) {
+    probe.answer.is_successor = ShowsSuccessor(*reply);
+    return Send(endpoint, Probe::Step::kReads, ReadProbe(probe.applied_index), now, out);
   }
   Conclude(endpoint, reply && !IsFailureOfNode(*reply), now, out);
 }
@@ -197,13 +203,23 @@ void Routing::TakeStatus(size_t endpoint, const protocol::Reply& reply, Time now
   if (status == nullptr || status->applied_index.value() == 0) {
     return Conclude(endpoint, /*is_ready=*/false, now, out);
   }
-  Send(endpoint, Probe::Step::kReads, ReadProbe(status->applied_index.value()), now, out);
-  OnStatus(endpoint, *status, now);
+  probe.applied_index = status->applied_index.value();
+  const ClusterId own = router_.cluster();
+  if (wants_nearest_ && router_.is_agreed() && own && status->cluster && status->cluster != own) {
+    Send(endpoint, Probe::Step::kAsksSuccession, SuccessionQuestion(own), now, out);
+  } else {
+    Send(endpoint, Probe::Step::kReads, ReadProbe(probe.applied_index), now, out);
+  }
+  if (wants_nearest_) OnStatus(endpoint, *status, now);
 }
 
 void Routing::Conclude(size_t endpoint, bool is_ready, Time now, ClientCore::Output* out) {
   Probe& probe = probes_[endpoint];
   probe.step = Probe::Step::kIdle;
+  // Route::kOrdered does not return to an earlier endpoint that belongs to another cluster.
+  const ClusterId cluster = probe.answer.cluster;
+  const bool is_other = cluster && cluster != router_.cluster();
+  if (!wants_nearest_ && is_other && router_.NeedsCheck(endpoint, now)) is_ready = false;
   if (is_ready) probe.answer.health = ProbeAnswer::Health::kReady;
   for (const size_t other : router_.Probed(endpoint, probe.answer, now)) Close(other, out);
   if (probe.answer.health == ProbeAnswer::Health::kSilent) Close(endpoint, out);

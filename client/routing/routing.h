@@ -68,9 +68,10 @@ class Routing {
  private:
   // A probe sends two requests. `status` measures the round trip, because every node answers it
   // locally and at once. A read with a staleness bound then tests whether the node is ready. That
-  // read is not timed, because it may wait for the leader or be forwarded.
+  // read is not timed, because it may wait for the leader or be forwarded. In between, a node
+  // of another cluster is asked whether that is a successor.
   struct Probe {
-    enum class Step { kIdle, kConnects, kAsksStatus, kReads };
+    enum class Step { kIdle, kConnects, kAsksStatus, kAsksSuccession, kReads };
     Step step = Step::kIdle;
     LinkState link = LinkState::kDisconnected;
     Time since;  // when the current step began
@@ -78,6 +79,7 @@ class Routing {
     uint64_t request = 0;  // the msg_id of the probe's last request
     ProbeAnswer answer;    // what the current probe has found so far
     std::string node;
+    uint64_t applied_index = 0;
     // Delays reconnecting after the access token was refused, because each try costs a handshake.
     Backoff denied{Duration::Millis(4'000)};
     ClusterId warned_of;

@@ -40,6 +40,7 @@ struct ModelNode {
   int64_t lags_ms = 0;           // each read waits this long
   // Simulates a load balancer. If set, calls reach the node with this name, but probes do not.
   std::string calls_reach = {};
+  std::string parent = {};  // the cluster from which this one was restored
   int calls = 0;
   int probes = 0;
   int writes = 0;
@@ -54,6 +55,7 @@ class RoutedCalls : public ::testing::Test {
     connects_ = 0;
     left_behind_.reset();
     results_.clear();
+    session_.Reset();
     core_.emplace(nodes_.size(), false);
     core_->UseRouting(route, seed);
   }
@@ -154,6 +156,10 @@ class RoutedCalls : public ::testing::Test {
       if (!node.cluster.empty()) {
         ConcatTo(&members, R"(, "leader": "n0", "cluster": ")", node.cluster, "\"");
       }
+    } else if (members.empty() && type == "scan") {
+      const bool inherits = StringOf(*request.Find("session"), "cluster") == node.parent;
+      members = Concat(R"("type": "error", "code": 22, "reason": ")",
+                       inherits ? "token_lost_history" : "token_other_cluster", "\"");
     } else if (members.empty() && (type == "open" || type == "write")) {
       node.writes += type == "write" && node.write_error.empty() ? 1 : 0;
       members = type == "open" ? R"("type": "open_ok", "client": 1, "key": "00000000000000ab")"
@@ -165,6 +171,11 @@ class RoutedCalls : public ::testing::Test {
       members = Concat(R"("type": "ryw_read_ok", "value": 1, "follower_applied_index": 7, )",
                        R"("waited_ms": )", node.lags_ms, R"(, "served_by": ")",
                        forwards ? "leader" : name, "\"");
+    }
+    const bool is_served = members.find("_ok") != std::string::npos;
+    if (is_served && !node.cluster.empty() && request.Find("session") != nullptr) {
+      ConcatTo(&members, R"(, "session": {"cluster": ")", node.cluster,
+               R"(", "index": 7, "term": 1, "stamp": "00000001"})");
     }
     const std::string line =
         Concat(R"({"body": {"in_reply_to": )", *UintOf(request, "msg_id"), ", ", members, "}}");
@@ -594,6 +605,74 @@ TEST_F(RoutedCalls, NoWriteGoesToAnAddressJustReassignedToAnotherCluster) {
   core_->Handle(Disconnected{0}, now_);
   EXPECT_EQ(Put().reply->endpoint, 1U);
   EXPECT_EQ(nodes_[0].writes, 0);
+}
+
+// Each call has a new session, so that no token protects it.
+class TwoClusters : public RoutedCalls, public ::testing::WithParamInterface<Client::Route> {
+ protected:
+  void BeginAtOurs(const ModelNode& second) {
+    Begin(GetParam(), {{.round_trip_ms = 1, .cluster = kOurs}, second});
+    ASSERT_EQ(FreshPut().reply->endpoint, 0U);
+  }
+  AttemptsResult FreshPut() {
+    session_.Reset();
+    return Put();
+  }
+};
+
+TEST_P(TwoClusters, NoCallFailsOverToAnUnrelatedClusterHoweverLongItsOwnIsDown) {
+  for (const ModelNode& fault : {ModelNode{.is_down = true}, ModelNode{.is_silent = true},
+                                 ModelNode{.error = kUnavailableNow, .cluster = kOurs}}) {
+    BeginAtOurs({.round_trip_ms = 60, .cluster = kTheirs});
+    nodes_[0] = fault;
+    for (int i = 0; i < 10; ++i) {
+      EXPECT_FALSE(FreshPut().decided);
+      EXPECT_FALSE(Get().decided);
+    }
+    EXPECT_EQ(nodes_[1].writes, 0);
+    nodes_[0] = {.cluster = kOurs};
+    EXPECT_EQ(FreshPut().reply->endpoint, 0U);
+  }
+}
+
+TEST_P(TwoClusters, ASuccessorAtAnotherAddressIsFollowed) {
+  BeginAtOurs({.round_trip_ms = 60, .cluster = kTheirs});
+  nodes_[0].is_down = true;
+  EXPECT_FALSE(FreshPut().decided);
+  nodes_[1] = {.cluster = "0000000c", .parent = kOurs};
+  EXPECT_TRUE(IsOk(FreshPut()));
+  EXPECT_EQ(nodes_[1].writes, 1);
+}
+
+TEST_P(TwoClusters, ANewClusterAtTheOldAddressIsFollowed) {
+  BeginAtOurs({.round_trip_ms = 60, .cluster = kTheirs});
+  nodes_[0] = {.cluster = "0000000c"};
+  for (const size_t link : std::exchange(links_, {})) core_->Handle(Disconnected{link}, now_);
+  EXPECT_TRUE(IsOk(FreshPut()));
+  EXPECT_EQ(nodes_[0].writes, 1);
+}
+
+TEST_P(TwoClusters, ANewClusterBehindTheOldNameIsFollowed) {
+  BeginAtOurs({.round_trip_ms = 60, .cluster = kTheirs});
+  nodes_.push_back({.cluster = "0000000c"});
+  core_->Handle(Found{2, "kv/10.0.0.2", /*rank=*/0}, now_);
+  core_->Handle(Lost{0}, now_);
+  EXPECT_TRUE(IsOk(FreshPut()));
+  EXPECT_EQ(nodes_[2].writes, 1);
+}
+
+INSTANTIATE_TEST_SUITE_P(Routes, TwoClusters,
+                         ::testing::Values(Client::Route::kOrdered, Client::Route::kNearest));
+
+TEST_F(RoutedCalls, APlainListAsksForTheClusterOnlyAtItsFirstFailover) {
+  Begin(kOrdered, {{.cluster = kOurs}, {.cluster = kOurs}});
+  Get();
+  Get();
+  EXPECT_EQ(nodes_[0].calls, 2);
+  nodes_[0].is_down = true;
+  Get();
+  Get();
+  EXPECT_EQ(nodes_[1].calls, 1 + 2);
 }
 
 class OnANewConnection : public RoutedCalls {
