@@ -34,12 +34,21 @@ Mode ModeOf(const Flags& flags) {
   return flags.replayable ? Mode::kReplayable : Mode::kLocal;
 }
 
+bool KeepsData(Mode mode) { return mode == Mode::kRemote || mode == Mode::kKept; }
+
 std::vector<std::string> LinesOf(const std::vector<std::string>& scripts) {
   std::vector<std::string> lines;
   for (const std::string& script : scripts) {
     for (std::string& line : SplitCommands(script)) lines.push_back(std::move(line));
   }
   return lines;
+}
+
+bool HasMoreLines(const LineSource& input) {
+  for (size_t i = 0; const std::string* const line = input.Peek(i); ++i) {
+    if (line->find_first_not_of(" \t") != std::string::npos) return true;
+  }
+  return false;
 }
 
 void Warn(const absl::Status& status) {
@@ -120,8 +129,8 @@ int Conversation::Run(ClusterControl* cluster, Duration timeout,
   if (shell.has_plain_nodes()) Warn(cluster->KeepIndex(session_.index()));
   // Lost output gives kFailed, unless a command has changed a cluster that outlives the client.
   std::fflush(stdout);
-  const bool lasts = options.mode == Mode::kRemote || options.mode == Mode::kKept;
-  if (!StdoutHasReader() && shell.has_changed() && lasts) return std::max<int>(status, kUnknown);
+  if (!StdoutHasReader() && shell.has_changed() && KeepsData(options.mode))
+    return std::max<int>(status, kUnknown);
   if (status != kOk || session_kept_) return status;
   // The session could not be saved. If a command has changed the cluster, do not return kFailed,
   // which would tell a script that a retry is safe.
@@ -168,6 +177,9 @@ int Conversation::RunInput(Shell* shell) {
 }
 
 void Conversation::Converse(LineSource* input, Shell* shell) {
+  // On a temporary cluster, a script may show errors on purpose.
+  const bool stops_on_error =
+      !interactive_ && flags_.stop_on_error.value_or(IsScript(flags_) && KeepsData(ModeOf(flags_)));
   while (!prompt_loop_.ending_signal()) {
     const Input next = input->Next(shell);
     if (next.kind == Input::Kind::kEnd) return;
@@ -176,7 +188,14 @@ void Conversation::Converse(LineSource* input, Shell* shell) {
       const bool continues = shell->Execute(next.line, input, next.is_cut);
       FinishCommand(*shell);
       const bool failed = shell->status() != kOk || !session_kept_;
-      if (!continues || (failed && flags_.stop_on_error && !interactive_)) return;
+      if (!continues) return;
+      if (failed && stops_on_error) {
+        if (!flags_.stop_on_error && !prompt_loop_.ending_signal() && HasMoreLines(*input)) {
+          PrintError(
+              "the rest of the script was not run; --stop-on-error=false goes on after a failure");
+        }
+        return;
+      }
     }
     if (interactive_) std::clearerr(stdout);  // Ctrl-C may have interrupted a write
     if (!StdoutHasReader()) return;

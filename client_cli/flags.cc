@@ -1,5 +1,7 @@
 #include "client_cli/flags.h"
 
+#include <unistd.h>
+
 #include "CLI/CLI.hpp"
 #include "client/client.h"
 #include "client/environment.h"
@@ -28,7 +30,7 @@ Usage: $0 [OPTIONS] [COMMAND]
 
 Examples:
   $0                        # a prompt, with three temporary nodes
-  $0 -c 'hold n2; write x new; use n2; get x'    # n2 redirects the read
+  $0 --nodes 3 -c 'hold n2; write x new; use n2; get x'    # n2 redirects
   $0 --connect db1 get x    # one command at a running cluster
 
 Everyday commands:
@@ -42,7 +44,7 @@ Everyday commands:
 Everyday options:
   --connect HOST:PORT,…     use a running cluster
   -c 'A; B'                 run these commands, and exit
-  --nodes N                 how many temporary nodes to start (default 3)
+  --nodes N                 start temporary nodes (at a prompt, 3 by default)
   --node PROGRAM            start this program in place of Tidemark's node
   --session TOKEN           continue the session of another client
   --json                    print each result as a line of JSON
@@ -60,8 +62,9 @@ constexpr char kFooter[] =
     "a\n"
     "command.\n\n"
     "Without a command, the client reads commands from stdin, one on each line; at a terminal it\n"
-    "shows a prompt. Without --connect, these commands go to a temporary cluster. There, `hold`\n"
-    "keeps entries from a follower, and `help` lists the other faults.\n\n"
+    "shows a prompt, by default for a temporary cluster. There, `hold` keeps entries from a\n"
+    "follower, and `help` lists the other faults. A script must name its cluster: with --connect,\n"
+    "with --data-dir, or with --nodes for a temporary one.\n\n"
     "If stdout is not a terminal, a single command prints only the value that was read, the\n"
     "session's token after a write, or the outcome after `fate`.\n\n"
     "Exit status: 0 if every command succeeded, which includes a read that finds no key. 1 if a\n"
@@ -121,6 +124,10 @@ void DescribeConnection(CLI::App* app, Flags* flags) {
                   "A file with the token that gives access to the cluster")
       ->type_name("FILE")
       ->envname("TIDEMARK_TOKEN_FILE")
+      ->group(group);
+  app->add_flag("--insecure-network", flags->insecure_network,
+                "Send the access token without TLS, where anybody on the network can read it")
+      ->envname("TIDEMARK_INSECURE_NETWORK")
       ->group(group);
 }
 
@@ -205,8 +212,10 @@ void DescribeScripts(CLI::App* app, Flags* flags) {
                 "Print only the results, and strings without quotes or escapes")
       ->excludes("--json")
       ->group(group);
-  app->add_flag("--stop-on-error", flags->stop_on_error,
-                "Stop a script at the first command that fails")
+  app->add_flag_function(
+         "--stop-on-error", [flags](int64_t count) { flags->stop_on_error = count > 0; },
+         "Stop a script at the first command that fails. That is the default unless the cluster is "
+         "temporary; --stop-on-error=false goes on")
       ->group(group);
   app->add_flag("--fail-on-missing", flags->fail_on_missing,
                 "Treat a read of a missing key as a failure")
@@ -240,12 +249,19 @@ void Describe(CLI::App* app, Flags* flags) {
   }
 }
 
-// Rejects --cert or --key without --ca, since the client would then send its token without TLS.
-void CheckCertificate(const Flags& flags) {
-  if (!flags.ca.empty() || (flags.cert.empty() && flags.key.empty())) return;
-  Refuse(std::string(flags.cert.empty() ? "--key" : "--cert") +
-         " needs --ca FILE, with the CA of the nodes' certificates: without it the connection is "
-         "not encrypted");
+// Rejects the flags that need TLS, if there is no --ca.
+void CheckTls(const Flags& flags) {
+  if (!flags.ca.empty()) return;
+  if (!flags.cert.empty() || !flags.key.empty()) {
+    Refuse(std::string(flags.cert.empty() ? "--key" : "--cert") +
+           " needs --ca FILE, with the CA of the nodes' certificates: without it the connection is "
+           "not encrypted");
+  }
+  if (flags.token_file.empty() || flags.insecure_network) return;
+  Refuse(
+      "the access token of --token-file or TIDEMARK_TOKEN_FILE is not sent without TLS: add --ca "
+      "FILE, with the CA of the nodes' certificates, or on a network that you trust, "
+      "--insecure-network");
 }
 
 // Rejects a flag written as `--name=` without a value. Skips the command's words, which may look
@@ -300,13 +316,18 @@ std::vector<std::string> WithFlagsFirst(int argc, char** argv) {
   return line;
 }
 
-void ConnectByDefault(const CLI::App& app, Flags* flags) {
-  // These flags configure a cluster that the client starts itself. Reject them here, instead of
-  // silently connecting to the node that already runs on this machine.
+// Returns the first given flag that configures a temporary cluster, or null if there is none.
+const char* FlagOfOwnCluster(const CLI::App& app, const Flags& flags) {
+  const bool is_backup = !flags.command.empty() && flags.command.front() == "backup";
   for (const char* flag : {"--nodes", "--delay-ms", "--node", "--log", "--replayable"}) {
-    const bool verifies_backup =
-        std::string_view(flag) == "--node" && flags->command.front() == "backup";
-    if (app.count(flag) == 0 || verifies_backup) continue;
+    const bool verifies_backup = is_backup && std::string_view(flag) == "--node";
+    if (app.count(flag) > 0 && !verifies_backup) return flag;
+  }
+  return nullptr;
+}
+
+void ConnectByDefault(const CLI::App& app, Flags* flags) {
+  if (const char* const flag = FlagOfOwnCluster(app, *flags)) {
     Refuse(Concat("with ", flag,
                   ", a single command needs --data-dir, because a cluster that the client starts "
                   "stops with it"));
@@ -315,7 +336,7 @@ void ConnectByDefault(const CLI::App& app, Flags* flags) {
   if (!endpoint.ok()) Refuse(MessageOf(endpoint.status()));
   flags->connect = {*endpoint};
   flags->connects_by_default = true;
-  CheckCertificate(*flags);
+  CheckTls(*flags);
 }
 
 bool AsksForHelp(const std::vector<std::string>& command) {
@@ -333,6 +354,9 @@ void Finish(const CLI::App& app, Flags* flags) {
   if (!flags->command.empty() && !flags->scripts.empty()) {
     Refuse(Concat("unexpected argument ", first, ": the commands of -c need quotes around them"));
   }
+  if (app.count("--session") > 0 && flags->session.empty()) {
+    Refuse("--session is empty, but needs the token that a write has printed");
+  }
   flags->explains_command = AsksForHelp(flags->command);
   if (flags->explains_command || IsBackupCheck(flags->command)) return;
   const bool keeps = !flags->data_dir.empty();
@@ -347,13 +371,13 @@ void Finish(const CLI::App& app, Flags* flags) {
         "--replayable does not go with --data-dir, because a transcript begins with empty nodes");
   }
   if (!flags->connect.empty()) {
-    for (const char* flag : {"--nodes", "--delay-ms", "--log", "--replayable"}) {
-      if (app.count(flag) == 0) continue;
-      WarnOnStderr(Concat(flag,
-                          " has no effect with --connect or TIDEMARK_CONNECT: it is for a cluster "
-                          "that the client starts"));
+    if (const char* const flag = FlagOfOwnCluster(app, *flags)) {
+      Refuse(
+          Concat(flag,
+                 " is for a cluster that the client starts, not with --connect or "
+                 "TIDEMARK_CONNECT: leave out one of the two, as in `env -u TIDEMARK_CONNECT …`"));
     }
-    return CheckCertificate(*flags);
+    return CheckTls(*flags);
   }
   if (!first.empty() && !keeps) return ConnectByDefault(app, flags);
   if (IsLock(flags->command)) {
@@ -362,9 +386,19 @@ void Finish(const CLI::App& app, Flags* flags) {
   for (const char* flag : {"--ca", "--cert", "--key", "--key-password-file", "--token-file"}) {
     if (app.count(flag) > 0) Refuse(std::string(flag) + " needs --connect");
   }
+  const bool names_cluster = keeps || flags->nodes || !flags->node.empty() || flags->replayable;
+  if (names_cluster || !IsScript(*flags)) return;
+  Refuse(
+      "a script must name its cluster: add --connect HOST or set TIDEMARK_CONNECT for a running "
+      "one, as in --connect localhost, or add --nodes 3 for a temporary one, whose data ends with "
+      "the script");
 }
 
 }  // namespace
+
+bool IsScript(const Flags& flags) {
+  return flags.command.empty() && (!flags.scripts.empty() || isatty(STDIN_FILENO) == 0);
+}
 
 std::optional<Flags> ReadCommandLine(int argc, char** argv, int* exit_status) {
   CLI::App app(

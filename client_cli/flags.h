@@ -28,6 +28,7 @@ struct Flags {
   std::string key;
   std::string key_password_file;
   std::string token_file;
+  bool insecure_network = false;
 
   // Options for a local cluster that the client starts.
   std::optional<int> nodes;
@@ -44,7 +45,7 @@ struct Flags {
   bool json = false;
   bool raw = false;
   bool trace = false;
-  bool stop_on_error = false;
+  std::optional<bool> stop_on_error;  // nullopt: only if the cluster keeps its data
   bool fail_on_missing = false;
 
   // If `command` and `scripts` are both empty, commands come from stdin.
@@ -62,6 +63,9 @@ inline bool IsBackupCheck(const std::vector<std::string>& command) {
 inline bool IsLock(const std::vector<std::string>& command) {
   return !command.empty() && command[0] == "lock";
 }
+
+// Whether the commands come from -c, a file or a pipe, and so nobody watches each of them.
+bool IsScript(const Flags& flags);
 
 // Parses the command line. After --help, --version or a usage error, prints the message, sets
 // `*exit_status` and returns nullopt.

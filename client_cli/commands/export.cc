@@ -24,6 +24,7 @@
 #include "client_cli/output/progress_bar.h"
 #include "client_cli/shell/pages.h"
 #include "client_cli/terminal/input.h"
+#include "client_cli/terminal/input_reader.h"
 #include "client_cli/terminal/output_watchdog.h"
 #include "client_cli/waiting_caller.h"
 #include "common/base/concat.h"
@@ -53,7 +54,7 @@ void ImportFrom(int fd, const ShellOptions& options, WaitingCaller* caller, Impo
   ProgressBar bar(options.watched && isatty(fd) == 0, BytesOfFile(fd));
   KeyReader stream(kMaxObjectBytes);
   const KeyReader::Handler take = [importer](const KeyText& object) { importer->Take(object); };
-  std::vector<char> bytes(size_t{1} << 16);
+  InputReader input(fd);
   const SlowCallScope quiet = caller->ExpectSlowCalls();
   for (uint64_t done = 0; !importer->failed();) {
     // If the input pauses, write the keys read so far instead of waiting for more.
@@ -64,22 +65,21 @@ void ImportFrom(int fd, const ShellOptions& options, WaitingCaller* caller, Impo
       importer->Stop("interrupted", "interrupted");
       break;
     }
-    const ssize_t got = ReadNow(fd, bytes.data(), bytes.size());
-    const bool is_cut = IsCutByTerminal(fd, bytes.data(), got);
-    if (got == 0) {
+    const InputReader::Piece piece = input.Read();
+    if (piece.is_cut || piece.error != 0) {
+      const std::string why =
+          Concat("cannot read it: ", piece.is_cut ? kLineIsCut : std::strerror(piece.error));
+      importer->Finish();
+      importer->Stop("cannot_read", why);
+      break;
+    }
+    stream.Take(piece.bytes, take);
+    if (piece.is_last) {
       stream.End(take);
       break;
     }
-    if (got > 0 && !is_cut) {
-      stream.Take({bytes.data(), static_cast<size_t>(got)}, take);
-      done += static_cast<uint64_t>(got);
-      bar.Show(done, SoManyKeys(importer->imported() + importer->kept()), caller->Now());
-    } else if (is_cut || (errno != EINTR && errno != EAGAIN)) {
-      const std::string why =
-          Concat("cannot read it: ", is_cut ? kLineIsCut : std::strerror(errno));
-      importer->Finish();
-      importer->Stop("cannot_read", why);
-    }
+    done += piece.bytes.size();
+    bar.Show(done, SoManyKeys(importer->imported() + importer->kept()), caller->Now());
   }
   importer->Finish();
 }
@@ -165,6 +165,11 @@ void RunImport(const Import& command, const ShellOptions& options, const Sender&
   std::string text = Concat("imported ", SoManyKeys(importer.imported()));
   if (command.if_missing)
     ConcatTo(&text, ", and kept ", SoManyKeys(importer.kept()), " that existed");
+  if (const uint64_t others = importer.non_string_keys(); others > 0) {
+    ConcatTo(&text, "; ", SoManyKeys(others), others == 1 ? " is not a string" : " are not strings",
+             ", and Python and JavaScript see only strings");
+    members.emplace_back("non_string_keys", json::Json::Number(others));
+  }
   const std::optional<client::Seen> seen = session->seen();
   const std::string token = seen ? client::ToText(*seen) : "";
   if (out->format() != OutputFormat::kBare) {

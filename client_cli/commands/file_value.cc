@@ -8,12 +8,12 @@
 #include <cstring>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "client_cli/terminal/input.h"
+#include "client_cli/terminal/input_reader.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/text/text_file.h"
@@ -32,20 +32,17 @@ absl::StatusOr<std::string> ReadValue(const std::string& path, WaitingCaller* ca
     if (fd != STDIN_FILENO) close(fd);
   };
   std::string text;
-  std::vector<char> bytes(size_t{1} << 16);
+  InputReader input(fd);
   bool is_cut = false;
   while (text.size() <= kMaxLimits.line) {
     if (!caller->AwaitReadable(fd)) return absl::CancelledError("interrupted");
-    const ssize_t got = ReadNow(fd, bytes.data(), bytes.size());
+    const InputReader::Piece piece = input.Read();
+    if (piece.error != 0) return absl::UnavailableError(std::strerror(piece.error));
+    text += piece.bytes;
     // Read on after a cut line, or the user's shell would run the rest of the pasted text.
-    is_cut |= IsCutByTerminal(fd, bytes.data(), got);
-    if (got == 0 && is_cut) return absl::OutOfRangeError(kLineIsCut);
-    if (got == 0) return text;
-    if (got > 0) {
-      text.append(bytes.data(), static_cast<size_t>(got));
-    } else if (errno != EINTR && errno != EAGAIN) {
-      return absl::UnavailableError(std::strerror(errno));
-    }
+    is_cut |= piece.is_cut;
+    if (piece.is_last && is_cut) return absl::OutOfRangeError(kLineIsCut);
+    if (piece.is_last) return text;
   }
   return absl::OutOfRangeError("it is larger than any value can be");
 }

@@ -7,7 +7,8 @@
 // 4. The node serves the read if it has applied that index. Otherwise it waits, or lets the leader
 //    answer (node/server/reads/ryw_decision.cc).
 //
-// If a faulty node answers from an earlier index anyway, the client marks the answer as STALE.
+// If a faulty node answers from an earlier index anyway, the client marks the answer as STALE,
+// and the command fails.
 #include "client_cli/commands/read_write.h"
 
 #include <cstdint>

@@ -113,11 +113,18 @@ bool FollowChanges(const WatchKeys& watch, client::Changes* request, const Shell
   const uint64_t limit = watch.limit.value_or(UINT64_MAX);
   std::optional<size_t> answered;
   bool troubled = false;
+  // Scale the default staleness bound with the timeout, since a long timeout implies distant nodes.
+  const milliseconds staleness = watch.changes.max_staleness.value_or(
+      std::max(client::kWatchStaleness, milliseconds(options.timeout.ToMillis() / 2)));
+  // A node that lags would take an earlier time for "now", and show old changes as new ones.
+  const bool catches_up = options.mode == Mode::kRemote && !session->is_caught_up() &&
+                          request->since.empty() && !watch.changes.max_staleness;
   for (uint64_t count = 0; count < limit && StdoutHasReader();) {
     const milliseconds left =
         watch.time.value_or(milliseconds::max()) - milliseconds((sender.Now() - begun).ToMillis());
     if (answered && left.count() <= 0) break;
     request->max_wait = answered ? std::min(client::kWatchPoll, left) : milliseconds(0);
+    request->max_staleness = catches_up && !answered ? milliseconds(0) : staleness;
     request->limit = std::min(protocol::kDefaultPageLimit, limit - count);
     const client::AttemptsResult attempts =
         PollChanges(*request, answered, options, sender, session);
@@ -164,11 +171,6 @@ void RunWatch(const WatchKeys& watch, const ShellOptions& options, const Sender&
               client::SessionState* session, ReplyPrinter* replies,
               const std::function<void()>& print_events) {
   client::Changes request = watch.changes;
-  // Scale the default staleness bound with the timeout, since a long timeout implies distant nodes.
-  if (!request.max_staleness) {
-    request.max_staleness =
-        std::max(client::kWatchStaleness, milliseconds(options.timeout.ToMillis() / 2));
-  }
   const SlowCallScope quiet = sender.caller()->ExpectSlowCalls();
   const bool resumable =
       FollowChanges(watch, &request, options, sender, session, replies, print_events);

@@ -51,6 +51,7 @@ void Importer::Take(const KeyText& object) {
     Finish();
     return Fail({last_, "bad_line", MessageOf(write.status())});
   }
+  if (!write->key.text().starts_with('"')) ++non_string_keys_;
   if (if_missing_) write->if_index = 0;
   const size_t bytes = KeyBatch::BytesOf(*write);
   if (collected_.size() == (if_missing_ ? kMaxReadKeys : kMaxBatchKeys) ||

@@ -55,6 +55,7 @@ class Importer {
   bool failed() const { return failure_.place.number != 0; }
   uint64_t imported() const { return before_ + after_; }
   uint64_t kept() const { return kept_; }  // objects skipped because their key exists
+  uint64_t non_string_keys() const { return non_string_keys_; }  // among all objects so far
   ExitStatus status() const;
   // failed_line() and reason() require that the import has failed and Finish was called.
   size_t failed_line() const { return failure_.place.line; }
@@ -129,6 +130,7 @@ class Importer {
   uint64_t after_ = 0;    // keys after the failed object that were written anyway
   uint64_t unknown_ = 0;  // writes that may have taken effect
   uint64_t kept_ = 0;
+  uint64_t non_string_keys_ = 0;
   bool unreachable_ = false;
 };
 

@@ -131,7 +131,9 @@ std::string_view AdviceForMap(const json::Json& object) {
   for (const auto& [name, unused] : object.members()) {
     if (absl::EqualsIgnoreCase(name, "key") || absl::EqualsIgnoreCase(name, "value")) return "";
   }
-  return " (jq to_entries converts an object that maps keys to values. The keys get no lifetime, "
+  return R"x( (jq '{key: "users/\(.id)", value: .}' makes a key of each record. If the file is )x"
+         "one object that maps keys to values, use jq to_entries instead. The keys get no "
+         "lifetime, "
          "and jq before 1.7 rounds numbers of more than 15 digits)";
 }
 

@@ -55,6 +55,18 @@ std::string HowToRecordWithoutClock() {
       " merge --golden --node PROGRAM DIR/ >FILE");
 }
 
+std::string WhyNoTranscript(const Flags& flags) {
+  if (!flags.data_dir.empty()) return kKeptIsNotRecorded;
+  if (!CanGetHarness()) return MessageOf(FindHarness().status());
+  return Concat(
+      "the nodes of this session have real clocks, so it cannot be replayed: start the client with "
+      "--replayable",
+      flags.node.empty() ? ""
+                         : Concat(". If your node has no virtual clock, record it with --node '",
+                                  NameOf(Program::kHarness),
+                                  " record --out DIR/ -- PROGRAM', and use `merge --golden`"));
+}
+
 void Greet(const Flags& flags, const std::vector<std::string>& nodes, bool resumed) {
   const size_t count = nodes.size();
   std::printf(
@@ -108,11 +120,7 @@ int RunInRealTime(const Flags& flags, const std::vector<std::string>& program,
   }
   cluster::RealWorld& world = *started;
   SessionTranscript transcript({}, nullptr);
-  transcript.Forget(kept != nullptr ? kKeptIsNotRecorded
-                    : !CanGetHarness()
-                        ? MessageOf(FindHarness().status())
-                        : "the nodes of this session have real clocks, so it cannot be "
-                          "replayed: start the client with --replayable");
+  transcript.Forget(WhyNoTranscript(flags));
   RealPace pace(&world);
   LocalNodes nodes(&world, &pace, options.names, options.delay, &transcript);
   LocalCluster cluster(&world, &nodes, &transcript, options.names, AsOneWord(program),

@@ -53,6 +53,7 @@ std::string HintAtOption(const CommandHelp& help, std::string_view word) {
                                                  "--data-dir",
                                                  "--delay-ms",
                                                  "--fail-on-missing",
+                                                 "--insecure-network",
                                                  "--json",
                                                  "--key",
                                                  "--key-password-file",

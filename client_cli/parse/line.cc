@@ -2,14 +2,15 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdlib>
 #include <utility>
 #include <variant>
 
+#include "client_cli/parse/slips.h"
 #include "client_cli/parse/suggestion.h"
 #include "client_cli/terminal/completion.h"
 #include "common/base/concat.h"
-#include "common/process/typed_values.h"
-#include "common/text/one_line.h"
+#include "common/base/status_text.h"
 
 namespace tidemark::cli {
 namespace {
@@ -64,48 +65,53 @@ std::optional<size_t> ValuesInALine(const std::string& name) {
   return std::nullopt;
 }
 
-// Warns about a word that begins with a curly quote. Curly quotes later in a word are ignored here,
-// since they may be intended.
-std::string WarningAboutQuotes(const std::vector<Word>& words) {
-  constexpr std::string_view kOpening[] = {"“", "”", "„", "‘", "’", "‚", "«", "»"};
-  for (const Word& word : words) {
-    const auto begins = [&word](std::string_view quote) { return word.text.starts_with(quote); };
-    if (word.single || std::ranges::none_of(kOpening, begins)) continue;
-    return Concat("the curly quotes of ", OneLine(word.text, 40),
-                  " are taken as text; only straight quotes (\" or ') enclose a value");
-  }
-  return "";
+// Leaves out the middle of a message that quotes a huge word.
+absl::Status WithoutMiddle(const absl::Status& error) {
+  constexpr size_t kHead = 100;
+  constexpr size_t kTail = 400;
+  const std::string message = MessageOf(error);
+  if (message.size() <= 2 * (kHead + kTail)) return error;
+  const auto start_of_character = [&message](size_t at) {
+    while (at > 0 && (message[at] & 0xC0) == 0x80) --at;
+    return at;
+  };
+  const std::string tail = message.substr(start_of_character(message.size() - kTail), kTail + 3);
+  return {error.code(), Concat(message.substr(0, start_of_character(kHead)), " … ", tail)};
 }
 
-// `write KEY --file=FILE` writes that text. As an option, an untrusted value could read local
-// files.
-std::string WarningAboutFileOption(const Command& command, const std::vector<Word>& words) {
-  if (std::get_if<Write>(std::get_if<client::WriteRequest>(&command)) == nullptr) return "";
-  for (const Word& word : words) {
-    const std::string name = word.text.substr(0, word.text.find('='));
-    if (word.single || name == word.text || (name != "--file" && name != "--json-file")) continue;
-    return Concat(OneLine(word.text, 40), " is taken as text; to write a file's contents, type ",
-                  name, " FILE, without the =");
-  }
-  return "";
+// Does for the files of a command what a shell would do for an argument that begins with ~/.
+void ExpandHomeInPaths(Command* command) {
+  const char* const home = std::getenv("HOME");
+  if (home == nullptr || *home == '\0') return;
+  const auto expand = [home](std::string* path) {
+    if (*path == "~" || path->starts_with("~/")) path->replace(0, 1, home);
+  };
+  const auto expand_all = [&expand](auto& one) {
+    if constexpr (requires { one.file; }) expand(&one.file);
+    if constexpr (requires { one.directory; }) expand(&one.directory);
+    if constexpr (requires { one.metrics_file; }) expand(&one.metrics_file);
+  };
+  std::visit(expand_all, *command);
 }
 
-// Warns about pasted special characters or a final backslash in unquoted words.
-std::string WarningAboutLine(const std::vector<Word>& words) {
-  for (const Word& word : words) {
-    if (word.single || word.text.find_first_of("\"[{") == 0) continue;
-    const std::string_view pasted = PastedCharacterIn(word.text);
-    const bool is_apostrophe = pasted == "a curly quote" &&
-                               word.text.find("’") != std::string::npos &&
-                               word.text.find("‘") == std::string::npos;
-    if (!pasted.empty() && !is_apostrophe) {
-      return Concat(OneLine(word.text, 40), " has ", pasted, ", which is taken as text");
-    }
-    if (&word == &words.back() && word.text.ends_with('\\')) {
-      return "the \\ at the end is taken as text: a command cannot continue on the next line";
-    }
+// Removes the options that any command takes from `words`, and parses the rest.
+Line ParseWords(std::vector<Word>* words, Mode mode) {
+  const std::vector<std::string> options = TakeTrailingOptions(words, ValuesInALine);
+  const auto has = [&options](std::string_view name) {
+    return std::find(options.begin(), options.end(), name) != options.end();
+  };
+  Line line{ParseCommand(*words), "", has("--json"), has("--raw"), has("--fail-on-missing"),
+            has("--trace")};
+  if (!line.command.ok()) {
+    line.command = WithoutMiddle(line.command.status());
+    line.suggestion = SuggestionFor(*words, mode);
   }
-  return "";
+  const CommandHelp* const help = words->empty() ? nullptr : FindCommand(words->front().text);
+  if (help != nullptr) line.name = help->name;
+  for (const Word& word : *words) {
+    if (!word.single && word.text.ends_with(';')) line.with_semicolon = word.text;
+  }
+  return line;
 }
 
 }  // namespace
@@ -137,28 +143,27 @@ std::vector<std::string> TakeTrailingOptions(std::vector<Word>* words,
 
 Line ParseLine(std::string_view text, Mode mode) {
   absl::StatusOr<std::vector<Word>> words = SplitWords(text);
-  if (!words.ok()) return {.command = words.status(), .name = NameOfFirstWord(text)};
-  std::string warning = WarningAboutLine(*words);
-  Line line = ParseLine(*std::move(words), mode);
-  if (line.warning.empty()) line.warning = std::move(warning);
+  if (!words.ok()) return {.command = WithoutMiddle(words.status()), .name = NameOfFirstWord(text)};
+  Line line = ParseWords(&*words, mode);
+  if (!line.command.ok()) {
+    line.warning = SlipInLine(Nothing{}, *words);
+    return line;
+  }
+  ExpandHomeInPaths(&*line.command);
+  const std::string slip = SlipInLine(*line.command, *words);
+  if (slip.empty() || !ChangesKeys(*line.command)) {
+    line.warning = slip;
+  } else {
+    line.command =
+        absl::InvalidArgumentError(Concat("nothing was written, because ", slip,
+                                          ". If you mean that text, give it as a JSON string"));
+  }
   return line;
 }
 
 Line ParseLine(std::vector<Word> words, Mode mode) {
-  const std::vector<std::string> options = TakeTrailingOptions(&words, ValuesInALine);
-  const auto has = [&options](std::string_view name) {
-    return std::find(options.begin(), options.end(), name) != options.end();
-  };
-  Line line{ParseCommand(words), "", has("--json"), has("--raw"), has("--fail-on-missing"),
-            has("--trace")};
-  if (!line.command.ok()) line.suggestion = SuggestionFor(words, mode);
-  const CommandHelp* const help = words.empty() ? nullptr : FindCommand(words.front().text);
-  if (help != nullptr) line.name = help->name;
-  if (line.command.ok()) line.warning = WarningAboutFileOption(*line.command, words);
-  if (line.warning.empty()) line.warning = WarningAboutQuotes(words);
-  for (const Word& word : words) {
-    if (!word.single && word.text.ends_with(';')) line.with_semicolon = word.text;
-  }
+  Line line = ParseWords(&words, mode);
+  line.warning = SlipInArguments(line.command.value_or(Nothing{}), words);
   return line;
 }
 

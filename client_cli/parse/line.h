@@ -30,7 +30,9 @@ struct Line {
   std::string warning = {};         // about a likely typo, such as curly quotes; may be empty
 };
 
+// Parses a line of the prompt or a script. A command that changes keys fails if it has a slip.
 Line ParseLine(std::string_view text, Mode mode = Mode::kAny);
+// Parses a shell's arguments. They may be data, so a slip only gets a warning.
 Line ParseLine(std::vector<Word> words, Mode mode = Mode::kAny);
 
 // Returns how many values follow the option with this name; nullopt if there is no such option.

@@ -67,6 +67,14 @@ client::Call CallOfPasted(const Pasted& request, client::SessionState* session) 
     call.session = session;
     RemoveMember("session", &body);
     RemoveMember("accept_restored", &body);
+    if (HasType(body, {"ryw_read", "batch_read", "scan", "changes"})) {
+      const auto has = [&body](std::string_view name) { return body.Find(name) != nullptr; };
+      const bool has_chosen = has("max_staleness_ms") || has("stale_if_error_ms") ||
+                              has("last_write_index") || has("since");
+      call.freshness = has_chosen ? client::Freshness::kChosen : client::Freshness::kSession;
+    } else if (!HasType(body, {"read", "write", "cas", "delete", "txn"})) {
+      call.freshness = client::Freshness::kChosen;
+    }
     const uint64_t index = session->last_write_index();
     const bool is_less = body.Find("last_write_index") == nullptr ||
                          client::UintOf(body, "last_write_index").value_or(index) < index;

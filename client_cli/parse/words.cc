@@ -56,9 +56,21 @@ size_t EndOfBrackets(std::string_view line, size_t at) {
   return std::string_view::npos;
 }
 
+// Returns where the quotes or brackets of the word at `at` open, or npos if it has none. They may
+// enclose the value of an option, as in --prefix='a b'.
+size_t OpeningOf(std::string_view line, size_t at) {
+  if (line.substr(at).starts_with("--")) {
+    at = line.find_first_not_of("-abcdefghijklmnopqrstuvwxyz", at);
+    if (at >= line.size() - 1 || line[at++] != '=') return std::string_view::npos;
+  }
+  return std::string_view("{[\"'").find(line[at]) == std::string_view::npos ? std::string_view::npos
+                                                                            : at;
+}
+
 // Returns the position after the word that begins at `at`, including its quotes or brackets; npos
 // if it is not closed.
 size_t EndOfWord(std::string_view line, size_t at) {
+  if (const size_t opening = OpeningOf(line, at); opening != std::string_view::npos) at = opening;
   switch (line[at]) {
     case '"':
       return EndOfString(line, at);
@@ -92,7 +104,7 @@ absl::StatusOr<std::vector<Word>> SplitWords(std::string_view line) {
     if (words.empty() && line[at] == '#') break;
     const size_t end = EndOfWord(line, at);
     if (end == std::string_view::npos) {
-      return absl::InvalidArgumentError(Concat("the ", line.substr(at, 1), " of ",
+      return absl::InvalidArgumentError(Concat("the ", line.substr(OpeningOf(line, at), 1), " of ",
                                                OneLine(line.substr(at), 20), " is never closed"));
     }
     if (end < line.size() && !IsBlank(line[end])) {
@@ -119,7 +131,7 @@ std::vector<std::string> SplitCommands(std::string_view text) {
       is_first = true;
     } else if (IsBlank(text[at])) {
       ++at;
-    } else if (std::string_view("{[\"'").find(text[at]) != std::string_view::npos) {
+    } else if (OpeningOf(text, at) != std::string_view::npos) {
       at = EndOfWord(text, at);
       is_first = false;
     } else if (text[at] == '#' && (is_first || at + 1 == text.size() || IsBlank(text[at + 1]))) {

@@ -18,8 +18,9 @@ struct Word {
 };
 
 // Splits a line at whitespace. A word that begins with {, [ or " extends to the end of that JSON
-// text, and single quotes enclose one word. A # at the start of the line, or as a word of its own,
-// starts a comment. Errors: InvalidArgument, for example for an unclosed quote.
+// text, and single quotes enclose one word. The same holds for a value after --option=. A # at the
+// start of the line, or as a word of its own, starts a comment. Errors: InvalidArgument, for
+// example for an unclosed quote.
 absl::StatusOr<std::vector<Word>> SplitWords(std::string_view line);
 
 // Splits a text into lines, at each newline and semicolon that is not in quotes, brackets or a

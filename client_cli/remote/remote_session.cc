@@ -99,6 +99,7 @@ absl::StatusOr<client::Options> ClientOptionsOf(const Flags& flags) {
   absl::StatusOr<std::string> token = client::ReadAccessToken(flags.token_file);
   if (!token.ok()) return token.status();
   options.token = *std::move(token);
+  options.insecure_network = flags.insecure_network;
   // The largest reply that any cluster can send.
   options.max_reply_bytes = MaxPeerLineBytes(kMaxLimits);
   if (flags.timeout_ms) options.timeout = std::chrono::milliseconds(*flags.timeout_ms);

@@ -384,7 +384,7 @@ TEST_F(RemoteTest, ADeniedWriteIsAFailure) {
   const std::string file = home_.path() + "/token";
   std::ofstream(file) << "id.secret\n";
   ASSERT_EQ(chmod(file.c_str(), 0600), 0);
-  RunningClient client(Connect(Concat("--token-file ", file, " write x 1")));
+  RunningClient client(Connect(Concat("--insecure-network --token-file ", file, " write x 1")));
   for (FakeNode* node : {&first_, &second_}) {
     FakeConnection connection = node->Accept();
     connection.Receive();
@@ -589,7 +589,7 @@ TEST_F(RemoteTest, NoTextControlsTheTerminal) {
   const std::string commands = home_.path() + "/commands";
   std::ofstream(commands) << "read x\nread x\ntransfer\nsession\nuse \x1b\xc2\x9b\n\x1b[2J\n";
   for (const char* flag : {"", "--json"}) {
-    RunningClient client(Connect(Concat(flag, " <", commands)));
+    RunningClient client(Connect(Concat(flag, " --stop-on-error=false <", commands)));
     FakeConnection n1 = ReportName(&first_, kControls);
     FakeConnection n2 = ReportName(&second_, "n2");
     for (const char* reply :
@@ -610,14 +610,15 @@ TEST_F(RemoteTest, ASuggestedCommandQuotesTheFile) {
   const std::string file = home_.path() + "/a b;c";
   std::ofstream(file) << "id.secret\n";
   ASSERT_EQ(chmod(file.c_str(), 0644), 0);
-  EXPECT_THAT(RunningClient(Connect(Concat("--token-file '", file, "' get x"))).Finish(),
-              HasSubstr(Concat("chmod o-r '", file, "'\n")));
+  EXPECT_THAT(
+      RunningClient(Connect(Concat("--insecure-network --token-file '", file, "' get x"))).Finish(),
+      HasSubstr(Concat("chmod o-r '", file, "'\n")));
 }
 
 TEST_F(RemoteTest, EveryLineOfJsonIsJson) {
   const std::string commands = home_.path() + "/commands";
   std::ofstream(commands) << "write x \"ключключключ\n\xff\nuse \xff\nget \xff\n";
-  RunningClient client(Connect(Concat("--json <", commands)));
+  RunningClient client(Connect(Concat("--json --stop-on-error=false <", commands)));
   FakeConnection n1 = ReportName(&first_, "n1");
   FakeConnection n2 = ReportName(&second_, "n2");
   RefuseRollCall(&n1);
@@ -634,7 +635,7 @@ TEST_F(RemoteTest, EveryLineOfJsonIsJson) {
 TEST_F(RemoteTest, ASessionKnowsTheNodesByName) {
   const std::string commands = home_.path() + "/commands";
   std::ofstream(commands) << "use n2\nread x\nkill n2\nsession\nuse n3\n";
-  RunningClient client(Connect(Concat("<", commands)));
+  RunningClient client(Connect(Concat("--stop-on-error=false <", commands)));
   FakeConnection n1 = ReportName(&first_, "n1");
   FakeConnection n2 = ReportName(&second_, "n2");
   EXPECT_THAT(n2.Receive(), StartsWith(R"({"type": "read", )"));

@@ -51,7 +51,11 @@ std::string WhatIsUnanswered(const ClusterControl& cluster) {
 }
 
 void ReplyPrinter::Report(const client::AttemptsResult& attempts, uint64_t need) {
-  if (!attempts.reply) return ReportNoReply(attempts);
+  if (!attempts.reply) {
+    ReportNoReply(attempts);
+    if (ReasonOf(attempts) == "no_answer") HintAtOldData();
+    return;
+  }
   const protocol::Error* error = client::ErrorIn(attempts.reply->typed);
   // A read that finds no key has succeeded, unless the user says otherwise.
   const bool missing = error != nullptr && error->code == protocol::ErrorCode::kKeyMissing;
@@ -60,6 +64,7 @@ void ReplyPrinter::Report(const client::AttemptsResult& attempts, uint64_t need)
                client::SummarizeProblems(attempts, sender_.words())},
               *attempts.reply);
   if (missing) HintAtSemicolon();
+  if (client::IsFailureOfNode(attempts.reply->typed)) HintAtOldData();
 }
 
 void ReplyPrinter::ReportChange(const client::AttemptsResult& attempts, const std::string& doubt) {
@@ -103,9 +108,10 @@ void ReplyPrinter::ReportReply(const RequestContext& context, const client::Repl
   NoteStaleness(reply.typed);
   const std::optional<uint64_t> stale_at =
       client::HasSeenTheState(reply.typed) ? IndexOfStaleRead(context, reply.body) : std::nullopt;
+  if (stale_at) out_->RaiseExitStatus(kFailed);
   if (stale_at && out_->format() != OutputFormat::kText) {
-    out_->Hint(Concat(out_->Where(), "warning: this answer is stale: it was served at index ",
-                      *stale_at, ", but the read asked for index ", context.need));
+    PrintError(Concat(out_->Where(), "this answer is stale: it was served at index ", *stale_at,
+                      ", but the read asked for index ", context.need));
   }
   const auto* const txn = std::get_if<protocol::TxnOk>(&reply.typed.body);
   if (std::holds_alternative<Exchange>(*line_.command) && txn != nullptr && !txn->ops.empty())
@@ -180,6 +186,21 @@ void ReplyPrinter::HintAtSemicolon() const {
   if (!options_.has_prompt || line_.with_semicolon.empty()) return;
   out_->Hint(
       Concat("the ; is part of \"", line_.with_semicolon, "\": a command needs none at its end"));
+}
+
+void ReplyPrinter::HintAtOldData() const {
+  const Command& command = *line_.command;
+  if (options_.mode != Mode::kRemote || session_.is_caught_up()) return;
+  if (options_.stale_if_error || BoundsStaleness(command)) return;
+  const auto* const get = std::get_if<RywRead>(std::get_if<client::ReadRequest>(&command));
+  const bool reads_many = std::holds_alternative<ListKeys>(command) ||
+                          std::holds_alternative<CountKeys>(command) ||
+                          std::holds_alternative<client::BatchRead>(command);
+  if (get != nullptr ? get->index.has_value() : !reads_many) return;
+  out_->Hint(Concat(out_->Where(),
+                    "a read without a session token needs a leader; to accept old data, ",
+                    get != nullptr ? "add --last-write-index 0"
+                                   : "start the client with --stale-if-error-ms any"));
 }
 
 RequestContext ReplyPrinter::WithContext(RequestContext context, const client::Reply& reply) const {

@@ -58,6 +58,8 @@ class ReplyPrinter final : public Reporter {
   bool fails_on_missing() const { return options_.fail_on_missing || line_.fail_on_missing; }
 
  private:
+  // After a read has failed that had to see all earlier writes, says how to read old data.
+  void HintAtOldData() const;
   // Adds the details of the command and the session that are needed to render the reply.
   RequestContext WithContext(RequestContext context, const client::Reply& reply) const;
   void ReportExchange(const RequestContext& context, const protocol::TxnOk& ok,

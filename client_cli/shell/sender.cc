@@ -4,6 +4,7 @@
 #include <numeric>
 #include <utility>
 
+#include "client/request_text.h"
 #include "client_cli/shell/node_status.h"
 #include "common/base/concat.h"
 
@@ -129,6 +130,8 @@ client::Call Sender::PlannedRead(client::Call call, Duration timeout) const {
   call = Planned(std::move(call), stays ? std::vector{in_use_} : Endpoints(), timeout);
   if (chosen_) call.plan.then_all = false;
   call.stale_if_error = options_.stale_if_error;
+  // A local cluster has no earlier writes, or Startup has caught up with them.
+  if (options_.mode == Mode::kRemote) client::SeeEarlierWrites(&call);
   return call;
 }
 

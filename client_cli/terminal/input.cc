@@ -53,26 +53,30 @@ Input PlainInput::Next(Host* /*host*/) {
 }
 
 void PlainInput::Read() {
-  char bytes[size_t{1} << 16];
-  const ssize_t got = ReadNow(STDIN_FILENO, bytes, sizeof bytes);
-  is_cut_ |= IsCutByTerminal(STDIN_FILENO, bytes, got);
+  const InputReader::Piece piece = reader_->Read();
+  is_cut_ |= piece.is_cut;
   const TextStream::Handler add = [this](const TextLine& line) { Add(line); };
-  if (got > 0) {
-    stream_.Take({bytes, static_cast<size_t>(got)}, add);
-  } else if (got == 0) {
+  stream_.Take(piece.bytes, add);
+  const size_t newline = piece.bytes.rfind('\n');
+  line_bytes_ =
+      piece.bytes.size() + (newline == std::string::npos ? line_bytes_ : 0) - (newline + 1);
+  // Do not wait for the end of a line that is already too long.
+  if (piece.is_last || line_bytes_ > kMaxLineBytes) {
     stream_.End(add);
     ended_ = true;
-  } else if (errno != EINTR && errno != EAGAIN) {
+  } else if (piece.error != 0) {
     ended_ = true;
-    failure_ = std::strerror(errno);
+    failure_ = std::strerror(piece.error);
   }
 }
 
 void PlainInput::Add(const TextLine& line) {
   if (ended_) return;
-  if (!line.problem.empty()) {
+  if (!line.problem.empty() || line.truncated) {
     ended_ = true;
-    failure_ = Concat("line ", line.number, ": ", line.problem);
+    const std::string too_long = Concat("it has over ", kMaxLineBytes >> 20,
+                                        " MiB, which is more than any command can have");
+    failure_ = Concat("line ", line.number, ": ", line.problem.empty() ? too_long : line.problem);
     return;
   }
   while (++count_ < line.number) lines_.emplace_back();

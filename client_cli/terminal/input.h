@@ -3,16 +3,20 @@
 #define TIDEMARK_CLIENT_CLI_TERMINAL_INPUT_H_
 
 #include <sys/types.h>
+#include <unistd.h>
 
 #include <cstddef>
 #include <deque>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "client_cli/terminal/completion.h"
+#include "client_cli/terminal/input_reader.h"
 #include "client_cli/terminal/prompt_loop.h"
 #include "common/text/text_file.h"
+#include "protocol/limits.h"
 
 namespace tidemark::cli {
 
@@ -66,7 +70,8 @@ bool IsCutByTerminal(int fd, const char* bytes, ssize_t got);
 // Reads lines from a pipe or a file on stdin, without a prompt.
 class PlainInput final : public LineSource {
  public:
-  explicit PlainInput(PromptLoop* prompt_loop) : prompt_loop_(prompt_loop) {}
+  explicit PlainInput(PromptLoop* prompt_loop)
+      : prompt_loop_(prompt_loop), reader_(std::in_place, STDIN_FILENO) {}
   // Returns the given lines instead of reading stdin.
   explicit PlainInput(const std::vector<std::string>& lines)
       : prompt_loop_(nullptr), lines_(lines.begin(), lines.end()), ended_(true) {}
@@ -77,11 +82,16 @@ class PlainInput final : public LineSource {
   std::string failure() const override { return lines_.empty() ? failure_ : ""; }
 
  private:
+  // Leaves room for blanks and escapes in the longest request that any cluster takes.
+  static constexpr size_t kMaxLineBytes = 2 * kMaxLimits.line;
+
   void Read();
   void Add(const TextLine& line);
 
   PromptLoop* const prompt_loop_;
-  TextStream stream_;
+  std::optional<InputReader> reader_;
+  TextStream stream_{kMaxLineBytes};
+  size_t line_bytes_ = 0;          // the length of the unfinished line
   std::deque<std::string> lines_;  // includes empty lines, so that line numbers stay correct
   size_t count_ = 0;               // how many lines were ever added to `lines_`
   bool ended_ = false;             // nothing follows `lines_`

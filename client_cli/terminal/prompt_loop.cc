@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <cstdint>
 #include <vector>
 
@@ -19,9 +20,11 @@ void PollUntil(std::vector<pollfd>* fds, Duration span) {
   for (pollfd& fd : *fds) fd.revents = 0;
 }
 
-// Whether this process owns the terminal. In the background, reading from it would stop the
-// process.
-bool IsInForeground() { return tcgetpgrp(STDIN_FILENO) == getpgrp(); }
+// In the background of its controlling terminal, reading from that would stop the process.
+bool MayReadTerminal() {
+  const pid_t foreground = tcgetpgrp(STDIN_FILENO);
+  return foreground < 0 ? errno == ENOTTY : foreground == getpgrp();
+}
 
 }  // namespace
 
@@ -29,7 +32,7 @@ PromptLoop::WakeReason PromptLoop::Wait(int fd, Time deadline) {
   while (true) {
     if (ending_signal_) return WakeReason::kEnding;
     if (background_->Work()) return WakeReason::kBackground;
-    const bool reads_ahead = fd < 0 && type_ahead_ != nullptr && IsInForeground();
+    const bool reads_ahead = fd < 0 && type_ahead_ != nullptr && MayReadTerminal();
     std::vector<pollfd> fds = {{signals_->fd(), POLLIN, 0},
                                {reads_ahead ? STDIN_FILENO : fd, POLLIN, 0}};
     background_->AddTo(&fds);

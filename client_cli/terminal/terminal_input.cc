@@ -15,6 +15,8 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/ascii.h"
+#include "client_cli/parse/help.h"
 #include "client_cli/parse/words.h"
 #include "client_cli/terminal/completion.h"
 #include "client_cli/terminal/escapes.h"
@@ -27,6 +29,8 @@
 
 namespace tidemark::cli {
 namespace {
+
+constexpr std::chrono::milliseconds kFasterThanTyping{10};
 
 bool LocaleIsUtf8() { return std::strcmp(nl_langinfo(CODESET), "UTF-8") == 0; }
 
@@ -41,6 +45,13 @@ void UseUtf8() {
 bool IsControlInText(wchar_t key, bool is_pasted) {
   if (key >= 0x80) return key < 0xA0;
   return is_pasted && (key < ' ' || key == 0x7F) && key != '\t' && key != '\r' && key != '\n';
+}
+
+// Whether the line may be an `auth` request or a part of one, however malformed.
+bool MayHoldAccessToken(const std::string& line) {
+  const std::string lower = absl::AsciiStrToLower(absl::StripAsciiWhitespace(line));
+  if (FindCommand(lower.substr(0, lower.find_first_of(" \t"))) != nullptr) return false;
+  return lower.find("auth") != lower.npos || lower.find("\"token\"") != lower.npos;
 }
 
 bool HungUp() {
@@ -159,7 +170,7 @@ std::string TerminalInput::WhyNotAsTyped(const std::string& line) const {
 }
 
 void TerminalInput::Remember(const std::string& line) {
-  if (line.find_first_not_of(" \t") == std::string::npos) return;
+  if (line.find_first_not_of(" \t") == std::string::npos || MayHoldAccessToken(line)) return;
   HistEvent event;
   history(history_.get(), &event, H_ENTER, line.c_str());
   if (!history_file_.empty()) CheckHistory(AppendToHistory(history_file_, line));
@@ -275,16 +286,28 @@ bool TerminalInput::TakeEscape() {
 
 void TerminalInput::Drop() {
   keys_taken_ = keys_.size();
+  typed_tabs_.clear();
   escape_.clear();
   pasting_ = false;
 }
 
 bool TerminalInput::ReadKeys() {
   // Compact the buffer only occasionally, or a long paste would take quadratic time.
-  if (keys_taken_ > keys_.size() / 2) keys_.erase(0, std::exchange(keys_taken_, 0));
+  if (keys_taken_ > keys_.size() / 2) {
+    keys_before_ += keys_taken_;
+    keys_.erase(0, std::exchange(keys_taken_, 0));
+  }
   char bytes[4096];
   const ssize_t got = ReadNow(STDIN_FILENO, bytes, sizeof bytes);
-  if (got > 0) keys_.append(bytes, static_cast<size_t>(got));
+  if (got > 0) {
+    // Keys that are typed during a command pile up, so note now which tabs a pause has followed.
+    const auto now = std::chrono::steady_clock::now();
+    const bool has_paused = now - std::exchange(keys_read_at_, now) > kFasterThanTyping;
+    for (size_t end = keys_.size(); has_paused && end > keys_taken_ && keys_[end - 1] == '\t';) {
+      if (!typed_tabs_.insert(keys_before_ + --end).second) break;
+    }
+    keys_.append(bytes, static_cast<size_t>(got));
+  }
   return got > 0 || (got < 0 && (errno == EINTR || errno == EAGAIN));
 }
 
@@ -298,11 +321,12 @@ void TerminalInput::ShowNodeEvents() {
 
 // Not all terminals mark pasted text, so also treat a tab as pasted if more text follows at once.
 bool TerminalInput::IsTabPasted() {
-  constexpr int kFasterThanTypingMs = 10;
+  const bool was_typed = typed_tabs_.erase(keys_before_ + keys_taken_ - 1) > 0;
+  if (was_typed && !pasting_) return false;
   const auto text_follows = [this] { return keys().find_first_not_of('\t') != std::string::npos; };
   if (pasting_ || text_follows()) return true;
   pollfd terminal = {STDIN_FILENO, POLLIN, 0};
-  return poll(&terminal, 1, kFasterThanTypingMs) > 0 && ReadKeys() && text_follows();
+  return poll(&terminal, 1, kFasterThanTyping.count()) > 0 && ReadKeys() && text_follows();
 }
 
 // Inserts a tab together with the buffered text after it. libedit redraws the line after each tab,

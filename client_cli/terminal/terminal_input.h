@@ -2,8 +2,10 @@
 #ifndef TIDEMARK_CLIENT_CLI_TERMINAL_TERMINAL_INPUT_H_
 #define TIDEMARK_CLIENT_CLI_TERMINAL_TERMINAL_INPUT_H_
 
+#include <chrono>
 #include <cstddef>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -56,8 +58,12 @@ class TerminalInput final : public LineSource, private TypeAhead {
   std::string history_file_;  // empty after a failure
   Host* host_ = nullptr;      // only set during Next
   std::string prompt_;
-  std::string keys_;           // raw input bytes, in the locale's encoding
-  size_t keys_taken_ = 0;      // how many bytes of `keys_` are processed
+  std::string keys_;        // raw input bytes, in the locale's encoding
+  size_t keys_taken_ = 0;   // how many bytes of `keys_` are processed
+  size_t keys_before_ = 0;  // how many bytes were removed from the front of `keys_`
+  // The tabs after which the user has paused, by their positions among all bytes of input.
+  std::set<size_t> typed_tabs_;
+  std::chrono::steady_clock::time_point keys_read_at_;
   std::string escape_;         // an escape sequence to pass to libedit before keys()
   std::string_view unusable_;  // describes the invalid input in this line; empty if none
   BracketedPaste bracketed_paste_;

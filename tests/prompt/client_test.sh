@@ -48,7 +48,7 @@ line 3 '\{"type": "ryw_read_ok", .*"value": "new", "served_by": "n2", "follower_
 [ "$(wc -l <<<"$output")" -eq 3 ] || fail "not three lines:" "$output"
 
 # --- Every request, as text ---
-session 1 --delay-ms 0 <<'COMMANDS'
+session 1 --nodes 3 --delay-ms 0 <<'COMMANDS'
 # comments and blank lines say nothing
 
 write x {"b": 1, "a": "two words"}
@@ -79,7 +79,7 @@ line 12 'line 13: the value is missing; usage: write KEY VALUE'
 line 13 'line 14: there is no node n4; the nodes are n1, n2, n3'
 
 # --- The leader dies, and the next write succeeds without any action by the user ---
-session 0 --json <<'COMMANDS'
+session 0 --nodes 3 --json <<'COMMANDS'
 write x 1
 kill n1
 write x 2
@@ -187,25 +187,25 @@ line 8 '\{"type": "session_ok", "token": ".*", "last_write_index": [0-9]+, "node
 line 9 '\{"type": "heal_ok"\}'
 
 # --- The cluster has all its nodes before the first command; from then on a majority is enough ---
-session 0 <<'COMMANDS'
+session 0 --nodes 3 <<'COMMANDS'
 kill n3
 write x 1
 COMMANDS
 line 2 'ok at index [0-9]+ \(n1, [0-9]+ ms\)'
 
 # --- With slow messages everything takes longer, but still works ---
-session 0 --delay-ms 300 <<<'write x 1'
+session 0 --nodes 3 --delay-ms 300 <<<'write x 1'
 line 1 'ok at index [0-9]+ \(n1, [0-9]+ ms\)'
 
 # --- A wait longer than a node allows is refused; errors in a script name the line ---
-session 1 <<'COMMANDS'
+session 1 --nodes 3 <<'COMMANDS'
 
 get x --max-wait 30000
 get x --max-wait 10000
 COMMANDS
 line 1 'line 2: these nodes answer within 10000 ms \(--request-timeout-ms\), so --max-wait can be at most that, not 30000'
 line 2 'line 3: error 20: .*'
-session 1 --json < <(printf 'write x 1\nread y\nuse n9\n')
+session 1 --nodes 3 --json < <(printf 'write x 1\nread y\nuse n9\n')
 line 2 '\{"type": "error", .*"code": 20, .*'
 line 3 '\{"type": "client_error", "reason": "unknown_node", "line": 3, "text": ".*"\}'
 grep -qE '^client_cli: line 2: error 20: ' stderr || fail 'which line?' "$(cat stderr)"
@@ -227,7 +227,7 @@ line 4 'accepted at index [0-9]+ \(n1, [0-9]+ ms\)'
 grep -q '^n5  learner$' <<<"$output" || fail 'was n5 awaited?' "$output"
 
 # --- Wrong changes are refused in plain words ---
-session 1 <<'COMMANDS'
+session 1 --nodes 3 <<'COMMANDS'
 members add n2
 members remove n7
 members add n4 no:address:here
@@ -264,7 +264,7 @@ line 3 'restarted n3 without data: .*; there is no majority left, so this cluste
 line 5 'line 5: n1 has not answered within [0-9]{4,} ms; a majority of the nodes was wiped, so this cluster cannot recover: `exit` and start another one'
 
 # --- A removed node that is added again does not vote as long as it has its data ---
-session 0 <<'COMMANDS'
+session 0 --nodes 3 <<'COMMANDS'
 members remove n2 --wait
 members add n4 --wait
 members add n2
@@ -318,7 +318,7 @@ printf '#!/bin/sh\nprintf "\\033]0;title\\007" >&2\n' >noisy_node.sh
 chmod +x noisy_node.sh
 session 3 --nodes 1 --node ./noisy_node.sh </dev/null
 grep -qF 'n1: \x1b]0;title\x07' stderr || fail "a node's stderr is not shown as text" "$(cat -v stderr)"
-session 0 --log logs < <(echo 'status')
+session 0 --nodes 3 --log logs < <(echo 'status')
 [ -e logs/n1.stderr ] || fail "no logs kept"
 
 # --- A token is carried from one session to another ---

@@ -53,7 +53,7 @@ class Dialects(unittest.TestCase):
     def test_an_empty_follower_that_lacks_a_written_key_is_stale(self):
         for name, reply in DIALECTS.items():
             with self.subTest(name):
-                shown = self.session("hold n3; write x new; use n3; get x", reply, serves_stale=True).stdout
+                shown = self.session("hold n3; write x new; use n3; get x", reply, serves_stale=True, status=1).stdout
                 self.assertRegex(shown, "served by n3 at index 0, .*STALE: the read asked for index 1")
 
     def test_json_and_trace_show_what_the_node_sent(self):

@@ -221,11 +221,13 @@ class TypedScripts(unittest.TestCase):
     def setUp(self):
         self.node = Node(self)
 
-    def test_pasted_characters_get_a_warning(self):
+    def test_pasted_characters_fail_a_line_that_writes_and_otherwise_get_a_warning(self):
         for line, warning in [("write g “hello”", "curly quotes"), ("write ‘g’ 1", "curly quotes"), ("write g \\", "next line"),
                               ("write g\u00a0 1", "no-break space"), ("write g\u200b 1", "invisible")]:
-            self.node.client(given=f"ping\n{line}\n")
-            self.assertRegex(self.node.errors, f"^line 2: warning: .*{warning}")
+            shown = self.node.client(given=f"ping\n{line}\n", status=1).decode()
+            self.assertRegex(shown, f"\nline 2: nothing was written, .*{warning}")
+        self.node.client(given="get “g”\n")
+        self.assertRegex(self.node.errors, "^line 1: warning: the curly quotes")
         self.node.client("write", "g", "“hello”")
         self.assertIn("warning: the curly quotes", self.node.errors)
         self.node.client(given="write g it’s\nwrite g '“a”'\nwrite g \"“a”\u00a0\"\nwrite g 'C:\\'\n")

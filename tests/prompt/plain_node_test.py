@@ -141,10 +141,10 @@ class PlainNodes(unittest.TestCase):
                   'reason="follower_behind_redirected_to_leader"')]
         commands = 'session 7; get x; get x --index 6; get x --raw; get x --json; {"type": "ryw_read", "key": "x"}'
         for fields in stale:
-            lines = self.session(commands, quirk(fields)).splitlines()
+            lines = self.session(commands, quirk(fields), status=1).splitlines()
             self.assertRegex(lines[2], "at index 6, waited 5 ms; STALE: the read asked for index 7$")
             self.assertNotIn("STALE", lines[3])
-            self.assertEqual(re.findall(r"line (\d): warning: this answer is stale", self.errors), ["4", "5", "6"])
+            self.assertEqual(re.findall(r"line (\d): this answer is stale", self.errors), ["4", "5", "6"])
         for fields in fresh:
             self.assertNotRegex(self.session(commands, quirk(fields)) + self.errors, "(?i)stale")
 

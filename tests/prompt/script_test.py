@@ -12,6 +12,7 @@ from rig.child_clock import CLOCKED_CLIENT, ChildClock
 from rig.programs import CLIENT, temporary_folder
 
 TIMEOUT_S = 90
+GO_ON = "--stop-on-error=false"
 
 
 class Case(unittest.TestCase):
@@ -20,7 +21,8 @@ class Case(unittest.TestCase):
 
     def local(self, *words: str, given: str = "", status: int = 0) -> str:
         node = "patient" if "--data-dir" in words else "steady"  # a cluster that starts again needs an election
-        command = [CLIENT, f"--node=client_cli/testing/{node}_node.sh", "--timeout-ms=60000", *words]
+        program = [] if "--connect" in words else [f"--node=client_cli/testing/{node}_node.sh"]
+        command = [CLIENT, *program, "--timeout-ms=60000", *words]
         done = subprocess.run(command, input=given.encode(), capture_output=True, check=False)
         self.errors = re.sub(r"\Anote: this cluster is temporary.*\n", "", done.stderr.decode())
         self.assertEqual(done.returncode, status, done)
@@ -98,11 +100,11 @@ class Commands(Case):
 
     def test_help_lists_what_works(self) -> None:
         def listed(*flags: str) -> set[str]:
-            names = re.findall(r"^  ([a-z]+) ", self.local("--nodes=1", *flags, "-c", "help"), re.MULTILINE)
+            names = re.findall(r"^  ([a-z]+) ", self.local(*flags, "-c", "help"), re.MULTILINE)
             return set(names) & {"get", "kill", "hold", "record"}
 
-        self.assertEqual(listed(), {"get", "kill", "hold"})
-        self.assertEqual(listed("--replayable"), {"get", "kill", "hold", "record"})
+        self.assertEqual(listed("--nodes=1"), {"get", "kill", "hold"})
+        self.assertEqual(listed("--nodes=1", "--replayable"), {"get", "kill", "hold", "record"})
         with socket.socket() as closed:
             closed.bind(("127.0.0.1", 0))
             self.assertEqual(listed("--connect", f"127.0.0.1:{closed.getsockname()[1]}"), {"get"})
@@ -117,7 +119,7 @@ class Commands(Case):
     def test_a_guess_works_in_this_mode(self) -> None:
         with socket.socket() as closed:
             closed.bind(("127.0.0.1", 0))
-            self.local("--connect", f"127.0.0.1:{closed.getsockname()[1]}", "-c", "kil n1; help kil; gte", status=1)
+            self.local("--connect", f"127.0.0.1:{closed.getsockname()[1]}", GO_ON, "-c", "kil n1; help kil; gte", status=1)
         self.assertEqual(self.errors, "line 3: did you mean get?\n")
 
 
@@ -137,7 +139,7 @@ class Scripts(Case):
         self.assertRegex(self.kept("--raw", given=f"write a --json-file {file}\nget a"), '\n{"a": 1}\n$')
         file.write_bytes(b"\xff")
         refused = [f"--file {file}", f"--json-file {file}", f"--file {self.folder}", f"--file {file}2", "--file -"]
-        shown = self.kept("--raw", given="".join(f"write a {one}\n" for one in refused) + "get a", status=1)
+        shown = self.kept("--raw", GO_ON, given="".join(f"write a {one}\n" for one in refused) + "get a", status=1)
         self.assertEqual((shown, len(self.errors.splitlines())), ('{"a": 1}\n', len(refused)))
         self.assertRegex(self.kept("--raw", "-c", "write a --file; get a"), "\n--file\n$")
 
@@ -149,8 +151,8 @@ class Scripts(Case):
     def test_what_stops_a_script(self) -> None:
         script = "write a 1\n" + "get a\n" * 20 + "get none\n" + "get a\n" * 20 + "write a 2"
         self.assertEqual(len(self.kept("--stop-on-error", given=script).splitlines()), 43)
-        self.assertEqual(len(self.kept("--fail-on-missing", given=script, status=1).splitlines()), 43)
-        stopped = self.kept("--fail-on-missing", "--stop-on-error", given=script, status=1)
+        self.assertEqual(len(self.kept("--fail-on-missing", GO_ON, given=script, status=1).splitlines()), 43)
+        stopped = self.kept("--fail-on-missing", given=script, status=1)
         self.assertEqual(len(stopped.splitlines()), 22)
         self.assertEqual(self.kept("get", "a"), "1\n")
 
@@ -177,7 +179,7 @@ class KeptCluster(Case):
         self.assertEqual(self.local(*data, *old, "get", "x"), "new\n")
         self.assertEqual(self.local(*data, "get", "x"), "new\n")
         foreign = ["--session", "9f3a1c20:10:2:00000002"]
-        shown = self.local(*data, *foreign, "-c", "get x; session reset; get x", status=1)
+        shown = self.local(*data, *foreign, GO_ON, "-c", "get x; session reset; get x", status=1)
         self.assertEqual(shown, "\n\nnew\n")
 
     def test_nothing_is_read_before_there_is_a_leader(self) -> None:
@@ -185,7 +187,7 @@ class KeptCluster(Case):
         self.local(*data, "--nodes=2", "-c", "write x old; write x new")
         reads = ["get x", "scan", "count", "watch --for 1ms", "export -", '{"type": "ryw_read", "key": "x"}', "session"]
         hasty = [CLIENT, "--node=node/node", *data, "--delay-ms=60000", "--timeout-ms=100", "--json"]
-        done = subprocess.run([*hasty, "-c", ";".join(reads)], capture_output=True, check=False)
+        done = subprocess.run([*hasty, GO_ON, "-c", ";".join(reads)], capture_output=True, check=False)
         reasons = [json.loads(line).get("reason") for line in done.stdout.splitlines()]
         self.assertEqual((reasons, done.returncode), (["not_caught_up"] * len(reads), 1))
 
@@ -194,7 +196,7 @@ class KeptCluster(Case):
         self.assertIn("--data-dir needs", self.errors)
 
     def test_it_does_not_advise_what_it_refuses(self) -> None:
-        shown = self.kept("-c", f"help; help record; record {self.folder}/r; diagram {self.folder}/d", status=1)
+        shown = self.kept(GO_ON, "-c", f"help; help record; record {self.folder}/r; diagram {self.folder}/d", status=1)
         self.assertNotIn("--replayable", shown)
         self.assertEqual(shown.count("--data-dir has no transcript"), 3)
 
@@ -205,7 +207,7 @@ class KeptCluster(Case):
 
     def test_it_leaves_other_folders_alone(self) -> None:
         (self.folder / "data/docs").mkdir(parents=True)
-        self.assertIn("docs exists", self.kept("-c", "members add docs; restart docs --wipe", status=1))
+        self.assertIn("docs exists", self.kept(GO_ON, "-c", "members add docs; restart docs --wipe", status=1))
         self.assertTrue((self.folder / "data/docs").exists())
         (self.folder / "data/cluster.json").write_text("{}")
         self.kept(status=3)
@@ -230,6 +232,10 @@ class PlayedNode:
         self.connection.settimeout(TIMEOUT_S)
         self.lines = self.case.enterContext(self.connection.makefile())
         self.reply(self.receive(), {"type": "status_ok", "node_id": name})
+
+    def names_its_cluster(self) -> None:
+        """A client asks for that before it fails over."""
+        self.reply(self.receive(), {"type": "status_ok", "node_id": "n2", "cluster": "9f3a1c20"})
 
     def receive(self) -> dict:
         return json.loads(self.lines.readline())["body"]
@@ -278,7 +284,8 @@ class ReadAhead(Case):
         """Sends a read of each key, and answers the first one, which goes alone, at index 10."""
         self.node, self.other = PlayedNode(self), PlayedNode(self)
         self.clock = ChildClock(self.folder, slowdown=60)
-        command = [CLOCKED_CLIENT, "--connect", f"{self.node.endpoint},{self.other.endpoint}", "--raw", *flags]
+        goes_on = [] if "--stop-on-error" in flags else [GO_ON]
+        command = [CLOCKED_CLIENT, "--connect", f"{self.node.endpoint},{self.other.endpoint}", "--raw", *goes_on, *flags]
         timeout_flags = [] if "--timeout-ms" in flags else ["--timeout-ms", "600000"]
         client = subprocess.Popen([*command, *timeout_flags], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                   env=self.clock.env)
@@ -349,6 +356,7 @@ class ReadAhead(Case):
         self.shows("a10 b12")
         self.node.server.close()
         self.node.connection.shutdown(socket.SHUT_RDWR)
+        self.other.names_its_cluster()
         self.other.serve(*self.other.reads("c", since=10), 10)
         self.other.serve(*self.other.reads("c", since=12), 12)
         self.shows("c12")
@@ -377,6 +385,7 @@ class ReadAhead(Case):
         self.send("b")
         self.node.reads("b", since=10)
         self.clock.skip(3)  # the first endpoint's share of the timeout
+        self.other.names_its_cluster()
         self.other.serve(*self.other.reads("b", since=10), 10)
         self.send("c")
         self.other.serve(*self.other.reads("c", since=10), 10)

@@ -28,7 +28,7 @@ class ToolsRun(unittest.TestCase):
 
     def test_the_small_node_is_added_only_if_the_client_starts_nodes(self):
         starting = ["", "--json", "--nodes 5 --trace", "--nodes=5", "-c ping", "--data-dir d get x", "--timeout-ms"]
-        others = ["get x", "--json get x", "--timeout-ms 9 --raw get x", "--session=1 get x", "--json backup check f",
+        others = ["get x", "--json get x", "--insecure-network get x", "--timeout-ms 9 --raw get x", "--session=1 get x", "--json backup check f",
                   "--connect db1", "--node=mine"]
         for words in starting + others:
             added = [f"--node={self.top}/node/without_serve/node"] if words in starting else []
