@@ -136,7 +136,7 @@ class Language:
         return found
 
     def test_the_programs_are_installed_and_find_each_other(self):
-        self.assertRegex(self.call("tidemark", typed="write x new\nuse n2\nget x\n"), r'"new" +served by')
+        self.assertRegex(self.call("tidemark", "--nodes=3", typed="write x new\nuse n2\nget x\n"), r'"new" +served by')
         self.assertIn("tidemark-node error: --id is missing", self.call("tidemark-node", "serve", status=2))
 
     def test_a_killed_cluster_comes_back_with_its_data_whatever_the_variables_say(self):

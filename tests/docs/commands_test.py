@@ -90,7 +90,7 @@ class Commands(unittest.TestCase):
 
     def test_the_examples_of_the_short_help_run(self):
         for program, example, shown in [("node/node", r"(?s)printf .*?\| node", "write_ok"),
-                                        ("client_cli/client_cli", r"client_cli -c .*", '"new"   served by')]:
+                                        ("client_cli/client_cli", r"client_cli --nodes 3 -c .*", '"new"   served by')]:
             command = re.search(example, subprocess.check_output([program, "-h"], text=True))[0]
             self.assertIn(shown, subprocess.check_output(["bash", "-c", f"PATH=$PWD/node:$PWD/client_cli; {command}"], text=True))
 

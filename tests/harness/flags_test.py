@@ -239,7 +239,7 @@ class Paths(InAFolder):
                 self.assert_refused(run(*PRINT, "--config", put("config", f"record = {json.dumps(path)}")), cause)
                 self.assert_refused(run(*PRINT, "--config", path), cause)
                 self.assert_refused(run(NODE, "--data-dir", path), cause)
-                self.assert_refused(run(CLIENT, TIDEMARK_SESSION_FILE=path), cause)
+                self.assert_refused(run(CLIENT, "--nodes=1", TIDEMARK_SESSION_FILE=path), cause)
         self.assertEqual(os.listdir(), ["config"])
 
     def test_a_name_that_exists_is_used_with_a_warning(self):
@@ -286,7 +286,8 @@ class Variables(InAFolder):
         of_services = [service + end for service in ("TIDEMARK_", "TIDEMARK_PEERS_") for end in (
             "SERVICE_HOST", "SERVICE_PORT", "SERVICE_PORT_CLIENT", "PORT", "PORT_7411_TCP", "PORT_7411_TCP_ADDR", "PORT_53_UDP_PORT")]
         for command, names in (PRINT, of_client), ([NODE], of_client + of_node), ([CLIENT, "--help"], of_node):
-            self.assertEqual(run(*command, TIDEMARK_EMPTY="", **dict.fromkeys(names + of_services, "x"))[::2], (0, ""))
+            variables = dict.fromkeys(names + of_services, "x") | {"TIDEMARK_INSECURE_NETWORK": "false"}  # both read it
+            self.assertEqual(run(*command, TIDEMARK_EMPTY="", **variables)[::2], (0, ""))
 
     def test_warnings_are_lines_of_the_log(self):
         for command in PRINT, [NODE]:
@@ -365,7 +366,7 @@ class SavedFiles(InAFolder):
             added = put("added", run(TOKEN, "tokens", "added", "write")[1])
             with serving(*self.GUARDED) as (client, _):
                 for token in *tokens, added:
-                    self.assertEqual(run(*client, "--token-file", token, "write", "x", "1")[::2], (0, ""), (name, token))
+                    self.assertEqual(run(*client, "--insecure-network", "--token-file", token, "write", "x", "1")[::2], (0, ""), (name, token))
         for form in wide_forms(text):
             put("tokens", form)
             self.assert_refused(run(*SERVE, *self.GUARDED), "UTF-16")
@@ -374,9 +375,9 @@ class SavedFiles(InAFolder):
         text = run(TOKEN, "tokens", "app", "write")[1]
         with serving(*self.GUARDED) as (client, _):
             for name, form in saved_forms(text):
-                self.assertEqual(run(*client, "--token-file", put("token", form), "write", "x", "1")[::2], (0, ""), name)
+                self.assertEqual(run(*client, "--insecure-network", "--token-file", put("token", form), "write", "x", "1")[::2], (0, ""), name)
             for form in wide_forms(text):
-                self.assert_refused(run(*client, "--token-file", put("token", form), "write", "x", "1"), "UTF-16")
+                self.assert_refused(run(*client, "--insecure-network", "--token-file", put("token", form), "write", "x", "1"), "UTF-16")
 
 
 if __name__ == "__main__":

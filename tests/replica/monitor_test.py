@@ -107,7 +107,7 @@ class Listing(unittest.TestCase):
         (cluster.dir / "shop").write_text(token)
         (cluster.dir / "shop").chmod(0o600)
         wait_for(lambda: node.get("/v1/replicas", Authorization=f"Bearer {token}")[0] == 403)
-        done = client(node, f"--token-file={cluster.dir}/shop", "replicas")
+        done = client(node, f"--token-file={cluster.dir}/shop", "--insecure-network", "replicas")
         self.assertEqual((done.returncode, done.stdout), (1, ""))
         self.assertIn("all keys", done.stderr)
 

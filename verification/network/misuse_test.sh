@@ -266,8 +266,8 @@ grep -q auth_ok said && fail 'A client may guess tokens as often as it likes.'
 refused 'a node that has joined as a client' 'unknown request type \"append_entries\"' 'unknown request type' lines '"type": "append_entries"'
 refused 'a client that founds a cluster' 'unknown request type \"init\"' 'unknown request type' lines '"type": "init", "node_id": "n1", "node_ids": ["n1"]'
 chmod 644 token
-refused 'a token that everybody can read' 'chmod o-r token' '' plainly --token-file token get x
-refused 'no file with a token' 'there is no token in missing' '' plainly --token-file missing get x
+refused 'a token that everybody can read' 'chmod o-r token' '' plainly --insecure-network --token-file token get x
+refused 'no file with a token' 'there is no token in missing' '' plainly --insecure-network --token-file missing get x
 sed -i /reader/d tokens
 kill -HUP $pid
 await log 0 'were reloaded' || fail 'n1 does not reload its tokens'
@@ -283,7 +283,7 @@ sed -i /nonsense/d tokens
 stop --ca certs/client-ca.pem --token-file <(printf '%s' "$writer")
 
 start
-refused 'a token for a node that knows none' 'n1 was started without --tokens' '' plainly --token-file <(printf '%s' "$writer") get x
+refused 'a token for a node that knows none' 'n1 was started without --tokens' '' plainly --insecure-network --token-file <(printf '%s' "$writer") get x
 stop
 
 # --- Too many connections ---

@@ -104,7 +104,7 @@ class NamesTest(unittest.TestCase):
         set_names(kv=[HOSTS["n1"]])
         self.bootstrap()
         self.await_write("kv")
-        session = self.spawn(CLIENT, "--connect", "kv", "--json", stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        session = self.spawn(CLIENT, "--connect", "kv", "--json", "--stop-on-error=false", stdin=subprocess.PIPE, stdout=subprocess.PIPE)
 
         def is_answered():
             print("members", file=session.stdin, flush=True)

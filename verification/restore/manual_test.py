@@ -314,7 +314,7 @@ class Manual(unittest.TestCase):
         (node,) = self.serve("n1", flags="--tokens tokens --insecure-network")
         self.assertEqual(node.get("/v1/backup", Authorization=f"Bearer {token}")[0], 403)
         self.sh(f"umask 077; echo {token} >token")
-        self.assertIn("admin", self.sh(f"tidemark --connect {node.client} --token-file token backup tidemark.backup", status=1))
+        self.assertIn("admin", self.sh(f"tidemark --connect {node.client} --token-file token --insecure-network backup tidemark.backup", status=1))
         self.assertFalse(self.file.exists())
 
 
