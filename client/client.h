@@ -11,7 +11,6 @@
 #define TIDEMARK_CLIENT_CLIENT_H_
 
 #include <chrono>
-#include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -19,8 +18,6 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <tuple>
-#include <type_traits>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -54,6 +51,8 @@ struct Options {
   // Limits the total request size of all calls in progress.
   size_t max_request_bytes = size_t{64} << 20;
   size_t max_reply_bytes = size_t{16} << 20;  // limits the size of each reply
+  // Allows sending the access token without TLS, where anybody on the network can read it.
+  bool insecure_network = false;
 };
 
 struct LockOptions {
@@ -89,8 +88,8 @@ class Watcher;
 using LockResult = std::variant<HeldLock, Failure>;
 using WatchResult = std::variant<Watcher, Failure>;
 
-// A series of calls that never see older data than earlier calls saw. Copies of a Session share
-// their state.
+// A series of calls that never see older data than earlier calls saw. A new session also sees all
+// writes that were acknowledged before its first call. Copies of a Session share their state.
 class Session {
  public:
   // Waits for the result, at most for `timeout`, or Options::timeout if that is zero. Must not be
@@ -159,8 +158,8 @@ class Session {
                     std::chrono::milliseconds timeout = {});
 
   // Returns a copy of this session that accepts data up to `max_age` old while the cluster has no
-  // majority. This affects only reads and scans with a max_staleness above zero. They still include
-  // everything that the session has seen.
+  // majority. This affects reads and scans with a max_staleness above zero, and those of a new
+  // session. They still include everything that the session has seen.
   Session StaleIfError(std::chrono::milliseconds max_age) const;
   // For a session from StaleIfError (and its copies), returns the greatest age of the stale answers
   // so far, or kAnyAge if one had an unknown age. Returns nullopt if all answers were fresh.
@@ -300,47 +299,6 @@ class Client {
   std::unique_ptr<ClientImpl> impl_;
 };
 
-// --- Structured bindings ---
-
-// BoundMembers lists the members that a structured binding such as `auto [key, value] = write`
-// unpacks. The list is fixed, so that such programs still compile when a struct gains a member.
-constexpr auto BoundMembers(std::type_identity<Write>) {
-  return std::tuple(&Write::key, &Write::value);
-}
-constexpr auto BoundMembers(std::type_identity<Delete>) { return std::tuple(&Delete::key); }
-constexpr auto BoundMembers(std::type_identity<Read>) { return std::tuple(&Read::key); }
-constexpr auto BoundMembers(std::type_identity<RywRead>) {
-  return std::tuple(&RywRead::key, &RywRead::prefer_follower, &RywRead::max_wait, &RywRead::explain,
-                    &RywRead::index);
-}
-constexpr auto BoundMembers(std::type_identity<ReadOk>) {
-  return std::tuple(&ReadOk::value, &ReadOk::served_by, &ReadOk::explanation);
-}
-constexpr auto BoundMembers(std::type_identity<Failure>) {
-  return std::tuple(&Failure::kind, &Failure::text);
-}
-constexpr auto BoundMembers(std::type_identity<Tls>) {
-  return std::tuple(&Tls::ca, &Tls::certificate, &Tls::key);
-}
-
-template <typename Struct>
-concept Bound = requires {
-  client::BoundMembers(std::type_identity<Struct>());
-};
-
-template <size_t kIndex, typename Reference, Bound Struct = std::remove_cvref_t<Reference>>
-constexpr auto&& get(Reference&& whole) {
-  return std::forward<Reference>(whole).*
-         std::get<kIndex>(BoundMembers(std::type_identity<Struct>()));
-}
-
 }  // namespace tidemark::client
-
-template <tidemark::client::Bound Struct>
-struct std::tuple_size<Struct>
-    : std::tuple_size<decltype(tidemark::client::BoundMembers(std::type_identity<Struct>()))> {};
-template <size_t kIndex, tidemark::client::Bound Struct>
-struct std::tuple_element<kIndex, Struct>
-    : std::remove_reference<decltype(tidemark::client::get<kIndex>(std::declval<Struct&>()))> {};
 
 #endif  // TIDEMARK_CLIENT_CLIENT_H_

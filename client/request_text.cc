@@ -16,9 +16,6 @@
 namespace tidemark::client {
 namespace {
 
-// The feature level that introduced key versions, TTLs, scans, changes and staleness bounds.
-constexpr uint32_t kStoreLevel = 2;
-
 std::optional<Duration> DurationOf(std::optional<std::chrono::milliseconds> time) {
   constexpr int64_t kMaxMs = INT64_MAX / 1000;  // avoids overflow; nodes have lower limits
   if (!time) return std::nullopt;
@@ -54,27 +51,14 @@ bool IsTokenRead(const auto& read) {
          read.if_behind != IfBehind::kRedirect;
 }
 
-uint32_t StoreLevelIf(bool needed) { return needed ? kStoreLevel : 0; }
-
-uint32_t LevelOf(const Write& write) { return StoreLevelIf(write.if_index || write.ttl); }
-uint32_t LevelOf(const Cas& /*cas*/) { return 0; }
-uint32_t LevelOf(const Delete& deletion) { return StoreLevelIf(deletion.if_index.has_value()); }
-uint32_t LevelOf(const Txn& txn) {
-  uint32_t level = 0;
-  for (const Operation& one : txn.operations) {
-    if (one.f == "r" || one.f == "w" || one.f == "append") continue;
-    level = std::max(level, one.f == "if_index" ? kStoreLevel : kBatchLevel);
-  }
-  return level;
-}
-uint32_t LevelOf(const ChangeMember& /*change*/) { return 0; }
-uint32_t LevelOf(const Read& read) { return StoreLevelIf(read.meta); }
-uint32_t LevelOf(const RywRead& read) {
-  return StoreLevelIf(read.meta || read.max_staleness || read.if_behind);
+Freshness FreshnessOf(const auto& read) {
+  if (!read.max_staleness) return Freshness::kSession;
+  return IsBounded(read) ? Freshness::kChosen : Freshness::kLatest;
 }
 
-uint32_t LevelFor(const auto& request) {
-  return std::visit([](const auto& one) { return LevelOf(one); }, request);
+Freshness FreshnessOfRead(const RywRead* read) {
+  if (read == nullptr) return Freshness::kLatest;
+  return read->index ? Freshness::kChosen : FreshnessOf(*read);
 }
 
 protocol::ChangeMember::Kind ChangeOf(ChangeMember::Kind kind) {
@@ -172,8 +156,8 @@ Call ScanCall(const Scan& scan, bool count_only, SessionState* session) {
       .bounds = BoundsOf(scan)};
   return {.body = protocol::RequestText(request),
           .session = session,
-          .level = kStoreLevel,
-          .is_bounded = IsBounded(scan)};
+          .is_bounded = IsBounded(scan),
+          .freshness = FreshnessOf(scan)};
 }
 
 // Parses the log position from which a watch starts. It has the format of a single session token;
@@ -212,7 +196,7 @@ Txn IncrementOf(Json key, int64_t by, std::optional<std::chrono::milliseconds> t
 }
 
 Call CallOf(const WriteRequest& request, SessionState* session, bool wait) {
-  Call call{.is_write = true, .session = session, .level = LevelFor(request)};
+  Call call{.is_write = true, .session = session};
   call.body = protocol::RequestText(
       protocol::WriteRequest{std::visit(ToOperation{&call.problem}, request), {}, wait});
   AddSeenIndex(session, &call.body);
@@ -227,9 +211,9 @@ Call CallOf(const ReadRequest& request, SessionState* session) {
   return {.body = std::move(body),
           .session = session,
           .shows_token = !IsByIndexAlone(request),
-          .level = LevelFor(request),
           .is_bounded = ryw != nullptr && IsBounded(*ryw),
-          .is_token_read = ryw != nullptr && IsTokenRead(*ryw)};
+          .is_token_read = ryw != nullptr && IsTokenRead(*ryw),
+          .freshness = FreshnessOfRead(ryw)};
 }
 
 Call CallOf(const BatchRead& request, SessionState* session) {
@@ -246,13 +230,23 @@ Call CallOf(const BatchRead& request, SessionState* session) {
                               .bounds = BoundsOf(request)};
   return {.body = protocol::RequestText(std::move(batch)),
           .session = session,
-          .level = kBatchLevel,
           .is_bounded = IsBounded(request),
-          .is_token_read = IsTokenRead(request)};
+          .is_token_read = IsTokenRead(request),
+          .freshness = FreshnessOf(request)};
 }
 
 Call CallOf(const Scan& request, SessionState* session) {
   return ScanCall(request, /*count_only=*/false, session);
+}
+
+void SeeEarlierWrites(Call* call) {
+  if (call->freshness != Freshness::kSession || call->session->is_caught_up()) return;
+  // Nodes give a stale answer in an outage only to a read whose bound is above zero.
+  call->is_bounded = call->stale_if_error.has_value();
+  call->body.insert(call->body.size() - 1,
+                    Concat(R"(, "max_staleness_ms": )", call->is_bounded ? 1 : 0));
+  call->is_token_read = false;
+  if (!call->is_bounded) call->freshness = Freshness::kLatest;
 }
 
 Call ReleaseCall() {
@@ -267,7 +261,7 @@ Call CountingCallOf(const Scan& request, SessionState* session) {
 
 Call CallOf(const Changes& request, SessionState* session) {
   constexpr Duration kMaxWait = Duration::Millis(60'000);  // the longest that a node holds a poll
-  Call call{.session = session, .level = kStoreLevel};
+  Call call{.session = session, .freshness = FreshnessOf(request)};
   call.wait = std::clamp(DurationOf(request.max_wait).value_or(Duration{}), {}, kMaxWait);
   call.body = protocol::RequestText(
       protocol::ChangesRequest{.watch = {.key = TextOrNone(request.key),

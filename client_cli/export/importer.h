@@ -55,6 +55,7 @@ class Importer {
   bool failed() const { return failure_.place.number != 0; }
   uint64_t imported() const { return before_ + after_; }
   uint64_t kept() const { return kept_; }  // objects skipped because their key exists
+  uint64_t non_string_keys() const { return non_string_keys_; }  // among all objects so far
   ExitStatus status() const;
   // failed_line() and reason() require that the import has failed and Finish was called.
   size_t failed_line() const { return failure_.place.line; }
@@ -71,8 +72,6 @@ class Importer {
   struct SentBatch {
     uint64_t call = 0;
     KeyBatch keys;
-    // Whether the batch has TTLs, and was sent before any batch with TTLs had succeeded.
-    bool is_trial = false;
     size_t in_flight = 0;  // batches in flight just after this one was sent
     size_t repeats = 0;    // objects skipped as duplicates of a key in `keys`
   };
@@ -119,7 +118,6 @@ class Importer {
   // The size limit of one transaction, initially half of a cluster's default limit. 0 means that
   // transactions cannot be used.
   size_t max_batch_bytes_ = size_t{1} << 19;
-  bool has_set_lifetimes_ = false;  // whether a transaction with TTLs has succeeded
   KeyBatch collected_;
   Time collected_since_;
   std::deque<SentBatch> sent_;  // in flight; no key is in two batches, or also in `pending_`
@@ -132,6 +130,7 @@ class Importer {
   uint64_t after_ = 0;    // keys after the failed object that were written anyway
   uint64_t unknown_ = 0;  // writes that may have taken effect
   uint64_t kept_ = 0;
+  uint64_t non_string_keys_ = 0;
   bool unreachable_ = false;
 };
 

@@ -22,14 +22,6 @@ void RemoveMember(std::string_view name, json::Json* body) {
   std::erase_if(body->mutable_members(), [name](const auto& one) { return one.first == name; });
 }
 
-// Returns the feature level that the request's fields need. Older nodes would silently ignore them.
-uint32_t LevelOfFields(const json::Json& body) {
-  if (body.Find("stale_if_error_ms") != nullptr) return client::kBatchLevel;
-  constexpr std::string_view kFields[] = {"if_index", "if_exists", "ttl_ms", "max_staleness_ms"};
-  const auto has = [&body](std::string_view name) { return body.Find(name) != nullptr; };
-  return std::ranges::any_of(kFields, has) ? 2 : 0;
-}
-
 }  // namespace
 
 absl::StatusOr<Command> ParsePasted(const std::vector<Word>& words) {
@@ -69,12 +61,20 @@ bool IsWriteWithoutId(const Pasted& request) {
 
 client::Call CallOfPasted(const Pasted& request, client::SessionState* session) {
   json::Json body = request.body;
-  client::Call call{.level = LevelOfFields(body)};
+  client::Call call;
   const json::Json* const own = body.Find("session");
   if (own == nullptr || *own == json::Json::Object()) {
     call.session = session;
     RemoveMember("session", &body);
     RemoveMember("accept_restored", &body);
+    if (HasType(body, {"ryw_read", "batch_read", "scan", "changes"})) {
+      const auto has = [&body](std::string_view name) { return body.Find(name) != nullptr; };
+      const bool has_chosen = has("max_staleness_ms") || has("stale_if_error_ms") ||
+                              has("last_write_index") || has("since");
+      call.freshness = has_chosen ? client::Freshness::kChosen : client::Freshness::kSession;
+    } else if (!HasType(body, {"read", "write", "cas", "delete", "txn"})) {
+      call.freshness = client::Freshness::kChosen;
+    }
     const uint64_t index = session->last_write_index();
     const bool is_less = body.Find("last_write_index") == nullptr ||
                          client::UintOf(body, "last_write_index").value_or(index) < index;
