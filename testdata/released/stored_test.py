@@ -69,11 +69,11 @@ class Directories(InFolder):
     def test_of_a_cluster(self):
         self.expect_use("3293cd5b/cluster", THREE)
 
-    @since("3293cd5b")
-    def test_a_stopped_cluster_starts_over_tcp_and_reaches_the_newest_level(self, release):
-        known = self.unpack(f"{release}/cluster")
-        for _ in range(2):
-            with Served(NODE, self.folder, THREE) as cluster:
+    def test_a_stopped_cluster_of_each_level_starts_over_tcp_and_reaches_the_newest(self):
+        for level, release in enumerate(["3293cd5b", "1d17fce3", "ab4b5c65", "effe706a"], 1):
+            self.setUp()
+            known = self.unpack(f"{release}/cluster")
+            with self.subTest(level=level), Served(NODE, self.folder, THREE) as cluster:
                 cluster.start_all()
                 wait_for(lambda c=cluster: all(c.ask(name, type="status", meta=True).get("level") == NEWEST_LEVEL for name in THREE),
                          "the level to rise")
