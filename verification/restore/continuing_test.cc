@@ -171,17 +171,14 @@ TEST_F(Continuing, AClockThatIsBehindOrAbsurdlyAheadStillSkipsTheLostIndexes) {
 TEST_F(Continuing, NoNodeOfARestoredClusterEverHasAKeyThatHasExpiredSinceTheBackup) {
   constexpr int kCodes = 2'100;  // more than two ticks delete
   for (int key = 100; key < 100 + kCodes; ++key) {
-    site_->Send("n1",
-                {.body = protocol::WriteRequest{protocol::Write{
-                     .key = Concat(key), .value = "1", .ttl_ms = 600'000}}},
-                [](const protocol::Reply&) {});
-    if (key % 50 == 0) site_->Run(Duration::Millis(20));
+    Write({.key = Concat(key), .value = "1", .ttl_ms = 600'000});
   }
   Write({"6", "1"});
   Write({.key = "7", .value = "1", .ttl_ms = 3'600'000});
-  Write({.key = "8", .value = "1", .ttl_ms = 600'000});  // it has no deadline yet
+  Write({.key = "8", .value = "1", .ttl_ms = 600'000});
   const std::string file = site_->Backup("n1").value();
   ASSERT_EQ(Open(file)->state->size(), kCodes + 3u);
+  ASSERT_NE(Open(file)->state->first_without_deadline(), 0u);
   now_us_ += 1'000 * kSecondUs;
   Prepare({"a", "b"}, file);
   for (const char* name : {"a", "b"}) ASSERT_EQ(site_->Start(name), absl::OkStatus());

@@ -182,6 +182,11 @@ class SegmentedLog final : public LogStore {
     preamble_.Note(raft::LogBase{found.last, found.result.cluster});
     preamble_.Note(server::CommitHint{found.noted_commit});
     if (!found.result.reset) return absl::OkStatus();
+    // Only a forced entry explains an identity file that names the replaced cluster, and the next
+    // record drops that entry.
+    if (!found.result.predecessors.empty()) {
+      if (absl::Status named = NameCluster(); !named.ok()) return named;
+    }
     Append({raft::LogBase{recovered.log_base, found.result.cluster}});
     return Sync();
   }
