@@ -11,8 +11,8 @@
 
 namespace tidemark::kv {
 
-// After a restore from a backup, the log skips this many indexes, because the original cluster may
-// have used them after the backup was taken.
+// After a restore from a backup or a force, the log skips at least this many indexes, because the
+// original cluster may have used them for writes that are lost.
 inline constexpr protocol::LogIndex kSkippedByRestore = protocol::LogIndex{1} << 32;
 
 class History {
@@ -36,8 +36,8 @@ class History {
   // The clusters from whose backups this cluster was restored, directly or indirectly, oldest
   // first. terms() includes their terms.
   const std::vector<Parent>& parents() const { return base_ ? base_->parents_ : parents_; }
-  // Whether `index` lies in the range that a restore from a backup skipped. If a client has seen
-  // such an index, it has seen writes that the restore lost.
+  // Whether `index` lies in a range that a restore or a force skipped. If a client has seen such an
+  // index, it has seen writes that were lost.
   bool Skipped(protocol::LogIndex index) const;
   // Converts a session token issued before a restore from a backup, so that this cluster can check
   // it. The result passes the check only if the backup included the token's log entry. Returns
