@@ -16,13 +16,20 @@
 namespace tidemark::check {
 namespace {
 
-// Returns whether the reply to `op` depends on the data, as that to a plain write does not.
-bool SawData(const History& history, const Operation& op) {
-  if (!Ok(op)) return ObservedFailure(op);
-  if (!history.details(op).conditions.empty()) return true;
-  if (op.function != Function::kTxn) return op.function != Function::kWrite;
-  return std::ranges::any_of(StepsOf(history, op),
-                             [](const TxnStep& step) { return OnlyReads(step) || IsExact(step); });
+// Returns whether any reply depends on the data, as that to a plain write does not.
+bool SawData(const History& history) {
+  const bool serves = std::ranges::any_of(history.operations(), Ok);
+  return std::ranges::any_of(history.operations(), [&](const Operation& op) {
+    const Details& details = history.details(op);
+    if (ObservedFailure(op) || details.found) return true;
+    // A history does not keep whether an update failed because of its condition.
+    if (!details.conditions.empty()) return serves && !Indeterminate(op);
+    if (!Ok(op) || op.function == Function::kWrite) return false;
+    return op.function != Function::kTxn ||
+           std::ranges::any_of(StepsOf(history, op), [](const TxnStep& step) {
+             return OnlyReads(step) || IsExact(step);
+           });
+  });
 }
 
 // Returns the keys that `op` reads, or with `changed` those that it may change.
@@ -104,8 +111,7 @@ std::vector<Violation> UnplacedReads(const History& history) {
 std::vector<Violation> FindUnjudged(const History& history,
                                     const std::vector<std::string_view>& ran) {
   if (ran.empty()) return {{"unknown", "no check has run. Name others with --checks, or omit it"}};
-  if (std::ranges::none_of(history.operations(),
-                           [&](const Operation& op) { return SawData(history, op); })) {
+  if (!SawData(history)) {
     return {{"unknown", "there was nothing to judge, because no read was served"}};
   }
   return std::ranges::count(ran, "versions") > 0 ? UnplacedReads(history)

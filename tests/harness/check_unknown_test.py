@@ -18,13 +18,15 @@ class Unknown(HarnessCase):
 
     def test_a_history_in_which_nothing_saw_data_is_unknown(self):
         refused = {"f": "ryw_read", "key": "b", "outcome": "failed"}
-        for operations in [WRITE], [WRITE, refused], [refused], [{"f": "txn", "txn": [["w", "b", 1]]}]:
+        for operations in ([WRITE], [WRITE, refused], [refused], [{"f": "txn", "txn": [["w", "b", 1]]}],
+                           [WRITE | {"if_index": 0, "outcome": "failed"}]):
             self.assertIn("unknown: there was nothing to judge", self.check(1, operations))
 
     def test_an_update_that_saw_data_is_enough(self):
         cas = {"f": "cas", "key": "b", "from": 1, "value": 2}
         for op in (cas, cas | {"from": 0, "value": 1, "outcome": "failed", "observed": True},
-                   {"f": "txn", "txn": [["r", "b", 1]]}, {"f": "delete", "key": "b"}):
+                   {"f": "txn", "txn": [["r", "b", 1]]}, {"f": "delete", "key": "b"},
+                   WRITE | {"if_index": 0, "outcome": "failed", "observed": True}):
             self.check(0, [WRITE, op])
 
     def test_a_history_to_which_no_chosen_check_applies_is_unknown(self):
