@@ -527,8 +527,6 @@ int RunWorkloads(Options options) {
   if (!options.like_maelstrom) {
     absl::Status ready = CheckOutputsSpareInputs(options);
     if (!ready.ok()) return RefuseRun(options, MessageOf(ready));
-    // BeginJunit reports it if this fails.
-    fs::create_directories(fs::path(options.junit).parent_path(), error);
     ready = transcript::BeginJunit(options.junit, kRunSuite);
     if (!ready.ok()) return RefuseRun(options, MessageOf(ready), Status::kNoVerdict);
     RemoveOldResults(options);
