@@ -176,7 +176,13 @@ std::string AdviceOnNeededLine(const std::string& before, const UpdatedTranscrip
 
 std::string AdviceOnExit(const UpdatedTranscript& settled, const std::vector<Change>& changes) {
   const std::string exit = UnexpectedExit(settled, changes);
-  return exit.empty() ? "" : ExitAdvice(exit);
+  if (exit.empty()) return "";
+  const std::optional<Mismatch>& mismatch = settled.played.mismatch;
+  const std::map<size_t, size_t> requests = PairReplies(settled.script).requests;
+  const auto request = mismatch ? requests.find(mismatch->line) : requests.end();
+  if (request == requests.end()) return ExitAdvice(exit);
+  return Concat("The request in line ", settled.script.lines[request->second].number,
+                " got no reply.\n", ExitAdvice(exit));
 }
 
 }  // namespace tidemark::transcript

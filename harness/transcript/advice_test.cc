@@ -50,14 +50,13 @@ TEST_F(ReplayAdviceTest, NoUpdateIsOfferedForACrash) {
   }
 }
 
-TEST_F(ReplayAdviceTest, AnUpdateWarnsOfEachNewCrashUntilItIsRecorded) {
+TEST_F(ReplayAdviceTest, AnUpdateRecordsNoCrashButKeepsOneThatIsTyped) {
   const std::string restart = R"({"restart": "n1"})";
-  options_.update = true;
-  EXPECT_EQ(Play({kThree, kExit, kExited, restart, kExit, restart, kExit}), Verdict::kPassed);
+  options_.update = options_.accept_weaker = true;
+  EXPECT_EQ(Play({kThree, kExit, kExited, restart, kExit, restart, kExit}), Verdict::kMismatch);
   EXPECT_EQ(replayed_.warnings, 2u);
-  for (const std::string line : {":6", ":9"})
+  for (const std::string line : {":5", ":7"})
     EXPECT_TRUE(Printed(line + ": warning: the change records a crash: n1")) << replayed_.text;
-  options_.fail_on_warning = true;
   EXPECT_TRUE(FailsWith({kThree, kExit}, "was not updated"));
   EXPECT_EQ(Play({kThree, kEcho, kEchoOk, kExit, kExited, restart, kEcho}), Verdict::kPassed);
 }
@@ -70,7 +69,7 @@ TEST_F(ReplayAdviceTest, ARefusedUpdateDescribesTheUsersFile) {
   EXPECT_FALSE(Printed("expects")) << replayed_.text;
 
   EXPECT_TRUE(FailsWith({kThree, kEcho, kAdvance49, kRemind, kRemindUnanswered},
-                        ":5: warning: no time passes after the request in line 4,"))
+                        ":4: this request must stay"))
       << replayed_.text;
 
   const std::string capture =
@@ -134,7 +133,7 @@ TEST_F(ReplayAdviceTest, OnlyTheHoldOfAWholeNodeIsTakenForThePromptsHold) {
   EXPECT_FALSE(FailsWith({kThree, R"({"hold": ["n1", "n2"]})", kAsk}, "hold_entries"));
   options_.update = true;
   EXPECT_TRUE(FailsWith({kThree, hold, kAsk}, "hold_entries"));
-  EXPECT_EQ(Play({kThree, hold, kEcho}), Verdict::kPassed);
+  EXPECT_EQ(Play({kThree, hold, kAsk, kEcho, kAskUnanswered}), Verdict::kPassed);
   EXPECT_FALSE(Printed("hold_entries")) << "the update has added no error";
 }
 
@@ -151,12 +150,14 @@ TEST_F(ReplayAdviceTest, AWarningRefusesOnlyAnUpdateThatWouldChangeTheFile) {
   EXPECT_FALSE(FailsWith({kThree, kEcho, kEchoOk, kKill}, "was not updated"));
 }
 
-TEST_F(ReplayAdviceTest, AnUpdateIsRefusedOnlyWithBothAWarningAndTheFlag) {
+TEST_F(ReplayAdviceTest, AdviceStopsAnUpdateOnlyWithTheFlag) {
   options_.update = true;
-  EXPECT_EQ(Play({kThree, kEcho, kKill}), Verdict::kPassed);
+  const std::string delay = R"({"delay_ms": 5})";
+  EXPECT_EQ(Play({kThree, kEcho, delay}), Verdict::kPassed);
   EXPECT_EQ(replayed_.warnings, 1u);
-  EXPECT_EQ(Split(*ReadWholeFile(path_)), (Lines{kThree, kEcho, kEchoOk, kKill}));
+  EXPECT_EQ(Split(*ReadWholeFile(path_)), (Lines{kThree, kEcho, kEchoOk, delay}));
   options_.fail_on_warning = true;
+  EXPECT_TRUE(FailsWith({kThree, kEcho, delay}, "was not updated"));
   EXPECT_EQ(Updated({kThree, kEcho}), (Lines{kThree, kEcho, kEchoOk}));
 }
 
@@ -164,7 +165,7 @@ TEST_F(ReplayAdviceTest, AnUpdateThatAddsAnErrorAfterAHoldMentionsThePromptsHold
   options_.update = true;
   const std::string refused =
       R"({"src": "c1", "dest": "n1", "body": {"type": "remind", "msg_id": 1, "as": "error"}})";
-  EXPECT_EQ(Play({kThree, R"({"hold": "n2"})", refused}), Verdict::kPassed);
+  EXPECT_EQ(Play({kThree, R"({"hold": "n2"})", refused, kAsk, kAskUnanswered}), Verdict::kPassed);
   EXPECT_TRUE(Printed("hold_entries")) << replayed_.text;
 }
 

@@ -86,6 +86,9 @@ TEST_F(FilesTest, TheTail) {
   EXPECT_EQ(TailOf(Path("log"), 2), "3\n4");
   EXPECT_EQ(TailOf(Path("log"), 9), "1\n2\n3\n4");
   EXPECT_EQ(TailOf(Path("none"), 2), "");
+  ASSERT_EQ(WriteFileAtomically(Path("long"), std::string(1 << 20, 'x') + "\nlast\n"),
+            absl::OkStatus());
+  EXPECT_EQ(EndOfFile(Path("long")), "last\n");
 }
 
 TEST_F(FilesTest, OnlyAFileWithTheNameAndTheTextOfATranscriptIsMissed) {

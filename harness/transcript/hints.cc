@@ -85,8 +85,8 @@ std::string BestHint(const Script& script, const PlaybackResult& played, const P
   if (!played.spelling_advice.empty()) return played.spelling_advice + "\n";
   const Mismatch& mismatch = *played.mismatch;
   if (played.fails_only_if_strict && mismatch.kind == Mismatch::Kind::kCannot) {
-    return "This step was not carried out, so the lines below it were not tested. If your design "
-           "cannot take this step,\nadd --strict=false to skip them.\n";
+    return "A step was not carried out, so the test is incomplete. If your design cannot take that "
+           "step,\nadd --strict=false to skip it.\n";
   }
   if (options.match == MatchMode::kBytes && mismatch.kind == Mismatch::Kind::kDiffers &&
       HasPattern(std::get<Expected>(script.lines[mismatch.line].step).json)) {

@@ -90,8 +90,9 @@ TEST_F(ReplayTest, AnInputAfterAnAdvanceProvesSilence) {
 }
 
 TEST_F(ReplayTest, InputsInARowPoolTheirReplies) {
-  EXPECT_EQ(Play({kThree, kEcho, R"({"note": "and"})", kRemind, kEchoOk, kRemindUnanswered}),
-            Verdict::kPassed)
+  EXPECT_EQ(
+      Play({kThree, kEcho, R"({"note": "and"})", kRemind, kEchoOk, kAdvance49, kRemindUnanswered}),
+      Verdict::kPassed)
       << replayed_.text;
 }
 
@@ -124,7 +125,13 @@ TEST_F(ReplayTest, ARequestMayBePassedOnToANodeThatAnswers) {
 }
 
 TEST_F(ReplayTest, AnUnansweredRequestCanBeMeant) {
-  EXPECT_EQ(Play({kThree, kRemind, kRemindUnanswered}), Verdict::kPassed) << replayed_.text;
+  EXPECT_EQ(Play({kThree, kRemind, kAdvance49, kRemindUnanswered}), Verdict::kPassed)
+      << replayed_.text;
+  EXPECT_EQ(Play({kThree, kRemind, kRemindUnanswered}), Verdict::kMismatch) << "it gets time";
+  EXPECT_EQ(Play({R"({"start": ["n1"]})", kRemind, kRemindUnanswered}), Verdict::kMismatch);
+  EXPECT_EQ(Play({R"({"start": ["n1"], "nodes": ["n1", "n2"]})", kRemind, kRemindUnanswered}),
+            Verdict::kPassed)
+      << "the transcript plays all peers";
   EXPECT_EQ(Play({kThree, kRemind, kRemindOk, kRemindUnanswered}), Verdict::kMismatch);
   EXPECT_TRUE(Printed(":4: there is no unanswered request 3 of c1 to n1")) << replayed_.text;
   EXPECT_EQ(Play({kThree, kRemind, kAskUnanswered}), Verdict::kMismatch);
@@ -330,7 +337,9 @@ TEST_F(ReplayTest, TheHarnessAnswersAsAServiceOfMaelstrom) {
       R"({"src": "n1", "dest": "seq-kv", "body": {"type": "write", "key": 1, "value": 2, "msg_id": 5}})";
   const char kOpen[] = R"({"unanswered": {"src": "c1", "dest": "n1", "msg_ids": [1]}})";
   EXPECT_EQ(Play({lines[0], lines[1], lines[2], lines[3], kAsked, kAdvance50, kOpen}),
-            Verdict::kPassed)
+            Verdict::kMismatch);
+  EXPECT_TRUE(Printed("touched nothing")) << "a service is never cut off";
+  EXPECT_EQ(Play({lines[0], lines[2], lines[3], kAsked, kAdvance50, kOpen}), Verdict::kPassed)
       << replayed_.text;
   EXPECT_NE(ReadWholeFile(dir_.path() + "/n1.stderr")->find(R"("write_ok", "in_reply_to": 5)"),
             std::string::npos)

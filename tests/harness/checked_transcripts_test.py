@@ -33,6 +33,8 @@ def example(name):
 
 
 WRITE = {**ask("$L", "write", key="x", value="new"), "wait_ms": 60_000}
+READ = ask("$L", "ryw_read", key="x")
+LENIENT = "--strict=false"
 BEHIND = [START, CHECK, ROLES, {"hold": "$A"}, WRITE, ask("$A", "ryw_read", key="x")]
 AWAITS_THE_READ = [*BEHIND[:-1], {**BEHIND[-1], "wait_ms": 60_000}]
 
@@ -89,7 +91,7 @@ class Transcripts(HarnessCase):
         lines = [START, CHECK, ROLES, WRITE, ask("$A", "ryw_read", key="x")]
         self.assertNotIn("warning", self.replay(0, lines))
         lines.append(ask("$A", "ryw_read", key="x", last_write_index=999))
-        self.assertRegex(self.replay(0, lines), "t.jsonl:6: warning: .*last_write_index is not sent")
+        self.assertRegex(self.replay(1, lines), "t.jsonl:6: warning: .*last_write_index is not sent")
 
     def test_a_verdict_does_not_call_a_fault_active_that_has_ended_in_another_way(self):
         ended = [{"hold": ["$L", "$B"]}, {"pause": "$B"}, {"release": "$B"}, {"resume": "$B"}]
@@ -109,38 +111,39 @@ class Transcripts(HarnessCase):
         for values, writes, arrived in ("plain", 1, 2), ("plain", 2, 3), ("hidden", 1, 4):
             self.replay(0, [START, CHECK, {"hold": link}, {"burst": 3, "to": "n1"}, {"await": link}, {"release": link},
                             {"drop": link, "after_writes": writes}, ask("n2", "write", key="x", value="new"),
-                            expect("n2", arrived=arrived)], *REAL_TIME, "--node", f"'{sys.executable}' '{node}' {values}")
+                            expect("n2", arrived=arrived), ask("n2", "ryw_read", key="y")],
+                        *REAL_TIME, "--node", f"'{sys.executable}' '{node}' {values}")
 
     def test_the_elect_command_can_make_any_node_the_leader(self):
         for size, node in (3, "$L"), (3, "$A"), (3, "$B"), (4, "$B"), (5, "$A"):
             start = {"start": [f"n{number + 1}" for number in range(size)]}
-            self.replay(0, [start, CHECK, ROLES, WRITE, {"elect": node}, ask(node, "status", msg_id=1), expect(node, leader=node)])
+            self.replay(0, [start, CHECK, ROLES, WRITE, READ, {"elect": node}, ask(node, "status", msg_id=1), expect(node, leader=node)])
 
     def test_replay_reports_an_expected_leader_change_that_does_not_happen(self):
-        begin = [START, CHECK, ROLES, WRITE, {"await_leader": "$L"}]
+        begin = [START, CHECK, ROLES, WRITE, READ, {"await_leader": "$L"}]
         for step, words in [({"await_leader": "$A"}, "n1 was elected instead of n2"),
                             ({"drop": ["$A", "$B"], "once_elected": True}, "n1 was elected instead of n2")]:
-            self.assertRegex(self.replay(0, [*begin, step]), f"t.jsonl:6: {words}.* not carried out")
+            self.assertRegex(self.replay(0, [*begin, step], LENIENT), f"t.jsonl:7: {words}.* not carried out")
         # The election timeout is so long that n1 does not step down when its followers fall silent.
         patient = {**START, "args": ["--election-timeout-ms", "8000", "9000"]}
-        self.assertIn("n1 did not step down", self.replay(0, [patient, *begin[1:], {"await_step_down": "$L"}]))
+        self.assertIn("n1 did not step down", self.replay(1, [patient, *begin[1:], {"await_step_down": "$L"}]))
 
     def test_replay_reports_that_it_could_not_cause_a_split_vote_if_a_candidate_campaigns_again(self):
         split = [START, CHECK, ROLES, WRITE, {"advance_ms": 100}, {"split_vote": ["$A", "$B"]}]
         self.replay(0, [*split, {"read_back": True}], "--strict")
         late = [{"advance_ms": 5000}, {"read_back": True}]
-        self.assertIn("campaigned again", self.replay(0, [*split, *late]))
+        self.assertIn("campaigned again", self.replay(1, [*split, *late]))
         old_heartbeats = [{"release": ["$L", "$A"]}, {"release": ["$L", "$B"]}]
-        self.assertIn("campaigned again", self.replay(0, [*split, *old_heartbeats, *late]))
+        self.assertIn("campaigned again", self.replay(1, [*split, *old_heartbeats, *late]))
 
     def test_replay_reports_that_it_could_not_cause_a_split_vote_if_only_one_node_campaigns(self):
         """$A misses a write, so $B refuses $A's pre-vote, and only $B starts a real election."""
         lines = [START, CHECK, ROLES, {"partition": [["$A"]]}, WRITE, {"heal": True}, {"split_vote": ["$A", "$B"]}]
-        self.assertIn("n2 and n3 did not stay candidates of one term", self.replay(0, [*lines, {"read_back": True}]))
+        self.assertIn("n2 and n3 did not stay candidates of one term", self.replay(1, [*lines, {"read_back": True}]))
 
     def test_awaiting_a_new_message_ignores_messages_intercepted_earlier(self):
         link = ["$L", "$A"]
-        held = [START, CHECK, ROLES, WRITE, {"hold": link}, {"advance_ms": 100}, {"pause": "$L"}]
+        held = [START, CHECK, ROLES, WRITE, READ, {"hold": link}, {"advance_ms": 100}, {"pause": "$L"}]
         self.replay(0, [*held, {"await": link}], "--strict")
         self.assertIn("sent nothing", self.replay(1, [*held, {"await": link, "new": True}], "--strict"))
 
@@ -149,11 +152,11 @@ class Transcripts(HarnessCase):
         self.assertIn("not answered", self.replay(1, paused))
         self.replay(0, [*paused, {"resume": "n1"}, expect("n1", echo=1)])
 
-    def test_a_missing_election_is_reported_and_fails_only_uncompared_lines(self):
-        lines = [START, CHECK, ROLES, WRITE, {"roles": ["$M"], "among": ["$A", "$B"]}]
-        self.assertRegex(self.replay(0, lines), "t.jsonl:5: no leader among n2, n3 .* not carried out")
-        self.replay(1, lines, "--strict")
-        self.replay(1, [*lines, ask("$M", "echo", msg_id=1, echo=1), expect("$M", echo=1)])
+    def test_a_missing_election_fails_unless_the_user_allows_it_and_no_expected_line_follows(self):
+        lines = [START, CHECK, ROLES, WRITE, READ, {"roles": ["$M"], "among": ["$A", "$B"]}]
+        self.assertRegex(self.replay(0, lines, LENIENT), "t.jsonl:6: no leader among n2, n3 .* not carried out")
+        self.replay(1, lines)
+        self.replay(1, [*lines, ask("$M", "echo", msg_id=1, echo=1), expect("$M", echo=1)], LENIENT)
 
     def test_silence_is_no_violation_unless_nothing_was_served(self):
         self.replay(0, BEHIND, *example("right.py"))

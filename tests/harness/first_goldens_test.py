@@ -105,7 +105,7 @@ class Updates(FirstGoldens):
         self.assertRegex(said, 't.jsonl:2: warning: this write got error 11.*"roles"')
         self.assertNotIn("accept", said)
         self.assertIn("was not updated", self.replay(1, lines, "--update", "--fail-on-warning", *self.scripted("e")))
-        self.assertIn("1 warning", self.replay(0, lines, "--update", *self.scripted("e")))
+        self.assertIn("1 warning", self.replay(0, lines, "--update", "--accept-weaker", *self.scripted("e")))
         self.harness(0, "replay", "t", "--update", "--fail-on-warning", *self.scripted("e"))
 
     def test_an_error_that_may_be_meant_gets_no_warning(self):
@@ -113,7 +113,7 @@ class Updates(FirstGoldens):
                       [{**ONE, "nodes": ["n1", "n2"]}, ask("write")],
                       [ask("init", 9, node_ids=["n1", "n2"]), ask("write")],
                       [ONE, ask("write"), reply(type="error", in_reply_to=1, code=11, text="reworded")]):
-            self.assertNotIn("got error 11", self.replay(0, lines, "--update", *self.scripted("e1")))
+            self.assertNotIn("got error 11", self.replay(0, lines, "--update", "--accept-weaker", *self.scripted("e1")))
 
 
 class Reviews(FirstGoldens):
@@ -190,7 +190,7 @@ class Reports(FirstGoldens):
 
     def test_a_difference_comes_with_one_command_and_without_the_writes_of_roles(self):
         said = self.replay(1, [THREE, {"roles": ["$L"]}, {"hold": "n3"}, ask("echo", echo=1), reply(echo=2)])
-        self.assertRegex(said, r'Before that:\n.*"echo".*\n\nIf what came is right.*\n.*"hold" touched.*\n\n0 passed')
+        self.assertRegex(said, r'Before that:\n.*"echo".*\n.*"hold" touched.*\n\nIf what came is right.*\n\n0 passed')
 
     def test_routine_log_lines_are_shown_only_after_a_crash_or_a_silence(self):
         said = self.replay(1, self.WRITES, *self.scripted("12"))

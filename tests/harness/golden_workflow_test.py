@@ -50,8 +50,8 @@ class Workflow(HarnessCase):
         self.file.write_text("".join(json.dumps(line) + "\n" for line in lines))
         return self.harness(status, "replay", *flags, self.file.name)
 
-    def updated(self, lines):
-        self.replay(0, lines, "--update")
+    def updated(self, lines, *flags):
+        self.replay(0, lines, "--update", *flags)
         return self.lines()
 
     def with_hold(self, hold):
@@ -77,9 +77,9 @@ class Workflow(HarnessCase):
         for old in [reply(type="echo_ok", in_reply_to=2, **OPEN), reply(in_reply_to=2, echo="hello", **OPEN),
                     reply(type="ryw_read_ok", in_reply_to=2, value="<any>"), reply(type="x", in_reply_to=2, value=["<1..>"])]:
             with self.subTest(old):
-                self.assertEqual(self.updated([*requests, old]), exact)
+                self.assertEqual(self.updated([*requests, old], "--accept-weaker"), exact)
                 self.replay(1, [*requests, old])
-                self.harness(0, "review", "--accept", "t")
+                self.harness(0, "review", "--accept-weaker", "t")
                 self.assertEqual(self.lines(), exact)
 
     def test_a_reply_of_the_same_type_keeps_its_wildcards(self):
@@ -95,7 +95,7 @@ class Workflow(HarnessCase):
     def test_a_hold_that_was_meant_as_at_the_prompt_gets_a_hint(self):
         hint = '{"hold_entries": "n2"}'
         self.assertIn(hint, self.replay(1, self.with_hold({"hold": "n2"})))
-        self.assertIn(hint, self.replay(0, self.with_hold({"hold": "n2"}), "--update"))
+        self.assertIn(hint, self.replay(0, self.with_hold({"hold": "n2"}), "--update", "--accept-weaker"))
         self.assertNotIn(hint, self.harness(0, "replay", "t.jsonl"))
         self.assertIn('"hold_entries"', self.replay(2, self.with_hold({"hold": "n2", "until_read": True})))
         self.assertNotIn(hint, self.replay(1, [*self.with_hold({"note": "n2 is not held"}), {"hold": "n2"}]))
@@ -149,15 +149,15 @@ class Workflow(HarnessCase):
             self.file.write_text(f"{json.dumps(START)}\n{json.dumps({**ask('echo', 1), **stamp})}\n")
             self.assertIn(words, self.harness(0, "report", "--text", "t"))
 
-    def test_a_mistyped_capture_passes_with_a_warning(self):
+    def test_a_mistyped_capture_fails_with_a_warning(self):
         for template in "one-node", "partition", "peers", "checked", "ryw":
             self.assertNotIn("warning", self.replay(0, self.new(template)))
         lines = self.lines()
         lines[-1]["body"]["follower_applied_index"] = "$idx"
-        self.assertRegex(self.replay(0, lines), rf't.jsonl:{len(lines)}: warning: "\$idx".*mean "\$index".*"<any>"')
+        self.assertRegex(self.replay(1, lines), rf't.jsonl:{len(lines)}: warning: "\$idx".*mean "\$index".*"<any>"')
 
     def test_a_checked_transcript_without_a_read_gets_a_warning(self):
-        self.assertIn("t.jsonl:2: warning: nothing is read", self.replay(0, [START, {"check": "ryw"}, ask("write", 1, key="x", value=1)]))
+        self.assertIn("t.jsonl:2: warning: nothing is read", self.replay(1, [START, {"check": "ryw"}, ask("write", 1, key="x", value=1)]))
 
     def test_a_change_that_cannot_be_accepted_counts_as_pending(self):
         self.replay(1, [START, ask("echo", 1, echo=1), reply(in_reply_to=1, echo=2, **OPEN)])

@@ -122,9 +122,9 @@ class Replays(GoldenCase):
         self.replay(0, lines, "--fail-on-warning")
         refuses = self.node(VARIANT % """def look_at_reads(self):
         while self.reads: self.reply(self.reads.pop()[1], type="error", code=11)""")
-        self.assertIn("after the faults", self.replay(1, [THREE, CHECK, WRITE, READ], refuses))
+        self.assertIn("could not be read back", self.replay(1, [THREE, CHECK, WRITE, READ], refuses))
 
-    def test_entries_that_come_after_the_read_or_long_before_their_commit_reach_a_waiting_follower(self):
+    def test_entries_that_are_sent_after_the_read_reach_a_waiting_follower(self):
         self.harness(0, "new", "t", "--template", "exchanges")
         for tick in range(2):
             self.harness(0, "replay", "t", self.node(VARIANT % f"""wait, turn = 1.0, {tick}
@@ -136,6 +136,19 @@ class Replays(GoldenCase):
         follower = list(self.stored)[self.turn % 2]
         stored = self.stored[follower]
         self.send(follower, dict(type="append", after=stored, entries=self.log[stored:], commit=self.applied))"""))
+
+    def test_a_waiting_follower_learns_of_a_commit_that_only_a_slow_heartbeat_announces(self):
+        self.harness(0, "new", "t", "--template", "exchanges")
+        self.harness(0, "replay", "t", self.node(VARIANT % """last = 0
+    def write(self, request):
+        self.log.append((request["key"], request["value"]))
+        self.writes[len(self.log)] = request
+        self.last = self.now_ms
+        super().replicate()
+    def replicate(self):
+        if self.now_ms > self.last + 800:
+            self.last = self.now_ms
+            super().replicate()"""))
 
     def test_a_nodes_name_is_no_path_but_may_have_a_quote(self):
         (self.folder / "mine.stderr").write_text("")

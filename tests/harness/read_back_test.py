@@ -21,15 +21,14 @@ class ReadBack(HarnessCase):
         self.file.write_text("".join(json.dumps(line) + "\n" for line in lines))
         return self.harness(status, "replay", "--strict", *flags, self.file.name)
 
-    def test_a_write_that_is_not_read_back_gets_a_warning_and_no_failure(self):
+    def test_a_write_that_is_not_read_back_fails_with_a_warning(self):
         for steps in ([write()], [write(), WIPE], [write("c2", "y", session={}), write()],
                       [write("c2", session={}), write()]):
             with self.subTest(steps):
                 lines = [STOCK, RYW, *steps, READ_BACK]
-                said = self.replay(0, lines)
+                said = self.replay(1, lines)
                 self.assertIn(f"t.jsonl:{len(lines)}: warning: a write of c1 was not read back", said)
-                self.assertTrue(said.endswith("1 passed, 0 failed, 1 warning\n"), said)
-                self.replay(1, lines, "--fail-on-warning")
+                self.assertTrue(said.endswith("0 passed, 1 failed, 1 warning\n"), said)
 
     def test_a_write_that_is_read_back_gets_no_warning_and_its_loss_fails(self):
         for begin in ([PLAIN, RYW, write()], [STOCK, RYW, write(session={})], [STOCK, RYW, {"roles": ["$L"]}, write()],

@@ -141,7 +141,7 @@ class OwnNodes(InFolder):
 
     def test_a_golden_gives_its_last_request_time(self) -> None:
         self.record([], [{"delay_ms": 5}, message("c1", "n1", "write", msg_id=1, key="x", value=1), {"advance_ms": 500},
-                         message("c1", "n1", "write", msg_id=2, key="x", value=2),
+                         message("c1", "n1", "write", msg_id=2, key="x", value=2), {"advance_ms": 1},
                          {"unanswered": {"src": "c1", "dest": "n1", "msg_ids": [2]}}])
         self.assertEqual(len(answers(self.merge("--golden", "recorded/"))), 2)
         self.harness("replay", "--fail-on-warning", "merged.jsonl")

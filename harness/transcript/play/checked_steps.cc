@@ -160,7 +160,11 @@ void CheckedSteps::ReadBackIfNoReadWasServed() {
   NoteSilence(calls);
   play_.EndProhibitions();
   play_.set_line(script.lines.size() - 1);
-  Do(ReadBack{});
+  EndFaults();
+  const absl::Status status = checker().ReadBack({});
+  Require(absl::Status(
+      status.code(),
+      Concat("no read was served, and the writes could not be read back: ", MessageOf(status))));
 }
 
 // A request without a reply satisfies a `never` that forbids this reply.

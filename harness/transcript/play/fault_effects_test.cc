@@ -118,16 +118,10 @@ TEST_F(FaultEffectsTest, ACutNeedsNoMessageIfTheTranscriptAwaitsACandidate) {
             Lines{});
 }
 
-TEST_F(FaultEffectsTest, AnImmediateSilenceChecksNothingIfTheNodeHasPeers) {
-  EXPECT_EQ(Warned({kRemind, kRemindUnanswered}), Lines{kRemindUnanswered});
-  EXPECT_EQ(Warned({kRemind, kRemindUnanswered}, R"({"start": ["n1"]})"), Lines{});
-  EXPECT_EQ(Warned({kRemind, kAdvance49, kRemindUnanswered}), Lines{});
-}
-
 TEST_F(FaultEffectsTest, ATranscriptThatFailsAtItsEndGetsAllWarnings) {
   const PlaybackResult played = PlayAfter(kThree, {kOtherDrop, kRemind, kAsk, kRemindUnanswered});
   EXPECT_TRUE(played.mismatch);
-  EXPECT_EQ(played.warnings.size(), 2u);
+  EXPECT_EQ(played.warnings.size(), 1u);
 }
 
 TEST_F(FaultEffectsTest, ATranscriptThatFailsEarlyGetsWarningsOnlyForFaultsThatHaveEnded) {

@@ -10,6 +10,7 @@
 #include "harness/transcript/lines.h"
 #include "harness/transcript/match/assign.h"
 #include "harness/transcript/match/pairing.h"
+#include "harness/transcript/report.h"
 
 namespace tidemark::transcript {
 namespace {
@@ -350,8 +351,8 @@ bool GoldenSteps::HadNoTime(const Request& request) const {
          (options_.real_clock ? request.line >= last_wait_ : request.sent >= play_.world().Now());
 }
 
-// Lets time pass, and fails if one of these `unanswered` requests gets its reply. Other messages do
-// not count, because the transcript has ended.
+// Lets time pass, and fails if one of these `unanswered` requests gets its reply, or if a node
+// crashes. Other messages do not count, because the transcript has ended.
 void GoldenSteps::CheckSilence(const std::vector<Request>& requests) {
   if (requests.empty() || PlaysAllPartners(script_)) return;
   const Duration span =
@@ -361,6 +362,8 @@ void GoldenSteps::CheckSilence(const std::vector<Request>& requests) {
   while (!play_.stopped() && play_.world().AnyRuns() && play_.world().Now() < limit) {
     play_.TakeStep(limit);
     while (const std::optional<Arrival> next = conversation_.Take()) {
+      if (!HowItCrashed(ParseLines({next->text})[0]).empty())
+        return play_.Note(Mismatch::Kind::kUnexpected, play_.line(), *next);
       if (!next->request || std::ranges::count(requests, *next->request, &Request::line) == 0)
         continue;
       play_.set_line(*next->request);

@@ -123,7 +123,8 @@ TEST_F(LanguageTest, WhatMustNeverComeFails) {
       R"({"never": {"src": "n1", "dest": "c1", "body": {"type": "echo_ok", "echo": "<5..>", "...": "<any>"}}})"
       "\n";
   ExpectPass(never + AskedToEcho("1", "4") + Echoed("1", "4"));
-  ExpectPass(AskedToEcho("1", "5") + Echoed("1", "5") + never);
+  ExpectPass(AskedToEcho("1", "5") + Echoed("1", "5") + never + AskedToEcho("2", "1") +
+             Echoed("2", "1"));
   const std::string wrong =
       never + AskedToEcho("1", "5") + Echoed("1", "5") + AskedToEcho("2", "1") + Echoed("2", "1");
   ExpectFailure(wrong, ":2: a message came that must never come");

@@ -27,6 +27,13 @@ TEST(LineDiff, NamesTheChangedFieldsOfAReplyAtItsLineInTheFile) {
   EXPECT_NE(Listed(before, after, /*is_written=*/false).find("t:1: "), std::string::npos);
 }
 
+TEST(LineDiff, NamesTheChangedFieldsOfALineWithoutInReplyTo) {
+  const std::string head = R"({"src": "n1", "dest": "c1", "body": {"type": )";
+  EXPECT_NE(Listed(head + R"("write_ok"}})", head + R"("error", "in_reply_to": 1}})")
+                .find("differs   body.type"),
+            std::string::npos);
+}
+
 TEST(LineDiff, CutsLongLines) {
   const std::string reported = Listed("", std::string(1000, 'x'));
   EXPECT_LT(reported.size(), 400u);

@@ -199,7 +199,7 @@ TEST_F(ReplayTest, TimeDoesNotRunOnWhereAPeerThatIsPlayedWasSpokenTo) {
 }
 
 TEST_F(ReplayTest, WhatIsMeantToBeUnansweredIsNotWaitedFor) {
-  const Lines lines = {kThree, kRemind, kEcho, kEchoOk, kRemindUnanswered};
+  const Lines lines = {kThree, kRemind, kEcho, kEchoOk, kAdvance49, kRemindUnanswered};
   EXPECT_EQ(Updated(lines), lines);
 }
 
