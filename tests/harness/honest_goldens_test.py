@@ -168,7 +168,7 @@ class Replays(GoldenCase):
 
     def test_shrinking_keeps_the_write_that_the_failing_read_expects(self):
         forgets = self.node(VARIANT % """def write(self, request):
-        super().write({**request, "value": 1})""")
+        super().write({**request, "value": self.log[0][1]} if self.log else request)""")
         self.replay(0, [ONE, ask("write", 1, key="x", value=1), reply(in_reply_to=1), ask("write", 2, key="x", value=2),
                         reply(in_reply_to=2), ask("ryw_read", 3, key="x", last_write_index=0), reply(in_reply_to=3, value=2)])
         self.harness(0, "shrink", forgets, "t.jsonl", "--output", "small.jsonl")
