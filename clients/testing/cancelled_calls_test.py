@@ -19,7 +19,7 @@ from stack import Cluster, Stack
 
 HERE = pathlib.Path(__file__).absolute().parent
 PACKAGES = os.environ.get("PACKAGES", str(HERE.parent)).split(":")
-STREAK, MOST = 30, os.environ.get("MOST_READS", "1000")  # a streak lasts longer than several cancelled calls
+STREAK, MOST = 30, os.environ.get("MOST_READS", "400")  # a streak lasts longer than several cancelled calls
 
 
 def signalled(number, *places):

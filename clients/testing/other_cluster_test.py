@@ -16,23 +16,27 @@ from router_world import started
 from stack import Stack
 
 HERE = pathlib.Path(__file__).absolute().parent
-# Each line makes a write and a read. The answer names the node's owner, and says whether the client has ever warned.
+# The line "read" reads in a session, and any other writes and reads.
+# The answer names the node's owner, and says whether the client has ever warned.
 PYTHON = """import logging, sys, tidemark
 warnings = []
 logging.getLogger("tidemark").warning = lambda *words: warnings.append(words)
 db = tidemark.Client(sys.argv[1], route=sys.argv[2], timeout=2)
+session = tidemark.Session("new")
 for key in sys.stdin:
     try:
-        owner = db.put(key.strip(), 1) and db.get("owner")
-    except tidemark.Error:
-        owner = "nobody"
+        owner = db.get("owner", session=session) if key == "read\\n" else db.put(key.strip(), 1) and db.get("owner")
+    except tidemark.Error as error:
+        owner = "lost" if isinstance(error, tidemark.HistoryLost) else "nobody"
     print(owner, bool(warnings), flush=True)"""
 JAVASCRIPT = """const [folder, endpoints, route] = process.argv.slice(1);
 const db = new (require(folder).Client)(endpoints, { route, timeoutMs: 2000 });
 let warned = "False";
+const session = new (require(folder).Session)("new");
+const play = (key) => (key === "read" ? db.get("owner", { session }) : db.put(key, 1).then(() => db.get("owner")));
 process.emitWarning = () => (warned = "True");
 require("node:readline").createInterface({ input: process.stdin }).on("line", async (key) =>
-  console.log(await db.put(key, 1).then(() => db.get("owner")).catch(() => "nobody"), warned));"""
+  console.log(await play(key).catch(({ name }) => (name === "HistoryLost" ? "lost" : "nobody")), warned));"""
 PROGRAMS = runnable({"python": [sys.executable, "-c", PYTHON],
                      "javascript": ["node", "-e", JAVASCRIPT, HERE.parent / "js"]})
 
@@ -56,7 +60,7 @@ class OtherCluster(unittest.TestCase):
             # On a busy machine, the own cluster may be too slow for a client's first call.
             def begin(words=(*program, endpoints, route)):
                 ask = started(self.enterContext(contextlib.ExitStack()), words)
-                return ask("before").startswith("own") and ask
+                return ask("before").startswith("own") and ask("read").startswith("own") and ask
 
             users.append(wait_for(begin))
         self.own.kill(0)
@@ -67,7 +71,8 @@ class OtherCluster(unittest.TestCase):
 
     def test_an_unrelated_cluster_gets_no_call(self):
         def check(ask):
-            answers = [ask("after").split() for _ in range(5)]  # "nearest" gives its cluster up within this time
+            # "nearest" gives its cluster up within this time.
+            answers = [ask(line).split() for line in ["read", "after"] * 3]
             self.assertEqual(({owner for owner, _ in answers}, answers[-1][1]), ({"nobody"}, "True"))
 
         self.after_a_crash([self.stranger], check)

@@ -298,6 +298,7 @@ class Attempts {
   #servedBy(winner, now) {
     this.#isServed = this.#isOver = true;
     this.#router.accepted(winner.at, this.#plan.kind);
+    this.#router.noteReply(winner.at, now);
     const { kind, waitsMs, patienceMs } = this.#plan;
     if (kind === "read" && now > winner.began + waitsMs + patienceMs) this.#router.foundQueue(now);
     if (!this.open.length && !this.#suspects && !this.#hasFailure) return [];

@@ -416,12 +416,16 @@ class Caller {
     const { at, began } = attempt;
     const { router } = this.#routing;
     const dial = new Dial(tries.takenAddresses(began));
-    const one = { attempt, endpoint, slots, wasLazy: this.isLazy, dial, isFallback };
     // A node may have refused the client id because the address now belongs to another cluster. So before asking for a
     // new client id, check which cluster the endpoint belongs to. Do the same after a change of the IP family.
     const isDoubtful = request.reopens || isFallback || endpoint.checkedTurn !== endpoint.resolver.fallbacks.turn;
     const needsCheck = router.needsCheck(at, began) || (isDoubtful && router.hasCluster);
-    tries.start(one, this.#adapted(request, one), headers, needsCheck);
+    // A node that is not ready answers a check late, but may serve a read with a session token at once. That read's
+    // reply names the cluster too.
+    const isUnchecked = Boolean(needsCheck) && !(request.writes || found.hasMetStranger || router.foreign(at)) &&
+      "Tidemark-Session" in headers && !request.waitsMs;
+    const one = { attempt, endpoint, slots, wasLazy: this.isLazy, dial, isFallback, isUnchecked };
+    tries.start(one, this.#adapted(request, one), headers, needsCheck && !isUnchecked);
   }
 
   /**
@@ -467,11 +471,17 @@ class Caller {
    * @param {Request} request @param {Headers} headers @param {Ended} ended @param {Findings} found
    * @returns {Reply | Outcome}
    */
-  #assess(request, headers, { attempt, endpoint, result, wasLazy }, found) {
+  #assess(request, headers, { attempt, endpoint, result, wasLazy, isUnchecked }, found) {
     found.problem = undefined;
     if ("error" in result) return this.#assessBroken(endpoint, result, found);
     const { reply, problem } = understand(result, Boolean(request.writes));
     found.mayHaveEffect = problem?.effect !== "none";
+    const isOwn = () => (reply ? reply.token?.text.slice(0, 8) === this.#routing.router.cluster
+      : problem?.reason !== "token_other_cluster");
+    if (isUnchecked && !isOwn()) {
+      found.hasMetStranger = true;
+      return "again";
+    }
     if (reply?.token && !this.#routing.accepts(attempt.at, reply.token)) {
       found.why = `${endpoint.name}: ${FOREIGN}`;
       return "broken";

@@ -42,6 +42,7 @@ class Evidence {
   isStale = false;
   isReplica = false;
   answeredAt = -Infinity;
+  servedAt = -Infinity;
   /** When a call last asked which cluster the endpoint belongs to. */
   checkedAt = -Infinity;
   /** When a probe or a try last went unanswered. An answered probe resets this to -Infinity. */

@@ -25,6 +25,8 @@ class Findings {
   denial;
   /** @type {TidemarkError | undefined} */
   compacted;
+  /** Whether an unchecked try may have reached another cluster. */
+  hasMetStranger = false;
   /**
    * The latest error response for each endpoint and reason. The final error lists them, because the last try may be a
    * mere timeout.

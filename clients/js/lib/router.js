@@ -21,6 +21,7 @@ const [FIRST_CHANCE, CHANCE_GROWTH, SHRUNK] = [0.04, 1.5, 0.9];
 const [LONG_QUEUE_MS, OVERLOAD_MS] = [500, 30_000];
 const HEDGE_EVERY_MS = 5000;
 const [SILENT_AFTER_MS, SILENT_IN_OVERLOAD_MS] = [1500, 10_000];
+const UNREADY_AFTER_MS = 3000; // a voter waits two seconds for a leader before it says that it is not ready
 const [TRUST_ANSWER_MS, SUSPECT_MS] = [10_000, 10_000];
 const [REMEMBER_DENIAL_MS, SKIP_SILENT_MS] = [30_000, 5000];
 
@@ -40,7 +41,7 @@ class Router {
   #plan;
   #clusters;
   #movedAt = -Infinity;
-  /** Until this time, "ordered" probes all endpoints. */
+  /** Until this time, aborted calls need probes of all endpoints. */
   #suspectsUntil = -Infinity;
   #drawAt = Infinity;
   #isLazy = false;
@@ -149,7 +150,8 @@ class Router {
 
   /** How long to wait for a probe that is sent now. @param {number} now */
   silentAfterMs(now) {
-    return this.isOverloaded(now) ? SILENT_IN_OVERLOAD_MS : SILENT_AFTER_MS;
+    if (this.isOverloaded(now)) return SILENT_IN_OVERLOAD_MS;
+    return now < this.#suspectsUntil ? UNREADY_AFTER_MS : SILENT_AFTER_MS;
   }
 
   /**
@@ -305,7 +307,7 @@ class Router {
 
   /** Records that aborted calls have waited for a while, and starts the probes for `hung`. @param {number} now */
   suspect(now) {
-    if (this.#isNearest || this.#all.size === 1) return;
+    if (this.#all.size === 1) return;
     this.probesAt = Math.min(this.probesAt, now + (now < this.#suspectsUntil ? PROBE_EVERY_MS : 0));
     this.#suspectsUntil = now + SUSPECT_MS;
   }
@@ -319,10 +321,10 @@ class Router {
   hung(at, began, now) {
     const one = this.#all.get(at);
     if (!one || (at === this.home && began < this.#movedAt)) return;
-    const answering = this.#own().filter(({ answeredAt }) => now < answeredAt + PROBE_EVERY_MS + SILENT_AFTER_MS);
+    const answering = this.#own().filter(({ answeredAt }) => now < answeredAt + PROBE_EVERY_MS + UNREADY_AFTER_MS);
     const ready = answering.filter((other) => other !== one && other.isUsable(now));
     // No node can serve these calls, but this one may serve others, such as reads with stale-if-error.
-    if (answering.includes(one) && !ready.length) return;
+    if ((answering.includes(one) || one.servedAt > began) && !ready.length) return;
     this.#markFailed(one, "slow", now);
     if (at !== this.home) return;
     const usable = this.#usable(now);
@@ -356,6 +358,12 @@ class Router {
     if (!kinds || kinds.has(kind)) return;
     kinds.add(kind);
     this.#deniedTwiceAt.delete(kind);
+  }
+
+  /** Records that the endpoint has served a call. @param {number} at @param {number} now */
+  noteReply(at, now) {
+    const one = this.#all.get(at);
+    if (one) one.servedAt = now;
   }
 
   /** @param {number} at @param {string} kind */

@@ -11,6 +11,7 @@
  * @property {Endpoint} endpoint
  * @property {import("./slots.js").Slots} [slots] the endpoint's connection slots, if this try holds one
  * @property {boolean} wasLazy
+ * @property {boolean} isUnchecked the reply must show that the endpoint belongs to the client's cluster
  * @property {import("./fallbacks.js").Dial} dial
  * @property {boolean} isFallback the try runs in parallel with a slow one, and goes to the other IP family
  * @property {Result} [result]

@@ -242,6 +242,7 @@ class Attempts:
     def _served_by(self, winner: Attempt, now: float) -> list[int]:
         self._is_served = self._is_over = True
         self._router.accepted(winner.at, self.kind)
+        self._router.note_reply(winner.at, now)
         if now > winner.began + self._waits + self._first_patience and self.kind == "read":
             self._router.found_queue(now)
         if self.is_untroubled:

@@ -71,6 +71,7 @@ class _Findings:
     refusal: Error | None = None
     denial: Error | None = None  # an error that denied access, such as HTTP 401 or 403
     compacted: Compacted | None = None
+    has_met_stranger = False  # whether an unchecked try may have reached another cluster
     # The latest error text per (endpoint, reason). All are kept, because the last try may only have timed out.
     _answers: dict[tuple[str, str], str] | None = None
 
@@ -151,6 +152,12 @@ def backoff(failures: int) -> float:
 
 def _has_deleted_value(reply: Reply) -> bool:
     return "txn" in reply.body and any(result[0] == "delete" and len(result) > 2 for result in reply.body["txn"])
+
+
+def _may_be_foreign(answer: Reply | dict[str, Any] | None, cluster: str | None) -> bool:
+    if isinstance(answer, Reply):
+        return not answer.token or answer.token.text[:8] != cluster
+    return answer is not None and answer.get("reason") == "token_other_cluster"
 
 
 class Caller:
@@ -423,10 +430,15 @@ class Caller:
             # Check the endpoint's cluster id first if the request may reach a different cluster, for example at an
             # address of the other IP family, or after a node has rejected our client id (`reopens`).
             is_doubtful = request.reopens or is_fallback or endpoint.checked_turn != endpoint.resolver.fallbacks.turn
-            if routing.router.needs_check(at, now) or (is_doubtful and routing.router.has_cluster):
+            needs_check = routing.router.needs_check(at, now) or (is_doubtful and routing.router.has_cluster)
+            # A node that is not ready answers a check late, but may serve a read with a session token at once. That
+            # read's reply names the cluster too.
+            is_unchecked = needs_check and not (request.writes or found.has_met_stranger or routing.router.foreign(at))
+            is_unchecked = is_unchecked and "Tidemark-Session" in headers and not request.waits
+            if needs_check and not is_unchecked:
                 exchange = routing.check(at, endpoint, dial, deadline, self._access.header, exchange)
             attempt = tries.attempts.begin(at, now)
-            return Try(attempt, endpoint, permits, was_lazy, dial, is_fallback, Task(exchange))
+            return Try(attempt, endpoint, permits, was_lazy, dial, is_fallback, Task(exchange), is_unchecked)
         except BaseException:
             if permits:
                 permits.release()
@@ -468,6 +480,9 @@ class Caller:
             return self._assess_broken(endpoint, result, found), result.sent
         answer = parse_response(result, request.writes)
         may_have_effect = not isinstance(answer, dict) or answer["effect"] != "none"
+        if ended.is_unchecked and _may_be_foreign(answer, routing.router.cluster):
+            found.has_met_stranger = True
+            return "again", False
         if isinstance(answer, Reply):
             if answer.token and not routing.accepts(ended.attempt.at, answer.token):
                 found.why, found.problem = f"{endpoint.name}: {FOREIGN}", None

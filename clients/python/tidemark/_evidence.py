@@ -51,6 +51,7 @@ class Evidence:
     is_stale: bool = False
     is_replica: bool = False
     answered_at: float = -math.inf
+    served_at: float = -math.inf
     checked_at: float = -math.inf  # when a call last asked which cluster the endpoint belongs to
     silent_at: float = -math.inf  # when a probe or try last went unanswered; reset when a probe is answered
     forwards_until: float = -math.inf

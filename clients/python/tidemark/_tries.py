@@ -24,6 +24,7 @@ class Try:
     dial: Dial
     is_fallback: bool  # whether this try uses another address of an endpoint whose earlier try is slow
     task: Task[Response | Broken]
+    is_unchecked: bool  # whether the reply must show that the endpoint belongs to the client's cluster
 
     @property
     def failure(self) -> object:
