@@ -151,7 +151,7 @@ export interface Changes<T = any> extends AsyncIterableIterator<Change<T>> {
 
 export type Operation =
   | readonly ["r", any, any]
-  | readonly ["w" | "append", any, any]
+  | readonly ["w" | "w_keep_ttl" | "append", any, any]
   | readonly ["if_index", any, number]
   | readonly ["add", any, number | bigint]
   | readonly ["delete", any, any?]

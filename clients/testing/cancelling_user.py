@@ -1,4 +1,4 @@
-"""An application that gives each call a second, for cancelled_calls_test.py: cancelling_user.py ENDPOINTS STREAK MOST"""
+"""Gives each call a second, for cancelled_calls_test.py: cancelling_user.py ENDPOINTS STREAK MOST"""
 
 import asyncio
 import contextlib

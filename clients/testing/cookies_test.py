@@ -48,7 +48,8 @@ class Browser:
         """Returns the body, and the values of Set-Cookie, which have not arrived yet."""
         url = urllib.parse.urlsplit(site)
         connection = http.client.HTTPConnection(url.netloc)
-        connection.request("GET" if action == "read" else "POST", f"{url.path}/{action}?{urllib.parse.urlencode(query)}",
+        target = f"{url.path}/{action}?{urllib.parse.urlencode(query)}"
+        connection.request("GET" if action == "read" else "POST", target,
                            headers={"Cookie": "; ".join(map("=".join, self.cookies.items()))})
         with connection.getresponse() as response:
             result = response.read().decode(), response.headers.get_all("Set-Cookie", [])

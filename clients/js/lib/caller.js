@@ -32,6 +32,7 @@ const { Trust } = require("./trust.js");
  * @property {AbortSignal} [signal] never set for users' writes, because the session would not record that an aborted
  *   write may have been applied
  * @property {boolean} [hasFallback] give up after a failed or slow try, because the caller has a fallback
+ * @property {boolean} [needsLevel] a cluster whose level is too low refuses the request at once
  * @property {() => boolean} [isAborted] whether the application has aborted a read of this batch, which goes on
  * @property {number} [deadline] the call's original deadline, if the call began with an earlier request
  * @property {boolean} [inBackground] the request does not keep the process alive
@@ -542,7 +543,8 @@ class Caller {
     }
     // A batch read with one of these errors falls back to single reads. Do not report "busy", which could move other
     // requests to another endpoint.
-    const needsFallback = request.hasFallback && ["level_too_low", "behind"].includes(problem.reason);
+    const needsFallback = (request.hasFallback && ["level_too_low", "behind"].includes(problem.reason)) ||
+      (request.needsLevel && problem.reason === "level_too_low");
     if (!needsFallback && (BUSY.includes(problem.code) || status === 408)) return "busy";
     if (!OUTCOMES.includes(problem.code)) {
       const outcome = found.refuse(refusal(problem), isDenial(request, status));

@@ -196,7 +196,9 @@ class Client {
     noOthers(rest);
     if (typeof change !== "function") throw new TypeError("update() needs a function that returns the new value");
     const session = chosen(given);
-    return session._track(update(this, key, change, { ttlMs, session, signal }));
+    /** @param {string} body */
+    const txn = (body) => this.#write({ method: "POST", target: "/v1/txn", body, needsLevel: true }, session);
+    return session._track(update(this, txn, key, change, { ttlMs, session, signal }));
   }
 
   /** @param {string} prefix @param {import("../index.js").DeletePrefixOptions} [options] */
@@ -311,9 +313,9 @@ class Client {
   }
 
   /** @param {Request} request @param {unknown} given */
-  #write({ method, target, body, condition }, given) {
+  #write({ method, target, body, condition, needsLevel }, given) {
     const session = chosen(given);
-    return session._track(this.#caller.call({ method, target, body, condition, writes: true }, session));
+    return session._track(this.#caller.call({ method, target, body, condition, needsLevel, writes: true }, session));
   }
 }
 

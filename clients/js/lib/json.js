@@ -80,7 +80,7 @@ function stringify(whole, { isLenient = false } = {}) {
 /** Refuses a key or a written value that an array would turn into null. @param {readonly any[]} operations */
 function stringifyTxn(operations) {
   for (const [name, key, value] of Array.isArray(operations) ? operations.filter(Array.isArray) : []) {
-    for (const one of name === "w" || name === "append" ? [key, value] : [key]) {
+    for (const one of ["w", "w_keep_ttl", "append"].includes(name) ? [key, value] : [key]) {
       if (["undefined", "function", "symbol"].includes(typeof one)) throw new TypeError(`JSON has no ${typeof one}`);
     }
   }

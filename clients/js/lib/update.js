@@ -2,16 +2,36 @@
 // Implements `Client.update`: reads, changes and conditionally writes a key, and retries after a conflict.
 
 const { setTimeout: sleep } = require("node:timers/promises");
-const { ConditionFailed } = require("./errors.js");
+const { ConditionFailed, NoEffect } = require("./errors.js");
+const { stringifyTxn } = require("./json.js");
 
 const MAX_BACKOFF_MS = 200;
 const MAX_TTL_MS = 3650 * 86_400_000;
 
+/** @typedef {(body: string) => Promise<unknown>} Txn */
+
 /**
- * @param {import("./client.js").Client} db @param {string} key @param {(value: any) => unknown} change
+ * Replaces the entry's value, and leaves its expiry where it is. Returns false if the cluster refuses that operation,
+ * which needs cluster level 5, and a value that fits into a transaction.
+ * @param {Txn} txn @param {import("../index.js").Entry} entry @param {unknown} value
+ */
+async function replaceKeepingTtl(txn, { key, modIndex }, value) {
+  try {
+    await txn(stringifyTxn([["if_index", key, modIndex], ["w_keep_ttl", key, value]]));
+    return true;
+  } catch (error) {
+    if (!(error instanceof NoEffect)) throw error;
+    const { reason = "", problem: { status } } = error;
+    if (["level_too_low", "too_large"].includes(reason) || [400, 413].includes(status)) return false;
+    throw error;
+  }
+}
+
+/**
+ * @param {import("./client.js").Client} db @param {Txn} txn @param {string} key @param {(value: any) => unknown} change
  * @param {import("../index.js").UpdateOptions} options
  */
-async function update(db, key, change, { ttlMs, session, signal }) {
+async function update(db, txn, key, change, { ttlMs, session, signal }) {
   for (let conflicts = 0; ; ++conflicts) {
     // Read linearizably, because `change` may act on the value, and a write based on a stale value would fail.
     const entry = await db.read(key, { session, signal, maxStalenessMs: 0 });
@@ -19,10 +39,12 @@ async function update(db, key, change, { ttlMs, session, signal }) {
     const value = await change(entry?.value);
     if (value === undefined) throw new TypeError("the function of update() must return the new value");
     signal?.throwIfAborted();
-    // A write clears the key's TTL, so compute the remaining TTL to set it again.
-    const remainingMs = entry?.ttlMs === undefined ? undefined :
-      Math.min(Math.max(Math.ceil(entry.ttlMs - (performance.now() - readAt)), 1), MAX_TTL_MS);
     try {
+      const keepsTtl = ttlMs === undefined && entry?.ttlMs !== undefined;
+      if (keepsTtl && entry.version && (await replaceKeepingTtl(txn, entry, value))) return value;
+      // A write clears the key's TTL, so set the remaining TTL again, which extends it a little.
+      const remainingMs = entry?.ttlMs === undefined ? undefined :
+        Math.min(Math.max(Math.ceil(entry.ttlMs - (performance.now() - readAt)), 1), MAX_TTL_MS);
       await db.compareAndSet(key, entry, value, { session, ttlMs: ttlMs === null ? undefined : ttlMs ?? remainingMs });
       return value;
     } catch (error) {

@@ -19,7 +19,7 @@ async function invoke(app, method, url) {
   let sent = "";
   res.assignSocket({
     writable: true, _writableState: {}, on: nothing, removeListener: nothing, cork: nothing, uncork: nothing,
-    destroy: nothing, write: (data, _, done) => ((sent += data), void done?.()), // as in serverless-express, it returns nothing
+    destroy: nothing, write: (data, _, done) => ((sent += data), void done?.()), // serverless-express returns nothing
   });
   await app(req, res);
   if (!res.writableEnded) await once(res, "finish");

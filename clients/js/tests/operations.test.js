@@ -124,6 +124,23 @@ test("update keeps the lifetime, unless it is given another", async (t) => {
   }
 });
 
+test("a key expires although update keeps changing it", { timeout: 100_000 }, async (t) => {
+  const { through, proxy, key } = await fixture(t);
+  await through.put(key, 0, { ttlMs: 1000 });
+  while (await through.update(key, (count = -1) => count + 1)) assert.equal(proxy.headers("PUT", "host").length, 1);
+});
+
+test("below level 5, update writes the rest of the lifetime", async (t) => {
+  const { db, through, proxy, key } = await fixture(t);
+  for (const refusal of [problem(503, 11, "level_too_low"), problem(400, 12)]) {
+    await through.put(key, 1, { ttlMs: HOUR });
+    proxy.script("POST", refusal);
+    await through.update(key, (count) => count + 1);
+    const { value, ttlMs } = await db.read(key);
+    assert.deepEqual([value, Math.round(ttlMs / HOUR), proxy.seen.at(-1).method], [2, 1, "PUT"]);
+  }
+});
+
 test("update writes nothing if its function fails, and never repeats a write in doubt", async (t) => {
   const { db, through, proxy, key } = await fixture(t);
   const stop = new AbortController();

@@ -7,6 +7,7 @@ import unittest
 from unittest import mock
 
 import tidemark
+from loopback import wait_for
 from support import CUT, HOUR, Case, bare, problem, run_example, then
 from tidemark import Session
 
@@ -164,11 +165,21 @@ class Atomic(Case):
             self.db.update(self.key, str, ttl=ttl)
             self.assertEqual(self.hours(self.key), hours)
 
-    def test_update_subtracts_the_time_of_its_function_from_the_lifetime(self):
-        self.db.put(self.key, 1, ttl=3 * HOUR)
-        with mock.patch("tidemark._operations.time", monotonic=(clock := mock.Mock(return_value=0))):
-            self.db.update(self.key, lambda _: clock.configure_mock(return_value=HOUR) or 2)
-        self.assertEqual(self.hours(self.key), 2)
+    def test_a_key_expires_although_update_keeps_changing_it(self):
+        def changed():
+            return self.through.update(self.key, lambda count: count + 1, default=-1)
+
+        self.through.put(self.key, 0, ttl=1)
+        wait_for(lambda: changed() == 0)
+        self.assertEqual([one.path for one in self.faults.seen if "ttl_ms" in one.path][1:], [])
+
+    def test_below_level_5_update_writes_the_rest_of_the_lifetime(self):
+        for refusal in problem(503, 11, "level_too_low"), problem(400, 12):
+            self.through.put(self.key, 1, ttl=3 * HOUR)
+            self.faults.script("POST", refusal)
+            with mock.patch("tidemark._operations.time", monotonic=(clock := mock.Mock(return_value=0))):
+                self.through.update(self.key, lambda _, clock=clock: clock.configure_mock(return_value=HOUR) or 2)
+            self.assertEqual((self.db.get(self.key), self.hours(self.key)), (2, 2))
 
     def test_update_shows_its_function_no_old_value_and_writes_nothing_if_that_raises(self):
         self.db.put(self.key, 1)

@@ -154,7 +154,7 @@ class AsyncClient(BaseClient):
                      ttl: Duration | None = None, session: Session | None = None) -> Any:
         """Writes and returns `function(value)`, or `function(default)` if the key does not exist.
 
-        Calls the function again if the key has changed meanwhile. Without `ttl`, the key keeps its remaining lifetime.
+        Calls the function again if the key has changed meanwhile. Without `ttl`, the key expires when it would have.
         """
         return await run_async(self._operations.update(key, function, default, ttl, chosen(session)))
 

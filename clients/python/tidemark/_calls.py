@@ -502,6 +502,8 @@ class Caller:
         if request.writes and answer.get("reason") in _UNUSABLE_ID:
             # The node rejected the write's client id. This attempt had no effect, but an earlier one may have.
             return found.refuse(_UnusableId(found.why, answer)), False
+        if request.has_fallback and answer.get("reason") == "level_too_low":
+            return found.refuse(refusal(answer)), may_have_effect
         return self._assess_problem(result.status, answer, headers, found), may_have_effect
 
     def _assess_broken(self, endpoint: Endpoint, result: Broken, found: _Findings) -> Outcome:

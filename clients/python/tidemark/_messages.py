@@ -33,6 +33,7 @@ class Request:
     # If true, the request's staleness bound is dropped once a lazy replica (a replica that lags on purpose) has
     # answered this client. The bound would force a fresh read there, and so hide bugs that the lag is meant to expose.
     has_soft_bound: bool = False
+    has_fallback: bool = False  # if true, a cluster whose level is too low refuses the request at once
     opens: bool = False  # whether this request obtains a client id, which is used to deduplicate writes
     reopens: bool = False  # whether the request asks for a client id after some earlier id was rejected
     writer: Writer | None = None  # overrides the client's current source of write ids

@@ -330,18 +330,30 @@ class Operations:
             if inspect.isawaitable(value):
                 value = yield Await(value)
             if value is None:
-                raise TypeError("the function of update() must return the new value; to store None, use compare_and_set")
-            passed = time.monotonic() - read_at
-            remaining = None if entry is None or entry.ttl is None else max(entry.ttl - passed, 0.001)
+                raise TypeError("the function of update() must return the new value; compare_and_set can store None")
             try:
-                yield from self.put(key, value, remaining if ttl is None else ttl, version_of(key, entry), False,
-                                    session)
+                if ttl is None and entry and entry.ttl is not None:
+                    yield from self._replace_keeping_ttl(entry, value, read_at + entry.ttl, session)
+                else:
+                    yield from self.put(key, value, ttl, version_of(key, entry), False, session)
                 return value
             except ConditionFailed:
                 if time.monotonic() >= deadline:
                     raise
             yield Pause(backoff(failures) / 5)
             failures += 1
+
+    def _replace_keeping_ttl(self, entry: Entry, value: Any, expires_at: float, session: Session) -> Steps[None]:
+        version = version_of(entry.key, entry)
+        body = encode({"txn": [("if_index", entry.key, entry.mod_index), ("w_keep_ttl", entry.key, value)]})
+        try:
+            yield from self.write(Request("POST", "/v1/txn", body, writes=True, has_fallback=True), session)
+        except NoEffect as error:
+            # The operation needs cluster level 5, and a value that fits into a transaction. Otherwise write the
+            # remaining TTL again, which extends it a little.
+            if error.reason not in ("level_too_low", "too_large") and error.status not in (400, 413):
+                raise
+            yield from self.put(entry.key, value, max(expires_at - time.monotonic(), 0.001), version, False, session)
 
     def delete_prefix(self, prefix: str, session: Session) -> Steps[int]:
         if not text(prefix, "prefix"):

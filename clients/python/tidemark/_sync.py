@@ -166,7 +166,7 @@ class Client(BaseClient):
                ttl: Duration | None = None, session: Session | None = None) -> Any:
         """Writes and returns `function(value)`, or `function(default)` if the key does not exist.
 
-        Calls the function again if the key has changed meanwhile. Without `ttl`, the key keeps its remaining lifetime.
+        Calls the function again if the key has changed meanwhile. Without `ttl`, the key expires when it would have.
         """
         return run(self._operations.update(key, function, default, ttl, chosen(session)))
 
