@@ -17,7 +17,7 @@ import uuid
 HERE = pathlib.Path(__file__).absolute().parent
 sys.path.insert(0, str(HERE.parent / "python/tests"))
 
-from support import CUT, STACK, Proxy, lazy_replica, problem  # noqa: E402
+from support import CUT, STACK, Proxy, lazy_replica, problem
 
 ADAPTERS = {"python": ["wsgi", "asgi", "django"], "javascript": ["express", "writehead", "fastify", "web", "next"]}
 PROXY = Proxy(lazy_replica())

@@ -31,8 +31,8 @@ from ._errors import (
 )
 from ._messages import Reply, Request
 from ._operations import (
-    Entry,
     POLL_SECONDS,
+    Entry,
     Operations,
     delete_request,
     entry_of,
