@@ -17,7 +17,7 @@ import uuid
 HERE = pathlib.Path(__file__).absolute().parent
 sys.path.insert(0, str(HERE.parent / "python/tests"))
 
-from support import CUT, STACK, Proxy, lazy_replica, problem  # noqa: E402
+from support import CUT, STACK, Proxy, lazy_replica, problem
 
 ADAPTERS = {"python": ["wsgi", "asgi", "django"], "javascript": ["express", "writehead", "fastify", "web", "next"]}
 PROXY = Proxy(lazy_replica())
@@ -48,7 +48,8 @@ class Browser:
         """Returns the body, and the values of Set-Cookie, which have not arrived yet."""
         url = urllib.parse.urlsplit(site)
         connection = http.client.HTTPConnection(url.netloc)
-        connection.request("GET" if action == "read" else "POST", f"{url.path}/{action}?{urllib.parse.urlencode(query)}",
+        target = f"{url.path}/{action}?{urllib.parse.urlencode(query)}"
+        connection.request("GET" if action == "read" else "POST", target,
                            headers={"Cookie": "; ".join(map("=".join, self.cookies.items()))})
         with connection.getresponse() as response:
             result = response.read().decode(), response.headers.get_all("Set-Cookie", [])

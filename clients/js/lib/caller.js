@@ -32,6 +32,7 @@ const { Trust } = require("./trust.js");
  * @property {AbortSignal} [signal] never set for users' writes, because the session would not record that an aborted
  *   write may have been applied
  * @property {boolean} [hasFallback] give up after a failed or slow try, because the caller has a fallback
+ * @property {boolean} [needsLevel] a cluster whose level is too low refuses the request at once
  * @property {() => boolean} [isAborted] whether the application has aborted a read of this batch, which goes on
  * @property {number} [deadline] the call's original deadline, if the call began with an earlier request
  * @property {boolean} [inBackground] the request does not keep the process alive
@@ -416,12 +417,16 @@ class Caller {
     const { at, began } = attempt;
     const { router } = this.#routing;
     const dial = new Dial(tries.takenAddresses(began));
-    const one = { attempt, endpoint, slots, wasLazy: this.isLazy, dial, isFallback };
     // A node may have refused the client id because the address now belongs to another cluster. So before asking for a
     // new client id, check which cluster the endpoint belongs to. Do the same after a change of the IP family.
     const isDoubtful = request.reopens || isFallback || endpoint.checkedTurn !== endpoint.resolver.fallbacks.turn;
     const needsCheck = router.needsCheck(at, began) || (isDoubtful && router.hasCluster);
-    tries.start(one, this.#adapted(request, one), headers, needsCheck);
+    // A node that is not ready answers a check late, but may serve a read with a session token at once. That read's
+    // reply names the cluster too.
+    const isUnchecked = Boolean(needsCheck) && !(request.writes || found.hasMetStranger || router.foreign(at)) &&
+      "Tidemark-Session" in headers && !request.waitsMs;
+    const one = { attempt, endpoint, slots, wasLazy: this.isLazy, dial, isFallback, isUnchecked };
+    tries.start(one, this.#adapted(request, one), headers, needsCheck && !isUnchecked);
   }
 
   /**
@@ -467,11 +472,17 @@ class Caller {
    * @param {Request} request @param {Headers} headers @param {Ended} ended @param {Findings} found
    * @returns {Reply | Outcome}
    */
-  #assess(request, headers, { attempt, endpoint, result, wasLazy }, found) {
+  #assess(request, headers, { attempt, endpoint, result, wasLazy, isUnchecked }, found) {
     found.problem = undefined;
     if ("error" in result) return this.#assessBroken(endpoint, result, found);
     const { reply, problem } = understand(result, Boolean(request.writes));
     found.mayHaveEffect = problem?.effect !== "none";
+    const isOwn = () => (reply ? reply.token?.text.slice(0, 8) === this.#routing.router.cluster
+      : problem?.reason !== "token_other_cluster");
+    if (isUnchecked && !isOwn()) {
+      found.hasMetStranger = true;
+      return "again";
+    }
     if (reply?.token && !this.#routing.accepts(attempt.at, reply.token)) {
       found.why = `${endpoint.name}: ${FOREIGN}`;
       return "broken";
@@ -532,7 +543,8 @@ class Caller {
     }
     // A batch read with one of these errors falls back to single reads. Do not report "busy", which could move other
     // requests to another endpoint.
-    const needsFallback = request.hasFallback && ["level_too_low", "behind"].includes(problem.reason);
+    const needsFallback = (request.hasFallback && ["level_too_low", "behind"].includes(problem.reason)) ||
+      (request.needsLevel && problem.reason === "level_too_low");
     if (!needsFallback && (BUSY.includes(problem.code) || status === 408)) return "busy";
     if (!OUTCOMES.includes(problem.code)) {
       const outcome = found.refuse(refusal(problem), isDenial(request, status));
