@@ -156,7 +156,7 @@ class Page(unittest.TestCase):
         self.assertEqual(self.texts("#verdict"), [""])
 
     def test_a_killed_leader_is_never_shown_beside_its_successor(self):
-        cluster = self.enterContext(Cluster())
+        cluster = self.enterContext(Cluster(flags=["--bootstrap", "--election-timeout-ms", "2000", "4000"]))  # no election before the kill
         self.open(cluster.nodes[0])
         leader = self.leader_of(cluster)
         own, other = (node for node in cluster.nodes if node is not leader)
