@@ -138,6 +138,9 @@ bool FollowChanges(const WatchKeys& watch, client::Changes* request, const Shell
       return false;
     }
     if (ok == nullptr && (!answered || !IsPassing(attempts))) {
+      // A proxy without a node behind it accepts the connection, and then closes it.
+      if (!attempts.reply && ReasonOf(attempts) == "disconnected")
+        out->RaiseExitStatus(kUnreachable);
       replies->Report(attempts);
       return false;
     }
