@@ -5,6 +5,7 @@
 #include <string_view>
 #include <variant>
 
+#include "absl/strings/str_replace.h"
 #include "common/base/concat.h"
 #include "common/process/typed_values.h"
 #include "common/text/one_line.h"
@@ -44,7 +45,9 @@ std::string FileOptionIn(const Command& command, const std::vector<Word>& words)
 std::string PastedCharacterOrBackslashIn(const std::vector<Word>& words) {
   for (const Word& word : words) {
     if (!IsUnquoted(word)) continue;
-    const std::string_view pasted = PastedCharacterIn(word.text);
+    // The ideographic space is at home in Chinese and Japanese text.
+    const std::string_view pasted =
+        PastedCharacterIn(absl::StrReplaceAll(word.text, {{"\u3000", ""}}));
     const bool is_apostrophe = pasted == "a curly quote" &&
                                word.text.find("’") != std::string::npos &&
                                word.text.find("‘") == std::string::npos;

@@ -19,7 +19,6 @@ bool WriteSender::Send(const client::WriteRequest& request) {
   replies_->out()->RaiseExitStatus(status);
   if (status != kOk) return false;
   replies_->out()->NoteChange();
-  replies_->HintAtSemicolon();
   return true;
 }
 

@@ -33,6 +33,8 @@ class Prompt(unittest.TestCase):
         folder = temporary_folder(self)
         environment = {"HOME": folder, "TMPDIR": folder, "TERM": "xterm", **variables}
         command = [word for word in LOCAL if word != "--nodes=1" or "--nodes=3" not in flags]
+        if any(flag.startswith("--connect") for flag in flags):
+            command = [word for word in command if not word.startswith("--node")]
         self.terminal = self.enterContext(Terminal([*command, *flags], env=environment))
         return self.terminal.until(PROMPT)
 
@@ -106,7 +108,7 @@ class Prompt(unittest.TestCase):
         self.start(NO_COLOR="1")
         self.assertIn("no wildcard", self.enter("keys *"))
         self.assertIn('the ; is part of "k;"', self.enter("get k;"))
-        self.assertIn('the ; is part of "1;"', self.enter("write k 1;"))
+        self.assertIn("nothing was written, because the ; of 1;", self.enter("write k 1;"))
         for meant in "write 'k;' 'a;'", 'write * "a;"', "get k;", "keys *":
             self.assertNotRegex(self.enter(meant), "is part of|wildcard")
 
@@ -207,7 +209,7 @@ class Prompt(unittest.TestCase):
         state = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "new", "folder")
         for value in "山田\u3000太郎", "a\u2003\u200d\\040\\^@é", "x" * 3000:
             self.start(NO_COLOR="1", XDG_STATE_HOME=str(state))
-            self.enter(f"write k {value}")
+            self.enter(f"write k '{value}'")
             self.start(NO_COLOR="1", XDG_STATE_HOME=str(state))
             self.writes("\x1b[A", value)
 

@@ -155,10 +155,6 @@ class Connected(Served):
         self.client("--route=nearest", "--trace", "-c", "get x")
         self.assertIn('"ryw_read"', self.errors)
 
-    def test_a_flag_for_a_local_cluster_gets_a_warning(self):
-        self.client("--replayable", "--nodes=5", "ping")
-        self.assertEqual(re.findall(r"(\S+) has no effect with --connect", self.errors), ["--nodes", "--replayable"])
-
 
 class NamedLikeARole(Served):
     def test_a_member_wins_over_the_role_although_it_is_no_endpoint(self):

@@ -1,9 +1,11 @@
 """With the client's defaults, data goes where the user meant, and an access token stays secret."""
 
 import json
+import os
 import select
 import subprocess
 import termios
+import time
 import unittest
 
 from loopback import Node, members, start_cluster, wait_for
@@ -178,7 +180,9 @@ class AtATerminal(WithAKey):
         terminal.press("watch --key done --limit 1\r")
         terminal.until("watching at")
         terminal.press("write the\t")
-        select.select([], [], [], 0.5)  # the pause of somebody who types
+        with open(f"/proc/{terminal.process.pid}/fd/0", "rb", opener=lambda path, _: os.open(path, os.O_NOCTTY)) as keys:
+            wait_for(lambda: not select.select([keys], [], [], 0)[0], "the client to take the keys")
+        time.sleep(0.3)  # only a pause tells a typed tab from a pasted one
         terminal.press(" light\r")
         self.client("write", "done", "1")
         terminal.until("ok at index")

@@ -126,7 +126,7 @@ class AtASidecar(unittest.TestCase):
     def test_explain_speaks_of_the_copy_and_the_upstream(self):
         cluster = self.enterContext(Cluster(["n1"]))
         sidecar = cluster.replica(cluster.nodes[0], "--prefix=a")
-        self.assertRegex(client(sidecar, "-c", "get a --explain").stdout, "(?s)serve, because the replica's copy.* to the upstream")
+        self.assertRegex(client(sidecar, "-c", "get a --explain --last-write-index 0").stdout, "(?s)serve, because the replica's copy.* to the upstream")
         self.assertIn("redirect, because the key is outside", client(sidecar, "-c", "get b --explain").stdout)
 
 
