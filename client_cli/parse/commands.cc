@@ -129,13 +129,19 @@ absl::StatusOr<Command> ParseReplicas(Arguments& arguments) {
   return arguments.Finish(ShowReplicas{});
 }
 
+std::string AddressIn(const std::string& text, uint16_t default_port, Arguments* arguments) {
+  if (text.find_first_of(",=") != std::string::npos) {
+    arguments->ReportError(Concat("give one node with one address, not ", text));
+  }
+  const absl::StatusOr<net::Address> address = net::ParseAddress(text, default_port);
+  if (!address.ok()) arguments->ReportError(MessageOf(address.status()));
+  return address.ok() ? net::ToString(*address) : "";
+}
+
 // Consumes HOST[:PORT] if an argument is left. The port defaults to `default_port`.
 std::string TakeAddress(Arguments* arguments, uint16_t default_port) {
   if (arguments->empty()) return "";
-  const absl::StatusOr<net::Address> address =
-      net::ParseAddress(arguments->Text("the address"), default_port);
-  if (!address.ok()) arguments->ReportError(MessageOf(address.status()));
-  return address.ok() ? net::ToString(*address) : "";
+  return AddressIn(arguments->Text("the address"), default_port, arguments);
 }
 
 absl::StatusOr<Command> ParseMembers(Arguments& arguments) {
@@ -148,6 +154,8 @@ absl::StatusOr<Command> ParseMembers(Arguments& arguments) {
   const bool wait = arguments.TakeFlag("--wait");
   if (arguments.empty()) return arguments.Finish(ShowMembers{wait});
   client::ChangeMember change;
+  const bool no_wait = arguments.TakeFlag("--no-wait");
+  if (wait && no_wait) arguments.ReportError("give either --wait or --no-wait");
   const bool if_missing = arguments.TakeFlag("--if-missing");
   change.force = arguments.TakeFlag("--force");
   if (arguments.TakeFlag("--learner")) change.role = client::Role::kLearner;
@@ -163,7 +171,15 @@ absl::StatusOr<Command> ParseMembers(Arguments& arguments) {
   change.node = arguments.Text("the node");
   if (change.kind == Kind::kReplace) change.by = arguments.Text("the new node");
   if (change.kind == Kind::kReplace || change.kind == Kind::kAdd) {
-    change.peer_address = TakeAddress(&arguments, net::kPeerPort);
+    // The new node may be written as in --cluster: NAME=HOST[:PORT].
+    std::string& name = change.kind == Kind::kAdd ? change.node : change.by;
+    if (const size_t sign = name.find('='); sign != std::string::npos) {
+      change.peer_address = AddressIn(name.substr(sign + 1), net::kPeerPort, &arguments);
+      name.resize(sign);
+      if (name.empty()) arguments.ReportError("the new node needs a name before the =");
+    } else {
+      change.peer_address = TakeAddress(&arguments, net::kPeerPort);
+    }
     change.client_address = TakeAddress(&arguments, net::kClientPort);
   }
   if (change.role == client::Role::kLearner && change.kind != Kind::kAdd) {
@@ -174,7 +190,12 @@ absl::StatusOr<Command> ParseMembers(Arguments& arguments) {
     if (change.kind != Kind::kAdd) arguments.ReportError("--if-missing is only for members add");
     return arguments.Finish(AddIfMissing{std::move(change), wait});
   }
-  if (wait) return arguments.Finish(CompleteChange{std::move(change)});
+  // After these changes, the operator may switch a machine off. `add` and `promote` do not wait,
+  // because their node may be started later.
+  const bool frees_a_node =
+      change.kind == Kind::kRemove || change.kind == Kind::kReplace || change.kind == Kind::kDemote;
+  if (wait || (frees_a_node && !no_wait))
+    return arguments.Finish(CompleteChange{std::move(change)});
   return arguments.Finish(client::WriteRequest(std::move(change)));
 }
 

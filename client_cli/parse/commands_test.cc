@@ -155,20 +155,39 @@ TEST(Commands, ChangesOfTheMembers) {
   EXPECT_EQ(Asks("members add n4 [fd00::4]:1 [fd00::4]"),
             R"({"type": "add_member", "node": "n4", "peer": "[fd00::4]:1", )"
             R"("client": "[fd00::4]:7411", "session": {}})");
-  EXPECT_EQ(Asks("members replace n3 n4 db4:1"),
+  EXPECT_EQ(Asks("members replace n3 n4 db4:1 --no-wait"),
             R"({"type": "replace_member", "node": "n3", "by": "n4", "peer": "db4:1", )"
             R"("session": {}})");
-  EXPECT_EQ(Asks("members remove n3 --force"),
+  EXPECT_EQ(Asks("members remove n3 --force --no-wait"),
             R"({"type": "remove_member", "node": "n3", "force": true, "session": {}})");
   EXPECT_EQ(Asks("members promote n3"), R"({"type": "promote", "node": "n3", "session": {}})");
   EXPECT_EQ(Asks(R"(members promote "n3")"), Asks("members promote n3"));
   EXPECT_EQ(Refused("members add ''").substr(0, 26), "the node must not be empty");
-  EXPECT_EQ(Asks("members demote n3"), R"({"type": "demote", "node": "n3", "session": {}})");
+  EXPECT_EQ(Asks("members demote n3 --no-wait"),
+            R"({"type": "demote", "node": "n3", "session": {}})");
   EXPECT_EQ(Refused("members n3").substr(0, 70),
             "members can be added, removed, replaced, promoted and demoted, not n3;");
   EXPECT_EQ(Refused("members replace n3").substr(0, 23), "the new node is missing");
   EXPECT_EQ(Refused("members remove n3 --learner").substr(0, 29), "--learner is for new members;");
   EXPECT_EQ(Refused("members remove n3 db3:1").substr(0, 19), "unexpected argument");
+}
+
+TEST(Commands, AChangeThatFreesANodeWaitsByDefault) {
+  for (const std::string line :
+       {"members remove n3", "members demote n3", "members replace n3 n4"}) {
+    EXPECT_TRUE(std::holds_alternative<CompleteChange>(Parsed(line))) << line;
+    EXPECT_EQ(Parsed(line), Parsed(line + " --wait"));
+  }
+  EXPECT_EQ(Asks("members add n4 --no-wait"), Asks("members add n4"));
+  EXPECT_EQ(Refused("members remove n3 --wait --no-wait").substr(0, 11), "give either");
+}
+
+TEST(Commands, ANewMemberMayBeWrittenAsInTheFlagCluster) {
+  EXPECT_EQ(Parsed("members add n4=db4:1 db4:2"), Parsed("members add n4 db4:1 db4:2"));
+  EXPECT_EQ(Parsed("members replace n3 n4=db4"), Parsed("members replace n3 n4 db4"));
+  for (const char* line : {"members add n4=", "members add =db4", "members add n4=a,n5=b"}) {
+    EXPECT_FALSE(ParseCommand(line).ok()) << line;
+  }
 }
 
 TEST(Commands, TxnInWordsOrAsJson) {

@@ -332,8 +332,9 @@ const std::vector<CommandHelp>& AllCommands() {
        "health",
        "Check all members, and whether one may be stopped",
        "  A member is ready if it answers a linearizable read. The command waits a few\n"
-       "  seconds for each, and fails unless all are ready. Members that are not among\n"
-       "  the endpoints are asked at their own addresses, and become endpoints.\n"
+       "  seconds for each, and fails if one is not ready or has a full disk. Members\n"
+       "  that are not among the endpoints are asked at their own addresses, and become\n"
+       "  endpoints.\n"
        "  If the client has access only to a read replica, the command checks that the\n"
        "  replica reaches a quorum. It also warns of certificates that expire soon or\n"
        "  have expired.\n"},
@@ -356,11 +357,12 @@ const std::vector<CommandHelp>& AllCommands() {
        "  where clients do. A node that is already running reports both itself. In a\n"
        "  cluster that the client has started, add and replace also start the node, and\n"
        "  take no addresses.\n"
-       "  The answer comes before the change is done: a new node first gets all data.\n"
-       "  `members` shows what is still to be done. A node that was removed can join\n"
+       "  replace, remove and demote wait until the change is complete, and add and\n"
+       "  promote do not. `members` shows what is still to do. A removed node can join\n"
        "  again only without its data. In a local cluster, use `restart NODE --wipe`.\n"
-       "    --wait       wait until the change is made; without a change, wait for all\n"
+       "    --wait       wait also for add and promote; without a change, wait for all\n"
        "                 pending changes\n"
+       "    --no-wait    return as soon as the cluster has accepted the change\n"
        "    --if-missing with add: change nothing, and succeed, if the node is a member\n"
        "                 already\n"
        "    --learner    the node gets all data, but has no vote\n"

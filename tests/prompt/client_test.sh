@@ -216,7 +216,7 @@ transfer n2
 write x 1
 members add n4
 members add n5 --learner --wait
-members remove n1
+members remove n1 --no-wait
 write x 2
 use n4
 get x
