@@ -139,6 +139,8 @@ std::string RenderOperation(const protocol::TxnOp& operation) {
       return Concat("r ", Shown(operation.key), " = ", Shown(operation.value));
     case protocol::TxnOp::Kind::kWrite:
       return Concat("w ", Shown(operation.key), " ", Shown(operation.value));
+    case protocol::TxnOp::Kind::kWriteKeepTtl:
+      return Concat("w_keep_ttl ", Shown(operation.key), " ", Shown(operation.value));
     case protocol::TxnOp::Kind::kAppend:
       return Concat("append ", Shown(operation.key), " ", Shown(operation.value));
     case protocol::TxnOp::Kind::kIfIndex:

@@ -253,7 +253,7 @@ class Clients(InFolder):
             cluster.start_all()
             client = [CLIENT, "--connect", cluster.address("n1")]
             self.run_program(*client, "read", "late", status=1)
-            client += ["--token-file", "app.token"]
+            client += ["--token-file", "app.token", "--insecure-network"]
             for session in (["--session-file", "session"], ["--session", known["token"]]):
                 self.assertEqual(self.run_program(*client, *session, "read", "late"), "1\n")
 

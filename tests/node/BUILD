@@ -21,6 +21,7 @@ script_tests(
             "//docs:tutorial.md",
         ]},
         "health_test": {"data": ["//:tools/certs"]},
+        "recoveries_test": {"tags": ["slow"]},
         "revocations_test": {
             "size": "medium",
             "tags": ["slow"],
