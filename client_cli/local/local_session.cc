@@ -162,7 +162,9 @@ int RunReplayable(const Flags& flags, const std::vector<std::string>& program,
                        options.stderr_dir, /*kept=*/nullptr);
   const int status = Converse(flags, timing, /*resumed=*/false, &nodes, &cluster, &signals);
   nodes.Hear();
-  transcript.Finish();
+  transcript.End(world.Now());
+  transcript.Finish(
+      [&](std::string text) { return DropIdleFaults(std::move(text), AsOneWord(program)); });
   if (const std::string why = transcript.TakeFailure(); !why.empty()) PrintError(why);
   return transcript.failed() ? std::max<int>(status, kFailed) : status;
 }

@@ -180,7 +180,7 @@ class PromiseCase(HarnessCase):
         for line in lines:
             body(line).pop("once", None)
         self.write(lines)
-        self.succeeds("the run is prepared", self.replay(command(node), "--update"))
+        self.succeeds("the run is prepared", self.replay(command(node), "--update", "--accept-weaker"))
         shutil.rmtree(self.folder / "run", ignore_errors=True)
         self.succeeds("the run works", self.replay(f"'{HARNESS}' record --out run/ -- {command(node)}"))
         merged = self.start(HARNESS, "merge", "--golden", "--clock=virtual", "--repeat=1", "--node", command(node),
