@@ -223,7 +223,7 @@ class Recordings(InFolder):
             samples.append(sample)
             with self.subTest(sample=sample):
                 merged = [line for line in self.run_program(HARNESS, "merge", recordings).splitlines() if line.startswith("{")]
-                self.assertTrue(any('"in_reply_to"' in line for line in merged))
+                self.assertTrue(any('_ok"' in line for line in merged))
                 (self.folder / "merged.jsonl").write_text("\n".join(merged) + "\n")
                 self.run_program(HARNESS, "report", "merged.jsonl", "--out", "run.html")
                 self.assertIn("n1", (self.folder / "run.html").read_text())

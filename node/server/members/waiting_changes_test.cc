@@ -195,7 +195,7 @@ TEST(AwaitedChange, APromotionGoesOnAfterADemotionThatWasRefused) {
   LoseEntriesFor("n3", &cluster);
   cluster.Ask("n1", protocol::WriteRequest{ChangeMember{ChangeKind::kPromote, "n3"}});
   ChangeMember outdated{ChangeKind::kDemote, "n3"};
-  outdated. = 1;
+  outdated.of = 1;
   EXPECT_TRUE(
       std::holds_alternative<protocol::Error>(cluster.Ask("n1", protocol::WriteRequest{outdated})));
   cluster.lose = nullptr;
