@@ -163,7 +163,7 @@ TEST(AwaitedChange, NoPromotionFollowsADemotionThatWasReportedAsComplete) {
     Cluster::Setup setup = WithN3As(MemberRole::kLearner);
     setup.delay = Duration::Millis(10);
     Cluster cluster(setup);
-    cluster.Write("n2", "x", "0");
+    for (const char* node : {"n1", "n2"}) cluster.Write(node, "x", "0");
     cluster.Advance(1'000 + after_ms);
     const auto n3_votes = [&] {
       return cluster.node("n1").raft().log().configuration()->Find("n3")->votes();
