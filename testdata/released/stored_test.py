@@ -1,6 +1,7 @@
 """Today's programs use what the releases from 3293cd5b on have stored."""
 
 import json
+import subprocess
 import tarfile
 import unittest
 
@@ -222,9 +223,9 @@ class Recordings(InFolder):
         for sample, recordings in self.unpack_each():
             samples.append(sample)
             with self.subTest(sample=sample):
-                merged = [line for line in self.run_program(HARNESS, "merge", recordings).splitlines() if line.startswith("{")]
-                self.assertTrue(any('_ok"' in line for line in merged))
-                (self.folder / "merged.jsonl").write_text("\n".join(merged) + "\n")
+                merged = subprocess.check_output([HARNESS, "merge", recordings], cwd=self.folder)
+                self.assertTrue(b'_ok"' in merged, "no reply is shown")
+                (self.folder / "merged.jsonl").write_bytes(merged)
                 self.run_program(HARNESS, "report", "merged.jsonl", "--out", "run.html")
                 self.assertIn("n1", (self.folder / "run.html").read_text())
                 self.expect_rerun(sample.partition("/")[0], recordings)
