@@ -224,7 +224,7 @@ def play(node: str, scenario: str, workload: str, store: Path) -> str:
         text = text.replace('"ryw"', '"lin-kv"').replace("ryw_read", "read").replace(', "prefer_follower": false', "")
     path.write_text(text)
     for _ in range(TRIES):
-        said = subprocess.run([HARNESS, "replay", "--clock=real", "--node", node, path], capture_output=True, text=True,
+        said = subprocess.run([HARNESS, "replay", "--strict=false", "--clock=real", "--node", node, path], capture_output=True, text=True,
                               check=False).stdout
         with open(store / "output", "a") as output:
             output.write(said)

@@ -25,7 +25,8 @@ LOSES_ITS_VALUES = """
 
 class Regression(Case):
     def replay(self, status: int, node: str) -> str:
-        return self.harness(status, "replay", "--clock=real", "--node", node, "harness-run/failure.jsonl")
+        return self.harness(status, "replay", "--clock=real", "--strict=false", "--node", node,
+                            "harness-run/failure.jsonl")
 
     def printed_command(self, said: str) -> list[str]:
         return shlex.split(re.search(r" (replay --clock .*)", said)[1])
@@ -40,7 +41,7 @@ class Regression(Case):
         command[command.index("--repeat") + 1] = "1"  # so that the search ends at the first replay that fails
         self.replay_fails(*command[1:])
         self.replay(0, raft_mistakes.plant("followers_stay_silent", self.folder))
-        self.harness(0, "replay", "--node", NODE, "harness-run/failure.jsonl")
+        self.harness(0, "replay", "--strict=false", "--node", NODE, "harness-run/failure.jsonl")
         return said
 
     def raft(self, name: str, *traits: str) -> str:

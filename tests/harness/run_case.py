@@ -95,7 +95,7 @@ class Case(unittest.TestCase):
         return self.ends_with_verdict(1, self.search(1, shows, [run_command(node, flags, 60)] * RUN_TRIES))
 
     def replay_fails(self, *words: str, shows: str = "found a wrong reply") -> str:
-        return self.search(1, shows, [["replay", *words]] * REPLAY_TRIES)
+        return self.search(1, shows, [["replay", "--strict=false", *words]] * REPLAY_TRIES)
 
     def stops_serving(self, node: str, *flags: str, shows: str) -> str:
         """The harness waits as long for such a node as for a start. So the limit grows until the node starts in time."""
