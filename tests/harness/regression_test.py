@@ -41,7 +41,7 @@ class Regression(Case):
         command[command.index("--repeat") + 1] = "1"  # so that the search ends at the first replay that fails
         self.replay_fails(*command[1:])
         self.replay(0, raft_mistakes.plant("followers_stay_silent", self.folder))
-        self.harness(0, "replay", "--node", NODE, "harness-run/failure.jsonl")
+        self.harness(0, "replay", "--strict=false", "--node", NODE, "harness-run/failure.jsonl")
         return said
 
     def raft(self, name: str, *traits: str) -> str:
