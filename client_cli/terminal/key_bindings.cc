@@ -55,7 +55,7 @@ void BindKeys(EditLine* edit, const char* complete) {
   BindDefaults(edit, complete, /*is_vi=*/false);
   std::ifstream file(EditrcPath());
   for (std::string line; std::getline(file, line);) {
-    const std::unique_ptr<Tokenizer, decltype(tok_end)> tokenizer(tok_init(" \t\r"), tok_end);
+    const std::unique_ptr<Tokenizer, decltype(&tok_end)> tokenizer(tok_init(" \t\r"), tok_end);
     int count = 0;
     const char** words = nullptr;
     if (!tokenizer || tok_str(tokenizer.get(), line.c_str(), &count, &words) != 0) continue;
