@@ -282,7 +282,7 @@ class Reader {
       faults_.NoteExit(node, Now());
     }
     if (std::ranges::count(cluster::FaultDirectives(), name) == 0) return absl::OkStatus();
-    cluster::Fields fields(json);
+    json::ObjectReader fields(json);
     const absl::StatusOr<cluster::Fault> fault = cluster::ParseFault(name, fields);
     if (!fault.ok()) return Wrong(MessageOf(fault.status()));
     const std::string* const node = cluster::NodeOf(*fault);
