@@ -9,8 +9,8 @@ import sys
 
 SHARE = pathlib.Path("/usr/share")
 # Patterns for Debian's packages.
-IN_PROGRAMS = ["libabsl-dev", "libboost1.*-dev", "libbsd-dev", "libcli11-dev", "libedit-dev", "libjemalloc-dev", "libstdc++6",
-               "libtinfo6", "libtomlplusplus-dev", "libxxhash-dev", "libzstd-dev", "nlohmann-json3-dev"]
+IN_PROGRAMS = ["libabsl-dev", "libboost1.*-dev", "libbsd-dev", "libcli11-dev", "libedit-dev", "libjemalloc-dev", "libmd-dev",
+               "libstdc++6", "libtinfo6", "libtomlplusplus-dev", "libxxhash-dev", "libzstd-dev", "nlohmann-json3-dev"]
 IN_IMAGE = [*IN_PROGRAMS, "libc6", "libssl3*", "zlib1g"]
 
 

@@ -28,7 +28,7 @@ download_arm64_libraries() (
   private=(-o APT::Architecture=arm64 -o APT::Architectures=arm64 -o Acquire::Languages=none
     -o "Dir::State::Lists=$new/lists" -o "Dir::State::status=$new/status" -o "Dir::Cache=$new")
   apt-get "${private[@]}" update
-  apt-get "${private[@]}" download lib{absl,bsd,edit,jemalloc,ncurses,ssl,xxhash,zstd}-dev \
+  apt-get "${private[@]}" download lib{absl,bsd,edit,jemalloc,md,ncurses,ssl,xxhash,zstd}-dev \
     libc6 '?name(^libssl3)?version(.)' libzstd1 zlib1g
   for package in *.deb; do dpkg-deb --fsys-tarfile "$package" | tar -x --keep-directory-symlink -C root; done
 
