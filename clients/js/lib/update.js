@@ -2,7 +2,7 @@
 // Implements `Client.update`: reads, changes and conditionally writes a key, and retries after a conflict.
 
 const { setTimeout: sleep } = require("node:timers/promises");
-const { ConditionFailed, NoEffect } = require("./errors.js");
+const { ConditionFailed, MayHaveHappened, NoEffect } = require("./errors.js");
 const { stringifyTxn } = require("./json.js");
 
 const MAX_BACKOFF_MS = 200;
@@ -11,19 +11,22 @@ const MAX_TTL_MS = 3650 * 86_400_000;
 /** @typedef {(body: string) => Promise<unknown>} Txn */
 
 /**
- * Replaces the entry's value, and leaves its expiry where it is. Returns false if the cluster refuses that operation,
- * which needs cluster level 5, and a value that fits into a transaction.
+ * Replaces the entry's value, and leaves its expiry where it is. That operation needs cluster level 5, and a value that
+ * fits into a transaction. If the cluster refuses it, calls `fallBack`.
  * @param {Txn} txn @param {import("../index.js").Entry} entry @param {unknown} value
+ * @param {() => Promise<unknown>} fallBack a write with the same condition
  */
-async function replaceKeepingTtl(txn, { key, modIndex }, value) {
+async function replaceKeepingTtl(txn, { key, modIndex }, value, fallBack) {
   try {
     await txn(stringifyTxn([["if_index", key, modIndex], ["w_keep_ttl", key, value]]));
-    return true;
   } catch (error) {
-    if (!(error instanceof NoEffect)) throw error;
+    if (!(error instanceof NoEffect || error instanceof MayHaveHappened)) throw error;
     const { reason = "", problem: { status } } = error;
-    if (["level_too_low", "too_large"].includes(reason) || [400, 413].includes(status)) return false;
-    throw error;
+    if (!["level_too_low", "too_large"].includes(reason) && ![400, 413].includes(status)) throw error;
+    await fallBack().catch((later) => {
+      // An earlier try, at another node, may have changed the key.
+      throw error instanceof MayHaveHappened && later instanceof NoEffect ? error : later;
+    });
   }
 }
 
@@ -39,13 +42,18 @@ async function update(db, txn, key, change, { ttlMs, session, signal }) {
     const value = await change(entry?.value);
     if (value === undefined) throw new TypeError("the function of update() must return the new value");
     signal?.throwIfAborted();
-    try {
-      const keepsTtl = ttlMs === undefined && entry?.ttlMs !== undefined;
-      if (keepsTtl && entry.version && (await replaceKeepingTtl(txn, entry, value))) return value;
+    const put = () => {
       // A write clears the key's TTL, so set the remaining TTL again, which extends it a little.
       const remainingMs = entry?.ttlMs === undefined ? undefined :
         Math.min(Math.max(Math.ceil(entry.ttlMs - (performance.now() - readAt)), 1), MAX_TTL_MS);
-      await db.compareAndSet(key, entry, value, { session, ttlMs: ttlMs === null ? undefined : ttlMs ?? remainingMs });
+      return db.compareAndSet(key, entry, value, { session, ttlMs: ttlMs === null ? undefined : ttlMs ?? remainingMs });
+    };
+    try {
+      if (ttlMs === undefined && entry?.ttlMs !== undefined && entry.version) {
+        await replaceKeepingTtl(txn, entry, value, put);
+      } else {
+        await put();
+      }
       return value;
     } catch (error) {
       if (!(error instanceof ConditionFailed)) throw error;

@@ -141,6 +141,16 @@ test("below level 5, update writes the rest of the lifetime", async (t) => {
   }
 });
 
+test("below level 5, update survives a lost reply, and is not repeated", async (t) => {
+  const { db, through, proxy, key } = await fixture(t);
+  await through.put(key, 1, { ttlMs: HOUR });
+  proxy.script("POST", CUT, problem(503, 11, "level_too_low"));
+  assert.equal(await through.update(key, (count) => count + 1), 2);
+  proxy.script("POST", then(CUT), problem(400, 12)); // the second node is behind the first
+  await assert.rejects(through.update(key, (count) => count + 1), MayHaveHappened);
+  assert.equal(await db.get(key), 3);
+});
+
 test("update writes nothing if its function fails, and never repeats a write in doubt", async (t) => {
   const { db, through, proxy, key } = await fixture(t);
   const stop = new AbortController();

@@ -181,6 +181,14 @@ class Atomic(Case):
                 self.through.update(self.key, lambda _, clock=clock: clock.configure_mock(return_value=HOUR) or 2)
             self.assertEqual((self.db.get(self.key), self.hours(self.key)), (2, 2))
 
+    def test_below_level_5_update_survives_a_lost_reply_and_is_not_repeated(self):
+        self.through.put(self.key, 1, ttl=HOUR)
+        self.faults.script("POST", CUT, problem(503, 11, "level_too_low"))
+        self.assertEqual(self.through.update(self.key, lambda count: count + 1), 2)
+        self.faults.script("POST", then(CUT), problem(400, 12))  # the second node is behind the first
+        self.assertRaises(tidemark.MayHaveHappened, self.through.update, self.key, lambda count: count + 1)
+        self.assertEqual((self.db.get(self.key), self.hours(self.key)), (3, 1))
+
     def test_update_shows_its_function_no_old_value_and_writes_nothing_if_that_raises(self):
         self.db.put(self.key, 1)
         self.hold_n3()

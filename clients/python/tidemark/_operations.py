@@ -348,12 +348,18 @@ class Operations:
         body = encode({"txn": [("if_index", entry.key, entry.mod_index), ("w_keep_ttl", entry.key, value)]})
         try:
             yield from self.write(Request("POST", "/v1/txn", body, writes=True, has_fallback=True), session)
-        except NoEffect as error:
+        except (NoEffect, MayHaveHappened) as error:
             # The operation needs cluster level 5, and a value that fits into a transaction. Otherwise write the
             # remaining TTL again, which extends it a little.
             if error.reason not in ("level_too_low", "too_large") and error.status not in (400, 413):
                 raise
-            yield from self.put(entry.key, value, max(expires_at - time.monotonic(), 0.001), version, False, session)
+            ttl = max(expires_at - time.monotonic(), 0.001)
+            try:
+                yield from self.put(entry.key, value, ttl, version, False, session)
+            except NoEffect:
+                if isinstance(error, MayHaveHappened):  # an earlier try, at another node, may have changed the key
+                    raise error from None
+                raise
 
     def delete_prefix(self, prefix: str, session: Session) -> Steps[int]:
         if not text(prefix, "prefix"):
