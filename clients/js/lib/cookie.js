@@ -23,6 +23,8 @@ const UNKNOWN_INDEX = 10n ** 16n; // above every log index
 // writes whose requests had the same cookies, "_pending" stands in. Requests without cookies may be of many users.
 const [MAX_BURST, MAX_BURST_WITHOUT_COOKIES, BURST_MS, MAX_BURSTS] = [16, 64, 10_000, 1024];
 const MAX_REMOVED_MARKERS = 16; // keeps a response's headers within a proxy's buffer
+// Removes a cookie even if Max-Age=0 gets lost, as in Next.js when a route handler sets a cookie of its own.
+const EXPIRED = "Expires=Thu, 01 Jan 1970 00:00:00 GMT; ";
 const MAX_VERIFIED = 1024;
 // The default names of the login cookies of common frameworks and libraries.
 const LOGIN_COOKIES = [
@@ -42,7 +44,7 @@ const indexOf = (session) => session._held().at(-1)?.index ?? 0;
 
 /** Returns the value for Set-Cookie. @param {ReturnType<Cookie["cookiesOf"]>[number]} fields */
 const lineOf = ({ name, value, maxAge, sameSite, domain, secure }) =>
-  `${name}=${value}; Path=/; Max-Age=${maxAge}; HttpOnly; SameSite=${sameSite}` +
+  `${name}=${value}; Path=/; Max-Age=${maxAge}; ${maxAge ? "" : EXPIRED}HttpOnly; SameSite=${sameSite}` +
   (domain ? `; Domain=${domain}` : "") + (secure ? "; Secure" : "");
 
 class Cookie {

@@ -35,6 +35,13 @@ test("an immutable response, a thrown one and an error get the cookie", async (t
   assert.equal(log.mock.callCount(), 1);
 });
 
+test("a marker is removed by a date too, because Next.js drops Max-Age=0", async (t) => {
+  const { db, key } = await fixture(t);
+  const response = await visit(() => db.put(key, 1).then(() => new Response()), { cookie: "tidemark_w1=1" });
+  const dated = response.headers.getSetCookie().filter((line) => line.includes("Expires="));
+  assert.match(dated.join("\n"), /^tidemark_w1=;.*; Expires=Thu, 01 Jan 1970 00:00:00 GMT;.*$/);
+});
+
 test("a visitor with a login cookie is not new", async () => {
   const tokenOf = async (cookie, loginCookies) =>
     (await visit(() => new Response(currentSession().token), { cookie }, { assumeNew: true, loginCookies })).text();
