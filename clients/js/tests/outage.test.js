@@ -4,7 +4,7 @@
 const assert = require("node:assert/strict");
 const { test } = require("node:test");
 const { Session } = require("../index.js");
-const { HOUR, Queue, all, bare, control, fixture, isPoll, monotonicClock, never, nodes, problem } =
+const { HOUR, Queue, all, bare, control, fixture, isPoll, never, nodes, problem } =
   require("./support.js");
 
 /**
