@@ -25,6 +25,12 @@ const UNREADY_AFTER_MS = 3000; // a voter waits two seconds for a leader before 
 const [TRUST_ANSWER_MS, SUSPECT_MS] = [10_000, 10_000];
 const [REMEMBER_DENIAL_MS, SKIP_SILENT_MS] = [30_000, 5000];
 
+/**
+ * Whether the endpoint has answered a probe of the latest round, be it ready or not.
+ * @param {Evidence} one @param {number} now
+ */
+const answers = (one, now) => now < one.answeredAt + PROBE_EVERY_MS + UNREADY_AFTER_MS;
+
 class Router {
   home = 0;
   /** @type {Reason} */
@@ -271,6 +277,8 @@ class Router {
       // The client has failed back to this endpoint, and now probes only the endpoints listed before it. Mark this
       // endpoint and those listed after it as ready, because no probe will clear their earlier failures.
       for (const later of this.#all.values()) if (later.rank >= one.rank) later.older = later.newer = 0;
+    } else if (answer.health === "unready" && this.#isHomeAGuess(now) && !this.foreign(at)) {
+      this.#move(one, "failed", now);
     }
     return this.#plan.probed(one, answer, this.#home, (other) => this.#isUsable(other, now), now).map(({ at }) => at);
   }
@@ -321,7 +329,7 @@ class Router {
   hung(at, began, now) {
     const one = this.#all.get(at);
     if (!one || (at === this.home && began < this.#movedAt)) return;
-    const answering = this.#own().filter(({ answeredAt }) => now < answeredAt + PROBE_EVERY_MS + UNREADY_AFTER_MS);
+    const answering = this.#own().filter((other) => answers(other, now));
     const ready = answering.filter((other) => other !== one && other.isUsable(now));
     // No node can serve these calls, but this one may serve others, such as reads with stale-if-error.
     if ((answering.includes(one) || one.servedAt > began) && !ready.length) return;
@@ -524,6 +532,15 @@ class Router {
   /** @param {Evidence} one @param {number} now */
   #isProbed(one, now) {
     return this.#probesAll || now < this.#suspectsUntil || one.rank < this.#home.rank;
+  }
+
+  /**
+   * Whether aborted calls have moved the client to an endpoint that has shown no sign of life since.
+   * @param {number} now
+   */
+  #isHomeAGuess(now) {
+    const isMoved = now < this.#suspectsUntil && this.reason === "failed";
+    return isMoved && this.#home.servedAt < this.#movedAt && !answers(this.#home, now);
   }
 
   /** @param {Evidence[]} among */
