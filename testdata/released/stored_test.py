@@ -7,7 +7,17 @@ import unittest
 
 import offered
 from nodes import Piped, Served, wait_for
-from samples import CLIENT, HARNESS, HERE, NEWEST_LEVEL, NODE, RELEASES, THREE, InFolder, since
+from samples import (
+    CLIENT,
+    HARNESS,
+    HERE,
+    NEWEST_LEVEL,
+    NODE,
+    RELEASES,
+    THREE,
+    InFolder,
+    since,
+)
 
 
 def expect_items(test, cluster, name, known, fields=("key", "value", "mod_index", "mod_stamp")):
