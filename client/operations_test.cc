@@ -103,15 +103,16 @@ TEST_F(OperationsTest, APrefixIsDeletedAlthoughItsValuesExceedAnAnswer) {
   EXPECT_EQ(Succeeded(session_.Count({})).count, 1U);
 }
 
-TEST_F(OperationsTest, AKeyThatUpdateKeepsChangingExpires) {
-  Succeeded(session_.Call(Write{.key = "k", .value = 0, .ttl = milliseconds(300)}));
-  const auto increment = [](const std::optional<Json>& old) -> std::optional<Json> {
-    return old ? std::optional(Json(old->AsInteger().value() + 1)) : std::nullopt;
-  };
-  // The limit is far more than fit into the TTL, because each update needs a commit.
-  int updates = 0;
-  while (updates < 20'000 && Succeeded(session_.Update("k", increment)).value) ++updates;
-  EXPECT_FALSE(Look("k").value);
+TEST_F(OperationsTest, UpdateLeavesAKeysExpiryWhereItWas) {
+  constexpr int kTtlMs = 3'600'000;
+  Succeeded(session_.Call(Txn{
+      {{"w", "k", 0}, {"set_ttl", "k", kTtlMs}, {"w", "twin", 0}, {"set_ttl", "twin", kTtlMs}}}));
+  // Go on until the cluster's clock has advanced several times.
+  while (Look("twin").meta->ttl > milliseconds(kTtlMs - 1'500))
+    Succeeded(session_.Update("k", [](const auto& old) { return old; }));
+  const auto items = Succeeded(session_.Call(Scan{.meta = true})).items;
+  ASSERT_EQ(items.size(), 2U);
+  EXPECT_EQ(items[0].meta->ttl, items[1].meta->ttl);
 }
 
 TEST_F(OperationsTest, UpdateWithATtlReplacesTheOldOne) {
