@@ -10,6 +10,7 @@ cc_library(
         "__isoc23_strtoll",
         "__isoc23_strtoul",
         "__isoc23_strtoull",
+        "__isoc23_wcstol",
         "_dl_find_object",
         "arc4random",
     ]],

@@ -1,5 +1,5 @@
-// Replaces the functions that glibc 2.34 (RHEL 9) lacks, and that the C++ runtime and the headers
-// of a newer system call. The linker's option --wrap=NAME sends each call of NAME to __wrap_NAME.
+// Replaces the functions that glibc 2.34 (RHEL 9) lacks, and that the archives and the headers of a
+// newer system call. The linker's option --wrap=NAME sends each call of NAME to __wrap_NAME.
 #include <dlfcn.h>
 #include <link.h>
 #include <unistd.h>
@@ -20,15 +20,16 @@ extern "C" uint32_t __wrap_arc4random() {
 }
 
 // Since glibc 2.38, the headers rename these functions. The new ones also accept the prefix 0b.
-#define BEFORE_C23(Integer, name)                                                     \
-  extern "C" Integer Original_##name(const char*, char**, int) asm(#name);            \
-  extern "C" Integer __wrap___isoc23_##name(const char* text, char** end, int base) { \
+#define BEFORE_C23(Integer, name, Char)                                               \
+  extern "C" Integer Original_##name(const Char*, Char**, int) asm(#name);            \
+  extern "C" Integer __wrap___isoc23_##name(const Char* text, Char** end, int base) { \
     return Original_##name(text, end, base);                                          \
   }
-BEFORE_C23(long, strtol)
-BEFORE_C23(long long, strtoll)
-BEFORE_C23(unsigned long, strtoul)
-BEFORE_C23(unsigned long long, strtoull)
+BEFORE_C23(long, strtol, char)
+BEFORE_C23(long long, strtoll, char)
+BEFORE_C23(unsigned long, strtoul, char)
+BEFORE_C23(unsigned long long, strtoull, char)
+BEFORE_C23(long, wcstol, wchar_t)
 #undef BEFORE_C23
 
 #ifdef DLFO_EH_SEGMENT_TYPE  // since glibc 2.35

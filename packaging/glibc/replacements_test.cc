@@ -8,6 +8,7 @@
 // Older headers do not declare these.
 extern "C" uint32_t Arc4Random() asm("arc4random");
 extern "C" unsigned long long C23Strtoull(const char*, char**, int) asm("__isoc23_strtoull");
+extern "C" long C23Wcstol(const wchar_t*, wchar_t**, int) asm("__isoc23_wcstol");
 
 namespace {
 
@@ -29,6 +30,12 @@ TEST(Replacements, ParsesLargestInteger) {
   char* end = nullptr;
   EXPECT_EQ(C23Strtoull("18446744073709551615 kB", &end, 10), UINT64_MAX);
   EXPECT_STREQ(end, " kB");
+}
+
+TEST(Replacements, ParsesWideText) {
+  wchar_t* end = nullptr;
+  EXPECT_EQ(C23Wcstol(L"-12 lines", &end, 10), -12);
+  EXPECT_STREQ(end, L" lines");
 }
 
 }  // namespace
