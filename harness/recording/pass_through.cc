@@ -1,5 +1,6 @@
 #include "harness/recording/pass_through.h"
 
+#include <poll.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -27,7 +28,11 @@ void Copy(int from, int to, LineFile::Direction direction, LineFile* file) {
   LineSplitter lines(kMaxLine);
   while (true) {
     const ssize_t got = read(from, buffer.data(), buffer.size());
-    if (got < 0 && errno == EINTR) continue;
+    if (got < 0 && (errno == EINTR || errno == EAGAIN)) {  // stdin may be non-blocking
+      pollfd input = {from, POLLIN, 0};
+      poll(&input, 1, -1);
+      continue;
+    }
     if (got <= 0) break;
     // Record before forwarding, so that a message's send time precedes its arrival at another node.
     const std::string_view bytes(buffer.data(), static_cast<size_t>(got));

@@ -296,6 +296,19 @@ class OtherNodes(InFolder):
         self.assertEqual(faults(lines), [])
         self.assertIn({"note": "test 2 of 2 begins"}, lines)
 
+    def test_record_waits_for_non_blocking_pipes(self) -> None:
+        (stdin, to_node), (from_node, stdout) = os.pipe(), os.pipe()
+        os.set_blocking(stdin, False)
+        os.set_blocking(stdout, False)
+        pads = 'while read -r width; do printf "%${width}s\\n" x; done'
+        with (subprocess.Popen([HARNESS, "record", "--out", "lines.jsonl", "--", "sh", "-c", pads], stdin=stdin, stdout=stdout),
+              open(to_node, "wb", buffering=0) as requests, open(from_node, "rb") as replies):
+            os.close(stdin)
+            os.close(stdout)
+            for width in 1, 2, 200_000, 3:
+                requests.write(b"%d\n" % width)
+                self.assertEqual(len(replies.readline()), width + 1)
+
     def record_forwarding(self) -> None:
         """Every two seconds n1 passes a request on to n2."""
         one: list[Line] = [{"note": "/bin/node --fast"}, init("n1", 1000, 0)]
