@@ -23,7 +23,6 @@ constexpr std::string_view kReportsAnswer = "=replicas";
 // monitoring messages that are too long or too frequent.
 constexpr size_t kMaxReportsNote = size_t{64} << 10;
 constexpr Duration kBetweenRounds = Duration::Millis(500);
-// Allows two round trips of up to a second each.
 constexpr Duration kRoundTimeout = Duration::Millis(2'500);
 
 // Encodes `reports` as one message of limited size. Reports that do not fit are merged into totals.
@@ -79,8 +78,8 @@ void ReplicaCollector::Collect(OnReports done) {
   begun_at_ = now;
   collected_ = std::make_shared<CollectedReports>(CollectedReports{.reports = node_.own_reports()});
   for (const NodeId& member : node_.other_members()) {
-    pending_[member] = Awaits::kMetrics;
-    node_.send_note(member, "");
+    pending_.insert(member);
+    node_.send_note(member, std::string(kReportsQuestion));
   }
   if (pending_.empty()) return FinishRound();
   node_.run_after(kRoundTimeout, [this, now] {
@@ -93,24 +92,15 @@ bool ReplicaCollector::HandleNote(const NodeId& peer, std::string_view note) {
     node_.send_note(peer, EncodeReports(node_.own_reports()));
     return true;
   }
-  const bool has_reports = note.starts_with(kReportsAnswer);
-  const auto asked = pending_.find(peer);
-  if (note.empty() || asked == pending_.end()) return has_reports;
-  if (!has_reports && note.ends_with(kOffersReports)) {
-    if (std::exchange(asked->second, Awaits::kReports) == Awaits::kMetrics)
-      node_.send_note(peer, std::string(kReportsQuestion));
-    return false;
-  }
-  if (!has_reports || !DecodeReports(note, &collected_->reports))
-    collected_->unanswered.push_back(peer);
-  pending_.erase(asked);
+  if (!note.starts_with(kReportsAnswer)) return false;
+  if (pending_.erase(peer) == 0) return true;
+  if (!DecodeReports(note, &collected_->reports)) collected_->unanswered.push_back(peer);
   if (pending_.empty()) FinishRound();
-  return has_reports;
+  return true;
 }
 
 void ReplicaCollector::FinishRound() {
-  for (const auto& [member, awaits] : std::exchange(pending_, {}))
-    collected_->unanswered.push_back(member);
+  for (const NodeId& member : std::exchange(pending_, {})) collected_->unanswered.push_back(member);
   for (const OnReports& done : std::exchange(waiting_, {})) done(collected_);
 }
 

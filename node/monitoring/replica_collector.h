@@ -3,10 +3,9 @@
 #ifndef TIDEMARK_NODE_MONITORING_REPLICA_COLLECTOR_H_
 #define TIDEMARK_NODE_MONITORING_REPLICA_COLLECTOR_H_
 
-#include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -22,8 +21,8 @@ struct CollectedReports {
 };
 using OnReports = std::function<void(const std::shared_ptr<const CollectedReports>&)>;
 
-// A node appends this marker to its metrics if it can report on read replicas. Nodes without it are
-// not asked for reports.
+// A node appends this marker to its metrics, because a node of release 0.15 asks for reports only
+// if it sees the marker.
 inline constexpr std::string_view kOffersReports = "# replicas\n";
 
 // Collects the members' reports on read replicas. Use it only from the server's step loop.
@@ -45,14 +44,12 @@ class ReplicaCollector {
   bool HandleNote(const NodeId& peer, std::string_view note);
 
  private:
-  enum class Awaits : uint8_t { kMetrics, kReports };
-
   void FinishRound();
 
   const Node node_;
   std::shared_ptr<CollectedReports> collected_;  // immutable once its round has finished
   Time begun_at_;                                // start of the latest round
-  std::map<NodeId, Awaits> pending_;
+  std::set<NodeId> pending_;
   std::vector<OnReports> waiting_;  // empty if no round is running
 };
 
