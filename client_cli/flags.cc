@@ -183,8 +183,8 @@ void DescribeSession(CLI::App* app, Flags* flags) {
   app->add_option_function<std::string>(
          "--stale-if-error-ms",
          [flags](const std::string& text) { flags->stale_if_error = MaxAgeIn(text); },
-         "While the cluster has no majority, reads with --max-staleness accept data up to this "
-         "age, with a warning on stderr")
+         "While the cluster has no majority, reads with --max-staleness or without a session token "
+         "accept data up to this age, with a warning on stderr")
       ->type_name("N|any");
   app->add_option("--session", flags->session,
                   "Continue the session with this token: read what it has seen, or something newer")
