@@ -141,7 +141,10 @@ absl::Status SessionFile::Load(client::SessionState* session) {
     session->Reset();
     known_.reset();
   }
-  if (*there) session->Merge(**there, known_);
+  if (*there) {
+    session->Merge(**there, known_);
+    session->SetCaughtUp();  // it continues from a token, as with --session
+  }
   known_ = *there;
   return absl::OkStatus();
 }

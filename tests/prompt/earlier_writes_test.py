@@ -97,6 +97,7 @@ class EarlierWrites(unittest.TestCase):
         self.assertIn("--last-write-index 0", said)
         for option in ["--last-write-index", "0"], ["--max-staleness", "1h"], ["--stale-if-error-ms", "any"]:
             self.assertEqual(run(*self.command(replica, "get", "a/x", *option)).stdout, '"old"\n')
+        run(*self.command(replica, "--session-file", str(self.stack.dir / "new"), "get", "a/x", timeout_ms=300), status=1)
         self.assertIn("--session is empty", run(*self.command(replica, "--session", "", "get", "a/x"), status=2).stderr)
 
     def test_at_a_follower_that_lags(self):
@@ -127,7 +128,9 @@ class EarlierWrites(unittest.TestCase):
         token = self.write("a/x", "old")
         self.await_copy(self.follower)
         wait_for(lambda: self.follower.ask(type="status")["applied_index"] >= int(token.split(":")[1]))
-        for session in [], ["--session", token]:
+        file = self.stack.dir / "session"
+        file.write_text(f"{token}\n")
+        for session in [], ["--session", token], ["--session-file", str(file)]:
             if session:
                 self.cut()
             done = run(*self.command(self.follower, "--trace", *session, "get", "a/x"))
