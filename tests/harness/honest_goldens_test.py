@@ -124,6 +124,9 @@ class Replays(GoldenCase):
         while self.reads: self.reply(self.reads.pop()[1], type="error", code=11)""")
         self.assertIn("could not be read back", self.replay(1, [THREE, CHECK, WRITE, READ], refuses))
 
+    def test_the_write_is_read_back_if_only_a_read_before_it_was_served(self):
+        self.replay(0, [THREE, CHECK, READ, WRITE, {"pause": "n2"}, READ], "--fail-on-warning")
+
     def test_entries_that_are_sent_after_the_read_reach_a_waiting_follower(self):
         self.harness(0, "new", "t", "--template", "exchanges")
         for tick in range(2):

@@ -14,21 +14,33 @@
 namespace tidemark::transcript {
 namespace {
 
+bool IsServedRead(const workload::Call& call) {
+  return call.served && call.function != check::Function::kWrite;
+}
+
+// Returns whether `calls` have a read that must see an earlier write. Only the reads that were
+// `served` count, or only the others.
+bool HasReadOfWrite(const std::deque<workload::Call>& calls, workload::Workload checked,
+                    bool served) {
+  std::set<std::string> written;
+  for (const workload::Call& call : calls) {
+    const bool follows_write = checked != workload::Workload::kRyw || call.index_from ||
+                               call.request.Find("session") != nullptr;
+    if (call.served == served && call.function != check::Function::kWrite && follows_write &&
+        written.contains(call.key().Canonical()))
+      return true;
+    if (!call.IsRead()) written.insert(call.key().Canonical());
+  }
+  return false;
+}
+
 // If the history checker could not have detected a stale read in `result`, returns why, and how to
 // fix that. Otherwise returns "".
 std::string WhyNothingWasJudged(const workload::Result& result, bool has_expected_lines) {
-  std::set<std::string> written;
-  bool served = false;
-  for (const workload::Call& call : result.calls) {
-    if (call.served && call.function != check::Function::kWrite) {
-      served = true;
-      const bool follows_write = result.workload != workload::Workload::kRyw || call.index_from ||
-                                 call.request.Find("session") != nullptr;
-      if (has_expected_lines || (follows_write && written.contains(call.key().Canonical())))
-        return "";
-    }
-    if (!call.IsRead()) written.insert(call.key().Canonical());
-  }
+  const bool served = std::ranges::any_of(result.calls, IsServedRead);
+  if ((served && has_expected_lines) ||
+      HasReadOfWrite(result.calls, result.workload, /*served=*/true))
+    return "";
   if (!served) {
     return "no read was served, so the checker had no read to judge. Add a read at a node that can "
            "serve it";
@@ -152,19 +164,21 @@ void CheckedSteps::ReadBackIfNoReadWasServed() {
   const Script& script = play_.script();
   if (!script.check || skips_ || !HasCheckedRead(script) || HasReadBack(script)) return;
   const std::deque<workload::Call>& calls = checker().trial().clients().calls();
-  const auto is_served_read = [](const workload::Call& call) {
-    return call.served && call.function != check::Function::kWrite;
-  };
-  // If nothing at all was served, Finish reports that.
-  if (std::ranges::any_of(calls, is_served_read) || !checker().CheckServed().ok()) return;
+  // A read that was served proves nothing if it came before the write, for example.
+  const bool refused_all_that_count = !script.expects &&
+                                      HasReadOfWrite(calls, *script.check, /*served=*/false) &&
+                                      !HasReadOfWrite(calls, *script.check, /*served=*/true);
+  if (std::ranges::any_of(calls, IsServedRead) && !refused_all_that_count) return;
+  if (!checker().CheckServed().ok()) return;  // nothing at all was served, which Finish reports
   NoteSilence(calls);
   play_.EndProhibitions();
   play_.set_line(script.lines.size() - 1);
   EndFaults();
   const absl::Status status = checker().ReadBack({});
-  Require(absl::Status(
-      status.code(),
-      Concat("no read was served, and the writes could not be read back: ", MessageOf(status))));
+  Require(
+      absl::Status(status.code(),
+                   Concat("no read of a write was served, and the writes could not be read back: ",
+                          MessageOf(status))));
 }
 
 // A request without a reply satisfies a `never` that forbids this reply.
