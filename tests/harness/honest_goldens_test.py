@@ -107,6 +107,11 @@ class Replays(GoldenCase):
         for flags in [], ["--update"]:
             self.assertIn("t.jsonl:8: ", self.replay(1, [*lines, *silence], "--strict=false", *flags))
 
+    def test_a_skipped_step_that_takes_all_reads_along_names_read_back(self):
+        lines = [THREE, CHECK, WRITE, {"hold": True}, {"roles": ["$M"], "among": ["n2", "n3"]}, READ]
+        self.assertIn('Add {"read_back": true}', self.replay(1, lines, "--strict=false"))
+        self.replay(0, [*lines, {"read_back": True}], "--strict=false")
+
     def test_the_real_clock_gives_a_step_a_second_try(self):
         node = self.node(VARIANT % """def write(self, request):
         with open(sys.argv[1], "a") as runs:

@@ -228,10 +228,15 @@ void CheckedSteps::Warn() {
   // about the reads: a design without elections may serve nothing after a fault.
   const bool excused = !played.not_carried_out.empty() && HasReadBack(script);
   if (excused || !HasCheckedRead(script)) return;
-  const std::string why = WhyNothingWasJudged(*played.checked, script.expects);
-  if (!why.empty())
-    played.warnings.push_back(
-        {WarningKind::kLooseLine, std::ranges::find_if(script.lines, is_check)->number, why});
+  std::string why = WhyNothingWasJudged(*played.checked, script.expects);
+  if (why.empty()) return;
+  // A further read would be skipped as well.
+  if (skips_ && !HasReadBack(script)) {
+    why = R"(no read was served that could be stale, because lines were skipped. )"
+          R"(Add {"read_back": true} at the end, which is never skipped)";
+  }
+  played.warnings.push_back(
+      {WarningKind::kLooseLine, std::ranges::find_if(script.lines, is_check)->number, why});
 }
 
 Checker& CheckedSteps::checker() { return checker_ ? *checker_ : checker_.emplace(&play_); }
