@@ -54,7 +54,7 @@ class Report {
     if (options_.lists && HasTransactions()) Add("lists", CheckLists(history_));
     if (CanBeOrdered() && !Witnessed() && options_.search && !Violated()) Search();
     // Without a check of the order, nothing else would report this read.
-    if (stale_ && !options_.witness && !options_.search) violations_.push_back(*stale_);
+    if (stale_ && !HasWitness() && !options_.search) violations_.push_back(*stale_);
     return std::move(violations_);
   }
 
@@ -78,12 +78,15 @@ class Report {
     return false;
   }
 
-  // Runs CheckWitness, if it is enabled and updates have log indexes. Returns whether it reached a
-  // verdict, so that no search is needed.
+  // Returns whether CheckWitness is enabled, and updates have the log indexes that it needs.
+  bool HasWitness() const {
+    return options_.witness &&
+           Any(history_, [](const Operation& op) { return IsUpdate(op) && op.index != 0; });
+  }
+
+  // Runs CheckWitness if it can. Returns whether it reached a verdict, so that no search is needed.
   bool Witnessed() {
-    const bool applies =
-        Any(history_, [](const Operation& op) { return IsUpdate(op) && op.index != 0; });
-    if (!options_.witness || !applies) return false;
+    if (!HasWitness()) return false;
     std::vector<Violation> found = CheckWitness(history_);
     const bool known = std::none_of(found.begin(), found.end(),
                                     [](const Violation& v) { return v.check == "unknown"; });

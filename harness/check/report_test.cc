@@ -139,8 +139,11 @@ TEST(Report, TheValuesAloneReportAStaleLinearizableRead) {
   build.Write(1, "1", {0, 10});
   build.Write(1, "2", {20, 30});
   build.Read(1, "1", {40, 50});
-  EXPECT_THAT(Names(CheckHistory(build.Done(), {.witness = false, .search = false})),
-              ElementsAre("read-your-writes"));
+  // The witness cannot run either way, because no write has an index.
+  for (const bool witness : {false, true}) {
+    EXPECT_THAT(Names(CheckHistory(build.Done(), {.witness = witness, .search = false})),
+                ElementsAre("read-your-writes"));
+  }
 }
 
 TEST(Report, EveryCheckAgreesOnHonestHistories) {
