@@ -107,6 +107,11 @@ class Replays(GoldenCase):
         for flags in [], ["--update"]:
             self.assertIn("t.jsonl:8: ", self.replay(1, [*lines, *silence], "--strict=false", *flags))
 
+    def test_a_skipped_step_that_takes_all_reads_along_names_read_back(self):
+        lines = [THREE, CHECK, WRITE, {"hold": True}, {"roles": ["$M"], "among": ["n2", "n3"]}, READ]
+        self.assertIn('Add {"read_back": true}', self.replay(1, lines, "--strict=false"))
+        self.replay(0, [*lines, {"read_back": True}], "--strict=false")
+
     def test_the_real_clock_gives_a_step_a_second_try(self):
         node = self.node(VARIANT % """def write(self, request):
         with open(sys.argv[1], "a") as runs:
@@ -123,6 +128,9 @@ class Replays(GoldenCase):
         refuses = self.node(VARIANT % """def look_at_reads(self):
         while self.reads: self.reply(self.reads.pop()[1], type="error", code=11)""")
         self.assertIn("could not be read back", self.replay(1, [THREE, CHECK, WRITE, READ], refuses))
+
+    def test_the_write_is_read_back_if_only_a_read_before_it_was_served(self):
+        self.replay(0, [THREE, CHECK, READ, WRITE, {"pause": "n2"}, READ], "--fail-on-warning")
 
     def test_entries_that_are_sent_after_the_read_reach_a_waiting_follower(self):
         self.harness(0, "new", "t", "--template", "exchanges")
