@@ -60,9 +60,10 @@ class PemChecker {
     return IsBase64OfDer(line) ? "this Base64 has no BEGIN line" : "";
   }
 
-  // Returns what is wrong if the file ends here, or an empty string.
-  std::string_view End() const {
-    if (in_block_ || is_cut_) return "the file ends within a block";
+  // Returns what is wrong if the file ends here, or an empty string. A last line with a line end is
+  // not cut, even if it has only dashes, as in the output of `openssl s_client`.
+  std::string_view End(bool has_line_end) const {
+    if (in_block_ || (is_cut_ && !has_line_end)) return "the file ends within a block";
     return awaits_list_ ? "a revocation list is only described in text" : "";
   }
 
@@ -95,7 +96,8 @@ absl::StatusOr<std::string> PemOf(std::string_view bytes) {
     }
     ConcatTo(&pem, lines, "\n");
   }
-  if (!checker.End().empty()) return bad_line(checker.End());
+  const std::string_view at_end = checker.End(/*has_line_end=*/bytes.ends_with('\n'));
+  if (!at_end.empty()) return bad_line(at_end);
   return pem;
 }
 

@@ -164,6 +164,12 @@ TEST(Tls, ACaFileMayHaveTextBetweenItsBlocks) {
             "");
 }
 
+TEST(Tls, TheOutputOfOpensslsClientIsACaFile) {
+  EXPECT_EQ(ProblemOfCaFile(Concat("CONNECTED(00000003)\n---\nCertificate chain\n", PemText("root"),
+                                   "---\nVerify return code: 0 (ok)\n---\n")),
+            "");
+}
+
 TEST(Tls, AReloadReportsFilesThatAConnectionHasAlreadyRead) {
   const auto caller = Caller({"by-root"}, {"root"});
   Joined("caller-ca", {"root", "stranger"});
