@@ -15,7 +15,8 @@
 const POLL_MS = 1000;
 const STARTUP_POLLS = 4; // after this many polls, each member has answered or counts as silent
 const LISTED_MS = 120_000; // how long a silent replica stays in the list
-const TOKEN_ITEM = "tidemark access token";
+// A proxy may serve several clusters under different paths of one origin, and each must get only its own token.
+const TOKEN_ITEM = `tidemark access token for ${location.pathname}`;
 const WINDOW_S = 5;
 const POINTS = 61;
 

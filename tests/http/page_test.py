@@ -307,6 +307,7 @@ class Page(unittest.TestCase):
         field.send_keys(f" {cluster.token}\n")
         wait_for(lambda: self.texts(".role") == ["leader"])
         self.assertEqual(self.browser.execute_script("return [location.search, localStorage.length, document.cookie]"), ["", 0, ""])
+        self.assertEqual(self.browser.execute_script("return Object.keys(sessionStorage)"), ["tidemark access token for /"])
         self.browser.refresh()
         wait_for(lambda: self.texts(".role") == ["leader"])
         with open(cluster.dir / "tokens", "a", encoding="utf-8") as tokens:
