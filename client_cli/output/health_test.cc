@@ -56,6 +56,13 @@ TEST(Health, NoNodeMayStopWhileOneDoesNotCountOrTheMembersChange) {
   EXPECT_FALSE(JudgeHealth(changing).may_stop());
 }
 
+TEST(Health, ARemovedNodeIsNotSaidToBeJoining) {
+  std::vector<Probe> probes = ProbesOf(1);
+  probes[0].members.reset();
+  probes[0].status->unlisted = probes[0].removed = true;
+  EXPECT_EQ(JudgeHealth(probes).nodes.at(0).problem, "it was removed from the cluster");
+}
+
 TEST(Health, AFullDiskDegradesTheClusterAlthoughReadsAreServed) {
   std::vector<Probe> probes = ProbesOf(3);
   probes[2].status->disk_full = true;

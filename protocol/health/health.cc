@@ -64,6 +64,7 @@ std::string ProblemOf(const Probe& probe, const Probe* informed) {
     return "there is no cluster yet: all nodes must run, and at the first start have --bootstrap "
            "and the same backup, or none. Their logs say what is missing";
   }
+  if (probe.removed) return "it was removed from the cluster";
   if (status.unlisted) return "the cluster does not count it: it has yet to join or to catch up";
   if (probe.problem.empty()) return "";
   return status.leader.empty() ? kKnowsNoLeader : probe.problem;
