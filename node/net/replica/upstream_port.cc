@@ -28,7 +28,7 @@ namespace {
 constexpr Liveness kUpstreamLiveness{.idle = Duration::Millis(10'000),
                                      .unacknowledged = Duration::Millis(10'000)};
 // The longest accepted reply line. It is generous because a page of the change feed may hold a
-// whole log entry, and releases up to 0.5 add spaces to its values.
+// whole log entry.
 constexpr size_t kMaxReplyBytes = 3 * kMaxLimits.answer;
 constexpr size_t kMaxUnsentUpstream = size_t{128} << 20;
 // The msg_id of `auth` requests. The replica numbers its own requests from 1.

@@ -50,8 +50,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, Versions> versions) {
   }
 }
 
-// Older releases must be able to read snapshots of feature level 1, so write any new field only
-// from level 2 on.
+// Stored snapshots of feature level 1 lack the later fields, so those exist only from level 2 on.
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, StateHead> head) {
   auto& [last_applied, cluster, limits, membership, terms, writers, outcomes, keys, hash, versions,
