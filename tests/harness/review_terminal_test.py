@@ -41,7 +41,7 @@ class Review(unittest.TestCase):
 
     def press(self, keys, split=False):
         """Presses each key when the keys are shown, with `split` one byte at a time. Returns what the terminal got."""
-        environment = {key: value for key, value in os.environ.items() if key != "NO_COLOR"}
+        environment = {key: value for key, value in os.environ.items() if key != "NO_COLOR"} | {"TERM": "xterm"}
         review = self.enterContext(Terminal([HARNESS, "review"], size=(24, 80), env=environment))
         shown = ""
         while "still pending" not in shown:

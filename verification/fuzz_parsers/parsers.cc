@@ -223,12 +223,12 @@ std::vector<std::string> ValidHellos() {
 // --- Files with tokens ---
 
 bool AcceptsTokens(std::string_view input) {
-  const auto tokens = net::Tokens::Parse(std::string(input), "tokens");
-  if (!tokens.ok()) return false;
-  for (const auto& [id, token] : *tokens) {
+  const net::Tokens::Contents tokens = net::Tokens::Parse(input, "tokens");
+  for (const auto& [id, token] : tokens.table) {
     TM_ASSERT(!id.empty() && id.find('.') == std::string::npos && token.hash.size() == 64);
+    TM_ASSERT(!tokens.Suspends(id));
   }
-  return !tokens->empty();
+  return tokens.problem.ok() && !tokens.table.empty();
 }
 
 std::vector<std::string> ValidTokens() {
