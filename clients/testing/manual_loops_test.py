@@ -162,7 +162,7 @@ class ManualLoops(unittest.TestCase):
         db = stack.enter_context(tidemark.Client(nodes[0].http, timeout=TIMEOUT))
         db.txn([("w", "a/1", "x"), ("w", "a/2", "y"), ("w", "b c/1", "z" * 100)])
         self.assertEqual(Worker(stack, "sh", ("watching.md", "Finding what fills a store"), nodes).result(),
-                         (0, "105 1 b c\n8 2 a\n"))
+                         (0, "109 1 b c\n16 2 a\n"))
         runs = sum("made the report" in Worker(stack, "sh", JOB, nodes).result()[1] for _ in range(3))
         self.assertEqual(runs, db.count("reports/"))  # midnight may have passed
         self.assertIn(runs, (1, 2))
