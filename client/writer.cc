@@ -4,19 +4,15 @@
 #include <iterator>
 
 #include "common/base/assert.h"
-#include "common/base/parse_number.h"
 #include "protocol/request_codec.h"
 #include "protocol/tag.h"
 
 namespace tidemark::client {
 namespace {
 
-constexpr size_t kHexDigits = 16;
 constexpr size_t kMaxKeys = 16;
 
 }  // namespace
-
-std::optional<uint64_t> ParseHex16(std::string_view text) { return ParseHex(text, kHexDigits); }
 
 void Writer::Open(uint64_t client, uint64_t key) {
   TM_ASSERT(client != 0);

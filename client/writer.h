@@ -8,14 +8,10 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <string_view>
 
 #include "client/client.h"
 
 namespace tidemark::client {
-
-// Parses exactly 16 lower-case hexadecimal digits, the wire format of write tags and client keys.
-std::optional<uint64_t> ParseHex16(std::string_view text);
 
 class Writer {
  public:

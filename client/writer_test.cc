@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "common/base/parse_number.h"
 #include "gtest/gtest.h"
 
 namespace tidemark::client {
@@ -72,9 +73,9 @@ TEST(Writer, KeepsTheKeyInUse) {
 }
 
 TEST(Hex16, IsExactlySixteenDigits) {
-  EXPECT_EQ(ParseHex16("fedcba9876543210"), 0xfedcba9876543210u);
+  EXPECT_EQ(ParseHex("fedcba9876543210", 16), 0xfedcba9876543210u);
   for (const char* bad : {"", "ab", "FEDCBA9876543210", "fedcba98765432100", "0xfedcba98765432"}) {
-    EXPECT_EQ(ParseHex16(bad), std::nullopt) << bad;
+    EXPECT_EQ(ParseHex(bad, 16), std::nullopt) << bad;
   }
 }
 

@@ -7,13 +7,13 @@
 #include "absl/status/status.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
-#include "client/writer.h"
 #include "client_cli/parse/arguments.h"
 #include "client_cli/parse/help.h"
 #include "client_cli/parse/key_commands.h"
 #include "client_cli/parse/pasted.h"
 #include "client_cli/parse/txn_commands.h"
 #include "common/base/concat.h"
+#include "common/base/parse_number.h"
 #include "common/base/status_text.h"
 #include "common/net/address.h"
 
@@ -221,7 +221,7 @@ absl::StatusOr<Command> ParseFate(Arguments& arguments) {
   fate.seq = arguments.Number("the seq", "a seq");
   if (!arguments.empty()) {
     const std::string tag = arguments.Text("the tag");
-    fate.tag = client::ParseHex16(tag);
+    fate.tag = ParseHex(tag, 16);
     if (!fate.tag)
       arguments.ReportError(Concat("a tag must have 16 hexadecimal digits, not ", tag));
   }
