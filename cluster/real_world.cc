@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <chrono>
 #include <optional>
-#include <utility>
 
 #include "cluster/envelope.h"
 #include "common/base/concat.h"
@@ -14,11 +13,6 @@
 namespace tidemark::cluster {
 namespace {
 
-Time SteadyNow() {
-  auto now = std::chrono::steady_clock::now().time_since_epoch();
-  return Time{std::chrono::duration_cast<std::chrono::microseconds>(now).count()};
-}
-
 // Converts a duration to a poll() timeout in milliseconds. Rounds up, so that the caller does not
 // spin during the last millisecond.
 int PollMs(Duration span) {
@@ -26,6 +20,11 @@ int PollMs(Duration span) {
 }
 
 }  // namespace
+
+Time SteadyNow() {
+  auto now = std::chrono::steady_clock::now().time_since_epoch();
+  return Time{std::chrono::duration_cast<std::chrono::microseconds>(now).count()};
+}
 
 RealWorld::RealWorld(WorldOptions options) : World(options, options.timeout), epoch_(SteadyNow()) {}
 

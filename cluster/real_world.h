@@ -12,6 +12,8 @@
 
 namespace tidemark::cluster {
 
+Time SteadyNow();
+
 // Nodes get only the configured arguments and, if set, --data-dir, so any Maelstrom node program
 // works. Messages are delivered only inside Step, Poll, Pass and Init, so call those often.
 class RealWorld final : public World {

@@ -1,18 +1,12 @@
 #include "client_cli/local/pace.h"
 
 #include <algorithm>
-#include <chrono>
 
 namespace tidemark::cli {
 namespace {
 
 // If the client stalls, virtual time catches up by at most this much.
 constexpr Duration kMaxBehind = Duration::Millis(1000);
-
-Time RealTime() {
-  const auto now = std::chrono::steady_clock::now().time_since_epoch();
-  return Time{std::chrono::duration_cast<std::chrono::microseconds>(now).count()};
-}
 
 }  // namespace
 
@@ -22,15 +16,17 @@ void RealPace::GoOn() {
 }
 
 VirtualPace::VirtualPace(cluster::VirtualWorld* world, SessionTranscript* transcript)
-    : world_(world), transcript_(transcript), ahead_(RealTime() - world->Now()) {
+    : world_(world), transcript_(transcript), ahead_(cluster::SteadyNow() - world->Now()) {
   world_->KillStrayNodes();
 }
 
-Time VirtualPace::Now() const { return std::min(RealTime() - ahead_, world_->Now() + kMaxBehind); }
+Time VirtualPace::Now() const {
+  return std::min(cluster::SteadyNow() - ahead_, world_->Now() + kMaxBehind);
+}
 
 void VirtualPace::GoOn() {
   const Time now = Now();
-  ahead_ = RealTime() - now;
+  ahead_ = cluster::SteadyNow() - now;
   const Duration span = std::max(Duration{0}, Time{now.us - now.us % 1000} - world_->Now());
   if (span == Duration{0} && world_->NextEvent() > world_->Now()) return;
   // Poll cannot fail here, because a node that stops following the virtual clock is killed instead.
