@@ -5,6 +5,7 @@
 #include <utility>
 #include <variant>
 
+#include "absl/strings/str_format.h"
 #include "client/reply.h"
 #include "client/routing/succession.h"
 #include "common/base/concat.h"
@@ -40,12 +41,6 @@ ProbeAnswer AnswerOf(const protocol::StatusOk& status) {
           .is_replica = status.role == protocol::Role::kReplica};
 }
 
-std::string HexOfCluster(ClusterId cluster) {
-  std::string text;
-  AppendHex(cluster.value(), 8, &text);
-  return text;
-}
-
 }  // namespace
 
 Routing::Routing(size_t endpoints, Client::Route route, uint64_t seed)
@@ -67,8 +62,8 @@ std::vector<std::string> Routing::TakeWarnings(const EndpointWords& words) {
     warnings.push_back(Concat(words.names.at(endpoint),
                               " is not used, because it belongs to the "
                               "cluster ",
-                              HexOfCluster(other), ", and this client uses the cluster ",
-                              HexOfCluster(router_.cluster())));
+                              absl::StrFormat("%08x, and this client uses the cluster %08x",
+                                              other.value(), router_.cluster().value())));
   }
   return warnings;
 }

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <thread>
 
+#include "absl/strings/str_join.h"
 #include "common/base/concat.h"
 #include "common/posix/descriptors.h"
 #include "common/text/line_splitter.h"
@@ -82,9 +83,7 @@ absl::Status StartCopying(const Pipe& in, const Pipe& out, LineFile* file) {
 }  // namespace
 
 absl::Status BecomeRecorded(const std::vector<std::string>& command, const std::string& path) {
-  std::string words;
-  for (const std::string& word : command) ConcatTo(&words, words.empty() ? "" : " ", word);
-  LineFile file(path, words);
+  LineFile file(path, absl::StrJoin(command, " "));
   if (absl::Status created = file.Create(); !created.ok()) return created;
   Pipe in, out;
   if (in.Open() != 0 || out.Open() != 0) return Failed("make a pipe");

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "absl/strings/ascii.h"
 #include "common/base/concat.h"
 
 namespace tidemark::report {
@@ -10,10 +11,7 @@ namespace {
 // Words of at least this length are stored once and referred to, because they are often repeated.
 constexpr size_t kLongWord = 8;
 
-bool IsDigit(char c) { return c >= '0' && c <= '9'; }
-bool IsInWord(char c) {
-  return IsDigit(c) || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_' || c == '-';
-}
+bool IsInWord(char c) { return absl::ascii_isalnum(c) || c == '_' || c == '-'; }
 
 }  // namespace
 
@@ -35,7 +33,7 @@ Texts::Parts Texts::Split(std::string_view text) {
       continue;
     }
     text.remove_prefix(word.size());
-    if (std::none_of(word.begin(), word.end(), IsDigit)) {
+    if (std::none_of(word.begin(), word.end(), absl::ascii_isdigit)) {
       shape.append(word);
       continue;
     }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -21,23 +22,16 @@ std::string StringText(std::string text) { return json::Json::String(std::move(t
 
 bool IsDigits(std::string_view text) { return text.find_first_not_of("0123456789") == text.npos; }
 
-template <typename Number, typename... Base>
-bool ReadAll(std::string_view text, Number* number, Base... base) {
-  const std::optional<Number> parsed = ParseNumber<Number>(text, base...);
-  if (parsed) *number = *parsed;
-  return parsed.has_value();
-}
-
 // Returns an exact decimal as its significant digits and an exponent, for example "15e-1M".
 std::string DecimalText(std::string_view number) {
   const size_t e = std::min(number.find_first_of("eE"), number.size());
   std::string digits(number.substr(0, e));
-  int written = 0;
-  if (e < number.size() &&
-      !ReadAll(number.substr(number.substr(e + 1, 1) == "+" ? e + 2 : e + 1), &written)) {
-    return Concat(number, "M");
+  std::optional<int> written = 0;
+  if (e < number.size()) {
+    written = ParseNumber<int>(number.substr(number.substr(e + 1, 1) == "+" ? e + 2 : e + 1));
   }
-  int64_t exponent = written;
+  if (!written) return Concat(number, "M");
+  int64_t exponent = *written;
   if (const size_t point = digits.find('.'); point != digits.npos) {
     exponent -= static_cast<int64_t>(digits.erase(point, 1).size() - point);
   }
@@ -52,10 +46,10 @@ std::string MagnitudeText(std::string_view number) {
   const std::string_view without_suffix = number.substr(0, number.size() - 1);
   if (number.ends_with('M')) return DecimalText(without_suffix);
   if (number.ends_with('N') && IsDigits(without_suffix)) return std::string(without_suffix);
-  double value = 0;
-  if (IsDigits(number) || !ReadAll(number, &value)) return std::string(number);
+  const std::optional<double> value = ParseNumber<double>(number);
+  if (IsDigits(number) || !value) return std::string(number);
   char shortest[32];
-  const std::string text(shortest, std::to_chars(shortest, shortest + sizeof shortest, value).ptr);
+  const std::string text(shortest, std::to_chars(shortest, shortest + sizeof shortest, *value).ptr);
   return IsDigits(text) ? text + ".0" : text;
 }
 
@@ -72,8 +66,10 @@ std::string CharacterText(std::string_view name) {
       {"newline", "\n"}, {"return", "\r"},   {"space", " "},
       {"tab", "\t"},     {"formfeed", "\f"}, {"backspace", "\b"}};
   for (const auto& [word, character] : kNamed) name = name == word ? character : name;
-  uint32_t code = 0;
-  if (name.size() != 5 || name[0] != 'u' || !ReadAll(name.substr(1), &code, 16)) {
+  const std::optional<uint32_t> escaped =
+      name.size() == 5 && name[0] == 'u' ? ParseNumber<uint32_t>(name.substr(1), 16) : std::nullopt;
+  uint32_t code = escaped.value_or(0);
+  if (!escaped) {
     std::string_view rest = name;
     if (!rest.empty()) code = TakeCharacter(&rest).code;
     if (!rest.empty() || code > 0xFFFF) return "\\" + StringText(std::string(name));

@@ -36,12 +36,6 @@ Edn::Kind KindOf(std::string_view atom) {
   return digit ? Edn::Kind::kNumber : Edn::Kind::kSymbol;
 }
 
-std::string Quoted(std::string_view text) {
-  std::string out;
-  json::AppendQuoted(text, &out);
-  return out;
-}
-
 std::string ListAsJson(const std::vector<Edn>& items) {
   std::string json = "[";
   for (const Edn& item : items) ConcatTo(&json, json.size() == 1 ? "" : ",", item.AsJson());
@@ -54,8 +48,8 @@ std::string MapAsJson(const std::vector<Edn>& items) {
   for (size_t i = 0; i + 1 < items.size(); i += 2) {
     // Quoting a key that has keys itself would double its backslashes at each level.
     const std::string key = items[i].AsJson();
-    members.emplace(key,
-                    Concat(items[i].items.empty() ? Quoted(key) : key, ":", items[i + 1].AsJson()));
+    members.emplace(key, Concat(items[i].items.empty() ? json::Json::String(key).Canonical() : key,
+                                ":", items[i + 1].AsJson()));
   }
   std::string json = "{";
   for (const auto& [key, member] : members) {
@@ -82,10 +76,10 @@ std::string Edn::AsJson() const {
     case Kind::kNumber:
       return text;
     case Kind::kKeyword:
-      return Quoted(Concat(":", text));
+      return json::Json::String(Concat(":", text)).Canonical();
     case Kind::kString:
     case Kind::kSymbol:
-      return Quoted(text);
+      return json::Json::String(text).Canonical();
     case Kind::kList:
     case Kind::kSet:
       return ListAsJson(items);
