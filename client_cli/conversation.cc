@@ -13,7 +13,6 @@
 #include "client/token.h"
 #include "client_cli/terminal/history_file.h"
 #include "client_cli/terminal/terminal_input.h"
-#include "common/base/concat.h"
 #include "common/base/status_text.h"
 
 namespace tidemark::cli {

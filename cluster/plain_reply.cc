@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <cstdlib>
 #include <optional>
-#include <vector>
 
 #include "common/base/concat.h"
 

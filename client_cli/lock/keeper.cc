@@ -1,12 +1,10 @@
 #include "client_cli/lock/keeper.h"
 
-#include <fcntl.h>
 #include <poll.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <cerrno>
 #include <cstdio>
 
 #include "client_cli/exit_status.h"

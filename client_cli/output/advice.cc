@@ -1,6 +1,5 @@
 #include "client_cli/output/advice.h"
 
-#include <algorithm>
 #include <string_view>
 #include <utility>
 

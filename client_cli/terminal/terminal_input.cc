@@ -4,13 +4,11 @@
 #include <poll.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <cerrno>
 #include <clocale>
 #include <cstdio>
 #include <cstring>
 #include <cwchar>
-#include <memory>
 #include <string_view>
 #include <utility>
 #include <vector>

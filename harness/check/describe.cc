@@ -1,7 +1,6 @@
 #include "harness/check/describe.h"
 
 #include <algorithm>
-#include <system_error>
 #include <utility>
 
 #include "common/base/concat.h"

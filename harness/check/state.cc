@@ -1,7 +1,6 @@
 #include "harness/check/state.h"
 
 #include <algorithm>
-#include <system_error>
 
 #include "absl/container/flat_hash_map.h"
 #include "common/base/parse_number.h"

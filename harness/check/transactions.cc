@@ -1,7 +1,6 @@
 #include "harness/check/transactions.h"
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <utility>
 

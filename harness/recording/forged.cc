@@ -13,7 +13,6 @@
 #include <iterator>
 #include <map>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "cluster/temp_dir.h"

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <map>
 #include <string>
-#include <utility>
 
 #include "absl/strings/str_replace.h"
 #include "common/base/concat.h"

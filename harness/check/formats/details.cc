@@ -2,7 +2,6 @@
 
 #include <optional>
 #include <string_view>
-#include <vector>
 
 #include "common/base/concat.h"
 #include "harness/check/operation.h"
