@@ -6,19 +6,12 @@
 #include <utility>
 
 #include "cluster/envelope.h"
+#include "cluster/json_members.h"
 #include "common/json/json.h"
 #include "common/json/nested_limits.h"
 
 namespace tidemark::cluster {
 namespace {
-
-json::Json* MemberOf(json::Json* object, std::string_view name) {
-  if (object == nullptr || !object->is_object()) return nullptr;
-  for (auto& [key, value] : object->mutable_members()) {
-    if (key == name) return &value;
-  }
-  return nullptr;
-}
 
 // The maximum number of messages from third-party node programs that are withheld per node. Further
 // messages are dropped.
@@ -122,8 +115,8 @@ bool EntryHolds::Admit(Message* message, Time now) {
     return false;
   }
   absl::StatusOr<json::Json> json = json::ParseJson(message->line, json::kNestedLimits);
-  json::Json* const body = json.ok() ? MemberOf(&*json, "body") : nullptr;
-  json::Json* const entries = MemberOf(body, "entries");
+  json::Json* const body = json.ok() ? MutableMember(&*json, "body") : nullptr;
+  json::Json* const entries = MutableMember(body, "entries");
   if (entries == nullptr || !entries->is_array() || entries->items().empty()) {
     if (message->from == held.unheard_leader) held.unheard_leader.clear();
     return true;

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_join.h"
 #include "client_cli/local/local_nodes.h"
+#include "cluster/json_members.h"
 #include "common/base/concat.h"
 #include "common/json/json.h"
 #include "common/json/nested_limits.h"
@@ -14,14 +15,7 @@
 namespace tidemark::cli {
 namespace {
 
-// Returns nullptr if `object` is null, is no object or lacks the member.
-json::Json* MutableMember(json::Json* object, std::string_view name) {
-  if (object == nullptr || !object->is_object()) return nullptr;
-  for (auto& [key, value] : object->mutable_members()) {
-    if (key == name) return &value;
-  }
-  return nullptr;
-}
+using cluster::MutableMember;
 
 class CaptureWriter {
  public:

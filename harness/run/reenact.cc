@@ -2,13 +2,13 @@
 
 #include <algorithm>
 #include <map>
-#include <set>
 #include <utility>
 #include <variant>
 #include <vector>
 
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
+#include "cluster/json_members.h"
 #include "common/base/concat.h"
 #include "harness/workload/explanation.h"
 
@@ -36,9 +36,7 @@ std::string RequestLine(const Call& call, bool waits) {
   Json body = call.request;
   std::erase_if(body.mutable_members(),
                 [](const Json::Member& member) { return member.first == "msg_id"; });
-  for (auto& [name, value] : body.mutable_members()) {
-    if (name == "session") value = Json::Object();
-  }
+  if (Json* const session = cluster::MutableMember(&body, "session")) *session = Json::Object();
   return Concat(R"({"src": ")", call.client, R"(", "dest": ")", call.node, R"(", "body": )",
                 body.Spaced(), waits ? "" : R"(, "wait_ms": 0)", "}\n");
 }

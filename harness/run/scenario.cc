@@ -7,6 +7,7 @@
 #include <utility>
 #include <variant>
 
+#include "cluster/json_members.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/json/nested_limits.h"
@@ -39,8 +40,6 @@ std::vector<Json> JsonLines(std::string_view text) {
   }
   return lines;
 }
-
-Json* MemberOf(Json* object, std::string_view key) { return const_cast<Json*>(object->Find(key)); }
 
 // Returns what follows the prefix in a note that states a rule; empty for any other line.
 std::string RuleIn(const Json& line) {
@@ -327,11 +326,11 @@ std::string Adapted(const std::string& text, Workload workload, const Dialect& d
   RequestAdapter adapter(workload, dialect, new_keys);
   std::string adapted;
   for (Json& line : JsonLines(text)) {
-    if (transcript::IsAboutKeys(line)) adapter.Adapt(MemberOf(&line, "body"));
-    if (Json* const check = MemberOf(&line, "check"))
+    if (transcript::IsAboutKeys(line)) adapter.Adapt(cluster::MutableMember(&line, "body"));
+    if (Json* const check = cluster::MutableMember(&line, "check"))
       *check = Json::String(std::string(NameOf(workload)));
     for (const auto& [name, hops] : {std::pair("delay_ms", 1), std::pair("advance_ms", 2)}) {
-      if (Json* const ms = MemberOf(&line, name))
+      if (Json* const ms = cluster::MutableMember(&line, name))
         *ms = Json::Number(ms->AsInt64().value_or(0) + hops * latency_ms);
     }
     ConcatTo(&adapted, line.Spaced(), "\n");

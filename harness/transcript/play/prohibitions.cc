@@ -7,6 +7,7 @@
 
 #include "absl/strings/ascii.h"
 #include "cluster/envelope.h"
+#include "cluster/json_members.h"
 #include "cluster/service.h"
 #include "common/base/concat.h"
 #include "common/text/spelling.h"
@@ -16,15 +17,11 @@
 namespace tidemark::transcript {
 namespace {
 
+using cluster::BodyField;
 using json::Json;
 
 const Json& ForbiddenAt(const Script& script, size_t line) {
   return std::get<Never>(script.lines[line].step).json;
-}
-
-const Json* BodyField(const Json& message, std::string_view key) {
-  const Json* const body = message.Find("body");
-  return body == nullptr ? nullptr : body->Find(key);
 }
 
 // Returns the value if it is a string and not a pattern, and otherwise "".

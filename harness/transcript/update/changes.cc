@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "cluster/envelope.h"
+#include "cluster/json_members.h"
 #include "common/json/json.h"
 #include "harness/transcript/lines.h"
 #include "harness/transcript/match/match.h"
@@ -21,14 +22,8 @@ std::vector<Json> Parsed(const Lines& lines, size_t begin, size_t end) {
 // Returns the msg_id in the message's body, and sets that field to null. Returns null if there is
 // none.
 Json TakeMsgId(Json* message) {
-  if (!message->is_object()) return Json();
-  for (auto& [name, body] : message->mutable_members()) {
-    if (name != "body" || !body.is_object()) continue;
-    for (auto& [key, value] : body.mutable_members()) {
-      if (key == "msg_id") return std::exchange(value, Json());
-    }
-  }
-  return Json();
+  Json* const id = cluster::MutableMember(cluster::MutableMember(message, "body"), "msg_id");
+  return id == nullptr ? Json() : std::exchange(*id, Json());
 }
 
 bool ChangesOnlyMsgId(const Change& change) {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <map>
 #include <set>
-#include <utility>
 
+#include "cluster/json_members.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/json/json.h"
@@ -31,9 +31,7 @@ constexpr std::string_view kKeys =
 // Returns a key (client, node, msg_id) that is equal for a request and its reply, or "" if a field
 // is missing.
 std::string ExchangeKey(const Json& message, bool is_answer) {
-  const Json* const body = message.Find("body");
-  const Json* const id =
-      body == nullptr ? nullptr : body->Find(is_answer ? "in_reply_to" : "msg_id");
+  const Json* const id = cluster::BodyField(message, is_answer ? "in_reply_to" : "msg_id");
   const Json* const client = message.Find(is_answer ? "dest" : "src");
   const Json* const node = message.Find(is_answer ? "src" : "dest");
   if (id == nullptr || client == nullptr || node == nullptr) return "";
