@@ -9,6 +9,7 @@
 
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
+#include "common/posix/terminal.h"
 #include "common/process/counts.h"
 #include "common/process/processors.h"
 #include "common/process/progress.h"
@@ -81,7 +82,7 @@ absl::StatusOr<transcript::ReplayOptions> ToReplay(const ReplayArguments& argume
   // Repeated runs save no differences for `harness review`, because the runs may differ and would
   // overwrite each other's saved differences. An update counts as one run.
   options.keep_pending = arguments.update || arguments.repeat == 1;
-  options.colour = transcript::ShowsColours();
+  options.colour = ShowsColours(STDOUT_FILENO);
   return options;
 }
 

@@ -71,7 +71,7 @@ Verdict ReplaySummary::Finish() const {
     ++(result.verdict == Verdict::kPassed ? passed : failed);
     warnings += result.warnings;
   }
-  const transcript::Screen screen = {transcript::TerminalColumns(), transcript::TerminalRows()};
+  const transcript::Screen screen = transcript::TerminalScreen();
   std::string text = screen.rows > 0 ? Recap(first_failure_, since_failure_, screen) : "";
   ConcatTo(&text, passed, " passed, ", failed, " failed");
   if (warnings > 0) ConcatTo(&text, ", ", warnings, warnings == 1 ? " warning" : " warnings");

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "common/base/status_text.h"
+#include "common/posix/terminal.h"
 #include "common/process/counts.h"
 #include "common/process/progress.h"
 #include "common/process/workspace_path.h"
@@ -29,8 +30,8 @@ struct RerunArguments {
 
 int RerunOne(const std::string& path) {
   Progress::Emit(path);
-  const absl::StatusOr<recording::RerunResult> result =
-      recording::Rerun(storage::PosixFileSystem(), WorkspacePath(path), transcript::ShowsColours());
+  const absl::StatusOr<recording::RerunResult> result = recording::Rerun(
+      storage::PosixFileSystem(), WorkspacePath(path), ShowsColours(STDOUT_FILENO));
   Progress::Hide();
   if (!result.ok()) {
     transcript::ReportError("rerun", MessageOf(result.status()));

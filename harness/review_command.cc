@@ -6,11 +6,11 @@
 #include <filesystem>
 #include <memory>
 #include <string>
-#include <string_view>
 #include <system_error>
 #include <vector>
 
 #include "common/base/concat.h"
+#include "common/posix/terminal.h"
 #include "common/process/names.h"
 #include "common/process/workspace_path.h"
 #include "common/text/one_line.h"
@@ -41,7 +41,7 @@ int FailReview(const std::string& what) {
 }
 
 transcript::View TheView() {
-  return {transcript::ShowsColours(), std::max<size_t>(transcript::TerminalColumns(), 40)};
+  return {ShowsColours(STDOUT_FILENO), std::max<size_t>(transcript::TerminalScreen().columns, 40)};
 }
 
 std::vector<Pending> ChangesOf(const std::string& name) {
