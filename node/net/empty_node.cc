@@ -9,6 +9,7 @@
 #include "common/process/names.h"
 #include "common/text/shell_word.h"
 #include "node/flags/timestamp.h"
+#include "node/net/peers/hello.h"
 
 namespace tidemark::net {
 namespace {
@@ -38,9 +39,8 @@ std::string AwaitedLeader(const NetworkOptions& options) {
     return Concat("does not bootstrap a cluster: it waits for the leader of an existing one. ",
                   BootstrapAdvice(options));
   }
-  std::string cluster;
-  AppendHex(options.start.join->value(), 8, &cluster);
-  return Concat("was started with --join: it waits for the leader of cluster ", cluster);
+  return Concat("was started with --join: it waits for the leader of cluster ",
+                HexOf(*options.start.join));
 }
 
 // Returns whether this node is the first voter by name, which founds the cluster.
@@ -52,8 +52,7 @@ bool IsFounder(const NetworkOptions& options) {
 }
 
 std::string GivenUpText(const NetworkOptions& options, const NodeId& sender, ClusterId existing) {
-  std::string cluster;
-  AppendHex(existing.value(), 8, &cluster);
+  const std::string cluster = HexOf(existing);
   return Concat(options.id, " has stopped bootstrapping, because ", sender,
                 " has contacted it as a node of the existing cluster ", cluster,
                 ". It waits for the leader of that cluster. If this is to be a new or restored "
