@@ -21,6 +21,7 @@
 #include "common/base/status_text.h"
 #include "common/text/atomic_file.h"
 #include "common/text/streams.h"
+#include "harness/report/words.h"
 #include "harness/run/fixed_leader.h"
 #include "harness/run/like_maelstrom.h"
 #include "harness/run/regression_test.h"
@@ -91,11 +92,6 @@ bool WritesToNamedFolder(std::vector<std::string> words, fs::file_time_type sinc
   return false;
 }
 
-// Returns, for example, "2 warnings".
-std::string Counted(size_t count, std::string_view noun) {
-  return Concat(count, " ", noun, count == 1 ? "" : "s");
-}
-
 class Runner {
  public:
   Runner(const Options& options, std::vector<Scenario> scenarios, std::string scratch)
@@ -132,7 +128,7 @@ class Runner {
     // The summary line repeats only the headlines of the workloads with the worst status. If other
     // workloads had warnings too, add the total number of warnings.
     if (warnings_.size() > warnings_in_headlines_[worst])
-      ConcatTo(&headlines_[worst], " In all, ", Counted(warnings_.size(), "warning"), ".");
+      ConcatTo(&headlines_[worst], " In all, ", report::Counted(warnings_.size(), "warning"), ".");
     std::printf("%s %s\n", LabelOf(worst), headlines_[worst].c_str());
     return worst;
   }
@@ -399,7 +395,7 @@ class Runner {
     const auto count =
         static_cast<size_t>(std::ranges::count_if(test.outcomes, &Outcome::awaited_election));
     if (count == 0 || test.Failed() || !fixed_leader_.IsEvident()) return "";
-    return Concat(" ", Counted(count, "scenario"), count == 1 ? " needs" : " need",
+    return Concat(" ", report::Counted(count, "scenario"), count == 1 ? " needs" : " need",
                   " an election, but no follower ever began one.");
   }
 
@@ -418,7 +414,8 @@ class Runner {
     const bool counts_first = serves && (test.outcomes.size() > 1 || !test.Failed());
     const std::string headline = Concat(
         NameOf(test.workload), ": ", counts_first ? board.Counts() + " " : "", verdict.headline,
-        warnings.empty() ? "" : Concat(" ", Counted(warnings.size(), "warning"), "."), no_election);
+        warnings.empty() ? "" : Concat(" ", report::Counted(warnings.size(), "warning"), "."),
+        no_election);
     warnings_in_headlines_[verdict.status] += warnings.size();
     ConcatTo(&headlines_[verdict.status], " ", headline);
     std::string text = Concat(LabelOf(verdict.status), "  ", headline, "\n", verdict.details);

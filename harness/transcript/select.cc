@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "common/base/concat.h"
 #include "common/base/parse_number.h"
 #include "common/json/json.h"
@@ -16,11 +17,6 @@ namespace {
 
 using Contains = std::function<bool(const std::string& file, const std::string& text)>;
 
-std::string LowerCase(std::string text) {
-  for (char& c : text) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c + ('a' - 'A')) : c;
-  return text;
-}
-
 bool NameContains(const std::string& file, const std::string& text) {
   return file.find(text) != std::string::npos;
 }
@@ -28,14 +24,14 @@ bool NameContains(const std::string& file, const std::string& text) {
 bool NoteContains(const std::string& file, const std::string& text) {
   const absl::StatusOr<std::string> content = ReadTextFile(file);
   if (!content.ok()) return false;
-  const std::string wanted = LowerCase(text);
+  const std::string wanted = absl::AsciiStrToLower(text);
   for (const std::string_view line : SplitLines(*content)) {
     if (line.find("\"note\"") == std::string_view::npos) continue;
     const absl::StatusOr<json::Json> json = json::ParseJson(line);
     const json::Json* note = json.ok() ? json->Find("note") : nullptr;
     if (note == nullptr) continue;
     const std::string output = note->is_string() ? note->string_value() : note->Spaced();
-    if (LowerCase(output).find(wanted) != std::string::npos) return true;
+    if (absl::AsciiStrToLower(output).find(wanted) != std::string::npos) return true;
   }
   return false;
 }

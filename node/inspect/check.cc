@@ -7,6 +7,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/str_format.h"
 #include "common/base/concat.h"
 #include "node/inspect/node_directories.h"
 #include "node/inspect/node_reader.h"
@@ -20,12 +21,6 @@
 
 namespace tidemark::inspect {
 namespace {
-
-std::string Hex(uint64_t number, int digits) {
-  std::string text;
-  AppendHex(number, digits, &text);
-  return text;
-}
 
 std::string Describe(const storage::LoadedSnapshot& loaded) {
   if (!loaded.snapshot) return "no snapshot";
@@ -92,8 +87,8 @@ std::string Summary(const std::string& name, const storage::Identity& identity,
   const ClusterId cluster = log.result.cluster;
   const Incarnation reborn = recovered.new_incarnation.incarnation;
   const Incarnation incarnation = reborn ? reborn : identity.owner.incarnation;
-  return Concat(name, ": incarnation ", Hex(incarnation.value(), 16), ", ",
-                cluster ? Concat("cluster ", Hex(cluster.value(), 8)) : "no cluster yet", ", ",
+  return Concat(name, ": incarnation ", absl::StrFormat("%016x", incarnation.value()), ", ",
+                cluster ? absl::StrFormat("cluster %08x", cluster.value()) : "no cluster yet", ", ",
                 LastEntry(recovered), ", current term ", recovered.hard_state.term.value(), ", ",
                 Describe(loaded), ", ", Describe(log), Describe(recovered.quarantine),
                 Describe(recovered.rolled_back), Describe(recovered.removal));

@@ -22,12 +22,6 @@ namespace {
 // The exit status of a process that could not write its transcript.
 constexpr int kNotWritten = 1;
 
-std::string Quoted(const std::string& text) {
-  std::string out;
-  json::AppendQuoted(text, &out);
-  return out;
-}
-
 }  // namespace
 
 void TranscriptRecorder::Print(const std::string& line) {
@@ -54,7 +48,7 @@ void TranscriptRecorder::Started(int nodes, size_t replicas) {
 }
 
 void TranscriptRecorder::Note(const std::string& text) {
-  Print(Concat(R"({"note": )", Quoted(text), "}"));
+  Print(Concat(R"({"note": )", json::Json::String(text).Canonical(), "}"));
 }
 
 void TranscriptRecorder::Requested(int64_t now_us, int node,
@@ -123,8 +117,8 @@ void TranscriptRecorder::LinksAreCut(const std::vector<std::pair<int, int>>& lin
 }
 
 void TranscriptRecorder::Violated(const check::Violation& violation) {
-  Print(Concat(R"({"note": {"violation": )", Quoted(violation.check), R"(, "text": )",
-               Quoted(violation.text), "}}"));
+  Print(Concat(R"({"note": {"violation": )", json::Json::String(violation.check).Canonical(),
+               R"(, "text": )", json::Json::String(violation.text).Canonical(), "}}"));
 }
 
 absl::Status WriteTranscript(const Settings& settings, const std::string& title,

@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "common/base/concat.h"
 #include "harness/transcript/script/regex.h"
 
@@ -15,10 +16,7 @@ using json::Json;
 
 enum class Form { kLiteral, kAny, kAnyOrder, kRange, kRegex, kCapture, kEscaped };
 
-bool IsDigit(char c) { return c >= '0' && c <= '9'; }
-bool IsNameCharacter(char c) {
-  return IsDigit(c) || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_';
-}
+bool IsNameCharacter(char c) { return absl::ascii_isalnum(c) || c == '_'; }
 
 // Returns whether `text` is a decimal number such as -5, 5 or 5.25.
 bool IsLimit(std::string_view text) {
@@ -26,9 +24,9 @@ bool IsLimit(std::string_view text) {
   const size_t point = std::min(text.find('.'), text.size());
   const std::string_view whole = text.substr(0, point);
   const std::string_view fraction = text.substr(std::min(point + 1, text.size()));
-  return !whole.empty() && std::all_of(whole.begin(), whole.end(), IsDigit) &&
+  return !whole.empty() && std::all_of(whole.begin(), whole.end(), absl::ascii_isdigit) &&
          fraction.empty() == (point == text.size()) &&
-         std::all_of(fraction.begin(), fraction.end(), IsDigit);
+         std::all_of(fraction.begin(), fraction.end(), absl::ascii_isdigit);
 }
 
 struct Range {
@@ -70,12 +68,12 @@ Sum SumIn(std::string_view text) {
 }
 
 bool IsCapture(std::string_view text) {
-  if (text.size() < 2 || text[0] != '$' || IsDigit(text[1])) return false;
+  if (text.size() < 2 || text[0] != '$' || absl::ascii_isdigit(text[1])) return false;
   const auto [name, added] = SumIn(text);
   constexpr size_t kMax = 10;  // limits the offset's length, so that it fits into 64 bits
   return !name.empty() && std::all_of(name.begin(), name.end(), IsNameCharacter) &&
          added.size() != 1 && added.size() <= kMax &&
-         (added.empty() || std::all_of(added.begin() + 1, added.end(), IsDigit));
+         (added.empty() || std::all_of(added.begin() + 1, added.end(), absl::ascii_isdigit));
 }
 
 bool IsRegex(std::string_view text) {

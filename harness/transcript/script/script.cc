@@ -6,6 +6,7 @@
 #include <span>
 #include <utility>
 
+#include "absl/strings/str_join.h"
 #include "cluster/world.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
@@ -31,12 +32,6 @@ const std::string* StringMember(const Json& object, std::string_view key) {
   return value != nullptr && value->is_string() ? &value->string_value() : nullptr;
 }
 
-std::string Joined(const std::set<std::string>& names) {
-  std::string joined;
-  for (const std::string& name : names) ConcatTo(&joined, joined.empty() ? "" : ", ", name);
-  return joined;
-}
-
 // Returns the message's (src, dest, msg_id) if it is a request: it has a msg_id and no in_reply_to.
 std::optional<RequestName> RequestOf(const std::string& src, const std::string& dest,
                                      const Json& message) {
@@ -60,8 +55,8 @@ absl::StatusOr<Step> ParseMessage(std::string_view text, Json json,
   if (run.contains(*dest) || !CaptureName(*dest).empty()) {
     return Input{*dest, std::string(text), RequestOf(*src, *dest, json), MayHaveCaptures(text)};
   }
-  return absl::InvalidArgumentError(
-      Concat("neither \"", *src, "\" nor \"", *dest, "\" is a node of this run: ", Joined(run)));
+  return absl::InvalidArgumentError(Concat("neither \"", *src, "\" nor \"", *dest,
+                                           "\" is a node of this run: ", absl::StrJoin(run, ", ")));
 }
 
 // Parses a line as a JSON object. Appends `hint` to the error if the line does not even begin like
@@ -321,7 +316,7 @@ class Parser {
       return NoValue(absl::NotFoundError(Concat(name, " has no value")));
     }
     return absl::InvalidArgumentError(
-        Concat("\"", name, "\" is not a node of this run: ", Joined(script_.run)));
+        Concat("\"", name, "\" is not a node of this run: ", absl::StrJoin(script_.run, ", ")));
   }
 
   // Saves node names for CheckMentioned to validate later. A $capture is checked at once, and must

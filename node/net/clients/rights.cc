@@ -22,12 +22,6 @@ absl::Status WrongRight(std::string_view right, std::string_view why) {
   return absl::InvalidArgumentError(Concat("\"", OneLine(right, 100), "\" ", why));
 }
 
-std::string KeyText(std::string_view text) {
-  std::string quoted;
-  json::AppendQuoted(text, &quoted);
-  return quoted;
-}
-
 // Rejects characters that are probably typos rather than part of a key prefix.
 absl::Status CheckSpelling(std::string_view right, std::string_view prefix) {
   if (prefix.empty()) return WrongRight(right, "has no prefix; write * for all keys");
@@ -53,7 +47,8 @@ absl::StatusOr<std::string> DecodePrefix(std::string_view right, std::string_vie
   if (!DecodePercentEscapes(prefix, /*plus_is_space=*/false, &text)) {
     return WrongRight(right, "has a % without two hexadecimal digits; write a % as %25");
   }
-  if (!json::ParseJson(KeyText(text)).ok()) return WrongRight(right, "is not UTF-8");
+  if (!json::ParseJson(json::Json::String(text).Canonical()).ok())
+    return WrongRight(right, "is not UTF-8");
   return text;
 }
 
@@ -80,9 +75,9 @@ absl::StatusOr<Rights> Rights::Parse(std::string_view text) {
     if (const std::string spelled = right.substr(colon + 1); spelled != kAllKeys) {
       absl::StatusOr<std::string> prefix = DecodePrefix(right, spelled);
       if (!prefix.ok()) return prefix.status();
-      grant.prefix = KeyText(*prefix);
+      grant.prefix = json::Json::String(*prefix).Canonical();
       ++prefix->back();
-      grant.end = KeyText(*prefix);
+      grant.end = json::Json::String(*prefix).Canonical();
     }
     all.push_back({std::move(right), std::move(grant)});
   }

@@ -4,6 +4,7 @@
 #include <optional>
 #include <vector>
 
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "common/base/concat.h"
 #include "verification/simulation/settings.h"
@@ -57,11 +58,7 @@ std::optional<uint32_t> FaultsNamed(std::string_view name) {
 
 }  // namespace
 
-std::string FaultNames() {
-  std::string text;
-  for (const char* name : kNames) ConcatTo(&text, text.empty() ? "" : ", ", name);
-  return text;
-}
+std::string FaultNames() { return absl::StrJoin(kNames, ", "); }
 
 absl::StatusOr<uint32_t> ParseFaults(std::string_view text) {
   uint32_t faults = kNoFaults;
