@@ -5,7 +5,6 @@
 #include <cmath>
 #include <csignal>
 #include <filesystem>
-#include <optional>
 #include <random>
 #include <system_error>
 #include <variant>

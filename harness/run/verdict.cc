@@ -1,7 +1,6 @@
 #include "harness/run/verdict.h"
 
 #include <algorithm>
-#include <optional>
 #include <set>
 #include <string>
 #include <string_view>

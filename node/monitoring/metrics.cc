@@ -8,7 +8,6 @@
 #include <cstdint>
 #include <cstdlib>
 #include <ctime>
-#include <optional>
 #include <string_view>
 
 #include "common/base/concat.h"

@@ -9,7 +9,6 @@
 #include <memory>
 #include <set>
 #include <string>
-#include <vector>
 
 #include "absl/strings/str_format.h"
 #include "common/base/concat.h"

@@ -1,7 +1,6 @@
 #include "verification/crash/kill_run.h"
 
 #include <algorithm>
-#include <chrono>
 #include <utility>
 #include <variant>
 

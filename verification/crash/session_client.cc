@@ -6,7 +6,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/assert.h"
-#include "common/base/concat.h"
 #include "verification/crash/test_client.h"
 
 namespace tidemark::crash {

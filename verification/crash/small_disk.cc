@@ -6,10 +6,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <cerrno>
 #include <fstream>
-#include <string_view>
 #include <vector>
 
 #include "absl/strings/str_cat.h"

@@ -5,7 +5,6 @@
 #include <utility>
 #include <variant>
 
-#include "common/base/assert.h"
 #include "node/kv/commands/command_bytes.h"
 #include "node/wire/gateway.h"
 #include "node/wire/peer/peer_codec.h"

@@ -4,7 +4,6 @@
 #include <utility>
 #include <variant>
 
-#include "common/base/assert.h"
 #include "verification/fuzz_peers/fuzzer.h"
 
 namespace tidemark::fuzz_peers {

@@ -5,7 +5,6 @@
 #include <utility>
 #include <variant>
 
-#include "common/base/concat.h"
 #include "common/base/overloaded.h"
 #include "common/net/clock.h"
 

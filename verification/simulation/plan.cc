@@ -1,6 +1,5 @@
 #include "verification/simulation/plan.h"
 
-#include <algorithm>
 #include <iterator>
 
 #include "node/storage/largest_entry.h"

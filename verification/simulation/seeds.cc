@@ -1,6 +1,5 @@
 // Runs many seeds as a test: seeds N SECONDS [FIRST]. Shards (of Bazel or a remote execution
 // cluster) and repetitions (--runs_per_test) each take different seeds.
-#include <algorithm>
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>

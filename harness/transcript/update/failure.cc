@@ -1,13 +1,10 @@
 #include "harness/transcript/update/failure.h"
 
-#include <algorithm>
 #include <string_view>
 #include <variant>
-#include <vector>
 
 #include "absl/status/statusor.h"
 #include "common/base/concat.h"
-#include "common/base/status_text.h"
 #include "common/json/json.h"
 #include "common/json/nested_limits.h"
 #include "harness/transcript/match/diff.h"

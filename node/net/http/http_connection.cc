@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "absl/time/time.h"
-#include "common/base/concat.h"
 #include "common/base/random.h"
 #include "common/net/clock.h"
 #include "common/net/endpoint.h"

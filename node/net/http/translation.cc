@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cstdint>
 #include <variant>
-#include <vector>
 
 #include "absl/strings/ascii.h"
 #include "common/base/assert.h"

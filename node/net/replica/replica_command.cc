@@ -10,7 +10,6 @@
 
 #include "CLI/CLI.hpp"
 #include "common/base/concat.h"
-#include "common/base/status_text.h"
 #include "common/json/json.h"
 #include "common/net/clock.h"
 #include "common/process/names.h"

@@ -14,7 +14,6 @@
 #include "common/text/line_splitter.h"
 #include "common/text/one_line.h"
 #include "common/text/text_file.h"
-#include "common/text/trimmed.h"
 #include "common/tls/piped_files.h"
 #include "node/net/clients/compressed_reply.h"
 #include "node/wire/gateway.h"

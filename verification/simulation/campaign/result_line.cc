@@ -1,7 +1,6 @@
 #include "verification/simulation/campaign/result_line.h"
 
 #include <cstdint>
-#include <cstdio>
 #include <optional>
 #include <utility>
 #include <vector>

@@ -1,6 +1,5 @@
 // Compares each answer with the state that the log produces.
 #include <algorithm>
-#include <utility>
 #include <variant>
 
 #include "absl/strings/str_cat.h"

@@ -1,5 +1,4 @@
 // Follows each machine's log through the tree of all histories, in runs that have programs.
-#include <optional>
 #include <variant>
 
 #include "absl/strings/str_cat.h"

@@ -1,6 +1,5 @@
 // Draws the requests that use versions, expiry, counters, listings and bounds on staleness. They
 // have keys and random numbers of their own, so a run without them is not changed by them.
-#include <algorithm>
 #include <iterator>
 #include <memory>
 #include <string>

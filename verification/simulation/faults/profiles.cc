@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <vector>
 
 #include "verification/simulation/chance.h"
 #include "verification/simulation/machines/network.h"

@@ -7,7 +7,6 @@
 #include <iterator>
 #include <memory>
 #include <utility>
-#include <variant>
 
 #include "absl/strings/str_cat.h"
 #include "verification/simulation/chance.h"

@@ -5,7 +5,6 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
-#include "common/base/assert.h"
 #include "node/wire/gateway.h"
 #include "node/wire/peer/peer_codec.h"
 #include "verification/simulation/chance.h"

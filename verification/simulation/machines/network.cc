@@ -1,10 +1,8 @@
 #include "verification/simulation/machines/network.h"
 
 #include <algorithm>
-#include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "common/base/assert.h"
 #include "verification/simulation/chance.h"
 
 namespace tidemark::simulation {
