@@ -107,7 +107,7 @@ void PrintViolations(const std::vector<check::Violation>& violations, const repo
       continue;
     }
     const std::string drawn = report::TimeLines(run, report::Involved(run, problem, kMaxDrawn));
-    std::printf("  %s: %s\n%s", problem.check.c_str(), ManyLines(problem.text).c_str(),
+    std::printf("  %s: %s\n%s", problem.check.c_str(), ManyLines(violations[i].text).c_str(),
                 drawn.c_str());
   }
 }
