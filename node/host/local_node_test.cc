@@ -229,7 +229,9 @@ TEST_F(LocalNodeTest, ForcesANewClusterOnANodeThatWasRemoved) {
   without.configuration.removed = {{node_->server().raft().self()}};
   TakeCommitted(std::move(without));
   ASSERT_TRUE(node_->server().raft().removed_at());
+  const Incarnation removed = incarnation();
   ExpectOfUseAgain();
+  EXPECT_NE(incarnation(), removed);
 }
 
 // Its log has an opening of its writer that its disk has forgotten.

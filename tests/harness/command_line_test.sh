@@ -86,7 +86,7 @@ expect 2 '^0 passed, 1 failed$' replay --node "$node" --report run.html unreadab
 expect 1 'a picture of this run, for a browser: run\.html' replay --node "$node" --report run.html empty.jsonl
 # In a terminal the results have colours, which a picture cannot show.
 sed 's/"at_ms": 2}/"at_ms": 3}/' "$conversation" >coloured.jsonl
-script -qc "'$harness' replay --node '$node' --report coloured.html coloured.jsonl" /dev/null >told
+TERM=xterm script -qc "'$harness' replay --node '$node' --report coloured.html coloured.jsonl" /dev/null >told
 if ! grep -qF $'\033[1mcoloured.jsonl:4: ' told || ! grep -qF '"coloured.jsonl:4: a different message came' coloured.html; then
   printf 'no colours, or colours in the picture:\n%s\n' "$(cat told)"
   failures=$((failures + 1))
