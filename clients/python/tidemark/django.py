@@ -361,9 +361,13 @@ class SessionStore(base.SessionBase):
 
     def delete(self, session_key: str | None = None) -> None:
         if session_key := self.session_key if session_key is None else session_key:
-            client().delete(key := self._key(session_key))
-            if self._stored and self._stored[0] == key:
-                self._stored = None  # `create` keeps the data of a session that this request has deleted itself
+            client().delete(self._key(session_key))
+            self._forget_deleted(session_key)
+
+    def _forget_deleted(self, session_key: str) -> None:
+        """Lets `create` keep the data of a session that this request has deleted itself."""
+        if self._stored and self._stored[0] == self._key(session_key):
+            self._stored = None
 
     @classmethod
     def clear_expired(cls) -> None:

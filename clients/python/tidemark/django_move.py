@@ -302,6 +302,7 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
                 # expiry in the old store is unknown. If Tidemark is full, deleting the session frees space for the
                 # marker.
                 plain.client().txn([("w", self._marker_key(session_key), True), ("delete", self._key(session_key))])
+            self._forget_deleted(session_key)
         except Error:
             super().delete(session_key)
             raise
