@@ -1,5 +1,5 @@
-// Hidden commands that client_cli calls for its `record` and `diagram`. The first two read a session
-// from stdin: transcript lines in which every string is literal, not a pattern.
+// Hidden commands that client_cli calls for its `record` and `diagram`. The first two read a
+// session from stdin: transcript lines in which every string is literal, not a pattern.
 //
 //   harness quote-session             escapes each line for a transcript, and prints it at once
 //   harness draw-session NODE PAGE    replays the session with the program NODE, and draws it

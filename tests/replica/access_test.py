@@ -38,7 +38,7 @@ class Access(ReplicaTest):
         node = self.guarded_node()
         flag, file = self.token_flag("read"), self.dir / "replica.token"
         file.write_text(f"# for the west\n\n{file.read_text()}# since May\n")
-        replica = self.replica(node, flag, "--insecure-network")
+        replica = self.replica([node], flag, "--insecure-network")
         wait_for(lambda: replica.metrics()["replica_has_copy"] == 1, "the copy")
 
     def test_tls_towards_the_clients_and_the_upstream(self):

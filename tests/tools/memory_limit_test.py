@@ -13,10 +13,13 @@ class MemoryLimit(unittest.TestCase):
         for name in "tools", "examples/web":
             shutil.copytree(name, top / name)
         for name, text in {"tools/setup": "", "tools/which_bazel": f"echo '{top}/bazel'", "bin/nproc": "echo 100000",
-                           "bazel": f"echo \"$@\" >>'{top}/calls'; exit 1", "bin/tidemark-harness": ""}.items():
+                           "bazel": f"echo \"$@\" >>'{top}/calls'; exit 1"}.items():
             write_program(top / name, f"#!/bin/sh\n{text}\n")
         (top / "tools/functions.py").touch()  # tools/coverage imports this module, and uses it only after the build
-        for command in "tools/run", "tools/demo", "tools/coverage", "tools/like_maelstrom true", "examples/web/run":
+        commands = ["tools/run", "tools/demo", "tools/coverage", "examples/web/run"]
+        if not shutil.which("tidemark-harness"):  # with an installed harness, this tool builds nothing
+            commands.append("tools/like_maelstrom true")
+        for command in commands:
             with self.subTest(command):
                 (top / "calls").write_text("")
                 done = subprocess.run(command.split(), cwd=top, env={"PATH": f"{top}/bin:{os.environ['PATH']}", "HOME": top},

@@ -22,9 +22,9 @@ TEST_F(FeedingNode, AsksTheLeaderOnlyIfItIsTooOldOrMustConfirm) {
   const protocol::Session written = Set("a", "1");
   const Duration round = Duration::Millis(4);
   EXPECT_TRUE(
-      (AskAt(&cluster_, "n2", 100) == protocol::FreshnessOk{written, Duration(), round, 4, "n1"}));
+      (AskAt(&cluster_, "n2", 100) == protocol::FreshnessOk{written, Duration(), round, 5, "n1"}));
   EXPECT_TRUE(
-      (AskAt(&cluster_, "n2", 100) == protocol::FreshnessOk{written, round, Duration(), 4, "n1"}));
+      (AskAt(&cluster_, "n2", 100) == protocol::FreshnessOk{written, round, Duration(), 5, "n1"}));
   const protocol::FreshnessOk answer = AskAt(&cluster_, "n2", 100, /*confirm=*/true);
   EXPECT_TRUE(answer.confirmed && answer.waited == round);
 }
