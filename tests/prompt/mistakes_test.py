@@ -5,8 +5,9 @@ import signal
 import subprocess
 import termios
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
-from loopback import TIMEOUT, in_background, wait_for
+from loopback import TIMEOUT, wait_for
 from rig.programs import temporary_folder
 from rig.terminal import Terminal
 from served import Served
@@ -47,7 +48,7 @@ class Mistakes(Served):
         An early text is typed before the client runs, while the terminal still cuts long lines.
         """
         with Terminal(["sh", "-c", 'kill -STOP $$; exec "$@"', "sh", *self.command(*words)], stdout=subprocess.PIPE,
-                      stderr=subprocess.STDOUT, text=True) as terminal:
+                      stderr=subprocess.STDOUT, text=True) as terminal, ThreadPoolExecutor() as pool:
             os.waitpid(terminal.process.pid, os.WUNTRACED)
             if is_early:
                 first, newline, text = text.partition("\n")
@@ -55,7 +56,7 @@ class Mistakes(Served):
                 terminal.until("\n")
             terminal.process.send_signal(signal.SIGCONT)
             wait_for(lambda: terminal.process.poll() is not None or not terminal.modes()[3] & termios.ICANON)
-            in_background(terminal.until_closed)
+            pool.submit(terminal.until_closed)  # the echo would fill the terminal
             terminal.press(text + "\x04")
             shown = terminal.process.communicate(timeout=TIMEOUT)[0]
             self.assertEqual(terminal.process.returncode, status, shown)
