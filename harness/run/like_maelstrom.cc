@@ -64,9 +64,10 @@ class MaelstromEmulation {
     if (!bed_.trouble().empty()) std::fprintf(stderr, "%s\n", bed_.trouble().c_str());
     if (!bed_.trouble().empty())
       return {{.headline = "The run could not be completed."}, Status::kBroken};
-    if (!complaints_.empty())
+    if (!complaints_.empty()) {
       return {{.headline = "Maelstrom would reject the output that is shown above."},
               Status::kBroken};
+    }
     if (Over()) return {{.headline = "Interrupted."}, Status::kNoVerdict};
     if (replies_ == 0)
       return {{.headline = "No request was answered in time."}, Status::kNoVerdict};

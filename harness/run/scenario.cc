@@ -246,7 +246,7 @@ class RequestAdapter {
   // Maps a value to an integer. 0 and "0" become 0, because Maelstrom also writes 0 and some nodes
   // mistake it for a missing value.
   Json IntegerFor(const Json& value) {
-    const Json zero = Json::Number(int64_t{0});
+    Json zero = Json::Number(int64_t{0});
     if (value == zero || value == Json::String("0")) return zero;
     return Json::Number(NumberOf(value, &values_));
   }
