@@ -260,9 +260,10 @@ std::vector<Warning> WeakenedReplies(const Script& before, const UpdatedTranscri
         std::get<Expected>(reply.before->step).json == std::get<Expected>(reply.after->step).json)
       continue;  // only the spacing changes
     const size_t line = requests[reply.position];
-    if (stale.contains(line) && reply.after != nullptr)
+    if (stale.contains(line) && reply.after != nullptr) {
       warn(WarningKind::kStaleRead, line,
            Concat("the change records a stale read: ", stale.at(line), remedy));
+    }
   }
   std::vector<Warning> weaker = WeakerLines(before, after, settled.script);
   for (Warning& warning : weaker) warning.text += remedy;

@@ -236,9 +236,10 @@ class VersionComparer {
     const bool was_error = IsError(old.line->text), is_error = IsError(now.line->text);
     std::vector<std::string> paths;
     const bool is_new_request = old.answers_other_type && old.name != now.name;
-    if (was_error == is_error && old.line->text != now.line->text && !is_new_request)
+    if (was_error == is_error && old.line->text != now.line->text && !is_new_request) {
       AddOpenedFields(WithoutUnsetFields(*old.line, *now.line),
                       WithoutUnsetFields(*now.line, *now.line), "", &paths);
+    }
     const size_t neighbours_group =
         std::exchange(old_groups_.try_emplace(now.group, old.group).first->second, old.group);
     if (is_error && !was_error && !is_new_request) {
