@@ -20,16 +20,16 @@ extern "C" uint32_t __wrap_arc4random() {
 }
 
 // Since glibc 2.38, the headers rename these functions. The new ones also accept the prefix 0b.
-#define BEFORE_C23(Integer, name, Char)                                               \
-  extern "C" Integer Original_##name(const Char*, Char**, int) asm(#name);            \
-  extern "C" Integer __wrap___isoc23_##name(const Char* text, Char** end, int base) { \
-    return Original_##name(text, end, base);                                          \
+#define BEFORE_C23(Integer, name, Text, End)                                \
+  extern "C" Integer Original_##name(Text, End, int) asm(#name);            \
+  extern "C" Integer __wrap___isoc23_##name(Text text, End end, int base) { \
+    return Original_##name(text, end, base);                                \
   }
-BEFORE_C23(long, strtol, char)
-BEFORE_C23(long long, strtoll, char)
-BEFORE_C23(unsigned long, strtoul, char)
-BEFORE_C23(unsigned long long, strtoull, char)
-BEFORE_C23(long, wcstol, wchar_t)
+BEFORE_C23(long, strtol, const char*, char**)
+BEFORE_C23(long long, strtoll, const char*, char**)
+BEFORE_C23(unsigned long, strtoul, const char*, char**)
+BEFORE_C23(unsigned long long, strtoull, const char*, char**)
+BEFORE_C23(long, wcstol, const wchar_t*, wchar_t**)
 #undef BEFORE_C23
 
 #ifdef DLFO_EH_SEGMENT_TYPE  // since glibc 2.35

@@ -4,7 +4,6 @@ import itertools
 import os
 import pathlib
 import re
-import signal
 import socket
 import tempfile
 import unittest
