@@ -109,7 +109,10 @@ python_test(
     name = "rolling_test",
     size = "large",
     timeout = "eternal",
-    data = SHARED + ["//client_cli"],
+    data = SHARED + [
+        "//client_cli",
+        "//clients:files",
+    ],
     tags = [
         "exclusive",
         "full",

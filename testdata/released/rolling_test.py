@@ -15,6 +15,9 @@ from pathlib import Path
 from nodes import TEMPORARY, TIMEOUT_S, Served, wait_for
 from samples import CLIENT, NEWEST_LEVEL, NODE, RELEASES, THREE, InFolder
 
+sys.path.insert(0, str(Path(__file__).absolute().parents[2] / "clients/python"))
+import tidemark
+
 RELEASE = RELEASES[-1]
 # Bazel gives the test a link to this file in the repository.
 REPOSITORY = Path(__file__).resolve().parents[2]
@@ -131,6 +134,35 @@ class Counter(threading.Thread):
         return self.acknowledged
 
 
+class Updater(threading.Thread):
+    """Increments a key that has a lifetime with the Python package's `update`, which needs level 5 to keep the expiry."""
+
+    WRITES_IN_EACH_PHASE = 10
+
+    def __init__(self, addresses):
+        super().__init__(daemon=True)
+        self.addresses = addresses
+        self.key = "updated"
+        self.acknowledged = 0
+        self.stops = threading.Event()
+        self.failure = None
+
+    def run(self):
+        try:
+            with tidemark.Client(self.addresses, timeout=TIMEOUT_S) as client:
+                client.put(self.key, 0, ttl=3600)
+                while not self.stops.is_set():
+                    found = client.update(self.key, lambda count: count + 1)
+                    self.acknowledged += 1
+                    if found != self.acknowledged:
+                        raise RuntimeError(f"update {self.acknowledged} returns {found}")
+        except (tidemark.Error, RuntimeError) as failure:
+            self.failure = failure
+
+    def value(self):
+        return self.acknowledged
+
+
 class RollingUpgrade(InFolder):
     def let_clients_work(self, clients):
         goals = [client.acknowledged + client.WRITES_IN_EACH_PHASE for client in clients]
@@ -230,13 +262,14 @@ class RollingUpgrade(InFolder):
 
     def upgrade(self, released, released_client, order):
         # Snapshots are frequent, so that a node that was away is sent one.
-        with Served(released, self.folder, THREE, "--snapshot-log-bytes", "65536") as cluster:
+        with Served(released, self.folder, THREE, "--snapshot-log-bytes", "65536", http=True) as cluster:
             cluster.start_all("--bootstrap")
             replicas = self.start_replicas(cluster, released)
             sessions = Path(tempfile.mkdtemp(dir=self.folder))
             addresses = [cluster.address(name) for name in THREE + replicas]
             clients = [*(Appender(cluster, THREE + replicas, number) for number in range(4)),
-                       Counter(released_client, addresses, sessions, "released"), Counter(CLIENT, addresses, sessions, "new")]
+                       Counter(released_client, addresses, sessions, "released"), Counter(CLIENT, addresses, sessions, "new"),
+                       Updater([cluster.address(name, "http") for name in THREE])]
             self.await_applied(cluster, "n1")
             for client in clients:
                 self.addCleanup(client.stops.set)
@@ -282,7 +315,8 @@ class RollingUpgrade(InFolder):
         for name in THREE:
             self.await_applied(cluster, name)
             self.assertFalse(cluster.ask(name, type="status").get("diverged"))
-            self.assertIn("ttl_ms", cluster.call(name, type="read", key="lease", meta=True))
+            for key in "lease", "updated":
+                self.assertIn("ttl_ms", cluster.call(name, type="read", key=key, meta=True))
             for client in clients:
                 self.assertEqual(cluster.read(name, [client.key]), [[client.key, client.value()]])
 
