@@ -16,7 +16,7 @@
 #include "node/allocator.h"
 #include "node/backup/commands.h"
 #include "node/host/exit_status.h"
-#include "node/net/serve_command.h"
+#include "node/net/command/serve_command.h"
 #include "node/operator_commands.h"
 #include "node/stdio_command.h"
 #include "node/storage/files/file_system.h"

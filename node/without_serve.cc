@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "node/host/exit_status.h"
-#include "node/net/serve_command.h"
+#include "node/net/command/serve_command.h"
 #include "node/operator_commands.h"
 
 std::function<std::optional<int>()> tidemark::AddOperatorCommands(CLI::App* /*app*/) {

@@ -11,7 +11,7 @@
 #include "node/monitoring/probes.h"
 #include "node/net/http/problem.h"
 #include "node/net/http/translation.h"
-#include "node/net/memory_guard.h"
+#include "node/net/memory/memory_guard.h"
 
 namespace tidemark::monitoring {
 namespace {

@@ -28,9 +28,9 @@ CONNECTIONS = sources(
 )
 
 MEMORY_GUARD = sources([
-    "memory_guard.*",
-    "memory_reserve.*",
-    "page_purger.*",
+    "memory/memory_guard.*",
+    "memory/memory_reserve.*",
+    "memory/page_purger.*",
 ])
 
 # What clients may do, and which rights an access token gives.
@@ -96,7 +96,7 @@ bundled_library(
 # Without its definitions, for the node that does not link them.
 cc_library(
     name = "serve_command",
-    hdrs = ["serve_command.h"],
+    hdrs = ["command/serve_command.h"],
 )
 
 bundled_library(
@@ -162,7 +162,7 @@ bundled_library(
 cc_test(
     name = "page_purger_test",
     size = "small",
-    srcs = ["page_purger_test.cc"],
+    srcs = ["memory/page_purger_test.cc"],
     deps = [
         ":memory_guard",
         "//third_party:gtest_main",
@@ -176,7 +176,7 @@ bundled_tests(
         "//:tools/certs",
         "//common/testing:certificates.sh",
     ],
-    exclude = ["page_purger_test.cc"],
+    exclude = ["memory/page_purger_test.cc"],
     shard_count = 2,
     deps = [
         ":connections",

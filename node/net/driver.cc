@@ -16,7 +16,7 @@
 #include "node/monitoring/service_manager.h"
 #include "node/net/http/http_connection.h"
 #include "node/net/http/problem.h"
-#include "node/net/memory_reserve.h"
+#include "node/net/memory/memory_reserve.h"
 
 namespace tidemark::net {
 namespace {

@@ -28,7 +28,7 @@
 #include "node/net/http/routes.h"
 #include "node/net/longest_step.h"
 #include "node/net/mailbox.h"
-#include "node/net/page_purger.h"
+#include "node/net/memory/page_purger.h"
 #include "node/net/ports.h"
 #include "node/net/security.h"
 #include "node/net/signals.h"

@@ -12,7 +12,7 @@
 #include "absl/strings/match.h"
 #include "common/base/concat.h"
 #include "node/host/exit_status.h"
-#include "node/net/network_driver.h"
+#include "node/net/serve/network_driver.h"
 
 namespace tidemark::net {
 namespace {

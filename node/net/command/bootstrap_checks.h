@@ -5,7 +5,7 @@
 
 #include "absl/status/status.h"
 #include "node/logging/log.h"
-#include "node/net/network_driver.h"
+#include "node/net/serve/network_driver.h"
 
 namespace tidemark::net {
 

@@ -10,7 +10,7 @@
 #include "common/process/units.h"
 #include "common/text/one_line.h"
 #include "common/text/trimmed.h"
-#include "node/net/memory_reserve.h"
+#include "node/net/memory/memory_reserve.h"
 
 namespace tidemark::net {
 namespace {

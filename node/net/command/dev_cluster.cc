@@ -21,12 +21,12 @@
 #include "common/text/one_line.h"
 #include "common/text/shell_word.h"
 #include "node/net/command/probe_command.h"
+#include "node/net/command/serve_command.h"
 #include "node/net/command/usage.h"
 #include "node/net/dev/dev_directory.h"
 #include "node/net/dev/dev_ports.h"
 #include "node/net/dev/node_processes.h"
 #include "node/net/security.h"
-#include "node/net/serve_command.h"
 
 namespace tidemark::net {
 namespace {

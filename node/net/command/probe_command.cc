@@ -26,8 +26,8 @@
 #include "common/text/one_line.h"
 #include "common/tls/tls.h"
 #include "node/net/command/client_flags.h"
+#include "node/net/command/serve_command.h"
 #include "node/net/command/usage.h"
-#include "node/net/serve_command.h"
 
 namespace tidemark::net {
 namespace {

@@ -16,7 +16,7 @@
 #include "node/flags/timestamp.h"
 #include "node/host/node_start.h"
 #include "node/net/dev/dev_directory.h"
-#include "node/net/memory_reserve.h"
+#include "node/net/memory/memory_reserve.h"
 #include "node/net/peers/hello.h"
 #include "protocol/membership.h"
 

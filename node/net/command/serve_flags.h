@@ -12,7 +12,7 @@
 #include "node/flags/serve_options.h"
 #include "node/net/command/client_flags.h"
 #include "node/net/command/usage.h"
-#include "node/net/network_driver.h"
+#include "node/net/serve/network_driver.h"
 
 namespace tidemark::net {
 

@@ -10,7 +10,7 @@
 #include "common/text/one_line.h"
 #include "node/host/node_start.h"
 #include "node/monitoring/replica_monitor.h"
-#include "node/net/memory_reserve.h"
+#include "node/net/memory/memory_reserve.h"
 
 namespace tidemark::net {
 namespace {

@@ -12,7 +12,7 @@
 #include "node/log_messages/link_notices.h"
 #include "node/monitoring/time_histogram.h"
 #include "node/net/driver.h"
-#include "node/net/memory_guard.h"
+#include "node/net/memory/memory_guard.h"
 #include "node/net/replica/upstream_inputs.h"
 #include "node/net/replica/upstream_port.h"
 #include "node/replica/replica.h"

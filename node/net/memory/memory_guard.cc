@@ -1,8 +1,8 @@
-#include "node/net/memory_guard.h"
+#include "node/net/memory/memory_guard.h"
 
 #include <algorithm>
 
-#include "node/net/memory_reserve.h"
+#include "node/net/memory/memory_reserve.h"
 
 namespace tidemark::net {
 namespace {

@@ -1,4 +1,4 @@
-#include "node/net/empty_node.h"
+#include "node/net/serve/empty_node.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,5 +1,5 @@
 // The life of a node under `serve`, in six steps. Driver::Run (driver.cc) has the loop around them.
-#include "node/net/network_driver.h"
+#include "node/net/serve/network_driver.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,13 +1,13 @@
 // Connects the MemoryGuard to a server: reads the server's memory usage, and builds the guard's
 // inputs that affect only this node.
-#ifndef TIDEMARK_NODE_NET_GUARDED_SERVER_H_
-#define TIDEMARK_NODE_NET_GUARDED_SERVER_H_
+#ifndef TIDEMARK_NODE_NET_SERVE_GUARDED_SERVER_H_
+#define TIDEMARK_NODE_NET_SERVE_GUARDED_SERVER_H_
 
 #include <cstdint>
 #include <optional>
 #include <vector>
 
-#include "node/net/memory_guard.h"
+#include "node/net/memory/memory_guard.h"
 #include "node/server/server.h"
 
 namespace tidemark::net {
@@ -26,4 +26,4 @@ void AddGuardInputs(const MemoryGuard& guard, const MemoryGuard::Usage& usage,
 
 }  // namespace tidemark::net
 
-#endif  // TIDEMARK_NODE_NET_GUARDED_SERVER_H_
+#endif  // TIDEMARK_NODE_NET_SERVE_GUARDED_SERVER_H_

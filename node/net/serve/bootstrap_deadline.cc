@@ -1,4 +1,4 @@
-#include "node/net/bootstrap_deadline.h"
+#include "node/net/serve/bootstrap_deadline.h"
 
 #include <variant>
 

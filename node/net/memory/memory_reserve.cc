@@ -1,4 +1,4 @@
-#include "node/net/memory_reserve.h"
+#include "node/net/memory/memory_reserve.h"
 
 #include <algorithm>
 

@@ -1,16 +1,16 @@
 // Looks after a node that has no data yet. Decides whether it may still bootstrap a cluster, and
 // tells the operator what the node waits for. A step may restart the server, so no reference to the
 // server is kept.
-#ifndef TIDEMARK_NODE_NET_EMPTY_NODE_H_
-#define TIDEMARK_NODE_NET_EMPTY_NODE_H_
+#ifndef TIDEMARK_NODE_NET_SERVE_EMPTY_NODE_H_
+#define TIDEMARK_NODE_NET_SERVE_EMPTY_NODE_H_
 
 #include <string>
 #include <vector>
 
 #include "node/logging/log.h"
-#include "node/net/bootstrap_deadline.h"
-#include "node/net/network_options.h"
 #include "node/net/peers/links/links.h"
+#include "node/net/serve/bootstrap_deadline.h"
+#include "node/net/serve/network_options.h"
 #include "node/raft/raft.h"
 #include "node/server/events.h"
 
@@ -58,4 +58,4 @@ class EmptyNode {
 
 }  // namespace tidemark::net
 
-#endif  // TIDEMARK_NODE_NET_EMPTY_NODE_H_
+#endif  // TIDEMARK_NODE_NET_SERVE_EMPTY_NODE_H_

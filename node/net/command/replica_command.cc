@@ -21,11 +21,11 @@
 #include "node/flags/settings.h"
 #include "node/net/command/client_flags.h"
 #include "node/net/command/open_files.h"
+#include "node/net/command/serve_command.h"
 #include "node/net/command/usage.h"
 #include "node/net/dev/dev_ports.h"
-#include "node/net/memory_reserve.h"
+#include "node/net/memory/memory_reserve.h"
 #include "node/net/replica/replica_driver.h"
-#include "node/net/serve_command.h"
 
 namespace tidemark::net {
 namespace {

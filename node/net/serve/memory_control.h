@@ -1,7 +1,7 @@
 // Carries out the decisions of the MemoryGuard. Adds the guard's requests to a step's inputs, and
 // takes their replies. A step may restart the server, so no reference to the server is kept.
-#ifndef TIDEMARK_NODE_NET_MEMORY_CONTROL_H_
-#define TIDEMARK_NODE_NET_MEMORY_CONTROL_H_
+#ifndef TIDEMARK_NODE_NET_SERVE_MEMORY_CONTROL_H_
+#define TIDEMARK_NODE_NET_SERVE_MEMORY_CONTROL_H_
 
 #include <cstdint>
 #include <optional>
@@ -12,9 +12,9 @@
 #include "node/host/local_node.h"
 #include "node/logging/log.h"
 #include "node/monitoring/observer.h"
-#include "node/net/memory_guard.h"
-#include "node/net/network_options.h"
+#include "node/net/memory/memory_guard.h"
 #include "node/net/peers/links/links.h"
+#include "node/net/serve/network_options.h"
 
 namespace tidemark::net {
 
@@ -62,4 +62,4 @@ class MemoryControl {
 
 }  // namespace tidemark::net
 
-#endif  // TIDEMARK_NODE_NET_MEMORY_CONTROL_H_
+#endif  // TIDEMARK_NODE_NET_SERVE_MEMORY_CONTROL_H_

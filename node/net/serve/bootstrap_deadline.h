@@ -1,8 +1,8 @@
 // Enforces --bootstrap-until outside the Raft code, which has no wall clock. After the deadline, a
 // node without data drops the messages that advance a bootstrap, as if the network had lost them.
 // That stops the bootstrap, which needs every node's vote.
-#ifndef TIDEMARK_NODE_NET_BOOTSTRAP_DEADLINE_H_
-#define TIDEMARK_NODE_NET_BOOTSTRAP_DEADLINE_H_
+#ifndef TIDEMARK_NODE_NET_SERVE_BOOTSTRAP_DEADLINE_H_
+#define TIDEMARK_NODE_NET_SERVE_BOOTSTRAP_DEADLINE_H_
 
 #include <optional>
 #include <vector>
@@ -31,4 +31,4 @@ class BootstrapDeadline {
 
 }  // namespace tidemark::net
 
-#endif  // TIDEMARK_NODE_NET_BOOTSTRAP_DEADLINE_H_
+#endif  // TIDEMARK_NODE_NET_SERVE_BOOTSTRAP_DEADLINE_H_

@@ -1,4 +1,4 @@
-#include "node/net/memory_guard.h"
+#include "node/net/memory/memory_guard.h"
 
 #include "gtest/gtest.h"
 

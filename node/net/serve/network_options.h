@@ -1,6 +1,6 @@
 // The options of a node that clients and peers reach over a network.
-#ifndef TIDEMARK_NODE_NET_NETWORK_OPTIONS_H_
-#define TIDEMARK_NODE_NET_NETWORK_OPTIONS_H_
+#ifndef TIDEMARK_NODE_NET_SERVE_NETWORK_OPTIONS_H_
+#define TIDEMARK_NODE_NET_SERVE_NETWORK_OPTIONS_H_
 
 #include <cstdint>
 #include <functional>
@@ -38,4 +38,4 @@ struct NetworkOptions : ClientSide {
 
 }  // namespace tidemark::net
 
-#endif  // TIDEMARK_NODE_NET_NETWORK_OPTIONS_H_
+#endif  // TIDEMARK_NODE_NET_SERVE_NETWORK_OPTIONS_H_

@@ -2,8 +2,8 @@
 // the data, or of the results stored to answer retries. The limits go through the Raft log, so all
 // nodes agree on them. Otherwise one node could refuse a retried write while the first attempt
 // still commits.
-#ifndef TIDEMARK_NODE_NET_MEMORY_GUARD_H_
-#define TIDEMARK_NODE_NET_MEMORY_GUARD_H_
+#ifndef TIDEMARK_NODE_NET_MEMORY_MEMORY_GUARD_H_
+#define TIDEMARK_NODE_NET_MEMORY_MEMORY_GUARD_H_
 
 #include <cstdint>
 #include <functional>
@@ -111,4 +111,4 @@ class MemoryGuard {
 
 }  // namespace tidemark::net
 
-#endif  // TIDEMARK_NODE_NET_MEMORY_GUARD_H_
+#endif  // TIDEMARK_NODE_NET_MEMORY_MEMORY_GUARD_H_

@@ -1,6 +1,6 @@
 // The entry points of the node's network commands: serve, replica and probe.
-#ifndef TIDEMARK_NODE_NET_SERVE_COMMAND_H_
-#define TIDEMARK_NODE_NET_SERVE_COMMAND_H_
+#ifndef TIDEMARK_NODE_NET_COMMAND_SERVE_COMMAND_H_
+#define TIDEMARK_NODE_NET_COMMAND_SERVE_COMMAND_H_
 
 #include <string>
 #include <vector>
@@ -9,11 +9,11 @@ namespace tidemark::net {
 
 // Runs `node serve` with the `arguments` after `serve`. Returns the process's exit status.
 int RunServe(std::vector<std::string> arguments);
-// Like RunServe(), for `node replica` (replica/replica_command.cc).
+// Like RunServe(), for `node replica` (command/replica_command.cc).
 int RunReplica(std::vector<std::string> arguments);
 // Like RunServe(), for `node probe` (command/probe_command.cc).
 int RunProbe(std::vector<std::string> arguments);
 
 }  // namespace tidemark::net
 
-#endif  // TIDEMARK_NODE_NET_SERVE_COMMAND_H_
+#endif  // TIDEMARK_NODE_NET_COMMAND_SERVE_COMMAND_H_

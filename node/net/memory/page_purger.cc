@@ -1,4 +1,4 @@
-#include "node/net/page_purger.h"
+#include "node/net/memory/page_purger.h"
 
 #include <malloc.h>
 #include <unistd.h>
@@ -9,7 +9,7 @@
 #include <optional>
 #include <utility>
 
-#include "node/net/memory_reserve.h"
+#include "node/net/memory/memory_reserve.h"
 
 // jemalloc's control function. Null in a build without jemalloc.
 // NOLINTNEXTLINE(readability-identifier-naming)

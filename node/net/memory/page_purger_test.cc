@@ -1,4 +1,4 @@
-#include "node/net/page_purger.h"
+#include "node/net/memory/page_purger.h"
 
 #include <sys/resource.h>
 #include <sys/types.h>

@@ -1,4 +1,4 @@
-#include "node/net/serve_command.h"
+#include "node/net/command/serve_command.h"
 
 #include <unistd.h>
 
@@ -17,7 +17,7 @@
 #include "node/net/command/open_files.h"
 #include "node/net/command/serve_flags.h"
 #include "node/net/command/usage.h"
-#include "node/net/network_driver.h"
+#include "node/net/serve/network_driver.h"
 #include "node/net/signals.h"
 
 namespace tidemark::net {

@@ -1,6 +1,6 @@
 // Runs a node that clients and peers reach over a network.
-#ifndef TIDEMARK_NODE_NET_NETWORK_DRIVER_H_
-#define TIDEMARK_NODE_NET_NETWORK_DRIVER_H_
+#ifndef TIDEMARK_NODE_NET_SERVE_NETWORK_DRIVER_H_
+#define TIDEMARK_NODE_NET_SERVE_NETWORK_DRIVER_H_
 
 #include <atomic>
 #include <memory>
@@ -16,10 +16,10 @@
 #include "node/monitoring/monitor.h"
 #include "node/monitoring/observer.h"
 #include "node/net/driver.h"
-#include "node/net/empty_node.h"
-#include "node/net/memory_control.h"
-#include "node/net/network_options.h"
 #include "node/net/peers/peer_port.h"
+#include "node/net/serve/empty_node.h"
+#include "node/net/serve/memory_control.h"
+#include "node/net/serve/network_options.h"
 #include "node/server/events.h"
 #include "node/server/options.h"
 
@@ -81,4 +81,4 @@ class NetworkDriver final : public Driver, private host::FrontEnd {
 
 }  // namespace tidemark::net
 
-#endif  // TIDEMARK_NODE_NET_NETWORK_DRIVER_H_
+#endif  // TIDEMARK_NODE_NET_SERVE_NETWORK_DRIVER_H_

@@ -1,5 +1,5 @@
 // Runs a node in this process, to test options that cannot be set with flags.
-#include "node/net/network_driver.h"
+#include "node/net/serve/network_driver.h"
 
 #include <fcntl.h>
 #include <unistd.h>

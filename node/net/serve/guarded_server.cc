@@ -1,4 +1,4 @@
-#include "node/net/guarded_server.h"
+#include "node/net/serve/guarded_server.h"
 
 #include <algorithm>
 

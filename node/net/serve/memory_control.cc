@@ -1,4 +1,4 @@
-#include "node/net/memory_control.h"
+#include "node/net/serve/memory_control.h"
 
 #include <algorithm>
 #include <string_view>
@@ -10,7 +10,7 @@
 #include "common/process/names.h"
 #include "node/kv/commands/command_bytes.h"
 #include "node/kv/writers/surplus.h"
-#include "node/net/guarded_server.h"
+#include "node/net/serve/guarded_server.h"
 #include "protocol/error_phrases.h"
 
 namespace tidemark::net {

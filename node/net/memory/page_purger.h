@@ -1,8 +1,8 @@
 // A thread that makes the allocator release freed pages when the resident memory nears its limit.
 // The allocator normally keeps them for ten seconds, to save page faults. A busy process frees
 // gigabytes in that time, and a container's limit counts them.
-#ifndef TIDEMARK_NODE_NET_PAGE_PURGER_H_
-#define TIDEMARK_NODE_NET_PAGE_PURGER_H_
+#ifndef TIDEMARK_NODE_NET_MEMORY_PAGE_PURGER_H_
+#define TIDEMARK_NODE_NET_MEMORY_PAGE_PURGER_H_
 
 #include <cstdint>
 #include <functional>
@@ -25,4 +25,4 @@ class PagePurger {
 
 }  // namespace tidemark::net
 
-#endif  // TIDEMARK_NODE_NET_PAGE_PURGER_H_
+#endif  // TIDEMARK_NODE_NET_MEMORY_PAGE_PURGER_H_

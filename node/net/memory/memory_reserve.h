@@ -1,7 +1,7 @@
 // The memory that a node or a read replica sets aside for everything but its data, and how that
 // reserve is divided.
-#ifndef TIDEMARK_NODE_NET_MEMORY_RESERVE_H_
-#define TIDEMARK_NODE_NET_MEMORY_RESERVE_H_
+#ifndef TIDEMARK_NODE_NET_MEMORY_MEMORY_RESERVE_H_
+#define TIDEMARK_NODE_NET_MEMORY_MEMORY_RESERVE_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -38,4 +38,4 @@ ReserveBounds ReserveBoundsOf(uint64_t memory);
 
 }  // namespace tidemark::net
 
-#endif  // TIDEMARK_NODE_NET_MEMORY_RESERVE_H_
+#endif  // TIDEMARK_NODE_NET_MEMORY_MEMORY_RESERVE_H_
