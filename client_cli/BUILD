@@ -135,9 +135,9 @@ LANGUAGE = sources(
 CALLS = sources(
     [
         "caller.h",
-        "calls.*",
-        "shell/delivery.*",
-        "shell/members_wait.*",
+        "call_driver.*",
+        "shell/write_delivery.*",
+        "shell/membership_waiter.*",
         "shell/node_kind.h",
         "shell/read_ahead.*",
         "shell/unsettled_writes.*",
@@ -149,7 +149,7 @@ CALLS = sources(
         "session_file.*",
         "terminal/**",
         "waiting_caller.*",
-        "window.h",
+        "request_window.h",
     ],
     exclude = LANGUAGE,
 )

@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include "client_cli/call_driver.h"
 #include "client_cli/caller.h"
-#include "client_cli/calls.h"
 #include "client_cli/terminal/prompt_loop.h"
 
 namespace tidemark::cli {

@@ -8,9 +8,9 @@
 
 #include "client/describe.h"
 #include "client/reply.h"
+#include "client_cli/local/cluster_clock.h"
 #include "client_cli/local/local_cluster.h"
 #include "client_cli/local/local_nodes.h"
-#include "client_cli/local/pace.h"
 #include "client_cli/local/session_transcript.h"
 #include "client_cli/terminal/prompt_loop.h"
 #include "client_cli/terminal/signals.h"

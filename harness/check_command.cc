@@ -20,7 +20,7 @@
 #include "harness/check/describe.h"
 #include "harness/check/formats/files.h"
 #include "harness/check/report.h"
-#include "harness/check/unjudged.h"
+#include "harness/check/unchecked.h"
 #include "harness/report/read_history.h"
 #include "harness/report/run.h"
 #include "harness/report/text.h"

@@ -24,7 +24,7 @@
 #include "harness/transcript/replay.h"
 #include "harness/transcript/select.h"
 #include "harness/transcript/terminal.h"
-#include "harness/transcript/update/pending.h"
+#include "harness/transcript/update/pending_update.h"
 
 namespace tidemark {
 namespace {

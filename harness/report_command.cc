@@ -16,7 +16,7 @@
 #include "harness/report/read_file.h"
 #include "harness/report/svg.h"
 #include "harness/report/text.h"
-#include "harness/report/timeline.h"
+#include "harness/report/time_scale.h"
 #include "harness/transcript/files.h"
 #include "harness/transcript/terminal.h"
 

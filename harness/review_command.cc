@@ -16,7 +16,7 @@
 #include "common/text/one_line.h"
 #include "harness/transcript/files.h"
 #include "harness/transcript/terminal.h"
-#include "harness/transcript/update/pending.h"
+#include "harness/transcript/update/pending_update.h"
 #include "harness/transcript/update/review.h"
 
 namespace tidemark {

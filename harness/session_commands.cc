@@ -16,7 +16,7 @@
 #include "common/json/json.h"
 #include "common/json/nested_limits.h"
 #include "common/text/atomic_file.h"
-#include "harness/recording/open_status.h"
+#include "harness/recording/status_wildcards.h"
 #include "harness/report/page.h"
 #include "harness/report/read_replay.h"
 #include "harness/transcript/script/fill_in.h"

@@ -15,7 +15,7 @@ FIELDS = [
 ]
 
 CODEC = sources([
-    "backup_pieces.*",
+    "backup_chunks.*",
     "client_json.h",
     "reply_codec.*",
     "reply_fields.h",

@@ -1,6 +1,6 @@
 // A Session is a token that records what a client has seen, in a form that any node can check
 // (docs/internals/sessions.md, Sessions). It is not the client session of the Raft dissertation
-// (§6.3), which deduplicates commands; that is called a writer here (writers.h).
+// (§6.3), which deduplicates commands; that is called a writer here (writer_registry.h).
 #ifndef TIDEMARK_PROTOCOL_SESSION_H_
 #define TIDEMARK_PROTOCOL_SESSION_H_
 

@@ -23,7 +23,7 @@
 #include "common/process/flags.h"
 #include "common/testing/await.h"
 #include "verification/network/fill.h"
-#include "verification/network/times.h"
+#include "verification/network/latency_distribution.h"
 
 namespace tidemark::bench {
 

@@ -6,7 +6,7 @@
 #include <map>
 #include <set>
 
-#include "client/routing/evidence.h"
+#include "client/routing/endpoint_stats.h"
 #include "protocol/ids.h"
 
 namespace tidemark::client {

@@ -11,7 +11,7 @@
 #include <map>
 #include <vector>
 
-#include "client/routing/evidence.h"
+#include "client/routing/endpoint_stats.h"
 #include "common/base/time.h"
 
 namespace tidemark::client {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "client/routing/cluster_choice.h"
-#include "client/routing/evidence.h"
+#include "client/routing/endpoint_stats.h"
 #include "client/routing/probe_plan.h"
 #include "common/base/time.h"
 #include "protocol/ids.h"

@@ -16,7 +16,7 @@
 #include "client/reply.h"
 #include "client/request_text.h"
 #include "client_cli/backup/check.h"
-#include "client_cli/backup/further_pieces.h"
+#include "client_cli/backup/chunk_prefetcher.h"
 #include "client_cli/backup/rotation.h"
 #include "client_cli/output/progress_bar.h"
 #include "client_cli/shell/pages.h"
@@ -28,7 +28,7 @@
 #include "common/text/atomic_file.h"
 #include "common/text/one_line.h"
 #include "common/text/streams.h"
-#include "protocol/backup_pieces.h"
+#include "protocol/backup_chunks.h"
 #include "protocol/request_codec.h"
 #include "protocol/session_text.h"
 

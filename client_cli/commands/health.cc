@@ -10,8 +10,8 @@
 #include "client/reply.h"
 #include "client_cli/output/health.h"
 #include "client_cli/output/replicas.h"
-#include "client_cli/shell/delivery.h"
 #include "client_cli/shell/roll_call.h"
+#include "client_cli/shell/write_delivery.h"
 #include "common/base/concat.h"
 
 namespace tidemark::cli {

@@ -4,11 +4,11 @@
 
 #include "client/session_state.h"
 #include "client_cli/parse/commands.h"
-#include "client_cli/shell/delivery.h"
 #include "client_cli/shell/node_finder.h"
 #include "client_cli/shell/node_kind.h"
 #include "client_cli/shell/reply_printer.h"
 #include "client_cli/shell/sender.h"
+#include "client_cli/shell/write_delivery.h"
 
 namespace tidemark::cli {
 

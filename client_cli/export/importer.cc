@@ -11,7 +11,7 @@
 #include "client_cli/export/key_line.h"
 #include "client_cli/export/large_write.h"
 #include "client_cli/output/keys.h"
-#include "client_cli/shell/delivery.h"
+#include "client_cli/shell/write_delivery.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "protocol/limits.h"

@@ -24,7 +24,7 @@
 #include "client_cli/exit_status.h"
 #include "client_cli/export/key_batch.h"
 #include "client_cli/export/key_reader.h"
-#include "client_cli/window.h"
+#include "client_cli/request_window.h"
 
 namespace tidemark::cli {
 

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "client_cli/cluster_control.h"
-#include "client_cli/local/kept_cluster.h"
 #include "client_cli/local/local_nodes.h"
+#include "client_cli/local/persistent_cluster.h"
 #include "client_cli/local/session_transcript.h"
 #include "cluster/world.h"
 

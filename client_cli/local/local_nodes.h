@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "client_cli/local/pace.h"
-#include "client_cli/local/plain_replies.h"
+#include "client_cli/local/cluster_clock.h"
+#include "client_cli/local/plain_reply_normalizer.h"
 #include "client_cli/local/session_transcript.h"
 #include "client_cli/node_links.h"
 #include "cluster/world.h"

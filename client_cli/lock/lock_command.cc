@@ -14,7 +14,7 @@
 #include "client/client.h"
 #include "client/session_state.h"
 #include "client/token.h"
-#include "client_cli/conversation.h"
+#include "client_cli/command_runner.h"
 #include "client_cli/exit_status.h"
 #include "client_cli/lock/descendants.h"
 #include "client_cli/lock/keeper.h"

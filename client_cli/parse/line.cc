@@ -6,8 +6,8 @@
 #include <utility>
 #include <variant>
 
-#include "client_cli/parse/slips.h"
 #include "client_cli/parse/suggestion.h"
+#include "client_cli/parse/typos.h"
 #include "client_cli/terminal/completion.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"

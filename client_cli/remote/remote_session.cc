@@ -14,7 +14,7 @@
 #include "client/environment.h"
 #include "client/request_text.h"
 #include "client_cli/cluster_control.h"
-#include "client_cli/conversation.h"
+#include "client_cli/command_runner.h"
 #include "client_cli/parse/help.h"
 #include "client_cli/remote/remote_nodes.h"
 #include "client_cli/terminal/signals.h"

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "client/request_text.h"
-#include "client_cli/shell/delivery.h"
+#include "client_cli/shell/write_delivery.h"
 #include "common/net/address.h"
 
 namespace tidemark::cli {

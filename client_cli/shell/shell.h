@@ -20,7 +20,7 @@
 #include "client_cli/shell/options.h"
 #include "client_cli/shell/read_ahead.h"
 #include "client_cli/shell/sender.h"
-#include "client_cli/shell/slow_calls.h"
+#include "client_cli/shell/slow_call_reporter.h"
 #include "client_cli/shell/startup.h"
 #include "client_cli/shell/unsettled_writes.h"
 #include "client_cli/terminal/completion.h"

@@ -11,7 +11,7 @@
 #include "client_cli/shell/node_kind.h"
 #include "client_cli/shell/options.h"
 #include "client_cli/shell/sender.h"
-#include "client_cli/shell/slow_calls.h"
+#include "client_cli/shell/slow_call_reporter.h"
 #include "client_cli/waiting_caller.h"
 
 namespace tidemark::cli {

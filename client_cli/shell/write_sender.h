@@ -5,10 +5,10 @@
 
 #include <string_view>
 
-#include "client_cli/shell/delivery.h"
 #include "client_cli/shell/node_finder.h"
 #include "client_cli/shell/reply_printer.h"
 #include "client_cli/shell/sender.h"
+#include "client_cli/shell/write_delivery.h"
 
 namespace tidemark::cli {
 

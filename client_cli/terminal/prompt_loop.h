@@ -7,7 +7,7 @@
 
 #include <optional>
 
-#include "client_cli/terminal/background.h"
+#include "client_cli/terminal/background_work.h"
 #include "client_cli/terminal/signals.h"
 #include "common/base/time.h"
 

@@ -9,7 +9,7 @@
 #include "harness/check/report.h"
 #include "harness/check/search.h"
 #include "harness/check/sessions.h"
-#include "harness/check/testing/build_history.h"
+#include "harness/check/testing/history_builder.h"
 #include "harness/check/testing/permutations.h"
 #include "harness/check/testing/random_history.h"
 #include "harness/check/witness.h"

@@ -6,7 +6,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "harness/check/search.h"
-#include "harness/check/testing/build_history.h"
+#include "harness/check/testing/history_builder.h"
 #include "harness/check/testing/random_history.h"
 #include "harness/check/transactions.h"
 

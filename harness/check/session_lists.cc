@@ -10,7 +10,7 @@
 #include "harness/check/list_text.h"
 #include "harness/check/operation.h"
 #include "harness/check/sessions.h"
-#include "harness/check/written.h"
+#include "harness/check/writes_by_value.h"
 
 namespace tidemark::check {
 namespace {

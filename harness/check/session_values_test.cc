@@ -2,7 +2,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "harness/check/sessions.h"
-#include "harness/check/testing/build_history.h"
+#include "harness/check/testing/history_builder.h"
 #include "harness/check/testing/random_history.h"
 
 namespace tidemark::check {

@@ -6,7 +6,7 @@
 #include "common/base/parse_number.h"
 #include "harness/check/list_text.h"
 #include "harness/check/operation.h"
-#include "harness/check/written.h"
+#include "harness/check/writes_by_value.h"
 
 namespace tidemark::check {
 namespace {

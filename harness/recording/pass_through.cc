@@ -15,7 +15,7 @@
 #include "common/base/concat.h"
 #include "common/posix/descriptors.h"
 #include "common/text/line_splitter.h"
-#include "harness/recording/line_file.h"
+#include "harness/recording/line_recorder.h"
 
 namespace tidemark::recording {
 namespace {

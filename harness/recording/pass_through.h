@@ -11,7 +11,7 @@ namespace tidemark::recording {
 
 // Execs `command`, so the program keeps this process's pid, parent, stderr, signals and exit
 // status. A detached helper process copies and records stdin and stdout. The helper exits just
-// after the program, so the file is complete only once stdout is closed. line_file.h describes
+// after the program, so the file is complete only once stdout is closed. line_recorder.h describes
 // `path`. Returns only on an error.
 absl::Status BecomeRecorded(const std::vector<std::string>& command, const std::string& path);
 

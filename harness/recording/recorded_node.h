@@ -10,7 +10,7 @@
 
 #include "absl/status/status.h"
 #include "common/base/time.h"
-#include "harness/recording/disk_reports.h"
+#include "harness/recording/disk_completion_validator.h"
 #include "node/kv/state_machine.h"
 #include "node/raft/snapshot.h"
 #include "node/raft/types.h"

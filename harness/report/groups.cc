@@ -10,7 +10,7 @@
 #include "common/base/concat.h"
 #include "common/json/json.h"
 #include "common/json/nested_limits.h"
-#include "harness/report/words.h"
+#include "harness/report/message_summary.h"
 
 namespace tidemark::report {
 namespace {

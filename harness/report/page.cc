@@ -11,7 +11,7 @@
 #include "common/text/one_line.h"
 #include "harness/report/groups.h"
 #include "harness/report/page_files.h"
-#include "harness/report/texts.h"
+#include "harness/report/text_table.h"
 
 namespace tidemark::report {
 namespace {

@@ -7,8 +7,8 @@
 #include "absl/strings/str_replace.h"
 #include "common/base/concat.h"
 #include "harness/check/describe.h"
-#include "harness/report/timeline.h"
-#include "harness/report/words.h"
+#include "harness/report/message_summary.h"
+#include "harness/report/time_scale.h"
 
 namespace tidemark::report {
 namespace {

@@ -5,8 +5,8 @@
 #include "cluster/temp_dir.h"
 #include "common/json/json.h"
 #include "common/json/nested_limits.h"
+#include "harness/report/message_summary.h"
 #include "harness/report/read_transcript.h"
-#include "harness/report/words.h"
 #include "harness/transcript/recording.h"
 #include "harness/transcript/script/script.h"
 

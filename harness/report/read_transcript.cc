@@ -20,10 +20,10 @@
 #include "common/json/json.h"
 #include "common/json/nested_limits.h"
 #include "common/text/text_file.h"
+#include "harness/report/message_summary.h"
+#include "harness/report/node_state_tracker.h"
 #include "harness/report/service.h"
-#include "harness/report/states.h"
-#include "harness/report/timeline.h"
-#include "harness/report/words.h"
+#include "harness/report/time_scale.h"
 #include "harness/transcript/script/directive.h"
 #include "harness/transcript/script/pattern.h"
 

@@ -18,8 +18,8 @@
 #include "harness/report/run.h"
 #include "harness/report/svg.h"
 #include "harness/report/text.h"
-#include "harness/report/texts.h"
-#include "harness/report/timeline.h"
+#include "harness/report/text_table.h"
+#include "harness/report/time_scale.h"
 
 namespace tidemark::report {
 namespace {

@@ -3,7 +3,7 @@
 #include <string_view>
 
 #include "common/base/concat.h"
-#include "harness/report/words.h"
+#include "harness/report/message_summary.h"
 
 namespace tidemark::report {
 namespace {

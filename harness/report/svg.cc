@@ -12,10 +12,10 @@
 #include "common/base/concat.h"
 #include "common/base/utf8.h"
 #include "harness/report/groups.h"
+#include "harness/report/message_summary.h"
 #include "harness/report/page_files.h"
 #include "harness/report/svg_labels.h"
-#include "harness/report/timeline.h"
-#include "harness/report/words.h"
+#include "harness/report/time_scale.h"
 
 namespace tidemark::report {
 namespace {

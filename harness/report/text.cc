@@ -9,7 +9,7 @@
 
 #include "common/base/concat.h"
 #include "common/text/one_line.h"
-#include "harness/report/words.h"
+#include "harness/report/message_summary.h"
 
 namespace tidemark::report {
 namespace {

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "common/base/concat.h"
-#include "harness/run/reenact.h"
+#include "harness/run/repro_transcript.h"
 #include "harness/transcript/lines.h"
 #include "harness/transcript/update/shrink.h"
 #include "harness/workload/explanation.h"

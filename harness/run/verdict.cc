@@ -10,7 +10,7 @@
 #include "common/base/concat.h"
 #include "harness/run/node_stderr.h"
 #include "harness/run/signals.h"
-#include "harness/workload/traffic.h"
+#include "harness/workload/peer_traffic.h"
 
 namespace tidemark::run {
 namespace {

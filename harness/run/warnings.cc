@@ -8,7 +8,7 @@
 #include "common/base/concat.h"
 #include "common/text/one_line.h"
 #include "harness/workload/explanation.h"
-#include "harness/workload/traffic.h"
+#include "harness/workload/peer_traffic.h"
 
 namespace tidemark::run {
 namespace {

@@ -11,7 +11,7 @@
 #include "harness/transcript/replay.h"
 #include "harness/transcript/script/script.h"
 #include "harness/transcript/update/changes.h"
-#include "harness/transcript/update/settle.h"
+#include "harness/transcript/update/until_stable.h"
 
 namespace tidemark::transcript {
 

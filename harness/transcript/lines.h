@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "common/json/json.h"
-#include "harness/transcript/match/common.h"
+#include "harness/transcript/match/lcs.h"
 
 namespace tidemark::transcript {
 

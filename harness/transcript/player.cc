@@ -12,7 +12,7 @@
 #include "common/process/progress.h"
 #include "harness/transcript/play/checked_steps.h"
 #include "harness/transcript/play/golden_steps.h"
-#include "harness/transcript/play/late_answers.h"
+#include "harness/transcript/play/late_replies.h"
 #include "harness/transcript/play/playback.h"
 #include "harness/transcript/script/fill_in.h"
 

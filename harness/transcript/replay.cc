@@ -8,11 +8,11 @@
 #include "common/text/one_line.h"
 #include "common/text/whole_file.h"
 #include "harness/transcript/advice.h"
-#include "harness/transcript/judge.h"
 #include "harness/transcript/more_mismatches.h"
+#include "harness/transcript/replay_evaluator.h"
 #include "harness/transcript/report.h"
 #include "harness/transcript/script/script.h"
-#include "harness/transcript/update/pending.h"
+#include "harness/transcript/update/pending_update.h"
 #include "harness/transcript/update/update.h"
 #include "harness/transcript/warning_list.h"
 

@@ -23,7 +23,7 @@ struct ReplayOptions {
     return "harness replay --update " + path;
   };
   std::string review_command;  // the command that shows pending changes, without the path
-  // On a mismatch, save the actual output as pending changes for later review (pending.h).
+  // On a mismatch, save the actual output as pending changes for later review (pending_update.h).
   bool keep_pending = false;
   bool colour = false;
   bool fail_on_warning = false;  // even advice fails a transcript, and stops its update

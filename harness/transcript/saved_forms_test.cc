@@ -12,7 +12,7 @@
 #include "gtest/gtest.h"
 #include "harness/transcript/testing/replay_fixture.h"
 #include "harness/transcript/update/changes.h"
-#include "harness/transcript/update/pending.h"
+#include "harness/transcript/update/pending_update.h"
 
 namespace tidemark::transcript {
 namespace {

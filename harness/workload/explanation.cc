@@ -10,7 +10,7 @@
 #include "common/text/one_line.h"
 #include "harness/check/describe.h"
 #include "harness/check/search.h"
-#include "harness/workload/traffic.h"
+#include "harness/workload/peer_traffic.h"
 
 namespace tidemark::workload {
 namespace {

@@ -5,7 +5,7 @@
 #include "absl/status/status.h"
 #include "common/base/concat.h"
 #include "node/backup/first_snapshot.h"
-#include "node/kv/history.h"
+#include "node/kv/term_history.h"
 #include "node/raft/terms.h"
 #include "node/storage/snapshot/snapshot_load.h"
 

@@ -7,7 +7,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/concat.h"
-#include "node/kv/history.h"
+#include "node/kv/term_history.h"
 #include "node/server/apply.h"
 #include "node/storage/wal/record_replay.h"
 #include "node/wire/disk/state_codec.h"

@@ -16,7 +16,7 @@
 #include "node/raft/snapshot.h"
 #include "node/server/io.h"
 #include "node/storage/snapshot/snapshot_store.h"
-#include "node/storage/snapshot/snapshot_work.h"
+#include "node/storage/snapshot/snapshot_task_runner.h"
 
 namespace tidemark::disk_workers {
 

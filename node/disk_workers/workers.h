@@ -9,7 +9,7 @@
 
 #include "absl/status/status.h"
 #include "node/disk_workers/inbox.h"
-#include "node/disk_workers/log_read_pace.h"
+#include "node/disk_workers/log_read_throttle.h"
 #include "node/disk_workers/log_worker.h"
 #include "node/disk_workers/snapshot_worker.h"
 #include "node/disk_workers/transfer_watch.h"

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "CLI/CLI.hpp"
-#include "node/host/node_start.h"
+#include "node/host/node_starter.h"
 #include "node/logging/log.h"
 #include "node/recorder/options.h"
 #include "node/server/options.h"

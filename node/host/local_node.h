@@ -17,7 +17,7 @@
 #include "common/base/time.h"
 #include "node/disk_workers/workers.h"
 #include "node/host/node_host.h"
-#include "node/host/node_start.h"
+#include "node/host/node_starter.h"
 #include "node/logging/notice.h"
 #include "node/recorder/recorder.h"
 #include "node/server/io.h"

@@ -6,10 +6,10 @@ load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 package(default_visibility = ["//:node_users"])
 
 COMMAND = sources([
-    "commands/claims.h",
+    "commands/command_rules.h",
     "commands/command_bytes.*",
-    "commands/quote.*",
-    "snapshot/slice.h",
+    "commands/abbreviate.*",
+    "snapshot/snapshot_slice.h",
     "snapshot/state_part.h",
 ])
 

@@ -8,9 +8,9 @@
 #include <cstdint>
 #include <optional>
 
-#include "node/kv/data/data.h"
-#include "node/kv/history.h"
+#include "node/kv/data/item_store.h"
 #include "node/kv/snapshot/state_part.h"
+#include "node/kv/term_history.h"
 #include "protocol/limits.h"
 #include "protocol/query.h"
 

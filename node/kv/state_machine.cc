@@ -6,8 +6,8 @@
 
 #include "common/base/assert.h"
 #include "common/base/overloaded.h"
+#include "node/kv/commands/abbreviate.h"
 #include "node/kv/commands/limit_check.h"
-#include "node/kv/commands/quote.h"
 #include "node/kv/hash.h"
 #include "node/kv/membership.h"
 #include "node/kv/writers/operation_hash.h"

@@ -14,11 +14,11 @@
 #include <vector>
 
 #include "common/base/shared_value.h"
-#include "node/kv/data/data.h"
-#include "node/kv/history.h"
+#include "node/kv/data/item_store.h"
 #include "node/kv/keyspace.h"
 #include "node/kv/snapshot/state_part.h"
-#include "node/kv/writers/writers.h"
+#include "node/kv/term_history.h"
+#include "node/kv/writers/writer_registry.h"
 #include "protocol/command.h"
 #include "protocol/limits.h"
 #include "protocol/membership.h"

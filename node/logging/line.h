@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "node/logging/notice.h"
-#include "node/logging/repetitions.h"
+#include "node/logging/repetition_limiter.h"
 
 namespace tidemark::logging {
 

@@ -10,11 +10,11 @@
 #include <vector>
 
 #include "common/base/time.h"
+#include "node/logging/async_writer.h"
 #include "node/logging/line.h"
 #include "node/logging/notice.h"
-#include "node/logging/repetitions.h"
-#include "node/logging/states.h"
-#include "node/logging/writer.h"
+#include "node/logging/repetition_limiter.h"
+#include "node/logging/state_notice_limiter.h"
 
 namespace tidemark::logging {
 

@@ -13,7 +13,7 @@
 #include "node/host/local_node.h"
 #include "node/monitoring/cluster_view.h"
 #include "node/monitoring/exposition.h"
-#include "node/monitoring/observer.h"
+#include "node/monitoring/metrics_observer.h"
 #include "node/monitoring/replica_collector.h"
 #include "node/monitoring/self_check.h"
 #include "node/net/clients/client_port.h"

@@ -8,7 +8,7 @@
 
 #include "common/base/byte_fields.h"
 #include "common/net/clock.h"
-#include "node/server/feeds/reports.h"
+#include "node/server/feeds/replica_reports.h"
 #include "protocol/feed_fields.h"
 #include "protocol/replica_tree/replica_tree.h"
 

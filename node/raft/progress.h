@@ -10,10 +10,10 @@
 #include <optional>
 
 #include "common/base/time.h"
+#include "node/raft/catch_up_tracker.h"
 #include "node/raft/log.h"
 #include "node/raft/log_cursor.h"
 #include "node/raft/messages.h"
-#include "node/raft/receiver_watch.h"
 #include "node/raft/snapshot.h"
 #include "node/raft/snapshot_transfer.h"
 #include "node/raft/types.h"

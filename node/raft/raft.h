@@ -19,9 +19,9 @@
 #include "absl/functional/function_ref.h"
 #include "common/base/random.h"
 #include "common/base/time.h"
-#include "node/raft/bootstrap_answers.h"
+#include "node/raft/bootstrap_vote_tracker.h"
 #include "node/raft/events.h"
-#include "node/raft/free_space.h"
+#include "node/raft/free_space_tracker.h"
 #include "node/raft/incoming_snapshot.h"
 #include "node/raft/invariants.h"
 #include "node/raft/log.h"
@@ -400,7 +400,7 @@ class Raft {
   void BeginTransferTo(Progress* peer);
   void SendChunk(const Progress& peer, uint64_t probe, SnapshotChunk chunk);
 
-  // A leader counts replies, and commits (§5.3, §5.4.2): answers.cc.
+  // A leader counts replies, and commits (§5.3, §5.4.2): replies.cc.
   Progress* AnsweringPeer(Time now, const Header& header, Term term, const RoundEcho& echo);
   void CountAnswer(Time now, const RoundEcho& echo, Index has, Progress* peer);
   void HandleNewerTerm(Time now, const NewerTerm& newer);

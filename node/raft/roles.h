@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "common/base/time.h"
-#include "node/raft/disk_watch.h"
+#include "node/raft/disk_hang_detector.h"
+#include "node/raft/heartbeat_rounds.h"
 #include "node/raft/messages.h"
 #include "node/raft/progress.h"
-#include "node/raft/rounds.h"
 #include "node/raft/types.h"
 #include "protocol/membership.h"
 

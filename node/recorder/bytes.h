@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "common/base/byte_reader.h"
-#include "node/recorder/byte_end.h"
+#include "node/recorder/string_appender.h"
 #include "node/server/peer_messages.h"
 #include "node/wire/peer/message_bytes.h"
 #include "node/wire/peer/messages.h"

@@ -17,7 +17,7 @@
 #include "node/replica/options.h"
 #include "node/replica/upstream.h"
 #include "node/server/feeds/feeds.h"
-#include "node/server/link/link_share.h"
+#include "node/server/link/link_throttle.h"
 #include "node/server/store_view.h"
 
 namespace tidemark::replica {

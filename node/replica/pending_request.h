@@ -6,7 +6,7 @@
 #include <optional>
 
 #include "node/replica/io.h"
-#include "node/server/link/link_share.h"
+#include "node/server/link/link_throttle.h"
 #include "node/server/reads/staleness.h"
 #include "node/server/watches/poll.h"
 

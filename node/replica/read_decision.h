@@ -7,7 +7,7 @@
 #include <optional>
 #include <string_view>
 
-#include "node/server/reads/demand.h"
+#include "node/server/reads/read_requirements.h"
 #include "node/server/reads/staleness.h"
 
 namespace tidemark::replica {

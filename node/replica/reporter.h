@@ -8,7 +8,7 @@
 
 #include "node/replica/io.h"
 #include "node/replica/upstream.h"
-#include "node/server/feeds/reports.h"
+#include "node/server/feeds/replica_reports.h"
 
 namespace tidemark::replica {
 

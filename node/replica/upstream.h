@@ -16,7 +16,7 @@
 #include "node/raft/timeouts.h"
 #include "node/replica/connection_check.h"
 #include "node/replica/io.h"
-#include "node/server/link/backlog.h"
+#include "node/server/link/backlog_monitor.h"
 
 namespace tidemark::replica {
 

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "node/server/answer_budget.h"
+#include "node/server/reply_budget.h"
 #include "node/server/testing/queries.h"
 
 namespace tidemark::server::testing {

@@ -11,13 +11,13 @@
 #include <vector>
 
 #include "common/base/time.h"
-#include "node/server/answer_budget.h"
 #include "node/server/apply.h"
 #include "node/server/node_view.h"
-#include "node/server/outstanding.h"
 #include "node/server/peer_messages.h"
+#include "node/server/pending_request_table.h"
 #include "node/server/ports.h"
 #include "node/server/reads/freshness.h"
+#include "node/server/reply_budget.h"
 #include "node/server/watches/change_history.h"
 #include "protocol/command.h"
 

@@ -11,11 +11,11 @@
 #include <utility>
 
 #include "node/raft/raft.h"
-#include "node/server/answer_budget.h"
 #include "node/server/consensus.h"
 #include "node/server/io.h"
 #include "node/server/node_view.h"
 #include "node/server/peer_messages.h"
+#include "node/server/reply_budget.h"
 #include "node/server/reply_port.h"
 #include "node/server/sizes.h"
 #include "protocol/requests.h"

@@ -21,7 +21,7 @@ enum class Awaited {
   kLeader,        // the leader's answer, or at the leader a majority's confirmation
   kEntries,       // entries that this node has not applied
   kLink,          // the request's turn to be forwarded to the leader
-  kRegistration,  // this node's registration as a writer (writes/own_writer.h)
+  kRegistration,  // this node's registration as a writer (writes/write_id_allocator.h)
   kLog,           // space in this leader's log
 };
 // Returns the error for a request that timed out before anything was proposed. If no leader is

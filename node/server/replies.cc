@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/assert.h"
 #include "common/base/overloaded.h"
-#include "node/kv/commands/quote.h"
+#include "node/kv/commands/abbreviate.h"
 #include "node/raft/types.h"
 #include "node/server/refusals.h"
 #include "protocol/error_phrases.h"

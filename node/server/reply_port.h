@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "common/base/in_place.h"
-#include "node/server/answer_budget.h"
+#include "node/server/reply_budget.h"
 #include "node/server/sizes.h"
 #include "protocol/requests.h"
 

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "common/base/time.h"
-#include "node/kv/history.h"
+#include "node/kv/term_history.h"
 #include "node/server/node_view.h"
 #include "node/server/ports.h"
 #include "node/server/reads/freshness.h"

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "common/base/overloaded.h"
-#include "node/kv/writers/outcomes.h"
+#include "node/kv/writers/outcome_table.h"
 #include "node/server/watches/change_history.h"
 
 namespace tidemark::server {

@@ -13,7 +13,7 @@
 #include "node/server/node_view.h"
 #include "node/server/ports.h"
 #include "node/server/replay_estimate.h"
-#include "node/server/snapshot_pace.h"
+#include "node/server/snapshot_policy.h"
 
 namespace tidemark::server {
 

@@ -7,9 +7,9 @@
 
 #include "absl/strings/cord.h"
 #include "common/base/concat.h"
-#include "node/storage/early_apply.h"
 #include "node/storage/node_directory.h"
 #include "node/storage/snapshot/open_snapshots.h"
+#include "node/storage/startup_applier.h"
 #include "node/storage/wal/format.h"
 #include "node/storage/wal/identity.h"
 #include "node/storage/wal/read_log.h"

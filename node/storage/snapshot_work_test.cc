@@ -1,7 +1,5 @@
 // Tests what a node is told about the chunks of a snapshot that it receives, also if the disk is
 // full.
-#include "node/storage/snapshot/snapshot_work.h"
-
 #include <memory>
 #include <string>
 #include <utility>
@@ -11,6 +9,7 @@
 #include "absl/status/status.h"
 #include "gtest/gtest.h"
 #include "node/kv/state_machine.h"
+#include "node/storage/snapshot/snapshot_task_runner.h"
 
 namespace tidemark::storage {
 namespace {

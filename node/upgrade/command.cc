@@ -6,7 +6,7 @@
 #include "common/base/random.h"
 #include "common/process/names.h"
 #include "common/text/one_line.h"
-#include "node/host/node_start.h"
+#include "node/host/node_starter.h"
 #include "node/inspect/commands.h"
 #include "node/upgrade/upgrade.h"
 #include "protocol/limits.h"

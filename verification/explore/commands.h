@@ -14,7 +14,7 @@
 #include "node/raft/types.h"
 #include "protocol/command.h"
 #include "protocol/membership.h"
-#include "verification/safety/wanted_members.h"
+#include "verification/safety/target_membership.h"
 
 namespace tidemark::explore {
 

@@ -13,10 +13,10 @@
 #include "absl/functional/function_ref.h"
 #include "harness/check/violation.h"
 #include "verification/explore/event.h"
+#include "verification/explore/execution_history.h"
 #include "verification/explore/intern.h"
 #include "verification/explore/model.h"
 #include "verification/explore/options.h"
-#include "verification/explore/past.h"
 
 namespace tidemark::explore {
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "verification/mutants/found.h"
+#include "verification/mutants/catch_result.h"
 #include "verification/mutants/mutant.h"
 
 namespace tidemark::mutants {

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "verification/mutants/found.h"
+#include "verification/mutants/catch_result.h"
 #include "verification/simulation/campaign/isolated.h"
 
 namespace tidemark::mutants {

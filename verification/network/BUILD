@@ -38,7 +38,7 @@ bundled_library(
         "lasting_leader.h",
         "members_run.cc",
         "partition_run.cc",
-        "times.h",
+        "latency_distribution.h",
     ]),
     deps = [
         "//client",
@@ -258,7 +258,7 @@ cc_library(
 cc_library(
     name = "times",
     testonly = True,
-    hdrs = ["times.h"],
+    hdrs = ["latency_distribution.h"],
     visibility = ["//bench/cluster:__pkg__"],
     deps = ["//common/base"],
 )

@@ -26,8 +26,8 @@
 #include "common/base/concat.h"
 #include "common/net/clock.h"
 #include "verification/network/fill.h"
+#include "verification/network/latency_distribution.h"
 #include "verification/network/recorded_clients.h"
-#include "verification/network/times.h"
 
 namespace tidemark::network {
 

@@ -10,7 +10,7 @@
 #include "common/base/concat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "node/kv/history.h"
+#include "node/kv/term_history.h"
 #include "verification/restore/test_cluster.h"
 
 namespace tidemark::restore {

@@ -6,7 +6,7 @@
 
 #include "common/base/assert.h"
 #include "node/backup/restore.h"
-#include "protocol/backup_pieces.h"
+#include "protocol/backup_chunks.h"
 
 namespace tidemark::restore {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "common/base/assert.h"
-#include "verification/safety/past.h"
+#include "verification/safety/term_history.h"
 
 namespace tidemark::safety {
 

@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/kv/writers/writers.h"
+#include "node/kv/writers/writer_registry.h"
 #include "node/raft/types.h"
 #include "protocol/session.h"
 #include "verification/safety/reference_executor.h"

@@ -8,7 +8,7 @@
 #include "gtest/gtest.h"
 #include "node/kv/membership.h"
 #include "verification/safety/safety_checker.h"
-#include "verification/safety/wanted_members.h"
+#include "verification/safety/target_membership.h"
 
 namespace tidemark::safety {
 namespace {

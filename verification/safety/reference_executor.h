@@ -17,13 +17,13 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "harness/check/key_range.h"
-#include "node/kv/writers/writers.h"
+#include "node/kv/writers/writer_registry.h"
 #include "node/raft/types.h"
 #include "protocol/command.h"
 #include "protocol/limits.h"
 #include "protocol/query.h"
-#include "verification/safety/past.h"
-#include "verification/safety/wanted_members.h"
+#include "verification/safety/target_membership.h"
+#include "verification/safety/term_history.h"
 
 namespace tidemark::safety {
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "verification/safety/past.h"
+#include "verification/safety/term_history.h"
 
 namespace tidemark::safety {
 

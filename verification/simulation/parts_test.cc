@@ -7,7 +7,7 @@
 #include "gtest/gtest.h"
 #include "verification/simulation/event_queue.h"
 #include "verification/simulation/faults/fault_script.h"
-#include "verification/simulation/faults/holds.h"
+#include "verification/simulation/faults/message_holds.h"
 #include "verification/simulation/machines/bandwidth.h"
 #include "verification/simulation/machines/clock.h"
 #include "verification/simulation/machines/network.h"

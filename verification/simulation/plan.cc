@@ -4,7 +4,7 @@
 
 #include "node/storage/largest_entry.h"
 #include "verification/simulation/chance.h"
-#include "verification/simulation/faults/mix.h"
+#include "verification/simulation/faults/compound_faults.h"
 #include "verification/simulation/faults/profiles.h"
 #include "verification/simulation/replicas/replicas.h"
 #include "verification/simulation/serve_plan.h"

@@ -12,7 +12,7 @@
 
 #include "common/base/random.h"
 #include "common/base/time.h"
-#include "node/kv/writers/writers.h"
+#include "node/kv/writers/writer_registry.h"
 #include "node/server/options.h"
 #include "verification/simulation/settings.h"
 

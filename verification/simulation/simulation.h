@@ -27,7 +27,7 @@
 #include "verification/simulation/clients/program_counters.h"
 #include "verification/simulation/event_queue.h"
 #include "verification/simulation/faults/fault_script.h"
-#include "verification/simulation/faults/holds.h"
+#include "verification/simulation/faults/message_holds.h"
 #include "verification/simulation/machines/machine.h"
 #include "verification/simulation/machines/network.h"
 #include "verification/simulation/plan.h"
@@ -346,7 +346,7 @@ class Simulation {
   void GaveUp(Machine* machine);
   void BeginEmpty(Machine* machine);
 
-  // odd_state.cc: corrupted memory
+  // diverged_state.cc: corrupted memory
   bool IsOdd(const Machine& machine) const;
   void DoOddState(Machine* machine, uint32_t ordinal, Random* random);
   void CutOffThird(const Machine& odd, uint32_t ordinal, Random* random);

@@ -8,7 +8,7 @@
 #include "gtest/gtest.h"
 #include "harness/check/formats/edn.h"
 #include "harness/check/report.h"
-#include "harness/check/testing/build_history.h"
+#include "harness/check/testing/history_builder.h"
 
 namespace tidemark::check {
 namespace {

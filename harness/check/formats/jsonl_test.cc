@@ -5,7 +5,7 @@
 #include "harness/check/describe.h"
 #include "harness/check/formats/sort.h"
 #include "harness/check/report.h"
-#include "harness/check/testing/build_history.h"
+#include "harness/check/testing/history_builder.h"
 #include "harness/check/testing/random_history.h"
 
 namespace tidemark::check {

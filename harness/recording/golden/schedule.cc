@@ -11,7 +11,7 @@
 #include "common/json/nested_limits.h"
 #include "common/json/object_writer.h"
 #include "harness/recording/directive_text.h"
-#include "harness/recording/golden/cuts.h"
+#include "harness/recording/golden/network_changes.h"
 #include "harness/transcript/script/fill_in.h"
 
 namespace tidemark::recording {

@@ -1,5 +1,3 @@
-#include "harness/run/silence.h"
-
 #include <functional>
 #include <map>
 #include <set>
@@ -7,6 +5,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "harness/run/dropped_requests.h"
 #include "harness/run/tests/fake_transport.h"
 
 namespace tidemark::run {

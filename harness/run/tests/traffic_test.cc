@@ -1,10 +1,9 @@
-#include "harness/workload/traffic.h"
-
 #include <string>
 #include <vector>
 
 #include "gtest/gtest.h"
 #include "harness/run/tests/outcomes.h"
+#include "harness/workload/peer_traffic.h"
 
 namespace tidemark::run {
 namespace {

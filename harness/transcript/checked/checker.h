@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "harness/transcript/checked/elections.h"
+#include "harness/transcript/checked/election_controller.h"
 #include "harness/transcript/play/playback.h"
 #include "harness/workload/probes.h"
 #include "harness/workload/trial.h"

@@ -7,7 +7,7 @@
 #include "common/base/concat.h"
 #include "common/json/json.h"
 #include "harness/transcript/lines.h"
-#include "harness/transcript/match/assign.h"
+#include "harness/transcript/match/bipartite_matching.h"
 
 namespace tidemark::transcript {
 

@@ -11,7 +11,7 @@
 #include "absl/status/statusor.h"
 #include "common/json/nested_limits.h"
 #include "common/text/text_file.h"
-#include "harness/transcript/match/assign.h"
+#include "harness/transcript/match/bipartite_matching.h"
 #include "harness/transcript/match/member_index.h"
 #include "harness/transcript/script/regex.h"
 #include "harness/transcript/script/spacing.h"

@@ -15,7 +15,7 @@
 #include "absl/status/status.h"
 #include "cluster/fault.h"
 #include "cluster/world.h"
-#include "harness/transcript/play/kept_data.h"
+#include "harness/transcript/play/unwiped_data.h"
 #include "harness/transcript/script/script.h"
 
 namespace tidemark::transcript {

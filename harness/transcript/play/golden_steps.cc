@@ -8,7 +8,7 @@
 #include "cluster/envelope.h"
 #include "common/base/concat.h"
 #include "harness/transcript/lines.h"
-#include "harness/transcript/match/assign.h"
+#include "harness/transcript/match/bipartite_matching.h"
 #include "harness/transcript/match/pairing.h"
 #include "harness/transcript/report.h"
 

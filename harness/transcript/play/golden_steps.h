@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "harness/transcript/play/own_replies.h"
 #include "harness/transcript/play/playback.h"
+#include "harness/transcript/play/reply_matcher.h"
 
 namespace tidemark::transcript {
 

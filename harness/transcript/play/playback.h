@@ -11,7 +11,7 @@
 
 #include "absl/status/status.h"
 #include "cluster/world.h"
-#include "harness/transcript/conversation.h"
+#include "harness/transcript/message_log.h"
 #include "harness/transcript/play/fault_effects.h"
 #include "harness/transcript/play/prohibitions.h"
 #include "harness/transcript/play/unnumbered_requests.h"

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "harness/transcript/conversation.h"
+#include "harness/transcript/message_log.h"
 #include "harness/transcript/script/script.h"
 
 namespace tidemark::transcript {

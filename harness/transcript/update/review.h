@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "harness/transcript/update/pending.h"
+#include "harness/transcript/update/pending_update.h"
 
 namespace tidemark::transcript {
 

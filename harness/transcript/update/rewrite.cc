@@ -10,7 +10,7 @@
 #include "absl/status/statusor.h"
 #include "common/json/nested_limits.h"
 #include "harness/transcript/lines.h"
-#include "harness/transcript/match/common.h"
+#include "harness/transcript/match/lcs.h"
 #include "harness/transcript/match/member_index.h"
 #include "harness/transcript/update/roles.h"
 

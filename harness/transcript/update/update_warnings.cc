@@ -7,7 +7,7 @@
 #include "common/base/concat.h"
 #include "harness/transcript/lines.h"
 #include "harness/transcript/report.h"
-#include "harness/transcript/update/doubts.h"
+#include "harness/transcript/update/suspicious_replies.h"
 #include "harness/transcript/update/weakening.h"
 #include "harness/transcript/warning_list.h"
 

@@ -7,7 +7,7 @@
 
 #include "harness/transcript/script/script.h"
 #include "harness/transcript/update/changes.h"
-#include "harness/transcript/update/settle.h"
+#include "harness/transcript/update/until_stable.h"
 
 namespace tidemark::transcript {
 

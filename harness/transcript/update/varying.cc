@@ -9,7 +9,7 @@
 
 #include "common/json/json.h"
 #include "harness/transcript/lines.h"
-#include "harness/transcript/match/assign.h"
+#include "harness/transcript/match/bipartite_matching.h"
 #include "harness/transcript/match/match.h"
 #include "harness/transcript/match/member_index.h"
 #include "harness/transcript/match/pairing.h"

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "harness/transcript/script/script.h"
-#include "harness/transcript/update/settle.h"
+#include "harness/transcript/update/until_stable.h"
 
 namespace tidemark::transcript {
 

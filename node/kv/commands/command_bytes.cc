@@ -12,7 +12,7 @@
 #include "common/base/byte_fields.h"
 #include "common/base/concat.h"
 #include "common/base/described.h"
-#include "node/kv/commands/claims.h"
+#include "node/kv/commands/command_rules.h"
 #include "protocol/command_fields.h"
 
 namespace tidemark::kv {

@@ -8,8 +8,8 @@
 #include "absl/strings/string_view.h"
 #include "common/base/assert.h"
 #include "common/base/parse_number.h"
+#include "node/kv/commands/abbreviate.h"
 #include "node/kv/commands/limit_check.h"
-#include "node/kv/commands/quote.h"
 #include "node/kv/data/item.h"
 
 namespace tidemark::kv {

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "node/kv/data/block_pool.h"
-#include "node/kv/data/deadlines.h"
+#include "node/kv/data/expiry_queues.h"
 #include "node/kv/data/item.h"
 #include "node/kv/data/item_pools.h"
 #include "node/kv/data/ordered_keys.h"

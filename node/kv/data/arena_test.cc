@@ -11,8 +11,8 @@
 #include "common/base/concat.h"
 #include "common/base/random.h"
 #include "gtest/gtest.h"
-#include "node/kv/data/data.h"
-#include "node/kv/snapshot/slice.h"
+#include "node/kv/data/item_store.h"
+#include "node/kv/snapshot/snapshot_slice.h"
 
 namespace tidemark::kv {
 

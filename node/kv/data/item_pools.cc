@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/kv/data/data.h"
+#include "node/kv/data/item_store.h"
 
 namespace tidemark::kv {
 namespace {

@@ -9,7 +9,7 @@
 #include "common/base/concat.h"
 #include "common/base/random.h"
 #include "gtest/gtest.h"
-#include "node/kv/data/data.h"
+#include "node/kv/data/item_store.h"
 #include "protocol/key_order.h"
 
 namespace tidemark::kv {

@@ -12,7 +12,7 @@
 #include "absl/status/statusor.h"
 #include "node/kv/snapshot/state_part.h"
 #include "node/kv/state_machine.h"
-#include "node/kv/writers/writers.h"
+#include "node/kv/writers/writer_registry.h"
 #include "protocol/command.h"
 
 namespace tidemark::kv {

@@ -11,7 +11,7 @@
 
 #include "common/base/overloaded.h"
 #include "common/base/random.h"
-#include "node/kv/writers/writers.h"
+#include "node/kv/writers/writer_registry.h"
 #include "protocol/command.h"
 #include "protocol/limits.h"
 #include "protocol/membership.h"

@@ -7,7 +7,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/overloaded.h"
-#include "node/kv/writers/outcomes.h"
+#include "node/kv/writers/outcome_table.h"
 
 namespace tidemark::kv {
 

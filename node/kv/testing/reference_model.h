@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/kv/writers/writers.h"
+#include "node/kv/writers/writer_registry.h"
 #include "protocol/command.h"
 #include "protocol/limits.h"
 #include "protocol/membership.h"

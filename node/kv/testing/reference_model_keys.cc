@@ -6,7 +6,7 @@
 #include <string>
 #include <variant>
 
-#include "node/kv/commands/quote.h"
+#include "node/kv/commands/abbreviate.h"
 #include "node/kv/testing/reference_model.h"
 
 namespace tidemark::kv {

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "node/kv/snapshot/state_part.h"
-#include "node/kv/writers/kept_reads.h"
-#include "node/kv/writers/outcomes.h"
+#include "node/kv/writers/outcome_table.h"
+#include "node/kv/writers/txn_read_results.h"
 #include "protocol/command.h"
 
 namespace tidemark::kv {
@@ -19,7 +19,7 @@ namespace tidemark::kv {
 class Slice;
 
 // How many stored write results each client keeps when memory is short: those of its newest 1,024
-// writes, plus one for the transaction that frees the rest (see surplus.h).
+// writes, plus one for the transaction that frees the rest (see outcome_eviction.h).
 inline constexpr size_t kOutcomesLeftByGuard = 1'024 + 1;
 
 struct Writer {

@@ -8,7 +8,7 @@
 #include "common/net/clock.h"
 #include "common/text/shell_word.h"
 #include "node/flags/timestamp.h"
-#include "node/host/node_start.h"
+#include "node/host/node_starter.h"
 #include "node/storage/files/file_system.h"
 #include "node/storage/node_directory.h"
 

@@ -14,7 +14,7 @@
 #include "common/text/trimmed.h"
 #include "node/flags/serve_options.h"
 #include "node/flags/timestamp.h"
-#include "node/host/node_start.h"
+#include "node/host/node_starter.h"
 #include "node/net/dev/dev_directory.h"
 #include "node/net/memory/memory_reserve.h"
 #include "node/net/peers/hello.h"

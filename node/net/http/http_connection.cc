@@ -12,8 +12,8 @@
 #include "common/net/endpoint.h"
 #include "node/net/clients/client_connections.h"
 #include "node/net/clients/refusal.h"
-#include "node/net/http/conversation.h"
 #include "node/net/http/header_values.h"
+#include "node/net/http/http_session.h"
 
 namespace tidemark::http {
 namespace {

@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "common/base/time.h"
-#include "node/kv/data/data.h"
+#include "node/kv/data/item_store.h"
 #include "protocol/limits.h"
 
 namespace tidemark::net {

@@ -14,9 +14,9 @@
 
 #include "common/net/io_thread.h"
 #include "common/net/listener.h"
+#include "node/net/peers/commit_notice_delay.h"
 #include "node/net/peers/incoming_connections.h"
 #include "node/net/peers/links/links.h"
-#include "node/net/peers/notice_delay.h"
 #include "node/net/peers/outgoing_connection.h"
 #include "node/net/peers/peer_context.h"
 #include "node/server/peer_messages.h"

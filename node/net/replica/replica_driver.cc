@@ -8,7 +8,7 @@
 #include "common/base/concat.h"
 #include "common/net/clock.h"
 #include "common/text/one_line.h"
-#include "node/host/node_start.h"
+#include "node/host/node_starter.h"
 #include "node/monitoring/replica_monitor.h"
 #include "node/net/memory/memory_reserve.h"
 

@@ -9,7 +9,7 @@
 #include "common/net/clock.h"
 #include "common/process/names.h"
 #include "node/kv/commands/command_bytes.h"
-#include "node/kv/writers/surplus.h"
+#include "node/kv/writers/outcome_eviction.h"
 #include "node/net/serve/guarded_server.h"
 #include "protocol/error_phrases.h"
 

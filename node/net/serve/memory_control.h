@@ -11,7 +11,7 @@
 
 #include "node/host/local_node.h"
 #include "node/logging/log.h"
-#include "node/monitoring/observer.h"
+#include "node/monitoring/metrics_observer.h"
 #include "node/net/memory/memory_guard.h"
 #include "node/net/peers/links/links.h"
 #include "node/net/serve/network_options.h"

@@ -8,7 +8,7 @@
 #include <optional>
 
 #include "absl/time/time.h"
-#include "node/host/node_start.h"
+#include "node/host/node_starter.h"
 #include "node/net/driver.h"
 #include "node/net/peers/peer_context.h"
 #include "node/server/options.h"

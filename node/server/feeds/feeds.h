@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "common/base/time.h"
-#include "node/server/feeds/reports.h"
+#include "node/server/feeds/replica_reports.h"
 #include "node/server/reads/staleness.h"
 #include "node/server/reply_port.h"
 #include "node/server/store_view.h"

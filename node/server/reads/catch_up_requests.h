@@ -9,7 +9,7 @@
 #include "common/base/time.h"
 #include "node/raft/types.h"
 #include "node/server/node_view.h"
-#include "node/server/outstanding.h"
+#include "node/server/pending_request_table.h"
 #include "node/server/ports.h"
 
 namespace tidemark::server {

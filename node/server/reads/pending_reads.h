@@ -15,7 +15,7 @@
 #include "absl/container/inlined_vector.h"
 #include "common/base/time.h"
 #include "node/server/node_view.h"
-#include "node/server/outstanding.h"
+#include "node/server/pending_request_table.h"
 #include "node/server/ports.h"
 #include "node/server/reads/verdict.h"
 #include "node/server/writes/pending_writes.h"

@@ -6,7 +6,7 @@
 #include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "common/base/in_place.h"
-#include "node/kv/commands/quote.h"
+#include "node/kv/commands/abbreviate.h"
 #include "node/server/refusals.h"
 #include "node/server/replies.h"
 #include "node/server/sizes.h"

@@ -8,8 +8,8 @@
 #include <variant>
 
 #include "common/base/overloaded.h"
-#include "node/server/answer_budget.h"
 #include "node/server/peer_messages.h"
+#include "node/server/reply_budget.h"
 #include "node/server/store_view.h"
 #include "node/server/watches/change_history.h"
 

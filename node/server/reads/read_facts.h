@@ -3,9 +3,9 @@
 #ifndef TIDEMARK_NODE_SERVER_READS_READ_FACTS_H_
 #define TIDEMARK_NODE_SERVER_READS_READ_FACTS_H_
 
-#include "node/server/reads/catch_up.h"
-#include "node/server/reads/leader_confirmations.h"
+#include "node/server/reads/catch_up_waits.h"
 #include "node/server/reads/leader_requests.h"
+#include "node/server/reads/quorum_confirmations.h"
 #include "node/server/reads/ryw_decision.h"
 #include "node/server/reads/staleness_bounds.h"
 #include "node/server/refusals.h"

@@ -6,7 +6,7 @@
 #include <optional>
 
 #include "common/base/assert.h"
-#include "node/server/reads/demand.h"
+#include "node/server/reads/read_requirements.h"
 
 namespace tidemark::server {
 

@@ -19,7 +19,7 @@
 #include "node/server/node_view.h"
 #include "node/server/peer_messages.h"
 #include "node/server/ports.h"
-#include "node/server/state_check/round_verdict.h"
+#include "node/server/state_check/round_outcome.h"
 
 namespace tidemark::server {
 

@@ -16,7 +16,7 @@
 #include "common/base/random.h"
 #include "common/base/time.h"
 #include "node/host/node_host.h"
-#include "node/kv/writers/writers.h"
+#include "node/kv/writers/writer_registry.h"
 #include "node/server/io.h"
 #include "node/server/options.h"
 #include "node/server/server.h"

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "node/kv/state_machine.h"
-#include "node/kv/writers/writers.h"
+#include "node/kv/writers/writer_registry.h"
 #include "node/raft/snapshot.h"
 #include "node/raft/types.h"
 #include "node/server/io.h"

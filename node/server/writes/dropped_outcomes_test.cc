@@ -8,7 +8,7 @@
 
 #include "common/base/concat.h"
 #include "gtest/gtest.h"
-#include "node/kv/writers/surplus.h"
+#include "node/kv/writers/outcome_eviction.h"
 #include "node/server/testing/sessions.h"
 
 namespace tidemark::server::testing {

@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "common/base/concat.h"
-#include "node/kv/history.h"
 #include "node/kv/snapshot/state_part.h"
+#include "node/kv/term_history.h"
 #include "node/storage/snapshot/background.h"
 #include "node/storage/snapshot/snapshot_directory.h"
 #include "node/storage/snapshot/snapshot_load.h"

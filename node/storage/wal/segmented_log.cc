@@ -12,8 +12,8 @@
 #include "common/base/concat.h"
 #include "node/storage/wal/frame.h"
 #include "node/storage/wal/highest_entry.h"
-#include "node/storage/wal/prepared_file.h"
 #include "node/storage/wal/segment.h"
+#include "node/storage/wal/zero_filled_file.h"
 #include "node/wire/disk/binary.h"
 
 namespace tidemark::storage {

@@ -14,7 +14,7 @@
 #include "gtest/gtest.h"
 #include "node/kv/commands/command_bytes.h"
 #include "node/wire/disk/record_fields.h"
-#include "node/wire/testing/message_maker.h"
+#include "node/wire/testing/random_message_filler.h"
 
 namespace tidemark::wire {
 

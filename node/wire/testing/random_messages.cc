@@ -9,7 +9,7 @@
 #include "node/raft/types.h"
 #include "node/server/peer_messages.h"
 #include "node/wire/peer/messages.h"
-#include "node/wire/testing/message_maker.h"
+#include "node/wire/testing/random_message_filler.h"
 
 namespace tidemark::wire {
 namespace {

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "harness/check/testing/build_history.h"
+#include "harness/check/testing/history_builder.h"
 #include "verification/simulation/campaign/coverage_points.h"
 #include "verification/simulation/campaign/coverage_report.h"
 #include "verification/simulation/campaign/isolated.h"

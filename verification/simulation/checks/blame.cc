@@ -3,7 +3,7 @@
 #include <string_view>
 
 #include "common/base/concat.h"
-#include "node/server/reads/demand.h"
+#include "node/server/reads/read_requirements.h"
 
 namespace tidemark::simulation {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/net/peers/links/view.h"
+#include "node/net/peers/links/server_view.h"
 #include "node/wire/peer/frame.h"
 #include "verification/simulation/chance.h"
 #include "verification/simulation/units.h"

@@ -14,13 +14,13 @@
 
 #include "absl/status/status.h"
 #include "common/base/random.h"
-#include "node/host/node_start.h"
+#include "node/host/node_starter.h"
 #include "node/raft/snapshot.h"
 #include "node/raft/types.h"
 #include "node/server/io.h"
 #include "node/server/server.h"
 #include "node/storage/node_storage.h"
-#include "node/storage/snapshot/snapshot_work.h"
+#include "node/storage/snapshot/snapshot_task_runner.h"
 #include "node/storage/testing/simulated_file_system.h"
 
 namespace tidemark::simulation {

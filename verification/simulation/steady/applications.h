@@ -1,5 +1,5 @@
-// Sends the reads of the applications in a Mix (mix.h). As in Users, each application sends at its
-// own rate, whether or not its earlier reads have been answered.
+// Sends the reads of the applications in a Mix (workload_mix.h). As in Users, each application
+// sends at its own rate, whether or not its earlier reads have been answered.
 #ifndef TIDEMARK_VERIFICATION_SIMULATION_STEADY_APPLICATIONS_H_
 #define TIDEMARK_VERIFICATION_SIMULATION_STEADY_APPLICATIONS_H_
 

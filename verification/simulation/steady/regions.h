@@ -17,9 +17,9 @@
 #include "harness/check/violation.h"
 #include "node/replica/io.h"
 #include "protocol/requests.h"
-#include "verification/simulation/steady/agenda.h"
 #include "verification/simulation/steady/peer_connection.h"
 #include "verification/simulation/steady/scenario.h"
+#include "verification/simulation/steady/scheduler.h"
 #include "verification/simulation/steady/wire.h"
 
 namespace tidemark::simulation::steady {

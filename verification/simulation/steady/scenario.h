@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "common/base/time.h"
-#include "verification/simulation/steady/mix.h"
+#include "verification/simulation/steady/workload_mix.h"
 
 namespace tidemark::simulation::steady {
 
@@ -46,8 +46,8 @@ inline constexpr std::array kShapes = {
     Shape{"hub and sidecars", Layout::kHub, Reads::kBounded},
 };
 inline size_t ShapeOf(uint64_t seed) { return seed % kShapes.size(); }
-// Whether the seed runs a mix of applications (mix.h). A third of the seeds do, but none with the
-// layout kTwoUpstreams.
+// Whether the seed runs a mix of applications (workload_mix.h). A third of the seeds do, but none
+// with the layout kTwoUpstreams.
 inline bool IsMixed(uint64_t seed) {
   return seed / kShapes.size() % 3 == 0 && kShapes[ShapeOf(seed)].layout != Layout::kTwoUpstreams;
 }

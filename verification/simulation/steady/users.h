@@ -12,9 +12,9 @@
 #include "common/base/random.h"
 #include "harness/check/violation.h"
 #include "protocol/requests.h"
-#include "verification/simulation/steady/agenda.h"
 #include "verification/simulation/steady/regions.h"
 #include "verification/simulation/steady/scenario.h"
+#include "verification/simulation/steady/scheduler.h"
 
 namespace tidemark::simulation::steady {
 

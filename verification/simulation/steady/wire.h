@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "common/base/time.h"
-#include "verification/simulation/steady/agenda.h"
+#include "verification/simulation/steady/scheduler.h"
 
 namespace tidemark::simulation::steady {
 

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/net/http/conversation.h"
+#include "node/net/http/http_session.h"
 
 namespace tidemark::http {
 

@@ -25,7 +25,7 @@
 #include "common/net/address.h"
 #include "node/net/peers/hello.h"
 #include "node/net/peers/links/link_types.h"
-#include "node/net/peers/links/view.h"
+#include "node/net/peers/links/server_view.h"
 #include "node/server/peer_messages.h"
 
 namespace tidemark::net {

@@ -1,0 +1,64 @@
+// Runs the client's calls and keeps the results of those that have ended.
+#ifndef TIDEMARK_CLIENT_CLI_CALL_DRIVER_H_
+#define TIDEMARK_CLIENT_CLI_CALL_DRIVER_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "client/core.h"
+#include "client_cli/node_links.h"
+#include "client_cli/terminal/background_work.h"
+
+namespace tidemark::cli {
+
+class Calls final : public Background {
+ public:
+  Calls(NodeLinks* nodes, size_t count)
+      : nodes_(nodes), core_(count, /*accepts_restored=*/nodes->is_remote()) {}
+
+  // A callback for each request sent and each line received, except the router's health probes.
+  using Tracer = std::function<void(size_t endpoint, bool is_request, std::string_view json)>;
+  void set_tracer(Tracer tracer) { tracer_ = std::move(tracer); }
+
+  // Adds an endpoint for a new node.
+  void AddNode() { core_.AddEndpoint(); }
+  uint64_t Start(client::Call call);
+  // Starts all the calls before processing any reply.
+  std::vector<uint64_t> StartAll(std::vector<client::Call> calls);
+  void Cancel(uint64_t call);
+  bool HasEnded(uint64_t call) const { return results_.contains(call); }
+  // Returns the time at which the endpoint connected, or Time::Never() if it is not connected.
+  Time ConnectedAt(size_t endpoint) const;
+  // Returns a finished call's result, only once. Returns nullopt while the call is in progress.
+  std::optional<client::CallResult> TakeResult(uint64_t call);
+  std::vector<client::LateReply> TakeLateReplies() { return std::exchange(late_replies_, {}); }
+  NodeLinks* nodes() { return nodes_; }
+  const client::ClientCore& core() const { return core_; }
+  client::ClientCore& core() { return core_; }
+
+  Time Now() const override { return nodes_->Now(); }
+  void AddTo(std::vector<pollfd>* fds) const override { nodes_->AddTo(fds); }
+  Time NextDue() const override;
+  bool Work() override;
+
+ private:
+  void CarryOut();
+  void Trace(size_t link, bool is_request, std::string_view json) const;
+
+  NodeLinks* const nodes_;
+  client::ClientCore core_;
+  Tracer tracer_;  // may be null
+  std::map<uint64_t, client::CallResult> results_;
+  std::vector<client::LateReply> late_replies_;
+  std::map<size_t, Time> connected_at_;
+};
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_CALL_DRIVER_H_

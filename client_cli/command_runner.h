@@ -1,0 +1,63 @@
+// Runs a user's sequence of commands against a cluster.
+#ifndef TIDEMARK_CLIENT_CLI_COMMAND_RUNNER_H_
+#define TIDEMARK_CLIENT_CLI_COMMAND_RUNNER_H_
+
+#include <cstddef>
+#include <string>
+
+#include "client/session_state.h"
+#include "client_cli/call_driver.h"
+#include "client_cli/cluster_control.h"
+#include "client_cli/flags.h"
+#include "client_cli/session_file.h"
+#include "client_cli/shell/shell.h"
+#include "client_cli/terminal/input.h"
+#include "client_cli/terminal/prompt_loop.h"
+#include "client_cli/terminal/signals.h"
+#include "client_cli/waiting_caller.h"
+
+namespace tidemark::cli {
+
+class Conversation {
+ public:
+  // `count`: number of nodes.
+  Conversation(const Flags& flags, NodeLinks* nodes, size_t count, Signals* signals);
+
+  // Whether a user types the commands at a terminal prompt.
+  bool is_interactive() const { return interactive_; }
+  WaitingCaller* caller() { return &caller_; }
+
+  // Runs the commands and returns the client's exit status. For a local cluster, first waits for a
+  // leader. `resumed` means that the cluster has data from an earlier run.
+  int Run(ClusterControl* cluster, Duration timeout, std::optional<Duration> request_timeout,
+          bool resumed);
+
+ private:
+  OutputFormat FormatOfResults() const;
+  void Converse(LineSource* input, Shell* shell);
+  int RunCommand(Shell* shell);
+  int RunInput(Shell* shell);
+  // Saves the session to the session file. If the run's last save fails, the exit status is not
+  // kOk.
+  void KeepSession();
+  void FinishCommand(const Shell& shell);
+
+  const Flags& flags_;
+  const bool interactive_;
+  client::SessionState session_;
+  SessionFile session_file_;
+  bool session_kept_ = true;
+  Calls calls_;
+  PromptLoop prompt_loop_;
+  WaitingCaller caller_;
+};
+
+// Loads `session` from --session-file and --session. Returns an error if either is unusable.
+absl::Status BeginSession(const Flags& flags, SessionFile* file, client::SessionState* session);
+
+// Prints why the client cannot start. Returns `status`.
+int CannotStart(std::string_view why, ExitStatus status = kUnreachable);
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_COMMAND_RUNNER_H_

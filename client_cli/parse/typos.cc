@@ -1,0 +1,103 @@
+#include "client_cli/parse/typos.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <string_view>
+#include <variant>
+
+#include "absl/strings/str_replace.h"
+#include "common/base/concat.h"
+#include "common/process/typed_values.h"
+#include "common/text/one_line.h"
+
+namespace tidemark::cli {
+namespace {
+
+std::string Excerpt(const Word& word) { return OneLine(word.text, 40); }
+
+bool IsUnquoted(const Word& word) { return !word.single && word.text.find_first_of("\"[{") != 0; }
+
+// Finds a word that begins with a curly quote. Curly quotes later in a word are ignored here,
+// since they may be intended.
+std::string CurlyQuoteIn(const std::vector<Word>& words) {
+  constexpr std::string_view kOpening[] = {"“", "”", "„", "‘", "’", "‚", "«", "»"};
+  for (const Word& word : words) {
+    const auto begins = [&word](std::string_view quote) { return word.text.starts_with(quote); };
+    if (word.single || std::ranges::none_of(kOpening, begins)) continue;
+    return Concat("the curly quotes of ", Excerpt(word),
+                  " are taken as text; only straight quotes (\" or ') enclose a value");
+  }
+  return "";
+}
+
+// `write KEY --file=FILE` is no option, or an untrusted value could read local files.
+std::string FileOptionIn(const Command& command, const std::vector<Word>& words) {
+  if (std::get_if<Write>(std::get_if<client::WriteRequest>(&command)) == nullptr) return "";
+  for (const Word& word : words) {
+    const std::string name = word.text.substr(0, word.text.find('='));
+    if (word.single || name == word.text || (name != "--file" && name != "--json-file")) continue;
+    return Concat(Excerpt(word), " is taken as text; to write a file's contents, type ", name,
+                  " FILE, without the =");
+  }
+  return "";
+}
+
+std::string PastedCharacterOrBackslashIn(const std::vector<Word>& words) {
+  for (const Word& word : words) {
+    if (!IsUnquoted(word)) continue;
+    // The ideographic space is at home in Chinese and Japanese text.
+    const std::string_view pasted =
+        PastedCharacterIn(absl::StrReplaceAll(word.text, {{"\u3000", ""}}));
+    const bool is_apostrophe = pasted == "a curly quote" &&
+                               word.text.find("’") != std::string::npos &&
+                               word.text.find("‘") == std::string::npos;
+    if (!pasted.empty() && !is_apostrophe) {
+      return Concat(Excerpt(word), " has ", pasted, ", which is taken as text");
+    }
+    if (&word == &words.back() && word.text.ends_with('\\')) {
+      return "the \\ at the end is taken as text: a command cannot continue on the next line";
+    }
+  }
+  return "";
+}
+
+std::string SemicolonOrBrokenJsonIn(const std::vector<Word>& words) {
+  for (size_t i = 1; i < words.size(); ++i) {
+    const Word& word = words[i];
+    if (IsUnquoted(word) && word.text.ends_with(';')) {
+      return Concat("the ; of ", Excerpt(word),
+                    " is taken as text: a command needs none at its end");
+    }
+    // The first argument is a key, which may well look like {user}:1.
+    if (i == 1 || !word.single || word.text.find_first_of("[{") != 0) continue;
+    json::ParseError error;
+    if (!json::ParseJson(word.text, {}, &error).ok()) {
+      return Concat(Excerpt(word), " is not JSON: ", error.what);
+    }
+  }
+  return "";
+}
+
+}  // namespace
+
+std::string SlipInArguments(const Command& command, const std::vector<Word>& words) {
+  const std::string slip = FileOptionIn(command, words);
+  return slip.empty() ? CurlyQuoteIn(words) : slip;
+}
+
+std::string SlipInLine(const Command& command, const std::vector<Word>& words) {
+  std::string slip = SlipInArguments(command, words);
+  if (slip.empty()) slip = PastedCharacterOrBackslashIn(words);
+  if (slip.empty() && ChangesKeys(command)) slip = SemicolonOrBrokenJsonIn(words);
+  return slip;
+}
+
+bool ChangesKeys(const Command& command) {
+  if (const auto* const write = std::get_if<client::WriteRequest>(&command)) {
+    return !std::holds_alternative<client::ChangeMember>(*write);
+  }
+  return std::holds_alternative<WriteFromFile>(command) ||
+         std::holds_alternative<Exchange>(command) || std::holds_alternative<DeleteKeys>(command);
+}
+
+}  // namespace tidemark::cli

@@ -1,0 +1,24 @@
+// Finds evident slips in a command's words, which would otherwise be taken as text. Each function
+// describes the first slip, or returns an empty string.
+#ifndef TIDEMARK_CLIENT_CLI_PARSE_TYPOS_H_
+#define TIDEMARK_CLIENT_CLI_PARSE_TYPOS_H_
+
+#include <string>
+#include <vector>
+
+#include "client_cli/parse/commands.h"
+#include "client_cli/parse/words.h"
+
+namespace tidemark::cli {
+
+// For a shell's arguments, which may be anybody's data.
+std::string SlipInArguments(const Command& command, const std::vector<Word>& words);
+// For a line that the client has split itself. Finds more than SlipInArguments.
+std::string SlipInLine(const Command& command, const std::vector<Word>& words);
+
+// Whether the command changes the keys that its words name.
+bool ChangesKeys(const Command& command);
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_PARSE_TYPOS_H_

@@ -1,0 +1,41 @@
+// Tells the user what a node is waiting for when a call takes more than a second.
+#ifndef TIDEMARK_CLIENT_CLI_SHELL_SLOW_CALL_REPORTER_H_
+#define TIDEMARK_CLIENT_CLI_SHELL_SLOW_CALL_REPORTER_H_
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "client/core.h"
+#include "client_cli/cluster_control.h"
+#include "client_cli/output/printer.h"
+#include "client_cli/shell/node_kind.h"
+#include "client_cli/shell/options.h"
+#include "client_cli/waiting_caller.h"
+
+namespace tidemark::cli {
+
+class SlowCalls {
+ public:
+  SlowCalls(const ShellOptions& options, const NodeKind& kind, WaitingCaller* caller,
+            ClusterControl* cluster, const Printer& out)
+      : options_(options), kind_(kind), caller_(caller), cluster_(cluster), out_(out) {}
+
+  // Prints why the endpoints are slow. With `may_be_plain` (possibly non-Tidemark nodes), does not
+  // query their status.
+  void Explain(const std::vector<size_t>& endpoints, bool may_be_plain) const;
+
+ private:
+  // Describes what a node is waiting for, given the result of a `status` request.
+  std::string WhatItWaitsFor(const client::AttemptsResult& attempts) const;
+
+  const ShellOptions& options_;
+  const NodeKind& kind_;
+  WaitingCaller* const caller_;
+  ClusterControl* const cluster_;
+  const Printer& out_;
+};
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_SHELL_SLOW_CALL_REPORTER_H_

@@ -1,0 +1,100 @@
+// Sends writes and reports their outcomes. If no reply gives a write's outcome, asks the nodes for
+// it with a `fate` request.
+#ifndef TIDEMARK_CLIENT_CLI_SHELL_WRITE_DELIVERY_H_
+#define TIDEMARK_CLIENT_CLI_SHELL_WRITE_DELIVERY_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/client.h"
+#include "client/core.h"
+#include "client/describe.h"
+#include "client/session_state.h"
+#include "client_cli/caller.h"
+#include "client_cli/exit_status.h"
+#include "client_cli/output/request_context.h"
+#include "client_cli/shell/node_kind.h"
+#include "client_cli/shell/unsettled_writes.h"
+#include "common/base/time.h"
+
+namespace tidemark::cli {
+
+// Shows replies and failures to the user as they happen. The exit status depends only on Deliver's
+// result, because a write may still take effect after a reported failure.
+class Reporter {
+ public:
+  virtual ~Reporter() = default;
+  virtual void ReportReply(const RequestContext& context, const client::Reply& reply) = 0;
+  // `reason` is a short code for programs. `unsettled` is the write whose outcome is unknown, if
+  // there is one.
+  virtual void ReportFailure(std::string_view reason, const std::string& text,
+                             const std::optional<client::WriteId>& unsettled) = 0;
+};
+
+// Sends the write of one command, and is destroyed with that command.
+class Delivery {
+ public:
+  using RunCall = std::function<client::CallResult(client::Call)>;
+
+  // `timeout` applies to the write, and again to the query for its outcome. All pointers must
+  // outlive this object. Endpoints may be added to `words` meanwhile.
+  Delivery(Caller* caller, client::SessionState* session, Reporter* reporter,
+           const client::EndpointWords* words, Duration timeout, NodeKind* kind,
+           UnsettledWrites* unsettled);
+
+  // Sends `write` to `endpoints` in order, and reports its outcome. `line` is what the user typed.
+  // Returns kOk if the write took effect and any values that it read are known. For `is_routed` see
+  // client::AttemptsPlan, and for `opens_at` client::Call. If `run` is given, it runs the write's
+  // call.
+  ExitStatus Deliver(const std::string& line, const client::WriteRequest& write,
+                     std::vector<size_t> endpoints, bool is_routed = false,
+                     std::optional<size_t> opens_at = {}, const RunCall& run = nullptr);
+
+  // The write's commit index, or 0 if no reply has given it.
+  uint64_t commit_index() const { return commit_index_; }
+
+  // Returns a call that resends the membership change `change` with the same write id. The node
+  // replies to it only when the change is complete. The original request does not wait, so that the
+  // user sees the acceptance at once.
+  client::Call Repetition(const client::ChangeMember& change) const;
+
+  // Reports a write that failed before it was sent.
+  ExitStatus ReportNotSent(const client::CallResult& result);
+
+ private:
+  enum class Request { kOpen, kWrite, kFate };
+
+  ExitStatus DeliverWithoutId(const client::WriteRequest& write,
+                              const std::vector<size_t>& endpoints);
+  ExitStatus Conclude(const std::string& line, const client::CallResult& result,
+                      std::vector<size_t> endpoints);
+  void ReportUnsettled(const client::WriteId& write, const client::AttemptsResult& attempts);
+  ExitStatus AskFate(const client::WriteId& write, std::vector<size_t> endpoints);
+  void ReportFateNotKnown(const client::WriteId& write, const client::AttemptsResult& attempts);
+  void ReportAnswer(const client::AttemptsResult& attempts, Request request = Request::kWrite);
+
+  Caller* const caller_;
+  client::SessionState* const session_;
+  Reporter* const reporter_;
+  const client::EndpointWords& words_;
+  const Duration timeout_;
+  NodeKind* const kind_;
+  UnsettledWrites* const unsettled_;
+  Time since_;          // when sending the write began
+  std::string once_;    // the write's deduplication id
+  bool reads_ = false;  // whether the write is a transaction that also reads
+  uint64_t commit_index_ = 0;
+};
+
+// Returns a machine-readable code for why no reply came: "no_answer", "denied", "disconnected",
+// "unreachable" or "interrupted".
+std::string_view ReasonOf(const client::AttemptsResult& attempts);
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_SHELL_WRITE_DELIVERY_H_

@@ -1,0 +1,93 @@
+// A cluster on which recorded requests and faults are replayed, to learn which replies a transcript
+// can expect.
+#ifndef TIDEMARK_HARNESS_RECORDING_GOLDEN_REPLAY_CLUSTER_H_
+#define TIDEMARK_HARNESS_RECORDING_GOLDEN_REPLAY_CLUSTER_H_
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "cluster/world.h"
+#include "common/base/time.h"
+#include "common/json/json.h"
+#include "harness/recording/golden/schedule.h"
+#include "harness/transcript/player.h"
+
+namespace tidemark::recording {
+
+// Drives the nodes in the same way as a transcript replay does. After an error, calls that act on
+// the nodes do nothing.
+class Stage final : private cluster::Network::Observer {
+ public:
+  // Starts the nodes as Opening(schedule, seed) says. Both references must outlive this object.
+  Stage(const Schedule& schedule, const transcript::PlayOptions& options, int64_t seed);
+  ~Stage() override;
+  Stage(const Stage&) = delete;
+  Stage& operator=(const Stage&) = delete;
+
+  // Executes a `start` or fault directive.
+  void Do(const std::string& directive);
+  // Sends a request, and discards any earlier reply to it. `index` is the request's position in the
+  // schedule, or a higher number for an extra request.
+  void Send(size_t index, const Asked& request, const json::Json& body);
+  void Pass(Duration span);
+  // Runs the cluster until the request is answered, for at most `span`. Returns whether it was.
+  bool Await(size_t index, Duration span);
+
+  // Returns the body of request `index`, with its copied fields filled in from this run's replies.
+  json::Json BodyOf(size_t index) const;
+
+  // Returns the whole reply message to request `index`; null if there is none yet.
+  const json::Json* answer(size_t index) const;
+  // Returns the messages to clients since the last call.
+  std::vector<json::Json> TakeHeard() { return std::exchange(heard_, {}); }
+  bool Running(const std::string& node) const { return status_.ok() && world_->Running(node); }
+  Time Now() const { return world_ == nullptr ? Time() : world_->Now(); }
+  std::string Leader() const { return leaders_.LeaderAt(Now().us); }
+  const absl::Status& status() const { return status_; }
+
+ private:
+  void Start(const transcript::Start& start);
+  void Listen();
+  void Sent(uint64_t /*number*/, Time /*now*/) override {}
+  void Arrived(uint64_t number, const cluster::Network::Delivery& delivery, Time now) override;
+  void Lost(uint64_t /*number*/, const cluster::Network::Delivery& /*delivery*/,
+            Time /*now*/) override {}
+
+  const Schedule& schedule_;
+  const transcript::PlayOptions& options_;
+  std::unique_ptr<cluster::World> world_;
+  absl::Status status_;
+  Requesters requesters_;
+  LeaderWatch leaders_;
+  std::vector<std::optional<json::Json>> answers_;
+  std::vector<json::Json> heard_;
+};
+
+// Returns the request whose reply supplies the field `copied` of request `index`: the same one as
+// in the recording, or else the client's latest reply with that field. `answer` returns a request's
+// reply message, or null.
+std::optional<size_t> SourceOf(const Schedule& schedule, size_t index, const Copied& copied,
+                               const std::function<const json::Json*(size_t)>& answer);
+// Sets the field `name` of `object` to `value`, if the field exists.
+void Replace(json::Json* object, std::string_view name, json::Json value);
+// Returns the transcript directive that declares `request` unanswered at the end.
+std::string UnansweredLine(const Asked& request);
+// Returns whether the body `expected`, which may contain patterns, matches the recorded reply.
+// Ignores run-specific fields such as indexes, node names and times, and compares only the code of
+// an error.
+bool Reproduces(const json::Json& expected, const json::Json& recorded);
+
+// What a read went through because its node was behind. A redirect may follow a wait.
+enum class Detour : uint8_t { kNone, kWait, kRedirect };
+// Returns the detour that the body `reply` reports for `request`.
+Detour DetourOf(const Schedule& schedule, const Asked& request, const json::Json& reply);
+
+}  // namespace tidemark::recording
+
+#endif  // TIDEMARK_HARNESS_RECORDING_GOLDEN_REPLAY_CLUSTER_H_

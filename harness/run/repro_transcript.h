@@ -1,0 +1,18 @@
+// Turns the random requests and faults that led to a violation into a replayable transcript.
+#ifndef TIDEMARK_HARNESS_RUN_REPRO_TRANSCRIPT_H_
+#define TIDEMARK_HARNESS_RUN_REPRO_TRANSCRIPT_H_
+
+#include <string>
+
+#include "harness/workload/trial.h"
+
+namespace tidemark::run {
+
+// Returns a transcript with only the violation's keys and clients, and the faults around it; "" if
+// the violation names no request. With `other_writes`, one `burst` directive replaces the omitted
+// writes.
+std::string Reenact(const workload::Result& failed, bool other_writes);
+
+}  // namespace tidemark::run
+
+#endif  // TIDEMARK_HARNESS_RUN_REPRO_TRANSCRIPT_H_

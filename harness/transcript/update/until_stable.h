@@ -1,0 +1,41 @@
+// Finds out what a transcript would have to expect in order to pass.
+#ifndef TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_UNTIL_STABLE_H_
+#define TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_UNTIL_STABLE_H_
+
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "harness/transcript/player.h"
+#include "harness/transcript/script/script.h"
+
+namespace tidemark::transcript {
+
+struct UpdatedTranscript {
+  std::string text;  // the updated transcript, which is always valid
+  Script script;     // the last script played; `played` is its result
+  PlaybackResult played;
+  // False if the update had to stop, for example at a line that could not be executed or changed.
+  // `text` may then be only partly updated.
+  bool finished = false;
+  // The messages received in the last run, one for each expected line of `text`.
+  std::vector<std::string> messages = {};
+  // Warnings about reads whose value varied between runs, with the line numbers of `script`.
+  std::vector<Warning> warnings = {};
+  // If not 0, the number of a line that cannot change, because `text` would then be invalid.
+  int needed_line = 0;
+};
+
+// Replays and rewrites the transcript until it stops changing. One pass is not enough, because an
+// expected line that times out delays all later events. With the real clock, values that vary
+// between runs become patterns (varying.h). `confirmations` runs in a row must pass. If it is 0,
+// stops once a run adds no line, or two runs have been compared. Errors: those of ParseScript;
+// Unavailable if the replies differed in every run, or flooded the clients.
+absl::StatusOr<UpdatedTranscript> Settle(std::string text, PlayOptions options, int confirmations);
+
+// Renumbers the lines in `settled` to match the user's file `text`, for a report.
+void NumberAsIn(const std::string& text, UpdatedTranscript* settled);
+
+}  // namespace tidemark::transcript
+
+#endif  // TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_UNTIL_STABLE_H_

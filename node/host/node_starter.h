@@ -1,0 +1,142 @@
+// Opens a node's storage and generates its random ids at startup, the same way for every front end.
+#ifndef TIDEMARK_NODE_HOST_NODE_STARTER_H_
+#define TIDEMARK_NODE_HOST_NODE_STARTER_H_
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "common/base/random.h"
+#include "node/backup/restore.h"
+#include "node/raft/types.h"
+#include "node/recorder/options.h"
+#include "node/server/io.h"
+#include "node/server/options.h"
+#include "node/storage/files/file_system.h"
+#include "node/storage/node_storage.h"
+
+namespace tidemark::host {
+
+struct StartOptions {
+  std::string directory;  // the parent of the node's directory; empty to keep the data in memory
+  storage::Options storage;
+  // If set, the node's data becomes the start of a new cluster (--force-new-cluster). The value is
+  // the id of the cluster to replace, or zero if the flag did not name one.
+  std::optional<ClusterId> force_new_cluster;
+  // If set, is asked just before a cluster with this configuration is replaced. An error prevents
+  // the force and the start.
+  std::function<absl::Status(const raft::Configuration&)> may_force;
+  // What to do if the directory was rolled back to an older state. True: move it aside and begin
+  // with an empty one. False: do not start.
+  bool rejoin_on_rollback = false;
+  // The cluster to join. If the directory belongs to another cluster, or the node was removed from
+  // this one, the directory is moved aside and the node starts empty. A cluster's only voter
+  // refuses to start instead.
+  std::optional<ClusterId> join;
+  // Seeds the server's random generator. Default: from the same source as the node's ids.
+  std::optional<uint64_t> seed;
+  recorder::Options recording;
+  // Whether the front end ensures that only nodes with the same restored backup bootstrap together.
+  bool compares_backups = false;
+  // Whether a forced cluster begins with a snapshot that skips indexes. Only the simulator turns
+  // this off, because its checks need a log without gaps.
+  bool finishes_force = true;
+};
+
+// A source of 64 random bits. Null selects deterministic mode, where all random values depend only
+// on the seed (default 1) and the node's name. In the other mode, storage uses the system's clock.
+using Entropy = uint64_t (*)();
+uint64_t SystemEntropy();
+
+// Checks `learners` against the `nodes` of a new cluster; both must be sorted. Returns an error
+// message, or an empty string.
+std::string ProblemWithLearners(const std::vector<NodeId>& learners,
+                                const std::vector<NodeId>& nodes);
+
+// Describes the data of other nodes in `directory` that suggests that this node's cluster already
+// exists: a volume may be unmounted or attached to the wrong machine. Returns an empty string if
+// there is no such data, or if this node has its own.
+absl::StatusOr<std::string> SignOfACluster(storage::FileSystem* files, const std::string& directory,
+                                           const storage::Owner& owner);
+
+class NodeStart {
+ public:
+  // `files` must outlive this object.
+  NodeStart(storage::FileSystem* files, StartOptions options, storage::Owner owner,
+            Entropy entropy);
+
+  // Locks the node's directory, creating it if necessary, and recovers its data. Applies
+  // --force-new-cluster and --join, and handles a directory that is marked as rolled back. The
+  // result's notices are for the operator.
+  //
+  // Returns the errors of storage::OpenNodeStorage, storage::HoldsEntriesOf and
+  // storage::ForceNewCluster, and FailedPrecondition for a rolled-back directory. The message says
+  // what to do, and ExitStatusOf(error) is the exit status to use. If
+  // storage::IsOtherCluster(error), only the owner's node_ids are wrong, and a start with different
+  // ones may succeed.
+  absl::StatusOr<storage::NodeStorage> Open();
+  // Opens the directory again after the node has closed it. Unlike Open, does not act on startup
+  // flags such as --force-new-cluster, which have already taken effect.
+  absl::StatusOr<storage::NodeStorage> Reopen() { return OpenDirectory(/*forces=*/false); }
+  // Call when the running node finds that its storage was rolled back. With `rejoin_on_rollback`,
+  // moves the directory aside and opens an empty one; otherwise returns an error. `mark` must be on
+  // disk, and the old storage must be closed.
+  absl::StatusOr<storage::NodeStorage> OpenAnew(const server::RolledBack& mark);
+
+  // For a node that won the bootstrap with a restored backup: installs the new cluster's first
+  // snapshot in `storage`, then closes and reopens the storage. `first` is the bootstrap's log
+  // entry. Nothing else may use `storage` any more.
+  absl::StatusOr<storage::NodeStorage> OpenAsFounder(const raft::Entry& first,
+                                                     storage::NodeStorage* storage);
+  // Returns the restored backup that the cluster will start from, while the node has no other data.
+  const std::optional<backup::Restored>& restored() const { return restored_; }
+  // Removes the restored backup. Called once the node has a cluster's data.
+  absl::Status RemoveRestored();
+
+  // Returns the clusters that were replaced by a force in this directory.
+  const std::vector<ClusterId>& replaced() const { return replaced_; }
+
+  // Generates the random values that a starting server needs: its boot id, seed and secret.
+  server::StartParameters DrawParameters(Incarnation incarnation);
+
+  // Returns whether the node had other data before, such as a directory that it moved aside. If so,
+  // a cluster exists, and the node must not bootstrap one.
+  bool had_data() const { return had_data_; }
+  // Returns whether the run is deterministic: its behavior and logs must not depend on where or
+  // when it runs.
+  bool is_replay() const { return entropy_ == nullptr; }
+  const StartOptions& options() const { return options_; }
+  const NodeId& node_id() const { return owner_.node_id; }
+
+ private:
+  absl::StatusOr<storage::NodeStorage> OpenDirectory(bool forces);
+  // Returns why the node cannot join its cluster with this data, or an empty string.
+  std::string RefusalReason(const server::Recovered& recovered) const;
+  absl::StatusOr<storage::NodeStorage> OpenToJoin(const std::string& refusal_reason);
+  // Sets had_data(). If the node had data but its directory is new, records that fact in the log.
+  absl::Status RememberFormerData(storage::NodeStorage* opened);
+  absl::Status PrepareForce(const server::Recovered& recovered);
+  // Installs the forced cluster's first snapshot, then closes and reopens the storage.
+  absl::StatusOr<storage::NodeStorage> FinishForce(storage::NodeStorage* storage);
+  absl::Status FindRestored(const server::Recovered& recovered);
+  std::string NodeDirectory() const;
+  std::string QuarantineNotice(Index since) const;
+  absl::Status CannotStart(const absl::Status& why) const;
+
+  storage::FileSystem* const files_;
+  const StartOptions options_;
+  const storage::Owner owner_;
+  const Entropy entropy_;
+  Random identities_;
+  bool had_data_ = false;
+  std::optional<backup::Restored> restored_;
+  std::vector<ClusterId> replaced_;
+};
+
+}  // namespace tidemark::host
+
+#endif  // TIDEMARK_NODE_HOST_NODE_STARTER_H_

@@ -1,0 +1,106 @@
+// One client's line-protocol connection (docs/protocol.md). The client sends lines of JSON, and
+// each reply is sent as soon as it is ready.
+#ifndef TIDEMARK_NODE_NET_CLIENTS_LINE_CONNECTION_H_
+#define TIDEMARK_NODE_NET_CLIENTS_LINE_CONNECTION_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "common/base/time.h"
+#include "common/text/line_splitter.h"
+#include "node/net/clients/request_table.h"
+#include "node/net/clients/rights.h"
+#include "node/net/clients/served_connection.h"
+#include "node/net/clients/tokens.h"
+#include "node/wire/gateway.h"
+#include "protocol/requests.h"
+
+namespace tidemark::net {
+
+class ClientConnection final : public ServedConnection {
+ public:
+  explicit ClientConnection(NewConnection accepted);
+
+  void AddReply(protocol::Reply&& reply) override;
+  void Continue() override;
+  void CheckTimeouts(Time now) override;
+  void RecheckAccess() override;
+  void Drop(const protocol::Error& error) override;
+  size_t buffered_bytes() const override {
+    return lines_.buffered_bytes() + waiting_lines_.size() + unsent_bytes();
+  }
+  bool has_open_request() const override { return requests_.unanswered() > 0; }
+  bool is_watcher() const override {
+    return watches_ && requests_.count() == requests_.waiting() &&
+           buffered_bytes() == unsent_bytes();
+  }
+  // Handles no more lines. Once the open requests are answered, sends `error` and closes the
+  // connection.
+  void Disconnect(const protocol::Error& error);
+
+ private:
+  void OnOpen() override;
+  void OnBytes(std::string_view bytes) override;
+  void OnEndOfInput() override;
+  void OnSent() override { Continue(); }
+  bool MayRead() const override;
+
+  void HandleLines(std::string_view bytes);
+  void HandleLine(const LineSplitter::Line& line);
+  void HandleRequest(std::string_view line, const std::string& dest,
+                     protocol::ClientRequest* request);
+  void Authenticate(const protocol::AuthRequest& auth);
+  // Replaces the rights. If the client may now read less, fails its requests that are waiting for
+  // changes.
+  void SetRights(Rights rights);
+  // Takes all rights away, and disconnects.
+  void ShutOut(const protocol::Error& error);
+  void EndWaitingRequests(const protocol::Error& error);
+  void Refuse(const wire::Refused& refused);
+  // Adds the field `prefixes` to the error that was appended last.
+  void AddPrefixes();
+  // Returns the msg_id for the next reply, or nullopt if the reply is `bare` (has no envelope).
+  std::optional<int64_t> TakeMsgId(bool bare);
+  // Returns whether the connection must pause handling request lines, for example because of
+  // backpressure.
+  bool MustWait() const;
+  // Returns how many requests may be open, based on recent reply sizes. A client that requests a
+  // large value 1,000 times without reading must not get 1,000 replies buffered.
+  size_t MaxRequests() const;
+  void CloseIfDone();
+  void AppendFatalMessage(const protocol::Error& error);
+  // Schedules the buffered lines to be handled after the thread has served other connections. Does
+  // nothing if MustWait() is true.
+  void ContinueLater();
+
+  LineSplitter lines_;
+  Time lines_read_at_;                  // when the current batch of lines was read
+  Time line_begun_at_ = Time::Never();  // when the unfinished line began
+  std::string waiting_lines_;
+  RequestTable requests_;
+  size_t answer_bytes_ = 0;  // estimated reply size; 0 before the first reply
+  int64_t next_msg_id_ = 0;  // the msg_id of the next reply
+  bool has_sent_ = false;    // the client has sent something
+  bool bare_ = false;        // the last parsable line had no envelope
+  bool input_ended_ = false;
+  bool watches_ = false;  // the last request was a watch, or came while one was open
+  // Whether the client's last subscribe request asked for compressed pages of keys.
+  bool compresses_keys_ = false;
+  Rights rights_;
+  std::optional<Tokens::Holder> holder_;  // empty unless the client authenticated with a token
+  int failed_authentications_ = 0;
+  // True if requests are paused after a failed authentication, until the next CheckTimeouts().
+  bool waits_after_failure_ = false;
+  std::optional<protocol::Error> fatal_message_;  // sent just before closing
+};
+
+Protocol LineProtocol();
+
+}  // namespace tidemark::net
+
+#endif  // TIDEMARK_NODE_NET_CLIENTS_LINE_CONNECTION_H_

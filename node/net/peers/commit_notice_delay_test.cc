@@ -1,0 +1,24 @@
+#include "node/net/peers/commit_notice_delay.h"
+
+#include "gtest/gtest.h"
+
+namespace tidemark::net {
+namespace {
+
+TEST(NoticeDelay, DelaysOnlyANoticeThatCloselyFollowsAnother) {
+  NoticeDelay delay;
+  EXPECT_FALSE(delay.MayWait(Time{1'000}, "n2"));
+  EXPECT_TRUE(delay.MayWait(Time{2'000}, "n2"));
+  EXPECT_FALSE(delay.MayWait(Time{20'000}, "n2"));
+}
+
+TEST(NoticeDelay, DelaysNothingForAPeerWhoseClientsWait) {
+  NoticeDelay delay;
+  delay.Asked(Time{500}, "n2");
+  for (const char* peer : {"n2", "n3"}) delay.MayWait(Time{1'000}, peer);
+  EXPECT_FALSE(delay.MayWait(Time{2'000}, "n2"));
+  EXPECT_TRUE(delay.MayWait(Time{2'000}, "n3"));
+}
+
+}  // namespace
+}  // namespace tidemark::net

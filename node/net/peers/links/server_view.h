@@ -1,0 +1,36 @@
+// The part of the server's state that class Links needs.
+#ifndef TIDEMARK_NODE_NET_PEERS_LINKS_SERVER_VIEW_H_
+#define TIDEMARK_NODE_NET_PEERS_LINKS_SERVER_VIEW_H_
+
+#include <cstdint>
+
+#include "node/raft/types.h"
+#include "protocol/membership.h"
+
+namespace tidemark::server {
+class Server;
+}
+
+namespace tidemark::net {
+
+// The pointers are valid until the server's next step.
+struct View {
+  Member node;
+  raft::BootId boot_id;
+  ClusterId cluster;
+  bool removed = false;   // this node knows that it was removed
+  bool had_data = false;  // the node once had data, or --bootstrap-until has passed
+
+  const raft::Configuration* configuration = nullptr;  // the current one; null if there is none
+  const Membership* wanted = nullptr;                  // the target membership; null means empty
+  // `configured_at` and `membership_hash` change whenever `configuration` and `wanted` do, and are
+  // cheaper to compare.
+  raft::LogPosition configured_at;
+  uint64_t membership_hash = 0;
+};
+
+View ViewOf(const server::Server& server);
+
+}  // namespace tidemark::net
+
+#endif  // TIDEMARK_NODE_NET_PEERS_LINKS_SERVER_VIEW_H_

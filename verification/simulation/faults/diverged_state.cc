@@ -1,0 +1,84 @@
+// A fault that corrupts memory: a machine's state is no longer what its log produces.
+//
+// The state differs in a key that no client asks for. So until the node is found out, its answers
+// are still right, and all other checks go on. What is checked is that the node finds out by
+// itself, that it serves nothing from then on, and that no other node ever takes its own state for
+// wrong.
+#include <string_view>
+#include <variant>
+
+#include "absl/strings/str_cat.h"
+#include "node/kv/data/item_store.h"
+#include "node/kv/state_machine.h"
+#include "verification/simulation/simulation.h"
+
+namespace tidemark::simulation {
+namespace {
+
+constexpr std::string_view kOddKey = "\"odd\"";
+
+// A node has no function for changing its state from outside, and must not have one. An explicit
+// template instantiation may name private members.
+kv::Data& DataOf(kv::StateMachine& machine);
+template <auto kMember>
+struct Opened {
+  friend kv::Data& DataOf(kv::StateMachine& machine) { return machine.*kMember; }
+};
+template struct Opened<&kv::StateMachine::data_>;
+
+bool ServesTheState(const protocol::ReplyBody& body) {
+  const auto* error = std::get_if<protocol::Error>(&body);
+  if (std::holds_alternative<protocol::EchoOk>(body)) return false;
+  if (error == nullptr) return !std::holds_alternative<protocol::StatusOk>(body);
+  return error->served.has_value() || error->code == protocol::ErrorCode::kKeyMissing;
+}
+
+}  // namespace
+
+bool Simulation::IsOdd(const Machine& machine) const {
+  return odd_states_ && machine.up() && machine.server->machine().Get(kOddKey).has_value();
+}
+
+// Affects only machines that the cluster could also lose, and none whose state is in doubt.
+void Simulation::DoOddState(Machine* machine, uint32_t ordinal, Random* random) {
+  if (!machine->up() || machine->was_odd || !CanLose(*machine)) return;
+  if (machine->server->applied() == Index()) return;
+  odd_states_ = machine->was_odd = true;
+  DataOf(const_cast<kv::StateMachine&>(machine->server->machine())).Put(kOddKey, "1");
+  CountPlayed(kOddState);
+  Emit(absl::StrCat("the state of ", machine->id, " is corrupted in memory"));
+  if (plan_.nodes == 3 && random->Between(0, 1) == 0) CutOffThird(*machine, ordinal, random);
+}
+
+// While one of three nodes is silent and another one differs, no node knows whose state is right.
+// They learn it when the third one is back.
+void Simulation::CutOffThird(const Machine& odd, uint32_t ordinal, Random* random) {
+  const int third = (odd.number + 1 + static_cast<int>(random->Between(0, 1))) % plan_.nodes;
+  injections_[ordinal].generation = ++partition_generation_;
+  Emit(network_.Isolate(third));
+  UndoAfter(random->Between(2'500, 6'000) * 1'000, ordinal);
+}
+
+// A snapshot of a corrupted state corrupts its receiver too. That counts like another fault of this
+// kind: otherwise one more fault could make the corrupted states a majority, and the correct ones
+// would be judged wrong.
+void Simulation::ObserveQuarantine(Machine* machine) {
+  if (!machine->was_odd && IsOdd(*machine)) {
+    machine->was_odd = true;
+    if (!QuorumIsAble()) return GiveUpAsLost();
+  }
+  if (!machine->server->raft().quarantined() || machine->was_odd) return;
+  safety_checker_.Fail(
+      "Quarantine",
+      absl::StrCat(machine->id,
+                   " takes its state for wrong, but it is the one that the log produces"));
+}
+
+void Simulation::CheckQuarantine(const Machine& machine, const protocol::Reply& reply) {
+  if (!ServesTheState(reply.body)) return;
+  safety_checker_.Fail(
+      "Quarantine",
+      absl::StrCat(machine.id, " knows that its state is wrong, but answers from it"));
+}
+
+}  // namespace tidemark::simulation

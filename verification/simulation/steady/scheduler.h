@@ -1,0 +1,51 @@
+// Virtual time, and what is still to happen in it.
+#ifndef TIDEMARK_VERIFICATION_SIMULATION_STEADY_SCHEDULER_H_
+#define TIDEMARK_VERIFICATION_SIMULATION_STEADY_SCHEDULER_H_
+
+#include <cstdint>
+#include <functional>
+#include <utility>
+
+#include "common/base/assert.h"
+#include "common/base/time.h"
+#include "verification/simulation/event_queue.h"
+#include "verification/simulation/slots.h"
+
+namespace tidemark::simulation::steady {
+
+using Action = std::function<void()>;
+
+class Agenda {
+ public:
+  Time now() const { return now_; }
+  uint64_t events() const { return events_; }
+
+  // Actions of the same moment run in the order in which they were planned.
+  void At(Time time, Action&& action) {
+    TM_ASSERT(time >= now_);
+    queue_.Push(time.us, EventKind::kWake, 0, actions_.Put(std::move(action)));
+  }
+  void After(Duration span, Action&& action) { At(now_ + span, std::move(action)); }
+
+  void RunFor(Duration span) {
+    const Time end = now_ + span;
+    while (!queue_.empty() && queue_.next_us() <= end.us) {
+      const Event event = queue_.Pop();
+      now_ = Time{event.at_us};
+      ++events_;
+      const Action action = std::move(actions_.Take(event.what));
+      action();
+    }
+    now_ = end;
+  }
+
+ private:
+  Time now_;
+  uint64_t events_ = 0;
+  EventQueue queue_;
+  Slots<Action> actions_;
+};
+
+}  // namespace tidemark::simulation::steady
+
+#endif  // TIDEMARK_VERIFICATION_SIMULATION_STEADY_SCHEDULER_H_
