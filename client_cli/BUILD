@@ -138,7 +138,7 @@ CALLS = sources(
         "call_driver.*",
         "shell/write_delivery.*",
         "shell/membership_waiter.*",
-        "shell/node_kind.h",
+        "shell/node_implementation.h",
         "shell/read_ahead.*",
         "shell/unsettled_writes.*",
         "exit_status.h",

@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-#include "cluster/hold_bypasses.h"
+#include "cluster/hold_bypass_detector.h"
 #include "common/base/time.h"
 
 namespace tidemark::cluster {

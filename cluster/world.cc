@@ -9,7 +9,7 @@
 #include "absl/strings/str_join.h"
 #include "cluster/bad_line.h"
 #include "cluster/envelope.h"
-#include "cluster/plain_reply.h"
+#include "cluster/third_party_reply.h"
 #include "common/base/concat.h"
 #include "common/json/excerpt.h"
 #include "common/json/json.h"

@@ -10,7 +10,7 @@
 #include "common/process/counts.h"
 #include "common/process/processors.h"
 #include "common/process/workspace_path.h"
-#include "harness/player_options.h"
+#include "harness/player_flags.h"
 #include "harness/recording/directive_text.h"
 #include "harness/recording/golden/golden.h"
 #include "harness/recording/golden/schedule.h"

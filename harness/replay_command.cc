@@ -16,7 +16,7 @@
 #include "common/process/workspace_path.h"
 #include "common/text/streams.h"
 #include "harness/draw_replay.h"
-#include "harness/player_options.h"
+#include "harness/player_flags.h"
 #include "harness/replay_summary.h"
 #include "harness/transcript/files.h"
 #include "harness/transcript/jobs.h"

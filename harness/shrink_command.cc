@@ -8,7 +8,7 @@
 #include "common/process/processors.h"
 #include "common/process/progress.h"
 #include "common/text/text_file.h"
-#include "harness/player_options.h"
+#include "harness/player_flags.h"
 #include "harness/transcript/files.h"
 #include "harness/transcript/terminal.h"
 #include "harness/transcript/update/shrink.h"

@@ -15,7 +15,7 @@ FIELDS = [
 ]
 
 CODEC = sources([
-    "backup_chunks.*",
+    "backup_download.*",
     "client_json.h",
     "reply_codec.*",
     "reply_fields.h",

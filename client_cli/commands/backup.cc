@@ -28,7 +28,7 @@
 #include "common/text/atomic_file.h"
 #include "common/text/one_line.h"
 #include "common/text/streams.h"
-#include "protocol/backup_chunks.h"
+#include "protocol/backup_download.h"
 #include "protocol/request_codec.h"
 #include "protocol/session_text.h"
 

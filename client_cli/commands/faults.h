@@ -7,7 +7,7 @@
 #include "client_cli/output/printer.h"
 #include "client_cli/parse/commands.h"
 #include "client_cli/shell/node_finder.h"
-#include "client_cli/shell/node_kind.h"
+#include "client_cli/shell/node_implementation.h"
 #include "client_cli/shell/sender.h"
 
 namespace tidemark::cli {

@@ -10,7 +10,7 @@
 #include "client/reply.h"
 #include "client_cli/output/health.h"
 #include "client_cli/output/replicas.h"
-#include "client_cli/shell/roll_call.h"
+#include "client_cli/shell/cluster_prober.h"
 #include "client_cli/shell/write_delivery.h"
 #include "common/base/concat.h"
 

@@ -5,7 +5,7 @@
 #include "client/session_state.h"
 #include "client_cli/parse/commands.h"
 #include "client_cli/shell/node_finder.h"
-#include "client_cli/shell/node_kind.h"
+#include "client_cli/shell/node_implementation.h"
 #include "client_cli/shell/reply_printer.h"
 #include "client_cli/shell/sender.h"
 #include "client_cli/shell/write_delivery.h"

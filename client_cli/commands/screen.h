@@ -4,7 +4,7 @@
 
 #include "client_cli/output/printer.h"
 #include "client_cli/parse/commands.h"
-#include "client_cli/shell/node_kind.h"
+#include "client_cli/shell/node_implementation.h"
 #include "client_cli/shell/options.h"
 
 namespace tidemark::cli {

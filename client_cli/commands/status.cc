@@ -14,8 +14,8 @@
 #include "client/request_text.h"
 #include "client_cli/output/health.h"
 #include "client_cli/output/render.h"
+#include "client_cli/shell/cluster_prober.h"
 #include "client_cli/shell/node_status.h"
-#include "client_cli/shell/roll_call.h"
 #include "common/base/concat.h"
 
 namespace tidemark::cli {

@@ -8,7 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "client/reply.h"
 #include "cluster/envelope.h"
-#include "cluster/plain_reply.h"
+#include "cluster/third_party_reply.h"
 #include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "common/base/overloaded.h"

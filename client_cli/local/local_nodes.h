@@ -15,8 +15,8 @@
 
 #include "absl/status/status.h"
 #include "client_cli/local/cluster_clock.h"
-#include "client_cli/local/plain_reply_normalizer.h"
 #include "client_cli/local/session_transcript.h"
+#include "client_cli/local/third_party_reply_normalizer.h"
 #include "client_cli/node_links.h"
 #include "cluster/world.h"
 

@@ -12,9 +12,9 @@
 
 #include "client_cli/cluster_control.h"
 #include "client_cli/output/printer.h"
-#include "client_cli/shell/node_kind.h"
+#include "client_cli/shell/cluster_prober.h"
+#include "client_cli/shell/node_implementation.h"
 #include "client_cli/shell/options.h"
-#include "client_cli/shell/roll_call.h"
 #include "client_cli/shell/sender.h"
 #include "client_cli/waiting_caller.h"
 

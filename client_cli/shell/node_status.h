@@ -6,7 +6,7 @@
 
 #include "client/core.h"
 #include "client_cli/cluster_control.h"
-#include "client_cli/shell/node_kind.h"
+#include "client_cli/shell/node_implementation.h"
 #include "client_cli/waiting_caller.h"
 #include "common/base/time.h"
 

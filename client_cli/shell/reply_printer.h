@@ -12,7 +12,7 @@
 #include "client_cli/cluster_control.h"
 #include "client_cli/output/printer.h"
 #include "client_cli/parse/line.h"
-#include "client_cli/shell/node_kind.h"
+#include "client_cli/shell/node_implementation.h"
 #include "client_cli/shell/options.h"
 #include "client_cli/shell/sender.h"
 #include "client_cli/shell/write_delivery.h"

@@ -16,7 +16,7 @@
 #include "client_cli/parse/help.h"
 #include "client_cli/parse/line.h"
 #include "client_cli/shell/node_finder.h"
-#include "client_cli/shell/node_kind.h"
+#include "client_cli/shell/node_implementation.h"
 #include "client_cli/shell/options.h"
 #include "client_cli/shell/read_ahead.h"
 #include "client_cli/shell/sender.h"

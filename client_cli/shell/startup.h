@@ -8,7 +8,7 @@
 #include "client/session_state.h"
 #include "client_cli/cluster_control.h"
 #include "client_cli/output/printer.h"
-#include "client_cli/shell/node_kind.h"
+#include "client_cli/shell/node_implementation.h"
 #include "client_cli/shell/options.h"
 #include "client_cli/shell/sender.h"
 #include "client_cli/shell/slow_call_reporter.h"

@@ -18,7 +18,7 @@
 #include "client_cli/caller.h"
 #include "client_cli/exit_status.h"
 #include "client_cli/output/request_context.h"
-#include "client_cli/shell/node_kind.h"
+#include "client_cli/shell/node_implementation.h"
 #include "client_cli/shell/unsettled_writes.h"
 #include "common/base/time.h"
 

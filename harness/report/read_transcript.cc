@@ -12,8 +12,8 @@
 
 #include "absl/status/status.h"
 #include "cluster/fault_log.h"
-#include "cluster/plain_reply.h"
 #include "cluster/service.h"
+#include "cluster/third_party_reply.h"
 #include "common/base/concat.h"
 #include "common/base/overloaded.h"
 #include "common/base/status_text.h"

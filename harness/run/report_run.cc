@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "cluster/plain_reply.h"
+#include "cluster/third_party_reply.h"
 #include "common/base/concat.h"
 #include "harness/report/message_summary.h"
 #include "harness/report/service.h"

@@ -10,7 +10,7 @@
 #include <variant>
 
 #include "cluster/bad_line.h"
-#include "cluster/plain_reply.h"
+#include "cluster/third_party_reply.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/json/nested_limits.h"

@@ -5,7 +5,7 @@
 #include <variant>
 
 #include "cluster/envelope.h"
-#include "cluster/plain_reply.h"
+#include "cluster/third_party_reply.h"
 #include "common/json/json.h"
 #include "harness/transcript/lines.h"
 

@@ -4,7 +4,7 @@
 #include <iterator>
 #include <utility>
 
-#include "cluster/plain_reply.h"
+#include "cluster/third_party_reply.h"
 #include "common/base/concat.h"
 #include "harness/check/describe.h"
 #include "harness/check/operation.h"

@@ -5,7 +5,7 @@
 #include "common/base/random.h"
 #include "gtest/gtest.h"
 #include "node/kv/state_machine.h"
-#include "node/replica/copy.h"
+#include "node/replica/local_copy.h"
 
 namespace tidemark::replica {
 namespace {

@@ -12,8 +12,8 @@
 #include <string>
 #include <vector>
 
-#include "node/replica/copy.h"
 #include "node/replica/io.h"
+#include "node/replica/local_copy.h"
 #include "node/replica/options.h"
 #include "node/replica/upstream.h"
 #include "node/server/feeds/feeds.h"

@@ -12,7 +12,7 @@
 #include <optional>
 #include <string>
 
-#include "node/replica/copy.h"
+#include "node/replica/local_copy.h"
 #include "node/server/store_view.h"
 #include "protocol/requests.h"
 

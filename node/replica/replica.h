@@ -14,12 +14,12 @@
 #include <vector>
 
 #include "common/base/random.h"
-#include "node/replica/copy.h"
 #include "node/replica/data_limit_poller.h"
 #include "node/replica/failback.h"
 #include "node/replica/forwarder.h"
 #include "node/replica/freshness.h"
 #include "node/replica/io.h"
+#include "node/replica/local_copy.h"
 #include "node/replica/options.h"
 #include "node/replica/read_handler.h"
 #include "node/replica/reporter.h"

@@ -9,11 +9,11 @@
 #include <optional>
 #include <string>
 
-#include "node/replica/copy.h"
 #include "node/replica/feed_credits.h"
 #include "node/replica/freshness.h"
 #include "node/replica/io.h"
 #include "node/replica/lag_tracker.h"
+#include "node/replica/local_copy.h"
 #include "node/replica/options.h"
 #include "node/replica/upstreams.h"
 #include "node/server/store_view.h"

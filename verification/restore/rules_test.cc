@@ -14,7 +14,7 @@
 #include "node/storage/files/bytes.h"
 #include "node/storage/node_storage.h"
 #include "node/storage/snapshot/snapshot_format.h"
-#include "protocol/backup_chunks.h"
+#include "protocol/backup_download.h"
 #include "protocol/request_codec.h"
 #include "verification/restore/test_cluster.h"
 #include "xxhash.h"

@@ -6,7 +6,7 @@
 
 #include "common/base/assert.h"
 #include "node/backup/restore.h"
-#include "protocol/backup_chunks.h"
+#include "protocol/backup_download.h"
 
 namespace tidemark::restore {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "cluster/bad_line.h"
 #include "cluster/envelope.h"
-#include "cluster/plain_reply.h"
+#include "cluster/third_party_reply.h"
 #include "common/base/concat.h"
 #include "common/json/nested_limits.h"
 #include "harness/recording/directive_text.h"

@@ -8,7 +8,7 @@
 #include <optional>
 
 #include "absl/status/status.h"
-#include "harness/transcript/checked/checker.h"
+#include "harness/transcript/checked/client_driver.h"
 #include "harness/transcript/play/playback.h"
 
 namespace tidemark::transcript {

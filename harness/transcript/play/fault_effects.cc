@@ -4,7 +4,7 @@
 #include <set>
 #include <variant>
 
-#include "cluster/hold_bypasses.h"
+#include "cluster/hold_bypass_detector.h"
 #include "common/base/concat.h"
 #include "common/base/overloaded.h"
 #include "harness/transcript/lines.h"

@@ -6,7 +6,7 @@
 #include <variant>
 
 #include "cluster/envelope.h"
-#include "cluster/plain_reply.h"
+#include "cluster/third_party_reply.h"
 #include "common/base/concat.h"
 #include "common/json/excerpt.h"
 #include "harness/transcript/lines.h"

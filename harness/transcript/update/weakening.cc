@@ -9,7 +9,7 @@
 #include <utility>
 #include <variant>
 
-#include "cluster/plain_reply.h"
+#include "cluster/third_party_reply.h"
 #include "common/base/concat.h"
 #include "harness/transcript/lines.h"
 #include "harness/transcript/match/match.h"

@@ -11,7 +11,7 @@
 #include "node/net/http/problem.h"
 #include "node/net/http/store.h"
 #include "node/net/http/translation.h"
-#include "protocol/backup_chunks.h"
+#include "protocol/backup_download.h"
 #include "protocol/session_text.h"
 
 namespace tidemark::http {

@@ -5,7 +5,7 @@
 #include "absl/strings/str_format.h"
 #include "common/base/concat.h"
 #include "verification/simulation/steady/mixed_run.h"
-#include "verification/simulation/steady/world.h"
+#include "verification/simulation/steady/testbed.h"
 #include "verification/simulation/units.h"
 
 namespace tidemark::simulation::steady {

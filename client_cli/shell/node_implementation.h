@@ -1,8 +1,8 @@
 // Tracks whether the nodes are Tidemark's or "plain". Plain nodes run another program, and may
 // support only `write` and `ryw_read`. They issue no client ids, so they cannot deduplicate a
 // retried write.
-#ifndef TIDEMARK_CLIENT_CLI_SHELL_NODE_KIND_H_
-#define TIDEMARK_CLIENT_CLI_SHELL_NODE_KIND_H_
+#ifndef TIDEMARK_CLIENT_CLI_SHELL_NODE_IMPLEMENTATION_H_
+#define TIDEMARK_CLIENT_CLI_SHELL_NODE_IMPLEMENTATION_H_
 
 #include "client/session_state.h"
 
@@ -31,4 +31,4 @@ class NodeKind {
 
 }  // namespace tidemark::cli
 
-#endif  // TIDEMARK_CLIENT_CLI_SHELL_NODE_KIND_H_
+#endif  // TIDEMARK_CLIENT_CLI_SHELL_NODE_IMPLEMENTATION_H_

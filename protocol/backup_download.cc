@@ -1,4 +1,4 @@
-#include "protocol/backup_chunks.h"
+#include "protocol/backup_download.h"
 
 #include "absl/status/status.h"
 #include "absl/strings/escaping.h"

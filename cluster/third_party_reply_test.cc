@@ -1,4 +1,4 @@
-#include "cluster/plain_reply.h"
+#include "cluster/third_party_reply.h"
 
 #include <string>
 

@@ -1,7 +1,7 @@
 // Runs the harness's own clients while a transcript is played. These clients search for the leader,
 // and send the requests whose replies the history checker judges.
-#ifndef TIDEMARK_HARNESS_TRANSCRIPT_CHECKED_CHECKER_H_
-#define TIDEMARK_HARNESS_TRANSCRIPT_CHECKED_CHECKER_H_
+#ifndef TIDEMARK_HARNESS_TRANSCRIPT_CHECKED_CLIENT_DRIVER_H_
+#define TIDEMARK_HARNESS_TRANSCRIPT_CHECKED_CLIENT_DRIVER_H_
 
 #include <cstdint>
 #include <map>
@@ -89,4 +89,4 @@ class Checker final : private workload::Transport {
 
 }  // namespace tidemark::transcript
 
-#endif  // TIDEMARK_HARNESS_TRANSCRIPT_CHECKED_CHECKER_H_
+#endif  // TIDEMARK_HARNESS_TRANSCRIPT_CHECKED_CLIENT_DRIVER_H_

@@ -3,8 +3,8 @@
 //
 // A hung node and a distant node look alike at first. So connecting (with TLS and authentication),
 // the status and the request each have their own timeout.
-#ifndef TIDEMARK_CLIENT_CLI_SHELL_ROLL_CALL_H_
-#define TIDEMARK_CLIENT_CLI_SHELL_ROLL_CALL_H_
+#ifndef TIDEMARK_CLIENT_CLI_SHELL_CLUSTER_PROBER_H_
+#define TIDEMARK_CLIENT_CLI_SHELL_CLUSTER_PROBER_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -71,4 +71,4 @@ class RollCall {
 
 }  // namespace tidemark::cli
 
-#endif  // TIDEMARK_CLIENT_CLI_SHELL_ROLL_CALL_H_
+#endif  // TIDEMARK_CLIENT_CLI_SHELL_CLUSTER_PROBER_H_

@@ -1,10 +1,10 @@
-#include "client_cli/local/plain_reply_normalizer.h"
+#include "client_cli/local/third_party_reply_normalizer.h"
 
 #include <utility>
 #include <vector>
 
 #include "client/reply.h"
-#include "cluster/plain_reply.h"
+#include "cluster/third_party_reply.h"
 
 namespace tidemark::cli {
 

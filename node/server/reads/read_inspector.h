@@ -1,7 +1,7 @@
 // Collects what the node knows about a read: the input of DecideRyw, and the cause of a timeout. It
 // has no state, and changes nothing.
-#ifndef TIDEMARK_NODE_SERVER_READS_READ_FACTS_H_
-#define TIDEMARK_NODE_SERVER_READS_READ_FACTS_H_
+#ifndef TIDEMARK_NODE_SERVER_READS_READ_INSPECTOR_H_
+#define TIDEMARK_NODE_SERVER_READS_READ_INSPECTOR_H_
 
 #include "node/server/reads/catch_up_waits.h"
 #include "node/server/reads/leader_requests.h"
@@ -41,4 +41,4 @@ class ReadFacts {
 
 }  // namespace tidemark::server
 
-#endif  // TIDEMARK_NODE_SERVER_READS_READ_FACTS_H_
+#endif  // TIDEMARK_NODE_SERVER_READS_READ_INSPECTOR_H_

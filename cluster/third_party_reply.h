@@ -1,7 +1,7 @@
 // Interprets the replies of third-party node programs, whichever JSON library they use. Go and Java
 // print 0, "" or null for a field that was never set, and some libraries print 3 as 3.0.
-#ifndef TIDEMARK_CLUSTER_PLAIN_REPLY_H_
-#define TIDEMARK_CLUSTER_PLAIN_REPLY_H_
+#ifndef TIDEMARK_CLUSTER_THIRD_PARTY_REPLY_H_
+#define TIDEMARK_CLUSTER_THIRD_PARTY_REPLY_H_
 
 #include <string>
 
@@ -25,4 +25,4 @@ std::string AdviceOnInReplyTo(const json::Json& body);
 
 }  // namespace tidemark::cluster
 
-#endif  // TIDEMARK_CLUSTER_PLAIN_REPLY_H_
+#endif  // TIDEMARK_CLUSTER_THIRD_PARTY_REPLY_H_

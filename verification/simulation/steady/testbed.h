@@ -1,7 +1,7 @@
 // The parts common to all runs under steady load: the regions, their clients, and a record of each
 // second's link traffic and log messages.
-#ifndef TIDEMARK_VERIFICATION_SIMULATION_STEADY_WORLD_H_
-#define TIDEMARK_VERIFICATION_SIMULATION_STEADY_WORLD_H_
+#ifndef TIDEMARK_VERIFICATION_SIMULATION_STEADY_TESTBED_H_
+#define TIDEMARK_VERIFICATION_SIMULATION_STEADY_TESTBED_H_
 
 #include <cstdint>
 #include <functional>
@@ -74,4 +74,4 @@ class World {
 
 }  // namespace tidemark::simulation::steady
 
-#endif  // TIDEMARK_VERIFICATION_SIMULATION_STEADY_WORLD_H_
+#endif  // TIDEMARK_VERIFICATION_SIMULATION_STEADY_TESTBED_H_

@@ -1,4 +1,4 @@
-#include "node/server/reads/read_facts.h"
+#include "node/server/reads/read_inspector.h"
 
 #include "node/server/reads/proof.h"
 

@@ -1,7 +1,7 @@
 // The receiving side of a backup download: tracks which chunk to request next, and verifies the
 // chunks.
-#ifndef TIDEMARK_PROTOCOL_BACKUP_CHUNKS_H_
-#define TIDEMARK_PROTOCOL_BACKUP_CHUNKS_H_
+#ifndef TIDEMARK_PROTOCOL_BACKUP_DOWNLOAD_H_
+#define TIDEMARK_PROTOCOL_BACKUP_DOWNLOAD_H_
 
 #include <memory>
 #include <string>
@@ -34,4 +34,4 @@ class BackupPieces {
 
 }  // namespace tidemark::protocol
 
-#endif  // TIDEMARK_PROTOCOL_BACKUP_CHUNKS_H_
+#endif  // TIDEMARK_PROTOCOL_BACKUP_DOWNLOAD_H_

@@ -1,7 +1,7 @@
 // A read replica's copy of the data. The keys loaded so far have the values that the upstream had
 // at the log entry position().
-#ifndef TIDEMARK_NODE_REPLICA_COPY_H_
-#define TIDEMARK_NODE_REPLICA_COPY_H_
+#ifndef TIDEMARK_NODE_REPLICA_LOCAL_COPY_H_
+#define TIDEMARK_NODE_REPLICA_LOCAL_COPY_H_
 
 #include <memory>
 #include <optional>
@@ -50,4 +50,4 @@ class Copy : public kv::Keyspace {
 
 }  // namespace tidemark::replica
 
-#endif  // TIDEMARK_NODE_REPLICA_COPY_H_
+#endif  // TIDEMARK_NODE_REPLICA_LOCAL_COPY_H_

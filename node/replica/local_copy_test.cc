@@ -1,5 +1,5 @@
 // Which pages a copy takes. They come from outside.
-#include "node/replica/copy.h"
+#include "node/replica/local_copy.h"
 
 #include <functional>
 #include <optional>

@@ -1,4 +1,4 @@
-#include "verification/simulation/steady/world.h"
+#include "verification/simulation/steady/testbed.h"
 
 #include <utility>
 

@@ -1,4 +1,4 @@
-#include "cluster/hold_bypasses.h"
+#include "cluster/hold_bypass_detector.h"
 
 #include <string>
 

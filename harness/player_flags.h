@@ -1,7 +1,7 @@
 // The options with which `replay`, `shrink` and `merge` play transcripts: the node, the clock, and
 // how to compare replies.
-#ifndef TIDEMARK_HARNESS_PLAYER_OPTIONS_H_
-#define TIDEMARK_HARNESS_PLAYER_OPTIONS_H_
+#ifndef TIDEMARK_HARNESS_PLAYER_FLAGS_H_
+#define TIDEMARK_HARNESS_PLAYER_FLAGS_H_
 
 #include <CLI/CLI.hpp>
 #include <string>
@@ -30,4 +30,4 @@ std::string Repeated(const PlayerOptions& options);
 
 }  // namespace tidemark
 
-#endif  // TIDEMARK_HARNESS_PLAYER_OPTIONS_H_
+#endif  // TIDEMARK_HARNESS_PLAYER_FLAGS_H_

@@ -1,9 +1,9 @@
-#include "cluster/hold_bypasses.h"
+#include "cluster/hold_bypass_detector.h"
 
 #include <optional>
 
 #include "cluster/envelope.h"
-#include "cluster/plain_reply.h"
+#include "cluster/third_party_reply.h"
 #include "common/json/nested_limits.h"
 
 namespace tidemark::cluster {

@@ -1,4 +1,4 @@
-#include "node/replica/copy.h"
+#include "node/replica/local_copy.h"
 
 #include <algorithm>
 #include <map>

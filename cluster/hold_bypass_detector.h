@@ -7,8 +7,8 @@
 // - The node got a message from a peer, and then served a value itself.
 //
 // That nothing was withheld is no proof: the node may be the leader, or be replicated to later.
-#ifndef TIDEMARK_CLUSTER_HOLD_BYPASSES_H_
-#define TIDEMARK_CLUSTER_HOLD_BYPASSES_H_
+#ifndef TIDEMARK_CLUSTER_HOLD_BYPASS_DETECTOR_H_
+#define TIDEMARK_CLUSTER_HOLD_BYPASS_DETECTOR_H_
 
 #include <cstdint>
 #include <map>
@@ -61,4 +61,4 @@ class HoldBypasses {
 
 }  // namespace tidemark::cluster
 
-#endif  // TIDEMARK_CLUSTER_HOLD_BYPASSES_H_
+#endif  // TIDEMARK_CLUSTER_HOLD_BYPASS_DETECTOR_H_

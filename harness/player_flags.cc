@@ -1,4 +1,4 @@
-#include "harness/player_options.h"
+#include "harness/player_flags.h"
 
 #include <algorithm>
 #include <cstdlib>

@@ -1,4 +1,4 @@
-#include "harness/transcript/checked/checker.h"
+#include "harness/transcript/checked/client_driver.h"
 
 #include <algorithm>
 #include <deque>

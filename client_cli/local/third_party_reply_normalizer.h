@@ -1,7 +1,7 @@
 // Normalizes replies from non-Tidemark nodes for the strict client library. Such nodes may print
 // arbitrary defaults for unset fields.
-#ifndef TIDEMARK_CLIENT_CLI_LOCAL_PLAIN_REPLY_NORMALIZER_H_
-#define TIDEMARK_CLIENT_CLI_LOCAL_PLAIN_REPLY_NORMALIZER_H_
+#ifndef TIDEMARK_CLIENT_CLI_LOCAL_THIRD_PARTY_REPLY_NORMALIZER_H_
+#define TIDEMARK_CLIENT_CLI_LOCAL_THIRD_PARTY_REPLY_NORMALIZER_H_
 
 #include <cstdint>
 #include <map>
@@ -35,4 +35,4 @@ class PlainReplies {
 
 }  // namespace tidemark::cli
 
-#endif  // TIDEMARK_CLIENT_CLI_LOCAL_PLAIN_REPLY_NORMALIZER_H_
+#endif  // TIDEMARK_CLIENT_CLI_LOCAL_THIRD_PARTY_REPLY_NORMALIZER_H_

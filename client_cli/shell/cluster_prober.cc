@@ -1,4 +1,4 @@
-#include "client_cli/shell/roll_call.h"
+#include "client_cli/shell/cluster_prober.h"
 
 #include <algorithm>
 #include <string_view>
