@@ -13,27 +13,29 @@ namespace tidemark::client {
 class Alarm {
  public:
   // Schedules the given function for the given time, or as soon as possible after it.
-  using RunAt = std::function<void(Time, std::function<void()>)>;
+  using Scheduler = std::function<void(Time, std::function<void()>)>;
 
   // The alarm must outlive all timers.
-  Alarm(RunAt run_at, std::function<void()> ring)
-      : run_at_(std::move(run_at)), ring_(std::move(ring)) {}
+  Alarm(Scheduler schedule, std::function<void()> on_ring)
+      : schedule_(std::move(schedule)), on_ring_(std::move(on_ring)) {}
 
-  // Makes the alarm ring at `next` or earlier. No timer is added if one is already due by then,
+  // Makes the alarm ring at `time` or earlier. No timer is added if one is already due by then,
   // because the caller sets the alarm again whenever it rings. This keeps timers from piling up.
-  void Set(Time next) {
-    if (next == Time::Never() || (!timers_.empty() && *timers_.begin() <= next)) return;
-    timers_.insert(next);
-    run_at_(next, [this, next] {
-      timers_.erase(next);
-      ring_();
+  void RingNoLaterThan(Time time) {
+    if (time == Time::Never() || (!pending_timers_.empty() && *pending_timers_.begin() <= time)) {
+      return;
+    }
+    pending_timers_.insert(time);
+    schedule_(time, [this, time] {
+      pending_timers_.erase(time);
+      on_ring_();
     });
   }
 
  private:
-  const RunAt run_at_;
-  const std::function<void()> ring_;
-  std::set<Time> timers_;  // the times of the pending timers
+  const Scheduler schedule_;
+  const std::function<void()> on_ring_;
+  std::set<Time> pending_timers_;
 };
 
 }  // namespace tidemark::client

@@ -36,17 +36,17 @@ class AlarmTest : public ::testing::Test {
       [this] {
         ++rings_;
         if (next_ <= now_) next_ = AfterMs(kHourMs);
-        alarm_.Set(next_);
+        alarm_.RingNoLaterThan(next_);
       }};
 };
 
 TEST_F(AlarmTest, ShortCallsBesideALongOneLeaveNoTimers) {
-  alarm_.Set(next_);
+  alarm_.RingNoLaterThan(next_);
   size_t max = 0;
   for (int i = 1; i <= 1'000; ++i) {
     PassUntil(AfterMs(i * 10));
     next_ = std::min(next_, now_ + Duration::Millis(100));
-    alarm_.Set(next_);
+    alarm_.RingNoLaterThan(next_);
     max = std::max(max, timers_.size());
   }
   EXPECT_LE(max, 2u);
@@ -54,9 +54,9 @@ TEST_F(AlarmTest, ShortCallsBesideALongOneLeaveNoTimers) {
 }
 
 TEST_F(AlarmTest, RingsAtTheEarliestTimeAndAtLaterOnes) {
-  alarm_.Set(next_);
+  alarm_.RingNoLaterThan(next_);
   next_ = AfterMs(50);
-  alarm_.Set(next_);
+  alarm_.RingNoLaterThan(next_);
   PassUntil(AfterMs(49));
   EXPECT_EQ(rings_, 0);
   PassUntil(AfterMs(50));

@@ -23,24 +23,24 @@ struct AttemptsPlan {
   // shortened if the deadline would not leave time for every endpoint.
   Duration attempt_timeout;
   // Whether to retry an endpoint, after a pause, if it failed or could not serve the request.
-  bool repeat = false;
+  bool should_retry = false;
   // Whether the request is a write, so that an unanswered attempt may still take effect. While such
   // an attempt exists, a refusal by another endpoint does not end the call.
   bool is_write = false;
   // Whether to try all other endpoints after `endpoints`, including those found during the call.
-  bool then_all = false;
+  bool then_try_all_endpoints = false;
   // For a long poll, the time until which nodes may delay their reply. Attempt timeouts do not
   // start before then.
-  Time quiet_until = {};
+  Time long_poll_until = {};
   // When the caller's timeout began, if that was before the call started. The call's duration is
   // measured from this time, so that a call that times out reports at least its full timeout.
-  Time made_at = Time::Never();
+  Time timeout_started_at = Time::Never();
   // If true, the router decides which endpoints to try, and learns which ones fail. In addition, a
   // refusal from one endpoint does not end the call while an earlier attempt may still succeed.
   bool is_routed = false;
   // If an endpoint no longer has the changes that the request asks for, the other endpoints are
   // tried for this long. If zero, each endpoint is tried once.
-  Duration history_timeout = {};
+  Duration change_history_timeout = {};
   // Normally a call limits its parallel attempts while nodes are overloaded. If true, the call
   // ignores that limit. Meant for rare requests that cannot wait, such as the renewal of a lock.
   bool is_urgent = false;
@@ -49,14 +49,14 @@ struct AttemptsPlan {
 struct Reply {
   size_t endpoint = 0;
   json::Json body;  // the raw body, including fields that only later releases know
-  protocol::Reply typed;
-  std::optional<json::Json> original = {};  // the body as received, if `body` was normalized
+  protocol::Reply decoded;
+  std::optional<json::Json> original_body = {};  // the body as received, if `body` was normalized
 
-  const json::Json& as_sent() const { return original ? *original : body; }
+  const json::Json& body_as_received() const { return original_body ? *original_body : body; }
 };
 
 // Why an endpoint has not answered.
-struct Problem {
+struct EndpointProblem {
   enum class Kind {
     kUnreachable,   // the endpoint never got the request
     kDenied,        // the endpoint denies this client access
@@ -66,7 +66,7 @@ struct Problem {
   size_t endpoint = 0;
   Kind kind = Kind::kSilent;
   std::string detail;  // the cause, such as "Connection refused"; may be empty
-  bool operator==(const Problem&) const = default;
+  bool operator==(const EndpointProblem&) const = default;
 };
 
 // An error with which an endpoint has answered one attempt.
@@ -80,13 +80,13 @@ struct AttemptsResult {
   // The reply that decided the call. If there is none, the most informative error reply (the
   // latest, among equals).
   std::optional<Reply> reply;
-  bool decided = false;
-  bool cancelled = false;
+  bool has_final_reply = false;
+  bool was_cancelled = false;
   // Some attempt was sent, and it is not known whether it had or will have an effect.
-  bool uncertain = false;
-  int sent = 0;                   // number of attempts that were sent
-  std::vector<Problem> problems;  // at most one for each endpoint that has not answered
-  Duration took;
+  bool is_outcome_uncertain = false;
+  int sent_count = 0;                     // the number of attempts that were sent
+  std::vector<EndpointProblem> problems;  // at most one for each endpoint that has not answered
+  Duration duration;
   // The errors that did not decide the call. Only the latest is kept for each endpoint and reason.
   std::vector<AttemptError> errors = {};
 };
@@ -98,104 +98,105 @@ class Attempts {
   Attempts(AttemptsPlan plan, Time now, Router* router = nullptr, CallKind kind = CallKind::kRead);
 
   // Adds an endpoint that the call may try. REQUIRES: `endpoint` is new, or the plan is routed.
-  void Add(size_t endpoint, Time now);
+  void AddEndpoint(size_t endpoint, Time now);
   // Returns an endpoint to send the request to now, or nullopt. Call this until it returns nullopt,
-  // after each OnSent, OnReply or OnFailure, and at NextTime().
-  std::optional<size_t> Next(Time now);
-  // Reports that the request was sent to an endpoint that Next returned.
+  // after each OnSent, OnReply or OnFailure, and at NextWakeupTime().
+  std::optional<size_t> TakeNextEndpoint(Time now);
+  // Reports that the request was sent to an endpoint that TakeNextEndpoint returned.
   void OnSent(size_t endpoint);
   // Reports that the client has closed the connection of a sent request, and will send it again.
   void OnWithdrawn(size_t endpoint);
   void OnReply(Reply reply, Time now);
   // Reports that an endpoint will not answer. After kDenied, the endpoint is not retried.
   // REQUIRES: `problem.kind` is not kSilent, and is kDisconnected only if OnSent was called.
-  void OnFailure(Problem problem, Time now);
+  void OnFailure(EndpointProblem problem, Time now);
 
-  bool IsOver(Time now) const;
-  // Returns when Next or IsOver must be called again. REQUIRES: Next has returned nullopt.
-  Time NextTime() const;
+  bool IsFinished(Time now) const;
+  // Returns when TakeNextEndpoint or IsFinished must be called again. REQUIRES: TakeNextEndpoint
+  // has returned nullopt.
+  Time NextWakeupTime() const;
   // The endpoints whose replies are still awaited.
-  std::vector<size_t> Awaited() const;
+  std::vector<size_t> PendingEndpoints() const;
   // Ends the attempts. REQUIRES: Finish has not been called before.
-  AttemptsResult Finish(Time now, bool cancelled);
+  AttemptsResult Finish(Time now, bool was_cancelled);
   // The endpoints that this call has reported to the router for slowness or an error. The client
   // should close its connections to them and reconnect.
-  const std::vector<size_t>& to_renew() const { return to_renew_; }
+  const std::vector<size_t>& endpoints_to_reconnect() const { return endpoints_to_reconnect_; }
 
  private:
   struct Candidate {
     size_t endpoint = 0;
     Time not_before;
-    int failures = 0;
+    int failure_count = 0;
   };
-  struct Asked {
+  struct PendingAttempt {
     Candidate candidate;
-    Time at;
-    bool sent = false;
+    Time started_at;
+    bool was_sent = false;
   };
 
-  // Divides the time until the deadline among `sharers` endpoints, and returns when the current
-  // attempt's share ends. The share is at most `plan_.attempt_timeout`.
-  Time EndOfShare(size_t sharers, Time now) const;
+  // Divides the time until the deadline among `endpoint_count` endpoints, and returns when the
+  // current attempt's share ends. The share is at most `plan_.attempt_timeout`.
+  Time EndOfTimeShare(size_t endpoint_count, Time now) const;
   // Returns when to try the next endpoint. REQUIRES: an attempt is pending.
-  Time NextTurn() const;
-  std::vector<Asked>::iterator Find(size_t endpoint);
-  Asked TakeAsked(size_t endpoint, Time now);
-  bool MayHaveEffect() const;
-  void TakeLack(Reply reply, Time now);
-  void TakeHeldRefusal();
-  void Repeat(Candidate candidate, Duration pause, Time now);
-  void AddProblem(Problem problem);
-  void NoteError(const Reply& reply);
+  Time NextAttemptTime() const;
+  std::vector<PendingAttempt>::iterator FindPendingAttempt(size_t endpoint);
+  PendingAttempt TakePendingAttempt(size_t endpoint, Time now);
+  bool WriteMayTakeEffect() const;
+  void OnDataMissing(Reply reply, Time now);
+  void MaybeAcceptDeferredRefusal();
+  void ScheduleRetry(Candidate candidate, Duration min_delay, Time now);
+  void AddProblem(EndpointProblem problem);
+  void RecordError(const Reply& reply);
 
   // The following functions need a router, and are defined in attempts_routing.cc.
-  void FollowRouter(Time now);
-  // Returns whether another attempt may start now. Always sets `next_turn_` to the time at which
-  // the call should consider a further attempt.
-  bool TakeRoutedTurn(Time now);
-  Duration FifthOfTimeout() const;
-  Time OverdueAt(const Asked& asked) const;
-  void NoteReply(const Asked& asked, const protocol::Reply& reply, Time now);
-  void NoteFailure(const Asked& asked, Problem::Kind kind, Time now);
+  void UpdateCandidatesFromRouter(Time now);
+  // Returns whether another attempt may start now. Always sets `next_attempt_at_` to the time at
+  // which the call should consider a further attempt.
+  bool TryStartRoutedAttempt(Time now);
+  Duration OneFifthOfTimeout() const;
+  Time OverdueAt(const PendingAttempt& attempt) const;
+  void ReportReplyToRouter(const PendingAttempt& attempt, const protocol::Reply& reply, Time now);
+  void ReportConnectionFailure(const PendingAttempt& attempt, EndpointProblem::Kind kind, Time now);
   // Returns true if `reply` denies access and the call should ask another endpoint before reporting
   // the denial.
-  bool DoubtDenial(const Reply& reply, Time now);
-  bool AsksWitnesses() const;
-  bool GivesUpOn(size_t unreachable, Time now) const;
-  void NoteEnd(Time now);
-  void Blame(size_t endpoint, Time asked_at, Router::Failure failure, Time now);
+  bool TryConfirmDenial(const Reply& reply, Time now);
+  bool IsConfirmingDenial() const;
+  bool ShouldGiveUpOn(size_t endpoint, Time now) const;
+  void ReportOverdueAttempts(Time now);
+  void ReportFailure(size_t endpoint, Time started_at, Router::FailureKind failure, Time now);
 
   AttemptsPlan plan_;
-  const Time begun_at_;
+  const Time started_at_;
   std::vector<Candidate> candidates_;
-  // Endpoints that failed and are not retried, because `plan_.repeat` is false.
-  std::vector<Candidate> given_up_;
+  // Endpoints that failed and are not retried, because `plan_.should_retry` is false.
+  std::vector<Candidate> abandoned_candidates_;
   // A refusal that becomes the call's result, unless an earlier attempt that is still pending
   // decides the call.
-  std::optional<Reply> held_refusal_;
-  std::vector<Asked> asked_;  // the pending attempts, oldest first
-  Time next_turn_;            // when to try the next endpoint even though attempts are pending
+  std::optional<Reply> deferred_refusal_;
+  std::vector<PendingAttempt> pending_attempts_;  // oldest first
+  Time next_attempt_at_;  // when to try the next endpoint even though attempts are pending
   AttemptsResult result_;
 
   Router* const router_;  // null unless `plan_.is_routed` is set
-  const CallKind kind_;
+  const CallKind call_kind_;
   // Whether the call takes `candidates_` from the router. Most calls succeed at their first
   // endpoint, so a call asks the router only when it needs a second attempt.
-  bool follows_router_ = false;
+  bool uses_router_candidates_ = false;
   // An "access denied" reply. It becomes the call's result, unless another endpoint gives a final
   // answer or the write may have taken effect.
-  std::optional<Reply> denial_;
+  std::optional<Reply> denial_reply_;
   Time denied_at_;  // when the first "access denied" reply arrived
   // One endpoint's refusal of a write, kept while another attempt of that write may still be
   // applied. It becomes the call's result if all other attempts turn out to have had no effect.
-  std::optional<Reply> refusal_;
+  std::optional<Reply> inconclusive_refusal_;
   // The endpoints that were unavailable or denied access, each with the start time of its first
   // such attempt.
-  std::map<size_t, Time> suspects_;
-  std::vector<size_t> to_renew_;
-  bool has_blamed_ = false;
-  bool is_revoked_ = false;  // access was denied for good, so no other endpoint is asked
-  int errors_ = 0;
+  std::map<size_t, Time> suspect_endpoints_;
+  std::vector<size_t> endpoints_to_reconnect_;
+  bool has_reported_failure_ = false;
+  bool is_access_revoked_ = false;  // access was denied for good, so no other endpoint is asked
+  int node_error_count_ = 0;
   Time paused_until_;
 };
 

@@ -9,9 +9,9 @@
 
 namespace tidemark::client {
 
-inline json::Json Body(std::string_view text) { return *json::ParseJson(text); }
-inline protocol::Reply Typed(std::string_view text) {
-  return protocol::ReadReply(Body(text)).value();
+inline json::Json ParseBody(std::string_view text) { return *json::ParseJson(text); }
+inline protocol::Reply DecodeReply(std::string_view text) {
+  return protocol::ParseReply(ParseBody(text)).value();
 }
 
 }  // namespace tidemark::client

@@ -324,7 +324,7 @@ TEST_F(ClientTest, SomethingElseListensThere) {
   FakeConnection connection = first_.Accept();
   connection.Receive();
   connection.Send("HTTP/1.1 400 Bad Request\r\n");
-  connection.AwaitEnd();
+  connection.AwaitClose();
   FakeConnection other = second_.Accept();
   other.Receive();
   other.Reply(kOneRead);
@@ -406,7 +406,7 @@ TEST_F(ClientTest, ATokenThatIsNotAcceptedIsNotSentAgain) {
     FakeConnection connection = node->Accept();
     connection.Receive();
     connection.Reply(R"({"type": "error", "code": 10, "text": "the token is not valid"})");
-    connection.AwaitEnd();
+    connection.AwaitClose();
   }
   const Failure failure = std::get<Failure>(read.get());
   EXPECT_EQ(failure.kind, Failure::Kind::kAccessDenied);
@@ -424,7 +424,7 @@ TEST_F(ClientTest, ANodeThatHasTooManyConnectionsIsAskedAgain) {
   std::future<ReadResult> read = StartRead();
   FakeConnection refused = first_.Accept();
   refused.Send("{\"body\": {\"type\": \"error\", \"code\": 11, \"text\": \"too many\"}}\n");
-  refused.AwaitEnd();
+  refused.AwaitClose();
   FakeConnection connection = first_.Accept();
   connection.Receive();
   connection.Reply(R"({"type": "auth_ok"})");
@@ -484,7 +484,7 @@ TEST_F(ClientTest, CallsEndWithTheirClient) {
   connection.Receive();
   client_.reset();
   EXPECT_THAT(std::get<Failure>(read.get()).text, StartsWith("stopped waiting for "));
-  connection.AwaitEnd();
+  connection.AwaitClose();
 }
 
 // Each `done` is called exactly once.

@@ -10,19 +10,19 @@
 
 namespace tidemark::client {
 
-struct EndpointWords {
+struct EndpointNames {
   std::vector<std::string> names;  // the endpoints' names, indexed by endpoint number
-  std::string_view is_unreachable = "cannot be reached";
-  std::string_view has_gone = "disconnected";
+  std::string_view unreachable_phrase = "cannot be reached";
+  std::string_view disconnected_phrase = "disconnected";
 };
 
 // Describes all endpoints that have not answered: "n2 and n3 have not answered within 300 ms, n1
 // disconnected before it answered (Connection reset by peer)". If there was no final reply, also
 // quotes the errors of the attempts. Empty if there is nothing to report.
-std::string DescribeProblems(const AttemptsResult& result, const EndpointWords& words);
+std::string DescribeProblems(const AttemptsResult& result, const EndpointNames& endpoint_names);
 // A shorter form of DescribeProblems, to show beside another endpoint's answer: "n1 disconnected,
 // n2 did not answer".
-std::string SummarizeProblems(const AttemptsResult& result, const EndpointWords& words);
+std::string SummarizeProblems(const AttemptsResult& result, const EndpointNames& endpoint_names);
 
 }  // namespace tidemark::client
 

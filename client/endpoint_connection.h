@@ -27,7 +27,7 @@ struct ConnectionOptions {
 };
 
 // Returns whether `line` is an error reply with this reason. Cheap for lines that are not errors.
-bool IsErrorWith(std::string_view line, std::string_view reason);
+bool IsErrorWithReason(std::string_view line, std::string_view reason);
 
 class EndpointConnection final : public net::Connection {
  public:
@@ -44,9 +44,9 @@ class EndpointConnection final : public net::Connection {
                      const ConnectionOptions& options, Callbacks callbacks);
 
   // Whether the node has refused the access token.
-  bool denied() const { return denied_; }
+  bool was_denied() const { return was_denied_; }
   // Buffers a request, which is sent when the caller calls Flush. REQUIRES: on_ready was called.
-  void Append(const std::string& body);
+  void BufferRequest(const std::string& body);
 
  private:
   void OnOpen() override;
@@ -57,15 +57,15 @@ class EndpointConnection final : public net::Connection {
   bool MayRead() const override { return true; }
 
   void OnLine(std::string_view line);
-  void OnLongLine(std::string_view beginning);
+  void OnOversizedLine(std::string_view line_prefix);
 
   const ConnectionOptions options_;
   Callbacks callbacks_;
-  LineSplitter lines_;
-  bool ready_ = false;
+  LineSplitter line_splitter_;
+  bool is_ready_ = false;
   // A request was sent without the {"body": ...} envelope, so replies may lack it too.
-  bool has_sent_bare_ = false;
-  bool denied_ = false;
+  bool has_sent_without_envelope_ = false;
+  bool was_denied_ = false;
 };
 
 }  // namespace tidemark::client

@@ -13,86 +13,89 @@ namespace {
 constexpr Duration kLookupTimeout = Duration::Millis(500);
 // If no request is served for this long, the host name is looked up again, in case the nodes have
 // moved.
-constexpr Duration kDoubtAfter = Duration::Millis(1'000);
+constexpr Duration kMaxUnservedTimeBeforeLookup = Duration::Millis(1'000);
 // If no request is served for this long, a name's IPv4 and IPv6 addresses become separate
-// endpoints. A client with several endpoints uses the longer kSeparateAfter, because each dead
-// address would delay trying the others.
-constexpr Duration kSeparateSoleAfter = Duration::Millis(1'500);
-constexpr Duration kSeparateAfter = Duration::Millis(5'000);
-constexpr Duration kCheckServiceEvery = Duration::Millis(250);
+// endpoints. A client with several endpoints uses the longer kSeparateFamiliesAfter, because each
+// dead address would delay trying the others.
+constexpr Duration kSeparateFamiliesIfAloneAfter = Duration::Millis(1'500);
+constexpr Duration kSeparateFamiliesAfter = Duration::Millis(5'000);
+constexpr Duration kUnservedCheckInterval = Duration::Millis(250);
 
 // Pairs up IPv4 and IPv6 addresses, assuming that each pair leads to one node. An address without a
 // partner forms its own group.
-std::vector<std::vector<net::Endpoint>> ByNode(const std::vector<net::Endpoint>& found) {
-  std::vector<net::Endpoint> max;
-  std::vector<net::Endpoint> others;
-  for (const net::Endpoint& one : found) {
-    (one.family() == found.front().family() ? max : others).push_back(one);
+std::vector<std::vector<net::Endpoint>> PairAddressesByNode(
+    const std::vector<net::Endpoint>& resolved_addresses) {
+  std::vector<net::Endpoint> larger_family;
+  std::vector<net::Endpoint> smaller_family;
+  for (const net::Endpoint& address : resolved_addresses) {
+    (address.family() == resolved_addresses.front().family() ? larger_family : smaller_family)
+        .push_back(address);
   }
-  if (max.size() < others.size()) max.swap(others);
-  std::sort(others.begin(), others.end());
-  std::vector<std::vector<net::Endpoint>> nodes;
-  for (const net::Endpoint& one : max) {
-    nodes.push_back({one});
-    const auto rank = static_cast<size_t>(
-        std::ranges::count_if(max, [&one](const net::Endpoint& other) { return other < one; }));
-    if (rank < others.size()) nodes.back().push_back(others[rank]);
+  if (larger_family.size() < smaller_family.size()) larger_family.swap(smaller_family);
+  std::sort(smaller_family.begin(), smaller_family.end());
+  std::vector<std::vector<net::Endpoint>> address_groups;
+  for (const net::Endpoint& address : larger_family) {
+    address_groups.push_back({address});
+    const auto rank = static_cast<size_t>(std::ranges::count_if(
+        larger_family, [&address](const net::Endpoint& other) { return other < address; }));
+    if (rank < smaller_family.size()) address_groups.back().push_back(smaller_family[rank]);
   }
-  return nodes;
+  return address_groups;
 }
 
-std::vector<std::vector<net::Endpoint>> OneByOne(const std::vector<net::Endpoint>& found) {
-  std::vector<std::vector<net::Endpoint>> nodes;
-  nodes.reserve(found.size());
-  for (const net::Endpoint& one : found) nodes.push_back({one});
-  return nodes;
+std::vector<std::vector<net::Endpoint>> OneGroupPerAddress(
+    const std::vector<net::Endpoint>& resolved_addresses) {
+  std::vector<std::vector<net::Endpoint>> address_groups;
+  address_groups.reserve(resolved_addresses.size());
+  for (const net::Endpoint& address : resolved_addresses) address_groups.push_back({address});
+  return address_groups;
 }
 
 // Returns false if the reply is error 11 (unavailable), which a removed node returns for reads and
 // writes. Nodes write the code near the start of the line.
-bool Serves(std::string_view line) {
+bool IsServedReply(std::string_view line) {
   return line.substr(0, 200).find("\"code\": 11,") == std::string_view::npos;
 }
 
 }  // namespace
 
-Host::Host(HostContext* context, net::Address address)
+EndpointHost::EndpointHost(HostContext* context, net::Address address)
     : context_(context), address_(std::move(address)) {
   AddEndpoint();
 }
 
-Host::~Host() = default;
+EndpointHost::~EndpointHost() = default;
 
-size_t Host::AddEndpoint() {
-  const size_t endpoint = context_->hosts.size();
-  context_->hosts.push_back(this);
-  addresses_[endpoint] = {};
+size_t EndpointHost::AddEndpoint() {
+  const size_t endpoint = context_->hosts_by_endpoint.size();
+  context_->hosts_by_endpoint.push_back(this);
+  addresses_by_endpoint_[endpoint] = {};
   AddLink(endpoint);
   AddLink(ProbeLinkOf(endpoint));
   return endpoint;
 }
 
-void Host::AddLink(size_t link) {
+void EndpointHost::AddLink(size_t link) {
   links_[link] = std::make_unique<EndpointLink>(
       context_->io, address_, context_->tls, context_->options,
       EndpointLink::Callbacks{
           .on_connected =
               [this, link] {
-                sound_.insert(link);
+                working_links_.insert(link);
                 context_->on_event(Connected{link, links_.at(link)->TakeHasNewToken()});
               },
           .on_disconnected =
-              [this, link](const std::string& detail, bool denied) {
-                NoteDisconnection(link);
-                context_->on_event(
-                    Disconnected{link, detail, denied, links_.at(link)->TakeHasNewToken()});
+              [this, link](const std::string& detail, bool is_access_denied) {
+                OnLinkDisconnected(link);
+                context_->on_event(Disconnected{link, detail, is_access_denied,
+                                                links_.at(link)->TakeHasNewToken()});
               },
           .on_line =
               [this, link](std::string_view line) {
-                if (line.starts_with('{') && unanswered_.erase(link) > 0) {
-                  failed_.erase(EndpointOf(link));
+                if (line.starts_with('{') && unanswered_links_.erase(link) > 0) {
+                  failed_endpoints_.erase(EndpointOf(link));
                 }
-                if (!IsProbeLink(link)) NoteReply(line);
+                if (!IsProbeLink(link)) InspectReply(line);
                 context_->on_event(LineReceived{link, std::string(line)});
               }});
 }
@@ -100,209 +103,233 @@ void Host::AddLink(size_t link) {
 // Checks a reply for errors that suggest that the address now belongs to another cluster. If the
 // node rejects the client's id, further requests wait for a new DNS look-up. Otherwise the client
 // could get a new id from the wrong cluster and repeat its write there.
-void Host::NoteReply(std::string_view line) {
-  if ((!has_served_ || !context_->unserved.empty()) && Serves(line)) {
-    has_served_ = true;
-    context_->unserved.clear();
+void EndpointHost::InspectReply(std::string_view line) {
+  if ((!has_served_request_ || !context_->unserved_time_by_link.empty()) && IsServedReply(line)) {
+    has_served_request_ = true;
+    context_->unserved_time_by_link.clear();
   }
   if (line.substr(0, 200).find(R"("type": "error")") == std::string_view::npos) return;
-  if (IsErrorWith(line, "outcome_forgotten") || IsErrorWith(line, "seq_reused")) Confirm();
-  has_doubt_ |= IsErrorWith(line, "token_other_cluster") || IsErrorWith(line, "access_denied");
+  if (IsErrorWithReason(line, "outcome_forgotten") || IsErrorWithReason(line, "seq_reused")) {
+    DelayRequestsAndLookUp();
+  }
+  suspects_other_cluster_ |=
+      IsErrorWithReason(line, "token_other_cluster") || IsErrorWithReason(line, "access_denied");
 }
 
 // Records a connection that ended without any reply, as can happen with a port forwarder. Once all
 // endpoints have failed like this, they switch between IPv4 and IPv6. They switch together, because
 // an endpoint's second address may belong to another endpoint's node.
-void Host::NoteDisconnection(size_t link) {
-  context_->unserved.erase(link);
-  const auto unanswered = unanswered_.extract(link);
-  if (unanswered.empty() || unanswered.mapped() != turn_) return;
-  failed_.insert(EndpointOf(link));
-  for (const auto& [endpoint, addresses] : addresses_) {
-    if (!failed_.contains(endpoint) && !lost_.contains(endpoint)) return;
+void EndpointHost::OnLinkDisconnected(size_t link) {
+  context_->unserved_time_by_link.erase(link);
+  const auto unanswered = unanswered_links_.extract(link);
+  if (unanswered.empty() || unanswered.mapped() != family_switch_count_) return;
+  failed_endpoints_.insert(EndpointOf(link));
+  for (const auto& [endpoint, addresses] : addresses_by_endpoint_) {
+    if (!failed_endpoints_.contains(endpoint) && !lost_endpoints_.contains(endpoint)) return;
   }
-  failed_.clear();
-  ++turn_;
+  failed_endpoints_.clear();
+  ++family_switch_count_;
 }
 
-void Host::AwaitService(size_t link) {
-  if (IsProbeLink(link) || addresses_.at(link).size() < 2 || links_.at(link)->is_idle()) return;
-  context_->unserved.try_emplace(link);
-  if (!std::exchange(checks_service_, true)) CheckServiceLater();
+void EndpointHost::StartUnservedTimer(size_t link) {
+  if (IsProbeLink(link) || addresses_by_endpoint_.at(link).size() < 2 ||
+      links_.at(link)->is_idle()) {
+    return;
+  }
+  context_->unserved_time_by_link.try_emplace(link);
+  if (!std::exchange(is_unserved_check_scheduled_, true)) ScheduleUnservedCheck();
 }
 
-void Host::CheckServiceLater() {
-  context_->io.loop->RunAfter(kCheckServiceEvery, [this] {
-    const Duration limit = context_->hosts.size() == 1 ? kSeparateSoleAfter : kSeparateAfter;
+void EndpointHost::ScheduleUnservedCheck() {
+  context_->io.loop->RunAfter(kUnservedCheckInterval, [this] {
+    const Duration max_unserved_time = context_->hosts_by_endpoint.size() == 1
+                                           ? kSeparateFamiliesIfAloneAfter
+                                           : kSeparateFamiliesAfter;
     bool is_due = false;
-    checks_service_ = false;
-    for (auto& [link, waited] : context_->unserved) {
-      if (context_->hosts[link] != this) continue;
-      waited = waited + kCheckServiceEvery;
-      is_due |= waited >= limit;
-      checks_service_ = true;
+    is_unserved_check_scheduled_ = false;
+    for (auto& [link, waited] : context_->unserved_time_by_link) {
+      if (context_->hosts_by_endpoint[link] != this) continue;
+      waited = waited + kUnservedCheckInterval;
+      is_due |= waited >= max_unserved_time;
+      is_unserved_check_scheduled_ = true;
     }
-    if (is_due) SeparateFamilies();
-    if (checks_service_) CheckServiceLater();
+    if (is_due) SeparateIpFamilies();
+    if (is_unserved_check_scheduled_) ScheduleUnservedCheck();
   });
 }
 
 // Permanently makes each IPv4 and IPv6 address its own endpoint. If one address hangs or only
 // returns errors, a call can then try the other in parallel. The first connection is not closed,
 // because its node may merely be slow.
-void Host::SeparateFamilies() {
-  separates_families_ = true;
-  Addresses all;
-  for (auto& [endpoint, addresses] : addresses_) {
-    context_->unserved.erase(endpoint);
-    if (lost_.contains(endpoint) || addresses.empty()) continue;
-    all.insert(all.end(), addresses.begin(), addresses.end());
+void EndpointHost::SeparateIpFamilies() {
+  are_families_separated_ = true;
+  Addresses all_addresses;
+  for (auto& [endpoint, addresses] : addresses_by_endpoint_) {
+    context_->unserved_time_by_link.erase(endpoint);
+    if (lost_endpoints_.contains(endpoint) || addresses.empty()) continue;
+    all_addresses.insert(all_addresses.end(), addresses.begin(), addresses.end());
     if (links_.at(endpoint)->is_idle()) continue;
-    // Put the connected address first, because Assign keeps an endpoint's first address.
-    if (links_.at(endpoint)->KeepToAddress() == addresses.back()) std::ranges::reverse(addresses);
+    // Put the connected address first, because AssignAddresses keeps an endpoint's first address.
+    if (links_.at(endpoint)->PinCurrentAddress() == addresses.back()) {
+      std::ranges::reverse(addresses);
+    }
   }
-  Assign(OneByOne(all));
+  AssignAddresses(OneGroupPerAddress(all_addresses));
 }
 
 // Looks the host name up again. All requests except probes are delayed until the look-up ends or
-// `max_hold` has passed.
-void Host::Confirm() {
-  if (std::exchange(confirms_, true)) return;
-  context_->io.loop->RunAfter(context_->max_hold, [this, lookup = lookups_] {
-    if (lookup == lookups_) Release();
+// `max_lookup_wait` has passed.
+void EndpointHost::DelayRequestsAndLookUp() {
+  if (std::exchange(is_delaying_requests_, true)) return;
+  context_->io.loop->RunAfter(context_->max_lookup_wait, [this, lookup = lookup_count_] {
+    if (lookup == lookup_count_) SendDelayedRequests();
   });
-  LookUp();
+  StartDnsLookup();
 }
 
-void Host::Release() {
-  if (!std::exchange(confirms_, false)) return;
-  for (const size_t endpoint : lost_) Disconnect(endpoint);
-  for (const auto& [link, body] : std::exchange(held_, {})) links_.at(link)->Send(body);
+void EndpointHost::SendDelayedRequests() {
+  if (!std::exchange(is_delaying_requests_, false)) return;
+  for (const size_t endpoint : lost_endpoints_) Disconnect(endpoint);
+  for (const auto& [link, body] : std::exchange(delayed_requests_, {})) links_.at(link)->Send(body);
 }
 
-void Host::Connect(size_t link) {
-  std::erase_if(held_, [link](const auto& request) { return request.first == link; });
-  if (lost_.contains(link)) addresses_.at(link).clear();
-  const bool is_sound = sound_.erase(link) > 0 && !addresses_.at(EndpointOf(link)).empty();
-  if (IsProbeLink(link) && is_sound && is_fresh_) return Dial(link, "");
-  const uint64_t connect = waiting_[link] = ++connects_;
-  context_->io.loop->RunAfter(kLookupTimeout, [this, link, connect] {
-    const auto waits = waiting_.find(link);
-    if (waits == waiting_.end() || waits->second != connect) return;
-    if (!addresses_.at(EndpointOf(link)).empty()) Dial(link, "");
+void EndpointHost::Connect(size_t link) {
+  std::erase_if(delayed_requests_, [link](const auto& request) { return request.first == link; });
+  if (lost_endpoints_.contains(link)) addresses_by_endpoint_.at(link).clear();
+  const bool was_working =
+      working_links_.erase(link) > 0 && !addresses_by_endpoint_.at(EndpointOf(link)).empty();
+  if (IsProbeLink(link) && was_working && are_addresses_fresh_) return Dial(link, "");
+  const uint64_t connect_serial = links_awaiting_dns_[link] = ++connect_count_;
+  context_->io.loop->RunAfter(kLookupTimeout, [this, link, connect_serial] {
+    const auto waiting = links_awaiting_dns_.find(link);
+    if (waiting == links_awaiting_dns_.end() || waiting->second != connect_serial) return;
+    if (!addresses_by_endpoint_.at(EndpointOf(link)).empty()) Dial(link, "");
   });
-  LookUp();
+  StartDnsLookup();
 }
 
 // The client replaces a connection that returns only errors. The wait for service must go on
 // counting, or the client would never try the other IP family.
-void Host::Disconnect(size_t link) {
-  const bool has_answered = !unanswered_.contains(link);
-  auto waited = context_->unserved.extract(link);
+void EndpointHost::Disconnect(size_t link) {
+  const bool has_answered = !unanswered_links_.contains(link);
+  auto unserved_entry = context_->unserved_time_by_link.extract(link);
   links_.at(link)->Disconnect();
-  if (has_answered) context_->unserved.insert(std::move(waited));
+  if (has_answered) context_->unserved_time_by_link.insert(std::move(unserved_entry));
 }
 
-void Host::Send(size_t link, const std::string& body) {
-  if (std::exchange(is_outdated_, false)) Confirm();
-  if (confirms_ && !IsProbeLink(link)) {
-    held_.emplace_back(link, body);
+void EndpointHost::Send(size_t link, const std::string& body) {
+  if (std::exchange(are_addresses_outdated_, false)) DelayRequestsAndLookUp();
+  if (is_delaying_requests_ && !IsProbeLink(link)) {
+    delayed_requests_.emplace_back(link, body);
   } else {
     links_.at(link)->Send(body);
   }
-  if (!is_fresh_) LookUp();
+  if (!are_addresses_fresh_) StartDnsLookup();
   // A node may delay a request with `max_wait_ms` on purpose, so do not count it as unserved.
   if (std::string_view(body).substr(0, 200).find("\"max_wait_ms\"") == std::string_view::npos) {
-    AwaitService(link);
+    StartUnservedTimer(link);
   }
-  if (IsProbeLink(link) || std::exchange(watches_, true)) return;
-  has_served_ = false;
-  context_->io.loop->RunAfter(kDoubtAfter, [this] {
-    watches_ = false;
-    if (!has_served_ || has_doubt_) LookUp();
+  if (IsProbeLink(link) || std::exchange(is_lookup_check_scheduled_, true)) return;
+  has_served_request_ = false;
+  context_->io.loop->RunAfter(kMaxUnservedTimeBeforeLookup, [this] {
+    is_lookup_check_scheduled_ = false;
+    if (!has_served_request_ || suspects_other_cluster_) StartDnsLookup();
   });
 }
 
 // If the look-up fails, even with "no such name", the last known addresses stay in use.
-void Host::LookUp() {
-  if (std::exchange(looks_up_, true)) return;
-  context_->resolve(address_, [this](const absl::StatusOr<Addresses>& found) {
-    looks_up_ = false;
-    if (found.ok()) Assign(separates_families_ ? OneByOne(*found) : ByNode(*found));
-    ++lookups_;
-    is_fresh_ = true;
-    is_outdated_ = has_doubt_ = false;
-    ExpireLater();
-    Release();
-    const std::string problem = found.ok() ? Concat(address_.host, " no longer has this address")
-                                           : std::string(found.status().message());
-    while (!waiting_.empty()) Dial(waiting_.begin()->first, problem);
+void EndpointHost::StartDnsLookup() {
+  if (std::exchange(is_looking_up_, true)) return;
+  context_->resolve(address_, [this](const absl::StatusOr<Addresses>& resolved_addresses) {
+    is_looking_up_ = false;
+    if (resolved_addresses.ok()) {
+      AssignAddresses(are_families_separated_ ? OneGroupPerAddress(*resolved_addresses)
+                                              : PairAddressesByNode(*resolved_addresses));
+    }
+    ++lookup_count_;
+    are_addresses_fresh_ = true;
+    are_addresses_outdated_ = suspects_other_cluster_ = false;
+    ScheduleAddressExpiry();
+    SendDelayedRequests();
+    const std::string lookup_error = resolved_addresses.ok()
+                                         ? Concat(address_.host, " no longer has this address")
+                                         : std::string(resolved_addresses.status().message());
+    while (!links_awaiting_dns_.empty()) Dial(links_awaiting_dns_.begin()->first, lookup_error);
   });
 }
 
-// Cached DNS addresses expire in two steps. After max_age_of_addresses, the next request starts a
+// Cached DNS addresses expire in two steps. After address_cache_ttl, the next request starts a
 // look-up in the background. After twice that time, requests wait for the look-up. Only an idle
 // client reaches the second step.
-void Host::ExpireLater() {
-  context_->io.loop->RunAfter(context_->max_age_of_addresses, [this, lookup = lookups_] {
-    if (lookup != lookups_) return;
-    is_outdated_ = !std::exchange(is_fresh_, false);
-    if (!is_outdated_) ExpireLater();
+void EndpointHost::ScheduleAddressExpiry() {
+  context_->io.loop->RunAfter(context_->address_cache_ttl, [this, lookup = lookup_count_] {
+    if (lookup != lookup_count_) return;
+    are_addresses_outdated_ = !std::exchange(are_addresses_fresh_, false);
+    if (!are_addresses_outdated_) ScheduleAddressExpiry();
   });
 }
 
 // Assigns freshly resolved addresses to endpoints. An endpoint keeps its address while DNS still
 // lists it or the endpoint's connection is in use. Endpoints that lost their address are reused for
 // new addresses, so that their number does not keep growing.
-void Host::Assign(std::vector<Addresses> nodes) {
-  const bool several = nodes.size() > 1 || addresses_.size() > 1;
-  const bool is_first = addresses_.size() == 1 && addresses_.begin()->second.empty();
-  std::vector<size_t> unused;
-  std::set<size_t> gone;
-  for (auto& [endpoint, addresses] : addresses_) {
-    const auto same = std::ranges::find_if(nodes, [&own = addresses](const Addresses& node) {
-      return !own.empty() && std::find(node.begin(), node.end(), own.front()) != node.end();
-    });
-    if (same != nodes.end()) {
-      addresses = std::move(*same);
-      nodes.erase(same);
-      if (lost_.contains(endpoint)) Announce(endpoint, several);
+void EndpointHost::AssignAddresses(std::vector<Addresses> address_groups) {
+  const bool has_several_addresses = address_groups.size() > 1 || addresses_by_endpoint_.size() > 1;
+  const bool is_first_lookup =
+      addresses_by_endpoint_.size() == 1 && addresses_by_endpoint_.begin()->second.empty();
+  std::vector<size_t> reusable_endpoints;
+  std::set<size_t> removed_endpoints;
+  for (auto& [endpoint, addresses] : addresses_by_endpoint_) {
+    const auto matching_group =
+        std::ranges::find_if(address_groups, [&current = addresses](const Addresses& group) {
+          return !current.empty() &&
+                 std::find(group.begin(), group.end(), current.front()) != group.end();
+        });
+    if (matching_group != address_groups.end()) {
+      addresses = std::move(*matching_group);
+      address_groups.erase(matching_group);
+      if (lost_endpoints_.contains(endpoint)) AnnounceEndpoint(endpoint, has_several_addresses);
       continue;
     }
-    gone.insert(endpoint);
+    removed_endpoints.insert(endpoint);
     Disconnect(ProbeLinkOf(endpoint));
     if (!links_.at(endpoint)->is_idle()) continue;
     addresses.clear();
     // Put endpoints that are waiting to connect at the front, so that they get new addresses first.
-    unused.insert(waiting_.contains(endpoint) ? unused.begin() : unused.end(), endpoint);
+    reusable_endpoints.insert(links_awaiting_dns_.contains(endpoint) ? reusable_endpoints.begin()
+                                                                     : reusable_endpoints.end(),
+                              endpoint);
   }
-  for (size_t i = 0; i < nodes.size(); ++i) {
-    const size_t endpoint = i < unused.size() ? unused[i] : AddEndpoint();
-    addresses_.at(endpoint) = nodes[i];
-    gone.erase(endpoint);
-    if (several || !is_first) Announce(endpoint, several || addresses_.size() > 1);
+  for (size_t i = 0; i < address_groups.size(); ++i) {
+    const size_t endpoint = i < reusable_endpoints.size() ? reusable_endpoints[i] : AddEndpoint();
+    addresses_by_endpoint_.at(endpoint) = address_groups[i];
+    removed_endpoints.erase(endpoint);
+    if (has_several_addresses || !is_first_lookup) {
+      AnnounceEndpoint(endpoint, has_several_addresses || addresses_by_endpoint_.size() > 1);
+    }
   }
-  for (const size_t endpoint : gone) {
-    if (lost_.insert(endpoint).second) context_->on_event(Lost{endpoint});
+  for (const size_t endpoint : removed_endpoints) {
+    if (lost_endpoints_.insert(endpoint).second) context_->on_event(EndpointLost{endpoint});
   }
 }
 
-void Host::Announce(size_t endpoint, bool has_several) {
-  lost_.erase(endpoint);
-  std::string name = has_several
-                         ? Concat(address_.host, "/", addresses_.at(endpoint).front().ToString())
-                         : net::ToString(address_);
-  context_->on_event(Found{endpoint, std::move(name), addresses_.begin()->first});
+void EndpointHost::AnnounceEndpoint(size_t endpoint, bool has_several_addresses) {
+  lost_endpoints_.erase(endpoint);
+  std::string name =
+      has_several_addresses
+          ? Concat(address_.host, "/", addresses_by_endpoint_.at(endpoint).front().ToString())
+          : net::ToString(address_);
+  context_->on_event(
+      EndpointFound{endpoint, std::move(name), addresses_by_endpoint_.begin()->first});
 }
 
-void Host::Dial(size_t link, const std::string& problem) {
-  waiting_.erase(link);
-  Addresses addresses = addresses_.at(EndpointOf(link));
-  if (addresses.empty()) return context_->on_event(Disconnected{link, problem});
-  if (turn_ % 2 == 1) std::ranges::reverse(addresses);
-  unanswered_[link] = turn_;
+void EndpointHost::Dial(size_t link, const std::string& lookup_error) {
+  links_awaiting_dns_.erase(link);
+  Addresses addresses = addresses_by_endpoint_.at(EndpointOf(link));
+  if (addresses.empty()) return context_->on_event(Disconnected{link, lookup_error});
+  if (family_switch_count_ % 2 == 1) std::ranges::reverse(addresses);
+  unanswered_links_[link] = family_switch_count_;
   links_.at(link)->ConnectTo(std::move(addresses));
-  AwaitService(link);
+  StartUnservedTimer(link);
 }
 
 }  // namespace tidemark::client

@@ -34,8 +34,8 @@ class HostTest : public ::testing::Test {
           Overloaded{[](const Connected& one) { return Concat(one.endpoint, " connected"); },
                      [](const Disconnected& one) { return Concat(one.endpoint, ": ", one.detail); },
                      [](const LineReceived& one) { return one.line; },
-                     [](const Lost& one) { return Concat(one.endpoint, " is lost"); },
-                     [](const Found& one) {
+                     [](const EndpointLost& one) { return Concat(one.endpoint, " is lost"); },
+                     [](const EndpointFound& one) {
                        return Concat(one.endpoint, " is ", one.name.substr(0, one.name.rfind(':')));
                      }},
           event));
@@ -111,7 +111,7 @@ class HostTest : public ::testing::Test {
   }
   // Connects, and stays idle until the addresses are so old that requests must wait for a look-up.
   void StayIdleForLong() {
-    context_.max_age_of_addresses = Duration::Millis(1);
+    context_.address_cache_ttl = Duration::Millis(1);
     ConnectToFirstAndStay();
     Pass(Duration::Millis(2));
     Pass(Duration::Millis(2));
@@ -125,7 +125,7 @@ class HostTest : public ::testing::Test {
   std::vector<char> buffer_ = std::vector<char>(100);
   net::EventLoop loop_;
   HostContext context_;
-  std::optional<Host> host_;
+  std::optional<EndpointHost> host_;
   std::vector<net::EventLoop::ResolveCallback> questions_;
   Lines told_;
 };
@@ -177,7 +177,7 @@ TEST_F(HostTest, TheNameIsLookedUpAgainIfItsNodeIsSilent) {
 }
 
 TEST_F(HostTest, ARequestTriggersANewLookupOnceTheAddressesAreOld) {
-  context_.max_age_of_addresses = Duration::Millis(1);
+  context_.address_cache_ttl = Duration::Millis(1);
   const size_t probes = ProbeLinkOf(0);
   host_->Connect(probes);
   Answer(std::vector{At(1)});
@@ -219,7 +219,7 @@ TEST_F(HostTest, AnAddressRemovedFromDnsIsNotUsedIfTheNameServerThenFails) {
 }
 
 TEST_F(HostTest, ALongIdleClientSendsNothingToAnAddressRemovedFromDns) {
-  context_.max_hold = Duration::Millis(60'000);
+  context_.max_lookup_wait = Duration::Millis(60'000);
   StayIdleForLong();
   host_->Send(0, "{}");
   Answer(std::vector{At(2)});
@@ -228,7 +228,7 @@ TEST_F(HostTest, ALongIdleClientSendsNothingToAnAddressRemovedFromDns) {
 }
 
 TEST_F(HostTest, ALongIdleClientKeepsItsConnectionIfDnsIsUnchanged) {
-  context_.max_hold = Duration::Millis(60'000);
+  context_.max_lookup_wait = Duration::Millis(60'000);
   StayIdleForLong();
   host_->Send(0, "{}");
   Answer(std::vector{At(1)});
@@ -236,7 +236,7 @@ TEST_F(HostTest, ALongIdleClientKeepsItsConnectionIfDnsIsUnchanged) {
 }
 
 TEST_F(HostTest, ARejectedClientIdTriggersADnsLookupBeforeTheNextRequest) {
-  context_.max_hold = Duration::Millis(60'000);
+  context_.max_lookup_wait = Duration::Millis(60'000);
   ConnectToFirstAndStay();
   NodeSays(kForgotten);
   host_->Send(0, "{}");
@@ -287,7 +287,7 @@ class TwoIpFamilies : public HostTest {
       clock_.Advance(Duration::Millis(250));
       loop_.RunOne(Duration());
     }
-    return context_.hosts.size();
+    return context_.hosts_by_endpoint.size();
   }
 
   const net::StoppedClock clock_;
@@ -354,7 +354,7 @@ TEST_F(TwoIpFamilies, AreSeparatedForGoodIfNoRequestIsServed) {
   NodeSays(R"("type": "error", "code": 11, "text": "removed")");
   EXPECT_EQ(EndpointsAfter(1'250), 1u);
   ASSERT_EQ(EndpointsAfter(250), 2u);
-  EXPECT_TRUE(context_.unserved.empty());
+  EXPECT_TRUE(context_.unserved_time_by_link.empty());
   host_->Disconnect(0);
   EXPECT_EQ(ConnectToOneOf(one_node_, 1), 2u);
 }
@@ -384,7 +384,7 @@ TEST_F(TwoIpFamilies, AreSeparatedLaterIfThereAreOtherEndpoints) {
 
 TEST_F(TwoIpFamilies, AreSeparatedNoSoonerBecauseAnotherNameWaitsToo) {
   ConnectToOneOf(one_node_);
-  Host other(&context_, {"other", 1});
+  EndpointHost other(&context_, {"other", 1});
   other.Connect(1);
   Answer(one_node_);
   EXPECT_EQ(EndpointsAfter(4'750), 2u);
@@ -430,7 +430,7 @@ TEST_F(TwoIpFamilies, StayTogetherIfTheNameHadOneAddressWhileItsNodeWasSilent) {
   EndpointsAfter(2'000);
   host_->Disconnect(0);
   ConnectToOneOf(one_node_);
-  EXPECT_EQ(context_.hosts.size(), 1u);
+  EXPECT_EQ(context_.hosts_by_endpoint.size(), 1u);
 }
 
 TEST_F(TwoIpFamilies, AreNotLookedUpAgainAfterALongPollWasServed) {
@@ -444,7 +444,7 @@ TEST_F(TwoIpFamilies, AreNotLookedUpAgainAfterALongPollWasServed) {
 
 TEST_F(TwoIpFamilies, AreNotBothTriedByAnEndpointThatWasConnectingWhenTheyWereSeparated) {
   context_.options.token = "secret";  // the connection is not ready until a node accepts this
-  context_.hosts.clear();
+  context_.hosts_by_endpoint.clear();
   host_.emplace(&context_, net::Address{"kv", 1});
   host_->Connect(0);
   Answer(one_node_);

@@ -19,49 +19,50 @@ constexpr net::Liveness kLiveness{.idle = Duration::Millis(30'000),
 EndpointLink::EndpointLink(const net::IoContext& io, net::Address address, const net::Tls* tls,
                            ConnectionOptions options, Callbacks callbacks)
     : io_(io),
-      address_(std::move(address)),
+      host_address_(std::move(address)),
       tls_(tls),
       options_(std::move(options)),
       callbacks_(std::move(callbacks)) {}
 
 void EndpointLink::ConnectTo(std::vector<net::Endpoint> addresses) {
   TM_ASSERT(is_idle());
-  connecting_ = true;
-  untried_ = std::move(addresses);
-  std::reverse(untried_.begin(), untried_.end());
+  is_connecting_ = true;
+  untried_addresses_ = std::move(addresses);
+  std::reverse(untried_addresses_.begin(), untried_addresses_.end());
   TryNextAddress("");
 }
 
-void EndpointLink::TryNextAddress(const std::string& last_problem) {
-  TM_ASSERT(connecting_);
-  if (untried_.empty()) return End(last_problem);
-  const net::Endpoint to = to_ = untried_.back();
-  untried_.pop_back();
-  const absl::StatusOr<int> fd = net::StartConnecting(to);
+void EndpointLink::TryNextAddress(const std::string& last_error) {
+  TM_ASSERT(is_connecting_);
+  if (untried_addresses_.empty()) return ReportDisconnected(last_error);
+  const net::Endpoint peer_address = current_address_ = untried_addresses_.back();
+  untried_addresses_.pop_back();
+  const absl::StatusOr<int> fd = net::StartConnecting(peer_address);
   if (!fd.ok()) return TryNextAddress(std::string(fd.status().message()));
   net::ConfigureSocket(*fd, kLiveness);
   std::unique_ptr<net::Transport> transport =
-      tls_ == nullptr ? net::NewPlainTransport(*fd) : tls_->Connect(*fd, address_.host);
+      tls_ == nullptr ? net::NewPlainTransport(*fd) : tls_->Connect(*fd, host_address_.host);
   connection_ = std::make_shared<EndpointConnection>(
       io_, *fd, net::NewConnectingTransport(*fd, std::move(transport)), options_,
       EndpointConnection::Callbacks{
           .on_ready =
               [this] {
-                connecting_ = false;
+                is_connecting_ = false;
                 callbacks_.on_connected();
               },
           .on_line = callbacks_.on_line,
-          .on_closed = [this, to](const std::string& reason) { OnClosed(to, reason); },
+          .on_closed =
+              [this, peer_address](const std::string& reason) { OnClosed(peer_address, reason); },
           .renew_token = [this] { return RenewToken(); }});
-  GiveUpLater();
+  ScheduleConnectTimeout();
   connection_->Start();
 }
 
-void EndpointLink::GiveUpLater() {
+void EndpointLink::ScheduleConnectTimeout() {
   io_.loop->RunAfter(options_.connect_timeout,
                      [this, connection = std::weak_ptr<EndpointConnection>(connection_)] {
                        const auto attempt = connection.lock();
-                       if (attempt == nullptr || attempt != connection_ || !connecting_) return;
+                       if (attempt == nullptr || attempt != connection_ || !is_connecting_) return;
                        attempt->Close("no answer");
                      });
 }
@@ -71,44 +72,44 @@ bool EndpointLink::RenewToken() {
   return has_new_token_ = true;
 }
 
-void EndpointLink::OnClosed(const net::Endpoint& to, const std::string& reason) {
+void EndpointLink::OnClosed(const net::Endpoint& peer_address, const std::string& reason) {
   TM_ASSERT(connection_ != nullptr);
-  const bool denied = connection_->denied();
+  const bool is_access_denied = connection_->was_denied();
   // Destroy the connection in a later task, because its methods are still on the stack.
   io_.loop->Post([connection = std::exchange(connection_, nullptr)] {});
-  if (denied && connecting_ && RenewToken()) {
-    untried_.push_back(to);
-  } else if (denied || !connecting_) {
-    return End(reason, denied);
+  if (is_access_denied && is_connecting_ && RenewToken()) {
+    untried_addresses_.push_back(peer_address);
+  } else if (is_access_denied || !is_connecting_) {
+    return ReportDisconnected(reason, is_access_denied);
   }
   TryNextAddress(reason);
 }
 
-void EndpointLink::End(const std::string& detail, bool denied) {
-  connecting_ = false;
-  untried_.clear();
-  callbacks_.on_disconnected(detail, denied);
+void EndpointLink::ReportDisconnected(const std::string& detail, bool is_access_denied) {
+  is_connecting_ = false;
+  untried_addresses_.clear();
+  callbacks_.on_disconnected(detail, is_access_denied);
 }
 
-net::Endpoint EndpointLink::KeepToAddress() {
+net::Endpoint EndpointLink::PinCurrentAddress() {
   TM_ASSERT(!is_idle());
-  untried_.clear();
-  return to_;
+  untried_addresses_.clear();
+  return current_address_;
 }
 
 void EndpointLink::Disconnect() {
   if (connection_ == nullptr) return;
-  connecting_ = false;
+  is_connecting_ = false;
   connection_->Close("");
 }
 
 void EndpointLink::Send(const std::string& body) {
-  if (connection_ == nullptr || connecting_) return;
-  connection_->Append(body);
-  if (std::exchange(flushes_soon_, true)) return;
+  if (connection_ == nullptr || is_connecting_) return;
+  connection_->BufferRequest(body);
+  if (std::exchange(is_flush_scheduled_, true)) return;
   io_.loop->Post([this] {
-    flushes_soon_ = false;
-    if (connection_ == nullptr || connecting_) return;
+    is_flush_scheduled_ = false;
+    if (connection_ == nullptr || is_connecting_) return;
     if (connection_->unsent_bytes() <= options_.max_unsent_bytes) return connection_->Flush();
     connection_->Close("it does not read its requests");
   });

@@ -24,7 +24,7 @@ class EndpointLink {
   struct Callbacks {
     std::function<void()> on_connected;
     // The parameters mean the same as the fields of the Disconnected event.
-    std::function<void(const std::string& detail, bool denied)> on_disconnected;
+    std::function<void(const std::string& detail, bool is_access_denied)> on_disconnected;
     std::function<void(std::string_view line)> on_line;
   };
 
@@ -36,10 +36,10 @@ class EndpointLink {
 
   // Tries `addresses` one at a time, in order, until one connects. REQUIRES: the link is idle.
   void ConnectTo(std::vector<net::Endpoint> addresses);
-  bool is_idle() const { return !connecting_ && connection_ == nullptr; }
+  bool is_idle() const { return !is_connecting_ && connection_ == nullptr; }
   // Returns the address that the link is using or trying, and drops the untried addresses.
   // REQUIRES: the link is not idle.
-  net::Endpoint KeepToAddress();
+  net::Endpoint PinCurrentAddress();
   void Disconnect();
   // Returns whether a new access token was read from the token file since this was last called.
   bool TakeHasNewToken() { return std::exchange(has_new_token_, false); }
@@ -47,23 +47,23 @@ class EndpointLink {
   void Send(const std::string& body);
 
  private:
-  void TryNextAddress(const std::string& last_problem);
-  void OnClosed(const net::Endpoint& to, const std::string& reason);
+  void TryNextAddress(const std::string& last_error);
+  void OnClosed(const net::Endpoint& peer_address, const std::string& reason);
   bool RenewToken();
-  void GiveUpLater();
-  void End(const std::string& detail, bool denied = false);
+  void ScheduleConnectTimeout();
+  void ReportDisconnected(const std::string& detail, bool is_access_denied = false);
 
   const net::IoContext io_;
-  const net::Address address_;
+  const net::Address host_address_;
   const net::Tls* const tls_;
   ConnectionOptions options_;
   const Callbacks callbacks_;
-  bool connecting_ = false;
+  bool is_connecting_ = false;
   bool has_new_token_ = false;
-  std::vector<net::Endpoint> untried_;  // the addresses still to try, in reverse order
-  net::Endpoint to_;                    // the address of `connection_`
+  std::vector<net::Endpoint> untried_addresses_;  // in reverse order
+  net::Endpoint current_address_;                 // the address of `connection_`
   std::shared_ptr<EndpointConnection> connection_;
-  bool flushes_soon_ = false;
+  bool is_flush_scheduled_ = false;
 };
 
 }  // namespace tidemark::client

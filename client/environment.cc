@@ -22,16 +22,18 @@
 namespace tidemark::client {
 namespace {
 
-std::string VariableOrEmpty(const char* name) {
+std::string GetEnvOrEmpty(const char* name) {
   const char* const value = std::getenv(name);
   return value == nullptr ? "" : value;
 }
 
-bool NamesLocalHttpPort(const std::string& urls) {
-  const std::vector<std::string> all = absl::StrSplit(urls, ',');
-  for (const std::string& one : all) {
-    std::string_view url = Trimmed(one);
-    if (const size_t scheme = url.find("://"); scheme != url.npos) url.remove_prefix(scheme + 3);
+bool ContainsLocalHttpUrl(const std::string& urls) {
+  const std::vector<std::string> entries = absl::StrSplit(urls, ',');
+  for (const std::string& entry : entries) {
+    std::string_view url = Trimmed(entry);
+    if (const size_t scheme_end = url.find("://"); scheme_end != url.npos) {
+      url.remove_prefix(scheme_end + 3);
+    }
     if (url.ends_with('/')) url.remove_suffix(1);
     if (url.ends_with(":7410")) url.remove_suffix(5);
     if (url == "127.0.0.1" || url == "localhost") return true;
@@ -42,20 +44,21 @@ bool NamesLocalHttpPort(const std::string& urls) {
 // Returns whether the file looks like a secret that a container runtime mounted, with a mode (0644
 // or 0444) that the user cannot change. Such files belong to root, are on a read-only mount, or are
 // Kubernetes links through "..data".
-bool IsMountedSecret(const std::string& path, const struct stat& status) {
-  if (status.st_uid == 0 && geteuid() != 0) return true;
+bool IsMountedSecret(const std::string& path, const struct stat& file_stat) {
+  if (file_stat.st_uid == 0 && geteuid() != 0) return true;
   struct statvfs mount = {};
   if (statvfs(path.c_str(), &mount) == 0 && (mount.f_flag & ST_RDONLY) != 0) return true;
-  constexpr std::string_view kLink = "..data/";
-  std::string target(kLink.size(), '\0');
-  return readlink(path.c_str(), target.data(), target.size()) > 0 && target == kLink;
+  constexpr std::string_view kKubernetesLinkPrefix = "..data/";
+  std::string target(kKubernetesLinkPrefix.size(), '\0');
+  return readlink(path.c_str(), target.data(), target.size()) > 0 &&
+         target == kKubernetesLinkPrefix;
 }
 
 }  // namespace
 
 absl::StatusOr<std::string> LocalEndpoint() {
-  const std::string urls = VariableOrEmpty("TIDEMARK_URL");
-  if (urls.empty() || NamesLocalHttpPort(urls)) return Concat("127.0.0.1:", net::kClientPort);
+  const std::string urls = GetEnvOrEmpty("TIDEMARK_URL");
+  if (urls.empty() || ContainsLocalHttpUrl(urls)) return Concat("127.0.0.1:", net::kClientPort);
   return absl::InvalidArgumentError(
       "TIDEMARK_URL names ports for HTTP, but this client speaks the line protocol: set "
       "TIDEMARK_CONNECT to the nodes' ports for clients (--client-listen)");
@@ -63,9 +66,9 @@ absl::StatusOr<std::string> LocalEndpoint() {
 
 absl::StatusOr<std::string> ReadAccessToken(const std::string& path) {
   if (path.empty()) return "";
-  struct stat status = {};
-  if (stat(path.c_str(), &status) == 0 && S_ISREG(status.st_mode) && (status.st_mode & S_IROTH) &&
-      !IsMountedSecret(path, status)) {
+  struct stat file_stat = {};
+  if (stat(path.c_str(), &file_stat) == 0 && S_ISREG(file_stat.st_mode) &&
+      (file_stat.st_mode & S_IROTH) && !IsMountedSecret(path, file_stat)) {
     return absl::InvalidArgumentError(Concat("every user of this machine can read the token in ",
                                              path, ": chmod o-r ", ShellPath(path)));
   }
@@ -81,29 +84,30 @@ absl::StatusOr<std::string> ReadAccessToken(const std::string& path) {
 
 bool RereadAccessToken(const std::string& path, std::string* token) {
   // Reread only regular files: a pipe can be read only once, and reopening it may block.
-  struct stat status = {};
-  if (stat(path.c_str(), &status) != 0 || !S_ISREG(status.st_mode)) return false;
-  const absl::StatusOr<std::string> read = ReadAccessToken(path);
-  return read.ok() && std::exchange(*token, *read) != *read;
+  struct stat file_stat = {};
+  if (stat(path.c_str(), &file_stat) != 0 || !S_ISREG(file_stat.st_mode)) return false;
+  const absl::StatusOr<std::string> new_token = ReadAccessToken(path);
+  return new_token.ok() && std::exchange(*token, *new_token) != *new_token;
 }
 
-std::string TokenFileFromEnvironment() { return VariableOrEmpty("TIDEMARK_TOKEN_FILE"); }
+std::string TokenFileFromEnvironment() { return GetEnvOrEmpty("TIDEMARK_TOKEN_FILE"); }
 
 absl::StatusOr<Options> OptionsFromEnvironment() {
-  const std::string connect = VariableOrEmpty("TIDEMARK_CONNECT");
-  const absl::StatusOr<std::string> endpoints = connect.empty() ? LocalEndpoint() : connect;
+  const std::string connect_env = GetEnvOrEmpty("TIDEMARK_CONNECT");
+  const absl::StatusOr<std::string> endpoints = connect_env.empty() ? LocalEndpoint() : connect_env;
   if (!endpoints.ok()) return endpoints.status();
   absl::StatusOr<std::string> token = ReadAccessToken(TokenFileFromEnvironment());
   if (!token.ok()) return token.status();
   Options options{.endpoints = absl::StrSplit(*endpoints, ',', absl::SkipWhitespace()),
                   .token = *std::move(token)};
-  const std::string insecure = VariableOrEmpty("TIDEMARK_INSECURE_NETWORK");
-  if (!insecure.empty() && !absl::SimpleAtob(insecure, &options.insecure_network)) {
-    return absl::InvalidArgumentError(Concat(
-        "TIDEMARK_INSECURE_NETWORK must be true or false, not \"", OneLine(insecure, 100), "\""));
+  const std::string insecure_env = GetEnvOrEmpty("TIDEMARK_INSECURE_NETWORK");
+  if (!insecure_env.empty() && !absl::SimpleAtob(insecure_env, &options.insecure_network)) {
+    return absl::InvalidArgumentError(
+        Concat("TIDEMARK_INSECURE_NETWORK must be true or false, not \"",
+               OneLine(insecure_env, 100), "\""));
   }
-  Tls tls{VariableOrEmpty("TIDEMARK_CA"), VariableOrEmpty("TIDEMARK_CERT"),
-          VariableOrEmpty("TIDEMARK_KEY"), VariableOrEmpty("TIDEMARK_KEY_PASSWORD_FILE")};
+  Tls tls{GetEnvOrEmpty("TIDEMARK_CA"), GetEnvOrEmpty("TIDEMARK_CERT"),
+          GetEnvOrEmpty("TIDEMARK_KEY"), GetEnvOrEmpty("TIDEMARK_KEY_PASSWORD_FILE")};
   if (!tls.ca.empty()) {
     options.tls = std::move(tls);
   } else if (!tls.certificate.empty() || !tls.key.empty()) {
@@ -115,7 +119,7 @@ absl::StatusOr<Options> OptionsFromEnvironment() {
 }
 
 absl::StatusOr<Client::Route> RouteFromEnvironment() {
-  const std::string route = VariableOrEmpty("TIDEMARK_ROUTE");
+  const std::string route = GetEnvOrEmpty("TIDEMARK_ROUTE");
   if (route.empty()) return Client::Route::kOrdered;
   return ParseRoute("TIDEMARK_ROUTE", route);
 }

@@ -19,37 +19,39 @@ class LockTable {
  public:
   // Makes this client's threads take turns at waiting for the lock `name`. Otherwise each release
   // would cause one write per waiting thread. Returns true once it is the caller's turn, or false
-  // after `wait`.
-  bool TakeTurn(const std::string& name, std::chrono::milliseconds wait) {
+  // after `timeout`.
+  bool AwaitTurn(const std::string& name, std::chrono::milliseconds timeout) {
     MutexLock lock(mutex_);
-    return turn_ended_.wait_for(lock, wait,
-                                [&]() TM_REQUIRES(mutex_) { return turns_.insert(name).second; });
+    return turn_ended_.wait_for(lock, timeout, [&]() TM_REQUIRES(mutex_) {
+      return locks_with_turn_taken_.insert(name).second;
+    });
   }
   void EndTurn(const std::string& name) {
     const MutexLock lock(mutex_);
-    turns_.erase(name);
+    locks_with_turn_taken_.erase(name);
     turn_ended_.notify_all();
   }
 
   // Records that a lock key with this value may still exist without a holder, so that this client
   // may delete it later.
-  void Abandon(const std::string& value) {
+  void MarkAbandoned(const std::string& value) {
     const MutexLock lock(mutex_);
-    abandoned_.push_back(value);
-    if (abandoned_.size() > kMaxAbandoned) abandoned_.pop_front();
+    abandoned_values_.push_back(value);
+    if (abandoned_values_.size() > kMaxAbandonedValues) abandoned_values_.pop_front();
   }
   bool IsAbandoned(const std::string& value) {
     const MutexLock lock(mutex_);
-    return std::find(abandoned_.begin(), abandoned_.end(), value) != abandoned_.end();
+    return std::find(abandoned_values_.begin(), abandoned_values_.end(), value) !=
+           abandoned_values_.end();
   }
 
  private:
-  static constexpr size_t kMaxAbandoned = 1'000;
+  static constexpr size_t kMaxAbandonedValues = 1'000;
 
   Mutex mutex_;
   std::condition_variable turn_ended_;
-  std::set<std::string> turns_ TM_GUARDED_BY(mutex_);
-  std::deque<std::string> abandoned_ TM_GUARDED_BY(mutex_);
+  std::set<std::string> locks_with_turn_taken_ TM_GUARDED_BY(mutex_);
+  std::deque<std::string> abandoned_values_ TM_GUARDED_BY(mutex_);
 };
 
 }  // namespace tidemark::client

@@ -30,8 +30,8 @@ class Network {
                                                          const std::function<void(Event)>& on_event,
                                                          const std::string& token_file = "");
 
-  // Adds an endpoint with this address, which leads to a Found event.
-  void Add(net::Address address);
+  // Adds an endpoint with this address, which leads to an EndpointFound event.
+  void AddHost(net::Address address);
   // Starts connecting, which leads to a Connected or Disconnected event. `link` is an endpoint, or
   // ProbeLinkOf(endpoint).
   // REQUIRES: the link's previous connection, if any, has reported Disconnected.
@@ -42,11 +42,11 @@ class Network {
 
  private:
   explicit Network(std::unique_ptr<net::Tls> tls) : tls_(std::move(tls)) {}
-  Host& HostOf(size_t link) { return *context_.hosts.at(EndpointOf(link)); }
+  EndpointHost& HostOf(size_t link) { return *context_.hosts_by_endpoint.at(EndpointOf(link)); }
 
   const std::unique_ptr<net::Tls> tls_;  // null if the client does not use TLS
   HostContext context_;
-  std::vector<std::unique_ptr<Host>> hosts_;
+  std::vector<std::unique_ptr<EndpointHost>> hosts_;
 };
 
 }  // namespace tidemark::client

@@ -21,11 +21,11 @@ namespace {
 
 // Applies `convert` to a successful write's result. Returns a Failure or Unsettled unchanged.
 template <typename Result>
-Result IfWritten(WriteResult written, const auto& convert) {
+Result MapWriteResult(WriteResult write_result, const auto& convert) {
   return std::visit(Overloaded{[&](WriteOk& ok) -> Result { return convert(ok); },
                                [](Failure& failure) -> Result { return std::move(failure); },
-                               [](Unsettled& open) -> Result { return std::move(open); }},
-                    written);
+                               [](Unsettled& unsettled) -> Result { return std::move(unsettled); }},
+                    write_result);
 }
 
 Json FirstResultOf(const WriteOk& ok) {
@@ -33,34 +33,35 @@ Json FirstResultOf(const WriteOk& ok) {
 }
 
 // Sleeps for a random backoff, so that conflicting clients do not collide again.
-void PauseAfterConflict(int conflicts) {
+void PauseAfterConflict(int conflict_count) {
   thread_local std::minstd_rand random(std::random_device{}());
-  const int max_us = 2'000 << std::min(conflicts, 6);
+  const int max_us = 2'000 << std::min(conflict_count, 6);
   std::this_thread::sleep_for(
       std::chrono::microseconds(std::uniform_int_distribution(0, max_us)(random)));
 }
 
 // Returns false if a node reports that the cluster's level lacks the operation "w_keep_ttl". The
 // client would retry that operation until its timeout, so it asks first.
-bool MayKeepTtl(ClientImpl* client, std::chrono::milliseconds timeout) {
-  constexpr uint32_t kNeeded = protocol::LevelOf(protocol::TxnOp::Kind::kWriteKeepTtl);
-  if (client->known_level() < kNeeded) {
-    const auto level = std::make_shared<std::promise<uint32_t>>();
-    const auto done = [level](const CallResult& result) {
+bool MaySupportKeepTtl(ClientImpl* client, std::chrono::milliseconds timeout) {
+  constexpr uint32_t kRequiredLevel = protocol::RequiredLevel(protocol::TxnOp::Kind::kWriteKeepTtl);
+  if (client->known_feature_level() < kRequiredLevel) {
+    const auto level_promise = std::make_shared<std::promise<uint32_t>>();
+    const auto on_status = [level_promise](const CallResult& result) {
       const auto& reply = result.attempts.reply;
-      const auto* const ok = reply ? std::get_if<protocol::StatusOk>(&reply->typed.body) : nullptr;
-      level->set_value(ok == nullptr ? 0 : ok->level);
+      const auto* const ok =
+          reply ? std::get_if<protocol::StatusOk>(&reply->decoded.body) : nullptr;
+      level_promise->set_value(ok == nullptr ? 0 : ok->level);
     };
     client->Start({.body = R"({"type": "status", "meta": true})"}, timeout, nullptr,
-                  {done, [level](const Failure&) { level->set_value(0); }});
-    client->set_known_level(level->get_future().get());
+                  {on_status, [level_promise](const Failure&) { level_promise->set_value(0); }});
+    client->set_known_feature_level(level_promise->get_future().get());
   }
-  const uint32_t known = client->known_level();
-  return known == 0 || known >= kNeeded;
+  const uint32_t known_level = client->known_feature_level();
+  return known_level == 0 || known_level >= kRequiredLevel;
 }
 
-bool IsInvalid(const WriteResult& written) {
-  const auto* const failure = std::get_if<Failure>(&written);
+bool IsInvalid(const WriteResult& write_result) {
+  const auto* const failure = std::get_if<Failure>(&write_result);
   return failure != nullptr && failure->kind == Failure::Kind::kInvalid;
 }
 
@@ -69,57 +70,58 @@ bool IsInvalid(const WriteResult& written) {
 IncrementResult Session::Increment(Json key, int64_t by,
                                    std::optional<std::chrono::milliseconds> ttl,
                                    std::chrono::milliseconds timeout) {
-  return IfWritten<IncrementResult>(
-      Call(IncrementOf(std::move(key), by, ttl), timeout), [](const WriteOk& ok) {
+  return MapWriteResult<IncrementResult>(
+      Call(MakeIncrementTxn(std::move(key), by, ttl), timeout), [](const WriteOk& ok) {
         return IncrementOk{FirstResultOf(ok).AsInteger().value_or(0), ok.commit_index};
       });
 }
 
 TakeResult Session::Take(Json key, std::chrono::milliseconds timeout) {
   const Txn txn{{{"delete", std::move(key)}}};
-  return IfWritten<TakeResult>(Call(txn, timeout), [](const WriteOk& ok) {
-    const Json old = FirstResultOf(ok);
-    return TakeOk{old.is_missing() ? std::nullopt : std::optional(old), ok.commit_index};
+  return MapWriteResult<TakeResult>(Call(txn, timeout), [](const WriteOk& ok) {
+    const Json old_value = FirstResultOf(ok);
+    return TakeOk{old_value.is_missing() ? std::nullopt : std::optional(old_value),
+                  ok.commit_index};
   });
 }
 
 UpdateResult Session::Update(
     const Json& key, const std::function<std::optional<Json>(std::optional<Json>)>& function,
     std::optional<std::chrono::milliseconds> ttl, std::chrono::milliseconds timeout) {
-  const auto deadline = std::chrono::steady_clock::now() + client_->TimeFor(timeout);
-  for (int conflicts = 0;; ++conflicts) {
+  const auto deadline = std::chrono::steady_clock::now() + client_->EffectiveTimeout(timeout);
+  for (int conflict_count = 0;; ++conflict_count) {
     // Use a linearizable read. If `function` decides to write nothing, no later check would notice
     // a stale value.
     ReadResult read = Call(Read{.key = key, .meta = true}, timeout);
     if (auto* failure = std::get_if<Failure>(&read)) return std::move(*failure);
-    auto& old = std::get<ReadOk>(read);
+    auto& read_ok = std::get<ReadOk>(read);
     const Time read_at = net::Now();
-    const std::optional<Json> value = function(std::move(old.value));
-    if (!value) return UpdateOk{};
-    const Meta meta = old.meta.value_or(Meta{});
+    const std::optional<Json> new_value = function(std::move(read_ok.value));
+    if (!new_value) return UpdateOk{};
+    const Meta meta = read_ok.meta.value_or(Meta{});
     const bool keeps_ttl = !ttl && meta.ttl;
-    const auto write = [&]() -> WriteResult {
-      if (keeps_ttl && MayKeepTtl(client_, timeout)) {
-        const Txn txn{{{"if_index", key, meta.mod_index}, {"w_keep_ttl", key, *value}}};
+    const auto write_new_value = [&]() -> WriteResult {
+      if (keeps_ttl && MaySupportKeepTtl(client_, timeout)) {
+        const Txn txn{{{"if_index", key, meta.mod_index}, {"w_keep_ttl", key, *new_value}}};
         // During an upgrade, an older read replica refuses the operation as invalid.
-        if (WriteResult kept = Call(txn, timeout); !IsInvalid(kept)) return kept;
+        if (WriteResult result = Call(txn, timeout); !IsInvalid(result)) return result;
       }
-      Write plain{key, *value, meta.mod_index, ttl};
+      Write plain_write{key, *new_value, meta.mod_index, ttl};
       // Write back the remaining TTL, but at least 1 ms: an overdue key may still exist, and a
       // write cannot set a TTL of zero.
-      const std::chrono::milliseconds passed((net::Now() - read_at).ToMillis());
-      if (keeps_ttl) plain.ttl = std::max(*meta.ttl - passed, std::chrono::milliseconds(1));
-      return Call(std::move(plain), timeout);
+      const std::chrono::milliseconds elapsed((net::Now() - read_at).ToMillis());
+      if (keeps_ttl) plain_write.ttl = std::max(*meta.ttl - elapsed, std::chrono::milliseconds(1));
+      return Call(std::move(plain_write), timeout);
     };
-    WriteResult written = write();
-    const auto* const failure = std::get_if<Failure>(&written);
+    WriteResult write_result = write_new_value();
+    const auto* const failure = std::get_if<Failure>(&write_result);
     if (failure == nullptr || failure->reason != "index_mismatch" ||
         std::chrono::steady_clock::now() >= deadline) {
-      return IfWritten<UpdateResult>(std::move(written), [&value](const WriteOk& ok) {
-        return UpdateOk{value, ok.commit_index};
+      return MapWriteResult<UpdateResult>(std::move(write_result), [&new_value](const WriteOk& ok) {
+        return UpdateOk{new_value, ok.commit_index};
       });
     }
-    PauseAfterConflict(conflicts);
+    PauseAfterConflict(conflict_count);
   }
 }
 

@@ -9,11 +9,11 @@
 
 namespace tidemark::client {
 
-// Implements Session::DeletePrefix. `scan` and `write` must send their requests in the same
-// session.
+// Implements Session::DeletePrefix. `send_scan` and `send_write` must send their requests in the
+// same session.
 DeletePrefixResult DeleteByPages(const std::string& prefix,
-                                 const std::function<ScanResult(const Scan&)>& scan,
-                                 const std::function<WriteResult(const WriteRequest&)>& write);
+                                 const std::function<ScanResult(const Scan&)>& send_scan,
+                                 const std::function<WriteResult(const WriteRequest&)>& send_write);
 
 }  // namespace tidemark::client
 

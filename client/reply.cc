@@ -14,13 +14,13 @@ using protocol::Reason;
 
 // Returns kRefused for an error that depends on one node's view (its access rules, its release, or
 // the voters it reaches). Otherwise returns kDecided, because the log is the same at all nodes.
-Certainty DecidedUnless(bool is_of_one_node) {
-  return is_of_one_node ? Certainty::kRefused : Certainty::kDecided;
+WriteCertainty RefusedOrDecided(bool is_node_specific) {
+  return is_node_specific ? WriteCertainty::kRefused : WriteCertainty::kDecided;
 }
 
 }  // namespace
 
-std::optional<json::Json> BodyOfMessage(std::string_view line) {
+std::optional<json::Json> ParseMessageBody(std::string_view line) {
   absl::StatusOr<json::Json> message = json::ParseJson(line, json::kNestedLimits);
   if (!message.ok() || !message->is_object()) return std::nullopt;
   for (auto& [name, value] : message->mutable_members()) {
@@ -29,35 +29,36 @@ std::optional<json::Json> BodyOfMessage(std::string_view line) {
   return std::nullopt;
 }
 
-std::optional<uint64_t> UintOf(const json::Json& body, std::string_view member) {
-  const json::Json* value = body.Find(member);
+std::optional<uint64_t> UintField(const json::Json& body, std::string_view field) {
+  const json::Json* value = body.Find(field);
   return value != nullptr && value->is_number() ? value->AsUint64() : std::nullopt;
 }
 
-std::string StringOf(const json::Json& body, std::string_view member) {
-  const json::Json* value = body.Find(member);
+std::string StringField(const json::Json& body, std::string_view field) {
+  const json::Json* value = body.Find(field);
   return value != nullptr && value->is_string() ? value->string_value() : "";
 }
 
-const protocol::Error* ErrorIn(const protocol::Reply& reply) {
+const protocol::Error* FindError(const protocol::Reply& reply) {
   return std::get_if<protocol::Error>(&reply.body);
 }
 
-std::string ErrorTextIn(const protocol::Reply& reply) {
-  return IsError(reply) ? ErrorIn(reply)->text : "";
+std::string ErrorTextOf(const protocol::Reply& reply) {
+  return IsError(reply) ? FindError(reply)->text : "";
 }
 
-uint64_t CommitIndexIn(const protocol::Reply& reply) {
-  const auto of_write = [](const auto& ok) -> uint64_t {
+uint64_t CommitIndexOf(const protocol::Reply& reply) {
+  const auto commit_index_of = [](const auto& ok) -> uint64_t {
     if constexpr (requires { ok.commit_index; }) return ok.commit_index.value();
     return 0;
   };
-  return std::visit(Overloaded{[](const protocol::FateOk& ok) { return ok.fate.commit_index; },
-                               [](const protocol::StatusOk&) { return uint64_t{0}; }, of_write},
-                    reply.body);
+  return std::visit(
+      Overloaded{[](const protocol::FateOk& ok) { return ok.fate.commit_index; },
+                 [](const protocol::StatusOk&) { return uint64_t{0}; }, commit_index_of},
+      reply.body);
 }
 
-std::optional<protocol::Staleness> StalenessIn(const protocol::Reply& reply) {
+std::optional<protocol::Staleness> StalenessOf(const protocol::Reply& reply) {
   return std::visit(
       [](const auto& body) -> std::optional<protocol::Staleness> {
         if constexpr (requires { body.bounds.stale; }) return body.bounds.stale;
@@ -66,55 +67,55 @@ std::optional<protocol::Staleness> StalenessIn(const protocol::Reply& reply) {
       reply.body);
 }
 
-bool IsVerdict(const protocol::Reply& reply) {
-  const protocol::Error* const error = ErrorIn(reply);
+bool IsTokenRejection(const protocol::Reply& reply) {
+  const protocol::Error* const error = FindError(reply);
   if (error == nullptr || error->code != ErrorCode::kPreconditionFailed) return false;
   return error->reason == Reason::kTokenOtherCluster ||
          error->reason == Reason::kTokenLostHistory || error->reason == Reason::kTokenFromFuture;
 }
 
-bool HasSeenTheState(const protocol::Reply& reply) {
-  const protocol::Error* const error = ErrorIn(reply);
+bool WasEvaluated(const protocol::Reply& reply) {
+  const protocol::Error* const error = FindError(reply);
   if (error == nullptr || error->code == ErrorCode::kKeyMissing) return true;
-  return error->code == ErrorCode::kPreconditionFailed && !IsVerdict(reply);
+  return error->code == ErrorCode::kPreconditionFailed && !IsTokenRejection(reply);
 }
 
-Certainty CertaintyOf(const protocol::Reply& reply) {
-  const protocol::Error* const error = ErrorIn(reply);
-  if (error == nullptr) return Certainty::kDecided;
+WriteCertainty CertaintyOf(const protocol::Reply& reply) {
+  const protocol::Error* const error = FindError(reply);
+  if (error == nullptr) return WriteCertainty::kDecided;
   switch (error->code) {
     case ErrorCode::kNotSupported:
-      return Certainty::kRefused;
+      return WriteCertainty::kRefused;
     case ErrorCode::kUnavailable:
-      return Certainty::kNoEffect;
+      return WriteCertainty::kNoEffect;
     case ErrorCode::kMalformed:
-      return DecidedUnless(error->reason != Reason::kSeqReused);
+      return RefusedOrDecided(error->reason != Reason::kSeqReused);
     case ErrorCode::kIndefinite:
-      return IsForgotten(reply) ? Certainty::kDecided : Certainty::kUnknown;
+      return IsOutcomeForgotten(reply) ? WriteCertainty::kDecided : WriteCertainty::kUnknown;
     case ErrorCode::kAborted:
     case ErrorCode::kKeyMissing:
-      return Certainty::kDecided;
+      return WriteCertainty::kDecided;
     case ErrorCode::kPreconditionFailed:
-      return DecidedUnless(error->reason == Reason::kNoQuorum ||
-                           error->reason == Reason::kTokenOtherCluster);
+      return RefusedOrDecided(error->reason == Reason::kNoQuorum ||
+                              error->reason == Reason::kTokenOtherCluster);
   }
-  return Certainty::kUnknown;  // an error code from a later release
+  return WriteCertainty::kUnknown;  // an error code from a later release
 }
 
-bool IsLackOfOneNode(const protocol::Reply& reply) {
-  const protocol::Error* const error = ErrorIn(reply);
+bool IsDataMissingOnNode(const protocol::Reply& reply) {
+  const protocol::Error* const error = FindError(reply);
   return error != nullptr &&
          (error->reason == Reason::kCompacted || error->reason == Reason::kBehind);
 }
 
-bool IsFailureOfNode(const protocol::Reply& reply) {
-  const Certainty certainty = CertaintyOf(reply);
-  return (certainty == Certainty::kNoEffect || certainty == Certainty::kUnknown) &&
-         !IsLackOfOneNode(reply);
+bool IsNodeFailure(const protocol::Reply& reply) {
+  const WriteCertainty certainty = CertaintyOf(reply);
+  return (certainty == WriteCertainty::kNoEffect || certainty == WriteCertainty::kUnknown) &&
+         !IsDataMissingOnNode(reply);
 }
 
-bool IsForgotten(const protocol::Reply& reply) {
-  const protocol::Error* const error = ErrorIn(reply);
+bool IsOutcomeForgotten(const protocol::Reply& reply) {
+  const protocol::Error* const error = FindError(reply);
   return error != nullptr && error->code == ErrorCode::kIndefinite &&
          error->reason == Reason::kOutcomeForgotten;
 }

@@ -13,45 +13,45 @@
 namespace tidemark::client {
 
 // Parses a message and returns its `body` field, or nullopt if it is malformed or has none.
-std::optional<json::Json> BodyOfMessage(std::string_view line);
-// UintOf and StringOf read one field of an unvalidated body. A field of the wrong type counts as
-// absent.
-std::optional<uint64_t> UintOf(const json::Json& body, std::string_view member);
-std::string StringOf(const json::Json& body, std::string_view member);
+std::optional<json::Json> ParseMessageBody(std::string_view line);
+// UintField and StringField read one field of an unvalidated body. A field of the wrong type counts
+// as absent.
+std::optional<uint64_t> UintField(const json::Json& body, std::string_view field);
+std::string StringField(const json::Json& body, std::string_view field);
 
 // Returns the reply's error, or null if the reply is a success.
-const protocol::Error* ErrorIn(const protocol::Reply& reply);
-inline bool IsError(const protocol::Reply& reply) { return ErrorIn(reply) != nullptr; }
+const protocol::Error* FindError(const protocol::Reply& reply);
+inline bool IsError(const protocol::Reply& reply) { return FindError(reply) != nullptr; }
 // Returns the error's text, or an empty string if the reply is a success.
-std::string ErrorTextIn(const protocol::Reply& reply);
+std::string ErrorTextOf(const protocol::Reply& reply);
 // Returns the log index of the write that the reply reports, or 0 if there is none.
-uint64_t CommitIndexIn(const protocol::Reply& reply);
+uint64_t CommitIndexOf(const protocol::Reply& reply);
 // If the reply contains stale data (which a request allows with stale_if_error_ms), returns how
 // stale it is. Otherwise returns nullopt.
-std::optional<protocol::Staleness> StalenessIn(const protocol::Reply& reply);
+std::optional<protocol::Staleness> StalenessOf(const protocol::Reply& reply);
 
 // Returns true if the node rejects the session token because the token is not part of the node's
 // history.
-bool IsVerdict(const protocol::Reply& reply);
+bool IsTokenRejection(const protocol::Reply& reply);
 // Returns true if the node evaluated the request against its state, even if the result is a missing
 // key or a failed precondition. Only such a reply may update the client's session.
-bool HasSeenTheState(const protocol::Reply& reply);
+bool WasEvaluated(const protocol::Reply& reply);
 
 // What the reply to a write says about whether the write takes effect.
-enum class Certainty {
+enum class WriteCertainty {
   kDecided,   // the outcome is final, and the same at all nodes
   kRefused,   // this node refuses the write, but another node may still execute it
   kNoEffect,  // this attempt had no effect, but another attempt may have one
   kUnknown,   // the write may have taken effect, or may still do so
 };
-Certainty CertaintyOf(const protocol::Reply& reply);
+WriteCertainty CertaintyOf(const protocol::Reply& reply);
 // Returns true if this node lacks the data for a read (it lags or has compacted it), but another
 // node may have it.
-bool IsLackOfOneNode(const protocol::Reply& reply);
+bool IsDataMissingOnNode(const protocol::Reply& reply);
 // Returns true if this node cannot serve requests now, so the next call should go to another node.
-bool IsFailureOfNode(const protocol::Reply& reply);
+bool IsNodeFailure(const protocol::Reply& reply);
 // Returns true if the cluster has forgotten the outcome: no node can tell what became of the write.
-bool IsForgotten(const protocol::Reply& reply);
+bool IsOutcomeForgotten(const protocol::Reply& reply);
 
 }  // namespace tidemark::client
 

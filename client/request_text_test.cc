@@ -11,7 +11,7 @@ namespace {
 TEST(RequestText, AChangeOfTheMembersSaysWhichOnesItsCallerKnows) {
   const ChangeMember change = {.kind = ChangeMember::Kind::kRemove, .node = "n3", .changed_at = 9};
   SessionState session;
-  EXPECT_THAT(CallOf(change, &session).body, ::testing::HasSubstr(R"("changed_at": 9)"));
+  EXPECT_THAT(MakeCall(change, &session).body, ::testing::HasSubstr(R"("changed_at": 9)"));
 }
 
 TEST(RequestText, WhatNoMessageCanSayIsInvalid) {
@@ -19,7 +19,7 @@ TEST(RequestText, WhatNoMessageCanSayIsInvalid) {
   for (const WriteRequest& request : {WriteRequest(Txn{{{"w", "x", 1}, {"remove", "x"}}}),
                                       WriteRequest(ChangeMember{.node = "n3", .changed_at = 0})}) {
     ClientCore core(1);
-    core.Start(CallOf(request, &session), Time{});
+    core.Start(MakeCall(request, &session), Time{});
     const ClientCore::Output output = core.TakeOutput();
     EXPECT_TRUE(output.to_connect.empty());
     EXPECT_EQ(std::get<Failure>(ToWriteResult(output.results.at(0), {})).kind,

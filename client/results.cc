@@ -17,12 +17,12 @@
 namespace tidemark::client {
 namespace {
 
-Failure::Kind KindOf(const protocol::Reply& reply) {
+Failure::Kind FailureKindOf(const protocol::Reply& reply) {
   using Code = protocol::ErrorCode;
-  const protocol::Error* const error = ErrorIn(reply);
+  const protocol::Error* const error = FindError(reply);
   // Not an error, but a reply of an unexpected type.
   if (error == nullptr) return Failure::Kind::kUnavailable;
-  if (IsVerdict(reply)) return Failure::Kind::kHistoryLost;
+  if (IsTokenRejection(reply)) return Failure::Kind::kHistoryLost;
   switch (error->code) {
     case Code::kNotSupported:
       return Failure::Kind::kAccessDenied;
@@ -46,66 +46,67 @@ Failure::Kind KindOf(const protocol::Reply& reply) {
 }
 
 // Returns the reply's error text, or why there is no reply, along with the endpoints that failed.
-std::string TextOf(const AttemptsResult& result, const EndpointWords& words) {
-  if (!result.reply) return DescribeProblems(result, words);
-  const std::string problems = SummarizeProblems(result, words);
-  const std::string text = ErrorTextIn(result.reply->typed);
+std::string FailureTextOf(const AttemptsResult& result, const EndpointNames& endpoint_names) {
+  if (!result.reply) return DescribeProblems(result, endpoint_names);
+  const std::string problems = SummarizeProblems(result, endpoint_names);
+  const std::string text = ErrorTextOf(result.reply->decoded);
   return problems.empty() ? text : Concat(text, " (", problems, ")");
 }
 
-std::optional<Json> JsonOrNone(const std::string& text) {
+std::optional<Json> ToOptionalJson(const std::string& text) {
   return text.empty() ? std::nullopt : std::optional(Json::FromText(text));
 }
 
-Failure ToFailure(const AttemptsResult& result, const EndpointWords& words,
-                  std::string_view without_reply) {
+Failure ToFailure(const AttemptsResult& result, const EndpointNames& endpoint_names,
+                  std::string_view suffix_if_no_reply) {
   if (result.reply) {
-    Failure failure{KindOf(result.reply->typed), TextOf(result, words)};
-    if (const protocol::Error* const error = ErrorIn(result.reply->typed)) {
+    Failure failure{FailureKindOf(result.reply->decoded), FailureTextOf(result, endpoint_names)};
+    if (const protocol::Error* const error = FindError(result.reply->decoded)) {
       if (error->reason) failure.reason = protocol::EnumName(*error->reason);
-      failure.key = JsonOrNone(error->key);
+      failure.key = ToOptionalJson(error->key);
       failure.mod_index = error->mod_index;
     }
     return failure;
   }
-  const bool denied =
-      std::any_of(result.problems.begin(), result.problems.end(),
-                  [](const Problem& one) { return one.kind == Problem::Kind::kDenied; });
-  return {denied ? Failure::Kind::kAccessDenied : Failure::Kind::kUnavailable,
-          Concat(TextOf(result, words), without_reply)};
+  const bool is_access_denied = std::any_of(result.problems.begin(), result.problems.end(),
+                                            [](const EndpointProblem& problem) {
+                                              return problem.kind == EndpointProblem::Kind::kDenied;
+                                            });
+  return {is_access_denied ? Failure::Kind::kAccessDenied : Failure::Kind::kUnavailable,
+          Concat(FailureTextOf(result, endpoint_names), suffix_if_no_reply)};
 }
 
-FateOk::Outcome OutcomeOf(protocol::Fated::Kind kind) {
+FateOk::Outcome ToFateOutcome(protocol::WriteFate::Kind kind) {
   switch (kind) {
-    case protocol::Fated::Kind::kCommitted:
+    case protocol::WriteFate::Kind::kCommitted:
       return FateOk::Outcome::kCommitted;
-    case protocol::Fated::Kind::kRefused:
+    case protocol::WriteFate::Kind::kRefused:
       return FateOk::Outcome::kRefused;
-    case protocol::Fated::Kind::kCancelled:
+    case protocol::WriteFate::Kind::kCancelled:
       return FateOk::Outcome::kCancelled;
-    case protocol::Fated::Kind::kUnknown:
+    case protocol::WriteFate::Kind::kUnknown:
       break;
   }
   return FateOk::Outcome::kUnknown;
 }
 
-std::optional<Role> RoleOf(std::optional<MemberRole> role) {
+std::optional<Role> ToPublicRole(std::optional<MemberRole> role) {
   if (!role) return std::nullopt;
   return role == MemberRole::kVoter ? Role::kVoter : Role::kLearner;
 }
 
-std::string ServerOf(const protocol::Served& served) {
+std::string ServingNodeOf(const protocol::ServedByNode& served) {
   return std::visit([](const auto& by) { return by.served_by; }, served);
 }
 
-std::optional<Meta> MetaOf(const std::optional<protocol::KeyMeta>& reported) {
-  if (!reported) return std::nullopt;
-  Meta meta{reported->mod_index, std::nullopt};
-  if (reported->ttl_ms) meta.ttl = std::chrono::milliseconds(*reported->ttl_ms);
+std::optional<Meta> ToPublicMeta(const std::optional<protocol::KeyMeta>& key_meta) {
+  if (!key_meta) return std::nullopt;
+  Meta meta{key_meta->mod_index, std::nullopt};
+  if (key_meta->ttl_ms) meta.ttl = std::chrono::milliseconds(*key_meta->ttl_ms);
   return meta;
 }
 
-Change::Kind HappeningOf(protocol::Change::Kind kind) {
+Change::Kind ToPublicChangeKind(protocol::Change::Kind kind) {
   switch (kind) {
     case protocol::Change::Kind::kWrite:
       break;
@@ -119,136 +120,139 @@ Change::Kind HappeningOf(protocol::Change::Kind kind) {
 
 // Returns the body of the call's final reply if it has the type `Body`; otherwise null.
 template <typename Body>
-const Body* Answer(const AttemptsResult& attempts) {
-  TM_ASSERT(!attempts.decided || attempts.reply);
-  return attempts.decided ? std::get_if<Body>(&attempts.reply->typed.body) : nullptr;
+const Body* FinalReplyAs(const AttemptsResult& attempts) {
+  TM_ASSERT(!attempts.has_final_reply || attempts.reply);
+  return attempts.has_final_reply ? std::get_if<Body>(&attempts.reply->decoded.body) : nullptr;
 }
 
 }  // namespace
 
-WriteResult ToWriteResult(const CallResult& result, const EndpointWords& words) {
+WriteResult ToWriteResult(const CallResult& result, const EndpointNames& endpoint_names) {
   const AttemptsResult& attempts = result.attempts;
-  TM_ASSERT(!attempts.decided || attempts.reply);
-  if (!result.problem.empty()) return Failure{Failure::Kind::kInvalid, result.problem};
-  if (result.validation) return ToFailure(attempts, words, "; nothing was written");
-  if (!result.write) {
-    Failure failure = ToFailure(attempts, words, "");
+  TM_ASSERT(!attempts.has_final_reply || attempts.reply);
+  if (!result.request_error.empty()) return Failure{Failure::Kind::kInvalid, result.request_error};
+  if (result.failed_token_validation) {
+    return ToFailure(attempts, endpoint_names, "; nothing was written");
+  }
+  if (!result.write_id) {
+    Failure failure = ToFailure(attempts, endpoint_names, "");
     failure.text += "; nothing was written, because the client has no id to write with yet";
     return failure;
   }
-  const bool forgotten = attempts.reply && IsForgotten(attempts.reply->typed);
-  if (forgotten || (!attempts.decided && attempts.uncertain)) {
-    std::string text =
-        Concat("it is unknown whether the write took effect: ", TextOf(attempts, words));
-    if (!forgotten) text += "; ask for its fate";
-    return Unsettled{*result.write, std::move(text)};
+  const bool is_forgotten = attempts.reply && IsOutcomeForgotten(attempts.reply->decoded);
+  if (is_forgotten || (!attempts.has_final_reply && attempts.is_outcome_uncertain)) {
+    std::string text = Concat("it is unknown whether the write took effect: ",
+                              FailureTextOf(attempts, endpoint_names));
+    if (!is_forgotten) text += "; ask for its fate";
+    return Unsettled{*result.write_id, std::move(text)};
   }
-  if (!attempts.decided || IsError(attempts.reply->typed)) {
-    return ToFailure(attempts, words, "; nothing was written");
+  if (!attempts.has_final_reply || IsError(attempts.reply->decoded)) {
+    return ToFailure(attempts, endpoint_names, "; nothing was written");
   }
-  WriteOk ok{CommitIndexIn(attempts.reply->typed)};
-  if (const auto* txn = Answer<protocol::TxnOk>(attempts)) {
+  WriteOk ok{CommitIndexOf(attempts.reply->decoded)};
+  if (const auto* txn = FinalReplyAs<protocol::TxnOk>(attempts)) {
     for (const protocol::TxnOp& op : txn->ops) {
       ok.operations.push_back({std::string(LabelOf(op.kind).name), Json::FromText(op.key),
-                               JsonOrNone(op.value).value_or(Json::Missing())});
+                               ToOptionalJson(op.value).value_or(Json::Missing())});
     }
   }
   return ok;
 }
 
-ReadResult ToReadResult(const CallResult& result, const EndpointWords& words) {
+ReadResult ToReadResult(const CallResult& result, const EndpointNames& endpoint_names) {
   const AttemptsResult& attempts = result.attempts;
   ReadOk ok;
-  const auto* const error = Answer<protocol::Error>(attempts);
-  if (const auto* read = Answer<protocol::ReadOk>(attempts)) {
+  const auto* const error = FinalReplyAs<protocol::Error>(attempts);
+  if (const auto* read = FinalReplyAs<protocol::ReadOk>(attempts)) {
     ok.value = Json::FromText(read->value);
-    ok.meta = MetaOf(read->meta);
-  } else if (const auto* ryw = Answer<protocol::RywReadOk>(attempts)) {
-    ok.value = Json::FromText(ryw->value);
-    ok.served_by = ServerOf(ryw->served);
-    ok.meta = MetaOf(ryw->meta);
+    ok.meta = ToPublicMeta(read->meta);
+  } else if (const auto* ryw_read = FinalReplyAs<protocol::RywReadOk>(attempts)) {
+    ok.value = Json::FromText(ryw_read->value);
+    ok.served_by = ServingNodeOf(ryw_read->served);
+    ok.meta = ToPublicMeta(ryw_read->meta);
   } else if (error != nullptr && error->code == protocol::ErrorCode::kKeyMissing) {
-    if (error->served) ok.served_by = ServerOf(*error->served);
+    if (error->served) ok.served_by = ServingNodeOf(*error->served);
     if (error->mod_index) ok.meta = Meta{};
   } else {
-    return ToFailure(attempts, words, "");
+    return ToFailure(attempts, endpoint_names, "");
   }
-  if (const json::Json* why = attempts.reply->body.Find("explain")) {
-    ok.explanation = why->Canonical();
+  if (const json::Json* explanation = attempts.reply->body.Find("explain")) {
+    ok.explanation = explanation->Canonical();
   }
   return ok;
 }
 
-ScanResult ToScanResult(const CallResult& result, const EndpointWords& words) {
-  const auto* const reported = Answer<protocol::ScanOk>(result.attempts);
-  if (reported == nullptr) return ToFailure(result.attempts, words, "");
+ScanResult ToScanResult(const CallResult& result, const EndpointNames& endpoint_names) {
+  const auto* const reply = FinalReplyAs<protocol::ScanOk>(result.attempts);
+  if (reply == nullptr) return ToFailure(result.attempts, endpoint_names, "");
   ScanOk ok{{},
-            JsonOrNone(reported->page.next),
-            reported->since.index,
-            ToText(reported->since),
-            ServerOf(reported->served)};
-  ok.items.reserve(reported->page.items.size());
-  for (const protocol::PageItem& item : reported->page.items) {
-    ok.items.push_back({Json::FromText(item.key), JsonOrNone(item.value), MetaOf(item.meta)});
+            ToOptionalJson(reply->page.next_key),
+            reply->since.index,
+            ToText(reply->since),
+            ServingNodeOf(reply->served)};
+  ok.items.reserve(reply->page.items.size());
+  for (const protocol::PageItem& item : reply->page.items) {
+    ok.items.push_back(
+        {Json::FromText(item.key), ToOptionalJson(item.value), ToPublicMeta(item.meta)});
   }
   return ok;
 }
 
-BatchReadResult ToBatchReadResult(const CallResult& result, const EndpointWords& words) {
-  if (!result.problem.empty()) return Failure{Failure::Kind::kInvalid, result.problem};
-  ScanResult scanned = ToScanResult(result, words);
-  if (auto* failure = std::get_if<Failure>(&scanned)) return std::move(*failure);
-  auto& ok = std::get<ScanOk>(scanned);
+BatchReadResult ToBatchReadResult(const CallResult& result, const EndpointNames& endpoint_names) {
+  if (!result.request_error.empty()) return Failure{Failure::Kind::kInvalid, result.request_error};
+  ScanResult scan_result = ToScanResult(result, endpoint_names);
+  if (auto* failure = std::get_if<Failure>(&scan_result)) return std::move(*failure);
+  auto& ok = std::get<ScanOk>(scan_result);
   return BatchReadOk{std::move(ok.items), ok.index, std::move(ok.since), std::move(ok.served_by)};
 }
 
-CountedResult ToCountedResult(const CallResult& result, const EndpointWords& words) {
-  const auto* const reported = Answer<protocol::ScanOk>(result.attempts);
-  if (reported == nullptr) return ToFailure(result.attempts, words, "");
-  return Counted{reported->page.count, JsonOrNone(reported->page.next), reported->since.index};
+CountPageResult ToCountPageResult(const CallResult& result, const EndpointNames& endpoint_names) {
+  const auto* const reply = FinalReplyAs<protocol::ScanOk>(result.attempts);
+  if (reply == nullptr) return ToFailure(result.attempts, endpoint_names, "");
+  return CountPage{reply->page.count, ToOptionalJson(reply->page.next_key), reply->since.index};
 }
 
-ChangesResult ToChangesResult(const CallResult& result, const EndpointWords& words) {
-  if (!result.problem.empty()) return Failure{Failure::Kind::kInvalid, result.problem};
-  const auto* const reported = Answer<protocol::ChangesOk>(result.attempts);
-  if (reported == nullptr) return ToFailure(result.attempts, words, "");
-  ChangesOk ok{
-      {}, ToText(reported->page.since), reported->page.complete, ServerOf(reported->served)};
-  ok.changes.reserve(reported->page.changes.size());
-  for (const protocol::Change& change : reported->page.changes) {
-    ok.changes.push_back({change.index, HappeningOf(change.kind), Json::FromText(change.key),
-                          JsonOrNone(change.value)});
+ChangesResult ToChangesResult(const CallResult& result, const EndpointNames& endpoint_names) {
+  if (!result.request_error.empty()) return Failure{Failure::Kind::kInvalid, result.request_error};
+  const auto* const reply = FinalReplyAs<protocol::ChangesOk>(result.attempts);
+  if (reply == nullptr) return ToFailure(result.attempts, endpoint_names, "");
+  ChangesOk ok{{}, ToText(reply->page.since), reply->page.complete, ServingNodeOf(reply->served)};
+  ok.changes.reserve(reply->page.changes.size());
+  for (const protocol::Change& change : reply->page.changes) {
+    ok.changes.push_back({change.index, ToPublicChangeKind(change.kind), Json::FromText(change.key),
+                          ToOptionalJson(change.value)});
   }
   return ok;
 }
 
-FateResult ToFateResult(const CallResult& result, const EndpointWords& words) {
+FateResult ToFateResult(const CallResult& result, const EndpointNames& endpoint_names) {
   const AttemptsResult& attempts = result.attempts;
-  if (const auto* ok = Answer<protocol::FateOk>(attempts)) {
-    return FateOk{OutcomeOf(ok->fate.kind), ok->fate.commit_index};
+  if (const auto* ok = FinalReplyAs<protocol::FateOk>(attempts)) {
+    return FateOk{ToFateOutcome(ok->fate.kind), ok->fate.commit_index};
   }
-  Failure failure = ToFailure(attempts, words, "; ask again");
-  failure.may_still_happen = attempts.uncertain;  // the request may still cancel the write
+  Failure failure = ToFailure(attempts, endpoint_names, "; ask again");
+  // The request may still cancel the write.
+  failure.may_still_happen = attempts.is_outcome_uncertain;
   return failure;
 }
 
-MembersResult ToMembersResult(const CallResult& result, const EndpointWords& words) {
-  const auto* const reported = Answer<protocol::MembersOk>(result.attempts);
-  if (reported == nullptr) return ToFailure(result.attempts, words, "");
-  MembersOk ok{{}, reported->leader, reported->changed_at.value(), reported->changing};
-  for (const protocol::MemberState& one : reported->members) {
-    ok.members.push_back(
-        {one.node, RoleOf(one.role), RoleOf(one.wanted), one.peer_address, one.client_address});
+MembersResult ToMembersResult(const CallResult& result, const EndpointNames& endpoint_names) {
+  const auto* const reply = FinalReplyAs<protocol::MembersOk>(result.attempts);
+  if (reply == nullptr) return ToFailure(result.attempts, endpoint_names, "");
+  MembersOk ok{{}, reply->leader, reply->changed_at.value(), reply->is_changing};
+  for (const protocol::MemberState& member : reply->members) {
+    ok.members.push_back({member.node, ToPublicRole(member.role), ToPublicRole(member.target_role),
+                          member.peer_address, member.client_address});
   }
   return ok;
 }
 
-TransferResult ToTransferResult(const CallResult& result, const EndpointWords& words) {
+TransferResult ToTransferResult(const CallResult& result, const EndpointNames& endpoint_names) {
   const AttemptsResult& attempts = result.attempts;
-  if (const auto* ok = Answer<protocol::TransferOk>(attempts)) return TransferOk{ok->leader};
-  Failure failure = ToFailure(attempts, words, "");
-  failure.may_still_happen = attempts.uncertain;
-  if (attempts.uncertain) failure.text += "; the leadership may still be handed over";
+  if (const auto* ok = FinalReplyAs<protocol::TransferOk>(attempts)) return TransferOk{ok->leader};
+  Failure failure = ToFailure(attempts, endpoint_names, "");
+  failure.may_still_happen = attempts.is_outcome_uncertain;
+  if (attempts.is_outcome_uncertain) failure.text += "; the leadership may still be handed over";
   return failure;
 }
 

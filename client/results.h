@@ -12,23 +12,23 @@
 
 namespace tidemark::client {
 
-WriteResult ToWriteResult(const CallResult& result, const EndpointWords& words);
-ReadResult ToReadResult(const CallResult& result, const EndpointWords& words);
-FateResult ToFateResult(const CallResult& result, const EndpointWords& words);
-MembersResult ToMembersResult(const CallResult& result, const EndpointWords& words);
-TransferResult ToTransferResult(const CallResult& result, const EndpointWords& words);
-ScanResult ToScanResult(const CallResult& result, const EndpointWords& words);
-BatchReadResult ToBatchReadResult(const CallResult& result, const EndpointWords& words);
-ChangesResult ToChangesResult(const CallResult& result, const EndpointWords& words);
+WriteResult ToWriteResult(const CallResult& result, const EndpointNames& endpoint_names);
+ReadResult ToReadResult(const CallResult& result, const EndpointNames& endpoint_names);
+FateResult ToFateResult(const CallResult& result, const EndpointNames& endpoint_names);
+MembersResult ToMembersResult(const CallResult& result, const EndpointNames& endpoint_names);
+TransferResult ToTransferResult(const CallResult& result, const EndpointNames& endpoint_names);
+ScanResult ToScanResult(const CallResult& result, const EndpointNames& endpoint_names);
+BatchReadResult ToBatchReadResult(const CallResult& result, const EndpointNames& endpoint_names);
+ChangesResult ToChangesResult(const CallResult& result, const EndpointNames& endpoint_names);
 
 // One page of a count. `next` and `index` mean the same as in ScanOk.
-struct Counted {
+struct CountPage {
   uint64_t count = 0;
   std::optional<Json> next;
   uint64_t index = 0;
 };
-using CountedResult = std::variant<Counted, Failure>;
-CountedResult ToCountedResult(const CallResult& result, const EndpointWords& words);
+using CountPageResult = std::variant<CountPage, Failure>;
+CountPageResult ToCountPageResult(const CallResult& result, const EndpointNames& endpoint_names);
 
 }  // namespace tidemark::client
 

@@ -10,7 +10,7 @@
 namespace tidemark::client {
 namespace {
 
-const EndpointWords kEndpoints = {{"n1", "n2", "n3"}};
+const EndpointNames kEndpoints = {{"n1", "n2", "n3"}};
 constexpr char kOpened[] = R"({"type": "open_ok", "client": 37, "key": "00000000000000ab"})";
 
 class ResultsTest : public ::testing::Test {
@@ -18,18 +18,19 @@ class ResultsTest : public ::testing::Test {
   CallResult Run(bool is_write) {
     const Duration timeout = Duration::Millis(900);
     return endpoints_.Run(
-        {R"({"type": "it"})", {{0, 1, 2}, endpoints_.After(900), timeout}, is_write});
+        {R"({"type": "it"})", {{0, 1, 2}, endpoints_.TimeAfter(900), timeout}, is_write});
   }
   WriteResult Write() { return ToWriteResult(Run(true), kEndpoints); }
   ReadResult Read() { return ToReadResult(Run(false), kEndpoints); }
   FateResult AskFate() { return ToFateResult(Run(false), kEndpoints); }
   void OpenClientId() {
-    endpoints_.Play("n1", {Replies{0, kOpened}, Replies{0, R"({"type": "write_ok"})"}});
+    endpoints_.AddReactions(
+        "n1", {ReplyReaction{0, kOpened}, ReplyReaction{0, R"({"type": "write_ok"})"}});
     EXPECT_TRUE(std::holds_alternative<WriteOk>(Write()));
   }
   // What becomes of a write that n1 refuses.
   Failure Refused(const std::string& error) {
-    endpoints_.Play("n1", {Replies{0, error}});
+    endpoints_.AddReactions("n1", {ReplyReaction{0, error}});
     return std::get<Failure>(Write());
   }
 
@@ -62,7 +63,8 @@ TEST_F(ResultsTest, AWriteThatWasNotSent) {
 TEST_F(ResultsTest, AWriteThatNobodyCanDo) {
   OpenClientId();
   for (const char* name : {"n1", "n2", "n3"}) {
-    endpoints_.Play(name, {Replies{0, R"({"type": "error", "code": 11, "text": "no leader"})"}});
+    endpoints_.AddReactions(
+        name, {ReplyReaction{0, R"({"type": "error", "code": 11, "text": "no leader"})"}});
   }
   const WriteResult result = Write();
   EXPECT_EQ(std::get<Failure>(result).kind, Failure::Kind::kUnavailable);
@@ -81,16 +83,18 @@ TEST_F(ResultsTest, AWriteWhoseOutcomeIsUnknown) {
 TEST_F(ResultsTest, AnUnknownOutcomeNamesEachEarlierRefusalOnceWithoutItsAdvice) {
   OpenClientId();
   for (const char* name : {"n1", "n2"}) {
-    endpoints_.Play(name, {Replies{0, R"({"type": "error", "code": 11,
+    endpoints_.AddReactions(name, {ReplyReaction{0, R"({"type": "error", "code": 11,
         "text": "disk full: nothing was done. Try again"})"}});
   }
   EXPECT_EQ(std::get<Unsettled>(Write()).text,
             "it is unknown whether the write took effect: n3 has not answered within 900 ms, n1 "
             "answered \"disk full\"; ask for its fate");
-  endpoints_.Play("n1", {Replies{0, R"({"type": "error", "code": 11,
+  endpoints_.AddReactions("n1", {ReplyReaction{0, R"({"type": "error", "code": 11,
       "text": "disk full; nothing was done: try again"})"}});
-  endpoints_.Play("n2", {Replies{0, R"({"type": "error", "code": 13, "text": "late"})"}});
-  endpoints_.Play("n3", {Replies{0, R"({"type": "error", "code": 10, "text": "no access"})"}});
+  endpoints_.AddReactions("n2",
+                          {ReplyReaction{0, R"({"type": "error", "code": 13, "text": "late"})"}});
+  endpoints_.AddReactions(
+      "n3", {ReplyReaction{0, R"({"type": "error", "code": 10, "text": "no access"})"}});
   EXPECT_EQ(std::get<Unsettled>(Write()).text,
             "it is unknown whether the write took effect: late (n1 answered \"disk full\", n3 "
             "answered \"no access\"); ask for its fate");
@@ -98,7 +102,7 @@ TEST_F(ResultsTest, AnUnknownOutcomeNamesEachEarlierRefusalOnceWithoutItsAdvice)
 
 TEST_F(ResultsTest, AnUnknownOutcomeNeverQuotesThatNothingWasDone) {
   OpenClientId();
-  endpoints_.Play("n1", {Replies{0, R"({"type": "error", "code": 11,
+  endpoints_.AddReactions("n1", {ReplyReaction{0, R"({"type": "error", "code": 11,
       "text": "no room: nothing was done; try again"})"}});
   EXPECT_EQ(std::get<Unsettled>(Write()).text,
             "it is unknown whether the write took effect: n2 and n3 have not answered within 900 "
@@ -108,8 +112,9 @@ TEST_F(ResultsTest, AnUnknownOutcomeNeverQuotesThatNothingWasDone) {
 TEST_F(ResultsTest, AFailureNamesEachOtherReasonOnce) {
   OpenClientId();
   const auto refuses = [this](const std::string& name, const std::string& reason) {
-    endpoints_.Play(
-        name, {Replies{0, R"({"type": "error", "code": 11, "retry_after_ms": 5000, "reason": ")" +
+    endpoints_.AddReactions(
+        name,
+        {ReplyReaction{0, R"({"type": "error", "code": 11, "retry_after_ms": 5000, "reason": ")" +
                               reason + R"(", "text": ")" + reason + " at " + name + R"("})"}});
   };
   refuses("n1", "disk_full");
@@ -120,20 +125,23 @@ TEST_F(ResultsTest, AFailureNamesEachOtherReasonOnce) {
 
 TEST_F(ResultsTest, AFailureNamesTheLatestTextOfAnEndpointsEarlierReason) {
   const auto refusal = [](const std::string& reason, const std::string& text) {
-    return Replies{0, R"({"type": "error", "code": 11, "retry_after_ms": 10, "reason": ")" +
-                          reason + R"(", "text": ")" + text + R"("})"};
+    return ReplyReaction{0, R"({"type": "error", "code": 11, "retry_after_ms": 10, "reason": ")" +
+                                reason + R"(", "text": ")" + text + R"("})"};
   };
-  endpoints_.Play("n1", {refusal("overloaded", "busy"), refusal("overloaded", "still busy"),
-                         refusal("timed_out", "late")});
+  endpoints_.AddReactions("n1", {refusal("overloaded", "busy"), refusal("overloaded", "still busy"),
+                                 refusal("timed_out", "late")});
   const CallResult result = endpoints_.Run(
-      {R"({"type": "it"})", {{0}, endpoints_.After(900), Duration::Millis(900), /*repeat=*/true}});
+      {R"({"type": "it"})",
+       {{0}, endpoints_.TimeAfter(900), Duration::Millis(900), /*should_retry=*/true}});
   EXPECT_EQ(SummarizeProblems(result.attempts, kEndpoints),
             "n1 did not answer, n1 answered \"still busy\"");
 }
 
 TEST_F(ResultsTest, ARefusalThatDecidesTheRequestNamesNoEarlierError) {
-  endpoints_.Play("n1", {Replies{0, R"({"type": "error", "code": 11, "text": "busy"})"}});
-  endpoints_.Play("n2", {Replies{0, R"({"type": "error", "code": 20, "text": "no key"})"}});
+  endpoints_.AddReactions("n1",
+                          {ReplyReaction{0, R"({"type": "error", "code": 11, "text": "busy"})"}});
+  endpoints_.AddReactions("n2",
+                          {ReplyReaction{0, R"({"type": "error", "code": 20, "text": "no key"})"}});
   const AttemptsResult attempts = Run(/*is_write=*/false).attempts;
   EXPECT_EQ(attempts.errors.size(), 1u);
   EXPECT_EQ(SummarizeProblems(attempts, kEndpoints), "");
@@ -141,17 +149,19 @@ TEST_F(ResultsTest, ARefusalThatDecidesTheRequestNamesNoEarlierError) {
 
 TEST_F(ResultsTest, AWriteWhoseOutcomeIsForgotten) {
   OpenClientId();
-  endpoints_.Play("n1", {Disconnects{0}});
-  endpoints_.Play("n2", {Replies{0, R"({"type": "error", "code": 13, "reason": "outcome_forgotten",
+  endpoints_.AddReactions("n1", {DisconnectReaction{0}});
+  endpoints_.AddReactions(
+      "n2", {ReplyReaction{0, R"({"type": "error", "code": 13, "reason": "outcome_forgotten",
                                      "text": "read the key to see"})"}});
   EXPECT_EQ(ErrorText(Write()),
             "it is unknown whether the write took effect: read the key to see (n1 disconnected)");
 }
 
 TEST_F(ResultsTest, Reads) {
-  endpoints_.Play("n1", {Replies{0, R"({"type": "ryw_read_ok", "value": null, "served_by": "n2",
+  endpoints_.AddReactions(
+      "n1", {ReplyReaction{0, R"({"type": "ryw_read_ok", "value": null, "served_by": "n2",
                                      "explain": {"need": 3}})"},
-                         Replies{0, R"({"type": "error", "code": 20, "served_by": "n3"})"}});
+             ReplyReaction{0, R"({"type": "error", "code": 20, "served_by": "n3"})"}});
   const ReadOk found = std::get<ReadOk>(Read());
   EXPECT_EQ(found.value, Json());
   EXPECT_EQ(found.served_by, "n2");
@@ -163,7 +173,8 @@ TEST_F(ResultsTest, Reads) {
 }
 
 TEST_F(ResultsTest, Members) {
-  endpoints_.Play("n1", {Replies{0, R"({"type": "members_ok", "changed_at": 9, "changing": true,
+  endpoints_.AddReactions(
+      "n1", {ReplyReaction{0, R"({"type": "members_ok", "changed_at": 9, "changing": true,
       "leader": "n2", "members": [
           {"node": "n1", "role": "voter", "wanted": "none", "peer": "a:1", "client": "a:2"},
           {"node": "n2", "role": "learner"}, {"node": "n3", "role": "none", "wanted": "voter"}]})"}});
@@ -184,7 +195,8 @@ TEST_F(ResultsTest, Members) {
 }
 
 TEST_F(ResultsTest, ATransferNamesTheNewLeader) {
-  endpoints_.Play("n1", {Replies{0, R"({"type": "transfer_leader_ok", "leader": "n3"})"}});
+  endpoints_.AddReactions("n1",
+                          {ReplyReaction{0, R"({"type": "transfer_leader_ok", "leader": "n3"})"}});
   EXPECT_EQ(std::get<TransferOk>(ToTransferResult(Run(false), kEndpoints)).leader, "n3");
 }
 
@@ -192,9 +204,10 @@ TEST_F(ResultsTest, ATransferWithAnOpenOutcomeMayStillHappen) {
   const auto failure = [this] {
     return std::get<Failure>(ToTransferResult(Run(false), kEndpoints));
   };
-  const Replies refuses{0, R"({"type": "error", "code": 22, "text": "n3 has no vote"})"};
-  endpoints_.Play("n1", {refuses, Replies{0, R"({"type": "error", "code": 13})"}, IsSilent{}});
-  endpoints_.Play("n2", {refuses, refuses});
+  const ReplyReaction refuses{0, R"({"type": "error", "code": 22, "text": "n3 has no vote"})"};
+  endpoints_.AddReactions(
+      "n1", {refuses, ReplyReaction{0, R"({"type": "error", "code": 13})"}, SilentReaction{}});
+  endpoints_.AddReactions("n2", {refuses, refuses});
   EXPECT_FALSE(failure().may_still_happen);
   EXPECT_TRUE(failure().may_still_happen) << "that n2 refuses says nothing about n1";
   EXPECT_TRUE(failure().may_still_happen) << "n1 is silent";
@@ -211,7 +224,7 @@ TEST_F(ResultsTest, AFateWithoutAnAnswerMayStillCancelItsWrite) {
 TEST_F(ResultsTest, Fates) {
   using Outcome = FateOk::Outcome;
   const auto fate = [this](const char* reply) {
-    endpoints_.Play("n1", {Replies{0, reply}});
+    endpoints_.AddReactions("n1", {ReplyReaction{0, reply}});
     return std::get<FateOk>(AskFate());
   };
   EXPECT_EQ(fate(R"({"type": "fate_ok", "outcome": "committed", "commit_index": 9})").commit_index,

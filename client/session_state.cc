@@ -14,51 +14,53 @@ bool Contains(const std::vector<Token>& tokens, const Token& token) {
 
 // Returns whether the tokens may come from the same cluster, or from a cluster and a copy restored
 // from its backup. A restore skips 2^32 indexes, so such tokens differ in the upper 32 index bits.
-// Unlike MaySucceed, this also accepts a token that was issued after the backup.
+// Unlike MaySupersede, this also accepts a token that was issued after the backup.
 bool MayBeRelated(const Token& a, const Token& b) {
   return a.cluster == b.cluster || a.index >> 32 != b.index >> 32;
 }
 
 }  // namespace
 
-uint64_t SessionState::Known::index() const {
+uint64_t SessionState::TokenSet::index() const {
   return std::max(last_write_index, tokens.empty() ? 0 : tokens.back().index);
 }
 
-void SessionState::Known::Add(const std::vector<Token>& more) {
-  if (more.empty()) return;
-  tokens.insert(tokens.end(), more.begin(), more.end());
-  tokens = Seen(std::move(tokens)).tokens;
+void SessionState::TokenSet::Add(const std::vector<Token>& new_tokens) {
+  if (new_tokens.empty()) return;
+  tokens.insert(tokens.end(), new_tokens.begin(), new_tokens.end());
+  tokens = SessionPosition(std::move(tokens)).tokens;
 }
 
-void SessionState::Known::Add(const Seen& seen) {
-  Add(seen.tokens);
-  if (seen.index > index()) last_write_index = seen.index;
+void SessionState::TokenSet::Add(const SessionPosition& position) {
+  Add(position.tokens);
+  if (position.index > index()) last_write_index = position.index;
 }
 
-// Removes `proved` from the session's tokens if the token `by` may replace it, which requires that
-// `by` has a larger index. Without that requirement, two processes that share a session could each
-// remove the other's token, and Merge would lose both.
-void SessionState::Known::GiveUp(const Token& proved, const Token& by, bool accepts_restored) {
-  if (MaySucceed(by, proved) && (accepts_restored || by.cluster == proved.cluster)) {
-    std::erase(tokens, proved);
+// Removes `old_token` from the session's tokens if the token `new_token` may replace it, which
+// requires that `new_token` has a larger index. Without that requirement, two processes that share
+// a session could each remove the other's token, and Merge would lose both.
+void SessionState::TokenSet::DropIfSuperseded(const Token& old_token, const Token& new_token,
+                                              bool accepts_restored) {
+  if (MaySupersede(new_token, old_token) &&
+      (accepts_restored || new_token.cluster == old_token.cluster)) {
+    std::erase(tokens, old_token);
   }
 }
 
 uint64_t SessionState::last_write_index() const {
   const MutexLock lock(mutex_);
-  return known_.last_write_index;
+  return active_tokens_.last_write_index;
 }
 
-uint64_t SessionState::index() const {
+uint64_t SessionState::min_index() const {
   const MutexLock lock(mutex_);
-  return known_.index();
+  return active_tokens_.index();
 }
 
-std::optional<Seen> SessionState::seen() const {
+std::optional<SessionPosition> SessionState::position() const {
   const MutexLock lock(mutex_);
-  if (known_.tokens.empty()) return std::nullopt;
-  return Seen(known_.tokens, known_.last_write_index);
+  if (active_tokens_.tokens.empty()) return std::nullopt;
+  return SessionPosition(active_tokens_.tokens, active_tokens_.last_write_index);
 }
 
 bool SessionState::is_caught_up() const {
@@ -71,68 +73,74 @@ void SessionState::SetCaughtUp() {
   is_caught_up_ = true;
 }
 
-void SessionState::Observe(const protocol::Reply& reply, const std::optional<Token>& sent,
-                           bool accepts_restored) {
-  if (!HasSeenTheState(reply)) return;
+void SessionState::UpdateFromReply(const protocol::Reply& reply,
+                                   const std::optional<Token>& sent_token, bool accepts_restored) {
+  if (!WasEvaluated(reply)) return;
   const std::optional<Token>& token = reply.session;
   const MutexLock lock(mutex_);
-  known_.last_write_index = std::max(known_.last_write_index, CommitIndexIn(reply));
+  active_tokens_.last_write_index = std::max(active_tokens_.last_write_index, CommitIndexOf(reply));
   if (!token) return;
-  if (sent) known_.GiveUp(*sent, *token, accepts_restored);
-  known_.Add(std::vector{*token});
+  if (sent_token) active_tokens_.DropIfSuperseded(*sent_token, *token, accepts_restored);
+  active_tokens_.Add(std::vector{*token});
 }
 
 void SessionState::MergeValidated(const std::vector<Token>& tokens, bool accepts_restored) {
   const MutexLock lock(mutex_);
-  known_.Add(tokens);
-  for (const Token& token : tokens) known_.GiveUp(token, tokens.back(), accepts_restored);
+  active_tokens_.Add(tokens);
+  for (const Token& token : tokens) {
+    active_tokens_.DropIfSuperseded(token, tokens.back(), accepts_restored);
+  }
 }
 
 // Keeps only the tokens of clusters that may be related to the tokens in `other`. The rest move to
-// `aside_`, and related tokens that were set aside earlier come back.
-void SessionState::TurnTo(const Seen& other) {
-  if (known_.tokens.empty()) return;
-  aside_[known_.tokens.back().cluster].last_write_index = known_.last_write_index;
-  for (const Token& token : std::exchange(known_, {}).tokens) {
-    aside_[token.cluster].tokens.push_back(token);
+// `inactive_by_cluster_`, and related tokens that were set aside earlier come back.
+void SessionState::SwitchToClustersOf(const SessionPosition& other) {
+  if (active_tokens_.tokens.empty()) return;
+  inactive_by_cluster_[active_tokens_.tokens.back().cluster].last_write_index =
+      active_tokens_.last_write_index;
+  for (const Token& token : std::exchange(active_tokens_, {}).tokens) {
+    inactive_by_cluster_[token.cluster].tokens.push_back(token);
   }
-  for (auto one = aside_.begin(); one != aside_.end();) {
-    const Known& back = one->second;
-    if (std::ranges::find_first_of(back.tokens, other.tokens, MayBeRelated) == back.tokens.end()) {
-      ++one;
+  for (auto entry = inactive_by_cluster_.begin(); entry != inactive_by_cluster_.end();) {
+    const TokenSet& inactive = entry->second;
+    if (std::ranges::find_first_of(inactive.tokens, other.tokens, MayBeRelated) ==
+        inactive.tokens.end()) {
+      ++entry;
       continue;
     }
-    known_.Add(back.tokens);
-    known_.last_write_index = std::max(known_.last_write_index, back.last_write_index);
-    one = aside_.erase(one);
+    active_tokens_.Add(inactive.tokens);
+    active_tokens_.last_write_index =
+        std::max(active_tokens_.last_write_index, inactive.last_write_index);
+    entry = inactive_by_cluster_.erase(entry);
   }
 }
 
-bool SessionState::TakeOver(const Seen& other) {
+bool SessionState::ContinueFrom(const SessionPosition& other) {
   const MutexLock lock(mutex_);
   is_caught_up_ = true;
-  TurnTo(other);
-  const Known before = known_;
-  known_.Add(other);
-  return known_.tokens != before.tokens || known_.index() != before.index();
+  SwitchToClustersOf(other);
+  const TokenSet before = active_tokens_;
+  active_tokens_.Add(other);
+  return active_tokens_.tokens != before.tokens || active_tokens_.index() != before.index();
 }
 
-void SessionState::Merge(const Seen& other, const std::optional<Seen>& common) {
+void SessionState::Merge(const SessionPosition& other,
+                         const std::optional<SessionPosition>& common) {
   const MutexLock lock(mutex_);
-  const std::vector<Token> own = known_.tokens;
-  known_.Add(other);
+  const std::vector<Token> our_tokens = active_tokens_.tokens;
+  active_tokens_.Add(other);
   if (!common) return;
   for (const Token& token : common->tokens) {
-    if (Contains(own, token) && Contains(other.tokens, token)) continue;
-    std::erase(known_.tokens, token);
+    if (Contains(our_tokens, token) && Contains(other.tokens, token)) continue;
+    std::erase(active_tokens_.tokens, token);
   }
 }
 
-void SessionState::SetIndex(uint64_t index) {
+void SessionState::ResetToIndex(uint64_t index) {
   const MutexLock lock(mutex_);
-  known_ = {{}, index};
+  active_tokens_ = {{}, index};
   is_caught_up_ = index > 0;
-  aside_.clear();
+  inactive_by_cluster_.clear();
 }
 
 }  // namespace tidemark::client

@@ -16,67 +16,67 @@ namespace tidemark::client {
 
 // Holds a session's tokens. Each token identifies a committed log entry, and stands for the log up
 // to that entry. There may be several, because a token is dropped only once a newer one is known to
-// include it. Within one cluster, only Reset and SetIndex move the session back. Thread-safe.
+// include it. Within one cluster, only Reset and ResetToIndex move the session back. Thread-safe.
 class SessionState {
  public:
-  // The largest commit_index of all replies so far, or a larger index from SetIndex or from another
-  // session. A ryw_read sends this index by default.
+  // The largest commit_index of all replies so far, or a larger index from ResetToIndex or from
+  // another session. A ryw_read sends this index by default.
   uint64_t last_write_index() const;
   // The index that a node must have applied to serve a read of this session.
-  uint64_t index() const;
+  uint64_t min_index() const;
   // Returns the tokens and index from which another session can continue; nullopt if there is no
   // token yet.
-  std::optional<Seen> seen() const;
+  std::optional<SessionPosition> position() const;
   // Whether the session includes all writes that were acknowledged before it began, or continues
   // from a position that the user gave. Until then, its position says nothing about what is new.
   bool is_caught_up() const;
   void SetCaughtUp();
 
   // Updates the session from a reply; replies may come in any order. If the reply's token is newer,
-  // it replaces `sent`, the token in the request. If the two tokens are from different clusters, as
-  // after a restore from a backup, that also requires `accepts_restored`.
+  // it replaces `sent_token`, the token in the request. If the two tokens are from different
+  // clusters, as after a restore from a backup, that also requires `accepts_restored`.
   //
   // A refusal changes nothing, so that the session does not adopt the history of a cluster that
   // refused it.
-  void Observe(const protocol::Reply& reply, const std::optional<Token>& sent,
-               bool accepts_restored = false);
+  void UpdateFromReply(const protocol::Reply& reply, const std::optional<Token>& sent_token,
+                       bool accepts_restored = false);
   // Adds the last of `tokens` to the session, in place of the earlier ones. Replaces another
   // cluster's tokens only with `accepts_restored`. REQUIRES: `tokens` is ordered by index, and
   // nodes have confirmed that all belong to one history.
   void MergeValidated(const std::vector<Token>& tokens, bool accepts_restored = false);
 
   // Adds what another session has seen, and returns false if that is nothing new. Tokens of
-  // clusters unrelated to `other` are stored separately, until a later TakeOver brings a token of
-  // their cluster.
-  bool TakeOver(const Seen& other);
+  // clusters unrelated to `other` are stored separately, until a later ContinueFrom brings a token
+  // of their cluster.
+  bool ContinueFrom(const SessionPosition& other);
   // Merges in `other`, the state of another process that shares this session. `common` is the state
   // from which both processes started. A token of `common` that either process has replaced stays
   // dropped.
   // REQUIRES: neither process has reset the session since `common`.
-  void Merge(const Seen& other, const std::optional<Seen>& common);
+  void Merge(const SessionPosition& other, const std::optional<SessionPosition>& common);
   // Resets the session to an index without a token. That is enough for reading one's own writes,
   // but does not prove to a node that the entry is committed.
-  void SetIndex(uint64_t index);
-  void Reset() { SetIndex(0); }
+  void ResetToIndex(uint64_t index);
+  void Reset() { ResetToIndex(0); }
 
  private:
-  struct Known {
-    std::vector<Token> tokens;  // ordered by index, as in Seen
+  struct TokenSet {
+    std::vector<Token> tokens;  // ordered by index, as in SessionPosition
     uint64_t last_write_index = 0;
 
     uint64_t index() const;
-    void Add(const std::vector<Token>& more);
-    void Add(const Seen& seen);
-    void GiveUp(const Token& proved, const Token& by, bool accepts_restored);
+    void Add(const std::vector<Token>& new_tokens);
+    void Add(const SessionPosition& position);
+    void DropIfSuperseded(const Token& old_token, const Token& new_token, bool accepts_restored);
   };
 
-  void TurnTo(const Seen& other) TM_REQUIRES(mutex_);
+  void SwitchToClustersOf(const SessionPosition& other) TM_REQUIRES(mutex_);
 
   mutable Mutex mutex_;
-  Known known_ TM_GUARDED_BY(mutex_);
+  TokenSet active_tokens_ TM_GUARDED_BY(mutex_);
   bool is_caught_up_ TM_GUARDED_BY(mutex_) = false;
-  // The tokens of other clusters that TakeOver has set aside, by cluster id.
-  std::map<uint32_t, Known> aside_ TM_GUARDED_BY(mutex_);
+  // The tokens of other clusters that ContinueFrom has set aside, by cluster id.
+  std::map<uint32_t, TokenSet> inactive_by_cluster_ TM_GUARDED_BY(mutex_);
 };
 
 }  // namespace tidemark::client

@@ -20,14 +20,14 @@ Token At(uint64_t index, uint32_t cluster = kHere, uint64_t term = 2) {
 // A reply that carries `token`.
 protocol::Reply Ok(const Token& token,
                    std::string_view members = R"("type": "read_ok", "value": 1)") {
-  protocol::Reply reply = Typed(Concat("{", members, "}"));
+  protocol::Reply reply = DecodeReply(Concat("{", members, "}"));
   reply.session = token;
   return reply;
 }
 
 // Returns nullopt if the session has no token. It must not have several.
 std::optional<Token> OnlyToken(const SessionState& session) {
-  const std::optional<Seen> seen = session.seen();
+  const std::optional<SessionPosition> seen = session.position();
   if (!seen) return std::nullopt;
   EXPECT_EQ(seen->tokens.size(), 1u) << ToText(*seen);
   return seen->tokens.back();
@@ -35,23 +35,23 @@ std::optional<Token> OnlyToken(const SessionState& session) {
 
 // Takes in the reply to a request that contained the session's token.
 void Observe(const protocol::Reply& reply, SessionState* session) {
-  session->Observe(reply, OnlyToken(*session));
+  session->UpdateFromReply(reply, OnlyToken(*session));
 }
 
 TEST(SessionState, BeginsWithNothing) {
   const SessionState session;
   EXPECT_EQ(OnlyToken(session), std::nullopt);
   EXPECT_EQ(session.last_write_index(), 0u);
-  EXPECT_EQ(session.index(), 0u);
+  EXPECT_EQ(session.min_index(), 0u);
 }
 
 TEST(SessionState, KeepsTheLargestCommitIndex) {
   SessionState session;
-  Observe(Typed(R"({"type": "write_ok", "commit_index": 7})"), &session);
+  Observe(DecodeReply(R"({"type": "write_ok", "commit_index": 7})"), &session);
   EXPECT_EQ(session.last_write_index(), 7u);
-  Observe(Typed(R"({"type": "cas_ok", "commit_index": 5})"), &session);
+  Observe(DecodeReply(R"({"type": "cas_ok", "commit_index": 5})"), &session);
   EXPECT_EQ(session.last_write_index(), 7u);
-  Observe(Typed(R"({"type": "txn_ok", "commit_index": 9, "txn": []})"), &session);
+  Observe(DecodeReply(R"({"type": "txn_ok", "commit_index": 9, "txn": []})"), &session);
   EXPECT_EQ(session.last_write_index(), 9u);
 }
 
@@ -69,7 +69,7 @@ TEST(SessionState, OfTwoTokensOfOneIndexBothStay) {
   SessionState session;
   Observe(Ok(At(7, kHere, 2)), &session);
   Observe(Ok(At(7, kHere, 3)), &session);
-  EXPECT_EQ(session.seen(), Seen({At(7, kHere, 2), At(7, kHere, 3)}));
+  EXPECT_EQ(session.position(), SessionPosition({At(7, kHere, 2), At(7, kHere, 3)}));
 }
 
 // The cluster was restored from a backup, and has written other entries since. The node that has
@@ -79,40 +79,40 @@ TEST(SessionState, AnAnswerOfAnotherHistoryReplacesNoToken) {
     SessionState session;
     Observe(Ok(At(7)), &session);
     const Token restored = {kHere, 9, term, 0x22222222};
-    session.Observe(Ok(restored), /*sent=*/std::nullopt);
-    session.Observe(Ok(restored), At(5));
-    EXPECT_EQ(session.seen(), Seen({At(7), restored}));
+    session.UpdateFromReply(Ok(restored), /*sent_token=*/std::nullopt);
+    session.UpdateFromReply(Ok(restored), At(5));
+    EXPECT_EQ(session.position(), SessionPosition({At(7), restored}));
   }
 }
 
 TEST(SessionState, WhatANodeHasComparedIsAdopted) {
   SessionState session;
   Observe(Ok(At(7)), &session);
-  session.Observe(Ok(At(8)), std::nullopt);
+  session.UpdateFromReply(Ok(At(8)), std::nullopt);
   EXPECT_EQ(OnlyToken(session), At(8)) << "it is of the same term";
   const Token next = {kHere, 9, 3, 0x22222222};
-  session.Observe(Ok(next), At(8));
+  session.UpdateFromReply(Ok(next), At(8));
   EXPECT_EQ(OnlyToken(session), next);
 }
 
 TEST(SessionState, AReadNeedsTheLargerOfBoth) {
   SessionState session;
   Observe(Ok(At(7)), &session);
-  EXPECT_EQ(session.index(), 7u);
-  Observe(Typed(R"({"type": "write_ok", "commit_index": 9})"), &session);
-  EXPECT_EQ(session.index(), 9u);
+  EXPECT_EQ(session.min_index(), 7u);
+  Observe(DecodeReply(R"({"type": "write_ok", "commit_index": 9})"), &session);
+  EXPECT_EQ(session.min_index(), 9u);
   EXPECT_EQ(OnlyToken(session), At(7));
 }
 
 TEST(SessionState, WhatFindsNothingHasSeenAsMuch) {
   SessionState session;
   Observe(Ok(At(7), R"("type": "error", "code": 20, "text": "no x")"), &session);
-  EXPECT_EQ(session.index(), 7u);
+  EXPECT_EQ(session.min_index(), 7u);
   Observe(Ok(At(8), R"("type": "error", "code": 22, "text": "holds 2")"), &session);
-  EXPECT_EQ(session.index(), 8u);
+  EXPECT_EQ(session.min_index(), 8u);
   Observe(Ok(At(9), R"("type": "error", "code": 22, "text": "", "reason": "not_a_list")"),
           &session);
-  EXPECT_EQ(session.index(), 9u);
+  EXPECT_EQ(session.min_index(), 9u);
 }
 
 // A session that is refused must not adopt the history that refused it.
@@ -130,20 +130,21 @@ TEST(SessionState, ARefusalChangesNothing) {
     Observe(Ok(At(9), refusal), &session);
     Observe(Ok(At(9, kThere), refusal), &session);
     EXPECT_EQ(OnlyToken(session), At(3)) << refusal;
-    EXPECT_EQ(session.index(), 3u) << refusal;
+    EXPECT_EQ(session.min_index(), 3u) << refusal;
   }
-  EXPECT_TRUE(session.TakeOver(At(1, kThere))) << "nothing was kept of that cluster either";
+  EXPECT_TRUE(session.ContinueFrom(At(1, kThere))) << "nothing was kept of that cluster either";
 }
 
 TEST(SessionState, AnswersThatSayNothingOfItChangeNothing) {
   SessionState session;
-  session.SetIndex(3);
-  Observe(Typed(R"({"type": "ryw_read_ok", "value": 1, "follower_applied_index": 12})"), &session);
-  Observe(Typed(R"({"type": "write_ok", "commit_index": "9"})"), &session);
-  Observe(Typed(R"({"type": "write_ok", "commit_index": -9})"), &session);
-  Observe(Typed(R"({"type": "write_ok", "session": {"cluster": "9f3a1c20", "index": 9}})"),
+  session.ResetToIndex(3);
+  Observe(DecodeReply(R"({"type": "ryw_read_ok", "value": 1, "follower_applied_index": 12})"),
           &session);
-  EXPECT_EQ(session.index(), 3u);
+  Observe(DecodeReply(R"({"type": "write_ok", "commit_index": "9"})"), &session);
+  Observe(DecodeReply(R"({"type": "write_ok", "commit_index": -9})"), &session);
+  Observe(DecodeReply(R"({"type": "write_ok", "session": {"cluster": "9f3a1c20", "index": 9}})"),
+          &session);
+  EXPECT_EQ(session.min_index(), 3u);
   EXPECT_EQ(OnlyToken(session), std::nullopt);
 }
 
@@ -154,10 +155,10 @@ TEST(SessionState, AnAnswerOfAnotherClusterIsKeptBeside) {
   SessionState session;
   Observe(Ok(At(7)), &session);
   Observe(Ok(At(20, kThere), R"("type": "write_ok", "commit_index": 20)"), &session);
-  EXPECT_EQ(session.seen(), Seen({At(7), At(20, kThere)}));
-  EXPECT_FALSE(session.TakeOver(At(5)));
-  EXPECT_EQ(session.seen(), Seen(At(7)));
-  EXPECT_FALSE(session.TakeOver(At(5, kThere)));
+  EXPECT_EQ(session.position(), SessionPosition({At(7), At(20, kThere)}));
+  EXPECT_FALSE(session.ContinueFrom(At(5)));
+  EXPECT_EQ(session.position(), SessionPosition(At(7)));
+  EXPECT_FALSE(session.ContinueFrom(At(5, kThere)));
   EXPECT_EQ(OnlyToken(session), At(20, kThere));
   EXPECT_EQ(session.last_write_index(), 20u);
 }
@@ -165,10 +166,10 @@ TEST(SessionState, AnAnswerOfAnotherClusterIsKeptBeside) {
 TEST(SessionState, TakesOverATokenAndComesBack) {
   SessionState session;
   Observe(Ok(At(7), R"("type": "write_ok", "commit_index": 7)"), &session);
-  EXPECT_TRUE(session.TakeOver(At(4, kThere)));
+  EXPECT_TRUE(session.ContinueFrom(At(4, kThere)));
   EXPECT_EQ(OnlyToken(session), At(4, kThere));
   EXPECT_EQ(session.last_write_index(), 0u) << "that write was in the other cluster";
-  EXPECT_FALSE(session.TakeOver(At(6)));
+  EXPECT_FALSE(session.ContinueFrom(At(6)));
   EXPECT_EQ(OnlyToken(session), At(7));
   EXPECT_EQ(session.last_write_index(), 7u);
 }
@@ -179,24 +180,24 @@ TEST(SessionState, KeepsWhatItHasSeenAcrossARestore) {
   for (const Token& old : {At(40), At(45)}) {
     for (const auto& [first, second] : {std::pair(old, restored), std::pair(restored, old)}) {
       SessionState session;
-      session.TakeOver(first);
-      session.TakeOver(second);
-      EXPECT_EQ(session.seen(), Seen({old, restored}));
+      session.ContinueFrom(first);
+      session.ContinueFrom(second);
+      EXPECT_EQ(session.position(), SessionPosition({old, restored}));
     }
   }
 }
 
 TEST(SessionState, TakingOverNeverWeakensIt) {
   SessionState session;
-  EXPECT_TRUE(session.TakeOver(At(7)));
-  EXPECT_FALSE(session.TakeOver(At(5)));
+  EXPECT_TRUE(session.ContinueFrom(At(7)));
+  EXPECT_FALSE(session.ContinueFrom(At(5)));
   EXPECT_EQ(OnlyToken(session), At(7));
-  EXPECT_TRUE(session.TakeOver(At(8)));
+  EXPECT_TRUE(session.ContinueFrom(At(8)));
   EXPECT_EQ(OnlyToken(session), At(8));
-  EXPECT_TRUE(session.TakeOver(At(6, kHere, 3))) << "it may be of another history";
-  EXPECT_EQ(session.seen(), Seen({At(6, kHere, 3), At(8)}));
-  session.SetIndex(9);
-  EXPECT_TRUE(session.TakeOver(At(8)));
+  EXPECT_TRUE(session.ContinueFrom(At(6, kHere, 3))) << "it may be of another history";
+  EXPECT_EQ(session.position(), SessionPosition({At(6, kHere, 3), At(8)}));
+  session.ResetToIndex(9);
+  EXPECT_TRUE(session.ContinueFrom(At(8)));
   EXPECT_EQ(session.last_write_index(), 9u);
 }
 
@@ -204,30 +205,30 @@ TEST(SessionState, TakingOverNeverWeakensIt) {
 TEST(SessionState, AnotherOneContinuesFromAllThatWasSeen) {
   SessionState session;
   Observe(Ok(At(7)), &session);
-  session.Observe(Ok(At(11)), At(7));
-  session.Observe(Ok(At(13, kHere, 3)), At(7));
+  session.UpdateFromReply(Ok(At(11)), At(7));
+  session.UpdateFromReply(Ok(At(13, kHere, 3)), At(7));
   SessionState next;
-  EXPECT_TRUE(next.TakeOver(*session.seen()));
-  EXPECT_EQ(next.seen(), Seen({At(11), At(13, kHere, 3)}));
-  EXPECT_EQ(next.index(), 13u);
-  EXPECT_FALSE(next.TakeOver(Seen(At(11), 12)));
-  EXPECT_TRUE(next.TakeOver(Seen(At(11), 14)));
-  EXPECT_EQ(next.index(), 14u);
+  EXPECT_TRUE(next.ContinueFrom(*session.position()));
+  EXPECT_EQ(next.position(), SessionPosition({At(11), At(13, kHere, 3)}));
+  EXPECT_EQ(next.min_index(), 13u);
+  EXPECT_FALSE(next.ContinueFrom(SessionPosition(At(11), 12)));
+  EXPECT_TRUE(next.ContinueFrom(SessionPosition(At(11), 14)));
+  EXPECT_EQ(next.min_index(), 14u);
 }
 
 TEST(SessionState, BeginsAnew) {
   SessionState session;
   Observe(Ok(At(7), R"("type": "write_ok", "commit_index": 7)"), &session);
-  session.TakeOver(At(4, kThere));
+  session.ContinueFrom(At(4, kThere));
   session.Reset();
-  EXPECT_EQ(session.index(), 0u);
+  EXPECT_EQ(session.min_index(), 0u);
   for (uint32_t cluster : {kHere, kThere}) {
-    EXPECT_TRUE(session.TakeOver(At(1, cluster))) << "of no cluster anything is left";
-    EXPECT_EQ(session.index(), 1u);
+    EXPECT_TRUE(session.ContinueFrom(At(1, cluster))) << "of no cluster anything is left";
+    EXPECT_EQ(session.min_index(), 1u);
   }
-  session.SetIndex(5);
+  session.ResetToIndex(5);
   EXPECT_EQ(OnlyToken(session), std::nullopt);
-  EXPECT_EQ(session.index(), 5u);
+  EXPECT_EQ(session.min_index(), 5u);
 }
 
 }  // namespace

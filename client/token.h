@@ -24,34 +24,34 @@ using Token = protocol::Session;
 
 // Returns whether both tokens name entries that one leader appended in one term. If so, the token
 // with the larger index covers the other token.
-bool AreOfOneTerm(const Token& a, const Token& b);
+bool AreFromSameTerm(const Token& a, const Token& b);
 
 // Returns whether `later` may have replaced `earlier` in a session: `later` is a newer token of the
 // same cluster, or may come from a cluster restored from its backup.
-bool MaySucceed(const Token& later, const Token& earlier);
+bool MaySupersede(const Token& later, const Token& earlier);
 
 // The tokens and highest index that a session has seen, from which another session can continue.
-struct Seen {
-  Seen(const Token& proof, uint64_t up_to = 0)
-      : tokens({proof}), index(std::max(proof.index, up_to)) {}
-  // Keeps only the newest token of each term. REQUIRES: `proofs` is not empty.
-  explicit Seen(std::vector<Token> proofs, uint64_t up_to = 0);
+struct SessionPosition {
+  SessionPosition(const Token& token, uint64_t seen_index = 0)
+      : tokens({token}), index(std::max(token.index, seen_index)) {}
+  // Keeps only the newest token of each term. REQUIRES: `seen_tokens` is not empty.
+  explicit SessionPosition(std::vector<Token> seen_tokens, uint64_t seen_index = 0);
 
   // Ordered by index. A session holds several tokens until a node confirms that they belong to one
   // history.
   std::vector<Token> tokens;
   uint64_t index = 0;  // the highest log index seen; may exceed the tokens' indexes
-  bool operator==(const Seen&) const = default;
+  bool operator==(const SessionPosition&) const = default;
 };
 
 // Returns, for example, "9f3a1c20:12:2:5be1c09a": cluster, index, term and the term's random stamp.
 // If the session has seen a higher index than its token's, the text is "9f3a1c20:12-15:2:5be1c09a".
 // Several tokens are joined by "+", after their count:
 // "2+9f3a1c20:12:2:5be1c09a+9f3a1c20:15:3:00c0ffee".
-std::string ToText(const Seen& seen);
+std::string ToText(const SessionPosition& position);
 // Parses what ToText writes, or a token as JSON: that text as a string, or the object in a reply.
 // Errors: InvalidArgument, which says what is wrong.
-absl::StatusOr<Seen> ParseToken(std::string_view text);
+absl::StatusOr<SessionPosition> ParseToken(std::string_view text);
 
 }  // namespace tidemark::client
 

@@ -17,10 +17,10 @@ TEST(Token, AsText) {
 }
 
 TEST(Token, WithAnIndexBeyondIt) {
-  const Seen seen(kToken, 15);
+  const SessionPosition seen(kToken, 15);
   EXPECT_EQ(ToText(seen), "9f3a1c20:12-15:2:5be1c09a");
   EXPECT_EQ(*ParseToken("9f3a1c20:12-15:2:5be1c09a"), seen);
-  EXPECT_EQ(Seen(kToken, 11), Seen(kToken));
+  EXPECT_EQ(SessionPosition(kToken, 11), SessionPosition(kToken));
   EXPECT_EQ(
       ParseToken("9f3a1c20:12-9:2:5be1c09a").status().message(),
       "in a session such as 9f3a1c20:12-15:2:5be1c09a the second index must be a number above "
@@ -31,12 +31,12 @@ TEST(Token, WithAnIndexBeyondIt) {
 
 TEST(Token, SeveralAreOneWord) {
   const Token later{0x9f3a1c20, 15, 3, 0xc0ffee};
-  const Seen seen({later, Token{0x9f3a1c20, 9, 2, 0x5be1c09a}, kToken});
+  const SessionPosition seen({later, Token{0x9f3a1c20, 9, 2, 0x5be1c09a}, kToken});
   const std::string text = "2+9f3a1c20:12:2:5be1c09a+9f3a1c20:15:3:00c0ffee";
   EXPECT_EQ(ToText(seen), text);
   EXPECT_EQ(*ParseToken(text), seen);
   EXPECT_EQ(*ParseToken("2+9f3a1c20:12:2:5be1c09a+9f3a1c20:15-17:3:00c0ffee"),
-            Seen(seen.tokens, 17));
+            SessionPosition(seen.tokens, 17));
   for (size_t size = 0; size < text.size(); ++size) {
     EXPECT_FALSE(ParseToken(text.substr(0, size)).ok()) << "cut off after " << size;
   }

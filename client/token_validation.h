@@ -17,20 +17,20 @@ class TokenValidation {
   explicit TokenValidation(std::vector<Token> tokens);
 
   const std::vector<Token>& tokens() const { return tokens_; }
-  bool is_done() const { return unjudged_.empty(); }
+  bool is_done() const { return unvalidated_tokens_.empty(); }
   // The body of the next request, without its session, and the token to send with it. REQUIRES:
   // !is_done().
-  std::string NextBody() const;
-  const Token& NextToken() const { return unjudged_.at(0); }
-  // Reports that a node has accepted NextToken(). `witness` is the token in the node's reply.
-  void Accepted(const Token& witness);
+  std::string NextRequestBody() const;
+  const Token& NextToken() const { return unvalidated_tokens_.at(0); }
+  // Reports that a node has accepted NextToken(). `reply_token` is the token in the node's reply.
+  void OnTokenAccepted(const Token& reply_token);
 
  private:
   std::vector<Token> tokens_;
-  std::optional<Token> witness_;  // the session token in the last reply
+  std::optional<Token> last_reply_token_;  // the session token in the last reply
   // The tokens that still need validation. Reset to all tokens if the term changes between two
   // replies.
-  std::vector<Token> unjudged_;
+  std::vector<Token> unvalidated_tokens_;
 };
 
 }  // namespace tidemark::client

@@ -45,7 +45,7 @@ class ErraticEndpoints {
   explicit ErraticEndpoints(uint64_t seed)
       : random_(seed), count_(Below(4) + 1), is_routed_(Below(3) > 0), core_(count_) {
     if (is_routed_) {
-      core_.UseRouting(Below(2) == 0 ? Client::Route::kOrdered : Client::Route::kNearest, seed);
+      core_.EnableRouting(Below(2) == 0 ? Client::Route::kOrdered : Client::Route::kNearest, seed);
     }
   }
 
@@ -62,8 +62,8 @@ class ErraticEndpoints {
       } else if (choice < 14) {
         AnswerOne();
       } else if (choice < 19 || Below(5) > 0) {
-        now_ = std::min(core_.NextTime(), now_ + Duration::Millis(random_.Between(0, 900)));
-        core_.OnTime(now_);
+        now_ = std::min(core_.NextDeadline(), now_ + Duration::Millis(random_.Between(0, 900)));
+        core_.ProcessTimeouts(now_);
       } else {
         core_.Cancel(writes_[Below(writes_.size())].call, now_);
       }
@@ -86,15 +86,15 @@ class ErraticEndpoints {
   };
 
   size_t Below(size_t end) { return random_.Next() % end; }
-  WriteRecord& WriteOf(const json::Json& request) { return writes_.at(*UintOf(request, "key")); }
+  WriteRecord& WriteOf(const json::Json& request) { return writes_.at(*UintField(request, "key")); }
 
   void StartWrite() {
     Call call{.body = Concat(R"({"type": "write", "key": )", writes_.size(), "}"),
               .plan = {.endpoints = {0},
                        .deadline = now_ + Duration::Millis(random_.Between(100, 12'000)),
                        .attempt_timeout = Duration::Millis(random_.Between(50, 2'000)),
-                       .repeat = Below(3) > 0,
-                       .then_all = true,
+                       .should_retry = Below(3) > 0,
+                       .then_try_all_endpoints = true,
                        .is_routed = is_routed_},
               .is_write = true};
     writes_.push_back({.call = core_.Start(std::move(call), now_)});
@@ -104,13 +104,13 @@ class ErraticEndpoints {
     if (links_.empty()) return;
     auto& [link, is_connected] = *std::next(links_.begin(), static_cast<int>(Below(links_.size())));
     if (ends) return EndLink(link, /*denied=*/!is_connected && Below(2) == 0);
-    if (!std::exchange(is_connected, true)) core_.Handle(Connected{link}, now_);
+    if (!std::exchange(is_connected, true)) core_.HandleEvent(Connected{link}, now_);
   }
 
   void EndLink(size_t link, bool denied) {
     if (links_.erase(link) == 0) return;
     std::erase_if(unanswered_, [link](const Unanswered& one) { return one.link == link; });
-    core_.Handle(Disconnected{link, "", denied}, now_);
+    core_.HandleEvent(Disconnected{link, "", denied}, now_);
   }
 
   void AnswerOne() {
@@ -119,13 +119,13 @@ class ErraticEndpoints {
     const Unanswered asked = std::move(unanswered_.back());
     unanswered_.pop_back();
     const std::string line =
-        Concat(R"({"body": {"in_reply_to": )", *UintOf(asked.request, "msg_id"), ", ",
+        Concat(R"({"body": {"in_reply_to": )", *UintField(asked.request, "msg_id"), ", ",
                ReplyTo(asked.request), "}}");
-    core_.Handle(LineReceived{asked.link, line}, now_);
+    core_.HandleEvent(LineReceived{asked.link, line}, now_);
   }
 
   std::string ReplyTo(const json::Json& request) {
-    const std::string type = StringOf(request, "type");
+    const std::string type = StringField(request, "type");
     if (type == "write") return ReplyToWrite(&WriteOf(request));
     if (Below(6) == 0) return kPossibleReplies[2 + Below(3)].members;
     if (type == "open") {
@@ -159,7 +159,7 @@ class ErraticEndpoints {
   void Receive(const ClientCore::Message& message) {
     unanswered_.push_back({message.endpoint, *json::ParseJson(message.body)});
     const json::Json& request = unanswered_.back().request;
-    if (StringOf(request, "type") != "write") return;
+    if (StringField(request, "type") != "write") return;
     WriteRecord& write = WriteOf(request);
     EXPECT_FALSE(write.has_ended) << "it was sent after its result";
     const std::string once = request.Find("once")->Canonical();
@@ -170,7 +170,7 @@ class ErraticEndpoints {
   }
 
   WriteResult Check(const CallResult& ended) {
-    WriteRecord& write = *std::ranges::find(writes_, ended.call, &WriteRecord::call);
+    WriteRecord& write = *std::ranges::find(writes_, ended.call_id, &WriteRecord::call);
     write.has_ended = true;
     ++ended_;
     WriteResult result = ToWriteResult(ended, {{"n1", "n2", "n3", "n4"}});

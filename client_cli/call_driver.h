@@ -17,10 +17,10 @@
 
 namespace tidemark::cli {
 
-class Calls final : public Background {
+class CallDriver final : public BackgroundWork {
  public:
-  Calls(NodeLinks* nodes, size_t count)
-      : nodes_(nodes), core_(count, /*accepts_restored=*/nodes->is_remote()) {}
+  CallDriver(NodeLinks* node_links, size_t node_count)
+      : node_links_(node_links), core_(node_count, /*accepts_restored=*/node_links->is_remote()) {}
 
   // A callback for each request sent and each line received, except the router's health probes.
   using Tracer = std::function<void(size_t endpoint, bool is_request, std::string_view json)>;
@@ -31,32 +31,32 @@ class Calls final : public Background {
   uint64_t Start(client::Call call);
   // Starts all the calls before processing any reply.
   std::vector<uint64_t> StartAll(std::vector<client::Call> calls);
-  void Cancel(uint64_t call);
-  bool HasEnded(uint64_t call) const { return results_.contains(call); }
+  void Cancel(uint64_t call_id);
+  bool HasEnded(uint64_t call_id) const { return results_by_call_id_.contains(call_id); }
   // Returns the time at which the endpoint connected, or Time::Never() if it is not connected.
   Time ConnectedAt(size_t endpoint) const;
   // Returns a finished call's result, only once. Returns nullopt while the call is in progress.
-  std::optional<client::CallResult> TakeResult(uint64_t call);
+  std::optional<client::CallResult> TakeResult(uint64_t call_id);
   std::vector<client::LateReply> TakeLateReplies() { return std::exchange(late_replies_, {}); }
-  NodeLinks* nodes() { return nodes_; }
+  NodeLinks* node_links() { return node_links_; }
   const client::ClientCore& core() const { return core_; }
   client::ClientCore& core() { return core_; }
 
-  Time Now() const override { return nodes_->Now(); }
-  void AddTo(std::vector<pollfd>* fds) const override { nodes_->AddTo(fds); }
-  Time NextDue() const override;
-  bool Work() override;
+  Time Now() const override { return node_links_->Now(); }
+  void AppendPollFds(std::vector<pollfd>* fds) const override { node_links_->AppendPollFds(fds); }
+  Time NextDeadline() const override;
+  bool DoPendingWork() override;
 
  private:
-  void CarryOut();
+  void ExecuteOutput();
   void Trace(size_t link, bool is_request, std::string_view json) const;
 
-  NodeLinks* const nodes_;
+  NodeLinks* const node_links_;
   client::ClientCore core_;
   Tracer tracer_;  // may be null
-  std::map<uint64_t, client::CallResult> results_;
+  std::map<uint64_t, client::CallResult> results_by_call_id_;
   std::vector<client::LateReply> late_replies_;
-  std::map<size_t, Time> connected_at_;
+  std::map<size_t, Time> connect_times_by_endpoint_;
 };
 
 }  // namespace tidemark::cli

@@ -18,8 +18,8 @@ namespace {
 class SilentTickingLinks final : public NodeLinks {
  public:
   Time Now() const override { return now_ = now_ + Duration{1}; }
-  Time NextDue() const override { return Time::Never(); }
-  void AddTo(std::vector<pollfd>* /*fds*/) const override {}
+  Time NextDeadline() const override { return Time::Never(); }
+  void AppendPollFds(std::vector<pollfd>* /*fds*/) const override {}
   std::vector<client::Event> TakeEvents() override { return {}; }
   void Connect(size_t /*endpoint*/) override {}
   void Disconnect(size_t /*endpoint*/) override {}
@@ -33,12 +33,12 @@ class SilentTickingLinks final : public NodeLinks {
 TEST(Calls, WorkReportsATimeoutWheneverTheDeadlinePasses) {
   for (int64_t us = 10; us < 20; ++us) {
     SilentTickingLinks links;
-    Calls calls(&links, 1);
+    CallDriver calls(&links, 1);
     const Duration timeout{us};
     const uint64_t call =
         calls.Start({R"({"type": "echo"})", {{0}, links.Now() + timeout, timeout}});
     bool reported = false;
-    while (!calls.HasEnded(call)) reported = calls.Work();
+    while (!calls.HasEnded(call)) reported = calls.DoPendingWork();
     EXPECT_TRUE(reported) << us;
   }
 }

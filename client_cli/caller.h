@@ -18,16 +18,16 @@ class Caller {
   virtual ~Caller() = default;
 
   virtual Time Now() const = 0;
-  client::AttemptsPlan PlanFor(std::vector<size_t> endpoints, Duration timeout) const {
+  client::AttemptsPlan MakePlan(std::vector<size_t> endpoints, Duration timeout) const {
     const Time now = Now();
     return {.endpoints = std::move(endpoints),
             .deadline = now + timeout,
             .attempt_timeout = timeout,
-            .made_at = now};
+            .timeout_started_at = now};
   }
   virtual uint64_t Start(client::Call call) = 0;
   // Waits for a call to finish, and cancels it if the user interrupts. Call this once per call.
-  virtual client::CallResult Await(uint64_t call) = 0;
+  virtual client::CallResult Await(uint64_t call_id) = 0;
   client::CallResult Run(client::Call call) { return Await(Start(std::move(call))); }
   // Waits until `time`. Returns false if the user interrupts first.
   virtual bool PauseUntil(Time time) = 0;
@@ -37,13 +37,13 @@ class Caller {
   virtual std::vector<client::LateReply> TakeLateReplies() = 0;
   // Returns the full id of one of this client's writes, or nullopt if the write is another
   // client's.
-  virtual std::optional<client::WriteId> FindWrite(uint64_t writer, uint64_t seq) const = 0;
+  virtual std::optional<client::WriteId> FindWriteId(uint64_t writer, uint64_t seq) const = 0;
 };
 
 // Returns the reply of the attempts if it is a `Body`; otherwise nullptr.
 template <typename Body>
 const Body* ReplyAs(const client::AttemptsResult& attempts) {
-  return attempts.reply ? std::get_if<Body>(&attempts.reply->typed.body) : nullptr;
+  return attempts.reply ? std::get_if<Body>(&attempts.reply->decoded.body) : nullptr;
 }
 
 }  // namespace tidemark::cli

@@ -8,7 +8,7 @@
 namespace tidemark::cli {
 namespace {
 
-absl::Status NotHere(std::string_view command) {
+absl::Status LocalClusterOnlyError(std::string_view command) {
   return absl::UnimplementedError(Concat("`", command, "` works only in a cluster that ",
                                          NameOf(Program::kClient),
                                          " has started itself, without --connect"));
@@ -16,36 +16,40 @@ absl::Status NotHere(std::string_view command) {
 
 }  // namespace
 
-void ClusterControl::SetName(size_t endpoint, const std::string& name) {
-  std::vector<std::string>& names = words_.names;
+void ClusterControl::SetNodeName(size_t endpoint, const std::string& name) {
+  std::vector<std::string>& names = endpoint_names_.names;
   if (endpoint == names.size()) return AddNode(name);
   if (std::find(names.begin(), names.end(), name) == names.end()) names.at(endpoint) = name;
 }
 
 absl::StatusOr<std::string> ClusterControl::Kill(const std::string& /*node*/) {
-  return NotHere("kill");
+  return LocalClusterOnlyError("kill");
 }
 
 absl::StatusOr<std::string> ClusterControl::Restart(const std::string& /*node*/, bool /*wipe*/) {
-  return NotHere("restart");
+  return LocalClusterOnlyError("restart");
 }
 
 absl::Status ClusterControl::Partition(const std::vector<std::vector<std::string>>& /*groups*/) {
-  return NotHere("partition");
+  return LocalClusterOnlyError("partition");
 }
 
 absl::Status ClusterControl::Lag(const std::string& /*node*/, Duration /*lag*/) {
-  return NotHere("lag");
+  return LocalClusterOnlyError("lag");
 }
 
 absl::Status ClusterControl::Hold(const std::string& /*node*/, bool /*until_read*/) {
-  return NotHere("hold");
+  return LocalClusterOnlyError("hold");
 }
 
-absl::Status ClusterControl::Heal() { return NotHere("heal"); }
+absl::Status ClusterControl::Heal() { return LocalClusterOnlyError("heal"); }
 
-absl::Status ClusterControl::Record(const std::string& /*path*/) { return NotHere("record"); }
+absl::Status ClusterControl::RecordTranscript(const std::string& /*path*/) {
+  return LocalClusterOnlyError("record");
+}
 
-absl::Status ClusterControl::Draw(const std::string& /*path*/) { return NotHere("diagram"); }
+absl::Status ClusterControl::DrawDiagram(const std::string& /*path*/) {
+  return LocalClusterOnlyError("diagram");
+}
 
 }  // namespace tidemark::cli

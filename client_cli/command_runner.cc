@@ -24,15 +24,17 @@ bool HasCommandsOnStdin(const Flags& flags) {
   return flags.command.empty() && flags.scripts.empty();
 }
 
-Mode ModeOf(const Flags& flags) {
-  if (!flags.connect.empty()) return Mode::kRemote;
-  if (!flags.data_dir.empty()) return Mode::kKept;
-  return flags.replayable ? Mode::kReplayable : Mode::kLocal;
+ClusterMode ClusterModeOf(const Flags& flags) {
+  if (!flags.endpoints.empty()) return ClusterMode::kRemote;
+  if (!flags.data_dir.empty()) return ClusterMode::kPersistent;
+  return flags.replayable ? ClusterMode::kReplayable : ClusterMode::kLocal;
 }
 
-bool KeepsData(Mode mode) { return mode == Mode::kRemote || mode == Mode::kKept; }
+bool IsDataPersistent(ClusterMode mode) {
+  return mode == ClusterMode::kRemote || mode == ClusterMode::kPersistent;
+}
 
-std::vector<std::string> LinesOf(const std::vector<std::string>& scripts) {
+std::vector<std::string> SplitScripts(const std::vector<std::string>& scripts) {
   std::vector<std::string> lines;
   for (const std::string& script : scripts) {
     for (std::string& line : SplitCommands(script)) lines.push_back(std::move(line));
@@ -47,139 +49,150 @@ bool HasMoreLines(const LineSource& input) {
   return false;
 }
 
-void Warn(const absl::Status& status) {
+void PrintIfError(const absl::Status& status) {
   if (!status.ok()) PrintError(MessageOf(status));
 }
 
 }  // namespace
 
-absl::Status BeginSession(const Flags& flags, SessionFile* file, client::SessionState* session) {
-  absl::Status loaded = file->Begin(session);
-  if (!loaded.ok() || flags.session.empty()) return loaded;
+absl::Status LoadInitialSession(const Flags& flags, SessionFile* file,
+                                client::SessionState* session) {
+  absl::Status load_status = file->LoadAndCheckWritable(session);
+  if (!load_status.ok() || flags.session_token.empty()) return load_status;
   // Apply --session after the file, so that it wins if the file is from another cluster.
-  const absl::StatusOr<client::Seen> seen = client::ParseToken(flags.session);
-  if (seen.ok()) session->TakeOver(*seen);
-  return seen.status();
+  const absl::StatusOr<client::SessionPosition> position = client::ParseToken(flags.session_token);
+  if (position.ok()) session->ContinueFrom(*position);
+  return position.status();
 }
 
-int CannotStart(std::string_view why, ExitStatus status) {
-  PrintError(why);
+int ReportStartFailure(std::string_view reason, ExitStatus status) {
+  PrintError(reason);
   return status;
 }
 
-Conversation::Conversation(const Flags& flags, NodeLinks* nodes, size_t count, Signals* signals)
+CommandRunner::CommandRunner(const Flags& flags, NodeLinks* node_links, size_t node_count,
+                             Signals* signals)
     : flags_(flags),
-      interactive_(HasCommandsOnStdin(flags) && IsTerminal(STDIN_FILENO) &&
-                   IsTerminal(STDOUT_FILENO)),
+      is_interactive_(HasCommandsOnStdin(flags) && IsTerminal(STDIN_FILENO) &&
+                      IsTerminal(STDOUT_FILENO)),
       session_file_(flags.session_file),
-      calls_(nodes, count),
-      prompt_loop_(&calls_, signals, /*interrupt_ends=*/!interactive_),
-      caller_(&calls_, &prompt_loop_) {
-  if (nodes->is_remote()) calls_.core().UseRouting(flags.route, std::random_device()());
+      call_driver_(node_links, node_count),
+      prompt_loop_(&call_driver_, signals, /*interrupt_ends_session=*/!is_interactive_),
+      caller_(&call_driver_, &prompt_loop_) {
+  if (node_links->is_remote()) {
+    call_driver_.core().EnableRouting(flags.route, std::random_device()());
+  }
 }
 
-int Conversation::Run(ClusterControl* cluster, Duration timeout,
-                      std::optional<Duration> request_timeout, bool resumed) {
-  if (const absl::Status begun = BeginSession(flags_, &session_file_, &session_); !begun.ok()) {
-    return CannotStart(MessageOf(begun), kUsage);
+int CommandRunner::Run(ClusterControl* cluster, Duration timeout,
+                       std::optional<Duration> node_request_timeout, bool is_cluster_resumed) {
+  if (const absl::Status load_status = LoadInitialSession(flags_, &session_file_, &session_);
+      !load_status.ok()) {
+    return ReportStartFailure(MessageOf(load_status), kUsageError);
   }
-  if (!flags_.session.empty()) KeepSession();
-  if (client::Routing* const routing = calls_.core().routing()) {
+  if (!flags_.session_token.empty()) SaveSession();
+  if (client::Routing* const routing = call_driver_.core().routing()) {
     // Mark the endpoints that did not answer at startup as failed, so the first command does not
     // wait for them.
-    const Time now = calls_.Now();
-    for (size_t i = 0; i < cluster->first(); ++i) {
-      routing->router().Failed(i, now, client::Router::Failure::kBroken, now);
+    const Time now = call_driver_.Now();
+    for (size_t i = 0; i < cluster->initial_endpoint(); ++i) {
+      routing->router().OnAttemptFailed(i, now, client::Router::FailureKind::kBroken, now);
     }
   }
   ShellOptions options;
-  options.format = FormatOfResults();
-  options.raw = flags_.raw;
-  options.trace = flags_.trace;
-  options.mode = ModeOf(flags_);
-  options.any_program = !flags_.node.empty();
-  options.resumed = resumed;
-  options.node_program = flags_.node;
+  options.format = ChooseOutputFormat();
+  options.prints_raw_strings = flags_.raw;
+  options.traces_requests = flags_.trace;
+  options.cluster_mode = ClusterModeOf(flags_);
+  options.allows_third_party_nodes = !flags_.node_program.empty();
+  options.is_cluster_resumed = is_cluster_resumed;
+  options.node_program = flags_.node_program;
   options.has_session_file = session_file_.is_used();
   options.fail_on_missing = flags_.fail_on_missing;
   options.stale_if_error = flags_.stale_if_error;
-  options.commands_from_stdin = HasCommandsOnStdin(flags_);
-  options.terminal = interactive_ && !flags_.json;
-  options.has_prompt = interactive_;
-  options.one_command = !flags_.command.empty();
-  options.watched = IsTerminal(STDERR_FILENO);
+  options.has_commands_on_stdin = HasCommandsOnStdin(flags_);
+  options.is_interactive = is_interactive_ && !flags_.json;
+  options.has_prompt = is_interactive_;
+  options.is_single_command = !flags_.command.empty();
+  options.is_stderr_terminal = IsTerminal(STDERR_FILENO);
   options.timeout = timeout;
-  if (flags_.timeout_ms) options.change_timeout = Duration::Millis(*flags_.timeout_ms);
-  options.request_timeout = request_timeout;
-  options.on_late_answer = [this] { KeepSession(); };
+  if (flags_.timeout_ms) options.explicit_timeout = Duration::Millis(*flags_.timeout_ms);
+  options.node_request_timeout = node_request_timeout;
+  options.on_late_reply = [this] { SaveSession(); };
   // Save the session before printing a reply, because a program that reads the output may start
   // another client at once. The save at the end of the command reports any error.
-  options.on_answer = [this] { session_file_.Save(&session_).IgnoreError(); };
+  options.on_reply = [this] { session_file_.Save(&session_).IgnoreError(); };
   Shell shell(options, &session_, cluster, &caller_);
-  if (options.mode != Mode::kRemote) {
+  if (options.cluster_mode != ClusterMode::kRemote) {
     shell.AwaitLeader();
-    if (shell.has_plain_nodes() && !session_.seen()) session_.SetIndex(cluster->KeptIndex());
-    if (options.terminal) shell.SuggestFirstSteps();
+    if (shell.has_third_party_nodes() && !session_.position()) {
+      session_.ResetToIndex(cluster->SavedSessionIndex());
+    }
+    if (options.is_interactive) shell.SuggestFirstCommands();
   }
-  const int status = flags_.command.empty() ? RunInput(&shell) : RunCommand(&shell);
-  if (shell.has_plain_nodes()) Warn(cluster->KeepIndex(session_.index()));
+  const int exit_status =
+      flags_.command.empty() ? RunCommandsFromInput(&shell) : RunSingleCommand(&shell);
+  if (shell.has_third_party_nodes()) PrintIfError(cluster->SaveSessionIndex(session_.min_index()));
   // Lost output gives kFailed, unless a command has changed a cluster that outlives the client.
   std::fflush(stdout);
-  if (!StdoutHasReader() && shell.has_changed() && KeepsData(options.mode))
-    return std::max<int>(status, kUnknown);
-  if (status != kOk || session_kept_) return status;
+  if (!IsStdoutWritable() && shell.has_changed_cluster() &&
+      IsDataPersistent(options.cluster_mode)) {
+    return std::max<int>(exit_status, kOutcomeUnknown);
+  }
+  if (exit_status != kOk || was_session_saved_) return exit_status;
   // The session could not be saved. If a command has changed the cluster, do not return kFailed,
   // which would tell a script that a retry is safe.
-  return shell.has_changed() ? kUnknown : kFailed;
+  return shell.has_changed_cluster() ? kOutcomeUnknown : kFailed;
 }
 
-OutputFormat Conversation::FormatOfResults() const {
+OutputFormat CommandRunner::ChooseOutputFormat() const {
   if (flags_.json) return OutputFormat::kJson;
-  const bool for_program = !flags_.command.empty() && !IsTerminal(STDOUT_FILENO);
-  return for_program || flags_.raw ? OutputFormat::kBare : OutputFormat::kText;
+  const bool is_read_by_program = !flags_.command.empty() && !IsTerminal(STDOUT_FILENO);
+  return is_read_by_program || flags_.raw ? OutputFormat::kBare : OutputFormat::kText;
 }
 
-int Conversation::RunCommand(Shell* shell) {
+int CommandRunner::RunSingleCommand(Shell* shell) {
   std::vector<Word> words;
   for (const std::string& word : flags_.command) words.push_back({word});
   shell->Execute(std::move(words));
   FinishCommand(*shell);
-  return prompt_loop_.ending_signal() ? kSignalled + *prompt_loop_.ending_signal()
-                                      : shell->status();
+  return prompt_loop_.ending_signal() ? kSignalExitBase + *prompt_loop_.ending_signal()
+                                      : shell->exit_status();
 }
 
-int Conversation::RunInput(Shell* shell) {
+int CommandRunner::RunCommandsFromInput(Shell* shell) {
   std::unique_ptr<LineSource> input;
-  if (interactive_) {
+  if (is_interactive_) {
     input = std::make_unique<TerminalInput>(&prompt_loop_, HistoryPath());
   } else if (!flags_.scripts.empty()) {
-    input = std::make_unique<PlainInput>(LinesOf(flags_.scripts));
+    input = std::make_unique<ScriptInput>(SplitScripts(flags_.scripts));
   } else {
-    input = std::make_unique<PlainInput>(&prompt_loop_);
+    input = std::make_unique<ScriptInput>(&prompt_loop_);
   }
-  Converse(input.get(), shell);
-  if (prompt_loop_.ending_signal()) return kSignalled + *prompt_loop_.ending_signal();
-  if (const std::string why = input->failure(); !why.empty()) {
-    PrintError("stdin cannot be read: " + why);
-    return std::max(shell->status(), kFailed);
+  RunCommandLoop(input.get(), shell);
+  if (prompt_loop_.ending_signal()) return kSignalExitBase + *prompt_loop_.ending_signal();
+  if (const std::string reason = input->failure(); !reason.empty()) {
+    PrintError("stdin cannot be read: " + reason);
+    return std::max(shell->exit_status(), kFailed);
   }
-  return shell->status();
+  return shell->exit_status();
 }
 
-void Conversation::Converse(LineSource* input, Shell* shell) {
+void CommandRunner::RunCommandLoop(LineSource* input, Shell* shell) {
   // On a temporary cluster, a script may show errors on purpose.
   const bool stops_on_error =
-      !interactive_ && flags_.stop_on_error.value_or(IsScript(flags_) && KeepsData(ModeOf(flags_)));
+      !is_interactive_ &&
+      flags_.stop_on_error.value_or(IsScript(flags_) && IsDataPersistent(ClusterModeOf(flags_)));
   while (!prompt_loop_.ending_signal()) {
-    const Input next = input->Next(shell);
-    if (next.kind == Input::Kind::kEnd) return;
-    if (next.kind == Input::Kind::kLine) {
-      Warn(session_file_.Load(&session_));  // other clients may have advanced the session
-      const bool continues = shell->Execute(next.line, input, next.is_cut);
+    const InputLine input_line = input->ReadLine(shell);
+    if (input_line.kind == InputLine::Kind::kEnd) return;
+    if (input_line.kind == InputLine::Kind::kLine) {
+      PrintIfError(session_file_.Load(&session_));  // other clients may have advanced the session
+      const bool should_continue = shell->Execute(input_line.line, input, input_line.is_truncated);
       FinishCommand(*shell);
-      const bool failed = shell->status() != kOk || !session_kept_;
-      if (!continues) return;
-      if (failed && stops_on_error) {
+      const bool has_failed = shell->exit_status() != kOk || !was_session_saved_;
+      if (!should_continue) return;
+      if (has_failed && stops_on_error) {
         if (!flags_.stop_on_error && !prompt_loop_.ending_signal() && HasMoreLines(*input)) {
           PrintError(
               "the rest of the script was not run; --stop-on-error=false goes on after a failure");
@@ -187,22 +200,23 @@ void Conversation::Converse(LineSource* input, Shell* shell) {
         return;
       }
     }
-    if (interactive_) std::clearerr(stdout);  // Ctrl-C may have interrupted a write
-    if (!StdoutHasReader()) return;
+    if (is_interactive_) std::clearerr(stdout);  // Ctrl-C may have interrupted a write
+    if (!IsStdoutWritable()) return;
   }
 }
 
-void Conversation::FinishCommand(const Shell& shell) {
-  KeepSession();
+void CommandRunner::FinishCommand(const Shell& shell) {
+  SaveSession();
   // If the watchdog has interrupted the command's output, the signal is still unread.
-  if (shell.status() != kOk || !StdoutHasReader() || std::ferror(stderr) != 0)
+  if (shell.exit_status() != kOk || !IsStdoutWritable() || std::ferror(stderr) != 0) {
     prompt_loop_.TakeSignal();
+  }
 }
 
-void Conversation::KeepSession() {
-  const absl::Status saved = session_file_.Save(&session_);
-  session_kept_ = saved.ok();
-  Warn(saved);
+void CommandRunner::SaveSession() {
+  const absl::Status save_status = session_file_.Save(&session_);
+  was_session_saved_ = save_status.ok();
+  PrintIfError(save_status);
 }
 
 }  // namespace tidemark::cli

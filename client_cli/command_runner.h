@@ -18,45 +18,45 @@
 
 namespace tidemark::cli {
 
-class Conversation {
+class CommandRunner {
  public:
-  // `count`: number of nodes.
-  Conversation(const Flags& flags, NodeLinks* nodes, size_t count, Signals* signals);
+  CommandRunner(const Flags& flags, NodeLinks* node_links, size_t node_count, Signals* signals);
 
   // Whether a user types the commands at a terminal prompt.
-  bool is_interactive() const { return interactive_; }
+  bool is_interactive() const { return is_interactive_; }
   WaitingCaller* caller() { return &caller_; }
 
   // Runs the commands and returns the client's exit status. For a local cluster, first waits for a
-  // leader. `resumed` means that the cluster has data from an earlier run.
-  int Run(ClusterControl* cluster, Duration timeout, std::optional<Duration> request_timeout,
-          bool resumed);
+  // leader. `is_cluster_resumed` means that the cluster has data from an earlier run.
+  int Run(ClusterControl* cluster, Duration timeout, std::optional<Duration> node_request_timeout,
+          bool is_cluster_resumed);
 
  private:
-  OutputFormat FormatOfResults() const;
-  void Converse(LineSource* input, Shell* shell);
-  int RunCommand(Shell* shell);
-  int RunInput(Shell* shell);
+  OutputFormat ChooseOutputFormat() const;
+  void RunCommandLoop(LineSource* input, Shell* shell);
+  int RunSingleCommand(Shell* shell);
+  int RunCommandsFromInput(Shell* shell);
   // Saves the session to the session file. If the run's last save fails, the exit status is not
   // kOk.
-  void KeepSession();
+  void SaveSession();
   void FinishCommand(const Shell& shell);
 
   const Flags& flags_;
-  const bool interactive_;
+  const bool is_interactive_;
   client::SessionState session_;
   SessionFile session_file_;
-  bool session_kept_ = true;
-  Calls calls_;
+  bool was_session_saved_ = true;
+  CallDriver call_driver_;
   PromptLoop prompt_loop_;
   WaitingCaller caller_;
 };
 
 // Loads `session` from --session-file and --session. Returns an error if either is unusable.
-absl::Status BeginSession(const Flags& flags, SessionFile* file, client::SessionState* session);
+absl::Status LoadInitialSession(const Flags& flags, SessionFile* file,
+                                client::SessionState* session);
 
 // Prints why the client cannot start. Returns `status`.
-int CannotStart(std::string_view why, ExitStatus status = kUnreachable);
+int ReportStartFailure(std::string_view reason, ExitStatus status = kUnreachable);
 
 }  // namespace tidemark::cli
 

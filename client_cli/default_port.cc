@@ -25,11 +25,11 @@ bool IsDefaultPortInUse() {
 void WarnOfTemporaryCluster() {
   constexpr char kNote[] = "note: this cluster is temporary, and its data ends with the client";
   constexpr char kAdvice[] = "to use the node that runs on this machine, add --connect localhost";
-  const Printer out(OutputFormat::kText, /*terminal=*/false);
-  if (!IsDefaultPortInUse()) return out.Hint(kNote);
-  if (isatty(STDERR_FILENO) == 0) return out.Hint(Concat(kNote, "; ", kAdvice));
-  out.Hint(kNote);
-  out.Hint(Concat("note: ", kAdvice));
+  const Printer out(OutputFormat::kText, /*is_interactive=*/false);
+  if (!IsDefaultPortInUse()) return out.PrintHint(kNote);
+  if (isatty(STDERR_FILENO) == 0) return out.PrintHint(Concat(kNote, "; ", kAdvice));
+  out.PrintHint(kNote);
+  out.PrintHint(Concat("note: ", kAdvice));
 }
 
 void AdviseIfNoNodeListens() {

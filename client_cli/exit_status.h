@@ -8,12 +8,12 @@ namespace tidemark::cli {
 enum ExitStatus : int {
   kOk = 0,
   kFailed = 1,          // a command failed
-  kUsage = 2,           // wrong flags, or a single command that is malformed
+  kUsageError = 2,      // wrong flags, or a single command that is malformed
   kUnreachable = 3,     // the cluster does not start, or no node can be reached
-  kUnknown = 4,         // a command may have taken effect or may still do so, or its result is lost
+  kOutcomeUnknown = 4,  // a command may have taken effect or may still do so, or its result is lost
   kForeignBackups = 5,  // only with `backup --fail-on-foreign`
   kFailedAfterBackup = 6,  // `backup --keep` has added its backup, so it should not be retried
-  kSignalled = 128,        // after a signal, the status is this plus the signal's number
+  kSignalExitBase = 128,   // after a signal, the status is this plus the signal's number
 };
 
 }  // namespace tidemark::cli

@@ -53,10 +53,10 @@ Everyday options:
 `$0 --help` lists all options, and `$0 help` all commands.
 )";
 
-// The help's footer has the program's name between kBeforeName and kFooter.
-constexpr char kBeforeName[] =
+// The help's footer has the program's name between kFooterBeforeName and kFooterAfterName.
+constexpr char kFooterBeforeName[] =
     "With a command after the flags, the client executes it and exits:\n";
-constexpr char kFooter[] =
+constexpr char kFooterAfterName[] =
     " --connect db1:7411,db2:7411 get x. Flags may also follow its last argument. Without\n"
     "--connect, it goes to `tidemark-node serve --dev` on this machine. `COMMAND --help` explains "
     "a\n"
@@ -74,20 +74,20 @@ constexpr char kFooter[] =
     "members is still running. 8 if the system refuses memory or file descriptors. After several\n"
     "commands, it is the highest of their statuses. `help lock` and `help backup` explain others.";
 
-[[noreturn]] void Refuse(const std::string& why) {
-  throw CLI::ValidationError(why, CLI::ExitCodes::ValidationError);
+[[noreturn]] void ThrowUsageError(const std::string& reason) {
+  throw CLI::ValidationError(reason, CLI::ExitCodes::ValidationError);
 }
 
-client::Client::Route RouteIn(const std::string& text) {
+client::Client::Route ParseRouteFlag(const std::string& text) {
   const absl::StatusOr<client::Client::Route> route =
       client::ParseRoute("--route (TIDEMARK_ROUTE)", text);
-  if (!route.ok()) Refuse(MessageOf(route.status()));
+  if (!route.ok()) ThrowUsageError(MessageOf(route.status()));
   return *route;
 }
 
-void DescribeConnection(CLI::App* app, Flags* flags) {
+void AddConnectionFlags(CLI::App* app, Flags* flags) {
   const char* const group = "A cluster that is already running";
-  app->add_option("--connect", flags->connect,
+  app->add_option("--connect", flags->endpoints,
                   "Use a running cluster, whose nodes listen for clients at these addresses. If "
                   "one fails, the client uses the next")
       ->delimiter(',')
@@ -96,22 +96,23 @@ void DescribeConnection(CLI::App* app, Flags* flags) {
       ->envname("TIDEMARK_CONNECT")
       ->group(group);
   app->add_option_function<std::string>(
-         "--route", [flags](const std::string& text) { flags->route = RouteIn(text); },
+         "--route", [flags](const std::string& text) { flags->route = ParseRouteFlag(text); },
          "Which address of --connect to use: the first one that works, or one of those that are "
          "ready and answer fastest [ordered]")
       ->type_name("ordered|nearest")
       ->envname("TIDEMARK_ROUTE")
       ->group(group);
-  app->add_option("--ca", flags->ca,
+  app->add_option("--ca", flags->ca_file,
                   "Use TLS, and accept only nodes whose certificates this CA has signed")
       ->type_name("FILE")
       ->envname("TIDEMARK_CA")
       ->group(group);
-  app->add_option("--cert", flags->cert, "The client's own certificate, if the nodes require one")
+  app->add_option("--cert", flags->cert_file,
+                  "The client's own certificate, if the nodes require one")
       ->type_name("FILE")
       ->envname("TIDEMARK_CERT")
       ->group(group);
-  app->add_option("--key", flags->key, "The private key for --cert")
+  app->add_option("--key", flags->key_file, "The private key for --cert")
       ->type_name("FILE")
       ->envname("TIDEMARK_KEY")
       ->group(group);
@@ -131,13 +132,13 @@ void DescribeConnection(CLI::App* app, Flags* flags) {
       ->group(group);
 }
 
-void DescribeLocalCluster(CLI::App* app, Flags* flags) {
+void AddLocalClusterFlags(CLI::App* app, Flags* flags) {
   const char* const group =
       "Without --connect: a cluster that the client starts, and that stops with it";
   app->add_option(
-         "--nodes", flags->nodes,
+         "--nodes", flags->node_count,
          "How many nodes to start without --connect: n1, n2, … [3, or those in --data-dir]")
-      ->check(CLI::Range(1, kMaxFounders))
+      ->check(CLI::Range(1, kMaxInitialNodes))
       ->group(group);
   app->add_option("--data-dir", flags->data_dir,
                   "Keep the cluster's data in DIR, and resume the cluster if DIR has one [deleted "
@@ -149,12 +150,12 @@ void DescribeLocalCluster(CLI::App* app, Flags* flags) {
       ->check(CLI::Range(int64_t{0}, int64_t{60'000}))
       ->capture_default_str()
       ->group(group);
-  app->add_option("--node", flags->node,
+  app->add_option("--node", flags->node_program,
                   "The node's program, which also verifies backups. For a local cluster, it may be "
                   "a command, such as \"python3 kv.py\" [the one that was built with this client]")
       ->type_name("PROGRAM")
       ->group(group);
-  app->add_option("--log", flags->log,
+  app->add_option("--log", flags->log_dir,
                   "Keep the nodes' logs in DIR/<node>.stderr [deleted at the end]")
       ->type_name("DIR")
       ->group(group);
@@ -163,17 +164,18 @@ void DescribeLocalCluster(CLI::App* app, Flags* flags) {
       ->group(group);
 }
 
-std::chrono::milliseconds MaxAgeIn(const std::string& text) {
+std::chrono::milliseconds ParseMaxAgeFlag(const std::string& text) {
   if (text == "any") return client::kAnyAge;
   const absl::StatusOr<uint64_t> ms = ParseQuantity(text, BaseUnit::kMilliseconds);
   if (!ms.ok() || *ms > protocol::kMaxTtlMs) {
-    Refuse("--stale-if-error-ms needs a number of milliseconds, a time such as 1h, or any, not " +
-           text + RemarkOnDuration(text));
+    ThrowUsageError(
+        "--stale-if-error-ms needs a number of milliseconds, a time such as 1h, or any, not " +
+        text + RemarkOnDuration(text));
   }
   return std::chrono::milliseconds(*ms);
 }
 
-void DescribeSession(CLI::App* app, Flags* flags) {
+void AddSessionFlags(CLI::App* app, Flags* flags) {
   app->option_defaults()->group("Sessions and timeouts");
   app->add_option("--timeout-ms", flags->timeout_ms,
                   "How long to wait for an answer. If a write has none by then, the client spends "
@@ -182,11 +184,11 @@ void DescribeSession(CLI::App* app, Flags* flags) {
       ->check(CLI::Range(int64_t{1}, int64_t{86'400'000}));
   app->add_option_function<std::string>(
          "--stale-if-error-ms",
-         [flags](const std::string& text) { flags->stale_if_error = MaxAgeIn(text); },
+         [flags](const std::string& text) { flags->stale_if_error = ParseMaxAgeFlag(text); },
          "While the cluster has no majority, reads with --max-staleness or without a session token "
          "accept data up to this age, with a warning on stderr")
       ->type_name("N|any");
-  app->add_option("--session", flags->session,
+  app->add_option("--session", flags->session_token,
                   "Continue the session with this token: read what it has seen, or something newer")
       ->type_name("TOKEN");
   app->add_option("--session-file", flags->session_file,
@@ -200,7 +202,7 @@ void DescribeSession(CLI::App* app, Flags* flags) {
                 "Show the JSON of each command's requests and replies on stderr");
 }
 
-void DescribeScripts(CLI::App* app, Flags* flags) {
+void AddScriptFlags(CLI::App* app, Flags* flags) {
   const char* const group = "For scripts";
   app->add_option(
          "-c", flags->scripts,
@@ -223,23 +225,24 @@ void DescribeScripts(CLI::App* app, Flags* flags) {
 }
 
 // Lists the commands for --help, except those that need the prompt or a local cluster.
-std::string ListOfCommands() {
+std::string FormatCommandList() {
   return ListCommands([](const CommandHelp& command) {
-    const bool is_of_prompt =
+    const bool needs_prompt =
         command.name == "use" || command.name == "clear" || command.name == "exit";
-    if (is_of_prompt || !Works(command, Mode::kRemote)) return std::string();
+    if (needs_prompt || !WorksInMode(command, ClusterMode::kRemote)) return std::string();
     return HelpEntry(command.name, command.summary);
   });
 }
 
-void Describe(CLI::App* app, Flags* flags) {
+void AddAllFlags(CLI::App* app, Flags* flags) {
   app->set_help_flag("-h,--help", "Print a summary with examples (-h), or this complete help");
-  DescribeConnection(app, flags);
-  DescribeLocalCluster(app, flags);
-  DescribeSession(app, flags);
-  DescribeScripts(app, flags);
+  AddConnectionFlags(app, flags);
+  AddLocalClusterFlags(app, flags);
+  AddSessionFlags(app, flags);
+  AddScriptFlags(app, flags);
   app->prefix_command();
-  app->footer(Concat(ListOfCommands(), kBeforeName, NameOf(Program::kClient), kFooter));
+  app->footer(
+      Concat(FormatCommandList(), kFooterBeforeName, NameOf(Program::kClient), kFooterAfterName));
   app->set_version_flag("--version", Concat("tidemark ", protocol::kVersion));
   // The help prints groups in the order of their first options. This group includes --help, so it
   // is printed first.
@@ -250,15 +253,16 @@ void Describe(CLI::App* app, Flags* flags) {
 }
 
 // Rejects the flags that need TLS, if there is no --ca.
-void CheckTls(const Flags& flags) {
-  if (!flags.ca.empty()) return;
-  if (!flags.cert.empty() || !flags.key.empty()) {
-    Refuse(std::string(flags.cert.empty() ? "--key" : "--cert") +
-           " needs --ca FILE, with the CA of the nodes' certificates: without it the connection is "
-           "not encrypted");
+void CheckTlsFlags(const Flags& flags) {
+  if (!flags.ca_file.empty()) return;
+  if (!flags.cert_file.empty() || !flags.key_file.empty()) {
+    ThrowUsageError(
+        std::string(flags.cert_file.empty() ? "--key" : "--cert") +
+        " needs --ca FILE, with the CA of the nodes' certificates: without it the connection is "
+        "not encrypted");
   }
   if (flags.token_file.empty() || flags.insecure_network) return;
-  Refuse(
+  ThrowUsageError(
       "the access token of --token-file or TIDEMARK_TOKEN_FILE is not sent without TLS: add --ca "
       "FILE, with the CA of the nodes' certificates, or on a network that you trust, "
       "--insecure-network");
@@ -266,12 +270,12 @@ void CheckTls(const Flags& flags) {
 
 // Rejects a flag written as `--name=` without a value. Skips the command's words, which may look
 // like flags.
-void CheckValues(int argc, const char* const* argv, size_t command_words) {
-  const std::string wrong = MissingValue(argc - static_cast<int>(command_words), argv);
-  if (!wrong.empty()) Refuse(wrong);
+void CheckFlagsHaveValues(int argc, const char* const* argv, size_t command_word_count) {
+  const std::string error = MissingValue(argc - static_cast<int>(command_word_count), argv);
+  if (!error.empty()) ThrowUsageError(error);
 }
 
-std::vector<Word> WordsOf(const std::vector<std::string>& command) {
+std::vector<Word> ToWords(const std::vector<std::string>& command) {
   std::vector<Word> words;
   words.reserve(command.size());
   for (const std::string& word : command) words.push_back({word});
@@ -279,45 +283,46 @@ std::vector<Word> WordsOf(const std::vector<std::string>& command) {
 }
 
 // Returns the command line with trailing flags moved in front of the command.
-std::vector<std::string> WithFlagsFirst(int argc, char** argv) {
-  std::vector<std::string> line(argv, argv + argc);
+std::vector<std::string> MoveFlagsBeforeCommand(int argc, char** argv) {
+  std::vector<std::string> args(argv, argv + argc);
   CLI::App app;
-  Flags unused;
-  Describe(&app, &unused);
+  Flags scratch_flags;
+  AddAllFlags(&app, &scratch_flags);
   GuardValues(&app, [](const std::string& /*warning*/) {});
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError&) {
-    return line;  // the caller parses the line again and reports the error
+    return args;  // the caller parses the line again and reports the error
   }
   const std::vector<std::string> command = app.remaining();
   std::vector<Word> words;
-  const auto take_flags_except = [&](std::string_view kept) {
-    words = WordsOf(command);
+  const auto take_flags_except = [&](std::string_view excluded_flag) {
+    words = ToWords(command);
     return TakeTrailingOptions(&words, [&](const std::string& name) -> std::optional<size_t> {
       const CLI::Option* const option = app.get_option_no_throw(name);
       // Do not move --help or --version, which would exit with status 0 without running the
       // command.
-      const bool ends = option == app.get_help_ptr() || option == app.get_version_ptr();
-      if (option == nullptr || ends || name == kept) return std::nullopt;
+      const bool exits_early = option == app.get_help_ptr() || option == app.get_version_ptr();
+      if (option == nullptr || exits_early || name == excluded_flag) return std::nullopt;
       return option->get_items_expected_max() == 0 ? 0 : 1;
     });
   };
   // `watch` has a --key of its own. The word is the client's flag only if the command has no use
   // for it, or if --cert follows the command too.
-  std::vector<std::string> behind = take_flags_except("--key");
+  std::vector<std::string> trailing_flags = take_flags_except("--key");
   const auto is_cert = [](const std::string& word) { return word.starts_with("--cert"); };
-  if (!ParseCommand(words).ok() || std::ranges::any_of(behind, is_cert))
-    behind = take_flags_except("");
-  if (behind.empty()) return line;
-  line.resize(line.size() - command.size());
-  line.insert(line.end(), behind.begin(), behind.end());
-  for (const Word& word : words) line.push_back(word.text);
-  return line;
+  if (!ParseCommand(words).ok() || std::ranges::any_of(trailing_flags, is_cert)) {
+    trailing_flags = take_flags_except("");
+  }
+  if (trailing_flags.empty()) return args;
+  args.resize(args.size() - command.size());
+  args.insert(args.end(), trailing_flags.begin(), trailing_flags.end());
+  for (const Word& word : words) args.push_back(word.text);
+  return args;
 }
 
 // Returns the first given flag that configures a temporary cluster, or null if there is none.
-const char* FlagOfOwnCluster(const CLI::App& app, const Flags& flags) {
+const char* FindLocalClusterFlag(const CLI::App& app, const Flags& flags) {
   const bool is_backup = !flags.command.empty() && flags.command.front() == "backup";
   for (const char* flag : {"--nodes", "--delay-ms", "--node", "--log", "--replayable"}) {
     const bool verifies_backup = is_backup && std::string_view(flag) == "--node";
@@ -327,68 +332,76 @@ const char* FlagOfOwnCluster(const CLI::App& app, const Flags& flags) {
 }
 
 void ConnectByDefault(const CLI::App& app, Flags* flags) {
-  if (const char* const flag = FlagOfOwnCluster(app, *flags)) {
-    Refuse(Concat("with ", flag,
-                  ", a single command needs --data-dir, because a cluster that the client starts "
-                  "stops with it"));
+  if (const char* const flag = FindLocalClusterFlag(app, *flags)) {
+    ThrowUsageError(
+        Concat("with ", flag,
+               ", a single command needs --data-dir, because a cluster that the client starts "
+               "stops with it"));
   }
   const absl::StatusOr<std::string> endpoint = client::LocalEndpoint();
-  if (!endpoint.ok()) Refuse(MessageOf(endpoint.status()));
-  flags->connect = {*endpoint};
+  if (!endpoint.ok()) ThrowUsageError(MessageOf(endpoint.status()));
+  flags->endpoints = {*endpoint};
   flags->connects_by_default = true;
-  CheckTls(*flags);
+  CheckTlsFlags(*flags);
 }
 
 bool AsksForHelp(const std::vector<std::string>& command) {
   if (command.empty() || command.back() != "--help") return false;
-  const absl::StatusOr<Command> parsed = ParseCommand(WordsOf(command));
+  const absl::StatusOr<Command> parsed = ParseCommand(ToWords(command));
   return parsed.ok() && std::holds_alternative<Help>(*parsed);
 }
 
 // Sets `flags->command` from the remaining arguments. Throws if the flags conflict.
-void Finish(const CLI::App& app, Flags* flags) {
+void TakeCommandAndValidate(const CLI::App& app, Flags* flags) {
   flags->command = app.remaining();
-  const std::string first = flags->command.empty() ? "" : flags->command.front();
-  if (first.starts_with('-')) Refuse("unknown flag " + first);
-  if (const CommandHelp* const help = FindCommand(first)) flags->command.front() = help->name;
+  const std::string command_name = flags->command.empty() ? "" : flags->command.front();
+  if (command_name.starts_with('-')) ThrowUsageError("unknown flag " + command_name);
+  if (const CommandHelp* const help = FindCommand(command_name)) {
+    flags->command.front() = help->name;
+  }
   if (!flags->command.empty() && !flags->scripts.empty()) {
-    Refuse(Concat("unexpected argument ", first, ": the commands of -c need quotes around them"));
+    ThrowUsageError(Concat("unexpected argument ", command_name,
+                           ": the commands of -c need quotes around them"));
   }
-  if (app.count("--session") > 0 && flags->session.empty()) {
-    Refuse("--session is empty, but needs the token that a write has printed");
+  if (app.count("--session") > 0 && flags->session_token.empty()) {
+    ThrowUsageError("--session is empty, but needs the token that a write has printed");
   }
-  flags->explains_command = AsksForHelp(flags->command);
-  if (flags->explains_command || IsBackupCheck(flags->command)) return;
-  const bool keeps = !flags->data_dir.empty();
-  if (!keeps && app.count("--data-dir") > 0) Refuse("--data-dir needs the name of a directory");
-  if (keeps && !flags->connect.empty()) {
-    Refuse(
+  flags->wants_command_help = AsksForHelp(flags->command);
+  if (flags->wants_command_help || IsBackupCheck(flags->command)) return;
+  const bool has_data_dir = !flags->data_dir.empty();
+  if (!has_data_dir && app.count("--data-dir") > 0) {
+    ThrowUsageError("--data-dir needs the name of a directory");
+  }
+  if (has_data_dir && !flags->endpoints.empty()) {
+    ThrowUsageError(
         "--data-dir is for a cluster that the client starts, not with --connect or "
         "TIDEMARK_CONNECT");
   }
-  if (keeps && flags->replayable) {
-    Refuse(
+  if (has_data_dir && flags->replayable) {
+    ThrowUsageError(
         "--replayable does not go with --data-dir, because a transcript begins with empty nodes");
   }
-  if (!flags->connect.empty()) {
-    if (const char* const flag = FlagOfOwnCluster(app, *flags)) {
-      Refuse(
+  if (!flags->endpoints.empty()) {
+    if (const char* const flag = FindLocalClusterFlag(app, *flags)) {
+      ThrowUsageError(
           Concat(flag,
                  " is for a cluster that the client starts, not with --connect or "
                  "TIDEMARK_CONNECT: leave out one of the two, as in `env -u TIDEMARK_CONNECT …`"));
     }
-    return CheckTls(*flags);
+    return CheckTlsFlags(*flags);
   }
-  if (!first.empty() && !keeps) return ConnectByDefault(app, flags);
+  if (!command_name.empty() && !has_data_dir) return ConnectByDefault(app, flags);
   if (IsLock(flags->command)) {
-    Refuse("lock does not go with --data-dir, because no other client can reach that cluster");
+    ThrowUsageError(
+        "lock does not go with --data-dir, because no other client can reach that cluster");
   }
   for (const char* flag : {"--ca", "--cert", "--key", "--key-password-file", "--token-file"}) {
-    if (app.count(flag) > 0) Refuse(std::string(flag) + " needs --connect");
+    if (app.count(flag) > 0) ThrowUsageError(std::string(flag) + " needs --connect");
   }
-  const bool names_cluster = keeps || flags->nodes || !flags->node.empty() || flags->replayable;
+  const bool names_cluster =
+      has_data_dir || flags->node_count || !flags->node_program.empty() || flags->replayable;
   if (names_cluster || !IsScript(*flags)) return;
-  Refuse(
+  ThrowUsageError(
       "a script must name its cluster: add --connect HOST or set TIDEMARK_CONNECT for a running "
       "one, as in --connect localhost, or add --nodes 3 for a temporary one, whose data ends with "
       "the script");
@@ -407,24 +420,26 @@ std::optional<Flags> ReadCommandLine(int argc, char** argv, int* exit_status) {
       "so you read your own writes at any node.",
       NameOf(Program::kClient));
   Flags flags;
-  Describe(&app, &flags);
+  AddAllFlags(&app, &flags);
   GuardValues(&app);
-  for (const std::string& warning : protocol::UnknownVariables(protocol::VariablesOf::kClient))
+  for (const std::string& warning :
+       protocol::UnknownVariableWarnings(protocol::ProgramKind::kClient)) {
     WarnOnStderr(warning);
-  const std::vector<std::string> line = WithFlagsFirst(argc, argv);
-  std::vector<const char*> words;
-  words.reserve(line.size());
-  for (const std::string& word : line) words.push_back(word.c_str());
+  }
+  const std::vector<std::string> args = MoveFlagsBeforeCommand(argc, argv);
+  std::vector<const char*> reordered_argv;
+  reordered_argv.reserve(args.size());
+  for (const std::string& word : args) reordered_argv.push_back(word.c_str());
   try {
-    app.parse(argc, words.data());
-    CheckValues(argc, words.data(), app.remaining_size());
-    Finish(app, &flags);
+    app.parse(argc, reordered_argv.data());
+    CheckFlagsHaveValues(argc, reordered_argv.data(), app.remaining_size());
+    TakeCommandAndValidate(app, &flags);
   } catch (const CLI::CallForHelp& help) {
     if (!PrintShortHelpIfAsked(argc, argv, Program::kClient, kShortHelp)) app.exit(help);
     *exit_status = kOk;
     return std::nullopt;
   } catch (const CLI::ParseError& error) {
-    *exit_status = app.exit(error) == 0 ? kOk : kUsage;
+    *exit_status = app.exit(error) == 0 ? kOk : kUsageError;
     return std::nullopt;
   }
   return flags;

@@ -13,34 +13,34 @@
 namespace tidemark::cli {
 
 // The default size of a new local cluster.
-inline constexpr int kDefaultNodes = 3;
-inline constexpr int kMaxFounders = 7;
+inline constexpr int kDefaultNodeCount = 3;
+inline constexpr int kMaxInitialNodes = 7;
 
 struct Flags {
   // Options for connecting to a running cluster.
-  std::vector<std::string> connect;  // empty: start a local cluster
+  std::vector<std::string> endpoints;  // empty: start a local cluster
   // Whether a single command uses this machine's node, because neither --connect nor --data-dir was
   // given.
   bool connects_by_default = false;
   client::Client::Route route = client::Client::Route::kOrdered;
-  std::string ca;
-  std::string cert;
-  std::string key;
+  std::string ca_file;
+  std::string cert_file;
+  std::string key_file;
   std::string key_password_file;
   std::string token_file;
   bool insecure_network = false;
 
   // Options for a local cluster that the client starts.
-  std::optional<int> nodes;
+  std::optional<int> node_count;
   std::string data_dir;
   int64_t delay_ms = 1;
-  std::string node;
-  std::string log;
+  std::string node_program;
+  std::string log_dir;
   bool replayable = false;
 
   std::optional<int64_t> timeout_ms;
   std::optional<std::chrono::milliseconds> stale_if_error;
-  std::string session;
+  std::string session_token;
   std::string session_file;
   bool json = false;
   bool raw = false;
@@ -51,7 +51,7 @@ struct Flags {
   // If `command` and `scripts` are both empty, commands come from stdin.
   std::vector<std::string> command;  // a single command to run, split into words
   std::vector<std::string> scripts;  // the values of -c
-  bool explains_command = false;     // whether the user typed `COMMAND --help`
+  bool wants_command_help = false;   // the user typed `COMMAND --help`
 };
 
 // Whether the command is `backup check`, which needs no cluster.

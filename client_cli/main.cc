@@ -32,19 +32,20 @@ int main(int argc, char** argv) {
   const bool asks_for_help =
       (argc == 2 || argc == 3) && FindCommand(argv[1]) == FindCommand("help");
   const char* const connect = std::getenv("TIDEMARK_CONNECT");
-  const Mode mode = connect != nullptr && *connect != '\0' ? Mode::kRemote : Mode::kAny;
-  const auto help_on = isatty(STDOUT_FILENO) != 0 ? HelpForTerminal : HelpText;
-  if (const std::string help = asks_for_help ? help_on(argc == 3 ? argv[2] : "", mode) : "";
+  const ClusterMode mode =
+      connect != nullptr && *connect != '\0' ? ClusterMode::kRemote : ClusterMode::kAny;
+  const auto format_help = isatty(STDOUT_FILENO) != 0 ? HelpForTerminal : HelpText;
+  if (const std::string help = asks_for_help ? format_help(argc == 3 ? argv[2] : "", mode) : "";
       !help.empty()) {
     std::fputs(help.c_str(), stdout);
     return tidemark::FinishStdout(name, status);
   }
   if (const std::optional<Flags> flags = ReadCommandLine(argc, argv, &status)) {
-    if (flags->explains_command) {
+    if (flags->wants_command_help) {
       std::fputs(HelpText(flags->command.front()).c_str(), stdout);
     } else if (IsBackupCheck(flags->command)) {
       status = RunBackupCheck(*flags);
-    } else if (flags->connect.empty()) {
+    } else if (flags->endpoints.empty()) {
       StartOutputWatchdog();
       status = RunLocalSession(*flags);
     } else {
@@ -55,7 +56,7 @@ int main(int argc, char** argv) {
     }
   }
   // After a signal, do not report lost output, because stderr may be blocked too.
-  if (status < kSignalled) status = tidemark::FinishStdout(name, status);
+  if (status < kSignalExitBase) status = tidemark::FinishStdout(name, status);
   std::fflush(stdout);
   return tidemark::DieIfInterrupted(status);
 }

@@ -20,15 +20,16 @@ class NodeLinks {
   virtual ~NodeLinks() = default;
 
   virtual Time Now() const = 0;
-  // AddTo appends the descriptors that the event loop should poll. NextDue returns the time at
-  // which work is next due.
-  virtual void AddTo(std::vector<pollfd>* fds) const = 0;
-  virtual Time NextDue() const = 0;
+  // AppendPollFds appends the descriptors that the event loop should poll. NextDeadline returns the
+  // time at which work is next due.
+  virtual void AppendPollFds(std::vector<pollfd>* fds) const = 0;
+  virtual Time NextDeadline() const = 0;
 
   // Whether the nodes were started by someone else. If so, more may exist, and they may have been
   // restored from a backup.
   virtual bool is_remote() const { return false; }
-  // Adds an endpoint, which TakeEvents later reports as client::Found. REQUIRES: is_remote().
+  // Adds an endpoint, which TakeEvents later reports as client::EndpointFound. REQUIRES:
+  // is_remote().
   virtual void AddAddress(net::Address /*address*/) {}
 
   // Does the work that is due, and returns the events since the last call.

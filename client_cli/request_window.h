@@ -13,27 +13,29 @@
 
 namespace tidemark::cli {
 
-class Window {
+class RequestWindow {
  public:
   // `timeout` is the per-request timeout. The window aims to keep each request below half of it.
-  Window(size_t max_size, Duration timeout) : max_size_(max_size), timeout_(timeout) {}
+  RequestWindow(size_t max_size, Duration timeout) : max_size_(max_size), timeout_(timeout) {}
 
   size_t size() const { return size_; }
 
-  // Adapts the window to a reply. `in_flight` is the number of outstanding requests just after this
-  // one was sent.
-  void OnAnswer(Duration took, size_t in_flight) {
-    took = std::max(took, Duration{1});
-    fastest_ = std::min(fastest_, took);
-    const auto wanted_us = static_cast<size_t>(std::min(fastest_.us * 2, timeout_.us / 2));
-    size_ = std::clamp<size_t>(in_flight * wanted_us / static_cast<size_t>(took.us), 1, max_size_);
+  // Adapts the window to a reply. `in_flight_count` is the number of outstanding requests just
+  // after this one was sent.
+  void OnReply(Duration latency, size_t in_flight_count) {
+    latency = std::max(latency, Duration{1});
+    min_latency_ = std::min(min_latency_, latency);
+    const auto target_latency_us =
+        static_cast<size_t>(std::min(min_latency_.us * 2, timeout_.us / 2));
+    size_ = std::clamp<size_t>(
+        in_flight_count * target_latency_us / static_cast<size_t>(latency.us), 1, max_size_);
   }
 
  private:
   const size_t max_size_;
   const Duration timeout_;
   size_t size_ = 1;
-  Duration fastest_ = timeout_;
+  Duration min_latency_ = timeout_;
 };
 
 }  // namespace tidemark::cli

@@ -24,7 +24,7 @@ class WindowOnALink : public ::testing::Test {
       }
       now_ = in_flight_.front().answered_at;
       const int64_t took = now_ - in_flight_.front().asked_at;
-      window_.OnAnswer(Duration::Millis(took), in_flight_.front().in_flight);
+      window_.OnReply(Duration::Millis(took), in_flight_.front().in_flight);
       in_flight_.pop_front();
       longest_ms_ = std::max(longest_ms_, took);
     }
@@ -36,7 +36,7 @@ class WindowOnALink : public ::testing::Test {
     int64_t answered_at = 0;
     size_t in_flight = 0;
   };
-  Window window_{32, Duration::Millis(12'000)};
+  RequestWindow window_{32, Duration::Millis(12'000)};
   std::deque<Request> in_flight_;
   int64_t now_ = 0;
   int64_t free_at_ = 0;

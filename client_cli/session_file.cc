@@ -24,7 +24,7 @@
 namespace tidemark::cli {
 namespace {
 
-using client::Seen;
+using client::SessionPosition;
 
 bool IsDevice(const std::string& path) {
   std::error_code error;
@@ -32,12 +32,12 @@ bool IsDevice(const std::string& path) {
 }
 
 bool HasOnlyAnIndex(const client::SessionState& session) {
-  return session.index() > 0 && !session.seen();
+  return session.min_index() > 0 && !session.position();
 }
 
 // Returns nullopt if the file has an empty line, which marks a session that was reset. Returns
 // NotFound if the file is missing or empty.
-absl::StatusOr<std::optional<Seen>> ReadSession(const std::string& path) {
+absl::StatusOr<std::optional<SessionPosition>> ReadSessionFile(const std::string& path) {
   std::error_code error;
   if (std::filesystem::is_fifo(path, error)) {  // opening a pipe can block forever
     return absl::InvalidArgumentError(Concat(path, " is a pipe, which cannot keep a session"));
@@ -50,39 +50,45 @@ absl::StatusOr<std::optional<Seen>> ReadSession(const std::string& path) {
     if (bytes->find_first_of("\r\n") != std::string::npos) return std::nullopt;
     return absl::NotFoundError(Concat(path, " is empty"));
   }
-  const absl::StatusOr<Seen> seen = client::ParseToken(Trimmed(TextLines(*text).front().text));
-  if (seen.ok()) return *seen;
-  return absl::InvalidArgumentError(Concat(path, " has no session: ", MessageOf(seen.status())));
+  const absl::StatusOr<SessionPosition> position =
+      client::ParseToken(Trimmed(TextLines(*text).front().text));
+  if (position.ok()) return *position;
+  return absl::InvalidArgumentError(
+      Concat(path, " has no session: ", MessageOf(position.status())));
 }
 
 // Returns false if the session was reset between `before` and `after`. A reset shows as a lower
 // index, or as an old token that has no successor in `after`.
-bool Continues(const std::optional<Seen>& before, const std::optional<Seen>& after) {
+bool IsContinuation(const std::optional<SessionPosition>& before,
+                    const std::optional<SessionPosition>& after) {
   if (!before) return true;
   if (!after || after->index < before->index) return false;
-  return std::all_of(before->tokens.begin(), before->tokens.end(), [&](const client::Token& old) {
-    return std::any_of(after->tokens.begin(), after->tokens.end(), [&](const client::Token& one) {
-      return one == old || client::MaySucceed(one, old);
-    });
-  });
+  return std::all_of(
+      before->tokens.begin(), before->tokens.end(), [&](const client::Token& old_token) {
+        return std::any_of(after->tokens.begin(), after->tokens.end(),
+                           [&](const client::Token& token) {
+                             return token == old_token || client::MaySupersede(token, old_token);
+                           });
+      });
 }
 
 // Writes without fsync, because a script saves its session after every command.
-absl::Status WriteSession(const std::string& path, const std::optional<Seen>& seen) {
+absl::Status WriteSessionFile(const std::string& path,
+                              const std::optional<SessionPosition>& position) {
   AtomicFile file(path, 0644);
-  file.Write((seen ? client::ToText(*seen) : "") + "\n");
+  file.Write((position ? client::ToText(*position) : "") + "\n");
   file.CompleteWithoutSync();
   return file.status();
 }
 
-bool IsOpenAt(int fd, const std::string& path) {
-  struct stat opened = {};
-  struct stat found = {};
-  return fstat(fd, &opened) == 0 && stat(path.c_str(), &found) == 0 &&
-         opened.st_dev == found.st_dev && opened.st_ino == found.st_ino;
+bool IsSameFile(int fd, const std::string& path) {
+  struct stat fd_stat = {};
+  struct stat path_stat = {};
+  return fstat(fd, &fd_stat) == 0 && stat(path.c_str(), &path_stat) == 0 &&
+         fd_stat.st_dev == path_stat.st_dev && fd_stat.st_ino == path_stat.st_ino;
 }
 
-absl::Status CannotWrite(const std::string& path) {
+absl::Status WriteError(const std::string& path) {
   return absl::ErrnoToStatus(errno, Concat("cannot write ", path));
 }
 
@@ -96,13 +102,13 @@ class FileLock {
       fd_ = open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0666);
       while (fd_ >= 0 && flock(fd_, LOCK_EX) != 0 && errno == EINTR) {
       }
-    } while (fd_ >= 0 && !IsOpenAt(fd_, path));
+    } while (fd_ >= 0 && !IsSameFile(fd_, path));
   }
   ~FileLock() { Release(); }
   FileLock(const FileLock&) = delete;
   FileLock& operator=(const FileLock&) = delete;
 
-  bool holds() const { return fd_ >= 0; }
+  bool is_held() const { return fd_ >= 0; }
 
  private:
   void Release() const {
@@ -120,53 +126,58 @@ SessionFile::SessionFile(std::string path)
             : IsDevice(path) ? ""
                              : std::move(path)) {}
 
-absl::Status SessionFile::Begin(client::SessionState* session) {
-  absl::Status loaded = Load(session);
-  if (!loaded.ok() || path_.empty()) return loaded;
+absl::Status SessionFile::LoadAndCheckWritable(client::SessionState* session) {
+  absl::Status load_status = Load(session);
+  if (!load_status.ok() || path_.empty()) return load_status;
   const FileLock lock(path_);
-  return lock.holds() ? absl::OkStatus() : CannotWrite(path_);
+  return lock.is_held() ? absl::OkStatus() : WriteError(path_);
 }
 
 absl::Status SessionFile::Load(client::SessionState* session) {
   if (path_.empty() || HasOnlyAnIndex(*session)) return absl::OkStatus();
-  const absl::StatusOr<std::optional<Seen>> there = ReadSession(path_);
+  const absl::StatusOr<std::optional<SessionPosition>> file_position = ReadSessionFile(path_);
   // If the file was deleted, keep the session. Save recreates the file.
-  if (absl::IsNotFound(there.status())) {
-    known_.reset();
+  if (absl::IsNotFound(file_position.status())) {
+    last_synced_position_.reset();
     return absl::OkStatus();
   }
-  if (!there.ok()) return there.status();
-  if (*there == known_) return absl::OkStatus();
-  if (!Continues(known_, *there) || !Continues(known_, session->seen())) {
+  if (!file_position.ok()) return file_position.status();
+  if (*file_position == last_synced_position_) return absl::OkStatus();
+  if (!IsContinuation(last_synced_position_, *file_position) ||
+      !IsContinuation(last_synced_position_, session->position())) {
     session->Reset();
-    known_.reset();
+    last_synced_position_.reset();
   }
-  if (*there) {
-    session->Merge(**there, known_);
+  if (*file_position) {
+    session->Merge(**file_position, last_synced_position_);
     session->SetCaughtUp();  // it continues from a token, as with --session
   }
-  known_ = *there;
+  last_synced_position_ = *file_position;
   return absl::OkStatus();
 }
 
 absl::Status SessionFile::Save(client::SessionState* session) {
-  if (path_.empty() || HasOnlyAnIndex(*session) || session->seen() == known_)
+  if (path_.empty() || HasOnlyAnIndex(*session) || session->position() == last_synced_position_) {
     return absl::OkStatus();
-  const FileLock lock(path_);
-  if (!lock.holds()) return CannotWrite(path_);
-  absl::StatusOr<std::optional<Seen>> there = ReadSession(path_);
-  // The file was deleted, and FileLock has created an empty one.
-  if (absl::IsNotFound(there.status())) there = known_;
-  if (!there.ok()) return there.status();
-  if (session->seen()) {
-    // Another client reset the session; the next Load adopts that.
-    if (!Continues(known_, *there)) return absl::OkStatus();
-    if (*there && Continues(known_, session->seen())) session->Merge(**there, known_);
   }
-  const std::optional<Seen> own = session->seen();
-  const absl::Status saved = own == *there ? absl::OkStatus() : WriteSession(path_, own);
-  if (saved.ok()) known_ = own;
-  return saved;
+  const FileLock lock(path_);
+  if (!lock.is_held()) return WriteError(path_);
+  absl::StatusOr<std::optional<SessionPosition>> file_position = ReadSessionFile(path_);
+  // The file was deleted, and FileLock has created an empty one.
+  if (absl::IsNotFound(file_position.status())) file_position = last_synced_position_;
+  if (!file_position.ok()) return file_position.status();
+  if (session->position()) {
+    // Another client reset the session; the next Load adopts that.
+    if (!IsContinuation(last_synced_position_, *file_position)) return absl::OkStatus();
+    if (*file_position && IsContinuation(last_synced_position_, session->position())) {
+      session->Merge(**file_position, last_synced_position_);
+    }
+  }
+  const std::optional<SessionPosition> our_position = session->position();
+  const absl::Status save_status =
+      our_position == *file_position ? absl::OkStatus() : WriteSessionFile(path_, our_position);
+  if (save_status.ok()) last_synced_position_ = our_position;
+  return save_status;
 }
 
 }  // namespace tidemark::cli

@@ -21,7 +21,7 @@ class SessionFile {
   bool is_used() const { return !path_.empty(); }
 
   // Loads the file's tokens into `session`, and fails if the file is not writable. Call this first.
-  absl::Status Begin(client::SessionState* session);
+  absl::Status LoadAndCheckWritable(client::SessionState* session);
   // Merges the file's tokens into `session`. If another client has reset the session, resets
   // `session` too. Errors: InvalidArgument if the file has other content or is a pipe, and I/O
   // errors.
@@ -33,7 +33,7 @@ class SessionFile {
 
  private:
   const std::string path_;
-  std::optional<client::Seen> known_;  // what the file contained when it was last read or written
+  std::optional<client::SessionPosition> last_synced_position_;  // the file as last read or written
 };
 
 }  // namespace tidemark::cli

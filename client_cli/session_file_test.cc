@@ -36,28 +36,30 @@ class Sharer {
   void FailToSave() { EXPECT_FALSE(file_.Save(&session_).ok()); }
   // Takes in a reply that shows the state at `index`.
   void See(uint64_t index, std::string_view stamp = "5be1c09a") {
-    const protocol::Reply reply = client::Typed(
+    const protocol::Reply reply = client::DecodeReply(
         Concat(R"({"type": "read_ok", "value": 1, "session": {"cluster": "9f3a1c20", "index": )",
                index, R"(, "term": 2, "stamp": ")", stamp, R"("}})"));
-    const std::optional<client::Seen> seen = session_.seen();
+    const std::optional<client::SessionPosition> seen = session_.position();
     if (seen) session_.MergeValidated(seen->tokens);
-    session_.Observe(reply, seen ? std::optional(seen->tokens.back()) : std::nullopt);
+    session_.UpdateFromReply(reply, seen ? std::optional(seen->tokens.back()) : std::nullopt);
   }
   // Takes in a reply of a cluster that was restored from the session's.
   void SeeRestored(uint64_t index) {
-    protocol::Reply reply = client::Typed(R"({"type": "read_ok", "value": 1})");
+    protocol::Reply reply = client::DecodeReply(R"({"type": "read_ok", "value": 1})");
     reply.session = client::Token{7, (uint64_t{1} << 32) + index, 1, 0x22222222};
-    session_.Observe(reply, session_.seen()->tokens.back(), /*accepts_restored=*/true);
+    session_.UpdateFromReply(reply, session_.position()->tokens.back(), /*accepts_restored=*/true);
   }
   // Resets the session, and continues from another one if there is a `token`.
   void Begin(std::string_view token) {
     Load();
     session_.Reset();
     Save();
-    if (!token.empty()) session_.TakeOver(*client::ParseToken(token));
+    if (!token.empty()) session_.ContinueFrom(*client::ParseToken(token));
     Save();
   }
-  std::string Token() const { return session_.seen() ? client::ToText(*session_.seen()) : "none"; }
+  std::string Token() const {
+    return session_.position() ? client::ToText(*session_.position()) : "none";
+  }
   // The session with which the next command begins.
   std::string Next() {
     Load();

@@ -4,31 +4,31 @@ namespace tidemark::cli {
 namespace {
 
 // After this time the user is told what a call is waiting for.
-constexpr Duration kSlow = Duration::Millis(1000);
+constexpr Duration kSlowCallThreshold = Duration::Millis(1000);
 
 }  // namespace
 
-client::CallResult WaitingCaller::Await(uint64_t call) {
-  const bool reports = on_slow_ != nullptr && !slow_call_;
-  Time slow_at = reports ? Now() + kSlow : Time::Never();
+client::CallResult WaitingCaller::Await(uint64_t call_id) {
+  const bool should_report = on_slow_call_ != nullptr && !slow_call_id_;
+  Time slow_at = should_report ? Now() + kSlowCallThreshold : Time::Never();
   while (true) {
-    if (std::optional<client::CallResult> result = calls_->TakeResult(call)) {
+    if (std::optional<client::CallResult> result = call_driver_->TakeResult(call_id)) {
       return *std::move(result);
     }
-    if (slow_call_ && HasEnded(*slow_call_)) {
-      calls_->Cancel(call);
+    if (slow_call_id_ && HasEnded(*slow_call_id_)) {
+      call_driver_->Cancel(call_id);
       continue;
     }
-    switch (Wait(-1, slow_at)) {
+    switch (WaitForEvent(-1, slow_at)) {
       case PromptLoop::WakeReason::kInterrupted:
-      case PromptLoop::WakeReason::kEnding:
-        calls_->Cancel(call);
+      case PromptLoop::WakeReason::kSessionEnding:
+        call_driver_->Cancel(call_id);
         break;
       case PromptLoop::WakeReason::kDeadline:
         slow_at = Time::Never();
-        ReportSlow(call);
+        ReportSlowCall(call_id);
         break;
-      case PromptLoop::WakeReason::kBackground:
+      case PromptLoop::WakeReason::kBackgroundEvent:
       case PromptLoop::WakeReason::kReadable:
       case PromptLoop::WakeReason::kResumed:
         break;
@@ -36,59 +36,62 @@ client::CallResult WaitingCaller::Await(uint64_t call) {
   }
 }
 
-bool WaitingCaller::WaitForEnd(uint64_t call, const Limit& limit) {
-  calls_->Work();  // collect a reply that has already arrived, even if `limit` has passed
-  while (!HasEnded(call) && Now() < limit()) {
-    const PromptLoop::WakeReason woken = Wait(-1, limit());
-    if (woken == PromptLoop::WakeReason::kInterrupted || woken == PromptLoop::WakeReason::kEnding)
+bool WaitingCaller::WaitForCallEnd(uint64_t call_id, const DeadlineFunction& deadline) {
+  // Collect a reply that has already arrived, even if `deadline` has passed.
+  call_driver_->DoPendingWork();
+  while (!HasEnded(call_id) && Now() < deadline()) {
+    const PromptLoop::WakeReason wake_reason = WaitForEvent(-1, deadline());
+    if (wake_reason == PromptLoop::WakeReason::kInterrupted ||
+        wake_reason == PromptLoop::WakeReason::kSessionEnding) {
       return false;
+    }
   }
   return true;
 }
 
-client::CallResult WaitingCaller::AwaitUntil(uint64_t call, const Limit& limit) {
-  const bool interrupted = !WaitForEnd(call, limit);
-  const bool times_out = !interrupted && !HasEnded(call);
-  calls_->Cancel(call);
-  client::CallResult result = Await(call);
-  if (times_out) result.attempts.cancelled = false;
+client::CallResult WaitingCaller::AwaitUntil(uint64_t call_id, const DeadlineFunction& deadline) {
+  const bool was_interrupted = !WaitForCallEnd(call_id, deadline);
+  const bool has_timed_out = !was_interrupted && !HasEnded(call_id);
+  call_driver_->Cancel(call_id);
+  client::CallResult result = Await(call_id);
+  if (has_timed_out) result.attempts.was_cancelled = false;
   return result;
 }
 
 bool WaitingCaller::IsStillSlowAt(Time time) {
-  const uint64_t call = slow_call_.value();
-  const bool has_waited = WaitForEnd(call, [time] { return time; });
-  return has_waited && !interrupted_ && !HasEnded(call);
+  const uint64_t call_id = slow_call_id_.value();
+  const bool has_waited = WaitForCallEnd(call_id, [time] { return time; });
+  return has_waited && !is_interrupted_ && !HasEnded(call_id);
 }
 
-PromptLoop::WakeReason WaitingCaller::Wait(int fd, Time time) {
-  const PromptLoop::WakeReason woken =
-      interrupted_ ? PromptLoop::WakeReason::kInterrupted : prompt_loop_->Wait(fd, time);
-  interrupted_ =
-      woken == PromptLoop::WakeReason::kInterrupted || woken == PromptLoop::WakeReason::kEnding;
-  return woken;
+PromptLoop::WakeReason WaitingCaller::WaitForEvent(int fd, Time time) {
+  const PromptLoop::WakeReason wake_reason =
+      is_interrupted_ ? PromptLoop::WakeReason::kInterrupted : prompt_loop_->Wait(fd, time);
+  is_interrupted_ = wake_reason == PromptLoop::WakeReason::kInterrupted ||
+                    wake_reason == PromptLoop::WakeReason::kSessionEnding;
+  return wake_reason;
 }
 
-bool WaitingCaller::WaitFor(int fd, Time time) {
+bool WaitingCaller::WaitForFdOrDeadline(int fd, Time time) {
   while (true) {
-    switch (Wait(fd, time)) {
+    switch (WaitForEvent(fd, time)) {
       case PromptLoop::WakeReason::kInterrupted:
-      case PromptLoop::WakeReason::kEnding:
+      case PromptLoop::WakeReason::kSessionEnding:
         return false;
       case PromptLoop::WakeReason::kDeadline:
       case PromptLoop::WakeReason::kReadable:
         return true;
-      case PromptLoop::WakeReason::kBackground:
+      case PromptLoop::WakeReason::kBackgroundEvent:
       case PromptLoop::WakeReason::kResumed:
         break;
     }
   }
 }
 
-void WaitingCaller::ReportSlow(uint64_t call) {
-  slow_call_ = call;
-  on_slow_(calls_->core().AwaitedBy(call));
-  slow_call_.reset();
+void WaitingCaller::ReportSlowCall(uint64_t call_id) {
+  slow_call_id_ = call_id;
+  on_slow_call_(call_driver_->core().PendingEndpointsOf(call_id));
+  slow_call_id_.reset();
 }
 
 }  // namespace tidemark::cli

@@ -15,34 +15,37 @@
 
 namespace tidemark::cli {
 
-using OnSlowCall = std::function<void(const std::vector<size_t>& endpoints)>;
+using SlowCallCallback = std::function<void(const std::vector<size_t>& endpoints)>;
 
 // Replaces the slow-call callback for the lifetime of this object.
 class [[nodiscard]] SlowCallScope {
  public:
-  SlowCallScope(OnSlowCall* callback, OnSlowCall replacement)
-      : callback_(callback), before_(std::exchange(*callback, std::move(replacement))) {}
-  ~SlowCallScope() { *callback_ = std::move(before_); }
+  SlowCallScope(SlowCallCallback* callback, SlowCallCallback replacement)
+      : callback_(callback), previous_(std::exchange(*callback, std::move(replacement))) {}
+  ~SlowCallScope() { *callback_ = std::move(previous_); }
   SlowCallScope(const SlowCallScope&) = delete;
   SlowCallScope& operator=(const SlowCallScope&) = delete;
 
  private:
-  OnSlowCall* const callback_;
-  OnSlowCall before_;
+  SlowCallCallback* const callback_;
+  SlowCallCallback previous_;
 };
 
 class WaitingCaller final : public Caller {
  public:
-  WaitingCaller(Calls* calls, PromptLoop* prompt_loop) : calls_(calls), prompt_loop_(prompt_loop) {}
+  WaitingCaller(CallDriver* call_driver, PromptLoop* prompt_loop)
+      : call_driver_(call_driver), prompt_loop_(prompt_loop) {}
 
   // Sets a callback that runs once when Await has waited a second for a call. It receives the
   // endpoints that the call is waiting for. It may make its own calls, which are cancelled when the
   // slow call ends.
-  void set_on_slow(OnSlowCall on_slow) { on_slow_ = std::move(on_slow); }
-  SlowCallScope ReplaceOnSlow(OnSlowCall on_slow) { return {&on_slow_, std::move(on_slow)}; }
+  void set_slow_call_callback(SlowCallCallback on_slow) { on_slow_call_ = std::move(on_slow); }
+  SlowCallScope OverrideSlowCallCallback(SlowCallCallback on_slow) {
+    return {&on_slow_call_, std::move(on_slow)};
+  }
   // Suppresses slow-call reports, for commands that long-poll or show their own progress.
-  SlowCallScope ExpectSlowCalls() {
-    return ReplaceOnSlow([](const std::vector<size_t>&) {});
+  SlowCallScope SuppressSlowCallReports() {
+    return OverrideSlowCallCallback([](const std::vector<size_t>&) {});
   }
 
   // Waits until `time` at most, and returns whether the slow call is still pending. Use only in the
@@ -51,59 +54,63 @@ class WaitingCaller final : public Caller {
 
   // After Ctrl-C, every wait ends at once, so that one Ctrl-C ends a command of many calls. Call
   // this function before the next command.
-  void ClearInterrupt() { interrupted_ = false; }
+  void ClearInterrupt() { is_interrupted_ = false; }
 
   // Adds an endpoint for a new node.
-  void AddNode() { calls_->AddNode(); }
+  void AddNode() { call_driver_->AddNode(); }
 
-  bool is_remote() const { return calls_->nodes()->is_remote(); }
-  void AddAddress(net::Address address) { calls_->nodes()->AddAddress(std::move(address)); }
-
-  bool has_client_id() const { return calls_->core().has_client_id(); }
-
-  void set_tracer(Calls::Tracer tracer) { calls_->set_tracer(std::move(tracer)); }
-  std::vector<uint64_t> StartAll(std::vector<client::Call> calls) {
-    return calls_->StartAll(std::move(calls));
+  bool is_remote() const { return call_driver_->node_links()->is_remote(); }
+  void AddAddress(net::Address address) {
+    call_driver_->node_links()->AddAddress(std::move(address));
   }
-  bool HasEnded(uint64_t call) const { return calls_->HasEnded(call); }
-  Time ConnectedAt(size_t endpoint) const { return calls_->ConnectedAt(endpoint); }
+
+  bool has_client_id() const { return call_driver_->core().has_client_id(); }
+
+  void set_tracer(CallDriver::Tracer tracer) { call_driver_->set_tracer(std::move(tracer)); }
+  std::vector<uint64_t> StartAll(std::vector<client::Call> calls) {
+    return call_driver_->StartAll(std::move(calls));
+  }
+  bool HasEnded(uint64_t call_id) const { return call_driver_->HasEnded(call_id); }
+  Time ConnectedAt(size_t endpoint) const { return call_driver_->ConnectedAt(endpoint); }
 
   // A function that returns a deadline. It is called again after each event, so the deadline can
   // move.
-  using Limit = std::function<Time()>;
-  // Waits until the call ends or `limit` passes. Returns false if the user interrupts. Await must
-  // still be called.
-  bool WaitForEnd(uint64_t call, const Limit& limit);
-  // Like Await, but the call times out at `limit`, and is not reported as slow.
-  client::CallResult AwaitUntil(uint64_t call, const Limit& limit);
+  using DeadlineFunction = std::function<Time()>;
+  // Waits until the call ends or `deadline` passes. Returns false if the user interrupts. Await
+  // must still be called.
+  bool WaitForCallEnd(uint64_t call_id, const DeadlineFunction& deadline);
+  // Like Await, but the call times out at `deadline`, and is not reported as slow.
+  client::CallResult AwaitUntil(uint64_t call_id, const DeadlineFunction& deadline);
 
   // Returns the endpoint routing, or null for a local cluster.
-  client::Routing* routing() const { return calls_->core().routing(); }
+  client::Routing* routing() const { return call_driver_->core().routing(); }
 
   // Cancels a call. Await must still be called for it.
-  void Cancel(uint64_t call) { calls_->Cancel(call); }
+  void Cancel(uint64_t call_id) { call_driver_->Cancel(call_id); }
   // Waits until `fd` is readable, while calls keep running. Returns false if the user interrupts.
-  bool AwaitReadable(int fd) { return WaitFor(fd, Time::Never()); }
+  bool AwaitReadable(int fd) { return WaitForFdOrDeadline(fd, Time::Never()); }
 
-  Time Now() const override { return calls_->Now(); }
-  uint64_t Start(client::Call call) override { return calls_->Start(std::move(call)); }
-  client::CallResult Await(uint64_t call) override;
-  bool PauseUntil(Time time) override { return WaitFor(-1, time); }
-  std::vector<client::LateReply> TakeLateReplies() override { return calls_->TakeLateReplies(); }
-  std::optional<client::WriteId> FindWrite(uint64_t writer, uint64_t seq) const override {
-    return calls_->core().FindWrite(writer, seq);
+  Time Now() const override { return call_driver_->Now(); }
+  uint64_t Start(client::Call call) override { return call_driver_->Start(std::move(call)); }
+  client::CallResult Await(uint64_t call_id) override;
+  bool PauseUntil(Time time) override { return WaitForFdOrDeadline(-1, time); }
+  std::vector<client::LateReply> TakeLateReplies() override {
+    return call_driver_->TakeLateReplies();
+  }
+  std::optional<client::WriteId> FindWriteId(uint64_t writer, uint64_t seq) const override {
+    return call_driver_->core().FindWriteId(writer, seq);
   }
 
  private:
-  PromptLoop::WakeReason Wait(int fd, Time time);
-  bool WaitFor(int fd, Time time);
-  void ReportSlow(uint64_t call);
+  PromptLoop::WakeReason WaitForEvent(int fd, Time time);
+  bool WaitForFdOrDeadline(int fd, Time time);
+  void ReportSlowCall(uint64_t call_id);
 
-  Calls* const calls_;
+  CallDriver* const call_driver_;
   PromptLoop* const prompt_loop_;
-  OnSlowCall on_slow_;
-  std::optional<uint64_t> slow_call_;  // set while on_slow_ runs
-  bool interrupted_ = false;
+  SlowCallCallback on_slow_call_;
+  std::optional<uint64_t> slow_call_id_;  // set while on_slow_call_ runs
+  bool is_interrupted_ = false;
 };
 
 }  // namespace tidemark::cli

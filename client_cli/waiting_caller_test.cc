@@ -27,7 +27,7 @@ const std::vector<std::string> kNodes = {"n1", "n2"};
 
 cluster::WorldOptions Options() {
   cluster::WorldOptions options;
-  options.names = kNodes;
+  options.node_names = kNodes;
   options.command = {cluster::FakeNodePath()};
   return options;
 }
@@ -55,18 +55,18 @@ class WaitingCallerTest : public ::testing::Test {
   cluster::RealWorld world_{Options()};
   Signals signals_;
   SessionTranscript transcript_{{}, nullptr};
-  RealPace pace_{&world_};
+  RealClusterClock pace_{&world_};
   LocalNodes nodes_{&world_, &pace_, kNodes, Duration::Millis(1), &transcript_};
-  Calls calls_{&nodes_, kNodes.size()};
-  PromptLoop prompt_loop_{&calls_, &signals_, /*interrupt_ends=*/true};
+  CallDriver calls_{&nodes_, kNodes.size()};
+  PromptLoop prompt_loop_{&calls_, &signals_, /*interrupt_ends_session=*/true};
   WaitingCaller caller_{&calls_, &prompt_loop_};
 };
 
 TEST_F(WaitingCallerTest, ResultsCanBeAwaitedInAnyOrder) {
   const uint64_t slow = Remind(0, 30);
   const uint64_t quick = Start(1, R"({"type": "echo", "echo": "quick"})");
-  EXPECT_EQ(client::StringOf(caller_.Await(quick).attempts.reply->body, "echo"), "quick");
-  EXPECT_TRUE(caller_.Await(slow).attempts.decided);
+  EXPECT_EQ(client::StringField(caller_.Await(quick).attempts.reply->body, "echo"), "quick");
+  EXPECT_TRUE(caller_.Await(slow).attempts.has_final_reply);
 }
 
 TEST_F(WaitingCallerTest, ANodeThatEndsAnswersNoMore) {
@@ -77,12 +77,12 @@ TEST_F(WaitingCallerTest, ANodeThatEndsAnswersNoMore) {
 }
 
 TEST_F(WaitingCallerTest, AKilledNodeIsNotRunning) {
-  EXPECT_TRUE(caller_.Await(Remind(0, 0)).attempts.decided);
+  EXPECT_TRUE(caller_.Await(Remind(0, 0)).attempts.has_final_reply);
   EXPECT_TRUE(nodes_.Kill("n1").ok());
   EXPECT_FALSE(nodes_.Kill("n1").ok());
   EXPECT_EQ(ProblemOf(caller_.Await(Remind(0, 0))), "n1 is not running");
-  EXPECT_TRUE(nodes_.Restart("n1", cluster::World::Data::kKeep).ok());
-  EXPECT_TRUE(caller_.Await(Remind(0, 0)).attempts.decided);
+  EXPECT_TRUE(nodes_.Restart("n1", cluster::World::RestartData::kKeep).ok());
+  EXPECT_TRUE(caller_.Await(Remind(0, 0)).attempts.has_final_reply);
 }
 
 TEST_F(WaitingCallerTest, TheDeadlineEndsTheWait) {
@@ -95,10 +95,11 @@ TEST_F(WaitingCallerTest, TheDeadlineEndsTheWait) {
 
 TEST_F(WaitingCallerTest, ASlowCallIsReportedOnce) {
   std::vector<size_t> slow;
-  caller_.set_on_slow([&](const std::vector<size_t>& endpoints) {
+  caller_.set_slow_call_callback([&](const std::vector<size_t>& endpoints) {
     slow.insert(slow.end(), endpoints.begin(), endpoints.end());
     // The callback may carry out calls itself.
-    EXPECT_TRUE(caller_.Await(Start(1, R"({"type": "echo", "echo": "?"})")).attempts.decided);
+    EXPECT_TRUE(
+        caller_.Await(Start(1, R"({"type": "echo", "echo": "?"})")).attempts.has_final_reply);
   });
   caller_.Await(Remind(0, 10));
   EXPECT_TRUE(slow.empty());
@@ -107,26 +108,28 @@ TEST_F(WaitingCallerTest, ASlowCallIsReportedOnce) {
 }
 
 TEST_F(WaitingCallerTest, AnInterruptWhileSlownessIsReportedEndsTheSlowCall) {
-  caller_.set_on_slow([&](const std::vector<size_t>&) {
+  caller_.set_slow_call_callback([&](const std::vector<size_t>&) {
     raise(SIGTERM);
-    EXPECT_TRUE(caller_.Await(Remind(1, 60'000)).attempts.cancelled);
+    EXPECT_TRUE(caller_.Await(Remind(1, 60'000)).attempts.was_cancelled);
   });
-  EXPECT_TRUE(caller_.Await(Remind(0, 60'000)).attempts.cancelled);
+  EXPECT_TRUE(caller_.Await(Remind(0, 60'000)).attempts.was_cancelled);
 }
 
 TEST_F(WaitingCallerTest, OnlyTheUnansweredRequestsOfTheCurrentCommandAreNamed) {
-  for (const size_t endpoint : {0, 1})
-    ASSERT_TRUE(caller_.Await(Remind(endpoint, 0)).attempts.decided);
+  for (const size_t endpoint : {0, 1}) {
+    ASSERT_TRUE(caller_.Await(Remind(endpoint, 0)).attempts.has_final_reply);
+  }
   Start(0, R"({"type": "earlier"})");
   nodes_.BeginCommand();
-  EXPECT_EQ(nodes_.Unanswered(), "");
+  EXPECT_EQ(nodes_.DescribeUnansweredRequests(), "");
   Start(0, R"({"type": "a"})");
   Start(0, R"({"type": "a"})");
   Start(1, R"({"type": "b"})");
-  EXPECT_EQ(nodes_.Unanswered(), "the requests `a` and `b`");
-  EXPECT_EQ(nodes_.Unanswered("n2"), "the request `b`");
-  LocalCluster(&world_, &nodes_, &transcript_, kNodes, "", "", nullptr).Type("the next command");
-  EXPECT_EQ(nodes_.Unanswered(), "");
+  EXPECT_EQ(nodes_.DescribeUnansweredRequests(), "the requests `a` and `b`");
+  EXPECT_EQ(nodes_.DescribeUnansweredRequests("n2"), "the request `b`");
+  LocalCluster(&world_, &nodes_, &transcript_, kNodes, "", "", nullptr)
+      .OnCommandTyped("the next command");
+  EXPECT_EQ(nodes_.DescribeUnansweredRequests(), "");
 }
 
 TEST_F(WaitingCallerTest, TidemarksNodesAreNotSuspectedOfLackingARequest) {
@@ -134,12 +137,12 @@ TEST_F(WaitingCallerTest, TidemarksNodesAreNotSuspectedOfLackingARequest) {
     LocalNodes nodes(&world_, &pace_, kNodes, Duration::Millis(1), &transcript_);
     nodes.Connect(0);
     nodes.Send({{0, R"({"type": "a", "msg_id": 1})"}});
-    EXPECT_EQ(nodes.Unanswered(), "the request `a`");
-    world_.seen().emplace_back(
-        cluster::Line{Time(), "n1", "c1",
-                      Concat(R"({"src": "n1", "dest": "c1", "body": {"type": ")", type, "\"}}")});
+    EXPECT_EQ(nodes.DescribeUnansweredRequests(), "the request `a`");
+    world_.outputs().emplace_back(cluster::OutputLine{
+        Time(), "n1", "c1",
+        Concat(R"({"src": "n1", "dest": "c1", "body": {"type": ")", type, "\"}}")});
     nodes.TakeEvents();
-    EXPECT_EQ(nodes.Unanswered(), "") << type;
+    EXPECT_EQ(nodes.DescribeUnansweredRequests(), "") << type;
   }
 }
 

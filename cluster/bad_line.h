@@ -10,7 +10,7 @@ namespace tidemark::cluster {
 // Returns a one-line explanation that is safe to print. If `line` is not JSON, the explanation has
 // the parser's error, the text around the error, and the likely cause. Returns "" if `line` is a
 // valid message.
-std::string WhyNoMessage(std::string_view line);
+std::string InvalidMessageReason(std::string_view line);
 
 }  // namespace tidemark::cluster
 

@@ -28,10 +28,10 @@ class EntryHoldsTest : public testing::Test {
 
   // Returns what the receiver gets at once.
   std::string Admitted(EntryHolds::Message message, int64_t ms = 0) {
-    return holds_.Admit(&message, At(ms)) ? message.line : "";
+    return holds_.FilterMessage(&message, At(ms)) ? message.line : "";
   }
   void Read(const std::string& node, bool in_real_time = true) {
-    holds_.Asked(node, Between("c1", node, "ryw_read").line, At(0), in_real_time);
+    holds_.OnClientRequest(node, Between("c1", node, "ryw_read").line, At(0), in_real_time);
   }
   Lines Due(int64_t ms) {
     Lines lines;
@@ -43,36 +43,36 @@ class EntryHoldsTest : public testing::Test {
 };
 
 TEST_F(EntryHoldsTest, OnlyTheHeldNodeLacksEntriesAndItStillHearsTheLeader) {
-  holds_.Begin("n2", /*until_read=*/false);
+  holds_.BeginHold("n2", /*until_read=*/false);
   EXPECT_EQ(Admitted(Append("n2", 3, "4")), Append("n2", 3, "").line);
   EXPECT_EQ(Admitted(Append("n3", 3, "4")), Append("n3", 3, "4").line);
   EXPECT_EQ(Admitted(Between("n1", "n2", "install_snapshot")), "");
   Read("n2");
   EXPECT_NE(Admitted(Between("n2", "n1", "forward_read")), "");
   EXPECT_NE(Admitted(Between("n1", "n2", "read_served")), "");
-  EXPECT_EQ(holds_.NextDue(), Time::Never());
+  EXPECT_EQ(holds_.NextDeadline(), Time::Never());
 }
 
 TEST_F(EntryHoldsTest, AtTheEndTheEntriesComeInOrderAndRepetitionsOnce) {
-  holds_.Begin("n2", /*until_read=*/false);
+  holds_.BeginHold("n2", /*until_read=*/false);
   Admitted(Append("n2", 3, "4"));
   Admitted(Append("n2", 5, "6"));
   Admitted(Append("n2", 3, "4, 5"));
-  holds_.EndAll();
+  holds_.EndAllHolds();
   EXPECT_EQ(Due(7), (Lines{Append("n2", 3, "4, 5").line, Append("n2", 5, "6").line}));
-  EXPECT_FALSE(holds_.Has("n2"));
+  EXPECT_FALSE(holds_.IsHolding("n2"));
 }
 
 TEST_F(EntryHoldsTest, AfterAReadTheEntriesComeBeforeTheLeadersAnswer) {
-  holds_.Begin("n2", /*until_read=*/true);
+  holds_.BeginHold("n2", /*until_read=*/true);
   Admitted(Append("n2", 3, "4"));
-  holds_.Answered("n2", At(1));  // no read
+  holds_.OnClientReply("n2", At(1));  // no read
   Read("n2");
-  EXPECT_EQ(holds_.NextDue(), Time::Never()) << "the node has not begun to wait";
+  EXPECT_EQ(holds_.NextDeadline(), Time::Never()) << "the node has not begun to wait";
   Admitted(Between("n2", "n1", "catch_up"), 1000);
   Admitted(Between("n2", "n1", "forward_read"), 1010);
   EXPECT_EQ(Admitted(Between("n1", "n2", "read_served"), 1012), "");
-  EXPECT_EQ(holds_.NextDue(), At(1050));
+  EXPECT_EQ(holds_.NextDeadline(), At(1050));
   EXPECT_EQ(Due(1049), Lines{});
   EXPECT_EQ(Due(2000), Lines{Append("n2", 3, "4").line});
   EXPECT_EQ(Due(2050), Lines{Between("n1", "n2", "read_served").line});
@@ -80,27 +80,27 @@ TEST_F(EntryHoldsTest, AfterAReadTheEntriesComeBeforeTheLeadersAnswer) {
 
 TEST_F(EntryHoldsTest, AnAnswerThatFollowsTheEntriesWaitsUntilTheNodeHasUsedThem) {
   const EntryHolds::Message answer = Between("n1", "n2", "read_served");
-  holds_.Begin("n2", /*until_read=*/true);
+  holds_.BeginHold("n2", /*until_read=*/true);
   Read("n2");
   Admitted(Between("n2", "n1", "catch_up"));
   Due(50);
   EXPECT_TRUE(holds_.Affects("n2"));
   EXPECT_EQ(Admitted(answer, 51), "");
   EXPECT_EQ(Due(100), Lines{answer.line});
-  holds_.Answered("n2", At(100));
+  holds_.OnClientReply("n2", At(100));
   EXPECT_FALSE(holds_.Affects("n2"));
 }
 
 TEST_F(EntryHoldsTest, NoAnswerWaitsIfTheReadWasServedDuringTheHold) {
-  holds_.Begin("n2", /*until_read=*/true);
+  holds_.BeginHold("n2", /*until_read=*/true);
   Read("n2");
-  holds_.Answered("n2", At(0));
+  holds_.OnClientReply("n2", At(0));
   Due(50);
   EXPECT_NE(Admitted(Between("n1", "n2", "read_served"), 51), "");
 }
 
 TEST_F(EntryHoldsTest, InVirtualTimeNothingIsDelayedAfterTheHold) {
-  holds_.Begin("n2", /*until_read=*/true);
+  holds_.BeginHold("n2", /*until_read=*/true);
   Read("n2", /*in_real_time=*/false);
   Admitted(Between("n2", "n1", "forward_read"));
   Due(50);
@@ -108,14 +108,14 @@ TEST_F(EntryHoldsTest, InVirtualTimeNothingIsDelayedAfterTheHold) {
 }
 
 TEST_F(EntryHoldsTest, AReadThatNeedsNoEntriesEndsItToo) {
-  holds_.Begin("n2", /*until_read=*/true);
+  holds_.BeginHold("n2", /*until_read=*/true);
   Read("n2");
-  holds_.Answered("n2", At(10));
-  EXPECT_EQ(holds_.NextDue(), At(60));
+  holds_.OnClientReply("n2", At(10));
+  EXPECT_EQ(holds_.NextDeadline(), At(60));
 }
 
 TEST_F(EntryHoldsTest, MessagesOfAnotherProgramAreKeptWhole) {
-  holds_.Begin("n2", /*until_read=*/true);
+  holds_.BeginHold("n2", /*until_read=*/true);
   const EntryHolds::Message append = Between("n1", "n2", "append_entries", R"(, "entries": [4])");
   EXPECT_EQ(Admitted(append), "");
   EXPECT_NE(Admitted(Between("n1", "n2", "append_entries", R"(, "entries": [])")), "");
@@ -126,14 +126,15 @@ TEST_F(EntryHoldsTest, MessagesOfAnotherProgramAreKeptWhole) {
 
 TEST_F(EntryHoldsTest, ANodeIsCutOffOnceIfItAsksForVotesWhileItsLeaderOnlyRepeatsEntries) {
   const auto cut_off_after = [this](const Lines& batches) {
-    for (const std::string& entries : batches)
+    for (const std::string& entries : batches) {
       Admitted(Between("n1", "n2", "append", R"(, "entries": )" + entries));
+    }
     Admitted(Between("n2", "n1", "ryw_read"));
-    EXPECT_EQ(holds_.TakeCutOff(), Lines{});
+    EXPECT_EQ(holds_.TakeCutOffNodes(), Lines{});
     Admitted(Between("n2", "n3", "request_vote"));
-    return holds_.TakeCutOff();
+    return holds_.TakeCutOffNodes();
   };
-  holds_.Begin("n2", /*until_read=*/false);
+  holds_.BeginHold("n2", /*until_read=*/false);
   EXPECT_EQ(cut_off_after({"[4]", "[5]"}), Lines{});
   EXPECT_EQ(cut_off_after({"[6]", "[6]", "[]"}), Lines{});
   EXPECT_EQ(cut_off_after({"[7]", "[7]"}), Lines{"n2"});

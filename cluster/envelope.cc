@@ -11,57 +11,57 @@ namespace tidemark::cluster {
 namespace {
 
 // Finds the members of one JSON object without parsing their values.
-class Scanner {
+class ObjectScanner {
  public:
-  explicit Scanner(std::string_view text) : text_(text) {}
+  explicit ObjectScanner(std::string_view text) : text_(text) {}
 
-  // Calls member(key, value) with the raw text of each member. Returns false if the text is not
+  // Calls visit(key, value) with the raw text of each member. Returns false if the text is not
   // exactly one object.
-  template <typename Member>
-  bool Object(const Member& member) {
-    if (!Take('{')) return false;
-    bool more = !Take('}');
-    while (more) {
+  template <typename Visitor>
+  bool ForEachMember(const Visitor& visit) {
+    if (!Consume('{')) return false;
+    bool has_more = !Consume('}');
+    while (has_more) {
       std::string_view key, value;
-      if (!Key(&key) || !Take(':') || !Value(&value)) return false;
-      member(key, value);
-      more = Take(',');
-      if (!more && !Take('}')) return false;
+      if (!ReadKey(&key) || !Consume(':') || !ReadValue(&value)) return false;
+      visit(key, value);
+      has_more = Consume(',');
+      if (!has_more && !Consume('}')) return false;
     }
     SkipSpace();
-    return at_ == text_.size();
+    return offset_ == text_.size();
   }
 
  private:
   void SkipSpace() {
-    while (at_ < text_.size() && IsSpace(text_[at_])) ++at_;
+    while (offset_ < text_.size() && IsSpace(text_[offset_])) ++offset_;
   }
   static bool IsSpace(char c) { return c == ' ' || c == '\t' || c == '\r'; }
 
-  bool Take(char c) {
+  bool Consume(char c) {
     SkipSpace();
-    if (at_ >= text_.size() || text_[at_] != c) return false;
-    ++at_;
+    if (offset_ >= text_.size() || text_[offset_] != c) return false;
+    ++offset_;
     return true;
   }
 
-  bool Key(std::string_view* inside_quotes) {
-    if (!Value(inside_quotes) || !inside_quotes->starts_with('"')) return false;
+  bool ReadKey(std::string_view* inside_quotes) {
+    if (!ReadValue(inside_quotes) || !inside_quotes->starts_with('"')) return false;
     *inside_quotes = inside_quotes->substr(1, inside_quotes->size() - 2);
     return true;
   }
 
-  bool Value(std::string_view* value) {
+  bool ReadValue(std::string_view* value) {
     SkipSpace();
-    const size_t end = json::SkipValue(text_, at_);
+    const size_t end = json::SkipValue(text_, offset_);
     if (end == std::string_view::npos) return false;
-    *value = text_.substr(at_, end - at_);
-    at_ = end;
+    *value = text_.substr(offset_, end - offset_);
+    offset_ = end;
     return !value->empty();
   }
 
   const std::string_view text_;
-  size_t at_ = 0;
+  size_t offset_ = 0;
 };
 
 // Returns what is between the quotes of a string; empty if the value is no string.
@@ -71,44 +71,45 @@ std::string_view Unquoted(std::string_view value) {
 
 // Returns a node's or client's name, unescaped, because many JSON libraries escape non-ASCII
 // letters.
-std::string NameIn(std::string_view value) {
+std::string UnescapeName(std::string_view value) {
   if (value.find('\\') == value.npos) return std::string(Unquoted(value));
   const absl::StatusOr<json::Json> name = json::ParseJson(value);
   return name.ok() && name->is_string() ? name->string_value() : "";
 }
 
 // Returns the text of a member's value; empty if there is no such member.
-std::string_view Find(std::string_view object, std::string_view wanted) {
-  std::string_view found;
-  Scanner(object).Object([&](std::string_view key, std::string_view value) {
-    if (key == wanted) found = value;
+std::string_view FindMember(std::string_view object, std::string_view name) {
+  std::string_view member_value;
+  ObjectScanner(object).ForEachMember([&](std::string_view key, std::string_view value) {
+    if (key == name) member_value = value;
   });
-  return found;
+  return member_value;
 }
 
 }  // namespace
 
 std::string_view Envelope::type() const {
-  const std::string_view value = Find(body, "type");
+  const std::string_view value = FindMember(body, "type");
   return value.empty() ? value : Unquoted(value);
 }
 
-std::optional<int64_t> Envelope::Integer(std::string_view member) const {
-  return ParseNumber<int64_t>(Find(body, member));
+std::optional<int64_t> Envelope::IntegerField(std::string_view member) const {
+  return ParseNumber<int64_t>(FindMember(body, member));
 }
 
 bool Envelope::HasItems(std::string_view member) const {
-  const std::string_view text = Find(body, member);
+  const std::string_view text = FindMember(body, member);
   return text.starts_with('[') && text.find_first_not_of(" \t\r", 1) != text.size() - 1;
 }
 
 std::optional<Envelope> ParseEnvelope(std::string_view line) {
   Envelope envelope;
-  const bool is_object = Scanner(line).Object([&](std::string_view key, std::string_view value) {
-    if (key == "src") envelope.src = NameIn(value);
-    if (key == "dest") envelope.dest = NameIn(value);
-    if (key == "body" && value.front() == '{') envelope.body = value;
-  });
+  const bool is_object =
+      ObjectScanner(line).ForEachMember([&](std::string_view key, std::string_view value) {
+        if (key == "src") envelope.src = UnescapeName(value);
+        if (key == "dest") envelope.dest = UnescapeName(value);
+        if (key == "body" && value.front() == '{') envelope.body = value;
+      });
   if (!is_object || envelope.src.empty() || envelope.dest.empty() || envelope.body.empty()) {
     return std::nullopt;
   }

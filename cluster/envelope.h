@@ -19,7 +19,7 @@ struct Envelope {
   // These accessors read fields of the body. Each call scans the body again.
   // Returns the body's `type` field, without unescaping it; empty if there is none.
   std::string_view type() const;
-  std::optional<int64_t> Integer(std::string_view member) const;
+  std::optional<int64_t> IntegerField(std::string_view member) const;
   bool HasItems(std::string_view member) const;  // whether the field is a non-empty list
 };
 

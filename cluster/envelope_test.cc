@@ -18,7 +18,7 @@ TEST(Envelope, ReadsAMessageHoweverItIsSpelled) {
     EXPECT_EQ(envelope->src, "n1");
     EXPECT_EQ(envelope->dest, "c0");
     EXPECT_EQ(envelope->type(), "x_ok");
-    EXPECT_EQ(envelope->Integer("in_reply_to"), -5);
+    EXPECT_EQ(envelope->IntegerField("in_reply_to"), -5);
   }
 }
 
@@ -38,7 +38,7 @@ TEST(Envelope, AMemberOfAnotherTypeIsNone) {
   ASSERT_TRUE(envelope);
   EXPECT_EQ(envelope->type(), "");
   for (const char* member : {"a", "b", "c", "d", "e"}) {
-    EXPECT_EQ(envelope->Integer(member), std::nullopt) << member;
+    EXPECT_EQ(envelope->IntegerField(member), std::nullopt) << member;
   }
 }
 

@@ -10,9 +10,9 @@ namespace tidemark::cluster {
 namespace {
 
 using json::Json;
-using Parsed = absl::StatusOr<Fault>;
+using ParseResult = absl::StatusOr<Fault>;
 
-Parsed ParseDelay(std::string_view name, json::ObjectReader& fields) {
+ParseResult ParseDelay(std::string_view name, json::ObjectReader& fields) {
   Delay delay = {Duration::Millis(fields.Natural(name))};
   if (!fields.Has("link")) return delay;
   delay.link = fields.Strings("link");
@@ -20,41 +20,41 @@ Parsed ParseDelay(std::string_view name, json::ObjectReader& fields) {
   return absl::InvalidArgumentError(R"("link" must be two nodes: from, to)");
 }
 
-Parsed ParsePartition(std::string_view name, json::ObjectReader& fields) {
+ParseResult ParsePartition(std::string_view name, json::ObjectReader& fields) {
   return Partition{fields.Groups(name)};
 }
 
-Parsed ParseDrop(std::string_view name, json::ObjectReader& fields) {
+ParseResult ParseDrop(std::string_view name, json::ObjectReader& fields) {
   const std::vector<std::string> link = fields.Strings(name);
   if (link.size() == 2) return Drop{link[0], link[1]};
   return absl::InvalidArgumentError(R"("drop" must be two nodes: from, to)");
 }
 
-Parsed ParseHeal(std::string_view name, json::ObjectReader& fields) {
+ParseResult ParseHeal(std::string_view name, json::ObjectReader& fields) {
   if (fields.Bool(name)) return Heal{};
   return absl::InvalidArgumentError(R"("heal" must be true)");
 }
 
-template <typename OfLinks>
-Parsed ParseLinks(std::string_view name, json::ObjectReader& fields) {
-  if (fields.IsTrue(name)) return OfLinks{};
-  if (fields.object().Find(name)->is_string()) return OfLinks{{fields.String(name)}};
+template <typename LinkFault>
+ParseResult ParseLinkFault(std::string_view name, json::ObjectReader& fields) {
+  if (fields.IsTrue(name)) return LinkFault{};
+  if (fields.object().Find(name)->is_string()) return LinkFault{{fields.String(name)}};
   std::vector<std::string> link = fields.Strings(name);
-  if (link.size() == 2 && link[0] != link[1]) return OfLinks{std::move(link)};
+  if (link.size() == 2 && link[0] != link[1]) return LinkFault{std::move(link)};
   return absl::InvalidArgumentError(Concat(
       "\"", name, "\" must be a node, a list of two nodes (from, to), or true for all links"));
 }
 
-template <typename OfNode>
-Parsed ParseNode(std::string_view name, json::ObjectReader& fields) {
-  return OfNode{fields.String(name)};
+template <typename NodeFault>
+ParseResult ParseNodeFault(std::string_view name, json::ObjectReader& fields) {
+  return NodeFault{fields.String(name)};
 }
 
-Parsed ParseHoldEntries(std::string_view name, json::ObjectReader& fields) {
+ParseResult ParseHoldEntries(std::string_view name, json::ObjectReader& fields) {
   return HoldEntries{fields.String(name), fields.Has("until_read") && fields.Bool("until_read")};
 }
 
-Parsed ParseRestart(std::string_view name, json::ObjectReader& fields) {
+ParseResult ParseRestart(std::string_view name, json::ObjectReader& fields) {
   return Restart{fields.String(name), fields.Has("wipe") && fields.Bool("wipe")};
 }
 
@@ -63,15 +63,15 @@ const auto& FaultParsers() {
       {"delay_ms", ParseDelay},
       {"drop", ParseDrop},
       {"heal", ParseHeal},
-      {"hold", ParseLinks<Hold>},
+      {"hold", ParseLinkFault<Hold>},
       {"hold_entries", ParseHoldEntries},
-      {"kill", ParseNode<Kill>},
-      {"overtake", ParseLinks<Overtake>},
+      {"kill", ParseNodeFault<Kill>},
+      {"overtake", ParseLinkFault<Overtake>},
       {"partition", ParsePartition},
-      {"pause", ParseNode<Pause>},
-      {"release", ParseLinks<Release>},
+      {"pause", ParseNodeFault<Pause>},
+      {"release", ParseLinkFault<Release>},
       {"restart", ParseRestart},
-      {"resume", ParseNode<Resume>},
+      {"resume", ParseNodeFault<Resume>},
   };
   return parsers;
 }
@@ -87,12 +87,13 @@ Json LinksJson(const std::vector<std::string>& link) {
   return link.size() == 1 ? Json::String(link[0]) : NamesJson(link);
 }
 
-// Returns the JSON object {name: value}. If `set`, it also has the member `flag` with the value
-// true.
-std::string DirectiveText(const char* name, Json value, const char* flag = "", bool set = false) {
+// Returns the JSON object {name: value}. If `has_flag`, it also has the member `flag` with the
+// value true.
+std::string DirectiveText(const char* name, Json value, const char* flag = "",
+                          bool has_flag = false) {
   Json line = Json::Object({{name, std::move(value)}});
-  if (set) line.mutable_members().emplace_back(flag, Json::Bool(true));
-  return line.Spaced();
+  if (has_flag) line.mutable_members().emplace_back(flag, Json::Bool(true));
+  return line.ToMessageText();
 }
 
 }  // namespace
@@ -118,16 +119,16 @@ std::optional<FaultKind> KindOf(const Fault& fault) {
 
 const std::string* NodeOf(const Fault& fault) {
   return std::visit(
-      [](const auto& one) -> const std::string* {
-        if constexpr (requires { one.node; }) return &one.node;
+      [](const auto& alternative) -> const std::string* {
+        if constexpr (requires { alternative.node; }) return &alternative.node;
         return nullptr;
       },
       fault);
 }
 
-std::vector<std::string*> NamesIn(Fault* fault) {
+std::vector<std::string*> NodeNamesIn(Fault* fault) {
   std::vector<std::string*> names;
-  const auto add = [&](std::vector<std::string>& list) {
+  const auto add_names = [&](std::vector<std::string>& list) {
     for (std::string& name : list) names.push_back(&name);
   };
   std::visit(Overloaded{
@@ -136,13 +137,13 @@ std::vector<std::string*> NamesIn(Fault* fault) {
                    names = {&drop.from, &drop.to};
                  },
                  [&](Partition& partition) {
-                   for (std::vector<std::string>& group : partition.groups) add(group);
+                   for (std::vector<std::string>& group : partition.groups) add_names(group);
                  },
-                 [&](auto& one) {
-                   if constexpr (requires { one.node; }) {
-                     names.push_back(&one.node);
+                 [&](auto& alternative) {
+                   if constexpr (requires { alternative.node; }) {
+                     names.push_back(&alternative.node);
                    } else {
-                     add(one.link);
+                     add_names(alternative.link);
                    }
                  },
              },
@@ -157,24 +158,26 @@ std::vector<std::string_view> FaultDirectives() {
 }
 
 absl::StatusOr<Fault> ParseFault(std::string_view name, json::ObjectReader& fields) {
-  Parsed fault = FaultParsers().at(name)(name, fields);
+  ParseResult fault = FaultParsers().at(name)(name, fields);
   if (fault.ok() && !fields.status().ok()) return fields.status();
   return fault;
 }
 
-std::string FaultLine(const Fault& fault) {
+std::string FormatFault(const Fault& fault) {
   return std::visit(
       Overloaded{
           [](const Delay& delay) {
-            Json line = Json::Object({{"delay_ms", Json::Number(delay.span.ToMillis())}});
-            if (!delay.link.empty())
+            Json line = Json::Object({{"delay_ms", Json::Number(delay.duration.ToMillis())}});
+            if (!delay.link.empty()) {
               line.mutable_members().emplace_back("link", NamesJson(delay.link));
-            return line.Spaced();
+            }
+            return line.ToMessageText();
           },
           [](const Partition& partition) {
             Json groups = Json::Array();
-            for (const auto& group : partition.groups)
+            for (const auto& group : partition.groups) {
               groups.mutable_items().push_back(NamesJson(group));
+            }
             return DirectiveText("partition", std::move(groups));
           },
           [](const Drop& drop) {
@@ -186,7 +189,9 @@ std::string FaultLine(const Fault& fault) {
           },
           [](const Heal&) { return DirectiveText("heal", Json::Bool(true)); },
           [](const Hold& hold) { return DirectiveText("hold", LinksJson(hold.link)); },
-          [](const Overtake& pass) { return DirectiveText("overtake", LinksJson(pass.link)); },
+          [](const Overtake& overtake) {
+            return DirectiveText("overtake", LinksJson(overtake.link));
+          },
           [](const Release& release) { return DirectiveText("release", LinksJson(release.link)); },
           [](const Pause& pause) { return DirectiveText("pause", Json::String(pause.node)); },
           [](const Resume& resume) { return DirectiveText("resume", Json::String(resume.node)); },

@@ -22,7 +22,7 @@ using Link = std::pair<std::string, std::string>;  // a directed link: (sender, 
 // Sets the delay of messages that are sent from now on. A delay for all links replaces the delays
 // of single links.
 struct Delay {
-  Duration span;
+  Duration duration;
   std::vector<std::string> link = {};  // {from, to}; empty for all links
 };
 // Only nodes in the same group reach each other. The unlisted nodes form one more group, so
@@ -85,7 +85,7 @@ std::optional<FaultKind> KindOf(const Fault& fault);
 // Returns the node that the fault targets, or null if it targets links.
 const std::string* NodeOf(const Fault& fault);
 // Returns pointers to all node names in the fault.
-std::vector<std::string*> NamesIn(Fault* fault);
+std::vector<std::string*> NodeNamesIn(Fault* fault);
 
 // Returns the names of the transcript directives that inject faults.
 std::vector<std::string_view> FaultDirectives();
@@ -93,7 +93,7 @@ std::vector<std::string_view> FaultDirectives();
 // stay unread in `fields`. Errors: InvalidArgument.
 absl::StatusOr<Fault> ParseFault(std::string_view name, json::ObjectReader& fields);
 // Returns the fault as a transcript directive, without a newline.
-std::string FaultLine(const Fault& fault);
+std::string FormatFault(const Fault& fault);
 
 }  // namespace tidemark::cluster
 

@@ -11,85 +11,91 @@ void FaultState::Apply(const Fault& fault) {
       Overloaded{
           [this](const Delay& delay) {
             if (delay.link.empty()) {
-              delay_ = delay.span;
+              default_delay_ = delay.duration;
               link_delays_.clear();
             } else {
-              link_delays_[{delay.link[0], delay.link[1]}] = delay.span;
+              link_delays_[{delay.link[0], delay.link[1]}] = delay.duration;
             }
           },
           [this](const Partition& partition) {
-            groups_ = partition.groups;
-            group_of_.clear();
-            for (size_t i = 0; i < groups_.size(); ++i) {
-              for (const std::string& name : groups_[i]) group_of_[name] = i + 1;
+            partition_groups_ = partition.groups;
+            groups_by_node_.clear();
+            for (size_t i = 0; i < partition_groups_.size(); ++i) {
+              for (const std::string& name : partition_groups_[i]) groups_by_node_[name] = i + 1;
             }
           },
-          [this](const Drop& drop) { dropped_.emplace(drop.from, drop.to); },
+          [this](const Drop& drop) { dropped_links_.emplace(drop.from, drop.to); },
           [this](const HoldEntries& hold) { entry_holds_[hold.node] = hold.until_read; },
           [this](const Heal&) {
-            groups_.clear();
-            group_of_.clear();
-            dropped_.clear();
+            partition_groups_.clear();
+            groups_by_node_.clear();
+            dropped_links_.clear();
             entry_holds_.clear();
           },
-          [this](const Hold& hold) { AddHold(hold.link, HoldState::kHeld); },
-          [this](const Overtake& overtake) { AddHold(overtake.link, HoldState::kOvertaken); },
+          [this](const Hold& hold) { AddHoldRule(hold.link, HoldState::kHeld); },
+          [this](const Overtake& overtake) { AddHoldRule(overtake.link, HoldState::kOvertaken); },
           [this](const Release& release) {
-            if (release.link.empty()) return holds_.clear();
-            AddHold(release.link, HoldState::kNone);
+            if (release.link.empty()) return hold_rules_.clear();
+            AddHoldRule(release.link, HoldState::kNone);
           },
           [this](const Pause& pause) {
-            if (Is(pause.node, Condition::kRunning)) Set(pause.node, Condition::kPaused);
+            if (IsInCondition(pause.node, NodeCondition::kRunning)) {
+              SetCondition(pause.node, NodeCondition::kPaused);
+            }
           },
           [this](const Resume& resume) {
-            if (Is(resume.node, Condition::kPaused)) Set(resume.node, Condition::kRunning);
+            if (IsInCondition(resume.node, NodeCondition::kPaused)) {
+              SetCondition(resume.node, NodeCondition::kRunning);
+            }
           },
-          [this](const Kill& kill) { Set(kill.node, Condition::kKilled); },
-          [this](const Restart& restart) { Set(restart.node, Condition::kRunning); },
+          [this](const Kill& kill) { SetCondition(kill.node, NodeCondition::kKilled); },
+          [this](const Restart& restart) { SetCondition(restart.node, NodeCondition::kRunning); },
       },
       fault);
 }
 
 // Appends a hold rule, and removes the earlier rules that it overrides, because each message scans
 // the whole list.
-void FaultState::AddHold(const std::vector<std::string>& names, HoldState hold_state) {
-  std::erase_if(holds_, [&](const auto& old) {
-    return old.first == names && (hold_state != HoldState::kOvertaken || old.second == hold_state);
+void FaultState::AddHoldRule(const std::vector<std::string>& names, HoldState hold_state) {
+  std::erase_if(hold_rules_, [&](const auto& old_rule) {
+    return old_rule.first == names &&
+           (hold_state != HoldState::kOvertaken || old_rule.second == hold_state);
   });
-  holds_.emplace_back(names, hold_state);
+  hold_rules_.emplace_back(names, hold_state);
 }
 
-void FaultState::Set(const std::string& node, Condition condition) {
-  if (const auto known = nodes_.find(node); known != nodes_.end()) known->second = condition;
+void FaultState::SetCondition(const std::string& node, NodeCondition condition) {
+  if (const auto node_it = nodes_.find(node); node_it != nodes_.end()) node_it->second = condition;
 }
 
-bool FaultState::Is(const std::string& node, Condition condition) const {
-  const auto known = nodes_.find(node);
-  return known != nodes_.end() && known->second == condition;
+bool FaultState::IsInCondition(const std::string& node, NodeCondition condition) const {
+  const auto node_it = nodes_.find(node);
+  return node_it != nodes_.end() && node_it->second == condition;
 }
 
 bool FaultState::IsCut(const Link& link) const {
-  return dropped_.contains(link) ||
+  return dropped_links_.contains(link) ||
          (GroupOf(link.first) != GroupOf(link.second) && IsBetweenNodes(link));
 }
 
 FaultState::HoldState FaultState::HoldStateOf(const Link& link) const {
   HoldState hold_state = HoldState::kNone;
-  for (const auto& [names, then] : holds_) {
-    const bool meant = names.size() == 2
-                           ? names[0] == link.first && names[1] == link.second
-                           : IsBetweenNodes(link) && (names.empty() || names[0] == link.first ||
-                                                      names[0] == link.second);
+  for (const auto& [names, rule_state] : hold_rules_) {
+    const bool applies = names.size() == 2
+                             ? names[0] == link.first && names[1] == link.second
+                             : IsBetweenNodes(link) && (names.empty() || names[0] == link.first ||
+                                                        names[0] == link.second);
     // An Overtake applies only to a link that is currently held.
-    if (meant && (then != HoldState::kOvertaken || hold_state == HoldState::kHeld))
-      hold_state = then;
+    if (applies && (rule_state != HoldState::kOvertaken || hold_state == HoldState::kHeld)) {
+      hold_state = rule_state;
+    }
   }
   return hold_state;
 }
 
 Duration FaultState::DelayOf(const Link& link) const {
-  const auto own = link_delays_.find(link);
-  return own == link_delays_.end() ? delay_ : own->second;
+  const auto link_delay = link_delays_.find(link);
+  return link_delay == link_delays_.end() ? default_delay_ : link_delay->second;
 }
 
 bool FaultState::IsBetweenNodes(const Link& link) const {
@@ -98,8 +104,8 @@ bool FaultState::IsBetweenNodes(const Link& link) const {
 }
 
 size_t FaultState::GroupOf(const std::string& name) const {
-  const auto group = group_of_.find(name);
-  return group == group_of_.end() ? 0 : group->second;
+  const auto group = groups_by_node_.find(name);
+  return group == groups_by_node_.end() ? 0 : group->second;
 }
 
 }  // namespace tidemark::cluster

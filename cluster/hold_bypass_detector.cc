@@ -20,31 +20,31 @@ bool ServesValueItself(const std::string& node, const Envelope& reply) {
 
 }  // namespace
 
-void HoldBypasses::OnRequest(std::string_view line) {
-  if (has_seen_entries_ || holds_.empty()) return;
+void HoldBypassDetector::OnClientRequest(std::string_view line) {
+  if (has_seen_entries_ || progress_by_node_.empty()) return;
   const std::optional<Envelope> request = ParseEnvelope(line);
   if (!request || request->type() != "write") return;
-  for (auto& [node, progress] : holds_) progress = {.has_write = true};
+  for (auto& [node, progress] : progress_by_node_) progress = {.has_write = true};
 }
 
-void HoldBypasses::OnPeerMessage(const std::string& from, const std::string& to,
-                                 std::string_view line) {
+void HoldBypassDetector::OnPeerMessage(const std::string& from, const std::string& to,
+                                       std::string_view line) {
   if (has_seen_entries_) return;
   if (line.find(R"("entries")") != line.npos) {
     const std::optional<Envelope> message = ParseEnvelope(line);
     has_seen_entries_ = message && message->HasItems("entries");
   }
-  for (auto& [node, progress] : holds_) {
+  for (auto& [node, progress] : progress_by_node_) {
     progress.sender_was_answered |= progress.senders.contains(to);
     if (progress.has_write && to == node) progress.senders.insert(from);
   }
 }
 
-void HoldBypasses::OnReply(const std::string& from, std::string_view line) {
-  if (has_seen_entries_ || holds_.empty()) return;
+void HoldBypassDetector::OnClientReply(const std::string& from, std::string_view line) {
+  if (has_seen_entries_ || progress_by_node_.empty()) return;
   const std::optional<Envelope> reply = ParseEnvelope(line);
   if (!reply) return;
-  for (auto next = holds_.begin(); next != holds_.end();) {
+  for (auto next = progress_by_node_.begin(); next != progress_by_node_.end();) {
     const auto hold = next++;
     const auto& [node, progress] = *hold;
     const bool is_bypassed =
@@ -52,9 +52,9 @@ void HoldBypasses::OnReply(const std::string& from, std::string_view line) {
             ? progress.sender_was_answered
             : from == node && !progress.senders.empty() && ServesValueItself(node, *reply);
     if (!is_bypassed) continue;
-    ++counts_[node];
-    new_.push_back(node);
-    holds_.erase(hold);
+    ++bypass_counts_by_node_[node];
+    newly_bypassed_nodes_.push_back(node);
+    progress_by_node_.erase(hold);
   }
 }
 

@@ -24,39 +24,40 @@ inline constexpr char kBypassAdvice[] =
     R"(a write was replicated, but no message between the nodes had a list named "entries" )"
     R"(directly in its body. Rename the list of log entries to "entries", in lower case)";
 
-class HoldBypasses {
+class HoldBypassDetector {
  public:
-  void Begin(const std::string& node) { holds_[node] = {}; }
-  void End(const std::string& node) { holds_.erase(node); }
+  void OnHoldBegun(const std::string& node) { progress_by_node_[node] = {}; }
+  void OnHoldEnded(const std::string& node) { progress_by_node_.erase(node); }
 
   // These three methods report a message from a client, between two nodes, and to a client,
   // respectively.
-  void OnRequest(std::string_view line);
+  void OnClientRequest(std::string_view line);
   void OnPeerMessage(const std::string& from, const std::string& to, std::string_view line);
-  void OnReply(const std::string& from, std::string_view line);
+  void OnClientReply(const std::string& from, std::string_view line);
 
   // Whether any message so far had a non-empty "entries" list.
   bool has_seen_entries() const { return has_seen_entries_; }
   // Returns how often a write was replicated to this node although its entries were to be withheld.
-  uint64_t Count(const std::string& node) const {
-    return counts_.contains(node) ? counts_.at(node) : 0;
+  uint64_t BypassCount(const std::string& node) const {
+    return bypass_counts_by_node_.contains(node) ? bypass_counts_by_node_.at(node) : 0;
   }
   // Returns the nodes that newly received a write although their entries were to be withheld. Each
   // is returned once per hold.
-  std::vector<std::string> TakeNew() { return std::exchange(new_, {}); }
+  std::vector<std::string> TakeNewlyBypassed() { return std::exchange(newly_bypassed_nodes_, {}); }
 
  private:
   // The messages seen since a client's last write, while a node's entries are withheld.
-  struct Progress {
+  struct WriteProgress {
     bool has_write = false;
     std::set<std::string> senders = {};  // the nodes that sent messages to the held node
     bool sender_was_answered = false;
   };
 
   bool has_seen_entries_ = false;
-  std::map<std::string, Progress> holds_;  // the active holds with no bypass detected yet
-  std::map<std::string, uint64_t> counts_;
-  std::vector<std::string> new_;
+  // The active holds with no bypass detected yet.
+  std::map<std::string, WriteProgress> progress_by_node_;
+  std::map<std::string, uint64_t> bypass_counts_by_node_;
+  std::vector<std::string> newly_bypassed_nodes_;
 };
 
 }  // namespace tidemark::cluster

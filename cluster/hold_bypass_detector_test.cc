@@ -11,8 +11,8 @@ namespace {
 class HoldBypassesTest : public testing::Test {
  protected:
   HoldBypassesTest() {
-    bypasses_.Begin("n3");
-    bypasses_.OnRequest(With(R"("type": "write")"));
+    bypasses_.OnHoldBegun("n3");
+    bypasses_.OnClientRequest(With(R"("type": "write")"));
   }
   static std::string With(const std::string& fields) {
     return Concat(R"({"src": "a", "dest": "b", "body": {)", fields, "}}");
@@ -21,22 +21,22 @@ class HoldBypassesTest : public testing::Test {
     bypasses_.OnPeerMessage("n1", "n3", With(fields));
     bypasses_.OnPeerMessage("n2", "n1", With(""));
   }
-  void Acknowledge() { bypasses_.OnReply("n1", With(R"("type": "write_ok")")); }
+  void Acknowledge() { bypasses_.OnClientReply("n1", With(R"("type": "write_ok")")); }
   void ServeAt(const std::string& node) {
-    bypasses_.OnReply(
+    bypasses_.OnClientReply(
         "n3", With(Concat(R"("type": "ryw_read_ok", "value": 1, "served_by": ")", node, "\"")));
   }
 
-  HoldBypasses bypasses_;
+  HoldBypassDetector bypasses_;
 };
 
 TEST_F(HoldBypassesTest, AListWithAnotherNameIsReportedOnceAtTheAcknowledgement) {
   Replicate(R"("entries": [ ], "Entries": [1])");
-  EXPECT_EQ(bypasses_.Count("n3"), 0);
+  EXPECT_EQ(bypasses_.BypassCount("n3"), 0);
   Acknowledge();
-  EXPECT_EQ(bypasses_.TakeNew(), std::vector<std::string>{"n3"});
+  EXPECT_EQ(bypasses_.TakeNewlyBypassed(), std::vector<std::string>{"n3"});
   ServeAt("n3");
-  EXPECT_EQ(bypasses_.Count("n3"), 1);
+  EXPECT_EQ(bypasses_.BypassCount("n3"), 1);
 }
 
 TEST_F(HoldBypassesTest, AListNamedEntriesOnAnyLinkRulesOutABypass) {
@@ -44,16 +44,16 @@ TEST_F(HoldBypassesTest, AListNamedEntriesOnAnyLinkRulesOutABypass) {
   Replicate("");
   Acknowledge();
   ServeAt("n3");
-  EXPECT_EQ(bypasses_.Count("n3"), 0);
+  EXPECT_EQ(bypasses_.BypassCount("n3"), 0);
 }
 
 TEST_F(HoldBypassesTest, LateReplicationShowsOnlyWhenTheHeldNodeServesAValue) {
   Acknowledge();
   Replicate("");
   ServeAt("n1");
-  EXPECT_EQ(bypasses_.Count("n3"), 0);
+  EXPECT_EQ(bypasses_.BypassCount("n3"), 0);
   ServeAt("n3");
-  EXPECT_EQ(bypasses_.Count("n3"), 1);
+  EXPECT_EQ(bypasses_.BypassCount("n3"), 1);
 }
 
 }  // namespace

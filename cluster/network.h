@@ -31,14 +31,14 @@ class Network {
     std::string line;
   };
 
-  // Receives the events of each message, which is identified by a number. If a message is lost as
-  // it is sent, its number is reused.
+  // Receives the events of each message, which is identified by an id. If a message is lost as it
+  // is sent, its id is reused.
   class Observer {
    public:
     virtual ~Observer() = default;
-    virtual void Sent(uint64_t number, Time now) = 0;
-    virtual void Arrived(uint64_t number, const Delivery& delivery, Time now) = 0;
-    virtual void Lost(uint64_t number, const Delivery& delivery, Time now) = 0;
+    virtual void OnSent(uint64_t message_id, Time now) = 0;
+    virtual void OnArrived(uint64_t message_id, const Delivery& delivery, Time now) = 0;
+    virtual void OnLost(uint64_t message_id, const Delivery& delivery, Time now) = 0;
   };
 
   explicit Network(Duration delay) : faults_(delay) {}
@@ -56,30 +56,30 @@ class Network {
   FaultLog& faults() { return faults_; }
   const FaultLog& faults() const { return faults_; }
   EntryHolds& entry_holds() { return entry_holds_; }
-  void LoseHeld(Time now);
+  void DropHeldMessages(Time now);
 
   // How long messages from peers to a starting node are queued at most. After that they are
-  // delivered even before EndStart, because the node may need them to get ready.
+  // delivered even before EndNodeStart, because the node may need them to get ready.
   static constexpr Duration kMaxStartWait = Duration::Millis(2000);
-  void BeginStart(const std::string& node) { starting_.try_emplace(node); }
-  void EndStart(const std::string& node);
+  void BeginNodeStart(const std::string& node) { starting_nodes_.try_emplace(node); }
+  void EndNodeStart(const std::string& node);
 
   // Lets the next message on `link` be sent even if the link is cut, so that the caller can still
   // decide whether it arrives.
-  void Intercept(std::optional<Link> link) { intercepts_ = std::move(link); }
-  // Returns whether a message was sent on `link` since the call to Intercept. If the link is held
-  // and not cut, returns whether any message is queued.
-  bool Intercepted(const Link& link) const;
+  void InterceptNext(std::optional<Link> link) { intercepted_link_ = std::move(link); }
+  // Returns whether a message was sent on `link` since the call to InterceptNext. If the link is
+  // held and not cut, returns whether any message is queued.
+  bool HasIntercepted(const Link& link) const;
 
   // Sends a line at the time `now`.
   void Send(std::string_view from, std::string_view to, std::string_view line, Time now);
 
   // Returns a counter that grows whenever a message is sent or becomes due on the link, even if it
   // is then lost.
-  uint64_t Traffic(const Link& link) const;
+  uint64_t TrafficCount(const Link& link) const;
 
   // Returns when the next message is due; Never if none is in flight.
-  Time NextDelivery() const;
+  Time NextDeliveryTime() const;
   // Removes and returns the next message that is due by `now` and not lost. Messages are ordered by
   // arrival time, then by order of sending.
   std::optional<Delivery> TakeDue(Time now);
@@ -89,30 +89,30 @@ class Network {
     Delivery delivery;
     bool was_held = false;  // a released message is not held again
   };
-  using Messages = std::map<std::pair<Time, uint64_t>, Message>;  // by time of arrival and number
-  struct Starting {
-    Time until = Time::Never();
-    Messages waiting;
+  using MessageQueue = std::map<std::pair<Time, uint64_t>, Message>;  // by time of arrival and id
+  struct StartingNode {
+    Time wait_until = Time::Never();
+    MessageQueue queued_messages;
   };
 
   bool IsCut(const Link& link) const { return faults_.state().IsCut(link); }
-  bool Holds(const Link& link) const {
+  bool IsHeld(const Link& link) const {
     return faults_.state().HoldStateOf(link) == FaultState::HoldState::kHeld;
   }
   // Delivers a message, unless `entry_holds_` withholds it. Its log entries may be removed.
-  std::optional<Delivery> Arrive(uint64_t number, Delivery delivery, Time now);
+  std::optional<Delivery> CompleteDelivery(uint64_t message_id, Delivery delivery, Time now);
   std::optional<Delivery> TakeReleasedEntries(Time now);
 
   FaultLog faults_;
   EntryHolds entry_holds_;
-  std::map<Link, Time> last_arrival_;
-  std::map<Link, uint64_t> traffic_;
+  std::map<Link, Time> last_arrival_by_link_;
+  std::map<Link, uint64_t> traffic_by_link_;
   Observer* observer_ = nullptr;
-  uint64_t sent_ = 0;
-  Messages in_flight_;
-  std::map<Link, Messages> held_;
-  std::map<std::string, Starting> starting_;
-  std::optional<Link> intercepts_;
+  uint64_t next_message_id_ = 0;
+  MessageQueue in_flight_;
+  std::map<Link, MessageQueue> held_by_link_;
+  std::map<std::string, StartingNode> starting_nodes_;
+  std::optional<Link> intercepted_link_;
   std::function<void(const Link&, std::string_view)> tap_;
 };
 

@@ -30,10 +30,10 @@ class NetworkTest : public ::testing::Test {
 
 TEST_F(NetworkTest, DeliversAfterTheDelay) {
   Send("n1", "n2", "a", 10);
-  EXPECT_EQ(network_.NextDelivery(), At(11));
+  EXPECT_EQ(network_.NextDeliveryTime(), At(11));
   EXPECT_EQ(Arrived(10), Strings{});
   EXPECT_EQ(Arrived(11), Strings{"a"});
-  EXPECT_EQ(network_.NextDelivery(), Time::Never());
+  EXPECT_EQ(network_.NextDeliveryTime(), Time::Never());
 }
 
 TEST_F(NetworkTest, HeldMessagesArriveInOrderWhenReleased) {
@@ -61,11 +61,11 @@ TEST_F(NetworkTest, LaterMessagesOvertakeHeldOnes) {
 
 TEST_F(NetworkTest, AnInterceptedMessageSurvivesACutThatEndsBeforeItArrives) {
   Apply(Drop{"n1", "n2"});
-  network_.Intercept(Link{"n1", "n2"});
-  EXPECT_FALSE(network_.Intercepted({"n1", "n2"}));
+  network_.InterceptNext(Link{"n1", "n2"});
+  EXPECT_FALSE(network_.HasIntercepted({"n1", "n2"}));
   Send("n1", "n2", "first", 0);
   Send("n1", "n2", "second", 0);
-  EXPECT_TRUE(network_.Intercepted({"n1", "n2"}));
+  EXPECT_TRUE(network_.HasIntercepted({"n1", "n2"}));
   Apply(Heal{});
   EXPECT_EQ(Arrived(5), Strings{"first"});
 }
@@ -151,32 +151,33 @@ TEST_F(NetworkTest, OnlyAFaultThatNamesItsLinkConcernsAService) {
 
 TEST_F(NetworkTest, MessagesOfPeersWaitForANodeThatStarts) {
   network_.faults().AddService("lin-kv");
-  network_.BeginStart("n2");
+  network_.BeginNodeStart("n2");
   Send("n1", "n2", "first", 0);
   Send("lin-kv", "n2", "of a service", 0);
   EXPECT_EQ(Arrived(5), Strings{"of a service"});
   Send("n1", "n2", "second", 5);
-  network_.EndStart("n2");
+  network_.EndNodeStart("n2");
   EXPECT_EQ(Arrived(6), (Strings{"first", "second"}));
 }
 
 TEST_F(NetworkTest, ANodeThatNeedsItsPeersToStartGetsTheirMessagesInTheEnd) {
-  network_.BeginStart("n2");
+  network_.BeginNodeStart("n2");
   Send("n1", "n2", "a", 9999);
   EXPECT_EQ(Arrived(10'000), Strings{});
-  EXPECT_EQ(network_.NextDelivery(), At(10'000) + Network::kMaxStartWait);
+  EXPECT_EQ(network_.NextDeliveryTime(), At(10'000) + Network::kMaxStartWait);
   EXPECT_EQ(Arrived(10'000 + Network::kMaxStartWait.ToMillis()), Strings{"a"});
 }
 
 TEST_F(NetworkTest, AHoldThatAReadEndsIsLoggedAsEnded) {
   Apply(HoldEntries{"n2", /*until_read=*/true});
-  network_.entry_holds().Asked("n2", R"({"src": "c1", "dest": "n2", "body": {"type": "read"}})",
-                               At(10), /*in_real_time=*/false);
-  network_.entry_holds().Answered("n2", At(10));
+  network_.entry_holds().OnClientRequest("n2",
+                                         R"({"src": "c1", "dest": "n2", "body": {"type": "read"}})",
+                                         At(10), /*in_real_time=*/false);
+  network_.entry_holds().OnClientReply("n2", At(10));
   Arrived(59);
-  EXPECT_EQ(network_.faults().periods().at(0).to, Time::Never());
+  EXPECT_EQ(network_.faults().periods().at(0).ends_at, Time::Never());
   Arrived(60);
-  EXPECT_EQ(network_.faults().periods().at(0).to, At(60));
+  EXPECT_EQ(network_.faults().periods().at(0).ends_at, At(60));
 }
 
 }  // namespace

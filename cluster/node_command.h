@@ -13,14 +13,15 @@ namespace tidemark {
 // command line. A script that the system cannot execute gets its interpreter prepended. File names
 // are made absolute, because nodes run in their own directory. An unusable command is returned too,
 // so that starting it reports the error.
-std::vector<std::string> NodeCommand(std::vector<std::string> words);
+std::vector<std::string> ResolveNodeCommand(std::vector<std::string> words);
 
 // Returns the command for the value of --node. An empty value means Tidemark's own node. Fails if
 // FindNodeProgram fails.
-absl::StatusOr<std::vector<std::string>> FindNodeCommand(const std::string& given);
+absl::StatusOr<std::vector<std::string>> FindNodeCommand(const std::string& node_flag);
 
-// Joins `command` into one quoted string, which NodeCommand splits back into the same command.
-std::string AsOneWord(const std::vector<std::string>& command);
+// Joins `command` into one quoted string, which ResolveNodeCommand splits back into the same
+// command.
+std::string JoinCommandLine(const std::vector<std::string>& command);
 
 }  // namespace tidemark
 

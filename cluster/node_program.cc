@@ -25,34 +25,34 @@ bool IsProgram(const std::string& path) {
 
 std::optional<std::string> FindOwnProgram(const std::string& name) {
   std::error_code error;
-  const fs::path self = fs::read_symlink("/proc/self/exe", error);
-  const std::string built = Concat(name, "/", name);
+  const fs::path own_path = fs::read_symlink("/proc/self/exe", error);
+  const std::string bazel_output_path = Concat(name, "/", name);
   std::vector<std::string> candidates;
-  std::vector<std::string> runfiles;
+  std::vector<std::string> runfiles_dirs;
   if (!error) {
-    candidates = {self.parent_path() / Concat("tidemark-", name),
-                  self.parent_path().parent_path() / built};
-    runfiles.push_back(Concat(self.string(), ".runfiles"));
+    candidates = {own_path.parent_path() / Concat("tidemark-", name),
+                  own_path.parent_path().parent_path() / bazel_output_path};
+    runfiles_dirs.push_back(Concat(own_path.string(), ".runfiles"));
   }
-  if (const char* folder = std::getenv("RUNFILES_DIR")) runfiles.emplace_back(folder);
-  for (const std::string& folder : runfiles) {
+  if (const char* folder = std::getenv("RUNFILES_DIR")) runfiles_dirs.emplace_back(folder);
+  for (const std::string& folder : runfiles_dirs) {
     // Try each name that some Bazel version gives this repository. "_main" (the main repository)
     // comes last, because it may be another project with its own node.
     for (const char* repository : {"tidemark", "tidemark~", "tidemark+", "_main"}) {
-      candidates.push_back(Concat(folder, "/", repository, "/", built));
+      candidates.push_back(Concat(folder, "/", repository, "/", bazel_output_path));
     }
   }
   // Try the bare name last, because `node` could also be Node.js.
-  if (!error) candidates.push_back(self.parent_path() / name);
+  if (!error) candidates.push_back(own_path.parent_path() / name);
   const auto found = std::find_if(candidates.begin(), candidates.end(), IsProgram);
   return found == candidates.end() ? std::nullopt : std::optional(*found);
 }
 
-absl::StatusOr<std::string> FindNodeProgram(const std::string& given) {
+absl::StatusOr<std::string> FindNodeProgram(const std::string& program_flag) {
   // A name without a slash is a program in the current directory, or else in PATH.
-  if (!given.empty()) {
-    if (given.find('/') != std::string::npos) return WorkspacePath(given);
-    return IsProgram(given) ? Concat("./", given) : given;
+  if (!program_flag.empty()) {
+    if (program_flag.find('/') != std::string::npos) return WorkspacePath(program_flag);
+    return IsProgram(program_flag) ? Concat("./", program_flag) : program_flag;
   }
   if (std::optional<std::string> found = FindOwnProgram("node")) return *found;
   return absl::NotFoundError(

@@ -13,9 +13,9 @@ namespace tidemark {
 // Looks in the same directory, also for tidemark-NAME, and in Bazel's output.
 std::optional<std::string> FindOwnProgram(const std::string& name);
 
-// Resolves the path `given` or, if that is empty, finds Tidemark's own node program. Errors:
+// Resolves the path `program_flag` or, if that is empty, finds Tidemark's own node program. Errors:
 // NotFound, which says how to name a program.
-absl::StatusOr<std::string> FindNodeProgram(const std::string& given);
+absl::StatusOr<std::string> FindNodeProgram(const std::string& program_flag);
 
 }  // namespace tidemark
 

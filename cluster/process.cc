@@ -18,13 +18,13 @@
 namespace tidemark::cluster {
 namespace {
 
-constexpr size_t kReadBytes = size_t{1} << 16;
+constexpr size_t kReadChunkBytes = size_t{1} << 16;
 // Reading pauses while the unconsumed output exceeds this size, so that an endless line cannot fill
 // the memory.
-constexpr size_t kMaxLine = size_t{64} << 20;
+constexpr size_t kMaxLineBytes = size_t{64} << 20;
 // How long to wait for more output after the process has exited. A wrapper script may pipe the
 // output through another process, such as `tee`.
-constexpr Duration kLastLines = Duration::Millis(500);
+constexpr Duration kFinalOutputTimeout = Duration::Millis(500);
 
 // Measures how much of a span of real time is left for poll(). Rounds up, so that the caller does
 // not spin.
@@ -32,7 +32,7 @@ class Countdown {
  public:
   explicit Countdown(Duration span)
       : end_(std::chrono::steady_clock::now() + std::chrono::microseconds(span.us)) {}
-  int LeftMs() const {
+  int RemainingMs() const {
     auto left =
         std::chrono::ceil<std::chrono::milliseconds>(end_ - std::chrono::steady_clock::now());
     return left.count() < 0 ? 0 : static_cast<int>(left.count());
@@ -46,11 +46,11 @@ class Countdown {
 bool AwaitReadable(int fd, Duration timeout) {
   Countdown countdown(timeout);
   pollfd readable = {fd, POLLIN, 0};
-  int got;
+  int ready_count;
   do {
-    got = poll(&readable, 1, countdown.LeftMs());
-  } while (got < 0 && errno == EINTR);
-  return got > 0;
+    ready_count = poll(&readable, 1, countdown.RemainingMs());
+  } while (ready_count < 0 && errno == EINTR);
+  return ready_count > 0;
 }
 
 }  // namespace
@@ -68,18 +68,18 @@ absl::StatusOr<std::unique_ptr<Process>> Process::Spawn(const SpawnOptions& opti
 }
 
 Process::Process(Child child)
-    : child_(child), end_fd_(static_cast<int>(syscall(SYS_pidfd_open, child.pid, 0))) {}
+    : child_(child), pidfd_(static_cast<int>(syscall(SYS_pidfd_open, child.pid, 0))) {}
 
 Process::~Process() {
   Kill();
   CloseStdinNow();
   close(child_.stdout_fd);
-  if (end_fd_ >= 0) close(end_fd_);
+  if (pidfd_ >= 0) close(pidfd_);
 }
 
 void Process::Write(std::string_view bytes) {
   if (child_.stdin_fd < 0 || close_when_written_) return;
-  unwritten_.append(bytes);
+  write_buffer_.append(bytes);
   Flush();
 }
 
@@ -89,11 +89,11 @@ void Process::CloseStdin() {
 }
 
 void Process::Flush() {
-  while (WritesPending()) {
-    ssize_t wrote =
-        write(child_.stdin_fd, unwritten_.data() + written_, unwritten_.size() - written_);
-    if (wrote >= 0) {
-      written_ += static_cast<size_t>(wrote);
+  while (HasPendingWrites()) {
+    ssize_t bytes_written = write(child_.stdin_fd, write_buffer_.data() + written_bytes_,
+                                  write_buffer_.size() - written_bytes_);
+    if (bytes_written >= 0) {
+      written_bytes_ += static_cast<size_t>(bytes_written);
     } else if (errno == EAGAIN) {
       return;
     } else if (errno != EINTR) {  // EPIPE: the process no longer reads
@@ -101,65 +101,70 @@ void Process::Flush() {
       return;
     }
   }
-  unwritten_.clear();
-  written_ = 0;
+  write_buffer_.clear();
+  written_bytes_ = 0;
   if (close_when_written_) CloseStdinNow();
 }
 
 void Process::CloseStdinNow() {
-  unwritten_.clear();
-  written_ = 0;
+  write_buffer_.clear();
+  written_bytes_ = 0;
   if (child_.stdin_fd >= 0) close(child_.stdin_fd);
   child_.stdin_fd = -1;
 }
 
 void Process::ReadSome() {
-  if (ended_ || TryToRead()) return;
-  const bool is_over = end_fd_ >= 0 && AwaitReadable(end_fd_, Duration{0});
-  if (!is_over || TryToRead() || ended_) return;
+  if (output_ended_ || TryToRead()) return;
+  const bool has_exited = pidfd_ >= 0 && AwaitReadable(pidfd_, Duration{0});
+  if (!has_exited || TryToRead() || output_ended_) return;
   // The process has exited, but its children keep its stdout open. Wait briefly, because they may
   // still forward its last lines.
-  if (AwaitReadable(ReadableFd(), kLastLines)) {
+  if (AwaitReadable(ReadableFd(), kFinalOutputTimeout)) {
     TryToRead();
   } else {
-    ended_ = true;
+    output_ended_ = true;
   }
 }
 
-// Reads the child's available output into `read_`. Returns false if there is nothing to read now.
+// Reads the child's available output into `read_buffer_`. Returns false if there is nothing to read
+// now.
 bool Process::TryToRead() {
   if (ReadableFd() < 0) return false;
-  char bytes[kReadBytes];
-  const ssize_t got = read(child_.stdout_fd, bytes, sizeof bytes);
-  ended_ |= got == 0 || (got < 0 && errno != EAGAIN && errno != EINTR);
-  if (got <= 0) return false;
-  const std::string_view news(bytes, static_cast<size_t>(got));
-  if (const size_t last = news.rfind('\n'); last != news.npos) whole_ = read_.size() + last + 1;
-  whole_ -= taken_;
-  read_.erase(0, std::exchange(taken_, 0)).append(news);
+  char bytes[kReadChunkBytes];
+  const ssize_t bytes_read = read(child_.stdout_fd, bytes, sizeof bytes);
+  output_ended_ |= bytes_read == 0 || (bytes_read < 0 && errno != EAGAIN && errno != EINTR);
+  if (bytes_read <= 0) return false;
+  const std::string_view new_bytes(bytes, static_cast<size_t>(bytes_read));
+  if (const size_t last_newline = new_bytes.rfind('\n'); last_newline != new_bytes.npos) {
+    complete_line_bytes_ = read_buffer_.size() + last_newline + 1;
+  }
+  complete_line_bytes_ -= consumed_bytes_;
+  read_buffer_.erase(0, std::exchange(consumed_bytes_, 0)).append(new_bytes);
   return true;
 }
 
 int Process::ReadableFd() const {
-  return UnfinishedLine().size() > kMaxLine ? -1 : child_.stdout_fd;
+  return UnfinishedLine().size() > kMaxLineBytes ? -1 : child_.stdout_fd;
 }
 
 std::optional<std::string_view> Process::NextLine() {
-  if (taken_ >= (ended_ ? read_.size() : whole_)) return std::nullopt;
+  if (consumed_bytes_ >= (output_ended_ ? read_buffer_.size() : complete_line_bytes_)) {
+    return std::nullopt;
+  }
   const std::string_view line = UnfinishedLine().substr(0, UnfinishedLine().find('\n'));
-  taken_ = std::min(taken_ + line.size() + 1, read_.size());
+  consumed_bytes_ = std::min(consumed_bytes_ + line.size() + 1, read_buffer_.size());
   return line;
 }
 
-bool Process::Await(Duration timeout) {
-  if (ended_) return true;
+bool Process::AwaitOutput(Duration timeout) {
+  if (output_ended_) return true;
   Countdown countdown(timeout);
   while (true) {
     pollfd fds[3] = {{ReadableFd(), POLLIN, 0},
-                     {end_fd_, POLLIN, 0},
-                     {WritesPending() ? child_.stdin_fd : -1, POLLOUT, 0}};
-    int got = poll(fds, 3, countdown.LeftMs());
-    if (got == 0) return false;
+                     {pidfd_, POLLIN, 0},
+                     {HasPendingWrites() ? child_.stdin_fd : -1, POLLOUT, 0}};
+    int ready_count = poll(fds, 3, countdown.RemainingMs());
+    if (ready_count == 0) return false;
     if (fds[2].revents != 0) Flush();
     if (fds[0].revents != 0 || fds[1].revents != 0) {
       ReadSome();
@@ -168,30 +173,30 @@ bool Process::Await(Duration timeout) {
   }
 }
 
-void Process::AddTo(std::vector<pollfd>* fds) const {
-  if (!ended_) fds->insert(fds->end(), {{ReadableFd(), POLLIN, 0}, {end_fd_, POLLIN, 0}});
-  if (WritesPending()) fds->push_back({child_.stdin_fd, POLLOUT, 0});
+void Process::AddPollFds(std::vector<pollfd>* fds) const {
+  if (!output_ended_) fds->insert(fds->end(), {{ReadableFd(), POLLIN, 0}, {pidfd_, POLLIN, 0}});
+  if (HasPendingWrites()) fds->push_back({child_.stdin_fd, POLLOUT, 0});
 }
 
 void Process::DoIo() {
-  if (WritesPending()) Flush();
+  if (HasPendingWrites()) Flush();
   ReadSome();
 }
 
 ExitStatus Process::Reap(Duration timeout) {
-  if (exit_) return *exit_;
+  if (exit_status_) return *exit_status_;
   // Without a pidfd (on old kernels), this waits with no timeout.
-  if (end_fd_ >= 0 && !AwaitReadable(end_fd_, timeout)) return Kill();
-  return WaitForEnd();
+  if (pidfd_ >= 0 && !AwaitReadable(pidfd_, timeout)) return Kill();
+  return WaitForExit();
 }
 
 ExitStatus Process::Kill() {
-  if (exit_) return *exit_;
+  if (exit_status_) return *exit_status_;
   kill(child_.pid, SIGKILL);
-  return WaitForEnd();
+  return WaitForExit();
 }
 
-ExitStatus Process::WaitForEnd() {
+ExitStatus Process::WaitForExit() {
   siginfo_t info = {};
   while (waitid(P_PID, static_cast<id_t>(child_.pid), &info, WEXITED | WNOWAIT) < 0) {
     TM_ASSERT(errno == EINTR);
@@ -201,17 +206,17 @@ ExitStatus Process::WaitForEnd() {
   kill(-child_.pid, SIGKILL);
   int status = 0;
   while (waitpid(child_.pid, &status, 0) < 0) TM_ASSERT(errno == EINTR);
-  exit_ =
+  exit_status_ =
       WIFSIGNALED(status) ? ExitStatus{0, WTERMSIG(status)} : ExitStatus{WEXITSTATUS(status), 0};
-  return *exit_;
+  return *exit_status_;
 }
 
 void Process::Pause() {
-  if (!exit_) kill(-child_.pid, SIGSTOP);
+  if (!exit_status_) kill(-child_.pid, SIGSTOP);
 }
 
 void Process::Resume() {
-  if (!exit_) kill(-child_.pid, SIGCONT);
+  if (!exit_status_) kill(-child_.pid, SIGCONT);
 }
 
 }  // namespace tidemark::cluster

@@ -29,7 +29,7 @@ struct ExitStatus {
 };
 
 // A child process with non-blocking pipes, so that writing to it cannot deadlock while it is
-// blocked on its own output. Await and Reap take a timeout.
+// blocked on its own output. AwaitOutput and Reap take a timeout.
 class Process {
  public:
   // Starts the process. The calling process ignores SIGPIPE from then on, so a child's death shows
@@ -53,19 +53,21 @@ class Process {
   std::optional<std::string_view> NextLine();
   // Returns the buffered output that NextLine has not returned, such as a partial line. Valid until
   // the next call that reads.
-  std::string_view UnfinishedLine() const { return std::string_view(read_).substr(taken_); }
+  std::string_view UnfinishedLine() const {
+    return std::string_view(read_buffer_).substr(consumed_bytes_);
+  }
   // Returns true if everything was read and nothing more will come: the process has closed its
   // stdout or has ended.
-  bool output_ended() const { return ended_ && taken_ == read_.size(); }
+  bool output_ended() const { return output_ended_ && consumed_bytes_ == read_buffer_.size(); }
 
   // Waits until there is something new to read (returns true) or `timeout` of real time has passed
   // (returns false). Writes pending bytes meanwhile.
-  bool Await(Duration timeout);
+  bool AwaitOutput(Duration timeout);
 
-  // For callers with their own poll(): AddTo adds this process's descriptors, and DoIo, called
+  // For callers with their own poll(): AddPollFds adds this process's descriptors, and DoIo, called
   // after poll(), reads and writes. DoIo blocks only briefly, if the process has exited but its
   // stdout is still open.
-  void AddTo(std::vector<pollfd>* fds) const;
+  void AddPollFds(std::vector<pollfd>* fds) const;
   void DoIo();
 
   // Waits until the process has ended, and kills it after `timeout` of real time.
@@ -79,7 +81,7 @@ class Process {
  private:
   explicit Process(Child child);
 
-  bool WritesPending() const { return written_ < unwritten_.size(); }
+  bool HasPendingWrites() const { return written_bytes_ < write_buffer_.size(); }
   void Flush();
   void ReadSome();
   bool TryToRead();
@@ -87,18 +89,19 @@ class Process {
   // buffered.
   int ReadableFd() const;
   void CloseStdinNow();
-  ExitStatus WaitForEnd();
+  ExitStatus WaitForExit();
 
   Child child_;
-  int end_fd_;  // a pidfd, readable once the process ends; -1 if the kernel is too old
-  std::string read_;
-  size_t taken_ = 0;  // how much of `read_` NextLine has returned
-  size_t whole_ = 0;  // how much of `read_` consists of complete lines; avoids rescanning
-  std::string unwritten_;
-  size_t written_ = 0;  // how much of `unwritten_` has been written by now
+  int pidfd_;  // a pidfd, readable once the process ends; -1 if the kernel is too old
+  std::string read_buffer_;
+  size_t consumed_bytes_ = 0;  // how much of `read_buffer_` NextLine has returned
+  // How much of `read_buffer_` consists of complete lines; avoids rescanning.
+  size_t complete_line_bytes_ = 0;
+  std::string write_buffer_;
+  size_t written_bytes_ = 0;  // how much of `write_buffer_` has been written by now
   bool close_when_written_ = false;
-  bool ended_ = false;
-  std::optional<ExitStatus> exit_;
+  bool output_ended_ = false;
+  std::optional<ExitStatus> exit_status_;
 };
 
 }  // namespace tidemark::cluster

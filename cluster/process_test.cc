@@ -35,7 +35,7 @@ std::string NextLine(Process* process) {
   while (true) {
     if (auto line = process->NextLine()) return std::string(*line);
     if (process->output_ended()) return "(end)";
-    if (!process->Await(kTimeout)) return "(nothing)";
+    if (!process->AwaitOutput(kTimeout)) return "(nothing)";
   }
 }
 
@@ -55,7 +55,7 @@ TEST(Process, AnEndlessLineDoesNotFillTheMemory) {
   const std::unique_ptr<Process> process = Shell(R"(tr '\0' x </dev/zero)");
   while (process->UnfinishedLine().size() < size_t{100} << 20) {
     std::vector<pollfd> fds;
-    process->AddTo(&fds);
+    process->AddPollFds(&fds);
     if (fds[0].fd < 0) return;
     poll(fds.data(), fds.size(), -1);
     process->DoIo();
@@ -78,7 +78,7 @@ TEST(Process, JoinsPiecesAndTheRestIsALineOnlyAtTheEnd) {
   const std::unique_ptr<Process> cat = Shell("cat");
   const auto send = [&cat](const std::string& bytes, const std::string& unfinished) {
     cat->Write(bytes);
-    while (cat->UnfinishedLine() != unfinished) ASSERT_TRUE(cat->Await(kTimeout));
+    while (cat->UnfinishedLine() != unfinished) ASSERT_TRUE(cat->AwaitOutput(kTimeout));
   };
   send("one\n\ntw", "one\n\ntw");
   EXPECT_EQ(cat->NextLine(), "one");
@@ -207,8 +207,9 @@ TEST(Process, ItsStderrGoesToAFile) {
   auto dir = TempDir::Create();
   ASSERT_TRUE(dir.ok());
   const std::string file = dir->path() + "/err";
-  for (const char* word : {"one", "two"})
+  for (const char* word : {"one", "two"}) {
     Shell(Concat("echo ", word, " >&2"), file)->Reap(kTimeout);
+  }
   EXPECT_EQ(*ReadWholeFile(file), "one\ntwo\n");
 }
 
@@ -219,7 +220,7 @@ TEST(Process, PausedItIsSilentAndResumedItGoesOn) {
   siginfo_t stopped = {};
   ASSERT_EQ(waitid(P_PID, static_cast<id_t>((*cat)->pid()), &stopped, WSTOPPED | WNOWAIT), 0);
   (*cat)->Write("hello\n");
-  EXPECT_FALSE((*cat)->Await(Duration{0}));
+  EXPECT_FALSE((*cat)->AwaitOutput(Duration{0}));
   (*cat)->Resume();
   EXPECT_EQ(NextLine(cat->get()), "hello");
 }

@@ -15,7 +15,7 @@ namespace {
 
 // Converts a duration to a poll() timeout in milliseconds. Rounds up, so that the caller does not
 // spin during the last millisecond.
-int PollMs(Duration span) {
+int PollTimeoutMs(Duration span) {
   return static_cast<int>(std::clamp<int64_t>((span.us + 999) / 1000, 0, 60'000));
 }
 
@@ -34,21 +34,22 @@ std::vector<std::string> RealWorld::ClockArguments(const Node& /*node*/) const {
 
 // Adds a sequential `id` to a message. `harness merge` uses these ids to distinguish a node's
 // restart from a new test.
-std::string RealWorld::Numbered(std::string_view line) {
+std::string RealWorld::AddMessageId(std::string_view line) {
   const std::optional<Envelope> message = ParseEnvelope(line);
   if (!message) return std::string(line);
-  return Concat(R"({"id": )", next_id_++, R"(, "src": )", json::Json::String(message->src).Spaced(),
-                R"(, "dest": )", json::Json::String(message->dest).Spaced(), R"(, "body": )",
-                message->body, "}");
+  return Concat(R"({"id": )", next_message_id_++, R"(, "src": )",
+                json::Json::String(message->src).ToMessageText(), R"(, "dest": )",
+                json::Json::String(message->dest).ToMessageText(), R"(, "body": )", message->body,
+                "}");
 }
 
 absl::Status RealWorld::Send(const std::string& name, std::string_view line) {
-  std::string bytes = options_.numbers_messages ? Numbered(line) : std::string(line);
+  std::string bytes = options_.adds_message_ids ? AddMessageId(line) : std::string(line);
   absl::StatusOr<Node*> node = FindRunning(name);
   if (!node.ok()) return node.status();
   bytes.push_back('\n');
   (*node)->process->Write(bytes);
-  network_.entry_holds().Asked(name, line, Now(), /*in_real_time=*/true);
+  network_.entry_holds().OnClientRequest(name, line, Now(), /*in_real_time=*/true);
   return absl::OkStatus();
 }
 
@@ -60,29 +61,29 @@ absl::Status RealWorld::CloseStdin(const std::string& name) {
 }
 
 absl::Status RealWorld::ApplyPause(Node& node) {
-  Paused(node.name) ? node.process->Pause() : node.process->Resume();
+  IsPaused(node.name) ? node.process->Pause() : node.process->Resume();
   return absl::OkStatus();
 }
 
-void RealWorld::AddTo(std::vector<pollfd>* fds) const {
+void RealWorld::AddPollFds(std::vector<pollfd>* fds) const {
   for (const auto& [name, node] : nodes_) {
-    if (node.process != nullptr) node.process->AddTo(fds);
+    if (node.process != nullptr) node.process->AddPollFds(fds);
   }
 }
 
 absl::StatusOr<bool> RealWorld::Step(Time limit) {
-  DeliverDue();
-  WaitForIo(std::min(limit, network_.NextDelivery()));
+  DeliverDueMessages();
+  WaitForIo(std::min(limit, network_.NextDeliveryTime()));
   for (auto& [name, node] : nodes_) {
-    if (node.process != nullptr) Collect(node);
+    if (node.process != nullptr) CollectOutput(node);
   }
   return Now() < limit;
 }
 
-void RealWorld::DeliverDue() {
+void RealWorld::DeliverDueMessages() {
   const Time now = Now();
   while (std::optional<Network::Delivery> delivery = network_.TakeDue(now)) {
-    if (Serve(*delivery)) continue;
+    if (DeliverToService(*delivery)) continue;
     if (filter_ && !filter_(&*delivery)) continue;
     Send(delivery->to, delivery->line).IgnoreError();  // the message is lost if the node is down
   }
@@ -90,18 +91,20 @@ void RealWorld::DeliverDue() {
 
 void RealWorld::WaitForIo(Time limit) {
   std::vector<pollfd> fds;
-  AddTo(&fds);
-  poll(fds.data(), fds.size(), PollMs(limit - Now()));
+  AddPollFds(&fds);
+  poll(fds.data(), fds.size(), PollTimeoutMs(limit - Now()));
 }
 
-void RealWorld::Collect(Node& node) {
+void RealWorld::CollectOutput(Node& node) {
   node.process->DoIo();
   while (std::optional<std::string_view> line = node.process->NextLine()) {
     std::optional<Envelope> envelope = ParseEnvelope(*line);
-    if (envelope && !Owns(envelope->dest)) ++next_id_;  // replies to clients use up an id too
-    Route(node, envelope ? envelope->dest : "", *line);
+    if (envelope && !HasStarted(envelope->dest)) {
+      ++next_message_id_;  // replies to clients use up an id too
+    }
+    RouteLine(node, envelope ? envelope->dest : "", *line);
   }
-  if (node.process->output_ended()) NoteExit(node);
+  if (node.process->output_ended()) RecordExit(node);
 }
 
 }  // namespace tidemark::cluster

@@ -15,7 +15,8 @@ namespace tidemark::cluster {
 Time SteadyNow();
 
 // Nodes get only the configured arguments and, if set, --data-dir, so any Maelstrom node program
-// works. Messages are delivered only inside Step, Poll, Pass and Init, so call those often.
+// works. Messages are delivered only inside Step, AwaitOutput, AdvanceTime and Init, so call those
+// often.
 class RealWorld final : public World {
  public:
   explicit RealWorld(WorldOptions options);
@@ -25,9 +26,9 @@ class RealWorld final : public World {
   Time Now() const override;
 
   // Adds the nodes' descriptors to `fds`, for callers with their own poll() loop. The caller must
-  // wake up by NextDelivery(), and then call Poll(0).
-  void AddTo(std::vector<pollfd>* fds) const;
-  Time NextDelivery() const { return network_.NextDelivery(); }
+  // wake up by NextDeliveryTime(), and then call AwaitOutput(0).
+  void AddPollFds(std::vector<pollfd>* fds) const;
+  Time NextDeliveryTime() const { return network_.NextDeliveryTime(); }
 
   // `filter` gets each message between nodes when it arrives, and may change it. If it returns
   // false, the message is not delivered.
@@ -38,13 +39,13 @@ class RealWorld final : public World {
   absl::Status ApplyPause(Node& node) override;
   std::vector<std::string> ClockArguments(const Node& node) const override;
 
-  std::string Numbered(std::string_view line);
-  void DeliverDue();
+  std::string AddMessageId(std::string_view line);
+  void DeliverDueMessages();
   void WaitForIo(Time limit);
-  void Collect(Node& node);
+  void CollectOutput(Node& node);
 
   const Time epoch_;
-  uint64_t next_id_ = 0;
+  uint64_t next_message_id_ = 0;
   std::function<bool(Network::Delivery*)> filter_;
 };
 

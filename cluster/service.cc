@@ -13,17 +13,21 @@ namespace {
 using json::Json;
 
 // Maelstrom's error codes.
-enum class Code : int64_t { kNotSupported = 10, kKeyDoesNotExist = 20, kPreconditionFailed = 22 };
+enum class ErrorCode : int64_t {
+  kNotSupported = 10,
+  kKeyDoesNotExist = 20,
+  kPreconditionFailed = 22
+};
 
-Json Ok(std::string type) { return Json::Object({{"type", Json::String(std::move(type))}}); }
+Json OkBody(std::string type) { return Json::Object({{"type", Json::String(std::move(type))}}); }
 
-Json Error(Code code, std::string text) {
+Json ErrorBody(ErrorCode code, std::string text) {
   return Json::Object({{"type", Json::String("error")},
                        {"code", Json::Number(static_cast<int64_t>(code))},
                        {"text", Json::String(std::move(text))}});
 }
 
-Json Member(const Json& object, std::string_view name) {
+Json MemberOrNull(const Json& object, std::string_view name) {
   const Json* const value = object.Find(name);
   return value == nullptr ? Json() : *value;
 }
@@ -35,51 +39,54 @@ bool IsServiceName(std::string_view name) {
   return std::find(kNames.begin(), kNames.end(), name) != kNames.end();
 }
 
-std::optional<std::string> Service::Answer(std::string_view line) {
+std::optional<std::string> Service::HandleLine(std::string_view line) {
   const absl::StatusOr<Json> message = json::ParseJson(line, json::kNestedLimits);
   if (!message.ok()) return std::nullopt;
-  const Json body = Member(*message, "body");
+  const Json body = MemberOrNull(*message, "body");
   if (body.Find("msg_id") == nullptr) return std::nullopt;
-  Json reply = Reply(body);
-  reply.mutable_members().emplace_back("in_reply_to", Member(body, "msg_id"));
-  return Json::Object({{"src", Member(*message, "dest")},
-                       {"dest", Member(*message, "src")},
+  Json reply = HandleRequest(body);
+  reply.mutable_members().emplace_back("in_reply_to", MemberOrNull(body, "msg_id"));
+  return Json::Object({{"src", MemberOrNull(*message, "dest")},
+                       {"dest", MemberOrNull(*message, "src")},
                        {"body", std::move(reply)}})
-      .Spaced();
+      .ToMessageText();
 }
 
-Json Service::Reply(const Json& request) {
-  const Json type = Member(request, "type");
-  const std::string_view name = type.is_string() ? std::string_view(type.string_value()) : "";
-  const std::string key = Member(request, "key").Canonical();
-  if (name == "ts") {
-    return Json::Object({{"type", Json::String("ts_ok")}, {"ts", Json::Number(next_time_++)}});
+Json Service::HandleRequest(const Json& request) {
+  const Json type = MemberOrNull(request, "type");
+  const std::string_view type_name = type.is_string() ? std::string_view(type.string_value()) : "";
+  const std::string key = MemberOrNull(request, "key").Canonical();
+  if (type_name == "ts") {
+    return Json::Object({{"type", Json::String("ts_ok")}, {"ts", Json::Number(next_timestamp_++)}});
   }
-  if (name == "write") {
-    values_[key] = Member(request, "value");
-    return Ok("write_ok");
+  if (type_name == "write") {
+    values_[key] = MemberOrNull(request, "value");
+    return OkBody("write_ok");
   }
-  if (name == "cas") return Compare(request);
-  if (name != "read") return Error(Code::kNotSupported, Concat("there is no request ", name));
+  if (type_name == "cas") return CompareAndSet(request);
+  if (type_name != "read") {
+    return ErrorBody(ErrorCode::kNotSupported, Concat("there is no request ", type_name));
+  }
   const auto found = values_.find(key);
-  if (found == values_.end()) return Error(Code::kKeyDoesNotExist, "key does not exist");
+  if (found == values_.end()) return ErrorBody(ErrorCode::kKeyDoesNotExist, "key does not exist");
   return Json::Object({{"type", Json::String("read_ok")}, {"value", found->second}});
 }
 
-Json Service::Compare(const Json& request) {
-  const std::string key = Member(request, "key").Canonical();
+Json Service::CompareAndSet(const Json& request) {
+  const std::string key = MemberOrNull(request, "key").Canonical();
   const auto found = values_.find(key);
-  const bool creates = Member(request, "create_if_not_exists") == Json::Bool(true);
-  if (found == values_.end() && !creates) {
-    return Error(Code::kKeyDoesNotExist, "key does not exist");
+  const bool may_create = MemberOrNull(request, "create_if_not_exists") == Json::Bool(true);
+  if (found == values_.end() && !may_create) {
+    return ErrorBody(ErrorCode::kKeyDoesNotExist, "key does not exist");
   }
-  const Json from = Member(request, "from");
+  const Json from = MemberOrNull(request, "from");
   if (found != values_.end() && found->second != from) {
-    return Error(Code::kPreconditionFailed,
-                 Concat("expected ", from.Spaced(), ", but had ", found->second.Spaced()));
+    return ErrorBody(
+        ErrorCode::kPreconditionFailed,
+        Concat("expected ", from.ToMessageText(), ", but had ", found->second.ToMessageText()));
   }
-  values_[key] = Member(request, "to");
-  return Ok("cas_ok");
+  values_[key] = MemberOrNull(request, "to");
+  return OkBody("cas_ok");
 }
 
 }  // namespace tidemark::cluster

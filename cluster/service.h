@@ -20,14 +20,14 @@ bool IsServiceName(std::string_view name);
 class Service {
  public:
   // Returns the whole reply message for the request `line`, or nullopt if `line` is not a request.
-  std::optional<std::string> Answer(std::string_view line);
+  std::optional<std::string> HandleLine(std::string_view line);
 
  private:
-  json::Json Reply(const json::Json& request);
-  json::Json Compare(const json::Json& request);
+  json::Json HandleRequest(const json::Json& request);
+  json::Json CompareAndSet(const json::Json& request);
 
   std::map<std::string, json::Json> values_;  // by the canonical text of the key
-  int64_t next_time_ = 0;
+  int64_t next_timestamp_ = 0;
 };
 
 }  // namespace tidemark::cluster

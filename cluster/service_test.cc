@@ -10,7 +10,7 @@ namespace {
 
 // Returns the body of the answer to a request without its msg_id.
 std::string Asked(Service* service, const std::string& request) {
-  const std::optional<std::string> answer = service->Answer(
+  const std::optional<std::string> answer = service->HandleLine(
       Concat(R"({"src": "n1", "dest": "lin-kv", "body": {"msg_id": 7, )", request, "}}"));
   const std::string begin = R"({"src": "lin-kv", "dest": "n1", "body": {"type": )";
   const std::string end = R"(, "in_reply_to": 7}})";
@@ -42,8 +42,8 @@ TEST(Service, TellsTimesAndWhatItDoesNotKnow) {
   EXPECT_EQ(Asked(&service, R"("type": "ts")"), R"("ts_ok", "ts": 1)");
   EXPECT_EQ(Asked(&service, R"("type": "x")"),
             R"("error", "code": 10, "text": "there is no request x")");
-  EXPECT_EQ(service.Answer("no message"), std::nullopt);
-  EXPECT_EQ(service.Answer(R"({"src": "n1", "dest": "lin-kv", "body": {}})"), std::nullopt);
+  EXPECT_EQ(service.HandleLine("no message"), std::nullopt);
+  EXPECT_EQ(service.HandleLine(R"({"src": "n1", "dest": "lin-kv", "body": {}})"), std::nullopt);
 }
 
 }  // namespace

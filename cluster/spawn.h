@@ -16,8 +16,8 @@ struct SpawnOptions {
   std::vector<std::string> command;
   // The file to which the child's stderr is appended. If empty, the child shares our stderr.
   std::string stderr_file;
-  std::string folder = {};  // the child's working directory; if empty, the same as ours
-  std::string tmpdir = {};  // the child's TMPDIR; if empty, the same as ours
+  std::string working_dir = {};  // the child's working directory; if empty, the same as ours
+  std::string tmpdir = {};       // the child's TMPDIR; if empty, the same as ours
 };
 
 // A running child. The descriptors belong to the caller, and are non-blocking and closed on exec.

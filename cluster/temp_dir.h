@@ -23,11 +23,11 @@ class TempDir {
   const std::string& path() const { return path_; }
 
  private:
-  TempDir(std::string path, int lock);
+  TempDir(std::string path, int lock_fd);
 
   std::string path_;  // a subdirectory of the locked directory; empty if moved from
-  int lock_ = -1;
-  int owner_ = 0;  // the pid of the creator: a forked copy must not remove the directory
+  int lock_fd_ = -1;
+  int owner_pid_ = 0;  // the pid of the creator: a forked copy must not remove the directory
 };
 
 }  // namespace tidemark::cluster

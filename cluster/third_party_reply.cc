@@ -15,11 +15,11 @@ bool IsUnset(const json::Json& field) {
 }
 
 // Returns the integer that a number such as 3.0 or 1.0E7 stands for.
-std::optional<int64_t> IntegerMeant(const json::Json& field, bool rounds = false) {
+std::optional<int64_t> FloatAsInteger(const json::Json& field, bool allow_rounding = false) {
   if (!field.is_number() || field.AsInt64()) return std::nullopt;
   const double number = std::strtod(field.number_text().c_str(), nullptr);
   if (std::abs(number) > static_cast<double>(json::kMaxSafeInteger)) return std::nullopt;
-  if (!rounds && number != std::round(number)) return std::nullopt;
+  if (!allow_rounding && number != std::round(number)) return std::nullopt;
   return std::llround(number);
 }
 
@@ -29,7 +29,7 @@ json::Json NormalizeReply(json::Json body) {
   if (!body.is_object()) return body;
   for (auto& [name, field] : body.mutable_members()) {
     if (!name.ends_with("_index") && name != "code" && name != "waited_ms") continue;
-    if (const std::optional<int64_t> integer = IntegerMeant(field, name == "waited_ms")) {
+    if (const std::optional<int64_t> integer = FloatAsInteger(field, name == "waited_ms")) {
       field = json::Json::Number(*integer);
     }
   }
@@ -48,10 +48,10 @@ bool HasValue(const json::Json& body) {
 
 std::string AdviceOnInReplyTo(const json::Json& body) {
   const json::Json* const field = body.Find("in_reply_to");
-  const std::optional<int64_t> meant = field == nullptr ? std::nullopt : IntegerMeant(*field);
-  if (!meant) return "";
+  const std::optional<int64_t> integer = field == nullptr ? std::nullopt : FloatAsInteger(*field);
+  if (!integer) return "";
   return Concat(R"(in_reply_to must be an integer, as in Maelstrom: print "in_reply_to": )",
-                *meant);
+                *integer);
 }
 
 }  // namespace tidemark::cluster

@@ -8,7 +8,7 @@ namespace tidemark::cluster {
 namespace {
 
 std::string Normalized(const std::string& body) {
-  return NormalizeReply(*json::ParseJson(body)).Spaced();
+  return NormalizeReply(*json::ParseJson(body)).ToMessageText();
 }
 
 TEST(PlainReply, NullAndEmptyFieldsAreNotSet) {

@@ -27,10 +27,10 @@ class VirtualWorld final : public World {
   bool follows_clock() const override { return follows_clock_; }
 
   // When the next message or deadline is due; Never if there is none.
-  Time NextEvent() const;
-  // From now on, a node that stops following the virtual clock is killed and reported as an Exit.
-  // By default, such a node makes the simulation fail.
-  void KillStrayNodes() { kills_strays_ = true; }
+  Time NextEventTime() const;
+  // From now on, a node that stops following the virtual clock is killed and reported as a
+  // NodeExit. By default, such a node makes the simulation fail.
+  void KillOnClockViolation() { kill_on_clock_violation_ = true; }
 
  private:
   absl::StatusOr<bool> Step(Time limit) override;
@@ -43,13 +43,13 @@ class VirtualWorld final : public World {
   // paused node, only queues `line`.
   absl::Status Deliver(Node& node, const std::string_view* line);
   absl::Status CollectUntilBarrier(Node& node);
-  absl::StatusOr<bool> TakeLine(Node& node, std::string_view line);
-  absl::Status GiveUp(Node& node, absl::Status why);
+  absl::StatusOr<bool> HandleOutputLine(Node& node, std::string_view line);
+  absl::Status HandleClockViolation(Node& node, absl::Status error);
 
   Time now_;
   bool follows_clock_ = false;
-  bool kills_strays_ = false;
-  std::string batch_;  // a buffer that Deliver reuses
+  bool kill_on_clock_violation_ = false;
+  std::string write_buffer_;  // a buffer that Deliver reuses
 };
 
 }  // namespace tidemark::cluster

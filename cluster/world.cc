@@ -33,38 +33,38 @@ std::string InitLine(const std::string& name, const std::vector<std::string>& na
                                               {"msg_id", Json::Number(kInitMsgId)},
                                               {"node_id", Json::String(name)},
                                               {"node_ids", Json::Array(std::move(ids))}})}})
-      .Spaced();
+      .ToMessageText();
 }
 
-std::string TempFolder(const std::string& scratch) { return scratch + "/tmp"; }
+std::string TempFolder(const std::string& scratch_dir) { return scratch_dir + "/tmp"; }
 
-absl::Status NotRunning(std::string_view name) {
+absl::Status NotRunningError(std::string_view name) {
   return absl::FailedPreconditionError(Concat(name, " is not running"));
 }
 
 // Returns the error for a node that did not answer `init`. The usual causes are unflushed output
 // and a missing newline.
-absl::Status NoInitReply(const std::string& name, const Process& process) {
-  const std::string_view unfinished = process.UnfinishedLine();
+absl::Status NoInitReplyError(const std::string& name, const Process& process) {
+  const std::string_view unfinished_line = process.UnfinishedLine();
   return absl::UnavailableError(
-      unfinished.empty()
+      unfinished_line.empty()
           ? Concat(name,
                    " did not answer init. If it printed init_ok, it must also flush its output")
           : Concat(name, " did not answer init, but printed this without a newline: ",
-                   json::Shortened(unfinished, 200)));
+                   json::Shortened(unfinished_line, 200)));
 }
 
-absl::Status JudgeInitReply(const std::string& name, const std::string& text) {
+absl::Status ValidateInitReply(const std::string& name, const std::string& text) {
   std::optional<Envelope> reply = ParseEnvelope(text);
-  if (reply && reply->type() == "init_ok" && reply->Integer("in_reply_to") == kInitMsgId) {
+  if (reply && reply->type() == "init_ok" && reply->IntegerField("in_reply_to") == kInitMsgId) {
     return absl::OkStatus();
   }
-  std::string why = WhyNoMessage(text);
-  if (reply && why.empty()) {
-    why = AdviceOnInReplyTo(json::ParseJson(reply->body).value_or(json::Json()));
+  std::string reason = InvalidMessageReason(text);
+  if (reply && reason.empty()) {
+    reason = AdviceOnInReplyTo(json::ParseJson(reply->body).value_or(json::Json()));
   }
   return absl::UnavailableError(Concat(name, " did not answer init with init_ok but: ", text,
-                                       why.empty() ? "" : Concat(" (", why, ")")));
+                                       reason.empty() ? "" : Concat(" (", reason, ")")));
 }
 
 }  // namespace
@@ -78,9 +78,10 @@ absl::Status CheckNodeName(const std::string& name) {
 }
 
 World::World(WorldOptions options, Duration init_timeout)
-    : options_(std::move(options)), network_(options_.delay), init_timeout_(init_timeout) {
-  if (options_.scratch.empty()) return;
-  for (const std::string& folder : {WorkFolder(options_.scratch), TempFolder(options_.scratch)}) {
+    : options_(std::move(options)), network_(options_.message_delay), init_timeout_(init_timeout) {
+  if (options_.scratch_dir.empty()) return;
+  for (const std::string& folder :
+       {WorkFolder(options_.scratch_dir), TempFolder(options_.scratch_dir)}) {
     std::error_code error;  // ignored; the first Start reports a missing folder
     std::filesystem::remove_all(folder, error);
     std::filesystem::create_directory(folder, error);
@@ -88,31 +89,33 @@ World::World(WorldOptions options, Duration init_timeout)
 }
 
 absl::Status World::Start(const std::string& name, const std::vector<std::string>& args) {
-  if (absl::Status valid = CheckNodeName(name); !valid.ok()) return valid;
-  const std::vector<std::string> names = NamesFor(name);
+  if (absl::Status name_status = CheckNodeName(name); !name_status.ok()) return name_status;
+  const std::vector<std::string> names = InitNodeIds(name);
   if (std::find(names.begin(), names.end(), name) == names.end()) {
-    return absl::InvalidArgumentError(
-        Concat(name, " is not one of the cluster's nodes: ", absl::StrJoin(options_.names, ", ")));
+    return absl::InvalidArgumentError(Concat(
+        name, " is not one of the cluster's nodes: ", absl::StrJoin(options_.node_names, ", ")));
   }
-  if (Running(name)) return absl::FailedPreconditionError(Concat(name, " runs already"));
+  if (IsRunning(name)) return absl::FailedPreconditionError(Concat(name, " runs already"));
   Node& node = nodes_[name];
   node.name = name;
   node.args = args;
-  ++node.starts;
+  ++node.start_count;
 
-  const SpawnOptions spawn = HowToSpawn(node);
-  absl::StatusOr<std::unique_ptr<Process>> process = Process::Spawn(spawn);
+  const SpawnOptions spawn_options = MakeSpawnOptions(node);
+  absl::StatusOr<std::unique_ptr<Process>> process = Process::Spawn(spawn_options);
   if (!process.ok()) return process.status();
-  network_.EndStart(name);  // in case the node's previous process never became ready
+  network_.EndNodeStart(name);  // in case the node's previous process never became ready
   // Do not delay peers' messages with --maelstrom, because Tidemark's node then needs them before
   // it answers init.
-  if (options_.holds_until_init && std::ranges::count(spawn.command, "--maelstrom") == 0)
-    network_.BeginStart(name);
+  if (options_.holds_messages_until_init &&
+      std::ranges::count(spawn_options.command, "--maelstrom") == 0) {
+    network_.BeginNodeStart(name);
+  }
   node.process = *std::move(process);
   node.started_at = Now();
   node.now_ms = 0;
-  node.next_ms = -1;
-  node.unread.clear();
+  node.next_timer_ms = -1;
+  node.queued_input.clear();
   if (faults().state().nodes().contains(name)) {
     network_.Apply(cluster::Restart{name}, Now());
   } else {
@@ -121,65 +124,71 @@ absl::Status World::Start(const std::string& name, const std::vector<std::string
   return absl::OkStatus();
 }
 
-std::vector<std::string> World::NamesFor(const std::string& name) const {
-  std::vector<std::string> names = options_.names;
-  if (joining_.contains(name)) names.push_back(name);
+std::vector<std::string> World::InitNodeIds(const std::string& name) const {
+  std::vector<std::string> names = options_.node_names;
+  if (joining_nodes_.contains(name)) names.push_back(name);
   return names;
 }
 
-SpawnOptions World::HowToSpawn(const Node& node) const {
-  SpawnOptions spawn;
-  spawn.command = options_.command;
-  for (std::string& arg : ClockArguments(node)) spawn.command.push_back(std::move(arg));
+SpawnOptions World::MakeSpawnOptions(const Node& node) const {
+  SpawnOptions spawn_options;
+  spawn_options.command = options_.command;
+  for (std::string& arg : ClockArguments(node)) spawn_options.command.push_back(std::move(arg));
   if (!options_.data_dir.empty()) {
-    spawn.command.insert(spawn.command.end(), {"--data-dir", options_.data_dir});
+    spawn_options.command.insert(spawn_options.command.end(), {"--data-dir", options_.data_dir});
   }
-  spawn.command.insert(spawn.command.end(), node.args.begin(), node.args.end());
-  spawn.stderr_file = options_.stderr_dir.empty()
-                          ? "/dev/null"
-                          : Concat(options_.stderr_dir, "/", node.name, ".stderr");
-  if (!options_.scratch.empty()) {
-    spawn.folder = WorkFolder(options_.scratch);
-    spawn.tmpdir = TempFolder(options_.scratch);
+  spawn_options.command.insert(spawn_options.command.end(), node.args.begin(), node.args.end());
+  spawn_options.stderr_file = options_.stderr_dir.empty()
+                                  ? "/dev/null"
+                                  : Concat(options_.stderr_dir, "/", node.name, ".stderr");
+  if (!options_.scratch_dir.empty()) {
+    spawn_options.working_dir = WorkFolder(options_.scratch_dir);
+    spawn_options.tmpdir = TempFolder(options_.scratch_dir);
   }
-  return spawn;
+  return spawn_options;
 }
 
 absl::Status World::Init(const std::vector<std::string>& names) {
-  const size_t seen_before = seen_.size();
+  const size_t outputs_before = outputs_.size();
   for (const std::string& name : names) {
-    if (absl::Status sent = Send(name, InitLine(name, NamesFor(name))); !sent.ok()) return sent;
+    if (absl::Status send_status = Send(name, InitLine(name, InitNodeIds(name)));
+        !send_status.ok()) {
+      return send_status;
+    }
   }
-  const Time limit = Now() + init_timeout_;
+  const Time deadline = Now() + init_timeout_;
   for (const std::string& name : names) {
-    if (absl::Status status = AwaitInitOk(name, seen_before, limit); !status.ok()) return status;
+    if (absl::Status status = AwaitInitOk(name, outputs_before, deadline); !status.ok()) {
+      return status;
+    }
   }
   return absl::OkStatus();
 }
 
-absl::Status World::AwaitInitOk(const std::string& name, size_t from, Time limit) {
+absl::Status World::AwaitInitOk(const std::string& name, size_t first_output_index, Time limit) {
   absl::Status status;
-  absl::StatusOr<bool> more = true;
-  while (!TakeInitOk(name, from, &status)) {
-    if (!*more) return NoInitReply(name, *nodes_.at(name).process);
-    more = Step(limit);
-    if (!more.ok()) return more.status();
+  absl::StatusOr<bool> has_time_left = true;
+  while (!TakeInitOk(name, first_output_index, &status)) {
+    if (!*has_time_left) return NoInitReplyError(name, *nodes_.at(name).process);
+    has_time_left = Step(limit);
+    if (!has_time_left.ok()) return has_time_left.status();
   }
   return status;
 }
 
-// Removes the node's reply to `init` from `seen_`, and validates it into `*status`. Skips the first
-// `from` elements, which may come from an earlier start of the node. Returns false if the node has
-// neither replied nor exited yet.
-bool World::TakeInitOk(const std::string& name, size_t from, absl::Status* status) {
-  for (auto seen = seen_.begin() + static_cast<ptrdiff_t>(from); seen != seen_.end(); ++seen) {
-    if (const Line* line = std::get_if<Line>(&*seen)) {
+// Removes the node's reply to `init` from `outputs_`, and validates it into `*status`. Skips the
+// first `first_output_index` elements, which may come from an earlier start of the node. Returns
+// false if the node has neither replied nor exited yet.
+bool World::TakeInitOk(const std::string& name, size_t first_output_index, absl::Status* status) {
+  for (auto output = outputs_.begin() + static_cast<ptrdiff_t>(first_output_index);
+       output != outputs_.end(); ++output) {
+    if (const OutputLine* line = std::get_if<OutputLine>(&*output)) {
       if (line->node != name || (!line->to.empty() && line->to != kInitClient)) continue;
-      *status = JudgeInitReply(name, line->text);
-      seen_.erase(seen);
+      *status = ValidateInitReply(name, line->text);
+      outputs_.erase(output);
       return true;
     }
-    const Exit& exit = std::get<Exit>(*seen);
+    const NodeExit& exit = std::get<NodeExit>(*output);
     if (exit.node != name) continue;
     *status = absl::UnavailableError(Concat(name, " ", exit.status.ToString(), " at init"));
     return true;
@@ -199,20 +208,20 @@ absl::Status World::Inject(const Fault& fault) {
   if (const auto* const pause = std::get_if<cluster::Pause>(&fault)) return Pause(pause->node);
   if (const auto* const resume = std::get_if<cluster::Resume>(&fault)) return Resume(resume->node);
   if (const auto* const restart = std::get_if<cluster::Restart>(&fault)) {
-    return Restart(restart->node, restart->wipe ? Data::kWipe : Data::kKeep);
+    return Restart(restart->node, restart->wipe ? RestartData::kWipe : RestartData::kKeep);
   }
   network_.Apply(fault, Now());
   return absl::OkStatus();
 }
 
-void World::CutOnly(const std::set<Link>& links) {
+void World::SetCutLinks(const std::set<Link>& links) {
   network_.Apply(Heal{}, Now());
-  network_.faults().CutOnly(links, Now());
+  network_.faults().SetCutLinks(links, Now());
 }
 
-void World::End() {
+void World::StopAll() {
   for (auto& [name, node] : nodes_) node.process.reset();
-  network_.LoseHeld(Now());
+  network_.DropHeldMessages(Now());
 }
 
 absl::Status World::Kill(const std::string& name) {
@@ -224,17 +233,18 @@ absl::Status World::Kill(const std::string& name) {
   return absl::OkStatus();
 }
 
-absl::Status World::Restart(const std::string& name, Data data) {
-  if (!Owns(name)) {
+absl::Status World::Restart(const std::string& name, RestartData data) {
+  if (!HasStarted(name)) {
     return absl::FailedPreconditionError(Concat(name, " was never started"));
   }
   Kill(name).IgnoreError();  // the node may already be down
-  if (data == Data::kWipe && !options_.data_dir.empty()) {
+  if (data == RestartData::kWipe && !options_.data_dir.empty()) {
     std::error_code error;
     const std::string directory = Concat(options_.data_dir, "/", FileNameFor(name));
     std::filesystem::remove_all(directory, error);
-    if (error)
+    if (error) {
       return absl::InternalError(Concat("cannot remove ", directory, ": ", error.message()));
+    }
   }
   return Start(name, std::vector<std::string>(nodes_.at(name).args));
 }
@@ -246,46 +256,46 @@ absl::Status World::SetPaused(const std::string& name, bool paused) {
   return ApplyPause(**node);
 }
 
-bool World::Running(const std::string& name) const {
+bool World::IsRunning(const std::string& name) const {
   auto node = nodes_.find(name);
   return node != nodes_.end() && node->second.process != nullptr;
 }
 
 std::string_view World::UnfinishedLine(const std::string& name) const {
-  return Running(name) ? nodes_.at(name).process->UnfinishedLine() : std::string_view();
+  return IsRunning(name) ? nodes_.at(name).process->UnfinishedLine() : std::string_view();
 }
 
-bool World::AnyRuns() const {
+bool World::IsAnyRunning() const {
   return std::any_of(nodes_.begin(), nodes_.end(),
                      [](const auto& node) { return node.second.process != nullptr; });
 }
 
-bool World::Owns(std::string_view name) const { return nodes_.contains(std::string(name)); }
+bool World::HasStarted(std::string_view name) const { return nodes_.contains(std::string(name)); }
 
-absl::Status World::Poll(Duration span) {
-  const Time limit = Now() + span;
-  absl::StatusOr<bool> more = true;
-  while (seen_.empty() && more.ok() && *more) more = Step(limit);
-  return more.status();
+absl::Status World::AwaitOutput(Duration duration) {
+  const Time deadline = Now() + duration;
+  absl::StatusOr<bool> has_time_left = true;
+  while (outputs_.empty() && has_time_left.ok() && *has_time_left) has_time_left = Step(deadline);
+  return has_time_left.status();
 }
 
-absl::Status World::Pass(Duration span) {
-  const Time limit = Now() + span;
-  absl::StatusOr<bool> more = true;
-  while (more.ok() && *more) more = Step(limit);
-  return more.status();
+absl::Status World::AdvanceTime(Duration duration) {
+  const Time deadline = Now() + duration;
+  absl::StatusOr<bool> has_time_left = true;
+  while (has_time_left.ok() && *has_time_left) has_time_left = Step(deadline);
+  return has_time_left.status();
 }
 
-std::vector<Seen> World::TakeSeen() {
-  std::vector<Seen> taken(std::make_move_iterator(seen_.begin()),
-                          std::make_move_iterator(seen_.end()));
-  seen_.clear();
-  return taken;
+std::vector<NodeOutput> World::TakeOutputs() {
+  std::vector<NodeOutput> taken_outputs(std::make_move_iterator(outputs_.begin()),
+                                        std::make_move_iterator(outputs_.end()));
+  outputs_.clear();
+  return taken_outputs;
 }
 
 absl::StatusOr<World::Node*> World::FindRunning(const std::string& name) {
   auto node = nodes_.find(name);
-  if (node == nodes_.end() || node->second.process == nullptr) return NotRunning(name);
+  if (node == nodes_.end() || node->second.process == nullptr) return NotRunningError(name);
   return &node->second;
 }
 
@@ -298,39 +308,40 @@ void World::AddAllServices() {
   for (const char* name : {"lin-kv", "seq-kv", "lww-kv", "lin-tso"}) AddService(name);
 }
 
-bool World::Serve(const Network::Delivery& delivery) {
+bool World::DeliverToService(const Network::Delivery& delivery) {
   const auto service = services_.find(delivery.to);
   if (service == services_.end()) return false;
-  const std::optional<std::string> answer = service->second.Answer(delivery.line);
-  if (answer) network_.Send(delivery.to, delivery.from, *answer, Now());
+  const std::optional<std::string> reply = service->second.HandleLine(delivery.line);
+  if (reply) network_.Send(delivery.to, delivery.from, *reply, Now());
   return true;
 }
 
-void World::Route(const Node& node, std::string_view to, std::string_view line) {
+void World::RouteLine(const Node& node, std::string_view to, std::string_view line) {
   if (options_.ignores_blank_lines && line.find_first_not_of(" \t\r") == line.npos) return;
-  const bool to_peer = Owns(to) || services_.contains(std::string(to));
-  if (!services_.contains(std::string(to))) network_.EndStart(node.name);
-  const auto& names = options_.names;
-  const bool early = !to_peer && std::find(names.begin(), names.end(), to) != names.end();
-  if (early && options_.mutes_early_words) muted_.insert(node.name);
-  if (Muted(node.name)) return;
-  if (to_peer) {
+  const bool is_to_peer = HasStarted(to) || services_.contains(std::string(to));
+  if (!services_.contains(std::string(to))) network_.EndNodeStart(node.name);
+  const auto& names = options_.node_names;
+  const bool is_to_unstarted_node =
+      !is_to_peer && std::find(names.begin(), names.end(), to) != names.end();
+  if (is_to_unstarted_node && options_.mutes_early_senders) muted_nodes_.insert(node.name);
+  if (IsMuted(node.name)) return;
+  if (is_to_peer) {
     network_.Send(node.name, to, line, Now());
   } else {
-    network_.entry_holds().Answered(node.name, Now());
-    network_.entry_holds().bypasses().OnReply(node.name, line);
+    network_.entry_holds().OnClientReply(node.name, Now());
+    network_.entry_holds().bypass_detector().OnClientReply(node.name, line);
   }
-  if (!to_peer || show_peers_) {
-    seen_.push_back(Line{Now(), node.name, std::string(to), std::string(line)});
-  } else if (on_unseen) {
-    on_unseen(line);
+  if (!is_to_peer || shows_peer_messages_) {
+    outputs_.push_back(OutputLine{Now(), node.name, std::string(to), std::string(line)});
+  } else if (on_hidden_message) {
+    on_hidden_message(line);
   }
 }
 
-void World::NoteExit(Node& node, ExitStatus status) {
-  seen_.push_back(Exit{Now(), node.name, status});
+void World::RecordExit(Node& node, ExitStatus status) {
+  outputs_.push_back(NodeExit{Now(), node.name, status});
   node.process.reset();
-  network_.faults().NoteExit(node.name, Now());
+  network_.faults().RecordExit(node.name, Now());
 }
 
 }  // namespace tidemark::cluster

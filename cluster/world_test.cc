@@ -23,7 +23,7 @@ constexpr Duration kLong = Duration::Millis(120'000);  // only against a hang
 
 WorldOptions ThreeNodes() {
   WorldOptions options;
-  options.names = {"n1", "n2", "n3"};
+  options.node_names = {"n1", "n2", "n3"};
   options.command = {FakeNodePath()};
   options.timeout = kLong;
   return options;
@@ -56,13 +56,13 @@ class Cluster {
   }
   // Returns the next thing that is seen: "n1→c1 ask_ok at 2", "n1 exited …", or "nothing".
   std::string Next(Duration span = kLong) {
-    const absl::Status polled = world_->Poll(span);  // at once if something was seen already
+    const absl::Status polled = world_->AwaitOutput(span);  // at once if something was seen already
     EXPECT_EQ(polled, absl::OkStatus());
-    if (world_->seen().empty()) return "nothing";
-    Seen seen = world_->seen().front();
-    world_->seen().pop_front();
-    if (const auto* line = std::get_if<Line>(&seen)) return line->text;
-    const auto& exit = std::get<Exit>(seen);
+    if (world_->outputs().empty()) return "nothing";
+    NodeOutput seen = world_->outputs().front();
+    world_->outputs().pop_front();
+    if (const auto* line = std::get_if<OutputLine>(&seen)) return line->text;
+    const auto& exit = std::get<NodeExit>(seen);
     return Concat(exit.node, " ", exit.status.ToString());
   }
   // The same, but from `part` on, if `part` occurs in it.
@@ -92,7 +92,7 @@ TEST(VirtualWorld, NothingTakesAllTheTimeThereIs) {
 
 TEST(VirtualWorld, ANodeThatDoesNotFollowTheClockCanBeKilled) {
   auto world = std::make_unique<VirtualWorld>(ThreeNodes());
-  world->KillStrayNodes();
+  world->KillOnClockViolation();
   Cluster cluster(std::move(world));
   cluster.Send(
       "n1", Request("n1", R"({"type": "say", "line": )"
@@ -105,7 +105,7 @@ TEST(VirtualWorld, ANodeThatDoesNotFollowTheClockCanBeKilled) {
 TEST(VirtualWorld, RepliesAreThereWhenSendReturns) {
   Cluster cluster = Cluster::Virtual();
   cluster.Send("n1", Request("n1", R"({"type": "echo", "msg_id": 1, "echo": 5})"));
-  ASSERT_EQ(cluster->seen().size(), 1u);
+  ASSERT_EQ(cluster->outputs().size(), 1u);
   EXPECT_EQ(cluster.Next(),
             R"({"src": "n1", "dest": "c1", "body": {"type": "echo_ok", "in_reply_to": 1, )"
             R"("msg_id": 1, "echo": 5}})");
@@ -131,8 +131,8 @@ TEST(VirtualWorld, AtOneMomentNodesActInTheOrderOfNames) {
 
 TEST(VirtualWorld, ANodesClockStartsWithIt) {
   Cluster cluster = Cluster::Virtual();
-  EXPECT_EQ(cluster->Pass(Duration::Millis(1000)), absl::OkStatus());
-  EXPECT_EQ(cluster->Restart("n1", World::Data::kWipe), absl::OkStatus());
+  EXPECT_EQ(cluster->AdvanceTime(Duration::Millis(1000)), absl::OkStatus());
+  EXPECT_EQ(cluster->Restart("n1", World::RestartData::kWipe), absl::OkStatus());
   EXPECT_EQ(cluster->Init("n1"), absl::OkStatus());
   cluster.Send("n1", Request("n1", R"({"type": "remind", "msg_id": 1, "ms": 7})"));
   EXPECT_EQ(cluster.NextFrom("at_ms"), R"(at_ms": 7}})");
@@ -148,7 +148,7 @@ TEST(VirtualWorld, EachStartHasASeedOfItsOwnAndTheSameEachTime) {
       cluster.Send(node, Request(node, start));
       found.push_back(cluster.NextFrom("seed"));
     }
-    EXPECT_EQ(cluster->Restart("n1", World::Data::kKeep), absl::OkStatus());
+    EXPECT_EQ(cluster->Restart("n1", World::RestartData::kKeep), absl::OkStatus());
     EXPECT_EQ(cluster->Init("n1"), absl::OkStatus());
     cluster.Send("n1", Request("n1", start));
     found.push_back(cluster.NextFrom("seed"));
@@ -182,7 +182,7 @@ TEST(VirtualWorld, WhatIsSentToTheDeadIsLost) {
 TEST(VirtualWorld, WhatTheDeadHaveSentArrives) {
   Cluster cluster = Cluster::Virtual();
   cluster.Send("n1", Ask("n1", "n2"));
-  EXPECT_EQ(cluster->Pass(Duration::Millis(1)), absl::OkStatus());
+  EXPECT_EQ(cluster->AdvanceTime(Duration::Millis(1)), absl::OkStatus());
   EXPECT_EQ(cluster->Kill("n2"), absl::OkStatus());
   EXPECT_EQ(cluster.NextFrom("answered_by"), R"(answered_by": "n2", "at_ms": 2}})");
 }
@@ -198,10 +198,10 @@ TEST(VirtualWorld, DataSurvivesARestartUnlessItIsWiped) {
     return cluster.NextFrom("starts");
   };
   EXPECT_EQ(starts(), R"(starts": 1, "args": []}})");
-  EXPECT_EQ(cluster->Restart("n1", World::Data::kKeep), absl::OkStatus());
+  EXPECT_EQ(cluster->Restart("n1", World::RestartData::kKeep), absl::OkStatus());
   EXPECT_EQ(cluster->Init("n1"), absl::OkStatus());
   EXPECT_EQ(starts(), R"(starts": 2, "args": []}})");
-  EXPECT_EQ(cluster->Restart("n1", World::Data::kWipe), absl::OkStatus());
+  EXPECT_EQ(cluster->Restart("n1", World::RestartData::kWipe), absl::OkStatus());
   EXPECT_EQ(cluster->Init("n1"), absl::OkStatus());
   EXPECT_EQ(starts(), R"(starts": 1, "args": []}})");
 }
@@ -213,7 +213,7 @@ TEST(VirtualWorld, AnExitIsSeenBehindTheFatalMessage) {
                             Request("n1", R"({"type": "exit", "msg_id": 2, "status": 3})")));
   EXPECT_EQ(cluster.Next(), "farewell");
   EXPECT_EQ(cluster.Next(), "n1 exited with status 3");
-  EXPECT_FALSE(cluster->Running("n1"));
+  EXPECT_FALSE(cluster->IsRunning("n1"));
 }
 
 TEST(VirtualWorld, AtTheEndOfItsInputANodeExits) {
@@ -248,12 +248,12 @@ TEST(VirtualWorld, TenMebibytesOfOutputDoNotDeadlock) {
   Cluster cluster = Cluster::Virtual();
   cluster.Send("n1", Request("n1", R"({"type": "flood", "msg_id": 1, "lines": 10240, )"
                                    R"("bytes": 1000})"));
-  EXPECT_EQ(cluster->seen().size(), 10241u);
+  EXPECT_EQ(cluster->outputs().size(), 10241u);
 }
 
 TEST(VirtualWorld, ShowsPeersOnRequest) {
   Cluster cluster = Cluster::Virtual();
-  cluster->set_show_peers(true);
+  cluster->set_shows_peer_messages(true);
   cluster.Send("n1", Ask("n1", "n2"));
   EXPECT_NE(cluster.Next().find(R"("question")"), std::string::npos);
   EXPECT_NE(cluster.Next().find(R"("answer")"), std::string::npos);
@@ -266,12 +266,12 @@ TEST(VirtualWorld, RunsThousandsOfEventsTheSameWayTwice) {
     for (const char* node : {"n1", "n2", "n3"}) {
       cluster.Send(node, Request(node, R"({"type": "gossip", "msg_id": 1, "every_ms": 7})"));
     }
-    cluster->set_show_peers(true);
-    EXPECT_EQ(cluster->Pass(Duration::Millis(1000)), absl::OkStatus());
+    cluster->set_shows_peer_messages(true);
+    EXPECT_EQ(cluster->AdvanceTime(Duration::Millis(1000)), absl::OkStatus());
     Strings lines;
-    for (const Seen& seen : cluster->TakeSeen()) {
-      const Line& line = std::get<Line>(seen);
-      lines.push_back(Concat(line.at.us, " ", line.text));
+    for (const NodeOutput& seen : cluster->TakeOutputs()) {
+      const OutputLine& line = std::get<OutputLine>(seen);
+      lines.push_back(Concat(line.time.us, " ", line.text));
     }
     return lines;
   };
@@ -283,7 +283,7 @@ TEST(VirtualWorld, RunsThousandsOfEventsTheSameWayTwice) {
 TEST(World, RefusesAStrangersName) {
   VirtualWorld world(ThreeNodes());
   EXPECT_TRUE(absl::IsInvalidArgument(world.Start("n4")));
-  EXPECT_TRUE(absl::IsFailedPrecondition(world.Restart("n1", World::Data::kKeep)));
+  EXPECT_TRUE(absl::IsFailedPrecondition(world.Restart("n1", World::RestartData::kKeep)));
 }
 
 TEST(World, SaysWhatCameInsteadOfInitOk) {
@@ -305,7 +305,7 @@ TEST(RealWorld, DeliversBetweenNodes) {
 // n1 asks n2 before it answers its own init. By then, n2 must have got its init.
 TEST(RealWorld, InitIsTheFirstThingThatANodeGets) {
   WorldOptions options;
-  options.names = {"n1", "n2"};
+  options.node_names = {"n1", "n2"};
   options.command = {"/bin/sh", "-c", R"(
     say() { printf '{"src": "%s", "dest": "%s", "body": {"type": "%s", "in_reply_to": 1}}\n' $*; }
     read -r first
@@ -320,9 +320,9 @@ TEST(RealWorld, InitIsTheFirstThingThatANodeGets) {
 // n1 speaks to n2 at once. n2 repeats to the client what it reads.
 TEST(RealWorld, ANodeHearsItsPeersOnlyAfterItsFirstAnswer) {
   WorldOptions options;
-  options.names = {"n1", "n2"};
-  options.delay = Duration();
-  options.holds_until_init = true;
+  options.node_names = {"n1", "n2"};
+  options.message_delay = Duration();
+  options.holds_messages_until_init = true;
   options.command = {"/bin/sh", "-c", R"(
     [ "$0" = n2 ] || printf '{"src": "n1", "dest": "%s", "body": {}}\n' n2 c1
     while read -r line; do echo "read $line"; done)"};
@@ -330,12 +330,12 @@ TEST(RealWorld, ANodeHearsItsPeersOnlyAfterItsFirstAnswer) {
   ASSERT_EQ(world.Start("n2", {"n2"}), absl::OkStatus());
   ASSERT_EQ(world.Start("n1", {"n1"}), absl::OkStatus());
   const auto next = [&] {
-    EXPECT_EQ(world.Poll(kLong), absl::OkStatus());
-    const std::vector<Seen> seen = world.TakeSeen();
-    return seen.empty() ? "" : std::get<Line>(seen[0]).text;
+    EXPECT_EQ(world.AwaitOutput(kLong), absl::OkStatus());
+    const std::vector<NodeOutput> seen = world.TakeOutputs();
+    return seen.empty() ? "" : std::get<OutputLine>(seen[0]).text;
   };
   next();
-  ASSERT_EQ(world.Pass(Duration()), absl::OkStatus());
+  ASSERT_EQ(world.AdvanceTime(Duration()), absl::OkStatus());
   ASSERT_EQ(world.Send("n2", "init"), absl::OkStatus());
   EXPECT_EQ(next(), "read init");
   EXPECT_EQ(next(), R"(read {"src": "n1", "dest": "n2", "body": {}})");
@@ -343,7 +343,7 @@ TEST(RealWorld, ANodeHearsItsPeersOnlyAfterItsFirstAnswer) {
 
 TEST(VirtualWorld, GivesUpOnANodeThatKeepsTalkingButIgnoresTheClock) {
   WorldOptions options;
-  options.names = {"n1"};
+  options.node_names = {"n1"};
   options.timeout = Duration::Millis(100);
   options.command = {"/bin/sh", "-c", "while :; do echo heartbeat; done"};
   EXPECT_TRUE(absl::IsUnavailable(VirtualWorld(options).StartAndInit({"n1"})));
@@ -363,14 +363,14 @@ TEST(RealWorld, SeesAnExit) {
   Cluster cluster = Cluster::Real();
   cluster.Send("n2", Request("n2", R"({"type": "exit", "status": 4})"));
   EXPECT_EQ(cluster.Next(), "n2 exited with status 4");
-  EXPECT_EQ(cluster->Restart("n2", World::Data::kKeep), absl::OkStatus());
+  EXPECT_EQ(cluster->Restart("n2", World::RestartData::kKeep), absl::OkStatus());
   EXPECT_EQ(cluster->Init("n2"), absl::OkStatus());
 }
 
 // Returns what is reported if the shell runs `script` as the node, and has `timeout_ms` for it.
 std::string ReportOfInit(const std::string& script, int64_t timeout_ms) {
   WorldOptions options;
-  options.names = {"n1"};
+  options.node_names = {"n1"};
   options.command = {"/bin/sh", "-c", script};
   options.timeout = Duration::Millis(timeout_ms);
   return std::string(RealWorld(options).StartAndInit({"n1"}).message());
@@ -395,8 +395,8 @@ TEST(RealWorld, TimePassesWhileANodeIsPaused) {
   ASSERT_EQ(world.Send("n1", Request("n1", R"({"type": "echo", "msg_id": 1, "echo": 1})")),
             absl::OkStatus());
   ASSERT_EQ(world.Resume("n1"), absl::OkStatus());
-  ASSERT_EQ(world.Poll(kLong), absl::OkStatus());
-  EXPECT_EQ(world.TakeSeen().size(), 1u);
+  ASSERT_EQ(world.AwaitOutput(kLong), absl::OkStatus());
+  EXPECT_EQ(world.TakeOutputs().size(), 1u);
 }
 
 }  // namespace

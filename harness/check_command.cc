@@ -32,88 +32,94 @@ namespace tidemark {
 namespace {
 
 // From best to worst; the numbers are the program's exit status.
-enum class CheckVerdict : int { kKept = 0, kBroken = 1, kUnreadable = 2 };
+enum class CheckVerdict : int { kPassed = 0, kViolated = 1, kUnreadable = 2 };
 
-constexpr std::string_view kChecks[] = {"indexes", "values", "lists",
-                                        "witness", "search", "versions"};
+constexpr std::string_view kCheckNames[] = {"indexes", "values", "lists",
+                                            "witness", "search", "versions"};
 
-constexpr size_t kMaxDrawn = 12;  // the most operations drawn per violation
+constexpr size_t kMaxDrawnOperations = 12;  // per violation
 
 struct CheckArguments {
   std::vector<std::string> paths;
-  std::string report;               // the path of the HTML report; empty: write none
-  std::vector<std::string> checks;  // the names of the checks to run; empty: all
-  uint64_t budget = check::CheckOptions().steps;
+  std::string report_path;               // the path of the HTML report; empty: write none
+  std::vector<std::string> check_names;  // the names of the checks to run; empty: all
+  uint64_t max_search_steps = check::CheckOptions().max_search_steps;
 };
 
-check::CheckOptions ToCheck(const CheckArguments& arguments) {
+check::CheckOptions ToCheckOptions(const CheckArguments& arguments) {
   check::CheckOptions options;
-  options.steps = arguments.budget;
-  bool* const switches[] = {&options.indexes, &options.values, &options.lists,
-                            &options.witness, &options.search, &options.versions};
-  for (size_t i = 0; i < std::size(kChecks); ++i) {
-    const auto& chosen = arguments.checks;
-    *switches[i] =
-        chosen.empty() || std::find(chosen.begin(), chosen.end(), kChecks[i]) != chosen.end();
+  options.max_search_steps = arguments.max_search_steps;
+  bool* const enabled_flags[] = {&options.check_indexes,    &options.check_values,
+                                 &options.check_lists,      &options.check_witness,
+                                 &options.search_for_order, &options.check_versions};
+  for (size_t i = 0; i < std::size(kCheckNames); ++i) {
+    const auto& requested_checks = arguments.check_names;
+    *enabled_flags[i] =
+        requested_checks.empty() || std::find(requested_checks.begin(), requested_checks.end(),
+                                              kCheckNames[i]) != requested_checks.end();
   }
   return options;
 }
 
 // Returns a line per operation type in the history, such as "read: 12 ok, 1 failed".
-std::string CountsText(const check::History& history) {
-  size_t counts[check::kFunctions][3] = {};
+std::string FormatOperationCounts(const check::History& history) {
+  size_t counts[check::kFunctionCount][3] = {};
   for (const check::Operation& op : history.operations()) {
     ++counts[static_cast<size_t>(op.function)][static_cast<size_t>(op.outcome)];
   }
   std::string text;
-  for (size_t f = 0; f < check::kFunctions; ++f) {
+  for (size_t function_index = 0; function_index < check::kFunctionCount; ++function_index) {
     std::string line;
-    for (size_t o = 0; o < 3; ++o) {
-      if (counts[f][o] == 0) continue;
-      ConcatTo(&line, line.empty() ? "" : ", ", counts[f][o], " ",
-               check::OutcomeName(static_cast<check::Outcome>(o)));
+    for (size_t outcome_index = 0; outcome_index < 3; ++outcome_index) {
+      if (counts[function_index][outcome_index] == 0) continue;
+      ConcatTo(&line, line.empty() ? "" : ", ", counts[function_index][outcome_index], " ",
+               check::OutcomeName(static_cast<check::Outcome>(outcome_index)));
     }
     if (line.empty()) continue;
-    ConcatTo(&text, "    ", check::FunctionName(static_cast<check::Function>(f)), ": ", line, "\n");
+    ConcatTo(&text, "    ", check::FunctionName(static_cast<check::Function>(function_index)), ": ",
+             line, "\n");
   }
   return text;
 }
 
 // Lists the history's non-client processes, each with its number of unchecked events.
-std::string LeftOutText(const check::History& history) {
+std::string FormatIgnoredProcesses(const check::History& history) {
   std::string text;
-  for (const auto& [process, events] : history.left_out()) {
+  for (const auto& [process, events] : history.skipped_event_counts()) {
     ConcatTo(&text, "    left out: ", events, events == 1 ? " event" : " events", " of process ",
              OneLine(process), process == ":nemesis" ? "\n" : ", which is not a whole number\n");
   }
   return text;
 }
 
-std::string CheckedText(const std::vector<std::string_view>& ran) {
+std::string FormatChecksRun(const std::vector<std::string_view>& checks_run) {
   std::string text = "    checked:";
-  for (std::string_view name : ran) ConcatTo(&text, " ", name);
-  return text + (ran.empty() ? " nothing, because none of the requested checks applies\n" : "\n");
+  for (std::string_view name : checks_run) ConcatTo(&text, " ", name);
+  return text +
+         (checks_run.empty() ? " nothing, because none of the requested checks applies\n" : "\n");
 }
 
 // Prints the violations, each with its operations and what happened at the same time.
 // An operation that breaks several guarantees is explained for the first one only.
 void PrintViolations(const std::vector<check::Violation>& violations, const report::Run& run) {
-  std::set<size_t> explained;
+  std::set<size_t> explained_operations;
   for (size_t i = 0; i < violations.size(); ++i) {
     const report::Problem& problem = run.problems[i];
-    const std::vector<size_t>& wrong = violations[i].wrong;
-    if (problem.check != "unknown" && wrong.size() == 1 && !explained.insert(wrong[0]).second) {
-      std::printf("  %s: also broken by #%zu\n", problem.check.c_str(), wrong[0]);
+    const std::vector<size_t>& offenders = violations[i].offenders;
+    if (problem.check != "unknown" && offenders.size() == 1 &&
+        !explained_operations.insert(offenders[0]).second) {
+      std::printf("  %s: also broken by #%zu\n", problem.check.c_str(), offenders[0]);
       continue;
     }
-    const std::string drawn = report::TimeLines(run, report::Involved(run, problem, kMaxDrawn));
+    const std::string bars = report::RenderOperationBars(
+        run, report::FindRelatedOperations(run, problem, kMaxDrawnOperations));
     std::printf("  %s: %s\n%s", problem.check.c_str(), ManyLines(violations[i].text).c_str(),
-                drawn.c_str());
+                bars.c_str());
   }
 }
 
 CheckVerdict CheckFile(const std::string& path, const check::CheckOptions& options,
-                       const std::string& report) {
+                       const std::string& report_path) {
   bool has_times = false;
   const absl::StatusOr<check::History> history = check::ReadHistory(path, &has_times);
   if (!history.ok()) {
@@ -124,46 +130,48 @@ CheckVerdict CheckFile(const std::string& path, const check::CheckOptions& optio
     }
     return CheckVerdict::kUnreadable;
   }
-  std::vector<std::string_view> ran;
-  const auto begin = std::chrono::steady_clock::now();
+  std::vector<std::string_view> checks_run;
+  const auto started_at = std::chrono::steady_clock::now();
   std::vector<check::Violation> violations =
-      check::WithoutRepeats(CheckHistory(*history, options, &ran));
-  if (violations.empty()) violations = check::FindUnjudged(*history, ran);
-  const std::chrono::duration<double, std::milli> took = std::chrono::steady_clock::now() - begin;
+      check::RemoveDuplicates(CheckHistory(*history, options, &checks_run));
+  if (violations.empty()) violations = check::FindUnchecked(*history, checks_run);
+  const std::chrono::duration<double, std::milli> elapsed =
+      std::chrono::steady_clock::now() - started_at;
   Progress::Hide();
   std::printf("%s  %s  %zu operations, %.0f ms\n%s%s%s", violations.empty() ? "ok    " : "FAILED",
-              OneLine(path).c_str(), history->operations().size(), took.count(),
-              CountsText(*history).c_str(), LeftOutText(*history).c_str(),
-              CheckedText(ran).c_str());
+              OneLine(path).c_str(), history->operations().size(), elapsed.count(),
+              FormatOperationCounts(*history).c_str(), FormatIgnoredProcesses(*history).c_str(),
+              FormatChecksRun(checks_run).c_str());
   if (!violations.empty()) {
     report::Run run = report::FromHistory(*history, violations, has_times);
     run.source = path;
     PrintViolations(violations, run);
-    const absl::Status written = report.empty() ? absl::OkStatus() : WritePage(run, report);
-    if (!written.ok()) transcript::ReportError("check", MessageOf(written));
+    const absl::Status write_status =
+        report_path.empty() ? absl::OkStatus() : WritePage(run, report_path);
+    if (!write_status.ok()) transcript::ReportError("check", MessageOf(write_status));
   }
   std::fflush(stdout);
-  return violations.empty() ? CheckVerdict::kKept : CheckVerdict::kBroken;
+  return violations.empty() ? CheckVerdict::kPassed : CheckVerdict::kViolated;
 }
 
-int Check(const CheckArguments& arguments) {
-  ReserveStdoutFor(arguments.report);
+int RunCheckCommand(const CheckArguments& arguments) {
+  ReserveStdoutFor(arguments.report_path);
   for (const std::string& path : arguments.paths) {
-    const absl::Status spared =
-        transcript::CheckReportPath(arguments.report, {WorkspacePath(path)});
-    if (spared.ok()) continue;
-    transcript::ReportError("check", MessageOf(spared));
+    const absl::Status status =
+        transcript::CheckReportPath(arguments.report_path, {WorkspacePath(path)});
+    if (status.ok()) continue;
+    transcript::ReportError("check", MessageOf(status));
     return static_cast<int>(CheckVerdict::kUnreadable);
   }
-  CheckVerdict worst = CheckVerdict::kKept;
-  bool drawn = false;
+  CheckVerdict worst_verdict = CheckVerdict::kPassed;
+  bool has_written_report = false;
   for (const std::string& path : arguments.paths) {
-    const CheckVerdict verdict =
-        CheckFile(WorkspacePath(path), ToCheck(arguments), drawn ? "" : arguments.report);
-    drawn |= verdict == CheckVerdict::kBroken;
-    worst = std::max(worst, verdict);
+    const CheckVerdict verdict = CheckFile(WorkspacePath(path), ToCheckOptions(arguments),
+                                           has_written_report ? "" : arguments.report_path);
+    has_written_report |= verdict == CheckVerdict::kViolated;
+    worst_verdict = std::max(worst_verdict, verdict);
   }
-  return static_cast<int>(worst);
+  return static_cast<int>(worst_verdict);
 }
 
 }  // namespace
@@ -179,21 +187,21 @@ void AddCheckCommand(CLI::App* app, int* exit_status) {
       ->type_name("FILE");
   check
       ->add_option(
-          "--budget", arguments->budget,
+          "--budget", arguments->max_search_steps,
           "The limit on the search's steps, of which it makes about 5,000,000 a second [10000000]")
       ->check(AtLeast(1));
   check
-      ->add_option("--checks", arguments->checks,
+      ->add_option("--checks", arguments->check_names,
                    "Which of indexes, values, lists, witness, search, versions to run [all that "
                    "apply]")
       ->delimiter(',')
       ->allow_extra_args(false)  // further arguments are files
       ->check(CLI::IsMember({"indexes", "values", "lists", "witness", "search", "versions"}));
   check
-      ->add_option("--report", arguments->report,
+      ->add_option("--report", arguments->report_path,
                    "Draw the first history with a violation as a page for a browser")
       ->type_name("FILE");
-  check->callback([arguments, exit_status] { *exit_status = Check(*arguments); });
+  check->callback([arguments, exit_status] { *exit_status = RunCheckCommand(*arguments); });
 }
 
 }  // namespace tidemark

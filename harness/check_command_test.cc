@@ -231,8 +231,8 @@ TEST(CheckCommand, UnknownChecksAreRefused) {
   EXPECT_THAT(RunCheck({"--checks=prayer", File("cas_register.edn")}).refused, HasSubstr("prayer"));
 }
 
-// There are twenty open writes that no read has seen, and a delete may have come after any of them.
-// The search must not try all combinations.
+// There are twenty indeterminate writes that no read has seen, and a delete may have come after any
+// of them. The search must not try all combinations.
 TEST(CheckCommand, ManyOpenUpdatesAreSearchedInTime) {
   EXPECT_EQ(RunCheck({"--checks=search", File("many_open_updates.history")}).exit_status, 0);
 }

@@ -33,53 +33,55 @@ namespace {
 
 // The commands that get a progress display. The others are quick or interactive, or show progress
 // themselves.
-constexpr std::array<std::string_view, 8> kMayTakeLong = {
+constexpr std::array<std::string_view, 8> kLongRunningCommands = {
     "check", "explore", "merge", "replay", "report", "rerun", "shrink", "simulate"};
 
-// Overwrites an earlier JUnit report with the command-line error `why`. Searches argv itself,
+// Overwrites an earlier JUnit report with the command-line error `reason`. Searches argv itself,
 // because the parser may have stopped before it reached --junit.
-void ReplaceJunitOfRefusedCommand(int argc, char** argv, std::string_view why) {
-  constexpr std::string_view kFlag = "--junit", kFlagWithValue = "--junit=";
+void ReplaceJunitOfRefusedCommand(int argc, char** argv, std::string_view reason) {
+  constexpr std::string_view kJunitFlag = "--junit", kJunitFlagPrefix = "--junit=";
   for (int i = 2; i < argc && std::string_view(argv[i]) != "--"; ++i) {
-    const std::string word = argv[i];
-    const std::string path = word == kFlag && i + 1 < argc      ? argv[i + 1]
-                             : word.starts_with(kFlagWithValue) ? word.substr(kFlagWithValue.size())
-                                                                : "";
-    if (!path.empty()) transcript::ReplaceOldJunit(path, Concat("harness ", argv[1]), why);
+    const std::string arg = argv[i];
+    const std::string path = arg == kJunitFlag && i + 1 < argc ? argv[i + 1]
+                             : arg.starts_with(kJunitFlagPrefix)
+                                 ? arg.substr(kJunitFlagPrefix.size())
+                                 : "";
+    if (!path.empty()) transcript::ReplaceOldJunit(path, Concat("harness ", argv[1]), reason);
   }
 }
 
 // Returns what to tell the user about a mistyped command or option, or else an empty text.
-std::string Mistyped(const CLI::App& app) {
-  const std::vector<std::string> unknown = app.remaining(/*recurse=*/true);
-  if (unknown.empty()) return "";
-  const std::string word = unknown[0].substr(0, unknown[0].find('='));
-  const std::vector<CLI::App*> chosen = app.get_subcommands();
-  std::vector<std::string> known;
-  if (word.starts_with("--")) {
-    for (const CLI::Option* option : (chosen.empty() ? app : *chosen[0]).get_options()) {
-      for (const std::string& name : option->get_lnames()) known.push_back("--" + name);
+std::string SuggestForTypo(const CLI::App& app) {
+  const std::vector<std::string> unknown_args = app.remaining(/*recurse=*/true);
+  if (unknown_args.empty()) return "";
+  const std::string arg = unknown_args[0].substr(0, unknown_args[0].find('='));
+  const std::vector<CLI::App*> chosen_commands = app.get_subcommands();
+  std::vector<std::string> known_names;
+  if (arg.starts_with("--")) {
+    for (const CLI::Option* option :
+         (chosen_commands.empty() ? app : *chosen_commands[0]).get_options()) {
+      for (const std::string& name : option->get_lnames()) known_names.push_back("--" + name);
     }
-    const std::string meant = word == "--" ? "" : DidYouMean(word, known);
-    return meant.empty() ? "" : Concat("there is no option ", word, meant);
+    const std::string suggestion = arg == "--" ? "" : DidYouMean(arg, known_names);
+    return suggestion.empty() ? "" : Concat("there is no option ", arg, suggestion);
   }
-  if (!chosen.empty() || word.starts_with('-')) return "";
+  if (!chosen_commands.empty() || arg.starts_with('-')) return "";
   for (const CLI::App* command : app.get_subcommands({})) {
-    if (!command->get_group().empty()) known.push_back(command->get_name());
+    if (!command->get_group().empty()) known_names.push_back(command->get_name());
   }
-  return Concat("there is no command \"", word, "\"",
-                word.ends_with(".jsonl") ? Concat(" (did you mean replay ", word, "?)")
-                                         : DidYouMean(word, known));
+  return Concat("there is no command \"", arg, "\"",
+                arg.ends_with(".jsonl") ? Concat(" (did you mean replay ", arg, "?)")
+                                        : DidYouMean(arg, known_names));
 }
 
 }  // namespace
 
 int RunCommand(int argc, char** argv, const VerificationCommands& verification) {
-  constexpr int kWrongArguments = 2;
-  if (const std::string wrong = MissingValue(argc, argv); !wrong.empty()) {
-    std::fprintf(stderr, "%s: %s\n", NameOf(Program::kHarness), wrong.c_str());
-    ReplaceJunitOfRefusedCommand(argc, argv, wrong);
-    return kWrongArguments;
+  constexpr int kExitUsageError = 2;
+  if (const std::string usage_error = MissingValue(argc, argv); !usage_error.empty()) {
+    std::fprintf(stderr, "%s: %s\n", NameOf(Program::kHarness), usage_error.c_str());
+    ReplaceJunitOfRefusedCommand(argc, argv, usage_error);
+    return kExitUsageError;
   }
   CLI::App app("Tidemark's test harness", NameOf(Program::kHarness));
   app.set_version_flag("--version", "tidemark " + std::string(protocol::kVersion));
@@ -109,7 +111,7 @@ int RunCommand(int argc, char** argv, const VerificationCommands& verification) 
   GroupOptions(&app);
   GuardValues(&app);
   std::optional<Progress> progress;
-  if (argc > 1 && std::ranges::count(kMayTakeLong, argv[1]) > 0) {
+  if (argc > 1 && std::ranges::count(kLongRunningCommands, argv[1]) > 0) {
     progress.emplace(Concat(NameOf(Program::kHarness), " ", argv[1]));
   }
   try {
@@ -117,10 +119,11 @@ int RunCommand(int argc, char** argv, const VerificationCommands& verification) 
   } catch (const CLI::CallForHelp&) {
     PrintHelp(app, argc, argv);
   } catch (const CLI::ParseError& error) {
-    const std::string typo = error.get_exit_code() == 0 ? "" : Mistyped(app);
-    const CLI::ParseError shown = typo.empty() ? error : CLI::ParseError(typo, kWrongArguments);
-    exit_status = app.exit(shown) == 0 ? 0 : kWrongArguments;
-    if (exit_status != 0) ReplaceJunitOfRefusedCommand(argc, argv, shown.what());
+    const std::string typo_advice = error.get_exit_code() == 0 ? "" : SuggestForTypo(app);
+    const CLI::ParseError shown_error =
+        typo_advice.empty() ? error : CLI::ParseError(typo_advice, kExitUsageError);
+    exit_status = app.exit(shown_error) == 0 ? 0 : kExitUsageError;
+    if (exit_status != 0) ReplaceJunitOfRefusedCommand(argc, argv, shown_error.what());
   }
   return exit_status;
 }

@@ -15,42 +15,43 @@
 namespace tidemark {
 namespace {
 
-using transcript::Result;
-using transcript::Verdict;
+using transcript::ReplayVerdict;
+using transcript::TestCaseResult;
 
 // Returns the first line of a mismatch report, followed by its "differs" lines.
-std::string Summary(std::string_view report) {
-  constexpr std::string_view kDiffers = "  differs   ";
+std::string SummarizeMismatch(std::string_view report) {
+  constexpr std::string_view kDiffersLabel = "  differs   ";
   std::string summary(report.substr(0, report.find('\n')));
   std::string_view separator = ": ";
-  for (size_t at = report.find(kDiffers); at != report.npos; at = report.find(kDiffers, at)) {
-    at += kDiffers.size();
-    ConcatTo(&summary, separator, report.substr(at, report.find('\n', at) - at));
+  for (size_t offset = report.find(kDiffersLabel); offset != report.npos;
+       offset = report.find(kDiffersLabel, offset)) {
+    offset += kDiffersLabel.size();
+    ConcatTo(&summary, separator, report.substr(offset, report.find('\n', offset) - offset));
     separator = "; ";
   }
   return summary;
 }
 
-absl::Status Draw(const Result& result, const transcript::PlayOptions& options,
-                  const std::string& path) {
+absl::Status ReplayAndDraw(const TestCaseResult& result, const transcript::PlayOptions& options,
+                           const std::string& path) {
   const absl::StatusOr<std::string> text = ReadTextFile(result.path);
   if (!text.ok()) return text.status();
   report::Problem mismatch = {"mismatch",
-                              Summary(transcript::WithoutColours(result.text)),
+                              SummarizeMismatch(transcript::WithoutColours(result.report_text)),
                               report::kNone,
                               {},
-                              report::DiffIn(result.text)};
+                              report::ParseDiffLines(result.report_text)};
   absl::StatusOr<report::Run> run = report::ReadReplay(*text, options, &mismatch);
   if (!run.ok()) return run.status();
   run->source = result.path;
-  if (result.verdict != Verdict::kPassed) {
-    if (mismatch.at_us == report::kNone) {
-      mismatch.at_us = run->end_us();
-      run->left_out = "The picture shows a second replay, in which no line differed.";
-    } else if (options.real_clock) {
-      run->left_out = "The picture shows a second replay, which may have had other replies.";
+  if (result.verdict != ReplayVerdict::kPassed) {
+    if (mismatch.time_us == report::kNone) {
+      mismatch.time_us = run->end_us();
+      run->notice = "The picture shows a second replay, in which no line differed.";
+    } else if (options.uses_real_clock) {
+      run->notice = "The picture shows a second replay, which may have had other replies.";
     }
-    for (const size_t operation : mismatch.operations) run->operations[operation].wrong = true;
+    for (const size_t operation : mismatch.operations) run->operations[operation].is_wrong = true;
     // Put the mismatch first, because the page opens at the first problem.
     run->problems.insert(run->problems.begin(), std::move(mismatch));
   }
@@ -59,15 +60,17 @@ absl::Status Draw(const Result& result, const transcript::PlayOptions& options,
 
 }  // namespace
 
-absl::Status DrawReplay(const std::vector<Result>& results, transcript::PlayOptions options,
+absl::Status DrawReplay(const std::vector<TestCaseResult>& results, transcript::PlayOptions options,
                         const std::string& path) {
-  const bool only_one = results.size() == 1;
-  const auto drawn = std::find_if(results.begin(), results.end(), [=](const Result& result) {
-    if (result.verdict == Verdict::kUnreadable) return false;
-    return only_one || result.verdict != Verdict::kPassed;
-  });
-  options.trace = false;
-  return drawn == results.end() ? absl::OkStatus() : Draw(*drawn, options, path);
+  const bool is_only_result = results.size() == 1;
+  const auto result_to_draw =
+      std::find_if(results.begin(), results.end(), [=](const TestCaseResult& result) {
+        if (result.verdict == ReplayVerdict::kUnreadable) return false;
+        return is_only_result || result.verdict != ReplayVerdict::kPassed;
+      });
+  options.records_trace = false;
+  return result_to_draw == results.end() ? absl::OkStatus()
+                                         : ReplayAndDraw(*result_to_draw, options, path);
 }
 
 }  // namespace tidemark

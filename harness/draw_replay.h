@@ -14,7 +14,7 @@ namespace tidemark {
 // Replays the first failed transcript again, and writes an HTML report to `path`. If `results` has
 // just one transcript, it is drawn even if it passed. Skips unreadable transcripts. Returns any
 // error from replaying or writing.
-absl::Status DrawReplay(const std::vector<transcript::Result>& results,
+absl::Status DrawReplay(const std::vector<transcript::TestCaseResult>& results,
                         transcript::PlayOptions options, const std::string& path);
 
 }  // namespace tidemark

@@ -18,7 +18,7 @@
 namespace tidemark {
 namespace {
 
-constexpr int kRefused = 2;
+constexpr int kExitRefused = 2;
 
 struct NewArguments {
   std::string name;
@@ -26,57 +26,60 @@ struct NewArguments {
 };
 
 const transcript::Template* FindTemplate(std::string_view name) {
-  for (const transcript::Template& one : transcript::Templates()) {
-    if (name.empty() || one.name == name) return &one;
+  for (const transcript::Template& known_template : transcript::Templates()) {
+    if (name.empty() || known_template.name == name) return &known_template;
   }
   return nullptr;
 }
 
-std::string KnownTemplates() {
-  std::string known;
-  for (const transcript::Template& one : transcript::Templates()) {
-    ConcatTo(&known, known.empty() ? "" : "; ", one.name, ": ", one.about);
+std::string DescribeTemplates() {
+  std::string text;
+  for (const transcript::Template& known_template : transcript::Templates()) {
+    ConcatTo(&text, text.empty() ? "" : "; ", known_template.name, ": ",
+             known_template.description);
   }
-  return known;
+  return text;
 }
 
-int FailNew(const std::string& what) {
-  transcript::ReportError("new", what);
-  return kRefused;
+int FailNew(const std::string& message) {
+  transcript::ReportError("new", message);
+  return kExitRefused;
 }
 
-std::string NextSteps(transcript::Template::Replies replies, const std::string& file) {
+std::string FormatNextSteps(transcript::Template::Replies replies, const std::string& file) {
   using Replies = transcript::Template::Replies;
-  const std::string replay = Concat("  ", HarnessCommand(), " replay ");
-  const std::string run = Concat("To run this test:\n", replay, file, "\n");
-  const std::string update =
-      Concat("After you have changed its requests, write down the new replies:\n", replay,
+  const std::string replay_prefix = Concat("  ", HarnessCommand(), " replay ");
+  const std::string run_advice = Concat("To run this test:\n", replay_prefix, file, "\n");
+  const std::string update_advice =
+      Concat("After you have changed its requests, write down the new replies:\n", replay_prefix,
              "--update ", file, "\n");
-  constexpr std::string_view kOwnNode =
+  constexpr std::string_view kCustomNodeAdvice =
       "For a node of your own, add: --clock real --node PROGRAM\n";
   switch (replies) {
-    case Replies::kOfAnyNode:
-      return Concat(run, update, kOwnNode,
+    case Replies::kAnyNode:
+      return Concat(run_advice, update_advice, kCustomNodeAdvice,
                     "That node must know the requests in the file, such as echo.\n");
-    case Replies::kOfTidemark:
-      return Concat(run, update,
+    case Replies::kTidemarkOnly:
+      return Concat(run_advice, update_advice,
                     "These replies are Tidemark's. For a node of your own, begin with --template "
                     "exchanges.\n");
     case Replies::kChecked:
-      return Concat(run,
+      return Concat(run_advice,
                     "You can add writes, ryw_reads and faults. The checker judges the replies.\n",
-                    kOwnNode);
+                    kCustomNodeAdvice);
   }
   return "";
 }
 
-int New(const NewArguments& arguments) {
-  const transcript::Template* chosen = FindTemplate(arguments.template_name);
-  if (chosen == nullptr) {
+int RunNewCommand(const NewArguments& arguments) {
+  const transcript::Template* chosen_template = FindTemplate(arguments.template_name);
+  if (chosen_template == nullptr) {
     FailNew(Concat("there is no template \"", arguments.template_name, "\". The templates are:"));
-    for (const transcript::Template& one : transcript::Templates())
-      std::fputs(Concat("  ", one.name, ": ", one.about, "\n").c_str(), stderr);
-    return kRefused;
+    for (const transcript::Template& known_template : transcript::Templates()) {
+      std::fputs(Concat("  ", known_template.name, ": ", known_template.description, "\n").c_str(),
+                 stderr);
+    }
+    return kExitRefused;
   }
   std::filesystem::path path = arguments.name;
   if (path.extension() != ".jsonl") path += ".jsonl";
@@ -85,10 +88,10 @@ int New(const NewArguments& arguments) {
     return FailNew(Concat(path.string(), " exists already; choose another name"));
   }
   if (path.has_parent_path()) std::filesystem::create_directories(path.parent_path(), error);
-  const absl::Status status = transcript::WriteFileAtomically(path, chosen->text);
+  const absl::Status status = transcript::WriteFileAtomically(path, chosen_template->text);
   if (!status.ok()) return FailNew(MessageOf(status));
   std::printf("wrote %s\n\n%s", OneLine(path.string()).c_str(),
-              NextSteps(chosen->replies, ShellPath(path.string())).c_str());
+              FormatNextSteps(chosen_template->replies, ShellPath(path.string())).c_str());
   return 0;
 }
 
@@ -98,8 +101,8 @@ void AddNewCommand(CLI::App* app, int* exit_status) {
   auto arguments = std::make_shared<NewArguments>();
   CLI::App* command = app->add_subcommand("new", "Write a first transcript that you can edit");
   command->add_option("name", arguments->name, "The path of the new file")->required();
-  command->add_option("--template", arguments->template_name, KnownTemplates() + " [one-node]");
-  command->callback([arguments, exit_status] { *exit_status = New(*arguments); });
+  command->add_option("--template", arguments->template_name, DescribeTemplates() + " [one-node]");
+  command->callback([arguments, exit_status] { *exit_status = RunNewCommand(*arguments); });
 }
 
 }  // namespace tidemark

@@ -12,61 +12,69 @@
 
 namespace tidemark {
 
-void AddPlayerOptions(CLI::App* command, PlayerOptions* options) {
+void AddPlayerFlags(CLI::App* command, PlayerFlags* player_flags) {
   command
-      ->add_option("--node,--bin", options->node,
+      ->add_option("--node,--bin", player_flags->node_command,
                    "The node: a program, a script or a command, such as \"java -jar kv.jar\" [the "
                    "one that was built "
                    "with the harness]")
       ->type_name("PROGRAM")
       ->envname("HARNESS_NODE");
   command
-      ->add_option("--match", options->match,
+      ->add_option("--match", player_flags->match_mode,
                    "Compare lines as JSON (json), or byte for byte (bytes) [json]")
       ->check(CLI::IsMember({"json", "bytes"}));
   command
-      ->add_option("--clock", options->clock,
+      ->add_option("--clock", player_flags->clock,
                    "The nodes' clock: virtual, or real, which works with any node that speaks "
                    "Maelstrom's protocol [virtual]")
       ->check(CLI::IsMember({"virtual", "real"}))
       ->envname("HARNESS_CLOCK");
   command
       ->add_option(
-          "--timeout-ms", options->timeout_ms,
+          "--timeout-ms", player_flags->timeout_ms,
           "How long to wait for an expected line with the real clock. An election may take three "
           "times as long [5000]")
       ->check(AtLeast(1));
 }
 
-absl::StatusOr<transcript::PlayOptions> ToPlay(const PlayerOptions& options) {
-  transcript::PlayOptions play;
-  if (options.node.empty()) {
-    absl::StatusOr<std::string> own = FindNodeProgram("");
-    if (!own.ok()) return own.status();
-    play.command = {*std::move(own)};
-    play.node_is_default = true;
+absl::StatusOr<transcript::PlayOptions> ToPlayOptions(const PlayerFlags& player_flags) {
+  transcript::PlayOptions play_options;
+  if (player_flags.node_command.empty()) {
+    absl::StatusOr<std::string> default_node = FindNodeProgram("");
+    if (!default_node.ok()) return default_node.status();
+    play_options.node_command = {*std::move(default_node)};
+    play_options.is_default_node = true;
   } else {
-    play.command = NodeCommand({options.node});
+    play_options.node_command = ResolveNodeCommand({player_flags.node_command});
   }
-  play.match =
-      options.match == "bytes" ? transcript::MatchMode::kBytes : transcript::MatchMode::kJson;
-  play.real_clock = options.clock == "real";
-  if (play.real_clock) play.wait = Duration::Millis(options.timeout_ms);
-  play.election_wait = Duration::Millis(options.timeout_ms) * 3;
-  play.start_wait = std::max(play.start_wait, play.election_wait);
-  return play;
+  play_options.match_mode = player_flags.match_mode == "bytes" ? transcript::MatchMode::kBytes
+                                                               : transcript::MatchMode::kJson;
+  play_options.uses_real_clock = player_flags.clock == "real";
+  if (play_options.uses_real_clock) {
+    play_options.line_timeout = Duration::Millis(player_flags.timeout_ms);
+  }
+  play_options.election_timeout = Duration::Millis(player_flags.timeout_ms) * 3;
+  play_options.startup_timeout =
+      std::max(play_options.startup_timeout, play_options.election_timeout);
+  return play_options;
 }
 
-std::string Repeated(const PlayerOptions& options) {
-  std::string repeated;
-  if (options.clock != "virtual") ConcatTo(&repeated, " --clock=", options.clock);
-  if (options.timeout_ms != PlayerOptions().timeout_ms)
-    ConcatTo(&repeated, " --timeout-ms=", options.timeout_ms);
-  // Omit --match=bytes with the virtual clock, where --update compares bytes by default.
-  if (options.clock != "virtual" && options.match == "bytes") repeated += " --match=bytes";
-  const bool in_test = std::getenv("TEST_SRCDIR") != nullptr;
-  if (!options.node.empty() && !in_test) ConcatTo(&repeated, " --node=", ShellWord(options.node));
-  return repeated;
+std::string FormatPlayerFlags(const PlayerFlags& player_flags) {
+  std::string flags;
+  if (player_flags.clock != "virtual") ConcatTo(&flags, " --clock=", player_flags.clock);
+  if (player_flags.timeout_ms != PlayerFlags().timeout_ms) {
+    ConcatTo(&flags, " --timeout-ms=", player_flags.timeout_ms);
+  }
+  // Omit --match_mode=bytes with the virtual clock, where --update compares bytes by default.
+  if (player_flags.clock != "virtual" && player_flags.match_mode == "bytes") {
+    flags += " --match=bytes";
+  }
+  const bool is_bazel_test = std::getenv("TEST_SRCDIR") != nullptr;
+  if (!player_flags.node_command.empty() && !is_bazel_test) {
+    ConcatTo(&flags, " --node=", ShellWord(player_flags.node_command));
+  }
+  return flags;
 }
 
 }  // namespace tidemark

@@ -11,22 +11,22 @@
 
 namespace tidemark {
 
-struct PlayerOptions {
-  std::string node;
-  std::string match;  // "json" or "bytes"; empty if not given
+struct PlayerFlags {
+  std::string node_command;
+  std::string match_mode;  // "json" or "bytes"; empty if not given
   std::string clock = "virtual";
   int timeout_ms = 5000;
 };
 
-void AddPlayerOptions(CLI::App* command, PlayerOptions* options);
+void AddPlayerFlags(CLI::App* command, PlayerFlags* player_flags);
 
-// Converts the flags to PlayOptions, leaving `dir` unset. Returns NotFound if `options.node` is
-// empty and Tidemark's own node cannot be found.
-absl::StatusOr<transcript::PlayOptions> ToPlay(const PlayerOptions& options);
+// Converts the flags to PlayOptions, leaving `dir` unset. Returns NotFound if `player_flags.node`
+// is empty and Tidemark's own node cannot be found.
+absl::StatusOr<transcript::PlayOptions> ToPlayOptions(const PlayerFlags& player_flags);
 
 // Returns the flags for these options that a suggested command line must repeat, each preceded by a
 // space.
-std::string Repeated(const PlayerOptions& options);
+std::string FormatPlayerFlags(const PlayerFlags& player_flags);
 
 }  // namespace tidemark
 

@@ -13,23 +13,27 @@
 namespace tidemark {
 namespace {
 
-constexpr int kCannotRecord = 2;
-constexpr const char* kFolder = "HARNESS_RECORD_DIR";
+constexpr int kExitCannotRecord = 2;
+constexpr const char* kRecordDirVariable = "HARNESS_RECORD_DIR";
 
 struct RecordArguments {
-  std::string out;
+  std::string output_path;
   std::vector<std::string> command;
 };
 
-int Record(const RecordArguments& arguments) {
-  std::string out = arguments.out;
-  const char* const folder = std::getenv(kFolder);
-  if (out.empty()) out = folder == nullptr || *folder == 0 ? "./" : std::string(folder) + "/";
+int RunRecordCommand(const RecordArguments& arguments) {
+  std::string output_path = arguments.output_path;
+  const char* const folder = std::getenv(kRecordDirVariable);
+  if (output_path.empty()) {
+    output_path = folder == nullptr || *folder == 0 ? "./" : std::string(folder) + "/";
+  }
   std::error_code ignored;
-  if (!out.ends_with('/') && std::filesystem::is_directory(out, ignored)) out += '/';
-  const absl::Status status = recording::BecomeRecorded(arguments.command, out);
+  if (!output_path.ends_with('/') && std::filesystem::is_directory(output_path, ignored)) {
+    output_path += '/';
+  }
+  const absl::Status status = recording::ExecWithRecording(arguments.command, output_path);
   transcript::ReportError("record", MessageOf(status));
-  return kCannotRecord;
+  return kExitCannotRecord;
 }
 
 }  // namespace
@@ -42,14 +46,14 @@ void AddRecordCommand(CLI::App* app, int* exit_status) {
                           "receives and sends, with their times. Neither the node nor its parent "
                           "process notices. Usage: `record -- PROGRAM --flag`");
   record
-      ->add_option("--out", arguments->out,
+      ->add_option("--out", arguments->output_path,
                    "The file, or DIR/ for a file with the node's name [the folder that "
                    "HARNESS_RECORD_DIR names, or the current folder]")
       ->type_name("FILE|DIR/");
   record->add_option("command", arguments->command, "The program and its arguments, after --")
       ->required()
       ->type_name("PROGRAM…");
-  record->callback([arguments, exit_status] { *exit_status = Record(*arguments); });
+  record->callback([arguments, exit_status] { *exit_status = RunRecordCommand(*arguments); });
 }
 
 }  // namespace tidemark

@@ -12,72 +12,83 @@
 
 namespace tidemark {
 
-using transcript::Result;
-using transcript::Verdict;
+using transcript::ReplayVerdict;
+using transcript::TestCaseResult;
 
-void ReplaySummary::Add(const std::string& path, const transcript::Replayed& replayed, double ms) {
-  if (run_ == 0) {
-    results_.push_back({path, replayed.verdict, replayed.text, 0});
-    failed_runs_ = 0;
+void ReplaySummary::AddRun(const std::string& path, const transcript::ReplayResult& replay_result,
+                           double elapsed_ms) {
+  if (completed_run_count_ == 0) {
+    results_.push_back({path, replay_result.verdict, replay_result.report_text, 0});
+    failed_run_count_ = 0;
   }
-  Result& result = results_.back();
-  result.ms += ms;
-  const bool is_first_failure = replayed.verdict != Verdict::kPassed && ++failed_runs_ == 1;
-  if (is_first_failure || (failed_runs_ == 0 && replayed.warnings > result.warnings)) {
-    result.verdict = replayed.verdict;
-    result.text = replayed.text;
-    result.warnings = replayed.warnings;
+  TestCaseResult& result = results_.back();
+  result.elapsed_ms += elapsed_ms;
+  const bool is_first_failure =
+      replay_result.verdict != ReplayVerdict::kPassed && ++failed_run_count_ == 1;
+  if (is_first_failure ||
+      (failed_run_count_ == 0 && replay_result.warning_count > result.warning_count)) {
+    result.verdict = replay_result.verdict;
+    result.report_text = replay_result.report_text;
+    result.warning_count = replay_result.warning_count;
   }
-  run_ = (run_ + 1) % runs_;
-  if (run_ == 0) Print();
+  completed_run_count_ = (completed_run_count_ + 1) % runs_per_transcript_;
+  if (completed_run_count_ == 0) PrintLastResult();
 }
 
-void ReplaySummary::AddLeftOut(const transcript::LeftOut& file) {
-  const std::string text = Concat(OneLine(file.path), ": warning: not replayed: ", file.why, "\n");
-  left_out_.push_back(
-      {.path = file.path, .verdict = Verdict::kMismatch, .text = text, .warnings = 1});
+void ReplaySummary::AddSkippedFile(const transcript::SkippedFile& file) {
+  const std::string text =
+      Concat(OneLine(file.path), ": warning: not replayed: ", file.reason, "\n");
+  skipped_files_.push_back({.path = file.path,
+                            .verdict = ReplayVerdict::kMismatch,
+                            .report_text = text,
+                            .warning_count = 1});
   Progress::Hide();
   std::fputs(text.c_str(), stdout);
   std::fflush(stdout);
 }
 
-std::vector<Result> ReplaySummary::AllResults() const {
-  std::vector<Result> all = results_;
-  all.insert(all.end(), left_out_.begin(), left_out_.end());
-  return all;
+std::vector<TestCaseResult> ReplaySummary::AllResults() const {
+  std::vector<TestCaseResult> all_results = results_;
+  all_results.insert(all_results.end(), skipped_files_.begin(), skipped_files_.end());
+  return all_results;
 }
 
-void ReplaySummary::Print() {
-  const Result& result = results_.back();
-  const bool passed = result.verdict == Verdict::kPassed;
-  std::string runs;
-  if (runs_ > 1)
-    runs = passed ? Concat(runs_, " runs, ") : Concat(failed_runs_, " of ", runs_, " runs, ");
+void ReplaySummary::PrintLastResult() {
+  const TestCaseResult& result = results_.back();
+  const bool has_passed = result.verdict == ReplayVerdict::kPassed;
+  std::string runs_text;
+  if (runs_per_transcript_ > 1) {
+    runs_text = has_passed ? Concat(runs_per_transcript_, " runs, ")
+                           : Concat(failed_run_count_, " of ", runs_per_transcript_, " runs, ");
+  }
   Progress::Hide();
   const std::string text =
-      Concat(passed ? "ok      " : "FAILED  ", OneLine(result.path), "  ", runs,
-             std::llround(result.ms), " ms\n", result.text, passed ? "" : "\n");
-  if (!passed && first_failure_.empty()) first_failure_ = result.path;
-  if (!first_failure_.empty()) since_failure_ += text;
+      Concat(has_passed ? "ok      " : "FAILED  ", OneLine(result.path), "  ", runs_text,
+             std::llround(result.elapsed_ms), " ms\n", result.report_text, has_passed ? "" : "\n");
+  if (!has_passed && first_failed_path_.empty()) first_failed_path_ = result.path;
+  if (!first_failed_path_.empty()) output_since_failure_ += text;
   std::fputs(text.c_str(), stdout);
   std::fflush(stdout);
 }
 
-Verdict ReplaySummary::Finish() const {
-  Verdict worst = Verdict::kPassed;
-  size_t passed = 0, failed = 0, warnings = 0;
-  for (const Result& result : AllResults()) {
-    worst = std::max(worst, result.verdict);
-    ++(result.verdict == Verdict::kPassed ? passed : failed);
-    warnings += result.warnings;
+ReplayVerdict ReplaySummary::PrintTotals() const {
+  ReplayVerdict worst_verdict = ReplayVerdict::kPassed;
+  size_t passed_count = 0, failed_count = 0, warning_count = 0;
+  for (const TestCaseResult& result : AllResults()) {
+    worst_verdict = std::max(worst_verdict, result.verdict);
+    ++(result.verdict == ReplayVerdict::kPassed ? passed_count : failed_count);
+    warning_count += result.warning_count;
   }
-  const transcript::Screen screen = transcript::TerminalScreen();
-  std::string text = screen.rows > 0 ? Recap(first_failure_, since_failure_, screen) : "";
-  ConcatTo(&text, passed, " passed, ", failed, " failed");
-  if (warnings > 0) ConcatTo(&text, ", ", warnings, warnings == 1 ? " warning" : " warnings");
+  const transcript::ScreenSize screen = transcript::TerminalSize();
+  std::string text =
+      screen.rows > 0 ? RepeatFirstFailure(first_failed_path_, output_since_failure_, screen) : "";
+  ConcatTo(&text, passed_count, " passed, ", failed_count, " failed");
+  if (warning_count > 0) {
+    ConcatTo(&text, ", ", warning_count, warning_count == 1 ? " warning" : " warnings");
+  }
   Progress::Hide();
   std::puts(text.c_str());
-  return worst;
+  return worst_verdict;
 }
 
 }  // namespace tidemark

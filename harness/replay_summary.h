@@ -14,30 +14,31 @@ namespace tidemark {
 
 class ReplaySummary {
  public:
-  // Each transcript is replayed `runs` times in a row.
-  explicit ReplaySummary(int runs) : runs_(runs) {}
+  // Each transcript is replayed `runs_per_transcript` times in a row.
+  explicit ReplaySummary(int runs_per_transcript) : runs_per_transcript_(runs_per_transcript) {}
 
   // Adds one run. After the last run of a transcript, prints its result: the first failure, if any.
-  void Add(const std::string& path, const transcript::Replayed& replayed, double ms);
+  void AddRun(const std::string& path, const transcript::ReplayResult& replay_result,
+              double elapsed_ms);
   // Reports a file that is not replayed. It counts as a failure.
-  void AddLeftOut(const transcript::LeftOut& file);
+  void AddSkippedFile(const transcript::SkippedFile& file);
   // Prints how many transcripts passed. Returns the worst verdict.
-  transcript::Verdict Finish() const;
+  transcript::ReplayVerdict PrintTotals() const;
   // Returns one result per transcript.
-  const std::vector<transcript::Result>& results() const { return results_; }
-  // Returns results(), plus one result for each file passed to AddLeftOut.
-  std::vector<transcript::Result> AllResults() const;
+  const std::vector<transcript::TestCaseResult>& results() const { return results_; }
+  // Returns results(), plus one result for each file passed to AddSkippedFile.
+  std::vector<transcript::TestCaseResult> AllResults() const;
 
  private:
-  void Print();
+  void PrintLastResult();
 
-  const int runs_;
-  int run_ = 0;          // runs completed for the current transcript
-  int failed_runs_ = 0;  // failed runs of the current transcript
-  std::vector<transcript::Result> results_;
-  std::vector<transcript::Result> left_out_;
-  std::string first_failure_;  // the path of the first failed transcript
-  std::string since_failure_;  // the output since the first failure
+  const int runs_per_transcript_;
+  int completed_run_count_ = 0;  // of the current transcript
+  int failed_run_count_ = 0;     // of the current transcript
+  std::vector<transcript::TestCaseResult> results_;
+  std::vector<transcript::TestCaseResult> skipped_files_;
+  std::string first_failed_path_;     // the path of the first failed transcript
+  std::string output_since_failure_;  // the output since the first failure
 };
 
 }  // namespace tidemark

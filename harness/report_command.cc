@@ -23,39 +23,40 @@
 namespace tidemark {
 namespace {
 
-constexpr int kNoRunToDraw = 2;
-constexpr int kCannotWrite = 3;
-constexpr size_t kDefaultEvents = 400;
+constexpr int kExitBadInput = 2;
+constexpr int kExitCannotWrite = 3;
+constexpr size_t kDefaultMaxEvents = 400;
 
-struct Arguments {
+struct ReportArguments {
   std::string path;
-  std::string out;        // the output path; empty: run.html, run.svg, or stdout for text
-  std::string time_unit;  // the unit of a history's times; empty: guess it
-  bool svg = false;
-  bool text = false;
+  std::string output_path;  // empty: run.html, run.svg, or stdout for text
+  std::string time_unit;    // the unit of a history's times; empty: guess it
+  bool draws_svg = false;
+  bool draws_text = false;
   int64_t from_ms = 0;
-  int64_t to_ms = 0;               // the end of the time range to draw; 0: the end of the run
-  size_t events = kDefaultEvents;  // the most events to draw with --svg or --text
+  int64_t to_ms = 0;  // the end of the time range to draw; 0: the end of the run
+  size_t max_events = kDefaultMaxEvents;  // with --svg or --text
 };
 
 bool IsSvgPath(const std::string& path) { return absl::EndsWithIgnoreCase(path, ".svg"); }
 
-int Fail(int status, const absl::Status& why) {
-  transcript::ReportError("report", MessageOf(why));
-  return status;
+int FailReport(int exit_status, const absl::Status& error) {
+  transcript::ReportError("report", MessageOf(error));
+  return exit_status;
 }
 
-std::string PicturePath(const Arguments& arguments) {
-  if (!arguments.out.empty() || arguments.text) return arguments.out;
-  return arguments.svg ? "run.svg" : "run.html";
+std::string PicturePath(const ReportArguments& arguments) {
+  if (!arguments.output_path.empty() || arguments.draws_text) return arguments.output_path;
+  return arguments.draws_svg ? "run.svg" : "run.html";
 }
 
-absl::Status Draw(const Arguments& arguments, const report::Run& run) {
-  const bool svg = arguments.svg || (!arguments.text && IsSvgPath(arguments.out));
-  if (!svg && !arguments.text) return WritePage(run, PicturePath(arguments));
-  const report::Run part = report::Excerpt(run, arguments.events);
-  const std::string picture = svg ? report::Svg(part) : report::Text(part);
-  if (arguments.text && arguments.out.empty()) {
+absl::Status WritePicture(const ReportArguments& arguments, const report::Run& run) {
+  const bool is_svg =
+      arguments.draws_svg || (!arguments.draws_text && IsSvgPath(arguments.output_path));
+  if (!is_svg && !arguments.draws_text) return WritePage(run, PicturePath(arguments));
+  const report::Run excerpt = report::Excerpt(run, arguments.max_events);
+  const std::string picture = is_svg ? report::RenderSvg(excerpt) : report::RenderText(excerpt);
+  if (arguments.draws_text && arguments.output_path.empty()) {
     Progress::Hide();
     std::fwrite(picture.data(), 1, picture.size(), stdout);
     return absl::OkStatus();
@@ -63,48 +64,50 @@ absl::Status Draw(const Arguments& arguments, const report::Run& run) {
   return transcript::WriteFileAtomically(PicturePath(arguments), picture);
 }
 
-report::TimeUnit TimeUnitNamed(const std::string& name) {
+report::TimeUnit ParseTimeUnit(const std::string& name) {
   if (name == "ns") return report::TimeUnit::kNanos;
   if (name == "us") return report::TimeUnit::kMicros;
   return name == "ms" ? report::TimeUnit::kMillis : report::TimeUnit::kGuessed;
 }
 
-int Report(const Arguments& arguments) {
+int RunReportCommand(const ReportArguments& arguments) {
   if (arguments.to_ms > 0 && arguments.to_ms < arguments.from_ms) {
-    return Fail(kNoRunToDraw, absl::InvalidArgumentError("--to-ms is before --from-ms"));
+    return FailReport(kExitBadInput, absl::InvalidArgumentError("--to-ms is before --from-ms"));
   }
-  const std::string path = transcript::PathNamed(arguments.path);
-  const absl::Status spared = transcript::CheckReportPath(PicturePath(arguments), {path});
-  if (!spared.ok()) return Fail(kNoRunToDraw, spared);
-  absl::StatusOr<report::Run> run = report::ReadRun(path, TimeUnitNamed(arguments.time_unit));
-  if (!run.ok()) return Fail(kNoRunToDraw, run.status());
-  if (report::UsOfMs(arguments.from_ms) > run->end_us()) {
-    return Fail(kNoRunToDraw, absl::InvalidArgumentError(
-                                  Concat("--from-ms is after the end of the run, which is at ",
-                                         report::MillisText(run->end_us()))));
+  const std::string path = transcript::ResolveTranscriptPath(arguments.path);
+  const absl::Status path_status = transcript::CheckReportPath(PicturePath(arguments), {path});
+  if (!path_status.ok()) return FailReport(kExitBadInput, path_status);
+  absl::StatusOr<report::Run> run = report::ReadRun(path, ParseTimeUnit(arguments.time_unit));
+  if (!run.ok()) return FailReport(kExitBadInput, run.status());
+  if (report::MillisToMicros(arguments.from_ms) > run->end_us()) {
+    return FailReport(kExitBadInput, absl::InvalidArgumentError(Concat(
+                                         "--from-ms is after the end of the run, which is at ",
+                                         report::FormatMillis(run->end_us()))));
   }
   if (arguments.from_ms > 0 || arguments.to_ms > 0) {
-    const int64_t to = arguments.to_ms > 0 ? report::UsOfMs(arguments.to_ms) : run->end_us();
-    *run = report::Window(*run, report::UsOfMs(arguments.from_ms), to);
+    const int64_t to_us =
+        arguments.to_ms > 0 ? report::MillisToMicros(arguments.to_ms) : run->end_us();
+    *run = report::SliceByTime(*run, report::MillisToMicros(arguments.from_ms), to_us);
   }
-  const absl::Status status = Draw(arguments, *run);
-  return status.ok() ? 0 : Fail(kCannotWrite, status);
+  const absl::Status status = WritePicture(arguments, *run);
+  return status.ok() ? 0 : FailReport(kExitCannotWrite, status);
 }
 
 }  // namespace
 
 absl::Status WritePage(const report::Run& run, const std::string& path) {
   absl::Status status = transcript::WriteFileAtomically(
-      path,
-      IsSvgPath(path) ? report::Svg(report::Excerpt(run, kDefaultEvents)) : report::Page(run));
+      path, IsSvgPath(path) ? report::RenderSvg(report::Excerpt(run, kDefaultMaxEvents))
+                            : report::RenderPage(run));
   Progress::Hide();
-  if (status.ok() && !SharesStdout(path))
+  if (status.ok() && !SharesStdout(path)) {
     std::printf("a picture of this run, for a browser: %s\n", OneLine(path).c_str());
+  }
   return status;
 }
 
 void AddReportCommand(CLI::App* app, int* exit_status) {
-  auto arguments = std::make_shared<Arguments>();
+  auto arguments = std::make_shared<ReportArguments>();
   CLI::App* command = app->add_subcommand(
       "report", "Draw a run as a page for a browser, which shows nodes, messages and faults");
   command
@@ -112,14 +115,14 @@ void AddReportCommand(CLI::App* app, int* exit_status) {
       ->required()
       ->type_name("FILE");
   command
-      ->add_option("-o,--out", arguments->out,
+      ->add_option("-o,--out", arguments->output_path,
                    "Where to write the picture [run.html; run.svg; text goes to stdout]")
       ->type_name("FILE");
-  CLI::Option* const svg =
-      command->add_flag("--svg", arguments->svg, "Write an SVG image, as with --out FILE.svg");
-  command->add_flag("--text", arguments->text, "Draw with characters instead")->excludes(svg);
+  CLI::Option* const svg = command->add_flag("--svg", arguments->draws_svg,
+                                             "Write an SVG image, as with --out FILE.svg");
+  command->add_flag("--text", arguments->draws_text, "Draw with characters instead")->excludes(svg);
   command
-      ->add_option("--events", arguments->events,
+      ->add_option("--events", arguments->max_events,
                    "With --svg or --text, draw at most this many events: those around the first "
                    "violation, or else the last ones [400]")
       ->check(AtLeast(1));
@@ -133,7 +136,7 @@ void AddReportCommand(CLI::App* app, int* exit_status) {
       ->add_option("--time-unit", arguments->time_unit,
                    "The unit of a history's times [us, unless that is implausible]")
       ->check(CLI::IsMember({"ns", "us", "ms"}));
-  command->callback([arguments, exit_status] { *exit_status = Report(*arguments); });
+  command->callback([arguments, exit_status] { *exit_status = RunReportCommand(*arguments); });
 }
 
 }  // namespace tidemark

@@ -20,51 +20,51 @@
 namespace tidemark {
 namespace {
 
-constexpr int kDiffers = 1;
-constexpr int kUnreadable = 2;
+constexpr int kExitDiffers = 1;
+constexpr int kExitUnreadable = 2;
 
 struct RerunArguments {
   std::vector<std::string> paths;
-  int repeat = 1;
+  int repeat_count = 1;
 };
 
-int RerunOne(const std::string& path) {
+int RerunRecording(const std::string& path) {
   Progress::Emit(path);
   const absl::StatusOr<recording::RerunResult> result = recording::Rerun(
       storage::PosixFileSystem(), WorkspacePath(path), ShowsColours(STDOUT_FILENO));
   Progress::Hide();
   if (!result.ok()) {
     transcript::ReportError("rerun", MessageOf(result.status()));
-    return kUnreadable;
+    return kExitUnreadable;
   }
   std::fputs(ManyLines(result->notes).c_str(), stdout);
   if (!result->difference.empty()) {
     std::printf("DIFFERS %s\n%s", OneLine(path).c_str(), result->difference.c_str());
-    return kDiffers;
+    return kExitDiffers;
   }
   std::printf("same    %s: %lu steps (requests: %lu, messages of nodes: %lu, starts: %lu)\n",
-              OneLine(path).c_str(), result->steps, result->requests, result->messages,
-              result->starts);
+              OneLine(path).c_str(), result->step_count, result->request_count,
+              result->message_count, result->start_count);
   return 0;
 }
 
-int Rerun(const RerunArguments& arguments) {
-  int worst = 0;
-  for (const std::string& given : arguments.paths) {
-    const std::string folder = WorkspacePath(given);
-    std::vector<std::string> others;
-    const std::vector<std::string> recordings = recording::RecordingsIn(folder, &others);
-    for (const std::string& name : others) {
+int RunRerunCommand(const RerunArguments& arguments) {
+  int worst_status = 0;
+  for (const std::string& given_path : arguments.paths) {
+    const std::string folder = WorkspacePath(given_path);
+    std::vector<std::string> ignored_names;
+    const std::vector<std::string> recordings = recording::FindRecordings(folder, &ignored_names);
+    for (const std::string& name : ignored_names) {
       transcript::ReportError("rerun", name + ".* is empty, or no recording. It is left out");
     }
-    for (const std::string& found : recordings) {
-      const std::string path = found == folder ? given : found;
+    for (const std::string& recording_path : recordings) {
+      const std::string path = recording_path == folder ? given_path : recording_path;
       int status = 0;
-      for (int i = 0; i < arguments.repeat && status == 0; ++i) status = RerunOne(path);
-      worst = std::max(worst, status);
+      for (int i = 0; i < arguments.repeat_count && status == 0; ++i) status = RerunRecording(path);
+      worst_status = std::max(worst_status, status);
     }
   }
-  return worst;
+  return worst_status;
 }
 
 }  // namespace
@@ -80,9 +80,9 @@ void AddRerunCommand(CLI::App* app, int* exit_status) {
                    "folder, or one of its files")
       ->required()
       ->type_name("FILE|DIR/");
-  rerun->add_option("--repeat", arguments->repeat, "Run each recording this many times [1]")
+  rerun->add_option("--repeat", arguments->repeat_count, "Run each recording this many times [1]")
       ->check(AtLeast(1));
-  rerun->callback([arguments, exit_status] { *exit_status = Rerun(*arguments); });
+  rerun->callback([arguments, exit_status] { *exit_status = RunRerunCommand(*arguments); });
 }
 
 }  // namespace tidemark

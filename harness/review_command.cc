@@ -23,81 +23,89 @@ namespace tidemark {
 namespace {
 
 using transcript::Decision;
-using transcript::Pending;
+using transcript::PendingUpdate;
 
-enum ReviewExit : int { kDone = 0, kNotDone = 1, kWrongUse = 2 };
+enum ReviewExit : int { kExitDone = 0, kExitNotApplied = 1, kExitUsageError = 2 };
 
 struct ReviewArguments {
   std::string name;
-  std::string decided;  // the name after --accept or --refuse
+  std::string decided_name;  // the name after --accept or --refuse
   bool accept_weaker = false;
 };
 
-void Print(const std::string& text) { std::fputs(text.c_str(), stdout); }
+void PrintToStdout(const std::string& text) { std::fputs(text.c_str(), stdout); }
 
-int FailReview(const std::string& what) {
-  std::fprintf(stderr, "%s: %s\n", NameOf(Program::kHarness), ManyLines(what).c_str());
-  return kWrongUse;
+int FailReview(const std::string& message) {
+  std::fprintf(stderr, "%s: %s\n", NameOf(Program::kHarness), ManyLines(message).c_str());
+  return kExitUsageError;
 }
 
-transcript::View TheView() {
-  return {ShowsColours(STDOUT_FILENO), std::max<size_t>(transcript::TerminalScreen().columns, 40)};
+transcript::DisplayOptions TerminalDisplayOptions() {
+  return {ShowsColours(STDOUT_FILENO), std::max<size_t>(transcript::TerminalSize().columns, 40)};
 }
 
-std::vector<Pending> ChangesOf(const std::string& name) {
+std::vector<PendingUpdate> FindUpdatesNamed(const std::string& name) {
   const char* const workspace = std::getenv("BUILD_WORKSPACE_DIRECTORY");
-  return transcript::PendingNamed(name, workspace != nullptr ? workspace : ".");
+  return transcript::FindPendingUpdatesByName(name, workspace != nullptr ? workspace : ".");
 }
 
 // Reports that no pending change matches `name`, and lists the transcripts with pending changes.
-int NothingNamed(const std::string& name) {
-  const std::vector<Pending> all = ChangesOf("");
-  if (all.empty()) {
+int ReportNoMatch(const std::string& name) {
+  const std::vector<PendingUpdate> all_updates = FindUpdatesNamed("");
+  if (all_updates.empty()) {
     std::printf("no changes are pending\n");
-    return name.empty() ? kDone : kWrongUse;
+    return name.empty() ? kExitDone : kExitUsageError;
   }
-  const bool is_part = std::ranges::any_of(all, [&](const Pending& pending) {
-    return pending.transcript.find(name) != std::string::npos;
-  });
+  const bool is_part_of_path =
+      std::ranges::any_of(all_updates, [&](const PendingUpdate& pending_update) {
+        return pending_update.transcript_path.find(name) != std::string::npos;
+      });
   std::error_code error;
-  const std::string path = transcript::PathNamed(name);
+  const std::string path = transcript::ResolveTranscriptPath(name);
   const bool is_path = std::filesystem::exists(path, error);
-  std::string known =
-      is_path || is_part
+  std::string message =
+      is_path || is_part_of_path
           ? Concat("no changes are pending in ", is_path ? path : name)
           : Concat("no pending changes are in a transcript with \"", name, "\" in its path");
-  known += "; there are some in:";
-  for (const Pending& pending : all) ConcatTo(&known, "\n  ", OneLine(pending.transcript));
-  return FailReview(known);
+  message += "; there are some in:";
+  for (const PendingUpdate& pending_update : all_updates) {
+    ConcatTo(&message, "\n  ", OneLine(pending_update.transcript_path));
+  }
+  return FailReview(message);
 }
 
-int Report(const transcript::Reviewed& reviewed) {
-  std::printf("%zu accepted, %zu refused, %zu still pending\n", reviewed.accepted, reviewed.refused,
-              reviewed.left);
-  return reviewed.failed ? kNotDone : kDone;
+int PrintReviewSummary(const transcript::ReviewSummary& summary) {
+  std::printf("%zu accepted, %zu refused, %zu still pending\n", summary.accepted_count,
+              summary.refused_count, summary.pending_count);
+  return summary.has_failed ? kExitNotApplied : kExitDone;
 }
 
-int Diff(const ReviewArguments& arguments) {
-  const std::vector<Pending> named = ChangesOf(arguments.name);
-  if (named.empty()) return NothingNamed(arguments.name);
-  for (const Pending& pending : named)
-    Print(transcript::DescribePending(pending, TheView()) + "\n");
-  return kDone;
+int RunDiffCommand(const ReviewArguments& arguments) {
+  const std::vector<PendingUpdate> updates = FindUpdatesNamed(arguments.name);
+  if (updates.empty()) return ReportNoMatch(arguments.name);
+  for (const PendingUpdate& pending_update : updates) {
+    PrintToStdout(transcript::DescribePendingUpdate(pending_update, TerminalDisplayOptions()) +
+                  "\n");
+  }
+  return kExitDone;
 }
 
-int Review(const ReviewArguments& arguments, bool accepts, bool refuses) {
-  const std::string& name = arguments.decided.empty() ? arguments.name : arguments.decided;
-  if ((accepts || refuses) && name.empty()) {
-    return FailReview(Concat(accepts ? "--accept" : "--refuse",
+int RunReviewCommand(const ReviewArguments& arguments, bool should_accept, bool should_refuse) {
+  const std::string& name =
+      arguments.decided_name.empty() ? arguments.name : arguments.decided_name;
+  if ((should_accept || should_refuse) && name.empty()) {
+    return FailReview(Concat(should_accept ? "--accept" : "--refuse",
                              " needs the name of a transcript, or a part of its path"));
   }
-  if (!arguments.name.empty() && arguments.name != name)
+  if (!arguments.name.empty() && arguments.name != name) {
     return FailReview("a review takes one name, of a transcript or a folder; nothing was changed");
-  const std::vector<Pending> named = ChangesOf(name);
-  if (named.empty()) return NothingNamed(name);
-  if (accepts || refuses) {
-    const Decision decision = accepts ? Decision::kAccept : Decision::kRefuse;
-    return Report(transcript::DecideAll(named, decision, Print, arguments.accept_weaker));
+  }
+  const std::vector<PendingUpdate> updates = FindUpdatesNamed(name);
+  if (updates.empty()) return ReportNoMatch(name);
+  if (should_accept || should_refuse) {
+    const Decision decision = should_accept ? Decision::kAccept : Decision::kRefuse;
+    return PrintReviewSummary(
+        transcript::DecideAll(updates, decision, PrintToStdout, arguments.accept_weaker));
   }
   if (!transcript::HasTerminal()) {
     const std::string harness = HarnessCommand();
@@ -106,11 +114,12 @@ int Review(const ReviewArguments& arguments, bool accepts, bool refuses) {
                              " review --accept NAME` and `", harness,
                              " review --refuse NAME` decide about them"));
   }
-  const auto print = [](const std::string& text) {
-    Print(text);
+  const auto print_and_flush = [](const std::string& text) {
+    PrintToStdout(text);
     std::fflush(stdout);
   };
-  return Report(transcript::Review(named, TheView(), transcript::ReadKey, print));
+  return PrintReviewSummary(transcript::ReviewInteractively(updates, TerminalDisplayOptions(),
+                                                            transcript::ReadKey, print_and_flush));
 }
 
 }  // namespace
@@ -121,18 +130,18 @@ void AddReviewCommands(CLI::App* app, int* exit_status) {
       "diff", "Show the differences that replays have found, without changing anything");
   diff->add_option("name", arguments->name,
                    "A transcript or a folder, or else a part of a path [all]");
-  diff->callback([arguments, exit_status] { *exit_status = Diff(*arguments); });
+  diff->callback([arguments, exit_status] { *exit_status = RunDiffCommand(*arguments); });
 
   CLI::App* review = app->add_subcommand(
       "review", "Accept or refuse, one by one, the changes that replays have proposed");
   review->add_option("name", arguments->name,
                      "A transcript or a folder, or else a part of a path [all]");
   CLI::Option* accept = review
-                            ->add_option("--accept", arguments->decided,
+                            ->add_option("--accept", arguments->decided_name,
                                          "Accept all changes of this transcript or folder")
                             ->expected(0, 1);
   CLI::Option* refuse = review
-                            ->add_option("--refuse", arguments->decided,
+                            ->add_option("--refuse", arguments->decided_name,
                                          "Refuse all changes of this transcript or folder")
                             ->expected(0, 1)
                             ->excludes(accept);
@@ -141,8 +150,8 @@ void AddReviewCommands(CLI::App* app, int* exit_status) {
                  "Accept all changes, even if the transcript then demands less")
       ->excludes(refuse);
   review->callback([arguments, exit_status, accept, refuse] {
-    *exit_status =
-        Review(*arguments, accept->count() > 0 || arguments->accept_weaker, refuse->count() > 0);
+    *exit_status = RunReviewCommand(*arguments, accept->count() > 0 || arguments->accept_weaker,
+                                    refuse->count() > 0);
   });
 }
 

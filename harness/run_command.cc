@@ -23,41 +23,41 @@ namespace tidemark {
 namespace {
 
 struct RunArguments {
-  run::Options options;
-  std::string bin;
-  std::vector<std::string> workloads;
-  std::vector<std::string> faults;
+  run::RunOptions options;
+  std::string node_command;
+  std::vector<std::string> workload_names;
+  std::vector<std::string> fault_names;
   std::string latency_dist;
   bool durable = false;
-  bool lists = false;
-  std::optional<std::string> printed;  // the scenario given to --print-scenario
+  bool list_scenarios = false;
+  std::optional<std::string> scenario_to_print;  // --print-scenario
 };
 
 // Returns a validator for numbers from `min` to 1e6. CLI11's own range check accepts "nan".
-CLI::Validator NumberFrom(const std::string& min) {
-  const auto problem = [min](const std::string& text) {
+CLI::Validator NumberAtLeast(const std::string& min) {
+  const auto validate = [min](const std::string& text) {
     const double number = std::strtod(text.c_str(), nullptr);
-    const bool fits = number >= std::strtod(min.c_str(), nullptr) && number <= 1e6;
-    return fits ? "" : Concat(text, " is not a number from ", min, " to 1000000");
+    const bool is_in_range = number >= std::strtod(min.c_str(), nullptr) && number <= 1e6;
+    return is_in_range ? "" : Concat(text, " is not a number from ", min, " to 1000000");
   };
-  return CLI::Validator(problem, "");
+  return CLI::Validator(validate, "");
 }
 
-void AddSpanOption(CLI::App* command, const std::string& name, Duration* span, int64_t unit_us,
-                   const std::string& help) {
-  const auto set = [span, unit_us](const double& number) {
-    span->us = std::llround(number * static_cast<double>(unit_us));
+void AddDurationOption(CLI::App* command, const std::string& name, Duration* duration,
+                       int64_t unit_us, const std::string& help) {
+  const auto set_duration = [duration, unit_us](const double& number) {
+    duration->us = std::llround(number * static_cast<double>(unit_us));
   };
-  const auto without_unit = [unit_us](const std::string& text) {
+  const auto strip_unit = [unit_us](const std::string& text) {
     const auto us = ParseWithUnit(text, BaseUnit::kMicroseconds);
     return us ? std::to_string(static_cast<double>(*us) / static_cast<double>(unit_us)) : text;
   };
-  command->add_option_function<double>(name, set, help)
-      ->transform(without_unit)
-      ->check(NumberFrom("0"));
+  command->add_option_function<double>(name, set_duration, help)
+      ->transform(strip_unit)
+      ->check(NumberAtLeast("0"));
 }
 
-std::set<run::FaultKind> FaultsNamed(const std::vector<std::string>& names) {
+std::set<run::FaultKind> ParseFaultKinds(const std::vector<std::string>& names) {
   std::set<run::FaultKind> faults;
   for (const auto& [name, fault] : run::kFaultNames) {
     if (std::find(names.begin(), names.end(), name) != names.end()) faults.insert(fault);
@@ -65,34 +65,36 @@ std::set<run::FaultKind> FaultsNamed(const std::vector<std::string>& names) {
   return faults;
 }
 
-int RunNodes(const RunArguments& arguments) {
-  if (arguments.lists) return run::ListScenarios();
-  if (arguments.printed) return run::PrintScenario(*arguments.printed);
-  run::Options options = arguments.options;
-  if (!arguments.bin.empty()) options.command.insert(options.command.begin(), arguments.bin);
-  if (options.command.empty() || options.command[0].starts_with('-')) {
+int RunTestsCommand(const RunArguments& arguments) {
+  if (arguments.list_scenarios) return run::ListScenarios();
+  if (arguments.scenario_to_print) return run::PrintScenario(*arguments.scenario_to_print);
+  run::RunOptions options = arguments.options;
+  if (!arguments.node_command.empty()) {
+    options.node_command.insert(options.node_command.begin(), arguments.node_command);
+  }
+  if (options.node_command.empty() || options.node_command[0].starts_with('-')) {
     // Read HARNESS_NODE here instead of with CLI11's envname, so that a program after -- overrides
     // it.
-    const char* const variable = std::getenv("HARNESS_NODE");
-    const bool is_set = variable != nullptr && *variable != 0;
+    const char* const node_from_env = std::getenv("HARNESS_NODE");
+    const bool has_node_env = node_from_env != nullptr && *node_from_env != 0;
     const std::optional<std::string> program =
-        is_set ? std::optional<std::string>(variable) : FindOwnProgram("node");
+        has_node_env ? std::optional<std::string>(node_from_env) : FindOwnProgram("node");
     if (!program) {
       return run::RefuseRun(options, "name the node's program with --bin");
     }
-    if (!is_set) {
+    if (!has_node_env) {
       transcript::ReportError("run",
                               "testing Tidemark's own node. To test yours, add --bin PROGRAM");
     }
-    options.command.insert(options.command.begin(), *program);
+    options.node_command.insert(options.node_command.begin(), *program);
   }
-  options.command = NodeCommand(options.command);
-  for (const std::string& name : arguments.workloads) {
+  options.node_command = ResolveNodeCommand(options.node_command);
+  for (const std::string& name : arguments.workload_names) {
     options.workloads.push_back(name == "ryw" ? run::Workload::kRyw : run::Workload::kLinKv);
   }
-  if (!arguments.faults.empty()) options.faults = FaultsNamed(arguments.faults);
+  if (!arguments.fault_names.empty()) options.faults = ParseFaultKinds(arguments.fault_names);
   if (arguments.durable) options.faults.insert(run::FaultKind::kRestart);
-  options.exponential_latency = arguments.latency_dist == "exponential";
+  options.has_exponential_latency = arguments.latency_dist == "exponential";
   return run::RunWorkloads(std::move(options));
 }
 
@@ -101,47 +103,47 @@ int RunNodes(const RunArguments& arguments) {
 void AddRunCommand(CLI::App* app, int* exit_status) {
   constexpr int64_t kSecondUs = 1'000'000;
   auto arguments = std::make_shared<RunArguments>();
-  run::Options& options = arguments->options;
+  run::RunOptions& options = arguments->options;
   options.seed = std::random_device()() % 1'000'000;
   CLI::App* command = app->add_subcommand(
       "run", "Test whether any node lets clients read their own writes, with real faults");
   command
-      ->add_option("--bin,--node", arguments->bin,
+      ->add_option("--bin,--node", arguments->node_command,
                    "The node: a program, a script or a command, such as \"java -jar kv.jar\" "
                    "[the variable HARNESS_NODE, or else Tidemark's own]")
       ->type_name("PROGRAM")
       ->check([](const std::string& text) { return text.empty() ? "it is empty" : ""; });
-  command->add_option("argument", options.command, "The node's arguments, after --");
+  command->add_option("argument", options.node_command, "The node's arguments, after --");
   command
-      ->add_option("-w,--workload", arguments->workloads,
+      ->add_option("-w,--workload", arguments->workload_names,
                    "The workloads to run [ryw, and then lin-kv if the node serves read and cas]")
       ->delimiter(',')
       ->allow_extra_args(false)
       ->check(CLI::IsMember({"ryw", "lin-kv"}));
-  command->add_option("--nodes,--node-count", options.nodes, "How many nodes to start [3]")
+  command->add_option("--nodes,--node-count", options.node_count, "How many nodes to start [3]")
       ->check(CLI::Range(1, 200));
   command
-      ->add_option("--nemesis", arguments->faults,
+      ->add_option("--nemesis", arguments->fault_names,
                    "The faults to inject [partition,lag,pause,kill]")
       ->delimiter(',')
       ->allow_extra_args(false)
       ->check(CLI::IsMember({"partition", "lag", "pause", "kill", "restart", "none"}));
   command->add_flag("--durable", arguments->durable,
                     "Add the fault restart: killed nodes start again, and must have lost nothing");
-  AddSpanOption(command, "--time-limit", &options.time_limit, kSecondUs,
-                "Seconds of random requests and faults in each workload [3]");
-  AddSpanOption(command, "--nemesis-interval", &options.fault_interval, kSecondUs,
-                "Seconds between random faults, on average [0.3]");
-  AddSpanOption(
-      command, "--hold", &options.hold, kSecondUs,
+  AddDurationOption(command, "--time-limit", &options.time_limit, kSecondUs,
+                    "Seconds of random requests and faults in each workload [3]");
+  AddDurationOption(command, "--nemesis-interval", &options.fault_interval, kSecondUs,
+                    "Seconds between random faults, on average [0.3]");
+  AddDurationOption(
+      command, "--hold", &options.hold_duration, kSecondUs,
       "Seconds for which a scenario keeps a node behind. This must exceed the time that your node "
       "waits for a missing index. The harness allows 2.5 times this for an election [6]");
-  AddSpanOption(command, "--init-seconds", &options.init_limit, kSecondUs,
-                "How long nodes may take to answer init, and then to acknowledge a write [10]");
-  command->add_option("--rate", options.rate, "Random requests a second [200]")
-      ->check(NumberFrom("0.001"));
-  AddSpanOption(command, "--latency", &options.latency, 1000,
-                "Milliseconds that a message between nodes takes [0]");
+  AddDurationOption(command, "--init-seconds", &options.init_timeout, kSecondUs,
+                    "How long nodes may take to answer init, and then to acknowledge a write [10]");
+  command->add_option("--rate", options.requests_per_second, "Random requests a second [200]")
+      ->check(NumberAtLeast("0.001"));
+  AddDurationOption(command, "--latency", &options.latency, 1000,
+                    "Milliseconds that a message between nodes takes [0]");
   command
       ->add_option("--latency-dist", arguments->latency_dist,
                    "The distribution of --latency [constant]")
@@ -150,7 +152,7 @@ void AddRunCommand(CLI::App* app, int* exit_status) {
                       "The seed of the random requests and faults [a new one]");
   command
       ->add_option(
-          "--store", options.store,
+          "--store", options.results_dir,
           "The folder for failure.jsonl, histories, pages and the nodes' stderr [harness-run]")
       ->type_name("DIR");
   command
@@ -164,14 +166,16 @@ void AddRunCommand(CLI::App* app, int* exit_status) {
           "How many clusters run at a time [12 of three nodes, or 1 if the nodes share files]")
       ->check(CLI::Range(1, 64));
   command
-      ->add_option("--only", options.only,
+      ->add_option("--only", options.only_scenarios,
                    "Play only this scenario, and no random faults; may be repeated")
       ->type_name("NAME")
       ->allow_extra_args(false);
-  command->add_flag("--list-scenarios", arguments->lists, "Print the names of the scenarios");
+  command->add_flag("--list-scenarios", arguments->list_scenarios,
+                    "Print the names of the scenarios");
   command
       ->add_option_function<std::string>(
-          "--print-scenario", [arguments](const std::string& name) { arguments->printed = name; },
+          "--print-scenario",
+          [arguments](const std::string& name) { arguments->scenario_to_print = name; },
           "Print the transcript of a scenario")
       ->type_name("NAME")
       ->excludes("--list-scenarios");
@@ -186,7 +190,9 @@ void AddRunCommand(CLI::App* app, int* exit_status) {
       ->take_last();
   command->add_flag("--fail-on-warning", options.fail_on_warning,
                     "Exit with status 1 for any warning, even if it is only advice");
-  command->add_option("--junit", options.junit, "Also write the results to this file, as JUnit XML")
+  command
+      ->add_option("--junit", options.junit_path,
+                   "Also write the results to this file, as JUnit XML")
       ->type_name("FILE");
   command
       ->add_flag("--like-maelstrom", options.like_maelstrom,
@@ -194,7 +200,7 @@ void AddRunCommand(CLI::App* app, int* exit_status) {
                  "output that Maelstrom would reject. The answers are not checked")
       ->excludes("--scenario", "--only", "--keep-going", "--strict", "--fail-on-warning",
                  "--junit");
-  command->callback([arguments, exit_status] { *exit_status = RunNodes(*arguments); });
+  command->callback([arguments, exit_status] { *exit_status = RunTestsCommand(*arguments); });
 }
 
 }  // namespace tidemark

@@ -30,51 +30,53 @@ std::string QuoteSessionLine(const std::string& line) {
   if (line.find("\"<") == std::string::npos && !transcript::MayHaveCaptures(line)) return line;
   const std::optional<cluster::Envelope> message = cluster::ParseEnvelope(line);
   if (!message) return line;
-  if (message->src == "c1") return transcript::KeepFromFilling(line);
+  if (message->src == "c1") return transcript::EscapeCaptures(line);
   const absl::StatusOr<json::Json> json = json::ParseJson(line, json::kNestedLimits);
-  return json.ok() ? transcript::EscapeLiteral(*json).Spaced() : line;
+  return json.ok() ? transcript::EscapeLiteral(*json).ToMessageText() : line;
 }
 
 // Makes a status_ok line accept any version and additional fields. Skips a line that is not spaced
 // as the harness prints JSON, because its pattern would fail with --match=bytes.
-std::string OpenStatusIn(const std::string& line) {
+std::string WildcardStatusLine(const std::string& line) {
   if (line.find("\"status_ok\"") == std::string::npos) return line;
   const absl::StatusOr<json::Json> json = json::ParseJson(line, json::kNestedLimits);
-  return json.ok() && json->Spaced() == line ? recording::WithOpenStatus(*json).Spaced() : line;
+  return json.ok() && json->ToMessageText() == line
+             ? recording::WithStatusWildcards(*json).ToMessageText()
+             : line;
 }
 
 void QuoteSession() {
   for (std::string line; std::getline(std::cin, line);) {
-    std::cout << OpenStatusIn(QuoteSessionLine(line)) << '\n' << std::flush;
+    std::cout << WildcardStatusLine(QuoteSessionLine(line)) << '\n' << std::flush;
   }
 }
 
-struct SessionDrawing {
-  std::string node;
-  std::string page;
+struct DrawSessionArguments {
+  std::string node_program;
+  std::string page_path;
 };
 
-absl::Status DrawSession(const SessionDrawing& drawing) {
+absl::Status DrawSession(const DrawSessionArguments& arguments) {
   std::string text;
   for (std::string line; std::getline(std::cin, line);) {
     ConcatTo(&text, QuoteSessionLine(line), "\n");
   }
   transcript::PlayOptions options;
-  options.command = NodeCommand({drawing.node});
-  options.tolerant = true;  // continue after a mismatch: a node may exit differently this time
+  options.node_command = ResolveNodeCommand({arguments.node_program});
+  options.continues_after_mismatch = true;  // a node may exit differently this time
   absl::StatusOr<report::Run> run = report::ReadReplay(text, options);
   if (!run.ok()) return run.status();
   run->source = "client_cli";
-  return WriteFileAtomically(drawing.page, report::Page(*run));
+  return WriteFileAtomically(arguments.page_path, report::RenderPage(*run));
 }
 
 // Prints the recorded transcript at stdin without the faults that did nothing.
-absl::Status DropIdleFaults(const std::string& node) {
+absl::Status DropIdleFaults(const std::string& node_program) {
   const absl::StatusOr<cluster::TempDir> dir = cluster::TempDir::Create();
   if (!dir.ok()) return dir.status();
   transcript::PlayOptions options;
-  options.command = NodeCommand({node});
-  options.dir = dir->path();
+  options.node_command = ResolveNodeCommand({node_program});
+  options.scratch_dir = dir->path();
   std::string text(std::istreambuf_iterator<char>(std::cin), {});
   std::cout << transcript::WithoutIdleFaults(std::move(text), options) << std::flush;
   return absl::OkStatus();
@@ -89,15 +91,17 @@ int ExitStatusOf(const absl::Status& status) {
 
 void AddSessionCommands(CLI::App* app, int* exit_status) {
   app->add_subcommand("quote-session")->group("")->callback(QuoteSession);
-  auto drawing = std::make_shared<SessionDrawing>();
+  auto arguments = std::make_shared<DrawSessionArguments>();
   CLI::App* draw = app->add_subcommand("draw-session")->group("");
-  draw->add_option("node", drawing->node)->required();
-  draw->add_option("page", drawing->page)->required();
-  draw->callback([drawing, exit_status] { *exit_status = ExitStatusOf(DrawSession(*drawing)); });
-  auto node = std::make_shared<std::string>();
+  draw->add_option("node", arguments->node_program)->required();
+  draw->add_option("page", arguments->page_path)->required();
+  draw->callback(
+      [arguments, exit_status] { *exit_status = ExitStatusOf(DrawSession(*arguments)); });
+  auto node_program = std::make_shared<std::string>();
   CLI::App* drop = app->add_subcommand("drop-idle-faults")->group("");
-  drop->add_option("node", *node)->required();
-  drop->callback([node, exit_status] { *exit_status = ExitStatusOf(DropIdleFaults(*node)); });
+  drop->add_option("node", *node_program)->required();
+  drop->callback(
+      [node_program, exit_status] { *exit_status = ExitStatusOf(DropIdleFaults(*node_program)); });
 }
 
 }  // namespace tidemark

@@ -17,49 +17,52 @@
 namespace tidemark {
 namespace {
 
-enum ShrinkExit : int { kNothingToShrink = 1, kTextUnreadable = 2, kNodeCannotRun = 3 };
+enum ShrinkExit : int { kExitNothingToShrink = 1, kExitBadTranscript = 2, kExitCannotRun = 3 };
 
 struct ShrinkArguments {
-  std::string file;
-  std::string output;
-  PlayerOptions player;
+  std::string input_path;
+  std::string output_path;
+  PlayerFlags player;
 };
 
-int FailShrink(ShrinkExit exit, const absl::Status& status) {
+int FailShrink(ShrinkExit exit_status, const absl::Status& status) {
   transcript::ReportError("shrink", MessageOf(status));
-  return exit;
+  return exit_status;
 }
 
-int Write(const transcript::Shrunk& shrunk, const ShrinkArguments& arguments) {
+int WriteShrunkTranscript(const transcript::ShrinkResult& result,
+                          const ShrinkArguments& arguments) {
   Progress::Hide();
-  if (arguments.output.empty()) {
-    transcript::PrintJsonLines(shrunk.text);
-  } else if (absl::Status status = transcript::WriteFileAtomically(arguments.output, shrunk.text);
+  if (arguments.output_path.empty()) {
+    transcript::PrintJsonLines(result.text);
+  } else if (absl::Status status =
+                 transcript::WriteFileAtomically(arguments.output_path, result.text);
              !status.ok()) {
-    return FailShrink(kNodeCannotRun, status);
+    return FailShrink(kExitCannotRun, status);
   }
   std::fprintf(stderr, "%zu of %zu lines are left after %d replays; they fail in the same way\n",
-               shrunk.lines, shrunk.lines_before, shrunk.replays);
+               result.lines_after, result.lines_before, result.replay_count);
   return 0;
 }
 
-int Shrink(const ShrinkArguments& arguments) {
-  const std::string path = transcript::PathNamed(arguments.file);
+int RunShrinkCommand(const ShrinkArguments& arguments) {
+  const std::string path = transcript::ResolveTranscriptPath(arguments.input_path);
   const absl::StatusOr<std::string> text = ReadTextFile(path);
-  if (!text.ok()) return FailShrink(kTextUnreadable, text.status());
-  absl::StatusOr<transcript::PlayOptions> play = ToPlay(arguments.player);
-  if (!play.ok()) return FailShrink(kNodeCannotRun, play.status());
+  if (!text.ok()) return FailShrink(kExitBadTranscript, text.status());
+  absl::StatusOr<transcript::PlayOptions> play_options = ToPlayOptions(arguments.player);
+  if (!play_options.ok()) return FailShrink(kExitCannotRun, play_options.status());
   const absl::StatusOr<cluster::TempDir> dir = cluster::TempDir::Create();
-  if (!dir.ok()) return FailShrink(kNodeCannotRun, dir.status());
-  play->dir = dir->path();
-  if (!play->real_clock) StayOnOneProcessor(0);
-  const absl::StatusOr<transcript::Shrunk> shrunk = transcript::Shrink(*text, *play);
-  if (shrunk.ok()) return Write(*shrunk, arguments);
-  if (absl::IsFailedPrecondition(shrunk.status()))
-    return FailShrink(kNothingToShrink, shrunk.status());
-  if (absl::IsUnavailable(shrunk.status())) return FailShrink(kNodeCannotRun, shrunk.status());
-  return FailShrink(kTextUnreadable,
-                    absl::InvalidArgumentError(Concat(path, ":", MessageOf(shrunk.status()))));
+  if (!dir.ok()) return FailShrink(kExitCannotRun, dir.status());
+  play_options->scratch_dir = dir->path();
+  if (!play_options->uses_real_clock) StayOnOneProcessor(0);
+  const absl::StatusOr<transcript::ShrinkResult> result = transcript::Shrink(*text, *play_options);
+  if (result.ok()) return WriteShrunkTranscript(*result, arguments);
+  if (absl::IsFailedPrecondition(result.status())) {
+    return FailShrink(kExitNothingToShrink, result.status());
+  }
+  if (absl::IsUnavailable(result.status())) return FailShrink(kExitCannotRun, result.status());
+  return FailShrink(kExitBadTranscript,
+                    absl::InvalidArgumentError(Concat(path, ":", MessageOf(result.status()))));
 }
 
 }  // namespace
@@ -69,15 +72,15 @@ void AddShrinkCommand(CLI::App* app, int* exit_status) {
   CLI::App* shrink = app->add_subcommand(
       "shrink", "Reduce a transcript that fails to a small one that fails in the same way");
   shrink
-      ->add_option("file", arguments->file,
+      ->add_option("file", arguments->input_path,
                    "The transcript; it is not changed, unless --output names it")
       ->required();
   shrink
-      ->add_option("--output", arguments->output,
+      ->add_option("--output", arguments->output_path,
                    "Write the small transcript to this file [print it]")
       ->type_name("FILE");
-  AddPlayerOptions(shrink, &arguments->player);
-  shrink->callback([arguments, exit_status] { *exit_status = Shrink(*arguments); });
+  AddPlayerFlags(shrink, &arguments->player);
+  shrink->callback([arguments, exit_status] { *exit_status = RunShrinkCommand(*arguments); });
 }
 
 }  // namespace tidemark

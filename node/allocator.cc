@@ -52,11 +52,11 @@ void UnmapFreedMemoryIfLimited() {
 
 void ReturnMemoryInBackground() {
   if (mallctl == nullptr) return;
-  size_t threads = 1;
-  bool on = true;
-  mallctl("max_background_threads", nullptr, nullptr, &threads, sizeof threads);
+  size_t max_threads = 1;
+  bool is_enabled = true;
+  mallctl("max_background_threads", nullptr, nullptr, &max_threads, sizeof max_threads);
   // jemalloc does not report why its thread failed to start, so assume a resource limit.
-  if (mallctl("background_thread", nullptr, nullptr, &on, sizeof on) == EFAULT) {
+  if (mallctl("background_thread", nullptr, nullptr, &is_enabled, sizeof is_enabled) == EFAULT) {
     throw std::system_error(EAGAIN, std::generic_category());
   }
 }
@@ -64,8 +64,8 @@ void ReturnMemoryInBackground() {
 void KeepLargeBlocksForReuse() {
   if (mallctl == nullptr || UsableMemory(0) < uint64_t{2} << 30) return;
   size_t threshold = 0;
-  size_t bytes = sizeof threshold;
-  if (mallctl("opt.oversize_threshold", &threshold, &bytes, nullptr, 0) != 0) return;
+  size_t threshold_size = sizeof threshold;
+  if (mallctl("opt.oversize_threshold", &threshold, &threshold_size, nullptr, 0) != 0) return;
   mallctl("arena.0.oversize_threshold", nullptr, nullptr, &threshold, sizeof threshold);
 }
 

@@ -51,7 +51,7 @@ Everyday options:
 `$0 --help` lists everything, and `$0 COMMAND --help` explains a command.
 )";
 
-constexpr char kShortHelpOfServe[] = R"(Serves clients and other nodes over TCP.
+constexpr char kServeShortHelp[] = R"(Serves clients and other nodes over TCP.
 Usage: $0 serve [OPTIONS]
 
 Examples:
@@ -71,20 +71,20 @@ Everyday options:
 `$0 serve --help` lists all options, including those for TLS and access.
 )";
 
-int FailUsage(const std::string& wrong) {
-  PrintFatalMessage(Concat(NodePrefix(), " error: ", wrong, "\n"));
+int FailUsage(const std::string& problem) {
+  PrintFatalMessage(Concat(NodePrefix(), " error: ", problem, "\n"));
   return host::kExitUsage;
 }
 
 // Returns a hint if a flag of `serve` was given without `serve`, or an empty string. CLI11 would
 // only report an unexpected flag.
-std::string MisplacedFlagOfServe(const CLI::App& app) {
+std::string MisplacedServeFlagHint(const CLI::App& app) {
   for (const std::string& argument : app.remaining()) {
     const std::string flag = argument.substr(0, argument.find('='));
-    for (const char* known :
+    for (const char* serve_flag :
          {"--dev", "--nodes", "--id", "--cluster", "--bootstrap", "--bootstrap-until", "--config",
           "--monitor-listen", "--client-listen", "--peer-listen", "--http-listen"}) {
-      if (flag != known) continue;
+      if (flag != serve_flag) continue;
       return Concat(flag, " is a flag of serve: begin with `", NameOf(Program::kNode), " serve`");
     }
   }
@@ -92,10 +92,12 @@ std::string MisplacedFlagOfServe(const CLI::App& app) {
 }
 
 int Main(int argc, char** argv) {
-  if (const std::string wrong = MissingValue(argc, argv); !wrong.empty()) return FailUsage(wrong);
+  if (const std::string problem = MissingValue(argc, argv); !problem.empty()) {
+    return FailUsage(problem);
+  }
   // `serve` parses its own flags.
   if (argc > 1 && std::string_view(argv[1]) == "serve") {
-    if (argc == 3 && PrintShortHelpIfAsked(argc, argv, Program::kNode, kShortHelpOfServe)) {
+    if (argc == 3 && PrintShortHelpIfAsked(argc, argv, Program::kNode, kServeShortHelp)) {
       return FinishStdout(NodePrefix(), host::kExitOk);
     }
     ReturnMemoryInBackground();
@@ -132,32 +134,35 @@ int Main(int argc, char** argv) {
       app.add_subcommand("probe", Concat("ask a node or a replica whether it is ready: see `",
                                          NameOf(Program::kNode), " probe --help`"));
   const auto run_operator_command = AddOperatorCommands(&app);
-  const backup::Commands backups(&app);
-  std::vector<std::string> warnings = protocol::UnknownVariables(protocol::VariablesOf::kNode);
+  const backup::Commands backup_commands(&app);
+  std::vector<std::string> warnings =
+      protocol::UnknownVariableWarnings(protocol::ProgramKind::kNode);
   GuardValues(&app, [&](const std::string& warning) { warnings.push_back(warning); });
   try {
     app.parse(argc, argv);
   } catch (const CLI::CallForHelp& help) {
-    const bool of_command = !app.get_subcommands().empty();
-    if (of_command || !PrintShortHelpIfAsked(argc, argv, Program::kNode, kShortHelp))
+    const bool is_for_subcommand = !app.get_subcommands().empty();
+    if (is_for_subcommand || !PrintShortHelpIfAsked(argc, argv, Program::kNode, kShortHelp)) {
       app.exit(help);
+    }
     return FinishStdout(NodePrefix(), host::kExitOk);
   } catch (const CLI::ParseError& error) {
     // True for --version, which CLI11 reports as a ParseError.
-    const bool asked = error.get_exit_code() == 0;
-    const std::string misplaced = asked ? "" : MisplacedFlagOfServe(app);
-    if (!misplaced.empty()) return FailUsage(misplaced);
+    const bool is_version_request = error.get_exit_code() == 0;
+    const std::string misplaced_flag_hint = is_version_request ? "" : MisplacedServeFlagHint(app);
+    if (!misplaced_flag_hint.empty()) return FailUsage(misplaced_flag_hint);
     app.exit(error);
-    return FinishStdout(NodePrefix(), asked ? host::kExitOk : host::kExitUsage);
+    return FinishStdout(NodePrefix(), is_version_request ? host::kExitOk : host::kExitUsage);
   }
-  std::optional<int> done = run_operator_command();
-  if (!done) done = backups.Run(storage::PosixFileSystem());
-  if (done) return FinishStdout(NodePrefix(), *done);
+  std::optional<int> exit_status = run_operator_command();
+  if (!exit_status) exit_status = backup_commands.Run(storage::PosixFileSystem());
+  if (exit_status) return FinishStdout(NodePrefix(), *exit_status);
   if (replica->parsed()) return FailUsage("replica must be the first argument");
   if (probe->parsed()) return FailUsage("probe must be the first argument");
   if (serve->parsed()) return FailUsage("serve must be the first argument");
-  if (const std::string wrong = CompleteStdioFlags(app, &flags); !wrong.empty())
-    return FailUsage(wrong);
+  if (const std::string problem = CompleteStdioFlags(app, &flags); !problem.empty()) {
+    return FailUsage(problem);
+  }
   return RunOnStdio(app, std::move(flags), warnings);
 }
 

@@ -21,65 +21,65 @@ namespace {
 
 // Creates the directory for --data-dir auto.
 absl::StatusOr<stdio::AutoDirectory> MakeAutoDirectory() {
-  const absl::StatusOr<stdio::ParentRun> run = stdio::ThisRun();
+  const absl::StatusOr<stdio::ParentRun> run = stdio::CurrentRun();
   if (!run.ok()) return run.status();
-  const char* temp = std::getenv("TMPDIR");
-  return stdio::MakeAutoDirectory(temp != nullptr && *temp != 0 ? temp : "/tmp", *run);
+  const char* temp_dir = std::getenv("TMPDIR");
+  return stdio::MakeAutoDirectory(temp_dir != nullptr && *temp_dir != 0 ? temp_dir : "/tmp", *run);
 }
 
 // Sets the flags that --maelstrom implies, except those that were given explicitly.
-void ApplyMaelstrom(const CLI::App& app, StdioFlags* flags) {
+void ApplyMaelstromDefaults(const CLI::App& app, StdioFlags* flags) {
   if (!flags->maelstrom) return;
-  const auto given = [&app](const char* flag) { return app.count(flag) > 0; };
-  if (!given("--stock-replies")) flags->stock_replies = true;
-  if (!given("--request-timeout-ms")) flags->node.request_timeout_ms = 900;
-  if (!given("--data-dir")) flags->node.data_dir = "auto";
-  if (!given("--bootstrap-delay-ms")) flags->bootstrap_delay_ms = 250;
+  const auto was_given = [&app](const char* flag) { return app.count(flag) > 0; };
+  if (!was_given("--stock-replies")) flags->maelstrom_fields_only = true;
+  if (!was_given("--request-timeout-ms")) flags->node.request_timeout_ms = 900;
+  if (!was_given("--data-dir")) flags->node.data_dir = "auto";
+  if (!was_given("--bootstrap-delay-ms")) flags->bootstrap_delay_ms = 250;
 }
 
 // Replaces the data directory "auto" by a real path. On failure, logs the reason and returns false.
 bool ResolveDataDir(StdioFlags* flags, logging::Log* log) {
   if (flags->node.data_dir != "auto") return true;
-  const absl::StatusOr<stdio::AutoDirectory> made = MakeAutoDirectory();
-  if (!made.ok()) {
-    log->Emit(Time(), {logging::Level::kError, std::string(made.status().message())});
+  const absl::StatusOr<stdio::AutoDirectory> auto_directory = MakeAutoDirectory();
+  if (!auto_directory.ok()) {
+    log->Emit(Time(), {logging::Level::kError, std::string(auto_directory.status().message())});
     log->Finish(Time());
     return false;
   }
-  for (const std::string& notice : made->notices) {
+  for (const std::string& notice : auto_directory->notices) {
     log->Emit(Time(), {logging::Level::kInfo, notice});
   }
-  flags->node.data_dir = made->path;
+  flags->node.data_dir = auto_directory->path;
   return true;
 }
 
-stdio::StdioOptions ToOptions(const StdioFlags& flags, bool seed_given) {
+stdio::StdioOptions ToStdioOptions(const StdioFlags& flags, bool has_seed) {
   stdio::StdioOptions options;
-  options.server = flags::ServerOptionsOf(flags.node);
+  options.server = flags::ToServerOptions(flags.node);
   // Cap the cluster's feature level (its protocol version), so that the level shown in users' test
   // transcripts stays the same. Only `serve` reaches the later levels.
-  options.server.raft.newest_level = server::kBatchLevel;
+  options.server.raft.newest_level = server::kBatchReadLevel;
   options.server.bootstrap_delay = Duration::Millis(flags.bootstrap_delay_ms);
   options.server.raft.fast_reads = flags.fast_reads;
   options.server.wait_from_reply = flags.wait_from_reply;
   if (flags.maelstrom) {
     options.server.bootstrap_after = options.server.bootstrap_delay;
     options.server.raft.silent_until_contacted = true;
-    options.init_held = Duration::Millis(2'000);
+    options.max_init_reply_delay = Duration::Millis(2'000);
   }
   options.gateway.max_line_bytes = flags.node.max_line_bytes;
   options.gateway.virtual_clock = flags.clock == "virtual";
-  options.stock_replies = flags.stock_replies;
-  options.start = flags::StartOptionsOf(flags.node);
-  if (seed_given) options.start.seed = flags.seed;
+  options.maelstrom_fields_only = flags.maelstrom_fields_only;
+  options.start = flags::ToStartOptions(flags.node);
+  if (has_seed) options.start.seed = flags.seed;
   return options;
 }
 
 }  // namespace
 
 void AddStdioFlags(CLI::App* app, StdioFlags* flags) {
-  const auto group = [app](const char* name) { app->option_defaults()->group(name); };
-  group("Common options");
+  const auto set_group = [app](const char* name) { app->option_defaults()->group(name); };
+  set_group("Common options");
   app->set_help_flag("-h,--help", "print the help and exit");
   app->set_version_flag("--version", "tidemark " + std::string(protocol::kVersion));
   app->add_flag(
@@ -95,8 +95,8 @@ void AddStdioFlags(CLI::App* app, StdioFlags* flags) {
          "process and the node must `exec` the node. Default: none, so the data is lost when the "
          "process ends")
       ->type_name("DIR|auto");
-  flags::DescribeLog(app, &flags->node.log);
-  group("Tests and recordings");
+  flags::AddLogFlags(app, &flags->node.log);
+  set_group("Tests and recordings");
   app->add_option("--clock", flags->clock,
                   "the source of time: real (the system's clock), or virtual (messages of type "
                   "advance, for transcripts)")
@@ -106,11 +106,11 @@ void AddStdioFlags(CLI::App* app, StdioFlags* flags) {
                   "the seed of this node's random numbers. Default: a new one with the real clock, "
                   "1 with the virtual one");
   app->add_flag(
-      "--stock-replies", flags->stock_replies,
+      "--stock-replies", flags->maelstrom_fields_only,
       "omit the fields of replies that Maelstrom's own workloads do not know (commit_index)");
-  flags::DescribeRecording(app, &flags->node);
-  group("Timing");
-  flags::DescribeTimes(app, &flags->node);
+  flags::AddRecordingFlags(app, &flags->node);
+  set_group("Timing");
+  flags::AddTimingFlags(app, &flags->node);
   app->add_flag("--fast-reads", flags->fast_reads,
                 "confirm linearizable reads in one round trip where that is safe, as `serve` does");
   app->add_flag("--wait-from-reply", flags->wait_from_reply,
@@ -119,24 +119,24 @@ void AddStdioFlags(CLI::App* app, StdioFlags* flags) {
   app->add_option("--bootstrap-delay-ms", flags->bootstrap_delay_ms,
                   "how long the first request that needs a leader waits before a new cluster is "
                   "bootstrapped")
-      ->check(CLI::Range(int64_t{0}, flags::kDayMs))
+      ->check(CLI::Range(int64_t{0}, flags::kMsPerDay))
       ->capture_default_str();
-  group("Storage and recovery");
-  flags::DescribeStorage(app, &flags->node);
-  group("Members");
-  flags::DescribeMembers(app, &flags->node);
-  group("Limits");
-  flags::DescribeLimits(app, &flags->node);
-  group("Options");  // the default group for subcommands' options
+  set_group("Storage and recovery");
+  flags::AddStorageFlags(app, &flags->node);
+  set_group("Members");
+  flags::AddMemberFlags(app, &flags->node);
+  set_group("Limits");
+  flags::AddLimitFlags(app, &flags->node);
+  set_group("Options");  // the default group for subcommands' options
 }
 
 std::string CompleteStdioFlags(const CLI::App& app, StdioFlags* flags) {
-  ApplyMaelstrom(app, flags);
+  ApplyMaelstromDefaults(app, flags);
   if (app.count("--data-dir") > 0 && flags->node.data_dir.empty()) {
     return "--data-dir is empty: name a directory, or omit the flag for a node that keeps its data "
            "only in memory";
   }
-  return flags::Contradiction(flags->node);
+  return flags::FindFlagConflict(flags->node);
 }
 
 int RunOnStdio(const CLI::App& app, StdioFlags flags, const std::vector<std::string>& warnings) {
@@ -149,7 +149,7 @@ int RunOnStdio(const CLI::App& app, StdioFlags flags, const std::vector<std::str
   for (const std::string& warning : warnings) log.Emit(Time(), {logging::Level::kWarning, warning});
   const bool auto_data_dir = flags.node.data_dir == "auto";
   if (!ResolveDataDir(&flags, &log)) return host::kExitStorage;
-  stdio::StdioOptions options = ToOptions(flags, app.count("--seed") > 0);
+  stdio::StdioOptions options = ToStdioOptions(flags, app.count("--seed") > 0);
   options.auto_data_dir = auto_data_dir;
   return stdio::StdioDriver(options, STDIN_FILENO, STDOUT_FILENO, &log).Run();
 }

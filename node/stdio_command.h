@@ -16,7 +16,7 @@ struct StdioFlags {
   std::string clock = "real";
   uint64_t seed = 0;
   int64_t bootstrap_delay_ms = 50;
-  bool stock_replies = false;
+  bool maelstrom_fields_only = false;
   bool maelstrom = false;
   bool fast_reads = false;
   bool wait_from_reply = false;

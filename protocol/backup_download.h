@@ -11,25 +11,25 @@
 
 namespace tidemark::protocol {
 
-class BackupPieces {
+class BackupDownload {
  public:
-  BackupPieces();
-  ~BackupPieces();
+  BackupDownload();
+  ~BackupDownload();
 
   // Returns the request for the next chunk. Send all requests to the same node. REQUIRES:
-  // !complete().
-  const BackupRequest& request() const { return request_; }
-  // Consumes the reply to request(), and returns the next bytes of the file. The last chunk is
+  // !is_complete().
+  const BackupRequest& next_request() const { return next_request_; }
+  // Consumes the reply to next_request(), and returns the next bytes of the file. The last chunk is
   // returned only if the whole file matches its checksum. Errors: DataLoss.
-  absl::StatusOr<std::string> Take(const BackupOk& piece);
-  bool complete() const { return complete_; }
+  absl::StatusOr<std::string> AcceptChunk(const BackupOk& chunk);
+  bool is_complete() const { return is_complete_; }
 
  private:
   struct Checksum;
 
-  BackupRequest request_;
+  BackupRequest next_request_;
   const std::unique_ptr<Checksum> checksum_;
-  bool complete_ = false;
+  bool is_complete_ = false;
 };
 
 }  // namespace tidemark::protocol

@@ -14,7 +14,7 @@ namespace tidemark {
 // Matches the visitors that read or write the client protocol's JSON. ClientJsonWriter
 // (client_json.h) documents their extra methods.
 template <typename Visitor>
-concept OfClients = Visitor::kOfClients;
+concept IsClientJson = Visitor::kIsClientJson;
 
 // Returns whether `visit` handles the fields that were added in `version` of the binary format,
 // which peers and recordings use. Always true for JSON, where such fields are optional.
@@ -25,17 +25,17 @@ bool HasVersion(const Visitor& visit, uint8_t version) {
 }
 
 // Returns whether to visit a field that is optional in the client JSON. A JSON writer omits the
-// field unless `needed`. Other formats always include it.
+// field unless `is_needed`. Other formats always include it.
 template <typename Visitor>
-bool IncludesField(Visitor& visit, std::string_view name, bool needed) {
-  if constexpr (OfClients<Visitor>) return visit.Has(name, needed);
+bool IncludesField(Visitor& visit, std::string_view name, bool is_needed) {
+  if constexpr (IsClientJson<Visitor>) return visit.Has(name, is_needed);
   return true;
 }
 
 // Calls `describe`, and returns false if that finds an unparsable value in a reply, such as an enum
 // name from a later release. The rest of the reply remains usable.
-template <typename Visitor, typename Describing>
-bool TryDescribe(Visitor& visit, const Describing& describe) {
+template <typename Visitor, typename Describer>
+bool TryDescribe(Visitor& visit, const Describer& describe) {
   if constexpr (requires { visit.Try(describe); }) return visit.Try(describe);
   describe();
   return true;
@@ -57,7 +57,7 @@ struct AsSigned {
   int64_t high = INT64_MAX;
   template <typename Visitor>
   void operator()(Visitor& visit, std::string_view name, FieldRef<Visitor, int64_t> number) const {
-    if constexpr (OfClients<Visitor>) {
+    if constexpr (IsClientJson<Visitor>) {
       visit.Signed(name, number, low, high);
     } else {
       auto bits = static_cast<uint64_t>(number);
@@ -80,7 +80,7 @@ struct AsMillis {
   template <typename Visitor>
   void operator()(Visitor& visit, std::string_view name,
                   FieldRef<Visitor, Duration> duration) const {
-    if constexpr (!OfClients<Visitor>) return AsMicros{}(visit, name, duration);
+    if constexpr (!IsClientJson<Visitor>) return AsMicros{}(visit, name, duration);
     int64_t ms = duration.ToMillis();
     AsSigned{low, high}(visit, name, ms);
     if constexpr (Visitor::kFills) duration = Duration::Millis(ms);
@@ -99,22 +99,25 @@ struct AsObject {
 
 // --- Optional fields ----------------------------------------------------------------------------
 
-// Serializes the value of a std::optional that is known to be present. `as` is a functor such as
-// AsCount, or a lambda with the same parameters.
+// Serializes the value of a std::optional that is known to be present. `describe_value` is a
+// functor such as AsCount, or a lambda with the same parameters.
 template <typename Visitor>
-void DescribePresent(Visitor& visit, std::string_view name, auto& optional, const auto& as) {
+void DescribePresent(Visitor& visit, std::string_view name, auto& optional,
+                     const auto& describe_value) {
   if constexpr (Visitor::kFills) {
-    if (!TryDescribe(visit, [&] { as(visit, name, optional.emplace()); })) optional.reset();
+    if (!TryDescribe(visit, [&] { describe_value(visit, name, optional.emplace()); })) {
+      optional.reset();
+    }
   } else {
-    as(visit, name, *optional);
+    describe_value(visit, name, *optional);
   }
 }
 
 // Serializes a std::optional field that was added to an existing struct. An empty optional is
 // omitted from every format, so stored bytes stay valid. The field must come after the struct's
 // older fields.
-void DescribeAdded(auto& visit, std::string_view name, auto& optional, const auto& as) {
-  if (visit.Has(name, optional.has_value())) DescribePresent(visit, name, optional, as);
+void DescribeAdded(auto& visit, std::string_view name, auto& optional, const auto& describe_value) {
+  if (visit.Has(name, optional.has_value())) DescribePresent(visit, name, optional, describe_value);
 }
 
 // Like DescribeAdded, but for a key or value, which is omitted if it is empty.
@@ -128,17 +131,18 @@ template <typename Visitor>
 void DescribeAddedFlag(Visitor& visit, std::string_view name, auto& flag) {
   if (!visit.Has(name, flag)) return;
   visit.Bool(name, flag);
-  if (!OfClients<Visitor> && !flag) visit.Refuse(name, "true or nothing");
+  if (!IsClientJson<Visitor> && !flag) visit.Refuse(name, "true or nothing");
 }
 
 // Serializes a std::optional field, with a presence byte in the binary form. For a field that is
 // added to an existing struct, use DescribeAdded.
 template <typename Visitor>
-void DescribeOptional(Visitor& visit, std::string_view name, auto& optional, const auto& as) {
-  if constexpr (OfClients<Visitor>) return DescribeAdded(visit, name, optional, as);
-  bool present = optional.has_value();
-  visit.Bool(name, present);
-  if (present) DescribePresent(visit, name, optional, as);
+void DescribeOptional(Visitor& visit, std::string_view name, auto& optional,
+                      const auto& describe_value) {
+  if constexpr (IsClientJson<Visitor>) return DescribeAdded(visit, name, optional, describe_value);
+  bool is_present = optional.has_value();
+  visit.Bool(name, is_present);
+  if (is_present) DescribePresent(visit, name, optional, describe_value);
 }
 
 // Serializes a bool that the client JSON omits if it is false.

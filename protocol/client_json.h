@@ -21,33 +21,34 @@ namespace tidemark::protocol {
 
 class ClientJsonWriter : public json::JsonFieldWriter {
  public:
-  static constexpr bool kOfClients = true;
+  static constexpr bool kIsClientJson = true;
 
-  explicit ClientJsonWriter(json::ObjectWriter* object, bool stock = false)
-      : json::JsonFieldWriter(object), stock_(stock) {}
+  explicit ClientJsonWriter(json::ObjectWriter* object, bool maelstrom_fields_only = false)
+      : json::JsonFieldWriter(object), maelstrom_fields_only_(maelstrom_fields_only) {}
 
   // Whether only the fields that Maelstrom's own schemas allow may be written.
-  bool stock() const { return stock_; }
+  bool maelstrom_fields_only() const { return maelstrom_fields_only_; }
 
   void Signed(std::string_view name, int64_t number, int64_t /*low*/, int64_t /*high*/) {
     object()->Integer(name, number);
   }
-  // If `known` is false, writes null and returns true. Otherwise the caller must write the field.
-  bool Null(std::string_view name, bool known) {
-    if (!known) object()->StringOrNull(name, "");
-    return !known;
-  }
-  // If `chosen`, writes the string `word` and returns true. Otherwise the caller must write the
+  // If `is_known` is false, writes null and returns true. Otherwise the caller must write the
   // field.
-  bool Word(std::string_view name, std::string_view word, bool chosen) {
-    if (chosen) object()->CaseLabel(name, word);
-    return chosen;
+  bool Null(std::string_view name, bool is_known) {
+    if (!is_known) object()->StringOrNull(name, "");
+    return !is_known;
   }
-  // Writes an enum as the name that `spell` returns. `spell` returns "" for values past the last
-  // enumerator.
+  // If `is_chosen`, writes the string `word` and returns true. Otherwise the caller must write the
+  // field.
+  bool Word(std::string_view name, std::string_view word, bool is_chosen) {
+    if (is_chosen) object()->CaseLabel(name, word);
+    return is_chosen;
+  }
+  // Writes an enum as the name that `name_of` returns. `name_of` returns "" for values past the
+  // last enumerator.
   template <typename Enum>
-  void EnumName(std::string_view name, Enum value, std::string_view (*spell)(Enum)) {
-    object()->CaseLabel(name, spell(value));
+  void EnumName(std::string_view name, Enum value, std::string_view (*name_of)(Enum)) {
+    object()->CaseLabel(name, name_of(value));
   }
   template <typename Part>
   void Object(std::string_view name, const Part& part) {
@@ -76,7 +77,7 @@ class ClientJsonWriter : public json::JsonFieldWriter {
   }
   template <typename Part>
   void Rows(std::string_view name, const std::vector<Part>& parts) {
-    RowsBy<ClientJsonWriter>(name, parts);
+    WriteRowsWith<ClientJsonWriter>(name, parts);
   }
   void Rows(std::string_view name, const std::vector<TxnOp>& ops) {
     AppendTxnOps(ops, object()->Begin(name));
@@ -84,7 +85,7 @@ class ClientJsonWriter : public json::JsonFieldWriter {
 
  protected:
   template <typename Writer, typename Part>
-  void RowsBy(std::string_view name, const std::vector<Part>& parts) {
+  void WriteRowsWith(std::string_view name, const std::vector<Part>& parts) {
     std::string* const out = object()->Begin(name);
     std::string_view separator = "[";
     for (const Part& part : parts) {
@@ -98,7 +99,7 @@ class ClientJsonWriter : public json::JsonFieldWriter {
   }
 
  private:
-  bool stock_;
+  bool maelstrom_fields_only_;
 };
 
 // A JSON writer that copies keys and values as they are stored, because inserting spaces after ':'
@@ -114,7 +115,7 @@ class VerbatimJsonWriter : public ClientJsonWriter {
   template <typename Part>
   void List(std::string_view name, const std::vector<Part>& parts, size_t /*low*/,
             size_t /*high*/) {
-    RowsBy<VerbatimJsonWriter>(name, parts);
+    WriteRowsWith<VerbatimJsonWriter>(name, parts);
   }
   using ClientJsonWriter::Rows;
   void Rows(std::string_view name, const std::vector<TxnOp>& ops) {

@@ -26,8 +26,8 @@ struct Condition {
   // The random id (stamp) of the term that contains `index`. It tells apart entries that have the
   // same index before and after a restore from a backup.
   std::optional<uint32_t> stamp;
-  bool exists = false;
-  bool empty() const { return !index && !exists; }
+  bool must_exist = false;
+  bool empty() const { return !index && !must_exist; }
   bool operator==(const Condition&) const = default;
 };
 
@@ -104,25 +104,25 @@ struct Txn {
   bool operator==(const Txn&) const = default;
 };
 
-// Opens a writer for a node. A writer numbers its writes so that none is executed twice (a client
-// session in the Raft dissertation, §6.3). Its id is the log index of this entry.
+// Registers a writer for a node. A writer numbers its writes so that none is executed twice (a
+// client session in the Raft dissertation, §6.3). Its id is the log index of this entry.
 //
-// `number` counts the node's OpenWriter commands. It may repeat if the node's directory was rolled
-// back, so the random `bits` make the command unique.
-struct OpenWriter {
+// `number` counts the node's RegisterWriter commands. It may repeat if the node's directory was
+// rolled back, so the random `secret` makes the command unique.
+struct RegisterWriter {
   std::string node;
   uint64_t incarnation = 0;
   uint64_t number = 0;
-  uint64_t bits = 0;
-  bool operator==(const OpenWriter&) const = default;
+  uint64_t secret = 0;
+  bool operator==(const RegisterWriter&) const = default;
 };
 
-// Opens a writer (a session that deduplicates writes) for a client. The writer's id is the log
+// Registers a writer (a session that deduplicates writes) for a client. The writer's id is the log
 // index at which this command is first applied. The command is itself deduplicated, so proposing it
-// again opens no second writer. `bits` are random, and become the client's secret key.
-struct OpenClient {
-  uint64_t bits = 0;
-  bool operator==(const OpenClient&) const = default;
+// again registers no second writer. `secret` is random, and becomes the client's secret key.
+struct RegisterClient {
+  uint64_t secret = 0;
+  bool operator==(const RegisterClient&) const = default;
 };
 
 // Identifies a write by its writer's id and its sequence number within that writer.
@@ -136,8 +136,8 @@ struct WriteName {
   }
 };
 
-// The id of a write, as a client receives it when the outcome is unknown. The tag (TagOf) proves
-// that the client did not guess the id.
+// The id of a write, as a client receives it when the outcome is unknown. The tag (ComputeWriteTag)
+// proves that the client did not guess the id.
 struct TaggedWriteName {
   LogIndex writer = 0;
   uint64_t seq = 0;
@@ -146,26 +146,28 @@ struct TaggedWriteName {
   auto operator<=>(const TaggedWriteName&) const = default;
 };
 
-// Asks for the outcome of the write `of`. If that write is not in the log before this entry, it is
-// cancelled and will never be executed. A forgotten id or a wrong tag yields Fated::Kind::kUnknown
-// instead. The Fate command is itself deduplicated like an ordinary write.
+// Asks for the outcome of the write `write_id`. If that write is not in the log before this entry,
+// it is cancelled and will never be executed. A forgotten id or a wrong tag yields
+// WriteFate::Kind::kUnknown instead. The Fate command is itself deduplicated like an ordinary
+// write.
 struct Fate {
-  TaggedWriteName of;
+  TaggedWriteName write_id;
   bool operator==(const Fate&) const = default;
 };
 
-// Changes the cluster's desired membership (docs/internals/consensus.md, membership).
+// Changes the cluster's target membership (docs/internals/consensus.md, membership).
 struct ChangeMember {
   enum class Kind { kAdd, kRemove, kReplace, kPromote, kDemote };
   Kind kind = Kind::kAdd;
   std::string node;  // the member that the change is about
-  std::string by;    // only for kReplace: the new member, which takes over the role of `node`
+  // Only for kReplace: the new member, which takes over the role of `node`.
+  std::string replacement;
   // The new member's role (only for kAdd) and addresses.
   MemberRole role = MemberRole::kVoter;
   std::string peer_address;
   std::string client_address;
   // If not 0, the change applies only if the membership was last changed at this index.
-  LogIndex of = 0;
+  LogIndex if_changed_at = 0;
   // If true, the leader accepts the change even if too few responsive voters would remain.
   bool force = false;
   bool operator==(const ChangeMember&) const = default;
@@ -200,22 +202,22 @@ struct WriteId {
   uint64_t first_unanswered = 0;
   // The secret key of the writer (the session that numbers the writes). It tells apart writers that
   // have the same id before and after a restore from a backup.
-  uint64_t key = 0;
+  uint64_t secret = 0;
   WriteName name() const { return {writer, seq}; }
-  TaggedWriteName Tagged() const { return {writer, seq, TagOf(key, writer, seq)}; }
+  TaggedWriteName WithTag() const { return {writer, seq, ComputeWriteTag(secret, writer, seq)}; }
   bool operator==(const WriteId&) const = default;
 };
 
-using Operation = std::variant<Write, Cas, Delete, Txn, OpenWriter, OpenClient, Fate, ChangeMember,
-                               Tick, SetLimit, LimitKeptReads>;
+using Operation = std::variant<Write, Cas, Delete, Txn, RegisterWriter, RegisterClient, Fate,
+                               ChangeMember, Tick, SetLimit, LimitKeptReads>;
 
 struct Command {
-  WriteId id;  // `writer` is 0 for OpenWriter and Tick only
+  WriteId id;  // `writer` is 0 for RegisterWriter and Tick only
   Operation operation;
   // True if `id` belongs to a client (it came in the request's `once` field), and false if it
-  // belongs to the proposing node. The id is looked up only among the writers that were opened for
-  // clients or for nodes, respectively.
-  bool has_clients_id = false;
+  // belongs to the proposing node. The id is looked up only among the writers that were registered
+  // for clients or for nodes, respectively.
+  bool has_client_write_id = false;
   // The client's session token. It is checked when the command is applied, after the check for a
   // duplicate id.
   std::optional<Session> session;
@@ -236,13 +238,13 @@ struct KeyMissing {
 // The result of a Cas that found another value. Every node stores this result, so it holds only the
 // start of that value.
 struct CasMismatch {
-  std::string current;  // the key's value; if over 64 bytes, its start followed by "…"
+  std::string current_value;  // the key's value; if over 64 bytes, its start followed by "…"
   bool operator==(const CasMismatch&) const = default;
 };
 // A condition on a key's mod_index or existence failed. Nothing was changed.
 struct IndexMismatch {
   LogIndex mod_index = 0;  // the key's actual mod_index; 0 if the key is missing
-  uint32_t op = 0;         // in a transaction, the position of the failed operation
+  uint32_t op_index = 0;   // in a transaction, the position of the failed operation
   bool operator==(const IndexMismatch&) const = default;
 };
 // An append found a value that is not a list. The transaction had no effect.
@@ -257,10 +259,10 @@ struct AddRefused {
   bool overflows = false;
   bool operator==(const AddRefused&) const = default;
 };
-// The command exceeds the cluster's `limit`, which is `bytes`. Nothing was done.
+// The command exceeds the cluster's `limit`, which is `limit_bytes`. Nothing was done.
 struct TooLarge {
   Limit limit = Limit::kValue;
-  uint64_t bytes = 0;
+  uint64_t limit_bytes = 0;
   bool operator==(const TooLarge&) const = default;
 };
 // The command would let the data grow beyond its limit. Nothing was done.
@@ -270,23 +272,23 @@ struct DataFull {
 };
 // The membership was not changed.
 struct MemberRefused {
-  enum class Why {
-    kIsMember,      // the node to be added is a member already
-    kNoMember,      // the cluster has no member with this name
-    kLastVoter,     // no voter would be left
-    kChangedSince,  // the membership has changed since ChangeMember::of
-    kTooMany,       // the cluster already has kMaxMembers members
+  enum class Cause {
+    kAlreadyMember,   // the node to be added is a member already
+    kNotMember,       // the cluster has no member with this name
+    kLastVoter,       // no voter would be left
+    kChangedSince,    // the membership has changed since ChangeMember::if_changed_at
+    kTooManyMembers,  // the cluster already has kMaxMembers members
   };
-  Why why = Why::kIsMember;
+  Cause cause = Cause::kAlreadyMember;
   bool operator==(const MemberRefused&) const = default;
 };
-struct Opened {
-  bool operator==(const Opened&) const = default;
+struct Registered {
+  bool operator==(const Registered&) const = default;
 };
-// The result of an outdated OpenWriter command: the node has already opened a writer (a session
-// that numbers writes) with an equal or higher number, in the same incarnation.
-struct OpeningVoid {
-  bool operator==(const OpeningVoid&) const = default;
+// The result of an outdated RegisterWriter command: the node has already registered a writer (a
+// session that numbers writes) with an equal or higher number, in the same incarnation.
+struct RegistrationOutdated {
+  bool operator==(const RegistrationOutdated&) const = default;
 };
 // The write was not executed, and never will be under this id, because its writer (the session that
 // numbers the writes) is closed.
@@ -313,13 +315,13 @@ struct Cancelled {
   bool operator==(const Cancelled&) const = default;
 };
 // The command was not executed, because its session token does not belong to this log. `verdict`
-// says why, and is never kHolds.
+// says why, and is never kValid.
 struct SessionRefused {
   Verdict verdict = Verdict::kLostHistory;
   bool operator==(const SessionRefused&) const = default;
 };
 // The result of a Fate command: the outcome of the write that it asked about.
-struct Fated {
+struct WriteFate {
   enum class Kind { kCommitted, kRefused, kCancelled, kUnknown };
   Kind kind = Kind::kUnknown;
   LogIndex commit_index = 0;  // for kCommitted
@@ -340,18 +342,18 @@ struct Fated {
     kOverflow,
   };
   Refusal refusal = Refusal::kNone;
-  bool operator==(const Fated&) const = default;
+  bool operator==(const WriteFate&) const = default;
 };
 
-using Result =
-    std::variant<Done, TxnDone, KeyMissing, CasMismatch, NotAList, Opened, OpeningVoid,
-                 WriterClosed, OutcomeForgotten, SeqReused, Cancelled, SessionRefused, Fated,
+using CommandResult =
+    std::variant<Done, TxnDone, KeyMissing, CasMismatch, NotAList, Registered, RegistrationOutdated,
+                 WriterClosed, OutcomeForgotten, SeqReused, Cancelled, SessionRefused, WriteFate,
                  TooLarge, MemberRefused, ReadsForgotten, IndexMismatch, DataFull, AddRefused>;
 
 // A command's result, with the log index at which the command was first executed or refused.
 struct Outcome {
   LogIndex index = 0;
-  Result result;
+  CommandResult result;
   bool operator==(const Outcome&) const = default;
 };
 

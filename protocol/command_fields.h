@@ -27,10 +27,10 @@ void Describe(Visitor& visit, FieldRef<Visitor, Session> session) {
   visit.Bits("stamp", stamp);
 }
 
-// Returns the wire tag and name of the reason why a session token is refused. kHolds is never sent.
+// Returns the wire tag and name of the reason why a session token is refused. kValid is never sent.
 constexpr CaseLabel LabelOf(Verdict verdict) {
   switch (verdict) {
-    case Verdict::kHolds:
+    case Verdict::kValid:
       return {};
     case Verdict::kOtherCluster:
       return {2, "token_other_cluster"};
@@ -74,8 +74,8 @@ constexpr CaseLabel LabelOf(const Write*) { return {1, "write"}; }
 constexpr CaseLabel LabelOf(const Cas*) { return {2, "cas"}; }
 constexpr CaseLabel LabelOf(const Delete*) { return {3, "delete"}; }
 constexpr CaseLabel LabelOf(const Txn*) { return {4, "txn"}; }
-constexpr CaseLabel LabelOf(const OpenWriter*) { return {5, "open_writer"}; }
-constexpr CaseLabel LabelOf(const OpenClient*) { return {6, "open_client"}; }
+constexpr CaseLabel LabelOf(const RegisterWriter*) { return {5, "open_writer"}; }
+constexpr CaseLabel LabelOf(const RegisterClient*) { return {6, "open_client"}; }
 constexpr CaseLabel LabelOf(const Fate*) { return {7, "fate"}; }
 constexpr CaseLabel LabelOf(const ChangeMember*) { return {8, "change_member"}; }
 constexpr CaseLabel LabelOf(const Tick*) { return {9, "tick"}; }
@@ -87,12 +87,14 @@ inline constexpr Alternatives<Operation> kOperations([](const auto* operation) {
 
 // Returns the feature level that a cluster must have reached before the operation may be in its log
 // (docs/internals/consensus.md, levels).
-inline uint32_t LevelOf(const Write* write) {
+inline uint32_t RequiredLevel(const Write* write) {
   return write->condition.empty() && !write->ttl_ms ? 1 : 2;
 }
-constexpr uint32_t LevelOf(const Cas*) { return 1; }
-inline uint32_t LevelOf(const Delete* deletion) { return deletion->condition.empty() ? 1 : 2; }
-constexpr uint32_t LevelOf(TxnOp::Kind kind) {
+constexpr uint32_t RequiredLevel(const Cas*) { return 1; }
+inline uint32_t RequiredLevel(const Delete* deletion) {
+  return deletion->condition.empty() ? 1 : 2;
+}
+constexpr uint32_t RequiredLevel(TxnOp::Kind kind) {
   switch (kind) {
     case TxnOp::Kind::kRead:
     case TxnOp::Kind::kWrite:
@@ -110,28 +112,28 @@ constexpr uint32_t LevelOf(TxnOp::Kind kind) {
   }
   return 5;
 }
-inline uint32_t LevelOf(const Txn* txn) {
+inline uint32_t RequiredLevel(const Txn* txn) {
   uint32_t level = 1;
-  for (const TxnOp& op : txn->ops) level = std::max(level, LevelOf(op.kind));
+  for (const TxnOp& op : txn->ops) level = std::max(level, RequiredLevel(op.kind));
   return level;
 }
-constexpr uint32_t LevelOf(const OpenWriter*) { return 1; }
-constexpr uint32_t LevelOf(const OpenClient*) { return 1; }
-constexpr uint32_t LevelOf(const Fate*) { return 1; }
-constexpr uint32_t LevelOf(const ChangeMember*) { return 1; }
-constexpr uint32_t LevelOf(const Tick*) { return 2; }
-constexpr uint32_t LevelOf(const SetLimit*) { return 2; }
-constexpr uint32_t LevelOf(const LimitKeptReads*) { return 4; }
+constexpr uint32_t RequiredLevel(const RegisterWriter*) { return 1; }
+constexpr uint32_t RequiredLevel(const RegisterClient*) { return 1; }
+constexpr uint32_t RequiredLevel(const Fate*) { return 1; }
+constexpr uint32_t RequiredLevel(const ChangeMember*) { return 1; }
+constexpr uint32_t RequiredLevel(const Tick*) { return 2; }
+constexpr uint32_t RequiredLevel(const SetLimit*) { return 2; }
+constexpr uint32_t RequiredLevel(const LimitKeptReads*) { return 4; }
 
 // A Condition's fields are inlined into the enclosing operation or reply.
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, Condition> condition) {
-  auto& [index, stamp, exists] = condition;
+  auto& [index, stamp, must_exist] = condition;
   DescribeAdded(visit, "if_index", index, AsCount{});
   DescribeAdded(visit, "if_stamp", stamp, AsBits{});
   if (stamp && index.value_or(0) == 0) visit.Refuse("if_stamp", "none without an if_index above 0");
-  DescribeAddedFlag(visit, "if_exists", exists);
-  if (exists && index) visit.Refuse("if_exists", "none beside an if_index");
+  DescribeAddedFlag(visit, "if_exists", must_exist);
+  if (must_exist && index) visit.Refuse("if_exists", "none beside an if_index");
 }
 
 void DescribeTtl(auto& visit, auto& ttl_ms) {
@@ -178,24 +180,24 @@ void Describe(Visitor& visit, FieldRef<Visitor, Txn> txn) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, OpenWriter> opening) {
-  auto& [node, incarnation, number, bits] = opening;
+void Describe(Visitor& visit, FieldRef<Visitor, RegisterWriter> registration) {
+  auto& [node, incarnation, number, secret] = registration;
   visit.Name("node", node);
   visit.Identity("incarnation", incarnation);
   visit.Count("number", number, 0, kAnyNumber);
-  visit.Bits("bits", bits);
+  visit.Bits("bits", secret);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, OpenClient> opening) {
-  auto& [bits] = opening;
-  // Clients do not send the bits; the node generates them.
-  if (!OfClients<Visitor>) visit.Bits("bits", bits);
+void Describe(Visitor& visit, FieldRef<Visitor, RegisterClient> registration) {
+  auto& [secret] = registration;
+  // Clients do not send the secret; the node generates it.
+  if (!IsClientJson<Visitor>) visit.Bits("bits", secret);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, TaggedWriteName> told) {
-  auto& [writer, seq, tag] = told;
+void Describe(Visitor& visit, FieldRef<Visitor, TaggedWriteName> tagged_name) {
+  auto& [writer, seq, tag] = tagged_name;
   visit.Count("writer", writer, 1);
   visit.Count("seq", seq, 0, kAnyNumber);
   visit.Bits("tag", tag);
@@ -203,8 +205,8 @@ void Describe(Visitor& visit, FieldRef<Visitor, TaggedWriteName> told) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, Fate> fate) {
-  auto& [of] = fate;
-  visit.Object("write_id", of);
+  auto& [write_id] = fate;
+  visit.Object("write_id", write_id);
 }
 
 template <typename Visitor>
@@ -240,76 +242,77 @@ constexpr CaseLabel LabelOf(ChangeMember::Kind kind) {
   }
   return {};
 }
-inline constexpr Cases<ChangeMember::Kind> kMemberChanges(LabelOf);
+inline constexpr Cases<ChangeMember::Kind> kMemberChangeKinds(LabelOf);
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, ChangeMember> change) {
-  auto& [kind, node, by, role, peer_address, client_address, of, force] = change;
+  auto& [kind, node, replacement, role, peer_address, client_address, if_changed_at, force] =
+      change;
   // In a client's request, the `type` field already gives the kind of change.
-  constexpr bool kOfClient = OfClients<Visitor>;
-  if (!kOfClient) DescribeCase(visit, "change", kind, kMemberChanges);
+  constexpr bool kIsJson = IsClientJson<Visitor>;
+  if (!kIsJson) DescribeCase(visit, "change", kind, kMemberChangeKinds);
   visit.Name("node", node);
-  const bool replaces = kind == ChangeMember::Kind::kReplace;
-  if (!kOfClient) {
-    visit.OptionalText("by", by);
-    if (replaces == by.empty()) {
+  const bool is_replacement = kind == ChangeMember::Kind::kReplace;
+  if (!kIsJson) {
+    visit.OptionalText("by", replacement);
+    if (is_replacement == replacement.empty()) {
       visit.Refuse("by", "the new member, if one is replaced, and nothing else");
     }
-  } else if (replaces) {
-    visit.Name("by", by);
-    if (by == node) visit.Refuse("by", "another node than the one that it replaces");
+  } else if (is_replacement) {
+    visit.Name("by", replacement);
+    if (replacement == node) visit.Refuse("by", "another node than the one that it replaces");
   }
-  const bool has_role = !kOfClient || kind == ChangeMember::Kind::kAdd;
+  const bool has_role = !kIsJson || kind == ChangeMember::Kind::kAdd;
   if (has_role && IncludesField(visit, "role", role != MemberRole::kVoter)) {
     DescribeCase(visit, "role", role, kMemberRoles);
   }
-  visit.OptionalText(kOfClient ? "peer" : "peer_address", peer_address);
-  visit.OptionalText(kOfClient ? "client" : "client_address", client_address);
-  if (!kOfClient) {
-    visit.Count("of", of);
-  } else if (IncludesField(visit, "changed_at", of != 0)) {
-    visit.Count("changed_at", of, 1);
+  visit.OptionalText(kIsJson ? "peer" : "peer_address", peer_address);
+  visit.OptionalText(kIsJson ? "client" : "client_address", client_address);
+  if (!kIsJson) {
+    visit.Count("of", if_changed_at);
+  } else if (IncludesField(visit, "changed_at", if_changed_at != 0)) {
+    visit.Count("changed_at", if_changed_at, 1);
   }
   DescribeFlag(visit, "force", force);
 }
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, WriteId> id) {
-  auto& [writer, seq, first_unanswered, key] = id;
-  if constexpr (OfClients<Visitor>) {  // a client's `once` field
+  auto& [writer, seq, first_unanswered, secret] = id;
+  if constexpr (IsClientJson<Visitor>) {  // a client's `once` field
     visit.Count("client", writer, 1);
     visit.Count("seq", seq);
-    visit.Bits("key", key);
+    visit.Bits("key", secret);
     if (visit.Has("first_unanswered", true)) visit.Count("first_unanswered", first_unanswered);
     if (first_unanswered > seq) visit.Refuse("first_unanswered", Concat("at most the seq ", seq));
   } else {
     visit.Count("writer", writer);
     visit.Count("seq", seq, 0, kAnyNumber);
     visit.Count("first_unanswered", first_unanswered, 0, kAnyNumber);
-    visit.BitsIf(writer != 0, "writer_bits", key);
+    visit.BitsIf(writer != 0, "writer_bits", secret);
   }
 }
 
 // --- Results ------------------------------------------------------------------------------------
 
-constexpr CaseLabel LabelOf(Fated::Kind fate) {
+constexpr CaseLabel LabelOf(WriteFate::Kind fate) {
   switch (fate) {
-    case Fated::Kind::kCommitted:
+    case WriteFate::Kind::kCommitted:
       return {1, "committed"};
-    case Fated::Kind::kRefused:
+    case WriteFate::Kind::kRefused:
       return {2, "refused"};
-    case Fated::Kind::kCancelled:
+    case WriteFate::Kind::kCancelled:
       return {3, "cancelled"};
-    case Fated::Kind::kUnknown:
+    case WriteFate::Kind::kUnknown:
       return {4, "unknown"};
   }
   return {};
 }
-inline constexpr Cases<Fated::Kind> kFates(LabelOf);
+inline constexpr Cases<WriteFate::Kind> kFateKinds(LabelOf);
 
 // Returns the wire tag and name of the reason why a write was refused. kNone is never sent.
-constexpr CaseLabel LabelOf(Fated::Refusal refusal) {
-  using Refusal = Fated::Refusal;
+constexpr CaseLabel LabelOf(WriteFate::Refusal refusal) {
+  using Refusal = WriteFate::Refusal;
   switch (refusal) {
     case Refusal::kNone:
       return {};
@@ -340,21 +343,21 @@ constexpr CaseLabel LabelOf(Fated::Refusal refusal) {
   }
   return {};
 }
-inline constexpr Cases<Fated::Refusal> kRefusals(LabelOf);
+inline constexpr Cases<WriteFate::Refusal> kWriteRefusals(LabelOf);
 
 constexpr CaseLabel LabelOf(const Done*) { return {1, "done"}; }
 constexpr CaseLabel LabelOf(const TxnDone*) { return {2, "txn_done"}; }
 constexpr CaseLabel LabelOf(const KeyMissing*) { return {3, "key_missing"}; }
 constexpr CaseLabel LabelOf(const CasMismatch*) { return {4, "cas_mismatch"}; }
 constexpr CaseLabel LabelOf(const NotAList*) { return {5, "not_a_list"}; }
-constexpr CaseLabel LabelOf(const Opened*) { return {6, "opened"}; }
-constexpr CaseLabel LabelOf(const OpeningVoid*) { return {7, "opening_void"}; }
+constexpr CaseLabel LabelOf(const Registered*) { return {6, "opened"}; }
+constexpr CaseLabel LabelOf(const RegistrationOutdated*) { return {7, "opening_void"}; }
 constexpr CaseLabel LabelOf(const WriterClosed*) { return {8, "writer_closed"}; }
 constexpr CaseLabel LabelOf(const OutcomeForgotten*) { return {9, "outcome_forgotten"}; }
 constexpr CaseLabel LabelOf(const SeqReused*) { return {10, "seq_reused"}; }
 constexpr CaseLabel LabelOf(const Cancelled*) { return {11, "cancelled"}; }
 constexpr CaseLabel LabelOf(const SessionRefused*) { return {12, "session_refused"}; }
-constexpr CaseLabel LabelOf(const Fated*) { return {13, "fated"}; }
+constexpr CaseLabel LabelOf(const WriteFate*) { return {13, "fated"}; }
 constexpr CaseLabel LabelOf(const TooLarge*) { return {14, "too_large"}; }
 constexpr CaseLabel LabelOf(const MemberRefused*) { return {15, "member_refused"}; }
 constexpr CaseLabel LabelOf(const ReadsForgotten*) { return {16, "reads_forgotten"}; }
@@ -362,16 +365,18 @@ constexpr CaseLabel LabelOf(const IndexMismatch*) { return {17, "index_mismatch"
 constexpr CaseLabel LabelOf(const DataFull*) { return {18, "data_full"}; }
 constexpr CaseLabel LabelOf(const AddRefused*) { return {19, "add_refused"}; }
 
-inline constexpr Alternatives<Result> kResults([](const auto* result) { return LabelOf(result); });
+inline constexpr Alternatives<CommandResult> kResults([](const auto* result) {
+  return LabelOf(result);
+});
 
 template <typename Visitor>
 void Describe(Visitor& /*visit*/, FieldRef<Visitor, Done> /*no fields*/) {}
 template <typename Visitor>
 void Describe(Visitor& /*visit*/, FieldRef<Visitor, KeyMissing> /*no fields*/) {}
 template <typename Visitor>
-void Describe(Visitor& /*visit*/, FieldRef<Visitor, Opened> /*no fields*/) {}
+void Describe(Visitor& /*visit*/, FieldRef<Visitor, Registered> /*no fields*/) {}
 template <typename Visitor>
-void Describe(Visitor& /*visit*/, FieldRef<Visitor, OpeningVoid> /*no fields*/) {}
+void Describe(Visitor& /*visit*/, FieldRef<Visitor, RegistrationOutdated> /*no fields*/) {}
 template <typename Visitor>
 void Describe(Visitor& /*visit*/, FieldRef<Visitor, WriterClosed> /*no fields*/) {}
 template <typename Visitor>
@@ -391,15 +396,15 @@ void Describe(Visitor& visit, FieldRef<Visitor, TxnDone> done) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, CasMismatch> mismatch) {
-  auto& [current] = mismatch;
-  visit.OptionalText("current", current);
+  auto& [current_value] = mismatch;
+  visit.OptionalText("current", current_value);
 }
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, IndexMismatch> mismatch) {
-  auto& [mod_index, op] = mismatch;
+  auto& [mod_index, op_index] = mismatch;
   visit.Count("mod_index", mod_index);
-  visit.Count("op", op, 0, UINT32_MAX);
+  visit.Count("op", op_index, 0, UINT32_MAX);
 }
 
 template <typename Visitor>
@@ -422,18 +427,18 @@ void Describe(Visitor& visit, FieldRef<Visitor, SessionRefused> refused) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, Fated> fated) {
-  auto& [kind, commit_index, refusal] = fated;
-  DescribeCase(visit, "outcome", kind, kFates);
-  if (kind == Fated::Kind::kCommitted) visit.Count("commit_index", commit_index, 1);
-  if (kind == Fated::Kind::kRefused) DescribeCase(visit, "refusal", refusal, kRefusals);
+void Describe(Visitor& visit, FieldRef<Visitor, WriteFate> write_fate) {
+  auto& [kind, commit_index, refusal] = write_fate;
+  DescribeCase(visit, "outcome", kind, kFateKinds);
+  if (kind == WriteFate::Kind::kCommitted) visit.Count("commit_index", commit_index, 1);
+  if (kind == WriteFate::Kind::kRefused) DescribeCase(visit, "refusal", refusal, kWriteRefusals);
 }
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, TooLarge> too_large) {
-  auto& [limit, bytes] = too_large;
+  auto& [limit, limit_bytes] = too_large;
   DescribeCase(visit, "limit", limit, kLimits);
-  visit.Count("limit_bytes", bytes, 0, kMaxLimits.Of(limit));
+  visit.Count("limit_bytes", limit_bytes, 0, kMaxLimits.BytesFor(limit));
 }
 
 template <typename Visitor>
@@ -442,27 +447,27 @@ void Describe(Visitor& visit, FieldRef<Visitor, DataFull> full) {
   visit.Count("max_data_bytes", max_data_bytes);
 }
 
-constexpr CaseLabel LabelOf(MemberRefused::Why why) {
-  switch (why) {
-    case MemberRefused::Why::kIsMember:
+constexpr CaseLabel LabelOf(MemberRefused::Cause cause) {
+  switch (cause) {
+    case MemberRefused::Cause::kAlreadyMember:
       return {1, "is_member"};
-    case MemberRefused::Why::kNoMember:
+    case MemberRefused::Cause::kNotMember:
       return {2, "no_member"};
-    case MemberRefused::Why::kLastVoter:
+    case MemberRefused::Cause::kLastVoter:
       return {3, "last_voter"};
-    case MemberRefused::Why::kChangedSince:
+    case MemberRefused::Cause::kChangedSince:
       return {4, "changed_since"};
-    case MemberRefused::Why::kTooMany:
+    case MemberRefused::Cause::kTooManyMembers:
       return {5, "too_many"};
   }
   return {};
 }
-inline constexpr Cases<MemberRefused::Why> kMemberRefusals(LabelOf);
+inline constexpr Cases<MemberRefused::Cause> kMemberRefusals(LabelOf);
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, MemberRefused> refused) {
-  auto& [why] = refused;
-  DescribeCase(visit, "why", why, kMemberRefusals);
+  auto& [cause] = refused;
+  DescribeCase(visit, "why", cause, kMemberRefusals);
 }
 
 // The wire tag and name of the leader's answer to a forwarded write.
@@ -470,8 +475,8 @@ void Describe(Visitor& visit, FieldRef<Visitor, MemberRefused> refused) {
 constexpr CaseLabel LabelOf(const ApplyResult*) { return {64, "outcome"}; }
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, ApplyResult> applied) {
-  auto& [outcome, session] = applied;
+void Describe(Visitor& visit, FieldRef<Visitor, ApplyResult> apply_result) {
+  auto& [outcome, session] = apply_result;
   auto& [index, result] = outcome;
   visit.Count("index", index);
   DescribeAlternative(visit, "result", result, kResults);

@@ -8,12 +8,12 @@
 
 namespace tidemark::protocol {
 
-enum class VariablesOf { kNode, kClient };
+enum class ProgramKind { kNode, kClient };
 
 // Returns a warning for each non-empty TIDEMARK_* variable that no program reads, except those that
 // Kubernetes generates. The warning suggests the most similar variable of `program`, and omits the
 // value, which may be a secret.
-std::vector<std::string> UnknownVariables(VariablesOf program);
+std::vector<std::string> UnknownVariableWarnings(ProgramKind program);
 
 }  // namespace tidemark::protocol
 

@@ -15,13 +15,13 @@ inline constexpr char kNothingDone[] = "nothing was done:";
 inline constexpr char kNothingDoneSentence[] = "nothing was done.";
 inline constexpr char kMayStillHappen[] = "may still happen:";
 inline constexpr char kMayHaveHappened[] = "may have happened:";
-inline constexpr char kMayHaveBeenBefore[] = "may have been before:";
+inline constexpr char kMayHaveRunBefore[] = "may have been before:";
 inline constexpr char kNotExecuted[] = "was not executed:";
-inline constexpr char kNeverWill[] = "never will;";
+inline constexpr char kNeverWillRun[] = "never will;";
 inline constexpr char kHistoryFlag[] = "(--change-history-bytes):";
-inline constexpr std::string_view kBeforeAdvice[] = {
-    kNothingDone,       kNothingDoneSentence, kMayStillHappen, kMayHaveHappened,
-    kMayHaveBeenBefore, kNotExecuted,         kNeverWill,      kHistoryFlag};
+inline constexpr std::string_view kPhrasesBeforeAdvice[] = {
+    kNothingDone,      kNothingDoneSentence, kMayStillHappen, kMayHaveHappened,
+    kMayHaveRunBefore, kNotExecuted,         kNeverWillRun,   kHistoryFlag};
 
 // Appears in a `data_full` error that already suggests the CLI's `limit` command. The CLI then adds
 // no advice of its own.

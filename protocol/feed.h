@@ -28,23 +28,23 @@ struct ReplicaReport {
   LogIndex applied_index = 0;      // zero if the replica has no data yet
   uint64_t lag = 0;                // how many entries the replica is behind its upstream
   std::optional<uint64_t> age_ms;  // upper bound on the data's age; nullopt if unknown
-  bool loading = false;
+  bool is_loading = false;
   uint64_t reads_per_second = 0;
   uint64_t forwarded_per_second = 0;  // how many of the reads were forwarded upstream
   // Totals for the downstream replicas whose own reports were dropped because of a size limit.
-  uint64_t unlisted = 0;
+  uint64_t unlisted_count = 0;
   uint64_t unlisted_reads_per_second = 0;
   uint64_t unlisted_forwarded_per_second = 0;
   // The node or replica that stores the report sets the following fields.
   uint64_t reported_ms_ago = 0;
-  bool silent = false;  // the next report is overdue
+  bool is_silent = false;  // the next report is overdue
   bool operator==(const ReplicaReport&) const = default;
 };
 
 // The maximum number of replica reports in one request, and the maximum that a node or replica
 // stores.
-inline constexpr size_t kMaxSentReports = 256;
-inline constexpr size_t kMaxKeptReports = 4'096;
+inline constexpr size_t kMaxReportsPerRequest = 256;
+inline constexpr size_t kMaxStoredReports = 4'096;
 
 // A read replica's request to its upstream. The replica requests pages of data in advance, and the
 // upstream answers each request (a "credit") when it has new data. A connection has one
@@ -56,41 +56,44 @@ struct FeedRequest {
   Kind kind = Kind::kSubscribe;
   std::string prefix;  // a JSON string, or empty for all keys; constant during a subscription
   // Only for kSubscribe: a log position that the upstream must reach before it answers. With
-  // `resumes`, the upstream sends the changes after this position, and otherwise those after its
-  // own current position.
+  // `is_resuming`, the upstream sends the changes after this position, and otherwise those after
+  // its own current position.
   std::optional<Session> since;
-  bool resumes = false;
-  // If true, the upstream also sends the existing keys that follow `after`, or all keys if `after`
+  bool is_resuming = false;
+  // If true, the upstream also sends the existing keys that follow `after_key`, or all keys if that
   // is empty.
-  bool loads = false;
-  std::string after;
-  uint64_t received = 0;  // only for kCredit: the number of pages that have arrived
+  bool is_loading = false;
+  std::string after_key;
+  uint64_t received_pages = 0;  // only for kCredit: the number of pages that have arrived
   // For kFreshness: if the upstream's data may be older than this, the upstream first confirms that
   // it is current. For kCredit: how long the upstream may batch changes for a page.
   Duration max_age;
   // Release 0.4 ignores the remaining fields.
-  bool deltas = false;  // only for kSubscribe: the subscriber supports deltas (FeedChange::base)
-  // Only for kCredit: the requested limit for unacknowledged bytes; 0 means kFeedWindow.
-  uint64_t window = 0;
-  bool confirm = false;  // only for kFreshness: asks for FreshnessOk::confirmed
+
+  // Only for kSubscribe: the subscriber supports deltas (FeedChange::base_mod_index).
+  bool accepts_deltas = false;
+  // Only for kCredit: the requested limit for unacknowledged bytes; 0 means
+  // kDefaultFeedWindowBytes.
+  uint64_t window_bytes = 0;
+  bool wants_confirmation = false;  // only for kFreshness: asks for FreshnessOk::is_confirmed
   // Only for kFreshness: the sender's report, then those of its downstream replicas.
   std::vector<ReplicaReport> reports;
   // In a kSubscribe request: whether the subscriber accepts pages of keys compressed with zstd.
   // Only the network layer (node/net) uses this flag.
-  bool zstd = false;
+  bool accepts_zstd = false;
   bool operator==(const FeedRequest&) const = default;
 };
 
 // The maximum number of unanswered page requests (credits) per subscriber.
 inline constexpr uint64_t kMaxFeedCredits = 1'024;
-// The default and the upper limit of FeedRequest::window.
-inline constexpr uint64_t kFeedWindow = uint64_t{1} << 20;
-inline constexpr uint64_t kMaxFeedWindow = uint64_t{16} << 20;
+// The default and the upper limit of FeedRequest::window_bytes.
+inline constexpr uint64_t kDefaultFeedWindowBytes = uint64_t{1} << 20;
+inline constexpr uint64_t kMaxFeedWindowBytes = uint64_t{16} << 20;
 // The smallest flow-control window, in bytes. A subscriber must acknowledge its pages by the time
 // they total this size.
-inline constexpr uint64_t kMinFeedWindow = uint64_t{128} << 10;
+inline constexpr uint64_t kMinFeedWindowBytes = uint64_t{128} << 10;
 // The usual minimum interval, in microseconds, between pushes to a subscriber that has caught up.
-inline constexpr Duration kFeedInterval{500};
+inline constexpr Duration kMinFeedPushInterval{500};
 // After this time, an upstream answers a freshness request with its data's current age, even if
 // that exceeds `max_age`.
 inline constexpr Duration kFreshnessTimeout = Duration::Millis(1'000);
@@ -106,25 +109,26 @@ struct FeedChange {
   uint64_t deadline_ms = 0;
   // If not zero, this change is a delta against the key's version with this mod_index. `value` is
   // then a list of the appended elements, or empty if only the TTL changed.
-  LogIndex base = 0;
+  LogIndex base_mod_index = 0;
   bool operator==(const FeedChange&) const = default;
 };
 
 // A clock tick: the log entry at `index` set the replicated clock to `clock_ms`. It also converted
-// TTLs to deadlines, for all keys whose (mod_index, key) is less than (`unfixed_index`,
-// `unfixed_key`).
+// TTLs to deadlines, for all keys whose (mod_index, key) is less than (`first_unassigned_index`,
+// `first_unassigned_key`).
 struct FeedTick {
   LogIndex index = 0;
   uint64_t clock_ms = 0;
-  LogIndex unfixed_index = 0;
-  std::string unfixed_key;  // empty sorts before all keys
+  LogIndex first_unassigned_index = 0;
+  std::string first_unassigned_key;  // empty sorts before all keys
   bool operator==(const FeedTick&) const = default;
 };
 
-// An ancestor cluster, from whose backup a cluster was restored. `last` is the backup's last index.
+// An ancestor cluster, from whose backup a cluster was restored. `last_index` is the backup's last
+// index.
 struct FeedParent {
   uint32_t cluster = 0;
-  LogIndex last = 0;
+  LogIndex last_index = 0;
   bool operator==(const FeedParent&) const = default;
 };
 
@@ -141,15 +145,15 @@ struct FeedHeader {
 };
 
 // One page of the data that an upstream sends to a read replica. It advances the replica's data
-// from the log index `after` to `position`.
+// from `after_index` to `position`.
 struct FeedOk {
-  LogIndex after = 0;
+  LogIndex after_index = 0;
   Session position;
-  bool complete = false;  // nothing is left to send for now
+  bool is_caught_up = false;  // nothing is left to send for now
   std::vector<FeedChange> changes;
   std::vector<FeedTick> ticks;
   std::vector<FeedChange> keys;  // the next keys of the initial load, as of `position`
-  bool loaded = false;           // this page ends the initial load
+  bool ends_load = false;        // this page ends the initial load
   std::optional<FeedHeader> header;
   bool operator==(const FeedOk&) const = default;
 };
@@ -165,10 +169,10 @@ struct FreshnessOk {
   NodeId leader;                // empty if not known
   // The sorted ids (incarnations) of all replicas between the requester and the cluster, including
   // the one that replies.
-  std::vector<std::string> chain;
+  std::vector<std::string> replica_chain;
   // True if `position` is at least a read index that the leader gave out after this request
   // arrived.
-  bool confirmed = false;
+  bool is_confirmed = false;
   // Only in a reply to kReplicas: the stored reports of downstream replicas, plus that of the
   // replying process if it is a replica. Sorted by name.
   std::vector<ReplicaReport> replicas;

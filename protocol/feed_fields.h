@@ -41,8 +41,9 @@ void DescribeUnlessEmpty(auto& visit, std::string_view name, auto& parts) {
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, ReplicaReport> report) {
   auto& [name, incarnation, upstream, upstream_incarnation, prefix, uptime_ms, applied_index, lag,
-         age_ms, loading, reads, forwarded, unlisted, unlisted_reads, unlisted_forwarded,
-         reported_ms_ago, silent] = report;
+         age_ms, is_loading, reads_per_second, forwarded_per_second, unlisted_count,
+         unlisted_reads_per_second, unlisted_forwarded_per_second, reported_ms_ago, is_silent] =
+      report;
   visit.Name("name", name);
   visit.Identity("incarnation", incarnation);
   visit.OptionalText("upstream", upstream);
@@ -52,41 +53,43 @@ void Describe(Visitor& visit, FieldRef<Visitor, ReplicaReport> report) {
   visit.Count("applied_index", applied_index);
   visit.Count("lag", lag);
   DescribeOptional(visit, "age_ms", age_ms, AsCount{});
-  DescribeFlag(visit, "loading", loading);
-  visit.Count("reads_per_second", reads);
-  visit.Count("forwarded_per_second", forwarded);
-  DescribeUnlessZero(visit, "unlisted", unlisted);
-  DescribeUnlessZero(visit, "unlisted_reads_per_second", unlisted_reads);
-  DescribeUnlessZero(visit, "unlisted_forwarded_per_second", unlisted_forwarded);
+  DescribeFlag(visit, "loading", is_loading);
+  visit.Count("reads_per_second", reads_per_second);
+  visit.Count("forwarded_per_second", forwarded_per_second);
+  DescribeUnlessZero(visit, "unlisted", unlisted_count);
+  DescribeUnlessZero(visit, "unlisted_reads_per_second", unlisted_reads_per_second);
+  DescribeUnlessZero(visit, "unlisted_forwarded_per_second", unlisted_forwarded_per_second);
   visit.Count("reported_ms_ago", reported_ms_ago);
-  DescribeFlag(visit, "silent", silent);
+  DescribeFlag(visit, "silent", is_silent);
 }
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, FeedRequest> request) {
-  auto& [kind, prefix, since, resumes, loads, after, received, max_age, deltas, window, confirm,
-         reports, zstd] = request;
+  auto& [kind, prefix, since, is_resuming, is_loading, after_key, received_pages, max_age,
+         accepts_deltas, window_bytes, wants_confirmation, reports, accepts_zstd] = request;
   DescribeCase(visit, "kind", kind, kFeedRequestKinds);
   DescribePrefix(visit, prefix);
   DescribeAdded(visit, "since", since, AsObject{});
-  DescribeFlag(visit, "resumes", resumes);
-  if (resumes && !since) visit.Refuse("since", "a position if the feed resumes");
-  DescribeFlag(visit, "loads", loads);
-  DescribeAddedValue(visit, "after", after);
-  DescribeUnlessZero(visit, "received", received);
+  DescribeFlag(visit, "resumes", is_resuming);
+  if (is_resuming && !since) visit.Refuse("since", "a position if the feed resumes");
+  DescribeFlag(visit, "loads", is_loading);
+  DescribeAddedValue(visit, "after", after_key);
+  DescribeUnlessZero(visit, "received", received_pages);
   if (IncludesField(visit, "max_age_us", max_age.us != 0)) {
     AsSigned{0, AsMillis().high * 1000}(visit, "max_age_us", max_age.us);
   }
-  DescribeAddedFlag(visit, "deltas", deltas);
-  if (visit.Has("window", window != 0)) visit.Count("window", window, 1);
-  DescribeAddedFlag(visit, "confirm", confirm);
-  if (visit.Has("reports", !reports.empty())) visit.List("reports", reports, 1, kMaxSentReports);
-  DescribeAddedFlag(visit, "zstd", zstd);
+  DescribeAddedFlag(visit, "deltas", accepts_deltas);
+  if (visit.Has("window", window_bytes != 0)) visit.Count("window", window_bytes, 1);
+  DescribeAddedFlag(visit, "confirm", wants_confirmation);
+  if (visit.Has("reports", !reports.empty())) {
+    visit.List("reports", reports, 1, kMaxReportsPerRequest);
+  }
+  DescribeAddedFlag(visit, "zstd", accepts_zstd);
 }
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, FeedChange> change) {
-  auto& [index, kind, key, value, ttl_ms, deadline_ms, base] = change;
+  auto& [index, kind, key, value, ttl_ms, deadline_ms, base_mod_index] = change;
   visit.Count("index", index, 1);
   if (IncludesField(visit, "kind", kind != Change::Kind::kWrite)) {
     DescribeCase(visit, "kind", kind, kChangeKinds);
@@ -95,23 +98,23 @@ void Describe(Visitor& visit, FieldRef<Visitor, FeedChange> change) {
   DescribeAddedValue(visit, "value", value);
   DescribeUnlessZero(visit, "ttl_ms", ttl_ms);
   DescribeUnlessZero(visit, "deadline_ms", deadline_ms);
-  if (visit.Has("base", base != 0)) visit.Count("base", base, 1);
+  if (visit.Has("base", base_mod_index != 0)) visit.Count("base", base_mod_index, 1);
 }
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, FeedTick> tick) {
-  auto& [index, clock_ms, unfixed_index, unfixed_key] = tick;
+  auto& [index, clock_ms, first_unassigned_index, first_unassigned_key] = tick;
   visit.Count("index", index, 1);
   visit.Count("clock_ms", clock_ms);
-  visit.Count("unfixed_index", unfixed_index);
-  DescribeAddedValue(visit, "unfixed_key", unfixed_key);
+  visit.Count("unfixed_index", first_unassigned_index);
+  DescribeAddedValue(visit, "unfixed_key", first_unassigned_key);
 }
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, FeedParent> parent) {
-  auto& [cluster, last] = parent;
+  auto& [cluster, last_index] = parent;
   visit.Identity("cluster", cluster);
-  visit.Count("last", last);
+  visit.Count("last", last_index);
 }
 
 template <typename Visitor>
@@ -125,27 +128,27 @@ void Describe(Visitor& visit, FieldRef<Visitor, FeedHeader> header) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, FeedOk> ok) {
-  auto& [after, position, complete, changes, ticks, keys, loaded, header] = ok;
-  visit.Count("after", after);
+  auto& [after_index, position, is_caught_up, changes, ticks, keys, ends_load, header] = ok;
+  visit.Count("after", after_index);
   visit.Object("position", position);
-  DescribeFlag(visit, "complete", complete);
+  DescribeFlag(visit, "complete", is_caught_up);
   DescribeUnlessEmpty(visit, "changes", changes);
   DescribeUnlessEmpty(visit, "ticks", ticks);
   DescribeUnlessEmpty(visit, "keys", keys);
-  DescribeFlag(visit, "loaded", loaded);
+  DescribeFlag(visit, "loaded", ends_load);
   DescribeOptional(visit, "header", header, AsObject{});
 }
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, FreshnessOk> ok) {
-  auto& [position, age, waited, level, leader, chain, confirmed, replicas] = ok;
+  auto& [position, age, waited, level, leader, replica_chain, is_confirmed, replicas] = ok;
   visit.Object("position", position);
   DescribeOptional(visit, "age_us", age, AsMicros{});
   AsMicros{}(visit, "waited_us", waited);
   visit.Count("level", level, 0, UINT32_MAX);
   visit.OptionalText("leader", leader);
-  visit.Names("chain", chain);
-  DescribeAddedFlag(visit, "confirmed", confirmed);
+  visit.Names("chain", replica_chain);
+  DescribeAddedFlag(visit, "confirmed", is_confirmed);
   if (visit.Has("replicas", !replicas.empty())) visit.List("replicas", replicas, 1, SIZE_MAX);
 }
 

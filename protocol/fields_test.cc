@@ -61,9 +61,10 @@ TEST(RequestText, IsReadAsTheSameRequest) {
     const std::optional<JsonScan> scan = ScanJson(text, 8);
     Problem problem;
     const Checked body(scan.value().root(), &problem);
-    const RequestType* const type = FindRequest(body.Field("type").Text(), Source::kClient);
+    const RequestType* const type =
+        FindRequestType(body.Field("type").Text(), RequestSource::kClientConnection);
     ASSERT_NE(type, nullptr) << text;
-    EXPECT_EQ(RequestText(DecodeClientRequest(*type, body, "", 1).body), text);
+    EXPECT_EQ(FormatRequestBody(DecodeClientRequest(*type, body, "", 1).body), text);
     EXPECT_EQ(problem.text, "");
   }
 }
@@ -71,7 +72,8 @@ TEST(RequestText, IsReadAsTheSameRequest) {
 RequestBody DecodedBody(std::string_view text, Problem* problem) {
   const std::optional<JsonScan> scan = ScanJson(text, 8);
   const Checked body(scan.value().root(), problem);
-  const RequestType* const type = FindRequest(body.Field("type").Text(), Source::kClient);
+  const RequestType* const type =
+      FindRequestType(body.Field("type").Text(), RequestSource::kClientConnection);
   return DecodeClientRequest(*type, body, "", 1).body;
 }
 
@@ -97,7 +99,7 @@ TEST(DecodeClientRequest, RefusesWhatWouldNotMeanWhatItSeemsTo) {
 }
 
 std::optional<Reply> ReplyWith(std::string_view fields) {
-  return ReadReply(*ParseJson(Concat("{", fields, "}")));
+  return ParseReply(*ParseJson(Concat("{", fields, "}")));
 }
 
 TEST(ReadReply, TakesWhatItKnowsOfALaterRelease) {
@@ -111,7 +113,7 @@ TEST(ReadReply, TakesWhatItKnowsOfALaterRelease) {
   EXPECT_TRUE(error.value().body == ReplyBody(expected));
   const auto fate =
       ReplyWith(R"("type": "fate_ok", "outcome": "refused", "code": 22, "reason": "new")");
-  EXPECT_EQ(std::get<FateOk>(fate.value().body).fate.refusal, Fated::Refusal::kNone);
+  EXPECT_EQ(std::get<FateOk>(fate.value().body).fate.refusal, WriteFate::Refusal::kNone);
 }
 
 TEST(ReadReply, DoesNotGuessWhatHasHappened) {
@@ -121,7 +123,7 @@ TEST(ReadReply, DoesNotGuessWhatHasHappened) {
         R"("type": "txn_ok", "txn": [["r", 1]])"}) {
     EXPECT_FALSE(ReplyWith(fields)) << fields;
   }
-  EXPECT_FALSE(ReadReply(Json::Array()));
+  EXPECT_FALSE(ParseReply(Json::Array()));
 }
 
 TEST(ReadReply, TakesNoPartOfASession) {

@@ -27,23 +27,25 @@ constexpr std::string_view NameOf(Limit limit) {
 }
 
 struct Limits {
-  uint64_t line = uint64_t{1} << 20;   // the longest message of a client
-  uint64_t key = uint64_t{1} << 20;    // the largest key, as canonical text
-  uint64_t value = uint64_t{1} << 20;  // the largest value, including a list that grows by appends
-  // The largest reply to a transaction, measured as the sum of AnswerBytesOf over its operations.
-  uint64_t answer = uint64_t{2} << 20;
+  uint64_t line_bytes = uint64_t{1} << 20;  // the longest message of a client
+  uint64_t key_bytes = uint64_t{1} << 20;   // the largest key, as canonical text
+  uint64_t value_bytes = uint64_t{1}
+                         << 20;  // the largest value, including a list that grows by appends
+  // The largest reply to a transaction, measured as the sum of TxnOpAnswerBytes over its
+  // operations.
+  uint64_t answer_bytes = uint64_t{2} << 20;
   bool operator==(const Limits&) const = default;
 
-  constexpr uint64_t Of(Limit limit) const {
+  constexpr uint64_t BytesFor(Limit limit) const {
     switch (limit) {
       case Limit::kLine:
-        return line;
+        return line_bytes;
       case Limit::kKey:
-        return key;
+        return key_bytes;
       case Limit::kValue:
-        return value;
+        return value_bytes;
       case Limit::kAnswer:
-        return answer;
+        return answer_bytes;
     }
     return 0;
   }
@@ -56,33 +58,39 @@ inline constexpr Limits kMaxLimits{uint64_t{16} << 20, uint64_t{16} << 20, uint6
                                    uint64_t{64} << 20};
 
 // Whether all limits are between those of `min` and of `max`.
-constexpr bool Within(const Limits& limits, const Limits& min, const Limits& max) {
-  for (const Limit one : {Limit::kLine, Limit::kKey, Limit::kValue, Limit::kAnswer}) {
-    if (limits.Of(one) < min.Of(one) || limits.Of(one) > max.Of(one)) return false;
+constexpr bool AreLimitsWithin(const Limits& limits, const Limits& min, const Limits& max) {
+  for (const Limit limit : {Limit::kLine, Limit::kKey, Limit::kValue, Limit::kAnswer}) {
+    if (limits.BytesFor(limit) < min.BytesFor(limit) ||
+        limits.BytesFor(limit) > max.BytesFor(limit)) {
+      return false;
+    }
   }
   return true;
 }
 // Whether a cluster may have these limits.
-constexpr bool IsPossible(const Limits& limits) { return Within(limits, kMinLimits, kMaxLimits); }
+constexpr bool AreValidLimits(const Limits& limits) {
+  return AreLimitsWithin(limits, kMinLimits, kMaxLimits);
+}
 
 // Returns how many bytes one operation adds to a txn's reply: its key, its value and the JSON
 // around them.
-constexpr uint64_t AnswerBytesOf(uint64_t key_bytes, uint64_t value_bytes) {
-  constexpr uint64_t kAround = 16;
-  return key_bytes + value_bytes + kAround;
+constexpr uint64_t TxnOpAnswerBytes(uint64_t key_bytes, uint64_t value_bytes) {
+  constexpr uint64_t kJsonOverheadBytes = 16;
+  return key_bytes + value_bytes + kJsonOverheadBytes;
 }
 
 // The per-key overhead that counts towards the cluster's data limit (protocol::SetLimit), in
 // addition to the key and value. It approximates the memory of the key's header and index entries.
 // It affects which writes are executed, so changing it needs a new feature level.
-inline constexpr uint64_t kDataBytesPerKey = 100;
+inline constexpr uint64_t kKeyOverheadBytes = 100;
 
 // Returns the longest line that one node may send to another in a cluster with these limits. Values
 // are written with spaces, which adds at most 50 %. The extra MiB covers the rest of a message: a
 // batch's earlier entries, a snapshot chunk, names.
 constexpr uint64_t MaxPeerLineBytes(const Limits& limits) {
-  const uint64_t longest = std::max({limits.line, limits.key, limits.value, limits.answer});
-  return longest + longest / 2 + (uint64_t{1} << 20);
+  const uint64_t largest_limit_bytes =
+      std::max({limits.line_bytes, limits.key_bytes, limits.value_bytes, limits.answer_bytes});
+  return largest_limit_bytes + largest_limit_bytes / 2 + (uint64_t{1} << 20);
 }
 
 }  // namespace tidemark

@@ -24,11 +24,12 @@ inline constexpr Cases<Limit> kLimits(LabelOf);
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, Limits> limits) {
-  auto& [line, key, value, answer] = limits;
-  visit.Count(NameOf(Limit::kLine), line, kMinLimits.line, kMaxLimits.line);
-  visit.Count(NameOf(Limit::kKey), key, kMinLimits.key, kMaxLimits.key);
-  visit.Count(NameOf(Limit::kValue), value, kMinLimits.value, kMaxLimits.value);
-  visit.Count(NameOf(Limit::kAnswer), answer, kMinLimits.answer, kMaxLimits.answer);
+  auto& [line_bytes, key_bytes, value_bytes, answer_bytes] = limits;
+  visit.Count(NameOf(Limit::kLine), line_bytes, kMinLimits.line_bytes, kMaxLimits.line_bytes);
+  visit.Count(NameOf(Limit::kKey), key_bytes, kMinLimits.key_bytes, kMaxLimits.key_bytes);
+  visit.Count(NameOf(Limit::kValue), value_bytes, kMinLimits.value_bytes, kMaxLimits.value_bytes);
+  visit.Count(NameOf(Limit::kAnswer), answer_bytes, kMinLimits.answer_bytes,
+              kMaxLimits.answer_bytes);
 }
 
 }  // namespace tidemark

@@ -1,5 +1,5 @@
-// The desired membership of a cluster. It is part of the state machine, and operators change it
-// with commands. The leader then changes the Raft configuration step by step until it matches
+// The target membership of a cluster. It is part of the state machine, and operators change it with
+// commands. The leader then changes the Raft configuration step by step until it matches
 // (docs/internals/consensus.md, membership).
 #ifndef TIDEMARK_PROTOCOL_MEMBERSHIP_H_
 #define TIDEMARK_PROTOCOL_MEMBERSHIP_H_
@@ -17,7 +17,7 @@ namespace tidemark {
 // (dissertation §4.2.1).
 enum class MemberRole { kVoter, kLearner };
 
-struct WantedMember {
+struct TargetMember {
   std::string node;
   MemberRole role = MemberRole::kVoter;
   // The member's addresses (HOST:PORT) for peers and for clients. Empty if unknown, or if nodes
@@ -26,7 +26,7 @@ struct WantedMember {
   std::string client_address;
   // If not empty, this member is removed as soon as the named node has replaced it.
   std::string replaced_by;
-  bool operator==(const WantedMember&) const = default;
+  bool operator==(const TargetMember&) const = default;
 };
 
 // The most members that a cluster may have, learners included.
@@ -34,14 +34,14 @@ inline constexpr size_t kMaxMembers = 100;
 
 struct Membership {
   uint64_t changed_at = 0;            // the log index of the last accepted change or the founding
-  std::vector<WantedMember> members;  // sorted by name, each once
+  std::vector<TargetMember> members;  // sorted by name, each once
 
   // Returns the member with this name, or null.
-  const WantedMember* Find(std::string_view node) const {
-    const auto found = std::lower_bound(
+  const TargetMember* Find(std::string_view node) const {
+    const auto it = std::lower_bound(
         members.begin(), members.end(), node,
-        [](const WantedMember& one, std::string_view id) { return one.node < id; });
-    return found == members.end() || found->node != node ? nullptr : &*found;
+        [](const TargetMember& member, std::string_view id) { return member.node < id; });
+    return it == members.end() || it->node != node ? nullptr : &*it;
   }
   bool operator==(const Membership&) const = default;
 };

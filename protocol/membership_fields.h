@@ -22,7 +22,7 @@ constexpr CaseLabel LabelOf(MemberRole role) {
 inline constexpr Cases<MemberRole> kMemberRoles(LabelOf);
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, WantedMember> member) {
+void Describe(Visitor& visit, FieldRef<Visitor, TargetMember> member) {
   auto& [node, role, peer_address, client_address, replaced_by] = member;
   visit.Name("node", node);
   DescribeCase(visit, "role", role, kMemberRoles);
@@ -36,10 +36,10 @@ void Describe(Visitor& visit, FieldRef<Visitor, Membership> membership) {
   auto& [changed_at, members] = membership;
   visit.Count("changed_at", changed_at);
   visit.List("members", members, 0, kMaxMembers);
-  constexpr auto kNotBefore = [](const WantedMember& a, const WantedMember& b) {
+  constexpr auto kIsOutOfOrder = [](const TargetMember& a, const TargetMember& b) {
     return a.node >= b.node;
   };
-  if (std::adjacent_find(members.begin(), members.end(), kNotBefore) != members.end()) {
+  if (std::adjacent_find(members.begin(), members.end(), kIsOutOfOrder) != members.end()) {
     visit.Refuse("members", "members sorted by name, each once");
   }
 }

@@ -49,7 +49,7 @@ struct BatchRead {
 };
 
 // Selects the keys that a page returns.
-using Selection = std::variant<Scan, BatchRead>;
+using KeySelection = std::variant<Scan, BatchRead>;
 
 struct PageItem {
   std::string key;
@@ -59,14 +59,14 @@ struct PageItem {
 };
 
 // Returns an upper bound on the bytes that a reply's JSON adds around an item's key and value.
-constexpr uint64_t BytesAroundItem(bool meta) { return meta ? 104 : 24; }
+constexpr uint64_t ItemOverheadBytes(bool has_meta) { return has_meta ? 104 : 24; }
 
 // The result of a scan or batch read. A batch read has one item per key. If those items exceed the
-// reply size limit, the page is empty and `next` is the first key that does not fit.
+// reply size limit, the page is empty and `next_key` is the first key that does not fit.
 struct Page {
   std::vector<PageItem> items;
-  uint64_t count = 0;  // the number of keys that this page covers
-  std::string next;    // Scan::after for the next page; empty on the last page
+  uint64_t count = 0;    // the number of keys that this page covers
+  std::string next_key;  // Scan::after for the next page; empty on the last page
   bool operator==(const Page&) const = default;
 };
 

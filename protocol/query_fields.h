@@ -21,13 +21,14 @@
 namespace tidemark::protocol {
 
 // Serializes an optional KeyMeta. In JSON, its fields are inlined into the enclosing object.
-void DescribeMeta(auto& visit, auto& optional) {
-  DescribeAdded(visit, "mod_index", optional, [](auto& fields, std::string_view name, auto& meta) {
-    auto& [mod_index, mod_stamp, ttl_ms] = meta;
-    fields.Count(name, mod_index, 1);
-    fields.Bits("mod_stamp", mod_stamp);
-    DescribeAdded(fields, "ttl_ms", ttl_ms, AsCount{});
-  });
+void DescribeMeta(auto& visit, auto& optional_meta) {
+  DescribeAdded(visit, "mod_index", optional_meta,
+                [](auto& fields, std::string_view name, auto& meta) {
+                  auto& [mod_index, mod_stamp, ttl_ms] = meta;
+                  fields.Count(name, mod_index, 1);
+                  fields.Bits("mod_stamp", mod_stamp);
+                  DescribeAdded(fields, "ttl_ms", ttl_ms, AsCount{});
+                });
 }
 
 void DescribePrefix(auto& visit, auto& prefix) {
@@ -48,22 +49,22 @@ struct BatchKey {
 };
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, BatchKey> part) {
-  auto& [key] = part;
+void Describe(Visitor& visit, FieldRef<Visitor, BatchKey> batch_key) {
+  auto& [key] = batch_key;
   visit.Value("key", key);
 }
 
 template <typename Visitor>
 void DescribeBatchKeys(Visitor& visit, FieldRef<Visitor, std::vector<std::string>> keys) {
-  if constexpr (OfClients<Visitor>) {
+  if constexpr (IsClientJson<Visitor>) {
     visit.Values("keys", keys, kMaxBatchKeys);
   } else if (visit.Has("keys", !keys.empty())) {
-    std::vector<BatchKey> parts;
-    parts.reserve(keys.size());
-    for (const std::string& key : keys) parts.push_back({key});
-    visit.List("keys", parts, 1, kMaxBatchKeys);
+    std::vector<BatchKey> batch_keys;
+    batch_keys.reserve(keys.size());
+    for (const std::string& key : keys) batch_keys.push_back({key});
+    visit.List("keys", batch_keys, 1, kMaxBatchKeys);
     if constexpr (Visitor::kFills) {
-      for (BatchKey& part : parts) keys.push_back(std::move(part.key));
+      for (BatchKey& batch_key : batch_keys) keys.push_back(std::move(batch_key.key));
     }
   }
 }
@@ -83,7 +84,7 @@ void DescribeScan(Visitor& visit, FieldRef<Visitor, Scan> scan) {
   DescribeAddedValue(visit, "after", after);
   // Reject `"after": null` in a prefix scan. null sorts after all strings, so the scan would
   // silently find nothing.
-  if (OfClients<Visitor> && !prefix.empty() && after == "null") {
+  if (IsClientJson<Visitor> && !prefix.empty() && after == "null") {
     visit.Refuse("after", "a string in a scan that has a prefix, or none for the first page");
   }
   DescribePageLimit(visit, limit);
@@ -96,8 +97,8 @@ void DescribeScan(Visitor& visit, FieldRef<Visitor, Scan> scan) {
 // Serializes a scan or batch read. In the client JSON, the request's `type` says which. The other
 // formats have no tag: they write a scan's fields, followed by keys for a batch read.
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, Selection> selection) {
-  if constexpr (OfClients<Visitor>) {
+void Describe(Visitor& visit, FieldRef<Visitor, KeySelection> selection) {
+  if constexpr (IsClientJson<Visitor>) {
     std::visit(Overloaded{[&](FieldRef<Visitor, Scan> scan) { DescribeScan(visit, scan); },
                           [&](FieldRef<Visitor, BatchRead> batch) {
                             auto& [keys, meta] = batch;
@@ -139,11 +140,11 @@ void Describe(Visitor& visit, FieldRef<Visitor, PageItem> item) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, Page> page) {
-  auto& [items, count, next] = page;
+  auto& [items, count, next_key] = page;
   visit.List("items", items, 0, kMaxPageLimit);
   visit.Count("count", count);
-  if constexpr (OfClients<Visitor> && !Visitor::kFills) visit.Bool("more", !next.empty());
-  DescribeAddedValue(visit, "next", next);
+  if constexpr (IsClientJson<Visitor> && !Visitor::kFills) visit.Bool("more", !next_key.empty());
+  DescribeAddedValue(visit, "next", next_key);
 }
 
 template <typename Visitor>
@@ -152,7 +153,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, Watch> watch) {
   DescribeAddedValue(visit, "key", key);
   DescribePrefix(visit, prefix);
   if (!key.empty() && !prefix.empty()) visit.Refuse("prefix", "none in a request that has a key");
-  if constexpr (OfClients<Visitor>) {
+  if constexpr (IsClientJson<Visitor>) {
     if (visit.Has("since", since || from_start)) {
       visit.Token("since", since);
       if constexpr (Visitor::kFills) from_start = !since;

@@ -10,17 +10,17 @@
 namespace tidemark::protocol {
 
 // A replica's report is no longer listed once it is this old.
-inline constexpr uint64_t kReportExpiresMs = 120'000;
+inline constexpr uint64_t kReportLifetimeMs = 120'000;
 
 // Turns `report` into a notice that the replica is shutting down. The notice is encoded as a newer
 // report that has already expired, so that release 0.5 understands it too.
-inline void MakeSignOff(ReplicaReport* report) {
+inline void MarkAsShutdownNotice(ReplicaReport* report) {
   ++report->uptime_ms;
-  report->reported_ms_ago = kReportExpiresMs;
-  report->silent = true;
+  report->reported_ms_ago = kReportLifetimeMs;
+  report->is_silent = true;
 }
-inline bool IsSignOff(const ReplicaReport& report) {
-  return report.reported_ms_ago >= kReportExpiresMs;
+inline bool IsShutdownNotice(const ReplicaReport& report) {
+  return report.reported_ms_ago >= kReportLifetimeMs;
 }
 
 // Returns the newest report of each replica, sorted by name. A replica that has moved or was

@@ -17,21 +17,21 @@ namespace tidemark::protocol {
 
 // The `msg_id` of a reply. A reply without one is written as a bare body, without the {"body": ...}
 // envelope.
-using ReplyNumber = std::optional<int64_t>;
+using ReplyMsgId = std::optional<int64_t>;
 
-// Appends `reply` as JSON. With `stock`, omits the fields that Maelstrom's schemas do not allow,
-// unless the request had a session (Maelstrom's clients send none). If `reply.to.client` is empty,
-// omits `src` and `dest`.
-void AppendReply(const NodeId& src, ReplyNumber msg_id, const Reply& reply, bool stock,
-                 std::string* out);
+// Appends `reply` as JSON. With `maelstrom_fields_only`, omits the fields that Maelstrom's schemas
+// do not allow, unless the request had a session (Maelstrom's clients send none). If
+// `reply.to.client` is empty, omits `src` and `dest`.
+void AppendReply(const NodeId& src, ReplyMsgId msg_id, const Reply& reply,
+                 bool maelstrom_fields_only, std::string* out);
 void AppendInitOk(const NodeId& src, int64_t msg_id, const ClientRef& to, std::string* out);
 // Appends the reply to a successful `auth` request. `access` says what the client may do from now
 // on.
-void AppendAuthOk(const NodeId& src, ReplyNumber msg_id, const ClientRef& to,
+void AppendAuthOk(const NodeId& src, ReplyMsgId msg_id, const ClientRef& to,
                   std::string_view access, std::string* out);
 // Appends an error without `in_reply_to`, as for a line whose msg_id is unreadable or a connection
 // that the node is closing.
-void AppendRefusal(ReplyNumber msg_id, const Error& error, std::string* out);
+void AppendConnectionError(ReplyMsgId msg_id, const Error& error, std::string* out);
 // Appends the reply to `advance`, which moves the virtual clock. `next_ms` is the time of the
 // node's next deadline; omitted if there is none.
 void AppendAdvanceOk(std::string_view src, const ClientRef& to, int64_t now_ms,
@@ -41,16 +41,16 @@ void AppendAdvanceOk(std::string_view src, const ClientRef& to, int64_t now_ms,
 // invalid fields become empty or zero, and an error's code may be any number. `Reply::to` stays
 // empty. Returns nullopt if the reply's type or a write's outcome is unrecognized, or if a required
 // value, secret key or log position is missing or invalid.
-std::optional<Reply> ReadReply(const json::Json& body);
+std::optional<Reply> ParseReply(const json::Json& body);
 
 struct ReplyLine {
   std::optional<int64_t> in_reply_to;
-  std::optional<Reply> reply;  // as ReadReply returns it
+  std::optional<Reply> reply;  // as ParseReply returns it
 };
 
 // Parses a whole line, with or without an envelope, without building a JSON tree. Keys and values
 // are canonicalized. Both fields of the result are empty if the line is not valid JSON.
-ReplyLine ReadReplyLine(std::string_view line);
+ReplyLine ParseReplyLine(std::string_view line);
 
 }  // namespace tidemark::protocol
 

@@ -28,15 +28,15 @@ namespace tidemark::protocol {
 struct AsEnumName {
   template <typename Visitor, typename Enum>
   void operator()(Visitor& visit, std::string_view name, Enum& value) const {
-    std::string_view (*const spell)(std::remove_const_t<Enum>) = EnumName;
-    if constexpr (OfClients<Visitor>) {
-      visit.EnumName(name, value, spell);
+    std::string_view (*const name_of)(std::remove_const_t<Enum>) = EnumName;
+    if constexpr (IsClientJson<Visitor>) {
+      visit.EnumName(name, value, name_of);
     } else {
       auto number = static_cast<uint64_t>(value);
       visit.Count(name, number, 0, INT32_MAX);
       if constexpr (Visitor::kFills) {
         value = static_cast<Enum>(number);
-        if (spell(value).empty()) visit.Refuse(name, "a known case", number);
+        if (name_of(value).empty()) visit.Refuse(name, "a known case", number);
       }
     }
   }
@@ -50,38 +50,39 @@ void DescribeIfKnown(auto& visit, std::string_view name, auto& value) {
 
 // Like DescribeOptional, but the client JSON has null instead of omitting the field.
 template <typename Visitor>
-void DescribeOrNull(Visitor& visit, std::string_view name, auto& optional, const auto& as) {
-  if constexpr (OfClients<Visitor>) {
+void DescribeOrNull(Visitor& visit, std::string_view name, auto& optional,
+                    const auto& describe_value) {
+  if constexpr (IsClientJson<Visitor>) {
     if (visit.Null(name, optional.has_value())) return;
   }
-  DescribeOptional(visit, name, optional, as);
+  DescribeOptional(visit, name, optional, describe_value);
 }
 
 // Serializes a list of node names, which the client JSON omits if it is empty.
 template <typename Visitor>
-void DescribeTexts(Visitor& visit, std::string_view name,
-                   FieldRef<Visitor, std::vector<NodeId>> texts) {
-  if constexpr (OfClients<Visitor>) {
-    if (visit.Has(name, !texts.empty())) visit.Names(name, texts);
+void DescribeNodeNames(Visitor& visit, std::string_view name,
+                       FieldRef<Visitor, std::vector<NodeId>> node_names) {
+  if constexpr (IsClientJson<Visitor>) {
+    if (visit.Has(name, !node_names.empty())) visit.Names(name, node_names);
   } else {
-    constexpr uint64_t kMax = 1'000;  // a cluster has fewer nodes
-    size_t size = texts.size();
-    visit.Count(name, size, 0, kMax);
-    if constexpr (Visitor::kFills) texts.resize(size);
-    for (auto& text : texts) visit.OptionalText(name, text);
+    constexpr uint64_t kMaxNodeNames = 1'000;  // a cluster has fewer nodes
+    size_t name_count = node_names.size();
+    visit.Count(name, name_count, 0, kMaxNodeNames);
+    if constexpr (Visitor::kFills) node_names.resize(name_count);
+    for (auto& node_name : node_names) visit.OptionalText(name, node_name);
   }
 }
 
 template <typename Visitor>
-void DescribeCode(Visitor& visit, FieldRef<Visitor, ErrorCode> code) {
+void DescribeErrorCode(Visitor& visit, FieldRef<Visitor, ErrorCode> code) {
   auto number = Visitor::kFills ? uint64_t{0} : static_cast<uint64_t>(code);
   visit.Count("code", number, 0, INT32_MAX);
   if constexpr (Visitor::kFills) code = static_cast<ErrorCode>(number);
 }
 
 void DescribeCommitIndex(auto& visit, auto& index) {
-  if constexpr (requires { visit.stock(); }) {
-    if (visit.stock()) return;
+  if constexpr (requires { visit.maelstrom_fields_only(); }) {
+    if (visit.maelstrom_fields_only()) return;
   }
   visit.Count("commit_index", index);
 }
@@ -90,20 +91,22 @@ void DescribeCommitIndex(auto& visit, auto& index) {
 
 constexpr CaseLabel LabelOf(const ServedByFollower*) { return {1, "follower"}; }
 constexpr CaseLabel LabelOf(const ServedByLeader*) { return {2, "leader"}; }
-inline constexpr Alternatives<Served> kServed([](const auto* by) { return LabelOf(by); });
+inline constexpr Alternatives<ServedByNode> kServedAlternatives([](const auto* served_by_node) {
+  return LabelOf(served_by_node);
+});
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, ServedByFollower> served) {
   auto& [served_by, applied_index, waited_ms, proved_index] = served;
   visit.Name("served_by", served_by);
   visit.Count("follower_applied_index", applied_index);
-  if (!OfClients<Visitor>) AsSigned{}(visit, "waited_ms", waited_ms);
+  if (!IsClientJson<Visitor>) AsSigned{}(visit, "waited_ms", waited_ms);
   DescribeOptional(visit, "proved_index", proved_index, AsCount{});
-  if constexpr (OfClients<Visitor>) {
+  if constexpr (IsClientJson<Visitor>) {
     AsSigned{}(visit, "waited_ms", waited_ms);
     if constexpr (!Visitor::kFills) {
-      const Reason proved = Reason::kProvedByToken;
-      if (proved_index) AsEnumName{}(visit, "reason", proved);
+      const Reason proved_reason = Reason::kProvedByToken;
+      if (proved_index) AsEnumName{}(visit, "reason", proved_reason);
     }
   }
 }
@@ -116,36 +119,39 @@ void Describe(Visitor& visit, FieldRef<Visitor, ServedByLeader> served) {
 }
 
 // Serializes which node served a read. In JSON, the fields are inlined into the reply.
-struct AsServed {
+struct AsServedBy {
   template <typename Visitor>
-  void operator()(Visitor& visit, std::string_view name, FieldRef<Visitor, Served> served) const {
-    if constexpr (!OfClients<Visitor>) return DescribeAlternative(visit, name, served, kServed);
+  void operator()(Visitor& visit, std::string_view name,
+                  FieldRef<Visitor, ServedByNode> served) const {
+    if constexpr (!IsClientJson<Visitor>) {
+      return DescribeAlternative(visit, name, served, kServedAlternatives);
+    }
     if constexpr (Visitor::kFills) {
       if (!IncludesField(visit, "follower_applied_index", true)) served = ServedByLeader();
     }
-    std::visit([&visit](auto& by) { Describe(visit, by); }, served);
+    std::visit([&visit](auto& served_by_node) { Describe(visit, served_by_node); }, served);
   }
 };
 
 // Returns whether the JSON of `served` has a reason.
-inline bool HasReason(const Served& served) {
+inline bool HasReason(const ServedByNode& served) {
   const auto* follower = std::get_if<ServedByFollower>(&served);
   return follower == nullptr || follower->proved_index.has_value();
 }
 
 template <typename Visitor>
-void DescribeHonoured(Visitor& visit, FieldRef<Visitor, ReadBounds> bounds) {
+void DescribeEchoedBounds(Visitor& visit, FieldRef<Visitor, ReadBounds> bounds) {
   Describe(visit, bounds);
   DescribeAdded(visit, "stale", bounds.stale, [](auto& fields, std::string_view name, auto& stale) {
-    bool marked = true;
-    fields.Bool(name, marked);
+    bool is_stale = true;
+    fields.Bool(name, is_stale);
     DescribeAdded(fields, "age_ms", stale.age, AsMillis{0, INT64_MAX / 1000});
   });
 }
 
 // --- Replies ------------------------------------------------------------------------------------
 
-inline constexpr std::string_view kBatchReadOk = "batch_read_ok";
+inline constexpr std::string_view kBatchReadOkType = "batch_read_ok";
 
 // Each label's name is the reply's `type`. Exceptions: replies to membership changes and batch
 // reads use the request's type plus "_ok".
@@ -189,39 +195,39 @@ void Describe(Visitor& visit, FieldRef<Visitor, RywReadOk> ok) {
   auto& [value, served, meta, bounds] = ok;
   visit.Value("value", value);
   DescribeMeta(visit, meta);
-  AsServed{}(visit, "served", served);
-  DescribeHonoured(visit, bounds);
+  AsServedBy{}(visit, "served", served);
+  DescribeEchoedBounds(visit, bounds);
 }
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, ScanOk> ok) {
   auto& [page, since, served, bounds, is_batch] = ok;
-  if (OfClients<Visitor> && is_batch) {  // the reply's `type` already marks a batch
+  if (IsClientJson<Visitor> && is_batch) {  // the reply's `type` already marks a batch
     visit.List("items", page.items, 1, kMaxBatchKeys);
     if constexpr (Visitor::kFills) page.count = page.items.size();
   } else {
     Describe(visit, page);
   }
-  if constexpr (OfClients<Visitor> && !Visitor::kFills) visit.Count("index", since.index);
+  if constexpr (IsClientJson<Visitor> && !Visitor::kFills) visit.Count("index", since.index);
   visit.Object("since", since);
-  AsServed{}(visit, "served", served);
-  DescribeHonoured(visit, bounds);
-  if (!OfClients<Visitor>) DescribeAddedFlag(visit, "is_batch", is_batch);
+  AsServedBy{}(visit, "served", served);
+  DescribeEchoedBounds(visit, bounds);
+  if (!IsClientJson<Visitor>) DescribeAddedFlag(visit, "is_batch", is_batch);
 }
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, ChangesOk> ok) {
   auto& [page, served, bounds] = ok;
   Describe(visit, page);
-  AsServed{}(visit, "served", served);
-  DescribeHonoured(visit, bounds);
+  AsServedBy{}(visit, "served", served);
+  DescribeEchoedBounds(visit, bounds);
 }
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, BackupOk> ok) {
-  auto& [covers, bytes, checksum, offset, data] = ok;
-  visit.Object("covers", covers);
-  visit.Count("bytes", bytes);
+  auto& [last_position, file_bytes, checksum, offset, data] = ok;
+  visit.Object("covers", last_position);
+  visit.Count("bytes", file_bytes);
   visit.Bits("checksum", checksum);
   visit.Count("offset", offset);
   visit.OptionalText("data", data);
@@ -257,10 +263,10 @@ void Describe(Visitor& visit, FieldRef<Visitor, TxnOk> ok) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, ChangeMemberOk> ok) {
-  auto& [change, commit_index, changing] = ok;
-  if (!OfClients<Visitor>) DescribeCase(visit, "change", change, kMemberChanges);
+  auto& [change, commit_index, is_changing] = ok;
+  if (!IsClientJson<Visitor>) DescribeCase(visit, "change", change, kMemberChangeKinds);
   DescribeCommitIndex(visit, commit_index);
-  DescribeFlag(visit, "changing", changing);
+  DescribeFlag(visit, "changing", is_changing);
 }
 
 template <typename Visitor>
@@ -277,22 +283,22 @@ void Describe(Visitor& visit, FieldRef<Visitor, TransferOk> ok) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, OpenOk> ok) {
-  auto& [client, key] = ok;
+  auto& [client, secret] = ok;
   visit.Count("client", client);
-  visit.Bits("key", key);
+  visit.Bits("key", secret);
 }
 
 // Serializes why a write was refused, as the `code` and `reason` of the matching error.
 template <typename Visitor>
-void DescribeAsError(Visitor& visit, FieldRef<Visitor, Fated::Refusal> refusal) {
-  Error told = Visitor::kFills ? Error() : ErrorOf(refusal);
-  DescribeCode(visit, told.code);
-  DescribeOptional(visit, "reason", told.reason, AsEnumName{});
+void DescribeAsError(Visitor& visit, FieldRef<Visitor, WriteFate::Refusal> refusal) {
+  Error error = Visitor::kFills ? Error() : ErrorForRefusal(refusal);
+  DescribeErrorCode(visit, error.code);
+  DescribeOptional(visit, "reason", error.reason, AsEnumName{});
   if constexpr (Visitor::kFills) {
     // If the reply has a reason that this release does not know, leave `refusal` unchanged.
-    if (!told.reason && visit.Has("reason", false)) return;
-    for (size_t i = 0; i < kRefusals.words().names.size(); ++i) {
-      if (ErrorOf(kRefusals[i]) == told) refusal = kRefusals[i];
+    if (!error.reason && visit.Has("reason", false)) return;
+    for (size_t i = 0; i < kWriteRefusals.words().names.size(); ++i) {
+      if (ErrorForRefusal(kWriteRefusals[i]) == error) refusal = kWriteRefusals[i];
     }
   }
 }
@@ -300,11 +306,11 @@ void DescribeAsError(Visitor& visit, FieldRef<Visitor, Fated::Refusal> refusal) 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, FateOk> ok) {
   auto& [fate] = ok;
-  if constexpr (OfClients<Visitor>) {
+  if constexpr (IsClientJson<Visitor>) {
     auto& [kind, commit_index, refusal] = fate;
-    DescribeCase(visit, "outcome", kind, kFates);
-    if (kind == Fated::Kind::kCommitted) visit.Count("commit_index", commit_index);
-    if (kind == Fated::Kind::kRefused) DescribeAsError(visit, refusal);
+    DescribeCase(visit, "outcome", kind, kFateKinds);
+    if (kind == WriteFate::Kind::kCommitted) visit.Count("commit_index", commit_index);
+    if (kind == WriteFate::Kind::kRefused) DescribeAsError(visit, refusal);
   } else {
     visit.Object("fate", fate);
   }
@@ -312,11 +318,11 @@ void Describe(Visitor& visit, FieldRef<Visitor, FateOk> ok) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, PeerProgress> progress) {
-  auto& [peer, match_index, counts, rolled_back] = progress;
+  auto& [peer, match_index, counts_for_commit, rolled_back] = progress;
   visit.Name("node_id", peer.id);
   visit.IdentityOrNull("incarnation", peer.incarnation);
   visit.Count("match_index", match_index);
-  visit.Bool("counts", counts);
+  visit.Bool("counts", counts_for_commit);
   DescribeFlag(visit, "rolled_back", rolled_back);
 }
 
@@ -331,22 +337,23 @@ void Describe(Visitor& visit, FieldRef<Visitor, CertificateStatus> certificate) 
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, StatusOk> status) {
-  auto& [node, cluster, role, unlisted, term, leader, last_index, commit_index, applied_index,
-         peers, uptime_ms, rejected_messages, snapshot_index, diverged, awaits, learner, version,
-         level, knows_level, data_bytes, max_data_bytes, certificates, disk_full] = status;
+  auto& [node, cluster, role, is_unlisted, term, leader, last_index, commit_index, applied_index,
+         peers, uptime_ms, rejected_messages, snapshot_index, is_diverged, bootstrap_awaited_nodes,
+         is_learner, version, level, max_supported_level, data_bytes, max_data_bytes, certificates,
+         disk_full] = status;
   visit.Name("node_id", node.id);
   visit.Identity("incarnation", node.incarnation);
   visit.IdentityOrNull("cluster", cluster);
   DescribeIfKnown(visit, "role", role);
   const bool is_format_3 = !HasVersion(visit, 2);
   if constexpr (Visitor::kFills) {
-    visit.Bool("unlisted", unlisted);
+    visit.Bool("unlisted", is_unlisted);
   } else {
-    // In version 3 of the recording format, `unlisted` is set only for a node whose log is not
+    // In version 3 of the recording format, `is_unlisted` is set only for a node whose log is not
     // empty.
-    visit.Bool("unlisted", unlisted && (!is_format_3 || last_index));
+    visit.Bool("unlisted", is_unlisted && (!is_format_3 || last_index));
   }
-  if (OfClients<Visitor>) visit.Bool("learner", learner);
+  if (IsClientJson<Visitor>) visit.Bool("learner", is_learner);
   visit.Count("term", term);
   visit.NameOrNull("leader", leader);
   visit.Count("last_index", last_index);
@@ -355,18 +362,20 @@ void Describe(Visitor& visit, FieldRef<Visitor, StatusOk> status) {
   visit.Rows("peers", peers);
   // Only clients get the version. Recordings of a node's outputs omit it, so that later releases
   // can replay them.
-  if (OfClients<Visitor>) visit.Name("version", version);
+  if (IsClientJson<Visitor>) visit.Name("version", version);
   AsSigned{}(visit, "uptime_ms", uptime_ms);
   visit.Count("rejected_messages", rejected_messages);
   if (IncludesField(visit, "snapshot_index", snapshot_index.value() != 0)) {
     visit.Count("snapshot_index", snapshot_index);
   }
-  DescribeFlag(visit, "diverged", diverged);
-  DescribeTexts(visit, "bootstrap_awaits", awaits);
-  if (!OfClients<Visitor> && !is_format_3) visit.Bool("learner", learner);
-  if constexpr (OfClients<Visitor>) {  // only clients get these fields; recordings omit them
+  DescribeFlag(visit, "diverged", is_diverged);
+  DescribeNodeNames(visit, "bootstrap_awaits", bootstrap_awaited_nodes);
+  if (!IsClientJson<Visitor> && !is_format_3) visit.Bool("learner", is_learner);
+  if constexpr (IsClientJson<Visitor>) {  // only clients get these fields; recordings omit them
     if (visit.Has("level", level != 0)) visit.Count("level", level);
-    if (visit.Has("knows_level", knows_level != 0)) visit.Count("knows_level", knows_level);
+    if (visit.Has("knows_level", max_supported_level != 0)) {
+      visit.Count("knows_level", max_supported_level);
+    }
     DescribeAdded(visit, "data_bytes", data_bytes, AsCount{});
     if (visit.Has("max_data_bytes", max_data_bytes != 0)) {
       visit.Count("max_data_bytes", max_data_bytes);
@@ -379,10 +388,10 @@ void Describe(Visitor& visit, FieldRef<Visitor, StatusOk> status) {
 template <typename Visitor>
 void DescribeRole(Visitor& visit, std::string_view name,
                   FieldRef<Visitor, std::optional<MemberRole>> role) {
-  const auto as_role = [](auto& fields, std::string_view key, auto& one) {
-    DescribeCase(fields, key, one, kMemberRoles);
+  const auto as_role = [](auto& fields, std::string_view key, auto& present_role) {
+    DescribeCase(fields, key, present_role, kMemberRoles);
   };
-  if constexpr (OfClients<Visitor> && !Visitor::kFills) {
+  if constexpr (IsClientJson<Visitor> && !Visitor::kFills) {
     if (!role) return visit.Name(name, "none");
   }
   DescribeOptional(visit, name, role, as_role);  // "none" is parsed as nullopt
@@ -390,13 +399,13 @@ void DescribeRole(Visitor& visit, std::string_view name,
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, MemberState> member) {
-  auto& [node, role, wanted, peer_address, client_address] = member;
+  auto& [node, role, target_role, peer_address, client_address] = member;
   visit.Name("node", node);
   DescribeRole(visit, "role", role);
-  if (IncludesField(visit, "wanted", wanted != role)) {
-    DescribeRole(visit, "wanted", wanted);
+  if (IncludesField(visit, "wanted", target_role != role)) {
+    DescribeRole(visit, "wanted", target_role);
   } else if constexpr (Visitor::kFills) {
-    wanted = role;
+    target_role = role;
   }
   visit.OptionalText("peer", peer_address);
   visit.OptionalText("client", client_address);
@@ -404,43 +413,44 @@ void Describe(Visitor& visit, FieldRef<Visitor, MemberState> member) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, MembersOk> ok) {
-  auto& [changed_at, changing, leader, members] = ok;
+  auto& [changed_at, is_changing, leader, members] = ok;
   visit.Count("changed_at", changed_at);
-  visit.Bool("changing", changing);
+  visit.Bool("changing", is_changing);
   visit.OptionalText("leader", leader);
   visit.Rows("members", members);
 }
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, Error> error) {
-  auto& [code, text, served, reason, limit, leader, applied_index, need, write_id, retry_after_ms,
-         awaits, mod_index, key, bounds] = error;
-  DescribeCode(visit, code);
-  OfClients<Visitor> ? visit.Name("text", text) : visit.OptionalText("text", text);
-  DescribeOptional(visit, "served_by", served, AsServed{});
-  if (!OfClients<Visitor> || !served || !HasReason(*served)) {
+  auto& [code, text, served, reason, limit, leader, applied_index, min_index, write_id,
+         retry_after_ms, awaited_nodes, mod_index, key, bounds] = error;
+  DescribeErrorCode(visit, code);
+  IsClientJson<Visitor> ? visit.Name("text", text) : visit.OptionalText("text", text);
+  DescribeOptional(visit, "served_by", served, AsServedBy{});
+  if (!IsClientJson<Visitor> || !served || !HasReason(*served)) {
     DescribeOptional(visit, "reason", reason, AsEnumName{});
   }
-  DescribeOptional(visit, "limit", limit,
-                   [](auto& fields, std::string_view, auto& one) { Describe(fields, one); });
+  DescribeOptional(visit, "limit", limit, [](auto& fields, std::string_view, auto& too_large) {
+    Describe(fields, too_large);
+  });
   visit.OptionalText("leader", leader);
   DescribeOptional(visit, "applied_index", applied_index, AsCount{});
-  DescribeOptional(visit, "need", need, AsCount{});
+  DescribeOptional(visit, "need", min_index, AsCount{});
   DescribeOptional(visit, "write_id", write_id, AsObject{});
   DescribeOptional(visit, "retry_after_ms", retry_after_ms, AsSigned{});
-  DescribeTexts(visit, "awaits", awaits);
+  DescribeNodeNames(visit, "awaits", awaited_nodes);
   DescribeAdded(visit, "mod_index", mod_index, AsCount{});
   DescribeAddedValue(visit, "key", key);
-  DescribeHonoured(visit, bounds);
+  DescribeEchoedBounds(visit, bounds);
 }
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, Explanation> explanation) {
-  auto& [decision, applied_index, need, last_index, entry_in_log, round_trip, entries_per_second,
-         expected_wait, expected_redirect] = explanation;
+  auto& [decision, applied_index, min_index, last_index, entry_in_log, round_trip,
+         entries_per_second, expected_wait, expected_redirect] = explanation;
   AsEnumName{}(visit, "decision", decision);
   visit.Count("applied_index", applied_index);
-  visit.Count("need", need);
+  visit.Count("need", min_index);
   visit.Count("last_index", last_index);
   visit.Bool("entry_in_log", entry_in_log);
   DescribeOrNull(visit, "round_trip_us", round_trip, AsMicros{});

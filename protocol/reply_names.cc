@@ -67,11 +67,11 @@ std::string_view EnumName(Reason reason) {
     case Reason::kLevelTooLow:
       return "level_too_low";
     case Reason::kDataFull:
-      return LabelOf(Fated::Refusal::kDataFull).name;
+      return LabelOf(WriteFate::Refusal::kDataFull).name;
     case Reason::kNotAnInteger:
-      return LabelOf(Fated::Refusal::kNotAnInteger).name;
+      return LabelOf(WriteFate::Refusal::kNotAnInteger).name;
     case Reason::kOverflow:
-      return LabelOf(Fated::Refusal::kOverflow).name;
+      return LabelOf(WriteFate::Refusal::kOverflow).name;
   }
   return "";
 }
@@ -111,8 +111,8 @@ std::string_view EnumName(Explanation::Decision decision) {
   return "";
 }
 
-Error ErrorOf(Fated::Refusal refusal) {
-  using Refusal = Fated::Refusal;
+Error ErrorForRefusal(WriteFate::Refusal refusal) {
+  using Refusal = WriteFate::Refusal;
   switch (refusal) {
     case Refusal::kNone:
     case Refusal::kCasMismatch:

@@ -15,7 +15,7 @@ std::string_view EnumName(Role role);
 std::string_view EnumName(Explanation::Decision decision);
 
 // Returns the code and the reason of the error that a write got for this refusal.
-Error ErrorOf(Fated::Refusal refusal);
+Error ErrorForRefusal(WriteFate::Refusal refusal);
 
 }  // namespace tidemark::protocol
 

@@ -24,15 +24,15 @@ namespace {
 void ExpectReadable(const std::string& text) {
   const absl::StatusOr<Json> json = ParseJson(text);
   ASSERT_TRUE(json.ok()) << text;
-  std::optional<Reply> read = ReadReply(*json->Find("body"));
+  std::optional<Reply> read = ParseReply(*json->Find("body"));
   ASSERT_TRUE(read) << text;
-  const ReplyLine line = ReadReplyLine(text);
+  const ReplyLine line = ParseReplyLine(text);
   EXPECT_EQ(line.in_reply_to, 1);
   EXPECT_TRUE(line.reply && line.reply->body == read->body && line.reply->session == read->session)
       << text;
   read->to = {"c0", 1, read->session.has_value()};
   std::string again;
-  AppendReply("n1", 0, *read, /*stock=*/false, &again);
+  AppendReply("n1", 0, *read, /*maelstrom_fields_only=*/false, &again);
   EXPECT_EQ(again, text);
 }
 
@@ -134,9 +134,9 @@ TEST(Reply, NamesTheClientThatWasOpened) {
 }
 
 TEST(Reply, TellsTheFateOfAWrite) {
-  using Kind = Fated::Kind;
-  using Refusal = Fated::Refusal;
-  auto fate = [](Fated fated) { return Text(FateOk{fated}); };
+  using Kind = WriteFate::Kind;
+  using Refusal = WriteFate::Refusal;
+  auto fate = [](WriteFate fated) { return Text(FateOk{fated}); };
   EXPECT_EQ(fate({Kind::kCommitted, 12}),
             Expected("fate_ok", R"(, "outcome": "committed", "commit_index": 12)"));
   EXPECT_EQ(fate({Kind::kCancelled}), Expected("fate_ok", R"(, "outcome": "cancelled")"));
@@ -192,7 +192,7 @@ Explanation SomeExplanation() {
   Explanation explanation;
   explanation.decision = Explanation::Decision::kWait;
   explanation.applied_index = Index(9);
-  explanation.need = Index(12);
+  explanation.min_index = Index(12);
   explanation.last_index = Index(12);
   explanation.entry_in_log = true;
   return explanation;
@@ -246,7 +246,7 @@ TEST(Reply, OfAStockWorkloadKeepsTheIndexWithinASession) {
             Expected("write_ok", Concat(R"(, "commit_index": 12)", kSessionTold)));
   EXPECT_EQ(ToldInSession(TxnOk{{}, Index(12)}, true),
             Expected("txn_ok", Concat(R"(, "txn": [], "commit_index": 12)", kSessionTold)));
-  EXPECT_EQ(Text(FateOk{{Fated::Kind::kCommitted, 12}}, true),
+  EXPECT_EQ(Text(FateOk{{WriteFate::Kind::kCommitted, 12}}, true),
             Expected("fate_ok", R"(, "outcome": "committed", "commit_index": 12)"));
 }
 
@@ -293,7 +293,7 @@ TEST(ErrorReply, SaysWhatHelps) {
   error.reason = Reason::kNoLeader;
   error.leader = "n3";
   error.applied_index = Index(4);
-  error.need = Index(9);
+  error.min_index = Index(9);
   EXPECT_EQ(Text(error), Expected("error", R"(, "code": 11, "text": "why", "reason": "no_leader", )"
                                            R"("leader": "n3", "applied_index": 4, "need": 9)"));
 }
@@ -338,7 +338,7 @@ TEST(ErrorReply, HasItsKeysInOneOrder) {
   error.limit = {Limit::kValue, 70};
   error.leader = "n3";
   error.applied_index = Index(4);
-  error.need = Index(9);
+  error.min_index = Index(9);
   error.write_id = TaggedWriteName{9, 3, 0xcd};
   error.retry_after_ms = 7;
   std::string text = Explained(SomeExplanation(), error, Session{1, 2, 3, 4});

@@ -42,13 +42,13 @@ namespace {
 
 // The maximum bytes of a name or address. They are stored in the configuration, which each node
 // keeps in memory and sends to its peers.
-constexpr size_t kMaxName = 255;
+constexpr size_t kMaxNameBytes = 255;
 
 // Parses a request strictly, and reports the first invalid field. A missing optional field keeps
 // its default.
 class RequestReader : public JsonFieldReader {
  public:
-  static constexpr bool kOfClients = true;
+  static constexpr bool kIsClientJson = true;
 
   using JsonFieldReader::JsonFieldReader;
 
@@ -60,13 +60,13 @@ class RequestReader : public JsonFieldReader {
   }
   void Name(std::string_view name, std::string& node) {
     JsonFieldReader::Name(name, node);
-    if (node.size() > kMaxName) Refuse(name, "a string of at most 255 bytes");
+    if (node.size() > kMaxNameBytes) Refuse(name, "a string of at most 255 bytes");
   }
   void OptionalText(std::string_view name, std::string& text) {
     if (Has(name, false)) Name(name, text);
   }
   void Rows(std::string_view name, std::vector<TxnOp>& ops) {
-    ops = DecodeTxnOps(object().Field(name), TxnValues::kOfWrites);
+    ops = DecodeTxnOps(object().Field(name), TxnValues::kWritesOnly);
   }
   bool Word(std::string_view name, std::string_view word, bool /*chosen*/) {
     const Checked field = object().Field(name);
@@ -76,8 +76,8 @@ class RequestReader : public JsonFieldReader {
   }
   void Values(std::string_view name, std::vector<std::string>& values, size_t high) {
     const Checked list = object().Field(name);
-    const size_t size = list.Items(1, high);
-    for (size_t i = 0; i < size && list.ok(); ++i) values.push_back(list.Item(i).Canonical());
+    const size_t item_count = list.Items(1, high);
+    for (size_t i = 0; i < item_count && list.ok(); ++i) values.push_back(list.Item(i).Canonical());
   }
   // Parses a session token, given as an object or a string. `{}` means no token.
   void Token(std::string_view name, std::optional<Session>& token) {
@@ -94,23 +94,23 @@ class RequestReader : public JsonFieldReader {
     const Checked field = object().Field(name);
     field.Object();
     RequestReader fields(field);
-    fields.Read(part);
+    fields.ReadFields(part);
   }
   void List(std::string_view name, auto& parts, size_t low, size_t high) {
     const Checked list = object().Field(name);
-    const size_t size = list.Items(low, high);
-    for (size_t i = 0; i < size && list.ok(); ++i) {
+    const size_t item_count = list.Items(low, high);
+    for (size_t i = 0; i < item_count && list.ok(); ++i) {
       const Checked item = list.Item(i);
       item.Object();
-      RequestReader(item).Read(parts.emplace_back());
+      RequestReader(item).ReadFields(parts.emplace_back());
     }
   }
 
  private:
-  void Read(auto& part) { Describe(*this, part); }
+  void ReadFields(auto& part) { Describe(*this, part); }
   // Parses a write id, which needs a tag (a keyed hash) as proof. A client may instead send its
   // secret key, from which the tag is computed.
-  void Read(TaggedWriteName& reported) {
+  void ReadFields(TaggedWriteName& write_id) {
     WriteId id;
     Count("writer", id.writer, 1);
     Count("seq", id.seq);
@@ -118,9 +118,9 @@ class RequestReader : public JsonFieldReader {
       object().Refuse(
           "either the tag that it was told with or, of a client's own, the client's key");
     }
-    if (!Has("key", false)) return Describe(*this, reported);
-    Bits("key", id.key);
-    reported = id.Tagged();
+    if (!Has("key", false)) return Describe(*this, write_id);
+    Bits("key", id.secret);
+    write_id = id.WithTag();
   }
 };
 
@@ -133,7 +133,7 @@ class RequestReader : public JsonFieldReader {
 
 // Reads a request, or the operation of a WriteRequest.
 template <typename Part>
-void DecodePart(const Checked& body, RequestBody* request) {
+void DecodeRequestAs(const Checked& body, RequestBody* request) {
   if constexpr (std::is_constructible_v<Operation, Part>) {
     auto& write = request->emplace<WriteRequest>();
     if (!std::holds_alternative<Part>(write.operation)) write.operation.emplace<Part>();
@@ -145,7 +145,7 @@ void DecodePart(const Checked& body, RequestBody* request) {
 
 void DecodeBatchRead(const Checked& body, RequestBody* request) {
   auto& batch = request->emplace<ScanRequest>();
-  batch.scan.emplace<BatchRead>();
+  batch.selection.emplace<BatchRead>();
   DecodeFields(body, batch);
 }
 
@@ -155,7 +155,7 @@ void CheckAddress(const Checked& field, const std::string& address) {
 }
 
 template <ChangeMember::Kind kKind>
-void DecodeChange(const Checked& body, RequestBody* request) {
+void DecodeMemberChange(const Checked& body, RequestBody* request) {
   auto& write = request->emplace<WriteRequest>();
   const auto& change = write.operation.emplace<ChangeMember>(ChangeMember{kKind});
   DecodeFields(body, write);
@@ -171,7 +171,7 @@ InitRequest DecodeInit(const Checked& body, ClientRef from) {
         .Refuse(Concat("\"", Shortened(init.node_id), "\" (node_id) to be among them"));
   }
   for (const std::string& name : init.node_ids) {
-    if (name.size() > kMaxName) body.Field("node_ids").Refuse("names of at most 255 bytes");
+    if (name.size() > kMaxNameBytes) body.Field("node_ids").Refuse("names of at most 255 bytes");
   }
   return init;
 }
@@ -180,22 +180,22 @@ InitRequest DecodeInit(const Checked& body, ClientRef from) {
 
 struct RequestType {
   // The kinds of connection from which a request is accepted.
-  enum class Known { kEverywhere, kOnStdin, kWithVirtualClock, kOnConnections };
+  enum class Availability { kEverywhere, kOnStdin, kWithVirtualClock, kOnConnections };
 
   std::string_view name;
   // Null for the requests that DecodeConnectionRequest parses.
   void (*decode)(const Checked& body, RequestBody* request) = nullptr;
   unsigned traits = 0;
-  Known known = Known::kEverywhere;
+  Availability availability = Availability::kEverywhere;
 };
 
 namespace {
 
-using Known = RequestType::Known;
+using Availability = RequestType::Availability;
 
 constexpr unsigned kTakesSession = 1;  // requests without this trait ignore `session`
 // Rejects a `once` field, so that the client does not assume that the request is deduplicated.
-constexpr unsigned kRefusesOnce = 2;
+constexpr unsigned kRefusesWriteId = 2;
 // These traits reject a condition, a TTL or a key range, which would otherwise be silently ignored.
 constexpr unsigned kRefusesCondition = 4;
 constexpr unsigned kRefusesTtl = 8;
@@ -203,57 +203,57 @@ constexpr unsigned kRefusesRange = 16;
 constexpr unsigned kTakesCondition = 32;
 
 template <typename Part>
-constexpr RequestType TypeFor(unsigned traits = 0) {
-  return {TypeOf(static_cast<const Part*>(nullptr)), DecodePart<Part>, traits};
+constexpr RequestType MakeRequestType(unsigned traits = 0) {
+  return {TypeOf(static_cast<const Part*>(nullptr)), DecodeRequestAs<Part>, traits};
 }
 template <ChangeMember::Kind kKind>
-constexpr RequestType kChangeType = {TypeOf(kKind), DecodeChange<kKind>, kTakesSession};
+constexpr RequestType kMemberChangeType = {TypeOf(kKind), DecodeMemberChange<kKind>, kTakesSession};
 
-constexpr RequestType kTypes[] = {
-    {.name = "init", .known = Known::kOnStdin},
-    TypeFor<EchoRequest>(),
-    TypeFor<StatusRequest>(),
-    TypeFor<ReadRequest>(kTakesSession | kRefusesOnce),
-    TypeFor<Write>(kTakesSession | kTakesCondition),
-    TypeFor<Cas>(kTakesSession | kRefusesCondition | kRefusesTtl),
-    TypeFor<Delete>(kTakesSession | kTakesCondition | kRefusesTtl),
-    TypeFor<Txn>(kTakesSession | kRefusesCondition | kRefusesTtl),
-    TypeFor<RywReadRequest>(kTakesSession | kRefusesOnce),
-    TypeFor<OpenClient>(kRefusesOnce),
-    TypeFor<Fate>(kTakesSession | kRefusesOnce),
-    TypeFor<MembersRequest>(),
-    kChangeType<ChangeMember::Kind::kAdd>,
-    kChangeType<ChangeMember::Kind::kRemove>,
-    kChangeType<ChangeMember::Kind::kReplace>,
-    kChangeType<ChangeMember::Kind::kPromote>,
-    kChangeType<ChangeMember::Kind::kDemote>,
-    TypeFor<TransferRequest>(kRefusesOnce),
-    TypeFor<ScanRequest>(kTakesSession | kRefusesOnce),
-    TypeFor<ChangesRequest>(kTakesSession | kRefusesOnce | kRefusesRange),
-    TypeFor<BackupRequest>(kTakesSession | kRefusesOnce),
-    TypeFor<SetLimit>(kTakesSession | kRefusesCondition | kRefusesTtl),
-    {kBatchRead, DecodeBatchRead, kTakesSession | kRefusesOnce | kRefusesRange},
-    TypeFor<FeedRequest>(kRefusesOnce),
-    {.name = "advance", .known = Known::kWithVirtualClock},
-    {.name = "auth", .known = Known::kOnConnections},
+constexpr RequestType kRequestTypes[] = {
+    {.name = "init", .availability = Availability::kOnStdin},
+    MakeRequestType<EchoRequest>(),
+    MakeRequestType<StatusRequest>(),
+    MakeRequestType<ReadRequest>(kTakesSession | kRefusesWriteId),
+    MakeRequestType<Write>(kTakesSession | kTakesCondition),
+    MakeRequestType<Cas>(kTakesSession | kRefusesCondition | kRefusesTtl),
+    MakeRequestType<Delete>(kTakesSession | kTakesCondition | kRefusesTtl),
+    MakeRequestType<Txn>(kTakesSession | kRefusesCondition | kRefusesTtl),
+    MakeRequestType<RywReadRequest>(kTakesSession | kRefusesWriteId),
+    MakeRequestType<RegisterClient>(kRefusesWriteId),
+    MakeRequestType<Fate>(kTakesSession | kRefusesWriteId),
+    MakeRequestType<MembersRequest>(),
+    kMemberChangeType<ChangeMember::Kind::kAdd>,
+    kMemberChangeType<ChangeMember::Kind::kRemove>,
+    kMemberChangeType<ChangeMember::Kind::kReplace>,
+    kMemberChangeType<ChangeMember::Kind::kPromote>,
+    kMemberChangeType<ChangeMember::Kind::kDemote>,
+    MakeRequestType<TransferRequest>(kRefusesWriteId),
+    MakeRequestType<ScanRequest>(kTakesSession | kRefusesWriteId),
+    MakeRequestType<ChangesRequest>(kTakesSession | kRefusesWriteId | kRefusesRange),
+    MakeRequestType<BackupRequest>(kTakesSession | kRefusesWriteId),
+    MakeRequestType<SetLimit>(kTakesSession | kRefusesCondition | kRefusesTtl),
+    {kBatchReadType, DecodeBatchRead, kTakesSession | kRefusesWriteId | kRefusesRange},
+    MakeRequestType<FeedRequest>(kRefusesWriteId),
+    {.name = "advance", .availability = Availability::kWithVirtualClock},
+    {.name = "auth", .availability = Availability::kOnConnections},
 };
 
-bool IsKnown(const RequestType& type, Source source) {
-  switch (type.known) {
-    case Known::kEverywhere:
+bool IsAcceptedFrom(const RequestType& type, RequestSource source) {
+  switch (type.availability) {
+    case Availability::kEverywhere:
       return true;
-    case Known::kOnStdin:
-      return source != Source::kClient;
-    case Known::kWithVirtualClock:
-      return source == Source::kStdinWithVirtualClock;
-    case Known::kOnConnections:
-      return source == Source::kClient;
+    case Availability::kOnStdin:
+      return source != RequestSource::kClientConnection;
+    case Availability::kWithVirtualClock:
+      return source == RequestSource::kStdinWithVirtualClock;
+    case Availability::kOnConnections:
+      return source == RequestSource::kClientConnection;
   }
   return false;
 }
 
 // Parses a session token in its text form.
-void TakeSessionText(const Checked& session, ClientRequest* request) {
+void DecodeSessionText(const Checked& session, ClientRequest* request) {
   const std::string_view text = Trimmed(session.json()->string_value());
   // Reject a text with several tokens. Checking only the newest could miss that a restore from a
   // backup has lost the entry of an older token.
@@ -262,23 +262,23 @@ void TakeSessionText(const Checked& session, ClientRequest* request) {
         "a request takes one session token, and this text has several: let the client that wrote "
         "it make one more request, or send each of them in a read, oldest first");
   }
-  uint64_t up_to = 0;
-  const absl::StatusOr<Session> token = ParseSessionText(text, &up_to);
+  uint64_t seen_index = 0;
+  const absl::StatusOr<Session> token = ParseSessionText(text, &seen_index);
   if (!token.ok()) return session.ReportError(std::string(token.status().message()));
   request->session = *token;
-  AddSeenIndex(up_to, request);
+  AddSeenIndex(seen_index, request);
 }
 
 bool HasLastWriteIndex(const RequestBody& request) {
-  const auto has_own = [](const auto& read) {
+  const auto has_field = [](const auto& read) {
     return requires { read.last_write_index; };
   };
-  return std::visit(has_own, request);
+  return std::visit(has_field, request);
 }
 
 // Parses `last_write_index` for a request type whose struct has no such field. The index is used
 // only if the request also has a session token.
-void TakeLastWriteIndex(const Checked& body, ClientRequest* request) {
+void DecodeLastWriteIndex(const Checked& body, ClientRequest* request) {
   if (!request->session || HasLastWriteIndex(request->body)) return;
   const Checked field = body.Field("last_write_index");
   if (!field.present()) return;
@@ -289,13 +289,14 @@ void TakeLastWriteIndex(const Checked& body, ClientRequest* request) {
 
 // Rejects fields that this request type would ignore. All calls are inlined (flatten), to speed up
 // the field look-ups.
-[[gnu::flatten]] void RefuseWhatHasNoEffect(const RequestType& type, const Checked& body) {
-  const auto refuse = [&](std::string_view name, std::string_view who) {
+[[gnu::flatten]] void RejectIgnoredFields(const RequestType& type, const Checked& body) {
+  const auto refuse = [&](std::string_view name, std::string_view accepted_by) {
     const Checked field = body.Field(name);
-    if (field.present()) field.ReportError(Concat(who, " one, ", type.name, " does not"));
+    if (field.present()) field.ReportError(Concat(accepted_by, " one, ", type.name, " does not"));
   };
-  if ((type.traits & kRefusesOnce) != 0)
+  if ((type.traits & kRefusesWriteId) != 0) {
     refuse("once", "only writes and changes of the members take");
+  }
   if ((type.traits & kRefusesTtl) != 0) refuse("ttl_ms", "only write takes");
   if ((type.traits & kRefusesRange) != 0) {
     for (const std::string_view name : {"start", "end", "after"}) refuse(name, "only scan takes");
@@ -311,31 +312,33 @@ void TakeLastWriteIndex(const Checked& body, ClientRequest* request) {
 
 void WriteRequestBody(const RequestBody& request, ObjectWriter* body) {
   ClientJsonWriter fields(body);
-  const auto write = [&](const auto& part) {
+  const auto write_fields = [&](const auto& part) {
     body->CaseLabel("type", TypeOf(&part));
     Describe(fields, part);
   };
-  std::visit(write, request);
+  std::visit(write_fields, request);
 }
 
-// Serializes the request's session token and seen index, as TakeSessionText and TakeLastWriteIndex
-// parse them.
+// Serializes the request's session token and seen index, as DecodeSessionText and
+// DecodeLastWriteIndex parse them.
 void WriteSession(const ClientRequest& request, ObjectWriter* body) {
-  const uint64_t seen = request.seen_index.value_or(Index()).value();
-  if (request.session && seen > request.session->index) {
+  const uint64_t seen_index = request.seen_index.value_or(Index()).value();
+  if (request.session && seen_index > request.session->index) {
     std::string text;
-    AppendSessionText(*request.session, &text, seen);
+    AppendSessionText(*request.session, &text, seen_index);
     return body->String("session", text);
   }
   AppendClientSession(request.session, body->Begin("session"));
-  if (seen != 0 && !HasLastWriteIndex(request.body)) body->Integer("last_write_index", seen);
+  if (seen_index != 0 && !HasLastWriteIndex(request.body)) {
+    body->Integer("last_write_index", seen_index);
+  }
 }
 
 }  // namespace
 
-const RequestType* FindRequest(std::string_view name, Source source) {
-  for (const RequestType& type : kTypes) {
-    if (SameText(type.name, name)) return IsKnown(type, source) ? &type : nullptr;
+const RequestType* FindRequestType(std::string_view name, RequestSource source) {
+  for (const RequestType& type : kRequestTypes) {
+    if (SameText(type.name, name)) return IsAcceptedFrom(type, source) ? &type : nullptr;
   }
   return nullptr;
 }
@@ -347,60 +350,61 @@ ClientRequest DecodeClientRequest(const RequestType& type, const Checked& body,
   TM_ASSERT(IsForServer(type));
   ClientRequest request{{std::string(client), msg_id}};
   type.decode(body, &request.body);
-  RefuseWhatHasNoEffect(type, body);
+  RejectIgnoredFields(type, body);
   const Checked accept_restored = body.Field("accept_restored");
   if (accept_restored.present()) request.accept_restored = accept_restored.Bool();
   // Ignore an invalid `replica_hops` instead of rejecting it, because existing programs may rely on
   // that.
   if (const Checked hops = body.Field("replica_hops"); hops.present()) {
-    request.hops = std::min<uint64_t>(hops.json()->AsUint64().value_or(0), kMaxSafeInteger);
-    if (const Checked left = body.Field("replica_timeout_ms"); left.present())
-      request.time_left = Duration::Millis(left.Int(1, AsMillis().high));
+    request.replica_hops = std::min<uint64_t>(hops.json()->AsUint64().value_or(0), kMaxSafeInteger);
+    if (const Checked timeout = body.Field("replica_timeout_ms"); timeout.present()) {
+      request.replica_timeout = Duration::Millis(timeout.Int(1, AsMillis().high));
+    }
   }
   const Checked session = body.Field("session");
   if (!session.present() || (type.traits & kTakesSession) == 0) return request;
-  request.from.in_session = true;
+  request.from.has_session = true;
   if (session.json()->is_string()) {
-    TakeSessionText(session, &request);
+    DecodeSessionText(session, &request);
   } else {
     request.session = DecodeClientSession(session);
   }
-  TakeLastWriteIndex(body, &request);
+  DecodeLastWriteIndex(body, &request);
   return request;
 }
 
 void AddSeenIndex(uint64_t index, ClientRequest* request) {
   if (index == 0) return;
-  const Index seen(index);
-  request->seen_index = std::max(request->seen_index.value_or(seen), seen);
-  const auto raise = [seen](auto& read) {
+  const Index seen_index(index);
+  request->seen_index = std::max(request->seen_index.value_or(seen_index), seen_index);
+  const auto raise_last_write_index = [seen_index](auto& read) {
     if constexpr (requires { read.last_write_index; }) {
-      read.last_write_index = std::max(read.last_write_index, seen);
+      read.last_write_index = std::max(read.last_write_index, seen_index);
     }
   };
-  std::visit(raise, request->body);
+  std::visit(raise_last_write_index, request->body);
 }
 
 ConnectionRequest DecodeConnectionRequest(const RequestType& type, const Checked& body,
                                           ClientRef from) {
   TM_ASSERT(!IsForServer(type));
-  if (type.known == Known::kOnStdin) return DecodeInit(body, std::move(from));
-  if (type.known == Known::kOnConnections) {
+  if (type.availability == Availability::kOnStdin) return DecodeInit(body, std::move(from));
+  if (type.availability == Availability::kOnConnections) {
     return AuthRequest{std::move(from), body.Field("token").Name()};
   }
   return AdvanceRequest{std::move(from), body.Field("ms").Int(0, kMaxSafeInteger / 1000)};
 }
 
-std::string KnownRequests(Source source) {
+std::string AcceptedRequestNames(RequestSource source) {
   std::string names;
-  for (const RequestType& type : kTypes) {
-    if (!IsKnown(type, source)) continue;
+  for (const RequestType& type : kRequestTypes) {
+    if (!IsAcceptedFrom(type, source)) continue;
     ConcatTo(&names, names.empty() ? "" : ", ", type.name);
   }
   return names;
 }
 
-std::string RequestText(const RequestBody& request) {
+std::string FormatRequestBody(const RequestBody& request) {
   std::string text;
   ObjectWriter body(&text);
   WriteRequestBody(request, &body);
@@ -408,14 +412,14 @@ std::string RequestText(const RequestBody& request) {
   return text;
 }
 
-void AppendOnce(const WriteId& id, std::string* out) {
-  ObjectWriter once(out);
-  ClientJsonWriter fields(&once);
+void AppendClientWriteId(const WriteId& id, std::string* out) {
+  ObjectWriter object(out);
+  ClientJsonWriter fields(&object);
   Describe(fields, id);
-  once.Close();
+  object.Close();
 }
 
-std::string RequestLine(const NodeId& node, const ClientRequest& request) {
+std::string FormatRequestLine(const NodeId& node, const ClientRequest& request) {
   std::string line;
   ObjectWriter message(&line);
   if (!node.empty()) {
@@ -423,12 +427,13 @@ std::string RequestLine(const NodeId& node, const ClientRequest& request) {
     message.String("dest", node);
   }
   message.Open("body");
-  message.Integer("msg_id", request.from.request);
+  message.Integer("msg_id", request.from.msg_id);
   WriteRequestBody(request.body, &message);
-  if (request.from.in_session) WriteSession(request, &message);
-  if (request.hops != 0) message.Integer("replica_hops", request.hops);
-  if (request.time_left.us != 0)
-    message.Integer("replica_timeout_ms", request.time_left.ToMillis());
+  if (request.from.has_session) WriteSession(request, &message);
+  if (request.replica_hops != 0) message.Integer("replica_hops", request.replica_hops);
+  if (request.replica_timeout.us != 0) {
+    message.Integer("replica_timeout_ms", request.replica_timeout.ToMillis());
+  }
   if (request.accept_restored) message.Bool("accept_restored", true);
   message.Close();
   message.Close();

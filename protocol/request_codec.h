@@ -36,16 +36,16 @@ struct AuthRequest {
 using ConnectionRequest = std::variant<InitRequest, AdvanceRequest, AuthRequest>;
 
 // Where requests come from.
-enum class Source {
+enum class RequestSource {
   kStdin,
   kStdinWithVirtualClock,  // also accepts `advance`
-  kClient,                 // a client's own connection; accepts `auth`, but not `init` or `advance`
+  kClientConnection,       // a client's own connection; accepts `auth`, but not `init` or `advance`
 };
 
 struct RequestType;
 
 // Returns the request type with this name, or null if `source` does not accept such a request.
-const RequestType* FindRequest(std::string_view name, Source source);
+const RequestType* FindRequestType(std::string_view name, RequestSource source);
 // Returns whether requests of this type go to the server, rather than being handled by the I/O
 // layer.
 bool IsForServer(const RequestType& type);
@@ -61,15 +61,15 @@ ConnectionRequest DecodeConnectionRequest(const RequestType& type, const json::C
                                           ClientRef from);
 
 // Returns the names of the requests that `source` accepts: "init, echo, …".
-std::string KnownRequests(Source source);
+std::string AcceptedRequestNames(RequestSource source);
 
 // Returns the body of a message with this request, without `msg_id` and `session`.
-std::string RequestText(const RequestBody& request);
+std::string FormatRequestBody(const RequestBody& request);
 // Appends `id` as the JSON value of a request's `once` field.
-void AppendOnce(const WriteId& id, std::string* out);
+void AppendClientWriteId(const WriteId& id, std::string* out);
 // Returns a whole message: {"src": "c1", "dest": "n1", "body": {"msg_id": 1, …}}. Omits `src` and
 // `dest` if `node` is empty.
-std::string RequestLine(const NodeId& node, const ClientRequest& request);
+std::string FormatRequestLine(const NodeId& node, const ClientRequest& request);
 
 }  // namespace tidemark::protocol
 

@@ -34,7 +34,7 @@ inline constexpr Alternatives<RequestBody> kRequests([](const auto* request) {
 
 // Returns the `type` of a request or operation. Each kind of membership change has its own type.
 constexpr std::string_view TypeOf(const auto* part) { return LabelOf(part).name; }
-constexpr std::string_view TypeOf(const OpenClient*) { return "open"; }
+constexpr std::string_view TypeOf(const RegisterClient*) { return "open"; }
 constexpr std::string_view TypeOf(ChangeMember::Kind kind) {
   switch (kind) {
     case ChangeMember::Kind::kAdd:
@@ -51,13 +51,13 @@ constexpr std::string_view TypeOf(ChangeMember::Kind kind) {
   return "";
 }
 constexpr std::string_view TypeOf(const ChangeMember* change) { return TypeOf(change->kind); }
-inline constexpr std::string_view kBatchRead = "batch_read";
+inline constexpr std::string_view kBatchReadType = "batch_read";
 constexpr std::string_view TypeOf(const ScanRequest* request) {
-  const std::string_view scan = LabelOf(request).name;
-  if (request == nullptr) return scan;
-  return std::visit(
-      Overloaded{[scan](const Scan&) { return scan; }, [](const BatchRead&) { return kBatchRead; }},
-      request->scan);
+  const std::string_view scan_type = LabelOf(request).name;
+  if (request == nullptr) return scan_type;
+  return std::visit(Overloaded{[scan_type](const Scan&) { return scan_type; },
+                               [](const BatchRead&) { return kBatchReadType; }},
+                    request->selection);
 }
 inline std::string_view TypeOf(const WriteRequest* write) {
   return std::visit([](const auto& operation) { return TypeOf(&operation); }, write->operation);
@@ -72,20 +72,21 @@ void Describe(Visitor& visit, FieldRef<Visitor, ReadRequest> read) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, WriteRequest> write) {
-  auto& [operation, once, wait] = write;
-  if constexpr (OfClients<Visitor>) {  // the request's `type` selects the operation
-    std::visit([&visit](auto& part) { Describe(visit, part); }, operation);
-    if (std::holds_alternative<OpenClient>(operation)) return;
+  auto& [operation, client_write_id, wait_for_completion] = write;
+  if constexpr (IsClientJson<Visitor>) {  // the request's `type` selects the operation
+    std::visit([&visit](auto& batch_key) { Describe(visit, batch_key); }, operation);
+    if (std::holds_alternative<RegisterClient>(operation)) return;
     if (std::holds_alternative<Fate>(operation)) return;
   } else {
     DescribeAlternative(visit, "operation", operation, kOperations);
-    if (std::holds_alternative<OpenWriter>(operation) || std::holds_alternative<Tick>(operation)) {
+    if (std::holds_alternative<RegisterWriter>(operation) ||
+        std::holds_alternative<Tick>(operation)) {
       visit.Refuse("operation", "one that clients can ask for");
     }
   }
-  DescribeOptional(visit, "once", once, AsObject{});
-  if (!OfClients<Visitor> || std::holds_alternative<ChangeMember>(operation)) {
-    DescribeFlag(visit, "wait", wait);
+  DescribeOptional(visit, "once", client_write_id, AsObject{});
+  if (!IsClientJson<Visitor> || std::holds_alternative<ChangeMember>(operation)) {
+    DescribeFlag(visit, "wait", wait_for_completion);
   }
 }
 
@@ -102,10 +103,10 @@ constexpr CaseLabel LabelOf(IfBehind choice) {
 }
 inline constexpr Cases<IfBehind> kIfBehind(LabelOf);
 
-struct AsAge {
+struct AsMaxAge {
   template <typename Visitor>
   void operator()(Visitor& visit, std::string_view name, FieldRef<Visitor, Duration> age) const {
-    if constexpr (OfClients<Visitor>) {
+    if constexpr (IsClientJson<Visitor>) {
       if (visit.Word(name, "any", age == kAnyAge)) {
         if constexpr (Visitor::kFills) age = kAnyAge;
         return;
@@ -115,23 +116,26 @@ struct AsAge {
   }
 };
 
-// The fields of ReadBounds are inlined into the read request. Replies use DescribeHonoured instead.
+// The fields of ReadBounds are inlined into the read request. Replies use DescribeEchoedBounds
+// instead.
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, ReadBounds> bounds) {
   auto& [max_staleness, if_behind, stale_if_error, stale] = bounds;
   DescribeAdded(visit, "max_staleness_ms", max_staleness, AsMillis{});
-  DescribeAdded(visit, "if_behind", if_behind, [](auto& fields, std::string_view name, auto& one) {
-    DescribeCase(fields, name, one, kIfBehind);
-  });
-  DescribeAdded(visit, "stale_if_error_ms", stale_if_error, AsAge{});
+  DescribeAdded(visit, "if_behind", if_behind,
+                [](auto& fields, std::string_view name, auto& choice) {
+                  DescribeCase(fields, name, choice, kIfBehind);
+                });
+  DescribeAdded(visit, "stale_if_error_ms", stale_if_error, AsMaxAge{});
 }
 
 // Parses a client's `linearizable` flag, which is shorthand for a max_staleness of zero. Returns
 // `by_default` if the flag is absent, or if `visit` is not reading client JSON.
 template <typename Visitor>
-bool IncludesLinearizable([[maybe_unused]] Visitor& visit, bool by_default) {
-  if constexpr (OfClients<Visitor> && Visitor::kFills)
+bool ReadLinearizableFlag([[maybe_unused]] Visitor& visit, bool by_default) {
+  if constexpr (IsClientJson<Visitor> && Visitor::kFills) {
     DescribeFlag(visit, "linearizable", by_default);
+  }
   return by_default;
 }
 
@@ -139,7 +143,7 @@ template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, RywReadRequest> read) {
   auto& [key, last_write_index, prefer_follower, max_wait, explain, meta, bounds] = read;
   visit.Value("key", key);
-  const bool linearizable = IncludesLinearizable(visit, /*by_default=*/false);
+  const bool linearizable = ReadLinearizableFlag(visit, /*by_default=*/false);
   // `last_write_index` is required, unless a session or a staleness bound says what the read must
   // include.
   if (IncludesField(visit, "last_write_index", true) ||
@@ -162,24 +166,26 @@ void Describe(Visitor& visit, FieldRef<Visitor, RywReadRequest> read) {
 // Serializes the freshness requirements of a scan or `changes` request. If the client gives none,
 // the read is linearizable, so that a forgotten field costs time but not correctness.
 template <typename Visitor>
-void DescribeNeed(Visitor& visit, FieldRef<Visitor, Index> last_write_index,
-                  FieldRef<Visitor, ReadBounds> bounds,
-                  [[maybe_unused]] bool has_position = false) {
+void DescribeFreshness(Visitor& visit, FieldRef<Visitor, Index> last_write_index,
+                       FieldRef<Visitor, ReadBounds> bounds,
+                       [[maybe_unused]] bool has_position = false) {
   const bool has_index = IncludesField(visit, "last_write_index", true);
   if (has_index) visit.Count("last_write_index", last_write_index);
   Describe(visit, bounds);
-  if constexpr (OfClients<Visitor> && Visitor::kFills) {
-    const bool says =
+  if constexpr (IsClientJson<Visitor> && Visitor::kFills) {
+    const bool has_requirement =
         has_index || has_position || bounds.max_staleness || visit.Has("session", false);
-    if (IncludesLinearizable(visit, /*by_default=*/!says)) bounds.max_staleness = Duration();
+    if (ReadLinearizableFlag(visit, /*by_default=*/!has_requirement)) {
+      bounds.max_staleness = Duration();
+    }
   }
 }
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, ScanRequest> request) {
-  auto& [scan, last_write_index, prefer_follower, max_wait, explain, bounds] = request;
-  Describe(visit, scan);
-  DescribeNeed(visit, last_write_index, bounds);
+  auto& [selection, last_write_index, prefer_follower, max_wait, explain, bounds] = request;
+  Describe(visit, selection);
+  DescribeFreshness(visit, last_write_index, bounds);
   if (IncludesField(visit, "prefer_follower", !prefer_follower)) {
     visit.Bool("prefer_follower", prefer_follower);
   }
@@ -191,9 +197,10 @@ template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, ChangesRequest> request) {
   auto& [watch, last_write_index, max_wait, bounds] = request;
   Describe(visit, watch);
-  DescribeNeed(visit, last_write_index, bounds, watch.since.has_value());
-  if (IncludesField(visit, "max_wait_ms", max_wait.us != 0))
+  DescribeFreshness(visit, last_write_index, bounds, watch.since.has_value());
+  if (IncludesField(visit, "max_wait_ms", max_wait.us != 0)) {
     AsMillis{}(visit, "max_wait_ms", max_wait);
+  }
 }
 
 template <typename Visitor>
@@ -228,23 +235,24 @@ void Describe(Visitor& visit, FieldRef<Visitor, TransferRequest> transfer) {
 // This and the next function serialize a whole request, for recordings of a node's inputs.
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, ClientRef> ref) {
-  auto& [client, request, in_session] = ref;
+  auto& [client, msg_id, has_session] = ref;
   visit.OptionalText("client", client);
-  AsSigned{}(visit, "request", request);
-  visit.Bool("in_session", in_session);
+  AsSigned{}(visit, "request", msg_id);
+  visit.Bool("in_session", has_session);
 }
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, ClientRequest> request) {
-  auto& [from, body, session, accept_restored, seen_index, hops, time_left] = request;
+  auto& [from, body, session, accept_restored, seen_index, replica_hops, replica_timeout] = request;
   visit.Object("from", from);
   DescribeAlternative(visit, "type", body, kRequests);
   visit.OptionalObject("session", session);
   DescribeAddedFlag(visit, "accept_restored", accept_restored);
   DescribeAdded(visit, "seen_index", seen_index, AsCount{});
-  if (visit.Has("replica_hops", hops != 0)) visit.Count("replica_hops", hops, 1);
-  if (visit.Has("replica_timeout_ms", time_left.us != 0))
-    AsMillis{}(visit, "replica_timeout_ms", time_left);
+  if (visit.Has("replica_hops", replica_hops != 0)) visit.Count("replica_hops", replica_hops, 1);
+  if (visit.Has("replica_timeout_ms", replica_timeout.us != 0)) {
+    AsMillis{}(visit, "replica_timeout_ms", replica_timeout);
+  }
 }
 
 }  // namespace tidemark::protocol

@@ -23,9 +23,9 @@ namespace tidemark::protocol {
 // Identifies a client and its request. The reply repeats it, so that it reaches that client.
 struct ClientRef {
   std::string client;
-  int64_t request = 0;
+  int64_t msg_id = 0;
   // The request had a `session` field, perhaps empty, so the reply may carry a session token too.
-  bool in_session = false;
+  bool has_session = false;
   auto operator<=>(const ClientRef&) const = default;
 };
 
@@ -38,14 +38,14 @@ struct ReadRequest {  // a linearizable read
 };
 
 // A request that goes through the log: write, cas, delete, txn, open, fate, set_limit, a membership
-// change, or a node's own LimitKeptReads. Never an OpenWriter or a Tick.
+// change, or a node's own LimitKeptReads. Never a RegisterWriter or a Tick.
 struct WriteRequest {
   Operation operation;
   // The id under which a client's write is deduplicated, including the client's secret key. Never
-  // set for OpenClient or Fate.
-  std::optional<WriteId> once;
+  // set for RegisterClient or Fate.
+  std::optional<WriteId> client_write_id;
   // Only for membership changes: reply when the change is complete.
-  bool wait = false;
+  bool wait_for_completion = false;
   bool operator==(const WriteRequest&) const = default;
 };
 
@@ -91,7 +91,7 @@ struct RywReadRequest {
 // A scan or a batch read. It waits or is redirected like a RywReadRequest, but is never served from
 // unapplied log entries.
 struct ScanRequest {
-  Selection scan;
+  KeySelection selection;
   Index last_write_index;
   bool prefer_follower = true;
   std::optional<Duration> max_wait;
@@ -155,10 +155,10 @@ struct ClientRequest {
   // in the token's text (INDEX-UP_TO) or as `last_write_index`.
   std::optional<Index> seen_index;
   // How many read replicas have forwarded the request.
-  uint64_t hops = 0;
+  uint64_t replica_hops = 0;
   // A forwarded write's timeout, a little shorter than the forwarding replica's own. Zero if not
   // given.
-  Duration time_left;
+  Duration replica_timeout;
 };
 
 // --- Replies ------------------------------------------------------------------------------------
@@ -190,7 +190,7 @@ enum class Reason {
   kNoLeader,            // "no_leader": no leader is known or reachable
   kNotBootstrapped,     // "not_bootstrapped": there is no cluster yet
   kTimedOut,            // "timed_out": the text says what the request was waiting for
-  kOverloaded,          // "overloaded": too many open requests or connections, for example
+  kOverloaded,          // "overloaded": too many pending requests or connections, for example
   kNotInitialized,      // "not_initialized"
   kAlreadyInitialized,  // "already_initialized"
   kOutcomeForgotten,    // "outcome_forgotten"
@@ -230,7 +230,7 @@ struct ServedByLeader {
   Reason reason = Reason::kServedByLeader;
   bool operator==(const ServedByLeader&) const = default;
 };
-using Served = std::variant<ServedByFollower, ServedByLeader>;
+using ServedByNode = std::variant<ServedByFollower, ServedByLeader>;
 
 struct EchoOk {
   std::string echo;
@@ -261,7 +261,7 @@ struct DeleteOk {
 struct ChangeMemberOk {
   ChangeMember::Kind change = ChangeMember::Kind::kAdd;
   Index commit_index;
-  bool changing = false;  // the client asked to wait, but completion is not confirmed
+  bool is_changing = false;  // the client asked to wait, but completion is not confirmed
   bool operator==(const ChangeMemberOk&) const = default;
 };
 struct SetLimitOk {
@@ -279,16 +279,16 @@ struct TxnOk {
 };
 struct OpenOk {
   LogIndex client = 0;
-  uint64_t key = 0;  // the secret without which nobody can use this client id
+  uint64_t secret = 0;  // the secret without which nobody can use this client id
   bool operator==(const OpenOk&) const = default;
 };
 struct FateOk {
-  Fated fate;
+  WriteFate fate;
   bool operator==(const FateOk&) const = default;
 };
 struct RywReadOk {
   std::string value;
-  Served served;
+  ServedByNode served;
   std::optional<KeyMeta> meta;
   ReadBounds bounds;
   bool operator==(const RywReadOk&) const = default;
@@ -296,21 +296,21 @@ struct RywReadOk {
 struct ScanOk {
   Page page;
   Session since;  // the log position that the page reflects
-  Served served;
+  ServedByNode served;
   ReadBounds bounds;
   bool is_batch = false;  // if true, the reply's type is batch_read_ok
   bool operator==(const ScanOk&) const = default;
 };
 struct ChangesOk {
   ChangePage page;
-  Served served;
+  ServedByNode served;
   ReadBounds bounds;
   bool operator==(const ChangesOk&) const = default;
 };
 struct BackupOk {
-  Session covers;         // the last log position in the snapshot
-  uint64_t bytes = 0;     // the size of the whole file
-  uint64_t checksum = 0;  // the XXH3 of the whole file
+  Session last_position;    // the last log position in the snapshot
+  uint64_t file_bytes = 0;  // the size of the whole file
+  uint64_t checksum = 0;    // the XXH3 of the whole file
   uint64_t offset = 0;
   std::string data;  // the chunk's bytes, in Base64
   bool operator==(const BackupOk&) const = default;
@@ -328,7 +328,7 @@ struct PeerProgress {  // what a leader knows of a peer
   Index match_index;
   // Whether the peer's acknowledgements count towards commitment. False for a learner, for a peer
   // that is not a member yet, and if the peer's disk was rolled back.
-  bool counts = false;
+  bool counts_for_commit = false;
   bool rolled_back = false;  // in this term, the peer was found to have lost acknowledged entries
   bool operator==(const PeerProgress&) const = default;
 };
@@ -350,7 +350,7 @@ struct StatusOk {
   ClusterId cluster;
   Role role = Role::kFollower;
   // The cluster does not count this node (with its current data) as a member.
-  bool unlisted = false;
+  bool is_unlisted = false;
   Term term;
   NodeId leader;  // empty if not known
   Index last_index;
@@ -361,16 +361,16 @@ struct StatusOk {
   // The number of messages that the node refused, such as those from nodes outside the cluster, and
   // clients' malformed lines.
   uint64_t rejected_messages = 0;
-  Index snapshot_index;   // the last entry in this node's snapshot; zero if it has none
-  bool diverged = false;  // the state may differ from the other nodes', so no data is served
+  Index snapshot_index;      // the last entry in this node's snapshot; zero if it has none
+  bool is_diverged = false;  // the state may differ from the other nodes', so no data is served
   // If the cluster is not bootstrapped yet: the nodes that have not agreed to the bootstrap.
-  std::vector<NodeId> bootstrap_awaits;
-  bool learner = false;
+  std::vector<NodeId> bootstrap_awaited_nodes;
+  bool is_learner = false;
   std::string version{kVersion};
   // The cluster's feature level, and the highest level that this node supports. Zero if not
   // reported.
   uint32_t level = 0;
-  uint32_t knows_level = 0;
+  uint32_t max_supported_level = 0;
   // The data size that counts towards `max_data_bytes`. Set only if there is a limit or `meta` was
   // requested.
   std::optional<uint64_t> data_bytes;
@@ -384,16 +384,16 @@ struct StatusOk {
 // A node that is a member, or is to become one.
 struct MemberState {
   NodeId node;
-  std::optional<MemberRole> role;    // the current role; nullopt if not a member yet
-  std::optional<MemberRole> wanted;  // the target role; nullopt if being removed
+  std::optional<MemberRole> role;         // the current role; nullopt if not a member yet
+  std::optional<MemberRole> target_role;  // nullopt if being removed
   std::string peer_address;
   std::string client_address;
   bool operator==(const MemberState&) const = default;
 };
 struct MembersOk {
-  Index changed_at;       // the log index of the last accepted change or the founding
-  bool changing = false;  // the Raft configuration does not match the requested membership yet
-  NodeId leader;          // empty if not known
+  Index changed_at;          // the log index of the last accepted change or the founding
+  bool is_changing = false;  // the Raft configuration does not match the target membership yet
+  NodeId leader;             // empty if not known
   std::vector<MemberState> members;  // sorted by name
   bool operator==(const MembersOk&) const = default;
 };
@@ -401,17 +401,17 @@ struct MembersOk {
 struct Error {
   ErrorCode code = ErrorCode::kMalformed;
   std::string text;  // a human-readable message: what happened, and what to do
-  std::optional<Served> served;
+  std::optional<ServedByNode> served;
   std::optional<Reason> reason;
   std::optional<TooLarge> limit;  // only for kTooLarge
   NodeId leader;                  // the leader's name; omitted from the JSON if empty
   std::optional<Index> applied_index;
-  std::optional<Index> need;
+  std::optional<Index> min_index;
   // The write's id, for use in a `fate` request. Set if the write's outcome, or what it read, is
   // unknown.
   std::optional<TaggedWriteName> write_id;
   std::optional<int64_t> retry_after_ms;  // a suggested pause before a retry
-  std::vector<NodeId> awaits;             // for kNotBootstrapped: the nodes that have not agreed
+  std::vector<NodeId> awaited_nodes;      // for kNotBootstrapped: the nodes that have not agreed
   // For kIndexMismatch, the key's actual mod_index. Also set to 0 if a read with `meta` finds no
   // key.
   std::optional<LogIndex> mod_index;
@@ -437,9 +437,9 @@ struct Explanation {
   };
   Decision decision = Decision::kServe;
   Index applied_index;
-  Index need;
+  Index min_index;
   Index last_index;           // the log's last index, committed or not
-  bool entry_in_log = false;  // last_index ≥ need
+  bool entry_in_log = false;  // last_index ≥ min_index
   // Measured values; nullopt if there is no measurement yet.
   std::optional<Duration> round_trip;         // the round-trip time to the leader
   std::optional<int64_t> entries_per_second;  // the apply rate while catching up
@@ -452,7 +452,7 @@ struct Explanation {
 struct Reply {
   ClientRef to;
   ReplyBody body;
-  std::optional<Session> session;          // only if to.in_session
+  std::optional<Session> session;          // only if to.has_session
   std::optional<Explanation> explanation;  // only if the request had `explain`
 };
 

@@ -26,7 +26,7 @@ struct Session {
 // The result of checking a session token against a node's log. kFromFuture need not be final: a
 // node that merely lags may accept the token once it has applied more entries.
 enum class Verdict {
-  kHolds,
+  kValid,
   kOtherCluster,
   kLostHistory,  // the log has another entry at the token's index, or a restore skipped that index
   kFromFuture,   // the token's index is beyond the applied entries

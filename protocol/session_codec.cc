@@ -25,13 +25,15 @@ using json::ObjectWriter;
 
 namespace {
 
-void RefuseIncomplete(const Checked& session) {
-  std::string missing;
+void RejectMissingFields(const Checked& session) {
+  std::string missing_keys;
   for (std::string_view key : {"cluster", "index", "term", "stamp"}) {
-    if (!session.Field(key).present()) ConcatTo(&missing, missing.empty() ? "" : ", ", key);
+    if (!session.Field(key).present()) {
+      ConcatTo(&missing_keys, missing_keys.empty() ? "" : ", ", key);
+    }
   }
-  if (missing.empty()) return;
-  session.ReportError(Concat("expected cluster, index, term and stamp; missing: ", missing));
+  if (missing_keys.empty()) return;
+  session.ReportError(Concat("expected cluster, index, term and stamp; missing: ", missing_keys));
 }
 
 }  // namespace
@@ -39,7 +41,7 @@ void RefuseIncomplete(const Checked& session) {
 Session DecodeSession(const Checked& session, uint64_t max_count) {
   TM_ASSERT(max_count <= kMaxCount);
   session.Object();
-  RefuseIncomplete(session);
+  RejectMissingFields(session);
   Session decoded;
   JsonFieldReader fields(session, max_count);
   Describe(fields, decoded);

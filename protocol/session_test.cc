@@ -134,8 +134,9 @@ TEST(SessionText, IsRefusedWithWhatIsWrong) {
 
 TEST(SessionText, CutAnywhereOrLongerIsRefused) {
   const std::string text = TextOf(kSession);
-  for (size_t size = 0; size < text.size(); ++size)
+  for (size_t size = 0; size < text.size(); ++size) {
     EXPECT_NE(SessionErrorOf(text.substr(0, size)), "taken");
+  }
   for (std::string_view more : {" ", "\n", "0", ":", "\""}) {
     EXPECT_NE(SessionErrorOf(Concat(text, more)), "taken");
     EXPECT_NE(SessionErrorOf(Concat(more, text)), "taken");

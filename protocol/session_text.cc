@@ -35,39 +35,42 @@ namespace {
 // Parses the leading digits of `*text` into `*number`, but at most 16, so that it cannot overflow.
 // Removes the parsed digits from `*text`, and returns how many there were.
 template <uint64_t kBase>
-size_t TakeDigits(std::string_view* text, uint64_t* number) {
+size_t ConsumeDigits(std::string_view* text, uint64_t* number) {
   constexpr size_t kMaxDigits = 16;
-  const size_t most = std::min(text->size(), kMaxDigits);
+  const size_t max_digits = std::min(text->size(), kMaxDigits);
   uint64_t value = 0;
-  size_t count = 0;
-  for (; count < most; ++count) {
-    const uint64_t c = static_cast<uint8_t>((*text)[count]);
+  size_t digit_count = 0;
+  for (; digit_count < max_digits; ++digit_count) {
+    const uint64_t c = static_cast<uint8_t>((*text)[digit_count]);
     const bool is_letter = kBase == 16 && c - 'a' < 6;
     if (c - '0' >= 10 && !is_letter) break;
     value = value * kBase + (is_letter ? c - 'a' + 10 : c - '0');
   }
-  text->remove_prefix(count);
+  text->remove_prefix(digit_count);
   *number = value;
-  return count;
+  return digit_count;
 }
 
 // Parses CLUSTER:INDEX:TERM:STAMP without allocating, because this runs for each read that has a
 // token in this form.
-std::optional<Session> WellFormedSession(std::string_view text) {
-  const auto colon = [&text] {
-    const bool found = text.starts_with(':');
-    text.remove_prefix(found ? 1 : 0);
-    return found;
+std::optional<Session> TryParseSession(std::string_view text) {
+  const auto consume_colon = [&text] {
+    const bool has_colon = text.starts_with(':');
+    text.remove_prefix(has_colon ? 1 : 0);
+    return has_colon;
   };
-  const auto hex = [&text](uint64_t* number) { return TakeDigits<16>(&text, number) == 8; };
-  const auto decimal = [&text](uint64_t* number) {
-    return !text.starts_with('0') && TakeDigits<10>(&text, number) > 0 &&
+  const auto consume_hex = [&text](uint64_t* number) {
+    return ConsumeDigits<16>(&text, number) == 8;
+  };
+  const auto consume_decimal = [&text](uint64_t* number) {
+    return !text.starts_with('0') && ConsumeDigits<10>(&text, number) > 0 &&
            *number <= uint64_t{kMaxSafeInteger};
   };
   uint64_t cluster = 0, index = 0, term = 0, stamp = 0;
-  const bool valid = hex(&cluster) && colon() && decimal(&index) && colon() && decimal(&term) &&
-                     colon() && hex(&stamp);
-  if (!valid || !text.empty() || cluster == 0) return std::nullopt;
+  const bool is_valid = consume_hex(&cluster) && consume_colon() && consume_decimal(&index) &&
+                        consume_colon() && consume_decimal(&term) && consume_colon() &&
+                        consume_hex(&stamp);
+  if (!is_valid || !text.empty() || cluster == 0) return std::nullopt;
   return Session{.cluster = static_cast<uint32_t>(cluster),
                  .index = index,
                  .term = term,
@@ -86,10 +89,11 @@ std::vector<std::string_view> SplitAtColons(std::string_view text) {
 
 // Returns `part` as a JSON number if it is digits without a leading zero, and otherwise as a JSON
 // string.
-Json NumberOrText(std::string_view part) {
-  bool digits = std::all_of(part.begin(), part.end(), [](char c) { return c >= '0' && c <= '9'; });
-  bool number = digits && !part.empty() && (part[0] != '0' || part.size() == 1);
-  return number ? Json::NumberText(std::string(part)) : Json::String(std::string(part));
+Json ToJsonNumberOrString(std::string_view part) {
+  bool is_all_digits =
+      std::all_of(part.begin(), part.end(), [](char c) { return c >= '0' && c <= '9'; });
+  bool is_number = is_all_digits && !part.empty() && (part[0] != '0' || part.size() == 1);
+  return is_number ? Json::NumberText(std::string(part)) : Json::String(std::string(part));
 }
 
 // Returns the position after the number that is at `begin`.
@@ -104,63 +108,64 @@ std::optional<uint64_t> ParseIndex(std::string_view text) {
                                                                      : std::nullopt;
 }
 
-absl::Status NotASession(std::string_view why) {
+absl::Status InvalidSessionError(std::string_view reason) {
   return absl::InvalidArgumentError(
-      Concat("a session is written CLUSTER:INDEX:TERM:STAMP, as 9f3a1c20:12:2:5be1c09a; ", why));
+      Concat("a session is written CLUSTER:INDEX:TERM:STAMP, as 9f3a1c20:12:2:5be1c09a; ", reason));
 }
 
 // Returns why `text` is not a valid token. Uses the JSON decoder, so that the text and JSON forms
 // get the same errors.
-absl::Status WhyNotASession(std::string_view text) {
-  const auto count = std::count(text.begin(), text.end(), ':') + 1;
-  if (count != 4) {
-    return NotASession(Concat("got ", count, count == 1 ? " part: " : " parts: ",
-                              Shortened(Json::String(std::string(text)).Canonical())));
+absl::Status DiagnoseSessionText(std::string_view text) {
+  const auto part_count = std::count(text.begin(), text.end(), ':') + 1;
+  if (part_count != 4) {
+    return InvalidSessionError(Concat("got ", part_count, part_count == 1 ? " part: " : " parts: ",
+                                      Shortened(Json::String(std::string(text)).Canonical())));
   }
   const std::vector<std::string_view> parts = SplitAtColons(text);
   const Json json = Json::Object({{"cluster", Json::String(std::string(parts[0]))},
-                                  {"index", NumberOrText(parts[1])},
-                                  {"term", NumberOrText(parts[2])},
+                                  {"index", ToJsonNumberOrString(parts[1])},
+                                  {"term", ToJsonNumberOrString(parts[2])},
                                   {"stamp", Json::String(std::string(parts[3]))}});
   const JsonViews views = ViewsOf(json);
   Problem problem;
   DecodeSession(Checked(views.root(), &problem), kMaxSafeInteger);
-  return NotASession(problem.text);
+  return InvalidSessionError(problem.text);
 }
 
 }  // namespace
 
-void AppendSessionText(const Session& session, std::string* out, uint64_t up_to) {
+void AppendSessionText(const Session& session, std::string* out, uint64_t seen_index) {
   constexpr size_t kMaxDigits = 20;
   char text[5 * (kMaxDigits + 1)];
   char* end = WriteHex(session.cluster, 8, text);
-  const auto put = [&end](char separator, uint64_t number) {
+  const auto append_number = [&end](char separator, uint64_t number) {
     *end++ = separator;
     end = std::to_chars(end, end + kMaxDigits, number).ptr;
   };
-  put(':', session.index);
-  if (up_to > session.index) put('-', up_to);
-  put(':', session.term);
+  append_number(':', session.index);
+  if (seen_index > session.index) append_number('-', seen_index);
+  append_number(':', session.term);
   *end++ = ':';
   end = WriteHex(session.stamp, 8, end);
   out->append(text, static_cast<size_t>(end - text));
 }
 
 absl::StatusOr<Session> ParseSessionText(std::string_view text) {
-  if (const std::optional<Session> session = WellFormedSession(text)) return *session;
-  return WhyNotASession(text);
+  if (const std::optional<Session> session = TryParseSession(text)) return *session;
+  return DiagnoseSessionText(text);
 }
 
-absl::StatusOr<Session> ParseSessionText(std::string_view text, uint64_t* up_to) {
-  if (const std::optional<Session> session = WellFormedSession(text)) return *session;
-  const size_t dash = EndOfNumber(text, text.find(':') + 1);
-  if (!text.substr(dash).starts_with('-')) return ParseSessionText(text);
-  const size_t end = std::min(text.find(':', dash), text.size());
-  absl::StatusOr<Session> token = ParseSessionText(Concat(text.substr(0, dash), text.substr(end)));
+absl::StatusOr<Session> ParseSessionText(std::string_view text, uint64_t* seen_index) {
+  if (const std::optional<Session> session = TryParseSession(text)) return *session;
+  const size_t dash_offset = EndOfNumber(text, text.find(':') + 1);
+  if (!text.substr(dash_offset).starts_with('-')) return ParseSessionText(text);
+  const size_t end = std::min(text.find(':', dash_offset), text.size());
+  absl::StatusOr<Session> token =
+      ParseSessionText(Concat(text.substr(0, dash_offset), text.substr(end)));
   if (!token.ok()) return token;
-  const std::string_view after_dash = text.substr(dash + 1, end - dash - 1);
-  *up_to = ParseIndex(after_dash).value_or(0);
-  if (*up_to > token->index) return token;
+  const std::string_view after_dash = text.substr(dash_offset + 1, end - dash_offset - 1);
+  *seen_index = ParseIndex(after_dash).value_or(0);
+  if (*seen_index > token->index) return token;
   return absl::InvalidArgumentError(
       Concat("in a session such as 9f3a1c20:12-15:2:5be1c09a the second index must be a number "
              "above the first one, ",

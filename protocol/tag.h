@@ -10,10 +10,10 @@
 
 namespace tidemark::protocol {
 
-// Returns the tag (a keyed hash) for write number `seq` of the writer with the id `writer` and the
-// secret `bits`.
-inline uint64_t TagOf(uint64_t bits, LogIndex writer, uint64_t seq) {
-  return SipHash24({bits, writer}, seq);
+// Returns the tag (a keyed hash) for write number `seq` of the writer with the id `writer` and this
+// `secret`.
+inline uint64_t ComputeWriteTag(uint64_t secret, LogIndex writer, uint64_t seq) {
+  return SipHash24({secret, writer}, seq);
 }
 
 }  // namespace tidemark::protocol

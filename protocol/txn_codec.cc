@@ -15,7 +15,7 @@
 
 namespace tidemark::protocol {
 
-using json::AppendSpacedText;
+using json::AppendAsMessageText;
 using json::Checked;
 using json::kMaxSafeInteger;
 
@@ -23,14 +23,14 @@ namespace {
 
 using Kind = TxnOp::Kind;
 
-constexpr size_t kMaxOps = 10000;
+constexpr size_t kMaxTxnOps = 10000;
 
 // Returns whether this operation's result has no value if its key is missing.
 bool MayLackValue(Kind kind) {
   return kind == Kind::kDelete || kind == Kind::kSetTtl || kind == Kind::kSetTtlIfNone;
 }
 
-std::string RequestedValue(Kind kind, const Checked& op) {
+std::string DecodeOperand(Kind kind, const Checked& op) {
   switch (kind) {
     case Kind::kRead:
       return "";
@@ -59,12 +59,12 @@ std::string RequestedValue(Kind kind, const Checked& op) {
 }
 
 TxnOp DecodeOp(const Checked& op, TxnValues values) {
-  const size_t items = op.Items(2, 3);
+  const size_t item_count = op.Items(2, 3);
   const Kind kind = kTxnOpKinds[op.Item(0).OneOf(kTxnOpKinds.words().names)];
   TxnOp decoded{kind, op.Item(1).Canonical(), ""};
-  if (values == TxnValues::kOfWrites || !HasResult(kind)) {
-    decoded.value = RequestedValue(kind, op);
-  } else if (items == 3 || !MayLackValue(kind)) {
+  if (values == TxnValues::kWritesOnly || !HasResult(kind)) {
+    decoded.value = DecodeOperand(kind, op);
+  } else if (item_count == 3 || !MayLackValue(kind)) {
     decoded.value = op.Item(2).Canonical();
   }
   return decoded;
@@ -91,16 +91,16 @@ void AppendOps(const std::vector<TxnOp>& ops, const auto& append_value, std::str
 
 std::vector<TxnOp> DecodeTxnOps(const Checked& ops, TxnValues values) {
   std::vector<TxnOp> decoded;
-  size_t size = ops.Items(0, kMaxOps);
-  decoded.reserve(size);
-  for (size_t i = 0; i < size && ops.ok(); ++i) {
+  size_t op_count = ops.Items(0, kMaxTxnOps);
+  decoded.reserve(op_count);
+  for (size_t i = 0; i < op_count && ops.ok(); ++i) {
     decoded.push_back(DecodeOp(ops.Item(i), values));
   }
   return decoded;
 }
 
 void AppendTxnOps(const std::vector<TxnOp>& ops, std::string* out) {
-  AppendOps(ops, AppendSpacedText, out);
+  AppendOps(ops, AppendAsMessageText, out);
 }
 
 void AppendVerbatimTxnOps(const std::vector<TxnOp>& ops, std::string* out) {

@@ -11,9 +11,9 @@
 
 namespace tidemark::protocol {
 
-// Which operations' values to parse. kOfWrites is for requests, where a read's value is ignored.
-// kOfAll is for replies, where it is the value that was read.
-enum class TxnValues { kOfWrites, kOfAll };
+// Which operations' values to parse. kWritesOnly is for requests, where a read's value is ignored.
+// kAll is for replies, where it is the value that was read.
+enum class TxnValues { kWritesOnly, kAll };
 
 std::vector<TxnOp> DecodeTxnOps(const json::Checked& ops, TxnValues values);
 

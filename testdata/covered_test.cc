@@ -25,16 +25,17 @@ struct Said {
   std::string by_nodes;
 };
 
-bool IsToNode(const transcript::Script& script, const transcript::Expected& expected) {
+bool IsToNode(const transcript::Script& script, const transcript::ExpectedLine& expected) {
   const json::Json* dest = expected.json.Find("dest");
-  return dest != nullptr && dest->is_string() && script.run.contains(dest->string_value());
+  return dest != nullptr && dest->is_string() &&
+         script.started_nodes.contains(dest->string_value());
 }
 
 void Add(const transcript::Script& script, Said* output) {
   for (const transcript::ScriptLine& line : script.lines) {
-    if (const auto* input = std::get_if<transcript::Input>(&line.step)) {
+    if (const auto* input = std::get_if<transcript::NodeInput>(&line.step)) {
       ConcatTo(&output->to_nodes, input->bytes, "\n");
-    } else if (const auto* expected = std::get_if<transcript::Expected>(&line.step)) {
+    } else if (const auto* expected = std::get_if<transcript::ExpectedLine>(&line.step)) {
       ConcatTo(&output->by_nodes, line.text, "\n");
       if (IsToNode(script, *expected)) ConcatTo(&output->to_nodes, line.text, "\n");
     }
@@ -71,15 +72,15 @@ Words Fields(std::string_view key, const Words& words) {
 }
 
 TEST(Transcripts, SendEveryRequest) {
-  EXPECT_EQ(Missing(AllSaid().to_nodes, Fields("type", wire::Requests())), Words());
+  EXPECT_EQ(Missing(AllSaid().to_nodes, Fields("type", wire::RequestTypeNames())), Words());
 }
 
 TEST(Transcripts, ExpectEveryReply) {
-  EXPECT_EQ(Missing(AllSaid().by_nodes, Fields("type", wire::Replies())), Words());
+  EXPECT_EQ(Missing(AllSaid().by_nodes, Fields("type", wire::ReplyTypeNames())), Words());
 }
 
 TEST(Transcripts, ExpectEveryReasonAndErrorCode) {
-  Words reasons = wire::Reasons();
+  Words reasons = wire::ReasonNames();
   // Only connections have access, and protocol/tcp_test.py expects this one.
   ASSERT_EQ(std::erase(reasons, "access_denied"), 1u);
   EXPECT_EQ(Missing(AllSaid().by_nodes, Fields("reason", reasons)), Words());
@@ -91,7 +92,7 @@ TEST(Transcripts, ExpectEveryReasonAndErrorCode) {
 }
 
 TEST(Transcripts, ShowEveryMessageBetweenNodesAtItsSenderAndItsReceiver) {
-  const Words types = Fields("type", wire::PeerMessages());
+  const Words types = Fields("type", wire::PeerMessageTypeNames());
   EXPECT_EQ(Missing(AllSaid().by_nodes, types), Words());
   EXPECT_EQ(Missing(AllSaid().to_nodes, types), Words());
 }

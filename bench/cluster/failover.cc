@@ -17,7 +17,7 @@
 namespace tidemark::bench {
 
 using cluster::ServedCluster;
-using network::Times;
+using network::LatencyDistribution;
 
 namespace {
 
@@ -63,7 +63,7 @@ int Main(int argc, char** argv) {
     cluster.Start(*leader);
   }
   std::printf("Times from a kill to the next acknowledged write: %s\n",
-              Times(std::move(times_us)).ToString().c_str());
+              LatencyDistribution(std::move(times_us)).ToString().c_str());
   return 0;
 }
 

@@ -28,9 +28,9 @@
 namespace tidemark::bench {
 
 using cluster::ServedCluster;
-using cluster::StringIn;
-using network::Fill;
-using network::Times;
+using cluster::StringMember;
+using network::FillWithKeys;
+using network::LatencyDistribution;
 
 namespace {
 
@@ -58,13 +58,13 @@ class Writers {
   }
 
   // Returns what each write took since the last call.
-  Times Take() {
+  LatencyDistribution Take() {
     std::vector<int64_t> took;
     {
       const std::lock_guard lock(mutex_);
       took.swap(took_);
     }
-    return Times(std::move(took));
+    return LatencyDistribution(std::move(took));
   }
 
  private:
@@ -72,7 +72,7 @@ class Writers {
     net::Client client(port);
     while (!stop_) {
       const Time begun_at = net::Now();
-      const auto reply = client.Ask(
+      const auto reply = client.SendAndReadLine(
           Concat(R"({"body": {"msg_id": 1, "type": "write", "value": 1, "key": "writer )", writer,
                  "\"}}"));
       TM_ASSERT(reply && reply->find("write_ok") != std::string::npos);
@@ -101,7 +101,7 @@ absl::StatusOr<std::string> AwaitSent(ServedCluster* cluster, const std::string&
     sent = cluster->AwaitInLog(leader, "n3 has everything up to the snapshot of", kBetweenLooks);
     if (sent.ok()) return true;
     const absl::StatusOr<json::Json> status = cluster->Ask(leader, R"("type": "status")");
-    if (status.ok() && StringIn(*status, "role") == "leader") return false;
+    if (status.ok() && StringMember(*status, "role") == "leader") return false;
     sent = absl::AbortedError(
         Concat(leader, " no longer leads, so nothing was measured. Run it again"));
     return true;
@@ -124,7 +124,7 @@ absl::Status Run(const Flags& flags) {
   cluster.process("n3").Kill();
   const std::string leader = *cluster.AwaitLeader({"n1", "n2"});
   const Time fills_at = net::Now();
-  Fill(cluster.client_port(leader), values, kValueBytes);
+  FillWithKeys(cluster.client_port(leader), values, kValueBytes);
   const absl::Status taken =
       cluster.AwaitReply(leader, R"("type": "status")", [](const json::Json& status) {
         return NumberIn(status, "snapshot_index") * 4 >= NumberIn(status, "last_index") * 3;
@@ -135,18 +135,18 @@ absl::Status Run(const Flags& flags) {
               static_cast<double>((net::Now() - fills_at).us) / 1e6);
   Writers writers(cluster.client_port(leader), flags.writers);
   sleep(static_cast<unsigned>(flags.seconds_before));
-  const Times before = writers.Take();
+  const LatencyDistribution before = writers.Take();
   const Time begun_at = net::Now();
   cluster.Start("n3", args);
   const absl::StatusOr<std::string> sent = AwaitSent(&cluster, leader);
   if (!sent.ok()) return sent.status();
   const double took = static_cast<double>((net::Now() - begun_at).us) / 1e6;
-  const Times meanwhile = writers.Take();
+  const LatencyDistribution meanwhile = writers.Take();
   std::printf(
       "%s\nThat took %.1f s from the start of n3.\nWrites before: %s\nMeanwhile: %s\nThe p99 was "
       "%.2f times as long\n",
       sent->c_str(), took, before.ToString().c_str(), meanwhile.ToString().c_str(),
-      meanwhile.Ms(99) / before.Ms(99));
+      meanwhile.PercentileMs(99) / before.PercentileMs(99));
   return absl::OkStatus();
 }
 

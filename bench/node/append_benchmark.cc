@@ -28,8 +28,8 @@
 
 namespace tidemark::bench {
 
-using storage::Encoded;
-using storage::EntryOf;
+using storage::EncodeRecord;
+using storage::EntryRecord;
 using storage::LogStore;
 using storage::NodeStorage;
 using storage::OpenNodeStorage;
@@ -101,7 +101,7 @@ class GroupCommit {
   void Append(const std::string& value) {
     std::unique_lock<std::mutex> hold(mutex_);
     const uint64_t mine = ++index_;
-    queue_.push_back(EntryOf(mine, 1, value));
+    queue_.push_back(EntryRecord(mine, 1, value));
     work_.notify_one();
     synced_.wait(hold, [&] { return durable_ >= mine; });
   }
@@ -139,7 +139,7 @@ class GroupCommit {
     TM_ASSERT(log_->Sync().ok());
     times_.sync += Since(start);
     const Clock::time_point synced = Clock::now();
-    TM_ASSERT(log_->MakeRoom().ok());
+    TM_ASSERT(log_->PreallocateStep().ok());
     times_.make_room += Since(synced);
     const Clock::time_point made = Clock::now();
     bare_->Append(batch.size() * record_bytes_);
@@ -147,7 +147,8 @@ class GroupCommit {
     ++times_.batches;
   }
 
-  const size_t record_bytes_ = Encoded(EntryOf(1, 1, std::string(kValueBytes, '7'))).size() + 32;
+  const size_t record_bytes_ =
+      EncodeRecord(EntryRecord(1, 1, std::string(kValueBytes, '7'))).size() + 32;
   LogStore* log_;
   BareFile* bare_;
   std::mutex mutex_;
@@ -165,7 +166,7 @@ void MeasureAppends(const std::string& dir) {
   std::filesystem::remove_all(dir);
   std::filesystem::create_directories(dir);
   NodeStorage storage = OpenIn(dir);
-  while (*storage.log->MakeRoom()) continue;
+  while (*storage.log->PreallocateStep()) continue;
   BareFile bare(dir + "/bare", kWriters * kAppendsEach * (kValueBytes + 256));
   GroupCommit commit(storage.log.get(), &bare);
   std::vector<std::thread> writers;
@@ -193,7 +194,7 @@ void MeasureRecovery(const std::string& dir) {
     const std::string value(kValueBytes, '7');
     while (index * kValueBytes < uint64_t{1} << 30) {
       std::vector<server::Record> batch;
-      for (int i = 0; i < 1000; ++i) batch.push_back(EntryOf(++index, 1, value));
+      for (int i = 0; i < 1000; ++i) batch.push_back(EntryRecord(++index, 1, value));
       storage.log->Append(batch);
       TM_ASSERT(storage.log->Sync().ok());
     }

@@ -14,13 +14,13 @@
 
 namespace tidemark::bench {
 
-using json::AppendSpacedText;
+using json::AppendAsMessageText;
 using json::ParseJson;
 using protocol::AppendReply;
-using wire::Decode;
+using wire::DecodedLine;
+using wire::DecodeLine;
 using wire::GatewayOptions;
-using wire::Incoming;
-using wire::Refused;
+using wire::LineRefusal;
 
 namespace {
 
@@ -36,7 +36,7 @@ BENCHMARK(BM_ParseWrite);
 
 void Decoded(benchmark::State& state, std::string_view line) {
   GatewayOptions options;
-  for (auto _ : state) benchmark::DoNotOptimize(Decode(line, false, options));
+  for (auto _ : state) benchmark::DoNotOptimize(DecodeLine(line, false, options));
 }
 void BM_DecodeWrite(benchmark::State& state) { Decoded(state, kWrite); }
 BENCHMARK(BM_DecodeWrite);
@@ -59,7 +59,7 @@ void BM_DecodeWriteAndReply(benchmark::State& state) {
   GatewayOptions options;
   std::string out;
   for (auto _ : state) {
-    Incoming in = Decode(kWrite, false, options);
+    DecodedLine in = DecodeLine(kWrite, false, options);
     auto& request = *std::get_if<protocol::ClientRequest>(&in.message);
     protocol::Reply reply{std::move(request.from), protocol::WriteOk{Index(4711)}};
     out.clear();
@@ -132,39 +132,39 @@ constexpr std::string_view kPeers =
 constexpr size_t kClientBytes = size_t{1} << 20;
 constexpr size_t kPeerBytes = size_t{4} << 20;
 
-void DecodedLine(benchmark::State& state, const std::string& line, bool taken) {
+void MeasureDecoding(benchmark::State& state, const std::string& line, bool taken) {
   GatewayOptions options;
   for (auto _ : state) {
-    Incoming in = Decode(line, false, options);
-    if (std::holds_alternative<Refused>(in.message) == taken) state.SkipWithError("not so");
+    DecodedLine in = DecodeLine(line, false, options);
+    if (std::holds_alternative<LineRefusal>(in.message) == taken) state.SkipWithError("not so");
   }
 }
 
 void BM_ClientLine(benchmark::State& state) {
   const Shape& shape = kShapes[state.range(0)];
   state.SetLabel(std::string(shape.name));
-  DecodedLine(state, LineOf(kClients, shape, "}}", kClientBytes), true);
+  MeasureDecoding(state, LineOf(kClients, shape, "}}", kClientBytes), true);
 }
 BENCHMARK(BM_ClientLine)->DenseRange(0, kShapeCount - 1)->Unit(benchmark::kMillisecond);
 
 void BM_PeerLine(benchmark::State& state) {
   const Shape& shape = kShapes[state.range(0)];
   state.SetLabel(std::string(shape.name));
-  DecodedLine(state, LineOf(kPeers, shape, "}}]}}", kPeerBytes), true);
+  MeasureDecoding(state, LineOf(kPeers, shape, "}}]}}", kPeerBytes), true);
 }
 BENCHMARK(BM_PeerLine)->DenseRange(0, kShapeCount - 1)->Unit(benchmark::kMillisecond);
 
 void BM_RefusedClientLine(benchmark::State& state) {
   const Shape& shape = kShapes[state.range(0)];
   state.SetLabel(std::string(shape.name));
-  DecodedLine(state, LineOf(kClients, shape, "}", kClientBytes), false);
+  MeasureDecoding(state, LineOf(kClients, shape, "}", kClientBytes), false);
 }
 BENCHMARK(BM_RefusedClientLine)->DenseRange(0, kShapeCount - 1)->Unit(benchmark::kMillisecond);
 
 void BM_RefusedPeerLine(benchmark::State& state) {
   const Shape& shape = kShapes[state.range(0)];
   state.SetLabel(std::string(shape.name));
-  DecodedLine(state, LineOf(kPeers, shape, "}}]}", kPeerBytes), false);
+  MeasureDecoding(state, LineOf(kPeers, shape, "}}]}", kPeerBytes), false);
 }
 BENCHMARK(BM_RefusedPeerLine)->DenseRange(0, kShapeCount - 1)->Unit(benchmark::kMillisecond);
 
@@ -173,7 +173,8 @@ constexpr std::string_view kEnds[] = {"1x", "01", "0,}", "\"\xff\""};
 
 void BM_RefusedEnd(benchmark::State& state) {
   const std::string_view end = kEnds[state.range(0)];
-  DecodedLine(state, LineOf(kClients, kShapes[0], Concat(",", end, "]}}"), kClientBytes), false);
+  MeasureDecoding(state, LineOf(kClients, kShapes[0], Concat(",", end, "]}}"), kClientBytes),
+                  false);
 }
 BENCHMARK(BM_RefusedEnd)->DenseRange(0, std::size(kEnds) - 1)->Unit(benchmark::kMillisecond);
 
@@ -181,7 +182,7 @@ void BM_TooDeepClientLine(benchmark::State& state) {
   const std::string end = Concat(std::string(130, '['), std::string(130, ']'), "}}");
   std::string line =
       LineOf(kClients, {"", "[0", ",0", ","}, Concat(end.substr(0, 260), "]}}"), kClientBytes);
-  DecodedLine(state, line, false);
+  MeasureDecoding(state, line, false);
 }
 BENCHMARK(BM_TooDeepClientLine)->Unit(benchmark::kMillisecond);
 
@@ -193,7 +194,7 @@ void BM_ManyEntries(benchmark::State& state) {
              R"("writer_bits":"0123456789abcdef","op":"write","key":1,"value":)");
   }
   line.append("0}}]}}");
-  DecodedLine(state, line, true);
+  MeasureDecoding(state, line, true);
 }
 BENCHMARK(BM_ManyEntries)->Unit(benchmark::kMillisecond);
 
@@ -202,7 +203,7 @@ void BM_SpaceText(benchmark::State& state) {
   state.SetLabel(std::string(kShapes[state.range(0)].name));
   for (auto _ : state) {
     std::string out;
-    AppendSpacedText(text, &out);
+    AppendAsMessageText(text, &out);
     benchmark::DoNotOptimize(out.data());
   }
 }

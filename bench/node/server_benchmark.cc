@@ -52,13 +52,13 @@ namespace tidemark::bench {
 
 using protocol::ClientRequest;
 using protocol::Reply;
+using server::BatchPersisted;
 using server::DeadlinePassed;
 using server::Input;
 using server::Options;
 using server::Output;
 using server::PeerMessage;
-using server::Persisted;
-using server::Recovered;
+using server::RecoveredState;
 using server::Server;
 using server::StartParameters;
 
@@ -90,13 +90,13 @@ class Meter {
   return server->Step(now, absl::MakeSpan(input, 1));
 }
 
-[[gnu::noinline]] wire::Incoming CountedDecode(std::string_view line) {
-  return wire::Decode(line, /*truncated=*/false, {});
+[[gnu::noinline]] wire::DecodedLine CountedDecode(std::string_view line) {
+  return wire::DecodeLine(line, /*is_truncated=*/false, {});
 }
 
 [[gnu::noinline]] void CountedReply(const Reply& reply, std::string* out) {
   out->clear();
-  protocol::AppendReply("n1", 1, reply, /*stock=*/false, out);
+  protocol::AppendReply("n1", 1, reply, /*maelstrom_fields_only=*/false, out);
 }
 
 Output& MeasuredStep(Server* server, Time now, Input* input, Cost* cost) {
@@ -123,7 +123,7 @@ class Nodes {
     for (size_t i = 0; i < count; ++i) {
       StartParameters start{.identity = {{ids[i], Incarnation(i + 1)}, ids, raft::BootId(i + 1)},
                             .seed = i};
-      nodes_.push_back(std::make_unique<Server>(options_, start, Recovered(), now_));
+      nodes_.push_back(std::make_unique<Server>(options_, start, RecoveredState(), now_));
       deadlines_.emplace_back();
     }
   }
@@ -145,9 +145,9 @@ class Nodes {
   // Gives n1 a request that waits. This is not measured.
   void Leave(std::string_view line) {
     measured_ = nodes_.size();
-    Step(0, std::get<ClientRequest>(wire::Decode(line, /*truncated=*/false, {}).message));
+    Step(0, std::get<ClientRequest>(wire::DecodeLine(line, /*is_truncated=*/false, {}).message));
   }
-  size_t watches() const { return nodes_[0]->open_requests().watches; }
+  size_t watches() const { return nodes_[0]->pending_requests().watches; }
 
   // Everybody hears of what is committed.
   void Rest() {
@@ -178,10 +178,10 @@ class Nodes {
     Output& out = at == measured_ ? MeasuredStep(node, now_, &input, cost_)
                                   : node->Step(now_, absl::MakeSpan(&input, 1));
     deadlines_[at] = out.deadline;
-    Send(&out.send_now);
+    Send(&out.immediate_messages);
     for (const Reply& reply : out.replies) MeasuredReply(reply, &answer_, cost_);
-    std::vector<PeerMessage> durable_messages = std::move(out.send_durable);
-    if (!out.records.empty()) Step(at, Persisted{out.sequence});
+    std::vector<PeerMessage> durable_messages = std::move(out.durable_messages);
+    if (!out.records.empty()) Step(at, BatchPersisted{out.batch_number});
     Send(&durable_messages);
   }
 

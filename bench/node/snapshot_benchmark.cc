@@ -49,8 +49,8 @@ std::unique_ptr<kv::StateMachine> FilledMachine() {
   auto machine = std::make_unique<kv::StateMachine>();
   machine->BeginTerm(1, 1, 0xabc);
   machine->Configure(1, 0xc1, Limits());
-  machine->ReachLevel(kv::kLevelOfVersions);
-  machine->Apply(2, {{0, 0, 0}, protocol::OpenWriter{"n1", 11, 1}});
+  machine->RaiseLevel(kv::kKeyVersionsLevel);
+  machine->Apply(2, {{0, 0, 0}, protocol::RegisterWriter{"n1", 11, 1}});
   for (uint64_t i = 0; i < kKeys; ++i) {
     std::string key = std::to_string(10'000'000'000'000 + i);
     machine->Apply(3 + i, {{2, i + 1, i + 1}, protocol::Write{'"' + key + '"', Text(i, 64)}});
@@ -63,18 +63,18 @@ raft::Snapshot Take(kv::StateMachine* machine, SnapshotStore* store) {
   snapshot.last_included = {Term(1), Index(kKeys + 2)};
   snapshot.configuration = {ClusterId(0xc1), {Member{"n1", Incarnation(11)}}};
   snapshot.configuration.level = raft::kNewestLevel;
-  TM_ASSERT(store->Begin(snapshot).ok());
+  TM_ASSERT(store->BeginSnapshot(snapshot).ok());
   std::vector<kv::StatePart> parts;
   std::string bytes;
-  machine->BeginCopy();
+  machine->BeginSnapshot();
   for (bool more = true; more;) {
     parts.clear();
     bytes.clear();
-    more = machine->NextParts(kSliceBytes, &parts);
+    more = machine->NextSnapshotParts(kSliceBytes, &parts);
     for (const kv::StatePart& part : parts) wire::AppendStatePart(part, &bytes);
-    TM_ASSERT(store->Add(bytes).ok());
+    TM_ASSERT(store->AppendState(bytes).ok());
   }
-  absl::StatusOr<raft::Snapshot> taken = store->Finish();
+  absl::StatusOr<raft::Snapshot> taken = store->FinishSnapshot();
   TM_ASSERT(taken.ok());
   return *taken;
 }
@@ -88,7 +88,7 @@ void Run(const std::string& directory) {
   TM_ASSERT(opened.ok() && !opened->snapshot);
   const raft::Snapshot taken = Take(machine.get(), opened->store.get());
   std::printf("taken: %.2f s, %.1f MB on disk\n", Seconds(began),
-              static_cast<double>(taken.bytes) / 1e6);
+              static_cast<double>(taken.file_bytes) / 1e6);
   began = std::chrono::steady_clock::now();
   opened = OpenSnapshots(file_system, directory);
   TM_ASSERT(opened.ok() && opened->machine->Hash() == machine->Hash());

@@ -103,7 +103,7 @@ class Bench {
   }
 
   void Fill() {
-    machine_.Apply(++index_, protocol::Command{{}, protocol::OpenWriter{"n1", 7, 1}});
+    machine_.Apply(++index_, protocol::Command{{}, protocol::RegisterWriter{"n1", 7, 1}});
     const double start = Micros();
     for (uint64_t key = 0; key < kKeys; ++key) Write(key, key);
     PrintApply("apply, a new key each", kKeys, start);
@@ -123,14 +123,14 @@ class Bench {
 
   void Copy(bool write, const char* what) {
     Calls begin;
-    begin.Time([&] { machine_.BeginCopy(); });
+    begin.Time([&] { machine_.BeginSnapshot(); });
     begin.Print("begin a copy, of 32,768 outcomes too");
     bytes_.clear();
     Calls next;
     std::vector<kv::StatePart> parts;
     uint64_t writes = 0;
     for (bool more = true; more;) {
-      next.Time([&] { more = machine_.NextParts(kSliceBytes, &parts); });
+      next.Time([&] { more = machine_.NextSnapshotParts(kSliceBytes, &parts); });
       for (const kv::StatePart& part : parts) AppendStatePart(part, &bytes_);
       for (int n = 0; write && n < 200; ++n, ++writes) Write(random_.Next() % kKeys, writes);
     }
@@ -141,10 +141,10 @@ class Bench {
   }
 
   void Abandon() {
-    machine_.BeginCopy();
+    machine_.BeginSnapshot();
     Overwrite("overwrite, all of it kept aside", 500'000);
     Calls abandon;
-    abandon.Time([&] { machine_.AbandonCopy(); });
+    abandon.Time([&] { machine_.AbandonSnapshot(); });
     abandon.Print("abandon the copy");
   }
 

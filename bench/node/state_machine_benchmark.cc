@@ -12,11 +12,11 @@
 
 namespace tidemark::bench {
 
-using kv::kLevelOfVersions;
+using kv::kKeyVersionsLevel;
 using kv::StateMachine;
 using protocol::Command;
 using protocol::LogIndex;
-using protocol::OpenWriter;
+using protocol::RegisterWriter;
 using protocol::Txn;
 using protocol::TxnOp;
 using protocol::Write;
@@ -31,8 +31,8 @@ constexpr uint64_t kKeys = 100'000;
 class Bench {
  public:
   Bench() {
-    machine_.Apply(++index_, Command{{}, OpenWriter{"n1", 7, 1}});
-    machine_.ReachLevel(kLevelOfVersions);
+    machine_.Apply(++index_, Command{{}, RegisterWriter{"n1", 7, 1}});
+    machine_.RaiseLevel(kKeyVersionsLevel);
     for (uint64_t i = 0; i < kKeys; ++i) {
       Command command{{}, Write{Key(i), "12345678"}};
       Apply(&command, 0);

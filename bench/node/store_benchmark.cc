@@ -31,7 +31,9 @@ std::string Key(uint64_t i) {
 
 Store Filled(std::optional<uint64_t> ttl_ms) {
   Store store;
-  for (uint64_t i = 0; i < kKeys; ++i) store.Do(Write{Key(i), std::string(64, '1'), {}, ttl_ms});
+  for (uint64_t i = 0; i < kKeys; ++i) {
+    store.Execute(Write{Key(i), std::string(64, '1'), {}, ttl_ms});
+  }
   return store;
 }
 
@@ -51,7 +53,7 @@ void AllPages(benchmark::State& state, const Scan& first, uint64_t keys) {
       NoteLongest(state, "longest_ms", [&] {
         const Page page = store->Scan(scan);
         count += page.count;
-        scan.after = page.next;
+        scan.after = page.next_key;
       });
     } while (!scan.after.empty());
     TM_ASSERT(count == keys);
@@ -69,10 +71,12 @@ BENCHMARK(ScanATenth)->Iterations(10)->Unit(benchmark::kMillisecond);
 void ExpireAMillion(benchmark::State& state) {
   Store store = Filled(kTtlMs);
   for (auto _ : state) {
-    while (store->first_without_deadline() != 0) {
-      NoteLongest(state, "longest_fixing_ms", [&] { store.Pass(0); });
+    while (store->first_index_without_deadline() != 0) {
+      NoteLongest(state, "longest_fixing_ms", [&] { store.AdvanceTime(0); });
     }
-    while (store->size() > 0) NoteLongest(state, "longest_ms", [&] { store.Pass(kTtlMs + 1); });
+    while (store->size() > 0) {
+      NoteLongest(state, "longest_ms", [&] { store.AdvanceTime(kTtlMs + 1); });
+    }
   }
 }
 BENCHMARK(ExpireAMillion)->Iterations(1)->Unit(benchmark::kMillisecond);
@@ -80,12 +84,12 @@ BENCHMARK(ExpireAMillion)->Iterations(1)->Unit(benchmark::kMillisecond);
 // With its share of the tick that fixes the new deadline.
 void Renew(benchmark::State& state) {
   Store store = Filled(kTtlMs);
-  while (store->first_without_deadline() != 0) store.Pass(1);
+  while (store->first_index_without_deadline() != 0) store.AdvanceTime(1);
   Random random(1);
   uint64_t renewals = 0;
   for (auto _ : state) {
-    store.Do(Write{Key(random.Next() % kKeys), std::string(64, '1'), {}, kTtlMs});
-    if (++renewals % 100 == 0) store.Pass(1);
+    store.Execute(Write{Key(random.Next() % kKeys), std::string(64, '1'), {}, kTtlMs});
+    if (++renewals % 100 == 0) store.AdvanceTime(1);
   }
 }
 BENCHMARK(Renew)->Iterations(500'000);

@@ -19,7 +19,7 @@ using check::CheckWitness;
 using check::History;
 using check::RandomHistory;
 using check::RandomHistoryOptions;
-using check::SearchOrder;
+using check::SearchForOrder;
 
 namespace {
 
@@ -29,9 +29,9 @@ constexpr int kOperations = 1'000'000;
 const History& Honest() {
   static const auto* const kHistory = [] {
     RandomHistoryOptions options;
-    options.sessions = 100;
-    options.keys = 1'000;
-    options.operations = kOperations;
+    options.session_count = 100;
+    options.key_count = 1'000;
+    options.operation_count = kOperations;
     options.indeterminate_percent = 1;
     return new History(RandomHistory(options));
   }();
@@ -73,7 +73,7 @@ void BM_Witness(benchmark::State& state) {
 BENCHMARK(BM_Witness)->Unit(benchmark::kMillisecond);
 
 void BM_Search(benchmark::State& state) {
-  Measure(state, [](const History& history) { return !SearchOrder(history, 1'000'000'000); });
+  Measure(state, [](const History& history) { return !SearchForOrder(history, 1'000'000'000); });
 }
 BENCHMARK(BM_Search)->Unit(benchmark::kMillisecond);
 

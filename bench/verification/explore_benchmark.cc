@@ -30,11 +30,11 @@ int Run() {
   options.budgets.Set(Budget::kCrashes, 1);
   options.budgets.Set(Budget::kDrops, 1);
   SearchLimits limits;
-  limits.depth = kDepth;
+  limits.max_depth = kDepth;
   limits.jobs = static_cast<int>(UsableProcessors());
   const Report report = Explore(options, limits, nullptr);
   std::printf("%s", TextOf(report).c_str());
-  return report.end == Report::End::kDepth && report.states >= kStates ? 0 : 1;
+  return report.stop_reason == Report::StopReason::kDepth && report.states >= kStates ? 0 : 1;
 }
 
 }  // namespace

@@ -7,19 +7,20 @@
 namespace tidemark::bench {
 
 using simulation::MeasureWaits;
-using simulation::Waits;
 using simulation::WaitSettings;
+using simulation::WaitStats;
 
 namespace {
 
 void PrintRow(const char* what, const WaitSettings& settings) {
-  const Waits waits = MeasureWaits(settings);
+  const WaitStats waits = MeasureWaits(settings);
   const double all = static_cast<double>(waits.waited_ms.size()) / 100;
-  std::printf("%-28s %-10s %4lld %4lld %4lld   %5.1f %% %5.1f %% %5.1f %% %5.1f %%\n", what,
-              settings.tokens ? "token" : "bare index", static_cast<long long>(waits.Quantile(500)),
-              static_cast<long long>(waits.Quantile(990)),
-              static_cast<long long>(waits.Quantile(1000)), waits.applied / all, waits.proved / all,
-              waits.waited / all, waits.redirected / all);
+  std::printf(
+      "%-28s %-10s %4lld %4lld %4lld   %5.1f %% %5.1f %% %5.1f %% %5.1f %%\n", what,
+      settings.uses_tokens ? "token" : "bare index", static_cast<long long>(waits.Quantile(500)),
+      static_cast<long long>(waits.Quantile(990)), static_cast<long long>(waits.Quantile(1000)),
+      waits.served_from_applied / all, waits.served_by_proof / all, waits.served_after_wait / all,
+      waits.served_by_leader / all);
 }
 
 }  // namespace
@@ -28,8 +29,8 @@ void PrintRow(const char* what, const WaitSettings& settings) {
 int main(int argc, char** argv) {
   using tidemark::simulation::WaitSettings;
   WaitSettings settings;
-  if (argc > 1) settings.reads = std::atoi(argv[1]);
-  if (settings.reads < 1) {
+  if (argc > 1) settings.read_count = std::atoi(argv[1]);
+  if (settings.read_count < 1) {
     std::fprintf(stderr, "usage: waited [READS]\n");
     return 2;
   }
@@ -45,7 +46,7 @@ int main(int argc, char** argv) {
                            {"no catch-up requests", true, false},
                            {"neither", false, false}};
   for (const bool tokens : {true, false}) {
-    settings.tokens = tokens;
+    settings.uses_tokens = tokens;
     for (const Row& row : kRows) {
       settings.proved_reads = row.proved_reads;
       settings.request_catch_up = row.request_catch_up;

@@ -9,14 +9,14 @@
 namespace tidemark::client {
 namespace {
 
-constexpr int kGoneAfterProbes = 2;
+constexpr int kMissedProbesUntilGone = 2;
 // The client may switch to another cluster if the chosen cluster has no leader for this many rounds
 // of probes (about 30 s). The limit is in rounds, not seconds, because an idle client sends no
 // probes and so cannot tell whether there is a leader.
-constexpr int kLeaderlessRounds = 15;
-constexpr int kFounderVotes = 1'000'000;
+constexpr int kMaxLeaderlessRounds = 15;
+constexpr int kPinnedVoteWeight = 1'000'000;
 
-struct Tally {
+struct ClusterVotes {
   ClusterId cluster = {};
   int votes = 0;
   size_t rank = SIZE_MAX;  // list position of the first endpoint that reports this cluster
@@ -24,134 +24,148 @@ struct Tally {
 
 }  // namespace
 
-ClusterId ClusterChoice::Foreign(size_t at) const {
-  const auto voice = voices_.find(at);
-  if (!cluster_ || voice == voices_.end() || voice->second.cluster == cluster_) return {};
-  return voice->second.cluster;
+ClusterId ClusterChoice::OtherClusterOf(size_t endpoint_id) const {
+  const auto vote = votes_by_id_.find(endpoint_id);
+  if (!chosen_cluster_ || vote == votes_by_id_.end() || vote->second.cluster == chosen_cluster_) {
+    return {};
+  }
+  return vote->second.cluster;
 }
 
-bool ClusterChoice::MayFollow(size_t at) const {
-  const auto found = voices_.find(at);
-  if (found == voices_.end()) return false;
-  const Voice& voice = found->second;
-  if (voice.was_chosen || voice.is_successor) return true;
+bool ClusterChoice::MayReplaceChosen(size_t endpoint_id) const {
+  const auto found = votes_by_id_.find(endpoint_id);
+  if (found == votes_by_id_.end()) return false;
+  const EndpointVote& vote = found->second;
+  if (vote.served_chosen_cluster || vote.is_successor) return true;
   // Once a name has lost the addresses at which the cluster answered, its others take their place.
-  return chosen_ranks_.contains(voice.rank) &&
-         std::ranges::none_of(voices_, [&voice](const auto& one) {
-           return one.second.rank == voice.rank && one.second.was_chosen;
+  return ranks_of_chosen_cluster_.contains(vote.rank) &&
+         std::ranges::none_of(votes_by_id_, [&vote](const auto& entry) {
+           return entry.second.rank == vote.rank && entry.second.served_chosen_cluster;
          });
 }
 
-void ClusterChoice::Remove(size_t at) {
-  voices_.erase(at);
-  Decide();
+void ClusterChoice::RemoveEndpoint(size_t endpoint_id) {
+  votes_by_id_.erase(endpoint_id);
+  CountVotes();
 }
 
-void ClusterChoice::MakeFounder(size_t at) {
-  if (!cluster_) voices_.at(at).votes = kFounderVotes;
+void ClusterChoice::PinClusterOf(size_t endpoint_id) {
+  if (!chosen_cluster_) votes_by_id_.at(endpoint_id).weight = kPinnedVoteWeight;
 }
 
-void ClusterChoice::Round() {
-  const bool is_led = std::ranges::any_of(voices_, [this](const auto& one) {
-    return one.second.has_leader && one.second.cluster == cluster_;
+void ClusterChoice::BeginProbeRound() {
+  const bool chosen_has_leader = std::ranges::any_of(votes_by_id_, [this](const auto& entry) {
+    return entry.second.has_leader && entry.second.cluster == chosen_cluster_;
   });
-  leaderless_rounds_ = is_led ? 0 : leaderless_rounds_ + 1;
+  leaderless_rounds_ = chosen_has_leader ? 0 : leaderless_rounds_ + 1;
 }
 
-void ClusterChoice::Heard(size_t at, const ProbeAnswer& answer) {
-  Voice& voice = voices_.at(at);
-  voice.is_heard = true;
-  voice.is_nameless = !answer.cluster && answer.health == ProbeAnswer::Health::kReady;
-  voice.has_leader = answer.cluster && answer.has_leader;
+void ClusterChoice::OnProbeResult(size_t endpoint_id, const ProbeResult& result) {
+  EndpointVote& vote = votes_by_id_.at(endpoint_id);
+  vote.was_probed = true;
+  vote.has_no_cluster_id = !result.cluster && result.health == ProbeResult::Health::kReady;
+  vote.has_leader = result.cluster && result.has_leader;
   // Count only probes that got no answer at all. A node that answers without a cluster id may just
   // be overloaded, so that answer does not show that its cluster is gone.
-  voice.misses = answer.health == ProbeAnswer::Health::kSilent ? voice.misses + 1 : 0;
-  if (answer.cluster || voice.is_nameless) {
-    const bool is_same = std::exchange(voice.cluster, answer.cluster) == answer.cluster;
-    voice.is_successor = answer.is_successor || (is_same && voice.is_successor);
-    NoteIfChosen(&voice);
+  vote.missed_probes = result.health == ProbeResult::Health::kSilent ? vote.missed_probes + 1 : 0;
+  if (result.cluster || vote.has_no_cluster_id) {
+    const bool is_same_cluster = std::exchange(vote.cluster, result.cluster) == result.cluster;
+    vote.is_successor = result.is_successor || (is_same_cluster && vote.is_successor);
+    MarkIfInChosenCluster(&vote);
   }
-  if (is_agreed_ && voice.has_leader && answer.cluster == cluster_) {
+  if (is_committed_ && vote.has_leader && result.cluster == chosen_cluster_) {
     leaderless_rounds_ = 0;
   } else {
-    Decide();
+    CountVotes();
   }
 }
 
-void ClusterChoice::Answered(size_t at, ClusterId cluster, bool is_successor) {
-  const auto voice = voices_.find(at);
-  if (voice == voices_.end() || !cluster) return;
-  if (cluster != cluster_) {
-    if (cluster_ && !is_successor && !MayFollow(at)) return;
-    for (auto& [other_at, other] : voices_) other.cluster = {};
-    Choose(cluster);
+void ClusterChoice::OnClusterReported(size_t endpoint_id, ClusterId cluster, bool is_successor) {
+  const auto vote = votes_by_id_.find(endpoint_id);
+  if (vote == votes_by_id_.end() || !cluster) return;
+  if (cluster != chosen_cluster_) {
+    if (chosen_cluster_ && !is_successor && !MayReplaceChosen(endpoint_id)) return;
+    for (auto& [other_id, other] : votes_by_id_) other.cluster = {};
+    SwitchToCluster(cluster);
   }
-  is_agreed_ = true;
-  voice->second.cluster = cluster;
-  NoteIfChosen(&voice->second);
+  is_committed_ = true;
+  vote->second.cluster = cluster;
+  MarkIfInChosenCluster(&vote->second);
 }
 
-void ClusterChoice::Choose(ClusterId cluster) {
-  cluster_ = cluster;
+void ClusterChoice::SwitchToCluster(ClusterId cluster) {
+  chosen_cluster_ = cluster;
   leaderless_rounds_ = 0;
-  chosen_ranks_.clear();
-  for (auto& [at, voice] : voices_) {
-    voice.was_chosen = voice.is_successor = false;
-    NoteIfChosen(&voice);
+  ranks_of_chosen_cluster_.clear();
+  for (auto& [endpoint_id, vote] : votes_by_id_) {
+    vote.served_chosen_cluster = vote.is_successor = false;
+    MarkIfInChosenCluster(&vote);
   }
 }
 
-void ClusterChoice::NoteIfChosen(Voice* voice) {
-  if (!cluster_ || voice->cluster != cluster_) return;
-  voice->was_chosen = true;
-  chosen_ranks_.insert(voice->rank);
+void ClusterChoice::MarkIfInChosenCluster(EndpointVote* vote) {
+  if (!chosen_cluster_ || vote->cluster != chosen_cluster_) return;
+  vote->served_chosen_cluster = true;
+  ranks_of_chosen_cluster_.insert(vote->rank);
 }
 
 // Returns whether the chosen cluster seems to be gone, in which case the client must choose again.
 // This happens, for example, after a restore from a backup, which gives the cluster a new id.
-bool ClusterChoice::MustLetGo() const {
-  return leaderless_rounds_ > kLeaderlessRounds ||
-         std::ranges::none_of(voices_, [this](const auto& one) {
-           return one.second.cluster == cluster_ && one.second.misses < kGoneAfterProbes;
+bool ClusterChoice::IsChosenClusterGone() const {
+  return leaderless_rounds_ > kMaxLeaderlessRounds ||
+         std::ranges::none_of(votes_by_id_, [this](const auto& entry) {
+           return entry.second.cluster == chosen_cluster_ &&
+                  entry.second.missed_probes < kMissedProbesUntilGone;
          });
 }
 
-void ClusterChoice::Decide() {
-  const bool is_bound = is_agreed_ && cluster_;
-  if (is_bound) {
-    if (!MustLetGo()) return;
-    for (auto& [at, voice] : voices_) voice.votes = 1;
+void ClusterChoice::CountVotes() {
+  const bool has_committed_cluster = is_committed_ && chosen_cluster_;
+  if (has_committed_cluster) {
+    if (!IsChosenClusterGone()) return;
+    for (auto& [endpoint_id, vote] : votes_by_id_) vote.weight = 1;
   }
   // Start with two empty tallies, because the code below reads both the winner and the runner-up.
-  std::vector<Tally> tallies(2);
-  // If one endpoint shows that a cluster may be followed, all of that cluster's endpoints count.
-  std::set<ClusterId> eligible;
-  for (const auto& [at, voice] : voices_) {
-    if (!is_bound || MayFollow(at)) eligible.insert(voice.cluster);
+  std::vector<ClusterVotes> votes_per_cluster(2);
+  // If one endpoint shows that a cluster may replace the chosen one, all its endpoints count.
+  std::set<ClusterId> eligible_clusters;
+  for (const auto& [endpoint_id, vote] : votes_by_id_) {
+    if (!has_committed_cluster || MayReplaceChosen(endpoint_id)) {
+      eligible_clusters.insert(vote.cluster);
+    }
   }
-  int unheard = 0;
-  int nameless = 0;
-  for (const auto& [at, voice] : voices_) {
-    if (!voice.is_heard) unheard += voice.votes;
-    if (voice.is_nameless) nameless += voice.votes;
-    if (!voice.has_leader || !eligible.contains(voice.cluster)) continue;
-    auto tally = std::ranges::find(tallies, voice.cluster, &Tally::cluster);
-    if (tally == tallies.end()) tally = tallies.insert(tally, {voice.cluster});
-    tally->votes += voice.votes;
-    tally->rank = std::min(tally->rank, voice.rank);
+  int unprobed_votes = 0;
+  int votes_without_cluster = 0;
+  for (const auto& [endpoint_id, vote] : votes_by_id_) {
+    if (!vote.was_probed) unprobed_votes += vote.weight;
+    if (vote.has_no_cluster_id) votes_without_cluster += vote.weight;
+    if (!vote.has_leader || !eligible_clusters.contains(vote.cluster)) continue;
+    auto cluster_votes = std::ranges::find(votes_per_cluster, vote.cluster, &ClusterVotes::cluster);
+    if (cluster_votes == votes_per_cluster.end()) {
+      cluster_votes = votes_per_cluster.insert(cluster_votes, {vote.cluster});
+    }
+    cluster_votes->votes += vote.weight;
+    cluster_votes->rank = std::min(cluster_votes->rank, vote.rank);
   }
   // Ties are broken by list position, so clients with the same endpoint list and the same probe
   // results choose the same cluster.
-  std::sort(tallies.begin(), tallies.end(), [](const Tally& a, const Tally& b) {
-    return std::tie(b.votes, a.rank, a.cluster) < std::tie(a.votes, b.rank, b.cluster);
-  });
-  if (tallies[0].cluster && tallies[0].cluster != cluster_) Choose(tallies[0].cluster);
-  const auto is_foreign = [this](const auto& one) { return static_cast<bool>(Foreign(one.first)); };
-  // Calls need an endpoint, so do not wait for a leader if the chosen cluster has none left.
-  if (std::ranges::all_of(voices_, is_foreign)) {
-    Choose(is_bound && !eligible.empty() ? *eligible.begin() : ClusterId());
+  std::sort(votes_per_cluster.begin(), votes_per_cluster.end(),
+            [](const ClusterVotes& a, const ClusterVotes& b) {
+              return std::tie(b.votes, a.rank, a.cluster) < std::tie(a.votes, b.rank, b.cluster);
+            });
+  if (votes_per_cluster[0].cluster && votes_per_cluster[0].cluster != chosen_cluster_) {
+    SwitchToCluster(votes_per_cluster[0].cluster);
   }
-  is_agreed_ |= unheard == 0 || tallies[0].votes + nameless > tallies[1].votes + unheard;
+  const auto is_in_other_cluster = [this](const auto& entry) {
+    return static_cast<bool>(OtherClusterOf(entry.first));
+  };
+  // Calls need an endpoint, so do not wait for a leader if the chosen cluster has none left.
+  if (std::ranges::all_of(votes_by_id_, is_in_other_cluster)) {
+    SwitchToCluster(has_committed_cluster && !eligible_clusters.empty() ? *eligible_clusters.begin()
+                                                                        : ClusterId());
+  }
+  is_committed_ |= unprobed_votes == 0 || votes_per_cluster[0].votes + votes_without_cluster >
+                                              votes_per_cluster[1].votes + unprobed_votes;
 }
 
 }  // namespace tidemark::client

@@ -13,54 +13,55 @@ namespace tidemark::client {
 
 class ClusterChoice {
  public:
-  ClusterId cluster() const { return cluster_; }  // the chosen cluster, or zero if none
-  // Whether the client has committed to a cluster. Until then, writes wait, and cluster() is the
-  // one that most endpoints have reported so far. Only endpoints that know a leader are counted.
-  bool is_agreed() const { return is_agreed_; }
+  ClusterId chosen_cluster() const { return chosen_cluster_; }  // zero if there is none
+  // Whether the client has committed to a cluster. Until then, writes wait, and chosen_cluster() is
+  // the one that most endpoints have reported so far. Only endpoints that know a leader are
+  // counted.
+  bool is_committed() const { return is_committed_; }
   // Returns the endpoint's cluster if it is known to differ from the chosen one, and otherwise
   // zero.
-  ClusterId Foreign(size_t at) const;
+  ClusterId OtherClusterOf(size_t endpoint_id) const;
   // Whether the cluster at this endpoint may take the place of the chosen one. That is so if it is
   // a successor, or if it answers where the chosen one has answered. Any other cluster is listed by
   // mistake.
-  bool MayFollow(size_t at) const;
+  bool MayReplaceChosen(size_t endpoint_id) const;
 
-  void Add(size_t at, size_t rank) { voices_[at] = {.rank = rank}; }
-  void Remove(size_t at);
-  void Agree() { is_agreed_ = true; }
-  // Makes the cluster of endpoint `at` win over those of all endpoints added later, so that the
-  // client stays with the cluster it already uses. Call this before a client with the single
-  // endpoint `at` gets a second one.
-  void MakeFounder(size_t at);
+  void AddEndpoint(size_t endpoint_id, size_t rank) { votes_by_id_[endpoint_id] = {.rank = rank}; }
+  void RemoveEndpoint(size_t endpoint_id);
+  void Commit() { is_committed_ = true; }
+  // Makes this endpoint's cluster win over those of all endpoints added later, so that the client
+  // stays with the cluster it already uses. Call this before a client with only this endpoint gets
+  // a second one.
+  void PinClusterOf(size_t endpoint_id);
   // To be called at the start of each round of probes.
-  void Round();
-  void Heard(size_t at, const ProbeAnswer& answer);
+  void BeginProbeRound();
+  void OnProbeResult(size_t endpoint_id, const ProbeResult& result);
   // For a client that does not probe all its endpoints. It uses the first cluster that answers, and
-  // leaves it as soon as a cluster answers that it may follow.
-  void Answered(size_t at, ClusterId cluster, bool is_successor);
+  // leaves it as soon as a cluster answers that may replace it.
+  void OnClusterReported(size_t endpoint_id, ClusterId cluster, bool is_successor);
 
  private:
-  struct Voice {
+  struct EndpointVote {
     size_t rank = 0;
-    int votes = 1;
-    bool is_heard = false;
+    int weight = 1;
+    bool was_probed = false;
     ClusterId cluster = {};  // the cluster id that the endpoint last reported
     bool has_leader = false;
-    bool is_nameless = false;  // the endpoint is ready but reports no cluster id
-    int misses = 0;            // consecutive probes without an answer
-    bool was_chosen = false;   // the chosen cluster has answered here
+    bool has_no_cluster_id = false;      // the endpoint is ready but reports no cluster id
+    int missed_probes = 0;               // consecutive probes without an answer
+    bool served_chosen_cluster = false;  // the chosen cluster has answered here
     bool is_successor = false;
   };
 
-  bool MustLetGo() const;
-  void Decide();
-  void Choose(ClusterId cluster);
-  void NoteIfChosen(Voice* voice);
+  bool IsChosenClusterGone() const;
+  void CountVotes();
+  void SwitchToCluster(ClusterId cluster);
+  void MarkIfInChosenCluster(EndpointVote* vote);
 
-  ClusterId cluster_;
-  bool is_agreed_ = false;
-  std::map<size_t, Voice> voices_;
-  std::set<size_t> chosen_ranks_;  // the listed hosts at which the chosen cluster has answered
+  ClusterId chosen_cluster_;
+  bool is_committed_ = false;
+  std::map<size_t, EndpointVote> votes_by_id_;
+  std::set<size_t> ranks_of_chosen_cluster_;  // the listed hosts at which it has answered
   int leaderless_rounds_ = 0;
 };
 

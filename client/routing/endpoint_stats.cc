@@ -4,26 +4,26 @@
 
 namespace tidemark::client {
 
-void Backoff::Begin(Time now) {
+void Backoff::StartWait(Time now) {
   constexpr Duration kMaxBackoff = Duration::Millis(32'000);
-  constexpr Duration kForgiveAfter = Duration::Millis(60'000);
-  repeats_ = now < until_ + kForgiveAfter ? repeats_ + 1 : 0;
-  until_ = now + ExponentialBackoff(least_, kMaxBackoff, repeats_);
+  constexpr Duration kBackoffResetAfter = Duration::Millis(60'000);
+  repeat_count_ = now < ends_at_ + kBackoffResetAfter ? repeat_count_ + 1 : 0;
+  ends_at_ = now + ExponentialBackoff(min_delay_, kMaxBackoff, repeat_count_);
 }
 
-void Evidence::Probed(const ProbeAnswer& answer, Time now) {
-  using Health = ProbeAnswer::Health;
-  const bool is_silent = answer.health == Health::kSilent;
-  lags = answer.health == Health::kUnready;
-  is_stale = answer.health == Health::kStale;
-  const Duration time = is_silent || lags ? kEndless : answer.round_trip;
-  older = std::exchange(is_probed, true) ? newer : time;
-  newer = time;
-  unloaded = std::min(unloaded, answer.round_trip);
-  if (now >= handicapped.until()) handicap_of_reads = {};
-  silent_at = is_silent ? now : kLongAgo;
-  answered_at = is_silent ? kLongAgo : now;
-  if (!is_silent) is_replica = answer.is_replica;
+void EndpointStats::RecordProbe(const ProbeResult& result, Time now) {
+  using Health = ProbeResult::Health;
+  const bool is_silent = result.health == Health::kSilent;
+  is_lagging = result.health == Health::kUnready;
+  is_stale = result.health == Health::kStale;
+  const Duration rtt = is_silent || is_lagging ? kInfiniteDuration : result.round_trip;
+  previous_rtt = std::exchange(was_probed, true) ? latest_rtt : rtt;
+  latest_rtt = rtt;
+  min_rtt = std::min(min_rtt, result.round_trip);
+  if (now >= penalty_backoff.ends_at()) read_penalty = {};
+  unanswered_at = is_silent ? now : kDistantPast;
+  last_answer_at = is_silent ? kDistantPast : now;
+  if (!is_silent) is_replica = result.is_replica;
 }
 
 }  // namespace tidemark::client

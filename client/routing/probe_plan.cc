@@ -7,99 +7,120 @@
 namespace tidemark::client {
 namespace {
 
-constexpr size_t kMaxWatched = 5;
-constexpr Duration kConnectEvery = Duration::Millis(11'000);
-constexpr Duration kRenewAfter = Duration::Millis(4'000);
+constexpr size_t kMaxWatchedEndpoints = 5;
+constexpr Duration kNewConnectionInterval = Duration::Millis(11'000);
+constexpr Duration kMinReconnectDelay = Duration::Millis(4'000);
 
 }  // namespace
 
-void ProbePlan::Remove(size_t at) {
-  watched_.erase(at);
-  probed_at_.erase(at);
-  renewals_.erase(at);
+void ProbePlan::RemoveEndpoint(size_t endpoint_id) {
+  watched_by_id_.erase(endpoint_id);
+  last_probed_at_.erase(endpoint_id);
+  reconnect_backoffs_.erase(endpoint_id);
 }
 
-std::vector<size_t> ProbePlan::Round(const Endpoints& candidates, const Evidence& home, Time now) {
-  std::vector<size_t> due;
-  Endpoints others;
-  for (const Evidence* one : candidates) {
-    const bool is_new = !one->is_probed && !probed_at_.contains(one->at);
-    if (candidates.size() <= kMaxWatched || one == &home || Watches(one->at) || is_new) {
-      due.push_back(one->at);
+std::vector<size_t> ProbePlan::PlanRound(const Endpoints& candidates, const EndpointStats& current,
+                                         Time now) {
+  std::vector<size_t> ids_to_probe;
+  Endpoints unwatched;
+  for (const EndpointStats* endpoint : candidates) {
+    const bool is_new = !endpoint->was_probed && !last_probed_at_.contains(endpoint->id);
+    if (candidates.size() <= kMaxWatchedEndpoints || endpoint == &current ||
+        IsWatched(endpoint->id) || is_new) {
+      ids_to_probe.push_back(endpoint->id);
     } else {
-      others.push_back(one);
+      unwatched.push_back(endpoint);
     }
   }
-  if (candidates.size() <= kMaxWatched) return due;
-  const bool connects = !std::ranges::all_of(due, [this](size_t at) { return Watches(at); });
-  size_t visits = !connects && now >= connect_at_ ? 1 : 0;
-  if (!home.is_ready() && due.size() < kMaxWatched) visits = kMaxWatched - due.size();
-  if (connects || visits > 0) connect_at_ = now + kConnectEvery;
-  for (; visits > 0 && !others.empty(); --visits) {
-    const Evidence* const visited = ChooseVisit(others, home);
-    due.push_back(visited->at);
-    std::erase(others, visited);
+  if (candidates.size() <= kMaxWatchedEndpoints) return ids_to_probe;
+  const bool needs_new_connection = !std::ranges::all_of(
+      ids_to_probe, [this](size_t endpoint_id) { return IsWatched(endpoint_id); });
+  size_t extra_probe_count = !needs_new_connection && now >= next_connect_at_ ? 1 : 0;
+  if (!current.is_ready() && ids_to_probe.size() < kMaxWatchedEndpoints) {
+    extra_probe_count = kMaxWatchedEndpoints - ids_to_probe.size();
   }
-  for (const size_t at : due) probed_at_[at] = now;
-  std::sort(due.begin(), due.end());
-  return due;
+  if (needs_new_connection || extra_probe_count > 0) {
+    next_connect_at_ = now + kNewConnectionInterval;
+  }
+  for (; extra_probe_count > 0 && !unwatched.empty(); --extra_probe_count) {
+    const EndpointStats* const extra = ChooseExtraProbe(unwatched, current);
+    ids_to_probe.push_back(extra->id);
+    std::erase(unwatched, extra);
+  }
+  for (const size_t endpoint_id : ids_to_probe) last_probed_at_[endpoint_id] = now;
+  std::sort(ids_to_probe.begin(), ids_to_probe.end());
+  return ids_to_probe;
 }
 
-std::vector<size_t> ProbePlan::Probed(const Evidence& one, ProbeAnswer::Health health,
-                                      const Evidence& home, const IsUsable& is_usable, Time now) {
-  watched_[one.at] = &one;
-  if (health == ProbeAnswer::Health::kSilent) watched_.erase(one.at);
-  const bool renews = IsRenewalDue(one.at, health, now);
-  std::vector<size_t> closed;
-  for (const auto& [at, other] : watched_) {
-    if ((renews && at == one.at) || (!is_nearest_ && other->rank >= home.rank))
-      closed.push_back(at);
+std::vector<size_t> ProbePlan::OnProbeResult(const EndpointStats& endpoint,
+                                             ProbeResult::Health health,
+                                             const EndpointStats& current,
+                                             const UsabilityCheck& is_usable, Time now) {
+  watched_by_id_[endpoint.id] = &endpoint;
+  if (health == ProbeResult::Health::kSilent) watched_by_id_.erase(endpoint.id);
+  const bool should_reconnect = IsReconnectDue(endpoint.id, health, now);
+  std::vector<size_t> ids_to_close;
+  for (const auto& [endpoint_id, other] : watched_by_id_) {
+    if ((should_reconnect && endpoint_id == endpoint.id) ||
+        (!prefers_nearest_ && other->rank >= current.rank)) {
+      ids_to_close.push_back(endpoint_id);
+    }
   }
-  if (closed.empty() && watched_.size() > kMaxWatched) closed = {LeastUseful(home, is_usable)};
-  for (const size_t at : closed) watched_.erase(at);
-  return closed;
+  if (ids_to_close.empty() && watched_by_id_.size() > kMaxWatchedEndpoints) {
+    ids_to_close = {FindLeastUseful(current, is_usable)};
+  }
+  for (const size_t endpoint_id : ids_to_close) watched_by_id_.erase(endpoint_id);
+  return ids_to_close;
 }
 
 // Returns whether to reconnect to an endpoint that stays unready. Behind a load balancer, a new
 // connection may reach a healthy node. Reconnects back off, because a handshake costs a node far
 // more than a probe.
-bool ProbePlan::IsRenewalDue(size_t at, ProbeAnswer::Health health, Time now) {
-  if (health == ProbeAnswer::Health::kReady) renewals_.erase(at);
-  if (health == ProbeAnswer::Health::kReady || health == ProbeAnswer::Health::kSilent) return false;
-  const auto [renewal, is_first] = renewals_.try_emplace(at, kRenewAfter);
-  if (now < renewal->second.until()) return false;
-  renewal->second.Begin(now);
+bool ProbePlan::IsReconnectDue(size_t endpoint_id, ProbeResult::Health health, Time now) {
+  if (health == ProbeResult::Health::kReady) reconnect_backoffs_.erase(endpoint_id);
+  if (health == ProbeResult::Health::kReady || health == ProbeResult::Health::kSilent) return false;
+  const auto [backoff, is_first] = reconnect_backoffs_.try_emplace(endpoint_id, kMinReconnectDelay);
+  if (now < backoff->second.ends_at()) return false;
+  backoff->second.StartWait(now);
   return !is_first;
 }
 
-// Picks the next endpoint to probe from `others`, the endpoints that are not probed regularly. The
-// choice alternates between two goals. One call picks the endpoint that was probed longest ago. The
-// next call prefers an endpoint that may be better than `home`, the current endpoint.
-const Evidence* ProbePlan::ChooseVisit(const Endpoints& others, const Evidence& home) {
-  wants_better_ = !wants_better_;
-  return std::ranges::min(others, {}, [&](const Evidence* one) {
-    const size_t promise = is_nearest_ ? WithMargin(one->unloaded) >= home.best() : one->rank;
-    const auto probed = probed_at_.find(one->at);
-    return std::tuple(wants_better_ ? promise : 0,
-                      probed == probed_at_.end() ? kLongAgo : probed->second, one->lot, one->at);
+// Picks the next endpoint to probe from `unwatched`, the endpoints that are not probed regularly.
+// The choice alternates between two goals. One call picks the endpoint that was probed longest ago.
+// The next call prefers an endpoint that may be better than `current`.
+const EndpointStats* ProbePlan::ChooseExtraProbe(const Endpoints& unwatched,
+                                                 const EndpointStats& current) {
+  prefers_better_endpoint_ = !prefers_better_endpoint_;
+  return std::ranges::min(unwatched, {}, [&](const EndpointStats* endpoint) {
+    const size_t preference = prefers_nearest_
+                                  ? AddRttTolerance(endpoint->min_rtt) >= current.best_latency()
+                                  : endpoint->rank;
+    const auto last_probe = last_probed_at_.find(endpoint->id);
+    return std::tuple(prefers_better_endpoint_ ? preference : 0,
+                      last_probe == last_probed_at_.end() ? kDistantPast : last_probe->second,
+                      endpoint->tie_breaker, endpoint->id);
   });
 }
 
-size_t ProbePlan::LeastUseful(const Evidence& home, const IsUsable& is_usable) const {
+size_t ProbePlan::FindLeastUseful(const EndpointStats& current,
+                                  const UsabilityCheck& is_usable) const {
   Endpoints others;
-  Duration near = kEndless;
-  for (const auto& [at, one] : watched_) {
-    if (one == &home) continue;
-    others.push_back(one);
-    near = std::min(near, WithMargin(one->best()));
+  Duration near_latency = kInfiniteDuration;
+  for (const auto& [endpoint_id, endpoint] : watched_by_id_) {
+    if (endpoint == &current) continue;
+    others.push_back(endpoint);
+    near_latency = std::min(near_latency, AddRttTolerance(endpoint->best_latency()));
   }
-  const auto uselessness = [&](const Evidence* one) {
-    if (!is_nearest_) return std::tuple(false, static_cast<int64_t>(one->rank), 0.0, one->at);
-    const bool is_unusable = !is_usable(*one);
-    const Duration distance = is_unusable ? one->unloaded : std::max(one->best(), near);
-    return std::tuple(is_unusable, distance.us, one->lot, one->at);
+  const auto uselessness = [&](const EndpointStats* endpoint) {
+    if (!prefers_nearest_) {
+      return std::tuple(false, static_cast<int64_t>(endpoint->rank), 0.0, endpoint->id);
+    }
+    const bool is_unusable = !is_usable(*endpoint);
+    const Duration distance =
+        is_unusable ? endpoint->min_rtt : std::max(endpoint->best_latency(), near_latency);
+    return std::tuple(is_unusable, distance.us, endpoint->tie_breaker, endpoint->id);
   };
-  return std::ranges::max(others, {}, uselessness)->at;
+  return std::ranges::max(others, {}, uselessness)->id;
 }
 
 }  // namespace tidemark::client

@@ -1,8 +1,9 @@
 // Chooses which endpoints to probe, so that the cost stays bounded even with many endpoints.
 //
 // The client keeps probe connections open to a few endpoints, called "watched", and probes those in
-// every round. Occasionally it also probes ("visits") another endpoint, which becomes watched. If
-// there are then too many watched endpoints, the client disconnects from the least useful one.
+// every round. Occasionally it also sends an extra probe to another endpoint, which becomes
+// watched. If there are then too many watched endpoints, the client disconnects from the least
+// useful one.
 #ifndef TIDEMARK_CLIENT_ROUTING_PROBE_PLAN_H_
 #define TIDEMARK_CLIENT_ROUTING_PROBE_PLAN_H_
 
@@ -16,37 +17,39 @@
 
 namespace tidemark::client {
 
-// A ProbePlan keeps pointers to the Evidence objects passed to it. Call Remove for an endpoint
-// before moving or destroying that endpoint's Evidence.
+// A ProbePlan keeps pointers to the EndpointStats objects passed to it. Call RemoveEndpoint for an
+// endpoint before moving or destroying that endpoint's EndpointStats.
 class ProbePlan {
  public:
-  using Endpoints = std::vector<const Evidence*>;
-  using IsUsable = std::function<bool(const Evidence&)>;
+  using Endpoints = std::vector<const EndpointStats*>;
+  using UsabilityCheck = std::function<bool(const EndpointStats&)>;
 
-  explicit ProbePlan(bool is_nearest) : is_nearest_(is_nearest) {}
+  explicit ProbePlan(bool prefers_nearest) : prefers_nearest_(prefers_nearest) {}
 
-  bool Watches(size_t at) const { return watched_.contains(at); }
-  void Remove(size_t at);
+  bool IsWatched(size_t endpoint_id) const { return watched_by_id_.contains(endpoint_id); }
+  void RemoveEndpoint(size_t endpoint_id);
   // Starts a round of probes, and returns which of the `candidates` to probe.
-  std::vector<size_t> Round(const Endpoints& candidates, const Evidence& home, Time now);
+  std::vector<size_t> PlanRound(const Endpoints& candidates, const EndpointStats& current,
+                                Time now);
   // Records a probe's result. Returns the endpoints whose probe connections should be closed.
-  std::vector<size_t> Probed(const Evidence& one, ProbeAnswer::Health health, const Evidence& home,
-                             const IsUsable& is_usable, Time now);
+  std::vector<size_t> OnProbeResult(const EndpointStats& endpoint, ProbeResult::Health health,
+                                    const EndpointStats& current, const UsabilityCheck& is_usable,
+                                    Time now);
 
  private:
-  bool IsRenewalDue(size_t at, ProbeAnswer::Health health, Time now);
-  const Evidence* ChooseVisit(const Endpoints& others, const Evidence& home);
-  size_t LeastUseful(const Evidence& home, const IsUsable& is_usable) const;
+  bool IsReconnectDue(size_t endpoint_id, ProbeResult::Health health, Time now);
+  const EndpointStats* ChooseExtraProbe(const Endpoints& unwatched, const EndpointStats& current);
+  size_t FindLeastUseful(const EndpointStats& current, const UsabilityCheck& is_usable) const;
 
-  const bool is_nearest_;
-  std::map<size_t, const Evidence*> watched_;
-  Time connect_at_ = kLongAgo;
-  // Toggled by each ChooseVisit call. If true, that call prefers an endpoint that may be better
-  // than the current one.
-  bool wants_better_ = false;
-  std::map<size_t, Time> probed_at_;
+  const bool prefers_nearest_;
+  std::map<size_t, const EndpointStats*> watched_by_id_;
+  Time next_connect_at_ = kDistantPast;
+  // Toggled by each ChooseExtraProbe call. If true, that call prefers an endpoint that may be
+  // better than the current one.
+  bool prefers_better_endpoint_ = false;
+  std::map<size_t, Time> last_probed_at_;
   // For each unready endpoint, the delay before the client reopens its probe connection.
-  std::map<size_t, Backoff> renewals_;
+  std::map<size_t, Backoff> reconnect_backoffs_;
 };
 
 }  // namespace tidemark::client

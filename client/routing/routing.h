@@ -21,49 +21,49 @@ namespace tidemark::client {
 // connections.
 class Routing {
  public:
-  Routing(size_t endpoints, Client::Route route, uint64_t seed);
+  Routing(size_t endpoint_count, Client::Route route, uint64_t seed);
   ~Routing();
   Routing(const Routing&) = delete;
   Routing& operator=(const Routing&) = delete;
 
   Router& router() { return router_; }
   const Router& router() const { return router_; }
-  bool wants_nearest() const { return wants_nearest_; }
+  bool prefers_nearest() const { return prefers_nearest_; }
   // Returns the name of the node that has answered the endpoint's probe; empty if none has.
-  const std::string& NodeAt(size_t endpoint) const { return probes_.at(endpoint).node; }
+  const std::string& NodeNameAt(size_t endpoint) const { return probes_.at(endpoint).node_name; }
   // Whether a call must wait because the router has not yet chosen an endpoint. If `awaits_cluster`
   // is set, the call also waits until the router has chosen a cluster.
-  bool Holds(bool awaits_cluster) const {
-    return !router_.is_settled() || (awaits_cluster && !router_.is_agreed());
+  bool MustDelayCall(bool awaits_cluster) const {
+    return !router_.has_initial_endpoint() || (awaits_cluster && !router_.is_cluster_committed());
   }
   // Whether calls must wait for the first DNS look-up. This happens with Route::kNearest if the
   // client lists only one host, because that host may have several addresses to choose from.
-  bool awaits_lookup() const { return awaits_lookup_; }
+  bool awaits_dns_lookup() const { return awaits_dns_lookup_; }
 
   // Returns a warning for each endpoint that was newly found to belong to another cluster.
-  std::vector<std::string> TakeWarnings(const EndpointWords& words);
+  std::vector<std::string> TakeWarnings(const EndpointNames& endpoint_names);
 
-  void OnFound(const Found& found, Time now, ClientCore::Output* out);
+  void OnEndpointFound(const EndpointFound& event, Time now, ClientCore::Output* out);
   // Reports that a call with this timeout is starting.
-  void OnCall(Duration timeout, bool awaits_cluster, Time now, ClientCore::Output* out);
+  void OnCallStarted(Duration timeout, bool awaits_cluster, Time now, ClientCore::Output* out);
   // Starts the probes that are due.
-  void StartProbes(Time now, ClientCore::Output* out);
+  void StartDueProbes(Time now, ClientCore::Output* out);
   // Reports that a host's DNS look-up is done. The caller infers that when a connection opens or
   // fails.
-  void OnLookedUp(Time now);
-  // Reports the reply to a request sent at `sent_at`. `node` is the name of the node that received
-  // the request, or empty if that is unknown.
-  void OnReply(const Reply& reply, bool is_token_read, const std::string& node, Time sent_at,
+  void OnDnsLookupDone(Time now);
+  // Reports the reply to a request sent at `sent_at`. `node_name` is the name of the node that
+  // received the request, or empty if that is unknown.
+  void OnReply(const Reply& reply, bool is_token_read, const std::string& node_name, Time sent_at,
                Time now);
   void OnStatus(size_t endpoint, const protocol::StatusOk& status, Time now);
 
   // REQUIRES: `event` belongs to a probe connection.
-  void On(const Connected& event, Time now, ClientCore::Output* out);
-  void On(const Disconnected& event, Time now, ClientCore::Output* out);
-  void On(const LineReceived& event, Time now, ClientCore::Output* out);
-  // Must be called at NextTime().
-  void OnTime(Time now, ClientCore::Output* out);
-  Time NextTime() const;
+  void OnEvent(const Connected& event, Time now, ClientCore::Output* out);
+  void OnEvent(const Disconnected& event, Time now, ClientCore::Output* out);
+  void OnEvent(const LineReceived& event, Time now, ClientCore::Output* out);
+  // Must be called at NextDeadline().
+  void ProcessTimeouts(Time now, ClientCore::Output* out);
+  Time NextDeadline() const;
 
  private:
   // A probe sends two requests. `status` measures the round trip, because every node answers it
@@ -71,39 +71,40 @@ class Routing {
   // read is not timed, because it may wait for the leader or be forwarded. In between, a node
   // of another cluster is asked whether that is a successor.
   struct Probe {
-    enum class Step { kIdle, kConnects, kAsksStatus, kAsksSuccession, kReads };
+    enum class Step { kIdle, kConnecting, kAwaitingStatus, kAwaitingSuccessorCheck, kAwaitingRead };
     Step step = Step::kIdle;
-    LinkState link = LinkState::kDisconnected;
-    Time since;  // when the current step began
+    LinkState link_state = LinkState::kDisconnected;
+    Time step_started_at;  // when the current step began
     Time deadline;
-    uint64_t request = 0;  // the msg_id of the probe's last request
-    ProbeAnswer answer;    // what the current probe has found so far
-    std::string node;
+    uint64_t last_msg_id = 0;  // the msg_id of the probe's last request
+    ProbeResult result;        // what the current probe has found so far
+    std::string node_name;
     uint64_t applied_index = 0;
     // Delays reconnecting after the access token was refused, because each try costs a handshake.
-    Backoff denied{Duration::Millis(4'000)};
-    ClusterId warned_of;
+    Backoff denial_backoff{Duration::Millis(4'000)};
+    ClusterId warned_about_cluster;
   };
 
-  void Send(size_t endpoint, Probe::Step step, const std::string& members, Time now,
-            ClientCore::Output* out);
-  void TakeStatus(size_t endpoint, const protocol::Reply& reply, Time now, ClientCore::Output* out);
-  void Conclude(size_t endpoint, bool is_ready, Time now, ClientCore::Output* out);
-  void Close(size_t endpoint, ClientCore::Output* out);
-  void SettleIfDue(Time now);
+  void SendProbeRequest(size_t endpoint, Probe::Step step, const std::string& json_fields, Time now,
+                        ClientCore::Output* out);
+  void OnProbeStatusReply(size_t endpoint, const protocol::Reply& reply, Time now,
+                          ClientCore::Output* out);
+  void FinishProbe(size_t endpoint, bool is_ready, Time now, ClientCore::Output* out);
+  void CloseProbeConnection(size_t endpoint, ClientCore::Output* out);
+  void MakeInitialChoicesIfDue(Time now);
 
-  const bool wants_nearest_;
+  const bool prefers_nearest_;
   Random random_;
   Router router_;
   std::vector<Probe> probes_;  // indexed by endpoint number
-  bool awaits_lookup_;
-  bool has_found_ready_ = false;
+  bool awaits_dns_lookup_;
+  bool has_found_ready_endpoint_ = false;
   // When calls stop waiting for the first probe results. Never() if no call is waiting.
-  Time settle_at_ = Time::Never();
+  Time endpoint_choice_deadline_ = Time::Never();
   // When the router must stop waiting for probes and choose a cluster. Never() unless a call, such
   // as a write, is waiting for that choice.
-  Time agree_at_ = Time::Never();
-  bool may_warn_ = false;
+  Time cluster_choice_deadline_ = Time::Never();
+  bool may_have_warnings_ = false;
 };
 
 }  // namespace tidemark::client

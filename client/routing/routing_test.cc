@@ -57,13 +57,13 @@ class RoutedCalls : public ::testing::Test {
     results_.clear();
     session_.Reset();
     core_.emplace(nodes_.size(), false);
-    core_->UseRouting(route, seed);
+    core_->EnableRouting(route, seed);
   }
   uint64_t Start(Call call, int64_t timeout_ms = 12'000) {
     call.plan = {.endpoints = {0},
                  .deadline = After(timeout_ms),
                  .attempt_timeout = Duration::Millis(2'000),
-                 .repeat = repeats_,
+                 .should_retry = repeats_,
                  .is_routed = is_routed_};
     const uint64_t number = core_->Start(std::move(call), now_);
     CarryOut();
@@ -73,26 +73,26 @@ class RoutedCalls : public ::testing::Test {
     while (!results_.contains(call)) Step(Time::Never());
     return results_.extract(call).mapped();
   }
-  Call ReadCall(const ReadRequest& read = RywRead{"x"}) { return CallOf(read, &session_); }
+  Call ReadCall(const ReadRequest& read = RywRead{"x"}) { return MakeCall(read, &session_); }
   AttemptsResult Get(int64_t timeout_ms = 12'000) { return Await(Start(ReadCall(), timeout_ms)); }
-  Call WriteCall() { return CallOf(WriteRequest(Write{"x", 1}), &session_); }
+  Call WriteCall() { return MakeCall(WriteRequest(Write{"x", 1}), &session_); }
   AttemptsResult Put() { return Await(Start(WriteCall())); }
   static bool IsOk(const AttemptsResult& result) {
-    return result.decided && !IsError(result.reply->typed);
+    return result.has_final_reply && !IsError(result.reply->decoded);
   }
   // Reads ten times a second. Returns the time of the slowest read.
   int64_t KeepReading(int64_t ms, const ReadRequest& read = RywRead{"x"}) {
     int64_t slowest = 0;
     for (const Time end = After(ms); now_ < end; Pass(100)) {
       const AttemptsResult result = Await(Start(ReadCall(read)));
-      EXPECT_TRUE(result.decided);
-      slowest = std::max(slowest, result.took.ToMillis());
+      EXPECT_TRUE(result.has_final_reply);
+      slowest = std::max(slowest, result.duration.ToMillis());
     }
     return slowest;
   }
   uint64_t StartWatch() {
     Call call{.body = R"({"type": "changes"})"};
-    call.awaits_history = true;
+    call.awaits_change_history = true;
     return Start(std::move(call));
   }
   void Pass(int64_t ms) {
@@ -100,20 +100,20 @@ class RoutedCalls : public ::testing::Test {
   }
   std::string Home() const {
     const Router& router = core_->routing()->router();
-    return Concat(router.home(), " ", NameOf(router.reason()));
+    return Concat(router.current_endpoint(), " ", NameOf(router.switch_reason()));
   }
   Time After(int64_t ms) const { return now_ + Duration::Millis(ms); }
 
   void Step(Time limit) {
     const Time event_at = events_.empty() ? Time::Never() : events_.begin()->first;
-    now_ = std::max(now_, std::min({event_at, core_->NextTime(), limit}));
+    now_ = std::max(now_, std::min({event_at, core_->NextDeadline(), limit}));
     if (event_at <= now_) {
       const Event event = events_.extract(events_.begin()).mapped();
       if (const auto* const made = std::get_if<Connected>(&event)) links_.insert(made->endpoint);
       if (const auto* const gone = std::get_if<Disconnected>(&event)) links_.erase(gone->endpoint);
-      core_->Handle(event, now_);
+      core_->HandleEvent(event, now_);
     } else {
-      core_->OnTime(now_);
+      core_->ProcessTimeouts(now_);
     }
     CarryOut();
   }
@@ -134,7 +134,7 @@ class RoutedCalls : public ::testing::Test {
                                                      : Event(Connected{link})});
     }
     for (const ClientCore::Message& message : output.messages) Answer(message);
-    for (CallResult& result : output.results) results_[result.call] = std::move(result.attempts);
+    for (CallResult& result : output.results) results_[result.call_id] = std::move(result.attempts);
   }
   void Answer(const ClientCore::Message& message) {
     const size_t link = message.endpoint;
@@ -145,7 +145,7 @@ class RoutedCalls : public ::testing::Test {
     }
     if (node.is_down || node.denies || node.is_silent) return;
     const json::Json request = *json::ParseJson(message.body);
-    const std::string type = StringOf(request, "type");
+    const std::string type = StringField(request, "type");
     const bool is_balanced = !IsProbeLink(link) && !node.calls_reach.empty();
     const std::string name = is_balanced ? node.calls_reach : Concat("n", EndpointOf(link));
     int64_t ms = node.round_trip_ms;
@@ -157,7 +157,7 @@ class RoutedCalls : public ::testing::Test {
         ConcatTo(&members, R"(, "leader": "n0", "cluster": ")", node.cluster, "\"");
       }
     } else if (members.empty() && type == "scan") {
-      const bool inherits = StringOf(*request.Find("session"), "cluster") == node.parent;
+      const bool inherits = StringField(*request.Find("session"), "cluster") == node.parent;
       members = Concat(R"("type": "error", "code": 22, "reason": ")",
                        inherits ? "token_lost_history" : "token_other_cluster", "\"");
     } else if (members.empty() && (type == "open" || type == "write")) {
@@ -178,7 +178,7 @@ class RoutedCalls : public ::testing::Test {
                R"(", "index": 7, "term": 1, "stamp": "00000001"})");
     }
     const std::string line =
-        Concat(R"({"body": {"in_reply_to": )", *UintOf(request, "msg_id"), ", ", members, "}}");
+        Concat(R"({"body": {"in_reply_to": )", *UintField(request, "msg_id"), ", ", members, "}}");
     events_.insert({After(ms), LineReceived{link, line}});
   }
 
@@ -228,13 +228,13 @@ TEST_F(RoutedCalls, ASlowAttemptThatWinsIsNoFailure) {
 
 TEST_F(RoutedCalls, ATimeoutAtAllEndpointsLeavesTheHomeWhereItIs) {
   Begin(kOrdered, {{.is_silent = true}, {.is_silent = true}, {.is_silent = true}});
-  EXPECT_FALSE(Get().decided);
+  EXPECT_FALSE(Get().has_final_reply);
   EXPECT_EQ(Home(), "0 first");
 }
 
 TEST_F(RoutedCalls, TheRefusalOfAFallbackDoesNotEndACallThatTheFirstEndpointServes) {
   Begin(kOrdered, {{1'100}, {.error = kAccessRefused}, {}});
-  EXPECT_FALSE(IsError(Get(3'000).reply->typed));
+  EXPECT_FALSE(IsError(Get(3'000).reply->decoded));
   EXPECT_EQ(nodes_[1].calls, 1);
 }
 
@@ -244,9 +244,9 @@ TEST_F(RoutedCalls, TheRefusalOfAFallbackCountsWhenTheFirstEndpointHasFailed) {
         std::pair(ModelNode{.round_trip_ms = 1'200, .error = kUnavailableNow}, 12'000)}) {
     Begin(kOrdered, {first, {.error = kAccessRefused}});
     const AttemptsResult result = Get();
-    EXPECT_TRUE(result.decided);
+    EXPECT_TRUE(result.has_final_reply);
     EXPECT_EQ(result.reply->endpoint, 1U);
-    EXPECT_EQ(result.took.ToMillis(), ms);
+    EXPECT_EQ(result.duration.ToMillis(), ms);
   }
 }
 
@@ -254,7 +254,7 @@ TEST_F(RoutedCalls, TheRefusalOfAFallbackCountsWhenTheFirstEndpointHasFailed) {
 
 TEST_F(RoutedCalls, DeadAndSilentEndpointsDelayOnlyTheFirstCallAndOnlyByTheMargin) {
   Begin(kNearest, {{.is_silent = true}, {.is_down = true}, {200}, {1}});
-  EXPECT_EQ(Get().took.ToMillis(), 3 + 15 + 2) << "a probe, the margin, and the read";
+  EXPECT_EQ(Get().duration.ToMillis(), 3 + 15 + 2) << "a probe, the margin, and the read";
   EXPECT_EQ(KeepReading(200'000), 1);
   EXPECT_EQ(Home(), "3 nearest");
 }
@@ -262,8 +262,8 @@ TEST_F(RoutedCalls, DeadAndSilentEndpointsDelayOnlyTheFirstCallAndOnlyByTheMargi
 TEST_F(RoutedCalls, TheFirstCallGoesToAnEndpointThatAnswersIfNoneIsReady) {
   Begin(kNearest, {{.round_trip_ms = 1, .is_silent = true}, {.probe_waits_ms = 5'000}});
   const AttemptsResult result = Get(500);
-  EXPECT_TRUE(result.decided);
-  EXPECT_EQ(result.took.ToMillis(), 100);
+  EXPECT_TRUE(result.has_final_reply);
+  EXPECT_EQ(result.duration.ToMillis(), 100);
 }
 
 TEST_F(RoutedCalls, ACallThatWaitsForProbesCanBeCancelled) {
@@ -271,8 +271,8 @@ TEST_F(RoutedCalls, ACallThatWaitsForProbesCanBeCancelled) {
   const uint64_t cancelled = Start(ReadCall());
   const uint64_t other = Start(ReadCall());
   core_->Cancel(cancelled, now_);
-  EXPECT_TRUE(Await(other).decided);
-  EXPECT_TRUE(Await(cancelled).cancelled);
+  EXPECT_TRUE(Await(other).has_final_reply);
+  EXPECT_TRUE(Await(cancelled).was_cancelled);
   EXPECT_EQ(nodes_[0].calls + nodes_[1].calls, 1);
 }
 
@@ -289,7 +289,7 @@ TEST_F(RoutedCalls, AnIdleClientSendsNothing) {
   Begin(kNearest, {{1}, {80}, {.is_silent = true}});
   Get();
   Pass(2'000);
-  EXPECT_EQ(core_->NextTime(), Time::Never());
+  EXPECT_EQ(core_->NextDeadline(), Time::Never());
   EXPECT_TRUE(events_.empty());
 }
 
@@ -338,7 +338,7 @@ TEST_F(RoutedCalls, TheFirstCallGoesToTheNearestAddressOfAName) {
   Begin(kNearest, {{80}});
   const uint64_t call = Start(ReadCall());
   nodes_.push_back({1});
-  events_.insert({now_, Found{1, "kv/10.0.0.2"}});
+  events_.insert({now_, EndpointFound{1, "kv/10.0.0.2"}});
   EXPECT_EQ(Await(call).reply->endpoint, 1U);
   EXPECT_EQ(nodes_[0].calls, 0);
 }
@@ -348,10 +348,10 @@ TEST_F(RoutedCalls, TheClientDisconnectsFromAnAddressRemovedFromDns) {
     Begin(route, {{1}});
     Get();
     nodes_.push_back({80});
-    core_->Handle(Found{1, "kv/10.0.0.2"}, now_);
+    core_->HandleEvent(EndpointFound{1, "kv/10.0.0.2"}, now_);
     KeepReading(5'000);
     EXPECT_EQ(Get().reply->endpoint, 0U);
-    core_->Handle(Lost{0}, now_);
+    core_->HandleEvent(EndpointLost{0}, now_);
     EXPECT_EQ(Get().reply->endpoint, 1U);
     KeepReading(12'000);
     EXPECT_FALSE(links_.contains(0));
@@ -361,7 +361,7 @@ TEST_F(RoutedCalls, TheClientDisconnectsFromAnAddressRemovedFromDns) {
 TEST_F(RoutedCalls, FailoverPrefersAnotherAddressOfTheSameHost) {
   Begin(kOrdered, {{.is_down = true}, {}});
   nodes_.push_back({});
-  core_->Handle(Found{2, "kv/10.0.0.2", /*rank=*/0}, now_);
+  core_->HandleEvent(EndpointFound{2, "kv/10.0.0.2", /*rank=*/0}, now_);
   EXPECT_EQ(Get().reply->endpoint, 2U);
   nodes_[0] = {};
   KeepReading(10'000);
@@ -405,7 +405,7 @@ TEST_F(RoutedCalls, TheClientRarelyReconnectsToAReachableEndpointThatCannotServe
 TEST_F(RoutedCalls, ReadsStayOnTheNearestEndpointWhenWritesFailOnAllNodes) {
   Begin(kNearest, {{1}, {40}, {80}});
   for (ModelNode& node : nodes_) node.write_error = kUnavailableNow;
-  EXPECT_FALSE(Put().decided);
+  EXPECT_FALSE(Put().has_final_reply);
   EXPECT_EQ(KeepReading(5'000), 1);
 }
 
@@ -426,8 +426,8 @@ TEST_F(RoutedCalls, TheClientAsksNoOtherNodeAfterItsAccessTokenIsRevoked) {
   Begin(kOrdered, {{.denies = true}, {.denies = true}, {}, {}});
   ASSERT_EQ(Get().reply->endpoint, 2U);
   nodes_[2].denies = true;
-  core_->Handle(Disconnected{2}, now_);
-  EXPECT_FALSE(Get().decided);
+  core_->HandleEvent(Disconnected{2}, now_);
+  EXPECT_FALSE(Get().has_final_reply);
   EXPECT_EQ(nodes_[3].calls, 0);
 }
 
@@ -450,7 +450,7 @@ TEST_F(RoutedCalls, TheClientKeepsUsingALoadBalancerWhenDifferentNodesAnswer) {
 
 TEST_F(RoutedCalls, TheClientReconnectsToALoadBalancerAfterACallGetsNoAnswer) {
   Begin(kOrdered, {{.is_silent = true}});
-  EXPECT_FALSE(Get().decided);
+  EXPECT_FALSE(Get().has_final_reply);
   nodes_[0] = {};
   repeats_ = false;
   EXPECT_TRUE(IsOk(Get()));
@@ -489,7 +489,7 @@ TEST_F(BehindALoadBalancer, TheCallAfterAFailedOneGetsANewConnection) {
         SCOPED_TRACE(Concat(node.error, writes ? " write" : " read", repeats ? " repeats" : ""));
         repeats_ = repeats;
         LeaveBehind(node);
-        EXPECT_FALSE(Await(Start(writes ? WriteCall() : ReadCall(), 2'000)).decided);
+        EXPECT_FALSE(Await(Start(writes ? WriteCall() : ReadCall(), 2'000)).has_final_reply);
         EXPECT_TRUE(IsOk(writes ? Put() : Get()));
         EXPECT_EQ(connects_, 2);
       }
@@ -505,7 +505,7 @@ TEST_F(BehindALoadBalancer, OneCallLeavesARemovedNode) {
 TEST_F(BehindALoadBalancer, WritesLeaveANodeThatServesOnlyReads) {
   repeats_ = false;
   LeaveBehind({.write_error = kUnavailableNow});
-  EXPECT_FALSE(Put().decided);
+  EXPECT_FALSE(Put().has_final_reply);
   EXPECT_TRUE(IsOk(Get()));
   EXPECT_EQ(connects_, 1);
   EXPECT_TRUE(IsOk(Put()));
@@ -517,7 +517,7 @@ TEST_F(BehindALoadBalancer, AConnectionThatIsNeverIdleIsReplaced) {
       SCOPED_TRACE(Concat(node.error, writes ? " write" : " read"));
       LeaveBehind(node);
       Call poll = ReadCall();
-      poll.wait = Duration::Millis(60'000);
+      poll.long_poll_time = Duration::Millis(60'000);
       const uint64_t watch = Start(std::move(poll));
       const std::vector<AttemptsResult> results = Overlap(6'000, writes, 3'000);
       EXPECT_TRUE(std::all_of(results.begin() + 20, results.end(), IsOk));
@@ -534,7 +534,7 @@ TEST_F(BehindALoadBalancer, AWriteOnAReplacedSilentConnectionMayHaveHappened) {
   const uint64_t write = Start(WriteCall(), 4'000);
   Await(read);
   Get(500);
-  EXPECT_TRUE(Await(write).uncertain);
+  EXPECT_TRUE(Await(write).is_outcome_uncertain);
   EXPECT_GT(nodes_[0].calls, 1);
 }
 
@@ -544,7 +544,7 @@ TEST_F(BehindALoadBalancer, AnOutageCostsFewConnectionsAndLeavesNoWriteInDoubt) 
   // Only an attempt that is still open at the deadline may leave its write in doubt.
   for (const AttemptsResult& result : Overlap(30'000, /*writes=*/true, 3'800)) {
     const bool was_open = !result.problems.empty();
-    EXPECT_TRUE(!result.uncertain || was_open);
+    EXPECT_TRUE(!result.is_outcome_uncertain || was_open);
   }
   EXPECT_GT(connects_, 5);
   EXPECT_LE(connects_, 1 + 34 / 2);
@@ -554,7 +554,7 @@ TEST_F(BehindALoadBalancer, CallsThatFailInTurnDoNotEachGetANewConnection) {
   repeats_ = false;
   LeaveBehind(removed_);
   nodes_[0] = removed_;
-  for (const Time end = After(10'000); now_ < end;) EXPECT_FALSE(Get().decided);
+  for (const Time end = After(10'000); now_ < end;) EXPECT_FALSE(Get().has_final_reply);
   // An idle connection that has failed is also closed once a second.
   EXPECT_LE(connects_, 1 + 10 / 2 + 10);
 }
@@ -562,7 +562,7 @@ TEST_F(BehindALoadBalancer, CallsThatFailInTurnDoNotEachGetANewConnection) {
 TEST_F(BehindALoadBalancer, ACallThatTimesOutBehindASlowOneLeavesTheConnectionOpen) {
   LeaveBehind({.round_trip_ms = 8'000});
   const uint64_t slow = Start(ReadCall());
-  for (int i = 0; i < 5; ++i) EXPECT_FALSE(Get(1'000).decided);
+  for (int i = 0; i < 5; ++i) EXPECT_FALSE(Get(1'000).has_final_reply);
   EXPECT_TRUE(IsOk(Await(slow)));
   EXPECT_EQ(connects_, 1);
 }
@@ -571,8 +571,8 @@ TEST_F(BehindALoadBalancer, ThePromptAwaitsALateReplyUntilAFurtherCommandFails) 
   is_routed_ = repeats_ = false;
   for (const bool writes : {false, true}) {
     LeaveBehind(silent_);
-    EXPECT_TRUE(Put().uncertain);
-    EXPECT_FALSE((writes ? Put() : Get()).decided);
+    EXPECT_TRUE(Put().is_outcome_uncertain);
+    EXPECT_FALSE((writes ? Put() : Get()).has_final_reply);
     EXPECT_EQ(connects_, 1);
     EXPECT_TRUE(IsOk(Get()));
   }
@@ -585,14 +585,14 @@ TEST_F(RoutedCalls, FailoverNeverSendsAWriteToAnotherCluster) {
                    {.round_trip_ms = 60, .cluster = kOurs},
                    {.round_trip_ms = 90, .cluster = kOurs}});
   EXPECT_TRUE(IsOk(Put()));
-  const EndpointWords words{{"old", "n1", "n2"}};
+  const EndpointNames words{{"old", "n1", "n2"}};
   EXPECT_EQ(core_->routing()->TakeWarnings(words),
             std::vector<std::string>{"old is not used, because it belongs to the cluster 0000000b, "
                                      "and this client uses the cluster 0000000a"});
   nodes_[1].is_down = true;
   EXPECT_TRUE(IsOk(Put()));
   nodes_[2].write_error = kUnavailableNow;
-  EXPECT_FALSE(Put().decided);
+  EXPECT_FALSE(Put().has_final_reply);
   EXPECT_EQ(nodes_[0].calls, 0);
   EXPECT_TRUE(core_->routing()->TakeWarnings(words).empty());
 }
@@ -602,7 +602,7 @@ TEST_F(RoutedCalls, NoWriteGoesToAnAddressJustReassignedToAnotherCluster) {
         {{.round_trip_ms = 1, .cluster = kOurs}, {.round_trip_ms = 60, .cluster = kOurs}});
   EXPECT_EQ(Put().reply->endpoint, 0U);
   nodes_[0] = {.cluster = kTheirs};
-  core_->Handle(Disconnected{0}, now_);
+  core_->HandleEvent(Disconnected{0}, now_);
   EXPECT_EQ(Put().reply->endpoint, 1U);
   EXPECT_EQ(nodes_[0].writes, 0);
 }
@@ -626,8 +626,8 @@ TEST_P(TwoClusters, NoCallFailsOverToAnUnrelatedClusterHoweverLongItsOwnIsDown) 
     BeginAtOurs({.round_trip_ms = 60, .cluster = kTheirs});
     nodes_[0] = fault;
     for (int i = 0; i < 10; ++i) {
-      EXPECT_FALSE(FreshPut().decided);
-      EXPECT_FALSE(Get().decided);
+      EXPECT_FALSE(FreshPut().has_final_reply);
+      EXPECT_FALSE(Get().has_final_reply);
     }
     EXPECT_EQ(nodes_[1].writes, 0);
     nodes_[0] = {.cluster = kOurs};
@@ -638,7 +638,7 @@ TEST_P(TwoClusters, NoCallFailsOverToAnUnrelatedClusterHoweverLongItsOwnIsDown) 
 TEST_P(TwoClusters, ASuccessorAtAnotherAddressIsFollowed) {
   BeginAtOurs({.round_trip_ms = 60, .cluster = kTheirs});
   nodes_[0].is_down = true;
-  EXPECT_FALSE(FreshPut().decided);
+  EXPECT_FALSE(FreshPut().has_final_reply);
   nodes_[1] = {.cluster = "0000000c", .parent = kOurs};
   EXPECT_TRUE(IsOk(FreshPut()));
   EXPECT_EQ(nodes_[1].writes, 1);
@@ -647,7 +647,7 @@ TEST_P(TwoClusters, ASuccessorAtAnotherAddressIsFollowed) {
 TEST_P(TwoClusters, ANewClusterAtTheOldAddressIsFollowed) {
   BeginAtOurs({.round_trip_ms = 60, .cluster = kTheirs});
   nodes_[0] = {.cluster = "0000000c"};
-  for (const size_t link : std::exchange(links_, {})) core_->Handle(Disconnected{link}, now_);
+  for (const size_t link : std::exchange(links_, {})) core_->HandleEvent(Disconnected{link}, now_);
   EXPECT_TRUE(IsOk(FreshPut()));
   EXPECT_EQ(nodes_[0].writes, 1);
 }
@@ -655,8 +655,8 @@ TEST_P(TwoClusters, ANewClusterAtTheOldAddressIsFollowed) {
 TEST_P(TwoClusters, ANewClusterBehindTheOldNameIsFollowed) {
   BeginAtOurs({.round_trip_ms = 60, .cluster = kTheirs});
   nodes_.push_back({.cluster = "0000000c"});
-  core_->Handle(Found{2, "kv/10.0.0.2", /*rank=*/0}, now_);
-  core_->Handle(Lost{0}, now_);
+  core_->HandleEvent(EndpointFound{2, "kv/10.0.0.2", /*rank=*/0}, now_);
+  core_->HandleEvent(EndpointLost{0}, now_);
   EXPECT_TRUE(IsOk(FreshPut()));
   EXPECT_EQ(nodes_[2].writes, 1);
 }
@@ -680,7 +680,7 @@ class OnANewConnection : public RoutedCalls {
   OnANewConnection() {
     Begin(kNearest, {{.round_trip_ms = 1, .cluster = kOurs}, {.is_down = true}});
     EXPECT_TRUE(IsOk(Put()));
-    core_->Handle(Disconnected{0}, now_);
+    core_->HandleEvent(Disconnected{0}, now_);
     nodes_[0].calls = nodes_[0].writes = 0;
   }
 };
@@ -694,7 +694,7 @@ TEST_F(OnANewConnection, WritesShareOneQuestionForTheCluster) {
 
 TEST_F(OnANewConnection, AWriteWhoseNodeNeverNamesItsClusterHadNoEffect) {
   nodes_[0].is_silent = true;
-  EXPECT_FALSE(Put().uncertain);
+  EXPECT_FALSE(Put().is_outcome_uncertain);
   nodes_[0].is_silent = false;
   EXPECT_TRUE(IsOk(Put())) << "a lost question is asked again";
 }
@@ -703,7 +703,7 @@ TEST_F(RoutedCalls, AWriteReachesTheRestoredClusterEvenIfOneOldNodeStaysDown) {
   Begin(kNearest, std::vector<ModelNode>(3, {.round_trip_ms = 1, .cluster = kOurs}));
   EXPECT_TRUE(IsOk(Put()));
   nodes_ = {{.cluster = kTheirs}, {.cluster = kTheirs}, {.is_down = true}};
-  for (const size_t link : std::exchange(links_, {})) core_->Handle(Disconnected{link}, now_);
+  for (const size_t link : std::exchange(links_, {})) core_->HandleEvent(Disconnected{link}, now_);
   EXPECT_TRUE(IsOk(Put()));
 }
 
@@ -716,20 +716,20 @@ TEST_F(RoutedCalls, AWatchWaitsOneTimeoutForAnEndpointThatMayHaveTheChanges) {
     const uint64_t call = StartWatch();
     Pass(15'000);
     nodes_[0] = {};
-    EXPECT_FALSE(IsError(Await(call).reply->typed));
+    EXPECT_FALSE(IsError(Await(call).reply->decoded));
   }
 }
 
 TEST_F(RoutedCalls, AWatchEndsIfThatEndpointStaysAway) {
   Begin(kOrdered, {{.error = kNoHistory}, {.error = kUnavailableNow}, {.is_down = true}});
   const AttemptsResult result = Await(StartWatch());
-  EXPECT_EQ(ErrorIn(result.reply->typed)->reason, protocol::Reason::kCompacted);
-  EXPECT_EQ(result.took.ToMillis(), 12'000);
+  EXPECT_EQ(FindError(result.reply->decoded)->reason, protocol::Reason::kCompacted);
+  EXPECT_EQ(result.duration.ToMillis(), 12'000);
 }
 
 TEST_F(RoutedCalls, AWatchEndsAtOnceIfNoEndpointHasTheChanges) {
   Begin(kOrdered, {{.error = kNoHistory}, {.error = kNoHistory}});
-  EXPECT_EQ(Await(StartWatch()).took.ToMillis(), 0);
+  EXPECT_EQ(Await(StartWatch()).duration.ToMillis(), 0);
   EXPECT_EQ(Home(), "0 first");
 }
 

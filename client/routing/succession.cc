@@ -7,7 +7,7 @@
 
 namespace tidemark::client {
 
-std::string SuccessionQuestion(ClusterId parent) {
+std::string MakeSuccessorQuery(ClusterId parent) {
   // Any access token may read an empty range.
   std::string fields =
       R"("type": "scan", "start": 0, "end": 0, "accept_restored": true, "session": )";
@@ -15,9 +15,9 @@ std::string SuccessionQuestion(ClusterId parent) {
   return fields;
 }
 
-// The question's token is made up, so a successor will usually say that it has lost that entry.
-bool ShowsSuccessor(const protocol::Reply& reply) {
-  const protocol::Error* const error = ErrorIn(reply);
+// The query's token is made up, so a successor will usually say that it has lost that entry.
+bool IndicatesSuccessor(const protocol::Reply& reply) {
+  const protocol::Error* const error = FindError(reply);
   return error != nullptr ? error->reason == protocol::Reason::kTokenLostHistory
                           : std::holds_alternative<protocol::ScanOk>(reply.body);
 }

@@ -1,5 +1,5 @@
 // Asks a node whether its cluster was restored or forced from another one. A node does not name its
-// cluster's parents, but it judges their tokens, and refuses those of any other cluster.
+// cluster's parents, but it validates their tokens, and refuses those of any other cluster.
 #ifndef TIDEMARK_CLIENT_ROUTING_SUCCESSION_H_
 #define TIDEMARK_CLIENT_ROUTING_SUCCESSION_H_
 
@@ -11,8 +11,8 @@
 namespace tidemark::client {
 
 // Returns the JSON fields of the request.
-std::string SuccessionQuestion(ClusterId parent);
-bool ShowsSuccessor(const protocol::Reply& reply);
+std::string MakeSuccessorQuery(ClusterId parent);
+bool IndicatesSuccessor(const protocol::Reply& reply);
 
 }  // namespace tidemark::client
 

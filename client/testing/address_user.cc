@@ -15,8 +15,9 @@ using namespace tidemark::client;
 
 namespace {
 
-struct User {
-  explicit User(const std::string& endpoint) : key(endpoint), client({.endpoints = {endpoint}}) {}
+struct CounterClient {
+  explicit CounterClient(const std::string& endpoint)
+      : key(endpoint), client({.endpoints = {endpoint}}) {}
 
   std::string Increment() {
     const IncrementResult sum = client.NewSession().Increment(key, 1);
@@ -32,17 +33,17 @@ struct User {
 }  // namespace
 
 int main(int argc, char** argv) {
-  std::list<User> users;
+  std::list<CounterClient> users;
   for (int i = 2; i + 1 < argc; i += 2) {
-    User& user = users.emplace_back(argv[i]);
+    CounterClient& user = users.emplace_back(argv[i]);
     if (std::string(argv[i + 1]) == "warm") user.Increment();
   }
   std::cout << "ready\n" << std::flush;
   std::vector<std::future<std::string>> results;
   results.reserve(users.size());
-  for (User& user : users) {
+  for (CounterClient& user : users) {
     std::cin.get();
-    results.push_back(std::async(std::launch::async, &User::Increment, &user));
+    results.push_back(std::async(std::launch::async, &CounterClient::Increment, &user));
   }
   for (std::future<std::string>& result : results) std::cout << result.get() << '\n' << std::flush;
 }

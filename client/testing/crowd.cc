@@ -27,65 +27,70 @@ namespace {
 
 constexpr Duration Seconds(double seconds) { return {static_cast<int64_t>(seconds * 1e6)}; }
 
-constexpr Duration kTimeout = Seconds(10);
-constexpr Duration kPatience = Seconds(2);
+constexpr Duration kCallTimeout = Seconds(10);
+constexpr Duration kAttemptTimeout = Seconds(2);
 constexpr Duration kMaxBacklog = Seconds(5);
-constexpr Duration kNear = Seconds(0.001);
-constexpr Duration kFar = Seconds(0.06);
+constexpr Duration kSameRegionRtt = Seconds(0.001);
+constexpr Duration kCrossRegionRtt = Seconds(0.06);
 constexpr Time kDisturbedAt = Time{} + Seconds(8);
-constexpr Duration kGrace = Seconds(90);
-constexpr Duration kMeasured = Seconds(60);
+constexpr Duration kRecoveryTime = Seconds(90);
+constexpr Duration kMeasurementPeriod = Seconds(60);
 
 struct Response {
   enum class Outcome { kServed, kBusy, kBroken };
   Outcome outcome = Outcome::kServed;
-  Duration after;
+  Duration latency;
 };
 
 struct Node {
-  enum class State { kWell, kDown, kHung, kUnready };
+  enum class State { kHealthy, kDown, kHung, kUnready };
   size_t region = 0;
-  double cost = 0;  // the time that the node needs for one read, in seconds
-  State state = State::kWell;
-  Duration late = {};
+  double seconds_per_read = 0;
+  State state = State::kHealthy;
+  Duration extra_delay = {};
   Time busy_until = {};
 
-  Response Ask(size_t from_region, double share, Time now) {
-    const Duration way = Plus(from_region == region ? kNear : kFar, late);
-    if (state == State::kHung) return {Response::Outcome::kBroken, kEndless};
-    if (state == State::kDown) return {Response::Outcome::kBroken, way};
+  Response Serve(size_t from_region, double cost_factor, Time now) {
+    const Duration round_trip =
+        SaturatingAdd(from_region == region ? kSameRegionRtt : kCrossRegionRtt, extra_delay);
+    if (state == State::kHung) return {Response::Outcome::kBroken, kInfiniteDuration};
+    if (state == State::kDown) return {Response::Outcome::kBroken, round_trip};
     if (state == State::kUnready || busy_until > now + kMaxBacklog) {
-      return {Response::Outcome::kBusy, way};
+      return {Response::Outcome::kBusy, round_trip};
     }
-    busy_until = std::max(busy_until, now) + Seconds(cost * share);
-    return {Response::Outcome::kServed, busy_until + way - now};
+    busy_until = std::max(busy_until, now) + Seconds(seconds_per_read * cost_factor);
+    return {Response::Outcome::kServed, busy_until + round_trip - now};
   }
 };
 
 // Holds the simulation's virtual clock, its random numbers and the measured read latencies.
-class World {
+class Simulation {
  public:
-  explicit World(uint64_t seed) : random_(seed) {}
+  explicit Simulation(uint64_t seed) : random_(seed) {}
 
   Time now() const { return now_; }
-  double Draw() { return static_cast<double>(random_.Next() >> 11) * 0x1p-53; }
-  size_t Below(double end) { return static_cast<size_t>(Draw() * end); }
-  void At(Time time, std::function<void()> action) { events_.emplace(time, std::move(action)); }
-  void Record(Time began, Duration took) {
-    if (began >= measured_from_ && began < measured_from_ + kMeasured) times_.push_back(took);
+  double RandomFraction() { return static_cast<double>(random_.Next() >> 11) * 0x1p-53; }
+  size_t RandomBelow(double end) { return static_cast<size_t>(RandomFraction() * end); }
+  void ScheduleAt(Time time, std::function<void()> action) {
+    events_.emplace(time, std::move(action));
+  }
+  void RecordLatency(Time started_at, Duration latency) {
+    if (started_at >= measured_from_ && started_at < measured_from_ + kMeasurementPeriod) {
+      latencies_.push_back(latency);
+    }
   }
 
-  // Runs the simulation. Returns the sorted latencies of the measured reads, with kEndless for each
-  // failed read.
+  // Runs the simulation. Returns the sorted latencies of the measured reads, with kInfiniteDuration
+  // for each failed read.
   std::vector<Duration> Run(Time measured_from) {
     measured_from_ = measured_from;
-    while (events_.begin()->first <= measured_from + kMeasured + kTimeout) {
+    while (events_.begin()->first <= measured_from + kMeasurementPeriod + kCallTimeout) {
       const auto event = events_.extract(events_.begin());
       now_ = event.key();
       event.mapped()();
     }
-    std::sort(times_.begin(), times_.end());
-    return times_;
+    std::sort(latencies_.begin(), latencies_.end());
+    return latencies_;
   }
 
  private:
@@ -93,188 +98,212 @@ class World {
   Time now_;
   std::multimap<Time, std::function<void()>> events_;
   Time measured_from_;
-  std::vector<Duration> times_;
+  std::vector<Duration> latencies_;
 };
 
-class Reader {
+class SimulatedClient {
  public:
-  Reader(World* world, size_t region, bool is_nearest, std::vector<Node*> nodes, double gap)
-      : world_(world),
+  SimulatedClient(Simulation* simulation, size_t region, bool prefers_nearest,
+                  std::vector<Node*> nodes, double mean_read_interval_s)
+      : simulation_(simulation),
         region_(region),
         nodes_(std::move(nodes)),
-        gap_(gap),
-        router_(nodes_.size(), is_nearest, [world] { return world->Draw(); }) {
-    world->At(Time{} + Seconds(5 * world->Draw()), [this] { Tick(); });
+        mean_read_interval_s_(mean_read_interval_s),
+        router_(nodes_.size(), prefers_nearest,
+                [simulation] { return simulation->RandomFraction(); }) {
+    simulation->ScheduleAt(Time{} + Seconds(5 * simulation->RandomFraction()),
+                           [this] { StartNextRead(); });
   }
 
-  size_t home() const { return router_.home(); }
-  void Learn(Node* node) {
-    router_.Add(nodes_.size(), /*rank=*/0, world_->now());
+  size_t current_endpoint() const { return router_.current_endpoint(); }
+  void DiscoverNode(Node* node) {
+    router_.AddEndpoint(nodes_.size(), /*rank=*/0, simulation_->now());
     nodes_.push_back(node);
   }
 
  private:
   struct Call {
-    Time began;
+    Time started_at;
     Attempts attempts;
-    Time wakes_at = {};
-    bool is_over = false;
+    Time wakeup_at = {};
+    bool is_finished = false;
   };
 
-  void Tick() {
-    const Time now = world_->now();
-    world_->At(now + Seconds(gap_ * (0.5 + world_->Draw())), [this] { Tick(); });
-    for (const size_t at : router_.Due(now)) Probe(at, now);
-    if (!router_.is_settled()) {
-      return world_->At(now + kFar * 2, [this] { router_.Settle(world_->now()); });
+  void StartNextRead() {
+    const Time now = simulation_->now();
+    simulation_->ScheduleAt(
+        now + Seconds(mean_read_interval_s_ * (0.5 + simulation_->RandomFraction())),
+        [this] { StartNextRead(); });
+    for (const size_t endpoint_id : router_.TakeDueProbes(now)) SendProbe(endpoint_id, now);
+    if (!router_.has_initial_endpoint()) {
+      return simulation_->ScheduleAt(now + kCrossRegionRtt * 2,
+                                     [this] { router_.ChooseInitialEndpoint(simulation_->now()); });
     }
-    AttemptsPlan plan{.endpoints = {home()},
-                      .deadline = now + kTimeout,
-                      .attempt_timeout = kPatience,
-                      .repeat = true,
+    AttemptsPlan plan{.endpoints = {current_endpoint()},
+                      .deadline = now + kCallTimeout,
+                      .attempt_timeout = kAttemptTimeout,
+                      .should_retry = true,
                       .is_routed = true};
-    GoOn(std::make_shared<Call>(Call{now, Attempts(std::move(plan), now, &router_)}));
+    AdvanceCall(std::make_shared<Call>(Call{now, Attempts(std::move(plan), now, &router_)}));
   }
 
-  void Probe(size_t at, Time now) {
-    if (!probing_.insert(at).second) return;
-    const Duration limit = router_.SilentAfter(now);
-    const auto [outcome, after] = nodes_[at]->Ask(region_, 0.01, now);
-    ProbeAnswer answer;
-    if (outcome != Response::Outcome::kBroken && after <= limit) {
-      using Health = ProbeAnswer::Health;
-      answer = {outcome == Response::Outcome::kServed ? Health::kReady : Health::kUnready, after,
+  void SendProbe(size_t endpoint_id, Time now) {
+    if (!endpoints_being_probed_.insert(endpoint_id).second) return;
+    const Duration timeout = router_.ProbeTimeout(now);
+    const auto [outcome, latency] = nodes_[endpoint_id]->Serve(region_, 0.01, now);
+    ProbeResult result;
+    if (outcome != Response::Outcome::kBroken && latency <= timeout) {
+      using Health = ProbeResult::Health;
+      result = {outcome == Response::Outcome::kServed ? Health::kReady : Health::kUnready, latency,
                 ClusterId(1), /*has_leader=*/true};
     }
-    world_->At(now + std::min(after, limit), [this, at, answer] {
-      probing_.erase(at);
-      router_.Probed(at, answer, world_->now());
+    simulation_->ScheduleAt(now + std::min(latency, timeout), [this, endpoint_id, result] {
+      endpoints_being_probed_.erase(endpoint_id);
+      router_.OnProbeResult(endpoint_id, result, simulation_->now());
     });
   }
 
-  void GoOn(const std::shared_ptr<Call>& call) {
-    const Time now = world_->now();
-    while (const std::optional<size_t> at = call->attempts.Next(now)) Send(call, *at, now);
-    call->is_over = call->attempts.IsOver(now);
-    if (call->is_over) {
-      const AttemptsResult result = call->attempts.Finish(now, /*cancelled=*/false);
-      return world_->Record(call->began, result.decided ? result.took : kEndless);
+  void AdvanceCall(const std::shared_ptr<Call>& call) {
+    const Time now = simulation_->now();
+    while (const std::optional<size_t> endpoint_id = call->attempts.TakeNextEndpoint(now)) {
+      Send(call, *endpoint_id, now);
     }
-    call->wakes_at = call->attempts.NextTime();
-    world_->At(call->wakes_at, [this, call] {
-      if (!call->is_over && world_->now() >= call->wakes_at) GoOn(call);
+    call->is_finished = call->attempts.IsFinished(now);
+    if (call->is_finished) {
+      const AttemptsResult result = call->attempts.Finish(now, /*was_cancelled=*/false);
+      return simulation_->RecordLatency(
+          call->started_at, result.has_final_reply ? result.duration : kInfiniteDuration);
+    }
+    call->wakeup_at = call->attempts.NextWakeupTime();
+    simulation_->ScheduleAt(call->wakeup_at, [this, call] {
+      if (!call->is_finished && simulation_->now() >= call->wakeup_at) AdvanceCall(call);
     });
   }
 
-  void Send(const std::shared_ptr<Call>& call, size_t at, Time now) {
-    call->attempts.OnSent(at);
-    const Response response = nodes_[at]->Ask(region_, 1, now);
-    if (response.after > kTimeout) return;
-    world_->At(now + response.after, [this, call, at, outcome = response.outcome] {
-      if (call->is_over) return;
+  void Send(const std::shared_ptr<Call>& call, size_t endpoint_id, Time now) {
+    call->attempts.OnSent(endpoint_id);
+    const Response response = nodes_[endpoint_id]->Serve(region_, 1, now);
+    if (response.latency > kCallTimeout) return;
+    simulation_->ScheduleAt(now + response.latency, [this, call, endpoint_id,
+                                                     outcome = response.outcome] {
+      if (call->is_finished) return;
       if (outcome == Response::Outcome::kBroken) {
-        call->attempts.OnFailure({at, Problem::Kind::kDisconnected, ""}, world_->now());
+        call->attempts.OnFailure({endpoint_id, EndpointProblem::Kind::kDisconnected, ""},
+                                 simulation_->now());
       } else {
         protocol::ReplyBody body = protocol::ReadOk{};
         if (outcome == Response::Outcome::kBusy) {
           body = protocol::Error{.code = protocol::ErrorCode::kUnavailable, .retry_after_ms = 500};
         }
-        call->attempts.OnReply({at, {}, {.body = std::move(body)}}, world_->now());
+        call->attempts.OnReply({endpoint_id, {}, {.body = std::move(body)}}, simulation_->now());
       }
-      GoOn(call);
+      AdvanceCall(call);
     });
   }
 
-  World* const world_;
+  Simulation* const simulation_;
   const size_t region_;
   std::vector<Node*> nodes_;
-  const double gap_;  // the mean time between reads, in seconds
+  const double mean_read_interval_s_;  // in seconds
   Router router_;
-  std::set<size_t> probing_;
+  std::set<size_t> endpoints_being_probed_;
 };
 
 class Crowd {
  public:
-  Crowd(uint64_t seed, double load) : seed_(seed), world_(seed) {
-    const size_t count =
-        seed % 50 == 0 ? 50 : 2 + static_cast<size_t>(std::pow(world_.Draw(), 3) * 9);
-    const size_t regions = count % 2 == 0 && world_.Draw() < 0.4 ? 2 : 1;
-    const size_t each = count == 50 ? 20 : 20 + world_.Below(6);
-    std::vector<Node*> list;
-    for (size_t i = 0; i < count; ++i) list.push_back(&nodes_.emplace_back(Node{i % regions}));
-    double per_second = 0;
-    for (size_t i = 0; i < count * each; ++i) {
-      const double rate = 1 + 2 * world_.Draw();
-      per_second += rate;
-      readers_.emplace_back(&world_, i % regions, /*is_nearest=*/true, list, 1 / rate);
+  Crowd(uint64_t seed, double load) : seed_(seed), simulation_(seed) {
+    const size_t node_count =
+        seed % 50 == 0 ? 50
+                       : 2 + static_cast<size_t>(std::pow(simulation_.RandomFraction(), 3) * 9);
+    const size_t region_count = node_count % 2 == 0 && simulation_.RandomFraction() < 0.4 ? 2 : 1;
+    const size_t clients_per_node = node_count == 50 ? 20 : 20 + simulation_.RandomBelow(6);
+    std::vector<Node*> node_list;
+    for (size_t i = 0; i < node_count; ++i) {
+      node_list.push_back(&nodes_.emplace_back(Node{i % region_count}));
     }
-    for (Node& node : nodes_) node.cost = load * static_cast<double>(count) / per_second;
+    double total_reads_per_second = 0;
+    for (size_t i = 0; i < node_count * clients_per_node; ++i) {
+      const double reads_per_second = 1 + 2 * simulation_.RandomFraction();
+      total_reads_per_second += reads_per_second;
+      nearest_clients_.emplace_back(&simulation_, i % region_count, /*prefers_nearest=*/true,
+                                    node_list, 1 / reads_per_second);
+    }
+    for (Node& node : nodes_) {
+      node.seconds_per_read = load * static_cast<double>(node_count) / total_reads_per_second;
+    }
     for (int i = 0; i < 2; ++i) {
-      plain_.emplace_back(&world_, 0, /*is_nearest=*/false, list, /*gap=*/2);
-      std::reverse(list.begin(), list.end());
+      ordered_clients_.emplace_back(&simulation_, 0, /*prefers_nearest=*/false, node_list,
+                                    /*mean_read_interval_s=*/2);
+      std::reverse(node_list.begin(), node_list.end());
     }
   }
 
   // Runs the simulation, and returns its results as a line of JSON.
   std::string Run() {
-    const std::string what = Disturb();
-    const std::vector<Duration> times = world_.Run(calm_at_ + kGrace);
-    return Concat(
-        R"({"seed": )", seed_, R"(, "what": ")", what, R"(", "clients": )", readers_.size(),
-        R"(, "p90": )", std::min(times.at(times.size() * 9 / 10), kTimeout).ToMillis(),
-        R"(, "failed": )", std::ranges::count(times, kEndless), R"(, "strayed": )",
-        std::ranges::count_if(plain_, [](const Reader& one) { return one.home() != 0; }), "}");
+    const std::string disturbance = ScheduleDisturbance();
+    const std::vector<Duration> latencies = simulation_.Run(disturbance_ends_at_ + kRecoveryTime);
+    return Concat(R"({"seed": )", seed_, R"(, "what": ")", disturbance, R"(", "clients": )",
+                  nearest_clients_.size(), R"(, "p90": )",
+                  std::min(latencies.at(latencies.size() * 9 / 10), kCallTimeout).ToMillis(),
+                  R"(, "failed": )", std::ranges::count(latencies, kInfiniteDuration),
+                  R"(, "strayed": )",
+                  std::ranges::count_if(
+                      ordered_clients_,
+                      [](const SimulatedClient& client) { return client.current_endpoint() != 0; }),
+                  "}");
   }
 
  private:
   // Schedules a random fault or the addition of nodes, and returns a description of it.
-  std::string Disturb() {
+  std::string ScheduleDisturbance() {
     const std::pair<std::string, Node::State> kinds[] = {
-        {"hiccup", Node::State::kWell},     {"hiccup", Node::State::kWell},
+        {"hiccup", Node::State::kHealthy},  {"hiccup", Node::State::kHealthy},
         {"down", Node::State::kDown},       {"hung", Node::State::kHung},
-        {"unready", Node::State::kUnready}, {"added", Node::State::kWell}};
-    const std::pair<std::string, Node::State>& kind = kinds[world_.Below(6)];
+        {"unready", Node::State::kUnready}, {"added", Node::State::kHealthy}};
+    const std::pair<std::string, Node::State>& kind = kinds[simulation_.RandomBelow(6)];
     const bool is_hiccup = kind.first == "hiccup";
-    const size_t size = nodes_.size();
-    const size_t count = 1 + world_.Below(static_cast<double>(size) / (is_hiccup ? 2 : 4));
-    const size_t first = world_.Below(static_cast<double>(size));
-    const Duration lasts = Seconds(2 + world_.Draw() * 18);
-    const Duration late = is_hiccup ? Seconds(0.05 + std::pow(world_.Draw(), 2) * 3) : Duration{};
-    for (size_t i = 0; i < count; ++i) {
-      Node* const node = &nodes_[(first + i) % size];
+    const size_t node_count = nodes_.size();
+    const size_t affected_count =
+        1 + simulation_.RandomBelow(static_cast<double>(node_count) / (is_hiccup ? 2 : 4));
+    const size_t first_affected = simulation_.RandomBelow(static_cast<double>(node_count));
+    const Duration duration = Seconds(2 + simulation_.RandomFraction() * 18);
+    const Duration extra_delay =
+        is_hiccup ? Seconds(0.05 + std::pow(simulation_.RandomFraction(), 2) * 3) : Duration{};
+    for (size_t i = 0; i < affected_count; ++i) {
+      Node* const node = &nodes_[(first_affected + i) % node_count];
       if (kind.first == "added") {
         AddNodeLike(*node);
         continue;
       }
-      calm_at_ = kDisturbedAt + lasts;
-      ChangeAt(kDisturbedAt, node, kind.second, late);
-      ChangeAt(calm_at_, node, Node::State::kWell, {});
+      disturbance_ends_at_ = kDisturbedAt + duration;
+      ScheduleStateChange(kDisturbedAt, node, kind.second, extra_delay);
+      ScheduleStateChange(disturbance_ends_at_, node, Node::State::kHealthy, {});
     }
-    return Concat(kind.first, " ", count, " of ", size);
+    return Concat(kind.first, " ", affected_count, " of ", node_count);
   }
 
-  void ChangeAt(Time time, Node* node, Node::State state, Duration late) {
-    world_.At(time, [node, state, late] {
+  void ScheduleStateChange(Time time, Node* node, Node::State state, Duration extra_delay) {
+    simulation_.ScheduleAt(time, [node, state, extra_delay] {
       node->state = state;
-      node->late = late;
+      node->extra_delay = extra_delay;
     });
   }
 
   // Adds a node, which each client discovers at a random time, as if by its next DNS look-up.
   void AddNodeLike(const Node& model) {
-    Node* const added = &nodes_.emplace_back(Node{model.region, model.cost});
-    for (Reader& reader : readers_) {
-      world_.At(kDisturbedAt + Seconds(world_.Draw() * 50),
-                [&reader, added] { reader.Learn(added); });
+    Node* const new_node = &nodes_.emplace_back(Node{model.region, model.seconds_per_read});
+    for (SimulatedClient& client : nearest_clients_) {
+      simulation_.ScheduleAt(kDisturbedAt + Seconds(simulation_.RandomFraction() * 50),
+                             [&client, new_node] { client.DiscoverNode(new_node); });
     }
   }
 
   const uint64_t seed_;
-  World world_;
+  Simulation simulation_;
   std::deque<Node> nodes_;
-  std::deque<Reader> readers_;
-  std::deque<Reader> plain_;
-  Time calm_at_ = kDisturbedAt;
+  std::deque<SimulatedClient> nearest_clients_;
+  std::deque<SimulatedClient> ordered_clients_;
+  Time disturbance_ends_at_ = kDisturbedAt;
 };
 
 }  // namespace

@@ -26,39 +26,39 @@ void AwaitReadable(int fd) {
 
 FakeConnection::FakeConnection(FakeConnection&& other) noexcept
     : fd_(std::exchange(other.fd_, -1)),
-      unread_(std::move(other.unread_)),
-      last_id_(other.last_id_) {}
+      read_buffer_(std::move(other.read_buffer_)),
+      last_msg_id_(other.last_msg_id_) {}
 
 // Returns false at the end.
-bool FakeConnection::Read() {
+bool FakeConnection::ReadMore() {
   AwaitReadable(fd_);
   char bytes[65536];
-  const ssize_t got = recv(fd_, bytes, sizeof bytes, 0);
-  if (got > 0) unread_.append(bytes, static_cast<size_t>(got));
-  return got > 0;
+  const ssize_t received_bytes = recv(fd_, bytes, sizeof bytes, 0);
+  if (received_bytes > 0) read_buffer_.append(bytes, static_cast<size_t>(received_bytes));
+  return received_bytes > 0;
 }
 
 std::string FakeConnection::ReadLine() {
   size_t end;
-  while ((end = unread_.find('\n')) == std::string::npos) TM_ASSERT(Read());
-  std::string line = unread_.substr(0, end);
-  unread_.erase(0, end + 1);
+  while ((end = read_buffer_.find('\n')) == std::string::npos) TM_ASSERT(ReadMore());
+  std::string line = read_buffer_.substr(0, end);
+  read_buffer_.erase(0, end + 1);
   return line;
 }
 
-std::string FakeConnection::Receive(int64_t* id) {
+std::string FakeConnection::Receive(int64_t* msg_id) {
   const std::string line = ReadLine();
   const std::string_view prefix = R"({"body": {"msg_id": )";
   TM_ASSERT(line.starts_with(prefix));
-  size_t digits = 0;
-  *id = std::stoll(line.substr(prefix.size()), &digits);
+  size_t digit_count = 0;
+  *msg_id = std::stoll(line.substr(prefix.size()), &digit_count);
   // Without ", " after the id, and without the last brace.
-  const size_t rest = prefix.size() + digits + 2;
-  return Concat("{", line.substr(rest, line.size() - rest - 1));
+  const size_t fields_offset = prefix.size() + digit_count + 2;
+  return Concat("{", line.substr(fields_offset, line.size() - fields_offset - 1));
 }
 
-void FakeConnection::Reply(int64_t id, std::string_view body) {
-  Send(Concat(R"({"body": {"in_reply_to": )", id, ", ", body.substr(1), "}\n"));
+void FakeConnection::Reply(int64_t msg_id, std::string_view body) {
+  Send(Concat(R"({"body": {"in_reply_to": )", msg_id, ", ", body.substr(1), "}\n"));
 }
 
 void FakeConnection::Send(std::string_view bytes) {
@@ -70,8 +70,8 @@ void FakeConnection::Close() {
   if (fd_ >= 0) close(std::exchange(fd_, -1));
 }
 
-void FakeConnection::AwaitEnd() {
-  while (Read()) {
+void FakeConnection::AwaitClose() {
+  while (ReadMore()) {
   }
 }
 

@@ -18,24 +18,24 @@ class FakeConnection {
   FakeConnection& operator=(FakeConnection&&) = delete;
 
   // Returns the body of the next request, without its msg_id, which is stored in `*id`.
-  std::string Receive(int64_t* id);
-  std::string Receive() { return Receive(&last_id_); }
+  std::string Receive(int64_t* msg_id);
+  std::string Receive() { return Receive(&last_msg_id_); }
   // Answers a request. `body` is an object without in_reply_to.
-  void Reply(int64_t id, std::string_view body);
+  void Reply(int64_t msg_id, std::string_view body);
   // Answers the request that Receive() has returned last.
-  void Reply(std::string_view body) { Reply(last_id_, body); }
+  void Reply(std::string_view body) { Reply(last_msg_id_, body); }
   void Send(std::string_view bytes);
   void Close();
   // Waits until the client has closed the connection.
-  void AwaitEnd();
+  void AwaitClose();
 
  private:
   std::string ReadLine();
-  bool Read();
+  bool ReadMore();
 
   int fd_;
-  std::string unread_;
-  int64_t last_id_ = 0;
+  std::string read_buffer_;
+  int64_t last_msg_id_ = 0;
 };
 
 class FakeNode {

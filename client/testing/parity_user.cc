@@ -18,23 +18,24 @@ using namespace tidemark::client;
 
 namespace {
 
-constexpr std::chrono::milliseconds kHurry{100};
+constexpr std::chrono::milliseconds kShortTimeout{100};
 
-std::string Outcome(const auto& result) {
+std::string DescribeOutcome(const auto& result) {
   return result.index() == 0 ? "ok" : "error: " + ErrorText(result);
 }
 
-class User {
+class ParityClient {
  public:
-  explicit User(Options options) : client_(std::move(options)), session_(client_.NewSession()) {}
+  explicit ParityClient(Options options)
+      : client_(std::move(options)), session_(client_.NewSession()) {}
 
   std::string Run(const std::string& verb, const std::string& key) {
-    if (verb == "get") return Outcome(session_.Call(Read{key}));
-    if (verb == "put") return Outcome(session_.Call(Write{key, 1}));
+    if (verb == "get") return DescribeOutcome(session_.Call(Read{key}));
+    if (verb == "put") return DescribeOutcome(session_.Call(Write{key, 1}));
     if (verb == "hurried_get" || verb == "hurried_gets") {
-      return Outcome(session_.Call(Read{key}, kHurry));
+      return DescribeOutcome(session_.Call(Read{key}, kShortTimeout));
     }
-    if (verb == "hurried_put") return Outcome(session_.Call(Write{key, 1}, kHurry));
+    if (verb == "hurried_put") return DescribeOutcome(session_.Call(Write{key, 1}, kShortTimeout));
     if (verb == "hurried_watch") return WatchBriefly(key);
     if (verb == "puts") return PutMany(key);
     if (verb == "scan") return CountByScanning(key);
@@ -46,16 +47,17 @@ class User {
       return std::holds_alternative<UpdateOk>(session_.Update(key, to_two)) ? "ok" : "error";
     }
     if (verb == "lock") {
-      held_.emplace(std::get<HeldLock>(session_.Lock(key, {.ttl = std::chrono::hours(1)})));
+      held_lock_.emplace(std::get<HeldLock>(session_.Lock(key, {.ttl = std::chrono::hours(1)})));
       return "ok";
     }
-    return verb == "release" && held_ && held_->Release().empty() ? "ok" : "lost";
+    return verb == "release" && held_lock_ && held_lock_->Release().empty() ? "ok" : "lost";
   }
 
  private:
   std::string WatchBriefly(const std::string& prefix) {
     if (!watcher_) {
-      watcher_.emplace(std::get<Watcher>(session_.Watch({.prefix = prefix, .max_wait = kHurry})));
+      watcher_.emplace(
+          std::get<Watcher>(session_.Watch({.prefix = prefix, .max_wait = kShortTimeout})));
     }
     watcher_->Next();
     return watcher_->since();
@@ -64,13 +66,16 @@ class User {
   std::string PutMany(const std::string& key) {
     outcomes_ = std::vector<std::promise<std::string>>(200);
     for (std::promise<std::string>& outcome : outcomes_) {
-      session_.Start(Write{key, 1},
-                     [&outcome](const WriteResult& one) { outcome.set_value(Outcome(one)); });
+      session_.Start(Write{key, 1}, [&outcome](const WriteResult& result) {
+        outcome.set_value(DescribeOutcome(result));
+      });
     }
-    std::set<std::string> different;
-    for (std::promise<std::string>& one : outcomes_) different.insert(one.get_future().get());
+    std::set<std::string> distinct_outcomes;
+    for (std::promise<std::string>& outcome : outcomes_) {
+      distinct_outcomes.insert(outcome.get_future().get());
+    }
     std::string text;
-    for (const std::string& one : different) text.append(one).append("\t");
+    for (const std::string& outcome : distinct_outcomes) text.append(outcome).append("\t");
     return text;
   }
 
@@ -85,7 +90,7 @@ class User {
   std::vector<std::promise<std::string>> outcomes_;  // must outlive the callbacks
   Client client_;
   Session session_;
-  std::optional<HeldLock> held_;
+  std::optional<HeldLock> held_lock_;
   std::optional<Watcher> watcher_;
 };
 
@@ -95,9 +100,11 @@ int main(int argc, char** argv) {
   if (argc != 3) return 2;
   Options options{.timeout = std::chrono::milliseconds(std::stoll(argv[2]))};
   std::istringstream endpoints(argv[1]);
-  for (std::string one; std::getline(endpoints, one, ',');) options.endpoints.push_back(one);
-  User user(std::move(options));
+  for (std::string endpoint; std::getline(endpoints, endpoint, ',');) {
+    options.endpoints.push_back(endpoint);
+  }
+  ParityClient driver(std::move(options));
   for (std::string verb, key; std::cin >> verb >> key;) {
-    std::cout << user.Run(verb, key) << '\n' << std::flush;
+    std::cout << driver.Run(verb, key) << '\n' << std::flush;
   }
 }

@@ -19,34 +19,34 @@ namespace tidemark::client {
 namespace {
 
 template <typename T>
-T Take(std::istream& words) {
+T ReadWord(std::istream& args) {
   T word{};
-  words >> word;
+  args >> word;
   return word;
 }
 
-Duration TakeDuration(std::istream& words) { return Duration::Millis(Take<int64_t>(words)); }
+Duration ReadDuration(std::istream& args) { return Duration::Millis(ReadWord<int64_t>(args)); }
 
-ProbeAnswer TakeAnswer(std::istream& words) {
-  using Health = ProbeAnswer::Health;
-  const std::map<std::string, Health> healths = {{"ready", Health::kReady},
-                                                 {"stale", Health::kStale},
-                                                 {"unready", Health::kUnready},
-                                                 {"silent", Health::kSilent}};
-  ProbeAnswer answer{.health = healths.at(Take<std::string>(words))};
-  const Duration round_trip = TakeDuration(words);
-  if (answer.health != Health::kSilent) answer.round_trip = round_trip;
-  if (const auto cluster = Take<std::string>(words); cluster != "-") {
-    answer.cluster = ClusterId(static_cast<uint32_t>(std::stoul(cluster, nullptr, 16)));
+ProbeResult ReadProbeResult(std::istream& args) {
+  using Health = ProbeResult::Health;
+  const std::map<std::string, Health> health_by_name = {{"ready", Health::kReady},
+                                                        {"stale", Health::kStale},
+                                                        {"unready", Health::kUnready},
+                                                        {"silent", Health::kSilent}};
+  ProbeResult result{.health = health_by_name.at(ReadWord<std::string>(args))};
+  const Duration round_trip = ReadDuration(args);
+  if (result.health != Health::kSilent) result.round_trip = round_trip;
+  if (const auto cluster = ReadWord<std::string>(args); cluster != "-") {
+    result.cluster = ClusterId(static_cast<uint32_t>(std::stoul(cluster, nullptr, 16)));
   }
-  for (std::string flag; words >> flag;) {
-    answer.has_leader |= flag == "leader";
-    answer.is_replica |= flag == "replica";
+  for (std::string flag; args >> flag;) {
+    result.has_leader |= flag == "leader";
+    result.is_replica |= flag == "replica";
   }
-  return answer;
+  return result;
 }
 
-protocol::ReplyBody BodyFor(const std::string& outcome) {
+protocol::ReplyBody ReplyBodyFor(const std::string& outcome) {
   using protocol::Error;
   using protocol::ErrorCode;
   using protocol::Reason;
@@ -64,102 +64,108 @@ protocol::ReplyBody BodyFor(const std::string& outcome) {
   return bodies.at(outcome);
 }
 
-std::string Listed(const std::vector<size_t>& endpoints) {
+std::string FormatEndpoints(const std::vector<size_t>& endpoints) {
   std::string text;
   for (const size_t endpoint : endpoints) ConcatTo(&text, " ", endpoint);
   return text;
 }
 
-class User {
+class RouterDriver {
  public:
   // Returns nullopt if the line cannot be carried out.
-  std::optional<std::string> Answer(const std::string& line) {
-    std::istringstream words(line);
-    now_ = Time{} + TakeDuration(words);
-    const auto verb = Take<std::string>(words);
+  std::optional<std::string> ExecuteLine(const std::string& line) {
+    std::istringstream args(line);
+    now_ = Time{} + ReadDuration(args);
+    const auto verb = ReadWord<std::string>(args);
     // If the previous command started an attempt, mark that attempt as sent now. Skip this if the
     // current command says that the attempt ended unsent.
-    if (just_asked_ && !line.ends_with(Concat("ended ", *just_asked_, " unsent"))) {
-      attempts_->OnSent(*std::exchange(just_asked_, std::nullopt));
+    if (unsent_attempt_endpoint_ &&
+        !line.ends_with(Concat("ended ", *unsent_attempt_endpoint_, " unsent"))) {
+      attempts_->OnSent(*std::exchange(unsent_attempt_endpoint_, std::nullopt));
     }
     if (verb == "new") {
-      const bool is_nearest = Take<std::string>(words) == "nearest";
-      random_ = 0;
+      const bool prefers_nearest = ReadWord<std::string>(args) == "nearest";
+      next_random_ = 0;
       attempts_.reset();
-      next_endpoint_ = Take<size_t>(words);
-      router_.emplace(next_endpoint_, is_nearest, [this] { return random_; });
+      next_endpoint_id_ = ReadWord<size_t>(args);
+      router_.emplace(next_endpoint_id_, prefers_nearest, [this] { return next_random_; });
     }
     if (!router_) return std::nullopt;
-    std::optional<std::string> result = verb == "new" ? "" : Ask(verb, words);
-    if (!result && Tell(verb, words)) result = "";
+    std::optional<std::string> result = verb == "new" ? "" : RunQuery(verb, args);
+    if (!result && ApplyCommand(verb, args)) result = "";
     if (!result) return std::nullopt;
-    return Concat(router_->home(), " ", NameOf(router_->reason()), *result);
+    return Concat(router_->current_endpoint(), " ", NameOf(router_->switch_reason()), *result);
   }
 
  private:
   // Handles the commands that return a result. Returns nullopt for any other command.
-  std::optional<std::string> Ask(const std::string& verb, std::istream& words) {
-    if (verb == "due") return Listed(router_->Due(now_));
-    if (verb == "order") return Listed(router_->Order(now_));
-    if (verb == "agreed") return Listed({router_->is_agreed()});
-    if (verb == "needs_check") return Listed({router_->NeedsCheck(Take<size_t>(words), now_)});
-    if (verb == "silent_after") return Concat(" ", router_->SilentAfter(now_).ToMillis());
-    if (verb == "verdict") return " " + Verdict();
+  std::optional<std::string> RunQuery(const std::string& verb, std::istream& args) {
+    if (verb == "due") return FormatEndpoints(router_->TakeDueProbes(now_));
+    if (verb == "order") return FormatEndpoints(router_->RankEndpoints(now_));
+    if (verb == "agreed") return FormatEndpoints({router_->is_cluster_committed()});
+    if (verb == "needs_check") {
+      return FormatEndpoints({router_->NeedsClusterCheck(ReadWord<size_t>(args), now_)});
+    }
+    if (verb == "silent_after") return Concat(" ", router_->ProbeTimeout(now_).ToMillis());
+    if (verb == "verdict") return " " + TakeCallOutcome();
     if (verb == "next") {
-      const std::optional<size_t> next = attempts_ ? attempts_->Next(now_) : std::nullopt;
-      if (next) just_asked_ = next;
-      return next ? Listed({*next}) : "";
+      const std::optional<size_t> next_endpoint =
+          attempts_ ? attempts_->TakeNextEndpoint(now_) : std::nullopt;
+      if (next_endpoint) unsent_attempt_endpoint_ = next_endpoint;
+      return next_endpoint ? FormatEndpoints({*next_endpoint}) : "";
     }
     if (verb == "add") {
-      router_->Add(next_endpoint_, Take<size_t>(words), now_);
-      return Listed({next_endpoint_++});
+      router_->AddEndpoint(next_endpoint_id_, ReadWord<size_t>(args), now_);
+      return FormatEndpoints({next_endpoint_id_++});
     }
     if (verb != "probed") return std::nullopt;
-    const auto at = Take<size_t>(words);
-    return Listed(router_->Probed(at, TakeAnswer(words), now_));
+    const auto endpoint_id = ReadWord<size_t>(args);
+    return FormatEndpoints(router_->OnProbeResult(endpoint_id, ReadProbeResult(args), now_));
   }
 
-  bool Tell(const std::string& verb, std::istream& words) {
+  bool ApplyCommand(const std::string& verb, std::istream& args) {
     if (verb == "settle") {
-      router_->Settle(now_);
+      router_->ChooseInitialEndpoint(now_);
     } else if (verb == "agree") {
-      router_->Agree();
+      router_->CommitToCluster();
     } else if (verb == "wrote") {
-      router_->Wrote(now_);
+      router_->OnWriteFinished(now_);
     } else if (verb == "new_token") {
-      router_->ForgetAccess();
+      router_->ResetAccessRecords();
     } else if (verb == "random") {
-      random_ = Take<double>(words) / 100;
+      next_random_ = ReadWord<double>(args) / 100;
     } else if (verb == "call") {
-      is_write_ = Take<std::string>(words) == "write";
-      BeginCall(TakeDuration(words));
+      is_write_ = ReadWord<std::string>(args) == "write";
+      BeginCall(ReadDuration(args));
     } else {
-      return TellOf(Take<size_t>(words), verb, words);
+      return RunEndpointCommand(ReadWord<size_t>(args), verb, args);
     }
     return true;
   }
 
-  bool TellOf(size_t at, const std::string& verb, std::istream& words) {
+  bool RunEndpointCommand(size_t endpoint_id, const std::string& verb, std::istream& args) {
     if (verb == "remove") {
-      router_->Remove(at, now_);
+      router_->RemoveEndpoint(endpoint_id, now_);
     } else if (verb == "rescued") {
-      router_->Rescued(at, now_);
+      router_->OnCallRescued(endpoint_id, now_);
     } else if (verb == "stale") {
-      router_->FoundStale(at, now_);
+      router_->OnStaleReply(endpoint_id, now_);
     } else if (verb == "checked") {
-      router_->Checked(at, TakeAnswer(words), now_);
+      router_->OnClusterChecked(endpoint_id, ReadProbeResult(args), now_);
     } else if (verb == "ended") {
-      End(at, Take<std::string>(words));
+      EndAttempt(endpoint_id, ReadWord<std::string>(args));
     } else if (verb == "failed") {
-      const std::map<std::string, Router::Failure> failures = {{"broken", Router::Failure::kBroken},
-                                                               {"slow", Router::Failure::kSlow},
-                                                               {"error", Router::Failure::kError}};
-      const Router::Failure failure = failures.at(Take<std::string>(words));
-      router_->Failed(at, Time{} + TakeDuration(words), failure, now_);
+      const std::map<std::string, Router::FailureKind> failures = {
+          {"broken", Router::FailureKind::kBroken},
+          {"slow", Router::FailureKind::kSlow},
+          {"error", Router::FailureKind::kError}};
+      const Router::FailureKind failure = failures.at(ReadWord<std::string>(args));
+      router_->OnAttemptFailed(endpoint_id, Time{} + ReadDuration(args), failure, now_);
     } else if (verb == "read") {
-      const Duration took = TakeDuration(words);
-      const Duration waited = TakeDuration(words);
-      router_->Sampled(at, took, waited, Take<std::string>(words) == "forwarded", now_);
+      const Duration latency = ReadDuration(args);
+      const Duration catch_up_wait = ReadDuration(args);
+      router_->OnReadSampled(endpoint_id, latency, catch_up_wait,
+                             ReadWord<std::string>(args) == "forwarded", now_);
     } else {
       return false;
     }
@@ -167,48 +173,50 @@ class User {
   }
 
   void BeginCall(Duration timeout) {
-    attempts_.emplace(AttemptsPlan{.endpoints = {router_->home()},
+    attempts_.emplace(AttemptsPlan{.endpoints = {router_->current_endpoint()},
                                    .deadline = now_ + timeout,
                                    .attempt_timeout = timeout / 5,
-                                   .repeat = true,
+                                   .should_retry = true,
                                    .is_write = is_write_,
                                    .is_routed = true},
                       now_, &*router_, is_write_ ? CallKind::kWrite : CallKind::kRead);
   }
 
-  void End(size_t at, const std::string& outcome) {
-    if (std::exchange(just_asked_, std::nullopt)) {
-      return attempts_->OnFailure({at, Problem::Kind::kUnreachable, ""}, now_);
+  void EndAttempt(size_t endpoint_id, const std::string& outcome) {
+    if (std::exchange(unsent_attempt_endpoint_, std::nullopt)) {
+      return attempts_->OnFailure({endpoint_id, EndpointProblem::Kind::kUnreachable, ""}, now_);
     }
-    if (outcome == "cut") return attempts_->OnFailure({at, Problem::Kind::kDisconnected, ""}, now_);
-    attempts_->OnReply({at, {}, {.body = BodyFor(outcome)}}, now_);
+    if (outcome == "cut") {
+      return attempts_->OnFailure({endpoint_id, EndpointProblem::Kind::kDisconnected, ""}, now_);
+    }
+    attempts_->OnReply({endpoint_id, {}, {.body = ReplyBodyFor(outcome)}}, now_);
   }
 
-  std::string Verdict() {
-    if (!attempts_->IsOver(now_)) return "open";
-    const AttemptsResult result = attempts_->Finish(now_, /*cancelled=*/false);
+  std::string TakeCallOutcome() {
+    if (!attempts_->IsFinished(now_)) return "open";
+    const AttemptsResult result = attempts_->Finish(now_, /*was_cancelled=*/false);
     attempts_.reset();
-    if (result.decided) return IsError(result.reply->typed) ? "refused" : "served";
-    if (is_write_ && result.uncertain) return "unknown";
-    return result.reply && IsLackOfOneNode(result.reply->typed) ? "lacks" : "unavailable";
+    if (result.has_final_reply) return IsError(result.reply->decoded) ? "refused" : "served";
+    if (is_write_ && result.is_outcome_uncertain) return "unknown";
+    return result.reply && IsDataMissingOnNode(result.reply->decoded) ? "lacks" : "unavailable";
   }
 
   Time now_;
-  double random_ = 0;
-  size_t next_endpoint_ = 0;
+  double next_random_ = 0;
+  size_t next_endpoint_id_ = 0;
   std::optional<Router> router_;
   std::optional<Attempts> attempts_;
   bool is_write_ = false;
-  std::optional<size_t> just_asked_;
+  std::optional<size_t> unsent_attempt_endpoint_;
 };
 
 }  // namespace
 }  // namespace tidemark::client
 
 int main() {
-  tidemark::client::User user;
+  tidemark::client::RouterDriver driver;
   for (std::string line; std::getline(std::cin, line);) {
-    const std::optional<std::string> answer = user.Answer(line);
+    const std::optional<std::string> answer = driver.ExecuteLine(line);
     if (!answer) {
       std::cerr << "cannot do this: " << line << '\n';
       return 2;

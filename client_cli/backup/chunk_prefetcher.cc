@@ -9,52 +9,54 @@ namespace {
 
 // The most backup chunks requested at once (8 MiB of replies). Queued requests cost a node nothing,
 // because it reads only a few at a time, and pauses until its replies are sent.
-constexpr size_t kMaxPiecesInFlight = 32;
+constexpr size_t kMaxChunksInFlight = 32;
 
 }  // namespace
 
-FurtherPieces::FurtherPieces(WaitingCaller* caller, size_t source, uint64_t file_bytes,
-                             uint64_t piece_bytes, Duration timeout)
+ChunkPrefetcher::ChunkPrefetcher(WaitingCaller* caller, size_t source_endpoint, uint64_t file_bytes,
+                                 uint64_t chunk_bytes, Duration timeout)
     : caller_(caller),
-      source_(source),
+      source_endpoint_(source_endpoint),
       file_bytes_(file_bytes),
-      piece_bytes_(piece_bytes),
+      chunk_bytes_(chunk_bytes),
       timeout_(timeout),
-      window_(kMaxPiecesInFlight, timeout) {}
+      window_(kMaxChunksInFlight, timeout) {}
 
-client::AttemptsResult FurtherPieces::Fetch(const protocol::BackupRequest& request) {
+client::AttemptsResult ChunkPrefetcher::Fetch(const protocol::BackupRequest& request) {
   // Discard the prefetched chunks if their offset is wrong: chunk sizes may vary.
-  if (!asked_.empty() && asked_.front().offset != request.offset) CancelAll();
-  if (asked_.empty()) Ask(request);
+  if (!pending_chunks_.empty() && pending_chunks_.front().offset != request.offset) CancelAll();
+  if (pending_chunks_.empty()) RequestChunk(request);
   // Do not prefetch the last chunk. The node drops the backup file after sending that chunk, so
   // earlier chunks lost on a broken connection could not be fetched again.
-  while (asked_.size() < window_.size() && asked_.back().offset + 2 * piece_bytes_ < file_bytes_) {
-    Ask({request.checksum, asked_.back().offset + piece_bytes_});
+  while (pending_chunks_.size() < window_.size() &&
+         pending_chunks_.back().offset + 2 * chunk_bytes_ < file_bytes_) {
+    RequestChunk({request.checksum, pending_chunks_.back().offset + chunk_bytes_});
   }
-  const Asked oldest = asked_.front();
-  asked_.pop_front();
+  const PendingChunk oldest = pending_chunks_.front();
+  pending_chunks_.pop_front();
   const Time deadline = caller_->Now() + timeout_;
   client::AttemptsResult attempts =
-      caller_->AwaitUntil(oldest.call, [deadline] { return deadline; }).attempts;
-  window_.OnAnswer(attempts.took, oldest.in_flight);
+      caller_->AwaitUntil(oldest.call_id, [deadline] { return deadline; }).attempts;
+  window_.OnReply(attempts.duration, oldest.in_flight_count);
   return attempts;
 }
 
 // Requests a chunk. The call has no deadline, since it may wait behind other chunks, or while the
 // backup is written to a slow pipe.
-void FurtherPieces::Ask(const protocol::BackupRequest& request) {
-  client::Call call{.body = protocol::RequestText(request),
-                    .plan = {.endpoints = {source_},
+void ChunkPrefetcher::RequestChunk(const protocol::BackupRequest& request) {
+  client::Call call{.body = protocol::FormatRequestBody(request),
+                    .plan = {.endpoints = {source_endpoint_},
                              .deadline = Time::Never(),
                              .attempt_timeout = timeout_,
-                             .repeat = true}};
-  asked_.push_back({request.offset, caller_->Start(std::move(call)), asked_.size() + 1});
+                             .should_retry = true}};
+  pending_chunks_.push_back(
+      {request.offset, caller_->Start(std::move(call)), pending_chunks_.size() + 1});
 }
 
-void FurtherPieces::CancelAll() {
-  for (const Asked& asked : std::exchange(asked_, {})) {
-    caller_->Cancel(asked.call);
-    caller_->Await(asked.call);
+void ChunkPrefetcher::CancelAll() {
+  for (const PendingChunk& pending : std::exchange(pending_chunks_, {})) {
+    caller_->Cancel(pending.call_id);
+    caller_->Await(pending.call_id);
   }
 }
 

@@ -14,36 +14,36 @@
 
 namespace tidemark::cli {
 
-class FurtherPieces {
+class ChunkPrefetcher {
  public:
-  // `source` is the endpoint that sent the first chunk, and the only one that has the file.
-  // `timeout` applies to each chunk, counted from the previous one.
-  FurtherPieces(WaitingCaller* caller, size_t source, uint64_t file_bytes, uint64_t piece_bytes,
-                Duration timeout);
-  ~FurtherPieces() { CancelAll(); }
-  FurtherPieces(const FurtherPieces&) = delete;
-  FurtherPieces& operator=(const FurtherPieces&) = delete;
+  // `source_endpoint` is the endpoint that sent the first chunk, and the only one that has the
+  // file. `timeout` applies to each chunk, counted from the previous one.
+  ChunkPrefetcher(WaitingCaller* caller, size_t source_endpoint, uint64_t file_bytes,
+                  uint64_t chunk_bytes, Duration timeout);
+  ~ChunkPrefetcher() { CancelAll(); }
+  ChunkPrefetcher(const ChunkPrefetcher&) = delete;
+  ChunkPrefetcher& operator=(const ChunkPrefetcher&) = delete;
 
   // Returns the reply to `request`, and prefetches the following chunks.
   client::AttemptsResult Fetch(const protocol::BackupRequest& request);
 
  private:
-  struct Asked {
+  struct PendingChunk {
     uint64_t offset = 0;
-    uint64_t call = 0;
-    size_t in_flight = 0;  // requests in flight just after this one was sent
+    uint64_t call_id = 0;
+    size_t in_flight_count = 0;  // requests in flight just after this one was sent
   };
 
-  void Ask(const protocol::BackupRequest& request);
+  void RequestChunk(const protocol::BackupRequest& request);
   void CancelAll();
 
   WaitingCaller* const caller_;
-  const size_t source_;
+  const size_t source_endpoint_;
   const uint64_t file_bytes_;
-  const uint64_t piece_bytes_;
+  const uint64_t chunk_bytes_;
   const Duration timeout_;
-  Window window_;
-  std::deque<Asked> asked_;
+  RequestWindow window_;
+  std::deque<PendingChunk> pending_chunks_;
 };
 
 }  // namespace tidemark::cli

@@ -16,8 +16,8 @@ namespace tidemark::cli {
 // One run of `backup --keep`. Call the functions in the order of their declaration.
 class BackupRotation {
  public:
-  // `node` is the node binary (--node), which verifies the backups.
-  BackupRotation(const std::string& directory, uint64_t keep, std::string node);
+  // `node_program` is the node binary (--node), which verifies the backups.
+  BackupRotation(const std::string& directory, uint64_t keep_count, std::string node_program);
   ~BackupRotation();
   BackupRotation(const BackupRotation&) = delete;
   BackupRotation& operator=(const BackupRotation&) = delete;
@@ -28,31 +28,32 @@ class BackupRotation {
   // run holds the lock.
   bool TryLock();
   // The temporary path for the new backup. A restore never picks a file with this name.
-  const std::string& draft() const { return draft_; }
+  const std::string& draft_path() const { return draft_path_; }
   // Frees space on a full volume. Finds the newest backup whose history the cluster still contains.
-  // Then removes the oldest backups that it supersedes, until `keep` verified ones remain.
-  absl::Status PruneEarly(const std::function<bool(const protocol::Session&)>& cluster_contains);
+  // Then removes the oldest backups that it supersedes, until `keep_count` verified ones remain.
+  absl::Status PruneToFreeSpace(
+      const std::function<bool(const protocol::Session&)>& cluster_contains);
   // Verifies the new backup, renames it to its final name, syncs the directory, and returns the
   // path.
-  absl::StatusOr<std::string> Publish(const protocol::Session& covers);
-  // Removes the oldest superseded backups, so that `keep` remain including the new one.
-  absl::Status Prune() { return RemoveOldest(keep_ - 1); }
+  absl::StatusOr<std::string> Publish(const protocol::Session& last_position);
+  // Removes the oldest superseded backups, so that `keep_count` remain including the new one.
+  absl::Status Prune() { return RemoveOldest(keep_count_ - 1); }
 
-  uint64_t pruned() const { return pruned_; }
-  const OtherBackups& others() const { return others_; }
-  // Returns metrics in Prometheus' text format. `bytes` is the size of the new backup.
-  std::string Metrics(uint64_t bytes) const;
+  uint64_t pruned_count() const { return pruned_count_; }
+  const OtherBackups& other_backups() const { return other_backups_; }
+  // Returns metrics in Prometheus' text format. `backup_bytes` is the size of the new backup.
+  std::string FormatMetrics(uint64_t backup_bytes) const;
 
  private:
-  absl::Status RemoveOldest(uint64_t remaining);
+  absl::Status RemoveOldest(uint64_t count_to_keep);
 
   const std::string directory_;  // ends with a slash
-  const std::string draft_;
-  const uint64_t keep_;
-  const std::string node_;
-  uint64_t pruned_ = 0;
-  int fd_ = -1;
-  OtherBackups others_;
+  const std::string draft_path_;
+  const uint64_t keep_count_;
+  const std::string node_program_;
+  uint64_t pruned_count_ = 0;
+  int directory_fd_ = -1;
+  OtherBackups other_backups_;
 };
 
 }  // namespace tidemark::cli

@@ -12,9 +12,10 @@
 namespace tidemark::cli {
 
 void RunTakeBackup(const TakeBackup& command, const ShellOptions& options, const Sender& sender,
-                   client::SessionState* session, ReplyPrinter* replies);
+                   client::SessionState* session, ReplyPrinter* reply_printer);
 void RunRotateBackups(const RotateBackups& command, const ShellOptions& options,
-                      const Sender& sender, client::SessionState* session, ReplyPrinter* replies);
+                      const Sender& sender, client::SessionState* session,
+                      ReplyPrinter* reply_printer);
 void RunCheckBackup(const CheckBackup& command, const ShellOptions& options, Printer* out);
 
 }  // namespace tidemark::cli

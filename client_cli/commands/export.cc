@@ -36,63 +36,68 @@ namespace tidemark::cli {
 namespace {
 
 // The factor 6 allows for an export that escapes each byte, as in \u007f.
-constexpr size_t kMaxObjectBytes = 6 * (kMaxLimits.key + kMaxLimits.value);
+constexpr size_t kMaxObjectBytes = 6 * (kMaxLimits.key_bytes + kMaxLimits.value_bytes);
 
 // Returns the file's size, or 0 if it is unknown.
-uint64_t BytesOfFile(int fd) {
+uint64_t FileSizeOf(int fd) {
   struct stat file = {};
   return fstat(fd, &file) == 0 && S_ISREG(file.st_mode) ? static_cast<uint64_t>(file.st_size) : 0;
 }
 
-bool IsPausing(int fd) {
+bool IsInputIdle(int fd) {
   constexpr int kPauseMs = 5;
   pollfd input = {fd, POLLIN, 0};
   return poll(&input, 1, kPauseMs) == 0;
 }
 
 void ImportFrom(int fd, const ShellOptions& options, WaitingCaller* caller, Importer* importer) {
-  ProgressBar bar(options.watched && isatty(fd) == 0, BytesOfFile(fd));
-  KeyReader stream(kMaxObjectBytes);
-  const KeyReader::Handler take = [importer](const KeyText& object) { importer->Take(object); };
+  ProgressBar progress_bar(options.is_stderr_terminal && isatty(fd) == 0, FileSizeOf(fd));
+  KeyReader key_reader(kMaxObjectBytes);
+  const KeyReader::Handler import_object = [importer](const ImportObjectText& object) {
+    importer->ImportObject(object);
+  };
   InputReader input(fd);
-  const SlowCallScope quiet = caller->ExpectSlowCalls();
-  for (uint64_t done = 0; !importer->failed();) {
+  const SlowCallScope no_slow_reports = caller->SuppressSlowCallReports();
+  for (uint64_t bytes_read = 0; !importer->has_failed();) {
     // If the input pauses, write the keys read so far instead of waiting for more.
-    if (IsPausing(fd)) importer->Finish();
+    if (IsInputIdle(fd)) importer->Flush();
     importer->SendIfDue();
-    if (importer->failed()) break;
+    if (importer->has_failed()) break;
     if (!caller->AwaitReadable(fd)) {
-      importer->Stop("interrupted", "interrupted");
+      importer->Abort("interrupted", "interrupted");
       break;
     }
-    const InputReader::Piece piece = input.Read();
-    if (piece.is_cut || piece.error != 0) {
-      const std::string why =
-          Concat("cannot read it: ", piece.is_cut ? kLineIsCut : std::strerror(piece.error));
-      importer->Finish();
-      importer->Stop("cannot_read", why);
+    const InputReader::Chunk chunk = input.Read();
+    if (chunk.is_truncated || chunk.error != 0) {
+      const std::string reason =
+          Concat("cannot read it: ",
+                 chunk.is_truncated ? kLineTruncatedMessage : std::strerror(chunk.error));
+      importer->Flush();
+      importer->Abort("cannot_read", reason);
       break;
     }
-    stream.Take(piece.bytes, take);
-    if (piece.is_last) {
-      stream.End(take);
+    key_reader.Feed(chunk.bytes, import_object);
+    if (chunk.is_last) {
+      key_reader.Finish(import_object);
       break;
     }
-    done += piece.bytes.size();
-    bar.Show(done, SoManyKeys(importer->imported() + importer->kept()), caller->Now());
+    bytes_read += chunk.bytes.size();
+    progress_bar.Show(bytes_read,
+                      FormatKeyCount(importer->imported_count() + importer->skipped_count()),
+                      caller->Now());
   }
-  importer->Finish();
+  importer->Flush();
 }
 
 }  // namespace
 
 void RunExport(const Export& command, const ShellOptions& options, const Sender& sender,
-               client::SessionState* session, ReplyPrinter* replies) {
-  Printer* const out = replies->out();
+               client::SessionState* session, ReplyPrinter* reply_printer) {
+  Printer* const out = reply_printer->out();
   // Without a file, the export shares stdout with the results of other commands.
   const std::string path = command.file.empty() ? "-" : command.file;
-  const bool may_write =
-      command.file.empty() ? out->ShareStdout() : out->ClaimOutput(path, /*is_backup=*/false);
+  const bool may_write = command.file.empty() ? out->BeginStreamingToStdout()
+                                              : out->ClaimOutputFile(path, /*is_backup=*/false);
   if (!may_write) return;
   AtomicFile file(path, 0600);  // values may be secrets
   if (!file.status().ok()) return out->Fail("cannot_write", file.status());
@@ -101,83 +106,97 @@ void RunExport(const Export& command, const ShellOptions& options, const Sender&
                           .limit = 10'000,
                           .meta = true,
                           .max_staleness = std::chrono::milliseconds(0)};
-  const bool shows_bar = options.watched && isatty(file.fd()) == 0;
-  uint64_t total = 0;
-  const auto add = [&total](const ScanPage& part, client::Scan* /*next*/) {
-    total += part.ok.page.count;
+  const bool shows_bar = options.is_stderr_terminal && isatty(file.fd()) == 0;
+  uint64_t total_key_count = 0;
+  const auto add_to_total = [&total_key_count](const ScanPage& count_page, client::Scan* /*next*/) {
+    total_key_count += count_page.scan_ok.page.count;
     return true;
   };
-  if (shows_bar && !ForEachPage(scan, /*counts=*/true, add, sender, session, replies)) return;
-  ProgressBar bar(shows_bar, total);
-  const SlowCallScope quiet = sender.caller()->ExpectSlowCalls();
-  uint64_t count = 0;
-  absl::Status written;
-  const auto write = [&](const ScanPage& page, client::Scan* /*next*/) {
+  if (shows_bar &&
+      !ForEachPage(scan, /*count_only=*/true, add_to_total, sender, session, reply_printer)) {
+    return;
+  }
+  ProgressBar progress_bar(shows_bar, total_key_count);
+  const SlowCallScope no_slow_reports = sender.caller()->SuppressSlowCallReports();
+  uint64_t exported_count = 0;
+  absl::Status write_status;
+  const auto write_page = [&](const ScanPage& page, client::Scan* /*next*/) {
     std::string lines;
-    for (const protocol::PageItem& item : page.ok.page.items)
+    for (const protocol::PageItem& item : page.scan_ok.page.items) {
       ConcatTo(&lines, ToKeyLine(item), "\n");
-    written = WriteInterruptibly(&file, lines);
-    count += page.ok.page.items.size();
-    bar.Show(count, SoManyKeys(count), sender.Now());
-    return written.ok();
+    }
+    write_status = WriteInterruptibly(&file, lines);
+    exported_count += page.scan_ok.page.items.size();
+    progress_bar.Show(exported_count, FormatKeyCount(exported_count), sender.Now());
+    return write_status.ok();
   };
-  if (!ForEachPage(scan, /*counts=*/false, write, sender, session, replies, &bar)) return;
-  bar.Erase();
-  if (absl::IsCancelled(written)) return out->Fail("interrupted", written);
+  if (!ForEachPage(scan, /*count_only=*/false, write_page, sender, session, reply_printer,
+                   &progress_bar)) {
+    return;
+  }
+  progress_bar.Erase();
+  if (absl::IsCancelled(write_status)) return out->Fail("interrupted", write_status);
   file.Complete();
   if (!file.status().ok()) return out->Fail("cannot_write", file.status());
   if (command.file.empty() || SharesStderr(path)) return;
-  const std::string text = Concat("exported ", SoManyKeys(count), " to ", command.file);
-  if (out->format() == OutputFormat::kBare) return out->PrintNote(text);
-  out->Print(text, {TypeMember("export_ok"), {"count", json::Json::Number(count)}});
+  const std::string summary =
+      Concat("exported ", FormatKeyCount(exported_count), " to ", command.file);
+  if (out->format() == OutputFormat::kBare) return out->PrintNote(summary);
+  out->PrintResult(summary,
+                   {TypeField("export_ok"), {"count", json::Json::Number(exported_count)}});
 }
 
 void RunImport(const Import& command, const ShellOptions& options, const Sender& sender,
-               client::SessionState* session, ReplyPrinter* replies) {
-  Printer* const out = replies->out();
-  const bool from_stdin = IsStdin(command.file);
-  if (from_stdin && options.commands_from_stdin) {
+               client::SessionState* session, ReplyPrinter* reply_printer) {
+  Printer* const out = reply_printer->out();
+  const bool is_from_stdin = IsStdin(command.file);
+  if (is_from_stdin && options.has_commands_on_stdin) {
     return out->Fail("syntax", "the commands come from stdin, so import needs a file");
   }
-  const std::string name = from_stdin ? "stdin" : command.file;
-  const int fd = from_stdin ? STDIN_FILENO : open(name.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+  const std::string input_name = is_from_stdin ? "stdin" : command.file;
+  const int fd =
+      is_from_stdin ? STDIN_FILENO : open(input_name.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
   if (fd < 0) {
-    return out->Fail("cannot_read", Concat("cannot read ", name, ": ", std::strerror(errno)));
+    return out->Fail("cannot_read", Concat("cannot read ", input_name, ": ", std::strerror(errno)));
   }
-  const absl::Cleanup closes = [fd, from_stdin] {
-    if (!from_stdin) close(fd);
+  const absl::Cleanup close_file = [fd, is_from_stdin] {
+    if (!is_from_stdin) close(fd);
   };
-  Importer importer(sender.caller(), session, &sender.words(), sender.Endpoints(), options.timeout,
-                    command.if_missing);
+  Importer importer(sender.caller(), session, &sender.endpoint_names(), sender.EndpointsInOrder(),
+                    options.timeout, command.if_missing);
   importer.set_routed(sender.IsRouted());
   ImportFrom(fd, options, sender.caller(), &importer);
-  if (importer.imported() > 0) out->NoteChange();
-  replies->SaveSession();
-  out->RaiseExitStatus(importer.status());
-  std::vector<json::Json::Member> members = {{"count", json::Json::Number(importer.imported())}};
-  if (command.if_missing) members.emplace_back("kept", json::Json::Number(importer.kept()));
-  if (importer.failed()) {
-    members.emplace(members.begin(), "file_line",
-                    json::Json::Number(uint64_t{importer.failed_line()}));
-    return out->ReportError(importer.reason(), Concat(name, ", ", importer.Describe()),
-                            std::move(members));
+  if (importer.imported_count() > 0) out->MarkClusterChanged();
+  reply_printer->SaveSession();
+  out->RaiseExitStatus(importer.exit_status());
+  std::vector<json::Json::Member> fields = {
+      {"count", json::Json::Number(importer.imported_count())}};
+  if (command.if_missing) fields.emplace_back("kept", json::Json::Number(importer.skipped_count()));
+  if (importer.has_failed()) {
+    fields.emplace(fields.begin(), "file_line",
+                   json::Json::Number(uint64_t{importer.failed_line()}));
+    return out->ReportError(importer.failure_reason(),
+                            Concat(input_name, ", ", importer.DescribeFailure()),
+                            std::move(fields));
   }
-  std::string text = Concat("imported ", SoManyKeys(importer.imported()));
-  if (command.if_missing)
-    ConcatTo(&text, ", and kept ", SoManyKeys(importer.kept()), " that existed");
-  if (const uint64_t others = importer.non_string_keys(); others > 0) {
-    ConcatTo(&text, "; ", SoManyKeys(others), others == 1 ? " is not a string" : " are not strings",
+  std::string summary = Concat("imported ", FormatKeyCount(importer.imported_count()));
+  if (command.if_missing) {
+    ConcatTo(&summary, ", and kept ", FormatKeyCount(importer.skipped_count()), " that existed");
+  }
+  if (const uint64_t non_string_count = importer.non_string_key_count(); non_string_count > 0) {
+    ConcatTo(&summary, "; ", FormatKeyCount(non_string_count),
+             non_string_count == 1 ? " is not a string" : " are not strings",
              ", and Python and JavaScript see only strings");
-    members.emplace_back("non_string_keys", json::Json::Number(others));
+    fields.emplace_back("non_string_keys", json::Json::Number(non_string_count));
   }
-  const std::optional<client::Seen> seen = session->seen();
-  const std::string token = seen ? client::ToText(*seen) : "";
+  const std::optional<client::SessionPosition> position = session->position();
+  const std::string token = position ? client::ToText(*position) : "";
   if (out->format() != OutputFormat::kBare) {
-    members.insert(members.begin(), TypeMember("import_ok"));
-    members.push_back(TextMember("token", token));
-    return out->Print(text, std::move(members));
+    fields.insert(fields.begin(), TypeField("import_ok"));
+    fields.push_back(TextField("token", token));
+    return out->PrintResult(summary, std::move(fields));
   }
-  out->PrintNote(text);
+  out->PrintNote(summary);
   out->PrintLine(token);
 }
 

@@ -11,9 +11,9 @@
 namespace tidemark::cli {
 
 void RunExport(const Export& command, const ShellOptions& options, const Sender& sender,
-               client::SessionState* session, ReplyPrinter* replies);
+               client::SessionState* session, ReplyPrinter* reply_printer);
 void RunImport(const Import& command, const ShellOptions& options, const Sender& sender,
-               client::SessionState* session, ReplyPrinter* replies);
+               client::SessionState* session, ReplyPrinter* reply_printer);
 
 }  // namespace tidemark::cli
 

@@ -12,15 +12,15 @@
 
 namespace tidemark::cli {
 
-void RunKill(const Kill& kill, const NodeKind& kind, const NodeFinder& finder, Sender* sender,
-             ClusterControl* cluster, Printer* out);
-void RunRestart(const Restart& restart, const NodeKind& kind, const NodeFinder& finder,
-                Sender* sender, ClusterControl* cluster, Printer* out);
+void RunKill(const Kill& kill, const NodeImplementation& node_implementation,
+             const NodeFinder& finder, Sender* sender, ClusterControl* cluster, Printer* out);
+void RunRestart(const Restart& restart, const NodeImplementation& node_implementation,
+                const NodeFinder& finder, Sender* sender, ClusterControl* cluster, Printer* out);
 void RunPartition(const Partition& partition, const NodeFinder& finder, ClusterControl* cluster,
                   Printer* out);
 void RunLag(const Lag& lag, const NodeFinder& finder, ClusterControl* cluster, Printer* out);
-void RunHold(const Hold& hold, const NodeKind& kind, const NodeFinder& finder,
-             ClusterControl* cluster, Printer* out);
+void RunHold(const Hold& hold, const NodeImplementation& node_implementation,
+             const NodeFinder& finder, ClusterControl* cluster, Printer* out);
 void RunHeal(ClusterControl* cluster, Printer* out);
 
 }  // namespace tidemark::cli

@@ -24,25 +24,25 @@ namespace {
 
 // Reads a file, or stdin if `path` is empty. The nodes keep running meanwhile, and a signal cancels
 // the read.
-absl::StatusOr<std::string> ReadValue(const std::string& path, WaitingCaller* caller) {
+absl::StatusOr<std::string> ReadFileOrStdin(const std::string& path, WaitingCaller* caller) {
   const int fd =
       path.empty() ? STDIN_FILENO : open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
   if (fd < 0) return absl::UnavailableError(std::strerror(errno));
-  const absl::Cleanup closes = [fd] {
+  const absl::Cleanup close_file = [fd] {
     if (fd != STDIN_FILENO) close(fd);
   };
-  std::string text;
+  std::string contents;
   InputReader input(fd);
-  bool is_cut = false;
-  while (text.size() <= kMaxLimits.line) {
+  bool is_truncated = false;
+  while (contents.size() <= kMaxLimits.line_bytes) {
     if (!caller->AwaitReadable(fd)) return absl::CancelledError("interrupted");
-    const InputReader::Piece piece = input.Read();
-    if (piece.error != 0) return absl::UnavailableError(std::strerror(piece.error));
-    text += piece.bytes;
+    const InputReader::Chunk chunk = input.Read();
+    if (chunk.error != 0) return absl::UnavailableError(std::strerror(chunk.error));
+    contents += chunk.bytes;
     // Read on after a cut line, or the user's shell would run the rest of the pasted text.
-    is_cut |= piece.is_cut;
-    if (piece.is_last && is_cut) return absl::OutOfRangeError(kLineIsCut);
-    if (piece.is_last) return text;
+    is_truncated |= chunk.is_truncated;
+    if (chunk.is_last && is_truncated) return absl::OutOfRangeError(kLineTruncatedMessage);
+    if (chunk.is_last) return contents;
   }
   return absl::OutOfRangeError("it is larger than any value can be");
 }
@@ -64,24 +64,25 @@ absl::StatusOr<client::Json> AsJsonValue(const std::string& bytes) {
 }  // namespace
 
 void RunWriteFromFile(const WriteFromFile& command, const ShellOptions& options,
-                      WaitingCaller* caller, WriteSender* writes, Printer* out) {
-  const bool from_stdin = IsStdin(command.file);
-  if (from_stdin && options.commands_from_stdin) {
+                      WaitingCaller* caller, WriteSender* write_sender, Printer* out) {
+  const bool is_from_stdin = IsStdin(command.file);
+  if (is_from_stdin && options.has_commands_on_stdin) {
     return out->Fail("syntax", "the commands come from stdin, so the value needs a file");
   }
   const auto fail = [&](const absl::Status& status) {
     out->Fail("cannot_read",
-              Concat("cannot take the value from ", from_stdin ? "stdin" : command.file, ": ",
+              Concat("cannot take the value from ", is_from_stdin ? "stdin" : command.file, ": ",
                      MessageOf(status), "; nothing was written"));
   };
-  const absl::StatusOr<std::string> bytes = ReadValue(from_stdin ? "" : command.file, caller);
+  const absl::StatusOr<std::string> bytes =
+      ReadFileOrStdin(is_from_stdin ? "" : command.file, caller);
   if (!bytes.ok()) return fail(bytes.status());
   absl::StatusOr<client::Json> value =
       command.is_json ? AsJsonValue(*bytes) : AsStringValue(*bytes);
   if (!value.ok()) return fail(value.status());
   Write write = command.write;
   write.value = *std::move(value);
-  writes->Send(write);
+  write_sender->Send(write);
 }
 
 }  // namespace tidemark::cli

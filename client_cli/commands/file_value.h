@@ -11,7 +11,7 @@
 namespace tidemark::cli {
 
 void RunWriteFromFile(const WriteFromFile& command, const ShellOptions& options,
-                      WaitingCaller* caller, WriteSender* writes, Printer* out);
+                      WaitingCaller* caller, WriteSender* write_sender, Printer* out);
 
 }  // namespace tidemark::cli
 

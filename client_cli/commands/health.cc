@@ -18,82 +18,92 @@ namespace tidemark::cli {
 namespace {
 
 // Returns why the node did not serve the read, or an empty string if it did.
-std::string WhyUnanswered(const client::AttemptsResult& attempts,
-                          const client::EndpointWords& words) {
-  if (!attempts.reply) return client::DescribeProblems(attempts, words);
-  if (client::HasSeenTheState(attempts.reply->typed)) return "";
-  return client::ErrorTextIn(attempts.reply->typed);
+std::string ReadFailureReason(const client::AttemptsResult& attempts,
+                              const client::EndpointNames& endpoint_names) {
+  if (!attempts.reply) return client::DescribeProblems(attempts, endpoint_names);
+  if (client::WasEvaluated(attempts.reply->decoded)) return "";
+  return client::ErrorTextOf(attempts.reply->decoded);
 }
 
 bool IsDenied(const client::AttemptsResult& attempts) {
-  if (!attempts.reply) return ReasonOf(attempts) == "denied";
-  const protocol::Error* const error = client::ErrorIn(attempts.reply->typed);
+  if (!attempts.reply) return NoReplyReason(attempts) == "denied";
+  const protocol::Error* const error = client::FindError(attempts.reply->decoded);
   return error != nullptr && error->reason == protocol::Reason::kAccessDenied;
 }
 
-std::string WhyNoReports(const client::AttemptsResult& attempts,
-                         const client::EndpointWords& words) {
-  if (!attempts.reply) return client::DescribeProblems(attempts, words);
-  const protocol::Error* const error = client::ErrorIn(attempts.reply->typed);
+std::string ReportsFailureReason(const client::AttemptsResult& attempts,
+                                 const client::EndpointNames& endpoint_names) {
+  if (!attempts.reply) return client::DescribeProblems(attempts, endpoint_names);
+  const protocol::Error* const error = client::FindError(attempts.reply->decoded);
   if (error != nullptr && error->reason == protocol::Reason::kAccessDenied) {
     return "it shows them only with an access token or a certificate that may read all keys";
   }
-  return client::ErrorTextIn(attempts.reply->typed);
+  return client::ErrorTextOf(attempts.reply->decoded);
 }
 
-std::vector<Probe> MembersWithoutReports(const std::vector<Probe>& probes) {
-  const Probe* const informed = NewestMembersView(probes);
-  if (informed == nullptr)
+std::vector<HealthProbe> MembersWithoutReports(const std::vector<HealthProbe>& probes) {
+  const HealthProbe* const newest_view = FindNewestMembersView(probes);
+  if (newest_view == nullptr) {
     return {{.name = "the members", .problem = "no node has sent the list of members"}};
-  std::vector<Probe> missing;
-  for (const protocol::MemberState& member : informed->members->members) {
-    const Probe* const probe = ProbeOf(member, probes);
-    const std::string problem = probe == nullptr ? protocol::kMemberHasNoEndpoint : probe->problem;
-    if (!problem.empty()) missing.push_back({.name = member.node, .problem = problem});
   }
-  return missing;
+  std::vector<HealthProbe> silent_members;
+  for (const protocol::MemberState& member : newest_view->members->members) {
+    const HealthProbe* const probe = FindProbeFor(member, probes);
+    const std::string problem = probe == nullptr ? protocol::kNoEndpointProblem : probe->problem;
+    if (!problem.empty()) silent_members.push_back({.name = member.node, .problem = problem});
+  }
+  return silent_members;
 }
 
 }  // namespace
 
-void RunHealth(const NodeFinder& finder, const client::EndpointWords& words, Printer* out) {
-  Round round = finder.AskMembers(kReadOfNoKey);
-  if (round.interrupted) return out->Fail("interrupted", "interrupted");
-  for (size_t i = 0; i < round.probes.size(); ++i) {
-    round.probes[i].problem = WhyUnanswered(round.answers[i], words);
-    round.probes[i].denied = IsDenied(round.answers[i]);
+void RunHealth(const NodeFinder& finder, const client::EndpointNames& endpoint_names,
+               Printer* out) {
+  ClusterProbeResult probe_result = finder.SendToAllMembers(kLinearizableRead);
+  if (probe_result.was_interrupted) return out->Fail("interrupted", "interrupted");
+  for (size_t i = 0; i < probe_result.probes.size(); ++i) {
+    probe_result.probes[i].problem =
+        ReadFailureReason(probe_result.extra_request_results[i], endpoint_names);
+    probe_result.probes[i].is_read_denied = IsDenied(probe_result.extra_request_results[i]);
   }
-  const Health health = JudgeHealth(round.probes);
-  out->Print(RenderHealth(health), HealthAsJson(health));
-  if (!health.healthy) out->RaiseExitStatus(round.reached ? kFailed : kUnreachable);
+  const ClusterHealth health = EvaluateHealth(probe_result.probes);
+  out->PrintResult(RenderHealth(health), HealthAsJson(health));
+  if (!health.is_healthy) {
+    out->RaiseExitStatus(probe_result.was_any_reached ? kFailed : kUnreachable);
+  }
 }
 
-void RunReplicas(const NodeFinder& finder, const client::EndpointWords& words, Printer* out) {
-  Round round = finder.AskMembers(R"({"type": "feed", "kind": "replicas"})");
-  if (round.interrupted) return out->Fail("interrupted", "interrupted");
-  std::vector<Probe>& probes = round.probes;
+void RunReplicas(const NodeFinder& finder, const client::EndpointNames& endpoint_names,
+                 Printer* out) {
+  ClusterProbeResult probe_result =
+      finder.SendToAllMembers(R"({"type": "feed", "kind": "replicas"})");
+  if (probe_result.was_interrupted) return out->Fail("interrupted", "interrupted");
+  std::vector<HealthProbe>& probes = probe_result.probes;
   std::vector<protocol::ReplicaReport> reports;
   for (size_t i = 0; i < probes.size(); ++i) {
-    if (const auto* const ok = ReplyAs<protocol::FreshnessOk>(round.answers[i])) {
+    if (const auto* const ok =
+            ReplyAs<protocol::FreshnessOk>(probe_result.extra_request_results[i])) {
       reports.insert(reports.end(), ok->replicas.begin(), ok->replicas.end());
     } else {
-      probes[i].problem = WhyNoReports(round.answers[i], words);
+      probes[i].problem =
+          ReportsFailureReason(probe_result.extra_request_results[i], endpoint_names);
     }
   }
-  if (std::ranges::none_of(probes, [](const Probe& one) { return one.problem.empty(); })) {
+  if (std::ranges::none_of(probes,
+                           [](const HealthProbe& probe) { return probe.problem.empty(); })) {
     out->Fail("no_reports",
               Concat("no reports from ", probes.front().name, ": ", probes.front().problem));
-    return out->RaiseExitStatus(round.reached ? kFailed : kUnreachable);
+    return out->RaiseExitStatus(probe_result.was_any_reached ? kFailed : kUnreachable);
   }
 
-  const std::vector<Probe> missing = MembersWithoutReports(probes);
-  std::vector<std::string> unanswered(missing.size());
-  std::ranges::transform(missing, unanswered.begin(), &Probe::name);
-  const protocol::ReplicaTree tree = protocol::ArrangeReplicas(std::move(reports));
-  Printer::Members json = protocol::ReplicasAsJson(tree, unanswered);
-  json.insert(json.begin(), TypeMember("replicas"));
-  out->Print(RenderReplicas(tree), std::move(json));
-  for (const Probe& member : missing) {
+  const std::vector<HealthProbe> silent_members = MembersWithoutReports(probes);
+  std::vector<std::string> silent_member_names(silent_members.size());
+  std::ranges::transform(silent_members, silent_member_names.begin(), &HealthProbe::name);
+  const protocol::ReplicaTree tree = protocol::BuildReplicaTree(std::move(reports));
+  Printer::JsonFields json_fields = protocol::ReplicasAsJson(tree, silent_member_names);
+  json_fields.insert(json_fields.begin(), TypeField("replicas"));
+  out->PrintResult(RenderReplicas(tree), std::move(json_fields));
+  for (const HealthProbe& member : silent_members) {
     out->PrintNote(Concat("no reports from ", member.name, ": ", member.problem));
     out->RaiseExitStatus(kFailed);
   }

@@ -9,8 +9,9 @@
 
 namespace tidemark::cli {
 
-void RunHealth(const NodeFinder& finder, const client::EndpointWords& words, Printer* out);
-void RunReplicas(const NodeFinder& finder, const client::EndpointWords& words, Printer* out);
+void RunHealth(const NodeFinder& finder, const client::EndpointNames& endpoint_names, Printer* out);
+void RunReplicas(const NodeFinder& finder, const client::EndpointNames& endpoint_names,
+                 Printer* out);
 
 }  // namespace tidemark::cli
 

@@ -10,14 +10,14 @@
 
 namespace tidemark::cli {
 
-void RunList(const ListKeys& list, const ShellOptions& options, const Sender& sender,
-             client::SessionState* session, ReplyPrinter* replies);
-void RunCount(const CountKeys& command, const Sender& sender, client::SessionState* session,
-              ReplyPrinter* replies);
+void RunListKeys(const ListKeys& command, const ShellOptions& options, const Sender& sender,
+                 client::SessionState* session, ReplyPrinter* reply_printer);
+void RunCountKeys(const CountKeys& command, const Sender& sender, client::SessionState* session,
+                  ReplyPrinter* reply_printer);
 void RunBatchRead(const client::BatchRead& request, const Sender& sender,
-                  client::SessionState* session, ReplyPrinter* replies);
-void RunDeletePrefix(const DeleteKeys& command, const Sender& sender, client::SessionState* session,
-                     ReplyPrinter* replies);
+                  client::SessionState* session, ReplyPrinter* reply_printer);
+void RunDeletePrefix(const DeleteByPrefix& command, const Sender& sender,
+                     client::SessionState* session, ReplyPrinter* reply_printer);
 
 }  // namespace tidemark::cli
 

@@ -8,7 +8,7 @@
 
 namespace tidemark::cli {
 
-void RunLimit(const DataLimit& limit, const Sender& sender, ReplyPrinter* replies);
+void RunLimit(const ShowOrSetLimit& limit, const Sender& sender, ReplyPrinter* reply_printer);
 
 }  // namespace tidemark::cli
 

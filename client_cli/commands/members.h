@@ -14,19 +14,19 @@
 namespace tidemark::cli {
 
 void RunShowMembers(const ShowMembers& members, const ShellOptions& options, const Sender& sender,
-                    ReplyPrinter* replies);
+                    ReplyPrinter* reply_printer);
 void RunChangeMember(const client::ChangeMember& change, const Sender& sender,
-                     const NodeFinder& finder, ClusterControl* cluster, WriteSender* writes,
+                     const NodeFinder& finder, ClusterControl* cluster, WriteSender* write_sender,
                      Printer* out);
 // Runs a membership change, and waits until it is complete.
-void RunCompleteChange(const CompleteChange& command, const ShellOptions& options,
-                       const Sender& sender, const NodeFinder& finder, ClusterControl* cluster,
-                       WriteSender* writes, ReplyPrinter* replies);
-void RunAddIfMissing(const AddIfMissing& command, const ShellOptions& options, const Sender& sender,
-                     const NodeFinder& finder, ClusterControl* cluster, WriteSender* writes,
-                     ReplyPrinter* replies);
-void RunTransfer(const Transfer& transfer, const Sender& sender, const NodeFinder& finder,
-                 ReplyPrinter* replies);
+void RunChangeMemberAndWait(const ChangeMemberAndWait& command, const ShellOptions& options,
+                            const Sender& sender, const NodeFinder& finder, ClusterControl* cluster,
+                            WriteSender* write_sender, ReplyPrinter* reply_printer);
+void RunAddMemberIfMissing(const AddMemberIfMissing& command, const ShellOptions& options,
+                           const Sender& sender, const NodeFinder& finder, ClusterControl* cluster,
+                           WriteSender* write_sender, ReplyPrinter* reply_printer);
+void RunTransfer(const TransferLeadership& transfer, const Sender& sender, const NodeFinder& finder,
+                 ReplyPrinter* reply_printer);
 
 }  // namespace tidemark::cli
 

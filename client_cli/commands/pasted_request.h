@@ -12,9 +12,9 @@
 
 namespace tidemark::cli {
 
-void RunPasted(const Pasted& request, const NodeKind& kind, const Sender& sender,
-               const NodeFinder& finder, client::SessionState* session, Delivery* delivery,
-               ReplyPrinter* replies);
+void RunPastedRequest(const PastedRequest& request, const NodeImplementation& node_implementation,
+                      const Sender& sender, const NodeFinder& finder, client::SessionState* session,
+                      WriteDelivery* delivery, ReplyPrinter* reply_printer);
 
 }  // namespace tidemark::cli
 

@@ -12,11 +12,11 @@
 
 namespace tidemark::cli {
 
-void RunWrite(const client::WriteRequest& request, WriteSender* writes);
-void RunRead(const client::ReadRequest& request, client::SessionState* session, ReadSender* reads,
-             ReplyPrinter* replies);
+void RunWrite(const client::WriteRequest& request, WriteSender* write_sender);
+void RunRead(const client::ReadRequest& request, client::SessionState* session,
+             ReadSender* read_sender, ReplyPrinter* reply_printer);
 void RunFate(const Fate& fate, const Sender& sender, client::SessionState* session,
-             ReplyPrinter* replies);
+             ReplyPrinter* reply_printer);
 
 }  // namespace tidemark::cli
 

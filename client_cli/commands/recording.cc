@@ -5,22 +5,23 @@
 
 namespace tidemark::cli {
 
-void RunRecord(const Record& record, ClusterControl* cluster, Printer* out) {
-  if (!out->ClaimOutput(record.file, /*is_backup=*/false)) return;
-  if (const absl::Status done = cluster->Record(record.file); !done.ok()) {
-    return out->Fail("cannot_record", done);
+void RunRecord(const RecordSession& record, ClusterControl* cluster, Printer* out) {
+  if (!out->ClaimOutputFile(record.file, /*is_backup=*/false)) return;
+  if (const absl::Status status = cluster->RecordTranscript(record.file); !status.ok()) {
+    return out->Fail("cannot_record", status);
   }
-  out->Print(Concat("this session is recorded from its beginning to its end in ", record.file),
-             {TypeMember("record_ok"), TextMember("file", record.file)});
+  out->PrintResult(
+      Concat("this session is recorded from its beginning to its end in ", record.file),
+      {TypeField("record_ok"), TextField("file", record.file)});
 }
 
-void RunDiagram(const Diagram& diagram, ClusterControl* cluster, Printer* out) {
-  if (!out->ClaimOutput(diagram.file, /*is_backup=*/false)) return;
-  if (const absl::Status done = cluster->Draw(diagram.file); !done.ok()) {
-    return out->Fail("cannot_draw", done);
+void RunDiagram(const SaveDiagram& diagram, ClusterControl* cluster, Printer* out) {
+  if (!out->ClaimOutputFile(diagram.file, /*is_backup=*/false)) return;
+  if (const absl::Status status = cluster->DrawDiagram(diagram.file); !status.ok()) {
+    return out->Fail("cannot_draw", status);
   }
-  out->Print(Concat("a picture of this session, for a browser: ", diagram.file),
-             {TypeMember("diagram_ok"), TextMember("file", diagram.file)});
+  out->PrintResult(Concat("a picture of this session, for a browser: ", diagram.file),
+                   {TypeField("diagram_ok"), TextField("file", diagram.file)});
 }
 
 }  // namespace tidemark::cli

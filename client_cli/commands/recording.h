@@ -8,8 +8,8 @@
 
 namespace tidemark::cli {
 
-void RunRecord(const Record& record, ClusterControl* cluster, Printer* out);
-void RunDiagram(const Diagram& diagram, ClusterControl* cluster, Printer* out);
+void RunRecord(const RecordSession& record, ClusterControl* cluster, Printer* out);
+void RunDiagram(const SaveDiagram& diagram, ClusterControl* cluster, Printer* out);
 
 }  // namespace tidemark::cli
 

@@ -11,14 +11,20 @@
 
 namespace tidemark::cli {
 
-void RunHelp(const Help& help, const ShellOptions& options, const NodeKind& kind, Printer* out) {
-  const bool is_shown = out->format() != OutputFormat::kJson && isatty(STDOUT_FILENO) != 0;
-  std::string text = (is_shown ? HelpForTerminal : HelpText)(help.topic, options.mode);
-  if (is_shown && help.topic.empty() && kind.is_plain()) text = HelpForPlainNodes();
+void RunHelp(const Help& help, const ShellOptions& options,
+             const NodeImplementation& node_implementation, Printer* out) {
+  const bool is_on_terminal = out->format() != OutputFormat::kJson && isatty(STDOUT_FILENO) != 0;
+  std::string text =
+      (is_on_terminal ? HelpForTerminal : HelpText)(help.topic, options.cluster_mode);
+  if (is_on_terminal && help.topic.empty() && node_implementation.is_third_party()) {
+    text = HelpForThirdPartyNodes();
+  }
   const bool lists_commands = help.topic.empty() || help.topic == kAllTopics;
-  if (lists_commands && SuggestsRecording(options, kind)) ConcatTo(&text, kHowToRecord, "\n");
+  if (lists_commands && ShouldSuggestRecording(options, node_implementation)) {
+    ConcatTo(&text, kRecordingHint, "\n");
+  }
   text.pop_back();
-  out->Print(text, {TypeMember("help_ok"), TextMember("text", text)});
+  out->PrintResult(text, {TypeField("help_ok"), TextField("text", text)});
 }
 
 void RunClear(const ShellOptions& options) {

@@ -9,7 +9,8 @@
 
 namespace tidemark::cli {
 
-void RunHelp(const Help& help, const ShellOptions& options, const NodeKind& kind, Printer* out);
+void RunHelp(const Help& help, const ShellOptions& options,
+             const NodeImplementation& node_implementation, Printer* out);
 void RunClear(const ShellOptions& options);
 
 }  // namespace tidemark::cli

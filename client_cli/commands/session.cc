@@ -19,51 +19,52 @@ namespace tidemark::cli {
 namespace {
 
 void PrintSession(const Sender& sender, const client::SessionState& session, Printer* out,
-                  std::string_view first = "", Printer::Members more = {}) {
-  const std::optional<client::Seen> seen = session.seen();
+                  std::string_view preface = "", Printer::JsonFields extra_fields = {}) {
+  const std::optional<client::SessionPosition> position = session.position();
   const uint64_t index = session.last_write_index();
-  const std::string token = seen ? client::ToText(*seen) : "";
+  const std::string token = position ? client::ToText(*position) : "";
   if (out->format() == OutputFormat::kBare) return out->PrintLine(token);
-  std::string text = Concat(first, RenderSession(seen, index), "\nlast_write_index ", index,
-                            ", using ", sender.in_use());
-  const client::Router::Reason reason = sender.IsRouted()
-                                            ? sender.caller()->routing()->router().reason()
-                                            : client::Router::Reason::kFirst;
-  if (reason != client::Router::Reason::kFirst) {
-    ConcatTo(&text, " (", WhyRouted(reason), ")");
-    more.push_back(TextMember("reason", std::string(client::NameOf(reason))));
+  std::string text = Concat(preface, RenderSession(position, index), "\nlast_write_index ", index,
+                            ", using ", sender.current_node_name());
+  const client::Router::SwitchReason reason =
+      sender.IsRouted() ? sender.caller()->routing()->router().switch_reason()
+                        : client::Router::SwitchReason::kFirst;
+  if (reason != client::Router::SwitchReason::kFirst) {
+    ConcatTo(&text, " (", DescribeSwitchReason(reason), ")");
+    extra_fields.push_back(TextField("reason", std::string(client::NameOf(reason))));
   }
-  const std::string partition = sender.cluster().partition();
+  const std::string partition = sender.cluster().DescribePartition();
   if (!partition.empty()) ConcatTo(&text, ", partition ", partition);
-  Printer::Members own = {TypeMember("session_ok"),
-                          {"token", seen ? json::Json::String(token) : json::Json()},
-                          {"last_write_index", json::Json::Number(index)},
-                          TextMember("node", sender.in_use())};
-  own.insert(own.end(), more.begin(), more.end());
-  out->Print(text, std::move(own));
+  Printer::JsonFields fields = {TypeField("session_ok"),
+                                {"token", position ? json::Json::String(token) : json::Json()},
+                                {"last_write_index", json::Json::Number(index)},
+                                TextField("node", sender.current_node_name())};
+  fields.insert(fields.end(), extra_fields.begin(), extra_fields.end());
+  out->PrintResult(text, std::move(fields));
 }
 
-void TakeOverSession(const client::Seen& other, const Sender& sender, client::SessionState* session,
-                     Printer* out) {
-  const bool taken = session->TakeOver(other);
+void ContinueFromToken(const client::SessionPosition& new_position, const Sender& sender,
+                       client::SessionState* session, Printer* out) {
+  const bool has_advanced = session->ContinueFrom(new_position);
   PrintSession(sender, *session, out,
-               taken ? ""
-                     : "this session has already seen as much or more; use `session reset` first "
-                       "to replace it\n",
-               {{"taken", json::Json::Bool(taken)}});
+               has_advanced
+                   ? ""
+                   : "this session has already seen as much or more; use `session reset` first "
+                     "to replace it\n",
+               {{"taken", json::Json::Bool(has_advanced)}});
 }
 
-void SetIndex(uint64_t index, const ShellOptions& options, const Sender& sender,
-              client::SessionState* session, Printer* out) {
+void ResetSessionToIndex(uint64_t index, const ShellOptions& options, const Sender& sender,
+                         client::SessionState* session, Printer* out) {
   if (options.has_session_file && index > 0) {
     const std::string text = Concat(
         "a session file keeps only tokens, so the next run may not know this index: give it to "
         "that run's read, as in `get KEY --last-write-index ",
         index, "`");
-    if (options.one_command) return out->Fail("not_possible", text);
-    out->Hint(Concat(out->Where(), "warning: ", text));
+    if (options.is_single_command) return out->Fail("not_possible", text);
+    out->PrintHint(Concat(out->LinePrefix(), "warning: ", text));
   }
-  session->SetIndex(index);
+  session->ResetToIndex(index);
   PrintSession(sender, *session, out);
 }
 
@@ -75,10 +76,13 @@ void RunShowSession(const Sender& sender, const client::SessionState& session, P
 
 void RunSetSession(const SetSession& command, const ShellOptions& options, const Sender& sender,
                    client::SessionState* session, Printer* out) {
-  std::visit(
-      Overloaded{[&](const client::Seen& other) { TakeOverSession(other, sender, session, out); },
-                 [&](uint64_t index) { SetIndex(index, options, sender, session, out); }},
-      command.to);
+  std::visit(Overloaded{[&](const client::SessionPosition& new_position) {
+                          ContinueFromToken(new_position, sender, session, out);
+                        },
+                        [&](uint64_t index) {
+                          ResetSessionToIndex(index, options, sender, session, out);
+                        }},
+             command.token_or_index);
 }
 
 void RunResetSession(const Sender& sender, client::SessionState* session, Printer* out) {
@@ -86,14 +90,15 @@ void RunResetSession(const Sender& sender, client::SessionState* session, Printe
   PrintSession(sender, *session, out);
 }
 
-void RunUse(const Use& use, const NodeFinder& finder, Sender* sender, Printer* out) {
+void RunUseNode(const UseNode& use, const NodeFinder& finder, Sender* sender, Printer* out) {
   const std::optional<size_t> endpoint = finder.FindByNameOrRole(use.node);
   if (!endpoint) return;
-  if (const std::string& node = sender->nodes()[*endpoint]; !sender->cluster().Runs(node)) {
+  if (const std::string& node = sender->node_names()[*endpoint];
+      !sender->cluster().IsRunning(node)) {
     return out->Fail("not_running",
                      Concat(node, " is not running: `restart ", node, "` brings it back"));
   }
-  sender->Use(*endpoint);
+  sender->UseEndpoint(*endpoint);
   WaitingCaller* const caller = sender->caller();
   // Pause briefly to notice connections that have closed since the last command.
   if (caller->is_remote()) caller->PauseUntil(caller->Now() + Duration::Millis(1));
@@ -102,10 +107,10 @@ void RunUse(const Use& use, const NodeFinder& finder, Sender* sender, Printer* o
   };
   // Send a request to test the connection. `use` succeeds either way, since the node may come back.
   const bool is_unreachable =
-      is_unconnected() && finder.AskForViews({*endpoint}) && is_unconnected();
-  out->Print(
-      Concat("using ", sender->in_use(), is_unreachable ? ", which cannot be reached now" : ""),
-      {TypeMember("use_ok"), TextMember("node", sender->in_use())});
+      is_unconnected() && finder.FetchMemberViews({*endpoint}) && is_unconnected();
+  out->PrintResult(Concat("using ", sender->current_node_name(),
+                          is_unreachable ? ", which cannot be reached now" : ""),
+                   {TypeField("use_ok"), TextField("node", sender->current_node_name())});
 }
 
 }  // namespace tidemark::cli

@@ -15,7 +15,7 @@ void RunShowSession(const Sender& sender, const client::SessionState& session, P
 void RunSetSession(const SetSession& command, const ShellOptions& options, const Sender& sender,
                    client::SessionState* session, Printer* out);
 void RunResetSession(const Sender& sender, client::SessionState* session, Printer* out);
-void RunUse(const Use& use, const NodeFinder& finder, Sender* sender, Printer* out);
+void RunUseNode(const UseNode& use, const NodeFinder& finder, Sender* sender, Printer* out);
 
 }  // namespace tidemark::cli
 

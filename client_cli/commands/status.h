@@ -13,7 +13,7 @@ namespace tidemark::cli {
 
 void RunStatus(const ShowStatus& status, const Sender& sender, const NodeFinder& finder,
                ClusterControl* cluster, Printer* out);
-void RunPing(const Sender& sender, ReplyPrinter* replies);
+void RunPing(const Sender& sender, ReplyPrinter* reply_printer);
 
 }  // namespace tidemark::cli
 

@@ -14,7 +14,7 @@ namespace tidemark::cli {
 
 // `print_events` is called between requests, to show late replies and node exits.
 void RunWatch(const WatchKeys& watch, const ShellOptions& options, const Sender& sender,
-              client::SessionState* session, ReplyPrinter* replies,
+              client::SessionState* session, ReplyPrinter* reply_printer,
               const std::function<void()>& print_events);
 
 }  // namespace tidemark::cli

@@ -21,7 +21,7 @@ namespace {
 
 // The most unbatched writes in flight: enough to share disk syncs, yet far below a node's limit per
 // client.
-constexpr size_t kMaxPending = 512;
+constexpr size_t kMaxPendingWrites = 512;
 constexpr size_t kMaxPendingBytes = size_t{2} << 20;
 
 // The most keys per transaction. With a TTL for each key, this reaches a node's limit on operations
@@ -29,57 +29,59 @@ constexpr size_t kMaxPendingBytes = size_t{2} << 20;
 constexpr size_t kMaxBatchKeys = 5'000;
 constexpr size_t kMaxReadKeys = 1'000;  // the limit of a batch_read
 constexpr size_t kMinBatchBytes = 4'096;
-constexpr Duration kMaxCollecting = Duration::Millis(100);
+constexpr Duration kMaxBatchDelay = Duration::Millis(100);
 // Send several transactions at once only if one takes at least this long. Pipelining faster ones
 // would just delay other clients.
-constexpr Duration kLongLink = Duration::Millis(150);
+constexpr Duration kMinLatencyForPipelining = Duration::Millis(150);
 
-bool KeyExists(const client::WriteResult& written) {
-  const auto* const failure = std::get_if<client::Failure>(&written);
+bool FailedBecauseKeyExists(const client::WriteResult& write_result) {
+  const auto* const failure = std::get_if<client::Failure>(&write_result);
   return failure != nullptr && failure->reason == "index_mismatch";
 }
 
 }  // namespace
 
-void Importer::Take(const KeyText& object) {
-  if (failed()) return;
-  last_ = {last_.number + 1, object.line, object.item};
+void Importer::ImportObject(const ImportObjectText& object) {
+  if (has_failed()) return;
+  last_location_ = {last_location_.object_number + 1, object.line, object.array_position};
   absl::StatusOr<client::Write> write =
       object.problem.empty() ? ParseKeyLine(object.text)
                              : absl::InvalidArgumentError(std::string(object.problem));
   if (!write.ok()) {
-    Finish();
-    return Fail({last_, "bad_line", MessageOf(write.status())});
+    Flush();
+    return RecordFailure({last_location_, "bad_line", MessageOf(write.status())});
   }
-  if (!write->key.text().starts_with('"')) ++non_string_keys_;
+  if (!write->key.text().starts_with('"')) ++non_string_key_count_;
   if (if_missing_) write->if_index = 0;
-  const size_t bytes = KeyBatch::BytesOf(*write);
-  if (collected_.size() == (if_missing_ ? kMaxReadKeys : kMaxBatchKeys) ||
-      collected_.bytes() + bytes > max_batch_bytes_) {
+  const size_t bytes = KeyBatch::EstimateBytes(*write);
+  if (next_batch_.size() == (if_missing_ ? kMaxReadKeys : kMaxBatchKeys) ||
+      next_batch_.estimated_bytes() + bytes > max_batch_bytes_) {
     SendBatch();
   }
   // Write large values singly, since they gain more from concurrency than from batching.
   if (bytes > max_batch_bytes_ / 4) {
     SendBatch();
     AwaitBatches();
-    return StartWrite(last_, *std::move(write));
+    return StartWrite(last_location_, *std::move(write));
   }
-  if (collected_.empty()) collected_since_ = caller_->Now();
-  collected_.Add(last_, *write);
+  if (next_batch_.empty()) next_batch_started_at_ = caller_->Now();
+  next_batch_.Add(last_location_, *write);
 }
 
 void Importer::SendIfDue() {
-  if (caller_->Now() >= collected_since_ + kMaxCollecting) SendBatch();
+  if (caller_->Now() >= next_batch_started_at_ + kMaxBatchDelay) SendBatch();
 }
 
-void Importer::Stop(std::string reason, std::string why) {
-  const bool in_array = last_.item > 0;
-  const Place next = {last_.number + 1, last_.line + (in_array ? 0 : 1),
-                      in_array ? last_.item + 1 : 0};
-  Fail({collected_.empty() ? next : collected_.place(0), std::move(reason), std::move(why)});
+void Importer::Abort(std::string reason, std::string message) {
+  const bool in_array = last_location_.array_position > 0;
+  const Location next_location = {last_location_.object_number + 1,
+                                  last_location_.line + (in_array ? 0 : 1),
+                                  in_array ? last_location_.array_position + 1 : 0};
+  RecordFailure({next_batch_.empty() ? next_location : next_batch_.location(0), std::move(reason),
+                 std::move(message)});
 }
 
-void Importer::Finish() {
+void Importer::Flush() {
   SendBatch();
   AwaitBatches();
   AwaitWrites();
@@ -88,236 +90,254 @@ void Importer::Finish() {
 // --- Transactions ---
 
 void Importer::SendBatch() {
-  if (collected_.empty()) return;
+  if (next_batch_.empty()) return;
   // Concurrent transactions are unordered, so wait for any that shares a key: the last value must
   // win.
-  const auto conflicts = [this](const SentBatch& one) {
-    return one.keys.SharesAKeyWith(collected_);
+  const auto shares_a_key = [this](const SentBatch& batch) {
+    return batch.keys.SharesAKeyWith(next_batch_);
   };
-  while (sent_.size() >= window_.size() || std::ranges::any_of(sent_, conflicts)) {
+  while (batches_in_flight_.size() >= window_.size() ||
+         std::ranges::any_of(batches_in_flight_, shares_a_key)) {
     AwaitOldestBatch();
   }
   AwaitWrites();
-  KeyBatch keys = std::exchange(collected_, {});
-  if (failed()) return;
-  size_t repeats = 0;
+  KeyBatch keys = std::exchange(next_batch_, {});
+  if (has_failed()) return;
+  size_t duplicate_count = 0;
   if (if_missing_) {
-    std::optional<KeyBatch> missing = MissingOf(keys, &repeats);
-    if (!missing) {
+    std::optional<KeyBatch> missing_keys = FilterMissingKeys(keys, &duplicate_count);
+    if (!missing_keys) {
       AwaitBatches();
-      return WriteSingly(keys);
+      return WriteKeysOneByOne(keys);
     }
-    if (missing->empty()) return;
-    keys = *std::move(missing);
+    if (missing_keys->empty()) return;
+    keys = *std::move(missing_keys);
   }
   client::Call call = keys.ToCall(session_);
-  call.plan = Plan();
-  sent_.push_back({caller_->Start(std::move(call)), std::move(keys), sent_.size() + 1, repeats});
+  call.plan = MakePlan();
+  batches_in_flight_.push_back({caller_->Start(std::move(call)), std::move(keys),
+                                batches_in_flight_.size() + 1, duplicate_count});
 }
 
 // Reads the keys, and counts those that already exist as skipped. Fails the import if no node
 // answers. If a node rejects the read, the import continues, because each write checks that its key
 // is absent anyway.
-client::BatchReadResult Importer::ReadKeys(std::vector<client::Json> keys, const Place& first) {
+client::BatchReadResult Importer::ReadAndCountExisting(std::vector<client::Json> keys,
+                                                       const Location& first_location) {
   const client::BatchRead read{.keys = std::move(keys),
                                .max_staleness = std::chrono::milliseconds(0)};
-  client::Call call = client::CallOf(read, session_);
-  call.plan = Plan();
+  client::Call call = client::MakeCall(read, session_);
+  call.plan = MakePlan();
   const client::CallResult result = caller_->Run(std::move(call));
   const client::AttemptsResult& attempts = result.attempts;
-  client::BatchReadResult found = client::ToBatchReadResult(result, words_);
-  if (const auto* const ok = std::get_if<client::BatchReadOk>(&found)) {
+  client::BatchReadResult read_result = client::ToBatchReadResult(result, endpoint_names_);
+  if (const auto* const ok = std::get_if<client::BatchReadOk>(&read_result)) {
     const auto exists = [](const client::Item& item) { return item.value.has_value(); };
-    Keep(attempts.reply->endpoint, std::ranges::count_if(ok->items, exists));
-  } else if (attempts.decided) {
-    LearnFrom(attempts);
+    RecordSkipped(attempts.reply->endpoint, std::ranges::count_if(ok->items, exists));
+  } else if (attempts.has_final_reply) {
+    ShrinkBatchesAfter(attempts);
   } else {
-    FailWrite(first, attempts);
+    RecordWriteFailure(first_location, attempts);
   }
-  return found;
+  return read_result;
 }
 
 // Returns the keys that do not exist yet, or nullopt if the read failed.
-std::optional<KeyBatch> Importer::MissingOf(const KeyBatch& keys, size_t* repeats) {
-  std::vector<client::Json> names;
-  names.reserve(keys.size());
+std::optional<KeyBatch> Importer::FilterMissingKeys(const KeyBatch& keys, size_t* duplicate_count) {
+  std::vector<client::Json> key_values;
+  key_values.reserve(keys.size());
   for (size_t i = 0; i < keys.size(); ++i) {
-    names.push_back(client::Json::FromText(std::string(keys.key(i))));
+    key_values.push_back(client::Json::FromText(std::string(keys.key(i))));
   }
-  const client::BatchReadResult found = ReadKeys(std::move(names), keys.place(0));
-  const auto* const ok = std::get_if<client::BatchReadOk>(&found);
+  const client::BatchReadResult read_result =
+      ReadAndCountExisting(std::move(key_values), keys.location(0));
+  const auto* const ok = std::get_if<client::BatchReadOk>(&read_result);
   if (ok == nullptr || ok->items.size() != keys.size()) return std::nullopt;
-  KeyBatch missing;
+  KeyBatch missing_keys;
   // Drop duplicate keys. A transaction checks "key is absent" before any of its writes, so the
   // second write would overwrite the first.
-  std::unordered_set<std::string_view> taken;
+  std::unordered_set<std::string_view> seen_keys;
   for (size_t i = 0; i < keys.size(); ++i) {
     if (ok->items[i].value) continue;
-    if (taken.insert(keys.key(i)).second) {
-      missing.Add(keys.place(i), keys.write(i));
+    if (seen_keys.insert(keys.key(i)).second) {
+      missing_keys.Add(keys.location(i), keys.write(i));
     } else {
-      ++*repeats;
+      ++*duplicate_count;
     }
   }
-  return missing;
+  return missing_keys;
 }
 
-void Importer::WriteSingly(const KeyBatch& keys) {
-  for (size_t i = 0; i < keys.size(); ++i) StartWrite(keys.place(i), keys.write(i));
+void Importer::WriteKeysOneByOne(const KeyBatch& keys) {
+  for (size_t i = 0; i < keys.size(); ++i) StartWrite(keys.location(i), keys.write(i));
   AwaitWrites();  // wait, so that a failure here is known before later keys are counted
 }
 
 void Importer::AwaitBatches() {
-  while (!sent_.empty()) AwaitOldestBatch();
+  while (!batches_in_flight_.empty()) AwaitOldestBatch();
 }
 
 void Importer::AwaitOldestBatch() {
-  const SentBatch oldest = std::move(sent_.front());
-  sent_.pop_front();
+  const SentBatch oldest = std::move(batches_in_flight_.front());
+  batches_in_flight_.pop_front();
   const KeyBatch& keys = oldest.keys;
-  const client::CallResult result = caller_->Await(oldest.call);
+  const client::CallResult result = caller_->Await(oldest.call_id);
   const client::AttemptsResult& attempts = result.attempts;
-  const client::WriteResult written = client::ToWriteResult(result, words_);
-  const bool unknown = std::holds_alternative<client::Unsettled>(written);
-  if (std::holds_alternative<client::WriteOk>(written)) {
-    if (attempts.took >= kLongLink) window_.OnAnswer(attempts.took, oldest.in_flight);
-    Succeed(keys.place(0), attempts.reply->endpoint, keys.size());
-  } else if (unknown || !attempts.decided) {
-    if (unknown) unknown_ += keys.size();
-    FailWrite(keys.place(0), attempts);
-  } else if (failed()) {
+  const client::WriteResult write_result = client::ToWriteResult(result, endpoint_names_);
+  const bool is_in_doubt = std::holds_alternative<client::Unsettled>(write_result);
+  if (std::holds_alternative<client::WriteOk>(write_result)) {
+    if (attempts.duration >= kMinLatencyForPipelining) {
+      window_.OnReply(attempts.duration, oldest.in_flight_count);
+    }
+    RecordImported(keys.location(0), attempts.reply->endpoint, keys.size());
+  } else if (is_in_doubt || !attempts.has_final_reply) {
+    if (is_in_doubt) in_doubt_count_ += keys.size();
+    RecordWriteFailure(keys.location(0), attempts);
+  } else if (has_failed()) {
     // The import has already failed, so do not retry this batch's keys one by one.
-    Fail({keys.place(0), failure_.reason, failure_.text});
+    RecordFailure({keys.location(0), first_failure_.reason, first_failure_.message});
   } else {
-    LearnFrom(attempts);
-    WriteSingly(keys);
+    ShrinkBatchesAfter(attempts);
+    WriteKeysOneByOne(keys);
   }
-  if (!failed()) kept_ += oldest.repeats;
+  if (!has_failed()) skipped_count_ += oldest.duplicate_count;
 }
 
 // Shrinks or disables batches, so that later transactions are not rejected for the same reason.
-void Importer::LearnFrom(const client::AttemptsResult& refusal) {
+void Importer::ShrinkBatchesAfter(const client::AttemptsResult& refusal) {
   const protocol::Error* const error = ReplyAs<protocol::Error>(refusal);
   if (error != nullptr && error->limit) {
-    max_batch_bytes_ = std::min<size_t>(max_batch_bytes_, error->limit->bytes / 2);
+    max_batch_bytes_ = std::min<size_t>(max_batch_bytes_, error->limit->limit_bytes / 2);
   }
   if (max_batch_bytes_ < kMinBatchBytes) max_batch_bytes_ = 0;
 }
 
 // --- Single writes ---
 
-void Importer::StartWrite(const Place& place, client::Write write) {
+void Importer::StartWrite(const Location& location, client::Write write) {
   // Concurrent writes are unordered, so wait for any write of the same key: the last value must
   // win.
-  while (pending_.size() >= kMaxPending || pending_bytes_ >= kMaxPendingBytes ||
+  while (pending_writes_.size() >= kMaxPendingWrites || pending_bytes_ >= kMaxPendingBytes ||
          pending_keys_.contains(write.key.text())) {
-    AwaitOldest();
+    AwaitOldestWrite();
   }
-  if (failed()) return;
+  if (has_failed()) return;
   const size_t bytes = write.key.text().size() + write.value.text().size();
-  if (bytes > kMaxLimits.line) return WriteAlone(write, place);
-  client::Call call = client::CallOf(write, session_);
-  call.plan = Plan();
+  if (bytes > kMaxLimits.line_bytes) return WriteOversizedValue(write, location);
+  client::Call call = client::MakeCall(write, session_);
+  call.plan = MakePlan();
   pending_keys_.insert(write.key.text());
   pending_bytes_ += bytes;
-  pending_.push_back({caller_->Start(std::move(call)), place, std::move(write), bytes});
+  pending_writes_.push_back({caller_->Start(std::move(call)), location, std::move(write), bytes});
   // Wait for the first write, to learn whether writes work and which node accepts them.
-  if (!has_begun_) AwaitOldest();
+  if (!has_any_success_) AwaitOldestWrite();
 }
 
 void Importer::AwaitWrites() {
-  while (!pending_.empty()) AwaitOldest();
+  while (!pending_writes_.empty()) AwaitOldestWrite();
 }
 
-client::AttemptsPlan Importer::Plan() const {
-  client::AttemptsPlan plan = caller_->PlanFor(endpoints_, timeout_);
-  plan.then_all = true;
-  plan.is_routed = is_routed_ && !has_begun_;
-  plan.repeat = has_begun_;  // once the import has begun, retry through elections
+client::AttemptsPlan Importer::MakePlan() const {
+  client::AttemptsPlan plan = caller_->MakePlan(endpoints_, timeout_);
+  plan.then_try_all_endpoints = true;
+  plan.is_routed = is_routed_ && !has_any_success_;
+  plan.should_retry = has_any_success_;  // once the import has begun, retry through elections
   return plan;
 }
 
-void Importer::AwaitOldest() {
-  const Pending oldest = std::move(pending_.front());
-  pending_.pop_front();
+void Importer::AwaitOldestWrite() {
+  const PendingWrite oldest = std::move(pending_writes_.front());
+  pending_writes_.pop_front();
   pending_keys_.erase(oldest.write.key.text());
   pending_bytes_ -= oldest.bytes;
-  const client::CallResult result = caller_->Await(oldest.call);
-  const client::WriteResult written = client::ToWriteResult(result, words_);
-  if (std::holds_alternative<client::WriteOk>(written)) {
-    return Succeed(oldest.place, result.attempts.reply->endpoint);
+  const client::CallResult result = caller_->Await(oldest.call_id);
+  const client::WriteResult write_result = client::ToWriteResult(result, endpoint_names_);
+  if (std::holds_alternative<client::WriteOk>(write_result)) {
+    return RecordImported(oldest.location, result.attempts.reply->endpoint);
   }
-  if (KeyExists(written)) return Keep(result.attempts.reply->endpoint);
-  if (!failed() && NeedsLargeWrite(result.attempts)) return WriteAlone(oldest.write, oldest.place);
-  if (std::holds_alternative<client::Unsettled>(written)) ++unknown_;
-  FailWrite(oldest.place, result.attempts);
+  if (FailedBecauseKeyExists(write_result)) return RecordSkipped(result.attempts.reply->endpoint);
+  if (!has_failed() && NeedsLargeWrite(result.attempts)) {
+    return WriteOversizedValue(oldest.write, oldest.location);
+  }
+  if (std::holds_alternative<client::Unsettled>(write_result)) ++in_doubt_count_;
+  RecordWriteFailure(oldest.location, result.attempts);
 }
 
-void Importer::WriteAlone(const client::Write& write, const Place& place) {
-  if (if_missing_) {  // check first, so an existing key is kept even if its new value is too large
-    const uint64_t kept_before = kept_;
-    ReadKeys({write.key}, place);
-    if (failed() || kept_ > kept_before) return;
+void Importer::WriteOversizedValue(const client::Write& write, const Location& location) {
+  if (if_missing_) {  // check first, so an existing key is skipped even if the value is too large
+    const uint64_t skipped_before = skipped_count_;
+    ReadAndCountExisting({write.key}, location);
+    if (has_failed() || skipped_count_ > skipped_before) return;
   }
-  const LargeWriteResult result = WriteLarge(write, Plan(), caller_, session_);
-  if (result.exists) return Keep(result.attempts.reply->endpoint);
-  if (result.ok) return Succeed(place, result.attempts.reply->endpoint);
-  if (result.too_large)
-    return Fail({place, "bad_line", "the value is longer than any request can be"});
-  if (result.uncertain) ++unknown_;
-  FailWrite(place, result.attempts, result.remark);
+  const LargeWriteResult result = WriteLargeValue(write, MakePlan(), caller_, session_);
+  if (result.key_existed) return RecordSkipped(result.attempts.reply->endpoint);
+  if (result.ok) return RecordImported(location, result.attempts.reply->endpoint);
+  if (result.is_too_large) {
+    return RecordFailure({location, "bad_line", "the value is longer than any request can be"});
+  }
+  if (result.may_have_changed_key) ++in_doubt_count_;
+  RecordWriteFailure(location, result.attempts, result.key_state_note);
 }
 
 // --- Outcomes ---
 
-void Importer::Succeed(const Place& place, size_t endpoint, size_t count) {
-  (failed() && failure_.place.number < place.number ? after_ : before_) += count;
-  Prefer(endpoint);
+void Importer::RecordImported(const Location& location, size_t endpoint, size_t count) {
+  (has_failed() && first_failure_.location.object_number < location.object_number
+       ? count_after_failure_
+       : count_before_failure_) += count;
+  PreferEndpoint(endpoint);
 }
 
-void Importer::Keep(size_t endpoint, size_t count) {
-  kept_ += count;
-  Prefer(endpoint);
+void Importer::RecordSkipped(size_t endpoint, size_t count) {
+  skipped_count_ += count;
+  PreferEndpoint(endpoint);
 }
 
-void Importer::Prefer(size_t endpoint) {
-  has_begun_ = true;
+void Importer::PreferEndpoint(size_t endpoint) {
+  has_any_success_ = true;
   if (std::ranges::count(endpoints_, endpoint) == 0) endpoints_.push_back(endpoint);
   std::rotate(endpoints_.begin(), std::find(endpoints_.begin(), endpoints_.end(), endpoint),
               endpoints_.end());
 }
 
-void Importer::FailWrite(const Place& place, const client::AttemptsResult& attempts,
-                         const std::string& remark) {
-  const std::string reason(attempts.reply && !attempts.cancelled ? "refused" : ReasonOf(attempts));
-  unreachable_ |= reason == "unreachable";
-  const std::string text = attempts.reply ? client::ErrorTextIn(attempts.reply->typed)
-                                          : client::DescribeProblems(attempts, words_);
-  Fail({place, reason, text + remark});
+void Importer::RecordWriteFailure(const Location& location, const client::AttemptsResult& attempts,
+                                  const std::string& remark) {
+  const std::string reason(attempts.reply && !attempts.was_cancelled ? "refused"
+                                                                     : NoReplyReason(attempts));
+  was_unreachable_ |= reason == "unreachable";
+  const std::string text = attempts.reply ? client::ErrorTextOf(attempts.reply->decoded)
+                                          : client::DescribeProblems(attempts, endpoint_names_);
+  RecordFailure({location, reason, text + remark});
 }
 
-void Importer::Fail(Failure failure) {
-  if (!failed() || failure.place.number < failure_.place.number) failure_ = std::move(failure);
+void Importer::RecordFailure(Failure failure) {
+  if (!has_failed() || failure.location.object_number < first_failure_.location.object_number) {
+    first_failure_ = std::move(failure);
+  }
 }
 
-ExitStatus Importer::status() const {
-  if (!failed()) return kOk;
-  if (unknown_ > 0) return kUnknown;
-  return unreachable_ && imported() == 0 ? kUnreachable : kFailed;
+ExitStatus Importer::exit_status() const {
+  if (!has_failed()) return kOk;
+  if (in_doubt_count_ > 0) return kOutcomeUnknown;
+  return was_unreachable_ && imported_count() == 0 ? kUnreachable : kFailed;
 }
 
-std::string Importer::Describe() const {
-  const auto [number, line, item] = failure_.place;
-  std::string text =
-      Concat("line ", line, item == 0 ? "" : Concat(", item ", item), ": ", failure_.text);
-  if (kept_ > 0) ConcatTo(&text, "; kept ", SoManyKeys(kept_), " that existed");
-  if (imported() + unknown_ == 0) return text + "; nothing was imported";
-  ConcatTo(&text, "; all ", item == 0 ? "lines" : "items", " before it are imported (",
-           SoManyKeys(before_), ")");
-  if (after_ + unknown_ == 0) return text + ", and none after it";
-  if (after_ > 0) ConcatTo(&text, ", and ", SoManyKeys(after_), " after it");
-  if (unknown_ > 0) ConcatTo(&text, ", and perhaps ", unknown_, " more");
-  return text;
+std::string Importer::DescribeFailure() const {
+  const auto [object_number, line, item] = first_failure_.location;
+  std::string description =
+      Concat("line ", line, item == 0 ? "" : Concat(", item ", item), ": ", first_failure_.message);
+  if (skipped_count_ > 0) {
+    ConcatTo(&description, "; kept ", FormatKeyCount(skipped_count_), " that existed");
+  }
+  if (imported_count() + in_doubt_count_ == 0) return description + "; nothing was imported";
+  ConcatTo(&description, "; all ", item == 0 ? "lines" : "items", " before it are imported (",
+           FormatKeyCount(count_before_failure_), ")");
+  if (count_after_failure_ + in_doubt_count_ == 0) return description + ", and none after it";
+  if (count_after_failure_ > 0) {
+    ConcatTo(&description, ", and ", FormatKeyCount(count_after_failure_), " after it");
+  }
+  if (in_doubt_count_ > 0) ConcatTo(&description, ", and perhaps ", in_doubt_count_, " more");
+  return description;
 }
 
 }  // namespace tidemark::cli

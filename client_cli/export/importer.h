@@ -31,107 +31,112 @@ namespace tidemark::cli {
 class Importer {
  public:
   // `timeout`: how long one write may take. All pointers must outlive this object.
-  Importer(Caller* caller, client::SessionState* session, const client::EndpointWords* words,
-           std::vector<size_t> endpoints, Duration timeout, bool if_missing)
+  Importer(Caller* caller, client::SessionState* session,
+           const client::EndpointNames* endpoint_names, std::vector<size_t> endpoints,
+           Duration timeout, bool if_missing)
       : caller_(caller),
         session_(session),
-        words_(*words),
+        endpoint_names_(*endpoint_names),
         endpoints_(std::move(endpoints)),
         timeout_(timeout),
         if_missing_(if_missing),
-        window_(kMaxSentBatches, timeout) {}
+        window_(kMaxBatchesInFlight, timeout) {}
 
   // If true, the client's router chooses the endpoint until the first request succeeds.
   void set_routed(bool is_routed) { is_routed_ = is_routed; }
   // Parses one input object and queues its write. Does nothing if the import has failed.
-  void Take(const KeyText& object);
+  void ImportObject(const ImportObjectText& object);
   // Sends the current batch if it has been collecting keys for too long.
   void SendIfDue();
   // Fails the import because no more input can be read. Unsent keys are dropped.
-  void Stop(std::string reason, std::string why);
-  // Writes all queued keys and waits for the results. Take may be called again afterwards.
-  void Finish();
+  void Abort(std::string reason, std::string message);
+  // Writes all queued keys and waits for the results. ImportObject may be called again afterwards.
+  void Flush();
 
-  bool failed() const { return failure_.place.number != 0; }
-  uint64_t imported() const { return before_ + after_; }
-  uint64_t kept() const { return kept_; }  // objects skipped because their key exists
-  uint64_t non_string_keys() const { return non_string_keys_; }  // among all objects so far
-  ExitStatus status() const;
-  // failed_line() and reason() require that the import has failed and Finish was called.
-  size_t failed_line() const { return failure_.place.line; }
-  const std::string& reason() const { return failure_.reason; }
+  bool has_failed() const { return first_failure_.location.object_number != 0; }
+  uint64_t imported_count() const { return count_before_failure_ + count_after_failure_; }
+  // Counts the objects whose key existed already.
+  uint64_t skipped_count() const { return skipped_count_; }
+  // Counts among all objects so far.
+  uint64_t non_string_key_count() const { return non_string_key_count_; }
+  ExitStatus exit_status() const;
+  // failed_line() and failure_reason() require that the import has failed and Flush was called.
+  size_t failed_line() const { return first_failure_.location.line; }
+  const std::string& failure_reason() const { return first_failure_.reason; }
   // Describes where and why the import failed, and which keys were imported.
-  std::string Describe() const;
+  std::string DescribeFailure() const;
 
  private:
   // The most transactions in flight. When full, they total about as many bytes as the limit for
   // unbatched writes in flight.
-  static constexpr size_t kMaxSentBatches = 4;
+  static constexpr size_t kMaxBatchesInFlight = 4;
 
-  using Place = KeyPlace;
+  using Location = ImportLocation;
   struct SentBatch {
-    uint64_t call = 0;
+    uint64_t call_id = 0;
     KeyBatch keys;
-    size_t in_flight = 0;  // batches in flight just after this one was sent
-    size_t repeats = 0;    // objects skipped as duplicates of a key in `keys`
+    size_t in_flight_count = 0;  // batches in flight just after this one was sent
+    size_t duplicate_count = 0;  // objects skipped as duplicates of a key in `keys`
   };
-  struct Pending {
-    uint64_t call = 0;
-    Place place;
+  struct PendingWrite {
+    uint64_t call_id = 0;
+    Location location;
     client::Write write;
     size_t bytes = 0;
   };
   struct Failure {
-    Place place;
+    Location location;
     std::string reason;  // a short code for programs
-    std::string text;
+    std::string message;
   };
 
-  client::AttemptsPlan Plan() const;
+  client::AttemptsPlan MakePlan() const;
   void SendBatch();
-  client::BatchReadResult ReadKeys(std::vector<client::Json> keys, const Place& first);
-  std::optional<KeyBatch> MissingOf(const KeyBatch& keys, size_t* repeats);
-  void WriteSingly(const KeyBatch& keys);
+  client::BatchReadResult ReadAndCountExisting(std::vector<client::Json> keys,
+                                               const Location& first_location);
+  std::optional<KeyBatch> FilterMissingKeys(const KeyBatch& keys, size_t* duplicate_count);
+  void WriteKeysOneByOne(const KeyBatch& keys);
   void AwaitBatches();
   void AwaitOldestBatch();
-  void LearnFrom(const client::AttemptsResult& refusal);
-  void StartWrite(const Place& place, client::Write write);
+  void ShrinkBatchesAfter(const client::AttemptsResult& refusal);
+  void StartWrite(const Location& location, client::Write write);
   void AwaitWrites();
-  void AwaitOldest();
-  void WriteAlone(const client::Write& write, const Place& place);
-  void Succeed(const Place& place, size_t endpoint, size_t count = 1);
-  void Keep(size_t endpoint, size_t count = 1);
-  void Prefer(size_t endpoint);
-  void FailWrite(const Place& place, const client::AttemptsResult& attempts,
-                 const std::string& remark = "");
-  void Fail(Failure failure);
+  void AwaitOldestWrite();
+  void WriteOversizedValue(const client::Write& write, const Location& location);
+  void RecordImported(const Location& location, size_t endpoint, size_t count = 1);
+  void RecordSkipped(size_t endpoint, size_t count = 1);
+  void PreferEndpoint(size_t endpoint);
+  void RecordWriteFailure(const Location& location, const client::AttemptsResult& attempts,
+                          const std::string& remark = "");
+  void RecordFailure(Failure failure);
 
   Caller* const caller_;
   client::SessionState* const session_;
-  const client::EndpointWords& words_;
+  const client::EndpointNames& endpoint_names_;
   std::vector<size_t> endpoints_;
   const Duration timeout_;
   const bool if_missing_;
-  Window window_;
+  RequestWindow window_;
   bool is_routed_ = false;
-  bool has_begun_ = false;  // whether a key was written or looked up successfully
+  bool has_any_success_ = false;  // whether a key was written or looked up successfully
   // The size limit of one transaction, initially half of a cluster's default limit. 0 means that
   // transactions cannot be used.
   size_t max_batch_bytes_ = size_t{1} << 19;
-  KeyBatch collected_;
-  Time collected_since_;
-  std::deque<SentBatch> sent_;  // in flight; no key is in two batches, or also in `pending_`
-  std::deque<Pending> pending_;
+  KeyBatch next_batch_;
+  Time next_batch_started_at_;
+  // No key is in two batches, or also in `pending_writes_`.
+  std::deque<SentBatch> batches_in_flight_;
+  std::deque<PendingWrite> pending_writes_;
   std::set<std::string> pending_keys_;
   size_t pending_bytes_ = 0;
-  Place last_;
-  Failure failure_;       // the earliest failure in input order
-  uint64_t before_ = 0;   // keys written; after a failure, only those before the failed object
-  uint64_t after_ = 0;    // keys after the failed object that were written anyway
-  uint64_t unknown_ = 0;  // writes that may have taken effect
-  uint64_t kept_ = 0;
-  uint64_t non_string_keys_ = 0;
-  bool unreachable_ = false;
+  Location last_location_;
+  Failure first_failure_;              // the earliest failure in input order
+  uint64_t count_before_failure_ = 0;  // all keys written, if nothing has failed
+  uint64_t count_after_failure_ = 0;   // keys after the failed object that were written anyway
+  uint64_t in_doubt_count_ = 0;        // writes that may have taken effect
+  uint64_t skipped_count_ = 0;
+  uint64_t non_string_key_count_ = 0;
+  bool was_unreachable_ = false;
 };
 
 }  // namespace tidemark::cli

@@ -19,22 +19,23 @@
 namespace tidemark::cli {
 namespace {
 
-absl::Status NoKeyLine(std::string_view why) {
+absl::Status KeyLineError(std::string_view reason) {
   return absl::InvalidArgumentError(
-      Concat(why, R"( (import reads objects like {"key": …, "value": …}))"));
+      Concat(reason, R"( (import reads objects like {"key": …, "value": …}))"));
 }
 
 // Returns the TTL in ms, or 0 if it is invalid. Accepts 300000.0 and 3e5, which many tools write.
-uint64_t LifetimeIn(const json::Json& ttl) {
-  double ms = 0;
-  if (!ttl.is_number() || !absl::SimpleAtod(ttl.number_text(), &ms)) return 0;
-  const bool possible = ms >= 1 && ms <= double{protocol::kMaxTtlMs} && ms == std::floor(ms);
-  return possible ? static_cast<uint64_t>(ms) : 0;
+uint64_t ParseTtlMs(const json::Json& ttl) {
+  double ttl_ms = 0;
+  if (!ttl.is_number() || !absl::SimpleAtod(ttl.number_text(), &ttl_ms)) return 0;
+  const bool is_valid =
+      ttl_ms >= 1 && ttl_ms <= double{protocol::kMaxTtlMs} && ttl_ms == std::floor(ttl_ms);
+  return is_valid ? static_cast<uint64_t>(ttl_ms) : 0;
 }
 
 // Fast path: parses a typical line without building a tree. Returns nullopt for any other line,
 // even a valid one.
-std::optional<client::Write> ScanKeyLine(std::string_view line) {
+std::optional<client::Write> ParseKeyLineFast(std::string_view line) {
   // The longest line for the fast path. ScanJson reserves eight times the line's size in memory.
   constexpr size_t kMaxBytes = size_t{1} << 20;
   if (line.size() > kMaxBytes) return std::nullopt;
@@ -48,16 +49,17 @@ std::optional<client::Write> ScanKeyLine(std::string_view line) {
   client::Write write{client::Json::FromText(key->Canonical()),
                       client::Json::FromText(value->Canonical())};
   if (ttl == nullptr) return write;
-  const uint64_t ms = ttl->AsUint64().value_or(0);
-  if (ms == 0 || ms > protocol::kMaxTtlMs) return std::nullopt;
-  write.ttl = std::chrono::milliseconds(ms);
+  const uint64_t ttl_ms = ttl->AsUint64().value_or(0);
+  if (ttl_ms == 0 || ttl_ms > protocol::kMaxTtlMs) return std::nullopt;
+  write.ttl = std::chrono::milliseconds(ttl_ms);
   return write;
 }
 
 }  // namespace
 
 std::string ToKeyLine(const protocol::PageItem& item) {
-  std::string line = Concat(R"({"key": )", Shown(item.key), R"(, "value": )", Shown(item.value));
+  std::string line =
+      Concat(R"({"key": )", RenderJson(item.key), R"(, "value": )", RenderJson(item.value));
   // An expired key may still exist with a TTL of 0, which a write rejects, so export at least 1.
   if (item.meta && item.meta->ttl_ms) {
     ConcatTo(&line, R"(, "ttl_ms": )", std::max<uint64_t>(*item.meta->ttl_ms, 1));
@@ -66,18 +68,22 @@ std::string ToKeyLine(const protocol::PageItem& item) {
 }
 
 absl::StatusOr<client::Write> ParseKeyLine(std::string_view line) {
-  if (std::optional<client::Write> usual = ScanKeyLine(line)) return *std::move(usual);
+  if (std::optional<client::Write> parsed = ParseKeyLineFast(line)) return *std::move(parsed);
   json::ParseError error;
   const absl::StatusOr<json::Json> json = json::ParseJson(line, json::kNestedLimits, &error);
-  if (!json.ok()) return NoKeyLine(WhyNotJson(line, error));
-  if (!json->is_object()) return NoKeyLine("not an object");
+  if (!json.ok()) return KeyLineError(ExplainInvalidJson(line, error));
+  if (!json->is_object()) return KeyLineError("not an object");
   for (const auto& [name, unused] : json->members()) {
     // Ignore versions, which the cluster assigns. Reject unknown fields, which may be a misspelled
     // TTL.
-    constexpr std::string_view kKnown[] = {"key", "value", "ttl_ms", "mod_index", "mod_stamp"};
-    if (std::find(std::begin(kKnown), std::end(kKnown), name) != std::end(kKnown)) continue;
-    if (const std::string tool = OtherToolOf(*json); !tool.empty()) {
-      return absl::InvalidArgumentError(tool);
+    constexpr std::string_view kKnownFields[] = {"key", "value", "ttl_ms", "mod_index",
+                                                 "mod_stamp"};
+    if (std::find(std::begin(kKnownFields), std::end(kKnownFields), name) !=
+        std::end(kKnownFields)) {
+      continue;
+    }
+    if (const std::string advice = AdviceForOtherTool(*json); !advice.empty()) {
+      return absl::InvalidArgumentError(advice);
     }
     return absl::InvalidArgumentError(
         Concat("unknown field ", json::Shortened(json::Json::String(name).Canonical()),
@@ -85,19 +91,19 @@ absl::StatusOr<client::Write> ParseKeyLine(std::string_view line) {
   }
   const json::Json* const key = json->Find("key");
   const json::Json* const value = json->Find("value");
-  if (key == nullptr) return NoKeyLine("the key is missing");
-  if (value == nullptr) return NoKeyLine("the value is missing");
+  if (key == nullptr) return KeyLineError("the key is missing");
+  if (value == nullptr) return KeyLineError("the value is missing");
   client::Write write{client::Json::FromText(key->Canonical()),
                       client::Json::FromText(value->Canonical())};
   const json::Json* const ttl = json->Find("ttl_ms");
   if (ttl == nullptr || ttl->is_null()) return write;
-  const uint64_t ms = LifetimeIn(*ttl);
-  if (ms == 0) {
+  const uint64_t ttl_ms = ParseTtlMs(*ttl);
+  if (ttl_ms == 0) {
     return absl::InvalidArgumentError(Concat("ttl_ms must be a whole number from 1 to ",
                                              protocol::kMaxTtlMs, ", not ",
                                              json::Shortened(ttl->Canonical())));
   }
-  write.ttl = std::chrono::milliseconds(ms);
+  write.ttl = std::chrono::milliseconds(ttl_ms);
   return write;
 }
 

@@ -6,87 +6,90 @@ namespace tidemark::cli {
 namespace {
 
 bool IsLineEnd(char c) { return c == '\n' || c == '\r'; }
-bool IsPlainInString(char c) { return c != '"' && c != '\\' && !IsLineEnd(c); }
+bool IsOrdinaryStringByte(char c) { return c != '"' && c != '\\' && !IsLineEnd(c); }
 bool IsJsonSpace(char c) { return c == ' ' || c == '\t' || IsLineEnd(c); }
 
 }  // namespace
 
-void KeyReader::Take(std::string_view bytes, const Handler& handler) {
-  for (size_t at = 0; at < bytes.size(); ++at) {
-    if (state_ == State::kString) {  // fast path: copy ordinary string bytes in bulk
-      const size_t begin = at;
-      while (at + 1 < bytes.size() && IsPlainInString(bytes[at])) ++at;
-      text_.append(bytes, begin, at - begin);
+void KeyReader::Feed(std::string_view bytes, const Handler& handler) {
+  for (size_t offset = 0; offset < bytes.size(); ++offset) {
+    if (state_ == ParseState::kInString) {  // fast path: copy ordinary string bytes in bulk
+      const size_t begin = offset;
+      while (offset + 1 < bytes.size() && IsOrdinaryStringByte(bytes[offset])) ++offset;
+      object_text_.append(bytes, begin, offset - begin);
     }
-    const char c = bytes[at];
-    if (state_ == State::kBetween) {
-      TakeBetween(c);
-    } else if (TakeWithin(c)) {
-      Emit(handler);
-    } else if (text_.size() > max_object_bytes_) {
-      Emit(handler, "the object is longer than any key and value can be");
+    const char c = bytes[offset];
+    if (state_ == ParseState::kBetweenObjects) {
+      ConsumeBetweenObjects(c);
+    } else if (ConsumeWithinObject(c)) {
+      EmitObject(handler);
+    } else if (object_text_.size() > max_object_bytes_) {
+      EmitObject(handler, "the object is longer than any key and value can be");
     }
-    if (c == '\r' || (c == '\n' && last_byte_ != '\r')) ++line_;
+    if (c == '\r' || (c == '\n' && last_byte_ != '\r')) ++line_number_;
     last_byte_ = c;
   }
 }
 
-void KeyReader::End(const Handler& handler) {
-  if (state_ != State::kBetween) return Emit(handler);
-  if (in_array_) handler({"", line_, items_ + 1, "the file is cut short: its array has no ]"});
+void KeyReader::Finish(const Handler& handler) {
+  if (state_ != ParseState::kBetweenObjects) return EmitObject(handler);
+  if (in_array_) {
+    handler({"", line_number_, array_item_count_ + 1, "the file is cut short: its array has no ]"});
+  }
 }
 
-void KeyReader::TakeBetween(char c) {
+void KeyReader::ConsumeBetweenObjects(char c) {
   constexpr char kRecordSeparator = '\x1E';  // written by `jq --seq`
   if (IsJsonSpace(c) || c == ',' || c == kRecordSeparator) return;
   if (c == (in_array_ ? ']' : '[')) {
     in_array_ = !in_array_;
-    items_ = 0;
+    array_item_count_ = 0;
     return;
   }
-  state_ = c == '{' ? State::kObject : State::kOther;
-  text_ = c;
-  depth_ = 1;
+  state_ = c == '{' ? ParseState::kInObject : ParseState::kInOtherFormat;
+  object_text_ = c;
+  nesting_depth_ = 1;
   last_token_ = c;
-  first_line_ = line_;
+  object_start_line_ = line_number_;
 }
 
 // Ends a malformed object as early as possible, so that it does not consume the rest of the file.
-bool KeyReader::TakeWithin(char c) {
-  text_ += c;
+bool KeyReader::ConsumeWithinObject(char c) {
+  object_text_ += c;
   switch (state_) {
-    case State::kBetween:
-    case State::kObject:
+    case ParseState::kBetweenObjects:
+    case ParseState::kInObject:
       break;
-    case State::kString:
-      if (c == '"') state_ = State::kObject;
-      if (c == '\\') state_ = State::kEscape;
+    case ParseState::kInString:
+      if (c == '"') state_ = ParseState::kInObject;
+      if (c == '\\') state_ = ParseState::kAfterBackslash;
       return IsLineEnd(c);
-    case State::kEscape:
-      state_ = State::kString;
+    case ParseState::kAfterBackslash:
+      state_ = ParseState::kInString;
       return IsLineEnd(c);
-    case State::kOther:
+    case ParseState::kInOtherFormat:
       // Skip a BOM, even mid-file after `cat a b`.
-      if (text_ == "\xEF\xBB\xBF") state_ = State::kBetween;
-      return text_.size() >= kFormatBytes || (c == '\n' && text_.find('\0') == std::string::npos);
+      if (object_text_ == "\xEF\xBB\xBF") state_ = ParseState::kBetweenObjects;
+      return object_text_.size() >= kFormatBytes ||
+             (c == '\n' && object_text_.find('\0') == std::string::npos);
   }
   if (IsJsonSpace(c)) return false;
   const bool expects_value = last_token_ == ':' || last_token_ == ',' || last_token_ == '[';
   last_token_ = c;
-  if (c == '"') state_ = State::kString;
+  if (c == '"') state_ = ParseState::kInString;
   if (c == '{' || c == '[') {
-    ++depth_;
+    ++nesting_depth_;
     return !expects_value;
   }
-  return (c == '}' || c == ']') && --depth_ == 0;
+  return (c == '}' || c == ']') && --nesting_depth_ == 0;
 }
 
-void KeyReader::Emit(const Handler& handler, std::string_view problem) {
-  if (in_array_ && text_.find_first_of("\"[-0123456789tfn") == 0) {
+void KeyReader::EmitObject(const Handler& handler, std::string_view problem) {
+  if (in_array_ && object_text_.find_first_of("\"[-0123456789tfn") == 0) {
     problem = R"(not an object (import reads objects like {"key": …, "value": …}))";
   }
-  state_ = State::kBetween;
-  handler({text_, first_line_, in_array_ ? ++items_ : 0, problem});
+  state_ = ParseState::kBetweenObjects;
+  handler({object_text_, object_start_line_, in_array_ ? ++array_item_count_ : 0, problem});
 }
 
 }  // namespace tidemark::cli

@@ -10,49 +10,49 @@
 
 namespace tidemark::cli {
 
-struct KeyText {
-  std::string_view text;     // an object, or the start of whatever was found instead
-  size_t line = 0;           // the line on which the text begins, from 1
-  size_t item = 0;           // the position in the enclosing array, from 1; 0 if there is none
-  std::string_view problem;  // if not empty, an error to report instead of parsing `text`
+struct ImportObjectText {
+  std::string_view text;      // an object, or the start of whatever was found instead
+  size_t line = 0;            // the line on which the text begins, from 1
+  size_t array_position = 0;  // the position in the enclosing array, from 1; 0 if there is none
+  std::string_view problem;   // if not empty, an error to report instead of parsing `text`
 };
 
 class KeyReader {
  public:
   // Receives each object. The text is valid only during the call. After a text that is not JSON,
   // later calls are meaningless.
-  using Handler = std::function<void(const KeyText&)>;
+  using Handler = std::function<void(const ImportObjectText&)>;
 
   explicit KeyReader(size_t max_object_bytes) : max_object_bytes_(max_object_bytes) {}
 
-  void Take(std::string_view bytes, const Handler& handler);
+  void Feed(std::string_view bytes, const Handler& handler);
   // To be called after the last byte.
-  void End(const Handler& handler);
+  void Finish(const Handler& handler);
 
  private:
-  enum class State {
-    kBetween,
-    kObject,
-    kString,
-    kEscape,
-    kOther,  // not an object; collect enough of it to identify its format
+  enum class ParseState {
+    kBetweenObjects,
+    kInObject,
+    kInString,
+    kAfterBackslash,
+    kInOtherFormat,  // not an object; collect enough of it to identify its format
   };
 
-  void TakeBetween(char c);
+  void ConsumeBetweenObjects(char c);
   // Appends `c` to the current text, and returns whether that text is complete.
-  bool TakeWithin(char c);
-  void Emit(const Handler& handler, std::string_view problem = "");
+  bool ConsumeWithinObject(char c);
+  void EmitObject(const Handler& handler, std::string_view problem = "");
 
   const size_t max_object_bytes_;
-  State state_ = State::kBetween;
-  std::string text_;
-  size_t depth_ = 0;
+  ParseState state_ = ParseState::kBetweenObjects;
+  std::string object_text_;
+  size_t nesting_depth_ = 0;
   char last_token_ = 0;  // the last byte of the object outside strings and white space
   char last_byte_ = 0;
-  size_t line_ = 1;
-  size_t first_line_ = 1;  // the line on which `text_` begins
+  size_t line_number_ = 1;
+  size_t object_start_line_ = 1;  // the line on which `object_text_` begins
   bool in_array_ = false;
-  size_t items_ = 0;  // items seen so far in the current array
+  size_t array_item_count_ = 0;  // items seen so far in the current array
 };
 
 }  // namespace tidemark::cli

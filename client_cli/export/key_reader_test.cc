@@ -12,14 +12,14 @@ namespace {
 std::string KeyTextsIn(std::string_view bytes, size_t max_bytes = 100) {
   std::string found[2];
   for (const bool bytewise : {false, true}) {
-    const KeyReader::Handler note = [&](const KeyText& one) {
-      ConcatTo(&found[bytewise], one.line, ".", one.item, " ",
+    const KeyReader::Handler note = [&](const ImportObjectText& one) {
+      ConcatTo(&found[bytewise], one.line, ".", one.array_position, " ",
                one.problem.empty() ? one.text : one.problem, ";");
     };
     KeyReader reader(max_bytes);
     const size_t step = bytewise ? 1 : bytes.size();
-    for (size_t at = 0; at < bytes.size(); at += step) reader.Take(bytes.substr(at, step), note);
-    reader.End(note);
+    for (size_t at = 0; at < bytes.size(); at += step) reader.Feed(bytes.substr(at, step), note);
+    reader.Finish(note);
   }
   EXPECT_EQ(found[0], found[1]);
   return found[0];

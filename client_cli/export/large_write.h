@@ -1,9 +1,10 @@
 // Writes a value that a cluster can store, but that is too large for an ordinary request. Such a
 // value was written over HTTP, which has less overhead, or is a list grown by appends.
 //
-// The requests are compact (client::Call::compact), and a list that is still too long is written in
-// parts. The requests have no space for a write id, so they are never retried. They have no session
-// token either, so a read beforehand validates the session, and a read afterwards advances it.
+// The requests are compact (client::Call::is_compact), and a list that is still too long is written
+// in parts. The requests have no space for a write id, so they are never retried. They have no
+// session token either, so a read beforehand validates the session, and a read afterwards advances
+// it.
 #ifndef TIDEMARK_CLIENT_CLI_EXPORT_LARGE_WRITE_H_
 #define TIDEMARK_CLIENT_CLI_EXPORT_LARGE_WRITE_H_
 
@@ -18,11 +19,11 @@ namespace tidemark::cli {
 
 struct LargeWriteResult {
   bool ok = false;
-  bool uncertain = false;                // after a failure: the key may have changed
+  bool may_have_changed_key = false;     // after a failure: the key may have changed
   client::AttemptsResult attempts = {};  // the result of the last request
-  std::string remark = {};               // after a failure: describes the key's state; may be empty
-  bool too_large = false;                // too large for any cluster, so nothing was sent
-  bool exists = false;  // the key already existed, so the conditional write left it unchanged
+  std::string key_state_note = {};       // after a failure: describes the key's state; may be empty
+  bool is_too_large = false;             // too large for any cluster, so nothing was sent
+  bool key_existed = false;  // the key already existed, so the conditional write left it unchanged
 };
 
 // Whether the node rejected the request, with no effect, as too long or as malformed (which may
@@ -31,8 +32,8 @@ bool NeedsLargeWrite(const client::AttemptsResult& attempts);
 
 // Performs the oversized write. Each request may take up to `plan.attempt_timeout`. REQUIRES:
 // `write.if_index` is unset or 0.
-LargeWriteResult WriteLarge(const client::Write& write, const client::AttemptsPlan& plan,
-                            Caller* caller, client::SessionState* session);
+LargeWriteResult WriteLargeValue(const client::Write& write, const client::AttemptsPlan& plan,
+                                 Caller* caller, client::SessionState* session);
 
 }  // namespace tidemark::cli
 

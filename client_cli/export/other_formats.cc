@@ -15,13 +15,13 @@
 namespace tidemark::cli {
 namespace {
 
-bool BeginsWithAny(std::string_view text, std::initializer_list<std::string_view> beginnings) {
-  return std::ranges::any_of(beginnings, [text](auto one) { return text.starts_with(one); });
+bool BeginsWithAny(std::string_view text, std::initializer_list<std::string_view> prefixes) {
+  return std::ranges::any_of(prefixes, [text](auto prefix) { return text.starts_with(prefix); });
 }
 
-std::string OtherBinaryFormat(std::string_view text) {
-  if (const std::string packed = DescribePackedFormat(text); !packed.empty()) {
-    return "the file is " + packed;
+std::string DescribeBinaryFormat(std::string_view text) {
+  if (const std::string packed_format = DescribePackedFormat(text); !packed_format.empty()) {
+    return "the file is " + packed_format;
   }
   if (text.starts_with("TIDESNAP")) {
     return Concat("the file is a backup, not an export: `", NameOf(Program::kNode),
@@ -34,7 +34,7 @@ std::string OtherBinaryFormat(std::string_view text) {
   return "";
 }
 
-std::string_view OtherTextFormat(std::string_view line) {
+std::string_view DescribeTextFormat(std::string_view line) {
   if (BeginsWithAny(line, {"#", "//", "/*"})) return "JSON has no comments";
   if (line.find('{') < line.find_first_of(",;\t=")) return "other text stands before the object";
   const size_t separator = line.find_first_of(",;\t=:");
@@ -44,15 +44,15 @@ std::string_view OtherTextFormat(std::string_view line) {
 }
 
 // Explains non-JSON syntax, such as NaN, at the start of `rest`. Empty if none is recognized.
-std::string OtherDialect(std::string_view rest) {
+std::string DescribeNonJsonSyntax(std::string_view rest) {
   if (BeginsWithAny(rest, {"NaN", "nan", "Infinity", "-Infinity", "inf", "-inf"})) {
     return "JSON has no NaN and no Infinity: write null or a string";
   }
   if (BeginsWithAny(rest, {"True", "False", "None"})) return "JSON spells true, false and null";
   if (BeginsWithAny(rest, {"#", "//", "/*"})) return "JSON has no comments";
   if (rest.starts_with('\'')) return "JSON needs double quotes, not single quotes";
-  const std::string_view pasted = PastedCharacterIn(rest.substr(0, 3));
-  return pasted.empty() ? "" : Concat("JSON does not allow ", pasted, " here");
+  const std::string_view pasted_character = PastedCharacterIn(rest.substr(0, 3));
+  return pasted_character.empty() ? "" : Concat("JSON does not allow ", pasted_character, " here");
 }
 
 // Returns advice with a jq command. The command re-encodes each decoded value to detect invalid
@@ -67,33 +67,37 @@ std::string JqAdvice(std::string_view format, std::string_view rows) {
 
 }  // namespace
 
-std::string WhyNotJson(std::string_view text, const json::ParseError& error) {
-  constexpr size_t kShown = 40;
-  if (std::string binary = OtherBinaryFormat(text); !binary.empty()) return binary;
-  const auto first_line = [](std::string_view of) {
-    return of.substr(0, of.find_first_of("\r\n"));
+std::string ExplainInvalidJson(std::string_view text, const json::ParseError& error) {
+  constexpr size_t kMaxExcerptLength = 40;
+  if (std::string binary_format = DescribeBinaryFormat(text); !binary_format.empty()) {
+    return binary_format;
+  }
+  const auto first_line = [](std::string_view source) {
+    return source.substr(0, source.find_first_of("\r\n"));
   };
   const bool is_object = text.starts_with('{');
-  size_t at = is_object ? std::min(error.offset, text.size()) : 0;
+  size_t offset = is_object ? std::min(error.offset, text.size()) : 0;
   // Back up to the start of the word, since the parser may have consumed its first letters.
-  while (at > 0 &&
-         (absl::ascii_isalpha(static_cast<unsigned char>(text[at - 1])) || text[at - 1] == '-')) {
-    --at;
+  while (offset > 0 && (absl::ascii_isalpha(static_cast<unsigned char>(text[offset - 1])) ||
+                        text[offset - 1] == '-')) {
+    --offset;
   }
-  std::string cause = OtherDialect(text.substr(at));
-  const size_t before = at == 0 ? at : text.find_last_not_of(" \t\r\n", at - 1);
-  if (is_object && text[before] == ',' && BeginsWithAny(text.substr(at), {"}", "]"})) {
+  std::string cause = DescribeNonJsonSyntax(text.substr(offset));
+  const size_t previous_offset =
+      offset == 0 ? offset : text.find_last_not_of(" \t\r\n", offset - 1);
+  if (is_object && text[previous_offset] == ',' && BeginsWithAny(text.substr(offset), {"}", "]"})) {
     cause = "JSON allows no trailing comma";
   }
-  if (cause.empty()) cause = is_object ? error.what : OtherTextFormat(first_line(text));
-  const std::string_view shown = first_line(text.substr(at));
-  const auto lines = std::ranges::count(text.substr(0, at), '\n');
-  return Concat("not JSON", lines == 0 ? "" : Concat(" in line ", lines + 1, " of this object"),
-                shown.empty() ? "" : Concat(" at `", OneLine(shown, kShown), "`"),
+  if (cause.empty()) cause = is_object ? error.what : DescribeTextFormat(first_line(text));
+  const std::string_view excerpt = first_line(text.substr(offset));
+  const auto newline_count = std::ranges::count(text.substr(0, offset), '\n');
+  return Concat("not JSON",
+                newline_count == 0 ? "" : Concat(" in line ", newline_count + 1, " of this object"),
+                excerpt.empty() ? "" : Concat(" at `", OneLine(excerpt, kMaxExcerptLength), "`"),
                 cause.empty() ? "" : ": ", cause);
 }
 
-std::string OtherToolOf(const json::Json& object) {
+std::string AdviceForOtherTool(const json::Json& object) {
   if (object.Find("problem") != nullptr && object.members().size() == 1) {
     return "the `dump` that wrote this input has failed, and has printed the reason";
   }

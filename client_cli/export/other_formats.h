@@ -10,10 +10,10 @@
 namespace tidemark::cli {
 
 // Explains why `text`, which the parser rejected with `error`, is not JSON.
-std::string WhyNotJson(std::string_view text, const json::ParseError& error);
+std::string ExplainInvalidJson(std::string_view text, const json::ParseError& error);
 
 // Returns advice if `object` is another tool's output, such as etcd's; otherwise an empty string.
-std::string OtherToolOf(const json::Json& object);
+std::string AdviceForOtherTool(const json::Json& object);
 // Returns advice on converting a key-to-value map. Empty if `object` has a "key" or "value" field.
 std::string_view AdviceForMap(const json::Json& object);
 

@@ -13,28 +13,28 @@
 
 namespace tidemark::cli {
 
-class Pace {
+class ClusterClock {
  public:
-  virtual ~Pace() = default;
+  virtual ~ClusterClock() = default;
 
   virtual Time Now() const = 0;
-  // AddTo appends the descriptors that the event loop should poll. NextDue returns the time at
-  // which GoOn next has work.
-  virtual void AddTo(std::vector<pollfd>* fds) const = 0;
-  virtual Time NextDue() const = 0;
+  // AppendPollFds appends the descriptors that the event loop should poll. NextDeadline returns the
+  // time at which RunDueEvents next has work.
+  virtual void AppendPollFds(std::vector<pollfd>* fds) const = 0;
+  virtual Time NextDeadline() const = 0;
   // Runs the events that are due. The nodes' output is then available from the cluster::World.
-  virtual void GoOn() = 0;
+  virtual void RunDueEvents() = 0;
 };
 
 // Runs the nodes in real time, with their own clocks.
-class RealPace final : public Pace {
+class RealClusterClock final : public ClusterClock {
  public:
-  explicit RealPace(cluster::RealWorld* world) : world_(world) {}
+  explicit RealClusterClock(cluster::RealWorld* world) : world_(world) {}
 
   Time Now() const override { return world_->Now(); }
-  void AddTo(std::vector<pollfd>* fds) const override { world_->AddTo(fds); }
-  Time NextDue() const override { return world_->NextDelivery(); }
-  void GoOn() override;
+  void AppendPollFds(std::vector<pollfd>* fds) const override { world_->AddPollFds(fds); }
+  Time NextDeadline() const override { return world_->NextDeliveryTime(); }
+  void RunDueEvents() override;
 
  private:
   cluster::RealWorld* const world_;
@@ -42,22 +42,22 @@ class RealPace final : public Pace {
 
 // Runs the nodes in virtual time that follows real time, so that a transcript replays exactly.
 // Virtual time pauses if the client is stopped or busy for long.
-class VirtualPace final : public Pace {
+class VirtualClusterClock final : public ClusterClock {
  public:
-  VirtualPace(cluster::VirtualWorld* world, SessionTranscript* transcript);
+  VirtualClusterClock(cluster::VirtualWorld* world, SessionTranscript* transcript);
 
   Time Now() const override;
   // Adds nothing, since nodes produce output only when their virtual time advances.
-  void AddTo(std::vector<pollfd>* /*fds*/) const override {}
-  Time NextDue() const override { return world_->NextEvent(); }
+  void AppendPollFds(std::vector<pollfd>* /*fds*/) const override {}
+  Time NextDeadline() const override { return world_->NextEventTime(); }
   // Advances time, but stops at a node's first output, so that the client reacts at that virtual
   // time.
-  void GoOn() override;
+  void RunDueEvents() override;
 
  private:
   cluster::VirtualWorld* const world_;
   SessionTranscript* const transcript_;
-  Duration ahead_;  // how far the real clock is ahead of the virtual clock
+  Duration real_clock_lead_;  // how far the real clock is ahead of the virtual clock
 };
 
 }  // namespace tidemark::cli

@@ -9,16 +9,16 @@
 
 namespace tidemark::cli {
 
-struct Timing {
-  Duration request_timeout;        // the nodes' request timeout
-  Duration timeout;                // the client's timeout, a little longer than the nodes'
-  std::vector<std::string> flags;  // for the nodes; empty if their defaults are enough
+struct ClusterTimeouts {
+  Duration node_request_timeout;
+  Duration client_timeout;              // a little longer than the nodes'
+  std::vector<std::string> node_flags;  // empty if the nodes' defaults are enough
 };
 
 // Returns the timeouts for a message delay of `delay` between nodes. The election timeout allows
 // for several elections of two message rounds each. The request timeout allows for a bootstrap, an
 // election and a write.
-Timing TimingFor(Duration delay);
+ClusterTimeouts TimeoutsForDelay(Duration delay);
 
 }  // namespace tidemark::cli
 

@@ -39,45 +39,48 @@ absl::StatusOr<std::string> FindHarness() {
       "tidemark-harness from `tools/release` to the folder of this program");
 }
 
-bool CanGetHarness() { return !IsBareSystem() || FindHarness().ok(); }
+bool IsHarnessObtainable() { return !IsBareSystem() || FindHarness().ok(); }
 
-absl::StatusOr<std::string> SessionQuoter::Quote(std::string_view lines) {
+absl::StatusOr<std::string> TranscriptEscaper::Escape(std::string_view lines) {
   if (harness_ == nullptr) {
-    auto started = StartHarness({{"quote-session"}, ""});
-    if (!started.ok()) return started.status();
-    harness_ = *std::move(started);
+    auto harness_process = StartHarness({{"quote-session"}, ""});
+    if (!harness_process.ok()) return harness_process.status();
+    harness_ = *std::move(harness_process);
   }
   harness_->Write(lines);
-  std::string quoted;
-  for (auto left = std::count(lines.begin(), lines.end(), '\n'); left > 0;) {
+  std::string escaped_lines;
+  for (auto lines_left = std::count(lines.begin(), lines.end(), '\n'); lines_left > 0;) {
     if (const std::optional<std::string_view> line = harness_->NextLine()) {
-      ConcatTo(&quoted, *line, "\n");
-      --left;
-    } else if (harness_->output_ended() || !harness_->Await(kHarnessTimeout)) {
+      ConcatTo(&escaped_lines, *line, "\n");
+      --lines_left;
+    } else if (harness_->output_ended() || !harness_->AwaitOutput(kHarnessTimeout)) {
       const cluster::ExitStatus exit =
           std::exchange(harness_, nullptr)->Reap(Duration::Millis(500));
       return absl::UnavailableError(Concat("the harness ", exit.ToString()));
     }
   }
-  return quoted;
+  return escaped_lines;
 }
 
-std::string DropIdleFaults(std::string transcript, const std::string& node) {
-  if (const auto started = StartHarness({{"drop-idle-faults", "--", node}, ""}); started.ok()) {
-    cluster::Process& harness = **started;
+std::string DropIneffectiveFaults(std::string transcript, const std::string& node_program) {
+  if (const auto harness_process = StartHarness({{"drop-idle-faults", "--", node_program}, ""});
+      harness_process.ok()) {
+    cluster::Process& harness = **harness_process;
     harness.Write(transcript);
     harness.CloseStdin();
-    std::string kept;
+    std::string filtered_transcript;
     while (true) {
-      while (const std::optional<std::string_view> line = harness.NextLine())
-        ConcatTo(&kept, *line, "\n");
+      while (const std::optional<std::string_view> line = harness.NextLine()) {
+        ConcatTo(&filtered_transcript, *line, "\n");
+      }
       if (harness.output_ended()) break;
-      harness.Await(kHarnessTimeout);
+      harness.AwaitOutput(kHarnessTimeout);
     }
     if (harness.Reap(kHarnessTimeout) == cluster::ExitStatus()) {
-      if (kept != transcript)
+      if (filtered_transcript != transcript) {
         std::fputs("note: the recording leaves out faults that did nothing\n", stderr);
-      return kept;
+      }
+      return filtered_transcript;
     }
   }
   std::fputs("note: the harness could not check the recording for faults that did nothing\n",
@@ -85,32 +88,34 @@ std::string DropIdleFaults(std::string transcript, const std::string& node) {
   return transcript;
 }
 
-absl::Status DrawSession(std::string_view session, const std::string& node,
+absl::Status DrawSession(std::string_view session, const std::string& node_program,
                          const std::string& path) {
   const absl::StatusOr<cluster::TempDir> dir = cluster::TempDir::Create();
   if (!dir.ok()) return dir.status();
   // Use a temporary file, because a `path` such as /dev/stdout means something else in the child
   // process.
-  const std::string drawn = Concat(dir->path(), "/page");
-  const auto started =
-      StartHarness({{"draw-session", "--", node, drawn}, Concat(dir->path(), "/harness.stderr")});
-  if (!started.ok()) return started.status();
-  cluster::Process& harness = **started;
+  const std::string page_path = Concat(dir->path(), "/page");
+  const auto harness_process = StartHarness(
+      {{"draw-session", "--", node_program, page_path}, Concat(dir->path(), "/harness.stderr")});
+  if (!harness_process.ok()) return harness_process.status();
+  cluster::Process& harness = **harness_process;
   harness.Write(session);
   harness.CloseStdin();
   while (!harness.output_ended()) {
-    if (!harness.NextLine()) harness.Await(kHarnessTimeout);
+    if (!harness.NextLine()) harness.AwaitOutput(kHarnessTimeout);
   }
   if (const cluster::ExitStatus exit = harness.Reap(kHarnessTimeout);
       exit != cluster::ExitStatus()) {
-    const std::string words = FatalMessage(dir->path(), "harness");
+    const std::string last_log_line = LastLogLine(dir->path(), "harness");
     return absl::UnavailableError(
-        Concat("the harness ", exit.ToString(), words.empty() ? "" : ": ", words));
+        Concat("the harness ", exit.ToString(), last_log_line.empty() ? "" : ": ", last_log_line));
   }
-  const absl::StatusOr<std::string> page = ReadWholeFile(drawn);
+  const absl::StatusOr<std::string> page = ReadWholeFile(page_path);
   if (!page.ok()) return page.status();
   AtomicFile file(path, 0644);
-  if (absl::Status written = WriteInterruptibly(&file, *page); !written.ok()) return written;
+  if (absl::Status write_status = WriteInterruptibly(&file, *page); !write_status.ok()) {
+    return write_status;
+  }
   file.Complete();
   return file.status();
 }

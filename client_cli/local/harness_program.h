@@ -15,26 +15,26 @@ namespace tidemark::cli {
 // Returns the harness binary's path. Errors: NotFound, with advice on how to get it.
 absl::StatusOr<std::string> FindHarness();
 // Whether the harness is installed, or the user could install it.
-bool CanGetHarness();
+bool IsHarnessObtainable();
 
 // Escapes a session's lines for a transcript, so that strings that look like patterns match
 // literally. Also lets each status reply match the version and extra fields of later releases.
-class SessionQuoter {
+class TranscriptEscaper {
  public:
   // Each of `lines` ends with a newline. The first call starts the harness.
-  absl::StatusOr<std::string> Quote(std::string_view lines);
+  absl::StatusOr<std::string> Escape(std::string_view lines);
 
  private:
   std::unique_ptr<cluster::Process> harness_;
 };
 
-// Replays the recorded `transcript` with the binary `node`, and returns it without the faults that
-// did nothing, because a replay fails for these. Says on stderr if it has left some out, or if it
-// could not check them.
-std::string DropIdleFaults(std::string transcript, const std::string& node);
+// Replays the recorded `transcript` with the binary `node_program`, and returns it without the
+// faults that did nothing, because a replay fails for these. Says on stderr if it has left some
+// out, or if it could not check them.
+std::string DropIneffectiveFaults(std::string transcript, const std::string& node_program);
 
-// Replays `session` with the binary `node`, and writes an HTML diagram to `path`.
-absl::Status DrawSession(std::string_view session, const std::string& node,
+// Replays `session` with the binary `node_program`, and writes an HTML diagram to `path`.
+absl::Status DrawSession(std::string_view session, const std::string& node_program,
                          const std::string& path);
 
 }  // namespace tidemark::cli

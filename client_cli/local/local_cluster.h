@@ -19,68 +19,80 @@ namespace tidemark::cli {
 
 class LocalCluster final : public ClusterControl {
  public:
-  // `program` is the node command. `log_dir` receives the nodes' stderr. `kept` may be null.
+  // `program` is the node command. `log_dir` receives the nodes' stderr. `persistent_cluster` may
+  // be null.
   LocalCluster(cluster::World* world, LocalNodes* nodes, SessionTranscript* transcript,
                std::vector<std::string> names, std::string program, std::string log_dir,
-               KeptCluster* kept);
+               PersistentCluster* persistent_cluster);
 
-  bool Runs(const std::string& node) const override { return world_->Running(node); }
-  bool IsHeld(const std::string& node) const override;
+  bool IsRunning(const std::string& node) const override { return world_->IsRunning(node); }
+  bool AreEntriesWithheld(const std::string& node) const override;
   absl::StatusOr<std::string> Kill(const std::string& node) override;
   absl::StatusOr<std::string> Restart(const std::string& node, bool wipe) override;
   absl::Status Partition(const std::vector<std::vector<std::string>>& groups) override;
   absl::Status Lag(const std::string& node, Duration lag) override;
   absl::Status Hold(const std::string& node, bool until_read) override;
   absl::Status Heal() override;
-  absl::Status StartNew(const std::string& node) override;
-  void Type(std::string_view command) override;
-  absl::Status Record(const std::string& path) override { return transcript_->RecordTo(path); }
-  absl::Status Draw(const std::string& path) override;
-  void MembersChange(const client::ChangeMember& change) override;
-  bool LacksVoters() const override { return IsResumed() && voters_.empty(); }
+  absl::Status StartNewNode(const std::string& node) override;
+  void OnCommandTyped(std::string_view command) override;
+  absl::Status RecordTranscript(const std::string& path) override {
+    return transcript_->StartRecordingTo(path);
+  }
+  absl::Status DrawDiagram(const std::string& path) override;
+  void OnMembershipChangeAccepted(const client::ChangeMember& change) override;
+  bool AreVotersUnknown() const override { return IsResumed() && voters_.empty(); }
   void SetVoters(const std::vector<std::string>& voters) override {
     voters_ = {voters.begin(), voters.end()};
   }
-  uint64_t KeptIndex() const override { return kept_ == nullptr ? 0 : kept_->index(); }
-  absl::Status KeepIndex(uint64_t index) override {
-    return kept_ == nullptr ? absl::OkStatus() : kept_->KeepIndex(index);
+  uint64_t SavedSessionIndex() const override {
+    return persistent_cluster_ == nullptr ? 0 : persistent_cluster_->session_index();
   }
-  std::vector<std::string> wiped() const override { return {wiped_.begin(), wiped_.end()}; }
-  void CountsAgain(const std::string& node) override { wiped_.erase(node); }
+  absl::Status SaveSessionIndex(uint64_t index) override {
+    return persistent_cluster_ == nullptr ? absl::OkStatus()
+                                          : persistent_cluster_->SaveSessionIndex(index);
+  }
+  std::vector<std::string> wiped_nodes() const override {
+    return {wiped_nodes_.begin(), wiped_nodes_.end()};
+  }
+  void OnWipedNodeRejoined(const std::string& node) override { wiped_nodes_.erase(node); }
 
-  std::string partition() const override;
-  std::string HoldsAndLags() const override;
-  std::string WhatIsWrong() const override;
+  std::string DescribePartition() const override;
+  std::string DescribeHoldsAndLags() const override;
+  std::string DescribeFaults() const override;
   std::string RecoveryHint() const override;
-  bool IsLost() const override;
+  bool IsUnrecoverable() const override;
   std::vector<std::string> TakeNodeEvents() override;
-  std::string ReviveNodes() override;
-  std::string UnansweredRequests() const override { return local_nodes_->Unanswered(); }
+  std::string RestartExitedNodes() override;
+  std::string DescribeUnansweredRequests() const override {
+    return local_nodes_->DescribeUnansweredRequests();
+  }
 
  private:
-  bool IsResumed() const { return kept_ != nullptr && !kept_->is_new(); }
-  std::string DescribeExit(const cluster::Exit& exit) const;
-  absl::Status WhyItFailed(const std::string& node, const absl::Status& status) const;
-  std::string WhatWipingDid() const;
+  bool IsResumed() const {
+    return persistent_cluster_ != nullptr && !persistent_cluster_->is_new();
+  }
+  std::string DescribeExit(const cluster::NodeExit& exit) const;
+  absl::Status WithLastLogLine(const std::string& node, const absl::Status& status) const;
+  std::string DescribeWipeEffect() const;
   // Returns the number of voters, except wiped ones that are not known to have rejoined.
-  size_t Counted() const;
+  size_t CountUnwipedVoters() const;
   // Returns a warning if stopped voters leave no running majority, not counting wiped nodes.
   // Returns an empty string otherwise, and if no voter runs.
-  std::string WithoutMajority() const;
+  std::string NoMajorityWarning() const;
 
   cluster::World* const world_;
   LocalNodes* const local_nodes_;
   SessionTranscript* const transcript_;
-  KeptCluster* const kept_;
-  const std::string program_;
+  PersistentCluster* const persistent_cluster_;
+  const std::string node_program_;
   const std::string log_dir_;
-  // The voters once all accepted membership changes complete, except the nodes in `removed_`.
+  // The voters once all accepted membership changes complete, except the nodes in `removed_nodes_`.
   // Empty if they are unknown, and then no message says that a majority is missing.
   std::set<std::string> voters_;
-  std::set<std::string> wiped_;
+  std::set<std::string> wiped_nodes_;
   // The nodes removed from the cluster, which can rejoin only after `restart --wipe`. The value is
   // true if the node has been added back as a voter.
-  std::map<std::string, bool> removed_;
+  std::map<std::string, bool> removed_nodes_;
 };
 
 }  // namespace tidemark::cli

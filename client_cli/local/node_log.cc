@@ -7,7 +7,7 @@
 
 namespace tidemark::cli {
 
-std::string FatalMessage(std::string_view dir, std::string_view node) {
+std::string LastLogLine(std::string_view dir, std::string_view node) {
   std::ifstream log(Concat(dir, "/", node, ".stderr"));
   std::string last;
   for (std::string line; std::getline(log, line);) {

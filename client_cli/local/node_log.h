@@ -9,7 +9,7 @@ namespace tidemark::cli {
 
 // Returns the last line of the log that `node` wrote in the directory `dir`; empty if it wrote
 // nothing.
-std::string FatalMessage(std::string_view dir, std::string_view node);
+std::string LastLogLine(std::string_view dir, std::string_view node);
 
 }  // namespace tidemark::cli
 

@@ -15,40 +15,41 @@
 namespace tidemark::cli {
 
 // Returns n1, n2, …
-std::vector<std::string> NodeNames(int count);
+std::vector<std::string> DefaultNodeNames(int count);
 
-class KeptCluster {
+class PersistentCluster {
  public:
-  // Opens the cluster in `dir`, or creates one. `founders` is the value of --nodes. Errors:
-  // FailedPrecondition if the folder has a different cluster or other data, and I/O errors.
-  static absl::StatusOr<KeptCluster> Open(const std::string& dir, std::optional<int> founders);
+  // Opens the cluster in `dir`, or creates one. `initial_node_count` is the value of --nodes.
+  // Errors: FailedPrecondition if the folder has a different cluster or other data, and I/O errors.
+  static absl::StatusOr<PersistentCluster> Open(const std::string& dir,
+                                                std::optional<int> initial_node_count);
 
   bool is_new() const { return is_new_; }
   // The number of initial nodes, which must be the same at every start.
-  int founders() const { return founders_; }
-  const std::vector<std::string>& joined() const { return joined_; }
+  int initial_node_count() const { return initial_node_count_; }
+  const std::vector<std::string>& joined_nodes() const { return joined_nodes_; }
   // Records a node added after bootstrap. Call this before starting the node. Errors: as for Open.
-  absl::Status Join(const std::string& node);
-  // See ClusterControl::KeptIndex. Errors: I/O errors.
-  uint64_t index() const { return index_; }
-  absl::Status KeepIndex(uint64_t index) {
-    return std::exchange(index_, index) == index ? absl::OkStatus() : Save();
+  absl::Status AddJoinedNode(const std::string& node);
+  // See ClusterControl::SavedSessionIndex. Errors: I/O errors.
+  uint64_t session_index() const { return session_index_; }
+  absl::Status SaveSessionIndex(uint64_t index) {
+    return std::exchange(session_index_, index) == index ? absl::OkStatus() : Save();
   }
 
  private:
-  explicit KeptCluster(std::string dir) : dir_(std::move(dir)) {}
+  explicit PersistentCluster(std::string dir) : dir_(std::move(dir)) {}
 
-  std::string file() const { return dir_ + "/cluster.json"; }
-  absl::StatusOr<bool> Has(const std::string& name) const;
-  absl::Status CheckUnused(const std::string& name) const;
+  std::string manifest_path() const { return dir_ + "/cluster.json"; }
+  absl::StatusOr<bool> PathExists(const std::string& name) const;
+  absl::Status CheckNameIsUnused(const std::string& name) const;
   absl::Status Load();
   absl::Status Save() const;
 
   std::string dir_;
   bool is_new_ = true;
-  int founders_ = 0;
-  std::vector<std::string> joined_;
-  uint64_t index_ = 0;
+  int initial_node_count_ = 0;
+  std::vector<std::string> joined_nodes_;
+  uint64_t session_index_ = 0;
 };
 
 }  // namespace tidemark::cli

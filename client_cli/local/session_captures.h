@@ -11,7 +11,7 @@ namespace tidemark::cli {
 
 // Creates variables only for values that a later request uses, because a replay warns about unused
 // ones. Each line of `transcript` ends with a newline.
-std::string WithCaptures(std::string_view transcript);
+std::string InsertCaptures(std::string_view transcript);
 
 }  // namespace tidemark::cli
 

@@ -24,103 +24,105 @@
 namespace tidemark::cli {
 namespace {
 
-constexpr Duration kTick = Duration::Millis(1);  // also the initial message delay
+constexpr Duration kTimeResolution = Duration::Millis(1);  // also the initial message delay
 // A longer gap needs an explicit `advance_ms`, because a replay waits only 60 s for a message.
-constexpr Duration kLongWait = Duration::Millis(50'000);
+constexpr Duration kMaxImplicitWait = Duration::Millis(50'000);
 
-std::string ExitLine(const cluster::Exit& exit) {
-  const bool crashed = exit.status.signal != 0;
-  return Concat(R"({"exit": {"node": )", json::Json::String(exit.node).Spaced(), R"(, ")",
-                crashed ? "signal" : "status",
-                "\": ", crashed ? exit.status.signal : exit.status.code, "}}");
+std::string FormatExitLine(const cluster::NodeExit& exit) {
+  const bool has_crashed = exit.status.signal != 0;
+  return Concat(R"({"exit": {"node": )", json::Json::String(exit.node).ToMessageText(), R"(, ")",
+                has_crashed ? "signal" : "status",
+                "\": ", has_crashed ? exit.status.signal : exit.status.code, "}}");
 }
 
 }  // namespace
 
 void SessionTranscript::Begin(const std::vector<std::string>& nodes, uint64_t seed,
                               Duration delay) {
-  Add(R"({"note": "A session of client_cli"})");
-  std::string start;
-  json::ObjectWriter writer(&start);
+  AddLine(R"({"note": "A session of client_cli"})");
+  std::string start_directive;
+  json::ObjectWriter writer(&start_directive);
   writer.Strings("start", nodes);
-  if (!args_.empty()) writer.Strings("args", args_);
+  if (!node_args_.empty()) writer.Strings("args", node_args_);
   writer.Integer("seed", seed);
   writer.Close();
-  Add(start);
-  if (delay != kTick) Add(FaultLine(cluster::Delay{delay}));
+  AddLine(start_directive);
+  if (delay != kTimeResolution) AddLine(FormatFault(cluster::Delay{delay}));
 }
 
-void SessionTranscript::Start(Time now, const std::string& node) {
-  std::string start;
-  json::ObjectWriter writer(&start);
+void SessionTranscript::OnNodeStarted(Time now, const std::string& node) {
+  std::string start_directive;
+  json::ObjectWriter writer(&start_directive);
   writer.Strings("start", {node});
-  if (!args_.empty()) writer.Strings("args", args_);
+  if (!node_args_.empty()) writer.Strings("args", node_args_);
   writer.Close();
-  Direct(now, start);
+  AddDirective(now, start_directive);
 }
 
-void SessionTranscript::Direct(Time now, std::string_view directive) {
-  Settle(now);
-  Add(directive);
+void SessionTranscript::AddDirective(Time now, std::string_view directive) {
+  FlushTimeAndNote(now);
+  AddLine(directive);
 }
 
-void SessionTranscript::Send(Time now, const std::string& node, std::string_view line) {
-  Settle(now);
-  Add(line);
+void SessionTranscript::OnMessageSent(Time now, const std::string& node, std::string_view line) {
+  FlushTimeAndNote(now);
+  AddLine(line);
   const std::optional<cluster::Envelope> envelope = cluster::ParseEnvelope(line);
-  const std::optional<int64_t> id = envelope ? envelope->Integer("msg_id") : std::nullopt;
-  if (id) open_[node].push_back(*id);
+  const std::optional<int64_t> id = envelope ? envelope->IntegerField("msg_id") : std::nullopt;
+  if (id) pending_ids_by_node_[node].push_back(*id);
 }
 
-void SessionTranscript::Hear(const cluster::Seen& seen) {
-  std::visit([this](const auto& one) { Hear(one); }, seen);
+void SessionTranscript::OnNodeOutput(const cluster::NodeOutput& output) {
+  std::visit([this](const auto& event) { OnNodeOutput(event); }, output);
 }
 
-void SessionTranscript::Hear(const cluster::Line& line) {
-  if (line.at - written_ > kLongWait) {
-    passed_ = true;
-    Settle(line.at - kTick);
+void SessionTranscript::OnNodeOutput(const cluster::OutputLine& line) {
+  if (line.time - last_line_at_ > kMaxImplicitWait) {
+    has_time_advanced_ = true;
+    FlushTimeAndNote(line.time - kTimeResolution);
   }
-  Add(line.text);
-  written_ = line.at;
-  passed_ = false;
+  AddLine(line.text);
+  last_line_at_ = line.time;
+  has_time_advanced_ = false;
   const std::optional<cluster::Envelope> envelope = cluster::ParseEnvelope(line.text);
-  const std::optional<int64_t> id = envelope ? envelope->Integer("in_reply_to") : std::nullopt;
-  if (id) std::erase(open_[line.node], *id);
+  const std::optional<int64_t> id = envelope ? envelope->IntegerField("in_reply_to") : std::nullopt;
+  if (id) std::erase(pending_ids_by_node_[line.node], *id);
 }
 
 // Records a node's exit. The exact time of an external SIGKILL is unknown, so it is placed just
 // before it was noticed.
-void SessionTranscript::Hear(const cluster::Exit& exit) {
+void SessionTranscript::OnNodeOutput(const cluster::NodeExit& exit) {
   if (exit.status.signal == SIGKILL) {
-    const Time before = std::max(written_, exit.at - kTick);
-    passed_ = before > written_;
-    Direct(before, FaultLine(cluster::Kill{exit.node}));
-    return Pass();
+    const Time killed_at = std::max(last_line_at_, exit.time - kTimeResolution);
+    has_time_advanced_ = killed_at > last_line_at_;
+    AddDirective(killed_at, FormatFault(cluster::Kill{exit.node}));
+    return OnTimeAdvanced();
   }
-  Add(ExitLine(exit));
-  written_ = exit.at;
-  passed_ = false;
+  AddLine(FormatExitLine(exit));
+  last_line_at_ = exit.time;
+  has_time_advanced_ = false;
 }
 
-void SessionTranscript::Settle(Time now) {
-  if (passed_) Add(Concat(R"({"advance_ms": )", (now - written_).ToMillis(), "}"));
-  written_ = now;
-  passed_ = false;
-  if (typed_.empty()) return;
+void SessionTranscript::FlushTimeAndNote(Time now) {
+  if (has_time_advanced_) {
+    AddLine(Concat(R"({"advance_ms": )", (now - last_line_at_).ToMillis(), "}"));
+  }
+  last_line_at_ = now;
+  has_time_advanced_ = false;
+  if (pending_command_note_.empty()) return;
   std::string note = "\n{\"note\": ";
-  json::AppendQuoted(typed_, &note);
-  Add(note.append("}"));
-  typed_.clear();
+  json::AppendQuoted(pending_command_note_, &note);
+  AddLine(note.append("}"));
+  pending_command_note_.clear();
 }
 
-absl::Status SessionTranscript::RecordTo(const std::string& path) {
+absl::Status SessionTranscript::StartRecordingTo(const std::string& path) {
   if (file_ != nullptr) {
     return absl::FailedPreconditionError(
         Concat("this session is being recorded already, from its beginning, in ", path_));
   }
-  if (!forgotten_.empty()) return absl::FailedPreconditionError(forgotten_);
-  const absl::StatusOr<std::string> text = quote_(text_);
+  if (!discard_reason_.empty()) return absl::FailedPreconditionError(discard_reason_);
+  const absl::StatusOr<std::string> text = escape_(text_);
   if (!text.ok()) return text.status();
   // Do not use AtomicFile, because the transcript is useful while it grows.
   const int fd = OpenOutput(path, O_CREAT | O_EXCL, 0666);
@@ -133,56 +135,56 @@ absl::Status SessionTranscript::RecordTo(const std::string& path) {
     return absl::UnavailableError(Concat("cannot write ", path, ": ", std::strerror(errno)));
   }
   path_ = path;
-  WriteQuoted(*text);
+  WriteToFile(*text);
   return failure_.empty() ? absl::OkStatus() : absl::UnavailableError(TakeFailure());
 }
 
-void SessionTranscript::End(Time now) {
-  typed_.clear();
-  if (!Unanswered().empty()) Settle(now);
+void SessionTranscript::OnSessionEnded(Time now) {
+  pending_command_note_.clear();
+  if (!FormatUnansweredLines().empty()) FlushTimeAndNote(now);
 }
 
-void SessionTranscript::Finish(const std::function<std::string(std::string)>& edit) {
-  Write(Unanswered());
-  if (IsFileAtPath()) Rewrite(edit);
+void SessionTranscript::FinishFile(const std::function<std::string(std::string)>& edit) {
+  EscapeAndWrite(FormatUnansweredLines());
+  if (IsFileAtPath()) RewriteWithCaptures(edit);
   file_.reset();
 }
 
 // Whether `path_` still names the open file, which the user may have moved or replaced.
 bool SessionTranscript::IsFileAtPath() const {
-  struct stat written = {}, named = {};
+  struct stat open_file_stat = {}, path_stat = {};
   return file_ != nullptr && !DescriptorNamed(path_, STDOUT_FILENO) &&
-         fstat(fileno(file_.get()), &written) == 0 && stat(path_.c_str(), &named) == 0 &&
-         written.st_dev == named.st_dev && written.st_ino == named.st_ino;
+         fstat(fileno(file_.get()), &open_file_stat) == 0 && stat(path_.c_str(), &path_stat) == 0 &&
+         open_file_stat.st_dev == path_stat.st_dev && open_file_stat.st_ino == path_stat.st_ino;
 }
 
 // Rereads the file, because text_ is unescaped, and is discarded in a long session.
-void SessionTranscript::Rewrite(const std::function<std::string(std::string)>& edit) {
+void SessionTranscript::RewriteWithCaptures(const std::function<std::string(std::string)>& edit) {
   absl::StatusOr<std::string> text = ReadWholeFile(path_);
   if (text.ok() && edit) text = edit(*std::move(text));
   const absl::Status status =
-      text.ok() ? WriteFileAtomically(path_, WithCaptures(*text)) : text.status();
+      text.ok() ? WriteFileAtomically(path_, InsertCaptures(*text)) : text.status();
   if (status.ok()) return;
   failure_ = Concat("the recording of this session in ", path_,
                     " is complete, but has numbers in place of captures: ", MessageOf(status));
 }
 
 absl::StatusOr<std::string> SessionTranscript::Text() const {
-  if (!forgotten_.empty()) return absl::FailedPreconditionError(forgotten_);
-  return text_ + Unanswered();
+  if (!discard_reason_.empty()) return absl::FailedPreconditionError(discard_reason_);
+  return text_ + FormatUnansweredLines();
 }
 
-void SessionTranscript::Forget(std::string why) {
-  forgotten_ = std::move(why);
+void SessionTranscript::DiscardText(std::string reason) {
+  discard_reason_ = std::move(reason);
   text_ = std::string();
 }
 
-std::string SessionTranscript::Unanswered() const {
+std::string SessionTranscript::FormatUnansweredLines() const {
   std::string lines;
-  for (const auto& [node, ids] : open_) {
+  for (const auto& [node, ids] : pending_ids_by_node_) {
     if (ids.empty()) continue;
-    ConcatTo(&lines, R"({"unanswered": {"src": "c1", "dest": )", json::Json::String(node).Spaced(),
-             R"(, "msg_ids": [)");
+    ConcatTo(&lines, R"({"unanswered": {"src": "c1", "dest": )",
+             json::Json::String(node).ToMessageText(), R"(, "msg_ids": [)");
     std::string_view separator;
     for (const int64_t id : ids) {
       ConcatTo(&lines, separator, id);
@@ -193,33 +195,33 @@ std::string SessionTranscript::Unanswered() const {
   return lines;
 }
 
-void SessionTranscript::Add(std::string_view line) {
+void SessionTranscript::AddLine(std::string_view line) {
   const std::string text = Concat(line, "\n");
-  Write(text);
-  if (!forgotten_.empty()) return;
+  EscapeAndWrite(text);
+  if (!discard_reason_.empty()) return;
   text_.append(text);
   if (text_.size() <= max_bytes_) return;
-  Forget(Concat("this session is longer than the ", max_bytes_ >> 20,
-                " MiB that the client remembers; start another one"));
+  DiscardText(Concat("this session is longer than the ", max_bytes_ >> 20,
+                     " MiB that the client remembers; start another one"));
 }
 
-void SessionTranscript::Write(std::string_view text) {
+void SessionTranscript::EscapeAndWrite(std::string_view text) {
   if (file_ == nullptr) return;
-  const absl::StatusOr<std::string> quoted = quote_(text);
-  if (!quoted.ok()) return GiveUp(MessageOf(quoted.status()));
-  WriteQuoted(*quoted);
+  const absl::StatusOr<std::string> escaped_text = escape_(text);
+  if (!escaped_text.ok()) return AbortRecording(MessageOf(escaped_text.status()));
+  WriteToFile(*escaped_text);
 }
 
-void SessionTranscript::WriteQuoted(std::string_view text) {
-  const bool written = std::fwrite(text.data(), 1, text.size(), file_.get()) == text.size() &&
-                       std::fflush(file_.get()) == 0;
-  if (!written) GiveUp(std::strerror(errno));
+void SessionTranscript::WriteToFile(std::string_view text) {
+  const bool was_written = std::fwrite(text.data(), 1, text.size(), file_.get()) == text.size() &&
+                           std::fflush(file_.get()) == 0;
+  if (!was_written) AbortRecording(std::strerror(errno));
 }
 
-void SessionTranscript::GiveUp(std::string_view why) {
+void SessionTranscript::AbortRecording(std::string_view reason) {
   failure_ =
-      Concat("the recording of this session in ", path_, " is incomplete and has ended: ", why);
-  failed_ = true;
+      Concat("the recording of this session in ", path_, " is incomplete and has ended: ", reason);
+  has_failed_ = true;
   file_.reset();
 }
 

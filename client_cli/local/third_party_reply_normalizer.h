@@ -1,4 +1,4 @@
-// Normalizes replies from non-Tidemark nodes for the strict client library. Such nodes may print
+// Normalizes replies from third-party nodes for the strict client library. Such nodes may print
 // arbitrary defaults for unset fields.
 #ifndef TIDEMARK_CLIENT_CLI_LOCAL_THIRD_PARTY_REPLY_NORMALIZER_H_
 #define TIDEMARK_CLIENT_CLI_LOCAL_THIRD_PARTY_REPLY_NORMALIZER_H_
@@ -13,7 +13,7 @@
 
 namespace tidemark::cli {
 
-class PlainReplies {
+class ThirdPartyReplyNormalizer {
  public:
   void OnRequest(const json::Json& body);
   // Returns the reply in the form that the client library reads. Returns nullopt unless its type is
@@ -21,14 +21,14 @@ class PlainReplies {
   std::optional<json::Json> Normalize(json::Json body);
 
  private:
-  struct Request {
+  struct PendingRequest {
     std::string key;
     bool has_value = false;
   };
 
-  bool MeansIndexZero(const Request& read, const json::Json& reply) const;
+  bool IsZeroIndexGenuine(const PendingRequest& read, const json::Json& reply) const;
 
-  std::map<uint64_t, Request> unanswered_;  // by msg_id
+  std::map<uint64_t, PendingRequest> requests_by_msg_id_;
   bool has_written_ = false;
   std::set<std::string> written_keys_;  // keys that must currently have a value
 };

@@ -12,8 +12,8 @@ namespace tidemark::cli {
 
 // Whether /proc shows this process. Otherwise no descendant is found.
 bool CanFindDescendants();
-// Returns the descendants, parents first. Omits the processes in `skipped` and their subtrees.
-std::vector<pid_t> Descendants(const std::set<pid_t>& skipped = {});
+// Returns the descendants, parents first. Omits the processes in `skipped_pids` and their subtrees.
+std::vector<pid_t> FindDescendants(const std::set<pid_t>& skipped_pids = {});
 // Reaps the children that have ended, and returns whether any is left.
 bool ReapChildren();
 // Kills all descendants and waits for them, which takes long if one belongs to another user.

@@ -18,9 +18,9 @@ namespace tidemark::cli {
 
 struct CaughtSignal {
   // Which processes have already received the signal.
-  enum class Reach { kOnlyUs, kProcessGroup, kAllDescendants };
-  int number = 0;  // SIGKILL means that the top `lock` process or its relay child has died
-  Reach reach = Reach::kOnlyUs;
+  enum class Recipients { kOnlyThisProcess, kProcessGroup, kAllDescendants };
+  int signal_number = 0;  // SIGKILL means that the top `lock` process or its relay child has died
+  Recipients recipients = Recipients::kOnlyThisProcess;
 };
 
 // How the top `lock` process exits.
@@ -31,33 +31,33 @@ struct LockExit {
   int signal = 0;
 };
 
-class Keeper {
+class LockKeeper {
  public:
   // Runs `body` in a forked process, and returns the exit status. REQUIRES: there is no other
   // thread.
-  static int Run(const std::function<LockExit(const Keeper&)>& body);
+  static int Run(const std::function<LockExit(const LockKeeper&)>& body);
 
   // Waits for a signal. Returns nullopt on timeout, when a child has ended, or after Wake.
-  std::optional<CaughtSignal> Wait(int timeout_ms) const;
-  // Is readable while a signal to the top `lock` process has not been returned by Wait.
-  int signals_fd() const { return from_relay_; }
+  std::optional<CaughtSignal> WaitForSignal(int timeout_ms) const;
+  // Is readable while a signal to the top `lock` process has not been returned by WaitForSignal.
+  int signals_fd() const { return from_relay_fd_; }
   // Wake and Exit may be called from any thread.
   static void Wake();
   [[noreturn]] void Exit(LockExit exit) const;
 
   // Sends a signal, marked as going to all descendants, so that a nested `lock` does not forward it
   // again.
-  static void Forward(pid_t descendant, int number);
+  static void ForwardSignal(pid_t descendant, int signal_number);
   // The signal mask with which the user has started us.
   const sigset_t& original_mask() const { return original_mask_; }
 
  private:
-  Keeper() = default;
+  LockKeeper() = default;
 
   sigset_t original_mask_ = {};
-  int own_signals_ = -1;
-  int from_relay_ = -1;
-  int to_parent_ = -1;
+  int signal_fd_ = -1;
+  int from_relay_fd_ = -1;
+  int to_parent_fd_ = -1;
 };
 
 }  // namespace tidemark::cli

@@ -32,87 +32,92 @@ namespace tidemark::cli {
 namespace {
 
 ExitStatus ExitStatusOf(const client::Failure& failure) {
-  if (failure.kind == client::Failure::Kind::kMisconfigured) return kUsage;
+  if (failure.kind == client::Failure::Kind::kMisconfigured) return kUsageError;
   return failure.kind == client::Failure::Kind::kUnavailable ? kUnreachable : kFailed;
 }
 
 // Returns the delay between SIGTERM and SIGKILL. The client treats the lock as lost when a tenth of
 // its TTL remains. The command gets at most half of that remainder to exit.
-std::chrono::milliseconds GraceFor(std::chrono::milliseconds ttl) {
+std::chrono::milliseconds KillGracePeriod(std::chrono::milliseconds ttl) {
   return std::min(ttl / 20, std::chrono::milliseconds(5'000));
 }
 
 // A thread that handles signals until the lock is acquired, and prints why the wait is long.
-class WaitMonitor {
+class LockWaitMonitor {
  public:
-  WaitMonitor(const Keeper& keeper, const std::string& name)
+  LockWaitMonitor(const LockKeeper& keeper, const std::string& name)
       : thread_([this, &keeper, name] { Run(keeper, name); }) {}
-  ~WaitMonitor() { Stop(); }
+  ~LockWaitMonitor() { Stop(); }
 
   client::LockWait hooks() {
-    return {[this](const std::string& why) {
+    return {[this](const std::string& reason) {
               const MutexLock lock(mutex_);
-              why_ = why;
+              blocked_reason_ = reason;
             },
-            [this] { return signal_ != 0; }};
+            [this] { return caught_signal_ != 0; }};
   }
 
   // Stops the thread. Returns how to exit if a signal has arrived.
   std::optional<LockExit> Stop() {
-    stops_ = true;
-    Keeper::Wake();
+    should_stop_ = true;
+    LockKeeper::Wake();
     if (thread_.joinable()) thread_.join();
-    return signal_ == 0 ? std::nullopt : std::optional(ExitBySignal());
+    return caught_signal_ == 0 ? std::nullopt : std::optional(ExitBySignal());
   }
 
  private:
   using Clock = std::chrono::steady_clock;
-  static constexpr std::chrono::seconds kQuietTime{1};
+  static constexpr std::chrono::seconds kDelayBeforeReport{1};
   // How long to wait for the cluster's first reply, and for undoing the lock's write after a
   // signal.
-  static constexpr std::chrono::seconds kPatience{3};
-  static constexpr int kPollMs = 200;
+  static constexpr std::chrono::seconds kClusterReplyTimeout{3};
+  static constexpr int kPollIntervalMs = 200;
 
-  LockExit ExitBySignal() const { return {kSignalled + signal_, signal_}; }
+  LockExit ExitBySignal() const { return {kSignalExitBase + caught_signal_, caught_signal_}; }
 
-  void Run(const Keeper& keeper, const std::string& name) {
+  void Run(const LockKeeper& keeper, const std::string& name) {
     StartOutputWatchdog(keeper.signals_fd());
-    const Clock::time_point begun = Clock::now();
-    std::string said;
-    while (!stops_ && signal_ == 0) {
-      const Clock::duration waited = Clock::now() - begun;
-      const std::string why = Why(waited);
-      if (waited >= kQuietTime && std::exchange(said, why) != why) {
-        PrintError(Concat("waiting for the lock ", name, ": ", why));
+    const Clock::time_point started_at = Clock::now();
+    std::string reported_reason;
+    while (!should_stop_ && caught_signal_ == 0) {
+      const Clock::duration waited = Clock::now() - started_at;
+      const std::string reason = BlockedReason(waited);
+      if (waited >= kDelayBeforeReport && std::exchange(reported_reason, reason) != reason) {
+        PrintError(Concat("waiting for the lock ", name, ": ", reason));
       }
-      if (const std::optional<CaughtSignal> caught = keeper.Wait(kPollMs)) signal_ = caught->number;
+      if (const std::optional<CaughtSignal> caught_signal = keeper.WaitForSignal(kPollIntervalMs)) {
+        caught_signal_ = caught_signal->signal_number;
+      }
     }
-    for (const Clock::time_point deadline = Clock::now() + kPatience; !stops_;) {
+    for (const Clock::time_point deadline = Clock::now() + kClusterReplyTimeout; !should_stop_;) {
       if (Clock::now() >= deadline) keeper.Exit(ExitBySignal());
       std::this_thread::sleep_for(std::chrono::milliseconds(5));
     }
   }
 
-  std::string Why(Clock::duration waited) {
+  std::string BlockedReason(Clock::duration waited) {
     const MutexLock lock(mutex_);
-    return why_.empty() && waited >= kPatience ? "the cluster has not answered yet" : why_;
+    return blocked_reason_.empty() && waited >= kClusterReplyTimeout
+               ? "the cluster has not answered yet"
+               : blocked_reason_;
   }
 
   Mutex mutex_;
-  std::string why_ TM_GUARDED_BY(mutex_);
-  std::atomic<int> signal_ = 0;
-  std::atomic<bool> stops_ = false;
+  std::string blocked_reason_ TM_GUARDED_BY(mutex_);
+  std::atomic<int> caught_signal_ = 0;
+  std::atomic<bool> should_stop_ = false;
   std::thread thread_;
 };
 
-LockExit HoldAndRun(const LockAndRun& command, client::Session session, const Printer& out,
-                    const Keeper& keeper, WaitMonitor* monitor,
-                    const std::function<absl::Status(const std::string& token)>& keep_session) {
+LockExit AcquireLockAndRun(
+    const LockAndRun& command, client::Session session, const Printer& out,
+    const LockKeeper& keeper, LockWaitMonitor* monitor,
+    const std::function<absl::Status(const std::string& token)>& save_session) {
   const client::LockOptions options{command.ttl, command.max_wait,
-                                    [](const std::string& /*why*/) { Keeper::Wake(); }};
-  client::LockResult locked = session.Lock(command.name, options, monitor->hooks());
-  if (const std::optional<LockExit> signalled = monitor->Stop()) return *signalled;
-  if (const auto* failure = std::get_if<client::Failure>(&locked)) {
+                                    [](const std::string& /*reason*/) { LockKeeper::Wake(); }};
+  client::LockResult lock_result = session.Lock(command.name, options, monitor->hooks());
+  if (const std::optional<LockExit> signal_exit = monitor->Stop()) return *signal_exit;
+  if (const auto* failure = std::get_if<client::Failure>(&lock_result)) {
     out.ReportError(failure->reason.empty() ? "not_locked" : failure->reason,
                     failure->text + "; the command was not started", {});
     if (failure->reason == "lock_held" && command.conflict_exit_code) {
@@ -120,72 +125,76 @@ LockExit HoldAndRun(const LockAndRun& command, client::Session session, const Pr
     }
     return {ExitStatusOf(*failure)};
   }
-  auto& held = std::get<client::HeldLock>(locked);
-  if (const absl::Status kept = keep_session(session.token()); !kept.ok()) {
-    out.ReportError("cannot_write", MessageOf(kept) + "; the command was not started", {});
+  auto& lock = std::get<client::HeldLock>(lock_result);
+  if (const absl::Status save_status = save_session(session.token()); !save_status.ok()) {
+    out.ReportError("cannot_write", MessageOf(save_status) + "; the command was not started", {});
     return {kFailed};
   }
   const JobResult result =
-      Supervise({.words = command.words,
-                 .variables = {Concat("TIDEMARK_FENCING_TOKEN=", held.fencing_token()),
-                               Concat("TIDEMARK_SESSION_TOKEN=", session.token())},
-                 .must_end = [&held] { return held.lost(); },
-                 .grace = GraceFor(options.ttl)},
+      Supervise({.argv = command.argv,
+                 .environment = {Concat("TIDEMARK_FENCING_TOKEN=", lock.fencing_token()),
+                                 Concat("TIDEMARK_SESSION_TOKEN=", session.token())},
+                 .should_terminate = [&lock] { return lock.lost(); },
+                 .grace_period = KillGracePeriod(options.ttl)},
                 keeper);
-  if (!result.problem.empty()) out.ReportError("cannot_start", result.problem, {});
-  const std::string loss = held.Release();
-  if (loss.empty() || !result.problem.empty()) return result.exit;
+  if (!result.start_error.empty()) out.ReportError("cannot_start", result.start_error, {});
+  const std::string loss_reason = lock.Release();
+  if (loss_reason.empty() || !result.start_error.empty()) return result.exit;
   out.ReportError(
       "lock_lost",
-      Concat("the lock ", command.name, " may have been lost: ", loss,
-             result.was_ended ? "; the command was ended"
-                              : Concat("; the command's status was ", result.exit.status)),
+      Concat("the lock ", command.name, " may have been lost: ", loss_reason,
+             result.was_terminated ? "; the command was ended"
+                                   : Concat("; the command's status was ", result.exit.status)),
       {});
-  return {kUnknown};
+  return {kOutcomeUnknown};
 }
 
 LockExit ConnectAndRun(const Flags& flags, const LockAndRun& command, const Printer& out,
-                       const Keeper& keeper) {
+                       const LockKeeper& keeper) {
   StartOutputWatchdog(keeper.signals_fd());
-  WaitMonitor monitor(keeper, command.name);
+  LockWaitMonitor monitor(keeper, command.name);
   const absl::StatusOr<client::Options> options = ClientOptionsOf(flags);
-  if (!options.ok()) return {CannotStart(MessageOf(options.status()), kUsage)};
-  client::SessionState state;
-  SessionFile file(flags.session_file);
-  if (const absl::Status begun = BeginSession(flags, &file, &state); !begun.ok()) {
-    return {CannotStart(MessageOf(begun), kUsage)};
+  if (!options.ok()) return {ReportStartFailure(MessageOf(options.status()), kUsageError)};
+  client::SessionState session_state;
+  SessionFile session_file(flags.session_file);
+  if (const absl::Status load_status = LoadInitialSession(flags, &session_file, &session_state);
+      !load_status.ok()) {
+    return {ReportStartFailure(MessageOf(load_status), kUsageError)};
   }
-  const std::optional<client::Seen> before = state.seen();
+  const std::optional<client::SessionPosition> initial_position = session_state.position();
   client::Client client(*options, flags.token_file, flags.route);
   // Save the session, so that clients started by the command see the writes of earlier lock
   // holders.
-  const auto keep_session = [&](const std::string& token) {
-    const absl::StatusOr<client::Seen> seen = client::ParseToken(token);
-    if (!seen.ok()) return seen.status();
-    state.Merge(*seen, before);
-    return file.Save(&state);
+  const auto save_session = [&](const std::string& token) {
+    const absl::StatusOr<client::SessionPosition> position = client::ParseToken(token);
+    if (!position.ok()) return position.status();
+    session_state.Merge(*position, initial_position);
+    return session_file.Save(&session_state);
   };
-  return HoldAndRun(
-      command,
-      before ? client.ContinueSession(client::ToText(*before)).value() : client.NewSession(), out,
-      keeper, &monitor, keep_session);
+  return AcquireLockAndRun(command,
+                           initial_position
+                               ? client.ContinueSession(client::ToText(*initial_position)).value()
+                               : client.NewSession(),
+                           out, keeper, &monitor, save_session);
 }
 
 }  // namespace
 
 int RunUnderLock(const Flags& flags) {
-  const Printer out(flags.json ? OutputFormat::kJson : OutputFormat::kBare, /*terminal=*/false);
+  const Printer out(flags.json ? OutputFormat::kJson : OutputFormat::kBare,
+                    /*is_interactive=*/false);
   std::vector<Word> words;
   for (const std::string& word : flags.command) words.push_back({word});
-  const Line line = ParseLine(std::move(words), Mode::kRemote);
+  const ParsedLine line = ParseLine(std::move(words), ClusterMode::kRemote);
   if (!line.command.ok()) {
     out.ReportError("syntax", MessageOf(line.command.status()), {});
-    return kUsage;
+    return kUsageError;
   }
   if (!CanFindDescendants()) {
-    return CannotStart("lock needs /proc to find the processes of its command: mount it", kUsage);
+    return ReportStartFailure("lock needs /proc to find the processes of its command: mount it",
+                              kUsageError);
   }
-  return Keeper::Run([&](const Keeper& keeper) {
+  return LockKeeper::Run([&](const LockKeeper& keeper) {
     return ConnectAndRun(flags, std::get<LockAndRun>(*line.command), out, keeper);
   });
 }

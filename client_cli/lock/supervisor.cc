@@ -26,55 +26,61 @@ namespace {
 // Polling is needed, because no event reports a machine suspend or a process becoming a daemon.
 constexpr int kSupervisePollMs = 100;
 // The exit statuses that a shell uses when it cannot run a command.
-constexpr int kCannotExecute = 126;
-constexpr int kNotFound = 127;
+constexpr int kExitCannotExecute = 126;
+constexpr int kExitNotFound = 127;
 
 // Starts the job's process. Returns an errno, or 0 on success.
 int Spawn(const Job& job, const sigset_t& mask, pid_t* pid) {
-  std::vector<char*> words;
-  for (const std::string& word : job.words) words.push_back(const_cast<char*>(word.c_str()));
-  words.push_back(nullptr);
-  std::vector<char*> variables;
-  for (const std::string& one : job.variables) variables.push_back(const_cast<char*>(one.c_str()));
+  std::vector<char*> argv;
+  for (const std::string& word : job.argv) argv.push_back(const_cast<char*>(word.c_str()));
+  argv.push_back(nullptr);
+  std::vector<char*> environment;
+  for (const std::string& variable : job.environment) {
+    environment.push_back(const_cast<char*>(variable.c_str()));
+  }
   for (char** entry = environ; *entry != nullptr; ++entry) {
     const std::string_view name(*entry, std::strcspn(*entry, "=") + 1);
-    const auto replaces = [name](const std::string& one) { return one.starts_with(name); };
-    if (std::ranges::none_of(job.variables, replaces)) variables.push_back(*entry);
+    const auto has_same_name = [name](const std::string& variable) {
+      return variable.starts_with(name);
+    };
+    if (std::ranges::none_of(job.environment, has_same_name)) environment.push_back(*entry);
   }
-  variables.push_back(nullptr);
-  Pipe errors;  // closed by a successful exec
-  Pipe start;
-  for (Pipe* pipe : {&errors, &start}) OrThrow(pipe->Open(), "cannot create a pipe");
-  const pid_t keeper = getpid();
+  environment.push_back(nullptr);
+  Pipe error_pipe;  // closed by a successful exec
+  Pipe start_pipe;
+  for (Pipe* pipe : {&error_pipe, &start_pipe}) OrThrow(pipe->Open(), "cannot create a pipe");
+  const pid_t keeper_pid = getpid();
   *pid = OrThrow(fork(), "cannot start a process");
   int error = 0;
   if (*pid == 0) {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     // Wait until the parent has left this process group, so that a signal to the group cannot stop
     // or kill the parent.
-    start.CloseWriteEnd();
-    if (read(start.read_end, &error, 1) != 0 || getppid() != keeper) _exit(kCannotExecute);
+    start_pipe.CloseWriteEnd();
+    if (read(start_pipe.read_end, &error, 1) != 0 || getppid() != keeper_pid) {
+      _exit(kExitCannotExecute);
+    }
     signal(SIGXFSZ, SIG_DFL);  // undo the inherited SIG_IGN
     sigprocmask(SIG_SETMASK, &mask, nullptr);
-    execvpe(words.front(), words.data(), variables.data());
+    execvpe(argv.front(), argv.data(), environment.data());
     error = errno;
-    [[maybe_unused]] const ssize_t written = write(errors.write_end, &error, sizeof error);
-    _exit(kCannotExecute);
+    [[maybe_unused]] const ssize_t written = write(error_pipe.write_end, &error, sizeof error);
+    _exit(kExitCannotExecute);
   }
   signal(SIGTSTP, SIG_IGN);  // after setsid, `fg` could not resume this process
   // Move to a new session, not just a new process group. Otherwise Ctrl-Z would stop the command
   // even if no shell could resume it.
   setsid();
-  if (job.must_end()) kill(*pid, SIGKILL);
-  start.CloseWriteEnd();
-  errors.CloseWriteEnd();
-  if (read(errors.read_end, &error, sizeof error) > 0) waitpid(*pid, nullptr, 0);
+  if (job.should_terminate()) kill(*pid, SIGKILL);
+  start_pipe.CloseWriteEnd();
+  error_pipe.CloseWriteEnd();
+  if (read(error_pipe.read_end, &error, sizeof error) > 0) waitpid(*pid, nullptr, 0);
   return error;
 }
 
-void EndDescendants(std::chrono::milliseconds grace) {
-  const auto deadline = std::chrono::steady_clock::now() + grace;
-  for (const pid_t pid : Descendants()) Keeper::Forward(pid, SIGTERM);
+void TerminateDescendants(std::chrono::milliseconds grace_period) {
+  const auto deadline = std::chrono::steady_clock::now() + grace_period;
+  for (const pid_t pid : FindDescendants()) LockKeeper::ForwardSignal(pid, SIGTERM);
   while (ReapChildren() && std::chrono::steady_clock::now() < deadline) {
     std::this_thread::sleep_for(std::chrono::milliseconds(2));
   }
@@ -83,101 +89,112 @@ void EndDescendants(std::chrono::milliseconds grace) {
 
 class Supervisor {
  public:
-  JobResult Run(const Job& job, const Keeper& keeper) {
-    if (const int error = Spawn(job, keeper.original_mask(), &command_); error != 0) {
-      return {.exit = {error == ENOENT ? kNotFound : kCannotExecute},
-              .problem = Concat("cannot start ", job.words.front(), ": ", std::strerror(error))};
+  JobResult Run(const Job& job, const LockKeeper& keeper) {
+    if (const int error = Spawn(job, keeper.original_mask(), &command_pid_); error != 0) {
+      return {.exit = {error == ENOENT ? kExitNotFound : kExitCannotExecute},
+              .start_error = Concat("cannot start ", job.argv.front(), ": ", std::strerror(error))};
     }
-    while (!job.must_end()) {
-      if (!Reap() || OnlyDaemonsAreLeft()) return {CommandExit()};
+    while (!job.should_terminate()) {
+      if (!ReapExitedChildren() || OnlyDaemonsAreLeft()) return {CommandExit()};
       SignalMissedOrphans();
       ReportSurvivors();
-      const std::optional<CaughtSignal> caught = keeper.Wait(kSupervisePollMs);
-      if (caught && caught->number == SIGKILL) {
+      const std::optional<CaughtSignal> caught_signal = keeper.WaitForSignal(kSupervisePollMs);
+      if (caught_signal && caught_signal->signal_number == SIGKILL) {
         KillDescendants();
-        return {{kSignalled + SIGKILL}};
+        return {{kSignalExitBase + SIGKILL}};
       }
-      if (caught) PassOn(*caught);
+      if (caught_signal) ForwardSignal(*caught_signal);
     }
-    EndDescendants(job.grace);
-    return {.was_ended = true};
+    TerminateDescendants(job.grace_period);
+    return {.was_terminated = true};
   }
 
  private:
   // Reaps exited children, and returns whether any child is left.
-  bool Reap() {
+  bool ReapExitedChildren() {
     while (true) {
       int status = 0;
       const pid_t child = waitpid(-1, &status, WNOHANG);
       if (child <= 0) return child == 0;
-      if (child == command_ && !status_) status_ = status;
+      if (child == command_pid_ && !wait_status_) wait_status_ = status;
     }
   }
 
-  int FatalSignal() const { return status_ && WIFSIGNALED(*status_) ? WTERMSIG(*status_) : 0; }
+  int FatalSignal() const {
+    return wait_status_ && WIFSIGNALED(*wait_status_) ? WTERMSIG(*wait_status_) : 0;
+  }
 
   LockExit CommandExit() const {
-    if (FatalSignal() == 0) return {WEXITSTATUS(status_.value_or(0))};
-    return {kSignalled + FatalSignal(), FatalSignal() == SIGINT ? SIGINT : 0};
+    if (FatalSignal() == 0) return {WEXITSTATUS(wait_status_.value_or(0))};
+    return {kSignalExitBase + FatalSignal(), FatalSignal() == SIGINT ? SIGINT : 0};
   }
 
   // Whether the command has exited normally and uninterrupted, and all remaining descendants are in
   // other sessions. A child that forks and exits during this check cannot cause a wrong `true`,
   // because it stays listed until it is reaped.
   bool OnlyDaemonsAreLeft() const {
-    if (!status_ || is_interrupted_ || FatalSignal() != 0) return false;
-    const std::vector<pid_t> left = Descendants();
-    return !left.empty() &&
-           std::ranges::none_of(left, [this](pid_t pid) { return getsid(pid) == session_; });
+    if (!wait_status_ || is_interrupted_ || FatalSignal() != 0) return false;
+    const std::vector<pid_t> descendants = FindDescendants();
+    return !descendants.empty() && std::ranges::none_of(descendants, [this](pid_t pid) {
+      return getsid(pid) == original_session_;
+    });
   }
 
-  void PassOn(const CaughtSignal& caught) {
-    is_interrupted_ |= caught.number != SIGUSR1 && caught.number != SIGUSR2;
-    if (caught.reach == CaughtSignal::Reach::kAllDescendants) return;
-    last_ = caught;
-    signalled_.clear();
-    SignalRest();
+  void ForwardSignal(const CaughtSignal& caught_signal) {
+    is_interrupted_ |=
+        caught_signal.signal_number != SIGUSR1 && caught_signal.signal_number != SIGUSR2;
+    if (caught_signal.recipients == CaughtSignal::Recipients::kAllDescendants) return;
+    last_signal_ = caught_signal;
+    signalled_pids_.clear();
+    SignalRemainingDescendants();
   }
 
-  void SignalRest() {
-    for (const pid_t pid : Descendants(signalled_)) {
-      signalled_.insert(pid);
-      const bool has_it =
-          last_.reach == CaughtSignal::Reach::kProcessGroup && getpgid(pid) == group_;
-      if (!has_it) Keeper::Forward(pid, last_.number);
+  void SignalRemainingDescendants() {
+    for (const pid_t pid : FindDescendants(signalled_pids_)) {
+      signalled_pids_.insert(pid);
+      const bool has_received_signal =
+          last_signal_.recipients == CaughtSignal::Recipients::kProcessGroup &&
+          getpgid(pid) == original_group_;
+      if (!has_received_signal) LockKeeper::ForwardSignal(pid, last_signal_.signal_number);
     }
   }
 
   // If the last signal killed the command, sends it to the descendants that have not received it. A
   // script may have started a process just after the signal was forwarded.
   void SignalMissedOrphans() {
-    if (FatalSignal() != 0 && FatalSignal() == last_.number) SignalRest();
+    if (FatalSignal() != 0 && FatalSignal() == last_signal_.signal_number) {
+      SignalRemainingDescendants();
+    }
   }
 
   // Lists processes that outlive an interrupted command, such as background jobs that ignore
   // Ctrl-C.
   void ReportSurvivors() {
-    constexpr int kQuietPolls = 1'000 / kSupervisePollMs;
-    if (!status_ || (!is_interrupted_ && FatalSignal() == 0) || ++polls_after_end_ != kQuietPolls)
+    constexpr int kPollsBeforeReport = 1'000 / kSupervisePollMs;
+    if (!wait_status_ || (!is_interrupted_ && FatalSignal() == 0) ||
+        ++polls_since_exit_ != kPollsBeforeReport) {
       return;
+    }
     std::string pids;
-    for (const pid_t pid : Descendants()) ConcatTo(&pids, " ", pid);
+    for (const pid_t pid : FindDescendants()) ConcatTo(&pids, " ", pid);
     if (!pids.empty()) PrintError("keeping the lock until these processes have ended:" + pids);
   }
 
   // The original process group and session, which this process leaves in Spawn.
-  const pid_t group_ = getpgrp();
-  const pid_t session_ = getsid(0);
-  pid_t command_ = 0;
-  std::optional<int> status_;  // the command's status from waitpid, once it has exited
+  const pid_t original_group_ = getpgrp();
+  const pid_t original_session_ = getsid(0);
+  pid_t command_pid_ = 0;
+  std::optional<int> wait_status_;  // the command's status from waitpid, once it has exited
   bool is_interrupted_ = false;
-  int64_t polls_after_end_ = 0;
-  CaughtSignal last_;
-  std::set<pid_t> signalled_;  // the processes that have received the signal `last_`
+  int64_t polls_since_exit_ = 0;
+  CaughtSignal last_signal_;
+  std::set<pid_t> signalled_pids_;  // the processes that have received `last_signal_`
 };
 
 }  // namespace
 
-JobResult Supervise(const Job& job, const Keeper& keeper) { return Supervisor().Run(job, keeper); }
+JobResult Supervise(const Job& job, const LockKeeper& keeper) {
+  return Supervisor().Run(job, keeper);
+}
 
 }  // namespace tidemark::cli

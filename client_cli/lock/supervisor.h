@@ -13,21 +13,22 @@
 namespace tidemark::cli {
 
 struct Job {
-  std::vector<std::string> words;
-  std::vector<std::string> variables;  // NAME=VALUE, in addition to the environment
-  std::function<bool()> must_end;      // polled after Keeper::Wake, and several times a second
-  std::chrono::milliseconds grace;     // the delay between SIGTERM and SIGKILL
+  std::vector<std::string> argv;
+  std::vector<std::string> environment;  // NAME=VALUE, in addition to the environment
+  // Polled after LockKeeper::Wake, and several times a second.
+  std::function<bool()> should_terminate;
+  std::chrono::milliseconds grace_period;  // the delay between SIGTERM and SIGKILL
 };
 
 struct JobResult {
-  LockExit exit = {};        // the status follows the shell's conventions
-  bool was_ended = false;    // whether the job was killed because of Job::must_end
-  std::string problem = {};  // why the job could not start; empty if it started
+  LockExit exit = {};            // the status follows the shell's conventions
+  bool was_terminated = false;   // whether the job was killed because of Job::should_terminate
+  std::string start_error = {};  // why the job could not start; empty if it started
 };
 
 // Runs the job, and waits for it and its descendants. If the command exits normally and was not
 // interrupted, does not wait for daemons (processes in another session).
-JobResult Supervise(const Job& job, const Keeper& keeper);
+JobResult Supervise(const Job& job, const LockKeeper& keeper);
 
 }  // namespace tidemark::cli
 

@@ -11,11 +11,11 @@
 namespace tidemark::cli {
 
 // Returns the text of `error` with advice: the client's own if it has any, otherwise the node's.
-std::string WithAdvice(const protocol::Error& error, const RequestContext& context);
+std::string ErrorTextWithAdvice(const protocol::Error& error, const RequestContext& context);
 
 // Returns the `fate` command that asks for a write's outcome. It includes the tag, so that it also
 // works in another client.
-std::string FateCommand(uint64_t writer, uint64_t seq, uint64_t tag);
+std::string FormatFateCommand(uint64_t writer, uint64_t seq, uint64_t tag);
 
 }  // namespace tidemark::cli
 

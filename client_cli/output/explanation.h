@@ -10,10 +10,10 @@
 namespace tidemark::cli {
 
 // Returns indented lines for the user, without a newline at the end.
-std::string RenderExplanation(const protocol::Explanation& explain,
+std::string RenderExplanation(const protocol::Explanation& explanation,
                               const RequestContext& context = {});
 // Like RenderExplanation, but for a read replica, which has no log or leader.
-std::string RenderReplicaExplanation(const protocol::Explanation& explain);
+std::string RenderReplicaExplanation(const protocol::Explanation& explanation);
 
 }  // namespace tidemark::cli
 

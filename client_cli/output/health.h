@@ -10,11 +10,11 @@
 
 namespace tidemark::cli {
 
-using protocol::Health;
-using protocol::Probe;
+using protocol::ClusterHealth;
+using protocol::HealthProbe;
 
-std::string RenderHealth(const Health& health);
-std::vector<json::Json::Member> HealthAsJson(const Health& health);
+std::string RenderHealth(const ClusterHealth& health);
+std::vector<json::Json::Member> HealthAsJson(const ClusterHealth& health);
 
 }  // namespace tidemark::cli
 

@@ -13,13 +13,13 @@ namespace tidemark::cli {
 namespace {
 
 // The answers of a healthy cluster, whose voters come first.
-std::vector<Probe> ProbesOf(int voters, int learners = 0) {
+std::vector<HealthProbe> ProbesOf(int voters, int learners = 0) {
   protocol::MembersOk members;
   for (int i = 1; i <= voters + learners; ++i) {
     const MemberRole role = i <= voters ? MemberRole::kVoter : MemberRole::kLearner;
     members.members.push_back({Concat("n", i), role, role, "", Concat("db", i, ":7411")});
   }
-  std::vector<Probe> probes;
+  std::vector<HealthProbe> probes;
   for (const protocol::MemberState& member : members.members) {
     protocol::StatusOk status;
     status.cluster = ClusterId(7);
@@ -38,42 +38,42 @@ TEST(Health, ANodeMayStopIfAMajorityOfVotersIsLeft) {
                                                {4, 1, false},
                                                {5, 1, true},
                                                {5, 2, false}}) {
-    std::vector<Probe> probes = ProbesOf(voters, /*learners=*/2);
+    std::vector<HealthProbe> probes = ProbesOf(voters, /*learners=*/2);
     for (size_t i = 0; i < static_cast<size_t>(down); ++i) probes[i].problem = "no answer";
-    const Health health = JudgeHealth(probes);
-    EXPECT_EQ(health.may_stop(), may_stop) << voters << " voters, " << down << " down";
-    EXPECT_EQ(health.healthy, down == 0);
+    const ClusterHealth health = EvaluateHealth(probes);
+    EXPECT_EQ(health.can_stop_one_node(), may_stop) << voters << " voters, " << down << " down";
+    EXPECT_EQ(health.is_healthy, down == 0);
   }
 }
 
 TEST(Health, NoNodeMayStopWhileOneDoesNotCountOrTheMembersChange) {
-  std::vector<Probe> wiped = ProbesOf(3);
-  wiped[2].status->unlisted = true;
-  EXPECT_FALSE(JudgeHealth(wiped).may_stop());
-  std::vector<Probe> changing = ProbesOf(3);
-  changing[2].members->changing = true;
+  std::vector<HealthProbe> wiped = ProbesOf(3);
+  wiped[2].status->is_unlisted = true;
+  EXPECT_FALSE(EvaluateHealth(wiped).can_stop_one_node());
+  std::vector<HealthProbe> changing = ProbesOf(3);
+  changing[2].members->is_changing = true;
   changing[2].members->changed_at = Index(9);
-  EXPECT_FALSE(JudgeHealth(changing).may_stop());
+  EXPECT_FALSE(EvaluateHealth(changing).can_stop_one_node());
 }
 
 TEST(Health, ARemovedNodeIsNotSaidToBeJoining) {
-  std::vector<Probe> probes = ProbesOf(1);
+  std::vector<HealthProbe> probes = ProbesOf(1);
   probes[0].members.reset();
-  probes[0].status->unlisted = probes[0].removed = true;
-  EXPECT_EQ(JudgeHealth(probes).nodes.at(0).problem, "it was removed from the cluster");
+  probes[0].status->is_unlisted = probes[0].is_removed = true;
+  EXPECT_EQ(EvaluateHealth(probes).nodes.at(0).problem, "it was removed from the cluster");
 }
 
 TEST(Health, AFullDiskDegradesTheClusterAlthoughReadsAreServed) {
-  std::vector<Probe> probes = ProbesOf(3);
+  std::vector<HealthProbe> probes = ProbesOf(3);
   probes[2].status->disk_full = true;
   EXPECT_EQ(
-      RenderHealth(JudgeHealth(probes)),
+      RenderHealth(EvaluateHealth(probes)),
       "n1  voter  ready\nn2  voter  ready\nn3  voter  ready, but its disk is full\n"
       "degraded: the disk of n3 is full; 3 of 3 voters are ready; one node may be stopped now");
   probes[1].status->disk_full = true;
   probes[1].problem = "no answer";
-  const Health health = JudgeHealth(probes);
-  EXPECT_FALSE(health.healthy);
+  const ClusterHealth health = EvaluateHealth(probes);
+  EXPECT_FALSE(health.is_healthy);
   EXPECT_THAT(
       RenderHealth(health),
       testing::AllOf(testing::HasSubstr("n2  voter  not ready: its disk is full; no answer"),
@@ -81,13 +81,13 @@ TEST(Health, AFullDiskDegradesTheClusterAlthoughReadsAreServed) {
 }
 
 // Forces a cluster of its own on the node.
-void Force(Probe* probe) {
+void Force(HealthProbe* probe) {
   probe->status->cluster = ClusterId(8);
   probe->status->role = protocol::Role::kLeader;
   std::erase_if(probe->members->members, [&](const auto& one) { return one.node != probe->name; });
 }
 
-void Fence(Probe* probe) {
+void Fence(HealthProbe* probe) {
   probe->status->leader = "";
   probe->problem = Concat(probe->name, " is fenced, because n3", protocol::phrases::kForcedCluster,
                           "00000008 in place of 00000007; nothing was done: try again");
@@ -100,44 +100,44 @@ constexpr char kWaysOut[] =
     "of cluster 00000007.\n";
 
 TEST(Health, FencedNodesGetBothWaysOutAndNoAdviceAgainstARestart) {
-  std::vector<Probe> probes = ProbesOf(3);
+  std::vector<HealthProbe> probes = ProbesOf(3);
   Fence(&probes[0]);
   Fence(&probes[1]);
   probes[2] = {.name = "db3:7411", .problem = "it cannot be reached"};
   const std::string end = Concat(
       kWaysOut,
       "unavailable: no member is ready, and the fenced nodes need one of the remedies above");
-  EXPECT_EQ(RenderHealth(JudgeHealth(probes)),
+  EXPECT_EQ(RenderHealth(EvaluateHealth(probes)),
             "n1  voter  not ready: it is fenced by the new cluster 00000008\n"
             "n2  voter  not ready: it is fenced by the new cluster 00000008\n"
             "n3  voter  not ready: it cannot be reached\n" +
                 end);
   // Nodes that have applied nothing since their restart list no members.
-  for (Probe& probe : probes) probe.members.reset();
-  EXPECT_THAT(RenderHealth(JudgeHealth(probes)), ::testing::EndsWith(end));
+  for (HealthProbe& probe : probes) probe.members.reset();
+  EXPECT_THAT(RenderHealth(EvaluateHealth(probes)), ::testing::EndsWith(end));
 }
 
 TEST(Health, AFencedNodeLeavesTheVerdictOnAClusterThatServes) {
-  std::vector<Probe> probes = ProbesOf(3);
+  std::vector<HealthProbe> probes = ProbesOf(3);
   Fence(&probes[1]);
-  EXPECT_THAT(RenderHealth(JudgeHealth(probes)),
+  EXPECT_THAT(RenderHealth(EvaluateHealth(probes)),
               ::testing::EndsWith(Concat(kWaysOut,
                                          "degraded: 2 of 3 voters are ready; do not stop a voter "
                                          "now, because no majority would be left")));
   Force(&probes[2]);
-  EXPECT_THAT(RenderHealth(JudgeHealth(probes)),
+  EXPECT_THAT(RenderHealth(EvaluateHealth(probes)),
               ::testing::HasSubstr(Concat(kWaysOut, "degraded: the nodes belong to different")));
 }
 
 TEST(Health, AReplicaThatPassesOnTheErrorOfAFencedNodeIsNotFenced) {
-  std::vector<Probe> probes = ProbesOf(1);
+  std::vector<HealthProbe> probes = ProbesOf(1);
   Fence(&probes[0]);
   probes[0].status->role = protocol::Role::kReplica;
-  EXPECT_TRUE(JudgeHealth(probes).fences.empty());
+  EXPECT_TRUE(EvaluateHealth(probes).fences.empty());
 }
 
 TEST(Health, TwoClustersAreNamedWithTheirNodesInAnyOrderOfTheEndpoints) {
-  std::vector<Probe> probes = ProbesOf(3);
+  std::vector<HealthProbe> probes = ProbesOf(3);
   Force(&probes[2]);
   // It has restarted, and has had no leader since.
   probes[1].status->commit_index = {};
@@ -146,24 +146,24 @@ TEST(Health, TwoClustersAreNamedWithTheirNodesInAnyOrderOfTheEndpoints) {
   probes[1].problem = "no answer";
   probes.push_back({.name = "silent", .problem = "it cannot be reached"});
   do {
-    EXPECT_EQ(RenderHealth(JudgeHealth(probes)),
+    EXPECT_EQ(RenderHealth(EvaluateHealth(probes)),
               "n1      00000007  voter  ready\n"
               "n2      00000007  voter  not ready: it knows no leader\n"
               "n3      00000008  voter  ready, leads\n"
               "silent  -         -      not ready: it cannot be reached\n"
               "degraded: the nodes belong to different clusters: 00000007 (n1, n2) and 00000008 "
               "(n3)");
-  } while (std::ranges::next_permutation(probes, {}, &Probe::name).found);
+  } while (std::ranges::next_permutation(probes, {}, &HealthProbe::name).found);
 }
 
 TEST(Health, TwoClustersAreDegradedAndNoNodeMayStopHoweverManyAreReady) {
   for (const char* const problem : {"", "no answer"}) {
-    std::vector<Probe> probes = ProbesOf(5);
+    std::vector<HealthProbe> probes = ProbesOf(5);
     Force(&probes[4]);
-    for (Probe& probe : probes) probe.problem = problem;
-    const Health health = JudgeHealth(probes);
-    EXPECT_FALSE(health.healthy);
-    EXPECT_THAT(json::Json::Object(HealthAsJson(health)).Spaced(),
+    for (HealthProbe& probe : probes) probe.problem = problem;
+    const ClusterHealth health = EvaluateHealth(probes);
+    EXPECT_FALSE(health.is_healthy);
+    EXPECT_THAT(json::Json::Object(HealthAsJson(health)).ToMessageText(),
                 ::testing::AllOf(::testing::HasSubstr(R"("state": "degraded", "may_stop": false)"),
                                  ::testing::HasSubstr(R"("leader": null)"),
                                  ::testing::HasSubstr(R"("cluster": "00000008")")));
@@ -171,44 +171,47 @@ TEST(Health, TwoClustersAreDegradedAndNoNodeMayStopHoweverManyAreReady) {
 }
 
 TEST(Health, AnEmptyNodeThatHasHeardOfAnotherClusterIsNoSecondCluster) {
-  std::vector<Probe> probes = ProbesOf(3);
+  std::vector<HealthProbe> probes = ProbesOf(3);
   probes[0].status->cluster = ClusterId(8);
   probes[0].status->commit_index = {};
-  probes[0].status->unlisted = true;
+  probes[0].status->is_unlisted = true;
   probes[0].members->members.clear();
-  EXPECT_THAT(RenderHealth(JudgeHealth(probes)), ::testing::HasSubstr("\ndegraded: 2 of 3 voters"));
+  EXPECT_THAT(RenderHealth(EvaluateHealth(probes)),
+              ::testing::HasSubstr("\ndegraded: 2 of 3 voters"));
 }
 
 TEST(Health, AReplicaOfAnotherClusterIsTheStrangerEvenAsTheFirstEndpoint) {
-  std::vector<Probe> probes = ProbesOf(3);
-  probes.insert(probes.begin(), Probe(probes[0]));
+  std::vector<HealthProbe> probes = ProbesOf(3);
+  probes.insert(probes.begin(), HealthProbe(probes[0]));
   probes[0].name = "r1";
   probes[0].status->role = protocol::Role::kReplica;
   probes[0].status->cluster = ClusterId(8);
-  EXPECT_THAT(RenderHealth(JudgeHealth(probes)),
+  EXPECT_THAT(RenderHealth(EvaluateHealth(probes)),
               ::testing::HasSubstr("r1  replica  not ready: it belongs to another cluster\n"
                                    "degraded: 3 of 3"));
 }
 
 TEST(Health, AMemberThatDeniesAccessIsNotChecked) {
-  std::vector<Probe> probes = ProbesOf(3);
-  probes[2] = {.name = "db3", .problem = "wrong token", .refuses = true, .denied = true};
-  EXPECT_THAT(RenderHealth(JudgeHealth(probes)),
+  std::vector<HealthProbe> probes = ProbesOf(3);
+  probes[2] = {
+      .name = "db3", .problem = "wrong token", .rejects_client = true, .is_read_denied = true};
+  EXPECT_THAT(RenderHealth(EvaluateHealth(probes)),
               ::testing::HasSubstr("n3  voter  not checked: wrong token\ndegraded: 2 of 3"));
   probes[0].problem = probes[1].problem = "no answer";
-  EXPECT_THAT(RenderHealth(JudgeHealth(probes)), ::testing::HasSubstr("\nunknown: "));
+  EXPECT_THAT(RenderHealth(EvaluateHealth(probes)), ::testing::HasSubstr("\nunknown: "));
 }
 
 TEST(Health, AStrangerThatDeniesAccessDoesNotHideAnOutage) {
-  std::vector<Probe> probes = ProbesOf(3);
-  for (Probe& probe : probes) probe.problem = "no answer";
-  probes.push_back({.name = "db9", .problem = "wrong token", .refuses = true, .denied = true});
-  EXPECT_THAT(RenderHealth(JudgeHealth(probes)), ::testing::HasSubstr("\nunavailable: "));
+  std::vector<HealthProbe> probes = ProbesOf(3);
+  for (HealthProbe& probe : probes) probe.problem = "no answer";
+  probes.push_back(
+      {.name = "db9", .problem = "wrong token", .rejects_client = true, .is_read_denied = true});
+  EXPECT_THAT(RenderHealth(EvaluateHealth(probes)), ::testing::HasSubstr("\nunavailable: "));
 }
 
 // What the former machine of n3 answers when it returns.
-Probe ReplacedN3(const std::string& peer_address) {
-  Probe probe = ProbesOf(3)[2];
+HealthProbe ReplacedN3(const std::string& peer_address) {
+  HealthProbe probe = ProbesOf(3)[2];
   probe.status->node.incarnation = Incarnation(99);
   probe.status->leader = "";
   probe.members->members[2].peer_address = peer_address;
@@ -219,10 +222,10 @@ Probe ReplacedN3(const std::string& peer_address) {
 TEST(Health, AReplacedMachineAmongTheEndpointsLeavesTheClusterHealthy) {
   for (const char* former_address : {"", "former:7412"}) {
     for (int position = 0; position <= 3; ++position) {
-      std::vector<Probe> probes = ProbesOf(3);
+      std::vector<HealthProbe> probes = ProbesOf(3);
       probes[0].status->applied_index = Index(5);
       probes.insert(probes.begin() + position, ReplacedN3(former_address));
-      EXPECT_THAT(RenderHealth(JudgeHealth(probes)),
+      EXPECT_THAT(RenderHealth(EvaluateHealth(probes)),
                   ::testing::HasSubstr("n3  voter  ready\nn3  -      not ready: another machine "
                                        "has taken its place\nhealthy: 3 of 3"));
     }
@@ -230,62 +233,63 @@ TEST(Health, AReplacedMachineAmongTheEndpointsLeavesTheClusterHealthy) {
 }
 
 TEST(Health, AReplacedMachineDoesNotStandInForASilentMember) {
-  Probe told = ReplacedN3("");
+  HealthProbe told = ReplacedN3("");
   told.members.reset();
-  told.removed = true;
-  for (const Probe& replaced : {ReplacedN3("former:7412"), told}) {
-    std::vector<Probe> probes = ProbesOf(3);
+  told.is_removed = true;
+  for (const HealthProbe& replaced : {ReplacedN3("former:7412"), told}) {
+    std::vector<HealthProbe> probes = ProbesOf(3);
     probes[2] = replaced;
     probes.push_back({.name = "db3", .problem = "db3 cannot be reached"});
-    const Health health = JudgeHealth(probes);
-    EXPECT_FALSE(health.may_stop());
+    const ClusterHealth health = EvaluateHealth(probes);
+    EXPECT_FALSE(health.can_stop_one_node());
     EXPECT_EQ(health.nodes[2].problem, "db3 cannot be reached");
   }
 }
 
 TEST(Health, ASilentEndpointIsKnownByItsAddress) {
-  std::vector<Probe> probes = ProbesOf(3);
+  std::vector<HealthProbe> probes = ProbesOf(3);
   probes[2] = {.name = "db3", .problem = "db3 cannot be reached"};
-  EXPECT_EQ(RenderHealth(JudgeHealth(probes)),
+  EXPECT_EQ(RenderHealth(EvaluateHealth(probes)),
             "n1  voter  ready\nn2  voter  ready\nn3  voter  not ready: db3 cannot be reached\n"
             "degraded: 2 of 3 voters are ready; do not stop a voter now, because no majority would "
             "be left");
 }
 
 // Only the sidecar, which comes last, has answered.
-std::vector<Probe> ProbesAtASidecar(bool members_refuse) {
-  std::vector<Probe> probes = ProbesOf(3);
-  Probe sidecar = probes[0];
+std::vector<HealthProbe> ProbesAtASidecar(bool members_refuse) {
+  std::vector<HealthProbe> probes = ProbesOf(3);
+  HealthProbe sidecar = probes[0];
   sidecar.name = "sidecar";
   sidecar.status->role = protocol::Role::kReplica;
-  for (Probe& probe : probes)
-    probe = {.name = probe.name, .problem = "no", .refuses = members_refuse};
+  for (HealthProbe& probe : probes) {
+    probe = {.name = probe.name, .problem = "no", .rejects_client = members_refuse};
+  }
   probes.push_back(sidecar);
   return probes;
 }
 
 TEST(Health, ASidecarShowsThatTheClusterIsAvailableButNotThatANodeMayStop) {
   for (const bool members_refuse : {false, true}) {
-    std::vector<Probe> probes = ProbesAtASidecar(members_refuse);
-    EXPECT_TRUE(JudgeHealth(probes).healthy);
-    EXPECT_FALSE(JudgeHealth(probes).may_stop());
+    std::vector<HealthProbe> probes = ProbesAtASidecar(members_refuse);
+    EXPECT_TRUE(EvaluateHealth(probes).is_healthy);
+    EXPECT_FALSE(EvaluateHealth(probes).can_stop_one_node());
     probes.back().problem = "no leader";
-    EXPECT_THAT(RenderHealth(JudgeHealth(probes)), ::testing::HasSubstr("\nunavailable: "));
+    EXPECT_THAT(RenderHealth(EvaluateHealth(probes)), ::testing::HasSubstr("\nunavailable: "));
   }
 }
 
 TEST(Health, AtASidecarASilentMemberIsDownIfOthersAnswer) {
-  std::vector<Probe> probes = ProbesAtASidecar(/*members_refuse=*/true);
-  probes[2].refuses = false;
-  EXPECT_THAT(RenderHealth(JudgeHealth(probes)), ::testing::HasSubstr("\ndegraded: "));
+  std::vector<HealthProbe> probes = ProbesAtASidecar(/*members_refuse=*/true);
+  probes[2].rejects_client = false;
+  EXPECT_THAT(RenderHealth(EvaluateHealth(probes)), ::testing::HasSubstr("\ndegraded: "));
 }
 
 TEST(Health, WarnsWhenTheDataIsNearItsLimit) {
   const auto judge = [](uint64_t data_bytes) {
-    std::vector<Probe> probes = ProbesOf(1);
+    std::vector<HealthProbe> probes = ProbesOf(1);
     probes[0].status->data_bytes = data_bytes;
     probes[0].status->max_data_bytes = 100'000'000;
-    return JudgeHealth(probes);
+    return EvaluateHealth(probes);
   };
   using ::testing::HasSubstr;
   EXPECT_THAT(RenderHealth(judge(80'000'000)), ::testing::Not(HasSubstr("warning")));
@@ -302,12 +306,12 @@ TEST(Health, WarnsOfCertificatesByTheRuleOfTheAlert) {
                                                   {7 * kHour, kDay, ""},
                                                   {6 * kHour, kDay, "expires in 6 hours"},
                                                   {-4 * kDay, 365 * kDay, "has expired"}}) {
-    std::vector<Probe> probes = ProbesOf(3);
+    std::vector<HealthProbe> probes = ProbesOf(3);
     probes[1].status->certificates = {{"peers", 20 * kHour, kDay, false},
                                       {"clients", remaining, lifetime, false}};
-    const Health health = JudgeHealth(probes);
+    const ClusterHealth health = EvaluateHealth(probes);
     const json::Json body = json::Json::Object(HealthAsJson(health));
-    EXPECT_TRUE(health.healthy && health.may_stop());
+    EXPECT_TRUE(health.is_healthy && health.can_stop_one_node());
     EXPECT_EQ(body.Find("warning"), nullptr);
     const json::Json* const warning = body.Find("certificate_warning");
     ASSERT_EQ(warning != nullptr, *when != '\0') << remaining;
@@ -320,37 +324,37 @@ TEST(Health, WarnsOfCertificatesByTheRuleOfTheAlert) {
 }
 
 TEST(Health, NoNodeMayStopIfAVoterCannotStartAgain) {
-  std::vector<Probe> probes = ProbesOf(3, /*learners=*/1);
+  std::vector<HealthProbe> probes = ProbesOf(3, /*learners=*/1);
   probes[3].status->certificates = {{"peers", -1, 1'000, true}};
-  EXPECT_TRUE(JudgeHealth(probes).may_stop());
+  EXPECT_TRUE(EvaluateHealth(probes).can_stop_one_node());
   probes[1].status->certificates = probes[3].status->certificates;
-  EXPECT_FALSE(JudgeHealth(probes).may_stop());
+  EXPECT_FALSE(EvaluateHealth(probes).can_stop_one_node());
   EXPECT_THAT(
-      RenderHealth(JudgeHealth(probes)),
+      RenderHealth(EvaluateHealth(probes)),
       ::testing::HasSubstr(
           "\nhealthy: 3 of 3 voters are ready; do not stop a voter now, because n2 could not"));
 }
 
 TEST(Health, TwoEndpointsOfOneNodeGetOneCertificateWarning) {
-  std::vector<Probe> probes = ProbesOf(3);
+  std::vector<HealthProbe> probes = ProbesOf(3);
   probes[1].status->certificates = {{"peers", -1, 1'000, false}};
   probes.push_back(probes[1]);
-  EXPECT_EQ(JudgeHealth(probes).certificate_warnings.size(), 1u);
+  EXPECT_EQ(EvaluateHealth(probes).certificate_warnings.size(), 1u);
 }
 
 TEST(Health, TheFirstVoterThatCannotStartAgainIsNamed) {
-  std::vector<Probe> probes = ProbesOf(3);
+  std::vector<HealthProbe> probes = ProbesOf(3);
   probes[1].status->certificates = probes[2].status->certificates = {{"peers", -1, 1'000, true}};
-  EXPECT_EQ(JudgeHealth(probes).unable_to_return, "n2");
+  EXPECT_EQ(EvaluateHealth(probes).voter_with_expired_cert, "n2");
 }
 
 TEST(Health, NothingIsSaidAboutTheCertificatesOfASilentNode) {
-  std::vector<Probe> probes = ProbesOf(3);
+  std::vector<HealthProbe> probes = ProbesOf(3);
   probes[1].status->certificates = {{"peers", -1, 1'000, true}, {"clients", -1, 1'000, true}};
   probes[1].status.reset();
-  const Health health = JudgeHealth(probes);
+  const ClusterHealth health = EvaluateHealth(probes);
   EXPECT_THAT(health.certificate_warnings, ::testing::IsEmpty());
-  EXPECT_EQ(health.unable_to_return, "");
+  EXPECT_EQ(health.voter_with_expired_cert, "");
 }
 
 }  // namespace

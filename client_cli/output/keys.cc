@@ -8,57 +8,57 @@
 namespace tidemark::cli {
 namespace {
 
-std::string Lifetime(uint64_t ms) {
-  constexpr uint64_t kMinute = 60'000;
-  constexpr uint64_t kHour = 60 * kMinute;
-  constexpr uint64_t kDay = 24 * kHour;
+std::string FormatTtl(uint64_t ms) {
+  constexpr uint64_t kMinuteMs = 60'000;
+  constexpr uint64_t kHourMs = 60 * kMinuteMs;
+  constexpr uint64_t kDayMs = 24 * kHourMs;
   if (ms < 1000) return Concat(ms, " ms");
-  if (ms < 2 * kMinute) return Concat(ms / 1000, ".", ms / 100 % 10, " s");
-  if (ms < 2 * kHour) return Concat(ms / kMinute, " min");
-  return ms < 2 * kDay ? Concat(ms / kHour, " h") : Concat(ms / kDay, " days");
+  if (ms < 2 * kMinuteMs) return Concat(ms / 1000, ".", ms / 100 % 10, " s");
+  if (ms < 2 * kHourMs) return Concat(ms / kMinuteMs, " min");
+  return ms < 2 * kDayMs ? Concat(ms / kHourMs, " h") : Concat(ms / kDayMs, " days");
 }
 
-std::string_view Gap(bool bare) { return bare ? "\t" : "   "; }
+std::string_view ColumnSeparator(bool is_bare) { return is_bare ? "\t" : "   "; }
 
 }  // namespace
 
-std::string Shown(std::string_view canonical) {
-  std::string spaced;
-  json::AppendSpacedText(canonical, &spaced);
-  return OneLineOfJson(spaced);
+std::string RenderJson(std::string_view canonical) {
+  std::string message_text;
+  json::AppendAsMessageText(canonical, &message_text);
+  return OneLineOfJson(message_text);
 }
 
 std::string RenderMeta(const protocol::KeyMeta& meta) {
   return Concat("mod_index ", meta.mod_index,
-                meta.ttl_ms ? ", expires in " + Lifetime(*meta.ttl_ms) : "");
+                meta.ttl_ms ? ", expires in " + FormatTtl(*meta.ttl_ms) : "");
 }
 
 std::string RenderBareValue(std::string_view value, const std::optional<protocol::KeyMeta>& meta) {
-  if (!meta) return Shown(value);
-  return Concat(R"({"value": )", Shown(value), R"(, "mod_index": )", meta->mod_index,
+  if (!meta) return RenderJson(value);
+  return Concat(R"({"value": )", RenderJson(value), R"(, "mod_index": )", meta->mod_index,
                 meta->ttl_ms ? Concat(R"(, "ttl_ms": )", *meta->ttl_ms) : "", "}");
 }
 
-std::string RenderItem(const protocol::PageItem& item, bool bare) {
-  std::string line = Shown(item.key);
-  if (!item.value.empty()) ConcatTo(&line, Gap(bare), Shown(item.value));
+std::string RenderItem(const protocol::PageItem& item, bool is_bare) {
+  std::string line = RenderJson(item.key);
+  if (!item.value.empty()) ConcatTo(&line, ColumnSeparator(is_bare), RenderJson(item.value));
   if (!item.meta) return line;
-  if (!bare) return Concat(line, Gap(bare), RenderMeta(*item.meta));
-  ConcatTo(&line, Gap(bare), item.meta->mod_index);
-  if (item.meta->ttl_ms) ConcatTo(&line, Gap(bare), *item.meta->ttl_ms);
+  if (!is_bare) return Concat(line, ColumnSeparator(is_bare), RenderMeta(*item.meta));
+  ConcatTo(&line, ColumnSeparator(is_bare), item.meta->mod_index);
+  if (item.meta->ttl_ms) ConcatTo(&line, ColumnSeparator(is_bare), *item.meta->ttl_ms);
   return line;
 }
 
-std::string RenderChange(const protocol::Change& change, bool bare) {
-  std::string line =
-      Concat(change.index, Gap(bare), LabelOf(change.kind).name, Gap(bare), Shown(change.key));
-  if (!change.value.empty()) ConcatTo(&line, Gap(bare), Shown(change.value));
+std::string RenderChange(const protocol::Change& change, bool is_bare) {
+  std::string line = Concat(change.index, ColumnSeparator(is_bare), LabelOf(change.kind).name,
+                            ColumnSeparator(is_bare), RenderJson(change.key));
+  if (!change.value.empty()) ConcatTo(&line, ColumnSeparator(is_bare), RenderJson(change.value));
   return line;
 }
 
-std::string SoManyKeys(uint64_t count) { return Concat(count, count == 1 ? " key" : " keys"); }
+std::string FormatKeyCount(uint64_t count) { return Concat(count, count == 1 ? " key" : " keys"); }
 
-void AddLine(const std::string& line, std::string* lines) {
+void AppendLine(const std::string& line, std::string* lines) {
   ConcatTo(lines, lines->empty() ? "" : "\n", line);
 }
 

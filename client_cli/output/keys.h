@@ -12,7 +12,7 @@
 namespace tidemark::cli {
 
 // Renders a key or a value.
-std::string Shown(std::string_view canonical);
+std::string RenderJson(std::string_view canonical);
 
 // Returns, for example, "mod_index 7, expires in 28.5 s".
 std::string RenderMeta(const protocol::KeyMeta& meta);
@@ -20,15 +20,15 @@ std::string RenderMeta(const protocol::KeyMeta& meta);
 // `meta`.
 std::string RenderBareValue(std::string_view value, const std::optional<protocol::KeyMeta>& meta);
 
-// These functions return one line. `bare` separates the fields with tabs, for scripts.
-std::string RenderItem(const protocol::PageItem& item, bool bare);
-std::string RenderChange(const protocol::Change& change, bool bare);
+// These functions return one line. `is_bare` separates the fields with tabs, for scripts.
+std::string RenderItem(const protocol::PageItem& item, bool is_bare);
+std::string RenderChange(const protocol::Change& change, bool is_bare);
 
 // Returns "1 key" or "2 keys".
-std::string SoManyKeys(uint64_t count);
+std::string FormatKeyCount(uint64_t count);
 
 // Appends a line, after a newline unless it is the first.
-void AddLine(const std::string& line, std::string* lines);
+void AppendLine(const std::string& line, std::string* lines);
 
 }  // namespace tidemark::cli
 

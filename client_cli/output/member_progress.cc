@@ -11,14 +11,15 @@ namespace {
 
 using protocol::MemberState;
 
-MemberState StateOf(const std::string& node, const std::vector<MemberState>& all) {
-  const auto found = std::find_if(all.begin(), all.end(),
-                                  [&](const MemberState& one) { return one.node == node; });
-  return found == all.end() ? MemberState{node} : *found;
+MemberState FindMemberState(const std::string& node,
+                            const std::vector<MemberState>& member_states) {
+  const auto found = std::find_if(member_states.begin(), member_states.end(),
+                                  [&](const MemberState& member) { return member.node == node; });
+  return found == member_states.end() ? MemberState{node} : *found;
 }
 
 // Returns the role that the change asks for `change.node`, or nullopt if that node is to leave.
-std::optional<MemberRole> AimOf(const client::ChangeMember& change) {
+std::optional<MemberRole> TargetRoleOf(const client::ChangeMember& change) {
   using Kind = client::ChangeMember::Kind;
   switch (change.kind) {
     case Kind::kAdd:
@@ -34,47 +35,56 @@ std::optional<MemberRole> AimOf(const client::ChangeMember& change) {
   return std::nullopt;
 }
 
-// Describes the member's pending step. REQUIRES: its role differs from the wanted role.
-std::string_view ToDo(const MemberState& member) {
-  if (!member.wanted) return " has not left yet";
+// Describes the member's pending step. REQUIRES: its role differs from the target role.
+std::string_view DescribePendingStep(const MemberState& member) {
+  if (!member.target_role) return " has not left yet";
   if (!member.role) return " has not joined yet; if it runs, its log says why";
-  return member.wanted == MemberRole::kVoter ? " gets its vote when it has all data"
-                                             : " still votes";
+  return member.target_role == MemberRole::kVoter ? " gets its vote when it has all data"
+                                                  : " still votes";
 }
 
-MemberProgress Undone(const MemberState& member) {
+MemberProgress UndoneProgress(const MemberState& member) {
   return {MemberProgress::State::kUndone,
           Concat(member.node, " is to be ",
-                 member.wanted ? "a " + RenderRole(member.wanted) : "no member")};
+                 member.target_role ? "a " + RenderRole(member.target_role) : "no member")};
 }
 
 }  // namespace
 
 MemberProgress ProgressOf(const std::optional<client::ChangeMember>& change,
                           const protocol::MembersOk& members) {
-  const std::vector<MemberState>& all = members.members;
-  std::vector<MemberState> awaited = change ? std::vector<MemberState>() : all;
+  const std::vector<MemberState>& member_states = members.members;
+  std::vector<MemberState> awaited_members = change ? std::vector<MemberState>() : member_states;
   // In a replacement, list the new node first, since the old node's removal waits for it.
   if (change && change->kind == client::ChangeMember::Kind::kReplace) {
-    awaited.push_back(StateOf(change->by, all));
-    if (!awaited.back().wanted) return Undone(awaited.back());
+    awaited_members.push_back(FindMemberState(change->by, member_states));
+    if (!awaited_members.back().target_role) return UndoneProgress(awaited_members.back());
   }
   if (change) {
-    awaited.push_back(StateOf(change->node, all));
-    if (awaited.back().wanted != AimOf(*change)) return Undone(awaited.back());
+    awaited_members.push_back(FindMemberState(change->node, member_states));
+    if (awaited_members.back().target_role != TargetRoleOf(*change)) {
+      return UndoneProgress(awaited_members.back());
+    }
   }
-  const auto is_done = [](const MemberState& one) { return one.role == one.wanted; };
-  std::string text;
-  for (const MemberState& member : awaited) {
-    if (!is_done(member)) ConcatTo(&text, text.empty() ? "" : ", ", member.node, ToDo(member));
+  const auto has_target_role = [](const MemberState& member) {
+    return member.role == member.target_role;
+  };
+  std::string remaining_work;
+  for (const MemberState& member : awaited_members) {
+    if (!has_target_role(member)) {
+      ConcatTo(&remaining_work, remaining_work.empty() ? "" : ", ", member.node,
+               DescribePendingStep(member));
+    }
   }
   // During joint consensus, all members have their new roles, but a majority of the old voters is
   // still needed.
-  if (members.changing && std::all_of(all.begin(), all.end(), is_done)) {
-    text = "the former voters are still needed";
+  if (members.is_changing &&
+      std::all_of(member_states.begin(), member_states.end(), has_target_role)) {
+    remaining_work = "the former voters are still needed";
   }
-  if (text.empty()) return {MemberProgress::State::kComplete, ""};
-  return {MemberProgress::State::kGoesOn, members.leader.empty() ? "no leader is known" : text};
+  if (remaining_work.empty()) return {MemberProgress::State::kComplete, ""};
+  return {MemberProgress::State::kInProgress,
+          members.leader.empty() ? "no leader is known" : remaining_work};
 }
 
 }  // namespace tidemark::cli

@@ -12,14 +12,14 @@ namespace tidemark::cli {
 
 struct MemberProgress {
   enum class State {
-    kGoesOn,
+    kInProgress,
     kComplete,
     kUndone,  // a later change has overridden this one
   };
-  State state = State::kGoesOn;
+  State state = State::kInProgress;
   // Describes the remaining work; empty if complete. For kUndone, names the role that a later
   // change has asked for.
-  std::string text;
+  std::string description;
   bool operator==(const MemberProgress&) const = default;
 };
 

@@ -18,7 +18,7 @@ constexpr char kN1[] = R"({"node": "n1", "role": "voter"})";
 constexpr char kN3Leaves[] = R"({"node": "n3", "role": "voter", "wanted": "none"})";
 
 protocol::MembersOk MembersIn(std::string_view reply) {
-  return std::get<protocol::MembersOk>(client::Typed(reply).body);
+  return std::get<protocol::MembersOk>(client::DecodeReply(reply).body);
 }
 
 // `others`: members beside n1, each after a comma.
@@ -36,18 +36,18 @@ TEST(MemberProgress, ANodeJoinsAndThenGetsItsVote) {
   const ChangeMember add = {Kind::kAdd, "n4"};
   EXPECT_EQ(
       After(add, R"(, {"node": "n4", "role": "none", "wanted": "voter"})"),
-      (MemberProgress{State::kGoesOn, "n4 has not joined yet; if it runs, its log says why"}));
+      (MemberProgress{State::kInProgress, "n4 has not joined yet; if it runs, its log says why"}));
   EXPECT_EQ(After(add, R"(, {"node": "n4", "role": "learner", "wanted": "voter"})"),
-            (MemberProgress{State::kGoesOn, "n4 gets its vote when it has all data"}));
+            (MemberProgress{State::kInProgress, "n4 gets its vote when it has all data"}));
   EXPECT_EQ(After(add, R"(, {"node": "n4", "role": "voter"})"),
-            (MemberProgress{State::kGoesOn, "the former voters are still needed"}));
+            (MemberProgress{State::kInProgress, "the former voters are still needed"}));
   EXPECT_EQ(After(add, R"(, {"node": "n4", "role": "voter"})", /*changing=*/false), kComplete);
 }
 
 TEST(MemberProgress, OtherChangesMayGoOn) {
   EXPECT_EQ(After(ChangeMember{Kind::kPromote, "n1"}, Concat(", ", kN3Leaves)), kComplete);
   EXPECT_EQ(After(std::nullopt, Concat(", ", kN3Leaves)),
-            (MemberProgress{State::kGoesOn, "n3 has not left yet"}));
+            (MemberProgress{State::kInProgress, "n3 has not left yet"}));
   EXPECT_EQ(After(std::nullopt, "", /*changing=*/false), kComplete);
 }
 
@@ -55,7 +55,7 @@ TEST(MemberProgress, AReplacedNodeLeavesWhenTheOtherOneHasJoined) {
   const ChangeMember replace = {Kind::kReplace, "n3", "n4"};
   EXPECT_EQ(After(replace,
                   Concat(R"(, {"node": "n4", "role": "learner", "wanted": "voter"}, )", kN3Leaves)),
-            (MemberProgress{State::kGoesOn,
+            (MemberProgress{State::kInProgress,
                             "n4 gets its vote when it has all data, n3 has not left yet"}));
   EXPECT_EQ(After(replace, R"(, {"node": "n4", "role": "learner"})", false), kComplete);
 }
@@ -76,7 +76,7 @@ TEST(MemberProgress, WithoutALeaderNothingChanges) {
   const auto reply = MembersIn(R"({"type": "members_ok", "changing": true, "members": [
                                          {"node": "n3", "role": "voter", "wanted": "none"}]})");
   EXPECT_EQ(ProgressOf(ChangeMember{Kind::kRemove, "n3"}, reply),
-            (MemberProgress{State::kGoesOn, "no leader is known"}));
+            (MemberProgress{State::kInProgress, "no leader is known"}));
 }
 
 }  // namespace

@@ -20,37 +20,39 @@ using json::Json;
 
 namespace {
 
-bool IsShown(const std::FILE* stream) {
-  static const bool out = isatty(STDOUT_FILENO) != 0;
-  static const bool errors = isatty(STDERR_FILENO) != 0;
-  return stream == stdout ? out : errors;
+bool IsTerminalStream(const std::FILE* stream) {
+  static const bool is_stdout_terminal = isatty(STDOUT_FILENO) != 0;
+  static const bool is_stderr_terminal = isatty(STDERR_FILENO) != 0;
+  return stream == stdout ? is_stdout_terminal : is_stderr_terminal;
 }
 
-std::string_view ColourOf(Tone tone) {
-  static const bool wanted = ShowsColours(STDOUT_FILENO) || ShowsColours(STDERR_FILENO);
-  if (!wanted) return "";
-  switch (tone) {
-    case Tone::kPlain:
+std::string_view ColourOf(TextStyle style) {
+  static const bool uses_colours = ShowsColours(STDOUT_FILENO) || ShowsColours(STDERR_FILENO);
+  if (!uses_colours) return "";
+  switch (style) {
+    case TextStyle::kDefault:
       break;
-    case Tone::kAnswer:
+    case TextStyle::kAnswer:
       return "\033[32m";
-    case Tone::kRemark:
+    case TextStyle::kRemark:
       return "\033[33m";
-    case Tone::kError:
+    case TextStyle::kError:
       return "\033[31m";
   }
   return "";
 }
 
-void PutLine(std::string text, Tone tone, std::FILE* stream) {
+void PutLine(std::string text, TextStyle style, std::FILE* stream) {
   if (stream != stdout) std::fflush(stdout);  // keep the order if both streams go to one file
-  if (IsShown(stream) && !ColourOf(tone).empty()) text = Concat(ColourOf(tone), text, "\033[0m");
+  if (IsTerminalStream(stream) && !ColourOf(style).empty()) {
+    text = Concat(ColourOf(style), text, "\033[0m");
+  }
   text += '\n';
   std::fwrite(text.data(), 1, text.size(), stream);
 }
 
 // Unquotes the JSON strings in `lines`, whose fields are separated by tabs.
-std::string WithoutQuotes(std::string_view lines) {
+std::string UnquoteStrings(std::string_view lines) {
   std::string raw;
   while (true) {
     const std::string_view field = lines.substr(0, lines.find_first_of("\t\n"));
@@ -64,57 +66,63 @@ std::string WithoutQuotes(std::string_view lines) {
 
 }  // namespace
 
-Json::Member TypeMember(std::string_view type) { return {"type", Json::String(std::string(type))}; }
+Json::Member TypeField(std::string_view type) { return {"type", Json::String(std::string(type))}; }
 
-Json::Member TextMember(std::string name, std::string text) {
+Json::Member TextField(std::string name, std::string text) {
   return {std::move(name), Json::String(std::move(text))};
 }
 
 void PrintError(std::string_view text) {
-  PutLine(Concat(NameOf(Program::kClient), ": ", ManyLines(text)), Tone::kError, stderr);
+  PutLine(Concat(NameOf(Program::kClient), ": ", ManyLines(text)), TextStyle::kError, stderr);
 }
 
-bool StdoutHasReader() { return std::ferror(stdout) == 0; }
+bool IsStdoutWritable() { return std::ferror(stdout) == 0; }
 
-void Printer::set_buffers(bool buffers) {
-  if (std::exchange(buffers_, buffers) && !buffers) std::fflush(stdout);
+void Printer::set_buffered(bool is_buffered) {
+  if (std::exchange(is_buffered_, is_buffered) && !is_buffered) std::fflush(stdout);
 }
 
-void Printer::Print(std::string_view text, Members own) const {
-  PrintLine(format_ == OutputFormat::kJson ? RenderOwn(std::move(own)) : text);
+void Printer::PrintResult(std::string_view text, JsonFields json_fields) const {
+  PrintLine(format_ == OutputFormat::kJson ? RenderClientJson(std::move(json_fields)) : text);
 }
 
-void Printer::PrintLine(std::string_view line, Tone tone) const {
-  std::string safe = format_ == OutputFormat::kJson ? OneLineOfJson(line) : ManyLines(line);
-  if (is_raw()) safe = IsShown(stdout) ? ManyLines(WithoutQuotes(safe)) : WithoutQuotes(safe);
-  PutLine(std::move(safe), format_ == OutputFormat::kText ? tone : Tone::kPlain, stdout);
-  ++printed_;
-  if (!buffers_) std::fflush(stdout);
+void Printer::PrintLine(std::string_view line, TextStyle style) const {
+  std::string escaped = format_ == OutputFormat::kJson ? OneLineOfJson(line) : ManyLines(line);
+  if (is_raw()) {
+    escaped =
+        IsTerminalStream(stdout) ? ManyLines(UnquoteStrings(escaped)) : UnquoteStrings(escaped);
+  }
+  PutLine(std::move(escaped), format_ == OutputFormat::kText ? style : TextStyle::kDefault, stdout);
+  ++printed_line_count_;
+  if (!is_buffered_) std::fflush(stdout);
 }
 
 void Printer::PrintNote(std::string_view line) const {
-  PutLine(OneLine(line), Tone::kRemark, terminal_ ? stdout : stderr);
+  PutLine(OneLine(line), TextStyle::kRemark, is_interactive_ ? stdout : stderr);
   std::fflush(stdout);
 }
 
-void Printer::Hint(std::string_view line) const { PutLine(OneLine(line), Tone::kRemark, stderr); }
+void Printer::PrintHint(std::string_view line) const {
+  PutLine(OneLine(line), TextStyle::kRemark, stderr);
+}
 
 void Printer::Fail(std::string_view reason, const std::string& text) {
   RaiseExitStatus(kFailed);
   ReportError(reason, text, {});
 }
 
-void Printer::ReportError(std::string_view reason, const std::string& text, Members more) const {
-  Members own = {TypeMember("client_error"), TextMember("reason", std::string(reason))};
-  if (!Where().empty()) own.emplace_back("line", Json::Number(int64_t{line_number_}));
-  own.insert(own.end(), more.begin(), more.end());
-  own.push_back(TextMember("text", text));
+void Printer::ReportError(std::string_view reason, const std::string& text,
+                          JsonFields extra_fields) const {
+  JsonFields json_fields = {TypeField("client_error"), TextField("reason", std::string(reason))};
+  if (!LinePrefix().empty()) json_fields.emplace_back("line", Json::Number(int64_t{line_number_}));
+  json_fields.insert(json_fields.end(), extra_fields.begin(), extra_fields.end());
+  json_fields.push_back(TextField("text", text));
   if (format_ == OutputFormat::kBare) {
-    PrintError(Where() + OneLine(text));
+    PrintError(LinePrefix() + OneLine(text));
   } else if (format_ == OutputFormat::kJson) {
-    PrintLine(RenderOwn(std::move(own)));
+    PrintLine(RenderClientJson(std::move(json_fields)));
   } else {
-    PrintLine(Where() + OneLine(text), Tone::kError);
+    PrintLine(LinePrefix() + OneLine(text), TextStyle::kError);
   }
 }
 
@@ -122,34 +130,34 @@ void Printer::Fail(std::string_view reason, const absl::Status& status) {
   Fail(absl::IsUnimplemented(status) ? "not_possible" : reason, MessageOf(status));
 }
 
-std::string Printer::Where() const {
-  if (terminal_ || line_number_ == 0) return "";  // 0: before the first line
+std::string Printer::LinePrefix() const {
+  if (is_interactive_ || line_number_ == 0) return "";  // 0: before the first line
   return Concat("line ", line_number_, ": ");
 }
 
-bool Printer::ClaimOutput(const std::string& path, bool is_backup) {
+bool Printer::ClaimOutputFile(const std::string& path, bool is_backup) {
   if (!SharesStdout(path) || (!IsStdoutReserved() && isatty(STDOUT_FILENO) != 0)) return true;
-  const bool has_lines = printed() > 0 && !IsStdoutReserved();
-  if (has_lines || stdout_has_ == Streamed::kBackup ||
-      (is_backup && stdout_has_ != Streamed::kNothing)) {
-    RefuseStdout();
+  const bool has_lines = printed_line_count() > 0 && !IsStdoutReserved();
+  if (has_lines || streamed_output_ == StreamedOutput::kBackup ||
+      (is_backup && streamed_output_ != StreamedOutput::kNothing)) {
+    FailStdoutInUse();
     return false;
   }
   ReserveStdoutFor(path);
-  stdout_has_ = is_backup ? Streamed::kBackup : Streamed::kText;
+  streamed_output_ = is_backup ? StreamedOutput::kBackup : StreamedOutput::kText;
   return true;
 }
 
-bool Printer::ShareStdout() {
-  if (stdout_has_ == Streamed::kBackup) {
-    RefuseStdout();
+bool Printer::BeginStreamingToStdout() {
+  if (streamed_output_ == StreamedOutput::kBackup) {
+    FailStdoutInUse();
     return false;
   }
-  stdout_has_ = Streamed::kText;
+  streamed_output_ = StreamedOutput::kText;
   return true;
 }
 
-void Printer::RefuseStdout() {
+void Printer::FailStdoutInUse() {
   Fail("cannot_write",
        "stdout has the output of an earlier command, and the two would spoil each other: name "
        "a file, or run this command alone");

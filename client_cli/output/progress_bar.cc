@@ -10,22 +10,23 @@
 
 namespace tidemark::cli {
 
-void ProgressBar::Show(uint64_t done, std::string_view text, Time now) {
+void ProgressBar::Show(uint64_t completed_amount, std::string_view label, Time now) {
   constexpr uint64_t kWidth = 25;
-  if (!shown_ || now < next_) return;
-  next_ = now + Duration::Millis(100);
+  if (!is_enabled_ || now < next_draw_at_) return;
+  next_draw_at_ = now + Duration::Millis(100);
   std::string bar;
   if (total_ > 0) {
-    const uint64_t percent = std::min(done, total_) * 100 / total_;
-    const uint64_t full = percent * kWidth / 100;
-    bar = Concat("[", std::string(full, '#'), std::string(kWidth - full, '.'), "] ", percent, "% ");
+    const uint64_t percent = std::min(completed_amount, total_) * 100 / total_;
+    const uint64_t filled_cells = percent * kWidth / 100;
+    bar = Concat("[", std::string(filled_cells, '#'), std::string(kWidth - filled_cells, '.'), "] ",
+                 percent, "% ");
   }
-  std::fprintf(stderr, "\r%s%s\033[K", bar.c_str(), OneLine(text).c_str());
-  drawn_ = true;
+  std::fprintf(stderr, "\r%s%s\033[K", bar.c_str(), OneLine(label).c_str());
+  is_drawn_ = true;
 }
 
 void ProgressBar::Erase() {
-  if (std::exchange(drawn_, false)) std::fputs("\r\033[K", stderr);
+  if (std::exchange(is_drawn_, false)) std::fputs("\r\033[K", stderr);
 }
 
 }  // namespace tidemark::cli

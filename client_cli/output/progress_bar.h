@@ -11,22 +11,22 @@ namespace tidemark::cli {
 
 class ProgressBar {
  public:
-  // Draws nothing unless `shown` is true. `total` is 0 if unknown.
-  ProgressBar(bool shown, uint64_t total) : shown_(shown), total_(total) {}
+  // Draws nothing unless `is_enabled` is true. `total` is 0 if unknown.
+  ProgressBar(bool is_enabled, uint64_t total) : is_enabled_(is_enabled), total_(total) {}
   ~ProgressBar() { Erase(); }
   ProgressBar(const ProgressBar&) = delete;
   ProgressBar& operator=(const ProgressBar&) = delete;
 
-  // Draws the bar and `text`, at most ten times a second.
-  void Show(uint64_t done, std::string_view text, Time now);
+  // Draws the bar and `label`, at most ten times a second.
+  void Show(uint64_t completed_amount, std::string_view label, Time now);
   // To be called before something else is printed.
   void Erase();
 
  private:
-  const bool shown_;
+  const bool is_enabled_;
   const uint64_t total_;
-  bool drawn_ = false;
-  Time next_;
+  bool is_drawn_ = false;
+  Time next_draw_at_;
 };
 
 }  // namespace tidemark::cli

@@ -18,13 +18,13 @@ namespace tidemark::cli {
 // Renders the answer to any request, including errors.
 std::string RenderReply(const RequestContext& context, const protocol::Reply& reply);
 
-// Returns the index at which a read was served, if that is below `context.need`. Only a faulty node
-// replies like this.
+// Returns the index at which a read was served, if that is below `context.min_index`. Only a faulty
+// node replies like this.
 std::optional<uint64_t> IndexOfStaleRead(const RequestContext& context, const json::Json& body);
 
 // Returns `text`, followed by the node that served the read.
 std::string RenderServed(std::string_view text, const RequestContext& context,
-                         const protocol::Served& served);
+                         const protocol::ServedByNode& served_by_node);
 
 // Returns `text`, followed by the write's commit index.
 std::string RenderCommitted(std::string_view text, const RequestContext& context, Index index);
@@ -36,7 +36,7 @@ std::string RenderTable(const std::vector<std::vector<std::string>>& rows);
 struct NodeStatus {
   std::string node;
   std::optional<protocol::Reply> reply;
-  std::string instead;  // shown if there is no reply, as in "not running"
+  std::string no_reply_reason;  // shown if there is no reply, as in "not running"
 };
 // Returns a line for each row, aligned in columns.
 std::string RenderStatus(const std::vector<NodeStatus>& rows);
@@ -51,7 +51,7 @@ std::string RenderRole(std::optional<MemberRole> role);
 
 // Renders a session's token and its meaning, or says that there is none. `index` is the session's
 // last_write_index.
-std::string RenderSession(const std::optional<client::Seen>& seen, uint64_t index);
+std::string RenderSession(const std::optional<client::SessionPosition>& position, uint64_t index);
 
 // Returns the groups of a partition as lists.
 json::Json ToJson(const std::vector<std::vector<std::string>>& groups);
@@ -59,7 +59,7 @@ json::Json ToJson(const std::vector<std::vector<std::string>>& groups);
 std::string RenderGroups(const std::vector<std::vector<std::string>>& groups);
 
 // Renders a result of the client itself as JSON: {"type": "use_ok", "node": "n2"}.
-std::string RenderOwn(std::vector<json::Json::Member> members);
+std::string RenderClientJson(std::vector<json::Json::Member> fields);
 
 }  // namespace tidemark::cli
 

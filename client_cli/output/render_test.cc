@@ -11,13 +11,13 @@
 namespace tidemark::cli {
 namespace {
 
+using client::DecodeReply;
 using client::Token;
-using client::Typed;
 using json::Json;
 
 // Renders a reply as it is shown to a user who asked n2 with last_write_index 7 and got the answer
 // after 3 ms.
-std::string Shown(std::string_view body) { return RenderReply({"n2", 7, 3}, Typed(body)); }
+std::string Shown(std::string_view body) { return RenderReply({"n2", 7, 3}, DecodeReply(body)); }
 
 TEST(Render, Writes) {
   EXPECT_EQ(Shown(R"({"type": "write_ok", "commit_index": 7})"), "ok at index 7 (n2, 3 ms)");
@@ -29,7 +29,7 @@ TEST(Render, Writes) {
 }
 
 TEST(Render, WhoDidNotAnswerBefore) {
-  EXPECT_EQ(RenderReply({"n2", 0, 3, "n1 ended"}, Typed(R"({"type": "write_ok",
+  EXPECT_EQ(RenderReply({"n2", 0, 3, "n1 ended"}, DecodeReply(R"({"type": "write_ok",
                                                         "commit_index": 7})")),
             "ok at index 7 (n2, 3 ms; n1 ended)");
 }
@@ -76,7 +76,7 @@ TEST(Render, ReadServedByAFollower) {
 
 std::string Explained(std::string_view explain) {
   return RenderExplanation(
-      Typed(Concat(R"({"type": "read_ok", "value": 1, "explain": )", explain, "}"))
+      DecodeReply(Concat(R"({"type": "read_ok", "value": 1, "explain": )", explain, "}"))
           .explanation.value());
 }
 
@@ -164,7 +164,7 @@ TEST(Render, ReadServedByTheLeader) {
                      "reason": "leader_preferred"})"),
             "1   served by n1 (the leader) at index 7 or later: n2 was asked to let the leader "
             "answer, 3 ms");
-  EXPECT_EQ(RenderReply({"n1", 0, 3}, Typed(R"({"type": "ryw_read_ok", "value": 1,
+  EXPECT_EQ(RenderReply({"n1", 0, 3}, DecodeReply(R"({"type": "ryw_read_ok", "value": 1,
                                              "served_by": "n1", "reason": "served_by_leader"})")),
             "1   served by n1 (the leader), 3 ms");
 }
@@ -195,7 +195,8 @@ TEST(Render, ErrorsSayWhatToDo) {
 }
 
 TEST(Render, WhatWouldBringBackALeaderIsTheClientsToSay) {
-  const protocol::Reply error = Typed(R"({"type": "error", "code": 11, "text": "no leader"})");
+  const protocol::Reply error =
+      DecodeReply(R"({"type": "error", "code": 11, "text": "no leader"})");
   RequestContext context{"n2", 7, 3};
   context.recovery_hint = "`heal` ends the partition";
   EXPECT_EQ(RenderReply(context, error),
@@ -252,13 +253,14 @@ constexpr std::string_view kUnlisted = R"({"type": "status_ok", "node_id": "n2",
     "commit_index": 7, "applied_index": 7, "uptime_ms": 50, "peers": []})";
 
 TEST(Render, StatusInColumns) {
-  EXPECT_EQ(
-      RenderStatus({{"n1", Typed(kLeader), ""}, {"n2", Typed(kFollower), ""}, {"n3", {}, "dead"}}),
-      "n1  leader    term 2  last 12  commit 7  applied 7  up 12.3 s  peers n2 at 7, n3 at 0 "
-      "(no vote)\n"
-      "n2  follower  term 2  last 7   commit 7  applied 7  up 0.0 s   leader n1\n"
-      "n3  dead");
-  EXPECT_EQ(RenderStatus({{"n2", Typed(kUnlisted), ""}}),
+  EXPECT_EQ(RenderStatus({{"n1", DecodeReply(kLeader), ""},
+                          {"n2", DecodeReply(kFollower), ""},
+                          {"n3", {}, "dead"}}),
+            "n1  leader    term 2  last 12  commit 7  applied 7  up 12.3 s  peers n2 at 7, n3 at 0 "
+            "(no vote)\n"
+            "n2  follower  term 2  last 7   commit 7  applied 7  up 0.0 s   leader n1\n"
+            "n3  dead");
+  EXPECT_EQ(RenderStatus({{"n2", DecodeReply(kUnlisted), ""}}),
             "n2  unlisted  term 2  last 7  commit 7  applied 7  up 0.0 s  knows no leader");
   EXPECT_EQ(RenderStatus({}), "");
 }
@@ -266,9 +268,9 @@ TEST(Render, StatusInColumns) {
 TEST(Render, StatusShowsWhichNodesAreUpdated) {
   const auto row = [](const std::string& node, int64_t uptime_ms, std::string_view version) {
     return NodeStatus{node,
-                      Typed(Concat(R"({"type": "status_ok", "role": "follower", "term": 2,
+                      DecodeReply(Concat(R"({"type": "status_ok", "role": "follower", "term": 2,
         "last_index": 7, "commit_index": 7, "applied_index": 7, "leader": "n1", "uptime_ms": )",
-                                   uptime_ms, R"(, "version": ")", version, R"("})")),
+                                         uptime_ms, R"(, "version": ")", version, R"("})")),
                       ""};
   };
   constexpr int64_t kHour = 3'600'000;
@@ -286,7 +288,7 @@ TEST(Render, Groups) {
 }
 
 TEST(Render, TheClientsOwn) {
-  EXPECT_EQ(RenderOwn({{"type", Json::String("use_ok")}, {"node", Json::String("n2")}}),
+  EXPECT_EQ(RenderClientJson({{"type", Json::String("use_ok")}, {"node", Json::String("n2")}}),
             R"({"type": "use_ok", "node": "n2"})");
 }
 
@@ -305,8 +307,8 @@ TEST(Render, ALowIndexIsStaleUnlessTheReadWasForwardedToAnotherNode) {
 }
 
 TEST(Render, AStaleReadIsNotSaidToBeProved) {
-  EXPECT_EQ(RenderReply({.node = "n2", .need = 7, .is_stale = true},
-                        Typed(R"({"type": "ryw_read_ok", "value": 1, "served_by": "n2",
+  EXPECT_EQ(RenderReply({.node = "n2", .min_index = 7, .is_stale = true},
+                        DecodeReply(R"({"type": "ryw_read_ok", "value": 1, "served_by": "n2",
                                   "follower_applied_index": 2, "proved_index": 6, "waited_ms": 0})")),
             "1   served by n2 at index 6, waited 0 ms; STALE: the read asked for index 7");
 }

@@ -14,7 +14,7 @@ namespace tidemark::cli {
 namespace {
 
 // Parses a duration with a unit. Returns nullopt unless it is a whole number of milliseconds.
-std::optional<std::chrono::milliseconds> ParseTime(const std::string& text) {
+std::optional<std::chrono::milliseconds> ParseDuration(const std::string& text) {
   const std::optional<uint64_t> ms = ParseWithUnit(text, BaseUnit::kMilliseconds);
   if (!ms || *ms > uint64_t{json::kMaxSafeInteger}) return std::nullopt;
   return std::chrono::milliseconds(*ms);
@@ -23,65 +23,70 @@ std::optional<std::chrono::milliseconds> ParseTime(const std::string& text) {
 // Recognizes URLs, the targets of scp and rclone, and Windows shares. A colon before a digit is
 // usually part of a time in a file's name.
 bool LooksRemote(std::string_view path) {
-  const std::string_view first = path.substr(0, path.find('/'));
-  const size_t colon = first.rfind(':');
+  const std::string_view first_component = path.substr(0, path.find('/'));
+  const size_t colon = first_component.rfind(':');
   if (colon == std::string_view::npos) return path.starts_with("\\\\");
-  const size_t after = first.find(':') + 1;
-  return colon + 1 == first.size() || first.find_first_of("0123456789", after) != after;
+  const size_t after_first_colon = first_component.find(':') + 1;
+  return colon + 1 == first_component.size() ||
+         first_component.find_first_of("0123456789", after_first_colon) != after_first_colon;
 }
 
 // Guesses what the user meant by a word after the command's last argument.
-std::string_view HintAtExtraWord(const CommandHelp& help, const std::string& word) {
-  const auto takes = [&help](std::string_view what) {
-    return help.usage.find(what) != std::string_view::npos;
+std::string_view HintForExtraWord(const CommandHelp& help, const std::string& word) {
+  const auto usage_mentions = [&help](std::string_view description) {
+    return help.usage.find(description) != std::string_view::npos;
   };
   if (word.starts_with("--")) return "";
   if (uint64_t index = 0;
-      (help.name == "get" || help.name == "read") && absl::SimpleAtoi(word, &index))
+      (help.name == "get" || help.name == "read") && absl::SimpleAtoi(word, &index)) {
     return " (to give an index, write get KEY --last-write-index N)";
-  if (takes("VALUE") || takes("FROM TO")) return " (a value with blanks needs quotes)";
-  if (takes("KEY")) return " (a key with blanks needs quotes)";
-  return takes("PREFIX") ? " (a prefix with blanks needs quotes)" : "";
+  }
+  if (usage_mentions("VALUE") || usage_mentions("FROM TO")) {
+    return " (a value with blanks needs quotes)";
+  }
+  if (usage_mentions("KEY")) return " (a key with blanks needs quotes)";
+  return usage_mentions("PREFIX") ? " (a prefix with blanks needs quotes)" : "";
 }
 
 // Explains an option that the command does not take.
-std::string HintAtOption(const CommandHelp& help, std::string_view word) {
+std::string HintForUnknownOption(const CommandHelp& help, std::string_view word) {
   // The client's global flags. A test compares this list with --help.
-  constexpr std::string_view kFlagsOfClient[] = {"--ca",
-                                                 "--cert",
-                                                 "--connect",
-                                                 "--data-dir",
-                                                 "--delay-ms",
-                                                 "--fail-on-missing",
-                                                 "--insecure-network",
-                                                 "--json",
-                                                 "--key",
-                                                 "--key-password-file",
-                                                 "--log",
-                                                 "--node",
-                                                 "--nodes",
-                                                 "--raw",
-                                                 "--replayable",
-                                                 "--route",
-                                                 "--session",
-                                                 "--session-file",
-                                                 "--stale-if-error-ms",
-                                                 "--stop-on-error",
-                                                 "--timeout-ms",
-                                                 "--token-file",
-                                                 "--trace",
-                                                 "--version"};
+  constexpr std::string_view kGlobalFlags[] = {"--ca",
+                                               "--cert",
+                                               "--connect",
+                                               "--data-dir",
+                                               "--delay-ms",
+                                               "--fail-on-missing",
+                                               "--insecure-network",
+                                               "--json",
+                                               "--key",
+                                               "--key-password-file",
+                                               "--log",
+                                               "--node",
+                                               "--nodes",
+                                               "--raw",
+                                               "--replayable",
+                                               "--route",
+                                               "--session",
+                                               "--session-file",
+                                               "--stale-if-error-ms",
+                                               "--stop-on-error",
+                                               "--timeout-ms",
+                                               "--token-file",
+                                               "--trace",
+                                               "--version"};
   const std::string_view name = word.substr(0, word.find('='));
-  if (help.name == "get" && (name == "--prefer-follower" || name == "--prefer_follower"))
+  if (help.name == "get" && (name == "--prefer-follower" || name == "--prefer_follower")) {
     return " (get prefers a follower unless you add --leader)";
-  if (std::ranges::count(kFlagsOfClient, name) == 0) return "";
+  }
+  if (std::ranges::count(kGlobalFlags, name) == 0) return "";
   return Concat(" (give flags of ", NameOf(Program::kClient),
                 " when you start it, before any command)");
 }
 
 }  // namespace
 
-void Arguments::KeepAsValues(size_t count, std::initializer_list<std::string_view> options) {
+void Arguments::TreatFirstAsValues(size_t count, std::initializer_list<std::string_view> options) {
   if (words_.size() < count) return;
   const auto is_option = [](const Word& word) { return word.text.starts_with("--"); };
   const auto rest = words_.begin() + static_cast<ptrdiff_t>(count);
@@ -89,7 +94,7 @@ void Arguments::KeepAsValues(size_t count, std::initializer_list<std::string_vie
   // words as a value.
   if (std::any_of(rest, words_.end(), is_option)) {
     for (auto word = words_.begin(); word != rest; ++word) {
-      word->single |= is_option(*word) && word->text.find('=') != std::string::npos;
+      word->is_single_quoted |= is_option(*word) && word->text.find('=') != std::string::npos;
     }
   }
   for (size_t i = count; i < words_.size(); ++i) {
@@ -98,7 +103,7 @@ void Arguments::KeepAsValues(size_t count, std::initializer_list<std::string_vie
     if (std::find(options.begin(), options.end(), name) == options.end()) return;
     if (name == text) ++i;  // its value is the next word
   }
-  for (size_t i = 0; i < count; ++i) words_[i].single |= is_option(words_[i]);
+  for (size_t i = 0; i < count; ++i) words_[i].is_single_quoted |= is_option(words_[i]);
 }
 
 bool Arguments::TakeFlag(std::string_view name) {
@@ -108,11 +113,11 @@ bool Arguments::TakeFlag(std::string_view name) {
   return true;
 }
 
-std::optional<Word> Arguments::TakeOption(std::string_view name, std::string_view what) {
+std::optional<Word> Arguments::TakeOption(std::string_view name, std::string_view description) {
   auto option = std::find(words_.begin(), words_.end(), Word{std::string(name)});
   if (option == words_.end()) return TakeJoinedOption(name);
   if (option + 1 == words_.end()) {
-    ReportError(Concat("there must be ", what, " after ", name));
+    ReportError(Concat("there must be ", description, " after ", name));
     return std::nullopt;
   }
   Word value = std::move(*(option + 1));
@@ -121,26 +126,29 @@ std::optional<Word> Arguments::TakeOption(std::string_view name, std::string_vie
 }
 
 std::optional<Word> Arguments::TakeJoinedOption(std::string_view name) {
-  const std::string beginning = Concat(name, "=");
-  const auto option = std::ranges::find_if(
-      words_, [&](const Word& word) { return !word.single && word.text.starts_with(beginning); });
+  const std::string prefix = Concat(name, "=");
+  const auto option = std::ranges::find_if(words_, [&](const Word& word) {
+    return !word.is_single_quoted && word.text.starts_with(prefix);
+  });
   if (option == words_.end()) return std::nullopt;
-  std::string text = option->text.substr(beginning.size());
+  std::string text = option->text.substr(prefix.size());
   words_.erase(option);
-  const bool single = text.size() >= 2 && text.front() == '\'' && text.back() == '\'';
-  return Word{single ? text.substr(1, text.size() - 2) : std::move(text), single};
+  const bool is_single_quoted = text.size() >= 2 && text.front() == '\'' && text.back() == '\'';
+  return Word{is_single_quoted ? text.substr(1, text.size() - 2) : std::move(text),
+              is_single_quoted};
 }
 
-std::optional<uint64_t> Arguments::TakeNumberOption(std::string_view name, std::string_view what,
-                                                    uint64_t max, std::optional<BaseUnit> unit) {
+std::optional<uint64_t> Arguments::TakeNumberOption(std::string_view name,
+                                                    std::string_view description, uint64_t max,
+                                                    std::optional<BaseUnit> unit) {
   const std::optional<Word> word = TakeOption(name, "a number");
   if (!word) return std::nullopt;
-  return ToNumber(unit ? ToText(*word) : word->text, what, max, unit);
+  return ToNumber(unit ? ToText(*word) : word->text, description, max, unit);
 }
 
-std::optional<std::chrono::milliseconds> Arguments::TakeTimeOption(std::string_view name) {
+std::optional<std::chrono::milliseconds> Arguments::TakeDurationOption(std::string_view name) {
   const std::optional<Word> word = TakeOption(name, "a time");
-  return word ? ToTime(ToText(*word), name) : std::nullopt;
+  return word ? ToDuration(ToText(*word), name) : std::nullopt;
 }
 
 std::optional<client::Json> Arguments::TakeKeyOption(std::string_view name) {
@@ -149,56 +157,58 @@ std::optional<client::Json> Arguments::TakeKeyOption(std::string_view name) {
   return client::Json::FromText(ToValue(*word).Canonical());
 }
 
-std::optional<std::string> Arguments::TakeTextOption(std::string_view name, std::string_view what) {
-  std::optional<Word> word = TakeOption(name, what);
+std::optional<std::string> Arguments::TakeTextOption(std::string_view name,
+                                                     std::string_view description) {
+  std::optional<Word> word = TakeOption(name, description);
   if (!word) return std::nullopt;
   return ToText(*std::move(word));
 }
 
-void Arguments::RefuseOtherOptions() {
+void Arguments::RejectUnknownOptions() {
   for (const Word& word : words_) {
-    if (!word.single && word.text.starts_with("--") &&
+    if (!word.is_single_quoted && word.text.starts_with("--") &&
         (word.text == "--" || absl::ascii_isalpha(static_cast<unsigned char>(word.text[2])))) {
-      ReportError(Concat("unknown option ", word.text, HintAtOption(help_, word.text)));
+      ReportError(
+          Concat("unknown option ", word.text, HintForUnknownOption(command_help_, word.text)));
     }
   }
 }
 
-std::string Arguments::Text(std::string_view what) {
+std::string Arguments::TakeText(std::string_view description) {
   if (words_.empty()) {
-    ReportError(Concat(what, " is missing"));
+    ReportError(Concat(description, " is missing"));
     return "";
   }
   std::string text = ToText(TakeWord());
-  if (text.empty()) ReportError(Concat(what, " must not be empty"));
+  if (text.empty()) ReportError(Concat(description, " must not be empty"));
   return text;
 }
 
-std::string Arguments::Prefix() { return ToText(TakeWord()); }
+std::string Arguments::TakePrefix() { return ToText(TakeWord()); }
 
-client::Json Arguments::Value(std::string_view what) {
+client::Json Arguments::TakeValue(std::string_view description) {
   if (!words_.empty()) return client::Json::FromText(ToValue(TakeWord()).Canonical());
-  ReportError(Concat(what, " is missing"));
+  ReportError(Concat(description, " is missing"));
   return "";
 }
 
-uint64_t Arguments::Number(std::string_view what, std::string_view kind, uint64_t max,
-                           std::optional<BaseUnit> unit) {
-  return ToNumber(Text(what), kind, max, unit);
+uint64_t Arguments::TakeNumber(std::string_view description, std::string_view expected,
+                               uint64_t max, std::optional<BaseUnit> unit) {
+  return ToNumber(TakeText(description), expected, max, unit);
 }
 
-int64_t Arguments::Integer(std::string_view what) {
-  const std::string text = Text(what);
+int64_t Arguments::TakeInteger(std::string_view description) {
+  const std::string text = TakeText(description);
   std::string digits = text;
   int64_t number = 0;
   if (!MakeDecimal(&digits, /*is_signed=*/true).empty() || !absl::SimpleAtoi(digits, &number)) {
-    ReportError(Concat(what, " must be a whole number that fits into 64 bits, not ", text));
+    ReportError(Concat(description, " must be a whole number that fits into 64 bits, not ", text));
   }
   return number;
 }
 
-std::chrono::milliseconds Arguments::Time(std::string_view name) {
-  return ToTime(Text("the time"), name).value_or(std::chrono::milliseconds(0));
+std::chrono::milliseconds Arguments::TakeDuration(std::string_view name) {
+  return ToDuration(TakeText("the time"), name).value_or(std::chrono::milliseconds(0));
 }
 
 std::vector<std::string> Arguments::TakeProgram() {
@@ -212,7 +222,7 @@ std::vector<std::string> Arguments::TakeProgram() {
   return program;
 }
 
-void Arguments::RefuseRemotePath(const std::string& path) {
+void Arguments::RejectRemotePath(const std::string& path) {
   if (!LooksRemote(path)) return;
   ReportError(
       Concat(path,
@@ -221,17 +231,17 @@ void Arguments::RefuseRemotePath(const std::string& path) {
              "local file with this name, put ./ before it"));
 }
 
-void Arguments::ReportError(std::string what) {
-  if (wrong_.empty()) wrong_ = std::move(what);
+void Arguments::ReportError(std::string message) {
+  if (first_error_.empty()) first_error_ = std::move(message);
 }
 
 absl::StatusOr<Command> Arguments::Finish(Command command) {
   if (!words_.empty()) {
     const std::string& word = words_.front().text;
-    ReportError(Concat("unexpected argument ", word, HintAtExtraWord(help_, word)));
+    ReportError(Concat("unexpected argument ", word, HintForExtraWord(command_help_, word)));
   }
-  if (wrong_.empty()) return command;
-  return absl::InvalidArgumentError(Concat(wrong_, "; usage: ", help_.usage));
+  if (first_error_.empty()) return command;
+  return absl::InvalidArgumentError(Concat(first_error_, "; usage: ", command_help_.usage));
 }
 
 Word Arguments::TakeWord() {
@@ -241,8 +251,8 @@ Word Arguments::TakeWord() {
 }
 
 std::string Arguments::ToText(Word word) {
-  const bool quoted = !word.single && word.text.starts_with('"');
-  if (quoted) return ToValue(word).string_value();
+  const bool is_double_quoted = !word.is_single_quoted && word.text.starts_with('"');
+  if (is_double_quoted) return ToValue(word).string_value();
   return std::move(word.text);
 }
 
@@ -253,9 +263,9 @@ json::Json Arguments::ToValue(const Word& word) {
   return json::Json::String("");
 }
 
-std::optional<std::chrono::milliseconds> Arguments::ToTime(const std::string& text,
-                                                           std::string_view name) {
-  const std::optional<std::chrono::milliseconds> time = ParseTime(text);
+std::optional<std::chrono::milliseconds> Arguments::ToDuration(const std::string& text,
+                                                               std::string_view name) {
+  const std::optional<std::chrono::milliseconds> time = ParseDuration(text);
   if (!time) {
     ReportError(Concat(name, " needs a time with a unit, such as 500ms, 30s, 5m, 2h or 7d, not ",
                        text, RemarkOnDuration(text)));
@@ -263,7 +273,7 @@ std::optional<std::chrono::milliseconds> Arguments::ToTime(const std::string& te
   return time;
 }
 
-uint64_t Arguments::ToNumber(const std::string& text, std::string_view what, uint64_t max,
+uint64_t Arguments::ToNumber(const std::string& text, std::string_view description, uint64_t max,
                              std::optional<BaseUnit> unit) {
   uint64_t number = 0;
   std::string digits = text;
@@ -273,7 +283,8 @@ uint64_t Arguments::ToNumber(const std::string& text, std::string_view what, uin
   if (!MakeDecimal(&digits, /*is_signed=*/false).empty() || !absl::SimpleAtoi(digits, &number) ||
       number > max) {
     const std::string max_text = max == client::kMaxIndex ? "2^53-1" : Concat(max);
-    ReportError(Concat(what, " must be a whole number from 0 to ", max_text, ", not ", text));
+    ReportError(
+        Concat(description, " must be a whole number from 0 to ", max_text, ", not ", text));
   }
   return number;
 }

@@ -29,7 +29,7 @@ namespace tidemark::cli {
 class Arguments {
  public:
   Arguments(const CommandHelp& help, std::vector<Word> words)
-      : help_(help),
+      : command_help_(help),
         words_(std::make_move_iterator(words.begin()), std::make_move_iterator(words.end())) {}
 
   bool empty() const { return words_.empty(); }
@@ -38,54 +38,55 @@ class Arguments {
 
   // Treats the first `count` words as values, even if they look like options, provided that only
   // `options` and their values follow. So a script can pass any key and value.
-  void KeepAsValues(size_t count, std::initializer_list<std::string_view> options);
+  void TreatFirstAsValues(size_t count, std::initializer_list<std::string_view> options);
 
   // Removes the flag `name` from any position, and returns whether it was there. Quoted words do
   // not match.
   bool TakeFlag(std::string_view name);
   // These functions consume an option, written as `name VALUE` or `name=VALUE`.
-  std::optional<uint64_t> TakeNumberOption(std::string_view name, std::string_view what,
+  std::optional<uint64_t> TakeNumberOption(std::string_view name, std::string_view description,
                                            uint64_t max, std::optional<BaseUnit> unit = {});
-  std::optional<std::chrono::milliseconds> TakeTimeOption(std::string_view name);  // such as 30s
+  std::optional<std::chrono::milliseconds> TakeDurationOption(std::string_view name);  // as in 30s
   std::optional<client::Json> TakeKeyOption(std::string_view name);
-  std::optional<std::string> TakeTextOption(std::string_view name, std::string_view what);
+  std::optional<std::string> TakeTextOption(std::string_view name, std::string_view description);
   // Reports an error if a remaining unquoted argument begins with -- and a letter. So a PEM or YAML
   // text is no option.
-  void RefuseOtherOptions();
+  void RejectUnknownOptions();
   // Rejects an output path such as s3://bucket, which would silently become a local folder.
-  void RefuseRemotePath(const std::string& path);
+  void RejectRemotePath(const std::string& path);
 
   // Consumes a non-empty string, which may be quoted.
-  std::string Text(std::string_view what);
+  std::string TakeText(std::string_view description);
   // Consumes a key prefix, which is a string even if it looks like a number.
-  std::string Prefix();
-  client::Json Value(std::string_view what);
+  std::string TakePrefix();
+  client::Json TakeValue(std::string_view description);
   // With a `unit`, the number is a size or a duration, and may be typed in other units too.
-  uint64_t Number(std::string_view what, std::string_view kind, uint64_t max = client::kMaxIndex,
-                  std::optional<BaseUnit> unit = {});
-  int64_t Integer(std::string_view what);
+  uint64_t TakeNumber(std::string_view description, std::string_view expected,
+                      uint64_t max = client::kMaxIndex, std::optional<BaseUnit> unit = {});
+  int64_t TakeInteger(std::string_view description);
   // Consumes a duration with a unit. `name` is used in error messages.
-  std::chrono::milliseconds Time(std::string_view name);
+  std::chrono::milliseconds TakeDuration(std::string_view name);
   // Consumes `--` and returns all words after it unchanged. Call this first.
   std::vector<std::string> TakeProgram();
 
-  void ReportError(std::string what);
+  void ReportError(std::string message);
   absl::StatusOr<Command> Finish(Command command);
 
  private:
   Word TakeWord();
-  std::optional<Word> TakeOption(std::string_view name, std::string_view what);
+  std::optional<Word> TakeOption(std::string_view name, std::string_view description);
   std::optional<Word> TakeJoinedOption(std::string_view name);
   std::string ToText(Word word);
   // Returns an empty string after an error.
   json::Json ToValue(const Word& word);
-  std::optional<std::chrono::milliseconds> ToTime(const std::string& text, std::string_view name);
-  uint64_t ToNumber(const std::string& text, std::string_view what, uint64_t max,
+  std::optional<std::chrono::milliseconds> ToDuration(const std::string& text,
+                                                      std::string_view name);
+  uint64_t ToNumber(const std::string& text, std::string_view description, uint64_t max,
                     std::optional<BaseUnit> unit);
 
-  const CommandHelp& help_;
+  const CommandHelp& command_help_;
   std::deque<Word> words_;
-  std::string wrong_;
+  std::string first_error_;
 };
 
 }  // namespace tidemark::cli

@@ -33,32 +33,32 @@ std::optional<uint64_t> TakeIfIndex(Arguments* arguments) {
 
 absl::StatusOr<Command> ParseWrite(Arguments& arguments) {
   Write write;
-  arguments.KeepAsValues(2, {"--ttl", "--if-index"});
-  arguments.KeepAsValues(1, {"--file", "--json-file", "--ttl", "--if-index"});
+  arguments.TreatFirstAsValues(2, {"--ttl", "--if-index"});
+  arguments.TreatFirstAsValues(1, {"--file", "--json-file", "--ttl", "--if-index"});
   std::optional<std::string> file = arguments.TakeTextOption("--json-file", "a file");
   const bool is_json = file.has_value();
   if (!is_json) file = arguments.TakeTextOption("--file", "a file");
   if (file == "") arguments.ReportError("the name of the file must not be empty");
   write.if_index = TakeIfIndex(&arguments);
-  write.ttl = arguments.TakeTimeOption("--ttl");
+  write.ttl = arguments.TakeDurationOption("--ttl");
   if (write.ttl && write.ttl->count() == 0) arguments.ReportError("--ttl must be at least 1ms");
-  write.key = arguments.Value("the key");
+  write.key = arguments.TakeValue("the key");
   if (file) {
     return arguments.Finish(WriteFromFile{std::move(write), file == "-" ? "" : *file, is_json});
   }
-  write.value = arguments.Value("the value");
+  write.value = arguments.TakeValue("the value");
   return arguments.Finish(client::WriteRequest(std::move(write)));
 }
 
 absl::StatusOr<Command> ParseRead(Arguments& arguments) {
   // If --meta is the only argument, it is the key and not a flag.
   const bool meta = arguments.size() > 1 && arguments.TakeFlag("--meta");
-  return arguments.Finish(client::ReadRequest(Read{arguments.Value("the key"), meta}));
+  return arguments.Finish(client::ReadRequest(Read{arguments.TakeValue("the key"), meta}));
 }
 
 absl::StatusOr<Command> ParseRywRead(Arguments& arguments) {
   RywRead read;
-  const Word first = arguments.empty() ? Word() : *arguments.Peek();
+  const Word first_word = arguments.empty() ? Word() : *arguments.Peek();
   read.prefer_follower = !arguments.TakeFlag("--leader");
   read.explain = arguments.TakeFlag("--explain");
   read.index = arguments.TakeNumberOption("--index", "an index", client::kMaxIndex);
@@ -71,55 +71,55 @@ absl::StatusOr<Command> ParseRywRead(Arguments& arguments) {
       arguments.TakeNumberOption("--max-wait", "a wait in ms", kMaxWaitMs, BaseUnit::kMilliseconds);
   if (max_wait) read.max_wait = std::chrono::milliseconds(*max_wait);
   read.meta = arguments.TakeFlag("--meta");
-  read.max_staleness = arguments.TakeTimeOption("--max-staleness");
+  read.max_staleness = arguments.TakeDurationOption("--max-staleness");
   read.if_behind = TakeIfBehind(&arguments);
   // A first word that is none of these options is the key, unless another word could be the key.
-  if (arguments.size() != 1 || *arguments.Peek() != first || first.text == "--version") {
-    arguments.RefuseOtherOptions();
+  if (arguments.size() != 1 || *arguments.Peek() != first_word || first_word.text == "--version") {
+    arguments.RejectUnknownOptions();
   }
-  read.key = arguments.Value("the key");
+  read.key = arguments.TakeValue("the key");
   return arguments.Finish(client::ReadRequest(std::move(read)));
 }
 
 absl::StatusOr<Command> ParseCas(Arguments& arguments) {
   Cas cas;
   cas.create_if_not_exists = arguments.TakeFlag("--create");
-  arguments.RefuseOtherOptions();
-  cas.key = arguments.Value("the key");
-  cas.from = arguments.Value("FROM");
-  cas.to = arguments.Value("TO");
+  arguments.RejectUnknownOptions();
+  cas.key = arguments.TakeValue("the key");
+  cas.from = arguments.TakeValue("FROM");
+  cas.to = arguments.TakeValue("TO");
   return arguments.Finish(client::WriteRequest(std::move(cas)));
 }
 
 absl::StatusOr<Command> ParseDelete(Arguments& arguments) {
-  arguments.KeepAsValues(1, {"--if-index"});
+  arguments.TreatFirstAsValues(1, {"--if-index"});
   const std::optional<uint64_t> if_index = TakeIfIndex(&arguments);
-  return arguments.Finish(client::WriteRequest(Delete{arguments.Value("the key"), if_index}));
+  return arguments.Finish(client::WriteRequest(Delete{arguments.TakeValue("the key"), if_index}));
 }
 
 absl::StatusOr<Command> ParseLock(Arguments& arguments) {
   LockAndRun lock;
-  lock.words = arguments.TakeProgram();
-  arguments.KeepAsValues(1, {"--ttl", "--max-wait", "--conflict-exit-code"});
-  lock.ttl = arguments.TakeTimeOption("--ttl").value_or(lock.ttl);
+  lock.argv = arguments.TakeProgram();
+  arguments.TreatFirstAsValues(1, {"--ttl", "--max-wait", "--conflict-exit-code"});
+  lock.ttl = arguments.TakeDurationOption("--ttl").value_or(lock.ttl);
   if (lock.ttl.count() < 100) arguments.ReportError("--ttl must be at least 100ms");
-  lock.max_wait = arguments.TakeTimeOption("--max-wait");
+  lock.max_wait = arguments.TakeDurationOption("--max-wait");
   lock.conflict_exit_code =
       arguments.TakeNumberOption("--conflict-exit-code", "an exit status", 255);
-  arguments.RefuseOtherOptions();
-  lock.name = arguments.Text("the name");
+  arguments.RejectUnknownOptions();
+  lock.name = arguments.TakeText("the name");
   return arguments.Finish(std::move(lock));
 }
 
 absl::StatusOr<Command> ParseUse(Arguments& arguments) {
-  arguments.RefuseOtherOptions();
-  return arguments.Finish(Use{arguments.Text("the node")});
+  arguments.RejectUnknownOptions();
+  return arguments.Finish(UseNode{arguments.TakeText("the node")});
 }
 
 absl::StatusOr<Command> ParseStatus(Arguments& arguments) {
-  arguments.RefuseOtherOptions();
+  arguments.RejectUnknownOptions();
   ShowStatus status;
-  if (!arguments.empty()) status.node = arguments.Text("the node");
+  if (!arguments.empty()) status.node = arguments.TakeText("the node");
   return arguments.Finish(std::move(status));
 }
 
@@ -129,7 +129,7 @@ absl::StatusOr<Command> ParseReplicas(Arguments& arguments) {
   return arguments.Finish(ShowReplicas{});
 }
 
-std::string AddressIn(const std::string& text, uint16_t default_port, Arguments* arguments) {
+std::string NormalizeAddress(const std::string& text, uint16_t default_port, Arguments* arguments) {
   if (text.find_first_of(",=") != std::string::npos) {
     arguments->ReportError(Concat("give one node with one address, not ", text));
   }
@@ -141,16 +141,16 @@ std::string AddressIn(const std::string& text, uint16_t default_port, Arguments*
 // Consumes HOST[:PORT] if an argument is left. The port defaults to `default_port`.
 std::string TakeAddress(Arguments* arguments, uint16_t default_port) {
   if (arguments->empty()) return "";
-  return AddressIn(arguments->Text("the address"), default_port, arguments);
+  return NormalizeAddress(arguments->TakeText("the address"), default_port, arguments);
 }
 
 absl::StatusOr<Command> ParseMembers(Arguments& arguments) {
   using Kind = client::ChangeMember::Kind;
-  static const auto& kinds = *new std::map<std::string, Kind>{{"add", Kind::kAdd},
-                                                              {"remove", Kind::kRemove},
-                                                              {"replace", Kind::kReplace},
-                                                              {"promote", Kind::kPromote},
-                                                              {"demote", Kind::kDemote}};
+  static const auto& kinds_by_action = *new std::map<std::string, Kind>{{"add", Kind::kAdd},
+                                                                        {"remove", Kind::kRemove},
+                                                                        {"replace", Kind::kReplace},
+                                                                        {"promote", Kind::kPromote},
+                                                                        {"demote", Kind::kDemote}};
   const bool wait = arguments.TakeFlag("--wait");
   if (arguments.empty()) return arguments.Finish(ShowMembers{wait});
   client::ChangeMember change;
@@ -159,23 +159,24 @@ absl::StatusOr<Command> ParseMembers(Arguments& arguments) {
   const bool if_missing = arguments.TakeFlag("--if-missing");
   change.force = arguments.TakeFlag("--force");
   if (arguments.TakeFlag("--learner")) change.role = client::Role::kLearner;
-  arguments.RefuseOtherOptions();
-  const std::string what = arguments.Text("add, remove, replace, promote or demote");
-  const auto kind = kinds.find(absl::AsciiStrToLower(what));
-  if (kind == kinds.end()) {
+  arguments.RejectUnknownOptions();
+  const std::string action = arguments.TakeText("add, remove, replace, promote or demote");
+  const auto kind = kinds_by_action.find(absl::AsciiStrToLower(action));
+  if (kind == kinds_by_action.end()) {
     arguments.ReportError(
-        Concat("members can be added, removed, replaced, promoted and demoted, not ", what));
-    return arguments.Finish(Nothing{});
+        Concat("members can be added, removed, replaced, promoted and demoted, not ", action));
+    return arguments.Finish(EmptyCommand{});
   }
   change.kind = kind->second;
-  change.node = arguments.Text("the node");
-  if (change.kind == Kind::kReplace) change.by = arguments.Text("the new node");
+  change.node = arguments.TakeText("the node");
+  if (change.kind == Kind::kReplace) change.by = arguments.TakeText("the new node");
   if (change.kind == Kind::kReplace || change.kind == Kind::kAdd) {
     // The new node may be written as in --cluster: NAME=HOST[:PORT].
     std::string& name = change.kind == Kind::kAdd ? change.node : change.by;
-    if (const size_t sign = name.find('='); sign != std::string::npos) {
-      change.peer_address = AddressIn(name.substr(sign + 1), net::kPeerPort, &arguments);
-      name.resize(sign);
+    if (const size_t equals_offset = name.find('='); equals_offset != std::string::npos) {
+      change.peer_address =
+          NormalizeAddress(name.substr(equals_offset + 1), net::kPeerPort, &arguments);
+      name.resize(equals_offset);
       if (name.empty()) arguments.ReportError("the new node needs a name before the =");
     } else {
       change.peer_address = TakeAddress(&arguments, net::kPeerPort);
@@ -188,42 +189,44 @@ absl::StatusOr<Command> ParseMembers(Arguments& arguments) {
   }
   if (if_missing) {
     if (change.kind != Kind::kAdd) arguments.ReportError("--if-missing is only for members add");
-    return arguments.Finish(AddIfMissing{std::move(change), wait});
+    return arguments.Finish(AddMemberIfMissing{std::move(change), wait});
   }
   // After these changes, the operator may switch a machine off. `add` and `promote` do not wait,
   // because their node may be started later.
   const bool frees_a_node =
       change.kind == Kind::kRemove || change.kind == Kind::kReplace || change.kind == Kind::kDemote;
-  if (wait || (frees_a_node && !no_wait))
-    return arguments.Finish(CompleteChange{std::move(change)});
+  if (wait || (frees_a_node && !no_wait)) {
+    return arguments.Finish(ChangeMemberAndWait{std::move(change)});
+  }
   return arguments.Finish(client::WriteRequest(std::move(change)));
 }
 
 absl::StatusOr<Command> ParseTransfer(Arguments& arguments) {
-  arguments.RefuseOtherOptions();
-  Transfer transfer;
-  if (!arguments.empty()) transfer.to = arguments.Text("the node");
+  arguments.RejectUnknownOptions();
+  TransferLeadership transfer;
+  if (!arguments.empty()) transfer.target_node = arguments.TakeText("the node");
   return arguments.Finish(std::move(transfer));
 }
 
 absl::StatusOr<Command> ParseLimit(Arguments& arguments) {
-  if (arguments.empty()) return arguments.Finish(DataLimit{});
-  if (arguments.TakeFlag("none")) return arguments.Finish(DataLimit{0});
+  if (arguments.empty()) return arguments.Finish(ShowOrSetLimit{});
+  if (arguments.TakeFlag("none")) return arguments.Finish(ShowOrSetLimit{0});
   const uint64_t bytes =
-      arguments.Number("the limit", "a number of bytes", client::kMaxIndex, BaseUnit::kBytes);
+      arguments.TakeNumber("the limit", "a number of bytes", client::kMaxIndex, BaseUnit::kBytes);
   if (bytes == 0) arguments.ReportError("the limit must be at least 1; `limit none` removes it");
-  return arguments.Finish(DataLimit{bytes});
+  return arguments.Finish(ShowOrSetLimit{bytes});
 }
 
 absl::StatusOr<Command> ParseFate(Arguments& arguments) {
   Fate fate;
-  fate.writer = arguments.Number("the writer", "a writer");
-  fate.seq = arguments.Number("the seq", "a seq");
+  fate.writer = arguments.TakeNumber("the writer", "a writer");
+  fate.seq = arguments.TakeNumber("the seq", "a seq");
   if (!arguments.empty()) {
-    const std::string tag = arguments.Text("the tag");
+    const std::string tag = arguments.TakeText("the tag");
     fate.tag = ParseHex(tag, 16);
-    if (!fate.tag)
+    if (!fate.tag) {
       arguments.ReportError(Concat("a tag must have 16 hexadecimal digits, not ", tag));
+    }
   }
   return arguments.Finish(fate);
 }
@@ -231,53 +234,56 @@ absl::StatusOr<Command> ParseFate(Arguments& arguments) {
 absl::StatusOr<Command> ParseSession(Arguments& arguments) {
   if (arguments.empty()) return arguments.Finish(ShowSession{});
   if (absl::EqualsIgnoreCase(arguments.Peek()->text, "reset")) {
-    arguments.Text("reset");
+    arguments.TakeText("reset");
     return arguments.Finish(ResetSession{});
   }
   if (arguments.Peek()->text.find(':') == std::string::npos) {
-    return arguments.Finish(SetSession{arguments.Number("the index", "an index")});
+    return arguments.Finish(SetSession{arguments.TakeNumber("the index", "an index")});
   }
-  const absl::StatusOr<client::Seen> seen = client::ParseToken(arguments.Text("the token"));
-  if (!seen.ok()) arguments.ReportError(MessageOf(seen.status()));
-  return arguments.Finish(SetSession{seen.ok() ? *seen : client::Token()});
+  const absl::StatusOr<client::SessionPosition> position =
+      client::ParseToken(arguments.TakeText("the token"));
+  if (!position.ok()) arguments.ReportError(MessageOf(position.status()));
+  return arguments.Finish(SetSession{position.ok() ? *position : client::Token()});
 }
 
 absl::StatusOr<Command> ParseKill(Arguments& arguments) {
-  arguments.RefuseOtherOptions();
-  return arguments.Finish(Kill{arguments.Text("the node")});
+  arguments.RejectUnknownOptions();
+  return arguments.Finish(Kill{arguments.TakeText("the node")});
 }
 
 absl::StatusOr<Command> ParseRestart(Arguments& arguments) {
   Restart restart;
   restart.wipe = arguments.TakeFlag("--wipe");
-  arguments.RefuseOtherOptions();
-  restart.node = arguments.Text("the node");
+  arguments.RejectUnknownOptions();
+  restart.node = arguments.TakeText("the node");
   return arguments.Finish(std::move(restart));
 }
 
 // Accepts `n1|n2 n3` as well as `n1 | n2 n3`.
 void AddToGroups(std::string_view text, std::vector<std::vector<std::string>>* groups) {
   while (true) {
-    const size_t bar = text.find('|');
-    if (bar != 0 && !text.empty()) groups->back().emplace_back(text.substr(0, bar));
-    if (bar == std::string_view::npos) return;
+    const size_t separator_offset = text.find('|');
+    if (separator_offset != 0 && !text.empty()) {
+      groups->back().emplace_back(text.substr(0, separator_offset));
+    }
+    if (separator_offset == std::string_view::npos) return;
     groups->emplace_back();
-    text.remove_prefix(bar + 1);
+    text.remove_prefix(separator_offset + 1);
   }
 }
 
 absl::StatusOr<Command> ParsePartition(Arguments& arguments) {
-  arguments.RefuseOtherOptions();
+  arguments.RejectUnknownOptions();
   Partition partition;
   partition.groups.emplace_back();
   do {
-    AddToGroups(arguments.Text("a node"), &partition.groups);
+    AddToGroups(arguments.TakeText("a node"), &partition.groups);
   } while (!arguments.empty());
-  std::set<std::string> named;
+  std::set<std::string> named_nodes;
   for (const auto& group : partition.groups) {
     if (group.empty()) arguments.ReportError("a group has no node");
     for (const std::string& node : group) {
-      if (!named.insert(node).second) arguments.ReportError(Concat(node, " is named twice"));
+      if (!named_nodes.insert(node).second) arguments.ReportError(Concat(node, " is named twice"));
     }
   }
   return arguments.Finish(std::move(partition));
@@ -285,68 +291,73 @@ absl::StatusOr<Command> ParsePartition(Arguments& arguments) {
 
 absl::StatusOr<Command> ParseLag(Arguments& arguments) {
   Lag lag;
-  arguments.RefuseOtherOptions();
-  lag.node = arguments.Text("the node");
-  lag.ms = arguments.Number("the time in ms", "a lag in ms", kMaxLagMs, BaseUnit::kMilliseconds);
+  arguments.RejectUnknownOptions();
+  lag.node = arguments.TakeText("the node");
+  lag.lag_ms =
+      arguments.TakeNumber("the time in ms", "a lag in ms", kMaxLagMs, BaseUnit::kMilliseconds);
   return arguments.Finish(std::move(lag));
 }
 
 absl::StatusOr<Command> ParseHold(Arguments& arguments) {
   Hold hold;
   hold.until_read = arguments.TakeFlag("--until-read");
-  arguments.RefuseOtherOptions();
-  hold.node = arguments.Text("the node");
+  arguments.RejectUnknownOptions();
+  hold.node = arguments.TakeText("the node");
   return arguments.Finish(std::move(hold));
 }
 
 absl::StatusOr<Command> ParseHeal(Arguments& arguments) { return arguments.Finish(Heal{}); }
 
 absl::StatusOr<Command> ParseRecord(Arguments& arguments) {
-  arguments.RefuseOtherOptions();
-  return arguments.Finish(Record{arguments.Text("the file")});
+  arguments.RejectUnknownOptions();
+  return arguments.Finish(RecordSession{arguments.TakeText("the file")});
 }
 
 absl::StatusOr<Command> ParseDiagram(Arguments& arguments) {
-  arguments.RefuseOtherOptions();
-  return arguments.Finish(Diagram{arguments.empty() ? "session.html" : arguments.Text("the file")});
+  arguments.RejectUnknownOptions();
+  return arguments.Finish(
+      SaveDiagram{arguments.empty() ? "session.html" : arguments.TakeText("the file")});
 }
 
 absl::StatusOr<Command> ParseNewBackup(Arguments& arguments) {
-  constexpr uint64_t kMaxKept = 10'000;
-  const auto keep = arguments.TakeNumberOption("--keep", "a number of backups", kMaxKept);
+  constexpr uint64_t kMaxKeptBackups = 10'000;
+  const auto keep_count =
+      arguments.TakeNumberOption("--keep", "a number of backups", kMaxKeptBackups);
   const auto metrics_file = arguments.TakeTextOption("--metrics-file", "a file");
   const bool fails_on_foreign = arguments.TakeFlag("--fail-on-foreign");
-  arguments.RefuseOtherOptions();
-  const std::string path = arguments.Text(keep ? "the directory" : "the file");
-  arguments.RefuseRemotePath(path);
-  if (!keep) {
-    if (metrics_file || fails_on_foreign)
+  arguments.RejectUnknownOptions();
+  const std::string path = arguments.TakeText(keep_count ? "the directory" : "the file");
+  arguments.RejectRemotePath(path);
+  if (!keep_count) {
+    if (metrics_file || fails_on_foreign) {
       arguments.ReportError("--metrics-file and --fail-on-foreign need --keep");
+    }
     return arguments.Finish(TakeBackup{path});
   }
-  if (*keep == 0) arguments.ReportError("--keep must be at least 1");
+  if (*keep_count == 0) arguments.ReportError("--keep must be at least 1");
   if (metrics_file == "") arguments.ReportError("the name of the file must not be empty");
   if (path == "-") arguments.ReportError("--keep needs a directory, not stdout");
-  return arguments.Finish(RotateBackups{path, *keep, metrics_file.value_or(""), fails_on_foreign});
+  return arguments.Finish(
+      RotateBackups{path, *keep_count, metrics_file.value_or(""), fails_on_foreign});
 }
 
 absl::StatusOr<Command> ParseBackup(Arguments& arguments) {
   if (arguments.empty() || arguments.Peek()->text != "check") return ParseNewBackup(arguments);
-  arguments.Text("check");
+  arguments.TakeText("check");
   CheckBackup check;
   if (const std::optional<std::string> text = arguments.TakeTextOption("--session", "a token")) {
-    const absl::StatusOr<client::Seen> seen = client::ParseToken(*text);
-    if (!seen.ok()) arguments.ReportError(MessageOf(seen.status()));
-    if (seen.ok()) check.session = *seen;
+    const absl::StatusOr<client::SessionPosition> position = client::ParseToken(*text);
+    if (!position.ok()) arguments.ReportError(MessageOf(position.status()));
+    if (position.ok()) check.session = *position;
   }
-  arguments.RefuseOtherOptions();
-  check.file = arguments.Text("the file");
+  arguments.RejectUnknownOptions();
+  check.file = arguments.TakeText("the file");
   return arguments.Finish(std::move(check));
 }
 
 absl::StatusOr<Command> ParseHelp(Arguments& arguments) {
   Help help;
-  if (!arguments.empty()) help.topic = arguments.Text("the command");
+  if (!arguments.empty()) help.topic = arguments.TakeText("the command");
   if (!help.topic.empty() && help.topic != kAllTopics && FindCommand(help.topic) == nullptr) {
     arguments.ReportError(Concat("there is no command ", help.topic));
   }
@@ -359,7 +370,7 @@ absl::StatusOr<Command> ParseClear(Arguments& arguments) { return arguments.Fini
 
 absl::StatusOr<Command> ParseExit(Arguments& arguments) { return arguments.Finish(Exit{}); }
 
-Parser ParserOf(std::string_view name) {
+Parser FindParser(std::string_view name) {
   static const auto& parsers = *new std::map<std::string_view, Parser>{
       {"write", ParseWrite},     {"read", ParseRead},
       {"get", ParseRywRead},     {"cas", ParseCas},
@@ -394,8 +405,8 @@ absl::StatusOr<Command> ParseCommand(std::string_view line) {
 }
 
 absl::StatusOr<Command> ParseCommand(std::vector<Word> words) {
-  if (words.empty()) return Nothing{};
-  if (words.front().text.starts_with('{')) return ParsePasted(words);
+  if (words.empty()) return EmptyCommand{};
+  if (words.front().text.starts_with('{')) return ParsePastedRequest(words);
   const CommandHelp* help = FindCommand(words.front().text);
   if (help == nullptr) {
     return absl::InvalidArgumentError(
@@ -410,7 +421,7 @@ absl::StatusOr<Command> ParseCommand(std::vector<Word> words) {
   }
   words.erase(words.begin());
   Arguments arguments(*help, std::move(words));
-  return ParserOf(help->name)(arguments);
+  return FindParser(help->name)(arguments);
 }
 
 }  // namespace tidemark::cli

@@ -42,26 +42,26 @@ struct WriteFromFile {
   bool operator==(const WriteFromFile&) const = default;
 };
 // A raw JSON request that the user has entered.
-struct Pasted {
+struct PastedRequest {
   json::Json body;
   std::string node;  // empty: the current node
-  bool operator==(const Pasted&) const = default;
+  bool operator==(const PastedRequest&) const = default;
 };
 struct Ping {
   bool operator==(const Ping&) const = default;
 };
 
 // A transaction for `increment` or `take`. Only its first operation's result is shown.
-struct Exchange {
+struct SingleKeyTxn {
   Txn txn;
-  bool operator==(const Exchange&) const = default;
+  bool operator==(const SingleKeyTxn&) const = default;
 };
 
 // --- Commands about many keys, which take several requests ---
 
-struct DeleteKeys {
+struct DeleteByPrefix {
   std::string prefix;
-  bool operator==(const DeleteKeys&) const = default;
+  bool operator==(const DeleteByPrefix&) const = default;
 };
 struct ListKeys {
   client::Scan scan;
@@ -74,9 +74,9 @@ struct CountKeys {
 };
 struct WatchKeys {
   client::Changes changes;
-  // The watch ends after `limit` changes, or after `time`.
+  // The watch ends after `limit` changes, or after `duration`.
   std::optional<uint64_t> limit = {};
-  std::optional<std::chrono::milliseconds> time = {};
+  std::optional<std::chrono::milliseconds> duration = {};
   bool operator==(const WatchKeys&) const = default;
 };
 struct Export {
@@ -96,13 +96,13 @@ struct LockAndRun {
   std::string name;
   std::chrono::milliseconds ttl = client::LockOptions().ttl;
   std::optional<std::chrono::milliseconds> max_wait = {};
-  std::vector<std::string> words = {};  // the program and its arguments
+  std::vector<std::string> argv = {};  // the program and its arguments
   std::optional<uint64_t> conflict_exit_code = {};
   bool operator==(const LockAndRun&) const = default;
 };
-struct Use {
+struct UseNode {
   std::string node;
-  bool operator==(const Use&) const = default;
+  bool operator==(const UseNode&) const = default;
 };
 struct ShowStatus {
   std::string node;  // empty: all nodes
@@ -115,14 +115,14 @@ struct TakeBackup {
 // Adds a backup to a directory, and prunes the old ones.
 struct RotateBackups {
   std::string directory;
-  uint64_t keep = 1;
+  uint64_t keep_count = 1;
   std::string metrics_file;  // may be empty
   bool fails_on_foreign = false;
   bool operator==(const RotateBackups&) const = default;
 };
 struct CheckBackup {
   std::string file;
-  std::optional<client::Seen> session = {};
+  std::optional<client::SessionPosition> session = {};
   bool operator==(const CheckBackup&) const = default;
 };
 
@@ -137,28 +137,28 @@ struct ShowMembers {
   bool operator==(const ShowMembers&) const = default;
 };
 // Changes the membership and waits for the change to complete.
-struct CompleteChange {
+struct ChangeMemberAndWait {
   client::ChangeMember change;
-  bool operator==(const CompleteChange&) const = default;
+  bool operator==(const ChangeMemberAndWait&) const = default;
 };
-struct AddIfMissing {
+struct AddMemberIfMissing {
   client::ChangeMember change;
   bool wait = false;
-  bool operator==(const AddIfMissing&) const = default;
+  bool operator==(const AddMemberIfMissing&) const = default;
 };
-struct Transfer {
-  std::string to;  // empty: any other voter
-  bool operator==(const Transfer&) const = default;
+struct TransferLeadership {
+  std::string target_node;  // empty: any other voter
+  bool operator==(const TransferLeadership&) const = default;
 };
-struct DataLimit {
+struct ShowOrSetLimit {
   std::optional<uint64_t> bytes;  // nullopt shows the limit; 0 removes it
-  bool operator==(const DataLimit&) const = default;
+  bool operator==(const ShowOrSetLimit&) const = default;
 };
 struct ShowSession {
   bool operator==(const ShowSession&) const = default;
 };
 struct SetSession {  // continues from a session token or a log index
-  std::variant<client::Seen, uint64_t> to;
+  std::variant<client::SessionPosition, uint64_t> token_or_index;
   bool operator==(const SetSession&) const = default;
 };
 struct ResetSession {
@@ -179,7 +179,7 @@ struct Partition {
 };
 struct Lag {
   std::string node;
-  uint64_t ms = 0;
+  uint64_t lag_ms = 0;
   bool operator==(const Lag&) const = default;
 };
 struct Hold {
@@ -190,13 +190,13 @@ struct Hold {
 struct Heal {
   bool operator==(const Heal&) const = default;
 };
-struct Record {
+struct RecordSession {
   std::string file;
-  bool operator==(const Record&) const = default;
+  bool operator==(const RecordSession&) const = default;
 };
-struct Diagram {
+struct SaveDiagram {
   std::string file;
-  bool operator==(const Diagram&) const = default;
+  bool operator==(const SaveDiagram&) const = default;
 };
 struct Help {
   std::string topic;  // the command to explain; empty: all
@@ -208,17 +208,18 @@ struct Clear {
 struct Exit {
   bool operator==(const Exit&) const = default;
 };
-struct Nothing {  // an empty line or a comment
-  bool operator==(const Nothing&) const = default;
+struct EmptyCommand {  // an empty line or a comment
+  bool operator==(const EmptyCommand&) const = default;
 };
 
 using Command =
-    std::variant<Nothing, client::WriteRequest, client::ReadRequest, Fate, Use, ShowStatus,
-                 ShowMembers, CompleteChange, Transfer, ShowSession, SetSession, ResetSession, Kill,
-                 Restart, Partition, Lag, Hold, Heal, Record, Diagram, Help, Exit, ListKeys,
-                 CountKeys, WatchKeys, Export, Import, ShowHealth, ShowReplicas, TakeBackup,
-                 CheckBackup, WriteFromFile, Pasted, Ping, Clear, DataLimit, client::BatchRead,
-                 Exchange, DeleteKeys, LockAndRun, RotateBackups, AddIfMissing>;
+    std::variant<EmptyCommand, client::WriteRequest, client::ReadRequest, Fate, UseNode, ShowStatus,
+                 ShowMembers, ChangeMemberAndWait, TransferLeadership, ShowSession, SetSession,
+                 ResetSession, Kill, Restart, Partition, Lag, Hold, Heal, RecordSession,
+                 SaveDiagram, Help, Exit, ListKeys, CountKeys, WatchKeys, Export, Import,
+                 ShowHealth, ShowReplicas, TakeBackup, CheckBackup, WriteFromFile, PastedRequest,
+                 Ping, Clear, ShowOrSetLimit, client::BatchRead, SingleKeyTxn, DeleteByPrefix,
+                 LockAndRun, RotateBackups, AddMemberIfMissing>;
 
 // Parses one line of the prompt. Errors: InvalidArgument, whose one-line message says what is wrong
 // and how the command is used.

@@ -21,7 +21,7 @@ using client::WriteRequest;
 Command Parsed(std::string_view line) {
   absl::StatusOr<Command> command = ParseCommand(line);
   EXPECT_TRUE(command.ok()) << line << ": " << command.status();
-  return command.ok() ? *command : Command(Nothing{});
+  return command.ok() ? *command : Command(EmptyCommand{});
 }
 
 // Returns the error for an invalid line.
@@ -37,16 +37,17 @@ std::string Asks(std::string_view line, SessionState& session) {
   const auto* read = std::get_if<ReadRequest>(&command);
   if (write == nullptr && read == nullptr) return "nothing";
   client::FakeEndpoints played(1);
-  client::Call call = write ? client::CallOf(*write, &session) : client::CallOf(*read, &session);
+  client::Call call =
+      write ? client::MakeCall(*write, &session) : client::MakeCall(*read, &session);
   call.is_write = false;  // without an id
-  call.plan = {{0}, played.After(1), Duration::Millis(1)};
+  call.plan = {{0}, played.TimeAfter(1), Duration::Millis(1)};
   played.Run(std::move(call));
-  const std::string sent = played.TakeSent().at(0);
+  const std::string sent = played.TakeSentRequests().at(0);
   return sent.substr(sent.find('{'));
 }
 std::string Asks(std::string_view line) {
   SessionState session;
-  session.SetIndex(7);
+  session.ResetToIndex(7);
   return Asks(line, session);
 }
 
@@ -69,12 +70,12 @@ TEST(Commands, InWords) {
   EXPECT_EQ(parsed({{"write"}, {"x"}, {"a b"}}), Command(WriteRequest(Write{"x", "a b"})));
   EXPECT_EQ(parsed({{"write"}, {"x"}, {"[1, 2]"}}),
             Command(WriteRequest(Write{"x", *client::Json::Parse("[1, 2]")})));
-  EXPECT_EQ(parsed({}), Command(Nothing{}));
+  EXPECT_EQ(parsed({}), Command(EmptyCommand{}));
 }
 
 TEST(Commands, EachRequestCarriesTheSession) {
   SessionState session;
-  session.TakeOver(kTakenOver);
+  session.ContinueFrom(kTakenOver);
   for (const char* line : {"write x 1", "read x", "ryw x", "cas x 1 2", "delete x", "txn r x"}) {
     const std::string asked = Asks(line, session);
     EXPECT_EQ(asked.substr(asked.size() - std::string(kCarried).size()), kCarried) << line;
@@ -103,12 +104,12 @@ TEST(Commands, RywReadCarriesTheSessionsIndex) {
 
 TEST(Commands, AReadByIndexLeavesTheTokenAtHome) {
   SessionState session;
-  session.TakeOver(kTakenOver);
+  session.ContinueFrom(kTakenOver);
   EXPECT_EQ(Asks("ryw x --index 3", session),
             R"({"type": "ryw_read", "key": "x", "last_write_index": 3, "prefer_follower": true, )"
             R"("session": {}})");
-  EXPECT_EQ(client::NeedOf(RywRead{.key = "x", .index = 3}, session), 3u);
-  EXPECT_EQ(client::NeedOf(RywRead{"x"}, session), 12u);
+  EXPECT_EQ(client::MinIndexOf(RywRead{.key = "x", .index = 3}, session), 3u);
+  EXPECT_EQ(client::MinIndexOf(RywRead{"x"}, session), 12u);
 }
 
 TEST(Commands, Cas) {
@@ -139,12 +140,12 @@ TEST(Commands, ChangesOfTheMembers) {
   EXPECT_EQ(Parsed("members"), Command(ShowMembers{}));
   EXPECT_EQ(Parsed("members --wait"), Command(ShowMembers{.wait = true}));
   EXPECT_EQ(Parsed("members remove n3 --wait"),
-            Command(CompleteChange{{client::ChangeMember::Kind::kRemove, "n3"}}));
-  EXPECT_EQ(Parsed("transfer"), Command(Transfer{}));
-  EXPECT_EQ(Parsed("transfer n2"), Command(Transfer{"n2"}));
-  EXPECT_EQ(Parsed("limit"), Command(DataLimit{}));
-  EXPECT_EQ(Parsed("limit 5000"), Command(DataLimit{5000}));
-  EXPECT_EQ(Parsed("limit none"), Command(DataLimit{0}));
+            Command(ChangeMemberAndWait{{client::ChangeMember::Kind::kRemove, "n3"}}));
+  EXPECT_EQ(Parsed("transfer"), Command(TransferLeadership{}));
+  EXPECT_EQ(Parsed("transfer n2"), Command(TransferLeadership{"n2"}));
+  EXPECT_EQ(Parsed("limit"), Command(ShowOrSetLimit{}));
+  EXPECT_EQ(Parsed("limit 5000"), Command(ShowOrSetLimit{5000}));
+  EXPECT_EQ(Parsed("limit none"), Command(ShowOrSetLimit{0}));
   EXPECT_FALSE(ParseCommand("limit 0").ok());
   EXPECT_EQ(Asks("members add n4 10.0.0.4 10.0.0.4:99 --learner"),
             R"({"type": "add_member", "node": "n4", "role": "learner", "peer": "10.0.0.4:7412", )"
@@ -175,7 +176,7 @@ TEST(Commands, ChangesOfTheMembers) {
 TEST(Commands, AChangeThatFreesANodeWaitsByDefault) {
   for (const std::string line :
        {"members remove n3", "members demote n3", "members replace n3 n4"}) {
-    EXPECT_TRUE(std::holds_alternative<CompleteChange>(Parsed(line))) << line;
+    EXPECT_TRUE(std::holds_alternative<ChangeMemberAndWait>(Parsed(line))) << line;
     EXPECT_EQ(Parsed(line), Parsed(line + " --wait"));
   }
   EXPECT_EQ(Asks("members add n4 --no-wait"), Asks("members add n4"));
@@ -206,7 +207,7 @@ TEST(Commands, TxnInWordsOrAsJson) {
 }
 
 TEST(Commands, OfTheClient) {
-  EXPECT_EQ(Parsed("use n2"), Command(Use{"n2"}));
+  EXPECT_EQ(Parsed("use n2"), Command(UseNode{"n2"}));
   EXPECT_EQ(Parsed("status"), Command(ShowStatus{}));
   EXPECT_EQ(Parsed("status n2"), Command(ShowStatus{"n2"}));
   EXPECT_EQ(Parsed("session"), Command(ShowSession{}));
@@ -214,9 +215,9 @@ TEST(Commands, OfTheClient) {
   EXPECT_EQ(Parsed("session 12"), Command(SetSession{uint64_t{12}}));
   EXPECT_EQ(Parsed("session 9f3a1c20:12:2:5be1c09a"), Command(SetSession{kTakenOver}));
   EXPECT_EQ(Parsed("kill n3"), Command(Kill{"n3"}));
-  EXPECT_EQ(Parsed("record a.jsonl"), Command(Record{"a.jsonl"}));
-  EXPECT_EQ(Parsed("diagram"), Command(Diagram{"session.html"}));
-  EXPECT_EQ(Parsed("diagram a.html"), Command(Diagram{"a.html"}));
+  EXPECT_EQ(Parsed("record a.jsonl"), Command(RecordSession{"a.jsonl"}));
+  EXPECT_EQ(Parsed("diagram"), Command(SaveDiagram{"session.html"}));
+  EXPECT_EQ(Parsed("diagram a.html"), Command(SaveDiagram{"a.html"}));
   EXPECT_EQ(Parsed("restart n3"), Command(Restart{"n3", false}));
   EXPECT_EQ(Parsed("restart --wipe n3"), Command(Restart{"n3", true}));
   EXPECT_EQ(Parsed("heal"), Command(Heal{}));
@@ -224,8 +225,8 @@ TEST(Commands, OfTheClient) {
   EXPECT_EQ(Parsed("help get"), Command(Help{"get"}));
   EXPECT_EQ(Parsed("exit"), Command(Exit{}));
   EXPECT_EQ(Parsed("quit"), Command(Exit{}));
-  EXPECT_EQ(Parsed("# nothing"), Command(Nothing{}));
-  EXPECT_EQ(Parsed(""), Command(Nothing{}));
+  EXPECT_EQ(Parsed("# nothing"), Command(EmptyCommand{}));
+  EXPECT_EQ(Parsed(""), Command(EmptyCommand{}));
 }
 
 TEST(Commands, PartitionTakesBarsWithAndWithoutBlanks) {
@@ -294,13 +295,13 @@ TEST(Help, FitsATerminalOf80By24) {
     }
     return std::ranges::count(text, '\n');
   };
-  const std::string screen = HelpForTerminal("", Mode::kAny);
-  const std::string all = HelpForTerminal(kAllTopics, Mode::kAny);
+  const std::string screen = HelpForTerminal("", ClusterMode::kAny);
+  const std::string all = HelpForTerminal(kAllTopics, ClusterMode::kAny);
   EXPECT_LE(rows_of(screen), 21);  // the command, a hint and the next prompt need rows too
-  EXPECT_LE(rows_of(HelpForPlainNodes()), 22);
+  EXPECT_LE(rows_of(HelpForThirdPartyNodes()), 22);
   EXPECT_GT(rows_of(all), 24);
   for (const CommandHelp& command : AllCommands()) {
-    EXPECT_LE(rows_of(HelpForTerminal(command.name, Mode::kAny)), 22) << command.name;
+    EXPECT_LE(rows_of(HelpForTerminal(command.name, ClusterMode::kAny)), 22) << command.name;
     EXPECT_NE(screen.find(" " + std::string(command.name)), std::string::npos) << command.name;
     EXPECT_NE(all.find(command.summary), std::string::npos) << command.name;
   }
@@ -310,7 +311,7 @@ TEST(Help, InAScriptAllIsTheSameAsNoTopic) { EXPECT_EQ(HelpText("all"), HelpText
 
 TEST(Help, AWordThatFitsInNoLineStaysBesideItsLabel) {
   const std::string word(80, 'x');
-  EXPECT_EQ(WrappedWords("to: ", word + " y"), "to: " + word + "\n    y\n");
+  EXPECT_EQ(WrapWithLabel("to: ", word + " y"), "to: " + word + "\n    y\n");
 }
 
 TEST(Help, SummariesStandInOneColumn) {

@@ -15,9 +15,9 @@ namespace {
 struct HelpGroup {
   const char* heading;  // must contain "commands", by which packaging/manuals.py finds headings
   const char* label;
-  const char* names;
+  const char* command_names;
 };
-constexpr HelpGroup kGroups[] = {
+constexpr HelpGroup kHelpGroups[] = {
     {"Everyday commands", "", "write get read delete use status help exit"},
     {"Commands for many keys", "many keys", "keys scan count mget watch delete-prefix"},
     {"Commands for atomic updates", "atomic updates", "cas increment take txn lock"},
@@ -26,7 +26,7 @@ constexpr HelpGroup kGroups[] = {
     {"Commands for operators", "operators",
      "health ping members replicas transfer limit backup export import"}};
 
-constexpr std::string_view kWords =
+constexpr std::string_view kSyntaxHelp =
     "A key or value that is JSON (1, true, null, \"a b\", {\"a\": 1}, [1, 2]) is taken\n"
     "as such, anything else (x, hello, 007) as a string. Blanks separate words, but\n"
     "not inside \"…\", {…} and […]. Single quotes keep anything together as one word.\n"
@@ -38,7 +38,7 @@ constexpr std::string_view kWords =
     "You can also type a request in that JSON. The client sends it with this session.\n"
     "help COMMAND or COMMAND --help explains one command.\n";
 
-constexpr std::string_view kWayToMoreHelp =
+constexpr std::string_view kMoreHelpHint =
     "A key or value is JSON, such as 1 or \"a b\", or else a string.\n"
     "`help COMMAND` explains one command. `help all` describes them all.\n";
 
@@ -49,25 +49,26 @@ std::string Padded(std::string_view text, size_t width) {
       std::max(width, CountCodePoints(text) + 1) - CountCodePoints(text), ' ');
 }
 
-std::string LongEntry(const CommandHelp& command) {
+std::string FormatLongEntry(const CommandHelp& command) {
   constexpr size_t kUsageWidth = 36;
   return Concat("  ", Padded(command.usage, kUsageWidth), command.summary, "\n");
 }
 
 // Returns a help line without the options, or with only the name if the usage is long.
-std::string ShortEntry(const CommandHelp& command) {
+std::string FormatShortEntry(const CommandHelp& command) {
   std::string_view usage = command.usage.substr(0, command.usage.find(" [--"));
   if (CountCodePoints(usage) >= kShortUsageWidth) usage = command.name;
   return Concat("  ", Padded(usage, kShortUsageWidth), command.summary, "\n");
 }
 
-std::string Overview(Mode mode, std::string (*entry)(const CommandHelp&)) {
-  return ListCommands(
-             [&](const CommandHelp& command) { return Works(command, mode) ? entry(command) : ""; })
-      .append(kWords);
+std::string FormatOverview(ClusterMode mode, std::string (*format_entry)(const CommandHelp&)) {
+  return ListCommands([&](const CommandHelp& command) {
+           return WorksInMode(command, mode) ? format_entry(command) : "";
+         })
+      .append(kSyntaxHelp);
 }
 
-std::vector<const CommandHelp*> CommandsNamed(const char* names) {
+std::vector<const CommandHelp*> FindCommands(const char* names) {
   std::vector<const CommandHelp*> commands;
   for (const absl::string_view name : absl::StrSplit(names, ' ')) {
     commands.push_back(FindCommand({name.data(), name.size()}));
@@ -75,26 +76,27 @@ std::vector<const CommandHelp*> CommandsNamed(const char* names) {
   return commands;
 }
 
-std::string ShortEntries(const char* names) {
+std::string FormatShortEntries(const char* names) {
   std::string text;
-  for (const CommandHelp* command : CommandsNamed(names)) text += ShortEntry(*command);
+  for (const CommandHelp* command : FindCommands(names)) text += FormatShortEntry(*command);
   return text;
 }
 
-std::string OneScreen(Mode mode) {
+std::string FormatOneScreenHelp(ClusterMode mode) {
   std::string text =
-      Concat(kGroups[0].heading, ":\n", ShortEntries(kGroups[0].names), "\nMore commands, for:\n");
-  for (const HelpGroup& group : std::span(kGroups).subspan(1)) {
+      Concat(kHelpGroups[0].heading, ":\n", FormatShortEntries(kHelpGroups[0].command_names),
+             "\nMore commands, for:\n");
+  for (const HelpGroup& group : std::span(kHelpGroups).subspan(1)) {
     std::string names;
-    for (const CommandHelp* command : CommandsNamed(group.names)) {
-      if (Works(*command, mode)) ConcatTo(&names, " ", command->name);
+    for (const CommandHelp* command : FindCommands(group.command_names)) {
+      if (WorksInMode(*command, mode)) ConcatTo(&names, " ", command->name);
     }
-    if (!names.empty()) text += WrappedWords("  " + Padded(group.label, kShortUsageWidth), names);
+    if (!names.empty()) text += WrapWithLabel("  " + Padded(group.label, kShortUsageWidth), names);
   }
-  return Concat(text, "\n", kWayToMoreHelp);
+  return Concat(text, "\n", kMoreHelpHint);
 }
 
-std::string One(const CommandHelp& command) {
+std::string FormatCommandHelp(const CommandHelp& command) {
   std::string text = Concat(command.usage, "\n  ", command.summary, "\n");
   if (!command.details.empty()) ConcatTo(&text, command.details);
   std::string_view separator = "  Also: ";
@@ -397,7 +399,7 @@ const std::vector<CommandHelp>& AllCommands() {
        "kill NODE",
        "Kill a node's process (SIGKILL)",
        "  If this is the node in use, the client goes on with the next one that runs.\n",
-       Needs::kOwnCluster},
+       ClusterRequirement::kLocalCluster},
       {"restart",
        {},
        "restart NODE [--wipe]",
@@ -407,7 +409,7 @@ const std::vector<CommandHelp>& AllCommands() {
        "                 counts toward no majority until then. If a majority is wiped\n"
        "                 at once, the cluster cannot recover: exit and start another\n"
        "                 one\n",
-       Needs::kOwnCluster},
+       ClusterRequirement::kLocalCluster},
       {"partition",
        {},
        "partition NODE … | NODE …",
@@ -415,7 +417,7 @@ const std::vector<CommandHelp>& AllCommands() {
        "  Nodes that you do not name form another group. This replaces an earlier\n"
        "  partition. The client still reaches all nodes. Examples:\n"
        "    partition n1 | n2 n3    partition leader\n",
-       Needs::kOwnCluster},
+       ClusterRequirement::kLocalCluster},
       {"lag",
        {},
        "lag NODE MS",
@@ -423,7 +425,7 @@ const std::vector<CommandHelp>& AllCommands() {
        "  Messages between this node and the others take MS ms longer, in each\n"
        "  direction. MS is at most 5000, and 0 ends the lag. The client's own messages\n"
        "  are not delayed. MS may have a unit, such as 2s.\n",
-       Needs::kOwnCluster},
+       ClusterRequirement::kLocalCluster},
       {"hold",
        {},
        "hold NODE [--until-read]",
@@ -438,8 +440,13 @@ const std::vector<CommandHelp>& AllCommands() {
        "  different: it keeps back all messages.\n"
        "    --until-read  the entries arrive 50 ms after the next get or read at this\n"
        "                  node, so it waits for them and then answers itself\n",
-       Needs::kOwnCluster},
-      {"heal", {}, "heal", "End the partition, all lags and all holds", "", Needs::kOwnCluster},
+       ClusterRequirement::kLocalCluster},
+      {"heal",
+       {},
+       "heal",
+       "End the partition, all lags and all holds",
+       "",
+       ClusterRequirement::kLocalCluster},
       {"record",
        {},
        "record FILE",
@@ -451,7 +458,7 @@ const std::vector<CommandHelp>& AllCommands() {
        "    tidemark-harness replay FILE    bazel run //harness -- replay FILE\n"
        "  It passes as long as the nodes answer in the same way. docs/transcripts.md\n"
        "  explains it.\n",
-       Needs::kVirtualTime},
+       ClusterRequirement::kVirtualTime},
       {"diagram",
        {},
        "diagram [FILE]",
@@ -459,7 +466,7 @@ const std::vector<CommandHelp>& AllCommands() {
        "  The page shows all messages, terms and faults. It replaces FILE\n"
        "  (session.html). The session is played again for it, which takes a while if it\n"
        "  is long. The client must have been started with --replayable.\n",
-       Needs::kVirtualTime},
+       ClusterRequirement::kVirtualTime},
       {"clear", {}, "clear", "Clear the screen (Ctrl-L)", ""},
       {"help",
        {"?", "\\?", "\\h"},
@@ -475,62 +482,64 @@ const std::vector<CommandHelp>& AllCommands() {
   return commands;
 }
 
-std::string ListCommands(absl::FunctionRef<std::string(const CommandHelp&)> entry) {
+std::string ListCommands(absl::FunctionRef<std::string(const CommandHelp&)> format_entry) {
   std::string text;
-  for (const HelpGroup& group : kGroups) {
+  for (const HelpGroup& group : kHelpGroups) {
     std::string entries;
-    for (const CommandHelp* command : CommandsNamed(group.names)) entries += entry(*command);
+    for (const CommandHelp* command : FindCommands(group.command_names)) {
+      entries += format_entry(*command);
+    }
     if (!entries.empty()) ConcatTo(&text, group.heading, ":\n", entries, "\n");
   }
   return text;
 }
 
-bool Works(const CommandHelp& command, Mode mode) {
-  switch (command.needs) {
-    case Needs::kNothing:
+bool WorksInMode(const CommandHelp& command, ClusterMode mode) {
+  switch (command.requirement) {
+    case ClusterRequirement::kNone:
       break;
-    case Needs::kOwnCluster:
-      return mode != Mode::kRemote;
-    case Needs::kVirtualTime:
-      return mode == Mode::kAny || mode == Mode::kReplayable;
+    case ClusterRequirement::kLocalCluster:
+      return mode != ClusterMode::kRemote;
+    case ClusterRequirement::kVirtualTime:
+      return mode == ClusterMode::kAny || mode == ClusterMode::kReplayable;
   }
   return true;
 }
 
 const CommandHelp* FindCommand(std::string_view name) {
-  const auto is_meant = [name](std::string_view one) {
-    return one.size() == name.size() &&
-           absl::EqualsIgnoreCase({one.data(), one.size()}, {name.data(), name.size()});
+  const auto matches = [name](std::string_view candidate) {
+    return candidate.size() == name.size() &&
+           absl::EqualsIgnoreCase({candidate.data(), candidate.size()}, {name.data(), name.size()});
   };
   for (const CommandHelp& command : AllCommands()) {
-    if (is_meant(command.name) || std::ranges::any_of(command.aliases, is_meant)) return &command;
+    if (matches(command.name) || std::ranges::any_of(command.aliases, matches)) return &command;
   }
   return nullptr;
 }
 
-std::string HelpText(std::string_view topic, Mode mode) {
-  if (topic.empty() || topic == kAllTopics) return Overview(mode, LongEntry);
+std::string HelpText(std::string_view topic, ClusterMode mode) {
+  if (topic.empty() || topic == kAllTopics) return FormatOverview(mode, FormatLongEntry);
   const CommandHelp* command = FindCommand(topic);
   if (command == nullptr) return "";
-  if (mode == Mode::kKept && !Works(*command, mode)) {
-    return Concat(command->usage, "\n  Not possible: ", kKeptIsNotRecorded, ".\n");
+  if (mode == ClusterMode::kPersistent && !WorksInMode(*command, mode)) {
+    return Concat(command->usage, "\n  Not possible: ", kNoTranscriptWithDataDir, ".\n");
   }
-  return One(*command);
+  return FormatCommandHelp(*command);
 }
 
-std::string HelpForTerminal(std::string_view topic, Mode mode) {
-  if (topic.empty()) return OneScreen(mode);
-  return topic == kAllTopics ? Overview(mode, ShortEntry) : HelpText(topic, mode);
+std::string HelpForTerminal(std::string_view topic, ClusterMode mode) {
+  if (topic.empty()) return FormatOneScreenHelp(mode);
+  return topic == kAllTopics ? FormatOverview(mode, FormatShortEntry) : HelpText(topic, mode);
 }
 
-std::string HelpForPlainNodes() {
+std::string HelpForThirdPartyNodes() {
   return Concat(
       "Commands for nodes that have `write` and `ryw_read`:\n",
-      ShortEntries("write get use hold lag partition heal kill restart session help exit"),
-      "\nName a node as n1, n2, …. The other commands need more of the nodes.\n", kWayToMoreHelp);
+      FormatShortEntries("write get use hold lag partition heal kill restart session help exit"),
+      "\nName a node as n1, n2, …. The other commands need more of the nodes.\n", kMoreHelpHint);
 }
 
-std::string WrappedWords(std::string_view label, std::string_view words) {
+std::string WrapWithLabel(std::string_view label, std::string_view words) {
   constexpr size_t kColumns = 79;
   return Concat(label, WrapWords(words, CountCodePoints(label), kColumns), "\n");
 }

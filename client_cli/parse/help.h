@@ -11,8 +11,14 @@
 namespace tidemark::cli {
 
 // The kind of cluster that a command requires.
-enum class Needs { kNothing, kOwnCluster, kVirtualTime };
-enum class Mode { kAny, kRemote, kLocal, kKept, kReplayable };  // kKept: local, with --data-dir
+enum class ClusterRequirement { kNone, kLocalCluster, kVirtualTime };
+enum class ClusterMode {
+  kAny,
+  kRemote,
+  kLocal,
+  kPersistent,  // local, with --data-dir
+  kReplayable
+};
 
 struct CommandHelp {
   std::string_view name;
@@ -20,21 +26,21 @@ struct CommandHelp {
   std::string_view usage;    // such as "write KEY VALUE"
   std::string_view summary;  // what the command does, in one line
   std::string_view details;  // further help text; each line ends with a newline; may be empty
-  Needs needs = Needs::kNothing;
+  ClusterRequirement requirement = ClusterRequirement::kNone;
 };
 
-inline constexpr char kHowToRecord[] =
+inline constexpr char kRecordingHint[] =
     "To `record` or `diagram` a session, start the client with --replayable.";
-inline constexpr char kKeptIsNotRecorded[] =
+inline constexpr char kNoTranscriptWithDataDir[] =
     "a session with --data-dir has no transcript, because that begins with empty nodes";
 
 const std::vector<CommandHelp>& AllCommands();
 
 // Lists the commands in groups, the everyday ones first, with an empty line after each group.
-// `entry` returns the lines for a command, or an empty text to leave it out.
-std::string ListCommands(absl::FunctionRef<std::string(const CommandHelp&)> entry);
+// `format_entry` returns the lines for a command, or an empty text to leave it out.
+std::string ListCommands(absl::FunctionRef<std::string(const CommandHelp&)> format_entry);
 
-bool Works(const CommandHelp& command, Mode mode);
+bool WorksInMode(const CommandHelp& command, ClusterMode mode);
 
 // Finds a command by its name or an alias, in any letter case; nullptr if there is none.
 const CommandHelp* FindCommand(std::string_view name);
@@ -44,15 +50,15 @@ inline constexpr char kAllTopics[] = "all";
 // Returns the help for the command `topic` (a name or alias). If `topic` is empty or kAllTopics,
 // lists all commands that work in `mode`. The text ends with a newline, or is empty for an unknown
 // command.
-std::string HelpText(std::string_view topic, Mode mode = Mode::kAny);
+std::string HelpText(std::string_view topic, ClusterMode mode = ClusterMode::kAny);
 // Like HelpText, but in 80 columns. Without a topic, returns a one-screen overview.
-std::string HelpForTerminal(std::string_view topic, Mode mode);
+std::string HelpForTerminal(std::string_view topic, ClusterMode mode);
 // Returns one screen of help for non-Tidemark nodes, which may support only `write` and `ryw_read`.
-std::string HelpForPlainNodes();
+std::string HelpForThirdPartyNodes();
 
 // Returns `label` followed by `words`, wrapped to under 80 columns and indented by the label's
 // width.
-std::string WrappedWords(std::string_view label, std::string_view words);
+std::string WrapWithLabel(std::string_view label, std::string_view words);
 
 }  // namespace tidemark::cli
 

@@ -18,27 +18,27 @@ std::optional<uint64_t> TakeLimit(Arguments* arguments) {
 }
 
 // Parses the key range and read options. Call this after consuming the command's other options.
-client::Scan TakeSelection(Arguments* arguments) {
+client::Scan TakeScanOptions(Arguments* arguments) {
   client::Scan scan;
   scan.start = arguments->TakeKeyOption("--start");
   scan.end = arguments->TakeKeyOption("--end");
   scan.after = arguments->TakeKeyOption("--after");
   scan.prefer_follower = !arguments->TakeFlag("--leader");
-  scan.max_staleness = arguments->TakeTimeOption("--max-staleness");
+  scan.max_staleness = arguments->TakeDurationOption("--max-staleness");
   scan.if_behind = TakeIfBehind(arguments);
-  arguments->RefuseOtherOptions();
-  if (!arguments->empty()) scan.prefix = arguments->Prefix();
+  arguments->RejectUnknownOptions();
+  if (!arguments->empty()) scan.prefix = arguments->TakePrefix();
   if (scan.prefix && (scan.start || scan.end)) {
     arguments->ReportError("keys are selected by a prefix, or by --start and --end, not by both");
   }
   return scan;
 }
 
-absl::StatusOr<Command> ParseList(Arguments* arguments, bool keys_only) {
+absl::StatusOr<Command> ParseListKeys(Arguments* arguments, bool keys_only) {
   const std::optional<uint64_t> limit = TakeLimit(arguments);
   const bool reverse = arguments->TakeFlag("--reverse");
   const bool meta = arguments->TakeFlag("--meta");
-  client::Scan scan = TakeSelection(arguments);
+  client::Scan scan = TakeScanOptions(arguments);
   scan.reverse = reverse;
   scan.meta = meta;
   scan.keys_only = keys_only;
@@ -48,16 +48,18 @@ absl::StatusOr<Command> ParseList(Arguments* arguments, bool keys_only) {
 std::string TakeSince(Arguments* arguments) {
   const std::optional<std::string> text = arguments->TakeTextOption("--since", "a token");
   if (!text) return "";
-  const absl::StatusOr<client::Seen> seen = client::ParseToken(*text);
-  if (!seen.ok()) arguments->ReportError(Concat("--since: ", MessageOf(seen.status())));
-  if (seen.ok() && seen->tokens.size() > 1) arguments->ReportError("--since takes a single token");
+  const absl::StatusOr<client::SessionPosition> position = client::ParseToken(*text);
+  if (!position.ok()) arguments->ReportError(Concat("--since: ", MessageOf(position.status())));
+  if (position.ok() && position->tokens.size() > 1) {
+    arguments->ReportError("--since takes a single token");
+  }
   return *text;
 }
 
 // Consumes an optional file name. Returns an empty string for stdin or stdout.
 std::string TakeFile(Arguments* arguments) {
-  arguments->RefuseOtherOptions();
-  const std::string file = arguments->empty() ? "-" : arguments->Text("the file");
+  arguments->RejectUnknownOptions();
+  const std::string file = arguments->empty() ? "-" : arguments->TakeText("the file");
   return file == "-" ? "" : file;
 }
 
@@ -74,26 +76,26 @@ std::optional<client::IfBehind> TakeIfBehind(Arguments* arguments) {
 }
 
 absl::StatusOr<Command> ParseKeys(Arguments& arguments) {
-  return ParseList(&arguments, /*keys_only=*/true);
+  return ParseListKeys(&arguments, /*keys_only=*/true);
 }
 
 absl::StatusOr<Command> ParseScan(Arguments& arguments) {
-  return ParseList(&arguments, /*keys_only=*/false);
+  return ParseListKeys(&arguments, /*keys_only=*/false);
 }
 
 absl::StatusOr<Command> ParseCount(Arguments& arguments) {
-  return arguments.Finish(CountKeys{TakeSelection(&arguments)});
+  return arguments.Finish(CountKeys{TakeScanOptions(&arguments)});
 }
 
 absl::StatusOr<Command> ParseBatchRead(Arguments& arguments) {
   client::BatchRead read;
   read.meta = arguments.TakeFlag("--meta");
   read.prefer_follower = !arguments.TakeFlag("--leader");
-  read.max_staleness = arguments.TakeTimeOption("--max-staleness");
+  read.max_staleness = arguments.TakeDurationOption("--max-staleness");
   read.if_behind = TakeIfBehind(&arguments);
-  arguments.RefuseOtherOptions();
+  arguments.RejectUnknownOptions();
   do {
-    read.keys.push_back(arguments.Value("the key"));
+    read.keys.push_back(arguments.TakeValue("the key"));
   } while (!arguments.empty());
   if (read.keys.size() > protocol::kMaxBatchKeys) {
     arguments.ReportError(Concat("at most ", protocol::kMaxBatchKeys,
@@ -103,8 +105,8 @@ absl::StatusOr<Command> ParseBatchRead(Arguments& arguments) {
 }
 
 absl::StatusOr<Command> ParseDeletePrefix(Arguments& arguments) {
-  arguments.RefuseOtherOptions();
-  return arguments.Finish(DeleteKeys{arguments.Text("the prefix")});
+  arguments.RejectUnknownOptions();
+  return arguments.Finish(DeleteByPrefix{arguments.TakeText("the prefix")});
 }
 
 absl::StatusOr<Command> ParseWatch(Arguments& arguments) {
@@ -113,12 +115,12 @@ absl::StatusOr<Command> ParseWatch(Arguments& arguments) {
   changes.key = arguments.TakeKeyOption("--key");
   changes.since = TakeSince(&arguments);
   changes.keys_only = arguments.TakeFlag("--keys-only");
-  changes.max_staleness = arguments.TakeTimeOption("--max-staleness");
+  changes.max_staleness = arguments.TakeDurationOption("--max-staleness");
   changes.if_behind = TakeIfBehind(&arguments);
   watch.limit = TakeLimit(&arguments);
-  watch.time = arguments.TakeTimeOption("--for");
-  arguments.RefuseOtherOptions();
-  if (!arguments.empty()) changes.prefix = arguments.Prefix();
+  watch.duration = arguments.TakeDurationOption("--for");
+  arguments.RejectUnknownOptions();
+  if (!arguments.empty()) changes.prefix = arguments.TakePrefix();
   if (changes.key && changes.prefix) arguments.ReportError("watch a prefix or a --key, not both");
   return arguments.Finish(std::move(watch));
 }
@@ -127,7 +129,7 @@ absl::StatusOr<Command> ParseExport(Arguments& arguments) {
   Export command;
   command.prefix = arguments.TakeTextOption("--prefix", "a prefix");
   command.file = TakeFile(&arguments);
-  arguments.RefuseRemotePath(command.file);
+  arguments.RejectRemotePath(command.file);
   return arguments.Finish(std::move(command));
 }
 

@@ -106,10 +106,10 @@ TEST(KeyCommands, APrefixIsAString) {
 TEST(KeyCompletion, KnowsWhereAKeyStands) {
   for (const char* line :
        {"get us", "set us", "get --meta us", "scan --after us", "txn r a w us"}) {
-    EXPECT_EQ(KeyBefore(line), "us") << line;
+    EXPECT_EQ(KeyPrefixBeforeCursor(line), "us") << line;
   }
   for (const char* line : {"us", "use us", "write a us", "get --", "get --index ", "txn w a us"}) {
-    EXPECT_EQ(KeyBefore(line), std::nullopt) << line;
+    EXPECT_EQ(KeyPrefixBeforeCursor(line), std::nullopt) << line;
   }
 }
 
@@ -123,9 +123,9 @@ TEST(KeyCompletion, TheWordMeansTheKey) {
 TEST(KeyCompletion, AddsOnlyWhatAllKeysShare) {
   EXPECT_EQ(CompleteKey("u", {{"user/ä", "user/ö"}}).word, "user/") << "no half of a character";
   EXPECT_EQ(CompleteKey("a", {{"ab c", "ab d"}}).word, "ab");
-  const KeyCompletion first_page = CompleteKey("u", {{"user/1", "user/2"}, /*more=*/true});
+  const KeyCompletion first_page = CompleteKey("u", {{"user/1", "user/2"}, /*has_more=*/true});
   EXPECT_EQ(first_page.word, "u");
-  EXPECT_THAT(first_page.shown, ElementsAre("user/1", "user/2", "…"));
+  EXPECT_THAT(first_page.candidates, ElementsAre("user/1", "user/2", "…"));
 }
 
 TEST(KeyLine, AKeyThatIsDueCanBeImported) {

@@ -16,7 +16,7 @@
 
 namespace tidemark::cli {
 
-struct Line {
+struct ParsedLine {
   absl::StatusOr<Command> command;
   // After a parse error, a hint such as "did you mean get?"; may be empty.
   std::string suggestion = {};
@@ -25,23 +25,23 @@ struct Line {
   bool raw = false;
   bool fail_on_missing = false;
   bool trace = false;
-  std::string_view name = {};  // the command's name, even if its arguments are wrong; may be empty
-  std::string with_semicolon = {};  // an unquoted word that ends in a semicolon; may be empty
-  std::string warning = {};         // about a likely typo, such as curly quotes; may be empty
+  std::string_view command_name = {};    // set even if the arguments are wrong; may be empty
+  std::string word_with_semicolon = {};  // an unquoted word that ends in a semicolon; may be empty
+  std::string warning = {};              // about a likely typo, such as curly quotes; may be empty
 };
 
-// Parses a line of the prompt or a script. A command that changes keys fails if it has a slip.
-Line ParseLine(std::string_view text, Mode mode = Mode::kAny);
-// Parses a shell's arguments. They may be data, so a slip only gets a warning.
-Line ParseLine(std::vector<Word> words, Mode mode = Mode::kAny);
+// Parses a line of the prompt or a script. A command that changes keys fails if it has a typo.
+ParsedLine ParseLine(std::string_view text, ClusterMode mode = ClusterMode::kAny);
+// Parses a shell's arguments. They may be data, so a typo only gets a warning.
+ParsedLine ParseLine(std::vector<Word> words, ClusterMode mode = ClusterMode::kAny);
 
 // Returns how many values follow the option with this name; nullopt if there is no such option.
-using ValuesOfOption = std::function<std::optional<size_t>(const std::string& name)>;
+using OptionValueCounter = std::function<std::optional<size_t>(const std::string& name)>;
 
 // Removes the options after a command's last argument, and returns them with their values. Keeps
 // any that the command needs as an argument: `write x --json` writes the text "--json".
 std::vector<std::string> TakeTrailingOptions(std::vector<Word>* words,
-                                             const ValuesOfOption& values_of);
+                                             const OptionValueCounter& count_values);
 
 }  // namespace tidemark::cli
 

@@ -20,15 +20,16 @@ TEST(ParseLine, AnIndexMayBeGivenUnderOnlyOneName) {
 
 TEST(ParseLine, OnlyABareSemicolonBeforeACommandIsTakenForASeparator) {
   EXPECT_TRUE(ParseLine("get a; get b").suggestion.starts_with("put each command"));
-  for (const char* line : {"get 'a;' get b", "get a get b", "get a; b"})
+  for (const char* line : {"get 'a;' get b", "get a get b", "get a; b"}) {
     EXPECT_EQ(ParseLine(line).suggestion, "") << line;
+  }
 }
 
 TEST(ParseLine, AnOptionThatIsNeededAsAValueStaysBeforeAnyNumberOfOptions) {
   std::string text = "write x --raw";
   for (int i = 0; i < 12; ++i) {
     text += " --json";
-    const Line line = ParseLine(text);
+    const ParsedLine line = ParseLine(text);
     EXPECT_TRUE(line.command.ok() && line.json && !line.raw) << text;
   }
 }

@@ -13,15 +13,15 @@
 namespace tidemark::cli {
 
 // Parses a whole message, or just its body. Errors: InvalidArgument.
-absl::StatusOr<Command> ParsePasted(const std::vector<Word>& words);
+absl::StatusOr<Command> ParsePastedRequest(const std::vector<Word>& words);
 
 // Whether the request is read-only.
-bool OnlyReads(const Pasted& request);
-bool IsWriteWithoutId(const Pasted& request);
+bool IsReadOnly(const PastedRequest& request);
+bool IsWriteWithoutId(const PastedRequest& request);
 
 // Builds the call, except for its `plan`. Uses the token of `session` unless the request has its
 // own.
-client::Call CallOfPasted(const Pasted& request, client::SessionState* session);
+client::Call MakePastedCall(const PastedRequest& request, client::SessionState* session);
 
 }  // namespace tidemark::cli
 

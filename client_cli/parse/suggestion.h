@@ -11,7 +11,7 @@
 namespace tidemark::cli {
 
 // Returns a hint such as "did you mean get?" for the rejected command `words`, or an empty string.
-std::string SuggestionFor(const std::vector<Word>& words, Mode mode);
+std::string SuggestionFor(const std::vector<Word>& words, ClusterMode mode);
 
 }  // namespace tidemark::cli
 

@@ -11,54 +11,60 @@
 namespace tidemark::cli {
 namespace {
 
-constexpr char kOperations[] = "r, w, append, add, delete, set_ttl, set_ttl_if_none or if_index";
+constexpr char kOperationNames[] =
+    "r, w, append, add, delete, set_ttl, set_ttl_if_none or if_index";
 
-std::chrono::milliseconds AsLifetime(std::chrono::milliseconds ttl, Arguments* arguments) {
+std::chrono::milliseconds ValidateTtl(std::chrono::milliseconds ttl, Arguments* arguments) {
   if (ttl.count() == 0) arguments->ReportError("a TTL must be at least 1ms");
   return ttl;
 }
 
 client::Operation TakeOperation(Arguments* arguments) {
   client::Operation operation;
-  const std::string& f = operation.f = absl::AsciiStrToLower(arguments->Text("the operation"));
-  const bool has_value = f == "w" || f == "append";
-  const bool has_ttl = f == "set_ttl" || f == "set_ttl_if_none";
-  if (!has_value && !has_ttl && f != "r" && f != "add" && f != "delete" && f != "if_index") {
-    arguments->ReportError(Concat("an operation must be ", kOperations, ", not ", f));
+  const std::string& op_name = operation.f =
+      absl::AsciiStrToLower(arguments->TakeText("the operation"));
+  const bool has_value = op_name == "w" || op_name == "append";
+  const bool has_ttl = op_name == "set_ttl" || op_name == "set_ttl_if_none";
+  if (!has_value && !has_ttl && op_name != "r" && op_name != "add" && op_name != "delete" &&
+      op_name != "if_index") {
+    arguments->ReportError(Concat("an operation must be ", kOperationNames, ", not ", op_name));
   }
-  operation.key = arguments->Value("the key");
-  if (has_value) operation.value = arguments->Value("the value");
-  if (has_ttl) operation.value = AsLifetime(arguments->Time(f), arguments).count();
-  if (f == "add") operation.value = arguments->Integer("the amount");
-  if (f == "if_index") operation.value = arguments->Number("the index", "an index");
+  operation.key = arguments->TakeValue("the key");
+  if (has_value) operation.value = arguments->TakeValue("the value");
+  if (has_ttl) operation.value = ValidateTtl(arguments->TakeDuration(op_name), arguments).count();
+  if (op_name == "add") operation.value = arguments->TakeInteger("the amount");
+  if (op_name == "if_index") operation.value = arguments->TakeNumber("the index", "an index");
   return operation;
 }
 
 // Reads operations from a list such as [["r", "x", null], ["w", "y", 1]].
-std::vector<client::Operation> TakeOperations(Arguments* arguments) {
+std::vector<client::Operation> TakeJsonOperations(Arguments* arguments) {
   std::vector<client::Operation> operations;
-  // Parse the word's own text, because Value takes malformed JSON in single quotes for a string.
+  // Parse the word's own text, because TakeValue takes malformed JSON in single quotes for a
+  // string.
   json::ParseError error;
-  const std::string text = arguments->Text("the list");
+  const std::string text = arguments->TakeText("the list");
   const absl::StatusOr<json::Json> list = json::ParseJson(text, {}, &error);
   if (!list.ok()) {
     arguments->ReportError(Concat(text, " is not JSON: ", error.what));
     return operations;
   }
-  for (const json::Json& one : list->items()) {
-    const size_t size = one.is_array() ? one.items().size() : 0;
-    const std::string f =
-        size > 0 && one.items()[0].is_string() ? one.items()[0].string_value() : "";
+  for (const json::Json& item : list->items()) {
+    const size_t size = item.is_array() ? item.items().size() : 0;
+    const std::string op_name =
+        size > 0 && item.items()[0].is_string() ? item.items()[0].string_value() : "";
     // Reject a value after "delete", which the user might mistake for a condition.
-    const bool fits = f == "delete" ? size == 2 || (size == 3 && one.items()[2].is_null())
-                                    : size == 3 && one.items()[0].is_string();
-    if (!fits) {
+    const bool is_well_formed = op_name == "delete"
+                                    ? size == 2 || (size == 3 && item.items()[2].is_null())
+                                    : size == 3 && item.items()[0].is_string();
+    if (!is_well_formed) {
       arguments->ReportError(Concat(R"(an operation must be like ["r", KEY, null], )",
-                                    R"(["w", KEY, VALUE] or ["delete", KEY], not )", one.Spaced()));
+                                    R"(["w", KEY, VALUE] or ["delete", KEY], not )",
+                                    item.ToMessageText()));
       break;
     }
-    operations.push_back({f, client::Json::FromText(one.items()[1].Canonical())});
-    if (size == 3) operations.back().value = client::Json::FromText(one.items()[2].Canonical());
+    operations.push_back({op_name, client::Json::FromText(item.items()[1].Canonical())});
+    if (size == 3) operations.back().value = client::Json::FromText(item.items()[2].Canonical());
   }
   return operations;
 }
@@ -69,7 +75,7 @@ absl::StatusOr<Command> ParseTxn(Arguments& arguments) {
   Txn txn;
   const Word* first = arguments.Peek();
   if (first != nullptr && first->text.starts_with('[')) {
-    txn.operations = TakeOperations(&arguments);
+    txn.operations = TakeJsonOperations(&arguments);
   } else {
     do {
       txn.operations.push_back(TakeOperation(&arguments));
@@ -79,17 +85,17 @@ absl::StatusOr<Command> ParseTxn(Arguments& arguments) {
 }
 
 absl::StatusOr<Command> ParseIncrement(Arguments& arguments) {
-  arguments.KeepAsValues(1, {"--ttl"});
-  const std::optional<std::chrono::milliseconds> ttl = arguments.TakeTimeOption("--ttl");
-  if (ttl) AsLifetime(*ttl, &arguments);
-  client::Json key = arguments.Value("the key");
-  arguments.RefuseOtherOptions();
-  const int64_t by = arguments.empty() ? 1 : arguments.Integer("the amount");
-  return arguments.Finish(Exchange{client::IncrementOf(std::move(key), by, ttl)});
+  arguments.TreatFirstAsValues(1, {"--ttl"});
+  const std::optional<std::chrono::milliseconds> ttl = arguments.TakeDurationOption("--ttl");
+  if (ttl) ValidateTtl(*ttl, &arguments);
+  client::Json key = arguments.TakeValue("the key");
+  arguments.RejectUnknownOptions();
+  const int64_t amount = arguments.empty() ? 1 : arguments.TakeInteger("the amount");
+  return arguments.Finish(SingleKeyTxn{client::MakeIncrementTxn(std::move(key), amount, ttl)});
 }
 
 absl::StatusOr<Command> ParseTake(Arguments& arguments) {
-  return arguments.Finish(Exchange{Txn{{{"delete", arguments.Value("the key")}}}});
+  return arguments.Finish(SingleKeyTxn{Txn{{{"delete", arguments.TakeValue("the key")}}}});
 }
 
 }  // namespace tidemark::cli

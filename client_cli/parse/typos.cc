@@ -15,15 +15,19 @@ namespace {
 
 std::string Excerpt(const Word& word) { return OneLine(word.text, 40); }
 
-bool IsUnquoted(const Word& word) { return !word.single && word.text.find_first_of("\"[{") != 0; }
+bool IsUnquoted(const Word& word) {
+  return !word.is_single_quoted && word.text.find_first_of("\"[{") != 0;
+}
 
 // Finds a word that begins with a curly quote. Curly quotes later in a word are ignored here,
 // since they may be intended.
-std::string CurlyQuoteIn(const std::vector<Word>& words) {
-  constexpr std::string_view kOpening[] = {"“", "”", "„", "‘", "’", "‚", "«", "»"};
+std::string FindCurlyQuote(const std::vector<Word>& words) {
+  constexpr std::string_view kCurlyQuotes[] = {"“", "”", "„", "‘", "’", "‚", "«", "»"};
   for (const Word& word : words) {
-    const auto begins = [&word](std::string_view quote) { return word.text.starts_with(quote); };
-    if (word.single || std::ranges::none_of(kOpening, begins)) continue;
+    const auto begins_with = [&word](std::string_view quote) {
+      return word.text.starts_with(quote);
+    };
+    if (word.is_single_quoted || std::ranges::none_of(kCurlyQuotes, begins_with)) continue;
     return Concat("the curly quotes of ", Excerpt(word),
                   " are taken as text; only straight quotes (\" or ') enclose a value");
   }
@@ -31,28 +35,30 @@ std::string CurlyQuoteIn(const std::vector<Word>& words) {
 }
 
 // `write KEY --file=FILE` is no option, or an untrusted value could read local files.
-std::string FileOptionIn(const Command& command, const std::vector<Word>& words) {
+std::string FindJoinedFileOption(const Command& command, const std::vector<Word>& words) {
   if (std::get_if<Write>(std::get_if<client::WriteRequest>(&command)) == nullptr) return "";
   for (const Word& word : words) {
     const std::string name = word.text.substr(0, word.text.find('='));
-    if (word.single || name == word.text || (name != "--file" && name != "--json-file")) continue;
+    if (word.is_single_quoted || name == word.text || (name != "--file" && name != "--json-file")) {
+      continue;
+    }
     return Concat(Excerpt(word), " is taken as text; to write a file's contents, type ", name,
                   " FILE, without the =");
   }
   return "";
 }
 
-std::string PastedCharacterOrBackslashIn(const std::vector<Word>& words) {
+std::string FindPastedCharacterOrBackslash(const std::vector<Word>& words) {
   for (const Word& word : words) {
     if (!IsUnquoted(word)) continue;
     // The ideographic space is at home in Chinese and Japanese text.
-    const std::string_view pasted =
+    const std::string_view pasted_character =
         PastedCharacterIn(absl::StrReplaceAll(word.text, {{"\u3000", ""}}));
-    const bool is_apostrophe = pasted == "a curly quote" &&
+    const bool is_apostrophe = pasted_character == "a curly quote" &&
                                word.text.find("’") != std::string::npos &&
                                word.text.find("‘") == std::string::npos;
-    if (!pasted.empty() && !is_apostrophe) {
-      return Concat(Excerpt(word), " has ", pasted, ", which is taken as text");
+    if (!pasted_character.empty() && !is_apostrophe) {
+      return Concat(Excerpt(word), " has ", pasted_character, ", which is taken as text");
     }
     if (&word == &words.back() && word.text.ends_with('\\')) {
       return "the \\ at the end is taken as text: a command cannot continue on the next line";
@@ -61,7 +67,7 @@ std::string PastedCharacterOrBackslashIn(const std::vector<Word>& words) {
   return "";
 }
 
-std::string SemicolonOrBrokenJsonIn(const std::vector<Word>& words) {
+std::string FindSemicolonOrBrokenJson(const std::vector<Word>& words) {
   for (size_t i = 1; i < words.size(); ++i) {
     const Word& word = words[i];
     if (IsUnquoted(word) && word.text.ends_with(';')) {
@@ -69,7 +75,7 @@ std::string SemicolonOrBrokenJsonIn(const std::vector<Word>& words) {
                     " is taken as text: a command needs none at its end");
     }
     // The first argument is a key, which may well look like {user}:1.
-    if (i == 1 || !word.single || word.text.find_first_of("[{") != 0) continue;
+    if (i == 1 || !word.is_single_quoted || word.text.find_first_of("[{") != 0) continue;
     json::ParseError error;
     if (!json::ParseJson(word.text, {}, &error).ok()) {
       return Concat(Excerpt(word), " is not JSON: ", error.what);
@@ -80,16 +86,16 @@ std::string SemicolonOrBrokenJsonIn(const std::vector<Word>& words) {
 
 }  // namespace
 
-std::string SlipInArguments(const Command& command, const std::vector<Word>& words) {
-  const std::string slip = FileOptionIn(command, words);
-  return slip.empty() ? CurlyQuoteIn(words) : slip;
+std::string FindTypoInArguments(const Command& command, const std::vector<Word>& words) {
+  const std::string typo = FindJoinedFileOption(command, words);
+  return typo.empty() ? FindCurlyQuote(words) : typo;
 }
 
-std::string SlipInLine(const Command& command, const std::vector<Word>& words) {
-  std::string slip = SlipInArguments(command, words);
-  if (slip.empty()) slip = PastedCharacterOrBackslashIn(words);
-  if (slip.empty() && ChangesKeys(command)) slip = SemicolonOrBrokenJsonIn(words);
-  return slip;
+std::string FindTypoInLine(const Command& command, const std::vector<Word>& words) {
+  std::string typo = FindTypoInArguments(command, words);
+  if (typo.empty()) typo = FindPastedCharacterOrBackslash(words);
+  if (typo.empty() && ChangesKeys(command)) typo = FindSemicolonOrBrokenJson(words);
+  return typo;
 }
 
 bool ChangesKeys(const Command& command) {
@@ -97,7 +103,8 @@ bool ChangesKeys(const Command& command) {
     return !std::holds_alternative<client::ChangeMember>(*write);
   }
   return std::holds_alternative<WriteFromFile>(command) ||
-         std::holds_alternative<Exchange>(command) || std::holds_alternative<DeleteKeys>(command);
+         std::holds_alternative<SingleKeyTxn>(command) ||
+         std::holds_alternative<DeleteByPrefix>(command);
 }
 
 }  // namespace tidemark::cli

@@ -1,5 +1,5 @@
-// Finds evident slips in a command's words, which would otherwise be taken as text. Each function
-// describes the first slip, or returns an empty string.
+// Finds evident typos in a command's words, which would otherwise be taken as text. Each function
+// describes the first typo, or returns an empty string.
 #ifndef TIDEMARK_CLIENT_CLI_PARSE_TYPOS_H_
 #define TIDEMARK_CLIENT_CLI_PARSE_TYPOS_H_
 
@@ -12,9 +12,9 @@
 namespace tidemark::cli {
 
 // For a shell's arguments, which may be anybody's data.
-std::string SlipInArguments(const Command& command, const std::vector<Word>& words);
-// For a line that the client has split itself. Finds more than SlipInArguments.
-std::string SlipInLine(const Command& command, const std::vector<Word>& words);
+std::string FindTypoInArguments(const Command& command, const std::vector<Word>& words);
+// For a line that the client has split itself. Finds more than FindTypoInArguments.
+std::string FindTypoInLine(const Command& command, const std::vector<Word>& words);
 
 // Whether the command changes the keys that its words name.
 bool ChangesKeys(const Command& command);

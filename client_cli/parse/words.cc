@@ -14,8 +14,8 @@ namespace {
 constexpr std::string_view kBlanks = " \t\r\n\v\f";
 
 bool IsBlank(char c) { return kBlanks.find(c) != std::string_view::npos; }
-bool MeantAsJson(const Word& word) {
-  return !word.single && !word.text.empty() &&
+bool IsMeantAsJson(const Word& word) {
+  return !word.is_single_quoted && !word.text.empty() &&
          std::string_view("{[\"").find(word.text[0]) != std::string_view::npos;
 }
 
@@ -27,36 +27,40 @@ bool IsCertainlyAString(std::string_view text) {
          text != "null";
 }
 
-// Returns where the quotes or brackets of the word at `at` open, or npos if it has none. They may
-// enclose the value of an option, as in --prefix='a b'.
-size_t OpeningOf(std::string_view line, size_t at) {
-  if (line.substr(at).starts_with("--")) {
-    at = line.find_first_not_of("-abcdefghijklmnopqrstuvwxyz", at);
-    if (at >= line.size() - 1 || line[at++] != '=') return std::string_view::npos;
+// Returns where the quotes or brackets of the word at `offset` open, or npos if it has none. They
+// may enclose the value of an option, as in --prefix='a b'.
+size_t FindOpeningDelimiter(std::string_view line, size_t offset) {
+  if (line.substr(offset).starts_with("--")) {
+    offset = line.find_first_not_of("-abcdefghijklmnopqrstuvwxyz", offset);
+    if (offset >= line.size() - 1 || line[offset++] != '=') return std::string_view::npos;
   }
-  return std::string_view("{[\"'").find(line[at]) == std::string_view::npos ? std::string_view::npos
-                                                                            : at;
+  return std::string_view("{[\"'").find(line[offset]) == std::string_view::npos
+             ? std::string_view::npos
+             : offset;
 }
 
-// Returns the position after the word that begins at `at`, including its quotes or brackets; npos
-// if it is not closed.
-size_t EndOfWord(std::string_view line, size_t at) {
-  if (const size_t opening = OpeningOf(line, at); opening != std::string_view::npos) at = opening;
-  switch (line[at]) {
+// Returns the position after the word that begins at `offset`, including its quotes or brackets;
+// npos if it is not closed.
+size_t FindEndOfWord(std::string_view line, size_t offset) {
+  if (const size_t opening = FindOpeningDelimiter(line, offset);
+      opening != std::string_view::npos) {
+    offset = opening;
+  }
+  switch (line[offset]) {
     case '"':
     case '{':
-      return json::SkipValue(line, at);
+      return json::SkipValue(line, offset);
     case '[': {
-      const size_t end = json::SkipValue(line, at);
+      const size_t end = json::SkipValue(line, offset);
       const bool has_port = end < line.size() && line[end] == ':';  // as in [::1]:7412
       return has_port ? std::min(line.find_first_not_of("0123456789", end + 1), line.size()) : end;
     }
     case '\'': {
-      const size_t close = line.find('\'', at + 1);
+      const size_t close = line.find('\'', offset + 1);
       return close == std::string_view::npos ? close : close + 1;
     }
     default:
-      return std::min(line.find_first_of(kBlanks, at), line.size());
+      return std::min(line.find_first_of(kBlanks, offset), line.size());
   }
 }
 
@@ -69,22 +73,23 @@ Word MakeWord(std::string_view text) {
 
 absl::StatusOr<std::vector<Word>> SplitWords(std::string_view line) {
   std::vector<Word> words;
-  size_t at = 0;
-  while ((at = line.find_first_not_of(kBlanks, at)) != std::string_view::npos) {
-    if (words.empty() && line[at] == '#') break;
-    const size_t end = EndOfWord(line, at);
+  size_t offset = 0;
+  while ((offset = line.find_first_not_of(kBlanks, offset)) != std::string_view::npos) {
+    if (words.empty() && line[offset] == '#') break;
+    const size_t end = FindEndOfWord(line, offset);
     if (end == std::string_view::npos) {
-      return absl::InvalidArgumentError(Concat("the ", line.substr(OpeningOf(line, at), 1), " of ",
-                                               OneLine(line.substr(at), 20), " is never closed"));
+      return absl::InvalidArgumentError(
+          Concat("the ", line.substr(FindOpeningDelimiter(line, offset), 1), " of ",
+                 OneLine(line.substr(offset), 20), " is never closed"));
     }
     if (end < line.size() && !IsBlank(line[end])) {
       return absl::InvalidArgumentError(
-          Concat("there must be a blank after ", line.substr(at, end - at)));
+          Concat("there must be a blank after ", line.substr(offset, end - offset)));
     }
-    Word word = MakeWord(line.substr(at, end - at));
+    Word word = MakeWord(line.substr(offset, end - offset));
     if (word == Word{"#"}) break;
     words.push_back(std::move(word));
-    at = end;
+    offset = end;
   }
   return words;
 }
@@ -92,23 +97,24 @@ absl::StatusOr<std::vector<Word>> SplitWords(std::string_view line) {
 std::vector<std::string> SplitCommands(std::string_view text) {
   std::vector<std::string> lines;
   size_t begin = 0;
-  size_t at = 0;
-  bool is_first = true;  // whether the next word starts a command
-  while (at < text.size()) {
-    if (text[at] == ';' || text[at] == '\n') {
-      lines.emplace_back(text.substr(begin, at - begin));
-      begin = ++at;
-      is_first = true;
-    } else if (IsBlank(text[at])) {
-      ++at;
-    } else if (OpeningOf(text, at) != std::string_view::npos) {
-      at = EndOfWord(text, at);
-      is_first = false;
-    } else if (text[at] == '#' && (is_first || at + 1 == text.size() || IsBlank(text[at + 1]))) {
-      at = text.find('\n', at);  // a comment
+  size_t offset = 0;
+  bool is_command_start = true;  // whether the next word starts a command
+  while (offset < text.size()) {
+    if (text[offset] == ';' || text[offset] == '\n') {
+      lines.emplace_back(text.substr(begin, offset - begin));
+      begin = ++offset;
+      is_command_start = true;
+    } else if (IsBlank(text[offset])) {
+      ++offset;
+    } else if (FindOpeningDelimiter(text, offset) != std::string_view::npos) {
+      offset = FindEndOfWord(text, offset);
+      is_command_start = false;
+    } else if (text[offset] == '#' &&
+               (is_command_start || offset + 1 == text.size() || IsBlank(text[offset + 1]))) {
+      offset = text.find('\n', offset);  // a comment
     } else {
-      while (at < text.size() && text[at] != ';' && !IsBlank(text[at])) ++at;
-      is_first = false;
+      while (offset < text.size() && text[offset] != ';' && !IsBlank(text[offset])) ++offset;
+      is_command_start = false;
     }
   }
   lines.emplace_back(text.substr(begin));
@@ -122,7 +128,7 @@ absl::StatusOr<json::Json> ToJson(const Word& word) {
   if (json.ok()) return json;
   std::string quoted;
   json::AppendQuoted(word.text, &quoted);
-  if (MeantAsJson(word)) {
+  if (IsMeantAsJson(word)) {
     return absl::InvalidArgumentError(Concat(word.text, " is not JSON: ", error.what,
                                              " (to use it as a string, write ", quoted, ")"));
   }

@@ -12,8 +12,8 @@
 namespace tidemark::cli {
 
 struct Word {
-  std::string text;     // includes the double quotes of a JSON string, but not single quotes
-  bool single = false;  // whether the word was in single quotes, or must be treated as if it was
+  std::string text;  // includes the double quotes of a JSON string, but not single quotes
+  bool is_single_quoted = false;  // or must be treated as if it was
   bool operator==(const Word&) const = default;
 };
 

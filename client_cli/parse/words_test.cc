@@ -42,8 +42,8 @@ TEST(SplitWords, JsonStaysWhole) {
 
 TEST(SplitWords, SingleQuotesKeepTogetherAndGo) {
   EXPECT_EQ(Split(R"(w 'a "b" {c' '')"), (Texts{"w", R"(a "b" {c)", ""}));
-  EXPECT_TRUE((*SplitWords("'a'"))[0].single);
-  EXPECT_FALSE((*SplitWords("a"))[0].single);
+  EXPECT_TRUE((*SplitWords("'a'"))[0].is_single_quoted);
+  EXPECT_FALSE((*SplitWords("a"))[0].is_single_quoted);
 }
 
 TEST(SplitWords, QuotesInsideAWordArePartOfIt) {
@@ -71,7 +71,7 @@ TEST(SplitWords, SaysWhatIsNotClosed) {
 
 std::string JsonOf(std::string text, bool single = false) {
   absl::StatusOr<json::Json> json = ToJson({std::move(text), single});
-  return json.ok() ? json->Spaced() : "error: " + MessageOf(json.status());
+  return json.ok() ? json->ToMessageText() : "error: " + MessageOf(json.status());
 }
 
 TEST(ToJson, WhatIsJsonIsJson) {
@@ -108,8 +108,9 @@ TEST(ToJson, RefusesWhatIsNotUtf8) {
 }
 
 TEST(SplitCommands, AHashBeginsACommentOnlyAsTheFirstWordOrAlone) {
-  for (const char* two : {"get #a; b", "'get' #a; b", "a; #b; c", "a\n #b; c", "a; b # c; d"})
+  for (const char* two : {"get #a; b", "'get' #a; b", "a; #b; c", "a\n #b; c", "a; b # c; d"}) {
     EXPECT_EQ(SplitCommands(two).size(), 2u) << two;
+  }
 }
 
 TEST(SplitCommands, ReadsNothingBeyondTheText) {

@@ -50,7 +50,9 @@ void RemoteNodes::OnEvent(client::Event event) {
 
 Time RemoteNodes::Now() const { return net::Now(); }
 
-void RemoteNodes::AddTo(std::vector<pollfd>* fds) const { fds->push_back({wake_fd_, POLLIN, 0}); }
+void RemoteNodes::AppendPollFds(std::vector<pollfd>* fds) const {
+  fds->push_back({wake_fd_, POLLIN, 0});
+}
 
 std::vector<client::Event> RemoteNodes::TakeEvents() {
   const MutexLock lock(mutex_);
@@ -58,14 +60,14 @@ std::vector<client::Event> RemoteNodes::TakeEvents() {
   eventfd_t count = 0;
   eventfd_read(wake_fd_, &count);
   for (const client::Event& event : events_) {
-    const auto* found = std::get_if<client::Found>(&event);
-    if (found != nullptr) cluster_->SetName(found->endpoint, found->name);
+    const auto* found = std::get_if<client::EndpointFound>(&event);
+    if (found != nullptr) cluster_->SetNodeName(found->endpoint, found->name);
   }
   return std::exchange(events_, {});
 }
 
 void RemoteNodes::AddAddress(net::Address address) {
-  thread_.loop()->Post([this, address = std::move(address)] { network_->Add(address); });
+  thread_.loop()->Post([this, address = std::move(address)] { network_->AddHost(address); });
 }
 
 void RemoteNodes::Connect(size_t endpoint) {

@@ -29,8 +29,8 @@ class RemoteNodes final : public NodeLinks {
   RemoteNodes& operator=(const RemoteNodes&) = delete;
 
   Time Now() const override;
-  void AddTo(std::vector<pollfd>* fds) const override;
-  Time NextDue() const override { return Time::Never(); }
+  void AppendPollFds(std::vector<pollfd>* fds) const override;
+  Time NextDeadline() const override { return Time::Never(); }
   bool is_remote() const override { return true; }
   void AddAddress(net::Address address) override;
   std::vector<client::Event> TakeEvents() override;

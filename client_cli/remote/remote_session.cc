@@ -28,61 +28,65 @@ namespace {
 
 // Asks each endpoint for its node's name. A slow endpoint, or a second one for the same node, keeps
 // its address as its name. Returns whether any node reported a name.
-bool FindNames(ClusterControl* cluster, Caller* caller) {
-  constexpr Duration kMax = Duration::Millis(1'000);
-  const size_t given = cluster->nodes().size();
-  std::vector<uint64_t> calls;
-  bool answered = false;
-  for (size_t i = 0; i < cluster->nodes().size(); ++i) {
-    while (calls.size() < cluster->nodes().size()) {
+bool FetchNodeNames(ClusterControl* cluster, Caller* caller) {
+  constexpr Duration kStatusCallTimeout = Duration::Millis(1'000);
+  const size_t configured_count = cluster->node_names().size();
+  std::vector<uint64_t> call_ids;
+  bool has_any_answered = false;
+  for (size_t i = 0; i < cluster->node_names().size(); ++i) {
+    while (call_ids.size() < cluster->node_names().size()) {
       client::Call call;
       call.body = R"({"type": "status"})";
-      call.plan = caller->PlanFor({calls.size()}, kMax);
-      calls.push_back(caller->Start(std::move(call)));
+      call.plan = caller->MakePlan({call_ids.size()}, kStatusCallTimeout);
+      call_ids.push_back(caller->Start(std::move(call)));
     }
-    const client::AttemptsResult attempts = caller->Await(calls[i]).attempts;
+    const client::AttemptsResult attempts = caller->Await(call_ids[i]).attempts;
     const auto* status = ReplyAs<protocol::StatusOk>(attempts);
     if (status == nullptr || status->node.id.empty()) continue;
-    cluster->SetName(i, status->node.id);
+    cluster->SetNodeName(i, status->node.id);
     // Start the session at an address found through DNS if none of the user's own endpoints has
     // answered.
-    if (!std::exchange(answered, true) && i >= given) cluster->set_first(i);
+    if (!std::exchange(has_any_answered, true) && i >= configured_count) {
+      cluster->set_initial_endpoint(i);
+    }
   }
-  return answered;
+  return has_any_answered;
 }
 
 // Whether to fetch the nodes' names before running `command`, which is empty for a prompt or
 // script.
-bool NeedsNames(const std::vector<std::string>& command) {
+bool NeedsNodeNames(const std::vector<std::string>& command) {
   if (command.empty()) return true;
-  if (command.front().starts_with('{'))
+  if (command.front().starts_with('{')) {
     return command.front().find("\"dest\"") != std::string::npos;
-  constexpr std::string_view kAboutNodes[] = {"status", "kill", "restart", "partition"};
+  }
+  constexpr std::string_view kCommandsNamingNodes[] = {"status", "kill", "restart", "partition"};
   return command.size() > 1 &&
-         std::ranges::find(kAboutNodes, command.front()) != std::end(kAboutNodes);
+         std::ranges::find(kCommandsNamingNodes, command.front()) != std::end(kCommandsNamingNodes);
 }
 
 void ReleaseDeletedValues(WaitingCaller* caller) {
-  caller->set_on_slow(nullptr);  // the Shell that this callback uses is already destroyed
+  // The Shell that this callback uses is already destroyed.
+  caller->set_slow_call_callback(nullptr);
   caller->ClearInterrupt();
-  const Duration timeout = Duration::Millis(client::kReleaseTimeout.count());
-  client::Call call = client::ReleaseCall();
+  const Duration timeout = Duration::Millis(client::kValueReleaseTimeout.count());
+  client::Call call = client::MakeValueReleaseCall();
   call.plan = {.endpoints = {},
                .deadline = caller->Now() + timeout,
                .attempt_timeout = timeout,
-               .repeat = true,
+               .should_retry = true,
                .is_routed = true};
   caller->Run(std::move(call));
 }
 
-void Greet(const std::vector<std::string>& names, bool answered) {
-  const std::string list = OneLine(absl::StrJoin(names, ", "));
-  const std::string state = answered
-                                ? Concat("connected to a cluster. The endpoints are: ", list, ".")
-                                : Concat("not connected to ", list, " yet.");
-  std::fputs(WrappedWords("Tidemark: ", state).c_str(), stdout);
-  std::fputs(answered ? "Try `write x new`, then `get x`. "
-                      : "`status` tries again, and shows any error. ",
+void PrintGreeting(const std::vector<std::string>& names, bool has_any_answered) {
+  const std::string name_list = OneLine(absl::StrJoin(names, ", "));
+  const std::string connection_text =
+      has_any_answered ? Concat("connected to a cluster. The endpoints are: ", name_list, ".")
+                       : Concat("not connected to ", name_list, " yet.");
+  std::fputs(WrapWithLabel("Tidemark: ", connection_text).c_str(), stdout);
+  std::fputs(has_any_answered ? "Try `write x new`, then `get x`. "
+                              : "`status` tries again, and shows any error. ",
              stdout);
   std::puts("`help` lists all commands.");
   std::fflush(stdout);
@@ -92,9 +96,10 @@ void Greet(const std::vector<std::string>& names, bool answered) {
 
 absl::StatusOr<client::Options> ClientOptionsOf(const Flags& flags) {
   client::Options options;
-  options.endpoints = flags.connect;
-  if (!flags.ca.empty()) {
-    options.tls = client::Tls{flags.ca, flags.cert, flags.key, flags.key_password_file};
+  options.endpoints = flags.endpoints;
+  if (!flags.ca_file.empty()) {
+    options.tls =
+        client::Tls{flags.ca_file, flags.cert_file, flags.key_file, flags.key_password_file};
   }
   absl::StatusOr<std::string> token = client::ReadAccessToken(flags.token_file);
   if (!token.ok()) return token.status();
@@ -107,27 +112,29 @@ absl::StatusOr<client::Options> ClientOptionsOf(const Flags& flags) {
 }
 
 int RunRemoteSession(const Flags& flags) {
-  const absl::StatusOr<client::Options> given = ClientOptionsOf(flags);
-  if (!given.ok()) return CannotStart(MessageOf(given.status()), kUsage);
-  const client::Options& options = *given;
+  const absl::StatusOr<client::Options> client_options = ClientOptionsOf(flags);
+  if (!client_options.ok()) {
+    return ReportStartFailure(MessageOf(client_options.status()), kUsageError);
+  }
+  const client::Options& options = *client_options;
   Signals signals;
   ClusterControl cluster({options.endpoints});
   const absl::StatusOr<std::unique_ptr<RemoteNodes>> nodes =
       RemoteNodes::Create(options, flags.token_file, &cluster);
-  if (!nodes.ok()) return CannotStart(MessageOf(nodes.status()), kUsage);
-  Conversation conversation(flags, nodes->get(), options.endpoints.size(), &signals);
+  if (!nodes.ok()) return ReportStartFailure(MessageOf(nodes.status()), kUsageError);
+  CommandRunner runner(flags, nodes->get(), options.endpoints.size(), &signals);
   // A script with --route nearest learns the names from health probes, instead of waiting for every
   // endpoint.
-  const bool probes_names = flags.route == client::Client::Route::kNearest &&
-                            flags.command.empty() && !conversation.is_interactive();
-  const bool answered =
-      NeedsNames(flags.command) && !probes_names && FindNames(&cluster, conversation.caller());
-  if (conversation.is_interactive() && !flags.json) Greet(cluster.nodes(), answered);
+  const bool learns_names_from_probes = flags.route == client::Client::Route::kNearest &&
+                                        flags.command.empty() && !runner.is_interactive();
+  const bool has_any_answered = NeedsNodeNames(flags.command) && !learns_names_from_probes &&
+                                FetchNodeNames(&cluster, runner.caller());
+  if (runner.is_interactive() && !flags.json) PrintGreeting(cluster.node_names(), has_any_answered);
   const Duration timeout = Duration::Millis(options.timeout.count());
-  const int status = conversation.Run(&cluster, timeout, /*request_timeout=*/std::nullopt,
-                                      /*resumed=*/false);
-  ReleaseDeletedValues(conversation.caller());
-  return status;
+  const int exit_status = runner.Run(&cluster, timeout, /*node_request_timeout=*/std::nullopt,
+                                     /*is_cluster_resumed=*/false);
+  ReleaseDeletedValues(runner.caller());
+  return exit_status;
 }
 
 }  // namespace tidemark::cli

@@ -183,8 +183,9 @@ TEST_F(RemoteTest, ATransferOrFateThatMayStillHappenEndsWith4) {
       RunningClient client(Concat("--connect ", first_.endpoint(), " ", command));
       FakeConnection connection = first_.Accept();
       connection.Receive();
-      if (code != 0)
+      if (code != 0) {
         connection.Reply(Concat(R"({"type": "error", "text": "no", "code": )", code, "}"));
+      }
       connection.Close();
       EXPECT_THAT(client.Finish(), ::testing::EndsWith(Concat("(", status, ")")))
           << command << ": " << code;
@@ -541,10 +542,10 @@ class SavedFile : public RemoteTest {
 
 TEST_F(SavedFile, ASessionFile) {
   const std::string clean = Concat(kToken, "\n");
-  for (const SavedForm& form : SavedForms(clean)) {
+  for (const SavedForm& form : EquivalentSavedForms(clean)) {
     EXPECT_EQ(Run("--session-file ", form.bytes, " session"), clean + "(0)") << form.name;
   }
-  for (const SavedForm& form : WideForms(clean)) {
+  for (const SavedForm& form : WideEncodedForms(clean)) {
     EXPECT_EQ(Run("--session-file ", form.bytes, " session"),
               Concat("client_cli: ", path_, ":1: the text is ", form.name.substr(0, 6),
                      "; save it as UTF-8\n(2)"));
@@ -555,10 +556,10 @@ TEST_F(SavedFile, AScript) {
   const std::string clean = Concat("session 5\n# a comment\nsession ", kToken, "\n");
   const std::string result = Run("<", clean);
   EXPECT_THAT(result, ::testing::MatchesRegex(".*last_write_index 5, .*index 12, .*\\(0\\)"));
-  for (const SavedForm& form : SavedForms(clean)) {
+  for (const SavedForm& form : EquivalentSavedForms(clean)) {
     EXPECT_EQ(Run("<", form.bytes), result) << form.name;
   }
-  for (const SavedForm& form : WideForms(clean)) {
+  for (const SavedForm& form : WideEncodedForms(clean)) {
     EXPECT_EQ(Run("<", form.bytes), Concat("client_cli: stdin cannot be read: line 1: the text is ",
                                            form.name.substr(0, 6), "; save it as UTF-8\n(1)"));
   }

@@ -25,48 +25,49 @@ namespace tidemark::cli {
 inline constexpr Duration kStatusTimeout = Duration::Millis(2'500);
 
 // The replies from all endpoints.
-struct Round {
-  std::vector<Probe> probes;
-  std::vector<client::AttemptsResult> answers;  // each endpoint's result for the extra request
-  bool reached = false;                         // whether any endpoint was reached
-  bool interrupted = false;
+struct ClusterProbeResult {
+  std::vector<HealthProbe> probes;
+  std::vector<client::AttemptsResult> extra_request_results;  // by endpoint
+  bool was_any_reached = false;
+  bool was_interrupted = false;
 };
 
-class RollCall {
+class ClusterProber {
  public:
-  // `request` is an extra request for each endpoint, or empty. If set, `timeout` replaces the
-  // per-step timeouts. The pointers must outlive this object.
-  RollCall(WaitingCaller* caller, ClusterControl* cluster, std::string request,
-           std::optional<Duration> timeout);
+  // `extra_request` is an extra request for each endpoint, or empty. If set, `overall_timeout`
+  // replaces the per-step timeouts. The pointers must outlive this object.
+  ClusterProber(WaitingCaller* caller, ClusterControl* cluster, std::string extra_request,
+                std::optional<Duration> overall_timeout);
 
   // Adds endpoints for the members that have none.
-  void ReachMembers();
+  void AddMemberEndpoints();
   // Waits for the replies and returns them. Call this once.
-  Round Finish();
+  ClusterProbeResult Finish();
 
  private:
-  struct Questions {
-    Time asked_at;
-    uint64_t status = 0;
-    uint64_t members = 0;
-    uint64_t request = 0;
-    bool has_probe = false;  // whether `status` and `members` have been awaited
+  struct EndpointCalls {
+    Time started_at;
+    uint64_t status_call_id = 0;
+    uint64_t members_call_id = 0;
+    uint64_t extra_call_id = 0;
+    bool has_probe = false;  // whether `status_call_id` and `members_call_id` have been awaited
   };
 
-  void AskNewEndpoints();
-  // Collects status and member replies until `limit`, and leaves unanswered calls running.
-  void CollectProbes(Time limit);
-  void TakeProbe(size_t endpoint);
-  WaitingCaller::Limit LimitOf(size_t endpoint, Duration patience) const;
-  client::AttemptsResult Await(uint64_t call, const WaitingCaller::Limit& limit);
+  void QueryNewEndpoints();
+  // Collects status and member replies until `deadline`, and leaves unanswered calls running.
+  void CollectProbes(Time deadline);
+  void AwaitProbe(size_t endpoint);
+  WaitingCaller::DeadlineFunction MakeDeadline(size_t endpoint, Duration step_timeout) const;
+  client::AttemptsResult AwaitCall(uint64_t call_id,
+                                   const WaitingCaller::DeadlineFunction& get_deadline);
 
   WaitingCaller* const caller_;
   ClusterControl* const cluster_;
-  const std::string request_;
-  const std::optional<Duration> timeout_;
-  const Time begun_at_;
-  std::vector<Questions> asked_;
-  Round round_;
+  const std::string extra_request_;
+  const std::optional<Duration> overall_timeout_;
+  const Time started_at_;
+  std::vector<EndpointCalls> calls_by_endpoint_;
+  ClusterProbeResult result_;
 };
 
 }  // namespace tidemark::cli

@@ -12,180 +12,210 @@ namespace tidemark::cli {
 namespace {
 
 // The minimum time before the first progress message, and between two messages.
-constexpr Duration kBetweenWords = Duration::Millis(1'000);
+constexpr Duration kMinReportInterval = Duration::Millis(1'000);
 
 // Returns the polling interval, which grows with the time already waited.
-Duration PauseAfter(Duration waited) {
+Duration PollIntervalAfter(Duration waited) {
   return std::clamp(waited / 8, Duration::Millis(50), Duration::Millis(1'000));
 }
 
 // Returns whether the node that is to leave has reported its removal. A removed node knows only of
 // its own removal, and names itself only in the text.
-bool HasLeft(const AwaitedMembers& awaited, const client::AttemptsResult& attempts) {
+bool HasReportedRemoval(const AwaitedChange& awaited_change,
+                        const client::AttemptsResult& attempts) {
   using Kind = client::ChangeMember::Kind;
-  return awaited.change &&
-         (awaited.change->kind == Kind::kRemove || awaited.change->kind == Kind::kReplace) &&
+  return awaited_change.change &&
+         (awaited_change.change->kind == Kind::kRemove ||
+          awaited_change.change->kind == Kind::kReplace) &&
          std::ranges::any_of(attempts.errors, [&](const client::AttemptError& error) {
-           return error.text.starts_with(Concat(awaited.change->node, " was removed"));
+           return error.text.starts_with(Concat(awaited_change.change->node, " was removed"));
          });
 }
 
-// Returns the role that `replace` has given to its new node, as a promotion or demotion. The member
-// list shows that role only until the next change. After that, an old node that votes is evidence.
-client::ChangeMember RoleOfNewNode(const client::ChangeMember& replace, uint64_t accepted_at,
+// Returns the role that `replacement` has given to its new node, as a promotion or demotion. The
+// member list shows that role only until the next change. After that, an old node that votes is
+// evidence.
+client::ChangeMember RoleOfNewNode(const client::ChangeMember& replacement, uint64_t accepted_index,
                                    const protocol::MembersOk& members) {
   using Kind = client::ChangeMember::Kind;
-  const bool has_changed = members.changed_at.value() > accepted_at;
-  const bool votes = std::ranges::any_of(members.members, [&](const protocol::MemberState& one) {
-    if (one.node == replace.by) return one.wanted == MemberRole::kVoter;
-    return has_changed && one.node == replace.node && one.role == MemberRole::kVoter;
-  });
-  return {votes ? Kind::kPromote : Kind::kDemote, replace.by};
+  const bool has_later_change = members.changed_at.value() > accepted_index;
+  const bool is_voter =
+      std::ranges::any_of(members.members, [&](const protocol::MemberState& member) {
+        if (member.node == replacement.by) return member.target_role == MemberRole::kVoter;
+        return has_later_change && member.node == replacement.node &&
+               member.role == MemberRole::kVoter;
+      });
+  return {is_voter ? Kind::kPromote : Kind::kDemote, replacement.by};
 }
 
 }  // namespace
 
-MembersWait::Result MembersWait::Await(const AwaitedMembers& awaited,
-                                       std::vector<size_t> endpoints) {
+MembershipWaiter::WaitResult MembershipWaiter::Await(const AwaitedChange& awaited_change,
+                                                     std::vector<size_t> endpoints) {
   endpoints_ = std::move(endpoints);
-  accepted_at_ = awaited.accepted_at;
-  repetition_ = awaited.repetition;
+  accepted_index_ = awaited_change.accepted_index;
+  completion_call_ = awaited_change.completion_call;
   role_of_new_node_.reset();
-  answered_ = accepted_at_.has_value();
-  changing_ = lacks_replacement_ = false;
-  begun_at_ = reported_at_ = caller_->Now();
+  has_any_node_replied_ = accepted_index_.has_value();
+  is_changing_ = is_replacement_pending_ = false;
+  started_at_ = reported_at_ = caller_->Now();
   while (true) {
-    if (std::optional<Result> result = Ask(awaited)) return *std::move(result);
-    ReportNodeEvents();
-    if (!Pause(awaited.deadline)) return Unfinished(End::kInterrupted);
-    if (caller_->Now() >= awaited.deadline) return Unfinished(End::kTooLate);
+    if (std::optional<WaitResult> result = PollMembers(awaited_change)) return *std::move(result);
+    ReportProgress();
+    if (!WaitBeforeNextPoll(awaited_change.deadline)) {
+      return UnfinishedResult(Outcome::kInterrupted);
+    }
+    if (caller_->Now() >= awaited_change.deadline) {
+      return UnfinishedResult(Outcome::kDeadlinePassed);
+    }
   }
 }
 
-bool MembersWait::Pause(Time deadline) {
+bool MembershipWaiter::WaitBeforeNextPoll(Time deadline) {
   const Time now = caller_->Now();
-  const Duration waited = now - begun_at_;
-  if (repetition_ && changing_ && now < deadline) {
+  const Duration waited = now - started_at_;
+  if (completion_call_ && is_changing_ && now < deadline) {
     // Limit the blocking request's duration, so that progress is still reported periodically.
-    const Duration longest = std::clamp(waited, kBetweenWords, Duration::Millis(8'000));
-    repetition_->plan = {{endpoints_.front()}, std::min(now + longest, deadline), longest};
-    const client::AttemptsResult attempts = caller_->Run(*repetition_).attempts;
-    if (attempts.cancelled) return false;
+    const Duration timeout = std::clamp(waited, kMinReportInterval, Duration::Millis(8'000));
+    completion_call_->plan = {{endpoints_.front()}, std::min(now + timeout, deadline), timeout};
+    const client::AttemptsResult attempts = caller_->Run(*completion_call_).attempts;
+    if (attempts.was_cancelled) return false;
     const auto* ok = ReplyAs<protocol::ChangeMemberOk>(attempts);
-    lacks_replacement_ =
-        ok != nullptr && ok->changing && ok->change == protocol::ChangeMember::Kind::kReplace;
-    if (attempts.decided && (ok == nullptr || !ok->changing)) {
-      repetition_.reset();  // resending would return the same reply at once
+    is_replacement_pending_ =
+        ok != nullptr && ok->is_changing && ok->change == protocol::ChangeMember::Kind::kReplace;
+    if (attempts.has_final_reply && (ok == nullptr || !ok->is_changing)) {
+      completion_call_.reset();  // resending would return the same reply at once
       return true;
     }
   }
-  return caller_->PauseUntil(std::min(now + PauseAfter(waited), deadline));
+  return caller_->PauseUntil(std::min(now + PollIntervalAfter(waited), deadline));
 }
 
-std::optional<MembersWait::Result> MembersWait::Ask(const AwaitedMembers& awaited) {
-  if (!accepted_at_) return FindLastChange(awaited);
-  const client::AttemptsResult attempts = Run(client::TextOf(client::ListMembers{}), std::nullopt);
-  return ReplyAs<protocol::MembersOk>(attempts) ? Judge(awaited, *attempts.reply)
-                                                : Fail(awaited, attempts);
+std::optional<MembershipWaiter::WaitResult> MembershipWaiter::PollMembers(
+    const AwaitedChange& awaited_change) {
+  if (!accepted_index_) return FindLastChange(awaited_change);
+  const client::AttemptsResult attempts =
+      RunRequest(client::SerializeRequest(client::ListMembers{}), std::nullopt);
+  return ReplyAs<protocol::MembersOk>(attempts)
+             ? EvaluateMemberList(awaited_change, *attempts.reply)
+             : OnPollFailed(awaited_change, attempts);
 }
 
 // Finds the latest accepted change. Does a linearizable read first, because a partitioned or just
 // started node may have an outdated member list.
-std::optional<MembersWait::Result> MembersWait::FindLastChange(const AwaitedMembers& awaited) {
-  const client::AttemptsResult read =
-      Run(R"({"type": "read", "key": ""})", std::nullopt, awaited.longest_read);
-  if (!read.reply || !client::HasSeenTheState(read.reply->typed)) return Fail(awaited, read);
+std::optional<MembershipWaiter::WaitResult> MembershipWaiter::FindLastChange(
+    const AwaitedChange& awaited_change) {
+  const client::AttemptsResult read_attempts =
+      RunRequest(R"({"type": "read", "key": ""})", std::nullopt, awaited_change.read_timeout);
+  if (!read_attempts.reply || !client::WasEvaluated(read_attempts.reply->decoded)) {
+    return OnPollFailed(awaited_change, read_attempts);
+  }
   const client::AttemptsResult attempts =
-      Run(client::TextOf(client::ListMembers{}), read.reply->endpoint);
+      RunRequest(client::SerializeRequest(client::ListMembers{}), read_attempts.reply->endpoint);
   const auto* members = ReplyAs<protocol::MembersOk>(attempts);
   // If the member list did not arrive, start over.
-  if (members == nullptr) return attempts.cancelled ? Fail(awaited, attempts) : std::nullopt;
-  accepted_at_ = members->changed_at.value();
-  return Judge(awaited, *attempts.reply);
+  if (members == nullptr) {
+    return attempts.was_cancelled ? OnPollFailed(awaited_change, attempts) : std::nullopt;
+  }
+  accepted_index_ = members->changed_at.value();
+  return EvaluateMemberList(awaited_change, *attempts.reply);
 }
 
-client::AttemptsResult MembersWait::Run(std::string body, std::optional<size_t> only,
-                                        Duration longest) {
-  constexpr Duration kTimeout = Duration::Millis(500);
+client::AttemptsResult MembershipWaiter::RunRequest(std::string body,
+                                                    std::optional<size_t> only_endpoint,
+                                                    Duration timeout) {
+  constexpr Duration kHedgeDelay = Duration::Millis(500);
   client::Call call;
   call.body = std::move(body);
-  call.plan = caller_->PlanFor(only ? std::vector{*only} : endpoints_, longest);
-  call.plan.attempt_timeout = kTimeout;
-  call.plan.then_all = !only;
+  call.plan = caller_->MakePlan(only_endpoint ? std::vector{*only_endpoint} : endpoints_, timeout);
+  call.plan.attempt_timeout = kHedgeDelay;
+  call.plan.then_try_all_endpoints = !only_endpoint;
   client::AttemptsResult attempts = caller_->Run(std::move(call)).attempts;
-  answered_ |= attempts.reply.has_value();
+  has_any_node_replied_ |= attempts.reply.has_value();
   return attempts;
 }
 
-std::optional<MembersWait::Result> MembersWait::Fail(const AwaitedMembers& awaited,
-                                                     const client::AttemptsResult& attempts) {
-  if (attempts.cancelled) return Unfinished(End::kInterrupted);
+std::optional<MembershipWaiter::WaitResult> MembershipWaiter::OnPollFailed(
+    const AwaitedChange& awaited_change, const client::AttemptsResult& attempts) {
+  if (attempts.was_cancelled) return UnfinishedResult(Outcome::kInterrupted);
   if (!attempts.reply) {
-    to_do_ = client::DescribeProblems(attempts, words_);
-    if (answered_) return std::nullopt;
+    remaining_work_ = client::DescribeProblems(attempts, endpoint_names_);
+    if (has_any_node_replied_) return std::nullopt;
     // Give up if no node has ever replied and the addresses or token seem wrong, since waiting
     // cannot help.
-    const std::string_view reason = ReasonOf(attempts);
-    if (reason == "unreachable") return Unfinished(End::kUnreachable);
-    if (reason == "denied") return Unfinished(End::kFailed);
+    const std::string_view reason = NoReplyReason(attempts);
+    if (reason == "unreachable") return UnfinishedResult(Outcome::kUnreachable);
+    if (reason == "denied") return UnfinishedResult(Outcome::kFailed);
     return std::nullopt;
   }
-  const protocol::Error* error = client::ErrorIn(attempts.reply->typed);
-  to_do_ = error == nullptr ? "an unexpected answer" : error->text;
-  const bool all_left =
+  const protocol::Error* error = client::FindError(attempts.reply->decoded);
+  remaining_work_ = error == nullptr ? "an unexpected answer" : error->text;
+  const bool have_all_left =
       error != nullptr && error->reason == protocol::Reason::kRemoved && attempts.problems.empty();
-  if (all_left && !lacks_replacement_ && HasLeft(awaited, attempts))
-    return Result{End::kComplete, "", {}};
-  if (all_left || attempts.decided) return Result{End::kFailed, to_do_, {}};
+  if (have_all_left && !is_replacement_pending_ && HasReportedRemoval(awaited_change, attempts)) {
+    return WaitResult{Outcome::kComplete, "", {}};
+  }
+  if (have_all_left || attempts.has_final_reply) {
+    return WaitResult{Outcome::kFailed, remaining_work_, {}};
+  }
   return std::nullopt;
 }
 
-std::optional<MembersWait::Result> MembersWait::Judge(const AwaitedMembers& awaited,
-                                                      const client::Reply& reply) {
-  const auto& members = std::get<protocol::MembersOk>(reply.typed.body);
-  const bool knows = members.changed_at.value() >= *accepted_at_;
+std::optional<MembershipWaiter::WaitResult> MembershipWaiter::EvaluateMemberList(
+    const AwaitedChange& awaited_change, const client::Reply& reply) {
+  const auto& members = std::get<protocol::MembersOk>(reply.decoded.body);
+  const bool knows_change = members.changed_at.value() >= *accepted_index_;
   // Switch nodes if this one is behind or has no leader, since it may be partitioned.
-  ChooseNext(reply.endpoint, knows && !members.leader.empty());
-  if (!knows) return std::nullopt;
-  lacks_replacement_ = false;
-  MemberProgress progress = ProgressOf(awaited.change, members);
-  if (awaited.change && awaited.change->kind == client::ChangeMember::Kind::kReplace) {
-    if (!role_of_new_node_)
-      role_of_new_node_ = RoleOfNewNode(*awaited.change, *accepted_at_, members);
-    MemberProgress of_new_node = ProgressOf(role_of_new_node_, members);
-    if (of_new_node.state == MemberProgress::State::kUndone) progress = std::move(of_new_node);
+  ChooseNextEndpoint(reply.endpoint, knows_change && !members.leader.empty());
+  if (!knows_change) return std::nullopt;
+  is_replacement_pending_ = false;
+  MemberProgress progress = ProgressOf(awaited_change.change, members);
+  if (awaited_change.change &&
+      awaited_change.change->kind == client::ChangeMember::Kind::kReplace) {
+    if (!role_of_new_node_) {
+      role_of_new_node_ = RoleOfNewNode(*awaited_change.change, *accepted_index_, members);
+    }
+    MemberProgress new_node_progress = ProgressOf(role_of_new_node_, members);
+    if (new_node_progress.state == MemberProgress::State::kUndone) {
+      progress = std::move(new_node_progress);
+    }
   }
-  to_do_ = std::move(progress.text);
+  remaining_work_ = std::move(progress.description);
   switch (progress.state) {
-    case MemberProgress::State::kGoesOn:
-      changing_ = true;
+    case MemberProgress::State::kInProgress:
+      is_changing_ = true;
       return std::nullopt;
     case MemberProgress::State::kComplete:
-      return Result{End::kComplete, "", reply};
+      return WaitResult{Outcome::kComplete, "", reply};
     case MemberProgress::State::kUndone:
-      return Result{.end = End::kFailed,
-                    .text = Concat("another change has undone this one: ", to_do_),
-                    .members = {},
-                    .undone = true};
+      return WaitResult{.outcome = Outcome::kFailed,
+                        .error_or_remaining_work =
+                            Concat("another change has undone this one: ", remaining_work_),
+                        .members_reply = {},
+                        .was_undone = true};
   }
   return std::nullopt;
 }
 
-void MembersWait::ChooseNext(size_t answered, bool same) {
+void MembershipWaiter::ChooseNextEndpoint(size_t last_endpoint, bool should_stay) {
   // A host name may have resolved to further addresses since the wait began.
-  if (std::ranges::count(endpoints_, answered) == 0) endpoints_.push_back(answered);
-  const auto at = std::find(endpoints_.begin(), endpoints_.end(), answered);
-  std::rotate(endpoints_.begin(), same ? at : at + 1, endpoints_.end());
+  if (std::ranges::count(endpoints_, last_endpoint) == 0) endpoints_.push_back(last_endpoint);
+  const auto last_position = std::find(endpoints_.begin(), endpoints_.end(), last_endpoint);
+  std::rotate(endpoints_.begin(), should_stay ? last_position : last_position + 1,
+              endpoints_.end());
 }
 
 // Reports progress. Repeats an unchanged message whenever the elapsed time has doubled.
-void MembersWait::ReportNodeEvents() {
+void MembershipWaiter::ReportProgress() {
   const Time now = caller_->Now();
-  if (to_do_.empty() || now < reported_at_ + kBetweenWords) return;
-  if (to_do_ == reported_ && now - begun_at_ < (reported_at_ - begun_at_) * 2) return;
-  reported_ = to_do_;
+  if (remaining_work_.empty() || now < reported_at_ + kMinReportInterval) return;
+  if (remaining_work_ == last_reported_work_ &&
+      now - started_at_ < (reported_at_ - started_at_) * 2) {
+    return;
+  }
+  last_reported_work_ = remaining_work_;
   reported_at_ = now;
-  tell_(now - begun_at_, to_do_);
+  on_progress_(now - started_at_, remaining_work_);
 }
 
 }  // namespace tidemark::cli

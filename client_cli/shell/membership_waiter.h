@@ -20,72 +20,78 @@
 namespace tidemark::cli {
 
 // What to wait for.
-struct AwaitedMembers {
+struct AwaitedChange {
   std::optional<client::ChangeMember> change;  // nullopt waits for all accepted changes
-  std::optional<uint64_t> accepted_at;         // the log index of `change`, if any
+  std::optional<uint64_t> accepted_index;      // the log index of `change`, if any
   Time deadline = Time::Never();
-  Duration longest_read = Duration::Millis(3'000);  // how long a linearizable read may take
+  Duration read_timeout = Duration::Millis(3'000);  // how long a linearizable read may take
   // A call that resends `change` and returns on completion. If unset, only the member list is
   // polled.
-  std::optional<client::Call> repetition = {};
+  std::optional<client::Call> completion_call = {};
 };
 
-class MembersWait {
+class MembershipWaiter {
  public:
   // kUnreachable means that no node has ever replied, and none can be reached.
-  enum class End { kComplete, kFailed, kUnreachable, kTooLate, kInterrupted };
-  struct Result {
-    End end = End::kComplete;
-    std::string text;  // the error, or the remaining work; empty if complete
+  enum class Outcome { kComplete, kFailed, kUnreachable, kDeadlinePassed, kInterrupted };
+  struct WaitResult {
+    Outcome outcome = Outcome::kComplete;
+    std::string error_or_remaining_work;  // empty if complete
     // On completion, the member list. Nullopt if all endpoints are nodes that have left the
     // cluster.
-    std::optional<client::Reply> members;
-    bool changing = false;  // a node has said that the change is not complete
-    bool undone = false;    // whether a later change overrode the awaited one
+    std::optional<client::Reply> members_reply;
+    bool is_changing = false;  // a node has said that the change is not complete
+    bool was_undone = false;   // whether a later change overrode the awaited one
   };
 
-  using Tell = std::function<void(Duration waited, const std::string& to_do)>;
+  using ProgressCallback = std::function<void(Duration waited, const std::string& remaining_work)>;
 
-  // `tell` receives the remaining work when that changes, and periodically. All pointers must
-  // outlive this object.
-  MembersWait(Caller* caller, const client::EndpointWords* words, Tell tell)
-      : caller_(caller), words_(*words), tell_(std::move(tell)) {}
+  // `on_progress` receives the remaining work when that changes, and periodically. All pointers
+  // must outlive this object.
+  MembershipWaiter(Caller* caller, const client::EndpointNames* endpoint_names,
+                   ProgressCallback on_progress)
+      : caller_(caller), endpoint_names_(*endpoint_names), on_progress_(std::move(on_progress)) {}
 
   // Polls `endpoints`, starting with the first, until the wait is over.
-  Result Await(const AwaitedMembers& awaited, std::vector<size_t> endpoints);
+  WaitResult Await(const AwaitedChange& awaited_change, std::vector<size_t> endpoints);
 
  private:
-  static constexpr Duration kMax = Duration::Millis(3'000);
+  static constexpr Duration kDefaultCallTimeout = Duration::Millis(3'000);
 
   // These functions return a result if the wait is over, and otherwise nullopt.
-  std::optional<Result> Ask(const AwaitedMembers& awaited);
-  std::optional<Result> FindLastChange(const AwaitedMembers& awaited);
-  std::optional<Result> Fail(const AwaitedMembers& awaited, const client::AttemptsResult& attempts);
-  std::optional<Result> Judge(const AwaitedMembers& awaited, const client::Reply& reply);
-  client::AttemptsResult Run(std::string body, std::optional<size_t> only, Duration longest = kMax);
+  std::optional<WaitResult> PollMembers(const AwaitedChange& awaited_change);
+  std::optional<WaitResult> FindLastChange(const AwaitedChange& awaited_change);
+  std::optional<WaitResult> OnPollFailed(const AwaitedChange& awaited_change,
+                                         const client::AttemptsResult& attempts);
+  std::optional<WaitResult> EvaluateMemberList(const AwaitedChange& awaited_change,
+                                               const client::Reply& reply);
+  client::AttemptsResult RunRequest(std::string body, std::optional<size_t> only_endpoint,
+                                    Duration timeout = kDefaultCallTimeout);
   // Waits until it is worth asking again. Returns false if the user interrupts.
-  bool Pause(Time deadline);
-  // Chooses the endpoint for the next request: `answered` if `same` is true, and otherwise the one
-  // after it.
-  void ChooseNext(size_t answered, bool same);
-  void ReportNodeEvents();
-  Result Unfinished(End end) const { return {end, to_do_, {}, changing_}; }
+  bool WaitBeforeNextPoll(Time deadline);
+  // Chooses the endpoint for the next request: `last_endpoint` if `should_stay` is true, and
+  // otherwise the one after it.
+  void ChooseNextEndpoint(size_t last_endpoint, bool should_stay);
+  void ReportProgress();
+  WaitResult UnfinishedResult(Outcome outcome) const {
+    return {outcome, remaining_work_, {}, is_changing_};
+  }
 
   Caller* const caller_;
-  const client::EndpointWords& words_;
-  const Tell tell_;
+  const client::EndpointNames& endpoint_names_;
+  const ProgressCallback on_progress_;
   std::vector<size_t> endpoints_;
-  std::optional<client::Call> repetition_;
-  std::optional<uint64_t> accepted_at_;  // the log index of the awaited change, once known
-  bool answered_ = false;                // some node has answered something
-  bool changing_ = false;
+  std::optional<client::Call> completion_call_;
+  std::optional<uint64_t> accepted_index_;  // the log index of the awaited change, once known
+  bool has_any_node_replied_ = false;
+  bool is_changing_ = false;
   // Whether a node's last word was that the replacement is not complete.
-  bool lacks_replacement_ = false;
+  bool is_replacement_pending_ = false;
   // In a replacement, the role that the new node must get. Set by the first member list.
   std::optional<client::ChangeMember> role_of_new_node_;
-  std::string to_do_;
-  std::string reported_;
-  Time begun_at_;
+  std::string remaining_work_;
+  std::string last_reported_work_;
+  Time started_at_;
   Time reported_at_;
 };
 

@@ -10,14 +10,17 @@ namespace tidemark::cli {
 namespace {
 
 // Returns nothing if no leader answers, since a follower may be behind, or if the members change.
-std::vector<std::string> AskForVoters(WaitingCaller* caller, const ClusterControl& cluster) {
-  constexpr Duration kMax = Duration::Millis(3'000);
+std::vector<std::string> FetchVoters(WaitingCaller* caller, const ClusterControl& cluster) {
+  constexpr Duration kCallTimeout = Duration::Millis(3'000);
   std::vector<std::string> voters;
-  for (size_t i = 0; i < cluster.nodes().size() && voters.empty(); ++i) {
+  for (size_t i = 0; i < cluster.node_names().size() && voters.empty(); ++i) {
     const client::AttemptsResult attempts =
-        caller->Run({client::TextOf(client::ListMembers{}), caller->PlanFor({i}, kMax)}).attempts;
+        caller
+            ->Run({client::SerializeRequest(client::ListMembers{}),
+                   caller->MakePlan({i}, kCallTimeout)})
+            .attempts;
     const auto* const view = ReplyAs<protocol::MembersOk>(attempts);
-    if (view == nullptr || view->leader != cluster.nodes()[i] || view->changing) continue;
+    if (view == nullptr || view->leader != cluster.node_names()[i] || view->is_changing) continue;
     for (const protocol::MemberState& member : view->members) {
       if (member.role == MemberRole::kVoter) voters.push_back(member.node);
     }
@@ -27,25 +30,29 @@ std::vector<std::string> AskForVoters(WaitingCaller* caller, const ClusterContro
 
 }  // namespace
 
-client::Call StatusCall(size_t endpoint, const Caller& caller, Duration timeout) {
-  return {R"({"type": "status"})", caller.PlanFor({endpoint}, timeout)};
+client::Call MakeStatusCall(size_t endpoint, const Caller& caller, Duration timeout) {
+  return {R"({"type": "status"})", caller.MakePlan({endpoint}, timeout)};
 }
 
-void UpdateVoters(const NodeKind& kind, WaitingCaller* caller, ClusterControl* cluster) {
-  if (cluster->LacksVoters()) {
-    cluster->SetVoters(kind.is_plain() ? cluster->nodes() : AskForVoters(caller, *cluster));
+void UpdateVoters(const NodeImplementation& node_implementation, WaitingCaller* caller,
+                  ClusterControl* cluster) {
+  if (cluster->AreVotersUnknown()) {
+    cluster->SetVoters(node_implementation.is_third_party() ? cluster->node_names()
+                                                            : FetchVoters(caller, *cluster));
   }
-  if (kind.is_plain()) return;
-  constexpr Duration kMax = Duration::Millis(500);
-  for (const std::string& node : cluster->wiped()) {
-    if (!cluster->Runs(node)) continue;
-    const auto endpoint =
-        static_cast<size_t>(std::ranges::find(cluster->nodes(), node) - cluster->nodes().begin());
+  if (node_implementation.is_third_party()) return;
+  constexpr Duration kCallTimeout = Duration::Millis(500);
+  for (const std::string& node : cluster->wiped_nodes()) {
+    if (!cluster->IsRunning(node)) continue;
+    const auto endpoint = static_cast<size_t>(std::ranges::find(cluster->node_names(), node) -
+                                              cluster->node_names().begin());
     const client::AttemptsResult attempts =
-        caller->Run(StatusCall(endpoint, *caller, kMax)).attempts;
+        caller->Run(MakeStatusCall(endpoint, *caller, kCallTimeout)).attempts;
     const auto* status = ReplyAs<protocol::StatusOk>(attempts);
     // Require a log entry, because a node with an empty log does not know whether it is a member.
-    if (status != nullptr && !status->unlisted && status->last_index) cluster->CountsAgain(node);
+    if (status != nullptr && !status->is_unlisted && status->last_index) {
+      cluster->OnWipedNodeRejoined(node);
+    }
   }
 }
 

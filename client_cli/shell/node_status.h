@@ -12,11 +12,12 @@
 
 namespace tidemark::cli {
 
-client::Call StatusCall(size_t endpoint, const Caller& caller, Duration timeout);
+client::Call MakeStatusCall(size_t endpoint, const Caller& caller, Duration timeout);
 
 // Tells `cluster` its voters if it lacks them, and which of the wiped nodes have become members
 // again.
-void UpdateVoters(const NodeKind& kind, WaitingCaller* caller, ClusterControl* cluster);
+void UpdateVoters(const NodeImplementation& node_implementation, WaitingCaller* caller,
+                  ClusterControl* cluster);
 
 }  // namespace tidemark::cli
 

@@ -11,74 +11,84 @@
 namespace tidemark::cli {
 namespace {
 
-// Like KeysToComplete, but only within the prefixes that the access token allows, as listed in
-// `refusal`.
-std::optional<KeyPage> AllowedKeysWith(const std::string& prefix, const json::Json& refusal,
-                                       const ShellOptions& options, const Sender& sender,
-                                       client::SessionState* session) {
-  const json::Json* const allowed = refusal.Find("prefixes");
-  if (allowed == nullptr || !allowed->is_array()) return std::nullopt;
-  KeyPage all;
-  for (const json::Json& one : allowed->items()) {
-    const std::string longer(one.is_string() ? one.string_value() : "");
-    if (longer.size() <= prefix.size() || !longer.starts_with(prefix)) continue;
-    const std::optional<KeyPage> page = KeysToComplete(longer, options, sender, session);
+// Like FetchKeysForCompletion, but only within the prefixes that the access token allows, as listed
+// in `refusal`.
+std::optional<KeyPage> FetchKeysInAllowedPrefixes(const std::string& prefix,
+                                                  const json::Json& refusal,
+                                                  const ShellOptions& options, const Sender& sender,
+                                                  client::SessionState* session) {
+  const json::Json* const allowed_prefixes = refusal.Find("prefixes");
+  if (allowed_prefixes == nullptr || !allowed_prefixes->is_array()) return std::nullopt;
+  KeyPage merged_page;
+  for (const json::Json& item : allowed_prefixes->items()) {
+    const std::string allowed_prefix(item.is_string() ? item.string_value() : "");
+    if (allowed_prefix.size() <= prefix.size() || !allowed_prefix.starts_with(prefix)) continue;
+    const std::optional<KeyPage> page =
+        FetchKeysForCompletion(allowed_prefix, options, sender, session);
     if (!page) return std::nullopt;
-    all.keys.insert(all.keys.end(), page->keys.begin(), page->keys.end());
-    all.more = page->more;
-    if (all.more) break;
+    merged_page.keys.insert(merged_page.keys.end(), page->keys.begin(), page->keys.end());
+    merged_page.has_more = page->has_more;
+    if (merged_page.has_more) break;
   }
-  return all;
+  return merged_page;
 }
 
 }  // namespace
 
 // Each page advances the session, so the next page is at least as recent, whichever node serves it.
-bool ForEachPage(client::Scan scan, bool counts, const PageHandler& handler, const Sender& sender,
-                 client::SessionState* session, ReplyPrinter* replies, ProgressBar* bar) {
-  std::optional<size_t> answered;
+bool ForEachPage(client::Scan scan, bool count_only, const PageHandler& handler,
+                 const Sender& sender, client::SessionState* session, ReplyPrinter* reply_printer,
+                 ProgressBar* progress_bar) {
+  std::optional<size_t> last_endpoint;
   do {
-    const uint64_t need = session->index();
-    client::Call call = sender.PlannedRead(counts ? client::CountingCallOf(scan, session)
-                                                  : client::CallOf(scan, session));
-    if (answered && call.plan.endpoints.size() > 1)
-      call.plan.endpoints = sender.EndpointsFrom(*answered);
-    call.plan.repeat = answered.has_value();  // once the scan has begun, retry through elections
+    const uint64_t min_index = session->min_index();
+    client::Call call = sender.WithReadPlan(count_only ? client::MakeCountCall(scan, session)
+                                                       : client::MakeCall(scan, session));
+    if (last_endpoint && call.plan.endpoints.size() > 1) {
+      call.plan.endpoints = sender.EndpointsStartingAt(*last_endpoint);
+    }
+    // Once the scan has begun, retry through elections.
+    call.plan.should_retry = last_endpoint.has_value();
     const client::AttemptsResult attempts = sender.Run(std::move(call));
-    const auto* const ok = ReplyAs<protocol::ScanOk>(attempts);
-    if (ok == nullptr) {
-      if (bar != nullptr) bar->Erase();
-      replies->Report(attempts, need);
+    const auto* const scan_ok = ReplyAs<protocol::ScanOk>(attempts);
+    if (scan_ok == nullptr) {
+      if (progress_bar != nullptr) progress_bar->Erase();
+      reply_printer->ReportResult(attempts, min_index);
       return false;
     }
-    replies->SaveSession();
-    replies->NoteStaleness(attempts.reply->typed);
-    answered = attempts.reply->endpoint;
+    reply_printer->SaveSession();
+    reply_printer->WarnIfStale(attempts.reply->decoded);
+    last_endpoint = attempts.reply->endpoint;
     scan.after.reset();
-    if (!ok->page.next.empty()) scan.after = client::Json::FromText(ok->page.next);
-    const RequestContext context = replies->HowAsked(attempts, need);
-    if (!handler({*ok, attempts.reply->body, context}, &scan)) break;
+    if (!scan_ok->page.next_key.empty()) {
+      scan.after = client::Json::FromText(scan_ok->page.next_key);
+    }
+    const RequestContext context = reply_printer->MakeReadContext(attempts, min_index);
+    if (!handler({*scan_ok, attempts.reply->body, context}, &scan)) break;
   } while (scan.after);
   return true;
 }
 
-std::optional<KeyPage> KeysToComplete(const std::string& prefix, const ShellOptions& options,
-                                      const Sender& sender, client::SessionState* session) {
+std::optional<KeyPage> FetchKeysForCompletion(const std::string& prefix,
+                                              const ShellOptions& options, const Sender& sender,
+                                              client::SessionState* session) {
   // Just below the time at which a slow call is reported.
-  constexpr Duration kMax = Duration::Millis(900);
+  constexpr Duration kCompletionTimeout = Duration::Millis(900);
   const client::Scan scan{.prefix = prefix, .limit = 100, .keys_only = true};
   const client::AttemptsResult attempts =
-      sender.Run(sender.PlannedRead(client::CallOf(scan, session), kMax));
-  const auto* const ok = ReplyAs<protocol::ScanOk>(attempts);
-  if (ok == nullptr) {
-    return attempts.reply ? AllowedKeysWith(prefix, attempts.reply->body, options, sender, session)
-                          : std::nullopt;
+      sender.Run(sender.WithReadPlan(client::MakeCall(scan, session), kCompletionTimeout));
+  const auto* const scan_ok = ReplyAs<protocol::ScanOk>(attempts);
+  if (scan_ok == nullptr) {
+    return attempts.reply
+               ? FetchKeysInAllowedPrefixes(prefix, attempts.reply->body, options, sender, session)
+               : std::nullopt;
   }
-  options.on_answer();
-  KeyPage page{.more = !ok->page.next.empty()};
-  for (const protocol::PageItem& item : ok->page.items) {
-    if (auto key = client::Json::FromText(item.key).AsString())
+  options.on_reply();
+  KeyPage page{.has_more = !scan_ok->page.next_key.empty()};
+  for (const protocol::PageItem& item : scan_ok->page.items) {
+    if (auto key = client::Json::FromText(item.key).AsString()) {
       page.keys.push_back(*std::move(key));
+    }
   }
   return page;
 }

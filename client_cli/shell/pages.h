@@ -16,23 +16,25 @@
 namespace tidemark::cli {
 
 struct ScanPage {
-  const protocol::ScanOk& ok;
+  const protocol::ScanOk& scan_ok;
   const json::Json& body;
   const RequestContext& context;
 };
-// Handles one page, and may modify the `next` request, whose `after` is unset on the last page.
+// Handles one page, and may modify `next_scan`, whose `after` is unset on the last page.
 // Returns false to stop.
-using PageHandler = std::function<bool(const ScanPage& page, client::Scan* next)>;
+using PageHandler = std::function<bool(const ScanPage& page, client::Scan* next_scan)>;
 
-// Calls `handler` for each page of a scan. With `counts`, pages contain only key counts. On
-// failure, erases `bar`, prints the error and returns false.
-bool ForEachPage(client::Scan scan, bool counts, const PageHandler& handler, const Sender& sender,
-                 client::SessionState* session, ReplyPrinter* replies, ProgressBar* bar = nullptr);
+// Calls `handler` for each page of a scan. With `count_only`, pages contain only key counts. On
+// failure, erases `progress_bar`, prints the error and returns false.
+bool ForEachPage(client::Scan scan, bool count_only, const PageHandler& handler,
+                 const Sender& sender, client::SessionState* session, ReplyPrinter* reply_printer,
+                 ProgressBar* progress_bar = nullptr);
 
 // Returns the first keys with this prefix, for Tab completion, or nullopt if no node returns them
 // quickly.
-std::optional<KeyPage> KeysToComplete(const std::string& prefix, const ShellOptions& options,
-                                      const Sender& sender, client::SessionState* session);
+std::optional<KeyPage> FetchKeysForCompletion(const std::string& prefix,
+                                              const ShellOptions& options, const Sender& sender,
+                                              client::SessionState* session);
 
 }  // namespace tidemark::cli
 

@@ -14,72 +14,75 @@ constexpr size_t kMaxReadsAhead = 255;
 // Limits the total size of prefetched values, as estimated from recently read ones.
 constexpr size_t kMaxBytesAhead = size_t{1} << 20;
 
-bool HasRead(const client::AttemptsResult& attempts) {
-  return attempts.decided && client::HasSeenTheState(attempts.reply->typed);
+bool WasReadServed(const client::AttemptsResult& attempts) {
+  return attempts.has_final_reply && client::WasEvaluated(attempts.reply->decoded);
 }
 
 }  // namespace
 
-size_t ReadAhead::room() const {
+size_t ReadAhead::max_reads_ahead() const {
   // Prefetch only if the session has exactly one token, to which the replies can be compared.
-  const std::optional<client::Seen> seen = session_->seen();
-  if (!seen || seen->tokens.size() > 1) return 0;
-  return std::min(room_, kMaxBytesAhead / std::max<size_t>(longest_value_, 1));
+  const std::optional<client::SessionPosition> position = session_->position();
+  if (!position || position->tokens.size() > 1) return 0;
+  return std::min(window_size_, kMaxBytesAhead / std::max<size_t>(max_value_bytes_, 1));
 }
 
-client::AttemptsResult ReadAhead::Run(std::vector<client::Call> reads) {
-  TM_ASSERT(calls_.empty());
-  stand_in_.Reset();
-  if (const std::optional<client::Seen> seen = session_->seen()) stand_in_.TakeOver(*seen);
-  for (size_t i = 1; i < reads.size(); ++i) reads[i].session = &stand_in_;
-  const std::vector<uint64_t> calls = caller_->StartAll(std::move(reads));
-  calls_.assign(calls.begin() + 1, calls.end());
-  client::AttemptsResult attempts = caller_->Await(calls.front()).attempts;
-  longest_value_ = 0;
-  Measure(attempts);
-  room_ = std::min(kMaxReadsAhead, 2 * room_ + 1);
-  if (!HasRead(attempts)) Forget();
+client::AttemptsResult ReadAhead::SendReads(std::vector<client::Call> reads) {
+  TM_ASSERT(prefetched_call_ids_.empty());
+  scratch_session_.Reset();
+  if (const std::optional<client::SessionPosition> position = session_->position()) {
+    scratch_session_.ContinueFrom(*position);
+  }
+  for (size_t i = 1; i < reads.size(); ++i) reads[i].session = &scratch_session_;
+  const std::vector<uint64_t> call_ids = caller_->StartAll(std::move(reads));
+  prefetched_call_ids_.assign(call_ids.begin() + 1, call_ids.end());
+  client::AttemptsResult attempts = caller_->Await(call_ids.front()).attempts;
+  max_value_bytes_ = 0;
+  RecordValueSize(attempts);
+  window_size_ = std::min(kMaxReadsAhead, 2 * window_size_ + 1);
+  if (!WasReadServed(attempts)) DiscardPrefetched();
   return attempts;
 }
 
-std::optional<client::AttemptsResult> ReadAhead::TakeNext() {
-  if (calls_.empty()) return std::nullopt;
-  client::AttemptsResult attempts = caller_->Await(calls_.front()).attempts;
-  calls_.pop_front();
-  if (!MayFollow(attempts)) {
-    Forget();
+std::optional<client::AttemptsResult> ReadAhead::TakeNextReply() {
+  if (prefetched_call_ids_.empty()) return std::nullopt;
+  client::AttemptsResult attempts = caller_->Await(prefetched_call_ids_.front()).attempts;
+  prefetched_call_ids_.pop_front();
+  if (!IsRecentEnough(attempts)) {
+    DiscardPrefetched();
     return std::nullopt;
   }
-  session_->Observe(attempts.reply->typed, std::nullopt);
-  Measure(attempts);
+  session_->UpdateFromReply(attempts.reply->decoded, std::nullopt);
+  RecordValueSize(attempts);
   return attempts;
 }
 
 // Whether the prefetched reply is at least as recent as all that the session has seen. Returns
 // false if their terms differ, because their indexes are then not comparable.
-bool ReadAhead::MayFollow(const client::AttemptsResult& attempts) const {
-  if (!HasRead(attempts)) return false;
-  const std::optional<client::Token>& shown = attempts.reply->typed.session;
-  const std::optional<client::Seen> seen = session_->seen();
-  return shown && seen && seen->tokens.size() == 1 &&
-         client::AreOfOneTerm(*shown, seen->tokens.front()) && shown->index >= seen->index;
+bool ReadAhead::IsRecentEnough(const client::AttemptsResult& attempts) const {
+  if (!WasReadServed(attempts)) return false;
+  const std::optional<client::Token>& reply_token = attempts.reply->decoded.session;
+  const std::optional<client::SessionPosition> position = session_->position();
+  return reply_token && position && position->tokens.size() == 1 &&
+         client::AreFromSameTerm(*reply_token, position->tokens.front()) &&
+         reply_token->index >= position->index;
 }
 
-void ReadAhead::Measure(const client::AttemptsResult& attempts) {
+void ReadAhead::RecordValueSize(const client::AttemptsResult& attempts) {
   if (const auto* const ok = ReplyAs<protocol::RywReadOk>(attempts)) {
-    longest_value_ = std::max(longest_value_, ok->value.size());
+    max_value_bytes_ = std::max(max_value_bytes_, ok->value.size());
   }
   if (const auto* const ok = ReplyAs<protocol::ReadOk>(attempts)) {
-    longest_value_ = std::max(longest_value_, ok->value.size());
+    max_value_bytes_ = std::max(max_value_bytes_, ok->value.size());
   }
 }
 
-void ReadAhead::Forget() {
-  for (const uint64_t call : std::exchange(calls_, {})) {
-    caller_->Cancel(call);
-    caller_->Await(call);
+void ReadAhead::DiscardPrefetched() {
+  for (const uint64_t call_id : std::exchange(prefetched_call_ids_, {})) {
+    caller_->Cancel(call_id);
+    caller_->Await(call_id);
   }
-  room_ = 0;
+  window_size_ = 0;
 }
 
 }  // namespace tidemark::cli

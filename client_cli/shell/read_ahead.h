@@ -19,34 +19,36 @@ class ReadAhead {
  public:
   ReadAhead(WaitingCaller* caller, client::SessionState* session)
       : caller_(caller), session_(session) {}
-  ~ReadAhead() { Forget(); }
+  ~ReadAhead() { DiscardPrefetched(); }
   ReadAhead(const ReadAhead&) = delete;
   ReadAhead& operator=(const ReadAhead&) = delete;
 
   // Returns how many later reads may be sent along with the next one.
-  size_t room() const;
-  // Sends consecutive reads of a script at once, and waits for the first. REQUIRES: TakeNext has
-  // returned nullopt.
-  client::AttemptsResult Run(std::vector<client::Call> reads);
+  size_t max_reads_ahead() const;
+  // Sends consecutive reads of a script at once, and waits for the first. REQUIRES: TakeNextReply
+  // has returned nullopt.
+  client::AttemptsResult SendReads(std::vector<client::Call> reads);
   // Call this for each read in order. Returns its prefetched reply and advances the session, or
   // returns nullopt if the read must be sent now.
-  std::optional<client::AttemptsResult> TakeNext();
-  // Whether the next prefetched call has finished, so that TakeNext would not wait.
-  bool has_next() const { return !calls_.empty() && caller_->HasEnded(calls_.front()); }
+  std::optional<client::AttemptsResult> TakeNextReply();
+  // Whether the next prefetched call has finished, so that TakeNextReply would not wait.
+  bool is_next_reply_ready() const {
+    return !prefetched_call_ids_.empty() && caller_->HasEnded(prefetched_call_ids_.front());
+  }
 
  private:
-  bool MayFollow(const client::AttemptsResult& attempts) const;
-  void Measure(const client::AttemptsResult& attempts);
-  void Forget();
+  bool IsRecentEnough(const client::AttemptsResult& attempts) const;
+  void RecordValueSize(const client::AttemptsResult& attempts);
+  void DiscardPrefetched();
 
   WaitingCaller* const caller_;
   client::SessionState* const session_;
   // A scratch session for prefetched replies, which may be discarded and so must not advance the
   // real one.
-  client::SessionState stand_in_;
-  std::deque<uint64_t> calls_;
-  size_t room_ = 0;
-  size_t longest_value_ = 0;  // the largest value read since the last Run, in bytes
+  client::SessionState scratch_session_;
+  std::deque<uint64_t> prefetched_call_ids_;
+  size_t window_size_ = 0;
+  size_t max_value_bytes_ = 0;  // the largest value read since the last SendReads
 };
 
 }  // namespace tidemark::cli

@@ -2,8 +2,8 @@
 // replies.
 //
 // Replies are matched to lines by position, so a line whose read was sent early must not be
-// rejected later. The next line would then print the wrong key's value. Put any validation into
-// Check, which also runs before a read is sent early.
+// rejected later. The next line would then print the wrong key's value. Put any checks into
+// Validate, which also runs before a read is sent early.
 #ifndef TIDEMARK_CLIENT_CLI_SHELL_READ_SENDER_H_
 #define TIDEMARK_CLIENT_CLI_SHELL_READ_SENDER_H_
 
@@ -24,23 +24,23 @@ class ReadSender {
  public:
   // `input` has the next lines. If it is null, the read is sent alone.
   ReadSender(const LineSource* input, const ShellOptions& options, const Sender& sender,
-             ReadAhead* ahead, Printer* out)
-      : input_(input), options_(options), sender_(sender), ahead_(ahead), out_(out) {}
+             ReadAhead* read_ahead, Printer* out)
+      : input_(input), options_(options), sender_(sender), read_ahead_(read_ahead), out_(out) {}
 
   // Returns an error if the read must not be sent.
-  absl::Status Check(const client::ReadRequest& request) const;
+  absl::Status Validate(const client::ReadRequest& request) const;
   // Sends the read with the token of `session`, and advances `session` with the reply.
   client::AttemptsResult Send(const client::ReadRequest& request, client::SessionState* session);
 
  private:
   // Returns the calls for this read, and for the following reads that can be pipelined with it.
-  std::vector<client::Call> CallsFrom(const client::ReadRequest& request,
-                                      client::SessionState* session) const;
+  std::vector<client::Call> MakePipelinedCalls(const client::ReadRequest& request,
+                                               client::SessionState* session) const;
 
   const LineSource* const input_;
   const ShellOptions& options_;
   const Sender& sender_;
-  ReadAhead* const ahead_;
+  ReadAhead* const read_ahead_;
   Printer* const out_;
 };
 

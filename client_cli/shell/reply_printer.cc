@@ -18,16 +18,19 @@ Json ToJson(const client::WriteId& id) {
   std::string tag;
   AppendHex(id.tag, 16, &tag);
   return Json::Object(
-      {{"writer", Json::Number(id.writer)}, {"seq", Json::Number(id.seq)}, TextMember("tag", tag)});
+      {{"writer", Json::Number(id.writer)}, {"seq", Json::Number(id.seq)}, TextField("tag", tag)});
 }
 
-bool BoundsStaleness(const Command& command) {
-  if (const auto* const list = std::get_if<ListKeys>(&command))
+bool HasStalenessBound(const Command& command) {
+  if (const auto* const list = std::get_if<ListKeys>(&command)) {
     return list->scan.max_staleness.has_value();
-  if (const auto* const count = std::get_if<CountKeys>(&command))
+  }
+  if (const auto* const count = std::get_if<CountKeys>(&command)) {
     return count->scan.max_staleness.has_value();
-  if (const auto* const batch = std::get_if<client::BatchRead>(&command))
+  }
+  if (const auto* const batch = std::get_if<client::BatchRead>(&command)) {
     return batch->max_staleness.has_value();
+  }
   const auto* const read = std::get_if<RywRead>(std::get_if<client::ReadRequest>(&command));
   return read != nullptr && read->max_staleness;
 }
@@ -37,191 +40,209 @@ bool HasIfBehind(const Command& command) {
   return read != nullptr && read->if_behind;
 }
 
-bool AwaitsItsChange(const Command& command) {
-  const auto* const add = std::get_if<AddIfMissing>(&command);
-  return std::holds_alternative<CompleteChange>(command) || (add != nullptr && add->wait);
+bool AwaitsMembershipChange(const Command& command) {
+  const auto* const add = std::get_if<AddMemberIfMissing>(&command);
+  return std::holds_alternative<ChangeMemberAndWait>(command) || (add != nullptr && add->wait);
 }
 
 }  // namespace
 
 // Names the unanswered request, since it may be an internal one that the user did not type.
-std::string WhatIsUnanswered(const ClusterControl& cluster) {
-  const std::string requests = cluster.UnansweredRequests();
-  return requests.empty() ? "" : Concat("; no answer came to ", requests);
+std::string UnansweredRequestsSuffix(const ClusterControl& cluster) {
+  const std::string unanswered_requests = cluster.DescribeUnansweredRequests();
+  return unanswered_requests.empty() ? "" : Concat("; no answer came to ", unanswered_requests);
 }
 
-void ReplyPrinter::Report(const client::AttemptsResult& attempts, uint64_t need) {
+void ReplyPrinter::ReportResult(const client::AttemptsResult& attempts, uint64_t min_index) {
   if (!attempts.reply) {
     ReportNoReply(attempts);
-    if (ReasonOf(attempts) == "no_answer") HintAtOldData();
+    if (NoReplyReason(attempts) == "no_answer") SuggestStaleRead();
     return;
   }
-  const protocol::Error* error = client::ErrorIn(attempts.reply->typed);
+  const protocol::Error* error = client::FindError(attempts.reply->decoded);
   // A read that finds no key has succeeded, unless the user says otherwise.
-  const bool missing = error != nullptr && error->code == protocol::ErrorCode::kKeyMissing;
-  if (error != nullptr && (!missing || fails_on_missing())) out_->RaiseExitStatus(kFailed);
-  ReportReply({sender_.nodes()[attempts.reply->endpoint], need, attempts.took.ToMillis(),
-               client::SummarizeProblems(attempts, sender_.words())},
-              *attempts.reply);
-  if (missing) HintAtSemicolon();
-  if (client::IsFailureOfNode(attempts.reply->typed)) HintAtOldData();
+  const bool is_key_missing = error != nullptr && error->code == protocol::ErrorCode::kKeyMissing;
+  if (error != nullptr && (!is_key_missing || fails_on_missing())) out_->RaiseExitStatus(kFailed);
+  ReportReply(
+      {sender_.node_names()[attempts.reply->endpoint], min_index, attempts.duration.ToMillis(),
+       client::SummarizeProblems(attempts, sender_.endpoint_names())},
+      *attempts.reply);
+  if (is_key_missing) WarnOfTrailingSemicolon();
+  if (client::IsNodeFailure(attempts.reply->decoded)) SuggestStaleRead();
 }
 
-void ReplyPrinter::ReportChange(const client::AttemptsResult& attempts, const std::string& doubt) {
-  const bool succeeded = attempts.reply && !client::IsError(attempts.reply->typed);
-  if (succeeded) out_->NoteChange();
+void ReplyPrinter::ReportAdminChange(const client::AttemptsResult& attempts,
+                                     const std::string& text_if_uncertain) {
+  const bool succeeded = attempts.reply && !client::IsError(attempts.reply->decoded);
+  if (succeeded) out_->MarkClusterChanged();
   if (!succeeded) out_->RaiseExitStatus(kFailed);
-  if (succeeded || !attempts.uncertain) return Report(attempts);
-  out_->RaiseExitStatus(kUnknown);
-  if (!attempts.reply) return ReportNoReply(attempts, doubt);
-  Report(attempts);
+  if (succeeded || !attempts.is_outcome_uncertain) return ReportResult(attempts);
+  out_->RaiseExitStatus(kOutcomeUnknown);
+  if (!attempts.reply) return ReportNoReply(attempts, text_if_uncertain);
+  ReportResult(attempts);
   // Even if the last node rejected the request, an earlier attempt at another node may have
   // succeeded.
-  if (client::CertaintyOf(attempts.reply->typed) != client::Certainty::kUnknown) {
-    out_->ReportError("outcome_not_known", doubt, {});
+  if (client::CertaintyOf(attempts.reply->decoded) != client::WriteCertainty::kUnknown) {
+    out_->ReportError("outcome_not_known", text_if_uncertain, {});
   }
 }
 
-void ReplyPrinter::ReportNoReply(const client::AttemptsResult& attempts, std::string_view doubt) {
-  std::string text = client::DescribeProblems(attempts, sender_.words());
-  if (!doubt.empty()) ConcatTo(&text, "; ", doubt);
-  const std::string_view reason = ReasonOf(attempts);
+void ReplyPrinter::ReportNoReply(const client::AttemptsResult& attempts,
+                                 std::string_view text_if_uncertain) {
+  std::string message = client::DescribeProblems(attempts, sender_.endpoint_names());
+  if (!text_if_uncertain.empty()) ConcatTo(&message, "; ", text_if_uncertain);
+  const std::string_view reason = NoReplyReason(attempts);
   out_->RaiseExitStatus(reason == "unreachable" ? kUnreachable : kFailed);
-  if (reason == "no_answer" && !sender_.cluster().IsLost()) {
+  if (reason == "no_answer" && !sender_.cluster().IsUnrecoverable()) {
     const std::string recovery_hint = sender_.cluster().RecoveryHint();
     if (!recovery_hint.empty()) {
-      ConcatTo(&text, "; ", recovery_hint);
-    } else if (sender_.cluster()
-                   .UnansweredRequests()
-                   .empty()) {  // non-Tidemark nodes may not support `status`
-      text += "; `status` shows which nodes run and which one leads";
+      ConcatTo(&message, "; ", recovery_hint);
+    } else if (sender_.cluster().DescribeUnansweredRequests().empty()) {
+      // Non-Tidemark nodes may not support `status`.
+      message += "; `status` shows which nodes run and which one leads";
     }
   }
-  if (reason == "disconnected") text += sender_.WhatToDo();
-  ReportFailure(reason, text, std::nullopt);
+  if (reason == "disconnected") message += sender_.AdviceIfUnreachable();
+  ReportFailure(reason, message, std::nullopt);
 }
 
 void ReplyPrinter::ReportReply(const RequestContext& context, const client::Reply& reply) {
   SaveSession();
-  const bool error = client::IsError(reply.typed);
-  const uint64_t commit_index = client::CommitIndexIn(reply.typed);
-  NoteStaleness(reply.typed);
-  const std::optional<uint64_t> stale_at =
-      client::HasSeenTheState(reply.typed) ? IndexOfStaleRead(context, reply.body) : std::nullopt;
-  if (stale_at) out_->RaiseExitStatus(kFailed);
-  if (stale_at && out_->format() != OutputFormat::kText) {
-    PrintError(Concat(out_->Where(), "this answer is stale: it was served at index ", *stale_at,
-                      ", but the read asked for index ", context.need));
+  const bool is_error = client::IsError(reply.decoded);
+  const uint64_t commit_index = client::CommitIndexOf(reply.decoded);
+  WarnIfStale(reply.decoded);
+  const std::optional<uint64_t> stale_index =
+      client::WasEvaluated(reply.decoded) ? IndexOfStaleRead(context, reply.body) : std::nullopt;
+  if (stale_index) out_->RaiseExitStatus(kFailed);
+  if (stale_index && out_->format() != OutputFormat::kText) {
+    PrintError(Concat(out_->LinePrefix(), "this answer is stale: it was served at index ",
+                      *stale_index, ", but the read asked for index ", context.min_index));
   }
-  const auto* const txn = std::get_if<protocol::TxnOk>(&reply.typed.body);
-  if (std::holds_alternative<Exchange>(*line_.command) && txn != nullptr && !txn->ops.empty())
-    return ReportExchange(context, *txn, reply.body);
-  const bool failed = error || context.lacks_result;
-  if (out_->format() == OutputFormat::kBare && !failed) {
-    const std::optional<client::Seen> seen = session_.seen();
-    const std::string index = kind_.is_plain() ? Concat(commit_index) : "";
-    return out_->PrintLine(RenderBare(context, reply.typed, seen ? client::ToText(*seen) : index));
+  const auto* const txn = std::get_if<protocol::TxnOk>(&reply.decoded.body);
+  if (std::holds_alternative<SingleKeyTxn>(*line_.command) && txn != nullptr && !txn->ops.empty()) {
+    return ReportSingleKeyTxn(context, *txn, reply.body);
   }
-  RequestContext reported = WithContext(context, reply);
-  reported.is_stale = stale_at.has_value();
-  const std::string text = Concat(error ? out_->Where() : "", RenderReply(reported, reply.typed));
+  const bool has_failed = is_error || context.lacks_result;
+  if (out_->format() == OutputFormat::kBare && !has_failed) {
+    const std::optional<client::SessionPosition> position = session_.position();
+    const std::string index_text =
+        node_implementation_.is_third_party() ? Concat(commit_index) : "";
+    return out_->PrintLine(
+        RenderBare(context, reply.decoded, position ? client::ToText(*position) : index_text));
+  }
+  RequestContext full_context = CompleteContext(context, reply);
+  full_context.is_stale = stale_index.has_value();
+  const std::string text =
+      Concat(is_error ? out_->LinePrefix() : "", RenderReply(full_context, reply.decoded));
   if (out_->format() == OutputFormat::kText) {
-    const bool is_table = std::holds_alternative<protocol::MembersOk>(reply.typed.body);
-    out_->PrintLine(text, error || stale_at ? Tone::kError
-                          : is_table        ? Tone::kPlain
-                                            : Tone::kAnswer);
+    const bool is_table = std::holds_alternative<protocol::MembersOk>(reply.decoded.body);
+    out_->PrintLine(text, is_error || stale_index ? TextStyle::kError
+                          : is_table              ? TextStyle::kDefault
+                                                  : TextStyle::kAnswer);
     // If the client's only command was a write, print the session token, so that another client can
     // continue the session.
-    const std::optional<client::Seen> seen = session_.seen();
-    const bool wrote = commit_index > 0;
-    if (options_.one_command && wrote && seen) out_->PrintLine("session " + client::ToText(*seen));
+    const std::optional<client::SessionPosition> position = session_.position();
+    const bool has_written = commit_index > 0;
+    if (options_.is_single_command && has_written && position) {
+      out_->PrintLine("session " + client::ToText(*position));
+    }
     return;
   }
-  if (out_->format() == OutputFormat::kJson) out_->PrintLine(reply.as_sent().Spaced());
-  if (failed && (!options_.terminal || out_->format() == OutputFormat::kBare)) PrintError(text);
+  if (out_->format() == OutputFormat::kJson) {
+    out_->PrintLine(reply.body_as_received().ToMessageText());
+  }
+  if (has_failed && (!options_.is_interactive || out_->format() == OutputFormat::kBare)) {
+    PrintError(text);
+  }
 }
 
-void ReplyPrinter::ReportExchange(const RequestContext& context, const protocol::TxnOk& ok,
-                                  const json::Json& body) {
-  const protocol::TxnOp& result = ok.ops.front();
-  const bool missing = result.value.empty();
-  if (missing && fails_on_missing()) out_->RaiseExitStatus(kFailed);
-  if (out_->format() == OutputFormat::kJson) return out_->PrintLine(body.Spaced());
-  const std::string text = missing
-                               ? Concat(out_->Where(), "key ", Shown(result.key), " does not exist")
-                               : Shown(result.value);
-  if (out_->format() == OutputFormat::kBare)
-    return missing ? PrintError(text) : out_->PrintLine(text);
+void ReplyPrinter::ReportSingleKeyTxn(const RequestContext& context, const protocol::TxnOk& ok,
+                                      const json::Json& body) {
+  const protocol::TxnOp& first_op = ok.ops.front();
+  const bool is_key_missing = first_op.value.empty();
+  if (is_key_missing && fails_on_missing()) out_->RaiseExitStatus(kFailed);
+  if (out_->format() == OutputFormat::kJson) return out_->PrintLine(body.ToMessageText());
+  const std::string text = is_key_missing ? Concat(out_->LinePrefix(), "key ",
+                                                   RenderJson(first_op.key), " does not exist")
+                                          : RenderJson(first_op.value);
+  if (out_->format() == OutputFormat::kBare) {
+    return is_key_missing ? PrintError(text) : out_->PrintLine(text);
+  }
   out_->PrintLine(RenderCommitted(text, context, ok.commit_index),
-                  missing ? Tone::kError : Tone::kAnswer);
+                  is_key_missing ? TextStyle::kError : TextStyle::kAnswer);
 }
 
 void ReplyPrinter::ReportFailure(std::string_view reason, const std::string& text,
-                                 const std::optional<client::WriteId>& unsettled) {
-  if (options_.terminal && reason == "interrupted") {
+                                 const std::optional<client::WriteId>& unsettled_write) {
+  if (options_.is_interactive && reason == "interrupted") {
     out_->PrintLine("");  // the cursor is after the echoed ^C
   }
-  Printer::Members more;
-  if (unsettled) more.emplace_back("write_id", ToJson(*unsettled));
-  if (reason == "unreachable")
-    return out_->ReportError(reason, text + sender_.WhatToDo(), std::move(more));
+  Printer::JsonFields extra_fields;
+  if (unsettled_write) extra_fields.emplace_back("write_id", ToJson(*unsettled_write));
+  if (reason == "unreachable") {
+    return out_->ReportError(reason, text + sender_.AdviceIfUnreachable(), std::move(extra_fields));
+  }
   out_->ReportError(
       reason,
-      Concat(text, reason == "no_answer" ? WhatIsUnanswered(sender_.cluster()) : "",
-             sender_.cluster().IsLost() ? "; " + sender_.cluster().RecoveryHint() : ""),
-      std::move(more));
+      Concat(text, reason == "no_answer" ? UnansweredRequestsSuffix(sender_.cluster()) : "",
+             sender_.cluster().IsUnrecoverable() ? "; " + sender_.cluster().RecoveryHint() : ""),
+      std::move(extra_fields));
 }
 
-void ReplyPrinter::NoteStaleness(const protocol::Reply& reply) {
-  const std::optional<protocol::Staleness> mark = client::StalenessIn(reply);
-  if (!mark || std::exchange(was_stale_, true)) return;
-  out_->Hint(
-      Concat(out_->Where(),
+void ReplyPrinter::WarnIfStale(const protocol::Reply& reply) {
+  const std::optional<protocol::Staleness> staleness = client::StalenessOf(reply);
+  if (!staleness || std::exchange(has_warned_of_staleness_, true)) return;
+  out_->PrintHint(
+      Concat(out_->LinePrefix(),
              "warning: this answer is stale, because the node has no contact with a majority; ",
-             mark->age ? Concat("it is at most ", mark->age->ToMillis(), " ms old")
-                       : "its age is unknown"));
+             staleness->age ? Concat("it is at most ", staleness->age->ToMillis(), " ms old")
+                            : "its age is unknown"));
 }
 
-void ReplyPrinter::HintAtSemicolon() const {
-  if (!options_.has_prompt || line_.with_semicolon.empty()) return;
-  out_->Hint(
-      Concat("the ; is part of \"", line_.with_semicolon, "\": a command needs none at its end"));
+void ReplyPrinter::WarnOfTrailingSemicolon() const {
+  if (!options_.has_prompt || line_.word_with_semicolon.empty()) return;
+  out_->PrintHint(Concat("the ; is part of \"", line_.word_with_semicolon,
+                         "\": a command needs none at its end"));
 }
 
-void ReplyPrinter::HintAtOldData() const {
+void ReplyPrinter::SuggestStaleRead() const {
   const Command& command = *line_.command;
-  if (options_.mode != Mode::kRemote || session_.is_caught_up()) return;
-  if (options_.stale_if_error || BoundsStaleness(command)) return;
-  const auto* const get = std::get_if<RywRead>(std::get_if<client::ReadRequest>(&command));
-  const bool reads_many = std::holds_alternative<ListKeys>(command) ||
-                          std::holds_alternative<CountKeys>(command) ||
-                          std::holds_alternative<client::BatchRead>(command);
-  if (get != nullptr ? get->index.has_value() : !reads_many) return;
-  out_->Hint(Concat(out_->Where(),
-                    "a read without a session token needs a leader; to accept old data, ",
-                    get != nullptr ? "add --last-write-index 0"
-                                   : "start the client with --stale-if-error-ms any"));
+  if (options_.cluster_mode != ClusterMode::kRemote || session_.is_caught_up()) return;
+  if (options_.stale_if_error || HasStalenessBound(command)) return;
+  const auto* const ryw_read = std::get_if<RywRead>(std::get_if<client::ReadRequest>(&command));
+  const bool reads_many_keys = std::holds_alternative<ListKeys>(command) ||
+                               std::holds_alternative<CountKeys>(command) ||
+                               std::holds_alternative<client::BatchRead>(command);
+  if (ryw_read != nullptr ? ryw_read->index.has_value() : !reads_many_keys) return;
+  out_->PrintHint(Concat(out_->LinePrefix(),
+                         "a read without a session token needs a leader; to accept old data, ",
+                         ryw_read != nullptr ? "add --last-write-index 0"
+                                             : "start the client with --stale-if-error-ms any"));
 }
 
-RequestContext ReplyPrinter::WithContext(RequestContext context, const client::Reply& reply) const {
-  context.role_is_unknown = kind_.is_plain() && reply.body.Find("reason") == nullptr;
-  context.plain_nodes = kind_.is_plain();
-  context.bounds_staleness = BoundsStaleness(*line_.command);
+RequestContext ReplyPrinter::CompleteContext(RequestContext context,
+                                             const client::Reply& reply) const {
+  context.is_role_unknown =
+      node_implementation_.is_third_party() && reply.body.Find("reason") == nullptr;
+  context.has_third_party_nodes = node_implementation_.is_third_party();
+  context.has_staleness_bound = HasStalenessBound(*line_.command);
   context.has_if_behind = HasIfBehind(*line_.command);
-  context.session_index = session_.index();
-  context.completes = AwaitsItsChange(*line_.command);
+  context.session_index = session_.min_index();
+  context.awaits_membership_change = AwaitsMembershipChange(*line_.command);
   context.recovery_hint = sender_.cluster().RecoveryHint();
-  context.own_cluster = options_.mode != Mode::kRemote;
-  context.one_command = options_.one_command;
-  context.explained_by_replica = reply.typed.explanation && sender_.IsReadReplica(reply.endpoint);
+  context.is_local_cluster = options_.cluster_mode != ClusterMode::kRemote;
+  context.is_single_command = options_.is_single_command;
+  context.is_explained_by_replica =
+      reply.decoded.explanation && sender_.IsReadReplica(reply.endpoint);
   return context;
 }
 
-RequestContext ReplyPrinter::HowAsked(const client::AttemptsResult& attempts, uint64_t need) const {
-  return {.node = sender_.nodes()[attempts.reply->endpoint],
-          .need = need,
-          .took_ms = attempts.took.ToMillis(),
-          .bounds_staleness = BoundsStaleness(*line_.command)};
+RequestContext ReplyPrinter::MakeReadContext(const client::AttemptsResult& attempts,
+                                             uint64_t min_index) const {
+  return {.node = sender_.node_names()[attempts.reply->endpoint],
+          .min_index = min_index,
+          .duration_ms = attempts.duration.ToMillis(),
+          .has_staleness_bound = HasStalenessBound(*line_.command)};
 }
 
 }  // namespace tidemark::cli

@@ -19,63 +19,66 @@
 
 namespace tidemark::cli {
 
-class ReplyPrinter final : public Reporter {
+class ReplyPrinter final : public OutcomeReporter {
  public:
   // REQUIRES: `line` has a command.
-  ReplyPrinter(const Line& line, const ShellOptions& options, const NodeKind& kind,
-               const Sender& sender, const client::SessionState& session, Printer* out)
+  ReplyPrinter(const ParsedLine& line, const ShellOptions& options,
+               const NodeImplementation& node_implementation, const Sender& sender,
+               const client::SessionState& session, Printer* out)
       : line_(line),
         options_(options),
-        kind_(kind),
+        node_implementation_(node_implementation),
         sender_(sender),
         session_(session),
         out_(out) {}
 
-  // These three functions print a result, and raise the exit status on failure. `need` is a read's
-  // minimum index.
-  void Report(const client::AttemptsResult& attempts, uint64_t need = 0);
-  // Reports a request that changes the cluster but is not a key write. `doubt` is printed if its
-  // outcome is unknown.
-  void ReportChange(const client::AttemptsResult& attempts, const std::string& doubt);
-  void ReportNoReply(const client::AttemptsResult& attempts, std::string_view doubt = "");
+  // These three functions print a result, and raise the exit status on failure. `min_index` is a
+  // read's minimum index.
+  void ReportResult(const client::AttemptsResult& attempts, uint64_t min_index = 0);
+  // Reports a request that changes the cluster but is not a key write. `text_if_uncertain` is
+  // printed if its outcome is unknown.
+  void ReportAdminChange(const client::AttemptsResult& attempts,
+                         const std::string& text_if_uncertain);
+  void ReportNoReply(const client::AttemptsResult& attempts,
+                     std::string_view text_if_uncertain = "");
 
   void ReportReply(const RequestContext& context, const client::Reply& reply) override;
   void ReportFailure(std::string_view reason, const std::string& text,
-                     const std::optional<client::WriteId>& unsettled) override;
+                     const std::optional<client::WriteId>& unsettled_write) override;
 
   // --- For commands that print a result in their own way ---
 
   Printer* out() const { return out_; }
   // Saves the session. Call this before printing a result, because a program that reads the result
   // may start another client at once.
-  void SaveSession() const { options_.on_answer(); }
+  void SaveSession() const { options_.on_reply(); }
   // Warns if a reply is stale, but only once.
-  void NoteStaleness(const protocol::Reply& reply);
+  void WarnIfStale(const protocol::Reply& reply);
   // At a prompt, warns if a trailing semicolon has become part of a key or value.
-  void HintAtSemicolon() const;
+  void WarnOfTrailingSemicolon() const;
   // Returns the context for printing a multi-key read's reply. REQUIRES: `attempts` has a reply.
-  RequestContext HowAsked(const client::AttemptsResult& attempts, uint64_t need) const;
+  RequestContext MakeReadContext(const client::AttemptsResult& attempts, uint64_t min_index) const;
   bool fails_on_missing() const { return options_.fail_on_missing || line_.fail_on_missing; }
 
  private:
   // After a read has failed that had to see all earlier writes, says how to read old data.
-  void HintAtOldData() const;
+  void SuggestStaleRead() const;
   // Adds the details of the command and the session that are needed to render the reply.
-  RequestContext WithContext(RequestContext context, const client::Reply& reply) const;
-  void ReportExchange(const RequestContext& context, const protocol::TxnOk& ok,
-                      const json::Json& body);
+  RequestContext CompleteContext(RequestContext context, const client::Reply& reply) const;
+  void ReportSingleKeyTxn(const RequestContext& context, const protocol::TxnOk& ok,
+                          const json::Json& body);
 
-  const Line& line_;
+  const ParsedLine& line_;
   const ShellOptions& options_;
-  const NodeKind& kind_;
+  const NodeImplementation& node_implementation_;
   const Sender& sender_;
   const client::SessionState& session_;
   Printer* const out_;
-  bool was_stale_ = false;
+  bool has_warned_of_staleness_ = false;
 };
 
 // Returns, for example, "; no answer came to the request `open`"; may be empty.
-std::string WhatIsUnanswered(const ClusterControl& cluster);
+std::string UnansweredRequestsSuffix(const ClusterControl& cluster);
 
 }  // namespace tidemark::cli
 

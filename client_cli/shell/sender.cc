@@ -12,8 +12,8 @@ namespace tidemark::cli {
 
 // Returns the reason for a switch of nodes. Some texts say "the previous node", since "using n2
 // (failed)" would suggest that n2 has failed.
-std::string_view WhyRouted(client::Router::Reason reason) {
-  using Reason = client::Router::Reason;
+std::string_view DescribeSwitchReason(client::Router::SwitchReason reason) {
+  using Reason = client::Router::SwitchReason;
   switch (reason) {
     case Reason::kFailed:
       return "the previous node failed";
@@ -33,105 +33,116 @@ std::string_view WhyRouted(client::Router::Reason reason) {
   return client::NameOf(reason);
 }
 
-// --- The node in use ---
+// --- The current node ---
 
-size_t Sender::InUse() const { return IsRouted() ? caller_->routing()->router().home() : in_use_; }
+size_t Sender::CurrentEndpoint() const {
+  return IsRouted() ? caller_->routing()->router().current_endpoint() : current_endpoint_;
+}
 
 // An interactive prompt uses the router only with --route nearest. Otherwise it stays at one node,
 // so that the user can examine that node.
 bool Sender::IsRouted() const {
   const client::Routing* const routing = caller_->routing();
-  return routing != nullptr && !chosen_ && (!options_.has_prompt || routing->wants_nearest());
+  return routing != nullptr && !is_node_chosen_by_user_ &&
+         (!options_.has_prompt || routing->prefers_nearest());
 }
 
-void Sender::Use(size_t endpoint) {
-  in_use_ = endpoint;
-  chosen_ = true;
+void Sender::UseEndpoint(size_t endpoint) {
+  current_endpoint_ = endpoint;
+  is_node_chosen_by_user_ = true;
 }
 
-void Sender::Prefer(size_t endpoint) {
-  if (!chosen_) in_use_ = endpoint;
+void Sender::PreferEndpoint(size_t endpoint) {
+  if (!is_node_chosen_by_user_) current_endpoint_ = endpoint;
 }
 
-std::string Sender::MoveOn() {
-  if (cluster_->Runs(in_use())) return "";
-  const std::optional<size_t> other = AnotherThatRuns(in_use_);
-  if (!other) return Concat("; no node is running: `restart ", in_use(), "`");
-  in_use_ = *other;
-  return Concat("; using ", in_use(), " now");
+std::string Sender::SwitchIfNodeIsDown() {
+  if (cluster_->IsRunning(current_node_name())) return "";
+  const std::optional<size_t> other_endpoint = FindOtherRunningNode(current_endpoint_);
+  if (!other_endpoint) return Concat("; no node is running: `restart ", current_node_name(), "`");
+  current_endpoint_ = *other_endpoint;
+  return Concat("; using ", current_node_name(), " now");
 }
 
-std::string Sender::FollowRouter() {
+std::string Sender::SyncWithRouter() {
   const client::Routing* const routing = caller_->routing();
-  if (!IsRouted() || !routing->wants_nearest()) return "";
-  for (size_t i = 0; i < nodes().size(); ++i) {
-    if (!routing->NodeAt(i).empty()) cluster_->SetName(i, routing->NodeAt(i));
+  if (!IsRouted() || !routing->prefers_nearest()) return "";
+  for (size_t i = 0; i < node_names().size(); ++i) {
+    if (!routing->NodeNameAt(i).empty()) cluster_->SetNodeName(i, routing->NodeNameAt(i));
   }
-  const client::Router::Reason reason = routing->router().reason();
-  const bool has_moved = std::exchange(told_home_, InUse()) != InUse();
-  if (!has_moved || reason == client::Router::Reason::kNearest) return "";
-  return Concat("now using ", in_use(), " (", WhyRouted(reason), ")");
+  const client::Router::SwitchReason reason = routing->router().switch_reason();
+  const bool has_switched =
+      std::exchange(reported_endpoint_, CurrentEndpoint()) != CurrentEndpoint();
+  if (!has_switched || reason == client::Router::SwitchReason::kNearest) return "";
+  return Concat("now using ", current_node_name(), " (", DescribeSwitchReason(reason), ")");
 }
 
-std::string Sender::WhatToDo() const {
-  std::string text;
-  if (!cluster_->Runs(in_use())) ConcatTo(&text, "; `restart ", in_use(), "` brings it back");
-  const std::optional<size_t> other = AnotherThatRuns(InUse());
-  if (other && !options_.one_command) {
-    ConcatTo(&text, text.empty() ? "; " : ", ", "`use ", nodes()[*other],
+std::string Sender::AdviceIfUnreachable() const {
+  std::string advice;
+  if (!cluster_->IsRunning(current_node_name())) {
+    ConcatTo(&advice, "; `restart ", current_node_name(), "` brings it back");
+  }
+  const std::optional<size_t> other_endpoint = FindOtherRunningNode(CurrentEndpoint());
+  if (other_endpoint && !options_.is_single_command) {
+    ConcatTo(&advice, advice.empty() ? "; " : ", ", "`use ", node_names()[*other_endpoint],
              "` continues with another node");
   }
-  return text;
+  return advice;
 }
 
-std::optional<size_t> Sender::AnotherThatRuns(size_t endpoint) const {
-  for (const size_t other : EndpointsFrom(endpoint)) {
-    if (other != endpoint && cluster_->Runs(nodes()[other])) return other;
+std::optional<size_t> Sender::FindOtherRunningNode(size_t endpoint) const {
+  for (const size_t other_endpoint : EndpointsStartingAt(endpoint)) {
+    if (other_endpoint != endpoint && cluster_->IsRunning(node_names()[other_endpoint])) {
+      return other_endpoint;
+    }
   }
   return std::nullopt;
 }
 
 // --- Planning a call ---
 
-std::vector<size_t> Sender::EndpointsFrom(size_t endpoint) const {
-  std::vector<size_t> endpoints(nodes().size());
+std::vector<size_t> Sender::EndpointsStartingAt(size_t endpoint) const {
+  std::vector<size_t> endpoints(node_names().size());
   std::iota(endpoints.begin(), endpoints.end(), size_t{0});
   std::rotate(endpoints.begin(), endpoints.begin() + static_cast<ptrdiff_t>(endpoint),
               endpoints.end());
   return endpoints;
 }
 
-client::Call Sender::CallFor(std::string body) const {
-  return CallFor(std::move(body), Endpoints(), timeout());
+client::Call Sender::MakePlannedCall(std::string body) const {
+  return MakePlannedCall(std::move(body), EndpointsInOrder(), timeout());
 }
 
-client::Call Sender::CallFor(std::string body, std::vector<size_t> endpoints,
-                             Duration timeout) const {
+client::Call Sender::MakePlannedCall(std::string body, std::vector<size_t> endpoints,
+                                     Duration timeout) const {
   client::Call call;
   call.body = std::move(body);
-  return Planned(std::move(call), std::move(endpoints), timeout);
+  return WithPlan(std::move(call), std::move(endpoints), timeout);
 }
 
-client::Call Sender::Planned(client::Call call, std::vector<size_t> endpoints,
-                             Duration timeout) const {
-  const bool is_routed = IsRouted() && endpoints == Endpoints();
-  call.plan = caller_->PlanFor(std::move(endpoints), timeout);
+client::Call Sender::WithPlan(client::Call call, std::vector<size_t> endpoints,
+                              Duration timeout) const {
+  const bool is_routed = IsRouted() && endpoints == EndpointsInOrder();
+  call.plan = caller_->MakePlan(std::move(endpoints), timeout);
   call.plan.is_routed = is_routed;
-  call.plan.then_all = call.plan.endpoints.size() == nodes().size();
+  call.plan.then_try_all_endpoints = call.plan.endpoints.size() == node_names().size();
   return call;
 }
 
-client::Call Sender::PlannedRead(client::Call call) const {
-  return PlannedRead(std::move(call), timeout());
+client::Call Sender::WithReadPlan(client::Call call) const {
+  return WithReadPlan(std::move(call), timeout());
 }
 
-client::Call Sender::PlannedRead(client::Call call, Duration timeout) const {
-  const bool stays = !IsRouted() && (options_.has_prompt || chosen_);
-  call = Planned(std::move(call), stays ? std::vector{in_use_} : Endpoints(), timeout);
-  if (chosen_) call.plan.then_all = false;
+client::Call Sender::WithReadPlan(client::Call call, Duration timeout) const {
+  const bool uses_only_current_node =
+      !IsRouted() && (options_.has_prompt || is_node_chosen_by_user_);
+  call = WithPlan(std::move(call),
+                  uses_only_current_node ? std::vector{current_endpoint_} : EndpointsInOrder(),
+                  timeout);
+  if (is_node_chosen_by_user_) call.plan.then_try_all_endpoints = false;
   call.stale_if_error = options_.stale_if_error;
   // A local cluster has no earlier writes, or Startup has caught up with them.
-  if (options_.mode == Mode::kRemote) client::SeeEarlierWrites(&call);
+  if (options_.cluster_mode == ClusterMode::kRemote) client::RequireEarlierWrites(&call);
   return call;
 }
 
@@ -142,41 +153,45 @@ client::AttemptsResult Sender::Run(client::Call call) const {
 }
 
 client::CallResult Sender::CallAtMember(client::Call call) const {
-  std::vector<size_t> replicas;
-  bool uncertain = false;
+  std::vector<size_t> replica_endpoints;
+  bool was_any_uncertain = false;
   while (true) {
-    const size_t known = nodes().size();
+    const size_t old_node_count = node_names().size();
     client::CallResult result = caller_->Run(call);
     client::AttemptsResult& attempts = result.attempts;
-    attempts.uncertain = uncertain |= attempts.uncertain;
+    attempts.is_outcome_uncertain = was_any_uncertain |= attempts.is_outcome_uncertain;
     // A repeated write gets a new id, so it could take effect twice.
-    if (chosen_ || attempts.cancelled || (call.is_write && uncertain)) return result;
-    const auto* const error = ReplyAs<protocol::Error>(attempts);
-    // Without `then_all`, a call misses the further addresses to which a host name resolves.
-    const bool has_missed = !replicas.empty() && !attempts.reply && nodes().size() > known;
-    if (error != nullptr && error->code == protocol::ErrorCode::kNotSupported &&
-        IsReadReplica(attempts.reply->endpoint)) {
-      replicas.push_back(attempts.reply->endpoint);
-    } else if (!has_missed) {
+    if (is_node_chosen_by_user_ || attempts.was_cancelled || (call.is_write && was_any_uncertain)) {
       return result;
     }
-    call.plan.then_all = call.plan.is_routed = false;
-    call.plan.endpoints = Endpoints();
-    for (const size_t replica : replicas) std::erase(call.plan.endpoints, replica);
+    const auto* const error = ReplyAs<protocol::Error>(attempts);
+    // Without `then_try_all_endpoints`, a call misses the further addresses to which a host name
+    // resolves.
+    const bool has_missed_endpoints =
+        !replica_endpoints.empty() && !attempts.reply && node_names().size() > old_node_count;
+    if (error != nullptr && error->code == protocol::ErrorCode::kNotSupported &&
+        IsReadReplica(attempts.reply->endpoint)) {
+      replica_endpoints.push_back(attempts.reply->endpoint);
+    } else if (!has_missed_endpoints) {
+      return result;
+    }
+    call.plan.then_try_all_endpoints = call.plan.is_routed = false;
+    call.plan.endpoints = EndpointsInOrder();
+    for (const size_t replica : replica_endpoints) std::erase(call.plan.endpoints, replica);
     if (call.plan.endpoints.empty() || caller_->Now() >= call.plan.deadline) return result;
   }
 }
 
 bool Sender::IsReadReplica(size_t endpoint) const {
   if (!caller_->is_remote()) return false;
-  const client::AttemptsResult attempts = Run(StatusCall(endpoint, *caller_, options_.timeout));
+  const client::AttemptsResult attempts = Run(MakeStatusCall(endpoint, *caller_, options_.timeout));
   const auto* status = ReplyAs<protocol::StatusOk>(attempts);
   return status != nullptr && status->role == protocol::Role::kReplica;
 }
 
-void Sender::ChooseCluster() const {
-  if (!IsRouted() || !caller_->routing()->Holds(/*awaits_cluster=*/true)) return;
-  client::Call call = CallFor(R"({"type": "status"})");
+void Sender::AwaitClusterChoice() const {
+  if (!IsRouted() || !caller_->routing()->MustDelayCall(/*awaits_cluster=*/true)) return;
+  client::Call call = MakePlannedCall(R"({"type": "status"})");
   call.awaits_cluster = true;
   caller_->Run(std::move(call));
 }

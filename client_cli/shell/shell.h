@@ -29,40 +29,41 @@
 
 namespace tidemark::cli {
 
-class Shell final : public Host {
+class Shell final : public PromptHost {
  public:
-  // The session begins at the endpoint `cluster->first()`.
+  // The session begins at the endpoint `cluster->initial_endpoint()`.
   Shell(ShellOptions options, client::SessionState* session, ClusterControl* cluster,
         WaitingCaller* caller);
 
-  // For a local cluster: AwaitLeader waits for a leader, and SuggestFirstSteps prints commands to
-  // try.
+  // For a local cluster: AwaitLeader waits for a leader, and SuggestFirstCommands prints commands
+  // to try.
   void AwaitLeader() { startup_.AwaitLeader(); }
-  void SuggestFirstSteps() const { startup_.SuggestFirstSteps(); }
+  void SuggestFirstCommands() const { startup_.SuggestFirstCommands(); }
 
   // Runs one input line and prints its result. Returns false after `exit`. A read is pipelined with
-  // the following reads in `input`, so those lines must be run next. A line that `is_cut` fails.
-  bool Execute(std::string_view line, const LineSource* input, bool is_cut = false);
+  // the following reads in `input`, so those lines must be run next. The line fails if
+  // `is_truncated` is set.
+  bool Execute(std::string_view line, const LineSource* input, bool is_truncated = false);
   // Runs a command that is already split into words.
   bool Execute(std::vector<Word> words);
 
   // The exit status after the commands so far.
-  ExitStatus status() const { return out_.status(); }
+  ExitStatus exit_status() const { return out_.exit_status(); }
   // Whether a command has changed something in the cluster.
-  bool has_changed() const { return out_.has_changed(); }
-  bool has_plain_nodes() const { return kind_.is_plain(); }
+  bool has_changed_cluster() const { return out_.has_changed_cluster(); }
+  bool has_third_party_nodes() const { return node_implementation_.is_third_party(); }
 
   std::string Prompt() const override;
   std::vector<std::string> TakeNodeEvents() override;
-  const std::vector<std::string>& nodes() const override { return cluster_->nodes(); }
-  Mode mode() const override { return options_.mode; }
-  std::optional<KeyPage> KeysWith(const std::string& prefix) override;
+  const std::vector<std::string>& node_names() const override { return cluster_->node_names(); }
+  ClusterMode mode() const override { return options_.cluster_mode; }
+  std::optional<KeyPage> FetchKeysWithPrefix(const std::string& prefix) override;
 
  private:
-  // `typed` is the text of `line`. `input` may be null.
-  bool Execute(const Line& line, std::string_view typed, const LineSource* input);
-  void Dispatch(const Line& line, std::string_view typed, const LineSource* input);
-  void SetTracing(bool traces);
+  // `typed_text` is the text of `line`. `input` may be null.
+  bool Execute(const ParsedLine& line, std::string_view typed_text, const LineSource* input);
+  void Dispatch(const ParsedLine& line, std::string_view typed_text, const LineSource* input);
+  void SetTracing(bool is_tracing);
   void PrintNodeEvents();
 
   const ShellOptions options_;
@@ -70,13 +71,13 @@ class Shell final : public Host {
   ClusterControl* const cluster_;
   WaitingCaller* const caller_;
   Printer out_;
-  NodeKind kind_;
+  NodeImplementation node_implementation_;
   Sender sender_;
-  const NodeFinder finder_;
-  const SlowCalls slow_calls_;
+  const NodeFinder node_finder_;
+  const SlowCallReporter slow_call_reporter_;
   Startup startup_;
-  ReadAhead ahead_;
-  UnsettledWrites unsettled_;
+  ReadAhead read_ahead_;
+  UnsettledWrites unsettled_writes_;
 };
 
 }  // namespace tidemark::cli

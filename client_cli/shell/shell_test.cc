@@ -47,10 +47,10 @@ class ScriptedCluster final : public NodeLinks, public ClusterControl {
   bool interrupts = false;  // the user types Ctrl-C after the next request
   Time interrupts_at = Time::Never();
 
-  bool Runs(const std::string& node) const override { return !stopped.contains(node); }
-  bool IsHeld(const std::string& node) const override { return held.contains(node); }
-  std::string UnansweredRequests() const override { return unanswered; }
-  std::string HoldsAndLags() const override { return lags; }
+  bool IsRunning(const std::string& node) const override { return !stopped.contains(node); }
+  bool AreEntriesWithheld(const std::string& node) const override { return held.contains(node); }
+  std::string DescribeUnansweredRequests() const override { return unanswered; }
+  std::string DescribeHoldsAndLags() const override { return lags; }
   absl::Status Hold(const std::string& node, bool /*until_read*/) override {
     held.insert(node);
     return absl::OkStatus();
@@ -58,13 +58,13 @@ class ScriptedCluster final : public NodeLinks, public ClusterControl {
 
   bool is_remote() const override { return remote; }
   Time Now() const override { return now_; }
-  Time NextDue() const override { return now_; }
-  void AddTo(std::vector<pollfd>* /*fds*/) const override {}
+  Time NextDeadline() const override { return now_; }
+  void AppendPollFds(std::vector<pollfd>* /*fds*/) const override {}
   void Disconnect(size_t /*endpoint*/) override {}
   void Connect(size_t endpoint) override {
-    if (cut_off.contains(nodes()[endpoint])) return;
-    events_.push_back(Runs(nodes()[endpoint]) ? client::Event(client::Connected{endpoint})
-                                              : client::Disconnected{endpoint});
+    if (cut_off.contains(node_names()[endpoint])) return;
+    events_.push_back(IsRunning(node_names()[endpoint]) ? client::Event(client::Connected{endpoint})
+                                                        : client::Disconnected{endpoint});
   }
   std::vector<client::Event> TakeEvents() override {
     now_ = now_ + Duration::Millis(5);
@@ -77,8 +77,8 @@ class ScriptedCluster final : public NodeLinks, public ClusterControl {
   void Send(std::vector<client::ClientCore::Message> messages) override {
     for (const auto& [endpoint, text] : messages) {
       const json::Json body = json::ParseJson(text).value();
-      const std::string type = client::StringOf(body, "type");
-      const std::string& request = requests.emplace_back(Concat(nodes()[endpoint], " ", type));
+      const std::string type = client::StringField(body, "type");
+      const std::string& request = requests.emplace_back(Concat(node_names()[endpoint], " ", type));
       if (std::exchange(interrupts, false)) std::raise(SIGINT);
       std::string fields = replies[replies.contains(request) ? request : type];
       if (!first_replies.empty() && type != "status" && type != "open") {
@@ -87,8 +87,9 @@ class ScriptedCluster final : public NodeLinks, public ClusterControl {
       }
       if (fields.empty()) continue;
       events_.emplace_back(client::LineReceived{
-          endpoint, Concat(R"({"src": ")", nodes()[endpoint], R"(", "dest": "c1", "body": {)",
-                           fields, R"(, "in_reply_to": )", body.Find("msg_id")->Spaced(), "}}")});
+          endpoint,
+          Concat(R"({"src": ")", node_names()[endpoint], R"(", "dest": "c1", "body": {)", fields,
+                 R"(, "in_reply_to": )", body.Find("msg_id")->ToMessageText(), "}}")});
     }
   }
 
@@ -134,8 +135,8 @@ class ShellTest : public ::testing::Test {
 
   // Only n1 tells its name, unless the test adds replies.
   void BeRemote() {
-    options_.mode = Mode::kRemote;
-    options_.any_program = false;
+    options_.cluster_mode = ClusterMode::kRemote;
+    options_.allows_third_party_nodes = false;
     cluster_.remote = true;
     cluster_.replies["n1 status"] = R"("type": "status_ok", "node_id": "n1")";
   }
@@ -147,14 +148,14 @@ class ShellTest : public ::testing::Test {
   std::string Begin() {
     return Output([this] {
       shell_->AwaitLeader();
-      shell_->SuggestFirstSteps();
+      shell_->SuggestFirstCommands();
     });
   }
   // Returns how many requests a read sends if the script's next line is known.
   size_t SentWith(const char* line, const std::string& next) {
     cluster_.replies["ryw_read"] = kReadWithToken;
     if (!shell_) Do("get first");
-    const PlainInput input(std::vector{next});
+    const ScriptInput input(std::vector{next});
     Output([&] { shell_->Execute(line, &input); });
     return cluster_.requests.size();
   }
@@ -171,13 +172,14 @@ class ShellTest : public ::testing::Test {
   const sigset_t old_mask_ = BlockedSignals();
   // A test that was started in the background ignores SIGINT.
   const sighandler_t old_handler_ = std::signal(SIGINT, SIG_DFL);
-  ShellOptions options_ = {
-      .mode = Mode::kLocal, .any_program = true, .timeout = Duration::Millis(12'000)};
+  ShellOptions options_ = {.cluster_mode = ClusterMode::kLocal,
+                           .allows_third_party_nodes = true,
+                           .timeout = Duration::Millis(12'000)};
   ScriptedCluster cluster_;
   client::SessionState session_;
   Signals signals_;
-  Calls calls_{&cluster_, 3};
-  PromptLoop prompt_loop_{&calls_, &signals_, /*interrupt_ends=*/false};
+  CallDriver calls_{&cluster_, 3};
+  PromptLoop prompt_loop_{&calls_, &signals_, /*interrupt_ends_session=*/false};
   WaitingCaller caller_{&calls_, &prompt_loop_};
   std::optional<Shell> shell_;
 };
@@ -190,7 +192,7 @@ TEST_F(ShellTest, ALeaderThatHasSteppedDownOrDiedIsNotChosen) {
   cluster_.stopped.clear();
   cluster_.replies["n1 members"] = View("");
   EXPECT_THAT(Do("use leader"), HasSubstr("no leader was found"));
-  EXPECT_EQ(shell_->status(), kFailed);
+  EXPECT_EQ(shell_->exit_status(), kFailed);
 }
 
 TEST_F(ShellTest, TheLeaderIsTheOneThatMostNodesName) {
@@ -265,7 +267,7 @@ TEST_F(ShellTest, UsingALocalNodeSendsNothing) {
 
 TEST_F(ShellTest, ARemoteNodeIsTriedOnlyIfItHasNoConnection) {
   BeRemote();
-  cluster_.SetName(1, "leader");  // a name wins over the role without any question
+  cluster_.SetNodeName(1, "leader");  // a name wins over the role without any question
   EXPECT_EQ(Do("use leader"), "using leader\n");
   EXPECT_THAT(cluster_.requests, ElementsAre("leader members"));
   EXPECT_EQ(Do("use leader"), "using leader\n");
@@ -286,7 +288,7 @@ TEST_F(ShellTest, OnlyAMemberWithoutAnEndpointIsSoughtInASecondRound) {
     Do(line);
     return std::ranges::count(cluster_.requests, "n1 status");
   };
-  cluster_.SetName(1, "db2");
+  cluster_.SetNodeName(1, "db2");
   cluster_.replies["db2 status"] = R"("type": "status_ok", "node_id": "n2")";
   EXPECT_EQ(rounds_of("use n2"), 1);
   EXPECT_EQ(rounds_of("use n9"), 1);
@@ -355,7 +357,7 @@ TEST_F(ShellTest, AHoldSaysNothingAboutTheMajorityWithoutAListOfMembers) {
 TEST_F(ShellTest, APartitionThatCannotBeMadeIsAFailure) {
   BeRemote();
   EXPECT_THAT(Do("partition n1 | n2"), Not(HasSubstr("partition: ")));
-  EXPECT_EQ(shell_->status(), kFailed);
+  EXPECT_EQ(shell_->exit_status(), kFailed);
 }
 
 // --- Nodes of other programs ---
@@ -386,7 +388,7 @@ TEST_F(ShellTest, IfAllNodesAreSilentTheLastOneIsNamed) {
 }
 
 TEST_F(ShellTest, TidemarksOwnNodesNeverCountAsPlain) {
-  options_.any_program = false;
+  options_.allows_third_party_nodes = false;
   EXPECT_THAT(Begin(), HasSubstr("no leader yet"));
   EXPECT_EQ(Do("use leader"), "using n1\n");
 }
@@ -447,7 +449,7 @@ TEST_F(ShellTest, ARefusalIsNotCalledStale) {
 
 TEST_F(ShellTest, ATraceEndsWithItsCommand) {
   EXPECT_THAT(Do("members --trace"), HasSubstr("to   n1: "));
-  EXPECT_EQ(Output([this] { shell_->KeysWith("x"); }), "");
+  EXPECT_EQ(Output([this] { shell_->FetchKeysWithPrefix("x"); }), "");
   EXPECT_THAT(cluster_.requests, Not(IsEmpty()));
 }
 
@@ -463,7 +465,7 @@ TEST_F(ShellTest, NoReadsAreSentTogetherDuringAFault) {
 }
 
 TEST_F(ShellTest, NoReadsAreSentTogetherInAReplayableSession) {
-  options_.mode = Mode::kReplayable;
+  options_.cluster_mode = ClusterMode::kReplayable;
   EXPECT_EQ(SentWith("get a", "get b"), 1u);
 }
 
@@ -474,9 +476,9 @@ TEST_F(ShellTest, ANodeWithoutAConnectionIsNotSaidToHang) {
 }
 
 TEST_F(ShellTest, ALockWithWrongArgumentsAsTheOnlyCommandShowsItsUsage) {
-  options_.one_command = true;
+  options_.is_single_command = true;
   EXPECT_THAT(Do("lock a"), HasSubstr("usage: lock"));
-  EXPECT_EQ(shell_->status(), kUsage);
+  EXPECT_EQ(shell_->exit_status(), kUsageError);
 }
 
 // --- Commands that take several requests ---
@@ -502,8 +504,8 @@ TEST_F(ShellOfManyRequestsTest, ADeletionThatFailsHalfwaySaysHowManyKeysAreGone)
   cluster_.replies["scan"] = kRefusal;
   EXPECT_THAT(Do("delete-prefix p --json"),
               HasSubstr(R"("partly_deleted", "line": 1, "count": 1)"));
-  EXPECT_EQ(shell_->status(), kUnknown);
-  EXPECT_TRUE(shell_->has_changed());
+  EXPECT_EQ(shell_->exit_status(), kOutcomeUnknown);
+  EXPECT_TRUE(shell_->has_changed_cluster());
 }
 
 TEST_F(ShellOfManyRequestsTest, ACountSaysIfItsPartsAreOfDifferentIndexes) {
@@ -516,10 +518,10 @@ TEST_F(ShellOfManyRequestsTest, ACountSaysIfItsPartsAreOfDifferentIndexes) {
 TEST_F(ShellOfManyRequestsTest, ARefusedWaitFailsButLeavesAnAcceptedChangeUnknown) {
   cluster_.replies["read"] = cluster_.replies["members"] = kRefusal;
   EXPECT_THAT(Do("members --wait --json"), HasSubstr(R"("reason": "change_failed")"));
-  EXPECT_EQ(shell_->status(), kFailed);
+  EXPECT_EQ(shell_->exit_status(), kFailed);
   cluster_.replies["remove_member"] = R"("type": "remove_member_ok", "commit_index": 5)";
   EXPECT_THAT(Do("members remove n3 --wait --json"), HasSubstr(R"("reason": "change_failed")"));
-  EXPECT_EQ(shell_->status(), kUnknown);
+  EXPECT_EQ(shell_->exit_status(), kOutcomeUnknown);
 }
 
 TEST_F(ShellOfManyRequestsTest, ABackupWithAWrongChecksumLeavesNoFile) {
@@ -528,7 +530,7 @@ TEST_F(ShellOfManyRequestsTest, ABackupWithAWrongChecksumLeavesNoFile) {
              R"(, "bytes": 3, "checksum": "4d5a6f803785d08e", "offset": 0, "data": "YWJj")");
   const std::string file = ::testing::TempDir() + "wrong_checksum";
   EXPECT_THAT(Do(Concat("backup ", file, " --json")), HasSubstr(R"("reason": "bad_backup")"));
-  EXPECT_EQ(shell_->status(), kFailed);
+  EXPECT_EQ(shell_->exit_status(), kFailed);
   EXPECT_FALSE(std::filesystem::exists(file));
 }
 
@@ -539,7 +541,7 @@ TEST_F(ShellOfManyRequestsTest, AWatchSaysOnceThatItIsStillTryingAndFailsIfItEnd
   const std::string shown = Do("watch --for 60s");
   EXPECT_THAT(shown, HasSubstr("electing; still trying\nto go on from here: --since 66fe2c42:4:"));
   EXPECT_EQ(shown.find("still trying"), shown.rfind("still trying"));
-  EXPECT_EQ(shell_->status(), kFailed);
+  EXPECT_EQ(shell_->exit_status(), kFailed);
 }
 
 }  // namespace

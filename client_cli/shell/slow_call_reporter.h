@@ -15,22 +15,26 @@
 
 namespace tidemark::cli {
 
-class SlowCalls {
+class SlowCallReporter {
  public:
-  SlowCalls(const ShellOptions& options, const NodeKind& kind, WaitingCaller* caller,
-            ClusterControl* cluster, const Printer& out)
-      : options_(options), kind_(kind), caller_(caller), cluster_(cluster), out_(out) {}
+  SlowCallReporter(const ShellOptions& options, const NodeImplementation& node_implementation,
+                   WaitingCaller* caller, ClusterControl* cluster, const Printer& out)
+      : options_(options),
+        node_implementation_(node_implementation),
+        caller_(caller),
+        cluster_(cluster),
+        out_(out) {}
 
-  // Prints why the endpoints are slow. With `may_be_plain` (possibly non-Tidemark nodes), does not
-  // query their status.
-  void Explain(const std::vector<size_t>& endpoints, bool may_be_plain) const;
+  // Prints why the endpoints are slow. With `may_be_third_party` (possibly non-Tidemark nodes),
+  // does not query their status.
+  void ExplainDelay(const std::vector<size_t>& endpoints, bool may_be_third_party) const;
 
  private:
   // Describes what a node is waiting for, given the result of a `status` request.
-  std::string WhatItWaitsFor(const client::AttemptsResult& attempts) const;
+  std::string DescribeWaitReason(const client::AttemptsResult& attempts) const;
 
   const ShellOptions& options_;
-  const NodeKind& kind_;
+  const NodeImplementation& node_implementation_;
   WaitingCaller* const caller_;
   ClusterControl* const cluster_;
   const Printer& out_;

@@ -20,126 +20,149 @@
 namespace tidemark::cli {
 namespace {
 
-std::string WhyItFailed(const client::AttemptsResult& attempts,
-                        const client::EndpointWords& words) {
-  if (!attempts.reply) return client::DescribeProblems(attempts, words);
-  const std::string others = client::SummarizeProblems(attempts, words);
-  return Concat(others, others.empty() ? "" : "; ", client::ErrorTextIn(attempts.reply->typed));
+std::string DescribeReadFailure(const client::AttemptsResult& attempts,
+                                const client::EndpointNames& endpoint_names) {
+  if (!attempts.reply) return client::DescribeProblems(attempts, endpoint_names);
+  const std::string earlier_failures = client::SummarizeProblems(attempts, endpoint_names);
+  return Concat(earlier_failures, earlier_failures.empty() ? "" : "; ",
+                client::ErrorTextOf(attempts.reply->decoded));
 }
 
 // Whether the startup read suggests that the nodes do not run Tidemark. A Tidemark node would serve
 // the read or report a temporary failure.
-bool ShowsAnotherProgram(const client::AttemptsResult& attempts) {
+bool LooksLikeThirdPartyNodes(const client::AttemptsResult& attempts) {
   if (!attempts.reply) return true;
-  const protocol::Reply& reply = attempts.reply->typed;
-  return !client::HasSeenTheState(reply) && !client::IsFailureOfNode(reply);
+  const protocol::Reply& reply = attempts.reply->decoded;
+  return !client::WasEvaluated(reply) && !client::IsNodeFailure(reply);
 }
 
 }  // namespace
 
 void Startup::AwaitLeader() {
-  if (options_.any_program) kind_->AllowPlain();
-  if (options_.resumed) {
-    if (options_.any_program) ProbeNodes();  // CatchUp's request may crash another program
-    if (const absl::Status done = CatchUp(); !done.ok()) out_.PrintNote(MessageOf(done));
+  if (options_.allows_third_party_nodes) node_implementation_->AllowThirdParty();
+  if (options_.is_cluster_resumed) {
+    // ObserveEarlierWrites's request may crash another program.
+    if (options_.allows_third_party_nodes) DetectNodeImplementation();
+    if (const absl::Status status = ObserveEarlierWrites(); !status.ok()) {
+      out_.PrintNote(MessageOf(status));
+    }
     return;
   }
-  client::Call call = sender_->CallFor(kReadOfNoKey, {sender_->InUse()}, options_.timeout);
-  if (options_.mode == Mode::kReplayable) {
+  client::Call first_read =
+      sender_->MakePlannedCall(kLinearizableRead, {sender_->CurrentEndpoint()}, options_.timeout);
+  if (options_.cluster_mode == ClusterMode::kReplayable) {
     // Use a scan, because a missing key would look like a failure in the transcript.
-    call.body = R"({"type": "scan", "limit": 1, "max_staleness_ms": 0})";
-    cluster_->Type("The client's own first read, which makes the nodes elect a leader");
+    first_read.body = R"({"type": "scan", "limit": 1, "max_staleness_ms": 0})";
+    cluster_->OnCommandTyped("The client's own first read, which makes the nodes elect a leader");
   }
-  const bool probes = options_.any_program && options_.mode != Mode::kReplayable;
-  client::AttemptsResult attempts = probes ? ProbeNodes() : sender_->Run(call);
+  const bool should_probe_nodes =
+      options_.allows_third_party_nodes && options_.cluster_mode != ClusterMode::kReplayable;
+  client::AttemptsResult attempts =
+      should_probe_nodes ? DetectNodeImplementation() : sender_->Run(first_read);
   const protocol::Error* const error =
-      attempts.reply ? client::ErrorIn(attempts.reply->typed) : nullptr;
-  if (!probes && error != nullptr &&
+      attempts.reply ? client::FindError(attempts.reply->decoded) : nullptr;
+  if (!should_probe_nodes && error != nullptr &&
       error->code == protocol::ErrorCode::kNotSupported) {  // a user's own node without `scan`
-    attempts = sender_->Run(sender_->CallFor(kReadOfNoKey, {sender_->InUse()}, options_.timeout));
+    attempts = sender_->Run(sender_->MakePlannedCall(
+        kLinearizableRead, {sender_->CurrentEndpoint()}, options_.timeout));
   }
-  if (options_.any_program && ShowsAnotherProgram(attempts)) {
-    kind_->SuspectPlain();
-    if (!attempts.reply && !attempts.cancelled) return ReportUnansweredStart(attempts);
+  if (options_.allows_third_party_nodes && LooksLikeThirdPartyNodes(attempts)) {
+    node_implementation_->SuspectThirdParty();
+    if (!attempts.reply && !attempts.was_cancelled) return ReportUnansweredFirstRead(attempts);
   }
-  if (attempts.decided) return;
-  out_.PrintNote(
-      Concat("the cluster has no leader yet: ", WhyItFailed(attempts, cluster_->words())));
+  if (attempts.has_final_reply) return;
+  out_.PrintNote(Concat("the cluster has no leader yet: ",
+                        DescribeReadFailure(attempts, cluster_->endpoint_names())));
 }
 
-client::AttemptsResult Startup::ProbeNodes() {
+client::AttemptsResult Startup::DetectNodeImplementation() {
   // On Tidemark nodes, this read is linearizable and its reply has a session token.
-  constexpr char kProbe[] = R"({"type": "ryw_read", "key": "", "last_write_index": 0, )"
-                            R"("prefer_follower": false, "max_staleness_ms": 0, "session": {}})";
+  constexpr char kProbeRequest[] =
+      R"({"type": "ryw_read", "key": "", "last_write_index": 0, )"
+      R"("prefer_follower": false, "max_staleness_ms": 0, "session": {}})";
   // Try the nodes in turn, since non-Tidemark followers may drop or reject the request.
-  constexpr Duration kPause = Duration::Millis(50);
-  constexpr size_t kSilentTurns = 3;  // give up after this many tries if none of them got a reply
-  const Duration patience =
+  constexpr Duration kRetryDelay = Duration::Millis(50);
+  constexpr size_t kMaxUnansweredTries = 3;  // applies only while no try has got a reply
+  const Duration try_timeout =
       std::min(options_.timeout, std::max(Duration::Millis(2'000), options_.timeout / 6));
   const Time deadline = caller_->Now() + options_.timeout;
-  client::AttemptsResult attempts;
-  size_t turn = 0;
-  const SlowCallScope explains_once =
-      caller_->ReplaceOnSlow([&](const std::vector<size_t>& endpoints) {
-        if (turn == 1) slow_calls_.Explain(endpoints, /*may_be_plain=*/true);
+  client::AttemptsResult best_result;
+  size_t try_count = 0;
+  const SlowCallScope slow_call_override =
+      caller_->OverrideSlowCallCallback([&](const std::vector<size_t>& endpoints) {
+        if (try_count == 1) {
+          slow_call_reporter_.ExplainDelay(endpoints, /*may_be_third_party=*/true);
+        }
       });
   do {
-    const size_t endpoint = (sender_->InUse() + turn++) % sender_->nodes().size();
-    client::AttemptsResult next = sender_->Run(sender_->CallFor(kProbe, {endpoint}, patience));
-    const bool is_silent = !next.reply && ReasonOf(next) == "no_answer";
-    if (!is_silent || !attempts.reply) attempts = std::move(next);
-    if (attempts.decided || (!attempts.reply && (!is_silent || turn == kSilentTurns))) break;
-  } while (caller_->Now() + kPause < deadline && caller_->PauseUntil(caller_->Now() + kPause));
-  lacks_reads_ = ShowsAnotherProgram(attempts) && !attempts.cancelled;
-  if (attempts.decided && client::HasSeenTheState(attempts.reply->typed) &&
-      !attempts.reply->typed.session) {
-    kind_->ConfirmPlain();
+    const size_t endpoint =
+        (sender_->CurrentEndpoint() + try_count++) % sender_->node_names().size();
+    client::AttemptsResult try_result =
+        sender_->Run(sender_->MakePlannedCall(kProbeRequest, {endpoint}, try_timeout));
+    const bool has_timed_out = !try_result.reply && NoReplyReason(try_result) == "no_answer";
+    if (!has_timed_out || !best_result.reply) best_result = std::move(try_result);
+    if (best_result.has_final_reply ||
+        (!best_result.reply && (!has_timed_out || try_count == kMaxUnansweredTries))) {
+      break;
+    }
+  } while (caller_->Now() + kRetryDelay < deadline &&
+           caller_->PauseUntil(caller_->Now() + kRetryDelay));
+  nodes_lack_ryw_read_ = LooksLikeThirdPartyNodes(best_result) && !best_result.was_cancelled;
+  if (best_result.has_final_reply && client::WasEvaluated(best_result.reply->decoded) &&
+      !best_result.reply->decoded.session) {
+    node_implementation_->ConfirmThirdParty();
   }
-  return attempts;
+  return best_result;
 }
 
-void Startup::ReportUnansweredStart(const client::AttemptsResult& attempts) {
-  const std::string requests = cluster_->UnansweredRequests();
-  const std::string ends = cluster_->ReviveNodes();
+void Startup::ReportUnansweredFirstRead(const client::AttemptsResult& attempts) {
+  const std::string unanswered_requests = cluster_->DescribeUnansweredRequests();
+  const std::string restart_note = cluster_->RestartExitedNodes();
   out_.PrintNote(
-      requests.empty()
-          ? Concat("the cluster has no leader yet: ", WhyItFailed(attempts, cluster_->words()))
-          : Concat("no answer came to ", requests,
+      unanswered_requests.empty()
+          ? Concat("the cluster has no leader yet: ",
+                   DescribeReadFailure(attempts, cluster_->endpoint_names()))
+          : Concat("no answer came to ", unanswered_requests,
                    ", which the client sends at its start to wait for a leader",
-                   lacks_reads_ ? "; `get` needs that request, but `write` may work" : ""));
-  if (!ends.empty()) out_.PrintNote(ends);
+                   nodes_lack_ryw_read_ ? "; `get` needs that request, but `write` may work" : ""));
+  if (!restart_note.empty()) out_.PrintNote(restart_note);
 }
 
-absl::Status Startup::CatchUp() {
-  if (caught_up_ || kind_->is_plain()) return absl::OkStatus();
-  client::Call call = sender_->CallFor(kReadOfNoKey);
+absl::Status Startup::ObserveEarlierWrites() {
+  if (has_seen_earlier_writes_ || node_implementation_->is_third_party()) return absl::OkStatus();
+  client::Call call = sender_->MakePlannedCall(kLinearizableRead);
   call.session = session_;
-  call.plan.repeat = true;
+  call.plan.should_retry = true;
   const client::AttemptsResult attempts = sender_->Run(std::move(call));
-  caught_up_ = attempts.reply && client::HasSeenTheState(attempts.reply->typed);
-  if (caught_up_) {
-    sender_->Prefer(attempts.reply->endpoint);  // the first node may no longer be a member
+  has_seen_earlier_writes_ = attempts.reply && client::WasEvaluated(attempts.reply->decoded);
+  if (has_seen_earlier_writes_) {
+    sender_->PreferEndpoint(attempts.reply->endpoint);  // the first node may no longer be a member
     return absl::OkStatus();
   }
   return absl::UnavailableError(
       Concat("nothing can be read until a leader confirms what was written before this start: ",
-             WhyItFailed(attempts, cluster_->words()), WhatIsUnanswered(*cluster_)));
+             DescribeReadFailure(attempts, cluster_->endpoint_names()),
+             UnansweredRequestsSuffix(*cluster_)));
 }
 
-void Startup::SuggestFirstSteps() const {
-  if (SuggestsRecording(options_, *kind_)) std::puts(kHowToRecord);
-  const std::string other =
-      sender_->nodes().size() == 1
+void Startup::SuggestFirstCommands() const {
+  if (ShouldSuggestRecording(options_, *node_implementation_)) std::puts(kRecordingHint);
+  const std::string use_hint =
+      sender_->node_names().size() == 1
           ? ""
-          : Concat(", `use ", kind_->is_plain() ? sender_->nodes()[1] : "follower", "`");
+          : Concat(", `use ",
+                   node_implementation_->is_third_party() ? sender_->node_names()[1] : "follower",
+                   "`");
   std::printf("Try `write x new`%s. `help` lists the commands.\n",
-              lacks_reads_ ? "" : Concat(other, " and `get x`").c_str());
+              nodes_lack_ryw_read_ ? "" : Concat(use_hint, " and `get x`").c_str());
   std::fflush(stdout);
 }
 
 // Does not suggest recording for non-Tidemark nodes, which rarely support virtual time.
-bool SuggestsRecording(const ShellOptions& options, const NodeKind& kind) {
-  return options.mode == Mode::kLocal && !kind.is_plain() && CanGetHarness();
+bool ShouldSuggestRecording(const ShellOptions& options,
+                            const NodeImplementation& node_implementation) {
+  return options.cluster_mode == ClusterMode::kLocal && !node_implementation.is_third_party() &&
+         IsHarnessObtainable();
 }
 
 }  // namespace tidemark::cli

@@ -18,11 +18,12 @@ namespace tidemark::cli {
 
 class Startup {
  public:
-  Startup(const ShellOptions& options, const SlowCalls& slow_calls, NodeKind* kind, Sender* sender,
-          client::SessionState* session, ClusterControl* cluster, const Printer& out)
+  Startup(const ShellOptions& options, const SlowCallReporter& slow_call_reporter,
+          NodeImplementation* node_implementation, Sender* sender, client::SessionState* session,
+          ClusterControl* cluster, const Printer& out)
       : options_(options),
-        slow_calls_(slow_calls),
-        kind_(kind),
+        slow_call_reporter_(slow_call_reporter),
+        node_implementation_(node_implementation),
         sender_(sender),
         caller_(sender->caller()),
         session_(session),
@@ -33,34 +34,35 @@ class Startup {
   // that is printed, and the session starts anyway.
   void AwaitLeader();
   // Suggests first commands to a new user, limited to those that these nodes support.
-  void SuggestFirstSteps() const;
+  void SuggestFirstCommands() const;
 
   // Advances the session past a resumed cluster's data, once. Otherwise a read could miss writes
   // from the previous run.
-  absl::Status CatchUp();
-  bool is_caught_up() const { return caught_up_; }
+  absl::Status ObserveEarlierWrites();
+  bool has_seen_earlier_writes() const { return has_seen_earlier_writes_; }
 
  private:
   // Does AwaitLeader's read in a form that any node understands, and detects non-Tidemark nodes,
   // which may ignore or crash on other requests.
-  client::AttemptsResult ProbeNodes();
+  client::AttemptsResult DetectNodeImplementation();
   // Reports that AwaitLeader's read got no reply, and restarts any node that has exited.
-  void ReportUnansweredStart(const client::AttemptsResult& attempts);
+  void ReportUnansweredFirstRead(const client::AttemptsResult& attempts);
 
   const ShellOptions& options_;
-  const SlowCalls& slow_calls_;
-  NodeKind* const kind_;
+  const SlowCallReporter& slow_call_reporter_;
+  NodeImplementation* const node_implementation_;
   Sender* const sender_;
   WaitingCaller* const caller_;
   client::SessionState* const session_;
   ClusterControl* const cluster_;
   const Printer& out_;
-  bool caught_up_ = !options_.resumed;
-  bool lacks_reads_ = false;  // whether the nodes seem not to support `ryw_read`, which `get` needs
+  bool has_seen_earlier_writes_ = !options_.is_cluster_resumed;
+  bool nodes_lack_ryw_read_ = false;  // the nodes seem not to support what `get` needs
 };
 
 // Whether to tell the user how to record a session.
-bool SuggestsRecording(const ShellOptions& options, const NodeKind& kind);
+bool ShouldSuggestRecording(const ShellOptions& options,
+                            const NodeImplementation& node_implementation);
 
 }  // namespace tidemark::cli
 

@@ -7,19 +7,24 @@
 
 namespace tidemark::cli {
 
-void UnsettledWrites::Add(uint64_t call, const std::string& line) {
+void UnsettledWrites::Add(uint64_t call_id, const std::string& command_line) {
   constexpr size_t kMaxLines = 100;
-  lines_[call] = line;
-  if (lines_.size() > kMaxLines) lines_.erase(lines_.begin());
+  command_lines_by_call_[call_id] = command_line;
+  if (command_lines_by_call_.size() > kMaxLines) {
+    command_lines_by_call_.erase(command_lines_by_call_.begin());
+  }
 }
 
-std::string UnsettledWrites::Describe(const client::LateReply& late,
-                                      const client::EndpointWords& words) {
-  const auto line = lines_.extract(late.call);
-  const std::string what =
-      line.empty() ? Concat("write ", late.write.writer, " ", late.write.seq) : line.mapped();
-  const RequestContext context{words.names.at(late.reply.endpoint), 0, late.took.ToMillis()};
-  return Concat("late answer to ", what, ": ", RenderReply(context, late.reply.typed));
+std::string UnsettledWrites::TakeLateReplyMessage(const client::LateReply& late_reply,
+                                                  const client::EndpointNames& endpoint_names) {
+  const auto line = command_lines_by_call_.extract(late_reply.call_id);
+  const std::string command_text =
+      line.empty() ? Concat("write ", late_reply.write_id.writer, " ", late_reply.write_id.seq)
+                   : line.mapped();
+  const RequestContext context{endpoint_names.names.at(late_reply.reply.endpoint), 0,
+                               late_reply.duration.ToMillis()};
+  return Concat("late answer to ", command_text, ": ",
+                RenderReply(context, late_reply.reply.decoded));
 }
 
 }  // namespace tidemark::cli

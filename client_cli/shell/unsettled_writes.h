@@ -14,12 +14,13 @@ namespace tidemark::cli {
 
 class UnsettledWrites {
  public:
-  void Add(uint64_t call, const std::string& line);
+  void Add(uint64_t call_id, const std::string& command_line);
   // Returns a message about the late reply, and forgets its write.
-  std::string Describe(const client::LateReply& late, const client::EndpointWords& words);
+  std::string TakeLateReplyMessage(const client::LateReply& late_reply,
+                                   const client::EndpointNames& endpoint_names);
 
  private:
-  std::map<uint64_t, std::string> lines_;  // by call
+  std::map<uint64_t, std::string> command_lines_by_call_;
 };
 
 }  // namespace tidemark::cli

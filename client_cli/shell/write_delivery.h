@@ -26,34 +26,35 @@ namespace tidemark::cli {
 
 // Shows replies and failures to the user as they happen. The exit status depends only on Deliver's
 // result, because a write may still take effect after a reported failure.
-class Reporter {
+class OutcomeReporter {
  public:
-  virtual ~Reporter() = default;
+  virtual ~OutcomeReporter() = default;
   virtual void ReportReply(const RequestContext& context, const client::Reply& reply) = 0;
-  // `reason` is a short code for programs. `unsettled` is the write whose outcome is unknown, if
-  // there is one.
+  // `reason` is a short code for programs. `unsettled_write` is the write whose outcome is unknown,
+  // if there is one.
   virtual void ReportFailure(std::string_view reason, const std::string& text,
-                             const std::optional<client::WriteId>& unsettled) = 0;
+                             const std::optional<client::WriteId>& unsettled_write) = 0;
 };
 
 // Sends the write of one command, and is destroyed with that command.
-class Delivery {
+class WriteDelivery {
  public:
-  using RunCall = std::function<client::CallResult(client::Call)>;
+  using CallRunner = std::function<client::CallResult(client::Call)>;
 
   // `timeout` applies to the write, and again to the query for its outcome. All pointers must
-  // outlive this object. Endpoints may be added to `words` meanwhile.
-  Delivery(Caller* caller, client::SessionState* session, Reporter* reporter,
-           const client::EndpointWords* words, Duration timeout, NodeKind* kind,
-           UnsettledWrites* unsettled);
+  // outlive this object. Endpoints may be added to `endpoint_names` meanwhile.
+  WriteDelivery(Caller* caller, client::SessionState* session, OutcomeReporter* reporter,
+                const client::EndpointNames* endpoint_names, Duration timeout,
+                NodeImplementation* node_implementation, UnsettledWrites* unsettled_writes);
 
-  // Sends `write` to `endpoints` in order, and reports its outcome. `line` is what the user typed.
-  // Returns kOk if the write took effect and any values that it read are known. For `is_routed` see
-  // client::AttemptsPlan, and for `opens_at` client::Call. If `run` is given, it runs the write's
-  // call.
-  ExitStatus Deliver(const std::string& line, const client::WriteRequest& write,
+  // Sends `write` to `endpoints` in order, and reports its outcome. `command_line` is what the user
+  // typed. Returns kOk if the write took effect and any values that it read are known. For
+  // `is_routed` see client::AttemptsPlan, and for `registration_endpoint` client::Call. If
+  // `run_call` is given, it runs the write's call.
+  ExitStatus Deliver(const std::string& command_line, const client::WriteRequest& write,
                      std::vector<size_t> endpoints, bool is_routed = false,
-                     std::optional<size_t> opens_at = {}, const RunCall& run = nullptr);
+                     std::optional<size_t> registration_endpoint = {},
+                     const CallRunner& run_call = nullptr);
 
   // The write's commit index, or 0 if no reply has given it.
   uint64_t commit_index() const { return commit_index_; }
@@ -61,39 +62,40 @@ class Delivery {
   // Returns a call that resends the membership change `change` with the same write id. The node
   // replies to it only when the change is complete. The original request does not wait, so that the
   // user sees the acceptance at once.
-  client::Call Repetition(const client::ChangeMember& change) const;
+  client::Call MakeCompletionWaitCall(const client::ChangeMember& change) const;
 
   // Reports a write that failed before it was sent.
   ExitStatus ReportNotSent(const client::CallResult& result);
 
  private:
-  enum class Request { kOpen, kWrite, kFate };
+  enum class RequestKind { kRegistration, kWrite, kFate };
 
   ExitStatus DeliverWithoutId(const client::WriteRequest& write,
                               const std::vector<size_t>& endpoints);
-  ExitStatus Conclude(const std::string& line, const client::CallResult& result,
-                      std::vector<size_t> endpoints);
-  void ReportUnsettled(const client::WriteId& write, const client::AttemptsResult& attempts);
-  ExitStatus AskFate(const client::WriteId& write, std::vector<size_t> endpoints);
-  void ReportFateNotKnown(const client::WriteId& write, const client::AttemptsResult& attempts);
-  void ReportAnswer(const client::AttemptsResult& attempts, Request request = Request::kWrite);
+  ExitStatus ReportOutcome(const std::string& command_line, const client::CallResult& result,
+                           std::vector<size_t> endpoints);
+  void ReportUnsettled(const client::WriteId& write_id, const client::AttemptsResult& attempts);
+  ExitStatus QueryFate(const client::WriteId& write_id, std::vector<size_t> endpoints);
+  void ReportFateNotKnown(const client::WriteId& write_id, const client::AttemptsResult& attempts);
+  void ReportReply(const client::AttemptsResult& attempts,
+                   RequestKind request_kind = RequestKind::kWrite);
 
   Caller* const caller_;
   client::SessionState* const session_;
-  Reporter* const reporter_;
-  const client::EndpointWords& words_;
+  OutcomeReporter* const reporter_;
+  const client::EndpointNames& endpoint_names_;
   const Duration timeout_;
-  NodeKind* const kind_;
-  UnsettledWrites* const unsettled_;
-  Time since_;          // when sending the write began
-  std::string once_;    // the write's deduplication id
-  bool reads_ = false;  // whether the write is a transaction that also reads
+  NodeImplementation* const node_implementation_;
+  UnsettledWrites* const unsettled_writes_;
+  Time started_at_;             // when sending the write began
+  std::string write_id_json_;   // the write's deduplication id
+  bool txn_has_reads_ = false;  // whether the write is a transaction that also reads
   uint64_t commit_index_ = 0;
 };
 
 // Returns a machine-readable code for why no reply came: "no_answer", "denied", "disconnected",
 // "unreachable" or "interrupted".
-std::string_view ReasonOf(const client::AttemptsResult& attempts);
+std::string_view NoReplyReason(const client::AttemptsResult& attempts);
 
 }  // namespace tidemark::cli
 

@@ -9,16 +9,18 @@
 namespace tidemark::cli {
 
 bool WriteSender::Send(const client::WriteRequest& request) {
-  const std::optional<size_t> opens_at = finder_.WhereToOpen(sender_.InUse());
-  Delivery::RunCall run;
+  const std::optional<size_t> registration_endpoint =
+      node_finder_.FindRegistrationEndpoint(sender_.CurrentEndpoint());
+  WriteDelivery::CallRunner run_call;
   if (std::holds_alternative<client::ChangeMember>(request)) {
-    run = [this](client::Call call) { return sender_.CallAtMember(std::move(call)); };
+    run_call = [this](client::Call call) { return sender_.CallAtMember(std::move(call)); };
   }
-  const ExitStatus status = delivery_->Deliver(std::string(typed_), request, sender_.Endpoints(),
-                                               sender_.IsRouted(), opens_at, run);
-  replies_->out()->RaiseExitStatus(status);
+  const ExitStatus status =
+      delivery_->Deliver(std::string(command_text_), request, sender_.EndpointsInOrder(),
+                         sender_.IsRouted(), registration_endpoint, run_call);
+  reply_printer_->out()->RaiseExitStatus(status);
   if (status != kOk) return false;
-  replies_->out()->NoteChange();
+  reply_printer_->out()->MarkClusterChanged();
   return true;
 }
 

@@ -1,4 +1,4 @@
-// Sends a command's write, starting at the current node, and sets the exit status. Delivery
+// Sends a command's write, starting at the current node, and sets the exit status. WriteDelivery
 // determines the outcome.
 #ifndef TIDEMARK_CLIENT_CLI_SHELL_WRITE_SENDER_H_
 #define TIDEMARK_CLIENT_CLI_SHELL_WRITE_SENDER_H_
@@ -14,22 +14,26 @@ namespace tidemark::cli {
 
 class WriteSender {
  public:
-  // `typed` is the command as the user has typed it.
-  WriteSender(std::string_view typed, const Sender& sender, const NodeFinder& finder,
-              Delivery* delivery, ReplyPrinter* replies)
-      : typed_(typed), sender_(sender), finder_(finder), delivery_(delivery), replies_(replies) {}
+  // `command_text` is the command as the user has typed it.
+  WriteSender(std::string_view command_text, const Sender& sender, const NodeFinder& node_finder,
+              WriteDelivery* delivery, ReplyPrinter* reply_printer)
+      : command_text_(command_text),
+        sender_(sender),
+        node_finder_(node_finder),
+        delivery_(delivery),
+        reply_printer_(reply_printer) {}
 
   // Sends the write and prints its outcome. Returns true if the write took effect and any values
   // that it read are known.
   bool Send(const client::WriteRequest& request);
-  const Delivery& delivery() const { return *delivery_; }
+  const WriteDelivery& delivery() const { return *delivery_; }
 
  private:
-  const std::string_view typed_;
+  const std::string_view command_text_;
   const Sender& sender_;
-  const NodeFinder& finder_;
-  Delivery* const delivery_;
-  ReplyPrinter* const replies_;
+  const NodeFinder& node_finder_;
+  WriteDelivery* const delivery_;
+  ReplyPrinter* const reply_printer_;
 };
 
 }  // namespace tidemark::cli

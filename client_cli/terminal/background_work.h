@@ -10,18 +10,18 @@
 
 namespace tidemark::cli {
 
-class Background {
+class BackgroundWork {
  public:
-  virtual ~Background() = default;
+  virtual ~BackgroundWork() = default;
 
   virtual Time Now() const = 0;
-  // The caller polls these descriptors until one is ready or NextDue() is reached, and then calls
-  // Work.
-  virtual void AddTo(std::vector<pollfd>* fds) const = 0;
-  virtual Time NextDue() const = 0;
+  // The caller polls these descriptors until one is ready or NextDeadline() is reached, and then
+  // calls DoPendingWork.
+  virtual void AppendPollFds(std::vector<pollfd>* fds) const = 0;
+  virtual Time NextDeadline() const = 0;
   // Does what is due or ready, without waiting. Returns true if something has happened that a user
   // or a caller may be waiting for.
-  virtual bool Work() = 0;
+  virtual bool DoPendingWork() = 0;
 };
 
 }  // namespace tidemark::cli

@@ -36,21 +36,21 @@ void StopWithoutPasteMode(int /*signal*/) {
 
 }  // namespace
 
-BracketedPaste::BracketedPaste() : supported_(UnderstandsEscapes(STDOUT_FILENO)) {
-  if (!supported_) return;
-  on_stop_ = signal(SIGTSTP, StopWithoutPasteMode);
-  if (on_stop_ == SIG_IGN) signal(SIGTSTP, SIG_IGN);
+BracketedPaste::BracketedPaste() : is_supported_(UnderstandsEscapes(STDOUT_FILENO)) {
+  if (!is_supported_) return;
+  previous_stop_handler_ = signal(SIGTSTP, StopWithoutPasteMode);
+  if (previous_stop_handler_ == SIG_IGN) signal(SIGTSTP, SIG_IGN);
   SetPasteMode(true);
 }
 
 BracketedPaste::~BracketedPaste() {
-  if (!supported_) return;
-  signal(SIGTSTP, on_stop_);
+  if (!is_supported_) return;
+  signal(SIGTSTP, previous_stop_handler_);
   SetPasteMode(false);
 }
 
-void BracketedPaste::Renew() const {
-  if (supported_) SetPasteMode(true);
+void BracketedPaste::Reenable() const {
+  if (is_supported_) SetPasteMode(true);
 }
 
 }  // namespace tidemark::cli

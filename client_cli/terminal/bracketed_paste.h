@@ -1,4 +1,4 @@
-// Asks the terminal to put kPasteBegins and kPasteEnds (escapes.h) around pasted text.
+// Asks the terminal to put kPasteStartMarker and kPasteEndMarker (escapes.h) around pasted text.
 #ifndef TIDEMARK_CLIENT_CLI_TERMINAL_BRACKETED_PASTE_H_
 #define TIDEMARK_CLIENT_CLI_TERMINAL_BRACKETED_PASTE_H_
 
@@ -13,11 +13,11 @@ class BracketedPaste {
   BracketedPaste& operator=(const BracketedPaste&) = delete;
 
   // Re-enables bracketed paste, after another program may have used the terminal.
-  void Renew() const;
+  void Reenable() const;
 
  private:
-  const bool supported_;
-  void (*on_stop_)(int) = nullptr;  // the earlier handler of SIGTSTP
+  const bool is_supported_;
+  void (*previous_stop_handler_)(int) = nullptr;  // for SIGTSTP
 };
 
 }  // namespace tidemark::cli

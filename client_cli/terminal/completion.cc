@@ -17,12 +17,12 @@ namespace {
 constexpr std::string_view kOperationWords[] = {"r",      "w",       "append",          "add",
                                                 "delete", "set_ttl", "set_ttl_if_none", "if_index"};
 
-std::vector<std::string> CommandNames(Mode mode) {
+std::vector<std::string> CommandNames(ClusterMode mode) {
   std::vector<std::string> names;
   for (const CommandHelp& command : AllCommands()) {
     // For a remote cluster, omit the commands that do not work there. For a local cluster, list
     // them all, since an unavailable command explains how to enable it.
-    if (mode == Mode::kRemote && !Works(command, mode)) continue;
+    if (mode == ClusterMode::kRemote && !WorksInMode(command, mode)) continue;
     names.emplace_back(command.name);
     names.insert(names.end(), command.aliases.begin(), command.aliases.end());
   }
@@ -33,15 +33,15 @@ std::vector<std::string> CommandNames(Mode mode) {
 // that begin with an option. Other lines also mention the options of other commands.
 std::vector<std::string> OptionsOf(const CommandHelp& command) {
   if (command.name == "keys") return OptionsOf(*FindCommand("scan"));
-  std::string listed(command.usage);
+  std::string option_text(command.usage);
   for (const absl::string_view line : absl::StrSplit(std::string(command.details), '\n')) {
-    if (absl::StartsWith(line, "    --")) listed.append(line.data(), line.size());
+    if (absl::StartsWith(line, "    --")) option_text.append(line.data(), line.size());
   }
   std::vector<std::string> options;
-  for (const absl::string_view word : absl::StrSplit(listed, absl::ByAnyChar(" [],:"))) {
+  for (const absl::string_view word : absl::StrSplit(option_text, absl::ByAnyChar(" [],:"))) {
     std::string option(word);
     const bool is_known =
-        std::ranges::count(options, option) + std::ranges::count(kOptionsOfAll, option) > 0;
+        std::ranges::count(options, option) + std::ranges::count(kCommonOptions, option) > 0;
     if (option.size() > 2 && option.starts_with("--") && !is_known) {
       options.push_back(std::move(option));
     }
@@ -50,8 +50,9 @@ std::vector<std::string> OptionsOf(const CommandHelp& command) {
 }
 
 // Returns the command's arguments that are neither options nor keys.
-std::vector<std::string> WordsOf(std::string_view command, const std::vector<std::string>& nodes,
-                                 Mode mode) {
+std::vector<std::string> PositionalCandidates(std::string_view command,
+                                              const std::vector<std::string>& nodes,
+                                              ClusterMode mode) {
   if (command == "help") return CommandNames(mode);
   if (command == "session") return {"reset"};
   if (command == "members") {
@@ -66,108 +67,118 @@ std::vector<std::string> WordsOf(std::string_view command, const std::vector<std
     words.insert(words.end(), {"leader", "follower"});
     return words;
   }
-  for (std::string_view takes_nodes :
+  for (std::string_view node_command :
        {"status", "kill", "restart", "partition", "lag", "hold", "transfer"}) {
-    if (command == takes_nodes) return nodes;
+    if (command == node_command) return nodes;
   }
   return {};
 }
 
-std::vector<std::string> ArgumentsOf(std::string_view typed_command,
-                                     const std::vector<std::string>& nodes, Mode mode) {
+std::vector<std::string> ArgumentCandidates(std::string_view typed_command,
+                                            const std::vector<std::string>& nodes,
+                                            ClusterMode mode) {
   const CommandHelp* const command = FindCommand(typed_command);
   if (command == nullptr) return {};
-  std::vector<std::string> arguments = WordsOf(command->name, nodes, mode);
+  std::vector<std::string> arguments = PositionalCandidates(command->name, nodes, mode);
   for (std::string& option : OptionsOf(*command)) arguments.push_back(std::move(option));
   return arguments;
 }
 
 // Resolves an alias.
-std::string_view NameOfCommand(std::string_view typed) {
+std::string_view CanonicalCommandName(std::string_view typed) {
   const CommandHelp* const help = FindCommand(typed);
   return help == nullptr ? "" : help->name;
 }
 
-bool IsAmong(std::string_view word, std::initializer_list<std::string_view> words) {
+bool IsOneOf(std::string_view word, std::initializer_list<std::string_view> words) {
   return std::find(words.begin(), words.end(), word) != words.end();
 }
 
 // Returns how many leading bytes of `text` can be typed without quotes.
-size_t PlainBytes(std::string_view text) {
+size_t UnquotedPrefixLength(std::string_view text) {
   if (text.find_first_of("\"'{[#") == 0 || text.starts_with("--")) return 0;
   for (std::string_view rest = text; !rest.empty();) {
-    const size_t before = text.size() - rest.size();
-    const Character next = TakeCharacter(&rest);
-    if (!next.plain || next.code == ' ') return before;
+    const size_t prefix_length = text.size() - rest.size();
+    const Character character = TakeCharacter(&rest);
+    if (!character.plain || character.code == ' ') return prefix_length;
   }
   return text.size();
 }
 
 // Returns `key` as it must be typed, with quotes if it would otherwise parse as, say, a number.
-std::string WordFor(const std::string& key) {
+std::string QuoteKeyIfNeeded(const std::string& key) {
   const json::Json string = json::Json::String(key);
-  const bool plain = !key.empty() && PlainBytes(key) == key.size();
-  return plain && !json::ParseJson(key).ok() ? key : Shown(string.Canonical());
+  const bool is_unquoted = !key.empty() && UnquotedPrefixLength(key) == key.size();
+  return is_unquoted && !json::ParseJson(key).ok() ? key : RenderJson(string.Canonical());
 }
 
 }  // namespace
 
-std::optional<std::string> KeyBefore(std::string_view line_before_cursor) {
+std::optional<std::string> KeyPrefixBeforeCursor(std::string_view line_before_cursor) {
   const size_t begin = line_before_cursor.find_last_of(" \t") + 1;
   std::string typed(line_before_cursor.substr(begin));
   const absl::StatusOr<std::vector<Word>> words = SplitWords(line_before_cursor.substr(0, begin));
-  if (!words.ok() || words->empty() || typed.starts_with('-') || PlainBytes(typed) < typed.size()) {
+  if (!words.ok() || words->empty() || typed.starts_with('-') ||
+      UnquotedPrefixLength(typed) < typed.size()) {
     return std::nullopt;
   }
-  const std::string_view command = NameOfCommand(words->front().text);
-  const std::string& last = words->back().text;
-  if (command == "txn" && std::ranges::count(kOperationWords, last) > 0) return typed;
-  if (command == "mget" && !IsAmong(last, {"--max-staleness", "--if-behind"})) return typed;
-  const bool takes_prefix = IsAmong(command, {"keys", "scan", "count", "watch", "delete-prefix"});
-  if (takes_prefix && IsAmong(last, {"--start", "--end", "--after", "--key"})) return typed;
-  if (command == "export" && last == "--prefix") return typed;
-  const bool is_first = std::all_of(words->begin() + 1, words->end(), [](const Word& one) {
-    return IsAmong(one.text, {"--leader", "--explain", "--meta", "--reverse", "--keys-only"});
-  });
-  if (is_first && (takes_prefix || IsAmong(command, {"get", "read", "write", "delete", "cas",
-                                                     "increment", "take"}))) {
+  const std::string_view command = CanonicalCommandName(words->front().text);
+  const std::string& previous_word = words->back().text;
+  if (command == "txn" && std::ranges::count(kOperationWords, previous_word) > 0) return typed;
+  if (command == "mget" && !IsOneOf(previous_word, {"--max-staleness", "--if-behind"})) {
+    return typed;
+  }
+  const bool takes_prefix = IsOneOf(command, {"keys", "scan", "count", "watch", "delete-prefix"});
+  if (takes_prefix && IsOneOf(previous_word, {"--start", "--end", "--after", "--key"})) {
+    return typed;
+  }
+  if (command == "export" && previous_word == "--prefix") return typed;
+  const bool is_first_argument =
+      std::all_of(words->begin() + 1, words->end(), [](const Word& word) {
+        return IsOneOf(word.text, {"--leader", "--explain", "--meta", "--reverse", "--keys-only"});
+      });
+  if (is_first_argument && (takes_prefix || IsOneOf(command, {"get", "read", "write", "delete",
+                                                              "cas", "increment", "take"}))) {
     return typed;
   }
   return std::nullopt;
 }
 
 KeyCompletion CompleteKey(const std::string& typed, const KeyPage& page) {
-  if (page.keys.size() == 1 && !page.more) return {WordFor(page.keys.front()) + " ", {}};
+  if (page.keys.size() == 1 && !page.has_more) {
+    return {QuoteKeyIfNeeded(page.keys.front()) + " ", {}};
+  }
   // Do not extend the word if more pages exist, since their keys may share a shorter prefix.
-  const std::string common = page.more ? typed : CommonBeginning(page.keys);
-  const size_t plain = PlainBytes(common);
-  if (plain > typed.size()) return {common.substr(0, plain), {}};
+  const std::string common_prefix = page.has_more ? typed : LongestCommonPrefix(page.keys);
+  const size_t unquoted_length = UnquotedPrefixLength(common_prefix);
+  if (unquoted_length > typed.size()) return {common_prefix.substr(0, unquoted_length), {}};
   KeyCompletion completion{typed, {}};
-  for (const std::string& key : page.keys) completion.shown.push_back(WordFor(key));
-  if (page.more) completion.shown.emplace_back("…");
+  for (const std::string& key : page.keys) completion.candidates.push_back(QuoteKeyIfNeeded(key));
+  if (page.has_more) completion.candidates.emplace_back("…");
   return completion;
 }
 
-std::string_view WordBefore(std::string_view line_before_cursor) {
-  const size_t blank = line_before_cursor.find_last_of(" \t|");
-  return blank == std::string_view::npos ? line_before_cursor
-                                         : line_before_cursor.substr(blank + 1);
+std::string_view WordBeforeCursor(std::string_view line_before_cursor) {
+  const size_t blank_offset = line_before_cursor.find_last_of(" \t|");
+  return blank_offset == std::string_view::npos ? line_before_cursor
+                                                : line_before_cursor.substr(blank_offset + 1);
 }
 
-std::vector<std::string> Completions(std::string_view line_before_cursor,
-                                     const std::vector<std::string>& nodes, Mode mode) {
+std::vector<std::string> FindCompletions(std::string_view line_before_cursor,
+                                         const std::vector<std::string>& nodes, ClusterMode mode) {
   const size_t begin =
       std::min(line_before_cursor.find_first_not_of(" \t"), line_before_cursor.size());
   const std::string_view line = line_before_cursor.substr(begin);
-  const size_t blank = line.find_first_of(" \t");
-  std::vector<std::string> candidates = blank == std::string_view::npos
-                                            ? CommandNames(mode)
-                                            : ArgumentsOf(line.substr(0, blank), nodes, mode);
-  std::string word(WordBefore(line));
-  if (blank == std::string_view::npos) absl::AsciiStrToLower(&word);
+  const size_t blank_offset = line.find_first_of(" \t");
+  std::vector<std::string> candidates =
+      blank_offset == std::string_view::npos
+          ? CommandNames(mode)
+          : ArgumentCandidates(line.substr(0, blank_offset), nodes, mode);
+  std::string word(WordBeforeCursor(line));
+  if (blank_offset == std::string_view::npos) absl::AsciiStrToLower(&word);
   // Offer the global options only after three characters, or they would clutter every list.
-  if (blank != std::string_view::npos && word.size() > 2) {
-    candidates.insert(candidates.end(), std::begin(kOptionsOfAll), std::end(kOptionsOfAll));
+  if (blank_offset != std::string_view::npos && word.size() > 2) {
+    candidates.insert(candidates.end(), std::begin(kCommonOptions), std::end(kCommonOptions));
   }
   std::erase_if(candidates, [&](const std::string& candidate) {
     return std::string_view(candidate).substr(0, word.size()) != word;
@@ -175,14 +186,15 @@ std::vector<std::string> Completions(std::string_view line_before_cursor,
   return candidates;
 }
 
-std::string CommonBeginning(const std::vector<std::string>& texts) {
+std::string LongestCommonPrefix(const std::vector<std::string>& texts) {
   if (texts.empty()) return "";
-  std::string common = texts.front();
+  std::string common_prefix = texts.front();
   for (const std::string& text : texts) {
-    auto [differs, unused] = std::mismatch(common.begin(), common.end(), text.begin(), text.end());
-    common.erase(differs, common.end());
+    auto [differs, unused] =
+        std::mismatch(common_prefix.begin(), common_prefix.end(), text.begin(), text.end());
+    common_prefix.erase(differs, common_prefix.end());
   }
-  return common;
+  return common_prefix;
 }
 
 }  // namespace tidemark::cli

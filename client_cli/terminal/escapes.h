@@ -20,17 +20,17 @@ inline constexpr char kWordRightKey[] = "\033[1;5C";
 inline constexpr char kWordLeftKey[] = "\033[1;5D";
 inline constexpr char kDeleteWordKey[] = "\033[3;5~";
 // Some terminals put these around what is pasted.
-inline constexpr char kPasteBegins[] = "\033[200~";
-inline constexpr char kPasteEnds[] = "\033[201~";
+inline constexpr char kPasteStartMarker[] = "\033[200~";
+inline constexpr char kPasteEndMarker[] = "\033[201~";
 
-struct Escape {
+struct EscapeSequence {
   size_t length = 0;          // the sequence's length in the input, in bytes
   std::string_view key = {};  // the normalized sequence; empty if it is ignored
 };
 
-// Parses the escape sequence at the start of `typed`. Returns nullopt if it is incomplete.
-// REQUIRES: `typed` begins with ESC.
-std::optional<Escape> ReadEscape(std::string_view typed);
+// Parses the escape sequence at the start of `input`. Returns nullopt if it is incomplete.
+// REQUIRES: `input` begins with ESC.
+std::optional<EscapeSequence> ParseEscapeSequence(std::string_view input);
 
 }  // namespace tidemark::cli
 

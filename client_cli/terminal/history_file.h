@@ -12,7 +12,7 @@
 
 namespace tidemark::cli {
 
-inline constexpr size_t kHistoryLines = 1000;
+inline constexpr size_t kMaxHistoryLines = 1000;
 
 // Returns $XDG_STATE_HOME/tidemark_history if that variable is set, else ~/.tidemark_history. Empty
 // if neither variable is set.

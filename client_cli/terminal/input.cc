@@ -17,69 +17,70 @@ bool IsStdin(const std::string& file) {
   return file.empty() || DescriptorNamed(file, STDIN_FILENO) == STDIN_FILENO;
 }
 
-ssize_t ReadNow(int fd, char* bytes, size_t size) {
+ssize_t ReadNonBlocking(int fd, char* bytes, size_t size) {
   // Set O_NONBLOCK only for this read, since it also affects stdout and the user's shell.
   const int flags = fcntl(fd, F_GETFL);
   fcntl(fd, F_SETFL, flags | O_NONBLOCK);
-  const ssize_t got = read(fd, bytes, size);
+  const ssize_t bytes_read = read(fd, bytes, size);
   const int error = errno;
   fcntl(fd, F_SETFL, flags);
   errno = error;
-  return got;
+  return bytes_read;
 }
 
-bool IsCutByTerminal(int fd, const char* bytes, ssize_t got) {
-  if (got <= 0) return false;
+bool IsTruncatedByTerminal(int fd, const char* bytes, ssize_t bytes_read) {
+  if (bytes_read <= 0) return false;
   // A line that Ctrl-D has ended has no newline.
-  const size_t length = static_cast<size_t>(got) + (bytes[got - 1] == '\n' ? 0 : 1);
+  const size_t length = static_cast<size_t>(bytes_read) + (bytes[bytes_read - 1] == '\n' ? 0 : 1);
   termios modes = {};
   return length >= kTerminalLineBytes && tcgetattr(fd, &modes) == 0 &&
          (modes.c_lflag & ICANON) != 0;
 }
 
-Input PlainInput::Next(Host* /*host*/) {
+InputLine ScriptInput::ReadLine(PromptHost* /*host*/) {
   while (true) {
     if (!lines_.empty()) {
-      Input input = {Input::Kind::kLine, std::move(lines_.front())};
+      InputLine input = {InputLine::Kind::kLine, std::move(lines_.front())};
       lines_.pop_front();
-      input.is_cut = lines_.empty() && std::exchange(is_cut_, false);
+      input.is_truncated = lines_.empty() && std::exchange(is_last_line_truncated_, false);
       return input;
     }
-    if (ended_) return {};
-    const PromptLoop::WakeReason woken = prompt_loop_->Wait(STDIN_FILENO, Time::Never());
-    if (woken == PromptLoop::WakeReason::kEnding) return {};
-    if (woken == PromptLoop::WakeReason::kReadable) Read();
+    if (has_ended_) return {};
+    const PromptLoop::WakeReason wake_reason = prompt_loop_->Wait(STDIN_FILENO, Time::Never());
+    if (wake_reason == PromptLoop::WakeReason::kSessionEnding) return {};
+    if (wake_reason == PromptLoop::WakeReason::kReadable) ReadMoreLines();
   }
 }
 
-void PlainInput::Read() {
-  const InputReader::Piece piece = reader_->Read();
-  is_cut_ |= piece.is_cut;
-  const TextStream::Handler add = [this](const TextLine& line) { Add(line); };
-  stream_.Take(piece.bytes, add);
-  const size_t newline = piece.bytes.rfind('\n');
-  line_bytes_ =
-      piece.bytes.size() + (newline == std::string::npos ? line_bytes_ : 0) - (newline + 1);
+void ScriptInput::ReadMoreLines() {
+  const InputReader::Chunk chunk = reader_->Read();
+  is_last_line_truncated_ |= chunk.is_truncated;
+  const TextStream::Handler add_line = [this](const TextLine& line) { AddLine(line); };
+  stream_.Take(chunk.bytes, add_line);
+  const size_t newline = chunk.bytes.rfind('\n');
+  partial_line_bytes_ =
+      chunk.bytes.size() + (newline == std::string::npos ? partial_line_bytes_ : 0) - (newline + 1);
   // Do not wait for the end of a line that is already too long.
-  if (piece.is_last || line_bytes_ > kMaxLineBytes) {
-    stream_.End(add);
-    ended_ = true;
-  } else if (piece.error != 0) {
-    ended_ = true;
-    failure_ = std::strerror(piece.error);
+  if (chunk.is_last || partial_line_bytes_ > kMaxLineBytes) {
+    stream_.End(add_line);
+    has_ended_ = true;
+  } else if (chunk.error != 0) {
+    has_ended_ = true;
+    failure_ = std::strerror(chunk.error);
   }
 }
 
-void PlainInput::Add(const TextLine& line) {
-  if (ended_) return;
+void ScriptInput::AddLine(const TextLine& line) {
+  if (has_ended_) return;
   if (!line.problem.empty() || line.truncated) {
-    ended_ = true;
-    const std::string too_long = Concat("it has over ", kMaxLineBytes >> 20,
-                                        " MiB, which is more than any command can have");
-    failure_ = Concat("line ", line.number, ": ", line.problem.empty() ? too_long : line.problem);
+    has_ended_ = true;
+    const std::string too_long_message = Concat("it has over ", kMaxLineBytes >> 20,
+                                                " MiB, which is more than any command can have");
+    failure_ =
+        Concat("line ", line.number, ": ", line.problem.empty() ? too_long_message : line.problem);
     return;
   }
-  while (++count_ < line.number) lines_.emplace_back();
+  while (++total_line_count_ < line.number) lines_.emplace_back();
   lines_.emplace_back(line.text);
 }
 

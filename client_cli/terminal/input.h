@@ -20,24 +20,26 @@
 
 namespace tidemark::cli {
 
-struct Input {
+struct InputLine {
   enum class Kind { kLine, kDropped, kEnd };  // kDropped: discarded, as by Ctrl-C
   Kind kind = Kind::kEnd;
   std::string line;
-  bool is_cut = false;  // see IsCutByTerminal
+  bool is_truncated = false;  // see IsTruncatedByTerminal
 };
 
 // What a LineSource needs from the shell while it waits for a line.
-class Host {
+class PromptHost {
  public:
-  virtual ~Host() = default;
+  virtual ~PromptHost() = default;
   virtual std::string Prompt() const = 0;
   // Returns the events since the last call that the user should see, one line each.
   virtual std::vector<std::string> TakeNodeEvents() = 0;
-  virtual const std::vector<std::string>& nodes() const = 0;
-  virtual Mode mode() const { return Mode::kAny; }
+  virtual const std::vector<std::string>& node_names() const = 0;
+  virtual ClusterMode mode() const { return ClusterMode::kAny; }
   // Asks the cluster for keys with this prefix. Returns nullopt if no answer comes quickly.
-  virtual std::optional<KeyPage> KeysWith(const std::string& /*prefix*/) { return std::nullopt; }
+  virtual std::optional<KeyPage> FetchKeysWithPrefix(const std::string& /*prefix*/) {
+    return std::nullopt;
+  }
 };
 
 class LineSource {
@@ -45,10 +47,10 @@ class LineSource {
   virtual ~LineSource() = default;
   // Waits for the next line, and runs the network between the nodes meanwhile. Returns kEnd also
   // when a signal ends the session.
-  virtual Input Next(Host* host) = 0;
-  // Returns an upcoming line without consuming it (`others` is 0 for the next line), or nullptr if
-  // it has not arrived. Does not wait.
-  virtual const std::string* Peek(size_t /*others*/) const { return nullptr; }
+  virtual InputLine ReadLine(PromptHost* host) = 0;
+  // Returns an upcoming line without consuming it (`lines_ahead` is 0 for the next line), or
+  // nullptr if it has not arrived. Does not wait.
+  virtual const std::string* Peek(size_t /*lines_ahead*/) const { return nullptr; }
   // The reason why reading stopped before the end of the input; empty if it did not.
   virtual std::string failure() const { return ""; }
 };
@@ -58,44 +60,45 @@ bool IsStdin(const std::string& file);
 
 // Like read(), but fails with EAGAIN instead of blocking. Ctrl-C can discard input that poll() has
 // reported, and a blocked read would miss the signal.
-ssize_t ReadNow(int fd, char* bytes, size_t size);
+ssize_t ReadNonBlocking(int fd, char* bytes, size_t size);
 
 // Linux's limit for a terminal's line, with the newline. The rest of a line is silently dropped.
 inline constexpr size_t kTerminalLineBytes = 4096;
-inline constexpr char kLineIsCut[] =
+inline constexpr char kLineTruncatedMessage[] =
     "the terminal cuts a line of this length: use a file or a pipe";
-// Whether a read from `fd`, with the result `got`, has returned a line that reaches this limit.
-bool IsCutByTerminal(int fd, const char* bytes, ssize_t got);
+// Whether a read from `fd`, with the result `bytes_read`, has returned a line that reaches this
+// limit.
+bool IsTruncatedByTerminal(int fd, const char* bytes, ssize_t bytes_read);
 
 // Reads lines from a pipe or a file on stdin, without a prompt.
-class PlainInput final : public LineSource {
+class ScriptInput final : public LineSource {
  public:
-  explicit PlainInput(PromptLoop* prompt_loop)
+  explicit ScriptInput(PromptLoop* prompt_loop)
       : prompt_loop_(prompt_loop), reader_(std::in_place, STDIN_FILENO) {}
   // Returns the given lines instead of reading stdin.
-  explicit PlainInput(const std::vector<std::string>& lines)
-      : prompt_loop_(nullptr), lines_(lines.begin(), lines.end()), ended_(true) {}
-  Input Next(Host* host) override;
-  const std::string* Peek(size_t others) const override {
-    return others < lines_.size() ? &lines_[others] : nullptr;
+  explicit ScriptInput(const std::vector<std::string>& lines)
+      : prompt_loop_(nullptr), lines_(lines.begin(), lines.end()), has_ended_(true) {}
+  InputLine ReadLine(PromptHost* host) override;
+  const std::string* Peek(size_t lines_ahead) const override {
+    return lines_ahead < lines_.size() ? &lines_[lines_ahead] : nullptr;
   }
   std::string failure() const override { return lines_.empty() ? failure_ : ""; }
 
  private:
   // Leaves room for blanks and escapes in the longest request that any cluster takes.
-  static constexpr size_t kMaxLineBytes = 2 * kMaxLimits.line;
+  static constexpr size_t kMaxLineBytes = 2 * kMaxLimits.line_bytes;
 
-  void Read();
-  void Add(const TextLine& line);
+  void ReadMoreLines();
+  void AddLine(const TextLine& line);
 
   PromptLoop* const prompt_loop_;
   std::optional<InputReader> reader_;
   TextStream stream_{kMaxLineBytes};
-  size_t line_bytes_ = 0;          // the length of the unfinished line
+  size_t partial_line_bytes_ = 0;
   std::deque<std::string> lines_;  // includes empty lines, so that line numbers stay correct
-  size_t count_ = 0;               // how many lines were ever added to `lines_`
-  bool ended_ = false;             // nothing follows `lines_`
-  bool is_cut_ = false;            // a terminal has cut the newest line
+  size_t total_line_count_ = 0;    // how many lines were ever added to `lines_`
+  bool has_ended_ = false;         // nothing follows `lines_`
+  bool is_last_line_truncated_ = false;
   std::string failure_;
 };
 

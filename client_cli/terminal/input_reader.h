@@ -16,11 +16,11 @@ namespace tidemark::cli {
 
 class InputReader {
  public:
-  struct Piece {
+  struct Chunk {
     std::string bytes = {};  // may be empty
     bool is_last = false;
     // The terminal has cut the last line of `bytes`, which was typed before the reader began.
-    bool is_cut = false;
+    bool is_truncated = false;
     int error = 0;  // the errno of a failed read
   };
 
@@ -30,18 +30,18 @@ class InputReader {
   InputReader& operator=(const InputReader&) = delete;
 
   // Returns what has arrived, without waiting. Call this when the descriptor is readable.
-  Piece Read();
+  Chunk Read();
 
  private:
   void LeaveCanonicalMode();
-  void TakeKeys(std::string_view keys, Piece* piece);
-  void Erase(char key);
+  void ProcessKeys(std::string_view keys, Chunk* chunk);
+  void ApplyEraseKey(char key);
 
   const int fd_;
-  std::optional<termios> saved_;  // the terminal's mode, once the reader has changed it
-  std::string line_;              // the line that the user is typing
-  size_t early_bytes_ = 0;        // unread bytes that were typed in canonical mode
-  bool is_line_cut_ = false;
+  std::optional<termios> original_mode_;  // the terminal's mode, once the reader has changed it
+  std::string line_;                      // the line that the user is typing
+  size_t canonical_bytes_left_ = 0;       // unread bytes that were typed in canonical mode
+  bool is_line_truncated_ = false;
 };
 
 }  // namespace tidemark::cli

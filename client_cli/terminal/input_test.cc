@@ -18,7 +18,7 @@ namespace {
 
 // A terminal on stdin, at which a line is typed. Between the poll that sees the line and the read,
 // it does what Ctrl-C does.
-class LateCtrlC final : public Background, public Host {
+class LateCtrlC final : public BackgroundWork, public PromptHost {
  public:
   LateCtrlC() {
     int terminal = -1;
@@ -28,10 +28,10 @@ class LateCtrlC final : public Background, public Host {
   }
 
   Time Now() const override { return {}; }
-  void AddTo(std::vector<pollfd>* /*fds*/) const override {}
-  Time NextDue() const override { return Time::Never(); }
+  void AppendPollFds(std::vector<pollfd>* /*fds*/) const override {}
+  Time NextDeadline() const override { return Time::Never(); }
   // The pump calls this before and after each poll.
-  bool Work() override {
+  bool DoPendingWork() override {
     if (++calls_ == 1 && write(keyboard_, "x\n", 2) != 2) _exit(2);
     if (calls_ == 2) {
       tcflush(STDIN_FILENO, TCIFLUSH);
@@ -42,7 +42,7 @@ class LateCtrlC final : public Background, public Host {
 
   std::string Prompt() const override { return "> "; }
   std::vector<std::string> TakeNodeEvents() override { return {}; }
-  const std::vector<std::string>& nodes() const override { return nodes_; }
+  const std::vector<std::string>& node_names() const override { return nodes_; }
 
  private:
   int keyboard_ = -1;
@@ -57,8 +57,8 @@ void TypeALateCtrlC(Arguments... arguments) {
   signal(SIGINT, SIG_DFL);
   LateCtrlC terminal;
   Signals signals;
-  PromptLoop prompt_loop(&terminal, &signals, /*interrupt_ends=*/true);
-  Source(&prompt_loop, arguments...).Next(&terminal);
+  PromptLoop prompt_loop(&terminal, &signals, /*interrupt_ends_session=*/true);
+  Source(&prompt_loop, arguments...).ReadLine(&terminal);
   _exit(prompt_loop.ending_signal() == SIGINT && (fcntl(STDIN_FILENO, F_GETFL) & O_NONBLOCK) == 0
             ? 0
             : 1);
@@ -66,7 +66,7 @@ void TypeALateCtrlC(Arguments... arguments) {
 
 TEST(Input, CtrlCIsNoticedIfItDiscardsWhatWasAboutToBeRead) {
   EXPECT_EXIT(TypeALateCtrlC<TerminalInput>(""), ::testing::ExitedWithCode(0), "");
-  EXPECT_EXIT(TypeALateCtrlC<PlainInput>(), ::testing::ExitedWithCode(0), "");
+  EXPECT_EXIT(TypeALateCtrlC<ScriptInput>(), ::testing::ExitedWithCode(0), "");
 }
 
 }  // namespace

@@ -28,8 +28,8 @@ constexpr std::pair<const char*, const char*> kEmacsBindings[] = {
     {kDeleteKey, "ed-delete-next-char"},
     {kDeleteWordKey, "em-delete-next-word"}};
 
-void BindDefaults(EditLine* edit, const char* complete, bool is_vi) {
-  el_set(edit, EL_BIND, "^I", complete, nullptr);
+void BindDefaults(EditLine* edit, const char* completion_function, bool is_vi) {
+  el_set(edit, EL_BIND, "^I", completion_function, nullptr);
   for (const auto& [key, action] : kEmacsBindings) {
     if (!is_vi) {
       el_set(edit, EL_BIND, key, action, nullptr);
@@ -51,8 +51,8 @@ std::string EditrcPath() {
 
 // Parses .editrc here instead of with el_source: `bind -e` and `bind -v` reset all keys, so our
 // defaults must be reapplied before the user's later bindings.
-void BindKeys(EditLine* edit, const char* complete) {
-  BindDefaults(edit, complete, /*is_vi=*/false);
+void BindKeys(EditLine* edit, const char* completion_function) {
+  BindDefaults(edit, completion_function, /*is_vi=*/false);
   std::ifstream file(EditrcPath());
   for (std::string line; std::getline(file, line);) {
     const std::unique_ptr<Tokenizer, decltype(&tok_end)> tokenizer(tok_init(" \t\r"), tok_end);
@@ -62,8 +62,9 @@ void BindKeys(EditLine* edit, const char* complete) {
     if (count == 0 || words[0][0] == '#') continue;
     el_parse(edit, count, words);
     const std::string_view command = words[0], option = count > 1 ? words[1] : "";
-    if ((command == "bind" || command == "tidemark:bind") && (option == "-e" || option == "-v"))
-      BindDefaults(edit, complete, option == "-v");
+    if ((command == "bind" || command == "tidemark:bind") && (option == "-e" || option == "-v")) {
+      BindDefaults(edit, completion_function, option == "-v");
+    }
   }
 }
 

@@ -6,9 +6,9 @@
 
 namespace tidemark::cli {
 
-// Binds Tab to the function `complete`, and the editing keys of a shell. Then applies the user's
-// $EDITRC or ~/.editrc.
-void BindKeys(EditLine* edit, const char* complete);
+// Binds Tab to the function `completion_function`, and the editing keys of a shell. Then applies
+// the user's $EDITRC or ~/.editrc.
+void BindKeys(EditLine* edit, const char* completion_function);
 
 }  // namespace tidemark::cli
 

@@ -18,65 +18,67 @@ namespace tidemark::cli {
 namespace {
 
 // Not SIGURG: programs in Go raise that all the time, and some forward it to their children.
-const int kInterruption = SIGRTMIN;
+const int kInterruptSignal = SIGRTMIN;
 
-std::atomic<unsigned> interruptions = 0;
-std::optional<pthread_t> watchdog_of_signals;
+std::atomic<unsigned> interruption_count = 0;
+std::optional<pthread_t> watchdog_thread;
 
-void WatchOutput(int signals, pid_t thread) {
-  constexpr int kPatienceMs = 1'000;
-  constexpr int kRepeatMs = 20;  // a command may print several lines before it ends
-  for (pollfd pending = {signals, POLLIN, 0}; poll(&pending, 1, -1) > 0 || errno == EINTR;) {
+void RunWatchdog(int signal_fd, pid_t target_thread_id) {
+  constexpr int kInterruptAfterMs = 1'000;
+  constexpr int kInterruptIntervalMs = 20;  // a command may print several lines before it ends
+  for (pollfd signal_poll = {signal_fd, POLLIN, 0};
+       poll(&signal_poll, 1, -1) > 0 || errno == EINTR;) {
     int unread_ms = 0;
-    for (; poll(&pending, 1, 0) > 0; poll(nullptr, 0, kRepeatMs)) {
-      if (unread_ms < kPatienceMs) {
-        unread_ms += kRepeatMs;
+    for (; poll(&signal_poll, 1, 0) > 0; poll(nullptr, 0, kInterruptIntervalMs)) {
+      if (unread_ms < kInterruptAfterMs) {
+        unread_ms += kInterruptIntervalMs;
       } else {
-        syscall(SYS_tgkill, getpid(), thread, kInterruption);
+        syscall(SYS_tgkill, getpid(), target_thread_id, kInterruptSignal);
       }
     }
   }
 }
 
-std::optional<pthread_t> StartWatchdogThread(int signals) {
+std::optional<pthread_t> StartWatchdogThread(int signal_fd) {
   struct sigaction action = {};  // without SA_RESTART
-  action.sa_handler = [](int /*signal*/) { ++interruptions; };
-  sigaction(kInterruption, &action, nullptr);
-  std::optional<pthread_t> started;
+  action.sa_handler = [](int /*signal*/) { ++interruption_count; };
+  sigaction(kInterruptSignal, &action, nullptr);
+  std::optional<pthread_t> thread_handle;
   try {
     const SignalsBlocked blocked;
-    std::thread watchdog(WatchOutput, signals, static_cast<pid_t>(syscall(SYS_gettid)));
-    started = watchdog.native_handle();
+    std::thread watchdog(RunWatchdog, signal_fd, static_cast<pid_t>(syscall(SYS_gettid)));
+    thread_handle = watchdog.native_handle();
     watchdog.detach();
   } catch (const std::system_error&) {  // the commands work without a watchdog
   }
-  const sigset_t interruption = SignalSet({kInterruption});
+  const sigset_t interruption = SignalSet({kInterruptSignal});
   pthread_sigmask(SIG_UNBLOCK, &interruption, nullptr);
-  return started;
+  return thread_handle;
 }
 
 }  // namespace
 
-void StartOutputWatchdog(int signals) { StartWatchdogThread(signals); }
+void StartOutputWatchdog(int signal_fd) { StartWatchdogThread(signal_fd); }
 
 void StartOutputWatchdog() {
-  const int signals = OpenSignalFd(SignalSet({SIGINT, SIGTERM, SIGHUP}), 0);
-  if (signals >= 0) watchdog_of_signals = StartWatchdogThread(signals);
+  const int signal_fd = OpenSignalFd(SignalSet({SIGINT, SIGTERM, SIGHUP}), 0);
+  if (signal_fd >= 0) watchdog_thread = StartWatchdogThread(signal_fd);
 }
 
 // A signal for the watchdog's own thread stays pending, and no other thread sees that signal.
 void AlertOutputWatchdog() {
-  if (watchdog_of_signals) pthread_kill(*watchdog_of_signals, SIGINT);
+  if (watchdog_thread) pthread_kill(*watchdog_thread, SIGINT);
 }
 
 absl::Status WriteInterruptibly(AtomicFile* file, std::string_view bytes) {
-  for (const unsigned before = interruptions; file->status().ok() && !bytes.empty();) {
-    if (interruptions != before) return absl::CancelledError("interrupted");
-    if (const ssize_t wrote = write(file->fd(), bytes.data(), bytes.size()); wrote >= 0) {
-      bytes.remove_prefix(static_cast<size_t>(wrote));
+  for (const unsigned count_before = interruption_count; file->status().ok() && !bytes.empty();) {
+    if (interruption_count != count_before) return absl::CancelledError("interrupted");
+    if (const ssize_t bytes_written = write(file->fd(), bytes.data(), bytes.size());
+        bytes_written >= 0) {
+      bytes.remove_prefix(static_cast<size_t>(bytes_written));
     } else if (errno == EAGAIN || errno == EINTR) {
-      pollfd room = {file->fd(), POLLOUT, 0};
-      poll(&room, 1, -1);
+      pollfd writable = {file->fd(), POLLOUT, 0};
+      poll(&writable, 1, -1);
     } else {
       file->Write(bytes);  // records the error
       break;

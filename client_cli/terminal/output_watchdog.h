@@ -13,10 +13,10 @@
 
 namespace tidemark::cli {
 
-// Starts a thread that runs until the process ends. Once the descriptor `signals` has been readable
-// for a second, that thread interrupts the system calls of the calling thread. Does nothing if the
-// system refuses a thread.
-void StartOutputWatchdog(int signals);
+// Starts a thread that runs until the process ends. Once the descriptor `signal_fd` has been
+// readable for a second, that thread interrupts the system calls of the calling thread. Does
+// nothing if the system refuses a thread.
+void StartOutputWatchdog(int signal_fd);
 // The same for a pending SIGINT, SIGTERM or SIGHUP.
 void StartOutputWatchdog();
 // Tells the watchdog of a signal that was read, but that has yet to end the process.

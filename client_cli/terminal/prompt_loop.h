@@ -19,22 +19,31 @@ class TypeAhead {
   virtual ~TypeAhead() = default;
   // Reads pending input from stdin. A terminal buffers only 4 KiB, and misses Ctrl-C when it is
   // full.
-  virtual void Take() = 0;
+  virtual void BufferInput() = 0;
   // Discards the buffered input, after a Ctrl-C.
-  virtual void Drop() = 0;
+  virtual void DiscardInput() = 0;
 };
 
 class PromptLoop {
  public:
-  enum class WakeReason { kBackground, kReadable, kInterrupted, kResumed, kEnding, kDeadline };
+  enum class WakeReason {
+    kBackgroundEvent,
+    kReadable,
+    kInterrupted,
+    kResumed,
+    kSessionEnding,
+    kDeadline
+  };
 
-  // If `interrupt_ends` is true, SIGINT ends the session as SIGTERM and SIGHUP do.
-  PromptLoop(Background* background, Signals* signals, bool interrupt_ends)
-      : background_(background), signals_(signals), interrupt_ends_(interrupt_ends) {}
+  // If `interrupt_ends_session` is true, SIGINT ends the session as SIGTERM and SIGHUP do.
+  PromptLoop(BackgroundWork* background, Signals* signals, bool interrupt_ends_session)
+      : background_(background),
+        signals_(signals),
+        interrupt_ends_session_(interrupt_ends_session) {}
 
-  // Runs the background work until one of these happens: Work returns true (kBackground), `fd` is
-  // readable, a signal arrives, or `deadline` passes. `fd` may be -1.
-  // SIGCONT gives kResumed. After the first kEnding, every call returns kEnding.
+  // Runs the background work until one of these happens: DoPendingWork returns true
+  // (kBackgroundEvent), `fd` is readable, a signal arrives, or `deadline` passes. `fd` may be -1.
+  // SIGCONT gives kResumed. After the first kSessionEnding, every call returns kSessionEnding.
   WakeReason Wait(int fd, Time deadline);
 
   // Takes a signal that has arrived, as Wait does. Returns nullopt if there is none.
@@ -51,9 +60,9 @@ class PromptLoop {
   std::optional<int> ending_signal() const { return ending_signal_; }
 
  private:
-  Background* const background_;
+  BackgroundWork* const background_;
   Signals* const signals_;
-  const bool interrupt_ends_;
+  const bool interrupt_ends_session_;
   TypeAhead* type_ahead_ = nullptr;
   std::optional<int> ending_signal_;
 };

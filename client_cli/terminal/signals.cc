@@ -10,26 +10,26 @@
 namespace tidemark::cli {
 
 Signals::Signals() {
-  const sigset_t taken = SignalSetUnlessIgnored({SIGINT, SIGTERM, SIGHUP, SIGCONT});
-  fd_ = BlockAndOpenSignalFd(taken, SFD_NONBLOCK);
+  const sigset_t handled = SignalSetUnlessIgnored({SIGINT, SIGTERM, SIGHUP, SIGCONT});
+  fd_ = BlockAndOpenSignalFd(handled, SFD_NONBLOCK);
 }
 
 Signals::~Signals() {
-  while (Take()) NoteEnd();
+  while (TakeNext()) RecordAsEndingSignal();
   close(fd_);
 }
 
-std::optional<int> Signals::Take() {
+std::optional<int> Signals::TakeNext() {
   signalfd_siginfo info;
   if (read(fd_, &info, sizeof info) != sizeof info) return std::nullopt;
-  last_number_ = static_cast<int>(info.ssi_signo);
-  last_code_ = info.ssi_code;
-  return last_number_;
+  last_signal_number_ = static_cast<int>(info.ssi_signo);
+  last_signal_code_ = info.ssi_code;
+  return last_signal_number_;
 }
 
-void Signals::NoteEnd() const {
-  NoteEndingSignal(last_number_, last_code_);
-  if (last_number_ != SIGCONT) AlertOutputWatchdog();
+void Signals::RecordAsEndingSignal() const {
+  NoteEndingSignal(last_signal_number_, last_signal_code_);
+  if (last_signal_number_ != SIGCONT) AlertOutputWatchdog();
 }
 
 }  // namespace tidemark::cli

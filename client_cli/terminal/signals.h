@@ -7,7 +7,7 @@
 namespace tidemark::cli {
 
 // While an object lives, these signals do not interrupt the process; they are fetched one at a time
-// with Take. A signal that the process ignores, for example because of `nohup`, stays ignored.
+// with TakeNext. A signal that the process ignores, for example because of `nohup`, stays ignored.
 // There may be only one object in a process. Child processes get the signals as usual.
 class Signals {
  public:
@@ -20,14 +20,14 @@ class Signals {
 
   int fd() const { return fd_; }  // readable when a signal has come
   // Returns the next signal that has come, or nullopt.
-  std::optional<int> Take();
-  // Records that the signal last returned by Take is terminating the client.
-  void NoteEnd() const;
+  std::optional<int> TakeNext();
+  // Records that the signal last returned by TakeNext is terminating the client.
+  void RecordAsEndingSignal() const;
 
  private:
   int fd_;
-  int last_number_ = 0;
-  int last_code_ = 0;
+  int last_signal_number_ = 0;
+  int last_signal_code_ = 0;
 };
 
 }  // namespace tidemark::cli

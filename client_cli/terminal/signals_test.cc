@@ -20,9 +20,9 @@ TEST(Signals, WhatIsIgnoredStaysIgnored) {
   const auto before = signal(SIGHUP, SIG_IGN);
   Signals signals;
   raise(SIGHUP);
-  EXPECT_EQ(signals.Take(), std::nullopt);
+  EXPECT_EQ(signals.TakeNext(), std::nullopt);
   raise(SIGTERM);
-  EXPECT_EQ(signals.Take(), SIGTERM);
+  EXPECT_EQ(signals.TakeNext(), SIGTERM);
   signal(SIGHUP, before);
 }
 

@@ -24,53 +24,55 @@ class TerminalInput final : public LineSource, private TypeAhead {
   TerminalInput(PromptLoop* prompt_loop, std::string history_file);
   ~TerminalInput() override;
 
-  Input Next(Host* host) override;
+  InputLine ReadLine(PromptHost* host) override;
 
  private:
-  enum class Stopped { kNo, kInterrupted, kEnding };
+  enum class StopReason { kNone, kInterrupted, kEnding };
 
   // Callbacks of libedit. They find their object by EL_CLIENTDATA.
-  static TerminalInput* Self(EditLine* edit);
-  static char* PromptHook(EditLine* edit);
-  static int KeyHook(EditLine* edit, wchar_t* key);
-  static unsigned char TabHook(EditLine* edit, int key);
+  static TerminalInput* FromEditLine(EditLine* edit);
+  static char* OnPromptNeeded(EditLine* edit);
+  static int OnKeyNeeded(EditLine* edit, wchar_t* key);
+  static unsigned char OnTabPressed(EditLine* edit, int key);
 
-  void Take() override { ReadKeys(); }
-  void Drop() override;
-  int NextKey(wchar_t* key);
+  void BufferInput() override { ReadInput(); }
+  void DiscardInput() override;
+  int WaitForKey(wchar_t* key);
   bool TakeKey(wchar_t* key);
   bool TakeEscape();
-  wchar_t StandInFor(std::string_view what);
-  std::string_view keys() const { return std::string_view(keys_).substr(keys_taken_); }
-  bool ReadKeys();
+  wchar_t MarkInvalidInput(std::string_view description);
+  std::string_view unread_input() const {
+    return std::string_view(input_buffer_).substr(consumed_bytes_);
+  }
+  bool ReadInput();
   void ShowNodeEvents();
   bool IsTabPasted();
   unsigned char InsertTab();
-  unsigned char Complete();
+  unsigned char CompleteAtCursor();
   unsigned char CompleteKey(const std::string& typed);
-  Input TakeLine(const char* text, int length);
-  std::string WhyNotAsTyped(const std::string& line) const;
+  InputLine TakeLine(const char* text, int length);
+  std::string FindLineCorruption(const std::string& line) const;
   void LoadHistory();
-  void Remember(const std::string& line);
-  void CheckHistory(const absl::Status& status);
+  void AddToHistory(const std::string& line);
+  void DisableHistoryOnError(const absl::Status& status);
 
   PromptLoop* const prompt_loop_;
-  std::string history_file_;  // empty after a failure
-  Host* host_ = nullptr;      // only set during Next
+  std::string history_file_;    // empty after a failure
+  PromptHost* host_ = nullptr;  // only set during ReadLine
   std::string prompt_;
-  std::string keys_;        // raw input bytes, in the locale's encoding
-  size_t keys_taken_ = 0;   // how many bytes of `keys_` are processed
-  size_t keys_before_ = 0;  // how many bytes were removed from the front of `keys_`
+  std::string input_buffer_;    // raw input bytes, in the locale's encoding
+  size_t consumed_bytes_ = 0;   // how many bytes of `input_buffer_` are processed
+  size_t discarded_bytes_ = 0;  // how many bytes were removed from the front of `input_buffer_`
   // The tabs after which the user has paused, by their positions among all bytes of input.
-  std::set<size_t> typed_tabs_;
-  std::chrono::steady_clock::time_point keys_read_at_;
-  std::string escape_;         // an escape sequence to pass to libedit before keys()
-  std::string_view unusable_;  // describes the invalid input in this line; empty if none
+  std::set<size_t> typed_tab_offsets_;
+  std::chrono::steady_clock::time_point last_read_at_;
+  std::string pending_escape_;  // an escape sequence to pass to libedit before unread_input()
+  std::string_view invalid_input_reason_;  // empty if this line has no invalid input
   BracketedPaste bracketed_paste_;
-  bool pasting_ = false;
-  Stopped stopped_ = Stopped::kNo;
+  bool is_pasting_ = false;
+  StopReason stop_reason_ = StopReason::kNone;
   std::unique_ptr<History, void (*)(History*)> history_;
-  std::unique_ptr<EditLine, void (*)(EditLine*)> edit_;
+  std::unique_ptr<EditLine, void (*)(EditLine*)> edit_line_;
 };
 
 }  // namespace tidemark::cli

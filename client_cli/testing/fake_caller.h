@@ -14,14 +14,18 @@ namespace tidemark::cli {
 
 class FakeCaller final : public Caller {
  public:
-  Time Now() const override { return played.Now(); }
-  uint64_t Start(client::Call call) override { return played.Start(std::move(call)); }
-  client::CallResult Await(uint64_t call) override { return played.Await(call); }
-  bool PauseUntil(Time time) override { return played.PassUntil(time); }
-  std::vector<client::LateReply> TakeLateReplies() override { return played.TakeLateReplies(); }
-  std::optional<client::WriteId> FindWrite(uint64_t, uint64_t) const override { return {}; }
+  Time Now() const override { return fake_endpoints.Now(); }
+  uint64_t Start(client::Call call) override { return fake_endpoints.StartCall(std::move(call)); }
+  client::CallResult Await(uint64_t call_id) override {
+    return fake_endpoints.AwaitResult(call_id);
+  }
+  bool PauseUntil(Time time) override { return fake_endpoints.AdvanceTimeTo(time); }
+  std::vector<client::LateReply> TakeLateReplies() override {
+    return fake_endpoints.TakeLateReplies();
+  }
+  std::optional<client::WriteId> FindWriteId(uint64_t, uint64_t) const override { return {}; }
 
-  client::FakeEndpoints played{3};
+  client::FakeEndpoints fake_endpoints{3};
 };
 
 }  // namespace tidemark::cli

@@ -57,7 +57,7 @@ struct Flags {
   bool virtual_clock = false;
   std::string seed;
   std::string data_dir;
-  std::vector<std::string> others;
+  std::vector<std::string> other_args;
 };
 
 Flags ParseFlags(int argc, char** argv) {
@@ -71,7 +71,7 @@ Flags ParseFlags(int argc, char** argv) {
     } else if (arg == "--data-dir" && i + 1 < argc) {
       flags.data_dir = argv[++i];
     } else {
-      flags.others.emplace_back(arg);
+      flags.other_args.emplace_back(arg);
     }
   }
   return flags;
@@ -85,8 +85,8 @@ class FakeNode {
     while (true) {
       if (!flags_.virtual_clock) AdvanceTo(RealMs());
       Flush();
-      if (ended_) return 0;
-      Wait();
+      if (input_ended_) return 0;
+      WaitForInput();
     }
   }
 
@@ -95,59 +95,62 @@ class FakeNode {
 
   // --- Input and output ---
 
-  void Wait() {
+  void WaitForInput() {
     pollfd input = {STDIN_FILENO, POLLIN, 0};
-    const int64_t left = flags_.virtual_clock || timers_.empty()
-                             ? -1
-                             : std::max<int64_t>(0, timers_.begin()->first - RealMs());
-    if (poll(&input, 1, static_cast<int>(left)) > 0) Read();
+    const int64_t timeout_ms = flags_.virtual_clock || timers_.empty()
+                                   ? -1
+                                   : std::max<int64_t>(0, timers_.begin()->first - RealMs());
+    if (poll(&input, 1, static_cast<int>(timeout_ms)) > 0) ReadInput();
   }
 
-  void Read() {
+  void ReadInput() {
     char buffer[1 << 16];
-    const ssize_t got = read(STDIN_FILENO, buffer, sizeof buffer);
-    ended_ = got == 0;
-    std::string_view bytes(buffer, got > 0 ? static_cast<size_t>(got) : 0);
-    while (const auto line = ended_ ? lines_.Last() : lines_.Next(&bytes)) Handle(line->text);
+    const ssize_t bytes_read = read(STDIN_FILENO, buffer, sizeof buffer);
+    input_ended_ = bytes_read == 0;
+    std::string_view bytes(buffer, bytes_read > 0 ? static_cast<size_t>(bytes_read) : 0);
+    while (const auto line = input_ended_ ? line_splitter_.Last() : line_splitter_.Next(&bytes)) {
+      HandleLine(line->text);
+    }
   }
 
   void Flush() {
-    std::fwrite(out_.data(), 1, out_.size(), stdout);
+    std::fwrite(output_buffer_.data(), 1, output_buffer_.size(), stdout);
     std::fflush(stdout);
-    out_.clear();
+    output_buffer_.clear();
   }
 
   void Send(std::string_view to, Members body) {
     Json::Object({{"src", Text(id_)}, {"dest", Text(to)}, {"body", Json::Object(std::move(body))}})
-        .AppendSpaced(&out_);
-    out_ += '\n';
+        .AppendMessageText(&output_buffer_);
+    output_buffer_ += '\n';
   }
 
-  void Reply(std::string_view to, int64_t msg_id, std::string_view type, Members more = {}) {
+  void Reply(std::string_view to, int64_t msg_id, std::string_view type,
+             Members extra_fields = {}) {
     Members body = {{"type", Text(type)},
                     {"in_reply_to", Json::Number(msg_id)},
                     {"msg_id", Json::Number(next_msg_id_++)}};
-    for (Json::Member& member : more) body.push_back(std::move(member));
+    for (Json::Member& member : extra_fields) body.push_back(std::move(member));
     Send(to, std::move(body));
   }
-  void Reply(const Message& to, std::string_view type, Members more = {}) {
-    Reply(to.src, to.Integer("msg_id").value_or(0), type, std::move(more));
+  void Reply(const Message& to, std::string_view type, Members extra_fields = {}) {
+    Reply(to.src, to.Integer("msg_id").value_or(0), type, std::move(extra_fields));
   }
 
-  static Json Member(const Message& request, std::string_view key) {
+  static Json MemberOrNull(const Message& request, std::string_view key) {
     const Json* value = request.body.Find(key);
     return value == nullptr ? Json() : *value;
   }
-  static std::string String(const Message& request, std::string_view key) {
-    const Json value = Member(request, key);
+  static std::string StringMember(const Message& request, std::string_view key) {
+    const Json value = MemberOrNull(request, key);
     return value.is_string() ? value.string_value() : "";
   }
 
   // --- Time ---
 
   int64_t RealMs() const {
-    auto passed = std::chrono::steady_clock::now() - started_;
-    return std::chrono::duration_cast<std::chrono::milliseconds>(passed).count();
+    auto elapsed = std::chrono::steady_clock::now() - started_at_;
+    return std::chrono::duration_cast<std::chrono::milliseconds>(elapsed).count();
   }
 
   void AdvanceTo(int64_t ms) {
@@ -159,21 +162,21 @@ class FakeNode {
     now_ms_ = ms;
   }
 
-  void After(int64_t ms, std::function<void()> what) {
-    timers_.emplace(now_ms_ + ms, std::move(what));
+  void RunAfter(int64_t ms, std::function<void()> callback) {
+    timers_.emplace(now_ms_ + ms, std::move(callback));
   }
 
   // --- Requests ---
 
-  void Handle(std::string_view line) {
+  void HandleLine(std::string_view line) {
     static const auto& handlers = *new std::map<std::string_view, Handler>{
-        {"init", &FakeNode::Init},       {"echo", &FakeNode::Echo},
-        {"advance", &FakeNode::Advance}, {"remind", &FakeNode::Remind},
-        {"ask", &FakeNode::Ask},         {"question", &FakeNode::PeerRequest},
-        {"answer", &FakeNode::Answer},   {"gossip", &FakeNode::Gossip},
-        {"rumour", &FakeNode::Rumour},   {"heard", &FakeNode::Heard},
-        {"flood", &FakeNode::Flood},     {"start", &FakeNode::Start},
-        {"say", &FakeNode::Say},         {"exit", &FakeNode::Exit},
+        {"init", &FakeNode::HandleInit},       {"echo", &FakeNode::HandleEcho},
+        {"advance", &FakeNode::HandleAdvance}, {"remind", &FakeNode::HandleRemind},
+        {"ask", &FakeNode::HandleAsk},         {"question", &FakeNode::HandleQuestion},
+        {"answer", &FakeNode::HandleAnswer},   {"gossip", &FakeNode::HandleGossip},
+        {"rumour", &FakeNode::HandleRumour},   {"heard", &FakeNode::HandleHeard},
+        {"flood", &FakeNode::HandleFlood},     {"start", &FakeNode::HandleStart},
+        {"say", &FakeNode::HandleSay},         {"exit", &FakeNode::HandleExit},
     };
     std::optional<cluster::Envelope> envelope = cluster::ParseEnvelope(line);
     auto handler = envelope ? handlers.find(envelope->type()) : handlers.end();
@@ -186,17 +189,17 @@ class FakeNode {
     if (body.ok()) (this->*handler->second)({std::string(envelope->src), *std::move(body)});
   }
 
-  void Init(const Message& request) {
-    id_ = String(request, "node_id");
-    const Json ids = Member(request, "node_ids");
+  void HandleInit(const Message& request) {
+    id_ = StringMember(request, "node_id");
+    const Json ids = MemberOrNull(request, "node_ids");
     for (const Json& id : ids.items()) {
       if (id.string_value() != id_) peers_.push_back(id.string_value());
     }
-    starts_ = CountStart();
+    start_count_ = IncrementStartCount();
     Reply(request, "init_ok");
   }
 
-  int64_t CountStart() const {
+  int64_t IncrementStartCount() const {
     if (flags_.data_dir.empty()) return 1;
     const std::filesystem::path file = std::filesystem::path(flags_.data_dir) / id_ / "starts";
     std::filesystem::create_directories(file.parent_path());
@@ -206,67 +209,67 @@ class FakeNode {
     return starts;
   }
 
-  void Echo(const Message& request) {
-    Reply(request, "echo_ok", {{"echo", Member(request, "echo")}});
+  void HandleEcho(const Message& request) {
+    Reply(request, "echo_ok", {{"echo", MemberOrNull(request, "echo")}});
   }
 
-  void Advance(const Message& request) {
+  void HandleAdvance(const Message& request) {
     AdvanceTo(now_ms_ + request.Integer("ms").value_or(0));
     Members body = {{"type", Text("advance_ok")},
-                    {"in_reply_to", Member(request, "msg_id")},
+                    {"in_reply_to", MemberOrNull(request, "msg_id")},
                     {"now_ms", Json::Number(now_ms_)}};
     if (!timers_.empty()) body.emplace_back("next_ms", Json::Number(timers_.begin()->first));
     Send(request.src, std::move(body));
   }
 
-  void Remind(const Message& request) {
-    After(request.Integer("ms").value_or(0), [this, request] {
-      const std::string as = String(request, "as");
-      Reply(request, as.empty() ? "remind_ok" : as,
-            {{"echo", Member(request, "echo")}, {"at_ms", Json::Number(now_ms_)}});
+  void HandleRemind(const Message& request) {
+    RunAfter(request.Integer("ms").value_or(0), [this, request] {
+      const std::string reply_type = StringMember(request, "as");
+      Reply(request, reply_type.empty() ? "remind_ok" : reply_type,
+            {{"echo", MemberOrNull(request, "echo")}, {"at_ms", Json::Number(now_ms_)}});
     });
   }
 
-  void Ask(const Message& request) {
-    Send(String(request, "peer"), {{"type", Text("question")},
-                                   {"echo", Member(request, "echo")},
-                                   {"client", Text(request.src)},
-                                   {"client_msg_id", Member(request, "msg_id")}});
+  void HandleAsk(const Message& request) {
+    Send(StringMember(request, "peer"), {{"type", Text("question")},
+                                         {"echo", MemberOrNull(request, "echo")},
+                                         {"client", Text(request.src)},
+                                         {"client_msg_id", MemberOrNull(request, "msg_id")}});
   }
 
-  void PeerRequest(const Message& peer_request) {
+  void HandleQuestion(const Message& peer_request) {
     Send(peer_request.src, {{"type", Text("answer")},
-                            {"echo", Member(peer_request, "echo")},
-                            {"client", Member(peer_request, "client")},
-                            {"client_msg_id", Member(peer_request, "client_msg_id")}});
+                            {"echo", MemberOrNull(peer_request, "echo")},
+                            {"client", MemberOrNull(peer_request, "client")},
+                            {"client_msg_id", MemberOrNull(peer_request, "client_msg_id")}});
   }
 
-  void Answer(const Message& answer) {
-    Reply(String(answer, "client"), answer.Integer("client_msg_id").value_or(0), "ask_ok",
-          {{"echo", Member(answer, "echo")},
+  void HandleAnswer(const Message& answer) {
+    Reply(StringMember(answer, "client"), answer.Integer("client_msg_id").value_or(0), "ask_ok",
+          {{"echo", MemberOrNull(answer, "echo")},
            {"answered_by", Text(answer.src)},
            {"at_ms", Json::Number(now_ms_)}});
   }
 
-  void Gossip(const Message& request) {
+  void HandleGossip(const Message& request) {
     GossipEvery(std::max<int64_t>(1, request.Integer("every_ms").value_or(1)));
     Reply(request, "gossip_ok");
   }
 
   void GossipEvery(int64_t ms) {
-    After(ms, [this, ms] {
+    RunAfter(ms, [this, ms] {
       for (const std::string& peer : peers_) Send(peer, {{"type", Text("rumour")}});
       GossipEvery(ms);
     });
   }
 
-  void Rumour(const Message& /*message*/) { ++heard_; }
+  void HandleRumour(const Message& /*message*/) { ++rumour_count_; }
 
-  void Heard(const Message& request) {
-    Reply(request, "heard_ok", {{"gossip", Json::Number(heard_)}});
+  void HandleHeard(const Message& request) {
+    Reply(request, "heard_ok", {{"gossip", Json::Number(rumour_count_)}});
   }
 
-  void Flood(const Message& request) {
+  void HandleFlood(const Message& request) {
     const std::string padding(static_cast<size_t>(request.Integer("bytes").value_or(0)), 'x');
     for (int64_t i = request.Integer("lines").value_or(0); i > 0; --i) {
       Send(request.src, {{"type", Text("flood_line")}, {"padding", Text(padding)}});
@@ -275,33 +278,33 @@ class FakeNode {
     Reply(request, "flood_ok");
   }
 
-  void Start(const Message& request) {
+  void HandleStart(const Message& request) {
     std::vector<Json> args;
-    for (const std::string& arg : flags_.others) args.push_back(Text(arg));
+    for (const std::string& arg : flags_.other_args) args.push_back(Text(arg));
     Reply(request, "start_ok",
           {{"seed", Text(flags_.seed)},
-           {"starts", Json::Number(starts_)},
+           {"starts", Json::Number(start_count_)},
            {"args", Json::Array(std::move(args))}});
   }
 
-  void Say(const Message& request) { out_ += String(request, "line") + "\n"; }
+  void HandleSay(const Message& request) { output_buffer_ += StringMember(request, "line") + "\n"; }
 
-  void Exit(const Message& request) {
+  void HandleExit(const Message& request) {
     Flush();
     std::exit(static_cast<int>(request.Integer("status").value_or(0)));
   }
 
   const Flags flags_;
-  const std::chrono::steady_clock::time_point started_ = std::chrono::steady_clock::now();
-  LineSplitter lines_{/*max_bytes=*/SIZE_MAX};
-  bool ended_ = false;
-  std::string out_;
+  const std::chrono::steady_clock::time_point started_at_ = std::chrono::steady_clock::now();
+  LineSplitter line_splitter_{/*max_bytes=*/SIZE_MAX};
+  bool input_ended_ = false;
+  std::string output_buffer_;
   std::string id_ = "?";
   std::vector<std::string> peers_;
-  int64_t starts_ = 0;
+  int64_t start_count_ = 0;
   int64_t next_msg_id_ = 0;
   int64_t now_ms_ = 0;
-  int64_t heard_ = 0;
+  int64_t rumour_count_ = 0;
   std::multimap<int64_t, std::function<void()>> timers_;
 };
 

@@ -28,8 +28,8 @@ bool IsTrue(const json::Json& object, const std::string& member) {
   return found != nullptr && found->bool_value();
 }
 
-std::string NewDirectoryIn(const std::string& disk) {
-  std::string directory = disk + "/tidemark-data.XXXXXX";
+std::string NewDirectoryIn(const std::string& base_dir) {
+  std::string directory = base_dir + "/tidemark-data.XXXXXX";
   TM_ASSERT(mkdtemp(directory.data()) != nullptr);
   return directory;
 }
@@ -50,9 +50,9 @@ ReservedPort::ReservedPort() : fd_(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0
 
 ReservedPort::~ReservedPort() { close(fd_); }
 
-ServedCluster::ServedCluster(const std::vector<std::string>& names, const std::string& disk)
+ServedCluster::ServedCluster(const std::vector<std::string>& names, const std::string& base_dir)
     : dir_(*cluster::TempDir::Create()),
-      data_dir_(disk.empty() ? dir_.path() + "/data" : NewDirectoryIn(disk)),
+      data_dir_(base_dir.empty() ? dir_.path() + "/data" : NewDirectoryIn(base_dir)),
       program_(*FindNodeProgram("")) {
   for (const std::string& name : names) {
     nodes_[name] = {name, data_dir_, std::make_unique<ReservedPort>(),
@@ -66,10 +66,10 @@ ServedCluster::~ServedCluster() {
   std::filesystem::remove_all(data_dir_, ignored);
 }
 
-std::string ServedCluster::ClusterOf(const std::vector<std::string>& names) const {
+std::string ServedCluster::ClusterFlagFor(const std::vector<std::string>& names) const {
   std::string cluster;
   for (const std::string& name : names) {
-    const uint16_t port = nodes_.at(name).peers->number();
+    const uint16_t port = nodes_.at(name).port_for_peers->number();
     ConcatTo(&cluster, cluster.empty() ? "" : ",", nodes_.at(name).id, "=127.0.0.1:", port);
   }
   return cluster;
@@ -90,20 +90,20 @@ void ServedCluster::Start(const std::string& name, const std::vector<std::string
                                       "--id",
                                       node.id,
                                       "--client-listen",
-                                      Concat("127.0.0.1:", node.clients->number()),
+                                      Concat("127.0.0.1:", node.port_for_clients->number()),
                                       "--peer-listen",
-                                      Concat("127.0.0.1:", node.peers->number())};
+                                      Concat("127.0.0.1:", node.port_for_peers->number())};
   command.insert(command.end(), args.begin(), args.end());
-  const auto lacks = [&args](const char* flag) {
+  const auto lacks_flag = [&args](const char* flag) {
     return std::find(args.begin(), args.end(), flag) == args.end();
   };
-  if (lacks("--data-dir")) command.insert(command.end(), {"--data-dir", node.data_dir});
-  if (lacks("--cluster")) {
-    std::vector<std::string> all;
+  if (lacks_flag("--data-dir")) command.insert(command.end(), {"--data-dir", node.data_dir});
+  if (lacks_flag("--cluster")) {
+    std::vector<std::string> machines;
     for (const auto& [machine, other] : nodes_) {
-      if (other.id == node.id ? machine == name : machine == other.id) all.push_back(machine);
+      if (other.id == node.id ? machine == name : machine == other.id) machines.push_back(machine);
     }
-    command.insert(command.end(), {"--cluster", ClusterOf(all)});
+    command.insert(command.end(), {"--cluster", ClusterFlagFor(machines)});
   }
   auto process = cluster::Process::Spawn({command, Concat(dir_.path(), "/", name, ".stderr")});
   TM_ASSERT(process.ok());
@@ -126,8 +126,8 @@ void ServedCluster::Wipe(const std::string& name) {
   TM_ASSERT(!error);
 }
 
-void ServedCluster::Move(const std::string& name) {
-  nodes_.at(name).peers = std::make_unique<ReservedPort>();
+void ServedCluster::ChangePeerPort(const std::string& name) {
+  nodes_.at(name).port_for_peers = std::make_unique<ReservedPort>();
 }
 
 std::string ServedCluster::LogOf(const std::string& name) const {
@@ -141,7 +141,7 @@ absl::StatusOr<std::string> ServedCluster::AwaitInLog(const std::string& name,
   std::string log;
   size_t begin = 0;
   size_t end = 0;
-  const bool is_there = net::Await(
+  const bool was_found = net::Await(
       [&] {
         log = LogOf(name);
         begin = log.find(text);
@@ -149,14 +149,14 @@ absl::StatusOr<std::string> ServedCluster::AwaitInLog(const std::string& name,
         return end != log.npos;
       },
       timeout);
-  if (is_there) return log.substr(begin, end - begin);
+  if (was_found) return log.substr(begin, end - begin);
   return absl::UnavailableError(Concat("no \"", text, "\" in the log of ", name, ":\n", log));
 }
 
 absl::StatusOr<json::Json> ServedCluster::Ask(const std::string& name, const std::string& body) {
   net::Client client(client_port(name), tls_);
   const std::optional<std::string> line =
-      client.Ask(Concat(R"({"body": {"msg_id": 1, )", body, "}}"));
+      client.SendAndReadLine(Concat(R"({"body": {"msg_id": 1, )", body, "}}"));
   if (!line) {
     return absl::UnavailableError(Concat(name, " does not answer ", body, ": ", client.problem()));
   }
@@ -170,11 +170,11 @@ absl::StatusOr<json::Json> ServedCluster::Ask(const std::string& name, const std
 absl::Status ServedCluster::AwaitReply(const std::string& name, const std::string& body,
                                        absl::FunctionRef<bool(const json::Json& reply)> condition) {
   absl::StatusOr<json::Json> reply;
-  const auto holds = [&] {
+  const auto is_condition_met = [&] {
     reply = Ask(name, body);
     return reply.ok() && condition(*reply);
   };
-  if (net::Await(holds, kTimeout)) return absl::OkStatus();
+  if (net::Await(is_condition_met, kTimeout)) return absl::OkStatus();
   return absl::UnavailableError(Concat(name, " still answers ",
                                        reply.ok() ? reply->Canonical() : reply.status().ToString(),
                                        " to ", body, ". Its log:\n", LogOf(name)));
@@ -186,18 +186,19 @@ absl::Status ServedCluster::AwaitMembers(const std::vector<std::string>& names) 
     if (members == nullptr || IsTrue(reply, "changing")) return false;
     return std::equal(members->items().begin(), members->items().end(), names.begin(), names.end(),
                       [](const json::Json& member, const std::string& name) {
-                        return StringIn(member, "node") == name &&
-                               StringIn(member, "role") == "voter";
+                        return StringMember(member, "node") == name &&
+                               StringMember(member, "role") == "voter";
                       });
   });
 }
 
 absl::Status ServedCluster::AwaitReadmission(const std::string& name) {
-  absl::Status listed = AwaitReply(name, R"("type": "status")", [](const json::Json& status) {
-    const json::Json* const last = status.Find("last_index");
-    return last != nullptr && last->AsUint64().value_or(0) > 0 && !IsTrue(status, "unlisted");
-  });
-  if (!listed.ok()) return listed;
+  absl::Status listed_status =
+      AwaitReply(name, R"("type": "status")", [](const json::Json& status) {
+        const json::Json* const last = status.Find("last_index");
+        return last != nullptr && last->AsUint64().value_or(0) > 0 && !IsTrue(status, "unlisted");
+      });
+  if (!listed_status.ok()) return listed_status;
   return AwaitReply(name, R"("type": "members")", [](const json::Json& members) {
     return members.Find("changing") != nullptr && !IsTrue(members, "changing");
   });
@@ -209,14 +210,14 @@ absl::StatusOr<std::string> ServedCluster::AwaitLeader(const std::vector<std::st
     for (const std::string& name : names) {
       const absl::StatusOr<json::Json> status = Ask(name, R"("type": "status")");
       if (!status.ok()) return status.status();
-      if (StringIn(*status, "role") == "leader") return name;
+      if (StringMember(*status, "role") == "leader") return name;
     }
   }
   return absl::UnavailableError(
       Concat("no leader was elected in time. The log of ", names[0], ":\n", LogOf(names[0])));
 }
 
-std::string StringIn(const json::Json& object, const std::string& member) {
+std::string StringMember(const json::Json& object, const std::string& member) {
   const json::Json* found = object.Find(member);
   return found != nullptr && found->is_string() ? found->string_value() : "";
 }

@@ -43,14 +43,14 @@ class ServedCluster {
   static constexpr Duration kTimeout = Duration::Millis(60'000);
 
   // `names` are those of all nodes in --cluster. Their data are in a temporary directory, which is
-  // created in `disk`. If that is empty, they are in memory if possible.
-  explicit ServedCluster(const std::vector<std::string>& names, const std::string& disk = "");
+  // created in `base_dir`. If that is empty, they are in memory if possible.
+  explicit ServedCluster(const std::vector<std::string>& names, const std::string& base_dir = "");
   ~ServedCluster();
   ServedCluster(const ServedCluster&) = delete;
   ServedCluster& operator=(const ServedCluster&) = delete;
 
   // Returns the value of --cluster for these nodes.
-  std::string ClusterOf(const std::vector<std::string>& names) const;
+  std::string ClusterFlagFor(const std::vector<std::string>& names) const;
   // Starts a node with `args`. Unless these contain --cluster, it is that of all nodes, and unless
   // they contain --data-dir, it is data_dir().
   void Start(const std::string& name, const std::vector<std::string>& args = {});
@@ -61,7 +61,7 @@ class ServedCluster {
   // Removes the data of a node that does not run.
   void Wipe(const std::string& name);
   // Gives a node that does not run another port for its peers.
-  void Move(const std::string& name);
+  void ChangePeerPort(const std::string& name);
   // Makes the clients use TLS from now on. `tls` must outlive this object.
   void UseTls(const net::Tls* tls) { tls_ = tls; }
   cluster::Process& process(const std::string& name) { return *nodes_.at(name).process; }
@@ -86,7 +86,9 @@ class ServedCluster {
   // Waits until one of the nodes `names` reports that it leads, and returns its name.
   absl::StatusOr<std::string> AwaitLeader(const std::vector<std::string>& names);
 
-  uint16_t client_port(const std::string& name) const { return nodes_.at(name).clients->number(); }
+  uint16_t client_port(const std::string& name) const {
+    return nodes_.at(name).port_for_clients->number();
+  }
   // Returns where clients reach these nodes.
   std::vector<std::string> EndpointsOf(const std::vector<std::string>& names) const;
   const std::string& data_dir() const { return data_dir_; }
@@ -95,8 +97,8 @@ class ServedCluster {
   struct Node {
     std::string id;
     std::string data_dir;
-    std::unique_ptr<ReservedPort> clients;
-    std::unique_ptr<ReservedPort> peers;
+    std::unique_ptr<ReservedPort> port_for_clients;
+    std::unique_ptr<ReservedPort> port_for_peers;
     std::unique_ptr<cluster::Process> process;  // null before the first start
   };
 
@@ -108,7 +110,7 @@ class ServedCluster {
 };
 
 // Returns a member that is a string, or an empty string.
-std::string StringIn(const json::Json& object, const std::string& member);
+std::string StringMember(const json::Json& object, const std::string& member);
 
 }  // namespace tidemark::cluster
 

@@ -48,7 +48,7 @@ class ByteFieldWriter {
     Put(bits);
   }
   template <typename Number>
-  void BitsIf(bool /*said*/, std::string_view /*name*/, const Number& bits) {
+  void BitsIf(bool /*present*/, std::string_view /*name*/, const Number& bits) {
     Put(bits);
   }
   template <typename Number>
@@ -146,7 +146,7 @@ class ByteFieldReader {
     Take(name, &bits);
   }
   template <typename Number>
-  void BitsIf(bool /*said*/, std::string_view name, Number& bits) {
+  void BitsIf(bool /*present*/, std::string_view name, Number& bits) {
     Take(name, &bits);
   }
   template <typename Number>

@@ -137,9 +137,9 @@ std::string Json::Canonical() const {
   AppendCanonical(&out);
   return out;
 }
-std::string Json::Spaced() const {
+std::string Json::ToMessageText() const {
   std::string out;
-  AppendSpaced(&out);
+  AppendMessageText(&out);
   return out;
 }
 
@@ -166,13 +166,13 @@ void Json::AppendCanonical(std::string* out) const {
   }
 }
 
-void Json::AppendSpaced(std::string* out) const {
+void Json::AppendMessageText(std::string* out) const {
   std::string_view separator;
   if (is_array()) {
     out->push_back('[');
     for (const Json& item : items()) {
       out->append(std::exchange(separator, ", "));
-      item.AppendSpaced(out);
+      item.AppendMessageText(out);
     }
     out->push_back(']');
   } else if (is_object()) {
@@ -181,7 +181,7 @@ void Json::AppendSpaced(std::string* out) const {
       out->append(std::exchange(separator, ", "));
       AppendQuoted(key, out);
       out->append(": ");
-      value.AppendSpaced(out);
+      value.AppendMessageText(out);
     }
     out->push_back('}');
   } else {

@@ -63,9 +63,9 @@ class Json {
   std::string Canonical() const;
   // Returns the JSON text in the style of messages: members in their original order, with ": " and
   // ", " as separators.
-  std::string Spaced() const;
+  std::string ToMessageText() const;
   void AppendCanonical(std::string* out) const;
-  void AppendSpaced(std::string* out) const;
+  void AppendMessageText(std::string* out) const;
 
   // The order of object keys does not matter. Numbers are equal only if their texts are.
   bool operator==(const Json& other) const;
@@ -104,7 +104,7 @@ absl::StatusOr<Json> ParseJson(std::string_view text, const ParseLimits& limits 
 
 // Appends `canonical`, a valid JSON text without white space, adding a space after each ':' and ','
 // separator.
-void AppendSpacedText(std::string_view canonical, std::string* out);
+void AppendAsMessageText(std::string_view canonical, std::string* out);
 // Appends `text` (UTF-8) as a quoted JSON string.
 void AppendQuoted(std::string_view text, std::string* out);
 

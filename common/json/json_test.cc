@@ -64,18 +64,19 @@ TEST(Canonical, KeepsAThousandDigits) {
 }
 
 TEST(Spaced, KeepsTheOrderOfTheText) {
-  EXPECT_EQ(Parsed(R"({"b":1,"a":[1,{"c":"x,y"}]})").Spaced(),
+  EXPECT_EQ(Parsed(R"({"b":1,"a":[1,{"c":"x,y"}]})").ToMessageText(),
             R"({"b": 1, "a": [1, {"c": "x,y"}]})");
-  EXPECT_EQ(Json::Object({{"n", Json::Number(int64_t{-3})}, {"t", Json::Bool(true)}}).Spaced(),
-            R"({"n": -3, "t": true})");
+  EXPECT_EQ(
+      Json::Object({{"n", Json::Number(int64_t{-3})}, {"t", Json::Bool(true)}}).ToMessageText(),
+      R"({"n": -3, "t": true})");
 }
 
 TEST(Spaced, SpacesACanonicalTextAsItSpacesTheTree) {
   for (std::string_view text : {"1", R"("a,b:c")", R"({"a":[1,2,{"b\",":":\\"}],"c":{}})",
                                 R"("\\")", "[]", R"(["\"",1])"}) {
     std::string spaced;
-    AppendSpacedText(text, &spaced);
-    EXPECT_EQ(spaced, Parsed(text).Spaced());
+    AppendAsMessageText(text, &spaced);
+    EXPECT_EQ(spaced, Parsed(text).ToMessageText());
   }
 }
 
@@ -224,13 +225,13 @@ TEST(Parse, GoesNoDeeperThanItsLimit) {
 TEST(Parse, KeepsWhatItHadReadBeforeAnError) {
   ParseError error;
   EXPECT_FALSE(ParseJson(R"({"src":"c1","body":{"msg_id":7,"key":tru}})", {}, &error).ok());
-  EXPECT_EQ(error.partial.Spaced(), R"({"src": "c1", "body": {"msg_id": 7, "key": null}})");
+  EXPECT_EQ(error.partial.ToMessageText(), R"({"src": "c1", "body": {"msg_id": 7, "key": null}})");
   EXPECT_FALSE(ParseJson("\xef\xbb\xbf{\"src\":\"c1\"}", {}, &error).ok());
-  EXPECT_EQ(error.partial.Spaced(), R"({"src": "c1"})");
+  EXPECT_EQ(error.partial.ToMessageText(), R"({"src": "c1"})");
   EXPECT_FALSE(ParseJson("{\"src\":\"c1\"}\0"s, {}, &error).ok());
-  EXPECT_EQ(error.partial.Spaced(), R"({"src": "c1"})");
+  EXPECT_EQ(error.partial.ToMessageText(), R"({"src": "c1"})");
   EXPECT_FALSE(ParseJson("{\"src\":\"c1\"\0}"s, {}, &error).ok());
-  EXPECT_EQ(error.partial.Spaced(), R"({"src": "c1"})");
+  EXPECT_EQ(error.partial.ToMessageText(), R"({"src": "c1"})");
 }
 
 TEST(Parse, TakesAMebibyteInOneString) {

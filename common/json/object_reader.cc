@@ -31,7 +31,7 @@ const Json* ObjectReader::Take(std::string_view key) { return taken_.emplace_bac
 
 void ObjectReader::Wrong(std::string_view key, std::string_view expected, const Json* actual) {
   if (!status_.ok()) return;
-  const std::string found = actual == nullptr ? "missing" : Shortened(actual->Spaced());
+  const std::string found = actual == nullptr ? "missing" : Shortened(actual->ToMessageText());
   Fail(absl::InvalidArgumentError(Concat("\"", key, "\" must be ", expected, ", not ", found)));
 }
 
@@ -111,8 +111,8 @@ absl::Status ObjectReader::Finish() {
   if (!status_.ok()) return status_;
   for (const auto& [key, value] : object_.members()) {
     if (std::ranges::find(taken_, &value) != taken_.end()) continue;
-    return absl::InvalidArgumentError(
-        Concat("\"", key, "\" is not a known field; its value is ", Shortened(value.Spaced())));
+    return absl::InvalidArgumentError(Concat("\"", key, "\" is not a known field; its value is ",
+                                             Shortened(value.ToMessageText())));
   }
   return absl::OkStatus();
 }

@@ -55,7 +55,7 @@ class ObjectWriter {
   // Writes a value that is given as canonical JSON text, adding spaces after colons and commas.
   [[gnu::always_inline]] void Value(std::string_view name, std::string_view canonical) {
     Key(name);
-    end_.PutSpaced(canonical);
+    end_.PutAsMessageText(canonical);
   }
   // Writes a JSON text as it is.
   [[gnu::always_inline]] void Verbatim(std::string_view name, std::string_view text) {

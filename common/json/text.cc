@@ -105,7 +105,7 @@ void AppendQuoted(std::string_view text, std::string* out) {
   out->push_back('"');
 }
 
-void AppendSpacedText(std::string_view canonical, std::string* out) {
+void AppendAsMessageText(std::string_view canonical, std::string* out) {
   if (!MayHaveSeparators(canonical)) {
     out->append(canonical);
     return;
@@ -139,8 +139,8 @@ std::string* TextEnd::Settle() {
 
 [[gnu::noinline]] void TextEnd::PutEscaped(std::string_view text) { AppendQuoted(text, Settle()); }
 
-void TextEnd::PutSpaced(std::string_view canonical) {
-  MayHaveSeparators(canonical) ? AppendSpacedText(canonical, Settle()) : Put(canonical);
+void TextEnd::PutAsMessageText(std::string_view canonical) {
+  MayHaveSeparators(canonical) ? AppendAsMessageText(canonical, Settle()) : Put(canonical);
 }
 
 }  // namespace tidemark::json

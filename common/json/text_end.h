@@ -35,7 +35,7 @@ class TextEnd {
     std::memcpy(at_, piece.data(), piece.size());
     at_ += piece.size();
   }
-  // PutQuoted and PutSpaced are buffered versions of AppendQuoted and AppendSpacedText.
+  // PutQuoted and PutAsMessageText are buffered versions of AppendQuoted and AppendAsMessageText.
   [[gnu::always_inline]] void PutQuoted(std::string_view text) {
     // Fast path for texts shorter than eight bytes, because most texts are short names.
     const size_t size = text.size();
@@ -48,7 +48,7 @@ class TextEnd {
     at[0] = at[size + 1] = '"';
     at_ = at + size + 2;
   }
-  void PutSpaced(std::string_view canonical);
+  void PutAsMessageText(std::string_view canonical);
 
   // Flushes the buffer to the string, and returns the string. More pieces may follow.
   std::string* Settle();

@@ -30,14 +30,14 @@ inline const std::string& CertificateDir() {
 
 inline std::string PathOf(const std::string& file) { return Concat(CertificateDir(), "/", file); }
 
-inline TlsFiles FilesOf(const std::string& name, const std::string& ca) {
+inline TlsFiles TlsFilesOf(const std::string& name, const std::string& ca) {
   return {PathOf(name + ".pem"), PathOf(name + ".key"), ca.empty() ? "" : PathOf(ca + ".pem")};
 }
 
 // The client's side of TLS. An empty name means that it has no certificate.
-inline std::unique_ptr<Tls> ClientTls(const std::string& name,
-                                      const std::string& ca = "client-ca") {
-  TlsFiles files = FilesOf(name, ca);
+inline std::unique_ptr<Tls> LoadClientTls(const std::string& name,
+                                          const std::string& ca = "client-ca") {
+  TlsFiles files = TlsFilesOf(name, ca);
   if (name.empty()) files.certificate = files.key = "";
   absl::StatusOr<std::unique_ptr<Tls>> tls = Tls::Load(files);
   EXPECT_TRUE(tls.ok()) << tls.status();

@@ -16,7 +16,7 @@ namespace {
 constexpr int kTimeoutMs = 30'000;
 
 // Returns -1 if nobody listens there.
-int Connect(uint16_t port) {
+int ConnectToLoopback(uint16_t port) {
   const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   TM_ASSERT(fd >= 0);
   sockaddr_in address = {};
@@ -35,12 +35,12 @@ int Connect(uint16_t port) {
 
 Client::Client(uint16_t port, const Tls* tls) {
   const bool connected = Await([&] {
-    fd_ = Connect(port);
+    fd_ = ConnectToLoopback(port);
     return fd_ >= 0;
   });
   TM_ASSERT(connected);
   transport_ = tls == nullptr ? NewPlainTransport(fd_) : tls->Connect(fd_);
-  Repeat([this] { return transport_->Handshake(); });
+  RetryUntilDone([this] { return transport_->Handshake(); });
 }
 
 Client::~Client() {
@@ -48,7 +48,7 @@ Client::~Client() {
   close(fd_);
 }
 
-size_t Client::Repeat(const std::function<IoResult()>& io) {
+size_t Client::RetryUntilDone(const std::function<IoResult()>& io) {
   while (true) {
     const IoResult result = io();
     short event = POLLIN;
@@ -74,14 +74,14 @@ size_t Client::Repeat(const std::function<IoResult()>& io) {
 
 bool Client::Send(std::string_view bytes) {
   while (!bytes.empty()) {
-    const size_t sent = Repeat([&] { return transport_->Write(bytes); });
+    const size_t sent = RetryUntilDone([&] { return transport_->Write(bytes); });
     if (sent == 0) return false;
     bytes.remove_prefix(sent);
   }
   return true;
 }
 
-std::optional<std::string> Client::Line() {
+std::optional<std::string> Client::ReadLine() {
   size_t searched = 0;
   while (true) {
     if (const size_t end = received_.find('\n', searched); end != std::string::npos) {
@@ -94,22 +94,22 @@ std::optional<std::string> Client::Line() {
   }
 }
 
-std::string Client::Rest(const std::function<bool(std::string_view)>& complete) {
-  while (!complete(received_) && ReadSome()) continue;
+std::string Client::ReadUntil(const std::function<bool(std::string_view)>& is_complete) {
+  while (!is_complete(received_) && ReadSome()) continue;
   return received_;
 }
 
 bool Client::ReadSome() {
   char bytes[16'384];
-  const size_t got = Repeat([&] { return transport_->Read(absl::MakeSpan(bytes)); });
-  received_.append(bytes, got);
-  return got > 0;
+  const size_t bytes_read = RetryUntilDone([&] { return transport_->Read(absl::MakeSpan(bytes)); });
+  received_.append(bytes, bytes_read);
+  return bytes_read > 0;
 }
 
-std::optional<std::string> Client::Ask(std::string_view line) {
+std::optional<std::string> Client::SendAndReadLine(std::string_view line) {
   // In one write: a node that refuses the beginning closes the connection before a second one.
   if (!Send(std::string(line) + "\n")) return std::nullopt;
-  return Line();
+  return ReadLine();
 }
 
 }  // namespace tidemark::net

@@ -36,18 +36,18 @@ class Client {
   void CloseOutput() { transport_->CloseOutput(); }
   // Returns the next line without its newline. Returns nullopt if the other side has closed the
   // connection. Aborts if nothing comes within thirty seconds.
-  std::optional<std::string> Line();
-  // Returns everything that comes until `complete` is true for it or the connection ends.
-  std::string Rest(const std::function<bool(std::string_view)>& complete);
+  std::optional<std::string> ReadLine();
+  // Returns everything that comes until `is_complete` is true for it or the connection ends.
+  std::string ReadUntil(const std::function<bool(std::string_view)>& is_complete);
   // Sends a line and returns the next one that comes.
-  std::optional<std::string> Ask(std::string_view line);
+  std::optional<std::string> SendAndReadLine(std::string_view line);
 
  private:
   // Returns false if the connection has failed or ended.
   bool ReadSome();
   // Repeats `io` until it is done, and returns the number of bytes. Returns 0 if the connection has
   // failed or ended.
-  size_t Repeat(const std::function<IoResult()>& io);
+  size_t RetryUntilDone(const std::function<IoResult()>& io);
 
   int fd_ = -1;
   std::unique_ptr<Transport> transport_;

@@ -23,7 +23,7 @@ Mutex mutex;
 std::optional<int64_t> stopped_at_us TM_GUARDED_BY(mutex);
 int64_t offset_us TM_GUARDED_BY(mutex) = 0;
 
-int64_t SystemUs() {
+int64_t SystemNowUs() {
   timespec now{};
   SystemClock(CLOCK_BOOTTIME, &now);
   return now.tv_sec * kSecondUs + now.tv_nsec / 1'000;
@@ -35,7 +35,7 @@ int TestClock(clockid_t clock, timespec* time) {
   if (clock != CLOCK_BOOTTIME) return SystemClock(clock, time);
   const MutexLock lock(mutex);
   // Each reading takes a microsecond, because a timer without a delay runs only at a later time.
-  const int64_t us = stopped_at_us ? ++*stopped_at_us : SystemUs() + offset_us;
+  const int64_t us = stopped_at_us ? ++*stopped_at_us : SystemNowUs() + offset_us;
   *time = {.tv_sec = us / kSecondUs, .tv_nsec = us % kSecondUs * 1'000};
   return 0;
 }
@@ -43,19 +43,19 @@ int TestClock(clockid_t clock, timespec* time) {
 StoppedClock::StoppedClock() {
   const MutexLock lock(mutex);
   TM_ASSERT(!stopped_at_us);
-  stopped_at_us = SystemUs() + offset_us;
+  stopped_at_us = SystemNowUs() + offset_us;
 }
 
 void StoppedClock::Advance(Duration time) const {
-  TM_ASSERT(stopped_);
+  TM_ASSERT(is_stopped_);
   const MutexLock lock(mutex);
   *stopped_at_us += time.us;
 }
 
 void StoppedClock::Resume() {
-  if (!std::exchange(stopped_, false)) return;
+  if (!std::exchange(is_stopped_, false)) return;
   const MutexLock lock(mutex);
-  offset_us = *stopped_at_us - SystemUs();
+  offset_us = *stopped_at_us - SystemNowUs();
   stopped_at_us.reset();
 }
 

@@ -21,7 +21,7 @@ class StoppedClock {
   void Resume();
 
  private:
-  bool stopped_ = true;
+  bool is_stopped_ = true;
 };
 
 }  // namespace tidemark::net

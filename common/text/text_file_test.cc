@@ -30,7 +30,7 @@ std::vector<std::string> Streamed(TextStream stream, std::string_view bytes, siz
 }
 
 TEST(TextFileTest, EveryFormHasTheSameLines) {
-  for (const SavedForm& form : SavedForms(kSample)) {
+  for (const SavedForm& form : EquivalentSavedForms(kSample)) {
     std::vector<std::string_view> texts;
     for (const TextLine& line : TextLines(form.bytes)) texts.push_back(line.text);
     EXPECT_THAT(texts, ElementsAre("# é 😀", "  two  words", "\"\xEF\xBB\xBF\"")) << form.name;
@@ -51,7 +51,7 @@ TEST(TextFileTest, ALineKnowsItsMark) {
 }
 
 TEST(TextFileTest, AStreamHasTheSameLinesHoweverItIsCut) {
-  for (const SavedForm& form : SavedForms(kSample)) {
+  for (const SavedForm& form : EquivalentSavedForms(kSample)) {
     std::vector<std::string> whole;
     for (const TextLine& line : TextLines(form.bytes)) {
       whole.push_back(Concat(line.number, " ", line.text));
@@ -70,7 +70,7 @@ TEST(TextFileTest, AStreamHasLimits) {
 TEST(TextFileTest, WideEncodingsAreNamed) {
   const std::string path = ::testing::TempDir() + "/text_file";
   for (const std::string_view before : {"", "saved as UTF-8\n"}) {
-    for (const SavedForm& form : WideForms(kSample)) {
+    for (const SavedForm& form : WideEncodedForms(kSample)) {
       const std::string message = Concat(before.empty() ? 1 : 2, ": the text is ",
                                          form.name.substr(0, 6), "; save it as UTF-8");
       std::ofstream(path) << before << form.bytes;
@@ -78,7 +78,7 @@ TEST(TextFileTest, WideEncodingsAreNamed) {
       EXPECT_THAT(Streamed(TextStream(), form.bytes, 1)[0], HasSubstr(form.name.substr(0, 6)));
     }
   }
-  for (const SavedForm& form : WideForms("\n\n#水\nab\n")) {
+  for (const SavedForm& form : WideEncodedForms("\n\n#水\nab\n")) {
     EXPECT_THAT(CleanText(form.bytes).status().ToString(), HasSubstr(form.name.substr(0, 6)));
   }
 }

@@ -10,9 +10,9 @@
 namespace tidemark::check {
 namespace {
 
-std::string StepText(const History& history, const TxnStep& step, bool answered) {
+std::string StepText(const History& history, const TxnStep& step, bool has_reply) {
   const std::string key = OneLine(history.Text(step.key));
-  const std::string result = answered ? " -> " + ValueText(history, step.value) : "";
+  const std::string result = has_reply ? " -> " + ValueText(history, step.value) : "";
   switch (step.kind) {
     case TxnStep::Kind::kRead:
     case TxnStep::Kind::kGet:
@@ -23,22 +23,22 @@ std::string StepText(const History& history, const TxnStep& step, bool answered)
     case TxnStep::Kind::kAppend:
       return Concat("append ", ValueText(history, step.value), " to ", key);
     case TxnStep::Kind::kAdd:
-      return Concat("add ", step.number, " to ", key, result);
+      return Concat("add ", step.operand, " to ", key, result);
     case TxnStep::Kind::kDelete:
       return Concat("delete ", key, result);
     case TxnStep::Kind::kSetTtl:
-      return Concat("set_ttl ", key, " ", step.number, result);
+      return Concat("set_ttl ", key, " ", step.operand, result);
     case TxnStep::Kind::kSetTtlIfNone:
-      return Concat("set_ttl_if_none ", key, " ", step.number, result);
+      return Concat("set_ttl_if_none ", key, " ", step.operand, result);
   }
   return "?";
 }
 
 std::string TxnText(const History& history, const Operation& operation) {
   std::string text(FunctionName(operation.function));
-  if (operation.txn == 0) return text;
+  if (operation.txn_id == 0) return text;
   std::string_view separator = " ";
-  for (const TxnStep& step : history.txn(operation.txn - 1)) {
+  for (const TxnStep& step : history.txn(operation.txn_id - 1)) {
     ConcatTo(&text, separator, StepText(history, step, operation.outcome == Outcome::kOk));
     separator = ", ";
   }
@@ -46,7 +46,7 @@ std::string TxnText(const History& history, const Operation& operation) {
 }
 
 // Returns the function and its key, for example "write x".
-std::string Beginning(const History& history, const Operation& operation) {
+std::string FunctionAndKeyText(const History& history, const Operation& operation) {
   const std::string_view name = FunctionName(operation.function);
   if (operation.key == kMissing) return std::string(name);
   return Concat(name, " ", OneLine(history.Text(operation.key)));
@@ -54,7 +54,7 @@ std::string Beginning(const History& history, const Operation& operation) {
 
 std::string CasText(const History& history, const Operation& operation) {
   std::string text =
-      Concat(Beginning(history, operation), " from ", ValueText(history, operation.from));
+      Concat(FunctionAndKeyText(history, operation), " from ", ValueText(history, operation.from));
   if (!operation.observed) return Concat(text, " to ", ValueText(history, operation.value));
   if (operation.value == kMissing && !operation.found_nothing) {
     return Concat(text, ", found another value or none");
@@ -63,15 +63,15 @@ std::string CasText(const History& history, const Operation& operation) {
 }
 
 std::string ListingText(const History& history, const Operation& operation) {
-  const Details& details = history.details(operation);
-  std::string text = Beginning(history, operation);
-  const auto add = [&](std::string_view word, TextId key) {
+  const OperationDetails& details = history.details(operation);
+  std::string text = FunctionAndKeyText(history, operation);
+  const auto append_if_set = [&](std::string_view word, TextId key) {
     if (key != kMissing) ConcatTo(&text, word, ValueText(history, key));
   };
-  add(" prefix ", details.prefix);
-  add(" from ", details.start);
-  add(" below ", details.end);
-  add(" after ", details.after);
+  append_if_set(" prefix ", details.prefix);
+  append_if_set(" from ", details.start);
+  append_if_set(" below ", details.end);
+  append_if_set(" after ", details.after);
   if (details.reverse) text += " in reverse";
   if (details.since) ConcatTo(&text, " since ", *details.since);
   if (operation.outcome != Outcome::kOk) return text;
@@ -81,30 +81,30 @@ std::string ListingText(const History& history, const Operation& operation) {
 }
 
 std::string DetailsText(const History& history, const Operation& operation) {
-  const Details& details = history.details(operation);
+  const OperationDetails& details = history.details(operation);
   std::string text;
-  for (const KeyIndex& condition : details.conditions) {
+  for (const KeyVersion& condition : details.conditions) {
     ConcatTo(&text, ", if ", OneLine(history.Text(condition.key)), " has index ", condition.index);
   }
   if (details.ttl != 0) ConcatTo(&text, ", ttl ", details.ttl);
   if (details.max_staleness) ConcatTo(&text, ", max_staleness ", *details.max_staleness);
-  if (details.found) ConcatTo(&text, ", found mod_index ", details.found->index);
+  if (details.found_version) ConcatTo(&text, ", found mod_index ", details.found_version->index);
   return text;
 }
 
-std::string WhatText(const History& history, const Operation& operation) {
-  std::string beginning = Beginning(history, operation);
+std::string RequestAndResultText(const History& history, const Operation& operation) {
+  std::string function_and_key = FunctionAndKeyText(history, operation);
   switch (operation.function) {
     case Function::kRead:
     case Function::kRywRead:
-      if (operation.outcome != Outcome::kOk && !operation.observed) return beginning;
-      return Concat(beginning, " -> ", ValueText(history, operation.value));
+      if (operation.outcome != Outcome::kOk && !operation.observed) return function_and_key;
+      return Concat(function_and_key, " -> ", ValueText(history, operation.value));
     case Function::kWrite:
-      return Concat(beginning, " = ", ValueText(history, operation.value));
+      return Concat(function_and_key, " = ", ValueText(history, operation.value));
     case Function::kCas:
       return CasText(history, operation);
     case Function::kDelete:
-      return beginning;
+      return function_and_key;
     case Function::kTxn:
     case Function::kBatchRead:
       return TxnText(history, operation);
@@ -120,7 +120,7 @@ std::string WhatText(const History& history, const Operation& operation) {
 std::string_view FunctionName(Function function) {
   constexpr std::string_view kNames[] = {"read", "ryw_read", "write",   "cas",       "delete",
                                          "txn",  "scan",     "changes", "batch_read"};
-  static_assert(std::size(kNames) == kFunctions);
+  static_assert(std::size(kNames) == kFunctionCount);
   return kNames[static_cast<size_t>(function)];
 }
 
@@ -130,12 +130,13 @@ std::string_view OutcomeName(Outcome outcome) {
 }
 
 std::string ValueText(const History& history, TextId value) {
-  constexpr size_t kMax = 80;
+  constexpr size_t kMaxBytes = 80;
   if (value == kMissing) return "nothing";
   const std::string& text = history.Text(value);
-  if (text.size() <= kMax) return text;
-  const size_t tail = BoundaryAtOrAfter(text, text.size() - kMax / 2);
-  return Concat(OneLine(text, kMax / 2), text.substr(tail), " (", text.size(), " bytes)");
+  if (text.size() <= kMaxBytes) return text;
+  const size_t tail_offset = BoundaryAtOrAfter(text, text.size() - kMaxBytes / 2);
+  return Concat(OneLine(text, kMaxBytes / 2), text.substr(tail_offset), " (", text.size(),
+                " bytes)");
 }
 
 std::string KeyText(const History& history, TextId key) {
@@ -144,7 +145,7 @@ std::string KeyText(const History& history, TextId key) {
 
 std::string OperationText(const History& history, size_t operation) {
   const Operation& op = history.operations()[operation];
-  std::string text = Concat(WhatText(history, op), DetailsText(history, op));
+  std::string text = Concat(RequestAndResultText(history, op), DetailsText(history, op));
   if (op.node != kMissing) ConcatTo(&text, " at ", OneLine(history.Text(op.node)));
   return text;
 }
@@ -161,17 +162,17 @@ Description Describe(const History& history, size_t operation) {
   std::string text = Concat("#", operation, " (session ", op.session, ": ",
                             OperationText(history, operation), "; ", OutcomeName(op.outcome));
   if (HasIndex(op)) ConcatTo(&text, ", index ", op.index);
-  if (op.need != 0) ConcatTo(&text, ", need ", op.need);
+  if (op.min_index != 0) ConcatTo(&text, ", need ", op.min_index);
   ConcatTo(&text, ", time ", op.invoked);
   if (op.returned != kNever) ConcatTo(&text, " to ", op.returned);
   text.push_back(')');
   return {std::move(text), {operation}};
 }
 
-Violation BlameFirst(std::string_view check, Description description) {
+Violation MakeViolation(std::string_view check, Description description) {
   Violation violation{std::string(check), std::move(description.text),
                       std::move(description.operations)};
-  if (!violation.operations.empty()) violation.wrong.push_back(violation.operations.front());
+  if (!violation.operations.empty()) violation.offenders.push_back(violation.operations.front());
   return violation;
 }
 

@@ -38,9 +38,9 @@ struct Description {
 
 // Concatenates `pieces`. A piece may be a Description, whose mentioned operations are kept.
 Description Compose(const auto&... pieces) {
-  Description whole;
-  (whole.Append(pieces), ...);
-  return whole;
+  Description description;
+  (description.Append(pieces), ...);
+  return description;
 }
 
 // Returns the operation with its number, for example `#4 (session 2: write 5 = 17; ok, index 12,
@@ -49,7 +49,7 @@ Description Describe(const History& history, size_t operation);
 
 // Returns a violation of the guarantee `check`, whose offending operation is the first one
 // mentioned in `description`.
-Violation BlameFirst(std::string_view check, Description description);
+Violation MakeViolation(std::string_view check, Description description);
 
 }  // namespace tidemark::check
 

@@ -11,27 +11,27 @@ namespace tidemark::check {
 
 // A 128-bit hash of a set: the XOR of its members' hashes. Sets with equal digests are assumed to
 // be equal. That is wrong once in 2^60 sets, which is less likely than a memory error.
-struct Digest {
+struct SetDigest {
   uint64_t a = 0;
   uint64_t b = 0;
 
   // Adds the member, or removes it if the set contains it.
-  void Toggle(const Digest& member) {
+  void Toggle(const SetDigest& member) {
     a ^= member.a;
     b ^= member.b;
   }
-  bool operator==(const Digest& other) const { return a == other.a && b == other.b; }
+  bool operator==(const SetDigest& other) const { return a == other.a && b == other.b; }
   template <typename H>
-  friend H AbslHashValue(H h, const Digest& digest) {
+  friend H AbslHashValue(H h, const SetDigest& digest) {
     return H::combine(std::move(h), digest.a);
   }
 };
 
-// Returns the digest of the member (`kind`, `what`, `value`). `kind` is 0 or 1.
-inline Digest MemberDigest(uint64_t kind, uint64_t what, uint64_t value) {
-  const uint64_t first = HashFinish(HashFinish(what * 2 + kind + 0x9e3779b97f4a7c15u) + value);
+// Returns the digest of the member (`kind`, `id`, `value`). `kind` is 0 or 1.
+inline SetDigest MemberDigest(uint64_t kind, uint64_t id, uint64_t value) {
+  const uint64_t first = HashFinish(HashFinish(id * 2 + kind + 0x9e3779b97f4a7c15u) + value);
   const uint64_t second =
-      HashFinish(HashFinish(what * 2 + kind + 0xd1b54a32d192ed03u) ^ HashFinish(value));
+      HashFinish(HashFinish(id * 2 + kind + 0xd1b54a32d192ed03u) ^ HashFinish(value));
   return {first, second};
 }
 

@@ -4,32 +4,33 @@
 
 namespace tidemark::check {
 
-std::vector<Violation> Findings::Take() && {
-  for (const auto& [check, wrong] : wrong_)
-    CountUntold(check, {wrong.begin(), wrong.end()}, &reported_);
-  return std::move(reported_);
+std::vector<Violation> Findings::TakeViolations() && {
+  for (const auto& [check, offenders] : offenders_by_check_) {
+    AppendOmittedCount(check, {offenders.begin(), offenders.end()}, &described_violations_);
+  }
+  return std::move(described_violations_);
 }
 
-size_t Findings::CountOne(std::string_view check, size_t wrong) {
-  for (auto& [name, operations] : wrong_) {
+size_t Findings::RecordViolation(std::string_view check, size_t offender) {
+  for (auto& [name, operations] : offenders_by_check_) {
     if (name != check) continue;
-    operations.push_back(wrong);
+    operations.push_back(offender);
     return operations.size();
   }
-  wrong_.emplace_back(check, std::vector{wrong});
+  offenders_by_check_.emplace_back(check, std::vector{offender});
   return 1;
 }
 
-void CountUntold(const std::string& check, std::set<size_t> wrong,
-                 std::vector<Violation>* violations) {
-  for (const Violation& told : *violations) {
-    if (told.check != check) continue;
-    for (const size_t operation : told.wrong) wrong.erase(operation);
+void AppendOmittedCount(const std::string& check, std::set<size_t> offenders,
+                        std::vector<Violation>* violations) {
+  for (const Violation& described : *violations) {
+    if (described.check != check) continue;
+    for (const size_t operation : described.offenders) offenders.erase(operation);
   }
-  if (wrong.empty()) return;
+  if (offenders.empty()) return;
   violations->push_back({.check = check,
-                         .text = Concat("and ", wrong.size(), " more like these"),
-                         .omitted = {wrong.begin(), wrong.end()}});
+                         .text = Concat("and ", offenders.size(), " more like these"),
+                         .omitted_offenders = {offenders.begin(), offenders.end()}});
 }
 
 }  // namespace tidemark::check

@@ -18,32 +18,34 @@ class Findings {
  public:
   // The maximum number of violations described in full per guarantee. One extra line counts the
   // rest.
-  static constexpr size_t kTold = 5;
+  static constexpr size_t kMaxDescribed = 5;
 
-  // Records that operation `wrong` violates the guarantee `check`. `text` returns the Description,
-  // which must mention `wrong` first. `text` is called lazily, since most findings in a broken
-  // history are only counted.
-  template <typename MakeText>
-  void Add(std::string_view check, size_t wrong, const MakeText& text) {
-    if (CountOne(check, wrong) <= kTold) reported_.push_back(BlameFirst(check, text()));
+  // Records that operation `offender` violates the guarantee `check`. `make_description` returns
+  // the Description, which must mention `offender` first. `make_description` is called lazily,
+  // since most findings in a broken history are only counted.
+  template <typename MakeDescription>
+  void Add(std::string_view check, size_t offender, const MakeDescription& make_description) {
+    if (RecordViolation(check, offender) <= kMaxDescribed) {
+      described_violations_.push_back(MakeViolation(check, make_description()));
+    }
   }
 
-  bool empty() const { return reported_.empty(); }
-  std::vector<Violation> Take() &&;
+  bool empty() const { return described_violations_.empty(); }
+  std::vector<Violation> TakeViolations() &&;
 
  private:
   // Records one violation of `check`, and returns how many violations of `check` there are so far.
-  size_t CountOne(std::string_view check, size_t wrong);
+  size_t RecordViolation(std::string_view check, size_t offender);
 
-  std::vector<Violation> reported_;
+  std::vector<Violation> described_violations_;
   // The offending operations, by guarantee.
-  std::vector<std::pair<std::string, std::vector<size_t>>> wrong_;
+  std::vector<std::pair<std::string, std::vector<size_t>>> offenders_by_check_;
 };
 
-// Appends an "and N more like these" entry to `*violations`. N counts the operations in `wrong`
+// Appends an "and N more like these" entry to `*violations`. N counts the operations in `offenders`
 // that are not yet reported there as violating `check`. Appends nothing if N is 0.
-void CountUntold(const std::string& check, std::set<size_t> wrong,
-                 std::vector<Violation>* violations);
+void AppendOmittedCount(const std::string& check, std::set<size_t> offenders,
+                        std::vector<Violation>* violations);
 
 }  // namespace tidemark::check
 

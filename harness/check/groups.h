@@ -10,7 +10,7 @@
 namespace tidemark::check {
 
 // Keys that are connected by transactions, and the numbers of the operations on them, in order.
-struct Group {
+struct KeyGroup {
   std::vector<TextId> keys;
   std::vector<uint32_t> operations;
 };
@@ -20,7 +20,7 @@ struct Group {
 // - reads that are allowed to be stale, or got no reply;
 // - failures that reveal no state;
 // - indeterminate updates whose effect nobody can have seen, which would slow the search.
-std::vector<Group> SplitByKeys(const History& history);
+std::vector<KeyGroup> SplitByKeys(const History& history);
 
 }  // namespace tidemark::check
 

@@ -9,12 +9,12 @@ namespace tidemark::check {
 History::History() { Clear(); }
 
 TextId History::Intern(std::string_view text) {
-  const absl::string_view looked_for(text.data(), text.size());
-  auto found = ids_.find(looked_for);
-  if (found != ids_.end()) return found->second;
+  const absl::string_view lookup_key(text.data(), text.size());
+  auto found = ids_by_text_.find(lookup_key);
+  if (found != ids_by_text_.end()) return found->second;
   const TextId id = static_cast<TextId>(texts_.size());
   texts_.emplace_back(text);
-  ids_.emplace(texts_.back(), id);
+  ids_by_text_.emplace(texts_.back(), id);
   return id;
 }
 
@@ -23,21 +23,21 @@ uint32_t History::AddTxn(Transaction transaction) {
   return static_cast<uint32_t>(transactions_.size());
 }
 
-Details* History::MutableDetails(Operation* operation) {
-  if (operation->details == 0) {
-    operation->details = static_cast<uint32_t>(details_.size());
+OperationDetails* History::MutableDetails(Operation* operation) {
+  if (operation->details_id == 0) {
+    operation->details_id = static_cast<uint32_t>(details_.size());
     details_.emplace_back();
   }
-  return &details_[operation->details];
+  return &details_[operation->details_id];
 }
 
 void History::Clear() {
-  ids_.clear();
+  ids_by_text_.clear();
   texts_.assign(1, "");
   operations_.clear();
   transactions_.clear();
   details_.assign(1, {});
-  left_out_.clear();
+  skipped_event_counts_.clear();
 }
 
 }  // namespace tidemark::check

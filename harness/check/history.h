@@ -23,7 +23,7 @@ constexpr TextId kMissing = 0;
 
 enum class Function : uint8_t {
   kRead,     // linearizable
-  kRywRead,  // a read-your-writes read: must see at least log index `need`
+  kRywRead,  // a read-your-writes read: must see at least log index `min_index`
   kWrite,
   kCas,
   kDelete,
@@ -32,7 +32,7 @@ enum class Function : uint8_t {
   kChanges,
   kBatchRead,
 };
-constexpr size_t kFunctions = static_cast<size_t>(Function::kBatchRead) + 1;
+constexpr size_t kFunctionCount = static_cast<size_t>(Function::kBatchRead) + 1;
 
 enum class Outcome : uint8_t {
   kOk,
@@ -54,19 +54,20 @@ struct Operation {
   // Such a failure counts as a read.
   bool observed = false;
   bool found_nothing = false;  // a cas failed because the key did not exist
-  bool at_index_zero = false;  // if true, `index` 0 means the empty initial state, not "unknown"
-  TextId key = kMissing;       // unused for kTxn, kScan and kBatchRead
+  // If true, `index` 0 means the empty initial state, not "unknown".
+  bool zero_index_is_known = false;
+  TextId key = kMissing;  // unused for kTxn, kScan and kBatchRead
   // The value read or written. For a cas that failed with `observed`, the value that it found.
   TextId value = kMissing;
   TextId from = kMissing;             // cas: the expected value
   bool create_if_not_exists = false;  // only for kCas
-  uint32_t txn = 0;                   // kTxn, kBatchRead: the steps are History::txn(txn - 1)
+  uint32_t txn_id = 0;                // kTxn, kBatchRead: the steps are History::txn(txn_id - 1)
   TextId node = kMissing;             // the node that was asked; only for descriptions
-  uint32_t details = 0;  // selects the optional fields that History::details returns; 0: none
+  uint32_t details_id = 0;  // selects the optional fields that History::details returns; 0: none
   // The log index of a write's entry, or of the state that a read saw. 0 means unknown, unless
-  // `at_index_zero` is set. Even an indeterminate write may have a known index.
+  // `zero_index_is_known` is set. Even an indeterminate write may have a known index.
   uint64_t index = 0;
-  uint64_t need = 0;  // the minimum log index that the request asked to see
+  uint64_t min_index = 0;  // the minimum log index that the request asked to see
   // Times in any unit, on one clock for the whole history. `returned` is kNever for an
   // indeterminate operation.
   int64_t invoked = 0;
@@ -75,7 +76,7 @@ struct Operation {
 
 constexpr int64_t kNever = INT64_MAX;
 
-inline bool HasIndex(const Operation& op) { return op.index != 0 || op.at_index_zero; }
+inline bool HasIndex(const Operation& op) { return op.index != 0 || op.zero_index_is_known; }
 
 // An operation of a transaction, or a key of a batch read.
 struct TxnStep {
@@ -88,37 +89,38 @@ struct TxnStep {
   TextId value = kMissing;
   // The increment for kAdd, the TTL to set, or for kGet the log index of the key's last change (0:
   // none).
-  int64_t number = 0;
+  int64_t operand = 0;
   bool keeps_ttl = false;  // only for kWrite: the key's TTL stays
 };
 using Transaction = std::vector<TxnStep>;
 
 // A key and the log index of its last change. Index 0 means that the key is missing.
-struct KeyIndex {
+struct KeyVersion {
   TextId key = kMissing;
   uint64_t index = 0;
-  bool operator==(const KeyIndex&) const = default;
+  bool operator==(const KeyVersion&) const = default;
 };
 
 // One key in a scan's reply, or one change reported to a watcher.
-struct Item {
+struct ListingItem {
   enum class Kind : uint8_t { kWrite, kDelete, kExpire };
   Kind kind = Kind::kWrite;
   TextId key = kMissing;
   TextId value = kMissing;  // kMissing if the reply omits the value
   uint64_t index = 0;  // the change's log index, or a scanned key's mod_index (0: not reported)
-  bool operator==(const Item&) const = default;
+  bool operator==(const ListingItem&) const = default;
 };
 
 // Optional fields that only some operations have. Durations are in the unit of the history's clock.
-struct Details {
-  std::vector<KeyIndex> conditions;
-  std::optional<KeyIndex> found;  // the key version that a read or a failed condition found
-  int64_t ttl = 0;                // 0: the value does not expire
+struct OperationDetails {
+  std::vector<KeyVersion> conditions;
+  // The key version that a read or a failed condition found.
+  std::optional<KeyVersion> found_version;
+  int64_t ttl = 0;  // 0: the value does not expire
   std::optional<int64_t> max_staleness;
 
   TextId prefix = kMissing;
-  std::vector<Item> items;
+  std::vector<ListingItem> items;
   // The bounds of a scan. The returned page ends at `next` if that is set, or else at the end of
   // the range.
   TextId start = kMissing;
@@ -130,7 +132,7 @@ struct Details {
   // For kChanges: the reply covers the log from after `since` up to the operation's index.
   std::optional<uint64_t> since;
   bool complete = true;
-  bool operator==(const Details&) const = default;
+  bool operator==(const OperationDetails&) const = default;
 };
 
 // Operations in invocation order (which keeps each session's order), and the strings that they
@@ -144,35 +146,41 @@ class History {
   const std::string& Text(TextId id) const { return texts_[id]; }
 
   void Add(const Operation& operation) { operations_.push_back(operation); }
-  // Stores the transaction, and returns the value to put in Operation::txn.
+  // Stores the transaction, and returns the value to put in Operation::txn_id.
   uint32_t AddTxn(Transaction transaction);
 
   const std::vector<Operation>& operations() const { return operations_; }
   std::vector<Operation>& operations() { return operations_; }
   const Transaction& txn(size_t i) const { return transactions_[i]; }
   Transaction& txn(size_t i) { return transactions_[i]; }
-  // Returns an empty Details if the operation has none.
-  const Details& details(const Operation& operation) const { return details_[operation.details]; }
+  // Returns an empty OperationDetails if the operation has none.
+  const OperationDetails& details(const Operation& operation) const {
+    return details_[operation.details_id];
+  }
   // Returns the operation's details, creating them if needed. The pointer is valid until the next
   // call.
-  Details* MutableDetails(Operation* operation);
+  OperationDetails* MutableDetails(Operation* operation);
   bool has_details() const { return details_.size() > 1; }
-  size_t texts() const { return texts_.size(); }
+  size_t text_count() const { return texts_.size(); }
 
   // Returns the number of input events of each non-client process. These events are not checked.
-  const std::map<std::string, size_t>& left_out() const { return left_out_; }
-  void LeaveOut(std::string_view process) { ++left_out_[std::string(process)]; }
+  const std::map<std::string, size_t>& skipped_event_counts() const {
+    return skipped_event_counts_;
+  }
+  void CountSkippedEvent(std::string_view process) {
+    ++skipped_event_counts_[std::string(process)];
+  }
 
   // Removes everything, but keeps the memory for reuse.
   void Clear();
 
  private:
-  absl::flat_hash_map<std::string, TextId> ids_;
+  absl::flat_hash_map<std::string, TextId> ids_by_text_;
   std::vector<std::string> texts_;
   std::vector<Operation> operations_;
   std::vector<Transaction> transactions_;
-  std::vector<Details> details_;
-  std::map<std::string, size_t> left_out_;
+  std::vector<OperationDetails> details_;
+  std::map<std::string, size_t> skipped_event_counts_;
 };
 
 }  // namespace tidemark::check

@@ -11,27 +11,29 @@ namespace tidemark::check {
 
 // Returns a sort key for `key`, which is canonical JSON. Strings sort first, by their UTF-8; all
 // other keys follow, by length and then by bytes.
-std::string RankOf(std::string_view key);
+std::string SortKeyOf(std::string_view key);
 
-// A range of keys, initially all keys. Each Keep method narrows the range, and takes a key or
+// A range of keys, initially all keys. Each RestrictTo method narrows the range, and takes a key or
 // prefix as canonical JSON.
 class KeyRange {
  public:
-  void KeepPrefix(std::string_view prefix);
-  void KeepFrom(std::string_view key);
-  void KeepAbove(std::string_view key);
-  void KeepUpTo(std::string_view key);
-  void KeepBelow(std::string_view key);
+  void RestrictToPrefix(std::string_view prefix);
+  void RestrictToAtLeast(std::string_view key);
+  void RestrictToAbove(std::string_view key);
+  void RestrictToAtMost(std::string_view key);
+  void RestrictToBelow(std::string_view key);
 
-  bool HasRank(const std::string& rank) const { return rank >= low_ && (!end_ || rank < *end_); }
-  // Returns the range's inclusive lower bound, as a sort key from RankOf.
-  const std::string& low() const { return low_; }
+  bool ContainsSortKey(const std::string& sort_key) const {
+    return sort_key >= begin_ && (!end_ || sort_key < *end_);
+  }
+  // Returns the range's inclusive lower bound, as a sort key from SortKeyOf.
+  const std::string& begin_sort_key() const { return begin_; }
 
  private:
-  void RaiseLow(std::string rank);
-  void LowerEnd(std::string rank);
+  void RaiseBegin(std::string sort_key);
+  void LowerEnd(std::string sort_key);
 
-  std::string low_;
+  std::string begin_;
   std::optional<std::string> end_;  // exclusive upper bound
 };
 

@@ -13,17 +13,19 @@ inline bool IsList(std::string_view text) { return !text.empty() && text.front()
 
 // Returns the list's text without its closing bracket, e.g. "[3,17". That text is still a prefix of
 // the list's text after an append.
-inline std::string_view OpenList(std::string_view list) { return list.substr(0, list.size() - 1); }
+inline std::string_view WithoutClosingBracket(std::string_view list) {
+  return list.substr(0, list.size() - 1);
+}
 
-// Returns whether `list` begins with the elements of `start` (or equals it).
-bool IsStartOf(std::string_view start, std::string_view list);
+// Returns whether `list` begins with the elements of `prefix` (or equals it).
+bool IsListPrefix(std::string_view prefix, std::string_view list);
 
 struct ListElement {
   std::string_view text;
   size_t end = 0;  // the offset just past the element in the list's text
 };
 // Returns the elements of a canonical list.
-std::vector<ListElement> Elements(std::string_view list);
+std::vector<ListElement> SplitList(std::string_view list);
 
 }  // namespace tidemark::check
 

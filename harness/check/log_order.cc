@@ -9,26 +9,27 @@
 namespace tidemark::check {
 namespace {
 
-struct Placed {
+struct PlacedOperation {
   uint64_t index;
   uint32_t operation;
-  bool read;  // a read sorts after the update with the same index
+  bool is_read;  // a read sorts after the update with the same index
 
-  bool operator<(const Placed& other) const {
-    return std::tie(index, read, operation) < std::tie(other.index, other.read, other.operation);
+  bool operator<(const PlacedOperation& other) const {
+    return std::tie(index, is_read, operation) <
+           std::tie(other.index, other.is_read, other.operation);
   }
 };
 
-std::vector<Placed> InOrderOfLog(const History& history) {
+std::vector<PlacedOperation> SortByLogIndex(const History& history) {
   const std::vector<Operation>& operations = history.operations();
-  std::vector<Placed> placed;
+  std::vector<PlacedOperation> placed;
   placed.reserve(operations.size());
   for (uint32_t i = 0; i < operations.size(); ++i) {
     const Operation& op = operations[i];
-    if (HasOwnIndex(history, op)) {
+    if (IsPlacedUpdate(history, op)) {
       placed.push_back({op.index, i, false});
     } else if (HasIndex(op) &&
-               (HasSteps(op) ? Ok(op) : !IsListing(op) && ShowsState(history, op))) {
+               (HasSteps(op) ? Succeeded(op) : !IsListing(op) && ShowsState(history, op))) {
       placed.push_back({op.index, i, true});
     }
   }
@@ -38,147 +39,158 @@ std::vector<Placed> InOrderOfLog(const History& history) {
 
 }  // namespace
 
-bool HasOwnIndex(const History& history, const Operation& op) {
+bool IsPlacedUpdate(const History& history, const Operation& op) {
   return op.index != 0 && IsUpdate(op) && op.outcome != Outcome::kFailed &&
          !ChangedNothing(history, op);
 }
 
-LogOrder::LogOrder(const History& history, const Model& model, const Unplaced& unplaced)
+LogOrder::LogOrder(const History& history, const StoreModel& model, const UnplacedUpdates& unplaced)
     : history_(history), model_(model), unplaced_(unplaced) {
-  const std::vector<Placed> placed = InOrderOfLog(history);
-  const Placed* update_before = nullptr;
-  for (const Placed& here : placed) {
-    if (!here.read) {
-      if (update_before != nullptr && update_before->index == here.index) {
-        inconsistencies_.push_back(
-            {Inconsistency::Why::kSameIndex, here.operation, update_before->operation});
+  const std::vector<PlacedOperation> placed = SortByLogIndex(history);
+  const PlacedOperation* previous_update = nullptr;
+  for (const PlacedOperation& current : placed) {
+    if (!current.is_read) {
+      if (previous_update != nullptr && previous_update->index == current.index) {
+        inconsistencies_.push_back({Inconsistency::Reason::kDuplicateIndex, current.operation,
+                                    previous_update->operation});
       }
-      update_before = &here;
+      previous_update = &current;
     }
-    Replay(here.operation);
+    Replay(current.operation);
   }
 }
 
-std::span<const Version> LogOrder::From(TextId key, uint64_t index) {
-  const std::vector<Version>& versions = Of(key);
-  return {std::prev(std::ranges::upper_bound(versions, index, {}, &Version::index)),
+std::span<const StateVersion> LogOrder::VersionsFrom(TextId key, uint64_t index) {
+  const std::vector<StateVersion>& versions = VersionsOf(key);
+  return {std::prev(std::ranges::upper_bound(versions, index, {}, &StateVersion::index)),
           versions.end()};
 }
 
-uint64_t LogOrder::LastWith(TextId key, TextId value) {
-  auto& indexes = last_with_[key];
+uint64_t LogOrder::LastIndexWithValue(TextId key, TextId value) {
+  auto& indexes = last_index_by_state_[key];
   if (indexes.empty()) {
-    for (const Version& version : Of(key)) indexes[version.state] = version.index;
+    for (const StateVersion& version : VersionsOf(key)) indexes[version.state] = version.index;
   }
-  return indexes[model_.Of(key, value)];
+  return indexes[model_.StateOf(key, value)];
 }
 
-std::optional<uint32_t> LogOrder::Explains(const Operation& op, const Version& held) const {
-  // An unplaced update matters only if it comes after an acknowledged write of `held`. That does
+std::optional<uint32_t> LogOrder::FindUnplacedCause(const Operation& op,
+                                                    const StateVersion& current) const {
+  // An unplaced update matters only if it comes after an acknowledged write of `current`. That does
   // not hold for a transaction, which may have kept a value that an unplaced update had written.
-  int64_t after = INT64_MIN;
-  if (held.operation != kNone) {
-    const Operation& writer = history_.operations()[held.operation];
-    if (Ok(writer) && !HasSteps(writer)) after = writer.invoked;
+  int64_t not_before = INT64_MIN;
+  if (current.writer != kNoOperation) {
+    const Operation& writer = history_.operations()[current.writer];
+    if (Succeeded(writer) && !HasSteps(writer)) not_before = writer.invoked;
   }
-  const auto used = used_.find({op.key, ReportedValue(op).value_or(kMissing)});
-  return unplaced_.Explains(op, after, used == used_.end() ? 0 : used->second);
+  const auto use_count = unplaced_use_counts_.find({op.key, ReportedValue(op).value_or(kMissing)});
+  return unplaced_.FindCause(op, not_before,
+                             use_count == unplaced_use_counts_.end() ? 0 : use_count->second);
 }
 
-std::optional<bool> LogOrder::TakesEffect(const Operation& op) {
-  std::optional<bool> hold = true;
+std::optional<bool> LogOrder::ConditionsHold(const Operation& op) {
+  std::optional<bool> conditions_hold = true;
   for (const auto& [key, index] : history_.details(op).conditions) {
-    const State state = Of(key).back().state;
-    if (state == kUnknown || model_.MayHaveExpired(key, state, op) ||
-        unplaced_.ChangerOf(op, key)) {
-      hold = std::nullopt;
-    } else if (index != (state == kNothing ? 0 : changed_[key])) {
+    const KeyState state = VersionsOf(key).back().state;
+    if (state == kUnknownState || model_.MayHaveExpired(key, state, op) ||
+        unplaced_.FindUpdateOfKey(op, key)) {
+      conditions_hold = std::nullopt;
+    } else if (index != (state == kAbsentState ? 0 : last_update_index_[key])) {
       return false;
     }
   }
   for (const TxnStep& step : StepsOf(history_, op)) {
-    State state = Of(step.key).back().state;
+    KeyState state = VersionsOf(step.key).back().state;
     if (OnlyReads(step) || !model_.MayHaveExpired(step.key, state, op)) continue;
-    if (!model_.Step(step, false, &state)) return std::nullopt;  // such as an append to a number
+    if (!model_.ApplyStep(step, false, &state)) {
+      return std::nullopt;  // such as an append to a number
+    }
   }
-  return hold;
+  return conditions_hold;
 }
 
-void LogOrder::Forget(uint32_t operation, const Operation& op) {
-  if (!HasSteps(op)) Of(op.key).push_back({op.index, kUnknown, operation});
+void LogOrder::MarkKeysUnknown(uint32_t operation, const Operation& op) {
+  if (!HasSteps(op)) VersionsOf(op.key).push_back({op.index, kUnknownState, operation});
   for (const TxnStep& step : StepsOf(history_, op)) {
-    if (!OnlyReads(step)) Of(step.key).push_back({op.index, kUnknown, operation});
+    if (!OnlyReads(step)) VersionsOf(step.key).push_back({op.index, kUnknownState, operation});
   }
 }
 
 void LogOrder::Replay(uint32_t operation) {
   const Operation& op = history_.operations()[operation];
   // An unanswered update has its entry in the log even if its conditions did not hold.
-  const std::optional<bool> applies = Indeterminate(op) ? TakesEffect(op) : true;
-  if (!applies) return Forget(operation, op);
-  if (!*applies) return;
+  const std::optional<bool> takes_effect = IsIndeterminate(op) ? ConditionsHold(op) : true;
+  if (!takes_effect) return MarkKeysUnknown(operation, op);
+  if (!*takes_effect) return;
   if (HasSteps(op)) return ReplayTxn(operation, op);
-  std::vector<Version>& versions = Of(op.key);
-  const Version held = versions.back();
+  std::vector<StateVersion>& versions = VersionsOf(op.key);
+  const StateVersion current = versions.back();
   // No unplaced update lies between two replies at one index.
-  const bool has_room = shown_[op.key] != op.index;
-  if (Ok(op) || ReportedValue(op)) shown_[op.key] = op.index;
-  if (const std::optional<State> left = model_.Apply(op, held.state)) {
+  const bool unplaced_may_precede = last_observed_index_[op.key] != op.index;
+  if (Succeeded(op) || ReportedValue(op)) last_observed_index_[op.key] = op.index;
+  if (const std::optional<KeyState> new_state = model_.Apply(op, current.state)) {
     // If a read revealed that the key expired, attribute the new version to the original writer.
     // The read may be stale, so its time does not tell when the key expired.
-    const uint32_t writer = HasOwnIndex(history_, op) ? operation : held.operation;
+    const uint32_t writer = IsPlacedUpdate(history_, op) ? operation : current.writer;
     // Nothing shows whether an unanswered cas came before or after the value expired.
-    const bool open = Indeterminate(op) && op.function == Function::kCas &&
-                      model_.MayHaveExpired(op.key, held.state, op);
-    if (*left != held.state) versions.push_back({op.index, open ? kUnknown : *left, writer});
-    const bool refused = Indeterminate(op) && op.function == Function::kCas &&
-                         *left == held.state && held.state != model_.Of(op.key, op.from);
-    if (writer == operation && !refused) changed_[op.key] = op.index;
+    const bool is_ambiguous = IsIndeterminate(op) && op.function == Function::kCas &&
+                              model_.MayHaveExpired(op.key, current.state, op);
+    if (*new_state != current.state) {
+      versions.push_back({op.index, is_ambiguous ? kUnknownState : *new_state, writer});
+    }
+    const bool was_refused = IsIndeterminate(op) && op.function == Function::kCas &&
+                             *new_state == current.state &&
+                             current.state != model_.StateOf(op.key, op.from);
+    if (writer == operation && !was_refused) last_update_index_[op.key] = op.index;
     return;
   }
-  const std::optional<uint32_t> cause = has_room ? Explains(op, held) : std::nullopt;
-  inconsistencies_.push_back({Inconsistency::Why::kState, operation, held.operation, cause});
-  if (Ok(op) && WritesValue(op)) {
+  const std::optional<uint32_t> cause =
+      unplaced_may_precede ? FindUnplacedCause(op, current) : std::nullopt;
+  inconsistencies_.push_back(
+      {Inconsistency::Reason::kWrongState, operation, current.writer, cause});
+  if (Succeeded(op) && WritesValue(op)) {
     // The write's reply contradicts the log, but it was acknowledged, so check later operations as
     // if the write had taken effect.
-    versions.push_back({op.index, model_.Of(op.key, op.value), operation});
-    changed_[op.key] = op.index;
+    versions.push_back({op.index, model_.StateOf(op.key, op.value), operation});
+    last_update_index_[op.key] = op.index;
   } else if (const std::optional<TextId> reported = ReportedValue(op); reported && cause) {
     // The reply shows that the unplaced update has taken effect by this index.
-    versions.push_back({op.index, model_.Of(op.key, *reported)});
-    ++used_[{op.key, *reported}];
+    versions.push_back({op.index, model_.StateOf(op.key, *reported)});
+    ++unplaced_use_counts_[{op.key, *reported}];
   }
 }
 
 void LogOrder::ReplayTxn(uint32_t operation, const Operation& op) {
-  absl::flat_hash_set<TextId> in_doubt;
-  const auto held = [&](TextId key) {
-    return in_doubt.contains(key) ? kUnknown : Of(key).back().state;
+  absl::flat_hash_set<TextId> keys_in_doubt;
+  const auto state_of = [&](TextId key) {
+    return keys_in_doubt.contains(key) ? kUnknownState : VersionsOf(key).back().state;
   };
-  std::optional<Model::Changes> changes = model_.ApplyTxn(op, held);
+  std::optional<StoreModel::KeyChanges> changes = model_.ApplyTxn(op, state_of);
   if (!changes) {
     // If unplaced updates explain the results, replay the transaction all the same. Otherwise later
     // operations on its other keys would be blamed.
-    in_doubt = unplaced_.KeysInDoubt(op);
-    changes = model_.ApplyTxn(op, held);
-    inconsistencies_.push_back({Inconsistency::Why::kState, operation, kNone,
-                                changes ? unplaced_.Explains(op) : std::nullopt});
+    keys_in_doubt = unplaced_.KeysInDoubt(op);
+    changes = model_.ApplyTxn(op, state_of);
+    inconsistencies_.push_back({Inconsistency::Reason::kWrongState, operation, kNoOperation,
+                                changes ? unplaced_.FindCause(op) : std::nullopt});
     if (!changes) return;
     for (const TxnStep& step : StepsOf(history_, op)) {
-      if (IsBatch(op) && in_doubt.contains(step.key))
-        Of(step.key).push_back({op.index, model_.Of(step.key, step.value)});
+      if (IsBatchRead(op) && keys_in_doubt.contains(step.key)) {
+        VersionsOf(step.key).push_back({op.index, model_.StateOf(step.key, step.value)});
+      }
     }
   }
-  const bool writes = HasOwnIndex(history_, op);
+  const bool is_update = IsPlacedUpdate(history_, op);
   for (const auto& [key, state] : *changes) {
     // Attribute an expiry that a read revealed to the original writer.
-    Of(key).push_back({op.index, state, writes ? operation : Of(key).back().operation});
-    if (writes) changed_[key] = op.index;
+    VersionsOf(key).push_back(
+        {op.index, state, is_update ? operation : VersionsOf(key).back().writer});
+    if (is_update) last_update_index_[key] = op.index;
   }
 }
 
-std::vector<Version>& LogOrder::Of(TextId key) {
-  return versions_.try_emplace(key, 1).first->second;
+std::vector<StateVersion>& LogOrder::VersionsOf(TextId key) {
+  return versions_by_key_.try_emplace(key, 1).first->second;
 }
 
 }  // namespace tidemark::check

@@ -28,7 +28,7 @@ Verdict Witness(const History& history) {
   if (violations.empty()) return Verdict::kOk;
   return violations[0].check == "unknown" ? Verdict::kUnknown : Verdict::kBroken;
 }
-bool SearchFindsOrder(const History& history) { return !SearchOrder(history, kReferenceSteps); }
+bool SearchFindsOrder(const History& history) { return !SearchForOrder(history, kReferenceSteps); }
 
 // Returns the earliest time at which the operation can have been invoked, as its session has one at
 // a time.
@@ -65,25 +65,27 @@ void Spoil(Random* random, History* history) {
       if (op.function != Function::kTxn) op.key = other.key;
       return;
     default:
-      if (op.txn != 0 && other.value != kMissing) history->txn(op.txn - 1)[0].value = other.value;
+      if (op.txn_id != 0 && other.value != kMissing) {
+        history->txn(op.txn_id - 1)[0].value = other.value;
+      }
   }
 }
 
 History Small(uint64_t seed) {
   RandomHistoryOptions options;
   options.seed = seed;
-  options.sessions = 3;
-  options.keys = 2;
-  options.operations = 5 + static_cast<int>(seed % 3);
+  options.session_count = 3;
+  options.key_count = 2;
+  options.operation_count = 5 + static_cast<int>(seed % 3);
   options.indeterminate_percent = 30;
-  options.ryw_reads = false;
-  options.txns = seed % 2 == 0;
-  options.appends = seed % 4 == 0;
-  options.counters = seed > kSeedsWithoutCounters;
-  options.tell_read_index = seed % 3 == 0;
-  options.tell_indeterminate = seed % 5 != 0;
-  options.cas_from_nothing = seed % 7 == 0;
-  options.moment = seed % 11 < 5 ? 25 : 1;
+  options.with_ryw_reads = false;
+  options.with_txns = seed % 2 == 0;
+  options.with_appends = seed % 4 == 0;
+  options.with_counters = seed > kSeedsWithoutCounters;
+  options.report_read_index = seed % 3 == 0;
+  options.report_indeterminate_index = seed % 5 != 0;
+  options.with_cas_from_nothing = seed % 7 == 0;
+  options.clock_resolution = seed % 11 < 5 ? 25 : 1;
   History history = RandomHistory(options);
   for (Operation& op : history.operations()) op.found_nothing &= seed % 13 < 6;
   return history;
@@ -140,12 +142,12 @@ TEST(Reference, WitnessAndEveryPermutationInTheOrderOfTheLog) {
 TEST(Reference, NoCheckObjectsToCountersAndBatchReads) {
   for (uint64_t seed = 1; seed <= 300; ++seed) {
     const History history = RandomHistory({.seed = seed,
-                                           .operations = 60,
-                                           .txns = true,
-                                           .appends = seed % 2 == 0,
-                                           .counters = true,
-                                           .tell_read_index = seed % 3 != 0,
-                                           .tell_indeterminate = seed % 5 != 0});
+                                           .operation_count = 60,
+                                           .with_txns = true,
+                                           .with_appends = seed % 2 == 0,
+                                           .with_counters = true,
+                                           .report_read_index = seed % 3 != 0,
+                                           .report_indeterminate_index = seed % 5 != 0});
     const std::vector<Violation> violations = CheckHistory(history, {});
     ASSERT_TRUE(violations.empty()) << violations[0].text << "\n" << Dump(seed, history);
   }
@@ -154,20 +156,20 @@ TEST(Reference, NoCheckObjectsToCountersAndBatchReads) {
 TEST(Reference, NoCheckAccusesAHistoryWithRepeatedValuesAndTimeouts) {
   for (uint64_t seed = 1; seed <= 10'000; ++seed) {
     History history = RandomHistory({.seed = seed,
-                                     .keys = 2,
-                                     .operations = 30,
-                                     .values = seed % 2 == 0 ? 3 : 12,
+                                     .key_count = 2,
+                                     .operation_count = 30,
+                                     .distinct_values = seed % 2 == 0 ? 3 : 12,
                                      .indeterminate_percent = 20,
-                                     .txns = seed % 3 == 0,
-                                     .counters = seed % 9 == 0,
-                                     .moment = seed % 5 == 0 ? 25 : 1});
+                                     .with_txns = seed % 3 == 0,
+                                     .with_counters = seed % 9 == 0,
+                                     .clock_resolution = seed % 5 == 0 ? 25 : 1});
     // Leave out none, some or all of the indexes.
     Random random(seed);
     const auto percent = static_cast<int64_t>(seed % 7 * 20);
     for (Operation& op : history.operations()) {
       if (random.Between(1, 100) > percent) continue;
       op.index = 0;
-      op.need = 0;
+      op.min_index = 0;
     }
     const std::vector<Violation> violations = CheckHistory(history, {});
     ASSERT_TRUE(violations.empty()) << violations[0].text << "\n" << Dump(seed, history);
@@ -179,13 +181,13 @@ TEST(Reference, WhatHasAWitnessIsFoundBySearch) {
   for (uint64_t seed = 1; seed <= 400; ++seed) {
     RandomHistoryOptions options;
     options.seed = seed;
-    options.txns = options.appends = seed % 2 == 0;
+    options.with_txns = options.with_appends = seed % 2 == 0;
     History history = RandomHistory(options);
     Random random(seed);
     Spoil(&random, &history);
     std::stable_sort(history.operations().begin(), history.operations().end(),
                      [](const Operation& a, const Operation& b) { return a.invoked < b.invoked; });
-    const std::optional<Violation> violation = SearchOrder(history, kReferenceSteps);
+    const std::optional<Violation> violation = SearchForOrder(history, kReferenceSteps);
     if (!violation || violation->check == "unknown") continue;
     ++broken;
     ASSERT_NE(Witness(history), Verdict::kOk) << seed << ": " << violation->text;

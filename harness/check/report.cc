@@ -22,7 +22,7 @@ namespace tidemark::check {
 namespace {
 
 template <typename Predicate>
-bool Any(const History& history, Predicate predicate) {
+bool AnyOperation(const History& history, Predicate predicate) {
   return std::any_of(history.operations().begin(), history.operations().end(), predicate);
 }
 
@@ -33,44 +33,53 @@ bool IsSessionGuarantee(std::string_view check) {
 
 // The search's step limit when a violation is already known, and the search would only improve the
 // message.
-constexpr uint64_t kStepsForBetterWords = 100'000;
+constexpr uint64_t kMaxStepsForBetterMessage = 100'000;
 
-class Report {
+class HistoryChecker {
  public:
-  Report(const History& history, const CheckOptions& options, std::vector<std::string_view>* ran)
-      : history_(history), options_(options), ran_(ran) {
-    sessions_ = Any(history, [](const Operation& op) {
-      return op.function == Function::kRywRead || IsListing(op) || IsBatch(op) || op.need != 0;
+  HistoryChecker(const History& history, const CheckOptions& options,
+                 std::vector<std::string_view>* checks_run)
+      : history_(history), options_(options), checks_run_(checks_run) {
+    uses_session_guarantees_ = AnyOperation(history, [](const Operation& op) {
+      return op.function == Function::kRywRead || IsListing(op) || IsBatchRead(op) ||
+             op.min_index != 0;
     });
   }
 
-  std::vector<Violation> Make() {
+  std::vector<Violation> RunChecks() {
     // CheckVersions runs first, because it gives the clearest message when a key has expired early.
-    if (options_.versions && HasVersions()) Add("versions", CheckVersions(history_));
-    if (options_.indexes && sessions_ && Any(history_, HasIndex))
-      Add("indexes", CheckSessionIndexes(history_));
-    if (options_.values) Add("values", CheckSessionValues(history_));
-    if (options_.values && HasTransactions()) Keep(CheckTransactions(history_));
-    if (options_.lists && HasTransactions()) Add("lists", CheckLists(history_));
-    if (CanBeOrdered() && !Witnessed() && options_.search && !Violated()) Search();
+    if (options_.check_versions && HasVersions()) {
+      AddCheckResult("versions", CheckVersions(history_));
+    }
+    if (options_.check_indexes && uses_session_guarantees_ && AnyOperation(history_, HasIndex)) {
+      AddCheckResult("indexes", CheckSessionIndexes(history_));
+    }
+    if (options_.check_values) AddCheckResult("values", CheckSessionValues(history_));
+    if (options_.check_values && HasTransactions()) AddViolations(CheckTransactions(history_));
+    if (options_.check_lists && HasTransactions()) AddCheckResult("lists", CheckLists(history_));
+    if (CheckOrderable() && !TryWitnessCheck() && options_.search_for_order && !HasViolation()) {
+      RunSearch();
+    }
     // Without a check of the order, nothing else would report this read.
-    if (stale_ && !HasWitness() && !options_.search) violations_.push_back(*stale_);
+    if (first_stale_read_ && !CanCheckWitness() && !options_.search_for_order) {
+      violations_.push_back(*first_stale_read_);
+    }
     return std::move(violations_);
   }
 
  private:
-  bool HasTransactions() const { return Any(history_, HasSteps); }
+  bool HasTransactions() const { return AnyOperation(history_, HasSteps); }
 
   bool HasVersions() const {
-    return history_.has_details() || Any(history_, [this](const Operation& op) {
-             return IsListing(op) || IsBatch(op) ||
+    return history_.has_details() || AnyOperation(history_, [this](const Operation& op) {
+             return IsListing(op) || IsBatchRead(op) ||
                     std::ranges::any_of(StepsOf(history_, op), SetsTtl);
            });
   }
 
-  bool CanBeOrdered() {
-    if (!HasVersions() || !(options_.witness || options_.search)) return true;
-    const std::optional<TextId> key = Model(history_).ExpiringList();
+  bool CheckOrderable() {
+    if (!HasVersions() || !(options_.check_witness || options_.search_for_order)) return true;
+    const std::optional<TextId> key = StoreModel(history_).FindExpiringList();
     if (!key) return true;
     violations_.push_back(
         {"unknown", Concat("no order was looked for, because ", KeyText(history_, *key),
@@ -79,88 +88,97 @@ class Report {
   }
 
   // Returns whether CheckWitness is enabled, and updates have the log indexes that it needs.
-  bool HasWitness() const {
-    return options_.witness &&
-           Any(history_, [](const Operation& op) { return IsUpdate(op) && op.index != 0; });
+  bool CanCheckWitness() const {
+    return options_.check_witness && AnyOperation(history_, [](const Operation& op) {
+             return IsUpdate(op) && op.index != 0;
+           });
   }
 
   // Runs CheckWitness if it can. Returns whether it reached a verdict, so that no search is needed.
-  bool Witnessed() {
-    if (!HasWitness()) return false;
-    std::vector<Violation> found = CheckWitness(history_);
-    const bool known = std::none_of(found.begin(), found.end(),
-                                    [](const Violation& v) { return v.check == "unknown"; });
-    if (known || !options_.search) Add("witness", std::move(found));
-    return known;
+  bool TryWitnessCheck() {
+    if (!CanCheckWitness()) return false;
+    std::vector<Violation> new_violations = CheckWitness(history_);
+    const bool is_conclusive =
+        std::none_of(new_violations.begin(), new_violations.end(),
+                     [](const Violation& v) { return v.check == "unknown"; });
+    if (is_conclusive || !options_.search_for_order) {
+      AddCheckResult("witness", std::move(new_violations));
+    }
+    return is_conclusive;
   }
 
-  bool Violated() const {
+  bool HasViolation() const {
     return std::any_of(violations_.begin(), violations_.end(),
                        [](const Violation& v) { return v.check != "unknown"; });
   }
 
-  void Search() {
-    const uint64_t steps = stale_ ? std::min(options_.steps, kStepsForBetterWords) : options_.steps;
-    std::optional<Violation> violation = SearchOrder(history_, steps);
-    if (violation && violation->check == "unknown" && stale_) {
-      violation = stale_;
+  void RunSearch() {
+    const uint64_t max_steps = first_stale_read_
+                                   ? std::min(options_.max_search_steps, kMaxStepsForBetterMessage)
+                                   : options_.max_search_steps;
+    std::optional<Violation> violation = SearchForOrder(history_, max_steps);
+    if (violation && violation->check == "unknown" && first_stale_read_) {
+      violation = first_stale_read_;
       violation->check = HasTransactions() ? "strict serializability" : "linearizability";
     }
-    Add("search", violation ? std::vector{*violation} : std::vector<Violation>());
+    AddCheckResult("search", violation ? std::vector{*violation} : std::vector<Violation>());
   }
 
-  void Add(std::string_view name, std::vector<Violation> found) {
-    if (ran_ != nullptr) ran_->push_back(name);
-    Keep(std::move(found));
+  void AddCheckResult(std::string_view name, std::vector<Violation> new_violations) {
+    if (checks_run_ != nullptr) checks_run_->push_back(name);
+    AddViolations(std::move(new_violations));
   }
 
-  void Keep(std::vector<Violation> found) {
-    for (Violation& violation : found) {
-      if (sessions_ || !IsSessionGuarantee(violation.check)) {
+  void AddViolations(std::vector<Violation> new_violations) {
+    for (Violation& violation : new_violations) {
+      if (uses_session_guarantees_ || !IsSessionGuarantee(violation.check)) {
         violations_.push_back(std::move(violation));
-      } else if (!stale_) {
-        stale_ = std::move(violation);
+      } else if (!first_stale_read_) {
+        first_stale_read_ = std::move(violation);
       }
     }
   }
 
   const History& history_;
   const CheckOptions& options_;
-  std::vector<std::string_view>* const ran_;
-  bool sessions_ = false;  // whether any operation relies on session guarantees
+  std::vector<std::string_view>* const checks_run_;
+  bool uses_session_guarantees_ = false;  // whether any operation relies on session guarantees
   // The first session-guarantee violation, set only if all reads in the history should be
   // linearizable. Such a violation proves that the history is not linearizable.
-  std::optional<Violation> stale_;
+  std::optional<Violation> first_stale_read_;
   std::vector<Violation> violations_;
 };
 
 }  // namespace
 
 std::vector<Violation> CheckHistory(const History& history, const CheckOptions& options,
-                                    std::vector<std::string_view>* ran) {
-  return Report(history, options, ran).Make();
+                                    std::vector<std::string_view>* checks_run) {
+  return HistoryChecker(history, options, checks_run).RunChecks();
 }
 
-std::vector<Violation> WithoutRepeats(const std::vector<Violation>& violations) {
-  std::vector<Violation> kept;
-  std::map<std::string, std::set<size_t>> omitted;  // undescribed operations, by guarantee
+std::vector<Violation> RemoveDuplicates(const std::vector<Violation>& violations) {
+  std::vector<Violation> unique;
+  std::map<std::string, std::set<size_t>> omitted_by_check;  // undescribed operations, by guarantee
   for (const Violation& violation : violations) {
-    if (!violation.omitted.empty()) {
-      omitted[violation.check].insert(violation.omitted.begin(), violation.omitted.end());
+    if (!violation.omitted_offenders.empty()) {
+      omitted_by_check[violation.check].insert(violation.omitted_offenders.begin(),
+                                               violation.omitted_offenders.end());
       continue;
     }
-    const auto same = std::ranges::find_if(kept, [&](const Violation& other) {
-      return other.check == violation.check && other.wrong == violation.wrong &&
-             !other.wrong.empty();
+    const auto duplicate = std::ranges::find_if(unique, [&](const Violation& other) {
+      return other.check == violation.check && other.offenders == violation.offenders &&
+             !other.offenders.empty();
     });
-    if (same == kept.end()) {
-      kept.push_back(violation);
-    } else if (violation.operations.size() > same->operations.size()) {
-      *same = violation;
+    if (duplicate == unique.end()) {
+      unique.push_back(violation);
+    } else if (violation.operations.size() > duplicate->operations.size()) {
+      *duplicate = violation;
     }
   }
-  for (auto& [check, wrong] : omitted) CountUntold(check, std::move(wrong), &kept);
-  return kept;
+  for (auto& [check, offenders] : omitted_by_check) {
+    AppendOmittedCount(check, std::move(offenders), &unique);
+  }
+  return unique;
 }
 
 }  // namespace tidemark::check

@@ -19,7 +19,7 @@ namespace tidemark::check {
 // Tries at most `max_steps` operations, which limits time (about 5 million a second) and memory
 // (about 30 bytes each). Returns nullopt if a valid order exists. Otherwise the violation describes
 // the longest valid prefix, or is "unknown" if the steps ran out.
-std::optional<Violation> SearchOrder(const History& history, uint64_t max_steps);
+std::optional<Violation> SearchForOrder(const History& history, uint64_t max_steps);
 
 }  // namespace tidemark::check
 

@@ -13,18 +13,18 @@ using testing::HasSubstr;
 constexpr uint64_t kSteps = 1'000'000;
 
 // Returns the name of the broken guarantee, or "".
-std::string FoundBySearch(BuildHistory* build) {
-  const std::optional<Violation> violation = SearchOrder(build->Done(), kSteps);
+std::string FoundBySearch(HistoryBuilder* build) {
+  const std::optional<Violation> violation = SearchForOrder(build->Build(), kSteps);
   return violation ? violation->check : "";
 }
 
 TEST(Search, AnEmptyHistory) {
-  BuildHistory build;
+  HistoryBuilder build;
   EXPECT_EQ(FoundBySearch(&build), "");
 }
 
 TEST(Search, ACasThatFindsWhatItExpectsCannotFail) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Write(1, "1", {0, 1});
   Operation& cas = build.Cas(1, "1", "1", {2, 3});  // value: what it found
   cas.outcome = Outcome::kFailed;
@@ -33,7 +33,7 @@ TEST(Search, ACasThatFindsWhatItExpectsCannotFail) {
 }
 
 TEST(Search, ATransactionMaySeeNullOfAnOpenWrite) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Write(1, "1", {0, 1});
   build.Write(2, "null", {2, kNever});
   build.Txn(1, {build.ReadStep("x", "")}, {4, 5});
@@ -42,7 +42,7 @@ TEST(Search, ATransactionMaySeeNullOfAnOpenWrite) {
 
 // Similar to the two histories with which Porcupine's documentation begins.
 TEST(Search, AReadDuringAWriteSeesOldOrNew) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Write(0, "100", {0, 100});
   build.Read(1, "100", {25, 75});
   build.Read(2, "", {30, 60});
@@ -50,7 +50,7 @@ TEST(Search, AReadDuringAWriteSeesOldOrNew) {
 }
 
 TEST(Search, OldAfterNew) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Write(0, "200", {0, 100});
   build.Read(1, "200", {10, 30});
   build.Read(2, "", {40, 90});
@@ -58,7 +58,7 @@ TEST(Search, OldAfterNew) {
 }
 
 TEST(Search, OldAndNewAtOneMoment) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Write(0, "200", {0, 100});
   build.Read(1, "200", {10, 40});
   build.Read(2, "", {40, 90});
@@ -67,7 +67,7 @@ TEST(Search, OldAndNewAtOneMoment) {
 
 // A coarse clock shows the same time for the end of an operation and the beginning of the next one.
 TEST(Search, WhatTouchesInOneSessionIsInOrder) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Write(1, "1", {0, 2});
   build.Write(1, "2", {2, 4});
   build.Read(1, "1", {4, 6});
@@ -84,7 +84,7 @@ TEST(Search, WhatTouchesInOneSessionIsInOrder) {
 
 // Of the two reads, one began after the end of the other session's write.
 TEST(Search, TwoSessionsThatTouchAtOneMoment) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Txn(1, {build.WriteStep("x", "1")}, {0, 5});
   build.Txn(2, {build.WriteStep("y", "1")}, {0, 5});
   build.Txn(1, {build.ReadStep("x", "1"), build.ReadStep("y", "")}, {5, 9});
@@ -95,7 +95,7 @@ TEST(Search, TwoSessionsThatTouchAtOneMoment) {
 
 // The delete of session 1 comes after its read, that of session 2 may have come before.
 TEST(Search, OpenUpdatesOfOneMomentDifferInWhatTheyFollow) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Write(1, "1", {0, 4});
   build.Read(1, "", {5, 5});
   build.Delete(1, {5, kNever});
@@ -105,7 +105,7 @@ TEST(Search, OpenUpdatesOfOneMomentDifferInWhatTheyFollow) {
 }
 
 TEST(Search, AnEmptyListIsLikeNone) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Txn(1, {build.ReadStep("x", "[]")}, {0, 1});
   build.Read(1, "[]", {2, 3});
   build.Txn(1, {build.AppendStep("x", "1")}, {4, 5});
@@ -117,7 +117,7 @@ TEST(Search, AnEmptyListIsLikeNone) {
 }
 
 TEST(Search, AKeyThatIsOnlyReadIsAnEmptyListBesideLists) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Txn(1, {build.ReadStep("y", "[]")}, {0, 1});
   EXPECT_EQ(FoundBySearch(&build), "linearizability") << "there are no lists";
   build.Txn(1, {build.AppendStep("x", "1")}, {2, 3});
@@ -127,21 +127,21 @@ TEST(Search, AKeyThatIsOnlyReadIsAnEmptyListBesideLists) {
 }
 
 TEST(Search, AFailedCasThatFoundNothing) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Write(0, "1", {0, 10});
   Operation& cas = build.Cas(0, "5", "", {20, 30});
   cas.outcome = Outcome::kFailed;
   cas.observed = true;
   EXPECT_EQ(FoundBySearch(&build), "") << "it found another value or none";
-  build.Done().operations()[1].found_nothing = true;
+  build.Build().operations()[1].found_nothing = true;
   EXPECT_EQ(FoundBySearch(&build), "linearizability");
 }
 
 TEST(Search, ACasFromNothingMayCreateTheKeyOrFail) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Cas(0, "", "1", {0, 1});
   EXPECT_EQ(FoundBySearch(&build), "");
-  Operation& cas = build.Done().operations()[0];
+  Operation& cas = build.Build().operations()[0];
   cas.value = kMissing;
   cas.outcome = Outcome::kFailed;
   cas.observed = cas.found_nothing = true;
@@ -151,14 +151,14 @@ TEST(Search, ACasFromNothingMayCreateTheKeyOrFail) {
 }
 
 TEST(Search, AnOpenCasFromNothingMayCreateTheKey) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Cas(1, "", "1", {0, kNever});
   build.Delete(0, {20, 30});
   EXPECT_EQ(FoundBySearch(&build), "");
 }
 
 TEST(Search, TwoReadersSeeWritesInOppositeOrders) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Write(0, "1", {0, 100});
   build.Write(1, "2", {0, 100});
   build.Read(2, "1", {10, 20});
@@ -170,7 +170,7 @@ TEST(Search, TwoReadersSeeWritesInOppositeOrders) {
 }
 
 TEST(Search, TheSameValueTwice) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Write(0, "1", {0, 10});
   build.Write(0, "2", {20, 30});
   build.Write(0, "1", {40, 50});
@@ -179,7 +179,7 @@ TEST(Search, TheSameValueTwice) {
 }
 
 TEST(Search, CasFromWhatIsThere) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Write(0, "1", {0, 10});
   build.Cas(0, "1", "2", {20, 30});
   build.Read(1, "2", {40, 50});
@@ -189,7 +189,7 @@ TEST(Search, CasFromWhatIsThere) {
 }
 
 TEST(Search, OnlyOneOfTwoConcurrentCas) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Write(0, "1", {0, 10});
   build.Cas(0, "1", "2", {20, 30});
   build.Cas(1, "1", "3", {20, 30});
@@ -197,7 +197,7 @@ TEST(Search, OnlyOneOfTwoConcurrentCas) {
 }
 
 TEST(Search, AnIndeterminateWriteMayHappenLateOrNever) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Write(0, "1", {0, 10});
   build.Write(1, "2", {20, kNever});
   build.Read(2, "1", {30, 40});
@@ -209,7 +209,7 @@ TEST(Search, AnIndeterminateWriteMayHappenLateOrNever) {
 }
 
 TEST(Search, AnIndeterminateDelete) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Write(0, "1", {0, 10});
   build.Delete(1, {20, kNever});
   build.Read(2, "", {30, 40});
@@ -219,34 +219,34 @@ TEST(Search, AnIndeterminateDelete) {
 }
 
 TEST(Search, AFailedCasIsARead) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Write(0, "1", {0, 10});
   Operation& cas = build.Cas(0, "5", "2", {20, 30});
   cas.outcome = Outcome::kFailed;
   EXPECT_EQ(FoundBySearch(&build), "") << "it tells nothing";
-  build.Done().operations()[1].observed = true;
+  build.Build().operations()[1].observed = true;
   EXPECT_EQ(FoundBySearch(&build), "linearizability") << "it met 2";
 }
 
 TEST(Search, KeysAreSearchedAlone) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Write(0, "1", {0, 10});
-  build.Read(1, "", {20, 30}).key = build.Text("y");
+  build.Read(1, "", {20, 30}).key = build.Intern("y");
   EXPECT_EQ(FoundBySearch(&build), "");
 }
 
 TEST(Search, TransactionsJoinKeys) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Txn(0, {build.WriteStep("x", "1"), build.WriteStep("y", "1")}, {0, 100});
   build.Read(1, "1", {10, 20});
-  build.Read(1, "1", {30, 40}).key = build.Text("y");
+  build.Read(1, "1", {30, 40}).key = build.Intern("y");
   EXPECT_EQ(FoundBySearch(&build), "");
-  build.Read(2, "", {50, 60}).key = build.Text("y");
+  build.Read(2, "", {50, 60}).key = build.Intern("y");
   EXPECT_EQ(FoundBySearch(&build), "strict serializability");
 }
 
 TEST(Search, AppendsHaveAnOrder) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Txn(0, {build.AppendStep("x", "1")}, {0, 50});
   build.Txn(1, {build.AppendStep("x", "2")}, {0, 50});
   build.Read(2, "[2,1]", {60, 70});
@@ -256,11 +256,11 @@ TEST(Search, AppendsHaveAnOrder) {
 }
 
 TEST(Search, TheTextNamesWhatDoesNotFit) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Write(0, "1", {0, 10});
   build.Write(0, "2", {20, 30});
   build.Read(1, "1", {40, 50});
-  const std::optional<Violation> violation = SearchOrder(build.Done(), kSteps);
+  const std::optional<Violation> violation = SearchForOrder(build.Build(), kSteps);
   ASSERT_TRUE(violation);
   EXPECT_THAT(violation->text, HasSubstr("of 3 operations on key x, 2 can be put in an order"));
   EXPECT_THAT(violation->text, HasSubstr("the last of them #1 (session 0: write x = 2"));
@@ -270,10 +270,10 @@ TEST(Search, TheTextNamesWhatDoesNotFit) {
 // There are twenty concurrent writes and a read of a value that nobody wrote, so every subset of
 // the writes would have to be tried.
 TEST(Search, ABudgetThatIsSpent) {
-  BuildHistory build;
+  HistoryBuilder build;
   for (int i = 0; i < 20; ++i) build.Write(i, std::to_string(i), {0, 100});
   build.Read(20, "99", {0, 100});
-  const std::optional<Violation> violation = SearchOrder(build.Done(), 10'000);
+  const std::optional<Violation> violation = SearchForOrder(build.Build(), 10'000);
   ASSERT_TRUE(violation);
   EXPECT_EQ(violation->check, "unknown");
   EXPECT_THAT(violation->text, HasSubstr("in 10000 steps"));
@@ -283,12 +283,12 @@ TEST(Search, HonestHistoriesPass) {
   for (uint64_t seed = 1; seed <= 200; ++seed) {
     RandomHistoryOptions options;
     options.seed = seed;
-    options.operations = 200;
-    options.txns = seed % 2 == 0;
-    options.appends = seed % 4 == 0;
-    options.cas_from_nothing = seed % 5 == 0;
-    options.moment = seed % 3 == 0 ? 30 : 1;
-    const std::optional<Violation> violation = SearchOrder(RandomHistory(options), kSteps);
+    options.operation_count = 200;
+    options.with_txns = seed % 2 == 0;
+    options.with_appends = seed % 4 == 0;
+    options.with_cas_from_nothing = seed % 5 == 0;
+    options.clock_resolution = seed % 3 == 0 ? 30 : 1;
+    const std::optional<Violation> violation = SearchForOrder(RandomHistory(options), kSteps);
     EXPECT_FALSE(violation) << seed << ": " << violation->text;
   }
 }

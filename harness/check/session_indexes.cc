@@ -11,18 +11,18 @@ namespace tidemark::check {
 namespace {
 
 // The highest log index among a session's reads or writes, and the operation that reported it.
-struct Highest {
+struct HighestIndex {
   uint64_t index = 0;
   size_t operation = 0;
 
-  void Raise(uint64_t to, size_t by) {
-    if (to > index) *this = {to, by};
+  void Raise(uint64_t new_index, size_t new_operation) {
+    if (new_index > index) *this = {new_index, new_operation};
   }
 };
 
-struct Session {
-  Highest write;  // the highest index of an acknowledged write
-  Highest read;   // the highest index of a read that the session remembers
+struct SessionIndexes {
+  HighestIndex highest_write;  // the highest index of an acknowledged write
+  HighestIndex highest_read;   // the highest index of a read that the session remembers
 };
 
 class IndexChecker {
@@ -35,57 +35,62 @@ class IndexChecker {
       const Operation& op = operations[i];
       if (!HasIndex(op)) continue;
       if (ShowsState(history_, op) || ChangedNothing(history_, op)) {
-        Read(i, op);
-      } else if (IsUpdate(op) && Ok(op)) {
-        Write(i, op);
+        CheckRead(i, op);
+      } else if (IsUpdate(op) && Succeeded(op)) {
+        CheckWrite(i, op);
       }
     }
-    return std::move(findings_).Take();
+    return std::move(findings_).TakeViolations();
   }
 
  private:
-  void Read(size_t i, const Operation& op) {
-    Session& session = sessions_[op.session];
-    if (op.index < session.write.index) Report("read-your-writes", i, session.write, "write");
-    if (op.index < op.need) ReportNeed(i, op);
-    if (op.index < session.read.index) Report("monotonic reads", i, session.read, "read");
-    if (op.carried) session.read.Raise(op.index, i);
+  void CheckRead(size_t i, const Operation& op) {
+    SessionIndexes& session = sessions_[op.session];
+    if (op.index < session.highest_write.index) {
+      ReportOutOfOrder("read-your-writes", i, session.highest_write, "write");
+    }
+    if (op.index < op.min_index) ReportReadBelowMinIndex(i, op);
+    if (op.index < session.highest_read.index) {
+      ReportOutOfOrder("monotonic reads", i, session.highest_read, "read");
+    }
+    if (op.carried) session.highest_read.Raise(op.index, i);
   }
 
-  void Write(size_t i, const Operation& op) {
-    Session& session = sessions_[op.session];
-    if (op.index <= session.write.index) {
-      Report("monotonic writes", i, session.write, "write");
+  void CheckWrite(size_t i, const Operation& op) {
+    SessionIndexes& session = sessions_[op.session];
+    if (op.index <= session.highest_write.index) {
+      ReportOutOfOrder("monotonic writes", i, session.highest_write, "write");
     }
-    if (op.index <= session.read.index) {
-      Report("writes-follow-reads", i, session.read, "read");
+    if (op.index <= session.highest_read.index) {
+      ReportOutOfOrder("writes-follow-reads", i, session.highest_read, "read");
     }
-    if (op.need != 0 && op.index <= op.need) ReportEarly(i, op);
-    session.write.Raise(op.index, i);
+    if (op.min_index != 0 && op.index <= op.min_index) ReportWriteBelowMinIndex(i, op);
+    session.highest_write.Raise(op.index, i);
   }
 
-  void Report(std::string_view check, size_t i, const Highest& before, std::string_view what) {
+  void ReportOutOfOrder(std::string_view check, size_t i, const HighestIndex& earlier,
+                        std::string_view earlier_kind) {
     findings_.Add(check, i, [&] {
       return Compose(Describe(history_, i), " has index ", history_.operations()[i].index,
-                     ", but an earlier ", what, " of the session has index ", before.index, ": ",
-                     Describe(history_, before.operation));
+                     ", but an earlier ", earlier_kind, " of the session has index ", earlier.index,
+                     ": ", Describe(history_, earlier.operation));
     });
   }
-  void ReportNeed(size_t i, const Operation& op) {
+  void ReportReadBelowMinIndex(size_t i, const Operation& op) {
     findings_.Add("read-your-writes", i, [&] {
-      return Compose(Describe(history_, i), " asked for index ", op.need,
+      return Compose(Describe(history_, i), " asked for index ", op.min_index,
                      " or later and was answered from index ", op.index);
     });
   }
-  void ReportEarly(size_t i, const Operation& op) {
+  void ReportWriteBelowMinIndex(size_t i, const Operation& op) {
     findings_.Add("writes-follow-reads", i, [&] {
-      return Compose(Describe(history_, i), " carried index ", op.need,
+      return Compose(Describe(history_, i), " carried index ", op.min_index,
                      ", but was written at index ", op.index);
     });
   }
 
   const History& history_;
-  absl::flat_hash_map<uint64_t, Session> sessions_;
+  absl::flat_hash_map<uint64_t, SessionIndexes> sessions_;
   Findings findings_;
 };
 

@@ -11,13 +11,13 @@ namespace {
 using testing::ElementsAre;
 using testing::IsEmpty;
 
-std::vector<std::string> FoundInLists(BuildHistory* build) {
-  return Names(CheckLists(build->Done()));
+std::vector<std::string> FoundInLists(HistoryBuilder* build) {
+  return ViolatedGuarantees(CheckLists(build->Build()));
 }
 
 // Session 1 appends 1 and then 2 to key x.
-BuildHistory TwoAppends() {
-  BuildHistory build;
+HistoryBuilder TwoAppends() {
+  HistoryBuilder build;
   build.Txn(1, {build.AppendStep("x", "1")}, {0, 10});
   build.Txn(1, {build.AppendStep("x", "2")}, {20, 30});
   return build;
@@ -25,24 +25,24 @@ BuildHistory TwoAppends() {
 
 TEST(ListText, Elements) {
   std::vector<std::string> texts;
-  for (const ListElement& element : Elements(R"([1,[2,3],{"a":",]"},"\"]",null])")) {
+  for (const ListElement& element : SplitList(R"([1,[2,3],{"a":",]"},"\"]",null])")) {
     texts.emplace_back(element.text);
   }
   EXPECT_THAT(texts, ElementsAre("1", "[2,3]", R"({"a":",]"})", R"("\"]")", "null"));
-  EXPECT_THAT(Elements("[]"), IsEmpty());
+  EXPECT_THAT(SplitList("[]"), IsEmpty());
 }
 
 TEST(ListText, IsStartOf) {
-  EXPECT_TRUE(IsStartOf("[]", "[12]"));
-  EXPECT_TRUE(IsStartOf("[]", "[]"));
-  EXPECT_TRUE(IsStartOf("[12]", "[12]"));
-  EXPECT_TRUE(IsStartOf("[12]", "[12,3]"));
-  EXPECT_FALSE(IsStartOf("[1]", "[12]"));
-  EXPECT_FALSE(IsStartOf("[12,3]", "[12]"));
+  EXPECT_TRUE(IsListPrefix("[]", "[12]"));
+  EXPECT_TRUE(IsListPrefix("[]", "[]"));
+  EXPECT_TRUE(IsListPrefix("[12]", "[12]"));
+  EXPECT_TRUE(IsListPrefix("[12]", "[12,3]"));
+  EXPECT_FALSE(IsListPrefix("[1]", "[12]"));
+  EXPECT_FALSE(IsListPrefix("[12,3]", "[12]"));
 }
 
 TEST(Lists, WhatIsAppendedIsRead) {
-  BuildHistory build = TwoAppends();
+  HistoryBuilder build = TwoAppends();
   build.RywRead(2, "", {5, 6});
   build.RywRead(2, "[1]", {15, 16});
   build.RywRead(1, "[1,2]", {40, 50});
@@ -50,7 +50,7 @@ TEST(Lists, WhatIsAppendedIsRead) {
 }
 
 TEST(Lists, AnOwnAppendIsLacking) {
-  BuildHistory build = TwoAppends();
+  HistoryBuilder build = TwoAppends();
   build.RywRead(1, "[1]", {40, 50});
   EXPECT_THAT(FoundInLists(&build), ElementsAre("read-your-writes")) << "nobody ever read it";
   build.RywRead(2, "[1,2]", {40, 50});
@@ -58,21 +58,21 @@ TEST(Lists, AnOwnAppendIsLacking) {
 }
 
 TEST(Lists, AReadGoesBack) {
-  BuildHistory build = TwoAppends();
+  HistoryBuilder build = TwoAppends();
   build.RywRead(2, "[1,2]", {40, 50});
   build.RywRead(2, "[1]", {60, 70});
   EXPECT_THAT(FoundInLists(&build), ElementsAre("monotonic reads"));
 }
 
 TEST(Lists, ListsThatDiverge) {
-  BuildHistory build = TwoAppends();
+  HistoryBuilder build = TwoAppends();
   build.RywRead(2, "[1]", {15, 16});
   build.RywRead(3, "[2,1]", {40, 50});
   EXPECT_THAT(FoundInLists(&build), ElementsAre("strict serializability"));
 }
 
 TEST(Lists, AnElementTwice) {
-  BuildHistory build = TwoAppends();
+  HistoryBuilder build = TwoAppends();
   build.RywRead(2, "[1,2,1]", {40, 50});
   EXPECT_THAT(FoundInLists(&build), ElementsAre("at most once"));
   build.Txn(3, {build.AppendStep("x", "1")}, {0, kNever});  // another session's append
@@ -80,14 +80,14 @@ TEST(Lists, AnElementTwice) {
 }
 
 TEST(Lists, AnElementOfNobodyAndOneThatFailed) {
-  BuildHistory build = TwoAppends();
-  build.Done().operations()[1].outcome = Outcome::kFailed;
+  HistoryBuilder build = TwoAppends();
+  build.Build().operations()[1].outcome = Outcome::kFailed;
   build.RywRead(2, "[1,2,3]", {40, 50});
   EXPECT_THAT(FoundInLists(&build), ElementsAre("definite errors", "invented value"));
 }
 
 TEST(Lists, ATransactionReadsItsOwnAppend) {
-  BuildHistory build = TwoAppends();
+  HistoryBuilder build = TwoAppends();
   build.Txn(
       1, {build.ReadStep("x", "[1,2]"), build.AppendStep("x", "3"), build.ReadStep("x", "[1,2,3]")},
       {40, 50});
@@ -95,14 +95,14 @@ TEST(Lists, ATransactionReadsItsOwnAppend) {
 }
 
 TEST(Lists, KeysThatAreWrittenTooAreLeftAlone) {
-  BuildHistory build = TwoAppends();
+  HistoryBuilder build = TwoAppends();
   build.Write(2, "[9]", {40, 50});
   build.RywRead(1, "[9]", {60, 70});
   EXPECT_THAT(FoundInLists(&build), IsEmpty());
 }
 
 TEST(Lists, AFailedTransactionHasReadNothing) {
-  BuildHistory build = TwoAppends();
+  HistoryBuilder build = TwoAppends();
   Operation& txn = build.Txn(1, {build.ReadStep("x", "")}, {40, 50});
   txn.outcome = Outcome::kFailed;
   txn.observed = true;
@@ -113,7 +113,7 @@ TEST(Lists, HonestHistoriesPass) {
   for (uint64_t seed = 1; seed <= 100; ++seed) {
     RandomHistoryOptions options;
     options.seed = seed;
-    options.txns = options.appends = true;
+    options.with_txns = options.with_appends = true;
     EXPECT_THAT(CheckLists(RandomHistory(options)), IsEmpty()) << seed;
   }
 }

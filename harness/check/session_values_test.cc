@@ -12,26 +12,26 @@ using testing::ElementsAre;
 using testing::IsEmpty;
 using testing::Not;
 
-std::vector<std::string> FoundByValues(BuildHistory* build) {
-  return Names(CheckSessionValues(build->Done()));
+std::vector<std::string> FoundByValues(HistoryBuilder* build) {
+  return ViolatedGuarantees(CheckSessionValues(build->Build()));
 }
 
 // Session 1 writes 1 and then 2.
-BuildHistory TwoWritesWithoutIndexes() {
-  BuildHistory build;
+HistoryBuilder TwoWritesWithoutIndexes() {
+  HistoryBuilder build;
   build.Write(1, "1", {0, 10});
   build.Write(1, "2", {20, 30});
   return build;
 }
 
 TEST(SessionValues, AnOwnWriteUnseenWhateverIndexIsNamed) {
-  BuildHistory build = TwoWritesWithoutIndexes();
+  HistoryBuilder build = TwoWritesWithoutIndexes();
   build.RywRead(1, "1", {40, 50}).index = 1'000;
   EXPECT_THAT(FoundByValues(&build), ElementsAre("read-your-writes"));
 }
 
 TEST(SessionValues, WhatTouchesInOneSessionIsInOrder) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Write(1, "1", {0, 2});
   build.Write(1, "2", {2, 2});
   build.RywRead(1, "1", {2, 4});
@@ -50,14 +50,14 @@ TEST(SessionValues, WhatTouchesInOneSessionIsInOrder) {
 }
 
 TEST(SessionValues, OtherSessionsMayReadTheOldValue) {
-  BuildHistory build = TwoWritesWithoutIndexes();
+  HistoryBuilder build = TwoWritesWithoutIndexes();
   build.RywRead(2, "1", {40, 50});
   build.RywRead(1, "2", {40, 50});
   EXPECT_THAT(FoundByValues(&build), IsEmpty());
 }
 
 TEST(SessionValues, AConcurrentWriteMayBeTheLater) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Write(2, "1", {0, 25});
   build.Write(1, "2", {20, 30});
   build.RywRead(1, "1", {40, 50});
@@ -65,7 +65,7 @@ TEST(SessionValues, AConcurrentWriteMayBeTheLater) {
 }
 
 TEST(SessionValues, AnIndeterminateWriteMayHappenLate) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Write(2, "1", {0, kNever});
   build.Write(1, "2", {20, 30});
   build.RywRead(1, "1", {40, 50});
@@ -73,38 +73,38 @@ TEST(SessionValues, AnIndeterminateWriteMayHappenLate) {
 }
 
 TEST(SessionValues, AReadGoesBack) {
-  BuildHistory build = TwoWritesWithoutIndexes();
+  HistoryBuilder build = TwoWritesWithoutIndexes();
   build.RywRead(2, "2", {40, 50});
   build.RywRead(2, "1", {60, 70});
   EXPECT_THAT(FoundByValues(&build), ElementsAre("monotonic reads"));
-  build.Done().operations()[2].carried = false;
+  build.Build().operations()[2].carried = false;
   EXPECT_THAT(FoundByValues(&build), IsEmpty());
 }
 
 TEST(SessionValues, NothingIsFoundWhereSomethingMustBe) {
-  BuildHistory build = TwoWritesWithoutIndexes();
+  HistoryBuilder build = TwoWritesWithoutIndexes();
   build.RywRead(1, "", {40, 50});
   EXPECT_THAT(FoundByValues(&build), ElementsAre("read-your-writes"));
 }
 
 TEST(SessionValues, NothingIsFoundAfterAFailedReadOfTheKey) {
-  BuildHistory build = TwoWritesWithoutIndexes();
+  HistoryBuilder build = TwoWritesWithoutIndexes();
   Operation& read = build.RywRead(1, "", {40, 50});
   read.outcome = Outcome::kFailed;
   EXPECT_THAT(FoundByValues(&build), IsEmpty());
-  build.Done().operations()[2].observed = true;
+  build.Build().operations()[2].observed = true;
   EXPECT_THAT(FoundByValues(&build), ElementsAre("read-your-writes"));
 }
 
 TEST(SessionValues, ADeleteMayHaveComeBetween) {
-  BuildHistory build = TwoWritesWithoutIndexes();
+  HistoryBuilder build = TwoWritesWithoutIndexes();
   build.Delete(2, {5, 25});
   build.RywRead(1, "", {40, 50});
   EXPECT_THAT(FoundByValues(&build), IsEmpty());
 }
 
 TEST(SessionValues, ADeleteThatWasOverOrHadNotBegunExplainsNothing) {
-  BuildHistory build = TwoWritesWithoutIndexes();
+  HistoryBuilder build = TwoWritesWithoutIndexes();
   build.Delete(2, {5, 19});
   build.Delete(2, {60, kNever});
   build.RywRead(1, "", {40, 50});
@@ -112,7 +112,7 @@ TEST(SessionValues, ADeleteThatWasOverOrHadNotBegunExplainsNothing) {
 }
 
 TEST(SessionValues, WhatTheSessionDeletedIsGone) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Write(2, "1", {0, 10});
   build.Delete(1, {20, 30});
   build.RywRead(1, "", {40, 50});
@@ -122,19 +122,19 @@ TEST(SessionValues, WhatTheSessionDeletedIsGone) {
 }
 
 // Session 1 writes 1 to "a" and then 2 to "x", and session 2 reads the latter.
-BuildHistory TwoKeys() {
-  BuildHistory build;
-  build.Write(1, "1", {0, 10}).key = build.Done().Intern("a");
+HistoryBuilder TwoKeys() {
+  HistoryBuilder build;
+  build.Write(1, "1", {0, 10}).key = build.Build().Intern("a");
   build.Write(1, "2", {20, 30});
   build.RywRead(2, "2", {40, 50});
   return build;
 }
-void ReadOfA(BuildHistory* build, std::string_view value, During during) {
-  build->RywRead(2, value, during).key = build->Done().Intern("a");
+void ReadOfA(HistoryBuilder* build, std::string_view value, Interval during) {
+  build->RywRead(2, value, during).key = build->Build().Intern("a");
 }
 
 TEST(SessionValues, WhatASessionWroteBeforeIsSeenWithWhatItWrites) {
-  BuildHistory build = TwoKeys();
+  HistoryBuilder build = TwoKeys();
   ReadOfA(&build, "1", {60, 70});
   EXPECT_THAT(FoundByValues(&build), IsEmpty());
   ReadOfA(&build, "", {80, 90});
@@ -142,14 +142,14 @@ TEST(SessionValues, WhatASessionWroteBeforeIsSeenWithWhatItWrites) {
   build = TwoKeys();
   ReadOfA(&build, "", {60, 70});
   EXPECT_THAT(FoundByValues(&build), ElementsAre("monotonic writes"));
-  build.Done().operations()[2].carried = false;
+  build.Build().operations()[2].carried = false;
   EXPECT_THAT(FoundByValues(&build), IsEmpty());
 }
 
 TEST(SessionValues, WhatASessionWritesLaterSaysNothing) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Write(1, "2", {0, 10});
-  build.Write(1, "1", {20, 30}).key = build.Done().Intern("a");
+  build.Write(1, "1", {20, 30}).key = build.Build().Intern("a");
   build.RywRead(2, "2", {40, 50});
   ReadOfA(&build, "", {60, 70});
   EXPECT_THAT(FoundByValues(&build), IsEmpty());
@@ -157,43 +157,43 @@ TEST(SessionValues, WhatASessionWritesLaterSaysNothing) {
 
 // Session 1 reads from "a" what session 3 wrote, and then writes 2 to "x".
 TEST(SessionValues, WhatASessionReadBeforeIsSeenWithWhatItWrites) {
-  BuildHistory build;
-  build.Write(3, "0", {0, 5}).key = build.Done().Intern("a");
-  build.Write(3, "1", {6, 10}).key = build.Done().Intern("a");
-  build.RywRead(1, "1", {11, 15}).key = build.Done().Intern("a");
+  HistoryBuilder build;
+  build.Write(3, "0", {0, 5}).key = build.Build().Intern("a");
+  build.Write(3, "1", {6, 10}).key = build.Build().Intern("a");
+  build.RywRead(1, "1", {11, 15}).key = build.Build().Intern("a");
   build.Write(1, "2", {20, 30});
   build.RywRead(2, "2", {40, 50});
   ReadOfA(&build, "0", {60, 70});
   EXPECT_THAT(FoundByValues(&build), ElementsAre("writes-follow-reads"));
-  build.Done().operations()[2].carried = false;  // the session remembers nothing of it
+  build.Build().operations()[2].carried = false;  // the session remembers nothing of it
   EXPECT_THAT(FoundByValues(&build), IsEmpty());
 }
 
 TEST(SessionValues, ADeleteExplainsWhatIsMissingBehindAnothersWrite) {
-  BuildHistory build = TwoKeys();
-  build.Delete(3, {45, 55}).key = build.Done().Intern("a");
+  HistoryBuilder build = TwoKeys();
+  build.Delete(3, {45, 55}).key = build.Build().Intern("a");
   ReadOfA(&build, "", {60, 70});
   EXPECT_THAT(FoundByValues(&build), IsEmpty());
 }
 
 // Jepsen's registers do this.
 TEST(SessionValues, AWriteOfNothingIsADelete) {
-  BuildHistory build = TwoWritesWithoutIndexes();
+  HistoryBuilder build = TwoWritesWithoutIndexes();
   build.Write(2, "", {32, 34});
   build.RywRead(1, "", {40, 50});
   EXPECT_THAT(FoundByValues(&build), IsEmpty());
 }
 
 TEST(SessionValues, ANewerWriteOfTheSameValueExplainsARead) {
-  BuildHistory build = TwoWritesWithoutIndexes();
+  HistoryBuilder build = TwoWritesWithoutIndexes();
   build.Write(3, "1", {35, 36});
   build.RywRead(1, "1", {40, 50});
   EXPECT_THAT(FoundByValues(&build), IsEmpty());
 }
 
 TEST(SessionValues, AWriteThatIsTooOldOrTooLateExplainsNothing) {
-  for (const During during : {During{11, 19}, During{51, 60}, During{51, kNever}}) {
-    BuildHistory build = TwoWritesWithoutIndexes();
+  for (const Interval during : {Interval{11, 19}, Interval{51, 60}, Interval{51, kNever}}) {
+    HistoryBuilder build = TwoWritesWithoutIndexes();
     build.Write(3, "1", during);
     build.RywRead(1, "1", {40, 50});
     EXPECT_THAT(FoundByValues(&build), ElementsAre("read-your-writes")) << during.invoked;
@@ -201,19 +201,19 @@ TEST(SessionValues, AWriteThatIsTooOldOrTooLateExplainsNothing) {
 }
 
 TEST(SessionValues, ARepeatedValueIsJudgedWithinOneMoment) {
-  BuildHistory build;
+  HistoryBuilder build;
   for (const char* value : {"1", "1", "1", "2"}) build.Write(1, value, {7, 7});
   build.RywRead(1, "1", {7, 7});
   build.Write(1, "1", {7, 7});
   EXPECT_THAT(FoundByValues(&build), ElementsAre("read-your-writes"));
-  build.Done().operations()[1].session = 2;
+  build.Build().operations()[1].session = 2;
   EXPECT_THAT(FoundByValues(&build), IsEmpty()) << "the other session may have been later";
 }
 
 TEST(SessionValues, IndexesOrderWritesAndDeletesThatOverlap) {
   for (const char* value : {"1", ""}) {
     for (const uint64_t index : {0, 2, 4}) {
-      BuildHistory build;
+      HistoryBuilder build;
       build.Write(2, value, {0, 10}).index = 1;
       build.Write(3, value, {1, 11}).index = index;
       build.Write(1, "2", {2, 12}).index = 3;
@@ -225,7 +225,7 @@ TEST(SessionValues, IndexesOrderWritesAndDeletesThatOverlap) {
 
 TEST(SessionValues, AWriteWithoutAReplyHasEndedOnceItsValueWasRead) {
   const auto found = [](int64_t first_read_returned, bool is_written_twice) {
-    BuildHistory build;
+    HistoryBuilder build;
     build.Write(2, "1", {0, kNever});
     if (is_written_twice) build.Write(4, "1", {1, 2});
     build.RywRead(3, "1", {5, first_read_returned});
@@ -240,15 +240,15 @@ TEST(SessionValues, AWriteWithoutAReplyHasEndedOnceItsValueWasRead) {
 
 TEST(SessionValues, AnAddWithoutAReplyExcusesOnlyTheReadsThatMayHaveSeenIt) {
   for (const int64_t invoked : {50, 51}) {
-    BuildHistory build = TwoWritesWithoutIndexes();
+    HistoryBuilder build = TwoWritesWithoutIndexes();
     build.RywRead(1, "1", {40, 50});
-    build.Txn(2, {{TxnStep::Kind::kAdd, build.Text("x"), kMissing, -1}}, {invoked, kNever});
+    build.Txn(2, {{TxnStep::Kind::kAdd, build.Intern("x"), kMissing, -1}}, {invoked, kNever});
     EXPECT_EQ(FoundByValues(&build).size(), invoked == 50 ? 0u : 1u);
   }
 }
 
 TEST(SessionValues, AFailedCasThatMetAnOldValueIsARead) {
-  BuildHistory build = TwoWritesWithoutIndexes();
+  HistoryBuilder build = TwoWritesWithoutIndexes();
   Operation& cas = build.Cas(1, "7", "1", {40, 50});
   cas.outcome = Outcome::kFailed;
   cas.observed = true;
@@ -256,7 +256,7 @@ TEST(SessionValues, AFailedCasThatMetAnOldValueIsARead) {
 }
 
 TEST(SessionValues, WhatNobodyWrote) {
-  BuildHistory build = TwoWritesWithoutIndexes();
+  HistoryBuilder build = TwoWritesWithoutIndexes();
   build.RywRead(2, "3", {40, 50});
   EXPECT_THAT(FoundByValues(&build), ElementsAre("invented value"));
   build.Write(3, "3", {60, 70});
@@ -264,15 +264,15 @@ TEST(SessionValues, WhatNobodyWrote) {
 }
 
 TEST(SessionValues, AWriteBegunDuringTheReadMayBeSeen) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.RywRead(2, "3", {40, 50});
   build.Write(3, "3", {50, 70});
   EXPECT_THAT(FoundByValues(&build), IsEmpty());
 }
 
 TEST(SessionValues, TheValueOfAFailedWrite) {
-  BuildHistory build = TwoWritesWithoutIndexes();
-  build.Done().operations()[1].outcome = Outcome::kFailed;
+  HistoryBuilder build = TwoWritesWithoutIndexes();
+  build.Build().operations()[1].outcome = Outcome::kFailed;
   build.RywRead(2, "2", {40, 50});
   EXPECT_THAT(FoundByValues(&build), ElementsAre("definite errors"));
   build.Write(3, "2", {35, kNever});  // another attempt
@@ -280,7 +280,7 @@ TEST(SessionValues, TheValueOfAFailedWrite) {
 }
 
 TEST(SessionValues, TransactionsReadAndWrite) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Write(2, "1", {0, 10});
   build.Txn(1, {build.ReadStep("x", "1"), build.WriteStep("x", "2"), build.ReadStep("x", "2")},
             {20, 30});
@@ -290,13 +290,13 @@ TEST(SessionValues, TransactionsReadAndWrite) {
 }
 
 TEST(SessionValues, AnEmptyListOfAKeyWithoutAppends) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Txn(1, {build.AppendStep("x", "1"), build.ReadStep("y", "[]")}, {0, 1});
   EXPECT_THAT(FoundByValues(&build), IsEmpty());
 }
 
 TEST(SessionValues, AFailedAppendDoesNotMakeTheKeyAList) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Write(1, "1", {0, 10});
   build.Write(1, "2", {20, 30});
   build.RywRead(1, "1", {40, 50});
@@ -308,14 +308,14 @@ TEST(SessionValues, HonestHistoriesPass) {
   for (uint64_t seed = 1; seed <= 100; ++seed) {
     RandomHistoryOptions options;
     options.seed = seed;
-    options.txns = options.appends = seed % 2 == 0;
-    options.moment = seed % 3 == 0 ? 30 : 1;
+    options.with_txns = options.with_appends = seed % 2 == 0;
+    options.clock_resolution = seed % 3 == 0 ? 30 : 1;
     EXPECT_THAT(CheckSessionValues(RandomHistory(options)), IsEmpty()) << seed;
   }
 }
 
 TEST(SessionValues, ATransactionThatWritesNilDeletesTheKey) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Write(1, "1", {0, 10});
   build.Txn(1, {build.WriteStep("x", "")}, {20, 30});
   build.RywRead(1, "", {40, 50});
@@ -326,7 +326,7 @@ TEST(SessionValues, ATransactionThatWritesNilDeletesTheKey) {
 TEST(SessionValues, OneStaleReadIsFound) {
   for (uint64_t seed = 1; seed <= 50; ++seed) {
     Random random(seed);
-    BuildHistory build;
+    HistoryBuilder build;
     const int64_t stale = random.Between(1, 99);
     for (int64_t i = 0; i < 100; ++i) {
       build.Write(1, std::to_string(i), {20 * i, 20 * i + 5});

@@ -15,8 +15,9 @@ namespace tidemark::check {
 std::vector<Violation> CheckSessionIndexes(const History& history);
 
 // Checks the session guarantees using values and times. It never looks at a read's `index` or
-// `need`, so it also catches a node that misreports the state that it has read. Also finds values
-// that were never written ("invented value") and effects of definite failures ("definite errors").
+// `min_index`, so it also catches a node that misreports the state that it has read. Also finds
+// values that were never written ("invented value") and effects of definite failures ("definite
+// errors").
 //
 // A session that knows the write s must not read a value whose writes all precede s, by time or by
 // their log indexes. Writes that began after the read do not count. A write without a reply has

@@ -17,71 +17,75 @@
 namespace tidemark::check {
 
 // A key's value, encoded as one integer. It is one of:
-// - kNothing (the key is missing) or kUnknown;
+// - kAbsentState (the key is missing) or kUnknownState;
 // - the id of an interned string;
 // - a 64-bit hash of a list, for keys with appends, so that long lists are cheap;
 // - an id above those of the strings, for a counter value that is not in the history.
-using State = uint64_t;
-constexpr State kNothing = 0;
+using KeyState = uint64_t;
+constexpr KeyState kAbsentState = 0;
 // A wildcard state that matches every reply. Used, for example, after an unanswered `add` to a
 // counter that may have expired.
-constexpr State kUnknown = State{1} << 62;
+constexpr KeyState kUnknownState = KeyState{1} << 62;
 
 // Parses `text` as an int64, or returns nullopt.
-std::optional<int64_t> IntegerIn(std::string_view text);
+std::optional<int64_t> ParseInteger(std::string_view text);
 
-class Model {
+class StoreModel {
  public:
-  explicit Model(const History& history);
+  explicit StoreModel(const History& history);
 
-  State Of(TextId key, TextId value) const;
-  // Returns whether `key` is in ListKeys, or some transaction adds to it.
-  bool IsComputed(TextId key) const { return list_keys_.contains(key) || counters_.contains(key); }
+  KeyState StateOf(TextId key, TextId value) const;
+  // Returns whether `key` is one of FindListKeys, or some transaction adds to it.
+  bool IsComputed(TextId key) const {
+    return list_keys_.contains(key) || counter_keys_.contains(key);
+  }
   // Returns the state after appending `element`; nullopt if `state` is not a list.
-  std::optional<State> Append(State state, TextId element) const;
+  std::optional<KeyState> AppendToList(KeyState state, TextId element) const;
 
   // Applies `op` to a key in `state`. Returns the new state, or nullopt if the reply is impossible
   // in `state`. An indeterminate operation takes effect if it can. A value is treated as expired
   // only when the operation requires that, which constrains later operations least.
   // REQUIRES: `op` is not a txn.
-  std::optional<State> Apply(const Operation& op, State state) const;
+  std::optional<KeyState> Apply(const Operation& op, KeyState state) const;
 
-  // The new state of each key that a transaction changes. ApplyTxn gets the old states from `held`.
-  using Changes = absl::InlinedVector<std::pair<TextId, State>, 4>;
-  std::optional<Changes> ApplyTxn(const Operation& op, absl::FunctionRef<State(TextId)> held) const;
+  // The new state of each key that a transaction changes. ApplyTxn gets the old states from
+  // `state_of`.
+  using KeyChanges = absl::InlinedVector<std::pair<TextId, KeyState>, 4>;
+  std::optional<KeyChanges> ApplyTxn(const Operation& op,
+                                     absl::FunctionRef<KeyState(TextId)> state_of) const;
   // Applies one transaction step to `*state`. Returns false if the step's result is impossible.
-  bool Step(const TxnStep& step, bool reads_known, State* state) const;
+  bool ApplyStep(const TxnStep& step, bool results_known, KeyState* state) const;
 
   // Returns whether `state` may have expired before `op` returned.
-  bool MayHaveExpired(TextId key, State state, const Operation& op) const;
+  bool MayHaveExpired(TextId key, KeyState state, const Operation& op) const;
   // Returns a key that is both appended to and may expire, which the model cannot check; nullopt if
   // there is none.
-  std::optional<TextId> ExpiringList() const;
+  std::optional<TextId> FindExpiringList() const;
 
  private:
-  void NoteLifetimes(const Operation& op);
+  void RecordExpiries(const Operation& op);
   // Returns nullopt if `state` is no integer, or the sum overflows.
-  std::optional<State> Add(State state, int64_t number) const;
-  std::optional<State> ApplyUnexpired(const Operation& op, State state) const;
-  bool ReadsAs(TextId key, TextId value, State state) const;
+  std::optional<KeyState> AddToCounter(KeyState state, int64_t number) const;
+  std::optional<KeyState> ApplyUnexpired(const Operation& op, KeyState state) const;
+  bool TxnReadMatches(TextId key, TextId value, KeyState state) const;
   // Returns whether a read may return `value` in `state`. Some stores return [] for a missing key.
-  bool Holds(TextId key, TextId value, State state) const;
+  bool ReadMatches(TextId key, TextId value, KeyState state) const;
 
   const History& history_;
   const absl::flat_hash_set<TextId> list_keys_;
   // The earliest expiry time of each (key, value) written with a TTL.
-  absl::flat_hash_map<std::pair<TextId, State>, int64_t> lives_until_;
+  absl::flat_hash_map<std::pair<TextId, KeyState>, int64_t> earliest_expiry_by_value_;
   // By key: the earliest time at which any of its values may expire. Covers TTLs that are not tied
   // to one value: a counter's, or one set by a transaction step.
-  absl::flat_hash_map<TextId, int64_t> key_lives_until_;
-  absl::flat_hash_set<TextId> counters_;
-  absl::flat_hash_set<TextId>
-      keep_ttl_;  // the keys whose TTL may outlast the value that it was set with
-  // The integer that each state stands for, if the history has counters. The method Add extends
-  // this map and its inverse, `state_of_`.
-  mutable absl::flat_hash_map<State, int64_t> integer_of_;
-  mutable absl::flat_hash_map<int64_t, State> state_of_;
-  TextId null_ = kMissing;  // the id of "null", which a transaction reads from a missing key
+  absl::flat_hash_map<TextId, int64_t> earliest_expiry_by_key_;
+  absl::flat_hash_set<TextId> counter_keys_;
+  // The keys whose TTL may outlast the value that it was set with.
+  absl::flat_hash_set<TextId> keep_ttl_keys_;
+  // The integer that each state stands for, if the history has counters. The method AddToCounter
+  // extends this map and its inverse, `states_by_integer_`.
+  mutable absl::flat_hash_map<KeyState, int64_t> integers_by_state_;
+  mutable absl::flat_hash_map<int64_t, KeyState> states_by_integer_;
+  TextId null_id_ = kMissing;  // the id of "null", which a transaction reads from a missing key
 };
 
 }  // namespace tidemark::check

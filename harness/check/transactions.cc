@@ -15,51 +15,55 @@ namespace tidemark::check {
 namespace {
 
 // A key's state within a transaction, and the last step that read or changed the key.
-struct HeldInTxn {
-  State state = kNothing;
+struct KeyStateInTxn {
+  KeyState state = kAbsentState;
   const TxnStep* step = nullptr;
 };
 
-std::string Contradiction(const History& history, const TxnStep& before, const TxnStep& read) {
+std::string ContradictionText(const History& history, const TxnStep& earlier_step,
+                              const TxnStep& read) {
   const std::string key = KeyText(history, read.key);
-  if (IsExact(before) || IsExact(read)) {
+  if (HasExactResult(earlier_step) || HasExactResult(read)) {
     return Concat(" has results for ", key, " that contradict each other");
   }
-  const std::string first = ValueText(history, before.value);
-  const std::string second = ValueText(history, read.value);
-  if (before.kind == TxnStep::Kind::kRead) {
-    return Concat(" read two values of ", key, " at once: ", first, " and ", second);
+  const std::string earlier_value = ValueText(history, earlier_step.value);
+  const std::string read_value = ValueText(history, read.value);
+  if (earlier_step.kind == TxnStep::Kind::kRead) {
+    return Concat(" read two values of ", key, " at once: ", earlier_value, " and ", read_value);
   }
-  return Concat(" read ", second, " of ", key, " right after it had ",
-                before.kind == TxnStep::Kind::kWrite ? "written " : "appended ", first, " itself");
+  return Concat(" read ", read_value, " of ", key, " right after it had ",
+                earlier_step.kind == TxnStep::Kind::kWrite ? "written " : "appended ",
+                earlier_value, " itself");
 }
 
-void CheckSteps(const History& history, const Model& model, uint32_t i, Findings* findings) {
-  absl::flat_hash_map<TextId, HeldInTxn> held;
-  for (const TxnStep& step : history.txn(history.operations()[i].txn - 1)) {
-    const auto known = held.find(step.key);
-    State state = kNothing;
-    if (known != held.end()) {
-      state = known->second.state;
+void CheckSteps(const History& history, const StoreModel& model, uint32_t i, Findings* findings) {
+  absl::flat_hash_map<TextId, KeyStateInTxn> states_by_key;
+  for (const TxnStep& step : history.txn(history.operations()[i].txn_id - 1)) {
+    const auto known_state = states_by_key.find(step.key);
+    KeyState state = kAbsentState;
+    if (known_state != states_by_key.end()) {
+      state = known_state->second.state;
       // A key that an earlier kRead step took for missing may really hold null or [].
-      const bool guessed = state == kNothing && known->second.step->kind == TxnStep::Kind::kRead;
-      if (guessed && IsExact(step)) state = kUnknown;
-    } else if (IsExact(step)) {
-      state = kUnknown;
+      const bool was_assumed_missing =
+          state == kAbsentState && known_state->second.step->kind == TxnStep::Kind::kRead;
+      if (was_assumed_missing && HasExactResult(step)) state = kUnknownState;
+    } else if (HasExactResult(step)) {
+      state = kUnknownState;
     } else if (step.kind == TxnStep::Kind::kAppend) {
       continue;  // the list's contents are unknown
-    } else if (step.kind == TxnStep::Kind::kRead && !model.Step(step, true, &state)) {
+    } else if (step.kind == TxnStep::Kind::kRead && !model.ApplyStep(step, true, &state)) {
       // The key's first read does not fit a missing key, so assume that the key held the value
       // read. A missing key is tried first because it matches the most replies: nil, null and [].
-      state = model.Of(step.key, step.value);
+      state = model.StateOf(step.key, step.value);
     }
-    if (model.Step(step, true, &state)) {
-      held[step.key] = {state, &step};
+    if (model.ApplyStep(step, true, &state)) {
+      states_by_key[step.key] = {state, &step};
       continue;
     }
     if (step.kind == TxnStep::Kind::kAppend) return;  // the value is not a list
     return findings->Add("strict serializability", i, [&] {
-      return Compose(Describe(history, i), Contradiction(history, *known->second.step, step));
+      return Compose(Describe(history, i),
+                     ContradictionText(history, *known_state->second.step, step));
     });
   }
 }
@@ -67,13 +71,13 @@ void CheckSteps(const History& history, const Model& model, uint32_t i, Findings
 }  // namespace
 
 std::vector<Violation> CheckTransactions(const History& history) {
-  const Model model(history);
+  const StoreModel model(history);
   Findings findings;
   for (uint32_t i = 0; i < history.operations().size(); ++i) {
     const Operation& op = history.operations()[i];
-    if (Ok(op) && op.txn != 0) CheckSteps(history, model, i, &findings);
+    if (Succeeded(op) && op.txn_id != 0) CheckSteps(history, model, i, &findings);
   }
-  return std::move(findings).Take();
+  return std::move(findings).TakeViolations();
 }
 
 }  // namespace tidemark::check

@@ -10,7 +10,7 @@
 namespace tidemark::check {
 
 // Checks that each read in a transaction agrees with the transaction's earlier steps ("strict
-// serializability"). SearchOrder would find such a fault only after trying every order.
+// serializability"). SearchForOrder would find such a fault only after trying every order.
 std::vector<Violation> CheckTransactions(const History& history);
 
 }  // namespace tidemark::check

@@ -18,26 +18,26 @@ namespace {
 
 // Returns whether any reply depends on the data, as that to a plain write does not.
 bool SawData(const History& history) {
-  const bool serves = std::ranges::any_of(history.operations(), Ok);
+  const bool any_succeeded = std::ranges::any_of(history.operations(), Succeeded);
   return std::ranges::any_of(history.operations(), [&](const Operation& op) {
-    const Details& details = history.details(op);
-    if (ObservedFailure(op) || details.found) return true;
+    const OperationDetails& details = history.details(op);
+    if (IsObservedFailure(op) || details.found_version) return true;
     // A history does not keep whether an update failed because of its condition.
-    if (!details.conditions.empty()) return serves && !Indeterminate(op);
-    if (!Ok(op) || op.function == Function::kWrite) return false;
+    if (!details.conditions.empty()) return any_succeeded && !IsIndeterminate(op);
+    if (!Succeeded(op) || op.function == Function::kWrite) return false;
     return op.function != Function::kTxn ||
            std::ranges::any_of(StepsOf(history, op), [](const TxnStep& step) {
-             return OnlyReads(step) || IsExact(step);
+             return OnlyReads(step) || HasExactResult(step);
            });
   });
 }
 
-// Returns the keys that `op` reads, or with `changed` those that it may change.
-std::vector<TextId> KeysTouched(const History& history, const Operation& op, bool changed) {
+// Returns the keys that `op` reads, or with `for_updates` those that it may change.
+std::vector<TextId> KeysTouched(const History& history, const Operation& op, bool for_updates) {
   if (!HasSteps(op)) return {op.key};
   std::vector<TextId> keys;
   for (const TxnStep& step : StepsOf(history, op)) {
-    if (OnlyReads(step) != changed) keys.push_back(step.key);
+    if (OnlyReads(step) != for_updates) keys.push_back(step.key);
   }
   return keys;
 }
@@ -47,49 +47,56 @@ using TimedOperations = std::vector<std::pair<int64_t, uint32_t>>;
 // Calls `report(read, update)` for each of `reads` that covers the key of one of `updates` whose
 // time is not after its own.
 template <typename Callback>
-void ForEachCovering(const History& history, TimedOperations reads, TimedOperations updates,
-                     const Callback& report) {
+void ForEachCoveringRead(const History& history, TimedOperations reads, TimedOperations updates,
+                         const Callback& report) {
   if (reads.empty()) return;
   std::ranges::sort(reads);
   std::ranges::sort(updates);
-  std::map<std::string, uint32_t> by_rank;
-  auto next = updates.begin();
+  std::map<std::string, uint32_t> update_by_sort_key;
+  auto next_update = updates.begin();
   for (const auto& [time, read] : reads) {
-    for (; next != updates.end() && next->first <= time; ++next) {
-      for (const TextId key : KeysTouched(history, history.operations()[next->second], true))
-        by_rank[RankOf(history.Text(key))] = next->second;
-    }
-    const Operation& op = history.operations()[read];
-    auto covered = by_rank.end();
-    if (IsListing(op)) {
-      const KeyRange range = RangeOf(history, op);
-      covered = by_rank.lower_bound(range.low());
-      if (covered != by_rank.end() && !range.HasRank(covered->first)) covered = by_rank.end();
-    } else {
-      for (const TextId key : KeysTouched(history, op, false)) {
-        if (covered == by_rank.end()) covered = by_rank.find(RankOf(history.Text(key)));
+    for (; next_update != updates.end() && next_update->first <= time; ++next_update) {
+      for (const TextId key :
+           KeysTouched(history, history.operations()[next_update->second], true)) {
+        update_by_sort_key[SortKeyOf(history.Text(key))] = next_update->second;
       }
     }
-    if (covered != by_rank.end()) report(read, covered->second);
+    const Operation& op = history.operations()[read];
+    auto covered_update = update_by_sort_key.end();
+    if (IsListing(op)) {
+      const KeyRange range = KeyRangeOf(history, op);
+      covered_update = update_by_sort_key.lower_bound(range.begin_sort_key());
+      if (covered_update != update_by_sort_key.end() &&
+          !range.ContainsSortKey(covered_update->first)) {
+        covered_update = update_by_sort_key.end();
+      }
+    } else {
+      for (const TextId key : KeysTouched(history, op, false)) {
+        if (covered_update == update_by_sort_key.end()) {
+          covered_update = update_by_sort_key.find(SortKeyOf(history.Text(key)));
+        }
+      }
+    }
+    if (covered_update != update_by_sort_key.end()) report(read, covered_update->second);
   }
 }
 
-std::vector<Violation> UnplacedReads(const History& history) {
+std::vector<Violation> FindReadsOfUnplacedUpdates(const History& history) {
   // A listing may show an update as soon as that has begun. A staleness bound demands an update
   // only once it has been acknowledged for longer than the bound.
-  TimedOperations listings, bounded, begun, acknowledged;
+  TimedOperations listings, bounded_reads, updates_by_invocation, updates_by_return;
   for (uint32_t i = 0; i < history.operations().size(); ++i) {
     const Operation& op = history.operations()[i];
-    const std::optional<int64_t> bound = history.details(op).max_staleness;
+    const std::optional<int64_t> max_staleness = history.details(op).max_staleness;
     if (IsUpdate(op)) {
-      if (!Ok(op) || op.index != 0 || ChangedNothing(history, op)) continue;
-      begun.emplace_back(op.invoked, i);
-      acknowledged.emplace_back(op.returned, i);
+      if (!Succeeded(op) || op.index != 0 || ChangedNothing(history, op)) continue;
+      updates_by_invocation.emplace_back(op.invoked, i);
+      updates_by_return.emplace_back(op.returned, i);
     } else if (IsListing(op)) {
-      if (Ok(op)) listings.emplace_back(op.returned, i);
-    } else if (bound && MayBeStale(history, op) && ShowsState(history, op) &&
-               op.invoked > INT64_MIN + *bound) {
-      bounded.emplace_back(op.invoked - *bound - 1, i);
+      if (Succeeded(op)) listings.emplace_back(op.returned, i);
+    } else if (max_staleness && MayBeStale(history, op) && ShowsState(history, op) &&
+               op.invoked > INT64_MIN + *max_staleness) {
+      bounded_reads.emplace_back(op.invoked - *max_staleness - 1, i);
     }
   }
   Findings findings;
@@ -101,21 +108,23 @@ std::vector<Violation> UnplacedReads(const History& history) {
                      "of --checks");
     });
   };
-  ForEachCovering(history, std::move(listings), std::move(begun), report);
-  ForEachCovering(history, std::move(bounded), std::move(acknowledged), report);
-  return std::move(findings).Take();
+  ForEachCoveringRead(history, std::move(listings), std::move(updates_by_invocation), report);
+  ForEachCoveringRead(history, std::move(bounded_reads), std::move(updates_by_return), report);
+  return std::move(findings).TakeViolations();
 }
 
 }  // namespace
 
-std::vector<Violation> FindUnjudged(const History& history,
-                                    const std::vector<std::string_view>& ran) {
-  if (ran.empty()) return {{"unknown", "no check has run. Name others with --checks, or omit it"}};
+std::vector<Violation> FindUnchecked(const History& history,
+                                     const std::vector<std::string_view>& checks_run) {
+  if (checks_run.empty()) {
+    return {{"unknown", "no check has run. Name others with --checks, or omit it"}};
+  }
   if (!SawData(history)) {
     return {{"unknown", "there was nothing to judge, because no read was served"}};
   }
-  return std::ranges::count(ran, "versions") > 0 ? UnplacedReads(history)
-                                                 : std::vector<Violation>();
+  return std::ranges::count(checks_run, "versions") > 0 ? FindReadsOfUnplacedUpdates(history)
+                                                        : std::vector<Violation>();
 }
 
 }  // namespace tidemark::check

@@ -1,4 +1,4 @@
-// Finds out whether a history without violations has really been judged.
+// Finds out whether a history without violations has really been checked.
 #ifndef TIDEMARK_HARNESS_CHECK_UNCHECKED_H_
 #define TIDEMARK_HARNESS_CHECK_UNCHECKED_H_
 
@@ -12,9 +12,9 @@ namespace tidemark::check {
 
 // Returns findings named "unknown" if no check ran, if no operation saw any data, or if a scan, a
 // reply to `changes` or a staleness bound covers an acknowledged update that has no log index.
-// `ran` has the names of the checks that CheckHistory has run.
-std::vector<Violation> FindUnjudged(const History& history,
-                                    const std::vector<std::string_view>& ran);
+// `checks_run` has the names of the checks that CheckHistory has run.
+std::vector<Violation> FindUnchecked(const History& history,
+                                     const std::vector<std::string_view>& checks_run);
 
 }  // namespace tidemark::check
 

@@ -16,9 +16,9 @@ struct Violation {
   std::string text;  // for the user: what was seen, and why it is wrong
   // The operations that `text` mentions, in order and without duplicates.
   std::vector<size_t> operations = {};
-  std::vector<size_t> wrong = {};  // the subset of `operations` with wrong results
+  std::vector<size_t> offenders = {};  // the subset of `operations` with wrong results
   // For an "and N more" summary: the offending operations that it counts.
-  std::vector<size_t> omitted = {};
+  std::vector<size_t> omitted_offenders = {};
 };
 
 }  // namespace tidemark::check

@@ -12,13 +12,13 @@ using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
 
-std::vector<std::string> FoundByWitness(BuildHistory* build) {
-  return Names(CheckWitness(build->Done()));
+std::vector<std::string> FoundByWitness(HistoryBuilder* build) {
+  return ViolatedGuarantees(CheckWitness(build->Build()));
 }
 
 // Writes 1 at index 1 and then 2 at index 2.
-BuildHistory TwoWrites() {
-  BuildHistory build;
+HistoryBuilder TwoWrites() {
+  HistoryBuilder build;
   build.Write(1, "1", {0, 10}).index = 1;
   build.Write(1, "2", {20, 30}).index = 2;
   return build;
@@ -30,7 +30,7 @@ void Fail(Operation* op) {
 }
 
 TEST(Witness, ReadsFindTheirPlaces) {
-  BuildHistory build = TwoWrites();
+  HistoryBuilder build = TwoWrites();
   build.Read(2, "", {0, 5});
   build.Read(3, "1", {5, 25});
   build.Read(4, "2", {25, 26});
@@ -39,13 +39,13 @@ TEST(Witness, ReadsFindTheirPlaces) {
 }
 
 TEST(Witness, AStaleRead) {
-  BuildHistory build = TwoWrites();
+  HistoryBuilder build = TwoWrites();
   build.Read(2, "1", {40, 50});
   EXPECT_THAT(FoundByWitness(&build), ElementsAre("linearizability"));
 }
 
 TEST(Witness, WhatTouchesInOneSessionIsInOrder) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Write(1, "1", {0, 2}).index = 1;
   build.Write(1, "2", {2, 4}).index = 2;
   build.Read(2, "1", {4, 6});
@@ -60,7 +60,7 @@ TEST(Witness, WhatTouchesInOneSessionIsInOrder) {
 
 // The second read of session 2 cannot precede its first one, which saw the write.
 TEST(Witness, ASessionDoesNotGoBackWithinOneMoment) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Write(1, "1", {0, 9}).index = 1;
   build.Read(2, "1", {5, 5});
   build.Read(3, "", {5, 5});
@@ -70,20 +70,20 @@ TEST(Witness, ASessionDoesNotGoBackWithinOneMoment) {
 }
 
 TEST(Witness, AReadOfNothingWhenSomethingIsThere) {
-  BuildHistory build = TwoWrites();
+  HistoryBuilder build = TwoWrites();
   Fail(&build.Read(2, "", {11, 50}));
   EXPECT_THAT(FoundByWitness(&build), ElementsAre("linearizability"));
 }
 
 TEST(Witness, AReadFromTheFuture) {
-  BuildHistory build = TwoWrites();
+  HistoryBuilder build = TwoWrites();
   build.Read(2, "2", {5, 15});
   EXPECT_THAT(FoundByWitness(&build), ElementsAre("linearizability"));
 }
 
 TEST(Witness, AReadThatSawWhatALaterReadDidNot) {
-  BuildHistory build = TwoWrites();
-  build.Done().operations()[1].returned = 100;
+  HistoryBuilder build = TwoWrites();
+  build.Build().operations()[1].returned = 100;
   build.Read(2, "2", {25, 30});
   build.Read(3, "2", {30, 40});
   EXPECT_THAT(FoundByWitness(&build), IsEmpty());
@@ -92,26 +92,26 @@ TEST(Witness, AReadThatSawWhatALaterReadDidNot) {
 }
 
 TEST(Witness, ReadsOfTwoKeysDisagreeOnTheOrderOfWrites) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Write(1, "1", {0, 100}).index = 1;
   Operation& other = build.Write(2, "2", {0, 100});
-  other.key = build.Text("y");
+  other.key = build.Intern("y");
   other.index = 2;
-  build.Read(3, "2", {10, 20}).key = build.Text("y");
+  build.Read(3, "2", {10, 20}).key = build.Intern("y");
   build.Read(3, "", {30, 40});
   EXPECT_THAT(FoundByWitness(&build), ElementsAre("linearizability"));
 }
 
 TEST(Witness, TwoAtOnePlace) {
-  BuildHistory build = TwoWrites();
-  build.Done().operations()[1].index = 1;
+  HistoryBuilder build = TwoWrites();
+  build.Build().operations()[1].index = 1;
   EXPECT_THAT(FoundByWitness(&build), ElementsAre("linearizability"));
 }
 
 TEST(Witness, AWriteBeforeWhatWasOver) {
-  BuildHistory build = TwoWrites();
-  build.Done().operations()[0].index = 3;
-  const std::vector<Violation> violations = CheckWitness(build.Done());
+  HistoryBuilder build = TwoWrites();
+  build.Build().operations()[0].index = 3;
+  const std::vector<Violation> violations = CheckWitness(build.Build());
   ASSERT_EQ(violations.size(), 1u);
   EXPECT_THAT(
       violations[0].text,
@@ -120,15 +120,15 @@ TEST(Witness, AWriteBeforeWhatWasOver) {
 }
 
 TEST(Witness, AWriteThatAReadProvesToBeLater) {
-  BuildHistory build = TwoWrites();
-  build.Done().operations()[0].returned = 100;
-  build.Done().operations()[0].index = 3;
+  HistoryBuilder build = TwoWrites();
+  build.Build().operations()[0].returned = 100;
+  build.Build().operations()[0].index = 3;
   build.Read(2, "1", {11, 15});
   EXPECT_THAT(FoundByWitness(&build), ElementsAre("linearizability"));
 }
 
 TEST(Witness, CasAndDeleteDoWhatTheirPlacesAllow) {
-  BuildHistory build = TwoWrites();
+  HistoryBuilder build = TwoWrites();
   build.Cas(1, "2", "3", {40, 50}).index = 3;
   build.Delete(1, {60, 70}).index = 4;
   Operation& cas = build.Cas(1, "3", "4", {80, 90});
@@ -142,29 +142,29 @@ TEST(Witness, CasAndDeleteDoWhatTheirPlacesAllow) {
 }
 
 TEST(Witness, ACasThatMetAnotherValue) {
-  BuildHistory build = TwoWrites();
+  HistoryBuilder build = TwoWrites();
   build.Cas(1, "1", "3", {40, 50}).index = 3;
   EXPECT_THAT(FoundByWitness(&build), ElementsAre("linearizability"));
 }
 
 TEST(Witness, ACasThatFailedWhereItWouldHaveMatched) {
-  BuildHistory build = TwoWrites();
+  HistoryBuilder build = TwoWrites();
   Operation& cas = build.Cas(1, "2", "", {40, 50});
   Fail(&cas);
   EXPECT_THAT(FoundByWitness(&build), ElementsAre("linearizability"))
       << "without a place of its own";
-  build.Done().operations()[2].index = 3;
+  build.Build().operations()[2].index = 3;
   EXPECT_THAT(FoundByWitness(&build), ElementsAre("linearizability"));
 }
 
 TEST(Witness, ADeleteOfNothing) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Delete(1, {40, 50}).index = 3;
   EXPECT_THAT(FoundByWitness(&build), ElementsAre("linearizability"));
 }
 
 TEST(Witness, TransactionsAreOneStep) {
-  BuildHistory build = TwoWrites();
+  HistoryBuilder build = TwoWrites();
   build
       .Txn(1,
            {build.ReadStep("x", "2"), build.WriteStep("x", "3"), build.ReadStep("x", "3"),
@@ -175,33 +175,33 @@ TEST(Witness, TransactionsAreOneStep) {
       .Txn(1, {build.ReadStep("x", "4"), build.AppendStep("l", "6"), build.ReadStep("l", "[5,6]")},
            {60, 70})
       .index = 4;
-  build.Read(1, "[5,6]", {80, 90}).key = build.Text("l");
+  build.Read(1, "[5,6]", {80, 90}).key = build.Intern("l");
   EXPECT_THAT(FoundByWitness(&build), IsEmpty());
-  build.Read(1, "[5]", {100, 110}).key = build.Text("l");
+  build.Read(1, "[5]", {100, 110}).key = build.Intern("l");
   EXPECT_THAT(FoundByWitness(&build), ElementsAre("linearizability"));
 }
 
 TEST(Witness, AValueBetweenTheStepsOfATransaction) {
-  BuildHistory build = TwoWrites();
+  HistoryBuilder build = TwoWrites();
   build.Txn(1, {build.WriteStep("x", "3"), build.WriteStep("x", "4")}, {40, 50}).index = 3;
   build.Read(2, "3", {40, 50});
   EXPECT_THAT(FoundByWitness(&build), ElementsAre("linearizability"));
 }
 
 TEST(Witness, ATransactionThatReadAnOldValue) {
-  BuildHistory build = TwoWrites();
+  HistoryBuilder build = TwoWrites();
   build.Txn(1, {build.ReadStep("x", "1")}, {40, 50}).index = 3;
   EXPECT_THAT(FoundByWitness(&build), ElementsAre("strict serializability"));
 }
 
 TEST(Witness, NullIsWhatATransactionReadsOfNothing) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Txn(1, {build.ReadStep("x", "null")}, {40, 50}).index = 3;
   EXPECT_THAT(FoundByWitness(&build), IsEmpty());
 }
 
 TEST(Witness, ARywReadIsOfTheIndexThatItNames) {
-  BuildHistory build = TwoWrites();
+  HistoryBuilder build = TwoWrites();
   build.RywRead(2, "1", {40, 50}).index = 1;
   build.RywRead(2, "2", {60, 70}).index = 7;
   EXPECT_THAT(FoundByWitness(&build), IsEmpty());
@@ -210,7 +210,7 @@ TEST(Witness, ARywReadIsOfTheIndexThatItNames) {
 }
 
 TEST(Witness, AReadThatNamesAnIndex) {
-  BuildHistory build = TwoWrites();
+  HistoryBuilder build = TwoWrites();
   build.Read(2, "2", {40, 50}).index = 2;
   EXPECT_THAT(FoundByWitness(&build), IsEmpty());
   build.Read(2, "1", {60, 70}).index = 1;
@@ -218,7 +218,7 @@ TEST(Witness, AReadThatNamesAnIndex) {
 }
 
 TEST(Witness, IndeterminateWithAPlaceMayHappenLate) {
-  BuildHistory build = TwoWrites();
+  HistoryBuilder build = TwoWrites();
   build.Write(3, "9", {5, kNever}).index = 3;
   build.Read(2, "2", {40, 50});
   build.Read(2, "9", {60, 70});
@@ -228,19 +228,19 @@ TEST(Witness, IndeterminateWithAPlaceMayHappenLate) {
 }
 
 TEST(Witness, ALinearizableScanIncludesWhatAnEarlierReadSaw) {
-  BuildHistory build = TwoWrites();
+  HistoryBuilder build = TwoWrites();
   build.Write(1, "3", {40, 100}).index = 3;
   build.Read(2, "3", {50, 60}).index = 3;
   Operation& scan = build.Add(Function::kScan, 3, "", {70, 80});
   scan.index = 2;
   EXPECT_THAT(FoundByWitness(&build), IsEmpty()) << "without a bound, it may be stale";
-  History& history = build.Done();
+  History& history = build.Build();
   history.MutableDetails(&history.operations().back())->max_staleness = 0;
   EXPECT_THAT(FoundByWitness(&build), ElementsAre("linearizability"));
 }
 
 TEST(Witness, IndeterminateWithoutAPlace) {
-  BuildHistory build = TwoWrites();
+  HistoryBuilder build = TwoWrites();
   build.Write(3, "9", {5, kNever});
   build.Delete(4, {5, kNever});
   EXPECT_THAT(FoundByWitness(&build), IsEmpty()) << "nobody saw them";
@@ -249,7 +249,7 @@ TEST(Witness, IndeterminateWithoutAPlace) {
 }
 
 TEST(Witness, ACasWithAPlaceMayHaveMetAnUpdateWithout) {
-  BuildHistory build = TwoWrites();
+  HistoryBuilder build = TwoWrites();
   build.Write(3, "9", {5, kNever});
   build.Cas(4, "9", "10", {35, kNever}).index = 3;
   build.Read(2, "10", {60, 70});
@@ -257,28 +257,28 @@ TEST(Witness, ACasWithAPlaceMayHaveMetAnUpdateWithout) {
 }
 
 TEST(Witness, ATransactionMayHaveMetAnyUpdateOfItsTime) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Write(1, "9", {0, kNever});
   build.Txn(2, {build.ReadStep("y", ""), build.ReadStep("x", "9")}, {10, 20}).index = 2;
-  build.Write(3, "8", {30, kNever}).key = build.Text("y");  // too late to be the cause
+  build.Write(3, "8", {30, kNever}).key = build.Intern("y");  // too late to be the cause
   EXPECT_THAT(FoundByWitness(&build), ElementsAre("unknown"));
 }
 
 // The read may have seen the delete of session 3 or that of session 5. In the second case the write
 // of session 4 would be too early.
 TEST(Witness, AReadThatMayHaveAnEarlierPlaceIsNoGroundForBlame) {
-  BuildHistory build = TwoWrites();
+  HistoryBuilder build = TwoWrites();
   build.Delete(3, {31, kNever});
   build.Read(2, "", {35, 45});
   build.Delete(5, {40, 100}).index = 4;
   build.Write(4, "4", {50, 60}).index = 3;
   EXPECT_THAT(FoundByWitness(&build), ElementsAre("unknown"));
-  build.Done().operations()[2].outcome = Outcome::kFailed;
+  build.Build().operations()[2].outcome = Outcome::kFailed;
   EXPECT_THAT(FoundByWitness(&build), ElementsAre("linearizability"));
 }
 
 TEST(Witness, AnUpdateWithoutAPlaceIsNoExcuseForOtherValues) {
-  BuildHistory build = TwoWrites();
+  HistoryBuilder build = TwoWrites();
   build.Write(3, "9", {5, kNever});
   build.Read(2, "1", {60, 70});
   EXPECT_THAT(FoundByWitness(&build), ElementsAre("linearizability"));
@@ -286,7 +286,7 @@ TEST(Witness, AnUpdateWithoutAPlaceIsNoExcuseForOtherValues) {
 
 // The delete happened between the two appends, so the list has one element.
 TEST(Witness, AnUpdateWithoutAPlaceMayShortenAList) {
-  BuildHistory build;
+  HistoryBuilder build;
   build.Txn(1, {build.AppendStep("x", "1")}, {0, 1}).index = 1;
   build.Delete(2, {2, kNever});
   build.Txn(1, {build.AppendStep("x", "2")}, {4, 5}).index = 3;
@@ -295,7 +295,7 @@ TEST(Witness, AnUpdateWithoutAPlaceMayShortenAList) {
 }
 
 TEST(Witness, ARefusedTransactionChangesNothing) {
-  BuildHistory build = TwoWrites();
+  HistoryBuilder build = TwoWrites();
   Operation& txn = build.Txn(3, {build.AppendStep("x", "3")}, {31, 32});
   Fail(&txn);
   txn.index = 3;
@@ -304,7 +304,7 @@ TEST(Witness, ARefusedTransactionChangesNothing) {
 }
 
 TEST(Witness, ARefusedTransactionHasItsPlaceAfterWhatWasOver) {
-  BuildHistory build = TwoWrites();
+  HistoryBuilder build = TwoWrites();
   Operation& txn = build.Txn(3, {build.AppendStep("x", "3")}, {31, 32});
   Fail(&txn);
   txn.index = 1;
@@ -312,7 +312,7 @@ TEST(Witness, ARefusedTransactionHasItsPlaceAfterWhatWasOver) {
 }
 
 TEST(Witness, AFailedWriteHasNoEffect) {
-  BuildHistory build = TwoWrites();
+  HistoryBuilder build = TwoWrites();
   build.Write(3, "9", {35, 36}).outcome = Outcome::kFailed;
   build.Read(2, "2", {40, 50});
   EXPECT_THAT(FoundByWitness(&build), IsEmpty());
@@ -321,7 +321,7 @@ TEST(Witness, AFailedWriteHasNoEffect) {
 }
 
 TEST(Witness, AcknowledgedWithoutIndexIsUnknown) {
-  BuildHistory build = TwoWrites();
+  HistoryBuilder build = TwoWrites();
   build.Write(3, "9", {35, 36});
   EXPECT_THAT(FoundByWitness(&build), ElementsAre("unknown"));
 }
@@ -330,10 +330,10 @@ TEST(Witness, HonestHistoriesPass) {
   for (uint64_t seed = 1; seed <= 300; ++seed) {
     RandomHistoryOptions options;
     options.seed = seed;
-    options.txns = seed % 2 == 0;
-    options.appends = seed % 4 == 0;
-    options.tell_read_index = seed % 3 == 0;
-    options.moment = seed % 5 == 0 ? 30 : 1;
+    options.with_txns = seed % 2 == 0;
+    options.with_appends = seed % 4 == 0;
+    options.report_read_index = seed % 3 == 0;
+    options.clock_resolution = seed % 5 == 0 ? 30 : 1;
     EXPECT_THAT(CheckWitness(RandomHistory(options)), IsEmpty()) << seed;
   }
 }

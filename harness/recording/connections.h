@@ -6,8 +6,9 @@
 
 namespace tidemark::recording {
 
-// Renames client connections to c1, c2 and so on, and numbers their requests in Event::number.
-// `node serve` records a client as a binary connection id, and a request as a reusable table slot.
+// Renames client connections to c1, c2 and so on, and numbers their requests in
+// Event::request_number. `node serve` records a client as a binary connection id, and a request as
+// a reusable table slot.
 void NameConnections(Timeline* timeline);
 
 }  // namespace tidemark::recording

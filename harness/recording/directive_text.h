@@ -11,22 +11,24 @@
 
 namespace tidemark::recording {
 
-inline std::string JsonText(std::string_view text) {
+inline std::string QuoteJson(std::string_view text) {
   std::string quoted;
   json::AppendQuoted(text, &quoted);
   return quoted;
 }
 
 template <typename Texts>
-std::string ListOf(const Texts& texts) {
+std::string ToJsonList(const Texts& texts) {
   std::string items;
-  for (const std::string& text : texts) ConcatTo(&items, items.empty() ? "" : ", ", JsonText(text));
+  for (const std::string& text : texts) {
+    ConcatTo(&items, items.empty() ? "" : ", ", QuoteJson(text));
+  }
   return Concat("[", items, "]");
 }
 
 inline std::string AdvanceLine(int64_t ms) { return Concat(R"({"advance_ms": )", ms, "}"); }
 inline std::string NoteLine(std::string_view text) {
-  return Concat(R"({"note": )", JsonText(text), "}");
+  return Concat(R"({"note": )", QuoteJson(text), "}");
 }
 
 }  // namespace tidemark::recording

@@ -13,30 +13,31 @@
 
 namespace tidemark::recording {
 
-class DiskReports {
+class DiskCompletionValidator {
  public:
   // Records the disk requests in a step's output. Returns DataLoss if a snapshot chunk does not
   // continue the previous one.
-  absl::Status Expect(const server::Output& output);
+  absl::Status RecordDiskRequests(const server::Output& output);
   // Records one chunk of a snapshot. Returns DataLoss if it does not continue the previous chunk.
-  absl::Status Expect(const raft::SnapshotChunk& chunk);
+  absl::Status RecordDiskRequests(const raft::SnapshotChunk& chunk);
 
   // Validates an input before the node gets it. Returns DataLoss, saying what was expected, if the
   // disk could not have reported it.
-  absl::Status Take(const server::Input& input);
+  absl::Status ValidateInput(const server::Input& input);
 
  private:
-  absl::Status CheckSequence(uint64_t sequence) const;
-  absl::Status TakeReport(const server::SnapshotTaken& taken) const;
-  absl::Status TakeReport(const server::SnapshotBytes& read);
-  absl::Status TakeReport(const server::SnapshotReceived& installed);
+  absl::Status CheckBatchNumber(uint64_t batch_number) const;
+  absl::Status ValidateCompletion(const server::SnapshotTaken& taken) const;
+  absl::Status ValidateCompletion(const server::SnapshotChunkRead& read);
+  absl::Status ValidateCompletion(const server::SnapshotReceived& received);
 
-  uint64_t sequence_ = 0;              // the sequence number of the last output with log records
-  std::optional<raft::Snapshot> own_;  // the last snapshot that the node took itself
-  std::optional<raft::Snapshot> installed_;  // the last snapshot received in full
-  std::optional<raft::Snapshot> receiving_;
-  uint64_t received_bytes_ = 0;            // the bytes of `receiving_` so far
-  std::vector<raft::SnapshotRead> reads_;  // snapshot reads not yet completed
+  uint64_t last_batch_number_ = 0;  // of the last output with log records
+  // The last snapshot that the node took itself.
+  std::optional<raft::Snapshot> last_taken_snapshot_;
+  std::optional<raft::Snapshot> installed_snapshot_;  // the last snapshot received in full
+  std::optional<raft::Snapshot> incoming_snapshot_;
+  uint64_t received_bytes_ = 0;                    // the bytes of `incoming_snapshot_` so far
+  std::vector<raft::SnapshotRead> pending_reads_;  // snapshot reads not yet completed
 };
 
 }  // namespace tidemark::recording

@@ -35,87 +35,90 @@ using recorder::ReadRecordedFile;
 
 namespace {
 
-constexpr unsigned kMaxSeconds = 60;
-// Limits the records used from a recording, because every attempt replays it from the start.
+constexpr unsigned kTimeoutSeconds = 60;
+// Limits the parts used from a recording, because every attempt replays it from the start.
 constexpr size_t kMaxParts = 1'500;
 
 using Parts = std::vector<std::string>;
 
-size_t Below(size_t limit, Random* random) { return static_cast<size_t>(random->Next() % limit); }
+size_t RandomBelow(size_t limit, Random* random) {
+  return static_cast<size_t>(random->Next() % limit);
+}
 
-// Returns the index of a random record. Every kind of record is equally likely, however rare it is.
-size_t AnyPart(const Parts& parts, Random* random) {
-  std::map<char, std::vector<size_t>> kinds;
-  for (size_t i = 0; i < parts.size(); ++i) kinds[parts[i].front()].push_back(i);
-  const auto kind = std::next(kinds.begin(), static_cast<ptrdiff_t>(Below(kinds.size(), random)));
-  return kind->second[Below(kind->second.size(), random)];
+// Returns the index of a random part. Every kind of part is equally likely, however rare it is.
+size_t PickRandomPart(const Parts& parts, Random* random) {
+  std::map<char, std::vector<size_t>> indexes_by_kind;
+  for (size_t i = 0; i < parts.size(); ++i) indexes_by_kind[parts[i].front()].push_back(i);
+  const auto kind = std::next(indexes_by_kind.begin(),
+                              static_cast<ptrdiff_t>(RandomBelow(indexes_by_kind.size(), random)));
+  return kind->second[RandomBelow(kind->second.size(), random)];
 }
 
 // Corrupts a number at a random offset in `part`, since the field boundaries are unknown here.
-void ChangeField(std::string* part, Random* random) {
-  constexpr std::array<uint64_t, 6> kNumbers = {0, 1, 2, 0xffffffff, INT64_MAX, UINT64_MAX};
-  const size_t at = 1 + Below(part->size() - 1, random);
-  const auto byte = static_cast<uint8_t>((*part)[at]);
+void CorruptField(std::string* part, Random* random) {
+  constexpr std::array<uint64_t, 6> kEdgeValues = {0, 1, 2, 0xffffffff, INT64_MAX, UINT64_MAX};
+  const size_t offset = 1 + RandomBelow(part->size() - 1, random);
+  const auto byte = static_cast<uint8_t>((*part)[offset]);
   switch (random->Next() % 4) {
     case 0:
-      (*part)[at] = static_cast<char>(byte + 1);
+      (*part)[offset] = static_cast<char>(byte + 1);
       break;
     case 1:
-      (*part)[at] = static_cast<char>(byte - 1);
+      (*part)[offset] = static_cast<char>(byte - 1);
       break;
     case 2:
-      (*part)[at] = static_cast<char>(random->Next());
+      (*part)[offset] = static_cast<char>(random->Next());
       break;
     default: {
-      const uint64_t number = kNumbers[Below(kNumbers.size(), random)];
-      for (size_t i = 0; i < 8 && at + i < part->size(); ++i) {
-        (*part)[at + i] = static_cast<char>(number >> (8 * i));
+      const uint64_t number = kEdgeValues[RandomBelow(kEdgeValues.size(), random)];
+      for (size_t i = 0; i < 8 && offset + i < part->size(); ++i) {
+        (*part)[offset + i] = static_cast<char>(number >> (8 * i));
       }
     }
   }
 }
 
-void Change(Parts* parts, Random* random) {
-  const size_t at = AnyPart(*parts, random);
-  const auto place = parts->begin() + static_cast<ptrdiff_t>(at);
+void CorruptParts(Parts* parts, Random* random) {
+  const size_t index = PickRandomPart(*parts, random);
+  const auto position = parts->begin() + static_cast<ptrdiff_t>(index);
   switch (random->Next() % 16) {
     case 0:
-      parts->erase(place);
+      parts->erase(position);
       break;
     case 1:
-      parts->insert(place, std::string(*place));
+      parts->insert(position, std::string(*position));
       break;
     case 2:
-      std::swap(*place, (*parts)[AnyPart(*parts, random)]);
+      std::swap(*position, (*parts)[PickRandomPart(*parts, random)]);
       break;
     default:
-      if (place->size() > 1) ChangeField(&*place, random);
+      if (position->size() > 1) CorruptField(&*position, random);
   }
 }
 
-std::string FileOf(const std::string& first_line, const Parts& parts) {
+std::string EncodeFile(const std::string& first_line, const Parts& parts) {
   std::string file = first_line;
   for (const std::string& part : parts) {
-    file.resize(storage::PlaceForFrame(file.size()));
-    const size_t at = file.size();
+    file.resize(storage::NextFramePosition(file.size()));
+    const size_t offset = file.size();
     file.append(storage::kFrameBytes, '\0').append(part);
-    storage::SealRecord(at, /*synced=*/0, at, &file);
+    storage::SealRecord(offset, /*synced_position=*/0, offset, &file);
   }
   return file;
 }
 
 // Merges or reruns the recording in a child process, and returns its waitpid status.
-int Try(const std::string& path, bool merges) {
+int RunInChild(const std::string& path, bool should_merge) {
   std::fflush(nullptr);
   const pid_t child = fork();
   if (child == 0) {
-    alarm(kMaxSeconds);
-    if (merges) {
-      const auto read = ReadBoots({path});
-      if (!read.ok()) _exit(2);
-      const std::vector<Timeline> tests = TimelinesOf(read->boots);
-      (void)Merge(tests);
-      (void)RequestsOnly(ScheduleOf(tests.back()));
+    alarm(kTimeoutSeconds);
+    if (should_merge) {
+      const auto recordings = ReadBoots({path});
+      if (!recordings.ok()) _exit(2);
+      const std::vector<Timeline> timelines = BuildTimelines(recordings->boots);
+      (void)MergeToTranscript(timelines);
+      (void)FormatRequestsAndFaults(BuildSchedule(timelines.back()));
       _exit(0);
     }
     const auto result = Rerun(storage::PosixFileSystem(), path, /*colour=*/false);
@@ -126,42 +129,44 @@ int Try(const std::string& path, bool merges) {
   return status;
 }
 
-int Main(const std::string& path, int count, uint64_t seed) {
+int Main(const std::string& path, int attempt_count, uint64_t seed) {
   const auto file = ReadRecordedFile(storage::PosixFileSystem(), path);
   if (!file.ok()) {
     std::fprintf(stderr, "%s\n", std::string(file.status().message()).c_str());
     return 2;
   }
   const std::string first_line = (*file)->bytes.substr(0, (*file)->bytes.find('\n') + 1);
-  Parts genuine((*file)->parts.begin(), (*file)->parts.end());
-  genuine.resize(std::min(genuine.size(), kMaxParts));
+  Parts original_parts((*file)->parts.begin(), (*file)->parts.end());
+  original_parts.resize(std::min(original_parts.size(), kMaxParts));
   const auto folder = cluster::TempDir::Create();
   if (!folder.ok()) {
     std::fprintf(stderr, "%s\n", std::string(folder.status().message()).c_str());
     return 2;
   }
-  const std::string forged = Concat(folder->path(), "/forged.", getpid());
-  std::map<std::string, int> results;
-  int crashes = 0;
-  for (int i = 0; i < count; ++i) {
+  const std::string forged_path = Concat(folder->path(), "/forged.", getpid());
+  std::map<std::string, int> counts_by_result;
+  int crash_count = 0;
+  for (int i = 0; i < attempt_count; ++i) {
     Random random(seed + static_cast<uint64_t>(i));
-    Parts parts = genuine;
-    Change(&parts, &random);
-    TM_ASSERT(WriteFileAtomically(forged, FileOf(first_line, parts)).ok());
-    for (const bool merges : {false, true}) {
-      const int status = Try(forged, merges);
-      const std::string name = merges ? "merge" : "rerun";
+    Parts parts = original_parts;
+    CorruptParts(&parts, &random);
+    TM_ASSERT(WriteFileAtomically(forged_path, EncodeFile(first_line, parts)).ok());
+    for (const bool should_merge : {false, true}) {
+      const int status = RunInChild(forged_path, should_merge);
+      const std::string action_name = should_merge ? "merge" : "rerun";
       if (WIFEXITED(status)) {
-        ++results[Concat(name, " ends with ", WEXITSTATUS(status))];
+        ++counts_by_result[Concat(action_name, " ends with ", WEXITSTATUS(status))];
         continue;
       }
-      ++crashes;
-      std::printf("%s crashes with signal %d: forged %s 1 %lu\n", name.c_str(), WTERMSIG(status),
-                  path.c_str(), seed + static_cast<uint64_t>(i));
+      ++crash_count;
+      std::printf("%s crashes with signal %d: forged %s 1 %lu\n", action_name.c_str(),
+                  WTERMSIG(status), path.c_str(), seed + static_cast<uint64_t>(i));
     }
   }
-  for (const auto& [result, times] : results) std::printf("%s: %d times\n", result.c_str(), times);
-  return crashes == 0 ? 0 : 1;
+  for (const auto& [result, times] : counts_by_result) {
+    std::printf("%s: %d times\n", result.c_str(), times);
+  }
+  return crash_count == 0 ? 0 : 1;
 }
 
 }  // namespace

@@ -12,10 +12,10 @@
 namespace tidemark::recording {
 
 // Returns the message or request as a line of a transcript, and everything else as a sentence.
-std::string InputText(const NodeId& node, const server::Input& input);
+std::string DescribeInput(const NodeId& node, const server::Input& input);
 
 // Returns `error` prefixed with the recording's path and the step number.
-absl::Status AtStep(const std::string& path, uint64_t step, const absl::Status& error);
+absl::Status AnnotateWithStep(const std::string& path, uint64_t step, const absl::Status& error);
 
 }  // namespace tidemark::recording
 

@@ -10,15 +10,15 @@
 namespace tidemark::recording {
 
 // Returns whether `options` come from a node started with --maelstrom.
-inline bool UnderMaelstrom(const server::Options& options) {
+inline bool IsUnderMaelstrom(const server::Options& options) {
   return options.raft.silent_until_contacted;
 }
 
 // Reconstructs the non-default flags from the options in a `node --record` recording.
-Launch LaunchOf(const server::Options& options, bool stock_replies);
+LaunchOptions ToLaunchOptions(const server::Options& options, bool maelstrom_fields_only);
 // Extracts the flags from a command line in a `harness record` file that is known to be from
 // Tidemark's node.
-Launch LaunchOf(const std::string& command);
+LaunchOptions ToLaunchOptions(const std::string& command);
 
 }  // namespace tidemark::recording
 

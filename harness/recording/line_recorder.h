@@ -15,31 +15,31 @@ namespace tidemark::recording {
 // Messages are written as they are, with the time at their end, as harness/report reads it:
 // {"src": "c1", "dest": "n1", "body": {…}, "us": 1766505600000000}. The time is in microseconds
 // since 1970. Lines that are not messages become notes.
-class LineFile {
+class LineRecorder {
  public:
   enum class Direction { kToNode, kFromNode };
 
   // `path` is a file, or a folder if it ends with a slash. In a folder, the file is named after the
   // node id in `init`, plus a number if that name is taken. `command` is the recorded command line.
-  LineFile(std::string path, const std::string& command);
-  ~LineFile();
-  LineFile(const LineFile&) = delete;
-  LineFile& operator=(const LineFile&) = delete;
+  LineRecorder(std::string path, const std::string& command);
+  ~LineRecorder();
+  LineRecorder(const LineRecorder&) = delete;
+  LineRecorder& operator=(const LineRecorder&) = delete;
 
   // Creates the file, and its folder. Only its owner can read it.
   absl::Status Create();
-  void Add(Direction direction, std::string_view line);
+  void RecordLine(Direction direction, std::string_view line);
 
  private:
   void Write(std::string_view text) TM_REQUIRES(mutex_);
-  void TakeName(const std::string& node) TM_REQUIRES(mutex_);
+  void RenameAfterNode(const std::string& node) TM_REQUIRES(mutex_);
 
   const std::string folder_;  // empty if the caller gave a file name
   const std::string command_;
   Mutex mutex_;
   std::string path_ TM_GUARDED_BY(mutex_);
   int fd_ TM_GUARDED_BY(mutex_) = -1;
-  bool named_ TM_GUARDED_BY(mutex_) = false;
+  bool has_final_name_ TM_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace tidemark::recording

@@ -11,73 +11,78 @@
 namespace tidemark::recording {
 namespace {
 
-class Printer {
+class EventPrinter {
  public:
-  explicit Printer(std::string* out) : out_(out) {}
+  explicit EventPrinter(std::string* out) : out_(out) {}
 
   void Print(const Event& event) {
     switch (event.kind) {
       case Event::Kind::kNote:
         return ConcatTo(out_, event.text, "\n");
-      case Event::Kind::kHeard:
-      case Event::Kind::kSaid:
-        return Message(event, Concat(event.us));
-      case Event::Kind::kPassed:
-        return Message(event, Concat("[", event.sent_us, ", ", event.us, "]"));
+      case Event::Kind::kFromOutside:
+      case Event::Kind::kToOutside:
+        return PrintMessage(event, Concat(event.time_us));
+      case Event::Kind::kDelivered:
+        return PrintMessage(event, Concat("[", event.sent_us, ", ", event.time_us, "]"));
       case Event::Kind::kLost:
-        return Message(event, Concat("[", event.us, ", null]"));
+        return PrintMessage(event, Concat("[", event.time_us, ", null]"));
       case Event::Kind::kKill:
-        return Directive(event.us, FaultLine(cluster::Kill{event.node}));
-      case Event::Kind::kEnd:
-        return Directive(event.us, NoteLine(Concat(event.node, " ends")));
+        return PrintDirective(event.time_us, FormatFault(cluster::Kill{event.node}));
+      case Event::Kind::kExit:
+        return PrintDirective(event.time_us, NoteLine(Concat(event.node, " ends")));
       case Event::Kind::kRestart:
-        return Directive(event.us, FaultLine(cluster::Restart{event.node, event.wipes}));
+        return PrintDirective(event.time_us,
+                              FormatFault(cluster::Restart{event.node, event.is_wipe}));
     }
   }
 
   // Prints a transcript directive, such as a fault. Directives have no timestamp, so if time has
   // passed, an advance_ms line is printed first.
-  void Directive(int64_t us, std::string_view line) {
-    const int64_t ms = us / 1000;
-    if (ms > stated_ms_) ConcatTo(out_, AdvanceLine(ms - stated_ms_), "\n");
-    stated_ms_ = ms;
+  void PrintDirective(int64_t time_us, std::string_view line) {
+    const int64_t time_ms = time_us / 1000;
+    if (time_ms > written_ms_) ConcatTo(out_, AdvanceLine(time_ms - written_ms_), "\n");
+    written_ms_ = time_ms;
     ConcatTo(out_, line, "\n");
   }
 
  private:
-  void Message(const Event& event, std::string_view us) {
+  void PrintMessage(const Event& event, std::string_view times_text) {
     json::AppendEnvelope(event.src, event.dest, out_);
-    ConcatTo(out_, event.text, ", \"us\": ", us, "}\n");
+    ConcatTo(out_, event.text, ", \"us\": ", times_text, "}\n");
   }
 
   std::string* const out_;
-  int64_t stated_ms_ = 0;
+  int64_t written_ms_ = 0;
 };
 
 }  // namespace
 
-std::string Merge(const std::vector<Timeline>& tests) {
-  std::set<std::string> names;
-  for (const Timeline& test : tests) names.insert(test.recorded.begin(), test.recorded.end());
-  std::string out = Concat(R"({"start": )", ListOf(names), "}\n");
-  Printer printer(&out);
-  std::set<std::string> down;
+std::string MergeToTranscript(const std::vector<Timeline>& tests) {
+  std::set<std::string> node_names;
+  for (const Timeline& test : tests) {
+    node_names.insert(test.recorded_nodes.begin(), test.recorded_nodes.end());
+  }
+  std::string out = Concat(R"({"start": )", ToJsonList(node_names), "}\n");
+  EventPrinter printer(&out);
+  std::set<std::string> killed_nodes;
   for (size_t i = 0; i < tests.size(); ++i) {
     if (tests[i].events.empty()) continue;
-    const int64_t us = tests[i].events.front().us;
+    const int64_t start_us = tests[i].events.front().time_us;
     if (i > 0) {
-      printer.Directive(us, NoteLine(Concat("test ", i + 1, " of ", tests.size(), " begins")));
+      printer.PrintDirective(start_us,
+                             NoteLine(Concat("test ", i + 1, " of ", tests.size(), " begins")));
     }
     // Restart nodes killed in an earlier test, so that the diagram does not show them as still
     // dead.
-    for (const std::string& node : tests[i].recorded) {
-      if (down.erase(node) > 0)
-        printer.Directive(us, FaultLine(cluster::Restart{node, /*wipe=*/true}));
+    for (const std::string& node : tests[i].recorded_nodes) {
+      if (killed_nodes.erase(node) > 0) {
+        printer.PrintDirective(start_us, FormatFault(cluster::Restart{node, /*wipe=*/true}));
+      }
     }
     for (const Event& event : tests[i].events) {
       printer.Print(event);
-      if (event.kind == Event::Kind::kKill) down.insert(event.node);
-      if (event.kind == Event::Kind::kRestart) down.erase(event.node);
+      if (event.kind == Event::Kind::kKill) killed_nodes.insert(event.node);
+      if (event.kind == Event::Kind::kRestart) killed_nodes.erase(event.node);
     }
   }
   return out;

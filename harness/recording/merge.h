@@ -10,7 +10,7 @@
 namespace tidemark::recording {
 
 // Returns the tests as one transcript, in the notation of harness/report/read_transcript.h.
-std::string Merge(const std::vector<Timeline>& tests);
+std::string MergeToTranscript(const std::vector<Timeline>& tests);
 
 }  // namespace tidemark::recording
 

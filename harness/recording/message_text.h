@@ -10,15 +10,16 @@
 namespace tidemark::recording {
 
 // Returns the string field `name` of `object`; empty if it is missing or not a string.
-inline std::string TextAt(const json::Json& object, std::string_view name) {
+inline std::string StringField(const json::Json& object, std::string_view name) {
   const json::Json* const found = object.Find(name);
   return found == nullptr || !found->is_string() ? "" : found->string_value();
 }
 
 // Returns the name that an `init` gives to the node; empty for other messages.
-inline std::string NameInInit(const json::Json& message) {
+inline std::string NodeIdInInit(const json::Json& message) {
   const json::Json* const body = message.Find("body");
-  return body == nullptr || TextAt(*body, "type") != "init" ? "" : TextAt(*body, "node_id");
+  return body == nullptr || StringField(*body, "type") != "init" ? ""
+                                                                 : StringField(*body, "node_id");
 }
 
 }  // namespace tidemark::recording

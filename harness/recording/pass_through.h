@@ -13,7 +13,7 @@ namespace tidemark::recording {
 // status. A detached helper process copies and records stdin and stdout. The helper exits just
 // after the program, so the file is complete only once stdout is closed. line_recorder.h describes
 // `path`. Returns only on an error.
-absl::Status BecomeRecorded(const std::vector<std::string>& command, const std::string& path);
+absl::Status ExecWithRecording(const std::vector<std::string>& command, const std::string& path);
 
 }  // namespace tidemark::recording
 

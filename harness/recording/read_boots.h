@@ -10,20 +10,22 @@
 
 namespace tidemark::recording {
 
-struct Boots {
-  std::vector<Boot> boots;            // never empty
-  std::vector<std::string> left_out;  // a message for each input that was skipped, with the reason
+struct BootList {
+  std::vector<Boot> boots;  // never empty
+  // A message for each input that was skipped, with the reason.
+  std::vector<std::string> skip_reasons;
 };
 
 // Reads the recordings at `paths`. Each is a `harness record` file, a `node --record` recording or
 // one of its files, or a folder of those. Errors: read errors; DataLoss or InvalidArgument if a
 // path is none of these.
-absl::StatusOr<Boots> ReadBoots(const std::vector<std::string>& paths);
+absl::StatusOr<BootList> ReadBoots(const std::vector<std::string>& paths);
 
 // Returns the `node --record` recordings in the folder `path`, as file names without the numeric
-// suffix; or just `path` if there are none. Adds to `others` the names whose numbered files are all
-// empty or not recordings.
-std::vector<std::string> RecordingsIn(const std::string& path, std::vector<std::string>* others);
+// suffix; or just `path` if there are none. Adds to `ignored_names` the names whose numbered files
+// are all empty or not recordings.
+std::vector<std::string> FindRecordings(const std::string& path,
+                                        std::vector<std::string>* ignored_names);
 
 }  // namespace tidemark::recording
 

@@ -10,22 +10,22 @@
 namespace tidemark::recording {
 
 using recorder::AppendOutput;
-using recorder::Start;
+using recorder::ServerStart;
 using recorder::StepInputs;
 
 namespace {
 
 // The latest time accepted, low enough that adding a timeout cannot overflow.
-constexpr Time kLatest{int64_t{1} << 60};
+constexpr Time kMaxTime{int64_t{1} << 60};
 
 absl::Status CheckTime(Time earliest, Time now) {
-  if (earliest <= now && now <= kLatest) return absl::OkStatus();
+  if (earliest <= now && now <= kMaxTime) return absl::OkStatus();
   return absl::DataLossError(
-      Concat("time: expected from ", earliest.us, " to ", kLatest.us, " us, got ", now.us));
+      Concat("time: expected from ", earliest.us, " to ", kMaxTime.us, " us, got ", now.us));
 }
 
 // Checks the preconditions of the Server constructor, which a real node ensures at startup.
-absl::Status Check(const Start& start) {
+absl::Status CheckStart(const ServerStart& start) {
   const raft::Identity& identity = start.parameters.identity;
   const raft::Options& raft = start.options.raft;
   if (!std::is_sorted(identity.node_ids.begin(), identity.node_ids.end())) {
@@ -42,74 +42,85 @@ absl::Status Check(const Start& start) {
 
 }  // namespace
 
-RecordedNode::RecordedNode(NodeId name, Start start, uint32_t format)
+RecordedNode::RecordedNode(NodeId name, ServerStart start, uint32_t format)
     : name_(std::move(name)),
       start_(std::move(start)),
       format_(format),
       disk_(storage::NewMemoryStorage(start_.parameters.identity.self.incarnation)),
       now_(start_.now) {
-  (void)records_.BeginSegment({}, {});
+  (void)record_replay_.BeginSegment({}, {});
 }
 
-absl::Status RecordedNode::CheckNotBegun() const {
+absl::Status RecordedNode::CheckNotStarted() const {
   if (server_ == nullptr) return absl::OkStatus();
   return absl::DataLossError("expected a step, got data that the node begins with");
 }
 
-absl::Status RecordedNode::Take(const server::Record& record) {
-  absl::Status first = CheckNotBegun();
-  return first.ok() ? records_.Add(record) : first;
+absl::Status RecordedNode::LoadInitial(const server::Record& record) {
+  absl::Status status = CheckNotStarted();
+  return status.ok() ? record_replay_.ReplayRecord(record) : status;
 }
 
-absl::Status RecordedNode::Take(const raft::SnapshotChunk& chunk) {
-  if (absl::Status first = CheckNotBegun(); !first.ok()) return first;
-  if (absl::Status follows = reports_.Expect(chunk); !follows.ok()) return follows;
-  if (absl::Status taken = disk_.snapshots->Receive(chunk); !taken.ok()) return taken;
-  if (chunk.end() < chunk.snapshot.bytes) return absl::OkStatus();
-  auto machine = disk_.snapshots->Install(chunk.snapshot);
+absl::Status RecordedNode::LoadInitial(const raft::SnapshotChunk& chunk) {
+  if (absl::Status status = CheckNotStarted(); !status.ok()) return status;
+  if (absl::Status chunk_status = disk_validator_.RecordDiskRequests(chunk); !chunk_status.ok()) {
+    return chunk_status;
+  }
+  if (absl::Status receive_status = disk_.snapshots->ReceiveChunk(chunk); !receive_status.ok()) {
+    return receive_status;
+  }
+  if (chunk.end_offset() < chunk.snapshot.file_bytes) return absl::OkStatus();
+  auto machine = disk_.snapshots->InstallReceived(chunk.snapshot);
   if (!machine.ok()) return machine.status();
-  snapshot_ = chunk.snapshot;
-  machine_ = *std::move(machine);
+  initial_snapshot_ = chunk.snapshot;
+  initial_machine_ = *std::move(machine);
   return absl::OkStatus();
 }
 
-absl::Status RecordedNode::Begin() {
-  if (absl::Status good = Check(start_); !good.ok()) return good;
-  absl::StatusOr<storage::RecordReplay::Result> replayed = records_.Finish(snapshot_);
+absl::Status RecordedNode::StartServer() {
+  if (absl::Status status = CheckStart(start_); !status.ok()) return status;
+  absl::StatusOr<storage::RecordReplay::ReplayedLog> replayed =
+      record_replay_.Finish(initial_snapshot_);
   if (!replayed.ok()) return replayed.status();
-  if (replayed->reset)
+  if (replayed->was_reset) {
     return absl::DataLossError("the log does not continue the snapshot before it");
-  replayed->recovered.machine = std::move(machine_);
+  }
+  replayed->recovered.machine = std::move(initial_machine_);
   server_ = std::make_unique<server::Server>(start_.options, start_.parameters,
                                              std::move(replayed->recovered), start_.now);
   return absl::OkStatus();
 }
 
-absl::Status RecordedNode::Install(server::Input* input) {
-  auto* const installed = std::get_if<server::SnapshotReceived>(input);
-  if (installed == nullptr || !installed->problem.empty()) return absl::OkStatus();
-  auto machine = disk_.snapshots->Install(installed->snapshot);
+absl::Status RecordedNode::InstallReceivedSnapshot(server::Input* input) {
+  auto* const received = std::get_if<server::SnapshotReceived>(input);
+  if (received == nullptr || !received->problem.empty()) return absl::OkStatus();
+  auto machine = disk_.snapshots->InstallReceived(received->snapshot);
   if (!machine.ok()) return machine.status();
-  installed->machine = *std::move(machine);
+  received->machine = *std::move(machine);
   return absl::OkStatus();
 }
 
 absl::Status RecordedNode::Step(StepInputs step) {
   if (server_ == nullptr) {
-    if (absl::Status begun = Begin(); !begun.ok()) return begun;
+    if (absl::Status start_status = StartServer(); !start_status.ok()) return start_status;
   }
-  if (absl::Status in_order = CheckTime(now_, step.now); !in_order.ok()) return in_order;
+  if (absl::Status time_status = CheckTime(now_, step.now); !time_status.ok()) return time_status;
   now_ = step.now;
   for (server::Input& input : step.inputs) {
-    if (absl::Status taken = reports_.Take(input); !taken.ok()) return taken;
-    if (absl::Status installed = Install(&input); !installed.ok()) return installed;
+    if (absl::Status status = disk_validator_.ValidateInput(input); !status.ok()) return status;
+    if (absl::Status install_status = InstallReceivedSnapshot(&input); !install_status.ok()) {
+      return install_status;
+    }
   }
   const server::Output& output = server_->Step(step.now, absl::MakeSpan(step.inputs));
   output_.clear();
   AppendOutput(name_, output, &output_, format_);
-  if (absl::Status asked = reports_.Expect(output); !asked.ok()) return asked;
+  if (absl::Status request_status = disk_validator_.RecordDiskRequests(output);
+      !request_status.ok()) {
+    return request_status;
+  }
   for (const raft::SnapshotChunk& chunk : output.snapshot_chunks) {
-    if (absl::Status taken = disk_.snapshots->Receive(chunk); !taken.ok()) return taken;
+    if (absl::Status status = disk_.snapshots->ReceiveChunk(chunk); !status.ok()) return status;
   }
   return absl::OkStatus();
 }

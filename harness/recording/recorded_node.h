@@ -27,32 +27,32 @@ namespace tidemark::recording {
 class RecordedNode {
  public:
   // Outputs are written in `format`, so that they can be compared with the recorded ones.
-  RecordedNode(NodeId name, recorder::Start start, uint32_t format);
+  RecordedNode(NodeId name, recorder::ServerStart start, uint32_t format);
 
   // Loads a chunk of the snapshot, or a log record, that the node had at startup. Call before the
   // first step.
-  absl::Status Take(const raft::SnapshotChunk& chunk);
-  absl::Status Take(const server::Record& record);
+  absl::Status LoadInitial(const raft::SnapshotChunk& chunk);
+  absl::Status LoadInitial(const server::Record& record);
 
   absl::Status Step(recorder::StepInputs step);
-  // Returns the last step's encoded output, including the leading Part byte.
+  // Returns the last step's encoded output, including the leading PartType byte.
   std::string_view output() const { return output_; }
 
  private:
-  absl::Status CheckNotBegun() const;
-  absl::Status Begin();
+  absl::Status CheckNotStarted() const;
+  absl::Status StartServer();
   // If `input` reports a received snapshot, loads the snapshot's state machine and stores it in
   // `input`.
-  absl::Status Install(server::Input* input);
+  absl::Status InstallReceivedSnapshot(server::Input* input);
 
   const NodeId name_;
-  const recorder::Start start_;
+  const recorder::ServerStart start_;
   const uint32_t format_;
   storage::NodeStorage disk_;  // stores the snapshots that the node received
-  storage::RecordReplay records_;
-  std::optional<raft::Snapshot> snapshot_;  // the node's initial snapshot
-  std::shared_ptr<kv::StateMachine> machine_;
-  DiskReports reports_;
+  storage::RecordReplay record_replay_;
+  std::optional<raft::Snapshot> initial_snapshot_;
+  std::shared_ptr<kv::StateMachine> initial_machine_;
+  DiskCompletionValidator disk_validator_;
   std::unique_ptr<server::Server> server_;  // null until the first step
   Time now_;
   std::string output_;

@@ -15,10 +15,10 @@
 namespace tidemark::recording {
 
 struct RerunResult {
-  uint64_t starts = 0;  // how often the node was started
-  uint64_t steps = 0;
-  uint64_t requests = 0;  // client requests replayed
-  uint64_t messages = 0;  // peer messages replayed
+  uint64_t start_count = 0;  // how often the node was started
+  uint64_t step_count = 0;
+  uint64_t request_count = 0;  // client requests replayed
+  uint64_t message_count = 0;  // peer messages replayed
   // One sentence for each part of the recording that could not be replayed, with the reason.
   std::string notes;
   // Describes the first step whose output differs from the recording: its file, number, time,
@@ -29,12 +29,13 @@ struct RerunResult {
 
 // The exit status if an assertion fails in the replayed node. The step and its inputs are printed
 // first.
-inline constexpr int kStopped = 1;
+inline constexpr int kExitAssertionFailed = 1;
 
 // Replays the recording `path`: its files' name without the numeric suffix, or a single file. Skips
 // damaged files. Errors: InvalidArgument for a directory; those of ReadRecordedFile; DataLoss if a
 // part is unreadable; FailedPrecondition if the node's start is not in the recording.
-absl::StatusOr<RerunResult> Rerun(storage::FileSystem* files, const std::string& path, bool colour);
+absl::StatusOr<RerunResult> Rerun(storage::FileSystem* file_system, const std::string& path,
+                                  bool colour);
 
 }  // namespace tidemark::recording
 

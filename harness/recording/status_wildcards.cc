@@ -8,23 +8,24 @@
 namespace tidemark::recording {
 namespace {
 
-void OpenObjects(json::Json* value) {
+void AddWildcardToObjects(json::Json* value) {
   if (value->is_array()) {
-    for (json::Json& item : value->mutable_items()) OpenObjects(&item);
+    for (json::Json& item : value->mutable_items()) AddWildcardToObjects(&item);
   } else if (value->is_object()) {
-    for (auto& [name, member] : value->mutable_members()) OpenObjects(&member);
-    if (value->Find("...") == nullptr)
+    for (auto& [name, member] : value->mutable_members()) AddWildcardToObjects(&member);
+    if (value->Find("...") == nullptr) {
       value->mutable_members().emplace_back("...", json::Json::String("<any>"));
+    }
   }
 }
 
 }  // namespace
 
-json::Json WithOpenStatus(json::Json expected) {
+json::Json WithStatusWildcards(json::Json expected) {
   const json::Json* const body = expected.Find("body");
-  if (body == nullptr || TextAt(*body, "type") != "status_ok") return expected;
-  for (auto& [name, member] : expected.mutable_members()) OpenObjects(&member);
-  return transcript::Redacted(std::move(expected), {{{"body", "version"}, "<any>"}});
+  if (body == nullptr || StringField(*body, "type") != "status_ok") return expected;
+  for (auto& [name, member] : expected.mutable_members()) AddWildcardToObjects(&member);
+  return transcript::RedactMessage(std::move(expected), {{{"body", "version"}, "<any>"}});
 }
 
 }  // namespace tidemark::recording

@@ -9,7 +9,7 @@ namespace tidemark::recording {
 
 // Takes an expected line. A status_ok gets "<any>" as its version, and its body and the objects in
 // it may have further members. Any other line is returned as it is.
-json::Json WithOpenStatus(json::Json expected);
+json::Json WithStatusWildcards(json::Json expected);
 
 }  // namespace tidemark::recording
 

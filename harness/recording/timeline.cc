@@ -19,265 +19,299 @@ namespace {
 
 // A node counts as stopped if its recording has ended, and other nodes' recordings continue this
 // long past its next timer deadline.
-constexpr int64_t kOverdueUs = 300'000;
+constexpr int64_t kOverdueGraceUs = 300'000;
 
-// Returns whether the process `boot` starts a new test. `test` holds the current test's earlier
-// processes.
-bool BeginsAnotherTest(const std::vector<Boot>& test, const Boot& boot) {
+// Returns whether the process `boot` starts a new test. `test_boots` holds the current test's
+// earlier processes.
+bool BeginsAnotherTest(const std::vector<Boot>& test_boots, const Boot& boot) {
   if (boot.virtual_seed) {
     // Within one replay every start has a different seed, so a repeated seed means a new test.
-    return std::ranges::any_of(test, [&](const Boot& one) {
-      return one.node == boot.node && one.virtual_seed == boot.virtual_seed;
+    return std::ranges::any_of(test_boots, [&](const Boot& earlier) {
+      return earlier.node == boot.node && earlier.virtual_seed == boot.virtual_seed;
     });
   }
-  const Boot* former = nullptr;
-  for (const Boot& one : test) {
-    if (one.ended_us > boot.began_us) return false;
-    if (one.node == boot.node) former = &one;
+  const Boot* previous = nullptr;
+  for (const Boot& earlier : test_boots) {
+    if (earlier.ended_at_us > boot.started_at_us) return false;
+    if (earlier.node == boot.node) previous = &earlier;
   }
-  if (former != nullptr && !(boot.init_id && former->init_id)) {
-    return boot.incarnation != 0 && former->incarnation != 0 &&
-           boot.incarnation != former->incarnation;
+  if (previous != nullptr && !(boot.init_id && previous->init_id)) {
+    return boot.incarnation != 0 && previous->incarnation != 0 &&
+           boot.incarnation != previous->incarnation;
   }
   // A node not seen before begins a new test if all nodes of the current test have started and its
   // init has a low id. With N nodes, Maelstrom uses a test's first 2 * N message ids for the inits
   // and their replies.
-  if (former == nullptr) {
-    const bool all_began = std::ranges::all_of(test.front().cluster, [&](const std::string& name) {
-      return std::ranges::count(test, name, &Boot::node) > 0;
-    });
-    return all_began && boot.init_id && *boot.init_id < 2 * boot.cluster.size();
+  if (previous == nullptr) {
+    const bool have_all_started =
+        std::ranges::all_of(test_boots.front().node_ids, [&](const std::string& name) {
+          return std::ranges::count(test_boots, name, &Boot::node) > 0;
+        });
+    return have_all_started && boot.init_id && *boot.init_id < 2 * boot.node_ids.size();
   }
-  return *boot.init_id <= *former->init_id || *boot.init_id < 2 * boot.cluster.size();
+  return *boot.init_id <= *previous->init_id || *boot.init_id < 2 * boot.node_ids.size();
 }
 
-struct Entry {
+struct MergeEntry {
   Event event;
-  size_t boot = 0;
+  size_t boot_index = 0;
   // Src, dest and body, to pair sends with arrivals; empty unless to a recorded node.
-  std::string key = {};
-  Entry* sending = nullptr;  // for an arrival: the matching send
-  bool arrives = false;      // for a send: it has a matching arrival
-  bool done = false;
+  std::string pairing_text = {};
+  MergeEntry* matching_send = nullptr;  // for an arrival: the matching send
+  bool has_arrival = false;             // for a send: it has a matching arrival
+  bool is_emitted = false;
 };
 
-class Merger {
+class TimelineMerger {
  public:
-  explicit Merger(std::vector<Boot> boots) : boots_(std::move(boots)) {
-    timeline_.founders.insert(boots_.front().cluster.begin(), boots_.front().cluster.end());
+  explicit TimelineMerger(std::vector<Boot> boots) : boots_(std::move(boots)) {
+    timeline_.initial_nodes.insert(boots_.front().node_ids.begin(), boots_.front().node_ids.end());
     for (const Boot& boot : boots_) {
-      const bool first = timeline_.recorded.insert(boot.node).second;
-      if (first && boot.had_data) timeline_.had_data.insert(boot.node);
-      timeline_.connects |= boot.connects;
+      const bool first = timeline_.recorded_nodes.insert(boot.node).second;
+      if (first && boot.had_data) timeline_.nodes_with_data.insert(boot.node);
+      timeline_.uses_connections |= boot.uses_connections;
       timeline_.launches.push_back(boot.launch);
     }
-    if (timeline_.founders.empty()) timeline_.founders = timeline_.recorded;
-    for (size_t boot = 0; boot < boots_.size(); ++boot) Add(boot);
+    if (timeline_.initial_nodes.empty()) timeline_.initial_nodes = timeline_.recorded_nodes;
+    for (size_t boot = 0; boot < boots_.size(); ++boot) AddBoot(boot);
   }
 
-  Timeline Run() && {
-    FindSendings();
-    EndThoseOverdue();
+  Timeline Merge() && {
+    PairSendsWithArrivals();
+    EndOverdueNodes();
     int64_t now_us = 0;
-    while (Entry* const entry = Next()) {
-      entry->done = true;
-      ++next_[boots_[entry->boot].node];
-      entry->event.us = now_us = std::max(now_us, entry->event.us);
-      if (entry->arrives) continue;
+    while (MergeEntry* const entry = NextEntry()) {
+      entry->is_emitted = true;
+      ++next_entry_by_node_[boots_[entry->boot_index].node];
+      entry->event.time_us = now_us = std::max(now_us, entry->event.time_us);
+      if (entry->has_arrival) continue;
       Event& event = timeline_.events.emplace_back(entry->event);
-      if (entry->sending == nullptr) continue;
-      event.kind = Event::Kind::kPassed;
-      event.node = entry->sending->event.node;
-      event.sent_us = entry->sending->event.us;
+      if (entry->matching_send == nullptr) continue;
+      event.kind = Event::Kind::kDelivered;
+      event.node = entry->matching_send->event.node;
+      event.sent_us = entry->matching_send->event.time_us;
     }
     NameConnections(&timeline_);
     return std::move(timeline_);
   }
 
  private:
-  void Add(size_t index) {
-    Boot& boot = boots_[index];
+  void AddBoot(size_t boot_index) {
+    Boot& boot = boots_[boot_index];
     Progress::ReportPart(Concat("orders the messages of ", boot.node));
-    std::deque<Entry>& entries = entries_[boot.node];
-    const auto [former, first] = latest_.try_emplace(boot.node, index);
-    if (!first) End(former->second);
-    if (!first || !timeline_.founders.contains(boot.node)) {
-      const uint64_t had = boots_[former->second].incarnation;
-      const bool known = had != 0 && boot.incarnation != 0;
-      const bool wipes = !first && (known ? boot.incarnation != had : boot.launch.in_memory);
-      entries.push_back({{Event::Kind::kRestart, boot.began_us, boot.node}, index});
-      entries.back().event.wipes = wipes;
+    std::deque<MergeEntry>& entries = entries_by_node_[boot.node];
+    const auto [previous_boot, is_first_boot] =
+        latest_boot_by_node_.try_emplace(boot.node, boot_index);
+    if (!is_first_boot) AddBootEnd(previous_boot->second);
+    if (!is_first_boot || !timeline_.initial_nodes.contains(boot.node)) {
+      const uint64_t old_incarnation = boots_[previous_boot->second].incarnation;
+      const bool knows_incarnations = old_incarnation != 0 && boot.incarnation != 0;
+      const bool is_wipe =
+          !is_first_boot &&
+          (knows_incarnations ? boot.incarnation != old_incarnation : boot.launch.is_in_memory);
+      entries.push_back({{Event::Kind::kRestart, boot.started_at_us, boot.node}, boot_index});
+      entries.back().event.is_wipe = is_wipe;
     }
-    if (!first) AtLeastAfter(former->second, boots_[former->second].ended_us, index, boot.began_us);
-    former->second = index;
+    if (!is_first_boot) {
+      RequireHappensBefore(previous_boot->second, boots_[previous_boot->second].ended_at_us,
+                           boot_index, boot.started_at_us);
+    }
+    previous_boot->second = boot_index;
     for (const Boot::Line& line : std::exchange(boot.lines, {})) {
-      entries.push_back(EntryOf(index, line));
+      entries.push_back(EntryOf(boot_index, line));
     }
   }
 
-  void End(size_t index) {
-    const Boot& boot = boots_[index];
-    const auto kind = boot.ended_itself ? Event::Kind::kEnd : Event::Kind::kKill;
-    entries_[boot.node].push_back({{kind, boot.ended_us, boot.node}, index});
+  void AddBootEnd(size_t boot_index) {
+    const Boot& boot = boots_[boot_index];
+    const auto kind = boot.exited_cleanly ? Event::Kind::kExit : Event::Kind::kKill;
+    entries_by_node_[boot.node].push_back({{kind, boot.ended_at_us, boot.node}, boot_index});
   }
 
-  void EndThoseOverdue() {
+  void EndOverdueNodes() {
     int64_t end_us = 0;
-    for (const Boot& boot : boots_) end_us = std::max(end_us, boot.ended_us);
-    for (const auto& [node, index] : latest_) {
+    for (const Boot& boot : boots_) end_us = std::max(end_us, boot.ended_at_us);
+    for (const auto& [node, index] : latest_boot_by_node_) {
       const Boot& boot = boots_[index];
-      if (boot.due_us && *boot.due_us + kOverdueUs < end_us) End(index);
-      if (boot.ended_itself || boot.due_us.value_or(end_us) < end_us)
-        timeline_.gone_us[node] = boot.ended_us;
+      if (boot.next_deadline_us && *boot.next_deadline_us + kOverdueGraceUs < end_us) {
+        AddBootEnd(index);
+      }
+      if (boot.exited_cleanly || boot.next_deadline_us.value_or(end_us) < end_us) {
+        timeline_.stop_us_by_node[node] = boot.ended_at_us;
+      }
     }
   }
 
-  Entry EntryOf(size_t boot, const Boot::Line& line) const {
-    Entry entry{{.us = line.us, .node = boots_[boot].node, .text = line.text}, boot};
+  MergeEntry EntryOf(size_t boot_index, const Boot::Line& line) const {
+    MergeEntry entry{{.time_us = line.time_us, .node = boots_[boot_index].node, .text = line.text},
+                     boot_index};
     const absl::StatusOr<json::Json> json = json::ParseJson(line.text, json::kNestedLimits);
     const json::Json* const body = json.ok() ? json->Find("body") : nullptr;
-    if (body == nullptr || TextAt(*json, "src").empty()) return entry;
+    if (body == nullptr || StringField(*json, "src").empty()) return entry;
     Event& event = entry.event;
-    event.src = TextAt(*json, "src");
-    event.dest = TextAt(*json, "dest");
-    event.type = TextAt(*body, "type");
-    event.text = body->Spaced();
-    const bool to_node = timeline_.recorded.contains(event.dest);
-    event.kind = !line.sent ? Event::Kind::kHeard
-                 : to_node  ? Event::Kind::kLost
-                            : Event::Kind::kSaid;
-    if (to_node) entry.key = Concat(event.src, "\n", event.dest, "\n", body->Canonical());
+    event.src = StringField(*json, "src");
+    event.dest = StringField(*json, "dest");
+    event.type = StringField(*body, "type");
+    event.text = body->ToMessageText();
+    const bool is_to_recorded_node = timeline_.recorded_nodes.contains(event.dest);
+    event.kind = !line.is_outgoing     ? Event::Kind::kFromOutside
+                 : is_to_recorded_node ? Event::Kind::kLost
+                                       : Event::Kind::kToOutside;
+    if (is_to_recorded_node) {
+      entry.pairing_text = Concat(event.src, "\n", event.dest, "\n", body->Canonical());
+    }
     return entry;
   }
 
-  void FindSendings() {
-    struct Equal {
-      std::vector<Entry*> sendings;
-      std::vector<Entry*> arrivals;
+  void PairSendsWithArrivals() {
+    struct IdenticalMessages {
+      std::vector<MergeEntry*> sends;
+      std::vector<MergeEntry*> arrivals;
     };
-    std::map<std::string, Equal> messages;
-    for (auto& [node, entries] : entries_) {
-      for (Entry& entry : entries) {
-        if (entry.key.empty()) continue;
-        Equal& equal = messages[std::move(entry.key)];
-        (entry.event.kind == Event::Kind::kHeard ? equal.arrivals : equal.sendings)
+    std::map<std::string, IdenticalMessages> messages_by_text;
+    for (auto& [node, entries] : entries_by_node_) {
+      for (MergeEntry& entry : entries) {
+        if (entry.pairing_text.empty()) continue;
+        IdenticalMessages& identical = messages_by_text[std::move(entry.pairing_text)];
+        (entry.event.kind == Event::Kind::kFromOutside ? identical.arrivals : identical.sends)
             .push_back(&entry);
       }
     }
     // Align the clocks using unique messages first, so that identical messages can then be matched
     // by time.
-    for (const auto& [key, equal] : messages) {
-      if (equal.sendings.size() != 1 || equal.arrivals.size() != 1) continue;
-      const Entry &sending = *equal.sendings[0], &arrival = *equal.arrivals[0];
-      AtLeastAfter(sending.boot, sending.event.us, arrival.boot, arrival.event.us);
+    for (const auto& [key, identical] : messages_by_text) {
+      if (identical.sends.size() != 1 || identical.arrivals.size() != 1) continue;
+      const MergeEntry &send_entry = *identical.sends[0], &arrival = *identical.arrivals[0];
+      RequireHappensBefore(send_entry.boot_index, send_entry.event.time_us, arrival.boot_index,
+                           arrival.event.time_us);
     }
-    SetClocks();
-    for (const auto& [key, equal] : messages) Pair(equal.sendings, equal.arrivals);
+    AlignClocks();
+    for (const auto& [key, identical] : messages_by_text) {
+      PairIdenticalMessages(identical.sends, identical.arrivals);
+    }
   }
 
   // Pairs the sends and arrivals of identical messages, such as heartbeats. Each arrival is matched
   // with the latest unused send before it. Matching first to first would make every message after a
   // lost one seem late.
-  static void Pair(const std::vector<Entry*>& all, const std::vector<Entry*>& arrivals) {
-    std::multimap<int64_t, Entry*> sendings, arrived;
-    for (Entry* const sending : all) sendings.emplace(sending->event.us, sending);
-    for (const Entry* arrival : arrivals) {
-      if (sendings.empty()) break;
-      const auto later = sendings.upper_bound(arrival->event.us);
-      arrived.insert(sendings.extract(later == sendings.begin() ? later : std::prev(later)));
+  static void PairIdenticalMessages(const std::vector<MergeEntry*>& all_sends,
+                                    const std::vector<MergeEntry*>& arrivals) {
+    std::multimap<int64_t, MergeEntry*> unpaired_sends, paired_sends;
+    for (MergeEntry* const send_entry : all_sends) {
+      unpaired_sends.emplace(send_entry->event.time_us, send_entry);
+    }
+    for (const MergeEntry* arrival : arrivals) {
+      if (unpaired_sends.empty()) break;
+      const auto first_later_send = unpaired_sends.upper_bound(arrival->event.time_us);
+      paired_sends.insert(unpaired_sends.extract(first_later_send == unpaired_sends.begin()
+                                                     ? first_later_send
+                                                     : std::prev(first_later_send)));
     }
     auto arrival = arrivals.begin();
-    for (const auto& [us, sending] : arrived) {
-      sending->arrives = true;
-      (*arrival)->sending = sending;
+    for (const auto& [us, send_entry] : paired_sends) {
+      send_entry->has_arrival = true;
+      (*arrival)->matching_send = send_entry;
       ++arrival;
     }
   }
 
-  void AtLeastAfter(size_t first, int64_t first_us, size_t second, int64_t second_us) {
-    const auto [lead, added] = leads_.try_emplace({first, second}, first_us - second_us);
-    lead->second = std::max(lead->second, first_us - second_us);
+  void RequireHappensBefore(size_t earlier_boot, int64_t earlier_us, size_t later_boot,
+                            int64_t later_us) {
+    const auto [lead, added] =
+        min_clock_leads_us_.try_emplace({earlier_boot, later_boot}, earlier_us - later_us);
+    lead->second = std::max(lead->second, earlier_us - later_us);
   }
 
   // Shifts each lagging clock forward as little as possible, so that no message arrives before it
   // was sent. A clock may lag because it is on another machine, or because it is virtual and its
   // node restarted. Changes nothing if clock drift makes that impossible.
-  void SetClocks() {
-    std::vector<int64_t> forward(boots_.size());
+  void AlignClocks() {
+    std::vector<int64_t> shift_us(boots_.size());
     bool changed = true;
     for (size_t round = 0; round <= boots_.size() && changed; ++round) {
       changed = false;
-      for (const auto& [pair, lead] : leads_) {
-        const int64_t min = std::min(forward[pair.first] + lead, int64_t{1} << 58);
-        changed |= forward[pair.second] < min;
-        forward[pair.second] = std::max(forward[pair.second], min);
+      for (const auto& [boot_pair, lead_us] : min_clock_leads_us_) {
+        const int64_t min_shift_us =
+            std::min(shift_us[boot_pair.first] + lead_us, int64_t{1} << 58);
+        changed |= shift_us[boot_pair.second] < min_shift_us;
+        shift_us[boot_pair.second] = std::max(shift_us[boot_pair.second], min_shift_us);
       }
     }
     if (changed) return;
     for (size_t i = 0; i < boots_.size(); ++i) {
-      boots_[i].ended_us += forward[i];
-      if (boots_[i].due_us) *boots_[i].due_us += forward[i];
+      boots_[i].ended_at_us += shift_us[i];
+      if (boots_[i].next_deadline_us) *boots_[i].next_deadline_us += shift_us[i];
     }
-    for (auto& [node, entries] : entries_) {
-      for (Entry& entry : entries) entry.event.us += forward[entry.boot];
+    for (auto& [node, entries] : entries_by_node_) {
+      for (MergeEntry& entry : entries) entry.event.time_us += shift_us[entry.boot_index];
     }
   }
 
   // Returns the earliest of the nodes' next events, skipping arrivals whose send has not been
   // emitted yet. If all are blocked, which means that messages were mismatched, returns the
   // earliest anyway.
-  Entry* Next() {
-    const auto rank = [](const Entry& entry) {
-      return std::pair(entry.sending != nullptr && !entry.sending->done, entry.event.us);
+  MergeEntry* NextEntry() {
+    const auto rank = [](const MergeEntry& entry) {
+      return std::pair(entry.matching_send != nullptr && !entry.matching_send->is_emitted,
+                       entry.event.time_us);
     };
-    Entry* next = nullptr;
-    for (auto& [node, entries] : entries_) {
-      const size_t at = next_[node];
-      if (at == entries.size()) continue;
-      if (next == nullptr || rank(entries[at]) < rank(*next)) next = &entries[at];
+    MergeEntry* earliest_entry = nullptr;
+    for (auto& [node, entries] : entries_by_node_) {
+      const size_t index = next_entry_by_node_[node];
+      if (index == entries.size()) continue;
+      if (earliest_entry == nullptr || rank(entries[index]) < rank(*earliest_entry)) {
+        earliest_entry = &entries[index];
+      }
     }
-    return next;
+    return earliest_entry;
   }
 
   std::vector<Boot> boots_;
   Timeline timeline_;
-  std::map<std::string, std::deque<Entry>> entries_;  // by node; a deque keeps pointers valid
-  std::map<std::string, size_t> latest_;              // each node's latest index in `boots_`
-  std::map<std::string, size_t> next_;                // each node's next index in `entries_`
+  // A deque keeps pointers valid.
+  std::map<std::string, std::deque<MergeEntry>> entries_by_node_;
+  std::map<std::string, size_t> latest_boot_by_node_;  // indexes into `boots_`
+  // Indexes into `entries_by_node_`.
+  std::map<std::string, size_t> next_entry_by_node_;
   // For a pair of indexes into `boots_`: the minimum by which the first one's clock is ahead, in
   // microseconds.
-  std::map<std::pair<size_t, size_t>, int64_t> leads_;
+  std::map<std::pair<size_t, size_t>, int64_t> min_clock_leads_us_;
 };
 
 }  // namespace
 
-std::vector<Timeline> TimelinesOf(std::vector<Boot> boots) {
-  std::ranges::stable_sort(boots, {}, &Boot::began_us);
-  std::vector<std::vector<Boot>> tests;
+std::vector<Timeline> BuildTimelines(std::vector<Boot> boots) {
+  std::ranges::stable_sort(boots, {}, &Boot::started_at_us);
+  std::vector<std::vector<Boot>> boots_by_test;
   for (Boot& boot : boots) {
-    if (tests.empty() || BeginsAnotherTest(tests.back(), boot)) tests.emplace_back();
-    tests.back().push_back(std::move(boot));
+    if (boots_by_test.empty() || BeginsAnotherTest(boots_by_test.back(), boot)) {
+      boots_by_test.emplace_back();
+    }
+    boots_by_test.back().push_back(std::move(boot));
   }
   std::vector<Timeline> timelines;
-  if (tests.empty()) return timelines;
-  std::optional<int64_t> zero_us;
-  for (const Boot& boot : tests.front()) {
+  if (boots_by_test.empty()) return timelines;
+  std::optional<int64_t> origin_us;
+  for (const Boot& boot : boots_by_test.front()) {
     if (boot.lines.empty()) continue;
-    zero_us = std::min(zero_us.value_or(boot.lines.front().us), boot.lines.front().us);
+    origin_us =
+        std::min(origin_us.value_or(boot.lines.front().time_us), boot.lines.front().time_us);
   }
   int64_t last_us = 0;
-  for (std::vector<Boot>& test : tests) {
-    std::vector<Event>& events = timelines.emplace_back(Merger(std::move(test)).Run()).events;
+  for (std::vector<Boot>& test_boots : boots_by_test) {
+    std::vector<Event>& events =
+        timelines.emplace_back(TimelineMerger(std::move(test_boots)).Merge()).events;
     if (events.empty()) continue;
     // Keep the tests from overlapping: a virtual clock may run past the next test's real start
     // time.
-    zero_us = std::min(zero_us.value_or(events.front().us), events.front().us - last_us);
+    origin_us =
+        std::min(origin_us.value_or(events.front().time_us), events.front().time_us - last_us);
     for (Event& event : events) {
-      event.us -= *zero_us;
-      event.sent_us = std::clamp<int64_t>(event.sent_us - *zero_us, 0, event.us);
+      event.time_us -= *origin_us;
+      event.sent_us = std::clamp<int64_t>(event.sent_us - *origin_us, 0, event.time_us);
     }
-    for (auto& [node, us] : timelines.back().gone_us) us -= *zero_us;
-    last_us = events.back().us;
+    for (auto& [node, us] : timelines.back().stop_us_by_node) us -= *origin_us;
+    last_us = events.back().time_us;
   }
   return timelines;
 }

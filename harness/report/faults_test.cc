@@ -21,8 +21,9 @@ using cluster::Link;
 using Names = std::vector<std::string>;
 
 cluster::Fault RandomFault(Names names, Random* random) {
-  for (size_t i = 0; i < names.size(); ++i)
+  for (size_t i = 0; i < names.size(); ++i) {
     std::swap(names[i], names[i + random->Next() % (names.size() - i)]);
+  }
   const auto first = [&](int64_t count) { return Names(names.begin(), names.begin() + count); };
   const Names some = first(random->Between(0, 2));
   const std::vector<cluster::Fault> faults = {
@@ -77,8 +78,9 @@ std::string FateInWords(const std::set<std::string>& sentences, const Link& link
   }
   if (lost) return "lost";
   if (held) return "held";
-  if (sentences.contains(to + " is paused") || sentences.contains(to + " is killed"))
+  if (sentences.contains(to + " is paused") || sentences.contains(to + " is killed")) {
     return "unanswered";
+  }
   return Concat("answered after ", own.empty() ? usual : own);
 }
 
@@ -105,10 +107,11 @@ class LinkProbes final : private cluster::Network::Observer {
             began);
       }
     }
-    EXPECT_EQ(world_.Pass(Duration::Millis(10)), absl::OkStatus());
-    for (const cluster::Seen& seen : world_.TakeSeen()) {
-      const auto& line = std::get<cluster::Line>(seen);
-      Set(line.text, "in_reply_to", Concat("answered after ", (line.at - began).ToMillis(), " ms"));
+    EXPECT_EQ(world_.AdvanceTime(Duration::Millis(10)), absl::OkStatus());
+    for (const cluster::NodeOutput& seen : world_.TakeOutputs()) {
+      const auto& line = std::get<cluster::OutputLine>(seen);
+      Set(line.text, "in_reply_to",
+          Concat("answered after ", (line.time - began).ToMillis(), " ms"));
     }
     return fates_;
   }
@@ -116,15 +119,15 @@ class LinkProbes final : private cluster::Network::Observer {
  private:
   using Delivery = cluster::Network::Delivery;
 
-  void Sent(uint64_t /*number*/, Time /*now*/) override {}
-  void Arrived(uint64_t /*number*/, const Delivery& delivery, Time /*now*/) override {
+  void OnSent(uint64_t /*message_id*/, Time /*now*/) override {}
+  void OnArrived(uint64_t /*message_id*/, const Delivery& delivery, Time /*now*/) override {
     Set(delivery.line, "msg_id", "unanswered");
   }
-  void Lost(uint64_t /*number*/, const Delivery& delivery, Time /*now*/) override {
+  void OnLost(uint64_t /*message_id*/, const Delivery& delivery, Time /*now*/) override {
     Set(delivery.line, "msg_id", "lost");
   }
   void Set(const std::string& line, const char* member, const std::string& fate) {
-    const auto link = links_.find(cluster::ParseEnvelope(line)->Integer(member).value_or(0));
+    const auto link = links_.find(cluster::ParseEnvelope(line)->IntegerField(member).value_or(0));
     if (link != links_.end()) fates_[link->second] = fate;
   }
 
@@ -142,17 +145,17 @@ TEST(RandomFaults, TheNetworkDoesWhatVerdictsAndPicturesSay) {
     options.command = {cluster::FakeNodePath()};
     std::string file;
     for (uint64_t i = 1; i <= 2 + seed % 4; ++i) {
-      options.names.push_back(Concat("n", i));
+      options.node_names.push_back(Concat("n", i));
       ConcatTo(&file, R"({"start": ["n)", i, "\"]}\n");
     }
     cluster::VirtualWorld world(options);
-    ASSERT_EQ(world.StartAndInit(options.names), absl::OkStatus());
+    ASSERT_EQ(world.StartAndInit(options.node_names), absl::OkStatus());
     LinkProbes probes(&world);
     for (int step = 0; step < 40; ++step) {
-      const cluster::Fault fault = RandomFault(options.names, &random);
-      const std::string line = FaultLine(fault);
+      const cluster::Fault fault = RandomFault(options.node_names, &random);
+      const std::string line = FormatFault(fault);
       const auto parsed = std::get<cluster::Fault>(transcript::ParseStep(line, {}).value());
-      ASSERT_EQ(FaultLine(parsed), line);
+      ASSERT_EQ(FormatFault(parsed), line);
       if (absl::IsFailedPrecondition(world.Inject(parsed))) continue;  // the node is dead
       if (std::holds_alternative<cluster::Restart>(fault)) {
         ASSERT_EQ(world.Init(*NodeOf(fault)), absl::OkStatus());
@@ -160,10 +163,10 @@ TEST(RandomFaults, TheNetworkDoesWhatVerdictsAndPicturesSay) {
       ConcatTo(&file, line, "\n");
       SCOPED_TRACE(Concat("seed ", seed, ":\n", file));
 
-      const std::map<Link, std::string> fates = probes.Fates(options.names);
+      const std::map<Link, std::string> fates = probes.Fates(options.node_names);
       std::set<std::string> sentences, labels, drawn;
-      for (const auto* period : world.faults().During(world.Now(), world.Now())) {
-        sentences.insert(period->text);
+      for (const auto* period : world.faults().PeriodsDuring(world.Now(), world.Now())) {
+        sentences.insert(period->description);
         if (!period->label.empty()) labels.insert(Concat(period->node, ": ", period->label));
       }
       for (const auto& [link, fate] : fates) {
@@ -171,7 +174,7 @@ TEST(RandomFaults, TheNetworkDoesWhatVerdictsAndPicturesSay) {
         fates_seen.insert(fate[0]);
       }
       const report::Run picture = ReadTranscript(file).value();
-      for (const Band& band : picture.bands) {
+      for (const FaultBand& band : picture.fault_bands) {
         if (band.to_us != kNone) continue;
         drawn.insert(Concat(picture.lanes[static_cast<size_t>(band.lane)].name, ": ", band.text));
       }

@@ -9,18 +9,18 @@
 namespace tidemark::report {
 
 // The order must match GROUPS in run.js.
-enum class Group {
+enum class EventGroup {
   kClients,
   kReplication,
   kElections,
   kForwarded,
-  kOther,       // messages between nodes whose type fits no other group
-  kHeartbeats,  // messages that only show that the sender is alive
-  kWords,       // logs, faults and notes
+  kOther,        // messages between nodes whose type fits no other group
+  kHeartbeats,   // messages that only show that the sender is alive
+  kAnnotations,  // logs, faults and notes
 };
 
 // Returns the group of each event.
-std::vector<Group> GroupsOf(const Run& run);
+std::vector<EventGroup> GroupsOf(const Run& run);
 
 }  // namespace tidemark::report
 

@@ -11,67 +11,71 @@ namespace {
 
 using json::Json;
 
-std::string ValueAt(const Json& object, std::string_view key) {
+std::string FormatValue(const Json& object, std::string_view key) {
   const Json* const value = object.Find(key);
-  return value == nullptr ? "nothing" : Shortened(value->Canonical());
+  return value == nullptr ? "nothing" : ShortenMiddle(value->Canonical());
 }
 
 uint64_t SessionIndex(const Json& body) {
   const Json* const session = body.Find("session");
-  return session == nullptr ? 0 : NumberAt(*session, "index");
+  return session == nullptr ? 0 : FieldNumber(*session, "index");
 }
 
 // Returns the log index at which `node` says that it served a read itself; 0 if it does not say so.
 // A redirected reply may still carry the index of the lagging follower.
-uint64_t FollowersIndex(const Json& answer, const std::string& node) {
-  const workload::Call read = {.node = node, .replier = node, .reply = answer};
-  if (read.Text("served_by") != node || read.Redirected()) return 0;
+uint64_t FollowerReadIndex(const Json& reply, const std::string& node) {
+  const workload::Call read = {.node = node, .replying_node = node, .reply = reply};
+  if (read.ReplyString("served_by") != node || read.SuggestsRedirect()) return 0;
   // A transcript may have a pattern in place of the index that was proved.
-  if (answer.Find("proved_index") != nullptr && !read.Integer("proved_index")) return 0;
-  return std::max(NumberAt(answer, "follower_applied_index"), NumberAt(answer, "proved_index"));
+  if (reply.Find("proved_index") != nullptr && !read.ReplyInteger("proved_index")) return 0;
+  return std::max(FieldNumber(reply, "follower_applied_index"), FieldNumber(reply, "proved_index"));
 }
 
 }  // namespace
 
-std::string TextAt(const Json& object, std::string_view key) {
+std::string FieldText(const Json& object, std::string_view key) {
   const Json* const value = object.Find(key);
   if (value == nullptr) return "";
   return value->is_string() ? value->string_value() : value->Canonical();
 }
 
-uint64_t NumberAt(const Json& object, std::string_view key) {
+uint64_t FieldNumber(const Json& object, std::string_view key) {
   const Json* const value = object.Find(key);
   return value != nullptr && value->is_number() ? value->AsUint64().value_or(0) : 0;
 }
 
-std::string AskedText(const Json& body) {
-  const std::string type = TextAt(body, "type");
-  const std::string key = Shortened(TextAt(body, "key"), 24);
-  if (type == "write") return Concat("write ", key, " = ", ValueAt(body, "value"));
+std::string SummarizeRequest(const Json& body) {
+  const std::string type = FieldText(body, "type");
+  const std::string key = ShortenMiddle(FieldText(body, "key"), 24);
+  if (type == "write") return Concat("write ", key, " = ", FormatValue(body, "value"));
   if (type == "cas") {
-    return Concat("cas ", key, " from ", ValueAt(body, "from"), " to ", ValueAt(body, "to"));
+    return Concat("cas ", key, " from ", FormatValue(body, "from"), " to ",
+                  FormatValue(body, "to"));
   }
-  if (type == "txn") return Concat("txn ", ValueAt(body, "txn"));
-  if (body.Find("prefix") != nullptr) return Concat(type, " prefix ", ValueAt(body, "prefix"));
+  if (type == "txn") return Concat("txn ", FormatValue(body, "txn"));
+  if (body.Find("prefix") != nullptr) return Concat(type, " prefix ", FormatValue(body, "prefix"));
   // These fields hold the argument in Maelstrom's other workloads.
   for (const std::string_view field : {"message", "element", "delta", "echo"}) {
-    if (key.empty() && body.Find(field) != nullptr) return Concat(type, " ", ValueAt(body, field));
+    if (key.empty() && body.Find(field) != nullptr) {
+      return Concat(type, " ", FormatValue(body, field));
+    }
   }
   return key.empty() ? type : Concat(type, " ", key);
 }
 
-std::string AnsweredText(const Json& body) {
-  if (TextAt(body, "type") == "error") {
-    const std::string text = TextAt(body, "text");
-    return Shortened(Concat("error ", NumberAt(body, "code"), text.empty() ? "" : ": ", text), 100);
+std::string SummarizeReply(const Json& body) {
+  if (FieldText(body, "type") == "error") {
+    const std::string text = FieldText(body, "text");
+    return ShortenMiddle(
+        Concat("error ", FieldNumber(body, "code"), text.empty() ? "" : ": ", text), 100);
   }
   if (const Json* const changes = body.Find("changes"); changes != nullptr && changes->is_array()) {
-    return Counted(changes->items().size(), "change");
+    return FormatCount(changes->items().size(), "change");
   }
-  if (TextAt(body, "type") == "scan_ok") return Counted(NumberAt(body, "count"), "key");
-  if (body.Find("value") != nullptr) return ValueAt(body, "value");
-  if (body.Find("messages") != nullptr) return ValueAt(body, "messages");
-  return body.Find("txn") == nullptr ? "ok" : ValueAt(body, "txn");
+  if (FieldText(body, "type") == "scan_ok") return FormatCount(FieldNumber(body, "count"), "key");
+  if (body.Find("value") != nullptr) return FormatValue(body, "value");
+  if (body.Find("messages") != nullptr) return FormatValue(body, "messages");
+  return body.Find("txn") == nullptr ? "ok" : FormatValue(body, "txn");
 }
 
 std::vector<std::string> KeysOf(const Json& body) {
@@ -89,24 +93,25 @@ bool IsWrite(std::string_view type) {
   return type == "write" || type == "cas" || type == "delete" || type == "txn";
 }
 
-uint64_t NeedOf(const Json& request) {
-  return std::max(NumberAt(request, "last_write_index"), SessionIndex(request));
+uint64_t MinIndexOf(const Json& request) {
+  return std::max(FieldNumber(request, "last_write_index"), SessionIndex(request));
 }
 
-uint64_t IndexOf(const Json& answer, const std::string& node, bool writes) {
-  const uint64_t of_page = TextAt(answer, "type") == "scan_ok" ? NumberAt(answer, "index") : 0;
-  return std::max({SessionIndex(answer), of_page,
-                   writes ? NumberAt(answer, "commit_index") : FollowersIndex(answer, node)});
+uint64_t ReplyLogIndexOf(const Json& reply, const std::string& node, bool is_write) {
+  const uint64_t scan_index =
+      FieldText(reply, "type") == "scan_ok" ? FieldNumber(reply, "index") : 0;
+  return std::max({SessionIndex(reply), scan_index,
+                   is_write ? FieldNumber(reply, "commit_index") : FollowerReadIndex(reply, node)});
 }
 
-std::string Counted(uint64_t count, std::string_view thing) {
-  return Concat(count, " ", thing, count == 1 ? "" : "s");
+std::string FormatCount(uint64_t count, std::string_view noun) {
+  return Concat(count, " ", noun, count == 1 ? "" : "s");
 }
 
-std::string Shortened(std::string_view text, size_t max) {
-  if (text.size() <= max) return std::string(text);
-  return Concat(Truncated(text, max / 2, "…"),
-                text.substr(BoundaryAtOrAfter(text, text.size() - max / 2)));
+std::string ShortenMiddle(std::string_view text, size_t max_bytes) {
+  if (text.size() <= max_bytes) return std::string(text);
+  return Concat(Truncated(text, max_bytes / 2, "…"),
+                text.substr(BoundaryAtOrAfter(text, text.size() - max_bytes / 2)));
 }
 
 }  // namespace tidemark::report

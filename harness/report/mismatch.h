@@ -10,8 +10,8 @@
 namespace tidemark::report {
 
 // Extracts the lines of `report` that compare the expected and actual messages. Differences may be
-// marked by ANSI colours or by lines of "^".
-std::vector<DiffLine> DiffIn(std::string_view report);
+// highlighted by ANSI colours or by lines of "^".
+std::vector<DiffLine> ParseDiffLines(std::string_view report);
 
 }  // namespace tidemark::report
 

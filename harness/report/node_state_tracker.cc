@@ -16,89 +16,91 @@ bool IsFromLeader(const std::string& type) {
 
 }  // namespace
 
-void States::Know(const State& state) {
-  known_.push_back(state);
-  last_[state.lane] = state;
+void NodeStateTracker::AddRecordedState(const NodeState& state) {
+  recorded_states_.push_back(state);
+  latest_by_lane_[state.lane] = state;
 }
 
-void States::Infer(const Event& message, const json::Json& body) {
+void NodeStateTracker::InferFromMessage(const Event& message, const json::Json& body) {
   // Ignore pre-votes: they carry a term that the sender has not entered yet.
-  if (!known_.empty() || TextAt(body, "ballot") == "pre_vote") return;
-  const uint64_t term = NumberAt(body, "term");
-  TakeTerm(message.sent_us, message.from, term);
+  if (!recorded_states_.empty() || FieldText(body, "ballot") == "pre_vote") return;
+  const uint64_t term = FieldNumber(body, "term");
+  ObserveTerm(message.sent_us, message.from, term);
   if (message.kind == "append_reply" && body.Find("match_index") != nullptr) {
-    matched_[message.from] = NumberAt(body, "match_index");
+    match_index_by_lane_[message.from] = FieldNumber(body, "match_index");
   }
   if (!IsFromLeader(message.kind)) return;
-  State& leader = last_[message.from];
-  if (!leader.leads && leader.term == term) {
+  NodeState& leader = latest_by_lane_[message.from];
+  if (!leader.is_leader && leader.term == term) {
     leader.lane = message.from;
-    leader.leads = true;
-    leader.at_us = message.sent_us;
-    Add(leader);
+    leader.is_leader = true;
+    leader.time_us = message.sent_us;
+    AddInferredState(leader);
   }
-  const uint64_t committed =
-      std::max(NumberAt(body, "commit_index"), NumberAt(body, "committed_index"));
-  TakeCommit(message.sent_us, message.from, committed);
-  if (message.lost) return;
-  TakeTerm(message.at_us, message.to, term);
+  const uint64_t commit_index =
+      std::max(FieldNumber(body, "commit_index"), FieldNumber(body, "committed_index"));
+  ObserveCommit(message.sent_us, message.from, commit_index);
+  if (message.is_lost) return;
+  ObserveTerm(message.time_us, message.to, term);
   const json::Json* const entries = body.Find("entries");
   // Update the follower's match index only if the message has entries. A heartbeat's prev_index may
   // refer to entries that have not arrived.
   if (entries != nullptr && entries->is_array() && !entries->items().empty()) {
-    matched_[message.to] = NumberAt(body, "prev_index") + entries->items().size();
+    match_index_by_lane_[message.to] = FieldNumber(body, "prev_index") + entries->items().size();
   }
-  TakeCommit(message.at_us, message.to, std::min(committed, matched_[message.to]));
+  ObserveCommit(message.time_us, message.to,
+                std::min(commit_index, match_index_by_lane_[message.to]));
 }
 
-void States::Restart(int64_t now_us, int64_t lane) {
-  State state = last_[lane];
-  state.at_us = now_us;
+void NodeStateTracker::OnNodeStopped(int64_t now_us, int64_t lane) {
+  NodeState state = latest_by_lane_[lane];
+  state.time_us = now_us;
   state.lane = lane;
-  state.leads = false;
-  state.commit = state.applied = 0;
-  if (known_.empty()) {
-    Add(state);
+  state.is_leader = false;
+  state.commit_index = state.applied_index = 0;
+  if (recorded_states_.empty()) {
+    AddInferredState(state);
   } else {
-    Know(state);
+    AddRecordedState(state);
   }
 }
 
-void States::Forget(int64_t now_us, int64_t lane) {
-  last_.erase(lane);
-  matched_.erase(lane);
-  Restart(now_us, lane);
+void NodeStateTracker::ResetLane(int64_t now_us, int64_t lane) {
+  latest_by_lane_.erase(lane);
+  match_index_by_lane_.erase(lane);
+  OnNodeStopped(now_us, lane);
 }
 
-std::vector<State> States::Take() && {
-  std::vector<State> states = std::move(known_.empty() ? inferred_ : known_);
+std::vector<NodeState> NodeStateTracker::TakeStates() && {
+  std::vector<NodeState> states =
+      std::move(recorded_states_.empty() ? inferred_states_ : recorded_states_);
   std::stable_sort(states.begin(), states.end(),
-                   [](const State& a, const State& b) { return a.at_us < b.at_us; });
+                   [](const NodeState& a, const NodeState& b) { return a.time_us < b.time_us; });
   return states;
 }
 
-void States::Add(State state) {
-  last_[state.lane] = state;
-  inferred_.push_back(state);
+void NodeStateTracker::AddInferredState(NodeState state) {
+  latest_by_lane_[state.lane] = state;
+  inferred_states_.push_back(state);
 }
 
-void States::TakeTerm(int64_t at_us, int64_t lane, uint64_t term) {
-  State state = last_[lane];
+void NodeStateTracker::ObserveTerm(int64_t time_us, int64_t lane, uint64_t term) {
+  NodeState state = latest_by_lane_[lane];
   if (term <= state.term) return;
-  state.at_us = at_us;
+  state.time_us = time_us;
   state.lane = lane;
   state.term = term;
-  state.leads = false;
-  Add(state);
+  state.is_leader = false;
+  AddInferredState(state);
 }
 
-void States::TakeCommit(int64_t at_us, int64_t lane, uint64_t index) {
-  State state = last_[lane];
-  if (index <= state.commit) return;
-  state.at_us = at_us;
+void NodeStateTracker::ObserveCommit(int64_t time_us, int64_t lane, uint64_t index) {
+  NodeState state = latest_by_lane_[lane];
+  if (index <= state.commit_index) return;
+  state.time_us = time_us;
   state.lane = lane;
-  state.commit = index;
-  Add(state);
+  state.commit_index = index;
+  AddInferredState(state);
 }
 
 }  // namespace tidemark::report

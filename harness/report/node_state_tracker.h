@@ -12,32 +12,32 @@
 
 namespace tidemark::report {
 
-class States {
+class NodeStateTracker {
  public:
   // Adds a state that a recording reports explicitly. After the first call, no states are inferred
   // from messages.
-  void Know(const State& state);
+  void AddRecordedState(const NodeState& state);
 
   // Infers what a message between nodes shows about its sender and its receiver.
-  void Infer(const Event& message, const json::Json& body);
+  void InferFromMessage(const Event& message, const json::Json& body);
 
   // Call when a node stops: clears its leadership and its commit and applied indexes.
-  void Restart(int64_t now_us, int64_t lane);
+  void OnNodeStopped(int64_t now_us, int64_t lane);
   // Resets the lane's state, because a new node takes over the lane.
-  void Forget(int64_t now_us, int64_t lane);
+  void ResetLane(int64_t now_us, int64_t lane);
 
   // Returns the states in the order of time.
-  std::vector<State> Take() &&;
+  std::vector<NodeState> TakeStates() &&;
 
  private:
-  void Add(State state);
-  void TakeTerm(int64_t at_us, int64_t lane, uint64_t term);
-  void TakeCommit(int64_t at_us, int64_t lane, uint64_t index);
+  void AddInferredState(NodeState state);
+  void ObserveTerm(int64_t time_us, int64_t lane, uint64_t term);
+  void ObserveCommit(int64_t time_us, int64_t lane, uint64_t index);
 
-  std::vector<State> known_;
-  std::vector<State> inferred_;
-  std::map<int64_t, State> last_;        // the latest state of each lane
-  std::map<int64_t, uint64_t> matched_;  // each node's Raft match index, by lane
+  std::vector<NodeState> recorded_states_;
+  std::vector<NodeState> inferred_states_;
+  std::map<int64_t, NodeState> latest_by_lane_;
+  std::map<int64_t, uint64_t> match_index_by_lane_;
 };
 
 }  // namespace tidemark::report

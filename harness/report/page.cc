@@ -27,10 +27,10 @@ template <typename Items, typename ValueOf>
 void AppendColumn(std::string_view name, const Items& items, const ValueOf& value_of,
                   std::string* out) {
   ConcatTo(out, out->ends_with('{') ? "\"" : ",\"", name, "\":[");
-  bool first = true;
+  bool is_first = true;
   for (const auto& item : items) {
-    if (!first) out->push_back(',');
-    first = false;
+    if (!is_first) out->push_back(',');
+    is_first = false;
     AppendItem(value_of(item), out);
   }
   out->push_back(']');
@@ -38,21 +38,21 @@ void AppendColumn(std::string_view name, const Items& items, const ValueOf& valu
 
 // Appends `"name": [...]` with a number for each item, delta-encoded to save space.
 template <typename Items, typename ValueOf>
-void AppendSteps(std::string_view name, const Items& items, const ValueOf& value_of,
-                 std::string* out) {
-  int64_t before = 0;
+void AppendDeltaColumn(std::string_view name, const Items& items, const ValueOf& value_of,
+                       std::string* out) {
+  int64_t previous = 0;
   AppendColumn(
       name, items,
       [&](const auto& item) {
         const int64_t value = value_of(item);
-        return value - std::exchange(before, value);
+        return value - std::exchange(previous, value);
       },
       out);
 }
 
-class Encoder {
+class PageDataEncoder {
  public:
-  explicit Encoder(const Run& run) : run_(run) {}
+  explicit PageDataEncoder(const Run& run) : run_(run) {}
 
   std::string Encode() {
     out_ = "{\"title\":";
@@ -60,7 +60,7 @@ class Encoder {
     out_.append(",\"source\":");
     AppendString(run_.source, &out_);
     out_.append(",\"leftOut\":");
-    AppendString(run_.left_out, &out_);
+    AppendString(run_.notice, &out_);
     ConcatTo(&out_, ",\"hasTimes\":", run_.has_times ? "true" : "false", ",\"nodes\":",
              std::count_if(run_.lanes.begin(), run_.lanes.end(),
                            [](const Lane& lane) { return lane.is_node; }));
@@ -68,107 +68,112 @@ class Encoder {
     ConcatTo(&out_, ",\"services\":", std::ranges::count_if(run_.lanes, &Lane::is_service));
     AppendColumn(
         "lanes", run_.lanes, [](const Lane& lane) { return lane.name; }, &out_);
-    Events();
-    Operations();
-    States();
-    Bands();
-    Problems();
+    AppendEvents();
+    AppendOperations();
+    AppendStates();
+    AppendBands();
+    AppendProblems();
     AppendColumn(
-        "texts", texts_.all(), [](const std::string& text) { return text; }, &out_);
+        "texts", texts_.strings(), [](const std::string& text) { return text; }, &out_);
     out_.push_back('}');
     return std::move(out_);
   }
 
  private:
   // Opens the JSON object `name`, which holds one array per column.
-  void Begin(std::string_view name) { ConcatTo(&out_, ",\"", name, "\":{"); }
+  void BeginTable(std::string_view name) { ConcatTo(&out_, ",\"", name, "\":{"); }
 
   // Appends one string per item, compressed into two JSON arrays: `<name>Shape` (the templates) and
   // `<name>Words` (the words that fill them). run.js rebuilds the strings.
   template <typename Items, typename TextOf>
-  void AddTexts(std::string_view name, const Items& items, const TextOf& text_of) {
-    std::vector<Texts::Parts> parts;
-    for (const auto& item : items) parts.push_back(texts_.Split(text_of(item)));
+  void AppendTextColumns(std::string_view name, const Items& items, const TextOf& text_of) {
+    std::vector<TextTable::EncodedText> encoded_texts;
+    for (const auto& item : items) encoded_texts.push_back(texts_.Encode(text_of(item)));
     AppendColumn(
-        Concat(name, "Shape"), parts, [](const Texts::Parts& part) { return uint64_t{part.shape}; },
+        Concat(name, "Shape"), encoded_texts,
+        [](const TextTable::EncodedText& encoded) { return uint64_t{encoded.template_index}; },
         &out_);
     AppendColumn(
-        Concat(name, "Words"), parts, [](const Texts::Parts& part) { return part.words; }, &out_);
+        Concat(name, "Words"), encoded_texts,
+        [](const TextTable::EncodedText& encoded) { return encoded.words; }, &out_);
   }
 
-  void Events() {
+  void AppendEvents() {
     const auto& events = run_.events;
-    Begin("events");
-    AppendSteps(
-        "at", events, [](const Event& event) { return event.at_us; }, &out_);
+    BeginTable("events");
+    AppendDeltaColumn(
+        "at", events, [](const Event& event) { return event.time_us; }, &out_);
     // A message's transit time in microseconds. A lost message is encoded as -1 minus that time.
-    const auto took = [](const Event& event) {
-      const int64_t us = event.at_us - event.sent_us;
-      return event.lost ? -1 - us : us;
+    const auto transit_us = [](const Event& event) {
+      const int64_t us = event.time_us - event.sent_us;
+      return event.is_lost ? -1 - us : us;
     };
-    AppendColumn("took", events, took, &out_);
+    AppendColumn("took", events, transit_us, &out_);
     AppendColumn(
         "from", events, [](const Event& event) { return event.from; }, &out_);
     AppendColumn(
         "to", events, [](const Event& event) { return event.to; }, &out_);
-    const auto kind = [this](const Event& event) { return uint64_t{texts_.Number(event.kind)}; };
-    AppendColumn("kind", events, kind, &out_);
+    const auto kind_of = [this](const Event& event) { return uint64_t{texts_.Intern(event.kind)}; };
+    AppendColumn("kind", events, kind_of, &out_);
     AppendColumn(
-        "group", GroupsOf(run_), [](Group group) { return static_cast<int64_t>(group); }, &out_);
-    const auto line = [](const Event& event) { return static_cast<int64_t>(event.line); };
-    AppendSteps("line", events, line, &out_);
-    AddTexts("text", events, [](const Event& event) { return event.text; });
+        "group", GroupsOf(run_), [](EventGroup group) { return static_cast<int64_t>(group); },
+        &out_);
+    const auto line_of = [](const Event& event) { return static_cast<int64_t>(event.line); };
+    AppendDeltaColumn("line", events, line_of, &out_);
+    AppendTextColumns("text", events, [](const Event& event) { return event.text; });
     out_.push_back('}');
   }
 
-  void Operations() {
+  void AppendOperations() {
     const auto& operations = run_.operations;
-    Begin("operations");
-    const auto column = [&](std::string_view name, const auto& value_of) {
+    BeginTable("operations");
+    const auto append_column = [&](std::string_view name, const auto& value_of) {
       AppendColumn(name, operations, value_of, &out_);
     };
-    AppendSteps(
+    AppendDeltaColumn(
         "at", operations, [](const Operation& op) { return op.invoked_us; }, &out_);
-    column("took", [](const Operation& op) {
+    append_column("took", [](const Operation& op) {
       return op.returned_us == kNone ? kNone : op.returned_us - op.invoked_us;
     });
-    column("lane", [](const Operation& op) { return op.lane; });
-    column("node", [](const Operation& op) { return op.node; });
+    append_column("lane", [](const Operation& op) { return op.lane; });
+    append_column("node", [](const Operation& op) { return op.node; });
     AppendColumn(
-        "row", RowsOf(run_), [](int64_t row) { return row; }, &out_);
-    column("outcome", [](const Operation& op) { return static_cast<int64_t>(op.outcome); });
-    column("writes", [](const Operation& op) { return int64_t{op.writes}; });
-    column("wrong", [](const Operation& op) { return int64_t{op.wrong}; });
-    column("need", [](const Operation& op) { return op.need; });
-    column("index", [](const Operation& op) { return op.index; });
-    AddTexts("asked", operations, [](const Operation& op) { return op.asked; });
-    AddTexts("answered", operations, [](const Operation& op) { return op.answered; });
-    AddTexts("service", operations, [](const Operation& op) { return op.service.text; });
-    AddTexts("serviceLabel", operations, [](const Operation& op) { return op.service.label; });
+        "row", AssignOperationRows(run_), [](int64_t row) { return row; }, &out_);
+    append_column("outcome", [](const Operation& op) { return static_cast<int64_t>(op.outcome); });
+    append_column("writes", [](const Operation& op) { return int64_t{op.is_write}; });
+    append_column("wrong", [](const Operation& op) { return int64_t{op.is_wrong}; });
+    append_column("need", [](const Operation& op) { return op.min_index; });
+    append_column("index", [](const Operation& op) { return op.reply_index; });
+    AppendTextColumns("asked", operations, [](const Operation& op) { return op.request_text; });
+    AppendTextColumns("answered", operations, [](const Operation& op) { return op.reply_text; });
+    AppendTextColumns("service", operations,
+                      [](const Operation& op) { return op.read_service.text; });
+    AppendTextColumns("serviceLabel", operations,
+                      [](const Operation& op) { return op.read_service.label; });
     out_.push_back('}');
   }
 
-  void States() {
-    const auto& states = run_.states;
-    Begin("states");
-    AppendSteps(
-        "at", states, [](const State& state) { return state.at_us; }, &out_);
+  void AppendStates() {
+    const auto& states = run_.node_states;
+    BeginTable("states");
+    AppendDeltaColumn(
+        "at", states, [](const NodeState& state) { return state.time_us; }, &out_);
     AppendColumn(
-        "lane", states, [](const State& state) { return state.lane; }, &out_);
+        "lane", states, [](const NodeState& state) { return state.lane; }, &out_);
     AppendColumn(
-        "term", states, [](const State& state) { return state.term; }, &out_);
+        "term", states, [](const NodeState& state) { return state.term; }, &out_);
     AppendColumn(
-        "leads", states, [](const State& state) { return int64_t{state.leads}; }, &out_);
+        "leads", states, [](const NodeState& state) { return int64_t{state.is_leader}; }, &out_);
     AppendColumn(
-        "commit", states, [](const State& state) { return state.commit; }, &out_);
+        "commit", states, [](const NodeState& state) { return state.commit_index; }, &out_);
     AppendColumn(
-        "applied", states, [](const State& state) { return state.applied; }, &out_);
+        "applied", states, [](const NodeState& state) { return state.applied_index; }, &out_);
     out_.push_back('}');
   }
 
-  void Bands() {
+  void AppendBands() {
     out_.append(",\"bands\":[");
-    for (const Band& band : run_.bands) {
+    for (const FaultBand& band : run_.fault_bands) {
       ConcatTo(&out_, out_.ends_with('[') ? "[" : ",[", band.lane, ",", band.from_us, ",",
                band.to_us, ",");
       AppendString(band.text, &out_);
@@ -177,24 +182,24 @@ class Encoder {
     out_.push_back(']');
   }
 
-  void Problems() {
+  void AppendProblems() {
     out_.append(",\"problems\":[");
     for (const Problem& problem : run_.problems) {
       ConcatTo(&out_, out_.ends_with('[') ? "" : ",", "{\"check\":");
       AppendString(problem.check, &out_);
       out_.append(",\"text\":");
       AppendString(problem.text, &out_);
-      ConcatTo(&out_, ",\"at\":", problem.at_us);
+      ConcatTo(&out_, ",\"at\":", problem.time_us);
       AppendColumn(
           "operations", problem.operations, [](size_t operation) { return uint64_t{operation}; },
           &out_);
-      Diff(problem.diff);
+      AppendDiff(problem.diff);
       out_.push_back('}');
     }
     out_.push_back(']');
   }
 
-  void Diff(const std::vector<DiffLine>& diff) {
+  void AppendDiff(const std::vector<DiffLine>& diff) {
     out_.append(",\"diff\":[");
     for (const DiffLine& line : diff) {
       ConcatTo(&out_, out_.ends_with('[') ? "" : ",", "{\"label\":");
@@ -207,46 +212,46 @@ class Encoder {
   }
 
   const Run& run_;
-  Texts texts_;
+  TextTable texts_;
   std::string out_;
 };
 
-void Replace(std::string_view mark, std::string_view text, std::string* page) {
-  page->replace(page->find(mark), mark.size(), text);
+void ReplacePlaceholder(std::string_view placeholder, std::string_view text, std::string* page) {
+  page->replace(page->find(placeholder), placeholder.size(), text);
 }
 
-std::string Fill(const std::string& data) {
+std::string FillTemplate(const std::string& data) {
   std::string page(kPageHtml);
-  Replace("/*STYLE*/", kPageCss, &page);
-  Replace("/*SCRIPT*/", kPageJs, &page);
-  Replace("/*RUN*/", data, &page);
+  ReplacePlaceholder("/*STYLE*/", kPageCss, &page);
+  ReplacePlaceholder("/*SCRIPT*/", kPageJs, &page);
+  ReplacePlaceholder("/*RUN*/", data, &page);
   return page;
 }
 
 }  // namespace
 
-std::string PageData(const Run& run) {
-  const std::string data = OneLineOfJson(Encoder(run).Encode());
+std::string EncodePageData(const Run& run) {
+  const std::string data = OneLineOfJson(PageDataEncoder(run).Encode());
   // Escape "<", which could close the page's script element. In JSON it occurs only inside strings.
-  std::string safe;
-  safe.reserve(data.size());
+  std::string escaped;
+  escaped.reserve(data.size());
   for (const char c : data) {
     if (c == '<') {
-      safe.append("\\u003c");
+      escaped.append("\\u003c");
     } else {
-      safe.push_back(c);
+      escaped.push_back(c);
     }
   }
-  return safe;
+  return escaped;
 }
 
-std::string Page(const Run& run, size_t max_bytes) {
-  std::string page = Fill(PageData(run));
-  double share = 1;
-  while (page.size() > max_bytes && share > 1e-9) {
-    const double fits = static_cast<double>(max_bytes) / static_cast<double>(page.size());
-    share *= std::min(0.95 * fits, 0.9);
-    page = Fill(PageData(Around(run, share)));
+std::string RenderPage(const Run& run, size_t max_bytes) {
+  std::string page = FillTemplate(EncodePageData(run));
+  double fraction = 1;
+  while (page.size() > max_bytes && fraction > 1e-9) {
+    const double size_ratio = static_cast<double>(max_bytes) / static_cast<double>(page.size());
+    fraction *= std::min(0.95 * size_ratio, 0.9);
+    page = FillTemplate(EncodePageData(SliceAroundFocus(run, fraction)));
   }
   return page;
 }

@@ -13,10 +13,10 @@ constexpr size_t kMaxPageBytes = 10'000'000;
 
 // Returns an HTML page. To fit in `max_bytes` if possible, a large run is cut to the part around
 // its first violation (or its end), and the page says what is omitted.
-std::string Page(const Run& run, size_t max_bytes = kMaxPageBytes);
+std::string RenderPage(const Run& run, size_t max_bytes = kMaxPageBytes);
 
 // Returns the run as the JSON text that run.js reads. It contains no '<'.
-std::string PageData(const Run& run);
+std::string EncodePageData(const Run& run);
 
 }  // namespace tidemark::report
 

@@ -18,21 +18,23 @@ absl::StatusOr<Run> ReadHistoryFile(const std::string& path, std::string_view te
   bool has_times = false;
   const absl::StatusOr<check::History> history = check::ParseHistory(path, text, &has_times);
   if (!history.ok()) return history.status();
-  return FromHistory(*history, check::WithoutRepeats(CheckHistory(*history, check::CheckOptions())),
+  return FromHistory(*history,
+                     check::RemoveDuplicates(CheckHistory(*history, check::CheckOptions())),
                      has_times, unit);
 }
 
 absl::StatusOr<Run> ReadTranscriptFile(const std::string& path, std::string_view text) {
   absl::StatusOr<Run> run = ReadTranscript(text);
-  if (!run.ok())
+  if (!run.ok()) {
     return absl::Status(run.status().code(), Concat(path, ":", MessageOf(run.status())));
+  }
   // A transcript that the harness judges by its checks, such as the test of a failed run, has no
   // replies. A recording, which has times, has all that there were.
-  const auto is_open = [](const Operation& one) { return one.returned_us == kNone; };
+  const auto is_pending = [](const Operation& operation) { return operation.returned_us == kNone; };
   if (!run->has_times && !run->operations.empty() &&
-      std::ranges::all_of(run->operations, is_open)) {
+      std::ranges::all_of(run->operations, is_pending)) {
     run->has_replies = false;
-    run->left_out =
+    run->notice =
         "This file has no replies. To see what a node answers, replay the file with "
         "--report=run.html.";
   }
@@ -41,11 +43,12 @@ absl::StatusOr<Run> ReadTranscriptFile(const std::string& path, std::string_view
 
 }  // namespace
 
-absl::StatusOr<Run> ReadRun(const std::string& path, TimeUnit of_history) {
+absl::StatusOr<Run> ReadRun(const std::string& path, TimeUnit history_unit) {
   const absl::StatusOr<std::string> text = ReadTextFile(path);
   if (!text.ok()) return text.status();
-  absl::StatusOr<Run> run = check::IsHistory(path, *text) ? ReadHistoryFile(path, *text, of_history)
-                                                          : ReadTranscriptFile(path, *text);
+  absl::StatusOr<Run> run = check::IsHistory(path, *text)
+                                ? ReadHistoryFile(path, *text, history_unit)
+                                : ReadTranscriptFile(path, *text);
   if (!run.ok()) return run;
   if (run->lanes.empty()) {
     return absl::InvalidArgumentError(Concat(path, ": there is nothing to draw in this file"));

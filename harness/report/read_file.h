@@ -13,7 +13,7 @@ namespace tidemark::report {
 // Reads a transcript or a history file. A history is also checked for violations. Errors: the
 // system's, if the file is unreadable; InvalidArgument, with the file name, if it is malformed or
 // has nothing to draw.
-absl::StatusOr<Run> ReadRun(const std::string& path, TimeUnit of_history = TimeUnit::kGuessed);
+absl::StatusOr<Run> ReadRun(const std::string& path, TimeUnit history_unit = TimeUnit::kGuessed);
 
 }  // namespace tidemark::report
 

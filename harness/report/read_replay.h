@@ -14,7 +14,7 @@ namespace tidemark::report {
 // Replays `transcript` and returns the run, with the transcript's title. Overrides `options.dir`
 // and `options.recording`. If the replay has a mismatch, `*mismatch` gets its time (that of the
 // wrong message, if any) and the operations involved. Errors: those of ParseScript and
-// RefuseMergedRun, and system errors.
+// CheckNotMergedRun, and system errors.
 absl::StatusOr<Run> ReadReplay(std::string_view transcript, transcript::PlayOptions options,
                                Problem* mismatch = nullptr);
 

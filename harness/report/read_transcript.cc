@@ -32,27 +32,28 @@ namespace {
 
 using json::Json;
 
-constexpr int64_t kMs = 1000;
+constexpr int64_t kMicrosPerMilli = 1000;
 
-bool IsStrings(const Json& json) {
+bool IsStringArray(const Json& json) {
   return json.is_array() && std::all_of(json.items().begin(), json.items().end(),
                                         [](const Json& item) { return item.is_string(); });
 }
 
 // Strips a prefix like "at 167 ms: " from a note, because the diagram shows the time.
-std::string_view WithoutTime(std::string_view note) {
-  const size_t end = note.find(" ms: ");
-  const bool timed = note.starts_with("at ") && end != std::string_view::npos &&
-                     note.substr(3, end - 3).find_first_not_of("0123456789") == note.npos;
-  return timed ? note.substr(end + 5) : note;
+std::string_view WithoutTimePrefix(std::string_view note) {
+  const size_t separator_offset = note.find(" ms: ");
+  const bool has_prefix =
+      note.starts_with("at ") && separator_offset != std::string_view::npos &&
+      note.substr(3, separator_offset - 3).find_first_not_of("0123456789") == note.npos;
+  return has_prefix ? note.substr(separator_offset + 5) : note;
 }
 
 // Returns the milliseconds of a note that ends in "for 200 ms"; 0 for others.
-int64_t LastsMs(std::string_view note) {
-  const size_t begin = note.rfind(" for ");
-  if (begin == std::string_view::npos || !note.ends_with(" ms")) return 0;
+int64_t ParseDurationMs(std::string_view note) {
+  const size_t suffix_offset = note.rfind(" for ");
+  if (suffix_offset == std::string_view::npos || !note.ends_with(" ms")) return 0;
   int64_t ms = 0;
-  for (const char c : note.substr(begin + 5, note.size() - begin - 8)) {
+  for (const char c : note.substr(suffix_offset + 5, note.size() - suffix_offset - 8)) {
     if (c < '0' || c > '9' || ms > 1'000'000'000) return 0;
     ms = ms * 10 + (c - '0');
   }
@@ -60,72 +61,74 @@ int64_t LastsMs(std::string_view note) {
 }
 
 // Returns whether a note is like "test 2 of 3 begins".
-bool IsBorder(std::string_view note) {
-  std::string shape(note);
-  std::erase_if(shape, [](char c) { return c >= '0' && c <= '9'; });
-  return shape == "test  of  begins";
+bool IsTestBoundary(std::string_view note) {
+  std::string without_digits(note);
+  std::erase_if(without_digits, [](char c) { return c >= '0' && c <= '9'; });
+  return without_digits == "test  of  begins";
 }
 
-std::string MessagesOn(const std::vector<std::string>& link) {
+std::string DescribeLinkMessages(const std::vector<std::string>& link) {
   if (link.size() == 2) return Concat("messages from ", link[0], " to ", link[1]);
   return link.empty() ? "messages" : Concat("messages to and from ", link[0]);
 }
 
-std::string WordsFor(const cluster::Partition& partition) {
-  std::string words = "partition:";
+std::string DescribePartition(const cluster::Partition& partition) {
+  std::string text = "partition:";
   for (const std::vector<std::string>& group : partition.groups) {
-    if (&group != partition.groups.data()) words += " |";
-    for (const std::string& name : group) ConcatTo(&words, " ", name);
+    if (&group != partition.groups.data()) text += " |";
+    for (const std::string& name : group) ConcatTo(&text, " ", name);
   }
-  return words;
+  return text;
 }
 
-class Reader {
+class TranscriptReader {
  public:
-  explicit Reader(bool has_times) { run_.has_times = has_times; }
+  explicit TranscriptReader(bool has_times) { run_.has_times = has_times; }
 
-  absl::Status Take(const TextLine& line) {
-    line_before_ = std::exchange(line_, line.number);
-    if (!line.problem.empty()) return Wrong(line.problem);
+  absl::Status ReadLine(const TextLine& line) {
+    previous_line_number_ = std::exchange(line_number_, line.number);
+    if (!line.problem.empty()) return ErrorAtLine(line.problem);
     absl::StatusOr<Json> json = json::ParseJson(line.text, json::kNestedLimits);
-    if (!json.ok()) return Wrong(MessageOf(json.status()));
-    if (!json->is_object()) return Wrong("expected an object, which is a message or a directive");
-    for (auto& [name, value] : json->mutable_members()) {
-      if (name != "roles" && !roles_.empty()) ResolveRoles(&value);
+    if (!json.ok()) return ErrorAtLine(MessageOf(json.status()));
+    if (!json->is_object()) {
+      return ErrorAtLine("expected an object, which is a message or a directive");
     }
-    if (json->Find("src") == nullptr) return TakeDirective(*json);
-    return TakeMessage(*json);
+    for (auto& [name, value] : json->mutable_members()) {
+      if (name != "roles" && !node_by_role_.empty()) ResolveRoles(&value);
+    }
+    if (json->Find("src") == nullptr) return ReadDirective(*json);
+    return ReadMessage(*json);
   }
 
   Run Finish() && {
-    AddBands();
+    AddFaultBands();
     std::stable_sort(run_.events.begin(), run_.events.end(),
-                     [](const Event& a, const Event& b) { return a.at_us < b.at_us; });
-    run_.states = std::move(states_).Take();
-    FindStaleReads();
+                     [](const Event& a, const Event& b) { return a.time_us < b.time_us; });
+    run_.node_states = std::move(state_tracker_).TakeStates();
+    FlagStaleReads();
     PutNodesFirst(&run_);
     return std::move(run_);
   }
 
  private:
-  absl::Status Wrong(std::string_view what) const {
-    return absl::InvalidArgumentError(Concat(line_, ": ", what));
+  absl::Status ErrorAtLine(std::string_view problem) const {
+    return absl::InvalidArgumentError(Concat(line_number_, ": ", problem));
   }
 
   // --- Lanes ---
 
-  int64_t LaneOf(const std::string& name, bool is_node) {
-    const auto found = lanes_.find(name);
-    if (found != lanes_.end()) return found->second;
+  int64_t GetOrAddLane(const std::string& name, bool is_node) {
+    const auto found = lane_by_name_.find(name);
+    if (found != lane_by_name_.end()) return found->second;
     const auto lane = static_cast<int64_t>(run_.lanes.size());
     run_.lanes.push_back({name, is_node});
-    lanes_.emplace(name, lane);
+    lane_by_name_.emplace(name, lane);
     if (!is_node) return lane;
-    nodes_.emplace(name, lane);
+    lane_by_node_.emplace(name, lane);
     faults_.AddNode(name, Now());
     return lane;
   }
-  bool IsNode(const std::string& name) const { return nodes_.contains(name); }
+  bool IsNode(const std::string& name) const { return lane_by_node_.contains(name); }
 
   // --- Time ---
 
@@ -133,126 +136,131 @@ class Reader {
 
   // Advances the clock so that events stay in order: by 1 ms if the file has no timestamps, else by
   // 1 microsecond.
-  void Tick() { now_us_ += run_.has_times ? 1 : kMs; }
+  void AdvanceOneStep() { now_us_ += run_.has_times ? 1 : kMicrosPerMilli; }
 
-  void Advance(int64_t ms) {
-    stated_us_ = std::min(stated_us_ + UsOfMs(ms), kLatestUs);
+  void AdvanceTime(int64_t ms) {
+    advanced_us_ = std::min(advanced_us_ + MillisToMicros(ms), kMaxTimeUs);
     if (run_.has_times) {
-      now_us_ = std::max(now_us_, stated_us_);
+      now_us_ = std::max(now_us_, advanced_us_);
     } else if (ms > 0) {
-      Tick();
-      AddWords(kNone, "note", Concat(ms, " ms pass"));
+      AdvanceOneStep();
+      AddAnnotation(kNone, "note", Concat(ms, " ms pass"));
     }
   }
 
   // Sets the event's times from the "us" field, if present. Returns false if the field is
   // malformed.
-  bool TakeTimes(const Json& json, Event* event) {
-    const Json* const us = json.Find("us");
-    if (us == nullptr) {
-      Tick();
-      event->sent_us = event->at_us = now_us_;
+  bool ReadTimestamps(const Json& json, Event* event) {
+    const Json* const time_field = json.Find("us");
+    if (time_field == nullptr) {
+      AdvanceOneStep();
+      event->sent_us = event->time_us = now_us_;
       return true;
     }
-    const bool pair = us->is_array() && us->items().size() == 2;
-    const std::optional<int64_t> sent = pair ? Integer(us->items()[0]) : Integer(*us);
-    event->lost = pair && us->items()[1].is_null();
-    const std::optional<int64_t> at = pair && !event->lost ? Integer(us->items()[1]) : sent;
-    if (!sent || !at || *sent < 0 || *at < *sent) return false;
-    event->sent_us = std::min(*sent, kLatestUs);
-    event->at_us = std::min(*at, kLatestUs);
-    now_us_ = std::max(now_us_, event->at_us);
+    const bool is_pair = time_field->is_array() && time_field->items().size() == 2;
+    const std::optional<int64_t> sent_us =
+        is_pair ? AsInteger(time_field->items()[0]) : AsInteger(*time_field);
+    event->is_lost = is_pair && time_field->items()[1].is_null();
+    const std::optional<int64_t> arrived_us =
+        is_pair && !event->is_lost ? AsInteger(time_field->items()[1]) : sent_us;
+    if (!sent_us || !arrived_us || *sent_us < 0 || *arrived_us < *sent_us) return false;
+    event->sent_us = std::min(*sent_us, kMaxTimeUs);
+    event->time_us = std::min(*arrived_us, kMaxTimeUs);
+    now_us_ = std::max(now_us_, event->time_us);
     return true;
   }
-  static std::optional<int64_t> Integer(const Json& json) {
+  static std::optional<int64_t> AsInteger(const Json& json) {
     return json.is_number() ? json.AsInt64() : std::nullopt;
   }
 
   // --- Messages ---
 
-  absl::Status TakeMessage(const Json& json) {
+  absl::Status ReadMessage(const Json& json) {
     const Json* const dest = json.Find("dest");
     const Json* const body = json.Find("body");
-    if (!json.Find("src")->is_string()) return Wrong("\"src\" must be a string");
-    if (dest == nullptr || !dest->is_string()) return Wrong("\"dest\" must be a string");
+    if (!json.Find("src")->is_string()) return ErrorAtLine("\"src\" must be a string");
+    if (dest == nullptr || !dest->is_string()) return ErrorAtLine("\"dest\" must be a string");
     if (body == nullptr || !(body->is_object() || transcript::IsAny(*body))) {
-      return Wrong("\"body\" must be an object");
+      return ErrorAtLine("\"body\" must be an object");
     }
     const std::string& from = json.Find("src")->string_value();
     const std::string& to = dest->string_value();
     // Without a `start` directive there is one node: the recipient of the first message.
-    if (nodes_.empty()) LaneOf(to, true);
+    if (lane_by_node_.empty()) GetOrAddLane(to, true);
     Event event;
-    if (!TakeTimes(json, &event)) {
-      return Wrong("\"us\" must be a time, or two: when the message was sent and when it arrived");
+    if (!ReadTimestamps(json, &event)) {
+      return ErrorAtLine(
+          "\"us\" must be a time, or two: when the message was sent and when it arrived");
     }
-    event.from = LaneOf(from, false);
-    event.to = LaneOf(to, false);
-    event.kind = TextAt(*body, "type");
-    event.text = body->Spaced();
-    event.line = line_;
+    event.from = GetOrAddLane(from, false);
+    event.to = GetOrAddLane(to, false);
+    event.kind = FieldText(*body, "type");
+    event.text = body->ToMessageText();
+    event.line = line_number_;
     if (IsNode(from) && IsNode(to)) {
-      event.lost |= IsDown(to);
-      StopAfter(event, from);
-      states_.Infer(event, *body);
+      event.is_lost |= IsDown(to);
+      MoveStopAfter(event, from);
+      state_tracker_.InferFromMessage(event, *body);
     } else if (IsNode(to) && !cluster::IsServiceName(from)) {
-      Ask(event, {from, to, NumberAt(*body, "msg_id")}, *body);
+      BeginOperation(event, {from, to, FieldNumber(*body, "msg_id")}, *body);
     } else if (body->Find("in_reply_to") != nullptr) {
-      Answer(event, {to, from, NumberAt(*body, "in_reply_to")}, cluster::NormalizeReply(*body));
+      CompleteOperation(event, {to, from, FieldNumber(*body, "in_reply_to")},
+                        cluster::NormalizeReply(*body));
     }
     EndHoldAfterRead(event, {from, to}, *body);
     run_.events.push_back(std::move(event));
     return absl::OkStatus();
   }
 
-  using RequestName = std::tuple<std::string, std::string, uint64_t>;  // client, node, msg_id
+  using RequestKey = std::tuple<std::string, std::string, uint64_t>;  // client, node, msg_id
 
-  struct OpenRequest {
+  struct PendingRequest {
     size_t operation = 0;
-    int64_t stated_us = 0;  // `stated_us_` when the request arrived
+    int64_t advanced_us = 0;  // `advanced_us_` when the request arrived
   };
 
   // Without timestamps, only the `advance_ms` directives tell that time has passed.
-  std::string TimeTakenBy(const OpenRequest& request) const {
+  std::string FormatLatency(const PendingRequest& request) const {
     const Operation& operation = run_.operations[request.operation];
-    if (run_.has_times) return MillisText(operation.returned_us - operation.invoked_us);
-    const int64_t stated = stated_us_ - request.stated_us;
-    return stated == 0 ? "" : Concat("at least ", stated / kMs, " ms");
+    if (run_.has_times) return FormatMillis(operation.returned_us - operation.invoked_us);
+    const int64_t elapsed_us = advanced_us_ - request.advanced_us;
+    return elapsed_us == 0 ? "" : Concat("at least ", elapsed_us / kMicrosPerMilli, " ms");
   }
 
-  void Ask(const Event& event, RequestName name, const Json& body) {
-    open_[std::move(name)] = {run_.operations.size(), stated_us_};
+  void BeginOperation(const Event& event, RequestKey request_key, const Json& body) {
+    pending_requests_[std::move(request_key)] = {run_.operations.size(), advanced_us_};
     Operation operation;
     operation.lane = event.from;
     operation.node = event.to;
-    operation.invoked_us = event.at_us;
-    operation.asked = AskedText(body);
+    operation.invoked_us = event.time_us;
+    operation.request_text = SummarizeRequest(body);
     operation.keys = KeysOf(body);
-    operation.writes = IsWrite(event.kind);
-    operation.need = NeedOf(body);
+    operation.is_write = IsWrite(event.kind);
+    operation.min_index = MinIndexOf(body);
     run_.operations.push_back(std::move(operation));
   }
 
-  void Answer(const Event& event, const RequestName& name, const Json& body) {
-    const auto found = open_.find(name);
-    if (found == open_.end()) return;
-    Operation& operation = run_.operations[found->second.operation];
-    operation.returned_us = event.at_us;
-    operation.service = ServiceOf(body, std::get<1>(name), TimeTakenBy(found->second));
-    open_.erase(found);
+  void CompleteOperation(const Event& event, const RequestKey& request_key, const Json& body) {
+    const auto pending = pending_requests_.find(request_key);
+    if (pending == pending_requests_.end()) return;
+    Operation& operation = run_.operations[pending->second.operation];
+    operation.returned_us = event.time_us;
+    operation.read_service =
+        DescribeReadService(body, std::get<1>(request_key), FormatLatency(pending->second));
+    pending_requests_.erase(pending);
     operation.outcome =
         event.kind == "error" ? Operation::Outcome::kFailed : Operation::Outcome::kOk;
-    operation.answered = AnsweredText(body);
-    operation.index = IndexOf(body, std::get<1>(name), operation.writes);
+    operation.reply_text = SummarizeReply(body);
+    operation.reply_index = ReplyLogIndexOf(body, std::get<1>(request_key), operation.is_write);
   }
 
-  void FindStaleReads() {
+  void FlagStaleReads() {
     for (size_t i = 0; i < run_.operations.size(); ++i) {
-      const std::string too_old = TooOld(run_.operations[i]);
-      if (too_old.empty()) continue;
-      run_.operations[i].wrong = true;
+      const std::string stale_text = DescribeStaleIndex(run_.operations[i]);
+      if (stale_text.empty()) continue;
+      run_.operations[i].is_wrong = true;
       run_.problems.push_back({"read-your-writes",
-                               Concat(run_.operations[i].asked, ": ", too_old),
+                               Concat(run_.operations[i].request_text, ": ", stale_text),
                                run_.operations[i].returned_us,
                                {i}});
     }
@@ -260,153 +268,166 @@ class Reader {
 
   // --- Directives ---
 
-  absl::Status TakeDirective(const Json& json) {
-    if (json.members().empty()) return Wrong("an empty object is no directive");
-    const std::string_view name = transcript::DirectiveIn(json);
+  absl::Status ReadDirective(const Json& json) {
+    if (json.members().empty()) return ErrorAtLine("an empty object is no directive");
+    const std::string_view name = transcript::DirectiveNameOf(json);
     if (name.empty()) return absl::OkStatus();
     const Json& value = *json.Find(name);
     if (name == "advance_ms") {
-      const std::optional<int64_t> ms = Integer(value);
-      if (!ms || *ms < 0) return Wrong("\"advance_ms\" must be a number from 0");
-      Advance(*ms);
+      const std::optional<int64_t> ms = AsInteger(value);
+      if (!ms || *ms < 0) return ErrorAtLine("\"advance_ms\" must be a number from 0");
+      AdvanceTime(*ms);
       return absl::OkStatus();
     }
-    if (name == "note") return TakeNote(value);
-    if (name == "roles") return Roles(value, json.Find("among"));
-    if (name == "start") return Start(json);
+    if (name == "note") return ReadNote(value);
+    if (name == "roles") return ReadRoles(value, json.Find("among"));
+    if (name == "start") return ReadStart(json);
     if (name == "unanswered" || name == "show") return absl::OkStatus();
-    Tick();
-    if (name == "exit" && IsNode(TextAt(value, "node"))) {
-      const std::string node = TextAt(value, "node");
-      NoteStop(node, "ends");
-      faults_.NoteExit(node, Now());
+    AdvanceOneStep();
+    if (name == "exit" && IsNode(FieldText(value, "node"))) {
+      const std::string node = FieldText(value, "node");
+      RecordNodeStop(node, "ends");
+      faults_.RecordExit(node, Now());
     }
     if (std::ranges::count(cluster::FaultDirectives(), name) == 0) return absl::OkStatus();
     json::ObjectReader fields(json);
     const absl::StatusOr<cluster::Fault> fault = cluster::ParseFault(name, fields);
-    if (!fault.ok()) return Wrong(MessageOf(fault.status()));
+    if (!fault.ok()) return ErrorAtLine(MessageOf(fault.status()));
     const std::string* const node = cluster::NodeOf(*fault);
     // Skip a fault whose target is not a known node, such as a variable that only a replay fills
     // in.
     if (node != nullptr && !IsNode(*node)) return absl::OkStatus();
-    Announce(*fault);
+    AddFaultEvent(*fault);
     faults_.Apply(*fault, Now());
     return absl::OkStatus();
   }
 
-  absl::Status Start(const Json& json) {
-    for (const std::string_view list : {"nodes", "start"}) {
-      const Json* const names = json.Find(list);
+  absl::Status ReadStart(const Json& json) {
+    for (const std::string_view field_name : {"nodes", "start"}) {
+      const Json* const names = json.Find(field_name);
       if (names == nullptr) continue;
-      if (!IsStrings(*names)) return Wrong(Concat("\"", list, "\" must be a list of names"));
-      for (const Json& name : names->items()) LaneOf(name.string_value(), true);
+      if (!IsStringArray(*names)) {
+        return ErrorAtLine(Concat("\"", field_name, "\" must be a list of names"));
+      }
+      for (const Json& name : names->items()) GetOrAddLane(name.string_value(), true);
     }
     return absl::OkStatus();
   }
 
   // Handles a `roles` directive, whose names stand for nodes. Assigns the names to the nodes in
   // order, as an example, because only a replay determines the real assignment.
-  absl::Status Roles(const Json& roles, const Json* among) {
-    if (!IsStrings(roles) || (among != nullptr && !IsStrings(*among))) {
-      return Wrong(R"("roles" and "among" must be lists of names)");
+  absl::Status ReadRoles(const Json& roles, const Json* among) {
+    if (!IsStringArray(roles) || (among != nullptr && !IsStringArray(*among))) {
+      return ErrorAtLine(R"("roles" and "among" must be lists of names)");
     }
     std::vector<Json> nodes;
-    nodes.reserve(nodes_.size());
-    for (const auto& [node, lane] : nodes_) nodes.push_back(Json::String(node));
+    nodes.reserve(lane_by_node_.size());
+    for (const auto& [node, lane] : lane_by_node_) nodes.push_back(Json::String(node));
     if (among != nullptr) nodes.assign(among->items().begin(), among->items().end());
-    std::string words = "roles, for example:";
+    std::string description = "roles, for example:";
     for (size_t i = 0; i < std::min(roles.items().size(), nodes.size()); ++i) {
       const std::string& role = roles.items()[i].string_value();
-      roles_[role] = nodes[i];
-      ConcatTo(&words, i == 0 ? " " : ", ", role, " = ", nodes[i].string_value());
+      node_by_role_[role] = nodes[i];
+      ConcatTo(&description, i == 0 ? " " : ", ", role, " = ", nodes[i].string_value());
     }
-    Tick();
-    AddWords(kNone, "note", std::move(words));
+    AdvanceOneStep();
+    AddAnnotation(kNone, "note", std::move(description));
     return absl::OkStatus();
   }
 
   void ResolveRoles(Json* names) const {
     if (names->is_array()) {
       for (Json& name : names->mutable_items()) ResolveRoles(&name);
-    } else if (names->is_string() && roles_.contains(names->string_value())) {
-      *names = roles_.at(names->string_value());
+    } else if (names->is_string() && node_by_role_.contains(names->string_value())) {
+      *names = node_by_role_.at(names->string_value());
     }
   }
 
-  // Handles the start of the next test: ends all faults, and forgets node states and open requests.
-  void Border(std::string_view words) {
-    Tick();
+  // Handles the start of the next test: ends all faults, and forgets node states and pending
+  // requests.
+  void BeginNextTest(std::string_view description) {
+    AdvanceOneStep();
     faults_.Apply(cluster::Heal{}, Now());
     faults_.Apply(cluster::Release{}, Now());
-    for (const auto& [node, lane] : nodes_) {
+    for (const auto& [node, lane] : lane_by_node_) {
       faults_.Apply(cluster::Restart{node}, Now());
-      states_.Forget(now_us_, lane);
+      state_tracker_.ResetLane(now_us_, lane);
     }
-    open_.clear();
-    AddWords(kNone, "border", std::string(words));
+    pending_requests_.clear();
+    AddAnnotation(kNone, "border", std::string(description));
   }
 
   // --- Faults ---
 
   bool IsDown(const std::string& node) const {
-    using Condition = cluster::FaultState::Condition;
-    return faults_.state().Is(node, Condition::kKilled) ||
-           faults_.state().Is(node, Condition::kEnded);
+    using Condition = cluster::FaultState::NodeCondition;
+    return faults_.state().IsInCondition(node, Condition::kKilled) ||
+           faults_.state().IsInCondition(node, Condition::kExited);
   }
 
   // Returns whether a fault of this kind is in force on some link.
-  bool HasLinks(cluster::FaultKind kind) const {
-    for (const auto& [from, from_lane] : nodes_) {
-      for (const auto& [to, to_lane] : nodes_) {
+  bool IsActiveOnSomeLink(cluster::FaultKind kind) const {
+    for (const auto& [from, from_lane] : lane_by_node_) {
+      for (const auto& [to, to_lane] : lane_by_node_) {
         const cluster::Link link(from, to);
         if (kind == cluster::FaultKind::kPartition
                 ? faults_.state().IsCut(link)
-                : faults_.state().HoldStateOf(link) != cluster::FaultState::HoldState::kNone)
+                : faults_.state().HoldStateOf(link) != cluster::FaultState::HoldState::kNone) {
           return true;
+        }
       }
     }
     return false;
   }
 
   // Adds an event that describes a fault. Call it before applying the fault.
-  void Announce(const cluster::Fault& fault) {
-    const auto at = [this](const std::string& node, std::string_view words) {
-      AddWords(lanes_[node], "fault", Concat(node, words));
+  void AddFaultEvent(const cluster::Fault& fault) {
+    const auto add_at_node = [this](const std::string& node, std::string_view description) {
+      AddAnnotation(lane_by_name_[node], "fault", Concat(node, description));
     };
     std::visit(
         Overloaded{
             [&](const cluster::Delay& delay) {
-              AddFault(kNone,
-                       Concat(MessagesOn(delay.link), " take ", delay.span.ToMillis(), " ms"));
+              AddFaultUnlessRepeated(kNone, Concat(DescribeLinkMessages(delay.link), " take ",
+                                                   delay.duration.ToMillis(), " ms"));
             },
-            [&](const cluster::Partition& partition) { AddFault(kNone, WordsFor(partition)); },
+            [&](const cluster::Partition& partition) {
+              AddFaultUnlessRepeated(kNone, DescribePartition(partition));
+            },
             [&](const cluster::Drop& drop) {
-              AddFault(kNone, MessagesOn({drop.from, drop.to}) + " are dropped");
+              AddFaultUnlessRepeated(kNone,
+                                     DescribeLinkMessages({drop.from, drop.to}) + " are dropped");
             },
             [&](const cluster::HoldEntries& hold) {
-              at(hold.node, hold.until_read ? " is held until a read" : " is held");
+              add_at_node(hold.node, hold.until_read ? " is held until a read" : " is held");
             },
             [&](const cluster::Heal&) {
-              if (HasLinks(cluster::FaultKind::kPartition)) AddFault(kNone, "the partition ends");
-              for (const auto& [node, until_read] : faults_.state().entry_holds())
-                AddWords(lanes_[node], "fault", "the hold ends");
+              if (IsActiveOnSomeLink(cluster::FaultKind::kPartition)) {
+                AddFaultUnlessRepeated(kNone, "the partition ends");
+              }
+              for (const auto& [node, until_read] : faults_.state().entry_holds()) {
+                AddAnnotation(lane_by_name_[node], "fault", "the hold ends");
+              }
             },
             [&](const cluster::Hold& hold) {
-              AddWords(kNone, "fault", MessagesOn(hold.link) + " are held");
+              AddAnnotation(kNone, "fault", DescribeLinkMessages(hold.link) + " are held");
             },
             [&](const cluster::Overtake& overtake) {
-              AddWords(kNone, "fault",
-                       Concat("new ", MessagesOn(overtake.link), " overtake the held ones"));
+              AddAnnotation(
+                  kNone, "fault",
+                  Concat("new ", DescribeLinkMessages(overtake.link), " overtake the held ones"));
             },
             [&](const cluster::Release& release) {
-              if (HasLinks(cluster::FaultKind::kLag))
-                AddWords(kNone, "fault", MessagesOn(release.link) + " are released");
+              if (IsActiveOnSomeLink(cluster::FaultKind::kLag)) {
+                AddAnnotation(kNone, "fault", DescribeLinkMessages(release.link) + " are released");
+              }
             },
-            [&](const cluster::Pause& pause) { at(pause.node, " is paused"); },
-            [&](const cluster::Resume& resume) { at(resume.node, " resumes"); },
-            [&](const cluster::Kill& kill) { NoteStop(kill.node, "is killed"); },
+            [&](const cluster::Pause& pause) { add_at_node(pause.node, " is paused"); },
+            [&](const cluster::Resume& resume) { add_at_node(resume.node, " resumes"); },
+            [&](const cluster::Kill& kill) { RecordNodeStop(kill.node, "is killed"); },
             [&](const cluster::Restart& restart) {
-              AddFault(lanes_[restart.node], Concat(restart.node, " starts again"));
+              AddFaultUnlessRepeated(lane_by_name_[restart.node],
+                                     Concat(restart.node, " starts again"));
             },
         },
         fault);
@@ -416,135 +437,151 @@ class Reader {
   // node entries or is its reply to a read. No transcript line marks that fault's end.
   void EndHoldAfterRead(const Event& message, const cluster::Link& link, const Json& body) {
     const auto& holds = faults_.state().entry_holds();
-    if (holds.empty() || message.lost) return;
-    const bool answers = message.kind.ends_with("read_ok") || NumberAt(body, "code") == 20;
-    if (!answers && TextAt(body, "entries").size() <= std::string_view("[]").size()) return;
-    const std::string& node = answers ? link.first : link.second;
-    if (holds.contains(node) && holds.at(node)) faults_.EndEntryHold(node, Time{message.at_us});
+    if (holds.empty() || message.is_lost) return;
+    const bool is_read_reply = message.kind.ends_with("read_ok") || FieldNumber(body, "code") == 20;
+    if (!is_read_reply && FieldText(body, "entries").size() <= std::string_view("[]").size()) {
+      return;
+    }
+    const std::string& node = is_read_reply ? link.first : link.second;
+    if (holds.contains(node) && holds.at(node)) faults_.EndEntryHold(node, Time{message.time_us});
   }
 
   // Records that `node` stops. Call just before applying the fault to `faults_`, because this saves
   // the index of the fault period that will be added next.
-  void NoteStop(const std::string& node, std::string_view how) {
-    states_.Restart(now_us_, lanes_[node]);
-    AddFault(lanes_[node], Concat(node, " ", how));
-    if (!IsDown(node)) stops_[node] = {run_.events.size() - 1, faults_.periods().size()};
+  void RecordNodeStop(const std::string& node, std::string_view stop_text) {
+    state_tracker_.OnNodeStopped(now_us_, lane_by_name_[node]);
+    AddFaultUnlessRepeated(lane_by_name_[node], Concat(node, " ", stop_text));
+    if (!IsDown(node)) {
+      last_stop_by_node_[node] = {run_.events.size() - 1, faults_.periods().size()};
+    }
   }
 
   // Moves the sender's stop to just after `message` if both fall in the same millisecond. Otherwise
   // a stopped node would seem to send, because transcripts round stop times to milliseconds.
-  void StopAfter(const Event& message, const std::string& sender) {
+  void MoveStopAfter(const Event& message, const std::string& sender) {
     if (!run_.has_times || !IsDown(sender)) return;
-    const auto [event, period] = stops_.at(sender);
+    const auto [event, period] = last_stop_by_node_.at(sender);
     Event& stop = run_.events[event];
-    if (message.sent_us < stop.at_us || message.sent_us / kMs != stop.at_us / kMs) return;
-    late_stops_us_[period] = stop.sent_us = stop.at_us = message.sent_us + 1;
+    if (message.sent_us < stop.time_us ||
+        message.sent_us / kMicrosPerMilli != stop.time_us / kMicrosPerMilli) {
+      return;
+    }
+    moved_stop_us_by_period_[period] = stop.sent_us = stop.time_us = message.sent_us + 1;
   }
 
-  void AddBands() {
+  void AddFaultBands() {
     for (size_t i = 0; i < faults_.periods().size(); ++i) {
       const cluster::FaultPeriod& period = faults_.periods()[i];
       if (period.label.empty() || !IsNode(period.node)) continue;
-      run_.bands.push_back({late_stops_us_.contains(i) ? late_stops_us_[i] : period.from.us,
-                            period.to == Time::Never() ? kNone : period.to.us, lanes_[period.node],
-                            period.label});
+      run_.fault_bands.push_back(
+          {moved_stop_us_by_period_.contains(i) ? moved_stop_us_by_period_[i] : period.begins_at.us,
+           period.ends_at == Time::Never() ? kNone : period.ends_at.us, lane_by_name_[period.node],
+           period.label});
     }
-    std::ranges::stable_sort(run_.bands, {}, &Band::from_us);
+    std::ranges::stable_sort(run_.fault_bands, {}, &FaultBand::from_us);
   }
 
   // --- Notes ---
 
-  absl::Status TakeNote(const Json& note) {
-    if (note.is_object()) return TakeFact(note);
+  absl::Status ReadNote(const Json& note) {
+    if (note.is_object()) return ReadStructuredNote(note);
     if (!note.is_string()) return absl::OkStatus();
-    const std::string_view words = WithoutTime(note.string_value());
-    if (line_before_ == 0) run_.title = words;
-    if (line_before_ != 0 && IsBorder(words)) {
-      Border(words);
+    const std::string_view description = WithoutTimePrefix(note.string_value());
+    if (previous_line_number_ == 0) run_.title = description;
+    if (previous_line_number_ != 0 && IsTestBoundary(description)) {
+      BeginNextTest(description);
       return absl::OkStatus();
     }
-    const bool fault = words.size() < note.string_value().size();
-    const int64_t lane = LaneIn(words);
-    const size_t logs = words.find(" logs: ");
-    if (!fault && (lane == kNone || logs == std::string_view::npos)) {
-      if (line_before_ == 0) return absl::OkStatus();
-      AddWords(kNone, "note", std::string(words));
+    const bool is_fault = description.size() < note.string_value().size();
+    const int64_t lane = FirstMentionedLane(description);
+    const size_t log_offset = description.find(" logs: ");
+    if (!is_fault && (lane == kNone || log_offset == std::string_view::npos)) {
+      if (previous_line_number_ == 0) return absl::OkStatus();
+      AddAnnotation(kNone, "note", std::string(description));
       return absl::OkStatus();
     }
-    Tick();
-    if (fault) fault_note_line_ = line_;
-    if (const int64_t ms = LastsMs(words); fault && ms > 0) {
-      run_.bands.push_back({now_us_, now_us_ + ms * kMs, lane, std::string(words)});
+    AdvanceOneStep();
+    if (is_fault) fault_note_line_ = line_number_;
+    if (const int64_t ms = ParseDurationMs(description); is_fault && ms > 0) {
+      run_.fault_bands.push_back(
+          {now_us_, now_us_ + ms * kMicrosPerMilli, lane, std::string(description)});
     }
-    AddWords(lane, fault ? "fault" : "log", std::string(fault ? words : words.substr(logs + 7)));
+    AddAnnotation(lane, is_fault ? "fault" : "log",
+                  std::string(is_fault ? description : description.substr(log_offset + 7)));
     return absl::OkStatus();
   }
 
   // Handles a structured note in a recording: cut links, a violation, or a node's state.
-  absl::Status TakeFact(const Json& fact) {
-    if (const Json* const cut = fact.Find("cut"); cut != nullptr && cut->is_array()) {
+  absl::Status ReadStructuredNote(const Json& note) {
+    if (const Json* const cut = note.Find("cut"); cut != nullptr && cut->is_array()) {
       std::set<cluster::Link> links;
       for (const Json& link : cut->items()) {
-        if (!IsStrings(link) || link.items().size() != 2) return Wrong("a link must be two names");
+        if (!IsStringArray(link) || link.items().size() != 2) {
+          return ErrorAtLine("a link must be two names");
+        }
         links.emplace(link.items()[0].string_value(), link.items()[1].string_value());
       }
-      faults_.CutOnly(links, Now());
-    } else if (fact.Find("violation") != nullptr) {
+      faults_.SetCutLinks(links, Now());
+    } else if (note.Find("violation") != nullptr) {
       run_.problems.push_back(
-          {TextAt(fact, "violation"), TextAt(fact, "text"), now_us_, std::vector<size_t>()});
-    } else if (const auto node = nodes_.find(TextAt(fact, "node")); node != nodes_.end()) {
-      states_.Know({now_us_, node->second, NumberAt(fact, "term"), TextAt(fact, "leads") == "true",
-                    NumberAt(fact, "commit_index"), NumberAt(fact, "applied_index")});
+          {FieldText(note, "violation"), FieldText(note, "text"), now_us_, std::vector<size_t>()});
+    } else if (const auto node = lane_by_node_.find(FieldText(note, "node"));
+               node != lane_by_node_.end()) {
+      state_tracker_.AddRecordedState(
+          {now_us_, node->second, FieldNumber(note, "term"), FieldText(note, "leads") == "true",
+           FieldNumber(note, "commit_index"), FieldNumber(note, "applied_index")});
     }
     return absl::OkStatus();
   }
 
-  // Returns the lane of the first node that the words name; kNone if there is none.
-  int64_t LaneIn(std::string_view words) const {
-    while (!words.empty()) {
-      const size_t end = std::min(words.find_first_of(" ,:"), words.size());
-      const auto node = nodes_.find(std::string(words.substr(0, end)));
-      if (node != nodes_.end()) return node->second;
-      words.remove_prefix(std::min(end + 1, words.size()));
+  // Returns the lane of the first node that `description` names; kNone if there is none.
+  int64_t FirstMentionedLane(std::string_view description) const {
+    while (!description.empty()) {
+      const size_t end = std::min(description.find_first_of(" ,:"), description.size());
+      const auto node = lane_by_node_.find(std::string(description.substr(0, end)));
+      if (node != lane_by_node_.end()) return node->second;
+      description.remove_prefix(std::min(end + 1, description.size()));
     }
     return kNone;
   }
 
   // Adds an event for a fault directive, unless the previous event already describes the same
   // fault.
-  void AddFault(int64_t lane, std::string text) {
-    const bool reported = !run_.events.empty() && run_.events.back().kind == "fault" &&
-                          run_.events.back().line >= line_before_ && run_.events.back().to == lane;
-    const bool same = reported && (run_.events.back().line == fault_note_line_ ||
-                                   run_.events.back().text == text);
-    if (!same) AddWords(lane, "fault", std::move(text));
+  void AddFaultUnlessRepeated(int64_t lane, std::string text) {
+    const bool follows_fault = !run_.events.empty() && run_.events.back().kind == "fault" &&
+                               run_.events.back().line >= previous_line_number_ &&
+                               run_.events.back().to == lane;
+    const bool is_repeated = follows_fault && (run_.events.back().line == fault_note_line_ ||
+                                               run_.events.back().text == text);
+    if (!is_repeated) AddAnnotation(lane, "fault", std::move(text));
   }
 
-  void AddWords(int64_t lane, std::string_view kind, std::string text) {
+  void AddAnnotation(int64_t lane, std::string_view kind, std::string text) {
     run_.events.push_back(
-        {now_us_, now_us_, lane, lane, false, std::string(kind), std::move(text), line_});
+        {now_us_, now_us_, lane, lane, false, std::string(kind), std::move(text), line_number_});
   }
 
   Run run_;
   cluster::FaultLog faults_;
-  States states_;
-  std::map<std::string, int64_t> lanes_;
-  std::map<std::string, int64_t> nodes_;
-  std::map<std::string, Json> roles_;  // the node name for each role
-  std::map<RequestName, OpenRequest> open_;
+  NodeStateTracker state_tracker_;
+  std::map<std::string, int64_t> lane_by_name_;
+  std::map<std::string, int64_t> lane_by_node_;
+  std::map<std::string, Json> node_by_role_;
+  std::map<RequestKey, PendingRequest> pending_requests_;
   // Each node's last stop, as indexes into `run_.events` and `faults_.periods()`.
-  std::map<std::string, std::pair<size_t, size_t>> stops_;
-  std::map<size_t, int64_t> late_stops_us_;  // stop times moved by StopAfter, by fault period
-  size_t line_ = 0;
-  size_t fault_note_line_ = 0;  // the line of the last note that describes a fault
-  size_t line_before_ = 0;      // the number of the previous non-empty line
+  std::map<std::string, std::pair<size_t, size_t>> last_stop_by_node_;
+  // Stop times moved by MoveStopAfter, by fault period.
+  std::map<size_t, int64_t> moved_stop_us_by_period_;
+  size_t line_number_ = 0;
+  size_t fault_note_line_ = 0;       // the line of the last note that describes a fault
+  size_t previous_line_number_ = 0;  // the number of the previous non-empty line
   int64_t now_us_ = 0;
-  int64_t stated_us_ = 0;  // the sum of all advance_ms
+  int64_t advanced_us_ = 0;  // the sum of all advance_ms
 };
 
 // Returns whether the line has a "us" timestamp field. Searching for the substring first avoids
 // most parsing, but is not enough, because a user's value may contain "us" too.
-bool HasTime(const TextLine& line) {
+bool HasTimestamp(const TextLine& line) {
   if (line.text.find(R"("us")") == std::string_view::npos) return false;
   const absl::StatusOr<Json> json = json::ParseJson(line.text, json::kNestedLimits);
   return json.ok() && json->is_object() && json->Find("us") != nullptr;
@@ -554,9 +591,9 @@ bool HasTime(const TextLine& line) {
 
 absl::StatusOr<Run> ReadTranscript(std::string_view text) {
   const std::vector<TextLine> lines = TextLines(text);
-  Reader reader(std::any_of(lines.begin(), lines.end(), HasTime));
+  TranscriptReader reader(std::any_of(lines.begin(), lines.end(), HasTimestamp));
   for (const TextLine& line : lines) {
-    if (absl::Status status = reader.Take(line); !status.ok()) return status;
+    if (absl::Status status = reader.ReadLine(line); !status.ok()) return status;
   }
   return std::move(reader).Finish();
 }

@@ -39,7 +39,7 @@ TEST(ReadRun, EverySavedFormGivesTheSamePicture) {
   const auto picture = [&](const std::string& bytes) {
     std::ofstream(path) << bytes;
     const absl::StatusOr<report::Run> run = ReadRun(path);
-    return run.ok() ? Text(*run) : MessageOf(run.status());
+    return run.ok() ? RenderText(*run) : MessageOf(run.status());
   };
   for (const char* sample :
        {"harness/report/testdata/stale_read.jsonl", "testdata/histories/cas_register_stale.edn",
@@ -47,7 +47,7 @@ TEST(ReadRun, EverySavedFormGivesTheSamePicture) {
     const std::string clean = ReadWholeFile(sample).value();
     const std::string expected = picture(clean);
     ASSERT_THAT(expected, HasSubstr("✖"));
-    for (const SavedForm& form : SavedForms(clean)) {
+    for (const SavedForm& form : EquivalentSavedForms(clean)) {
       EXPECT_EQ(picture(form.bytes), expected) << sample << ": " << form.name;
     }
   }
@@ -65,7 +65,8 @@ TEST(Pictures, ShowControlCharactersAsText) {
   absl::StatusOr<report::Run> run = ReadTranscript(text);
   ASSERT_TRUE(run.ok()) << run.status();
   run->source = "\xff";
-  for (const std::string& picture : {Text(*run), TimeLines(*run, {0}), Svg(*run), Page(*run)}) {
+  for (const std::string& picture :
+       {RenderText(*run), RenderOperationBars(*run, {0}), RenderSvg(*run), RenderPage(*run)}) {
     EXPECT_EQ(ManyLines(picture), picture);
   }
 }
@@ -80,24 +81,24 @@ TEST(ReadTranscript, ARecordedRun) {
 
   ASSERT_EQ(run.operations.size(), 2u);
   const Operation& write = run.operations[0];
-  EXPECT_EQ(write.asked, R"(write x = "new")");
+  EXPECT_EQ(write.request_text, R"(write x = "new")");
   EXPECT_EQ(write.invoked_us, 3100);
   EXPECT_EQ(write.returned_us, 5700);
-  EXPECT_EQ(write.index, 42u);
+  EXPECT_EQ(write.reply_index, 42u);
   const Operation& read = run.operations[1];
-  EXPECT_EQ(read.answered, R"("old")");
-  EXPECT_THAT(read.service.text, testing::StartsWith("served by n3"));
-  EXPECT_TRUE(read.wrong);
+  EXPECT_EQ(read.reply_text, R"("old")");
+  EXPECT_THAT(read.read_service.text, testing::StartsWith("served by n3"));
+  EXPECT_TRUE(read.is_wrong);
   ASSERT_EQ(run.problems.size(), 1u);
   EXPECT_EQ(run.problems[0].text, "ryw_read x: needed ≥ 42, got 39");
   EXPECT_THAT(run.problems[0].operations, ElementsAre(1));
 
   // The nodes with a majority need no band of their own.
-  ASSERT_EQ(run.bands.size(), 1u);
-  EXPECT_EQ(run.bands[0].text, "cut off from n1, n2");
-  EXPECT_EQ(run.bands[0].from_us / 1000, 2);
-  EXPECT_EQ(run.bands[0].to_us / 1000, 10);
-  EXPECT_EQ(run.states.size(), 5u);
+  ASSERT_EQ(run.fault_bands.size(), 1u);
+  EXPECT_EQ(run.fault_bands[0].text, "cut off from n1, n2");
+  EXPECT_EQ(run.fault_bands[0].from_us / 1000, 2);
+  EXPECT_EQ(run.fault_bands[0].to_us / 1000, 10);
+  EXPECT_EQ(run.node_states.size(), 5u);
 }
 
 TEST(ReadTranscript, WithoutTimesOnlyTheOrderIsKnown) {
@@ -112,13 +113,13 @@ TEST(ReadTranscript, WithoutTimesOnlyTheOrderIsKnown) {
   EXPECT_FALSE(run->has_times);
   ASSERT_EQ(run->operations.size(), 1u);
   EXPECT_EQ(run->operations[0].outcome, Operation::Outcome::kFailed);
-  EXPECT_EQ(run->operations[0].answered, "error 20: no");
+  EXPECT_EQ(run->operations[0].reply_text, "error 20: no");
   ASSERT_EQ(run->events.size(), 4u);
   EXPECT_EQ(run->events[1].text, "500 ms pass");
   EXPECT_EQ(run->events[2].text, "n2 is killed");
-  ASSERT_EQ(run->bands.size(), 1u);
-  EXPECT_EQ(run->bands[0].text, "down");
-  EXPECT_EQ(run->bands[0].to_us, kNone);
+  ASSERT_EQ(run->fault_bands.size(), 1u);
+  EXPECT_EQ(run->fault_bands[0].text, "down");
+  EXPECT_EQ(run->fault_bands[0].to_us, kNone);
 }
 
 TEST(ReadTranscript, WhatIsWrittenByHandMayHavePatterns) {
@@ -137,13 +138,13 @@ TEST(ReadTranscript, MessagesShowWhoLeads) {
       R"({"start": ["n1", "n2"]}
 {"src": "n1", "dest": "n2", "body": {"type": "append_entries", "term": 3, "prev_index": 4, "commit_index": 9, "entries": [{}]}, "us": [10, 20]})");
   ASSERT_TRUE(run.ok()) << run.status();
-  const State& leader = run->states[run->states.size() - 3];
-  EXPECT_TRUE(leader.leads);
-  EXPECT_EQ(leader.commit, 9u);
-  const State& follower = run->states.back();
-  EXPECT_FALSE(follower.leads);
+  const NodeState& leader = run->node_states[run->node_states.size() - 3];
+  EXPECT_TRUE(leader.is_leader);
+  EXPECT_EQ(leader.commit_index, 9u);
+  const NodeState& follower = run->node_states.back();
+  EXPECT_FALSE(follower.is_leader);
   EXPECT_EQ(follower.term, 3u);
-  EXPECT_EQ(follower.commit, 5u);  // it has no more of what is committed
+  EXPECT_EQ(follower.commit_index, 5u);  // it has no more of what is committed
 }
 
 TEST(ReadTranscript, AHeartbeatCommitsOnlyWhatTheFollowerHas) {
@@ -152,7 +153,7 @@ TEST(ReadTranscript, AHeartbeatCommitsOnlyWhatTheFollowerHas) {
 {"src": "n2", "dest": "n1", "body": {"type": "append_reply", "term": 3, "match_index": 4}}
 {"src": "n1", "dest": "n2", "body": {"type": "append_entries", "term": 3, "prev_index": 9, "commit_index": 9, "entries": []}})");
   ASSERT_TRUE(run.ok()) << run.status();
-  EXPECT_EQ(run->states.back().commit, 4u);
+  EXPECT_EQ(run->node_states.back().commit_index, 4u);
 }
 
 TEST(ReadTranscript, NothingLastsIntoTheNextTest) {
@@ -167,9 +168,9 @@ TEST(ReadTranscript, NothingLastsIntoTheNextTest) {
 {"src": "n2", "dest": "n1", "body": {"type": "append_entries", "term": 1}, "us": [7000, 7100]})");
   ASSERT_TRUE(run.ok()) << run.status();
   EXPECT_EQ(run->events[3].kind, "border");
-  EXPECT_EQ(run->bands[0].to_us, run->events[3].at_us);
-  EXPECT_EQ(run->operations[0].outcome, Operation::Outcome::kOpen);
-  EXPECT_EQ(run->states.back().term, 1u);
+  EXPECT_EQ(run->fault_bands[0].to_us, run->events[3].time_us);
+  EXPECT_EQ(run->operations[0].outcome, Operation::Outcome::kIndeterminate);
+  EXPECT_EQ(run->node_states.back().term, 1u);
 }
 
 TEST(ReadTranscript, ANodeIsKilledAfterItsLastMessage) {
@@ -179,8 +180,8 @@ TEST(ReadTranscript, ANodeIsKilledAfterItsLastMessage) {
 {"kill": "n1"}
 {"src": "n1", "dest": "n2", "body": {"type": "gossip"}, "us": [5700, 6900]})");
   ASSERT_TRUE(run.ok()) << run.status();
-  EXPECT_EQ(run->events[0].at_us, 5701);
-  EXPECT_EQ(run->bands[0].from_us, 5701);
+  EXPECT_EQ(run->events[0].time_us, 5701);
+  EXPECT_EQ(run->fault_bands[0].from_us, 5701);
 }
 
 TEST(ReadTranscript, AServiceIsNoClient) {
@@ -193,14 +194,15 @@ TEST(ReadTranscript, AServiceIsNoClient) {
   EXPECT_EQ(run->lanes[1].name, "lin-kv");
   EXPECT_TRUE(run->lanes[1].is_service);
   EXPECT_EQ(run->operations.size(), 1u);
-  EXPECT_THAT(GroupsOf(*run), ElementsAre(Group::kClients, Group::kOther, Group::kOther));
+  EXPECT_THAT(GroupsOf(*run),
+              ElementsAre(EventGroup::kClients, EventGroup::kOther, EventGroup::kOther));
 }
 
 std::vector<std::string> BandsIn(std::string_view transcript) {
   const report::Run run = ReadTranscript(transcript).value();
   std::vector<std::string> bands;
-  bands.reserve(run.bands.size());
-  for (const Band& band : run.bands) {
+  bands.reserve(run.fault_bands.size());
+  for (const FaultBand& band : run.fault_bands) {
     bands.push_back(Concat(run.lanes[static_cast<size_t>(band.lane)].name, " ", band.from_us / 1000,
                            "-", band.to_us / 1000, ": ", band.text));
   }
@@ -282,7 +284,7 @@ TEST(Groups, AHeartbeatOrItsReplyTellsNothingNew) {
 {"src": "n2", "dest": "n1", "body": {"type": "transfer"}}
 {"src": "c1", "dest": "n1", "body": {"type": "ping"}})");
   ASSERT_TRUE(run.ok()) << run.status();
-  using enum Group;
+  using enum EventGroup;
   EXPECT_THAT(GroupsOf(*run), ElementsAre(kReplication, kHeartbeats, kReplication, kHeartbeats,
                                           kReplication, kHeartbeats, kForwarded, kOther, kClients));
 }
@@ -292,7 +294,7 @@ TEST(Groups, AValueDoesNotTurnItsEntryIntoAHeartbeat) {
       R"({"start": ["n1", "n2"]}
 {"src": "n1", "dest": "n2", "body": {"type": "append_entries", "entries": [{"entries": []}]}})");
   ASSERT_TRUE(run.ok()) << run.status();
-  EXPECT_THAT(GroupsOf(*run), ElementsAre(Group::kReplication));
+  EXPECT_THAT(GroupsOf(*run), ElementsAre(EventGroup::kReplication));
 }
 
 TEST(Mismatch, ColoursAndCaretsMarkTheSameParts) {
@@ -300,7 +302,7 @@ TEST(Mismatch, ColoursAndCaretsMarkTheSameParts) {
        {"a:1: x\n  expected  [\"é\", 12]\n                  ^^\n  actual    [\"é\"]\n  differs   "
         "y\n\n  0 ms  z\n",
         "a:1: x\n  expected  [\"é\", \033[31m12\033[0m]\n  actual    [\"é\"]\n"}) {
-    const std::vector<DiffLine> diff = DiffIn(report);
+    const std::vector<DiffLine> diff = ParseDiffLines(report);
     ASSERT_EQ(diff.size(), 2u);
     EXPECT_EQ(diff[0].label, "expected");
     EXPECT_THAT(diff[0].parts, ElementsAre("[\"é\", ", "12", "]"));
@@ -310,12 +312,12 @@ TEST(Mismatch, ColoursAndCaretsMarkTheSameParts) {
 
 TEST(Timeline, FoldsIdleTimeAndWidensOperations) {
   constexpr int64_t kHour = 3'600'000'000;
-  const Timeline timeline({0, 1000}, {{kHour, kHour + 20, 100}});
-  EXPECT_GT(timeline.Place(1000), 10);
-  EXPECT_LT(timeline.Place(kHour), 100);
-  EXPECT_NEAR(timeline.width() - timeline.Place(kHour), 100, 0.01);
-  ASSERT_EQ(timeline.Folds().size(), 1u);
-  EXPECT_EQ(timeline.Folds()[0].from_us, 1000);
+  const TimeScale timeline({0, 1000}, {{kHour, kHour + 20, 100}});
+  EXPECT_GT(timeline.XOf(1000), 10);
+  EXPECT_LT(timeline.XOf(kHour), 100);
+  EXPECT_NEAR(timeline.width() - timeline.XOf(kHour), 100, 0.01);
+  ASSERT_EQ(timeline.IdleSpans().size(), 1u);
+  EXPECT_EQ(timeline.IdleSpans()[0].from_us, 1000);
 }
 
 TEST(ReadTranscript, WhatCannotBeRead) {
@@ -359,28 +361,29 @@ TEST(Histories, AViolationNamesItsOperations) {
   ASSERT_TRUE(run.ok()) << run.status();
   ASSERT_FALSE(run->problems.empty());
   EXPECT_THAT(run->problems[0].operations, testing::Contains(2));
-  EXPECT_TRUE(run->operations[2].wrong);
-  const std::string drawn = TimeLines(*run, Involved(*run, run->problems[0], 10));
+  EXPECT_TRUE(run->operations[2].is_wrong);
+  const std::string drawn =
+      RenderOperationBars(*run, FindRelatedOperations(*run, run->problems[0], 10));
   EXPECT_THAT(drawn, HasSubstr("✖ session 1"));
   EXPECT_THAT(drawn, HasSubstr("├"));
 }
 
 TEST(Run, AWindowKeepsWhatItsNumbersReferTo) {
-  const report::Run part = Window(StaleRead(), 7000, 9000);
+  const report::Run part = SliceByTime(StaleRead(), 7000, 9000);
   ASSERT_EQ(part.operations.size(), 1u);
   EXPECT_THAT(part.problems[0].operations, ElementsAre(0));
   // Each node still has the state that it had at the beginning.
-  ASSERT_EQ(part.states.size(), 3u);
-  EXPECT_EQ(part.states[0].commit, 42u);
-  EXPECT_EQ(part.states[0].at_us, 7000);
+  ASSERT_EQ(part.node_states.size(), 3u);
+  EXPECT_EQ(part.node_states[0].commit_index, 42u);
+  EXPECT_EQ(part.node_states[0].time_us, 7000);
 }
 
 TEST(Texts, AShapeIsStoredOnce) {
-  Texts texts;
-  const Texts::Parts first = texts.Split("term 12 of n3, 0fb1b2687ff9871f");
-  const Texts::Parts second = texts.Split("term 7 of n1, 0fb1b2687ff9871f");
-  EXPECT_EQ(first.shape, second.shape);
-  EXPECT_EQ(texts.all()[first.shape], "term \x01 of \x01, \x01");
+  TextTable texts;
+  const TextTable::EncodedText first = texts.Encode("term 12 of n3, 0fb1b2687ff9871f");
+  const TextTable::EncodedText second = texts.Encode("term 7 of n1, 0fb1b2687ff9871f");
+  EXPECT_EQ(first.template_index, second.template_index);
+  EXPECT_EQ(texts.strings()[first.template_index], "term \x01 of \x01, \x01");
   EXPECT_EQ(first.words, "12 n3 ~0");
   EXPECT_EQ(second.words, "7 n1 ~0");
 }
@@ -388,7 +391,7 @@ TEST(Texts, AShapeIsStoredOnce) {
 TEST(Page, NothingInARunCanEndItsScript) {
   report::Run run = StaleRead();
   run.title = "</script><b>";
-  const std::string page = Page(run);
+  const std::string page = RenderPage(run);
   EXPECT_THAT(page, HasSubstr(R"(\u003c/script>\u003cb>)"));
   EXPECT_THAT(page, Not(HasSubstr("http:")));
   EXPECT_THAT(page, Not(HasSubstr("https:")));
@@ -399,18 +402,18 @@ TEST(Page, ALargeRunIsCutAroundItsViolation) {
   const Event event = run.events.back();
   for (int i = 0; i < 100'000; ++i) {
     run.events.push_back(event);
-    run.events.back().at_us = run.events.back().sent_us = 20'000 + i * 10;
+    run.events.back().time_us = run.events.back().sent_us = 20'000 + i * 10;
     run.events.back().text = Concat("event ", i);
   }
   constexpr size_t kMax = 300'000;
-  const std::string page = Page(run, kMax);
+  const std::string page = RenderPage(run, kMax);
   EXPECT_LE(page.size(), kMax);
   EXPECT_THAT(page, HasSubstr("Only a part of the run is shown"));
   EXPECT_THAT(page, HasSubstr("needed ≥ 42, got 39"));
 }
 
 TEST(Text, ArrowsBetweenColumns) {
-  const std::string text = Text(StaleRead());
+  const std::string text = RenderText(StaleRead());
   EXPECT_THAT(text, HasSubstr("✖ read-your-writes: ryw_read x: needed ≥ 42, got 39\n"));
   EXPECT_THAT(text, HasSubstr("     4.300   ●─────▶     ┊     "));
   EXPECT_THAT(text, HasSubstr("c1 → n3  ryw_read x, needs ≥ 42\n"));
@@ -425,15 +428,16 @@ TEST(Text, LabelsEachOfSeveralMessagesAtOneMomentWithItsOwnContent) {
 {"src": "n1", "dest": "c1", "us": 9, "body": {"type": "write_ok", "in_reply_to": 1}})");
   ASSERT_TRUE(run.ok()) << run.status();
   for (const char* label :
-       {"n1  write x = 1\n", "n1  read y\n", "c1  error 11\n", "c1  write_ok\n"})
-    EXPECT_THAT(Text(*run), HasSubstr(label));
+       {"n1  write x = 1\n", "n1  read y\n", "c1  error 11\n", "c1  write_ok\n"}) {
+    EXPECT_THAT(RenderText(*run), HasSubstr(label));
+  }
 }
 
 TEST(Text, EqualRequestsAtOneMomentEachShowTheIndexThatTheyNeed) {
-  const std::string text = Text(ReadTranscript(R"({"start": ["n1"]}
+  const std::string text = RenderText(ReadTranscript(R"({"start": ["n1"]}
 {"src": "c1", "dest": "n1", "us": 5, "body": {"type": "ryw_read", "msg_id": 1, "key": "x", "last_write_index": 3}}
 {"src": "c1", "dest": "n1", "us": 5, "body": {"type": "ryw_read", "msg_id": 2, "key": "x", "last_write_index": 7}})")
-                                    .value());
+                                          .value());
   EXPECT_THAT(text, HasSubstr("ryw_read x, needs ≥ 3\n"));
   EXPECT_THAT(text, HasSubstr("ryw_read x, needs ≥ 7\n"));
 }
@@ -443,12 +447,13 @@ TEST(Text, WordsAboutANodeNameTheNodeOnce) {
   run.events = {{.from = 0, .to = 0, .text = "n1 is killed"},
                 {.from = 0, .to = 0, .text = "disk full"},
                 {.text = "5 ms pass"}};
-  for (const char* label : {"  n1 is killed\n", "  n1: disk full\n", "  5 ms pass\n"})
-    EXPECT_THAT(Text(run), HasSubstr(label));
+  for (const char* label : {"  n1 is killed\n", "  n1: disk full\n", "  5 ms pass\n"}) {
+    EXPECT_THAT(RenderText(run), HasSubstr(label));
+  }
 }
 
 TEST(Svg, ShowsTheSame) {
-  const std::string svg = Svg(StaleRead());
+  const std::string svg = RenderSvg(StaleRead());
   for (const char* text : {"leads term 2", "cut off from n1, n2", "≥ 42", "token 42",
                            "needed ≥ 42, got 39", "</svg>"}) {
     EXPECT_THAT(svg, HasSubstr(text));
@@ -456,7 +461,7 @@ TEST(Svg, ShowsTheSame) {
 }
 
 TEST(Svg, APartInWhichNothingHappens) {
-  const std::string svg = Svg(Window(StaleRead(), 900'000, 950'000));
+  const std::string svg = RenderSvg(SliceByTime(StaleRead(), 900'000, 950'000));
   EXPECT_THAT(svg, HasSubstr(">900.0 ms<"));
   EXPECT_THAT(svg, Not(HasSubstr(">-")));
 }

@@ -13,44 +13,44 @@
 namespace tidemark::report {
 namespace {
 
-int64_t LastOf(const Operation& operation) {
+int64_t LastTimeOf(const Operation& operation) {
   return std::max(operation.invoked_us, operation.returned_us);
 }
 
-bool Touches(int64_t begin, int64_t end, int64_t from_us, int64_t to_us) {
-  return begin <= to_us && (end == kNone || end >= from_us);
+bool Overlaps(int64_t begin_us, int64_t end_us, int64_t from_us, int64_t to_us) {
+  return begin_us <= to_us && (end_us == kNone || end_us >= from_us);
 }
 
 // Returns the nodes' states in the time window. Includes each node's last state before the window,
 // which still holds at the window's start.
-std::vector<State> StatesWithin(const Run& run, int64_t from_us, int64_t to_us) {
-  std::vector<State> before(run.lanes.size());
-  std::vector<State> within;
-  for (const State& state : run.states) {
-    if (state.at_us < from_us) {
-      before[static_cast<size_t>(state.lane)] = state;
-    } else if (state.at_us <= to_us) {
-      within.push_back(state);
+std::vector<NodeState> StatesWithin(const Run& run, int64_t from_us, int64_t to_us) {
+  std::vector<NodeState> states_before(run.lanes.size());
+  std::vector<NodeState> states_within;
+  for (const NodeState& state : run.node_states) {
+    if (state.time_us < from_us) {
+      states_before[static_cast<size_t>(state.lane)] = state;
+    } else if (state.time_us <= to_us) {
+      states_within.push_back(state);
     }
   }
-  std::vector<State> kept;
-  for (State& state : before) {
+  std::vector<NodeState> states;
+  for (NodeState& state : states_before) {
     if (state.lane == kNone) continue;
-    state.at_us = from_us;
-    kept.push_back(state);
+    state.time_us = from_us;
+    states.push_back(state);
   }
-  kept.insert(kept.end(), within.begin(), within.end());
-  return kept;
+  states.insert(states.end(), states_within.begin(), states_within.end());
+  return states;
 }
 
 }  // namespace
 
 int64_t Run::end_us() const {
   int64_t end = 0;
-  if (!events.empty()) end = events.back().at_us;
-  if (!states.empty()) end = std::max(end, states.back().at_us);
-  for (const Operation& operation : operations) end = std::max(end, LastOf(operation));
-  for (const Band& band : bands) end = std::max(end, band.from_us);
+  if (!events.empty()) end = events.back().time_us;
+  if (!node_states.empty()) end = std::max(end, node_states.back().time_us);
+  for (const Operation& operation : operations) end = std::max(end, LastTimeOf(operation));
+  for (const FaultBand& band : fault_bands) end = std::max(end, band.from_us);
   return end;
 }
 
@@ -67,38 +67,38 @@ void PutNodesFirst(Run* run) {
     if (left.is_service != right.is_service) return right.is_service;
     return left.is_node && left.name < right.name;
   });
-  std::vector<int64_t> places(order.size());
+  std::vector<int64_t> new_indexes(order.size());
   std::vector<Lane> lanes;
-  for (size_t old : order) {
-    places[old] = static_cast<int64_t>(lanes.size());
-    lanes.push_back(run->lanes[old]);
+  for (size_t old_index : order) {
+    new_indexes[old_index] = static_cast<int64_t>(lanes.size());
+    lanes.push_back(run->lanes[old_index]);
   }
   run->lanes = std::move(lanes);
-  const auto move = [&places](int64_t* lane) {
-    if (*lane != kNone) *lane = places[static_cast<size_t>(*lane)];
+  const auto remap = [&new_indexes](int64_t* lane) {
+    if (*lane != kNone) *lane = new_indexes[static_cast<size_t>(*lane)];
   };
   for (Event& event : run->events) {
-    move(&event.from);
-    move(&event.to);
+    remap(&event.from);
+    remap(&event.to);
   }
   for (Operation& operation : run->operations) {
-    move(&operation.lane);
-    move(&operation.node);
+    remap(&operation.lane);
+    remap(&operation.node);
   }
-  for (State& state : run->states) move(&state.lane);
-  for (Band& band : run->bands) move(&band.lane);
+  for (NodeState& state : run->node_states) remap(&state.lane);
+  for (FaultBand& band : run->fault_bands) remap(&band.lane);
 }
 
-std::vector<int64_t> RowsOf(const Run& run) {
-  struct Rows {
+std::vector<int64_t> AssignOperationRows(const Run& run) {
+  struct LaneRows {
     std::multimap<int64_t, int64_t> taken;  // by the time from which they are free
     std::set<int64_t> free;
   };
-  std::vector<Rows> lanes(run.lanes.size());
+  std::vector<LaneRows> rows_by_lane(run.lanes.size());
   std::vector<int64_t> rows;
   rows.reserve(run.operations.size());
   for (const Operation& operation : run.operations) {
-    auto& [taken, free] = lanes[static_cast<size_t>(operation.lane)];
+    auto& [taken, free] = rows_by_lane[static_cast<size_t>(operation.lane)];
     for (; !taken.empty() && taken.begin()->first <= operation.invoked_us;
          taken.erase(taken.begin())) {
       free.insert(taken.begin()->second);
@@ -109,75 +109,80 @@ std::vector<int64_t> RowsOf(const Run& run) {
   return rows;
 }
 
-Run Window(const Run& run, int64_t from_us, int64_t to_us) {
-  Run part;
-  part.title = run.title;
-  part.source = run.source;
-  part.has_times = run.has_times;
-  part.has_replies = run.has_replies;
-  part.lanes = run.lanes;
-  part.left_out = run.left_out;
+Run SliceByTime(const Run& run, int64_t from_us, int64_t to_us) {
+  Run slice;
+  slice.title = run.title;
+  slice.source = run.source;
+  slice.has_times = run.has_times;
+  slice.has_replies = run.has_replies;
+  slice.lanes = run.lanes;
+  slice.notice = run.notice;
   for (const Event& event : run.events) {
-    if (Touches(event.sent_us, event.at_us, from_us, to_us)) part.events.push_back(event);
+    if (Overlaps(event.sent_us, event.time_us, from_us, to_us)) slice.events.push_back(event);
   }
-  std::unordered_map<size_t, size_t> places;
+  std::unordered_map<size_t, size_t> new_indexes;
   for (size_t i = 0; i < run.operations.size(); ++i) {
     const Operation& operation = run.operations[i];
-    if (!Touches(operation.invoked_us, LastOf(operation), from_us, to_us)) continue;
-    places.emplace(i, part.operations.size());
-    part.operations.push_back(operation);
+    if (!Overlaps(operation.invoked_us, LastTimeOf(operation), from_us, to_us)) continue;
+    new_indexes.emplace(i, slice.operations.size());
+    slice.operations.push_back(operation);
   }
-  part.states = StatesWithin(run, from_us, to_us);
-  for (const Band& band : run.bands) {
-    if (Touches(band.from_us, band.to_us, from_us, to_us)) part.bands.push_back(band);
+  slice.node_states = StatesWithin(run, from_us, to_us);
+  for (const FaultBand& band : run.fault_bands) {
+    if (Overlaps(band.from_us, band.to_us, from_us, to_us)) slice.fault_bands.push_back(band);
   }
   for (Problem problem : run.problems) {
-    std::vector<size_t> kept;
+    std::vector<size_t> kept_operations;
     for (size_t operation : problem.operations) {
-      if (auto place = places.find(operation); place != places.end()) kept.push_back(place->second);
+      if (auto entry = new_indexes.find(operation); entry != new_indexes.end()) {
+        kept_operations.push_back(entry->second);
+      }
     }
-    problem.operations = std::move(kept);
-    part.problems.push_back(std::move(problem));
+    problem.operations = std::move(kept_operations);
+    slice.problems.push_back(std::move(problem));
   }
-  return part;
+  return slice;
 }
 
-int64_t MostInteresting(const Run& run) {
+int64_t FocusTimeUs(const Run& run) {
   for (const Problem& problem : run.problems) {
-    if (problem.at_us != kNone) return problem.at_us;
+    if (problem.time_us != kNone) return problem.time_us;
   }
   return run.end_us();
 }
 
-Run Around(const Run& run, double share) {
-  const int64_t end = run.end_us();
-  const int64_t focus = std::min(MostInteresting(run), end);
-  const auto span = static_cast<int64_t>(static_cast<double>(end) * share);
-  const int64_t to = std::min(end, focus + span / 10);
-  const int64_t from = std::max<int64_t>(0, to - span);
-  Run part = Window(run, from, to);
-  part.left_out = Concat("Only a part of the run is shown, from ", from / 1000, " to ", to / 1000,
-                         " ms: ", part.events.size(), " of ", run.events.size(), " events and ",
-                         part.operations.size(), " of ", run.operations.size(), " operations.");
-  return part;
+Run SliceAroundFocus(const Run& run, double fraction) {
+  const int64_t run_end_us = run.end_us();
+  const int64_t focus_us = std::min(FocusTimeUs(run), run_end_us);
+  const auto span_us = static_cast<int64_t>(static_cast<double>(run_end_us) * fraction);
+  const int64_t to_us = std::min(run_end_us, focus_us + span_us / 10);
+  const int64_t from_us = std::max<int64_t>(0, to_us - span_us);
+  Run slice = SliceByTime(run, from_us, to_us);
+  slice.notice =
+      Concat("Only a part of the run is shown, from ", from_us / 1000, " to ", to_us / 1000,
+             " ms: ", slice.events.size(), " of ", run.events.size(), " events and ",
+             slice.operations.size(), " of ", run.operations.size(), " operations.");
+  return slice;
 }
 
-Run Excerpt(const Run& run, size_t max) {
-  const auto size = [](const Run& part) { return part.events.size() + part.operations.size(); };
-  if (size(run) <= max) return run;
-  double share = 1;
-  Run part;
+Run Excerpt(const Run& run, size_t max_items) {
+  const auto item_count = [](const Run& slice) {
+    return slice.events.size() + slice.operations.size();
+  };
+  if (item_count(run) <= max_items) return run;
+  double fraction = 1;
+  Run slice;
   do {
-    share /= 1.3;
-    part = Around(run, share);
-  } while (size(part) > max && share > 1e-9);
-  return part;
+    fraction /= 1.3;
+    slice = SliceAroundFocus(run, fraction);
+  } while (item_count(slice) > max_items && fraction > 1e-9);
+  return slice;
 }
 
-std::string TooOld(const Operation& operation) {
-  const bool judged = operation.outcome == Operation::Outcome::kOk && operation.index != 0;
-  if (!judged || operation.writes || operation.index >= operation.need) return "";
-  return Concat("needed ≥ ", operation.need, ", got ", operation.index);
+std::string DescribeStaleIndex(const Operation& operation) {
+  const bool has_index = operation.outcome == Operation::Outcome::kOk && operation.reply_index != 0;
+  if (!has_index || operation.is_write || operation.reply_index >= operation.min_index) return "";
+  return Concat("needed ≥ ", operation.min_index, ", got ", operation.reply_index);
 }
 
 }  // namespace tidemark::report

@@ -16,9 +16,9 @@ namespace tidemark::report {
 constexpr int64_t kNone = -1;
 
 // Later times in a file are drawn at this one, so that the sum of two times cannot overflow.
-constexpr int64_t kLatestUs = INT64_MAX / 4;
+constexpr int64_t kMaxTimeUs = INT64_MAX / 4;
 
-inline int64_t UsOfMs(int64_t ms) { return std::min(ms, kLatestUs / 1000) * 1000; }
+inline int64_t MillisToMicros(int64_t ms) { return std::min(ms, kMaxTimeUs / 1000) * 1000; }
 
 // A row of the picture: a node, a service such as lin-kv, or a client's session.
 struct Lane {
@@ -30,52 +30,52 @@ struct Lane {
 // A message, or a local event such as a log line, fault or note.
 struct Event {
   int64_t sent_us = 0;
-  int64_t at_us = 0;     // when it arrived; if it never did, when it was sent
+  int64_t time_us = 0;   // when it arrived; if it never did, when it was sent
   int64_t from = kNone;  // the sender's lane; kNone for a cluster-wide event
   int64_t to = kNone;    // the recipient's lane; equals `from` for a non-message
-  bool lost = false;
+  bool is_lost = false;
   std::string kind;  // a message's type, or "log", "fault", "note" or "border" (between tests)
   std::string text;  // a message's body, or the event's description
   size_t line = 0;   // the line in the source file, from 1; 0: none
 };
 
 // How a read was served, as far as its reply says.
-struct Service {
+struct ReadServiceText {
   std::string text;   // for example "served by n2 after it had waited 30 ms"
   std::string label;  // for example "waited 30 ms"; empty unless the read waited or was redirected
 };
 
 // A client's request and its reply.
 struct Operation {
-  enum class Outcome { kOk, kFailed, kOpen };
+  enum class Outcome { kOk, kFailed, kIndeterminate };
 
   int64_t lane = kNone;
   int64_t invoked_us = 0;
   int64_t returned_us = kNone;
-  Outcome outcome = Outcome::kOpen;
-  std::string asked;     // for example "write x = 3"
-  std::string answered;  // for example "ok" or "3"
+  Outcome outcome = Outcome::kIndeterminate;
+  std::string request_text;  // for example "write x = 3"
+  std::string reply_text;    // for example "ok" or "3"
   std::vector<std::string> keys;
-  bool writes = false;
-  uint64_t need = 0;     // the minimum log index that the request demands; 0: none
-  uint64_t index = 0;    // the log index in the reply; 0: none
-  int64_t node = kNone;  // the lane of the node that received the request
-  bool wrong = false;    // its result violates a guarantee, or is not the expected one
-  Service service = {};
+  bool is_write = false;
+  uint64_t min_index = 0;    // the minimum log index that the request demands; 0: none
+  uint64_t reply_index = 0;  // the log index in the reply; 0: none
+  int64_t node = kNone;      // the lane of the node that received the request
+  bool is_wrong = false;     // its result violates a guarantee, or is not the expected one
+  ReadServiceText read_service = {};
 };
 
-// A node's Raft state from `at_us` until its next State.
-struct State {
-  int64_t at_us = 0;
+// A node's Raft state from `time_us` until its next NodeState.
+struct NodeState {
+  int64_t time_us = 0;
   int64_t lane = kNone;
   uint64_t term = 0;
-  bool leads = false;
-  uint64_t commit = 0;
-  uint64_t applied = 0;
+  bool is_leader = false;
+  uint64_t commit_index = 0;
+  uint64_t applied_index = 0;
 };
 
 // A fault with a duration, drawn as a band across that time span.
-struct Band {
+struct FaultBand {
   int64_t from_us = 0;
   int64_t to_us = kNone;  // kNone: until the end of the run
   int64_t lane = kNone;   // kNone: the whole cluster
@@ -91,7 +91,7 @@ struct DiffLine {
 struct Problem {
   std::string check;  // the broken guarantee, or a label such as "mismatch"
   std::string text;
-  int64_t at_us = kNone;
+  int64_t time_us = kNone;
   std::vector<size_t> operations;  // indexes into Run::operations
   std::vector<DiffLine> diff = {};
 };
@@ -103,13 +103,13 @@ struct Run {
   bool has_times = true;
   // False if the file has only requests, so that it does not say whether they were answered.
   bool has_replies = true;
-  std::vector<Lane> lanes;            // the diagram's rows: nodes before client sessions
-  std::vector<Event> events;          // in the order of at_us
-  std::vector<Operation> operations;  // in the order of invoked_us
-  std::vector<State> states;          // in the order of at_us
-  std::vector<Band> bands;
+  std::vector<Lane> lanes;             // the diagram's rows: nodes before client sessions
+  std::vector<Event> events;           // in the order of time_us
+  std::vector<Operation> operations;   // in the order of invoked_us
+  std::vector<NodeState> node_states;  // in the order of time_us
+  std::vector<FaultBand> fault_bands;
   std::vector<Problem> problems;
-  std::string left_out;  // a notice for the reader, such as what was omitted; may be empty
+  std::string notice;  // a notice for the reader, such as what was omitted; may be empty
 
   int64_t end_us() const;
 };
@@ -120,25 +120,25 @@ void PutNodesFirst(Run* run);
 
 // Returns each operation's row within its lane, from 0. Operations that overlap get different rows.
 // One without an answer keeps its row until a later operation of its session begins.
-std::vector<int64_t> RowsOf(const Run& run);
+std::vector<int64_t> AssignOperationRows(const Run& run);
 
 // Returns the part of the run that overlaps this time span, and renumbers the operations in
 // `problems` to match.
-Run Window(const Run& run, int64_t from_us, int64_t to_us);
+Run SliceByTime(const Run& run, int64_t from_us, int64_t to_us);
 
 // Returns the time of the first problem that has one, or else the end of the run.
-int64_t MostInteresting(const Run& run);
+int64_t FocusTimeUs(const Run& run);
 
-// Returns the fraction `share` of the run's duration around MostInteresting(run), mostly before
-// that time. Sets `left_out` to say what is omitted.
-Run Around(const Run& run, double share);
-// Returns a time range of the run with at most `max` events and operations, around its first
+// Returns this `fraction` of the run's duration around FocusTimeUs(run), mostly before that time.
+// Sets `notice` to say what is omitted.
+Run SliceAroundFocus(const Run& run, double fraction);
+// Returns a time range of the run with at most `max_items` events and operations, around its first
 // problem or its end. The result is larger only if a single instant has more.
-Run Excerpt(const Run& run, size_t max);
+Run Excerpt(const Run& run, size_t max_items);
 
 // Returns a text like "needed ≥ 42, got 39" if a read's reply has a lower log index than its
 // request demanded; otherwise "".
-std::string TooOld(const Operation& operation);
+std::string DescribeStaleIndex(const Operation& operation);
 
 }  // namespace tidemark::report
 

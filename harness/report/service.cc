@@ -9,41 +9,44 @@ namespace tidemark::report {
 namespace {
 
 // Returns a field's text, or an empty string if a transcript has a pattern such as "<any>" there.
-std::string StatedAt(const json::Json& reply, std::string_view field) {
-  const std::string text = TextAt(reply, field);
-  return text.starts_with('<') ? "" : Shortened(text);
+std::string LiteralField(const json::Json& reply, std::string_view field) {
+  const std::string text = FieldText(reply, field);
+  return text.starts_with('<') ? "" : ShortenMiddle(text);
 }
 
-Service Redirect(const std::string& node, const std::string& server, const std::string& why,
-                 const std::string& took) {
-  const std::string to = server.empty() || server == node ? "the leader" : server;
-  return {Concat("served by ", to, ": ", node, " redirected the read", why,
-                 took.empty() ? "" : Concat("; the answer took ", took)),
-          Concat("redirected to ", to)};
+ReadServiceText DescribeRedirect(const std::string& node, const std::string& served_by,
+                                 const std::string& reason_text, const std::string& latency_text) {
+  const std::string target = served_by.empty() || served_by == node ? "the leader" : served_by;
+  return {Concat("served by ", target, ": ", node, " redirected the read", reason_text,
+                 latency_text.empty() ? "" : Concat("; the answer took ", latency_text)),
+          Concat("redirected to ", target)};
 }
 
 }  // namespace
 
-Service ServiceOf(const json::Json& reply, const std::string& node, const std::string& took) {
-  const std::string server = StatedAt(reply, "served_by");
-  const std::string reason = StatedAt(reply, "reason");
+ReadServiceText DescribeReadService(const json::Json& reply, const std::string& node,
+                                    const std::string& latency_text) {
+  const std::string served_by = LiteralField(reply, "served_by");
+  const std::string reason = LiteralField(reply, "reason");
   if (reason == "follower_behind_redirected_to_leader") {
-    return Redirect(node, server, ", because it was behind the session", took);
+    return DescribeRedirect(node, served_by, ", because it was behind the session", latency_text);
   }
   if (reason == "leader_preferred") {
-    return Redirect(node, server, ", because the client preferred the leader", took);
+    return DescribeRedirect(node, served_by, ", because the client preferred the leader",
+                            latency_text);
   }
-  if (server.empty()) return {};
-  if (server != Shortened(node)) {
-    return Redirect(node, server, reason.empty() ? "" : Concat(" (", reason, ")"), took);
+  if (served_by.empty()) return {};
+  if (served_by != ShortenMiddle(node)) {
+    return DescribeRedirect(node, served_by, reason.empty() ? "" : Concat(" (", reason, ")"),
+                            latency_text);
   }
-  Service service{Concat("served by ", server), ""};
+  ReadServiceText service{Concat("served by ", served_by), ""};
   if (reason == "served_by_leader") service.text += ", the leader";
-  if (const std::string waited = StatedAt(reply, "waited_ms"); waited == "0") {
+  if (const std::string waited_ms = LiteralField(reply, "waited_ms"); waited_ms == "0") {
     service.text += " without waiting";
-  } else if (!waited.empty()) {
-    ConcatTo(&service.text, " after it had waited ", waited, " ms");
-    service.label = Concat("waited ", waited, " ms");
+  } else if (!waited_ms.empty()) {
+    ConcatTo(&service.text, " after it had waited ", waited_ms, " ms");
+    service.label = Concat("waited ", waited_ms, " ms");
   }
   if (reason == "proved_by_token") service.text += "; the session token proved the commit";
   return service;

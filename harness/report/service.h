@@ -9,10 +9,11 @@
 
 namespace tidemark::report {
 
-// Describes what the reply of `node` says about its service. `took` is the time until the reply,
-// such as "100 ms", or empty if that is unknown. It stands in for the wait of a redirected read,
-// which the reply does not state.
-Service ServiceOf(const json::Json& reply, const std::string& node, const std::string& took);
+// Describes what the reply of `node` says about its service. `latency_text` is the time until the
+// reply, such as "100 ms", or empty if that is unknown. It stands in for the wait of a redirected
+// read, which the reply does not state.
+ReadServiceText DescribeReadService(const json::Json& reply, const std::string& node,
+                                    const std::string& latency_text);
 
 }  // namespace tidemark::report
 

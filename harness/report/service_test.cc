@@ -14,7 +14,7 @@ namespace tidemark::report {
 namespace {
 
 std::string ServiceText(std::string_view fields) {
-  return ServiceOf(json::ParseJson(Concat("{", fields, "}")).value(), "n2", "").text;
+  return DescribeReadService(json::ParseJson(Concat("{", fields, "}")).value(), "n2", "").text;
 }
 
 TEST(Service, NamesTheServerTheWaitAndTheReason) {
@@ -46,11 +46,11 @@ TEST(Service, ARedirectShowsInTextAndImage) {
 {"src": "n2", "dest": "c1", "body": {"type": "ryw_read_ok", "in_reply_to": 1, "value": 1, "served_by": "n1", "reason": "follower_behind_redirected_to_leader"}}
 )")
                               .value();
-  EXPECT_THAT(Text(run),
+  EXPECT_THAT(RenderText(run),
               testing::HasSubstr("ryw_read_ok 1 (served by n1: n2 redirected the read, because it "
                                  "was behind the session; the answer took at least 100 ms)"));
-  EXPECT_THAT(Text(run), testing::HasSubstr("messages from n1 to n2 are dropped"));
-  EXPECT_THAT(Svg(run), testing::HasSubstr("ryw_read x → 1 (redirected to n1)"));
+  EXPECT_THAT(RenderText(run), testing::HasSubstr("messages from n1 to n2 are dropped"));
+  EXPECT_THAT(RenderSvg(run), testing::HasSubstr("ryw_read x → 1 (redirected to n1)"));
 }
 
 }  // namespace

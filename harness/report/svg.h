@@ -8,7 +8,7 @@
 
 namespace tidemark::report {
 
-std::string Svg(const Run& run);
+std::string RenderSvg(const Run& run);
 
 }  // namespace tidemark::report
 

@@ -10,21 +10,21 @@
 namespace tidemark::report {
 
 int64_t TextWidth(std::string_view text) {
-  int64_t letters = 0;
+  int64_t letter_count = 0;
   for (const char c : OneLine(text)) {
     // From U+3000 on, most characters are twice as wide.
-    if (!IsContinuationByte(c)) letters += static_cast<unsigned char>(c) >= 0xe3 ? 2 : 1;
+    if (!IsContinuationByte(c)) letter_count += static_cast<unsigned char>(c) >= 0xe3 ? 2 : 1;
   }
-  return letters * kLetterWidth;
+  return letter_count * kLetterWidth;
 }
 
 void SvgLabels::Reserve(Point corner, int64_t width, int64_t height) {
-  taken_.push_back({corner.x, corner.y, corner.x + width, corner.y + height});
+  occupied_areas_.push_back({corner.x, corner.y, corner.x + width, corner.y + height});
 }
 
 bool SvgLabels::IsFree(const Area& area) const {
-  if (area.left < 0 || area.right > width_) return false;
-  return std::none_of(taken_.begin(), taken_.end(), [&area](const Area& other) {
+  if (area.left < 0 || area.right > image_width_) return false;
+  return std::none_of(occupied_areas_.begin(), occupied_areas_.end(), [&area](const Area& other) {
     return area.left < other.right && other.left < area.right && area.top < other.bottom &&
            other.top < area.bottom;
   });
@@ -44,17 +44,19 @@ bool SvgLabels::HidesArrow(const Area& area) const {
   });
 }
 
-bool SvgLabels::Add(std::string_view text, const Style& style, const std::vector<Point>& places) {
+bool SvgLabels::TryPlace(std::string_view text, const Style& style,
+                         const std::vector<Point>& positions) {
   const int64_t width = TextWidth(text);
-  for (const auto& [x, y] : places) {
+  for (const auto& [x, y] : positions) {
     const Area area = {x - 2, y - 7, x + width + 2, y + 7};
-    if (!IsFree(area) || (style.yields && HidesArrow(area))) continue;
-    taken_.push_back(area);
+    if (!IsFree(area) || (style.must_not_hide_arrow && HidesArrow(area))) continue;
+    occupied_areas_.push_back(area);
     ConcatTo(&svg_, R"(<rect x=")", area.left, R"(" y=")", area.top, R"(" width=")", width + 4,
-             R"(" height="14" fill="var(--)", style.ground, ")\"/>");
+             R"(" height="14" fill="var(--)", style.background, ")\"/>");
     ConcatTo(&svg_, R"(<text x=")", x, R"(" y=")", y + 4, R"(" textLength=")", width,
-             R"(" fill="var(--)", style.colour, ")\"", style.bold ? R"( font-weight="bold")" : "",
-             ">", XmlText(OneLine(text)), "</text>\n");
+             R"(" fill="var(--)", style.colour, ")\"",
+             style.is_bold ? R"( font-weight="bold")" : "", ">", XmlText(OneLine(text)),
+             "</text>\n");
     return true;
   }
   return false;

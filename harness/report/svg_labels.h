@@ -24,19 +24,20 @@ class SvgLabels {
   };
   struct Style {
     std::string_view colour;
-    bool bold = false;
-    std::string_view ground = "paper";  // the background colour, which hides lines behind the text
-    bool yields = false;                // omit the label rather than hide an arrow
+    bool is_bold = false;
+    // Hides lines behind the text.
+    std::string_view background = "paper";
+    bool must_not_hide_arrow = false;  // omit the label rather than hide an arrow
   };
 
-  explicit SvgLabels(int64_t width) : width_(width) {}
+  explicit SvgLabels(int64_t width) : image_width_(width) {}
 
   // Reserves a rectangle that no label may overlap.
   void Reserve(Point corner, int64_t width, int64_t height);
-  void NoteArrow(Point from, Point to) { arrows_.emplace_back(from, to); }
-  // Draws `text` at the first free position in `places`. A position gives the middle of the label's
-  // left edge. Returns false if no position is free.
-  bool Add(std::string_view text, const Style& style, const std::vector<Point>& places);
+  void AddArrow(Point from, Point to) { arrows_.emplace_back(from, to); }
+  // Draws `text` at the first free position in `positions`. A position gives the middle of the
+  // label's left edge. Returns false if no position is free.
+  bool TryPlace(std::string_view text, const Style& style, const std::vector<Point>& positions);
 
   // Returns the labels' SVG elements, which must be drawn last.
   const std::string& svg() const { return svg_; }
@@ -52,8 +53,8 @@ class SvgLabels {
   bool IsFree(const Area& area) const;
   bool HidesArrow(const Area& area) const;
 
-  const int64_t width_;
-  std::vector<Area> taken_;
+  const int64_t image_width_;
+  std::vector<Area> occupied_areas_;
   std::vector<std::pair<Point, Point>> arrows_;
   std::string svg_;
 };

@@ -11,15 +11,15 @@
 namespace tidemark::report {
 
 // Renders one line per event, with a column for each node and one for all clients. A run without
-// events is rendered with TimeLines.
-std::string Text(const Run& run);
+// events is rendered with RenderOperationBars.
+std::string RenderText(const Run& run);
 
 // Draws these operations, each on a line, with the time from left to right.
-std::string TimeLines(const Run& run, const std::vector<size_t>& operations);
+std::string RenderOperationBars(const Run& run, const std::vector<size_t>& operations);
 
 // Returns the problem's operations, plus concurrent operations on the same keys up to a total of
-// `max`, in time order.
-std::vector<size_t> Involved(const Run& run, const Problem& problem, size_t max);
+// `max_count`, in time order.
+std::vector<size_t> FindRelatedOperations(const Run& run, const Problem& problem, size_t max_count);
 
 }  // namespace tidemark::report
 

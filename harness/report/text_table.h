@@ -11,26 +11,26 @@
 
 namespace tidemark::report {
 
-class Texts {
+class TextTable {
  public:
-  // Interns `text` unchanged, and returns its index in all().
-  size_t Number(std::string_view text);
+  // Interns `text` unchanged, and returns its index in strings().
+  size_t Intern(std::string_view text);
 
-  struct Parts {
-    // The index in all() of the template: the string with kGap in place of each word that contains
-    // a digit.
-    size_t shape = 0;
-    std::string words;  // the replaced words, space-separated; "~7" means string 7 of all()
+  struct EncodedText {
+    // The index in strings() of the template: the string with kPlaceholder in place of each word
+    // that contains a digit.
+    size_t template_index = 0;
+    std::string words;  // the replaced words, space-separated; "~7" means string 7 of strings()
   };
-  Parts Split(std::string_view text);
+  EncodedText Encode(std::string_view text);
 
-  const std::vector<std::string>& all() const { return all_; }
+  const std::vector<std::string>& strings() const { return strings_; }
 
-  static constexpr char kGap = '\x01';
+  static constexpr char kPlaceholder = '\x01';
 
  private:
-  std::unordered_map<std::string, size_t> numbers_;
-  std::vector<std::string> all_;
+  std::unordered_map<std::string, size_t> index_by_string_;
+  std::vector<std::string> strings_;
 };
 
 }  // namespace tidemark::report

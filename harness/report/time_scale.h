@@ -9,31 +9,32 @@
 
 namespace tidemark::report {
 
-class Timeline {
+class TimeScale {
  public:
   struct Span {
     int64_t from_us = 0;
     int64_t to_us = 0;
-    double min = 0;  // the minimum width, roughly in pixels
+    double min_width = 0;  // the minimum width, roughly in pixels
   };
 
-  // `moments` are the event times, and must not be empty. The ends of `spans` are added to them.
-  Timeline(std::vector<int64_t> moments, const std::vector<Span>& spans);
+  // `event_times_us` are the event times, and must not be empty. The ends of `spans` are added to
+  // them.
+  TimeScale(std::vector<int64_t> event_times_us, const std::vector<Span>& spans);
 
   // Returns the x position of time `us`, roughly in pixels, clamped to [0, width()].
-  double Place(int64_t us) const;
-  double width() const { return places_.back(); }
-  const std::vector<int64_t>& moments() const { return moments_; }
+  double XOf(int64_t us) const;
+  double width() const { return x_positions_.back(); }
+  const std::vector<int64_t>& times_us() const { return times_us_; }
   // Returns the idle intervals, which are drawn compressed.
-  std::vector<Span> Folds() const;
+  std::vector<Span> IdleSpans() const;
 
  private:
-  std::vector<int64_t> moments_;  // sorted
-  std::vector<double> places_;
+  std::vector<int64_t> times_us_;  // sorted
+  std::vector<double> x_positions_;
 };
 
 // Returns, for example, "900.0 ms" or "104.02 ms".
-std::string MillisText(int64_t us);
+std::string FormatMillis(int64_t us);
 
 }  // namespace tidemark::report
 

@@ -16,16 +16,16 @@ using check::Function;
 using json::Json;
 using workload::Request;
 
-constexpr int64_t kKeysOfAPool = 10'000;
+constexpr int64_t kKeysPerPool = 10'000;
 
 std::atomic<int64_t> highest_msg_id = 0;
 
 }  // namespace
 
-int64_t FirstKey() {
+int64_t NextKeyBase() {
   // Count from a random start. Two of a run's many clusters would often draw the same number.
-  static std::atomic<uint64_t> pools = std::random_device()();
-  return static_cast<int64_t>(1 + pools++ % 99'999) * kKeysOfAPool;
+  static std::atomic<uint64_t> pool_counter = std::random_device()();
+  return static_cast<int64_t>(1 + pool_counter++ % 99'999) * kKeysPerPool;
 }
 
 int64_t LastUsedMsgId() {
@@ -37,164 +37,185 @@ int64_t LastUsedMsgId() {
   return std::max<int64_t>(kBillion + now_ms % kBillion, highest_msg_id);
 }
 
-void NoteUsedMsgIds(const workload::Result& result) {
+void RecordUsedMsgIds(const workload::TrialResult& result) {
   int64_t highest = highest_msg_id;
-  for (const Call& call : result.calls)
+  for (const Call& call : result.calls) {
     highest = std::max(highest, call.request.Find("msg_id")->AsInt64().value_or(0));
+  }
   highest_msg_id = highest;
 }
 
-ClientPool::ClientPool(Trial* trial, const Options& options, const Dialect& dialect)
+ClientPool::ClientPool(Trial* trial, const RunOptions& options, const NodeFeatures& features)
     : trial_(*trial),
       options_(options),
-      strings_(dialect.strings),
+      uses_strings_(features.uses_strings),
       random_(options.seed + 1),
       timeout_(std::max(Duration::Millis(500), options.latency * 10)),
-      writer_(trial->transport().names().front()),
-      keys_(FirstKey()) {
-  for (size_t i = 0; i < kSize; ++i) Add(trial_.clients().Add());
+      last_writer_node_(trial->transport().node_names().front()),
+      last_key_number_(NextKeyBase()) {
+  for (size_t i = 0; i < kRandomClientCount; ++i) AddClient(trial_.clients().AddClient());
 }
 
 ClientPool::~ClientPool() = default;
 
-size_t ClientPool::Add(Client* client) {
-  members_.push_back({client, NewKey()});
-  return members_.size() - 1;
+size_t ClientPool::AddClient(Client* client) {
+  pooled_clients_.push_back({client, NewKey()});
+  return pooled_clients_.size() - 1;
 }
 
-void ClientPool::AllowFor(Duration write_time) { timeout_ = std::max(timeout_, write_time * 3); }
+void ClientPool::ExtendTimeoutFor(Duration write_time) {
+  timeout_ = std::max(timeout_, write_time * 3);
+}
 
 Json ClientPool::NewKey() {
-  return strings_ ? Json::String(Concat("k", ++keys_)) : Json::Number(++keys_);
+  return uses_strings_ ? Json::String(Concat("k", ++last_key_number_))
+                       : Json::Number(++last_key_number_);
 }
 
 Json ClientPool::NewValue() {
-  return strings_ ? Json::String(Concat("v", ++values_)) : Json::Number(++values_);
+  return uses_strings_ ? Json::String(Concat("v", ++last_value_number_))
+                       : Json::Number(++last_value_number_);
 }
 
-Request ClientPool::ModelWrite() {
-  constexpr int64_t kBeyondAllPools = 100'000 * kKeysOfAPool;
-  return {Function::kWrite, strings_ ? NewKey() : Json::Number(keys_ + kBeyondAllPools),
-          NewValue()};
+Request ClientPool::MakeWriteTemplate() {
+  constexpr int64_t kBeyondAllPools = 100'000 * kKeysPerPool;
+  return {Function::kWrite,
+          uses_strings_ ? NewKey() : Json::Number(last_key_number_ + kBeyondAllPools), NewValue()};
 }
 
-std::string ClientPool::AnyNode() {
-  const std::vector<std::string>& names = trial_.transport().names();
-  const std::string& name = names[random_.Next() % names.size()];
-  return trial_.transport().world().Running(name) ? name : names[random_.Next() % names.size()];
+std::string ClientPool::RandomNode() {
+  const std::vector<std::string>& node_names = trial_.transport().node_names();
+  const std::string& name = node_names[random_.Next() % node_names.size()];
+  return trial_.transport().world().IsRunning(name)
+             ? name
+             : node_names[random_.Next() % node_names.size()];
 }
 
-const Call& ClientPool::Write(size_t who, const std::string& node, const Json& value,
-                              Duration timeout, Then then) {
-  Member& member = members_[who];
-  return trial_.clients().Ask(member.client, node, {Function::kWrite, member.key, value}, timeout,
-                              [this, &member, then = std::move(then)](const Call& call) {
-                                member.write_failed = !call.ok;
-                                if (call.ok) writer_ = call.node;
-                                if (call.ok && then) then(call);
-                              });
+const Call& ClientPool::SendWrite(size_t client_index, const std::string& node, const Json& value,
+                                  Duration timeout, CallCallback on_done) {
+  PooledClient& pooled_client = pooled_clients_[client_index];
+  return trial_.clients().SendRequest(
+      pooled_client.client, node, {Function::kWrite, pooled_client.key, value}, timeout,
+      [this, &pooled_client, on_done = std::move(on_done)](const Call& call) {
+        pooled_client.last_write_failed = !call.succeeded;
+        if (call.succeeded) last_writer_node_ = call.node;
+        if (call.succeeded && on_done) on_done(call);
+      });
 }
 
-const Call& ClientPool::Cas(size_t who, const std::string& node, const Json& from, const Json& to) {
-  const Request request = {Function::kCas, members_[who].key, to, from};
-  return trial_.clients().Ask(members_[who].client, node, request, timeout_ * 2);
+const Call& ClientPool::SendCas(size_t client_index, const std::string& node, const Json& from,
+                                const Json& to) {
+  const Request request = {Function::kCas, pooled_clients_[client_index].key, to, from};
+  return trial_.clients().SendRequest(pooled_clients_[client_index].client, node, request,
+                                      timeout_ * 2);
 }
 
-const Call& ClientPool::Read(size_t who, size_t whose, const std::string& node, Duration timeout,
-                             bool prefer_follower) {
-  const Request request = {.function = ReadOf(trial_.workload()),
-                           .key = members_[whose].key,
+const Call& ClientPool::SendRead(size_t client_index, size_t key_owner, const std::string& node,
+                                 Duration timeout, bool prefer_follower) {
+  const Request request = {.function = ReadFunctionOf(trial_.workload()),
+                           .key = pooled_clients_[key_owner].key,
                            .prefer_follower = prefer_follower};
-  return trial_.clients().Ask(members_[who].client, node, request, timeout);
+  return trial_.clients().SendRequest(pooled_clients_[client_index].client, node, request, timeout);
 }
 
-const Call& ClientPool::Somewhere(const Attempt& attempt, Duration limit) {
-  const std::vector<std::string>& names = trial_.transport().names();
-  const Time end = trial_.Now() + limit;
-  auto at = static_cast<size_t>(std::find(names.begin(), names.end(), writer_) - names.begin());
+const Call& ClientPool::TryNodesInTurn(const AttemptFn& attempt, Duration time_limit) {
+  const std::vector<std::string>& node_names = trial_.transport().node_names();
+  const Time deadline = trial_.Now() + time_limit;
+  auto node_index = static_cast<size_t>(
+      std::find(node_names.begin(), node_names.end(), last_writer_node_) - node_names.begin());
   Duration timeout = timeout_;
-  size_t not_understood = 0;
-  for (;; ++at) {
-    const std::string& node = names[at % names.size()];
+  size_t unsupported_streak = 0;
+  for (;; ++node_index) {
+    const std::string& node = node_names[node_index % node_names.size()];
     const Call& call = attempt(node, timeout);
-    if (trial_.Await(call) || trial_.over() || trial_.Now() >= end) return call;
-    const bool refused =
-        call.ErrorCode() == workload::kNotSupported || call.ErrorCode() == workload::kMalformed;
-    not_understood = refused ? not_understood + 1 : 0;
-    if (not_understood == 5 * names.size()) return call;
+    if (trial_.AwaitCall(call) || trial_.is_over() || trial_.Now() >= deadline) return call;
+    const bool is_unsupported = call.ErrorCode() == workload::kErrorNotSupported ||
+                                call.ErrorCode() == workload::kErrorMalformed;
+    unsupported_streak = is_unsupported ? unsupported_streak + 1 : 0;
+    if (unsupported_streak == 5 * node_names.size()) return call;
     if (call.reply) {
-      trial_.Pass(Duration::Millis(30));
+      trial_.AdvanceTime(Duration::Millis(30));
     } else {
       timeout.us += timeout.us / 4;  // no reply: wait longer next time, as the node may be slow
     }
   }
 }
 
-const Call& ClientPool::WriteSomewhere(size_t who, Duration limit,
+const Call& ClientPool::WriteAtAnyNode(size_t client_index, Duration time_limit,
                                        const std::optional<Json>& value) {
-  return Somewhere(
+  return TryNodesInTurn(
       [&](const std::string& node, Duration timeout) -> const Call& {
-        return Write(who, node, value ? *value : NewValue(), timeout);
+        return SendWrite(client_index, node, value ? *value : NewValue(), timeout);
       },
-      limit);
+      time_limit);
 }
 
-const Call& ClientPool::ReadSomewhere(size_t who, Duration limit) {
-  return Somewhere([&](const std::string& node,
-                       Duration timeout) -> const Call& { return Read(who, who, node, timeout); },
-                   limit);
+const Call& ClientPool::ReadAtAnyNode(size_t client_index, Duration time_limit) {
+  return TryNodesInTurn(
+      [&](const std::string& node, Duration timeout) -> const Call& {
+        return SendRead(client_index, client_index, node, timeout);
+      },
+      time_limit);
 }
 
-void ClientPool::SendRandomRequests(Duration span, size_t max, Nemesis* nemesis) {
-  const Time end = trial_.Now() + span;
-  const size_t before = trial_.clients().calls().size();
-  const auto mean_us = static_cast<int64_t>(1e6 / options_.rate);
-  Time next = trial_.Now();
-  while (trial_.Now() < end && trial_.clients().calls().size() - before < max && !trial_.over()) {
-    if (nemesis != nullptr) nemesis->Act();
-    if (trial_.Now() >= next) {
-      next = std::max(next, trial_.Now() - Duration::Millis(20)) +
-             Duration{random_.Between(0, 2 * mean_us)};
-      const size_t who = random_.Next() % kSize;
-      if (!members_[who].client->open) {
-        trial_.workload() == Workload::kRyw ? AskRyw(who) : AskLinKv(who);
+void ClientPool::SendRandomRequests(Duration duration, size_t max_requests, Nemesis* nemesis) {
+  const Time deadline = trial_.Now() + duration;
+  const size_t calls_before = trial_.clients().calls().size();
+  const auto mean_interval_us = static_cast<int64_t>(1e6 / options_.requests_per_second);
+  Time next_request_at = trial_.Now();
+  while (trial_.Now() < deadline && trial_.clients().calls().size() - calls_before < max_requests &&
+         !trial_.is_over()) {
+    if (nemesis != nullptr) nemesis->ApplyDueFaults();
+    if (trial_.Now() >= next_request_at) {
+      next_request_at = std::max(next_request_at, trial_.Now() - Duration::Millis(20)) +
+                        Duration{random_.Between(0, 2 * mean_interval_us)};
+      const size_t client_index = random_.Next() % kRandomClientCount;
+      if (!pooled_clients_[client_index].client->pending_call) {
+        trial_.workload() == Workload::kRyw ? SendRywRequests(client_index)
+                                            : SendLinKvRequest(client_index);
       }
     }
-    const Time until = std::min({end, next, nemesis != nullptr ? nemesis->Next() : end});
-    trial_.Pass(std::max(Duration{100}, until - trial_.Now()));
+    const Time until = std::min(
+        {deadline, next_request_at, nemesis != nullptr ? nemesis->NextDueTime() : deadline});
+    trial_.AdvanceTime(std::max(Duration{100}, until - trial_.Now()));
   }
-  trial_.Until([this] { return trial_.clients().Idle(); }, Duration::Millis(100));
-  trial_.clients().GiveUp();
+  trial_.RunUntil([this] { return trial_.clients().IsIdle(); }, Duration::Millis(100));
+  trial_.clients().AbandonPending();
 }
 
 // Sends the client's next requests in the read-your-writes workload. Calls alternate between a
 // write followed at once by a read of its key, and a single read, possibly of another client's key.
-void ClientPool::AskRyw(size_t who) {
-  Member& member = members_[who];
-  if (!std::exchange(member.writes_next, !member.writes_next)) {
-    const size_t whose = random_.Between(0, 1) == 0 ? who : random_.Next() % kSize;
-    Read(who, whose, AnyNode(), timeout_, random_.Between(0, 3) > 0);
+void ClientPool::SendRywRequests(size_t client_index) {
+  PooledClient& pooled_client = pooled_clients_[client_index];
+  if (!std::exchange(pooled_client.is_write_next, !pooled_client.is_write_next)) {
+    const size_t key_owner =
+        random_.Between(0, 1) == 0 ? client_index : random_.Next() % kRandomClientCount;
+    SendRead(client_index, key_owner, RandomNode(), timeout_, random_.Between(0, 3) > 0);
     return;
   }
-  const bool to_writer = member.write_failed && random_.Between(0, 2) > 0;
-  Write(who, to_writer ? writer_ : AnyNode(), NewValue(), timeout_, [this, who](const Call&) {
-    Read(who, who, AnyNode(), timeout_, random_.Between(0, 7) > 0);
-  });
+  const bool uses_last_writer = pooled_client.last_write_failed && random_.Between(0, 2) > 0;
+  SendWrite(client_index, uses_last_writer ? last_writer_node_ : RandomNode(), NewValue(), timeout_,
+            [this, client_index](const Call&) {
+              SendRead(client_index, client_index, RandomNode(), timeout_,
+                       random_.Between(0, 7) > 0);
+            });
 }
 
 // Sends a random request for the key that all clients share. A new key is chosen often, because
 // many unanswered updates to one key slow the linearizability search.
-void ClientPool::AskLinKv(size_t who) {
-  constexpr int kUses = 30;
-  if (--hot_.uses_left < 0) hot_ = {NewKey(), NewValue(), kUses};
+void ClientPool::SendLinKvRequest(size_t client_index) {
+  constexpr int kUsesPerKey = 30;
+  if (--shared_key_.uses_left < 0) shared_key_ = {NewKey(), NewValue(), kUsesPerKey};
   constexpr Function kFunctions[] = {Function::kRead, Function::kRead, Function::kWrite,
                                      Function::kCas};
-  const Request request = {kFunctions[random_.Between(0, 3)], hot_.key, NewValue(), hot_.value};
-  trial_.clients().Ask(members_[who].client, AnyNode(), request, timeout_,
-                       [this, request](const Call& call) {
-                         if (call.ok && call.function != Function::kRead)
-                           hot_.value = request.value;
-                       });
+  const Request request = {kFunctions[random_.Between(0, 3)], shared_key_.key, NewValue(),
+                           shared_key_.value};
+  trial_.clients().SendRequest(pooled_clients_[client_index].client, RandomNode(), request,
+                               timeout_, [this, request](const Call& call) {
+                                 if (call.succeeded && call.function != Function::kRead) {
+                                   shared_key_.value = request.value;
+                                 }
+                               });
 }
 
 }  // namespace tidemark::run

@@ -16,14 +16,14 @@
 namespace tidemark::run {
 
 using workload::Call;
+using workload::CallCallback;
 using workload::Client;
-using workload::Then;
 using workload::Trial;
 
 // The protocol features that the node under test was found to support.
-struct Dialect {
-  bool strings = true;     // keys and values are strings; otherwise integers, as in lin-kv
-  bool try_tokens = true;  // false if a request with `session` made the node fail
+struct NodeFeatures {
+  bool uses_strings = true;       // keys and values are strings; otherwise integers, as in lin-kv
+  bool should_try_tokens = true;  // false if a request with `session` made the node fail
   bool has_tokens = false;
   bool serves_missing_keys = true;     // false if no node served a read of a missing key
   std::optional<bool> stores_numbers;  // beside strings; unset until it has been tried
@@ -31,87 +31,88 @@ struct Dialect {
 
 // Returns a random base for key numbers. It does not depend on the seed, because a new cluster may
 // find an earlier cluster's data, and must then use different keys.
-int64_t FirstKey();
+int64_t NextKeyBase();
 
 // A node that applies each request once remembers its clients' msg_ids, or the highest of each
 // client. A scenario has fixed names for its clients. So if it may find an earlier cluster's
 // data, it must use msg_ids above this number.
 int64_t LastUsedMsgId();
 // Keeps LastUsedMsgId above the msg_ids of a scenario that has ended.
-void NoteUsedMsgIds(const workload::Result& result);
+void RecordUsedMsgIds(const workload::TrialResult& result);
 
 // Each client has a key that only that client writes, and each random write has a new value. So a
 // read's value identifies the write that the read saw.
 class ClientPool {
  public:
-  static constexpr size_t kSize = 9;
+  static constexpr size_t kRandomClientCount = 9;
 
-  ClientPool(Trial* trial, const Options& options, const Dialect& dialect);
+  ClientPool(Trial* trial, const RunOptions& options, const NodeFeatures& features);
   ~ClientPool();
 
-  Client& operator[](size_t who) { return *members_[who].client; }
+  Client& operator[](size_t client_index) { return *pooled_clients_[client_index].client; }
   // Adds a client that sends no random requests, with a new key. Returns its number.
-  size_t Add(Client* client);
+  size_t AddClient(Client* client);
   // Returns the clients' default request timeout.
   Duration timeout() const { return timeout_; }
-  void AllowFor(Duration write_time);
+  void ExtendTimeoutFor(Duration write_time);
   // Returns the node that last acknowledged a write of a client's own key; initially the first
   // node.
-  const std::string& writer() const { return writer_; }
+  const std::string& last_writer_node() const { return last_writer_node_; }
 
   // NewKey and NewValue each return a key or value that has not been used yet.
   json::Json NewKey();
   json::Json NewValue();
   // Returns a sample write for Probes, which finds the leader by writing. Keys derived from this
   // sample do not collide with the pool's.
-  workload::Request ModelWrite();
-  const Call& Cas(size_t who, const std::string& node, const json::Json& from,
-                  const json::Json& to);
-  // Makes client `who` read the key that belongs to client `whose`.
-  const Call& Read(size_t who, size_t whose, const std::string& node, Duration timeout,
-                   bool prefer_follower = true);
-  // Tries the nodes in turn until one acknowledges a write, for about `limit` at most. Returns the
-  // last attempt. Without `value`, each attempt writes a new one.
-  const Call& WriteSomewhere(size_t who, Duration limit,
+  workload::Request MakeWriteTemplate();
+  const Call& SendCas(size_t client_index, const std::string& node, const json::Json& from,
+                      const json::Json& to);
+  // Makes client `client_index` read the key that belongs to client `key_owner`.
+  const Call& SendRead(size_t client_index, size_t key_owner, const std::string& node,
+                       Duration timeout, bool prefer_follower = true);
+  // Tries the nodes in turn until one acknowledges a write, for about `time_limit` at most. Returns
+  // the last attempt. Without `value`, each attempt writes a new one.
+  const Call& WriteAtAnyNode(size_t client_index, Duration time_limit,
                              const std::optional<json::Json>& value = std::nullopt);
-  // Like WriteSomewhere, but reads the client's own key.
-  const Call& ReadSomewhere(size_t who, Duration limit);
+  // Like WriteAtAnyNode, but reads the client's own key.
+  const Call& ReadAtAnyNode(size_t client_index, Duration time_limit);
 
   // Sends random requests to random nodes, until the time or the number of requests is used up.
   // `nemesis` may be null.
-  void SendRandomRequests(Duration span, size_t max, Nemesis* nemesis);
+  void SendRandomRequests(Duration duration, size_t max_requests, Nemesis* nemesis);
 
  private:
-  struct Member {
+  struct PooledClient {
     Client* client = nullptr;
     json::Json key;
-    bool write_failed = false;
-    bool writes_next = true;
+    bool last_write_failed = false;
+    bool is_write_next = true;
   };
-  using Attempt = std::function<const Call&(const std::string& node, Duration timeout)>;
+  using AttemptFn = std::function<const Call&(const std::string& node, Duration timeout)>;
 
-  std::string AnyNode();
-  const Call& Write(size_t who, const std::string& node, const json::Json& value, Duration timeout,
-                    Then then = nullptr);
-  const Call& Somewhere(const Attempt& attempt, Duration limit);
-  void AskRyw(size_t who);
-  void AskLinKv(size_t who);
+  std::string RandomNode();
+  const Call& SendWrite(size_t client_index, const std::string& node, const json::Json& value,
+                        Duration timeout, CallCallback on_done = nullptr);
+  const Call& TryNodesInTurn(const AttemptFn& attempt, Duration time_limit);
+  void SendRywRequests(size_t client_index);
+  void SendLinKvRequest(size_t client_index);
 
   Trial& trial_;
-  const Options& options_;
-  const bool strings_;
+  const RunOptions& options_;
+  const bool uses_strings_;
   Random random_;
-  std::deque<Member> members_;  // the first kSize send the random requests
+  // The first kRandomClientCount send the random requests.
+  std::deque<PooledClient> pooled_clients_;
   Duration timeout_;
-  std::string writer_;
-  int64_t keys_;
-  int64_t values_ = 0;
+  std::string last_writer_node_;
+  int64_t last_key_number_;
+  int64_t last_value_number_ = 0;
   // The key that all clients share in lin-kv.
   struct {
     json::Json key;
     json::Json value;  // the last acknowledged value
     int uses_left = 0;
-  } hot_;
+  } shared_key_;
 };
 
 }  // namespace tidemark::run

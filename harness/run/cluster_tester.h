@@ -16,71 +16,73 @@
 
 namespace tidemark::run {
 
-// How far the initial check of the node's features got. If it fell short of kNoNumbers without a
-// wrong answer or a signal, Outcome::trouble says why.
-enum class ProbeStage : uint8_t {
-  kNotStarted,  // a node did not answer init
-  kNoWrite,     // the first writes were not acknowledged, or a node failed
-  kStalled,     // the nodes served a write or a read, but not the next one
-  kBadToken,    // a node failed during the request with a session token
-  kNotOffered,  // the node writes, but lacks something else that the workload needs
-  kNoNumbers,   // a number as a value was not returned, and may have done harm to the cluster
-  kTested,
+// How far the initial check of the node's features got. If it fell short of kNumbersUnsupported
+// without a wrong answer or a signal, ClusterOutcome::setup_error says why.
+enum class FeatureCheckResult : uint8_t {
+  kNotStarted,      // a node did not answer init
+  kNoWrite,         // the first writes were not acknowledged, or a node failed
+  kStalled,         // the nodes served a write or a read, but not the next one
+  kBadToken,        // a node failed during the request with a session token
+  kFeatureMissing,  // the node writes, but lacks something else that the workload needs
+  // A number as a value was not returned, and may have done harm to the cluster.
+  kNumbersUnsupported,
+  kSupported,
 };
 
 // Runs the feature checks and the random phase on a cluster of its own.
-class Schedule {
+class ClusterTester {
  public:
-  Schedule(const Options& options, Workload workload, const Place& place, Dialect* dialect,
-           StatusLine* status);
-  ~Schedule();
+  ClusterTester(const RunOptions& options, Workload workload, const ClusterFolders& folders,
+                NodeFeatures* features, StatusLine* status_line);
+  ~ClusterTester();
 
   // Starts the nodes, and finds out which requests they support, without faults.
-  ProbeStage Survey();
-  // Looks for requests that get no reply. Call it after Survey and before any fault.
-  void CheckSilence();
+  FeatureCheckResult CheckFeatures();
+  // Looks for requests that get no reply. Call it after CheckFeatures and before any fault.
+  void CheckForDroppedRequests();
   // Sends random requests with faults, then reads all keys back. With `must_recover`, the nodes
-  // must serve again afterwards. Call it after Survey.
-  void RandomFaults(bool must_recover);
+  // must serve again afterwards. Call it after CheckFeatures.
+  void RunRandomFaults(bool must_recover);
   // Sends more random requests until `count` have been served in total, or time runs out. This
   // gives slow nodes enough requests for a verdict.
-  void GoOnUntilServed(size_t count);
-  // The result of LookFor: whether a key written in an earlier cluster is visible in this one. Call
-  // LookFor instead of Survey.
-  enum class Found : uint8_t { kNo, kYes, kNoAnswer, kNotStarted };
-  Found LookFor(const json::Json& key);
+  void SendUntilServed(size_t count);
+  // The result of LookUpEarlierKey: whether a key written in an earlier cluster is visible in this
+  // one. Call LookUpEarlierKey instead of CheckFeatures.
+  enum class KeyLookup : uint8_t { kAbsent, kPresent, kNoAnswer, kNotStarted };
+  KeyLookup LookUpEarlierKey(const json::Json& key);
   // Kills the nodes, and returns the outcome.
-  Outcome Finish();
+  ClusterOutcome Finish();
 
-  bool crashed() const { return bed_.some_node_ended(); }
+  bool node_crashed() const { return testbed_.some_node_exited(); }
   Duration init_time() const { return init_time_; }
 
  private:
-  bool Begin(const std::string& step);
-  bool Launch();
+  bool TryBeginStep(const std::string& step);
+  bool LaunchNodes();
   bool AwaitInits();
-  ProbeStage SurveyWrites();
-  ProbeStage SurveyRywReads();
-  ProbeStage SurveyLinKv();
+  FeatureCheckResult CheckWrites();
+  FeatureCheckResult CheckRywReads();
+  FeatureCheckResult CheckLinKv();
   void ReadMissingKey();
-  bool HasTokens(Duration limit);
-  size_t AddPlainClient();
-  bool StoresNumbers();
-  void WriteAndRead(const json::Json& falsy);
+  bool ProbeTokenSupport(Duration time_limit);
+  size_t AddDefaultClient();
+  bool ProbeNumberSupport();
+  void TestFalsyValue(const json::Json& falsy);
   bool IsRyw() const { return trial_.workload() == Workload::kRyw; }
 
-  const Options& options_;
-  const std::string scratch_;
-  Dialect& dialect_;
-  StatusLine& status_;
-  Testbed bed_;
+  const RunOptions& options_;
+  const std::string scratch_dir_;
+  NodeFeatures& features_;
+  StatusLine& status_line_;
+  Testbed testbed_;
   Trial trial_;
   ClientPool pool_;
   workload::Probes probes_;
   Duration init_time_;
   // A line appended to the testbed's error to say what led to it; may be empty.
-  std::string occasion_;
-  std::string dropped_read_;  // the error about an unanswered read; reported if `bed_` has no error
+  std::string error_context_;
+  // The error about an unanswered read; reported if `testbed_` has no error.
+  std::string dropped_read_error_;
   std::vector<Warning> warnings_;
 };
 

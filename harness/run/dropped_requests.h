@@ -14,11 +14,12 @@
 
 namespace tidemark::run {
 
-class SilenceCheck {
+class DroppedRequestFinder {
  public:
   // All arguments must outlive this object.
   // REQUIRES: the nodes have acknowledged a write, and have had no fault.
-  SilenceCheck(const Options& options, Trial* trial, ClientPool* pool, workload::Probes* probes);
+  DroppedRequestFinder(const RunOptions& options, Trial* trial, ClientPool* pool,
+                       workload::Probes* probes);
 
   // Sends reads to a lagging follower. Returns an error message if the follower drops them;
   // otherwise "".
@@ -29,7 +30,7 @@ class SilenceCheck {
 
  private:
   struct Attempt {
-    enum class End : uint8_t {
+    enum class Result : uint8_t {
       kAnswered,
       kDropped,
       kElection,
@@ -37,24 +38,25 @@ class SilenceCheck {
       // reads.
       kCannotTell,
     };
-    End end = End::kCannotTell;
-    std::string trouble = {};  // the error message, for kDropped
+    Result result = Result::kCannotTell;
+    std::string error = {};  // the error message, for kDropped
   };
 
-  // Reads at a follower while holding back the leader's messages for at most `*hold`. Lowers
-  // `*hold` if that causes an election.
-  Attempt ReadBehind(Duration* hold);
+  // Reads at a follower while holding back the leader's messages for at most `*hold_duration`.
+  // Lowers `*hold_duration` if that causes an election.
+  Attempt ReadAtLaggingFollower(Duration* hold_duration);
   Client* NewClient();
-  const Call& Ask(Client* client, const std::string& node, const workload::Request& request);
+  const Call& SendRequest(Client* client, const std::string& node,
+                          const workload::Request& request);
   std::string AwaitLeader();
-  std::vector<std::string> Followers(const std::string& leader) const;
+  std::vector<std::string> FollowersOf(const std::string& leader) const;
 
-  const Options& options_;
+  const RunOptions& options_;
   Trial& trial_;
   ClientPool& pool_;
   workload::Probes& probes_;
-  const Duration patience_;   // how long to wait for a reply that could be immediate
-  const json::Json old_key_;  // a key written before this check began
+  const Duration reply_timeout_;   // how long to wait for a reply that could be immediate
+  const json::Json existing_key_;  // a key written before this check began
 };
 
 }  // namespace tidemark::run

@@ -8,11 +8,11 @@
 
 namespace tidemark::run {
 
-void FixedLeader::Add(const Outcome& outcome) {
-  const workload::Result& result = outcome.result;
+void FixedLeaderDetector::AddOutcome(const ClusterOutcome& outcome) {
+  const workload::TrialResult& result = outcome.trial_result;
   const std::string leader = outcome.FirstLeader();
-  if (leader.empty() || result.names.size() < 3) return;
-  std::set<std::string> followers(result.names.begin(), result.names.end());
+  if (leader.empty() || result.node_names.size() < 3) return;
+  std::set<std::string> followers(result.node_names.begin(), result.node_names.end());
   followers.erase(leader);
   const auto may_vote = [&](const std::string& name) {
     return followers.contains(name) || cluster::IsServiceName(name);
@@ -20,13 +20,16 @@ void FixedLeader::Add(const Outcome& outcome) {
   const auto bypasses_leader = [&](const workload::Trace::Message& message) {
     return message.from != message.to && may_vote(message.from) && may_vote(message.to);
   };
-  may_elect_ = may_elect_ || outcome.HadElection() || outcome.ReplacedLeader() ||
-               std::ranges::any_of(result.trace.messages(), bypasses_leader);
+  saw_election_sign_ = saw_election_sign_ || outcome.HadElection() || outcome.ReplacedLeader() ||
+                       std::ranges::any_of(result.trace.messages(), bypasses_leader);
   if (!result.trace.has_all_messages()) return;
-  const Time end = std::ranges::max_element(result.calls, {}, &workload::Call::ended)->ended;
+  const Time last_call_ended_at =
+      std::ranges::max_element(result.calls, {}, &workload::Call::ended_at)->ended_at;
   for (const cluster::FaultPeriod& period : result.faults.periods()) {
-    if (period.node != leader || !Outcome::KeepsAway(period)) continue;
-    if (std::min(period.to, end) - period.from >= election_limit_) leader_was_away_ = true;
+    if (period.node != leader || !ClusterOutcome::MakesUnreachable(period)) continue;
+    if (std::min(period.ends_at, last_call_ended_at) - period.begins_at >= election_timeout_) {
+      leader_was_unreachable_ = true;
+    }
   }
 }
 

@@ -7,19 +7,19 @@
 
 namespace tidemark::run {
 
-class FixedLeader {
+class FixedLeaderDetector {
  public:
-  explicit FixedLeader(Duration election_limit) : election_limit_(election_limit) {}
+  explicit FixedLeaderDetector(Duration election_timeout) : election_timeout_(election_timeout) {}
 
-  void Add(const Outcome& outcome);
+  void AddOutcome(const ClusterOutcome& outcome);
   // Returns whether the leader seems fixed: it was unreachable long enough for an election, yet no
-  // cluster has shown a sign of one. A later Add can make this false again.
-  bool IsEvident() const { return leader_was_away_ && !may_elect_; }
+  // cluster has shown a sign of one. A later AddOutcome can make this false again.
+  bool SeemsFixed() const { return leader_was_unreachable_ && !saw_election_sign_; }
 
  private:
-  const Duration election_limit_;
-  bool leader_was_away_ = false;
-  bool may_elect_ = false;
+  const Duration election_timeout_;
+  bool leader_was_unreachable_ = false;
+  bool saw_election_sign_ = false;
 };
 
 }  // namespace tidemark::run

@@ -28,165 +28,186 @@ using workload::Reply;
 using workload::Request;
 
 // Returns why the reply violates Maelstrom's schema; empty if it is valid.
-std::string Malformed(const Call& call, const Json& reply) {
+std::string FindSchemaError(const Call& call, const Json& reply) {
   const Json* const type = reply.Find("type");
   if (type != nullptr && *type == Json::String("error")) {
     return call.ErrorCode() ? "" : "an error has an integer as its code";
   }
-  const std::string ok = Concat(check::FunctionName(call.function), "_ok");
-  if (type == nullptr || *type != Json::String(ok)) return Concat("its type is not ", ok);
-  const bool reads = call.function == Function::kRead;
-  const bool numbered = reply.Find("msg_id") != nullptr;
-  if (reply.members().size() != 2U + (reads ? 1 : 0) + (numbered ? 1 : 0) || !call.ok) {
-    return Concat("it must have exactly in_reply_to, type", reads ? ", value" : "",
+  const std::string ok_type = Concat(check::FunctionName(call.function), "_ok");
+  if (type == nullptr || *type != Json::String(ok_type)) return Concat("its type is not ", ok_type);
+  const bool is_read = call.function == Function::kRead;
+  const bool has_msg_id = reply.Find("msg_id") != nullptr;
+  if (reply.members().size() != 2U + (is_read ? 1 : 0) + (has_msg_id ? 1 : 0) || !call.succeeded) {
+    return Concat("it must have exactly in_reply_to, type", is_read ? ", value" : "",
                   ", and may have msg_id");
   }
-  return !numbered || call.Integer("msg_id") ? "" : "msg_id is not an integer";
+  return !has_msg_id || call.ReplyInteger("msg_id") ? "" : "msg_id is not an integer";
 }
 
 class MaelstromEmulation {
  public:
-  MaelstromEmulation(const Options& options, const Place& place)
-      : options_(options), bed_(options, place), clients_(&bed_), random_(options.seed + 1) {
-    bed_.on_reply = [this](const Reply& reply) { Hear(reply); };
-    bed_.complain = [this](const std::string& topic, const std::string& text) {
-      if (!complaints_.insert(topic).second) return;
-      std::fprintf(stderr, "%5d ms  %s\n", static_cast<int>(bed_.Now().us / 1000), text.c_str());
+  MaelstromEmulation(const RunOptions& options, const ClusterFolders& folders)
+      : options_(options),
+        testbed_(options, folders),
+        clients_(&testbed_),
+        random_(options.seed + 1) {
+    testbed_.on_reply = [this](const Reply& reply) { OnReply(reply); };
+    testbed_.on_maelstrom_violation = [this](const std::string& topic, const std::string& text) {
+      if (!reported_topics_.insert(topic).second) return;
+      std::fprintf(stderr, "%5d ms  %s\n", static_cast<int>(testbed_.Now().us / 1000),
+                   text.c_str());
     };
   }
 
-  Verdict Run() {
-    Launch();
-    const Time ready = bed_.Now();
-    const uint64_t between = bed_.between();
-    if (!Over()) Work(ready + options_.time_limit);
-    if (!Over()) Finish(ready, bed_.between() - between);
-    if (!bed_.trouble().empty()) std::fprintf(stderr, "%s\n", bed_.trouble().c_str());
-    if (!bed_.trouble().empty())
-      return {{.headline = "The run could not be completed."}, Status::kBroken};
-    if (!complaints_.empty()) {
-      return {{.headline = "Maelstrom would reject the output that is shown above."},
-              Status::kBroken};
+  WorkloadVerdict Run() {
+    LaunchNodes();
+    const Time ready_at = testbed_.Now();
+    const uint64_t peer_messages_before = testbed_.peer_message_count();
+    if (!IsStopped()) RunWorkload(ready_at + options_.time_limit);
+    if (!IsStopped()) ReportResults(ready_at, testbed_.peer_message_count() - peer_messages_before);
+    if (!testbed_.setup_error().empty()) {
+      std::fprintf(stderr, "%s\n", testbed_.setup_error().c_str());
     }
-    if (Over()) return {{.headline = "Interrupted."}, Status::kNoVerdict};
-    if (replies_ == 0)
-      return {{.headline = "No request was answered in time."}, Status::kNoVerdict};
+    if (!testbed_.setup_error().empty()) {
+      return {{.headline = "The run could not be completed."}, ExitStatus::kFailed};
+    }
+    if (!reported_topics_.empty()) {
+      return {{.headline = "Maelstrom would reject the output that is shown above."},
+              ExitStatus::kFailed};
+    }
+    if (IsStopped()) return {{.headline = "Interrupted."}, ExitStatus::kNoVerdict};
+    if (reply_count_ == 0) {
+      return {{.headline = "No request was answered in time."}, ExitStatus::kNoVerdict};
+    }
     return {{.headline = Concat("Maelstrom would accept the form of every message, in a run with ",
-                                replies_, replies_ == 1 ? " reply" : " replies",
+                                reply_count_, reply_count_ == 1 ? " reply" : " replies",
                                 ". The answers were not checked.")},
-            Status::kKept};
+            ExitStatus::kPassed};
   }
 
  private:
-  bool Over() const { return bed_.Stopped(); }
+  bool IsStopped() const { return testbed_.IsStopped(); }
 
   // Starts the nodes at random times within about 200 ms. The first node in the list usually starts
   // last.
-  void Launch() {
-    std::multimap<Time, std::string> order;
-    for (const std::string& name : bed_.names()) {
-      const bool last = name == bed_.names().front() && random_.Between(0, 9) > 0;
-      order.emplace(last ? Time::Never() : Time{random_.Between(0, 190'000)}, name);
+  void LaunchNodes() {
+    std::multimap<Time, std::string> nodes_by_launch_time;
+    for (const std::string& name : testbed_.node_names()) {
+      const bool starts_last = name == testbed_.node_names().front() && random_.Between(0, 9) > 0;
+      nodes_by_launch_time.emplace(starts_last ? Time::Never() : Time{random_.Between(0, 190'000)},
+                                   name);
     }
-    for (const auto& [drawn, name] : order) {
-      const Time at = drawn == Time::Never() ? bed_.Now() + Duration::Millis(3) : drawn;
-      while (bed_.Now() < at && !Over()) bed_.Pass(at);
-      bed_.Launch(name);
+    for (const auto& [planned_time, name] : nodes_by_launch_time) {
+      const Time launch_time =
+          planned_time == Time::Never() ? testbed_.Now() + Duration::Millis(3) : planned_time;
+      while (testbed_.Now() < launch_time && !IsStopped()) testbed_.AdvanceTime(launch_time);
+      testbed_.LaunchNode(name);
     }
-    while (bed_.AwaitsInit() && !Over()) bed_.Pass(Time::Never());
+    while (testbed_.AwaitsInit() && !IsStopped()) testbed_.AdvanceTime(Time::Never());
   }
 
-  void Work(Time end) {
-    for (size_t i = 0; i < 2 * bed_.names().size(); ++i) pool_.push_back(clients_.Add());
-    Nemesis nemesis(options_, &bed_);
-    Time next = bed_.Now();
+  void RunWorkload(Time deadline) {
+    for (size_t i = 0; i < 2 * testbed_.node_names().size(); ++i) {
+      client_pool_.push_back(clients_.AddClient());
+    }
+    Nemesis nemesis(options_, &testbed_);
+    Time next_request_at = testbed_.Now();
     // A verdict needs at least one reply, so a slow node gets more time.
-    const auto until = [&] { return replies_ > 0 ? end : end + options_.init_limit; };
-    while (bed_.Now() < until() && !Over()) {
-      nemesis.Act();
-      clients_.Expire();
-      if (bed_.Now() >= next) {
-        Ask();
-        next = std::max(next, bed_.Now() - Duration::Millis(20)) +
-               Duration{random_.Between(0, static_cast<int64_t>(2e6 / options_.rate))};
+    const auto current_deadline = [&] {
+      return reply_count_ > 0 ? deadline : deadline + options_.init_timeout;
+    };
+    while (testbed_.Now() < current_deadline() && !IsStopped()) {
+      nemesis.ApplyDueFaults();
+      clients_.ProcessTimeouts();
+      if (testbed_.Now() >= next_request_at) {
+        SendRandomRequest();
+        next_request_at =
+            std::max(next_request_at, testbed_.Now() - Duration::Millis(20)) +
+            Duration{random_.Between(0, static_cast<int64_t>(2e6 / options_.requests_per_second))};
       }
-      bed_.Pass(std::min({until(), next, nemesis.Next(), clients_.NextDeadline()}));
+      testbed_.AdvanceTime(std::min(
+          {current_deadline(), next_request_at, nemesis.NextDueTime(), clients_.NextDeadline()}));
     }
   }
 
   // Sends a request from a random idle client. Each node has two clients: one for reads, one for
   // writes and cas.
-  void Ask() {
-    std::vector<size_t> idle;
-    for (size_t i = 0; i < pool_.size(); ++i) {
-      if (!pool_[i]->open) idle.push_back(i);
+  void SendRandomRequest() {
+    std::vector<size_t> idle_clients;
+    for (size_t i = 0; i < client_pool_.size(); ++i) {
+      if (!client_pool_[i]->pending_call) idle_clients.push_back(i);
     }
-    if (idle.empty()) return;
-    const size_t i = idle[random_.Next() % idle.size()];
-    const size_t nodes = bed_.names().size();
-    const Function update = random_.Between(0, 2) == 0 ? Function::kWrite : Function::kCas;
-    const Request request = {i < nodes ? Function::kRead : update, Json::Number(int64_t{0}),
-                             Json::Number(random_.Between(0, 4)),
+    if (idle_clients.empty()) return;
+    const size_t i = idle_clients[random_.Next() % idle_clients.size()];
+    const size_t node_count = testbed_.node_names().size();
+    const Function update_function = random_.Between(0, 2) == 0 ? Function::kWrite : Function::kCas;
+    const Request request = {i < node_count ? Function::kRead : update_function,
+                             Json::Number(int64_t{0}), Json::Number(random_.Between(0, 4)),
                              Json::Number(random_.Between(0, 4))};
-    clients_.Ask(pool_[i], bed_.names()[i % nodes], request,
-                 std::max(Duration::Millis(1000), options_.latency * 10));
+    clients_.SendRequest(client_pool_[i], testbed_.node_names()[i % node_count], request,
+                         std::max(Duration::Millis(1000), options_.latency * 10));
   }
 
-  void Hear(const Reply& reply) {
-    const Call* const call = clients_.Hear(reply);
+  void OnReply(const Reply& reply) {
+    const Call* const call = clients_.OnReply(reply);
     if (call == nullptr) return;
-    ++replies_;
-    if (call->served) served_.push_back(call->ended);
-    const std::string wrong = Malformed(*call, reply.body);
-    if (wrong.empty()) return;
-    bed_.complain(Concat(check::FunctionName(call->function), wrong),
-                  OneLine(Concat(reply.node, " answered ", call->request.Spaced(), " with ",
-                                 reply.body.Spaced(), ": ", wrong)));
+    ++reply_count_;
+    if (call->was_served) served_times_.push_back(call->ended_at);
+    const std::string schema_error = FindSchemaError(*call, reply.body);
+    if (schema_error.empty()) return;
+    testbed_.on_maelstrom_violation(
+        Concat(check::FunctionName(call->function), schema_error),
+        OneLine(Concat(reply.node, " answered ", call->request.ToMessageText(), " with ",
+                       reply.body.ToMessageText(), ": ", schema_error)));
   }
 
-  void Finish(Time ready, uint64_t messages) {
-    size_t outcomes[3] = {};
+  void ReportResults(Time ready_at, uint64_t peer_messages) {
+    size_t outcome_counts[3] = {};
     size_t unanswered_reads = 0;
     const std::deque<Call>& calls = clients_.calls();
     for (size_t i = 0; i < calls.size(); ++i) {
-      if (calls[i].ended == Time::Never()) continue;
-      ++outcomes[static_cast<size_t>(clients_.history().operations()[i].outcome)];
+      if (calls[i].ended_at == Time::Never()) continue;
+      ++outcome_counts[static_cast<size_t>(clients_.history().operations()[i].outcome)];
       if (calls[i].function == Function::kRead && !calls[i].reply) ++unanswered_reads;
     }
-    Duration gap;
-    Time last = ready;
-    for (const Time at : served_) gap = std::max(gap, at - std::exchange(last, at));
-    gap = std::max(gap, ready + options_.time_limit - last);
+    Duration longest_gap;
+    Time last_served_at = ready_at;
+    for (const Time served_at : served_times_) {
+      longest_gap = std::max(longest_gap, served_at - std::exchange(last_served_at, served_at));
+    }
+    longest_gap = std::max(longest_gap, ready_at + options_.time_limit - last_served_at);
 
-    clients_.GiveUp();
+    clients_.AbandonPending();
     std::string history;
     check::AppendJsonl(clients_.history(), &history);
-    const absl::Status written = WriteFileAtomically(options_.store + "/run.history", history);
-    if (!written.ok()) return bed_.Fail(OneLine(MessageOf(written)));
-    const std::string figures = Concat(
-        R"({"ready_ms": )", ready.us / 1000, R"(, "first_ok_ms": )",
-        served_.empty() ? "null" : Concat(served_.front().us / 1000), R"(, "longest_gap_ms": )",
-        gap.ToMillis(), R"(, "ok": )", outcomes[0], R"(, "failed": )", outcomes[1],
-        R"(, "indeterminate": )", outcomes[2], R"(, "no_answer_to_a_read": )", unanswered_reads);
-    std::printf(
-        "%s, \"messages_an_operation\": %.2f}\n", figures.c_str(),
-        static_cast<double>(messages) / static_cast<double>(std::max<size_t>(1, calls.size())));
+    const absl::Status write_status =
+        WriteFileAtomically(options_.results_dir + "/run.history", history);
+    if (!write_status.ok()) return testbed_.SetSetupError(OneLine(MessageOf(write_status)));
+    const std::string statistics =
+        Concat(R"({"ready_ms": )", ready_at.us / 1000, R"(, "first_ok_ms": )",
+               served_times_.empty() ? "null" : Concat(served_times_.front().us / 1000),
+               R"(, "longest_gap_ms": )", longest_gap.ToMillis(), R"(, "ok": )", outcome_counts[0],
+               R"(, "failed": )", outcome_counts[1], R"(, "indeterminate": )", outcome_counts[2],
+               R"(, "no_answer_to_a_read": )", unanswered_reads);
+    std::printf("%s, \"messages_an_operation\": %.2f}\n", statistics.c_str(),
+                static_cast<double>(peer_messages) /
+                    static_cast<double>(std::max<size_t>(1, calls.size())));
   }
 
-  const Options& options_;
-  Testbed bed_;
+  const RunOptions& options_;
+  Testbed testbed_;
   Clients clients_;
   Random random_;
-  std::vector<Client*> pool_;
-  std::set<std::string> complaints_;
-  std::vector<Time> served_;
-  size_t replies_ = 0;
+  std::vector<Client*> client_pool_;
+  std::set<std::string> reported_topics_;
+  std::vector<Time> served_times_;
+  size_t reply_count_ = 0;
 };
 
 }  // namespace
 
-Verdict RunLikeMaelstrom(const Options& options, const Place& place) {
-  return MaelstromEmulation(options, place).Run();
+WorkloadVerdict RunLikeMaelstrom(const RunOptions& options, const ClusterFolders& folders) {
+  return MaelstromEmulation(options, folders).Run();
 }
 
 }  // namespace tidemark::run

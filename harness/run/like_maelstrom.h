@@ -11,7 +11,7 @@ namespace tidemark::run {
 
 // Runs the nodes, writes run.history to the results folder, and prints statistics as a JSON line.
 // The verdict says whether Maelstrom would have accepted the nodes; stderr says why not.
-Verdict RunLikeMaelstrom(const Options& options, const Place& place);
+WorkloadVerdict RunLikeMaelstrom(const RunOptions& options, const ClusterFolders& folders);
 
 }  // namespace tidemark::run
 

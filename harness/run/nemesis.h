@@ -19,26 +19,26 @@ namespace tidemark::run {
 // is permanent.
 class Nemesis {
  public:
-  Nemesis(const Options& options, Testbed* bed);
+  Nemesis(const RunOptions& options, Testbed* testbed);
 
   // Begins and ends the faults that are due.
-  void Act();
-  Time Next() const;
-  void EndAll();
+  void ApplyDueFaults();
+  Time NextDueTime() const;
+  void EndAllFaults();
 
  private:
-  void Begin(FaultKind fault);
-  void End(FaultKind fault);
-  void Partition();
+  void BeginFault(FaultKind fault);
+  void EndFault(FaultKind fault);
+  void InjectRandomPartition();
   void Inject(const cluster::Fault& fault);
-  std::vector<std::string> Shuffled(size_t count);
-  std::vector<std::string> Some();
+  std::vector<std::string> PickRandomNodes(size_t count);
+  std::vector<std::string> PickRandomSubset();
 
-  const Options& options_;
-  Testbed& bed_;
+  const RunOptions& options_;
+  Testbed& testbed_;
   Random random_;
-  std::map<FaultKind, Time> due_;
-  std::set<FaultKind> active_;
+  std::map<FaultKind, Time> due_time_by_fault_;
+  std::set<FaultKind> active_faults_;
 };
 
 }  // namespace tidemark::run

@@ -9,18 +9,18 @@
 
 namespace tidemark::run {
 
-// Returns the last lines of the node's stderr, starting with a newline and a heading. `scratch` is
-// the cluster's folder.
-std::string EndOfStderr(const std::string& node, const std::string& scratch);
+// Returns the last lines of the node's stderr, starting with a newline and a heading. `scratch_dir`
+// is the cluster's folder.
+std::string FormatStderrTail(const std::string& node, const std::string& scratch_dir);
 
 // Returns the first uncaught exception of a thread or task in a node's stderr, which may be far
 // from the end.
-std::string UncaughtException(const Outcome& outcome);
+std::string FindUncaughtException(const ClusterOutcome& outcome);
 
 // Returns stderr lines that explain why a cluster could not be tested: an exception, or else the
-// last lines of a node that did not serve a request. Returns "" if `outcome.trouble` already quotes
-// stderr.
-std::string StderrOfUntested(const Outcome& outcome);
+// last lines of a node that did not serve a request. Returns "" if `outcome.setup_error` already
+// quotes stderr.
+std::string StderrForSetupError(const ClusterOutcome& outcome);
 
 }  // namespace tidemark::run
 

@@ -19,7 +19,7 @@ namespace tidemark::run {
 
 // The exit statuses of `harness run`. After a signal, the shell sees 128 plus the signal number
 // instead.
-enum class Status : uint8_t { kKept = 0, kBroken = 1, kWrongUsage = 2, kNoVerdict = 3 };
+enum class ExitStatus : uint8_t { kPassed = 0, kFailed = 1, kUsageError = 2, kNoVerdict = 3 };
 
 using cluster::FaultKind;
 using workload::Workload;
@@ -32,41 +32,41 @@ inline constexpr std::pair<std::string_view, FaultKind> kFaultNames[] = {
     {"kill", FaultKind::kKill},
     {"restart", FaultKind::kRestart}};
 
-inline constexpr std::string_view kDefaultStore = "harness-run";
+inline constexpr std::string_view kDefaultResultsDir = "harness-run";
 
-struct Options {
-  std::vector<std::string> command;
+struct RunOptions {
+  std::vector<std::string> node_command;
   std::vector<Workload> workloads;  // empty: ryw, and also lin-kv if the node supports it
   // The fault kinds to inject. kKill permanently stops a minority, which even a node without
   // persistence must tolerate.
   std::set<FaultKind> faults = {FaultKind::kPartition, FaultKind::kLag, FaultKind::kPause,
                                 FaultKind::kKill};
-  int nodes = 3;
-  double rate = 200;                             // random requests a second
+  int node_count = 3;
+  double requests_per_second = 200;              // of the random requests
   Duration time_limit = Duration::Millis(3000);  // how long each workload sends random requests
   Duration fault_interval = Duration::Millis(300);
   // How long a scenario withholds log entries from a follower. Must exceed the time that a node
   // lets a read wait for a missing log index.
-  Duration hold = Duration::Millis(6000);
-  Duration init_limit = Duration::Millis(10'000);
+  Duration hold_duration = Duration::Millis(6000);
+  Duration init_timeout = Duration::Millis(10'000);
   Duration latency;
-  bool exponential_latency = false;
+  bool has_exponential_latency = false;
   bool like_maelstrom = false;
   uint64_t seed = 1;
-  std::string store;                        // the folder for results
+  std::string results_dir;
   std::vector<std::string> scenario_files;  // the user's own scenarios
   // If not empty, play only these scenarios, regardless of `faults`, and inject no random faults.
-  std::vector<std::string> only;
-  // Whether all scenarios that are played must be carried out, or none. Unset: see DemandFor.
+  std::vector<std::string> only_scenarios;
+  // Whether all scenarios that are played must be carried out, or none. Unset: see RequirementFor.
   std::optional<bool> strict;
   bool keep_going = false;  // continue after a failure
   bool fail_on_warning = false;
-  std::string junit;  // the JUnit report's path; empty: none
-  int jobs = 0;       // the maximum number of concurrent clusters; 0: automatic
+  std::string junit_path;  // the JUnit report's path; empty: none
+  int jobs = 0;            // the maximum number of concurrent clusters; 0: automatic
 
-  Duration ElectionLimit() const { return Duration{hold.us * 5 / 2 + latency.us * 20}; }
+  Duration ElectionTimeout() const { return Duration{hold_duration.us * 5 / 2 + latency.us * 20}; }
   // Returns how long to wait for the nodes to serve again after a fault.
-  Duration RecoveryLimit() const { return std::max(init_limit, ElectionLimit() * 2); }
+  Duration RecoveryTimeout() const { return std::max(init_timeout, ElectionTimeout() * 2); }
 };
 
 }  // namespace tidemark::run

@@ -20,52 +20,57 @@ struct Warning {
 };
 
 // Why a run may pass only if a scenario is carried out.
-enum class Demand : uint8_t { kNone, kLeaderChange, kNamed, kStrict };
+enum class ScenarioRequirement : uint8_t { kNone, kLeaderChange, kNamedByUser, kStrict };
 
-struct Outcome {
-  workload::Result result;
-  std::string trouble;  // why the nodes could not be tested, safe to print; empty if they could
-  std::string scratch;  // the folder with the nodes' stderr and working directory
-  std::string scenario = {};         // the scenario's name; empty for random requests
-  std::string not_carried_out = {};  // why a step of the scenario was skipped; empty if none was
-  Duration took = {};                // how long the scenario ran
-  bool crashed = false;              // a node exited during the scenario
-  bool awaited_election = false;     // a step was skipped because no election came in time
-  Demand demand = Demand::kNone;
+struct ClusterOutcome {
+  workload::TrialResult trial_result;
+  std::string setup_error;  // why the nodes could not be tested, safe to print; empty if they could
+  std::string scratch_dir;  // the folder with the nodes' stderr and working directory
+  std::string scenario_name = {};  // empty for random requests
+  // Empty if no step of the scenario was skipped.
+  std::string skipped_step_reason = {};
+  Duration elapsed = {};               // how long the scenario ran
+  bool node_crashed = false;           // a node exited during the scenario
+  bool timed_out_on_election = false;  // a step was skipped because no election came in time
+  ScenarioRequirement requirement = ScenarioRequirement::kNone;
   std::vector<Warning> warnings = {};
-  std::string exception = {};  // an uncaught exception found in a node's stderr; may be empty
+  std::string uncaught_exception = {};  // from a node's stderr; may be empty
 
-  bool failed() const { return !result.violations.empty() || !trouble.empty(); }
-  bool MissesDemand() const { return demand != Demand::kNone && !not_carried_out.empty(); }
+  bool HasFailed() const { return !trial_result.violations.empty() || !setup_error.empty(); }
+  bool MissesRequirement() const {
+    return requirement != ScenarioRequirement::kNone && !skipped_step_reason.empty();
+  }
   bool HadElection() const {
     std::set<std::string> leaders;
-    for (const workload::Call& call : result.calls) {
+    for (const workload::Call& call : trial_result.calls) {
       if (!call.leader.empty()) leaders.insert(call.leader);
     }
     return leaders.size() > 1;
   }
   // Returns the first leader that was observed; "" if none was.
   std::string FirstLeader() const {
-    for (const workload::Call& call : result.calls) {
+    for (const workload::Call& call : trial_result.calls) {
       if (!call.leader.empty()) return call.leader;
     }
     return "";
   }
-  static bool KeepsAway(const cluster::FaultPeriod& period) {
-    return period.isolates || period.kind == cluster::FaultKind::kKill ||
+  static bool MakesUnreachable(const cluster::FaultPeriod& period) {
+    return period.is_isolating || period.kind == cluster::FaultKind::kKill ||
            period.kind == cluster::FaultKind::kPause;
   }
   // Returns whether the node was cut off, paused or dead from the call's beginning to its end.
-  bool WasAway(const std::string& node, const workload::Call& call) const {
-    return std::ranges::any_of(result.faults.periods(), [&](const cluster::FaultPeriod& period) {
-      return KeepsAway(period) && period.node == node && period.from <= call.invoked &&
-             period.to >= call.ended;
-    });
+  bool WasUnreachable(const std::string& node, const workload::Call& call) const {
+    return std::ranges::any_of(
+        trial_result.faults.periods(), [&](const cluster::FaultPeriod& period) {
+          return MakesUnreachable(period) && period.node == node &&
+                 period.begins_at <= call.invoked_at && period.ends_at >= call.ended_at;
+        });
   }
   bool ReplacedLeader() const {
     const std::string leader = FirstLeader();
-    return std::ranges::any_of(result.calls, [&](const workload::Call& call) {
-      return call.ok && !call.IsRead() && call.node != leader && WasAway(leader, call);
+    return std::ranges::any_of(trial_result.calls, [&](const workload::Call& call) {
+      return call.succeeded && !call.IsRead() && call.node != leader &&
+             WasUnreachable(leader, call);
     });
   }
 };

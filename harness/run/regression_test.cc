@@ -16,86 +16,103 @@ namespace {
 
 constexpr size_t kMaxTestLines = 30;
 
-bool IsLong(const Scenario& scenario, const ScenarioRunner& runner) {
-  return transcript::SplitLines(runner.TextOf(scenario)).size() >= kMaxTestLines;
+bool ExceedsLineLimit(const Scenario& scenario, const ScenarioRunner& runner) {
+  return transcript::SplitLines(runner.AdaptedTextOf(scenario)).size() >= kMaxTestLines;
 }
 
-class TestSearch {
+class RegressionTestSearch {
  public:
-  explicit TestSearch(ScenarioRunner* runner) : runner_(*runner) {
-    runner_.LimitTo(Duration::Millis(60'000));
+  explicit RegressionTestSearch(ScenarioRunner* runner) : runner_(*runner) {
+    runner_.SetTimeLimit(Duration::Millis(60'000));
   }
 
-  bool Done() const { return runner_.OutOfTime() || (best_ && best_->failures == best_->replays); }
-  const std::optional<RegressionTest>& best() const { return best_; }
+  bool IsDone() const {
+    return runner_.IsOutOfTime() ||
+           (best_test_ && best_test_->failure_count == best_test_->replay_count);
+  }
+  const std::optional<RegressionTest>& best_test() const { return best_test_; }
 
   // Replays the scenario a few times, and keeps it if it fails at least as often as the best so
   // far. Skips a long scenario, unless `even_if_long`.
-  void Try(const Scenario& scenario, bool even_if_long = false) {
-    if (!even_if_long && IsLong(scenario, runner_)) return;
-    const std::vector<Scenario> copies(std::clamp<size_t>(runner_.jobs(), 2, 6), scenario);
+  void TryScenario(const Scenario& scenario, bool even_if_long = false) {
+    if (!even_if_long && ExceedsLineLimit(scenario, runner_)) return;
+    const std::vector<Scenario> copies(std::clamp<size_t>(runner_.MaxParallelJobs(), 2, 6),
+                                       scenario);
     RegressionTest test;
-    for (const PlayedScenario& played :
-         runner_.Play(copies, ScenarioRunner::Until::kAllHaveEnded)) {
-      ++test.replays;
-      if (played.outcome.result.violations.empty() || ++test.failures > 1) continue;
-      const workload::Explanation explanation = Explain(played.outcome.result);
-      const std::string note = Concat("What went wrong in one replay: ", explanation.headline,
-                                      explanation.cause.empty() ? "" : " ", explanation.cause);
-      test.text = Concat(R"({"note": )", json::Json::String(note).Spaced(), "}\n",
-                         runner_.TextOf(scenario));
+    for (const PlayedScenario& played_scenario :
+         runner_.Play(copies, ScenarioRunner::StopWhen::kAllHaveEnded)) {
+      ++test.replay_count;
+      if (played_scenario.outcome.trial_result.violations.empty() || ++test.failure_count > 1) {
+        continue;
+      }
+      const workload::Explanation explanation = Explain(played_scenario.outcome.trial_result);
+      const std::string note =
+          Concat("What went wrong in one replay: ", explanation.headline,
+                 explanation.cause_text.empty() ? "" : " ", explanation.cause_text);
+      test.text = Concat(R"({"note": )", json::Json::String(note).ToMessageText(), "}\n",
+                         runner_.AdaptedTextOf(scenario));
     }
-    if (test.failures > 0 && (!best_ || test.failures >= best_->failures)) best_ = std::move(test);
+    if (test.failure_count > 0 &&
+        (!best_test_ || test.failure_count >= best_test_->failure_count)) {
+      best_test_ = std::move(test);
+    }
   }
 
   void TryShrunk(Scenario scenario) {
-    Try(scenario);
-    transcript::PlayOptions play = runner_.NewPlayOptions();
-    const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(15);
-    play.cancelled = [&] { return runner_.OutOfTime() || std::chrono::steady_clock::now() > end; };
-    const absl::StatusOr<transcript::Shrunk> shrunk =
-        transcript::Shrink(runner_.TextOf(scenario), play);
+    TryScenario(scenario);
+    transcript::PlayOptions play_options = runner_.NewPlayOptions();
+    const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(15);
+    play_options.is_cancelled = [&] {
+      return runner_.IsOutOfTime() || std::chrono::steady_clock::now() > deadline;
+    };
+    const absl::StatusOr<transcript::ShrinkResult> shrunk =
+        transcript::Shrink(runner_.AdaptedTextOf(scenario), play_options);
     if (!shrunk.ok()) return;
     scenario.text = shrunk->text;
-    Try(scenario);
+    TryScenario(scenario);
   }
 
-  void TryThoseThatFail(std::vector<Scenario> scenarios) {
-    while (!Done() && !scenarios.empty()) {
-      std::set<std::string> texts;
-      for (const PlayedScenario& played :
-           runner_.Play(scenarios, ScenarioRunner::Until::kViolation)) {
-        texts.insert(played.scenario.text);
-        if (!played.outcome.result.violations.empty() && !Done()) Try(played.scenario);
+  void TryFailingScenarios(std::vector<Scenario> scenarios) {
+    while (!IsDone() && !scenarios.empty()) {
+      std::set<std::string> played_texts;
+      for (const PlayedScenario& played_scenario :
+           runner_.Play(scenarios, ScenarioRunner::StopWhen::kViolation)) {
+        played_texts.insert(played_scenario.scenario.text);
+        if (!played_scenario.outcome.trial_result.violations.empty() && !IsDone()) {
+          TryScenario(played_scenario.scenario);
+        }
       }
-      std::erase_if(scenarios, [&](const Scenario& one) { return texts.contains(one.text); });
+      std::erase_if(scenarios,
+                    [&](const Scenario& scenario) { return played_texts.contains(scenario.text); });
     }
   }
 
  private:
   ScenarioRunner& runner_;
-  std::optional<RegressionTest> best_;
+  std::optional<RegressionTest> best_test_;
 };
 
 }  // namespace
 
-std::optional<RegressionTest> FindRegressionTest(const workload::Result& failed,
+std::optional<RegressionTest> FindRegressionTest(const workload::TrialResult& failed_trial,
                                                  const Scenario* origin,
-                                                 std::vector<Scenario> others,
+                                                 std::vector<Scenario> other_scenarios,
                                                  ScenarioRunner* runner) {
-  TestSearch search(runner);
-  if (origin != nullptr) search.Try(*origin);
-  search.TryThoseThatFail(std::move(others));
+  RegressionTestSearch search(runner);
+  if (origin != nullptr) search.TryScenario(*origin);
+  search.TryFailingScenarios(std::move(other_scenarios));
   // If no short test fails, accept a scenario that exceeds the line limit.
-  if (origin != nullptr && !search.best() && IsLong(*origin, *runner))
-    search.Try(*origin, /*even_if_long=*/true);
-  if (origin != nullptr && !search.best()) search.TryShrunk(*origin);
-  for (const bool other_writes : {false, true}) {
-    const std::string text =
-        origin != nullptr || search.Done() ? "" : Reenact(failed, other_writes);
-    if (!text.empty()) search.TryShrunk({"", text, failed.workload});
+  if (origin != nullptr && !search.best_test() && ExceedsLineLimit(*origin, *runner)) {
+    search.TryScenario(*origin, /*even_if_long=*/true);
   }
-  return search.best();
+  if (origin != nullptr && !search.best_test()) search.TryShrunk(*origin);
+  for (const bool adds_write_burst : {false, true}) {
+    const std::string text = origin != nullptr || search.IsDone()
+                                 ? ""
+                                 : MakeReproTranscript(failed_trial, adds_write_burst);
+    if (!text.empty()) search.TryShrunk({"", text, failed_trial.workload});
+  }
+  return search.best_test();
 }
 
 }  // namespace tidemark::run

@@ -13,15 +13,16 @@ namespace tidemark::run {
 
 struct RegressionTest {
   std::string text;
-  size_t replays = 0;
-  size_t failures = 0;
+  size_t replay_count = 0;
+  size_t failure_count = 0;
 };
 
 // Searches for up to a minute, and returns the transcript that fails most reliably. `origin` is the
-// failed run's scenario, or null if its requests were random. `others` are more scenarios to try.
-std::optional<RegressionTest> FindRegressionTest(const workload::Result& failed,
+// failed run's scenario, or null if its requests were random. `other_scenarios` are more scenarios
+// to try.
+std::optional<RegressionTest> FindRegressionTest(const workload::TrialResult& failed_trial,
                                                  const Scenario* origin,
-                                                 std::vector<Scenario> others,
+                                                 std::vector<Scenario> other_scenarios,
                                                  ScenarioRunner* runner);
 
 }  // namespace tidemark::run

@@ -17,101 +17,104 @@ namespace {
 using workload::Call;
 using workload::Trace;
 
-class PictureBuilder {
+class ReportRunBuilder {
  public:
-  explicit PictureBuilder(const workload::Result& result) : result_(result) {}
+  explicit ReportRunBuilder(const workload::TrialResult& result) : result_(result) {}
 
-  report::Run Paint(const Verdict& verdict) && {
+  report::Run Build(const WorkloadVerdict& verdict) && {
     const Trace& trace = result_.trace;
     run_.title = Concat(NameOf(result_.workload), ": ", verdict.headline);
-    for (const std::string& name : result_.names) LaneOf(name, true);
+    for (const std::string& name : result_.node_names) FindOrAddLane(name, true);
     for (size_t i = 0; i < result_.calls.size(); ++i) AddCall(i);
     for (const Trace::Message& message : trace.messages()) AddMessage(message);
     for (const cluster::FaultPeriod& period : result_.faults.periods()) AddFaultPeriod(period);
-    if (!trace.has_all_messages()) run_.left_out = "Only the last messages are shown.";
+    if (!trace.has_all_messages()) run_.notice = "Only the last messages are shown.";
     std::stable_sort(run_.events.begin(), run_.events.end(),
-                     [](const auto& a, const auto& b) { return a.at_us < b.at_us; });
-    if (verdict.status != Status::kKept) AddProblem(verdict);
+                     [](const auto& a, const auto& b) { return a.time_us < b.time_us; });
+    if (verdict.status != ExitStatus::kPassed) AddProblem(verdict);
     report::PutNodesFirst(&run_);
     return std::move(run_);
   }
 
  private:
-  int64_t LaneOf(const std::string& name, bool is_node = false) {
-    const auto [lane, is_new] = lanes_.try_emplace(name, static_cast<int64_t>(lanes_.size()));
+  int64_t FindOrAddLane(const std::string& name, bool is_node = false) {
+    const auto [lane, is_new] =
+        lane_by_name_.try_emplace(name, static_cast<int64_t>(lane_by_name_.size()));
     if (is_new) run_.lanes.push_back({name, is_node});
     return lane->second;
   }
 
-  void AddCall(size_t number) {
-    const Call& call = result_.calls[number];
-    const check::Operation& judged = result_.history.operations()[number];
+  void AddCall(size_t call_index) {
+    const Call& call = result_.calls[call_index];
+    const check::Operation& history_op = result_.history.operations()[call_index];
     report::Operation& op = run_.operations.emplace_back();
-    op.lane = LaneOf(call.client);
-    op.node = LaneOf(call.node);
-    op.invoked_us = call.invoked.us;
-    op.asked = report::AskedText(call.request);
+    op.lane = FindOrAddLane(call.client);
+    op.node = FindOrAddLane(call.node);
+    op.invoked_us = call.invoked_at.us;
+    op.request_text = report::SummarizeRequest(call.request);
     op.keys = report::KeysOf(call.request);
-    op.writes = report::IsWrite(report::TextAt(call.request, "type"));
-    op.need = judged.need;
+    op.is_write = report::IsWrite(report::FieldText(call.request, "type"));
+    op.min_index = history_op.min_index;
     if (!call.reply) return;
-    op.returned_us = call.ended.us;
-    op.outcome = call.ok ? report::Operation::Outcome::kOk : report::Operation::Outcome::kFailed;
+    op.returned_us = call.ended_at.us;
+    op.outcome =
+        call.succeeded ? report::Operation::Outcome::kOk : report::Operation::Outcome::kFailed;
     const json::Json reply = cluster::NormalizeReply(*call.reply);
-    op.answered = report::AnsweredText(reply);
-    op.service =
-        report::ServiceOf(reply, call.node, report::MillisText(op.returned_us - op.invoked_us));
-    op.index = op.writes ? report::NumberAt(reply, "commit_index") : judged.index;
+    op.reply_text = report::SummarizeReply(reply);
+    op.read_service = report::DescribeReadService(
+        reply, call.node, report::FormatMillis(op.returned_us - op.invoked_us));
+    op.reply_index = op.is_write ? report::FieldNumber(reply, "commit_index") : history_op.index;
   }
 
   void AddMessage(const Trace::Message& message) {
     report::Event& event = run_.events.emplace_back();
-    event.lost = message.arrived == Time::Never();
-    event.sent_us = message.sent.us;
-    event.at_us = event.lost ? message.sent.us : message.arrived.us;
-    event.from = LaneOf(message.from);
-    event.to = LaneOf(message.to);
+    event.is_lost = message.arrived_at == Time::Never();
+    event.sent_us = message.sent_at.us;
+    event.time_us = event.is_lost ? message.sent_at.us : message.arrived_at.us;
+    event.from = FindOrAddLane(message.from);
+    event.to = FindOrAddLane(message.to);
     event.kind = message.type;
     event.text = message.body;
   }
 
   void AddFaultPeriod(const cluster::FaultPeriod& period) {
-    const int64_t lane = period.node.empty() ? report::kNone : LaneOf(period.node);
-    run_.bands.push_back({period.from.us, period.to == Time::Never() ? report::kNone : period.to.us,
-                          lane, period.text});
+    const int64_t lane = period.node.empty() ? report::kNone : FindOrAddLane(period.node);
+    run_.fault_bands.push_back({period.begins_at.us,
+                                period.ends_at == Time::Never() ? report::kNone : period.ends_at.us,
+                                lane, period.description});
     report::Event& event = run_.events.emplace_back();
-    event.sent_us = event.at_us = period.from.us;
+    event.sent_us = event.time_us = period.begins_at.us;
     event.from = event.to = lane;
     event.kind = "fault";
-    event.text = period.text;
+    event.text = period.description;
   }
 
-  void AddProblem(const Verdict& verdict) {
+  void AddProblem(const WorkloadVerdict& verdict) {
     report::Problem& problem = run_.problems.emplace_back();
-    problem.check = verdict.status == Status::kBroken ? verdict.guarantee : "not tested";
+    problem.check = verdict.status == ExitStatus::kFailed ? verdict.guarantee : "not tested";
     problem.text = verdict.headline;
-    if (!verdict.cause.empty()) problem.diff.push_back({"cause", {verdict.cause}});
-    problem.operations = verdict.calls;
-    for (const size_t number : verdict.calls) {
-      const report::Operation& op = run_.operations[number];
-      problem.at_us = std::max({problem.at_us, op.invoked_us, op.returned_us});
+    if (!verdict.cause_text.empty()) problem.diff.push_back({"cause", {verdict.cause_text}});
+    problem.operations = verdict.call_indexes;
+    for (const size_t call_index : verdict.call_indexes) {
+      const report::Operation& op = run_.operations[call_index];
+      problem.time_us = std::max({problem.time_us, op.invoked_us, op.returned_us});
     }
-    if (verdict.calls.empty()) {
-      problem.at_us = run_.end_us();
+    if (verdict.call_indexes.empty()) {
+      problem.time_us = run_.end_us();
     } else {
-      run_.operations[verdict.calls.front()].wrong = true;
+      run_.operations[verdict.call_indexes.front()].is_wrong = true;
     }
   }
 
-  const workload::Result& result_;
+  const workload::TrialResult& result_;
   report::Run run_;
-  std::map<std::string, int64_t> lanes_;
+  std::map<std::string, int64_t> lane_by_name_;
 };
 
 }  // namespace
 
-report::Run PictureOf(const workload::Result& result, const Verdict& verdict) {
-  return PictureBuilder(result).Paint(verdict);
+report::Run ToReportRun(const workload::TrialResult& result, const WorkloadVerdict& verdict) {
+  return ReportRunBuilder(result).Build(verdict);
 }
 
 }  // namespace tidemark::run

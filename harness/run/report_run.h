@@ -7,7 +7,7 @@
 
 namespace tidemark::run {
 
-report::Run PictureOf(const workload::Result& result, const Verdict& verdict);
+report::Run ToReportRun(const workload::TrialResult& result, const WorkloadVerdict& verdict);
 
 }  // namespace tidemark::run
 

@@ -9,9 +9,9 @@
 namespace tidemark::run {
 
 // Returns a transcript with only the violation's keys and clients, and the faults around it; "" if
-// the violation names no request. With `other_writes`, one `burst` directive replaces the omitted
-// writes.
-std::string Reenact(const workload::Result& failed, bool other_writes);
+// the violation names no request. With `adds_write_burst`, one `burst` directive replaces the
+// omitted writes.
+std::string MakeReproTranscript(const workload::TrialResult& failed_trial, bool adds_write_burst);
 
 }  // namespace tidemark::run
 

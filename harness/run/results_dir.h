@@ -13,15 +13,16 @@
 namespace tidemark::run {
 
 // Returns InvalidArgument if the run would remove or overwrite one of its own input files.
-absl::Status CheckOutputsSpareInputs(const Options& options);
+absl::Status CheckNoInputOverwritten(const RunOptions& options);
 // Removes the results of an earlier run, which could be mistaken for this run's.
-// REQUIRES: CheckOutputsSpareInputs has passed.
-void RemoveOldResults(const Options& options);
+// REQUIRES: CheckNoInputOverwritten has passed.
+void RemoveOldResults(const RunOptions& options);
 
 // Prints the scenario's title, and the command that plays it alone.
-void PrintFailedScenario(const Options& options, Workload workload, const Scenario& scenario);
-void SaveOutcome(const Options& options, const Outcome& outcome, const Verdict& verdict);
-void SaveRegressionTest(const Options& options, const std::optional<RegressionTest>& test,
+void PrintFailedScenario(const RunOptions& options, Workload workload, const Scenario& scenario);
+void SaveOutcome(const RunOptions& options, const ClusterOutcome& outcome,
+                 const WorkloadVerdict& verdict);
+void SaveRegressionTest(const RunOptions& options, const std::optional<RegressionTest>& test,
                         bool nodes_share_files);
 
 }  // namespace tidemark::run

@@ -41,48 +41,48 @@ namespace fs = std::filesystem;
 
 constexpr std::string_view kRunSuite = "harness run";
 
-const char* LabelOf(Status status) {
+const char* LabelOf(ExitStatus status) {
   switch (status) {
-    case Status::kKept:
+    case ExitStatus::kPassed:
       return "PASSED";
-    case Status::kBroken:
+    case ExitStatus::kFailed:
       return "FAILED";
-    case Status::kWrongUsage:
-    case Status::kNoVerdict:
+    case ExitStatus::kUsageError:
+    case ExitStatus::kNoVerdict:
       return "NOT TESTED";
   }
   return "";
 }
 
-transcript::Verdict ResultOf(Status status) {
-  if (status == Status::kKept) return transcript::Verdict::kPassed;
-  return status == Status::kBroken ? transcript::Verdict::kMismatch
-                                   : transcript::Verdict::kCannotRun;
+transcript::ReplayVerdict ToReplayVerdict(ExitStatus status) {
+  if (status == ExitStatus::kPassed) return transcript::ReplayVerdict::kPassed;
+  return status == ExitStatus::kFailed ? transcript::ReplayVerdict::kMismatch
+                                       : transcript::ReplayVerdict::kCannotRun;
 }
 
 // Searches for `program` as execvp does. Returns why it was not found, or "" if it was.
-std::string WhyNoProgram(const std::string& program) {
-  constexpr char kMissing[] = "there is no such file, and no such program in PATH";
+std::string ExplainIfProgramMissing(const std::string& program) {
+  constexpr char kNotFoundReason[] = "there is no such file, and no such program in PATH";
   std::error_code error;
   if (program.find('/') != std::string::npos) {
     const fs::file_status status = fs::status(program, error);
     if (!fs::status_known(status)) return error.message();
-    return fs::is_regular_file(status) ? "" : kMissing;
+    return fs::is_regular_file(status) ? "" : kNotFoundReason;
   }
   const char* const path = std::getenv("PATH");
   std::istringstream folders(path != nullptr ? path : "/bin:/usr/bin");
   for (std::string folder; std::getline(folders, folder, ':');) {
     if (fs::is_regular_file(fs::path(folder) / program, error)) return "";
   }
-  return kMissing;
+  return kNotFoundReason;
 }
 
 // Returns whether a folder has a file modified since `since`, such as a recording. Looks at the
 // absolute paths in the node's command and in HARNESS_RECORD_DIR.
-bool WritesToNamedFolder(std::vector<std::string> words, fs::file_time_type since) {
-  if (const char* const folder = std::getenv("HARNESS_RECORD_DIR")) words.emplace_back(folder);
-  for (const std::string& word : words) {
-    const fs::path folder = word.substr(word.starts_with('/') ? 0 : word.find('=') + 1);
+bool WritesToNamedFolder(std::vector<std::string> args, fs::file_time_type since) {
+  if (const char* const folder = std::getenv("HARNESS_RECORD_DIR")) args.emplace_back(folder);
+  for (const std::string& arg : args) {
+    const fs::path folder = arg.substr(arg.starts_with('/') ? 0 : arg.find('=') + 1);
     if (!folder.is_absolute()) continue;
     std::error_code error;
     for (fs::directory_iterator file(folder, error), end; file != end; file.increment(error)) {
@@ -92,123 +92,137 @@ bool WritesToNamedFolder(std::vector<std::string> words, fs::file_time_type sinc
   return false;
 }
 
-class Runner {
+class WorkloadRunner {
  public:
-  Runner(const Options& options, std::vector<Scenario> scenarios, std::string scratch)
-      : typed_(options),
+  WorkloadRunner(const RunOptions& options, std::vector<Scenario> scenarios,
+                 std::string scratch_dir)
+      : user_options_(options),
         options_(options),
         scenarios_(std::move(scenarios)),
-        scratch_(std::move(scratch)),
-        fixed_leader_(options.ElectionLimit()) {}
+        scratch_dir_(std::move(scratch_dir)),
+        fixed_leader_detector_(options.ElectionTimeout()) {}
 
-  Status Run() {
+  ExitStatus Run() {
     if (options_.like_maelstrom) {
       std::error_code error;
-      const Place place = {NewFolder(), fs::absolute(options_.store, error) / ""};
-      const Verdict verdict = RunLikeMaelstrom(options_, place);
+      const ClusterFolders folders = {NewFolder(), fs::absolute(options_.results_dir, error) / ""};
+      const WorkloadVerdict verdict = RunLikeMaelstrom(options_, folders);
       // Scripts parse stdout, which has only the figures.
       std::fprintf(stderr, "%s  %s\n", LabelOf(verdict.status), verdict.headline.c_str());
       return verdict.status;
     }
-    const bool both = options_.workloads.empty();
-    Status worst = Status::kKept;
+    const bool runs_both_workloads = options_.workloads.empty();
+    ExitStatus worst_status = ExitStatus::kPassed;
     for (const Workload workload :
-         both ? std::vector{Workload::kRyw, Workload::kLinKv} : options_.workloads) {
-      if (!both) dialect_.strings = workload == Workload::kRyw;
-      const Status status = Test(workload);
-      if (status != Status::kKept && worst != Status::kBroken) worst = status;
-      const bool continues =
-          status == Status::kKept || options_.keep_going || (both && only_lacks_);
-      if (!continues || CaughtSignal() != 0) break;
+         runs_both_workloads ? std::vector{Workload::kRyw, Workload::kLinKv} : options_.workloads) {
+      if (!runs_both_workloads) features_.uses_strings = workload == Workload::kRyw;
+      const ExitStatus status = TestWorkload(workload);
+      if (status != ExitStatus::kPassed && worst_status != ExitStatus::kFailed) {
+        worst_status = status;
+      }
+      const bool should_continue = status == ExitStatus::kPassed || options_.keep_going ||
+                                   (runs_both_workloads && only_lacks_feature_);
+      if (!should_continue || CaughtSignal() != 0) break;
     }
-    if (!WriteJunit() && worst == Status::kKept) {
-      worst = Status::kNoVerdict;
-      headlines_[worst] = " No answer was wrong, but the JUnit report could not be written.";
+    if (!WriteJunit() && worst_status == ExitStatus::kPassed) {
+      worst_status = ExitStatus::kNoVerdict;
+      headlines_by_status_[worst_status] =
+          " No answer was wrong, but the JUnit report could not be written.";
     }
     // The summary line repeats only the headlines of the workloads with the worst status. If other
     // workloads had warnings too, add the total number of warnings.
-    if (warnings_.size() > warnings_in_headlines_[worst])
-      ConcatTo(&headlines_[worst], " In all, ", report::Counted(warnings_.size(), "warning"), ".");
-    std::printf("%s %s\n", LabelOf(worst), headlines_[worst].c_str());
-    return worst;
+    if (shown_warnings_.size() > warnings_in_headlines_[worst_status]) {
+      ConcatTo(&headlines_by_status_[worst_status], " In all, ",
+               report::FormatCount(shown_warnings_.size(), "warning"), ".");
+    }
+    std::printf("%s %s\n", LabelOf(worst_status), headlines_by_status_[worst_status].c_str());
+    return worst_status;
   }
 
  private:
-  struct WorkloadRun {
+  struct WorkloadTest {
     Workload workload = Workload::kRyw;
-    StatusLine status;
+    StatusLine status_line;
     std::vector<Scenario> scenarios;
-    std::vector<Scenario> unplayed;
-    std::vector<Outcome> outcomes;
-    std::map<std::string, const Scenario*> by_name;
+    std::vector<Scenario> unplayed_scenarios;
+    std::vector<ClusterOutcome> outcomes;
+    std::map<std::string, const Scenario*> scenarios_by_name;
 
-    bool Failed() const { return std::ranges::any_of(outcomes, &Outcome::failed); }
+    bool HasFailed() const { return std::ranges::any_of(outcomes, &ClusterOutcome::HasFailed); }
     // Returns the scenario that produced `outcome`; null for random requests.
-    const Scenario* ScenarioOf(const Outcome& outcome) const {
-      const auto found = by_name.find(outcome.scenario);
-      return found == by_name.end() ? nullptr : found->second;
+    const Scenario* ScenarioOf(const ClusterOutcome& outcome) const {
+      const auto entry = scenarios_by_name.find(outcome.scenario_name);
+      return entry == scenarios_by_name.end() ? nullptr : entry->second;
     }
   };
 
   bool WriteJunit() const {
-    if (options_.junit.empty()) return true;
-    const absl::Status written =
-        WriteFileAtomically(options_.junit, transcript::JunitXml(results_, kRunSuite));
-    if (!written.ok()) transcript::ReportError("run", MessageOf(written));
-    return written.ok();
+    if (options_.junit_path.empty()) return true;
+    const absl::Status write_status =
+        WriteFileAtomically(options_.junit_path, transcript::JunitXml(junit_results_, kRunSuite));
+    if (!write_status.ok()) transcript::ReportError("run", MessageOf(write_status));
+    return write_status.ok();
   }
 
-  bool GoesOn(const WorkloadRun& test) const {
-    return (options_.keep_going || !test.Failed()) && CaughtSignal() == 0;
+  bool ShouldContinue(const WorkloadTest& test) const {
+    return (options_.keep_going || !test.HasFailed()) && CaughtSignal() == 0;
   }
 
-  Status Test(Workload workload) {
-    WorkloadRun test = {workload, StatusLine(NameOf(workload)), scenarios_};
+  ExitStatus TestWorkload(Workload workload) {
+    WorkloadTest test = {workload, StatusLine(NameOf(workload)), scenarios_};
     for (Scenario& scenario : test.scenarios) {
-      if (workload == Workload::kRyw && scenario.workload != workload)
-        scenario.left_out = kNeedsLinKv;
-      test.by_name.emplace(scenario.name, &scenario);
-      if (scenario.left_out.empty()) test.unplayed.push_back(scenario);
+      if (workload == Workload::kRyw && scenario.workload != workload) {
+        scenario.exclusion_reason = kOnlyForLinKvReason;
+      }
+      test.scenarios_by_name.emplace(scenario.name, &scenario);
+      if (scenario.exclusion_reason.empty()) test.unplayed_scenarios.push_back(scenario);
     }
-    if (!options_.only.empty() && test.unplayed.empty()) return Status::kKept;
+    if (!options_.only_scenarios.empty() && test.unplayed_scenarios.empty()) {
+      return ExitStatus::kPassed;
+    }
     ScenarioRunner runner(
-        options_, workload, dialect_, conditions_, &fixed_leader_, [this] { return NewFolder(); },
-        &test.status);
-    const ProbeStage reached = Survey(&test);
-    if (only_lacks_ && MaySkip(workload) && CaughtSignal() == 0) {
-      const std::string why =
+        options_, workload, features_, constraints_, &fixed_leader_detector_,
+        [this] { return NewFolder(); }, &test.status_line);
+    const FeatureCheckResult feature_result = CheckFeatures(&test);
+    if (only_lacks_feature_ && MaySkip(workload) && CaughtSignal() == 0) {
+      const std::string reason =
           Concat("This optional workload needs ",
                  workload == Workload::kRyw ? "write and ryw_read" : "write, read and cas",
                  ", and the node did not serve them all.");
       const std::string name(NameOf(workload));
-      test.status.Erase();
-      std::printf("SKIPPED  %s: %s\n%s", name.c_str(), why.c_str(),
-                  workload::Indented(test.outcomes[0].exception).c_str());
-      results_.push_back({.path = name + "/verdict", .text = why, .skipped = true});
-      has_skipped_ = true;
-      return Status::kKept;
+      test.status_line.EraseProgress();
+      std::printf("SKIPPED  %s: %s\n%s", name.c_str(), reason.c_str(),
+                  workload::IndentLines(test.outcomes[0].uncaught_exception).c_str());
+      junit_results_.push_back(
+          {.path = name + "/verdict", .report_text = reason, .is_skipped = true});
+      has_skipped_workload_ = true;
+      return ExitStatus::kPassed;
     }
-    const bool serves =
-        reached == ProbeStage::kTested || !test.outcomes[0].result.violations.empty();
-    if (serves && GoesOn(test) && !test.unplayed.empty()) {
+    const bool are_nodes_serving = feature_result == FeatureCheckResult::kSupported ||
+                                   !test.outcomes[0].trial_result.violations.empty();
+    if (are_nodes_serving && ShouldContinue(test) && !test.unplayed_scenarios.empty()) {
       // Raise the startup timeout: the node is known to start, so a slow start means only a busy
       // machine.
-      options_.init_limit = options_.RecoveryLimit();
+      options_.init_timeout = options_.RecoveryTimeout();
       PlayScenarios(&test, &runner);
-      if (GoesOn(test) && !test.Failed() && options_.only.empty()) {
-        Schedule schedule = NewSchedule(&test);
-        if (schedule.Survey() == ProbeStage::kTested) RandomFaults(test, &schedule);
-        test.outcomes.push_back(schedule.Finish());
+      if (ShouldContinue(test) && !test.HasFailed() && options_.only_scenarios.empty()) {
+        ClusterTester tester = NewClusterTester(&test);
+        if (tester.CheckFeatures() == FeatureCheckResult::kSupported) RunRandomPhase(test, &tester);
+        test.outcomes.push_back(tester.Finish());
       }
     }
-    for (Outcome& outcome : test.outcomes) {
-      if (const Scenario* const scenario = test.ScenarioOf(outcome))
-        outcome.demand = DemandFor(*scenario, options_, fixed_leader_.IsEvident());
+    for (ClusterOutcome& outcome : test.outcomes) {
+      if (const Scenario* const scenario = test.ScenarioOf(outcome)) {
+        outcome.requirement =
+            RequirementFor(*scenario, options_, fixed_leader_detector_.SeemsFixed());
+      }
     }
     PutWorstLast(&test);
-    const Status status = Report(test, reached, serves);
-    const bool violated = !test.outcomes.back().result.violations.empty();
-    if (violated && !has_test_ && CaughtSignal() == 0) LeaveTest(&test, &runner);
+    const ExitStatus status = ReportVerdict(test, feature_result, are_nodes_serving);
+    const bool has_violation = !test.outcomes.back().trial_result.violations.empty();
+    if (has_violation && !has_regression_test_ && CaughtSignal() == 0) {
+      FindAndSaveRegressionTest(&test, &runner);
+    }
     return status;
   }
 
@@ -216,77 +230,93 @@ class Runner {
   // user asked for it or for one of its scenarios, or if the other workload was skipped. Without
   // --only, ryw is never skipped.
   bool MaySkip(Workload workload) const {
-    if (!options_.workloads.empty() || has_skipped_) return false;
-    if (options_.only.empty() && workload == Workload::kRyw) return false;
-    return std::ranges::all_of(scenarios_, [this, workload](const Scenario& one) {
-      const bool asked_for = !one.built_in || !options_.only.empty();
-      return !asked_for || one.workload != workload;
+    if (!options_.workloads.empty() || has_skipped_workload_) return false;
+    if (options_.only_scenarios.empty() && workload == Workload::kRyw) return false;
+    return std::ranges::all_of(scenarios_, [this, workload](const Scenario& scenario) {
+      const bool is_requested = !scenario.is_built_in || !options_.only_scenarios.empty();
+      return !is_requested || scenario.workload != workload;
     });
   }
 
   // Moves the most informative failure to the end: a wrong answer before a crash, and an earlier,
   // simpler scenario before a later one.
-  static void PutWorstLast(WorkloadRun* test) {
-    const auto worst = std::ranges::max_element(test->outcomes, {}, [&](const Outcome& outcome) {
-      const Scenario* const scenario = test->ScenarioOf(outcome);
-      return std::tuple(!outcome.result.violations.empty(), outcome.failed(), scenario != nullptr,
-                        scenario == nullptr ? 0 : test->scenarios.data() - scenario);
-    });
-    if (worst->failed()) std::rotate(worst, worst + 1, test->outcomes.end());
+  static void PutWorstLast(WorkloadTest* test) {
+    const auto worst_outcome =
+        std::ranges::max_element(test->outcomes, {}, [&](const ClusterOutcome& outcome) {
+          const Scenario* const scenario = test->ScenarioOf(outcome);
+          return std::tuple(!outcome.trial_result.violations.empty(), outcome.HasFailed(),
+                            scenario != nullptr,
+                            scenario == nullptr ? 0 : test->scenarios.data() - scenario);
+        });
+    if (worst_outcome->HasFailed()) {
+      std::rotate(worst_outcome, worst_outcome + 1, test->outcomes.end());
+    }
   }
 
-  void LeaveTest(WorkloadRun* test, ScenarioRunner* runner) {
-    test->status.Begin("looking for a short transcript that fails too");
-    FindSharedFiles(test);
-    const Outcome& worst = test->outcomes.back();
-    std::vector<Scenario> others = test->unplayed;
-    for (const Outcome& outcome : test->outcomes) {
+  void FindAndSaveRegressionTest(WorkloadTest* test, ScenarioRunner* runner) {
+    test->status_line.BeginStep("looking for a short transcript that fails too");
+    DetectSharedFiles(test);
+    const ClusterOutcome& worst_outcome = test->outcomes.back();
+    std::vector<Scenario> other_scenarios = test->unplayed_scenarios;
+    for (const ClusterOutcome& outcome : test->outcomes) {
       const Scenario* const scenario = test->ScenarioOf(outcome);
-      if (&outcome != &worst && scenario != nullptr && !outcome.result.violations.empty())
-        others.push_back(*scenario);
+      if (&outcome != &worst_outcome && scenario != nullptr &&
+          !outcome.trial_result.violations.empty()) {
+        other_scenarios.push_back(*scenario);
+      }
     }
-    const std::optional<RegressionTest> found =
-        FindRegressionTest(worst.result, test->ScenarioOf(worst), std::move(others), runner);
-    test->status.Erase();
-    if (found || CaughtSignal() == 0) SaveRegressionTest(options_, found, conditions_.shares_files);
-    has_test_ = found.has_value();
+    const std::optional<RegressionTest> regression_test =
+        FindRegressionTest(worst_outcome.trial_result, test->ScenarioOf(worst_outcome),
+                           std::move(other_scenarios), runner);
+    test->status_line.EraseProgress();
+    if (regression_test || CaughtSignal() == 0) {
+      SaveRegressionTest(options_, regression_test, constraints_.shares_files);
+    }
+    has_regression_test_ = regression_test.has_value();
   }
 
   // Finds out what the node supports. If there are no scenarios to play, also runs the random
   // faults on this cluster.
-  ProbeStage Survey(WorkloadRun* test) {
+  FeatureCheckResult CheckFeatures(WorkloadTest* test) {
     while (true) {
-      Schedule schedule = NewSchedule(test);
-      const ProbeStage reached = schedule.Survey();
-      if (reached == ProbeStage::kTested && test->unplayed.empty()) RandomFaults(*test, &schedule);
+      ClusterTester tester = NewClusterTester(test);
+      const FeatureCheckResult feature_result = tester.CheckFeatures();
+      if (feature_result == FeatureCheckResult::kSupported && test->unplayed_scenarios.empty()) {
+        RunRandomPhase(*test, &tester);
+      }
       // A single scenario sends too few requests for a verdict, so send more here.
-      if (reached == ProbeStage::kTested && !options_.only.empty()) schedule.GoOnUntilServed(50);
-      test->outcomes = {schedule.Finish()};
-      fixed_leader_.Add(test->outcomes[0]);
-      conditions_.init_time = schedule.init_time();
-      const bool violated = !test->outcomes[0].result.violations.empty();
-      only_lacks_ = reached == ProbeStage::kNotOffered && !schedule.crashed() && !violated;
-      if (CaughtSignal() != 0) return reached;
-      if (reached == ProbeStage::kNoNumbers) {
-        test->status.Begin("the node did not store a number; starting again with strings only");
+      if (feature_result == FeatureCheckResult::kSupported && !options_.only_scenarios.empty()) {
+        tester.SendUntilServed(50);
+      }
+      test->outcomes = {tester.Finish()};
+      fixed_leader_detector_.AddOutcome(test->outcomes[0]);
+      constraints_.init_time = tester.init_time();
+      const bool has_violation = !test->outcomes[0].trial_result.violations.empty();
+      only_lacks_feature_ = feature_result == FeatureCheckResult::kFeatureMissing &&
+                            !tester.node_crashed() && !has_violation;
+      if (CaughtSignal() != 0) return feature_result;
+      if (feature_result == FeatureCheckResult::kNumbersUnsupported) {
+        test->status_line.BeginStep(
+            "the node did not store a number; starting again with strings only");
         continue;
       }
-      if (test->Failed() && MayRememberClients(test)) {
-        test->status.Begin(
+      if (test->HasFailed() && DetectRememberedClients(test)) {
+        test->status_line.BeginStep(
             "the nodes share files, and may remember an earlier cluster's clients; starting again "
             "with new ones, and only one cluster at a time");
         continue;
       }
-      if (violated || CaughtSignal() != 0) return reached;
-      if (reached == ProbeStage::kBadToken && std::exchange(dialect_.try_tokens, false)) {
-        test->status.Begin(
+      if (has_violation || CaughtSignal() != 0) return feature_result;
+      if (feature_result == FeatureCheckResult::kBadToken &&
+          std::exchange(features_.should_try_tokens, false)) {
+        test->status_line.BeginStep(
             "a node failed during a request with `session`; starting again without that field");
-      } else if (reached == ProbeStage::kNotStarted && schedule.crashed() &&
-                 std::exchange(conditions_.own_folder, false)) {
-        test->status.Begin(
+      } else if (feature_result == FeatureCheckResult::kNotStarted && tester.node_crashed() &&
+                 std::exchange(constraints_.uses_empty_folder, false)) {
+        test->status_line.BeginStep(
             "a node exited when started in an empty folder; trying the current folder");
       } else {
-        return reached;
+        return feature_result;
       }
     }
   }
@@ -294,134 +324,149 @@ class Runner {
   // Until it is known whether clusters share files, clients are called c1, c2 and so on. Returns
   // whether these names may have caused the first cluster's failure, because a new cluster finds
   // that one's data. The clients then get new names.
-  bool MayRememberClients(WorkloadRun* test) {
-    const workload::Result& first = test->outcomes[0].result;
-    if (knows_files_ || std::ranges::none_of(first.calls, &Call::ok)) return false;
-    if (NewSchedule(test).LookFor(first.calls[0].key()) != Schedule::Found::kYes) return false;
-    knows_files_ = true;
-    conditions_.shares_files = true;
+  bool DetectRememberedClients(WorkloadTest* test) {
+    const workload::TrialResult& first_trial = test->outcomes[0].trial_result;
+    if (has_checked_shared_files_ || std::ranges::none_of(first_trial.calls, &Call::succeeded)) {
+      return false;
+    }
+    if (NewClusterTester(test).LookUpEarlierKey(first_trial.calls[0].key()) !=
+        ClusterTester::KeyLookup::kPresent) {
+      return false;
+    }
+    has_checked_shared_files_ = true;
+    constraints_.shares_files = true;
     return true;
   }
 
   // Detects whether separate clusters share files, which would corrupt their data and cause false
   // alarms. May start a second cluster to find out. Returns that cluster's outcome if it failed to
   // start; otherwise nullopt.
-  std::optional<Outcome> FindSharedFiles(WorkloadRun* test) {
-    using Found = Schedule::Found;
-    if (std::exchange(knows_files_, true)) return std::nullopt;
-    Found found = Found::kYes;
-    if (!WritesToNamedFolder(options_.command, began_)) {
-      Schedule schedule = NewSchedule(test);
-      found = schedule.LookFor(test->outcomes[0].result.calls[0].key());
-      conditions_.shares_files = found != Found::kNo;
-      if (found == Found::kNotStarted) return schedule.Finish();
+  std::optional<ClusterOutcome> DetectSharedFiles(WorkloadTest* test) {
+    using KeyLookup = ClusterTester::KeyLookup;
+    if (std::exchange(has_checked_shared_files_, true)) return std::nullopt;
+    KeyLookup key_lookup = KeyLookup::kPresent;
+    if (!WritesToNamedFolder(options_.node_command, started_at_)) {
+      ClusterTester tester = NewClusterTester(test);
+      key_lookup = tester.LookUpEarlierKey(test->outcomes[0].trial_result.calls[0].key());
+      constraints_.shares_files = key_lookup != KeyLookup::kAbsent;
+      if (key_lookup == KeyLookup::kNotStarted) return tester.Finish();
       // Only note the second cluster's failure. The first cluster survived the same requests, so
       // the cause may be files that it left behind.
-      if (const std::string trouble = schedule.Finish().trouble; !trouble.empty()) {
-        test->status.Begin(Concat("in a second cluster, ", trouble));
-        test->outcomes[0].result.notes.push_back(
-            Concat("In a second cluster, ", trouble.substr(0, trouble.find('\n'))));
+      if (const std::string setup_error = tester.Finish().setup_error; !setup_error.empty()) {
+        test->status_line.BeginStep(Concat("in a second cluster, ", setup_error));
+        test->outcomes[0].trial_result.notes.push_back(
+            Concat("In a second cluster, ", setup_error.substr(0, setup_error.find('\n'))));
       }
     }
-    conditions_.shares_files = found != Found::kNo;
-    if (conditions_.shares_files) {
-      test->status.Begin(Concat(
-          found == Found::kYes ? "the nodes seem to share files"
-                               : "a second cluster did not show if it has the first one's data",
-          ", so only one cluster runs at a time"));
+    constraints_.shares_files = key_lookup != KeyLookup::kAbsent;
+    if (constraints_.shares_files) {
+      test->status_line.BeginStep(
+          Concat(key_lookup == KeyLookup::kPresent
+                     ? "the nodes seem to share files"
+                     : "a second cluster did not show if it has the first one's data",
+                 ", so only one cluster runs at a time"));
     }
     return std::nullopt;
   }
 
-  void PlayScenarios(WorkloadRun* test, ScenarioRunner* runner) {
-    using Until = ScenarioRunner::Until;
-    if (std::optional<Outcome> not_started = FindSharedFiles(test)) {
-      return test->outcomes.push_back(*std::move(not_started));
+  void PlayScenarios(WorkloadTest* test, ScenarioRunner* runner) {
+    using StopWhen = ScenarioRunner::StopWhen;
+    if (std::optional<ClusterOutcome> startup_failure = DetectSharedFiles(test)) {
+      return test->outcomes.push_back(*std::move(startup_failure));
     }
-    test->status.Begin("playing the scenarios");
-    while (GoesOn(*test) && !test->unplayed.empty()) {
-      std::vector<PlayedScenario> played = runner->Play(
-          test->unplayed, options_.keep_going ? Until::kAllHaveEnded : Until::kViolation);
+    test->status_line.BeginStep("playing the scenarios");
+    while (ShouldContinue(*test) && !test->unplayed_scenarios.empty()) {
+      std::vector<PlayedScenario> played_scenarios =
+          runner->Play(test->unplayed_scenarios,
+                       options_.keep_going ? StopWhen::kAllHaveEnded : StopWhen::kViolation);
       // Retry stalled scenarios with fewer parallel clusters, since the others may have used up the
       // CPU or the ports.
-      const auto stalled = [](const PlayedScenario& one) { return one.stalled; };
-      if (runner->jobs() > 1 && std::erase_if(played, stalled) > 0) {
-        conditions_.max_jobs = std::max<size_t>(1, runner->jobs() / 4);
-        test->status.Begin(Concat("a cluster did not serve while others ran; trying again with ",
-                                  runner->jobs(), " at a time"));
-        test->outcomes[0].result.notes.emplace_back(
+      const auto is_stalled = [](const PlayedScenario& entry) { return entry.is_stalled; };
+      if (runner->MaxParallelJobs() > 1 && std::erase_if(played_scenarios, is_stalled) > 0) {
+        constraints_.max_jobs = std::max<size_t>(1, runner->MaxParallelJobs() / 4);
+        test->status_line.BeginStep(
+            Concat("a cluster did not serve while others ran; trying again with ",
+                   runner->MaxParallelJobs(), " at a time"));
+        test->outcomes[0].trial_result.notes.emplace_back(
             "A cluster did not serve while others ran, but did when its scenario was repeated. If "
             "the machine was not busy, the nodes may hang at times.");
       }
-      std::set<std::string> names;
-      for (PlayedScenario& one : played) {
-        names.insert(one.scenario.name);
-        test->outcomes.push_back(std::move(one.outcome));
+      std::set<std::string> played_names;
+      for (PlayedScenario& entry : played_scenarios) {
+        played_names.insert(entry.scenario.name);
+        test->outcomes.push_back(std::move(entry.outcome));
       }
-      std::erase_if(test->unplayed, [&](const Scenario& one) { return names.contains(one.name); });
+      std::erase_if(test->unplayed_scenarios,
+                    [&](const Scenario& entry) { return played_names.contains(entry.name); });
     }
   }
 
-  void RandomFaults(const WorkloadRun& test, Schedule* schedule) const {
-    int64_t missing = 100;
-    for (const Outcome& outcome : test.outcomes)
-      missing -= std::ranges::count_if(outcome.result.calls, &Call::served);
-    schedule->CheckSilence();
-    schedule->RandomFaults(MustRecover(test));
-    if (missing > 0) schedule->GoOnUntilServed(static_cast<size_t>(missing));
+  void RunRandomPhase(const WorkloadTest& test, ClusterTester* tester) const {
+    int64_t missing_requests = 100;
+    for (const ClusterOutcome& outcome : test.outcomes) {
+      missing_requests -= std::ranges::count_if(outcome.trial_result.calls, &Call::was_served);
+    }
+    tester->CheckForDroppedRequests();
+    tester->RunRandomFaults(IsRecoveryRequired(test));
+    if (missing_requests > 0) tester->SendUntilServed(static_cast<size_t>(missing_requests));
   }
 
   // Returns whether the nodes must serve again after the faults, so that silence cannot hide a lost
   // write. False only if the faults include partitions but no restarts, and no election was seen.
   // Such a simple implementation may never resend lost messages.
-  bool MustRecover(const WorkloadRun& test) const {
+  bool IsRecoveryRequired(const WorkloadTest& test) const {
     return options_.faults.contains(FaultKind::kRestart) ||
            !options_.faults.contains(FaultKind::kPartition) ||
-           std::ranges::any_of(test.outcomes, &Outcome::HadElection);
+           std::ranges::any_of(test.outcomes, &ClusterOutcome::HadElection);
   }
 
   // Returns the workload's warnings, or none if there was a wrong answer.
-  static std::vector<Warning> AllWarnings(const WorkloadRun& test) {
-    if (!test.outcomes.back().result.violations.empty()) return {};
+  static std::vector<Warning> AllWarnings(const WorkloadTest& test) {
+    if (!test.outcomes.back().trial_result.violations.empty()) return {};
     std::vector<Warning> warnings = WarningsOf(test.outcomes);
-    for (const Scenario& scenario : test.scenarios)
+    for (const Scenario& scenario : test.scenarios) {
       warnings.insert(warnings.end(), scenario.warnings.begin(), scenario.warnings.end());
+    }
     return warnings;
   }
 
   // If nothing failed and the nodes seem to have a fixed leader, returns a sentence that counts the
   // scenarios not carried out for lack of an election; otherwise "".
-  std::string WhyNoElection(const WorkloadRun& test) const {
-    const auto count =
-        static_cast<size_t>(std::ranges::count_if(test.outcomes, &Outcome::awaited_election));
-    if (count == 0 || test.Failed() || !fixed_leader_.IsEvident()) return "";
-    return Concat(" ", report::Counted(count, "scenario"), count == 1 ? " needs" : " need",
+  std::string NoElectionRemark(const WorkloadTest& test) const {
+    const auto count = static_cast<size_t>(
+        std::ranges::count_if(test.outcomes, &ClusterOutcome::timed_out_on_election));
+    if (count == 0 || test.HasFailed() || !fixed_leader_detector_.SeemsFixed()) return "";
+    return Concat(" ", report::FormatCount(count, "scenario"), count == 1 ? " needs" : " need",
                   " an election, but no follower ever began one.");
   }
 
-  // Prints and saves the workload's verdict. `serves` says whether the nodes worked well enough to
-  // play scenarios.
-  Status Report(const WorkloadRun& test, ProbeStage reached, bool serves) {
+  // Prints and saves the workload's verdict. `are_nodes_serving` says whether the nodes worked well
+  // enough to play scenarios.
+  ExitStatus ReportVerdict(const WorkloadTest& test, FeatureCheckResult feature_result,
+                           bool are_nodes_serving) {
     std::vector<Warning> warnings = AllWarnings(test);
-    const Verdict verdict = WithWarnings(VerdictOn(test.outcomes, options_), warnings, options_);
+    const WorkloadVerdict verdict =
+        ApplyWarningsToVerdict(DecideVerdict(test.outcomes, options_), warnings, options_);
     // Show no warning that an earlier workload has shown.
     std::erase_if(warnings,
-                  [this](const Warning& one) { return !warnings_.insert(one.text).second; });
-    const std::string no_election = WhyNoElection(test);
-    const Scoreboard board(test.scenarios, test.outcomes);
+                  [this](const Warning& one) { return !shown_warnings_.insert(one.text).second; });
+    const std::string election_remark = NoElectionRemark(test);
+    const Scoreboard scoreboard(test.scenarios, test.outcomes);
     // If the requests before the scenarios failed, omit the scenario counts from the headline,
     // where they would look like the cause of the failure.
-    const bool counts_first = serves && (test.outcomes.size() > 1 || !test.Failed());
+    const bool has_counts_in_headline =
+        are_nodes_serving && (test.outcomes.size() > 1 || !test.HasFailed());
     const std::string headline = Concat(
-        NameOf(test.workload), ": ", counts_first ? board.Counts() + " " : "", verdict.headline,
-        warnings.empty() ? "" : Concat(" ", report::Counted(warnings.size(), "warning"), "."),
-        no_election);
+        NameOf(test.workload), ": ", has_counts_in_headline ? scoreboard.FormatCounts() + " " : "",
+        verdict.headline,
+        warnings.empty() ? "" : Concat(" ", report::FormatCount(warnings.size(), "warning"), "."),
+        election_remark);
     warnings_in_headlines_[verdict.status] += warnings.size();
-    ConcatTo(&headlines_[verdict.status], " ", headline);
+    ConcatTo(&headlines_by_status_[verdict.status], " ", headline);
     std::string text = Concat(LabelOf(verdict.status), "  ", headline, "\n", verdict.details);
-    const bool not_understood =
-        reached == ProbeStage::kNoWrite || reached == ProbeStage::kNotOffered;
-    if (not_understood && verdict.status == Status::kNoVerdict && options_.workloads.empty() &&
+    const bool is_unsupported = feature_result == FeatureCheckResult::kNoWrite ||
+                                feature_result == FeatureCheckResult::kFeatureMissing;
+    if (is_unsupported && verdict.status == ExitStatus::kNoVerdict && options_.workloads.empty() &&
         CaughtSignal() == 0) {
       text += test.workload == Workload::kRyw
                   ? "  If the node is for Maelstrom's lin-kv, whose keys and values are integers, "
@@ -429,61 +474,72 @@ class Runner {
                   : "  A node should refuse a request that it does not know with error 10. To "
                     "leave out lin-kv, add -w ryw.\n";
     }
-    for (const Warning& warning : warnings) text += workload::Indented("warning: " + warning.text);
-    board.AddResults(test.workload, &results_);
-    results_.push_back({Concat(NameOf(test.workload), "/verdict"), ResultOf(verdict.status), text});
-    results_.back().warnings = warnings.size();
-    if (serves) text += counts_first ? board.Lines() : workload::Indented(board.Counts());
-    if (!no_election.empty()) text += board.LeftOutLine();
-    if (serves && !options_.keep_going && !test.unplayed.empty() && CaughtSignal() == 0)
+    for (const Warning& warning : warnings) {
+      text += workload::IndentLines("warning: " + warning.text);
+    }
+    scoreboard.AppendJunitResults(test.workload, &junit_results_);
+    junit_results_.push_back(
+        {Concat(NameOf(test.workload), "/verdict"), ToReplayVerdict(verdict.status), text});
+    junit_results_.back().warning_count = warnings.size();
+    if (are_nodes_serving) {
+      text += has_counts_in_headline ? scoreboard.FormatProblems()
+                                     : workload::IndentLines(scoreboard.FormatCounts());
+    }
+    if (!election_remark.empty()) text += scoreboard.FormatExclusions();
+    if (are_nodes_serving && !options_.keep_going && !test.unplayed_scenarios.empty() &&
+        CaughtSignal() == 0) {
       text += "  To play the remaining scenarios despite a failure, add --keep-going.\n";
-    test.status.Erase();
+    }
+    test.status_line.EraseProgress();
     std::fputs(text.c_str(), stdout);
-    if (const Outcome& last = test.outcomes.back(); last.failed() && !last.scenario.empty())
-      PrintFailedScenario(typed_, test.workload, *test.ScenarioOf(last));
+    if (const ClusterOutcome& last_outcome = test.outcomes.back();
+        last_outcome.HasFailed() && !last_outcome.scenario_name.empty()) {
+      PrintFailedScenario(user_options_, test.workload, *test.ScenarioOf(last_outcome));
+    }
     std::fflush(stdout);
     SaveOutcome(options_, test.outcomes.back(), verdict);
     return verdict.status;
   }
 
-  Schedule NewSchedule(WorkloadRun* test) {
+  ClusterTester NewClusterTester(WorkloadTest* test) {
     return {options_,
             test->workload,
-            {NewFolder(), "", conditions_.own_folder, conditions_.shares_files},
-            &dialect_,
-            &test->status};
+            {NewFolder(), "", constraints_.uses_empty_folder, constraints_.shares_files},
+            &features_,
+            &test->status_line};
   }
 
   std::string NewFolder() {
-    std::string folder = Concat(scratch_, "/", ++folders_);
+    std::string folder = Concat(scratch_dir_, "/", ++folder_count_);
     std::error_code error;
     fs::create_directory(folder, error);
     return folder;
   }
 
-  const Options typed_;
-  Options options_;
+  const RunOptions user_options_;
+  RunOptions options_;
   const std::vector<Scenario> scenarios_;
-  const std::string scratch_;
-  const fs::file_time_type began_ = fs::file_time_type::clock::now();
-  int folders_ = 0;
-  Dialect dialect_;
-  Conditions conditions_;
-  FixedLeader fixed_leader_;
-  std::set<std::string> warnings_;  // the warnings already shown
-  std::map<Status, size_t> warnings_in_headlines_;
-  std::vector<transcript::Result> results_;  // for JUnit
-  std::map<Status, std::string> headlines_;  // the workloads' headlines, for the final summary line
-  bool has_test_ = false;
-  bool knows_files_ = false;
-  bool has_skipped_ = false;  // one workload was skipped, so the other is required
-  bool only_lacks_ = false;   // the last workload failed only because the node lacks a feature
+  const std::string scratch_dir_;
+  const fs::file_time_type started_at_ = fs::file_time_type::clock::now();
+  int folder_count_ = 0;
+  NodeFeatures features_;
+  ClusterConstraints constraints_;
+  FixedLeaderDetector fixed_leader_detector_;
+  std::set<std::string> shown_warnings_;
+  std::map<ExitStatus, size_t> warnings_in_headlines_;
+  std::vector<transcript::TestCaseResult> junit_results_;
+  std::map<ExitStatus, std::string> headlines_by_status_;  // for the final summary line
+  bool has_regression_test_ = false;
+  bool has_checked_shared_files_ = false;
+  bool has_skipped_workload_ = false;  // one workload was skipped, so the other is required
+  // The last workload failed only because the node lacks a feature.
+  bool only_lacks_feature_ = false;
 };
 
 }  // namespace
 
 int ListScenarios() {
-  std::fputs(ScenarioList().c_str(), stdout);
+  std::fputs(FormatScenarioList().c_str(), stdout);
   return 0;
 }
 
@@ -491,45 +547,52 @@ int PrintScenario(const std::string& name) {
   const absl::StatusOr<std::string_view> text = ScenarioText(name);
   if (!text.ok()) {
     transcript::ReportError("run", MessageOf(text.status()));
-    return static_cast<int>(Status::kWrongUsage);
+    return static_cast<int>(ExitStatus::kUsageError);
   }
   transcript::PrintJsonLines(*text);
   return 0;
 }
 
-int RefuseRun(const Options& options, const std::string& why, Status status) {
-  transcript::ReportError("run", why);
-  transcript::ReplaceOldJunit(options.junit, kRunSuite, why);
+int RefuseRun(const RunOptions& options, const std::string& reason, ExitStatus status) {
+  transcript::ReportError("run", reason);
+  transcript::ReplaceOldJunit(options.junit_path, kRunSuite, reason);
   return static_cast<int>(status);
 }
 
-int RunWorkloads(Options options) {
-  if (const std::string why = options.like_maelstrom ? "" : WhyNoProgram(options.command[0]);
-      !why.empty()) {
-    return RefuseRun(options, Concat("cannot run ", options.command[0], ": ", why));
+int RunWorkloads(RunOptions options) {
+  if (const std::string reason =
+          options.like_maelstrom ? "" : ExplainIfProgramMissing(options.node_command[0]);
+      !reason.empty()) {
+    return RefuseRun(options, Concat("cannot run ", options.node_command[0], ": ", reason));
   }
   absl::StatusOr<std::vector<Scenario>> scenarios = LoadScenarios(options);
   if (!scenarios.ok()) return RefuseRun(options, MessageOf(scenarios.status()));
   CatchSignals();
-  const absl::StatusOr<cluster::TempDir> scratch = cluster::TempDir::Create();
-  if (!scratch.ok()) return RefuseRun(options, MessageOf(scratch.status()), Status::kNoVerdict);
-  if (options.store.empty())
-    options.store = options.like_maelstrom ? scratch->path() : kDefaultStore;
+  const absl::StatusOr<cluster::TempDir> scratch_dir = cluster::TempDir::Create();
+  if (!scratch_dir.ok()) {
+    return RefuseRun(options, MessageOf(scratch_dir.status()), ExitStatus::kNoVerdict);
+  }
+  if (options.results_dir.empty()) {
+    options.results_dir = options.like_maelstrom ? scratch_dir->path() : kDefaultResultsDir;
+  }
   std::error_code error;
-  fs::create_directories(options.store, error);
-  if (error || access(options.store.c_str(), W_OK) != 0) {
-    return RefuseRun(options, Concat("cannot write to the folder ", options.store,
+  fs::create_directories(options.results_dir, error);
+  if (error || access(options.results_dir.c_str(), W_OK) != 0) {
+    return RefuseRun(options, Concat("cannot write to the folder ", options.results_dir,
                                      ": name another with --store"));
   }
   if (!options.like_maelstrom) {
-    absl::Status ready = CheckOutputsSpareInputs(options);
-    if (!ready.ok()) return RefuseRun(options, MessageOf(ready));
-    ready = transcript::BeginJunit(options.junit, kRunSuite);
-    if (!ready.ok()) return RefuseRun(options, MessageOf(ready), Status::kNoVerdict);
+    absl::Status setup_status = CheckNoInputOverwritten(options);
+    if (!setup_status.ok()) return RefuseRun(options, MessageOf(setup_status));
+    setup_status = transcript::WritePlaceholderJunit(options.junit_path, kRunSuite);
+    if (!setup_status.ok()) {
+      return RefuseRun(options, MessageOf(setup_status), ExitStatus::kNoVerdict);
+    }
     RemoveOldResults(options);
   }
-  ReserveStdoutFor(options.junit);
-  const Status status = Runner(options, *std::move(scenarios), scratch->path()).Run();
+  ReserveStdoutFor(options.junit_path);
+  const ExitStatus status =
+      WorkloadRunner(options, *std::move(scenarios), scratch_dir->path()).Run();
   return CaughtSignal() != 0 ? 128 + CaughtSignal() : static_cast<int>(status);
 }
 

@@ -9,11 +9,12 @@
 namespace tidemark::run {
 
 // Shows progress on stderr, prints the verdicts on stdout, and returns the exit status.
-int RunWorkloads(Options options);
+int RunWorkloads(RunOptions options);
 
 // Prints why the run cannot start, and replaces any earlier JUnit report with that error. Returns
 // `status` as an exit status.
-int RefuseRun(const Options& options, const std::string& why, Status status = Status::kWrongUsage);
+int RefuseRun(const RunOptions& options, const std::string& reason,
+              ExitStatus status = ExitStatus::kUsageError);
 
 // ListScenarios prints the built-in scenarios' names, and PrintScenario one scenario's text. Both
 // return the exit status.

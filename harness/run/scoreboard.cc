@@ -11,34 +11,35 @@
 namespace tidemark::run {
 namespace {
 
-using Score = Scoreboard::Score;
+using ScenarioStatus = Scoreboard::ScenarioStatus;
 
-std::string_view WordsFor(Score score) {
-  switch (score) {
-    case Score::kPassed:
+std::string_view StatusLabel(ScenarioStatus status) {
+  switch (status) {
+    case ScenarioStatus::kPassed:
       return "passed";
-    case Score::kFailed:
+    case ScenarioStatus::kFailed:
       return "failed";
-    case Score::kCrashed:
+    case ScenarioStatus::kCrashed:
       return "crashed";
-    case Score::kNoVerdict:
+    case ScenarioStatus::kNoVerdict:
       return "had no verdict";
-    case Score::kNotCarriedOut:
-    case Score::kExcused:
+    case ScenarioStatus::kNotCarriedOut:
+    case ScenarioStatus::kExcused:
       return "not carried out";
-    case Score::kNotPlayed:
+    case ScenarioStatus::kNotPlayed:
       return "not played";
-    case Score::kLeftOut:
+    case ScenarioStatus::kExcluded:
       return "left out";
   }
   return "";
 }
 
-bool IsSkipped(Score score) {
-  return score == Score::kExcused || score == Score::kNotPlayed || score == Score::kLeftOut;
+bool IsSkipped(ScenarioStatus status) {
+  return status == ScenarioStatus::kExcused || status == ScenarioStatus::kNotPlayed ||
+         status == ScenarioStatus::kExcluded;
 }
 
-std::string RuleLine(const Scenario& scenario) {
+std::string FormatRuleHint(const Scenario& scenario) {
   return scenario.rule.empty()
              ? ""
              : Concat("    Hint (other mistakes can fail it too): ", scenario.rule, "\n");
@@ -47,118 +48,138 @@ std::string RuleLine(const Scenario& scenario) {
 }  // namespace
 
 Scoreboard::Scoreboard(const std::vector<Scenario>& scenarios,
-                       const std::vector<Outcome>& outcomes) {
-  std::map<std::string, const Outcome*> by_name;
-  for (const Outcome& outcome : outcomes) by_name.emplace(outcome.scenario, &outcome);
+                       const std::vector<ClusterOutcome>& outcomes) {
+  std::map<std::string, const ClusterOutcome*> outcome_by_name;
+  for (const ClusterOutcome& outcome : outcomes) {
+    outcome_by_name.emplace(outcome.scenario_name, &outcome);
+  }
   for (const Scenario& scenario : scenarios) {
-    const Outcome* const outcome = by_name[scenario.name];
+    const ClusterOutcome* const outcome = outcome_by_name[scenario.name];
     if (outcome == nullptr) {
       rows_.push_back({&scenario, nullptr,
-                       scenario.left_out.empty() ? Score::kNotPlayed : Score::kLeftOut,
-                       scenario.left_out});
-    } else if (!outcome->result.violations.empty()) {
-      rows_.push_back({&scenario, outcome, Score::kFailed,
-                       "a wrong answer. " + Explain(outcome->result).sentence});
-    } else if (outcome->failed()) {
-      rows_.push_back({&scenario, outcome, outcome->crashed ? Score::kCrashed : Score::kNoVerdict,
-                       OneLine(outcome->trouble.substr(0, outcome->trouble.find('\n')), 120)});
-    } else if (outcome->not_carried_out.empty()) {
-      rows_.push_back({&scenario, outcome, Score::kPassed});
+                       scenario.exclusion_reason.empty() ? ScenarioStatus::kNotPlayed
+                                                         : ScenarioStatus::kExcluded,
+                       scenario.exclusion_reason});
+    } else if (!outcome->trial_result.violations.empty()) {
+      rows_.push_back({&scenario, outcome, ScenarioStatus::kFailed,
+                       "a wrong answer. " + Explain(outcome->trial_result).summary});
+    } else if (outcome->HasFailed()) {
+      rows_.push_back(
+          {&scenario, outcome,
+           outcome->node_crashed ? ScenarioStatus::kCrashed : ScenarioStatus::kNoVerdict,
+           OneLine(outcome->setup_error.substr(0, outcome->setup_error.find('\n')), 120)});
+    } else if (outcome->skipped_step_reason.empty()) {
+      rows_.push_back({&scenario, outcome, ScenarioStatus::kPassed});
     } else {
-      rows_.push_back({&scenario, outcome,
-                       outcome->MissesDemand() ? Score::kNotCarriedOut : Score::kExcused,
-                       outcome->not_carried_out});
+      rows_.push_back(
+          {&scenario, outcome,
+           outcome->MissesRequirement() ? ScenarioStatus::kNotCarriedOut : ScenarioStatus::kExcused,
+           outcome->skipped_step_reason});
     }
   }
 }
 
-std::string Scoreboard::Row::Words() const {
-  return Concat(WordsFor(score), why.empty() ? "" : ": ", why);
+std::string Scoreboard::Row::LabelWithReason() const {
+  return Concat(StatusLabel(status), reason.empty() ? "" : ": ", reason);
 }
 
-std::string Scoreboard::Counts() const {
+std::string Scoreboard::FormatCounts() const {
   std::string text;
-  const auto add = [&text](int64_t count, std::string_view words) {
+  const auto append_count = [&text](int64_t count, std::string_view label) {
     if (count == 0) return;
-    text += text.empty() ? Concat(count, count == 1 ? " scenario " : " scenarios ", words)
-                         : Concat(", ", count, " ", words);
+    text += text.empty() ? Concat(count, count == 1 ? " scenario " : " scenarios ", label)
+                         : Concat(", ", count, " ", label);
   };
-  for (const Score score : {Score::kFailed, Score::kCrashed, Score::kNoVerdict,
-                            Score::kNotCarriedOut, Score::kPassed}) {
-    add(std::ranges::count(rows_, score, &Row::score), WordsFor(score));
+  for (const ScenarioStatus status :
+       {ScenarioStatus::kFailed, ScenarioStatus::kCrashed, ScenarioStatus::kNoVerdict,
+        ScenarioStatus::kNotCarriedOut, ScenarioStatus::kPassed}) {
+    append_count(std::ranges::count(rows_, status, &Row::status), StatusLabel(status));
   }
-  add(std::ranges::count_if(rows_, [](const Row& row) { return IsSkipped(row.score); }), "skipped");
+  append_count(std::ranges::count_if(rows_, [](const Row& row) { return IsSkipped(row.status); }),
+               "skipped");
   return text + ".";
 }
 
-std::string Scoreboard::LinesOf(Score score) const {
-  constexpr size_t kMaxExplained = 2, kMaxNamed = 6;
+std::string Scoreboard::FormatRowsWith(ScenarioStatus status) const {
+  constexpr size_t kMaxExplainedRows = 2, kMaxNamedRows = 6;
   std::vector<const Row*> rows;
   for (const Row& row : rows_) {
-    if (row.score == score) rows.push_back(&row);
+    if (row.status == status) rows.push_back(&row);
   }
-  if (IsSkipped(score) && rows.size() > kMaxExplained) {
+  if (IsSkipped(status) && rows.size() > kMaxExplainedRows) {
     return Concat("  Of the skipped scenarios, ", rows.size(),
                   " could not be carried out. For example, ", rows[0]->scenario->name, ": ",
-                  rows[0]->why, ".\n");
+                  rows[0]->reason, ".\n");
   }
-  const size_t explained = rows.size() > kMaxExplained ? 1 : rows.size();
+  const size_t explained_count = rows.size() > kMaxExplainedRows ? 1 : rows.size();
   std::string lines, names;
-  for (size_t i = 0; i < std::min(rows.size(), explained + kMaxNamed); ++i) {
+  for (size_t i = 0; i < std::min(rows.size(), explained_count + kMaxNamedRows); ++i) {
     const Scenario& scenario = *rows[i]->scenario;
-    if (i < explained) {
-      ConcatTo(&lines, "  ", scenario.name, "  ", rows[i]->Words(), "\n",
-               score == Score::kFailed ? RuleLine(scenario) : "");
+    if (i < explained_count) {
+      ConcatTo(&lines, "  ", scenario.name, "  ", rows[i]->LabelWithReason(), "\n",
+               status == ScenarioStatus::kFailed ? FormatRuleHint(scenario) : "");
     } else {
       ConcatTo(&names, names.empty() ? "" : ", ", scenario.name);
     }
   }
   if (!names.empty()) {
-    ConcatTo(&lines, "  ", rows.size() - explained, " more ", WordsFor(score), ": ", names,
-             rows.size() > explained + kMaxNamed ? ", … (--junit FILE lists all)\n" : "\n");
+    ConcatTo(
+        &lines, "  ", rows.size() - explained_count, " more ", StatusLabel(status), ": ", names,
+        rows.size() > explained_count + kMaxNamedRows ? ", … (--junit FILE lists all)\n" : "\n");
   }
-  if (score == Score::kFailed && rows.size() > 1)
+  if (status == ScenarioStatus::kFailed && rows.size() > 1) {
     lines += "  One mistake often fails many scenarios, so begin with the first.\n";
+  }
   return lines;
 }
 
-std::string Scoreboard::Lines() const {
+std::string Scoreboard::FormatProblems() const {
   const std::string failures =
-      Concat(LinesOf(Score::kFailed), LinesOf(Score::kCrashed), LinesOf(Score::kNoVerdict));
-  return failures.empty() ? LinesOf(Score::kNotCarriedOut) + LinesOf(Score::kExcused) : failures;
+      Concat(FormatRowsWith(ScenarioStatus::kFailed), FormatRowsWith(ScenarioStatus::kCrashed),
+             FormatRowsWith(ScenarioStatus::kNoVerdict));
+  return failures.empty() ? FormatRowsWith(ScenarioStatus::kNotCarriedOut) +
+                                FormatRowsWith(ScenarioStatus::kExcused)
+                          : failures;
 }
 
-std::string Scoreboard::LeftOutLine() const {
-  std::map<std::string, size_t> reasons;
-  size_t count = 0;
+std::string Scoreboard::FormatExclusions() const {
+  std::map<std::string, size_t> count_by_reason;
+  size_t excluded_count = 0;
   for (const Row& row : rows_) {
-    if (row.score != Score::kLeftOut) continue;
-    ++reasons[row.why];
-    ++count;
+    if (row.status != ScenarioStatus::kExcluded) continue;
+    ++count_by_reason[row.reason];
+    ++excluded_count;
   }
   std::string text;
-  for (const auto& [why, rows] : reasons)
-    ConcatTo(&text, text.empty() ? "" : ", ", why, " (", rows, ")");
-  return count == 0 ? "" : Concat("  The reasons for the other ", count, ": ", text, ".\n");
+  for (const auto& [reason, reason_count] : count_by_reason) {
+    ConcatTo(&text, text.empty() ? "" : ", ", reason, " (", reason_count, ")");
+  }
+  return excluded_count == 0
+             ? ""
+             : Concat("  The reasons for the other ", excluded_count, ": ", text, ".\n");
 }
 
-void Scoreboard::AddResults(Workload workload, std::vector<transcript::Result>* results) const {
+void Scoreboard::AppendJunitResults(Workload workload,
+                                    std::vector<transcript::TestCaseResult>* results) const {
   for (const Row& row : rows_) {
-    transcript::Result& result = results->emplace_back();
+    transcript::TestCaseResult& result = results->emplace_back();
     result.path = Concat(NameOf(workload), "/", row.scenario->name);
-    result.text = row.Words();
-    if (row.outcome != nullptr) result.ms = static_cast<double>(row.outcome->took.ToMillis());
-    if (row.score == Score::kFailed) {
-      const workload::Explanation explanation = Explain(row.outcome->result);
-      result.verdict = transcript::Verdict::kMismatch;
-      result.text =
-          Concat(explanation.headline, "\n", explanation.details, RuleLine(*row.scenario));
-    } else if (IsSkipped(row.score)) {
-      result.skipped = true;
-    } else if (row.score != Score::kPassed) {
-      result.verdict = transcript::Verdict::kCannotRun;
-      if (row.outcome->failed())
-        result.text = Concat(WordsFor(row.score), ": ", row.outcome->trouble);
+    result.report_text = row.LabelWithReason();
+    if (row.outcome != nullptr) {
+      result.elapsed_ms = static_cast<double>(row.outcome->elapsed.ToMillis());
+    }
+    if (row.status == ScenarioStatus::kFailed) {
+      const workload::Explanation explanation = Explain(row.outcome->trial_result);
+      result.verdict = transcript::ReplayVerdict::kMismatch;
+      result.report_text =
+          Concat(explanation.headline, "\n", explanation.details, FormatRuleHint(*row.scenario));
+    } else if (IsSkipped(row.status)) {
+      result.is_skipped = true;
+    } else if (row.status != ScenarioStatus::kPassed) {
+      result.verdict = transcript::ReplayVerdict::kCannotRun;
+      if (row.outcome->HasFailed()) {
+        result.report_text = Concat(StatusLabel(row.status), ": ", row.outcome->setup_error);
+      }
     }
   }
 }

@@ -14,41 +14,42 @@ namespace tidemark::run {
 
 class Scoreboard {
  public:
-  enum class Score : uint8_t {
+  enum class ScenarioStatus : uint8_t {
     kFailed,  // an answer was wrong
     kCrashed,
     kNoVerdict,  // another error, such as output that is not a message
     kNotCarriedOut,
-    kExcused,  // not carried out, but the run does not demand that; it counts as skipped
+    kExcused,  // not carried out, but the run does not require that; it counts as skipped
     kPassed,
     kNotPlayed,
-    kLeftOut,
+    kExcluded,
   };
 
   // Both lists must outlive this object.
-  Scoreboard(const std::vector<Scenario>& scenarios, const std::vector<Outcome>& outcomes);
+  Scoreboard(const std::vector<Scenario>& scenarios, const std::vector<ClusterOutcome>& outcomes);
 
   // Returns, for example, "1 scenario failed, 20 passed, 12 skipped."
-  std::string Counts() const;
+  std::string FormatCounts() const;
   // Returns a few indented lines about the scenarios that were played and did not pass. A wrong
   // answer gets a hint that states the rule that the scenario tests.
-  std::string Lines() const;
-  // Returns a line that counts the reasons for which scenarios were left out; empty if none was.
-  std::string LeftOutLine() const;
+  std::string FormatProblems() const;
+  // Returns a line that counts the reasons for which scenarios were excluded; empty if none was.
+  std::string FormatExclusions() const;
   // Adds a JUnit test case for each scenario to `results`.
-  void AddResults(Workload workload, std::vector<transcript::Result>* results) const;
+  void AppendJunitResults(Workload workload,
+                          std::vector<transcript::TestCaseResult>* results) const;
 
  private:
   struct Row {
     const Scenario* scenario = nullptr;
-    const Outcome* outcome = nullptr;  // null if it was not played
-    Score score = Score::kNotPlayed;
-    std::string why = {};  // the reason for the score; may be empty
+    const ClusterOutcome* outcome = nullptr;  // null if it was not played
+    ScenarioStatus status = ScenarioStatus::kNotPlayed;
+    std::string reason = {};  // may be empty
 
-    std::string Words() const;
+    std::string LabelWithReason() const;
   };
 
-  std::string LinesOf(Score score) const;
+  std::string FormatRowsWith(ScenarioStatus status) const;
 
   std::vector<Row> rows_;
 };

@@ -11,7 +11,7 @@ namespace {
 
 std::atomic<int> caught_signal = 0;
 
-void NoteSignal(int number, siginfo_t* info, void* /*context*/) {
+void OnSignal(int number, siginfo_t* info, void* /*context*/) {
   caught_signal = number;
   NoteEndingSignal(number, info->si_code);
 }
@@ -21,11 +21,13 @@ void NoteSignal(int number, siginfo_t* info, void* /*context*/) {
 void CatchSignals() {
   struct sigaction action = {};
   action.sa_flags = SA_SIGINFO | SA_RESTART;
-  action.sa_sigaction = NoteSignal;
+  action.sa_sigaction = OnSignal;
   for (const int number : {SIGINT, SIGTERM, SIGQUIT}) sigaction(number, &action, nullptr);
-  struct sigaction before = {};
-  sigaction(SIGHUP, &action, &before);
-  if (before.sa_handler == SIG_IGN) std::signal(SIGHUP, SIG_IGN);  // keep ignoring it under nohup
+  struct sigaction old_action = {};
+  sigaction(SIGHUP, &action, &old_action);
+  if (old_action.sa_handler == SIG_IGN) {
+    std::signal(SIGHUP, SIG_IGN);  // keep ignoring it under nohup
+  }
 }
 
 int CaughtSignal() { return caught_signal; }

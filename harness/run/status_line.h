@@ -16,21 +16,21 @@ class StatusLine {
 
   Duration Elapsed() const;
   // Prints a line that announces the next step.
-  void Begin(const std::string& step);
+  void BeginStep(const std::string& step);
   // Prints a line that announces a minor step, except on a terminal, where many such lines would
   // push the results off the screen.
-  void Log(const std::string& step);
+  void LogMinorStep(const std::string& step);
   // Shows progress: by overwriting one line on a terminal, or else with a new line every two
   // seconds.
-  void Update(const std::string& text);
+  void ShowProgress(const std::string& text);
   // Erases the progress line. Call it before printing anything else.
-  void Erase() const;
+  void EraseProgress() const;
 
  private:
   const std::string workload_;
-  const bool on_terminal_;
-  const std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
-  Time next_update_;
+  const bool is_terminal_;
+  const std::chrono::steady_clock::time_point started_at_ = std::chrono::steady_clock::now();
+  Time next_update_at_;
 };
 
 }  // namespace tidemark::run

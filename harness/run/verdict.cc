@@ -16,93 +16,105 @@ namespace tidemark::run {
 namespace {
 
 using workload::Call;
-using workload::Indented;
-using workload::Result;
+using workload::IndentLines;
+using workload::TrialResult;
 
-Verdict NotTested(std::string headline, const std::string& cause) {
-  return {{.headline = std::move(headline), .details = Indented(cause), .cause = cause}};
+WorkloadVerdict NotTestedVerdict(std::string headline, const std::string& cause) {
+  return {{.headline = std::move(headline), .details = IndentLines(cause), .cause_text = cause}};
 }
 
-struct Tally {
-  size_t asked = 0;
-  size_t served = 0;
-  size_t calm_asked = 0;  // requests that overlapped no fault
-  size_t calm_served = 0;
-  const Call* failure = nullptr;  // an unserved request, preferably outside any fault
+struct RequestCounts {
+  size_t sent_count = 0;
+  size_t served_count = 0;
+  size_t sent_without_fault = 0;  // requests that overlapped no fault
+  size_t served_without_fault = 0;
+  const Call* unserved_example = nullptr;  // an unserved request, preferably outside any fault
 
   // Returns whether enough requests were served for a verdict. The required share is low, because a
   // node that has no leader may quickly refuse many requests.
-  bool Enough() const { return served >= 40 || (served >= 10 && calm_served * 10 >= calm_asked); }
+  bool HasEnoughServed() const {
+    return served_count >= 40 ||
+           (served_count >= 10 && served_without_fault * 10 >= sent_without_fault);
+  }
 
   void Add(const Call& call, const cluster::FaultLog& faults) {
-    const bool calm = faults.During(call.invoked, call.ended).empty();
-    ++asked;
-    served += call.served ? 1 : 0;
-    calm_asked += calm ? 1 : 0;
-    calm_served += calm && call.served ? 1 : 0;
-    if (!call.served && (calm || failure == nullptr)) failure = &call;
+    const bool is_fault_free = faults.PeriodsDuring(call.invoked_at, call.ended_at).empty();
+    ++sent_count;
+    served_count += call.was_served ? 1 : 0;
+    sent_without_fault += is_fault_free ? 1 : 0;
+    served_without_fault += is_fault_free && call.was_served ? 1 : 0;
+    if (!call.was_served && (is_fault_free || unserved_example == nullptr)) {
+      unserved_example = &call;
+    }
   }
 };
 
 // Returns whether the read was forwarded. If the reply does not say who served it, checks whether
 // the node sent the key to another node.
-bool WasRedirected(const Call& read, const workload::Traffic& traffic) {
-  if (read.Redirected()) return !traffic.RulesOutRedirect(read);
-  return read.Text("served_by").empty() && traffic.PassedKeyOn(read);
+bool WasRedirected(const Call& read, const workload::PeerTraffic& traffic) {
+  if (read.SuggestsRedirect()) return !traffic.RulesOutRedirect(read);
+  return read.ReplyString("served_by").empty() && traffic.ForwardedKey(read);
 }
 
-std::string FollowerReads(const std::vector<Outcome>& outcomes) {
-  size_t asked = 0, served = 0, redirected = 0;
-  for (const Outcome& outcome : outcomes) {
-    const workload::Traffic traffic(outcome.result);
-    for (const Call& call : outcome.result.calls) {
+std::string SummarizeFollowerReads(const std::vector<ClusterOutcome>& outcomes) {
+  size_t sent_count = 0, served_count = 0, redirected_count = 0;
+  for (const ClusterOutcome& outcome : outcomes) {
+    const workload::PeerTraffic traffic(outcome.trial_result);
+    for (const Call& call : outcome.trial_result.calls) {
       if (!call.IsRead() || call.leader.empty() || call.node == call.leader) continue;
-      ++asked;
-      if (!call.ok) continue;
-      ++(WasRedirected(call, traffic) ? redirected : served);
+      ++sent_count;
+      if (!call.succeeded) continue;
+      ++(WasRedirected(call, traffic) ? redirected_count : served_count);
     }
   }
   return Concat(
-      "Of ", asked, " reads at followers, they served ", served, ", redirected ", redirected,
-      ", and refused or ignored ", asked - served - redirected, ".\n",
-      served == 0
+      "Of ", sent_count, " reads at followers, they served ", served_count, ", redirected ",
+      redirected_count, ", and refused or ignored ", sent_count - served_count - redirected_count,
+      ".\n",
+      served_count == 0
           ? "No follower served a read itself. That is correct, but the leader does all the work.\n"
           : "");
 }
 
-std::string FaultsText(const std::vector<Outcome>& outcomes, const Options& options) {
-  constexpr std::pair<FaultKind, std::string_view> kNames[] = {
+std::string SummarizeFaults(const std::vector<ClusterOutcome>& outcomes,
+                            const RunOptions& options) {
+  constexpr std::pair<FaultKind, std::string_view> kFaultLabels[] = {
       {FaultKind::kPartition, "partitions"},
       {FaultKind::kLag, "lag"},
       {FaultKind::kPause, "pauses"},
       {FaultKind::kKill, "a kill"},
       {FaultKind::kRestart, "restarts"}};
-  std::string names;
-  for (const auto& kind : kNames) {
-    const auto had = [&](const Outcome& one) { return one.result.faults.Had(kind.first); };
-    if (std::ranges::any_of(outcomes, had))
-      ConcatTo(&names, names.empty() ? "" : ", ", kind.second);
+  std::string fault_list;
+  for (const auto& kind_and_label : kFaultLabels) {
+    const auto had_fault = [&](const ClusterOutcome& outcome) {
+      return outcome.trial_result.faults.HadFault(kind_and_label.first);
+    };
+    if (std::ranges::any_of(outcomes, had_fault)) {
+      ConcatTo(&fault_list, fault_list.empty() ? "" : ", ", kind_and_label.second);
+    }
   }
-  const bool restarted = std::ranges::any_of(
-      outcomes, [](const Outcome& one) { return one.result.faults.Had(FaultKind::kRestart); });
-  return Concat("Faults: ", names.empty() ? "none" : names, ".",
-                restarted || options.faults.contains(FaultKind::kRestart)
+  const bool had_restart = std::ranges::any_of(outcomes, [](const ClusterOutcome& outcome) {
+    return outcome.trial_result.faults.HadFault(FaultKind::kRestart);
+  });
+  return Concat("Faults: ", fault_list.empty() ? "none" : fault_list, ".",
+                had_restart || options.faults.contains(FaultKind::kRestart)
                     ? "\n"
                     : " To test restarts too, add --durable.\n");
 }
 
-bool SomeWasNotCarriedOut(const std::vector<Outcome>& outcomes) {
-  return std::ranges::any_of(outcomes,
-                             [](const Outcome& one) { return !one.not_carried_out.empty(); });
+bool HasSkippedStep(const std::vector<ClusterOutcome>& outcomes) {
+  return std::ranges::any_of(
+      outcomes, [](const ClusterOutcome& outcome) { return !outcome.skipped_step_reason.empty(); });
 }
 
 // Returns whether the leader seems to have waited for an unreachable follower before acknowledging
 // `write`. That follower must have been the only fault when the write was sent.
-bool WaitedForFollower(const Outcome& outcome, const Call& write) {
-  const auto faults = outcome.result.faults.During(write.invoked, write.invoked);
+bool WaitedForFollower(const ClusterOutcome& outcome, const Call& write) {
+  const auto faults = outcome.trial_result.faults.PeriodsDuring(write.invoked_at, write.invoked_at);
   const std::string leader = outcome.FirstLeader();
-  return faults.size() == 1 && Outcome::KeepsAway(*faults[0]) && faults[0]->node != leader &&
-         write.node == leader && (!write.ok || write.ended > faults[0]->to);
+  return faults.size() == 1 && ClusterOutcome::MakesUnreachable(*faults[0]) &&
+         faults[0]->node != leader && write.node == leader &&
+         (!write.succeeded || write.ended_at > faults[0]->ends_at);
 }
 
 // Returns whether the cluster seems to need all nodes to acknowledge a write. Both must hold:
@@ -110,87 +122,103 @@ bool WaitedForFollower(const Outcome& outcome, const Call& write) {
 // - no write was ever acknowledged while a node was unreachable.
 // Waits during random faults do not count, because those may end before even a correct node
 // replies.
-bool NeedsAllNodes(const std::vector<Outcome>& outcomes) {
-  bool waited = false;
-  for (const Outcome& outcome : outcomes) {
-    for (const Call& call : outcome.result.calls) {
+bool NeedsAllNodes(const std::vector<ClusterOutcome>& outcomes) {
+  bool waited_for_follower = false;
+  for (const ClusterOutcome& outcome : outcomes) {
+    for (const Call& call : outcome.trial_result.calls) {
       if (call.IsRead()) continue;
-      const auto was_away = [&](const std::string& node) { return outcome.WasAway(node, call); };
-      if (call.ok && std::ranges::any_of(outcome.result.names, was_away)) return false;
-      waited = waited || (!outcome.not_carried_out.empty() && WaitedForFollower(outcome, call));
+      const auto was_unreachable = [&](const std::string& node) {
+        return outcome.WasUnreachable(node, call);
+      };
+      if (call.succeeded && std::ranges::any_of(outcome.trial_result.node_names, was_unreachable)) {
+        return false;
+      }
+      waited_for_follower = waited_for_follower || (!outcome.skipped_step_reason.empty() &&
+                                                    WaitedForFollower(outcome, call));
     }
   }
-  return waited;
+  return waited_for_follower;
 }
 
 // Explains why scenario steps could not be carried out. If the nodes seem to lack a feature, such
 // as committing with only a majority, returns advice about it. Otherwise returns an empty string.
-std::string WhatIsMissing(const std::vector<Outcome>& outcomes) {
-  if (outcomes.back().result.names.size() < 3) return "";
+std::string MissingFeatureAdvice(const std::vector<ClusterOutcome>& outcomes) {
+  if (outcomes.back().trial_result.node_names.size() < 3) return "";
   if (NeedsAllNodes(outcomes)) {
     return "No write was acknowledged while one node was down or cut off. A Raft needs only a "
            "majority, so check how yours counts votes and copies.";
   }
-  const auto lost_leader = [](const Outcome& outcome) {
+  const auto lost_leader = [](const ClusterOutcome& outcome) {
     const std::string leader = outcome.FirstLeader();
-    return std::ranges::any_of(outcome.result.faults.periods(), [&](const auto& period) {
-      return period.node == leader && Outcome::KeepsAway(period);
+    return std::ranges::any_of(outcome.trial_result.faults.periods(), [&](const auto& period) {
+      return period.node == leader && ClusterOutcome::MakesUnreachable(period);
     });
   };
   if (std::ranges::none_of(outcomes, lost_leader) ||
-      std::ranges::any_of(outcomes, &Outcome::ReplacedLeader))
+      std::ranges::any_of(outcomes, &ClusterOutcome::ReplacedLeader)) {
     return "";
+  }
   return "The leader never changed while it was down or cut off. A design need not have elections. "
          "If yours has, check that a majority of votes wins, or give them more time with --hold.";
 }
 
-std::string Remarks(const std::vector<Outcome>& outcomes, const Options& options) {
-  std::set<std::string> silent(outcomes.back().result.names.begin(),
-                               outcomes.back().result.names.end());
+std::string FormatRemarks(const std::vector<ClusterOutcome>& outcomes, const RunOptions& options) {
+  std::set<std::string> nodes_without_reads(outcomes.back().trial_result.node_names.begin(),
+                                            outcomes.back().trial_result.node_names.end());
   std::vector<std::string> notes;
-  const auto add = [&](const std::string& note) {
+  const auto add_note = [&](const std::string& note) {
     if (std::ranges::count(notes, note) == 0) notes.push_back(note);
   };
-  for (const Outcome& outcome : outcomes) {
-    for (const Call& call : outcome.result.calls) {
-      if (call.IsRead() && call.ok) silent.erase(call.node);
-      if (!AcknowledgedAlone(outcome.result, call)) continue;
-      add(Concat(call.node,
-                 " acknowledged a write while it was cut off, but no read missed that write."));
+  for (const ClusterOutcome& outcome : outcomes) {
+    for (const Call& call : outcome.trial_result.calls) {
+      if (call.IsRead() && call.succeeded) nodes_without_reads.erase(call.node);
+      if (!WasAcknowledgedWhileCutOff(outcome.trial_result, call)) continue;
+      add_note(Concat(
+          call.node, " acknowledged a write while it was cut off, but no read missed that write."));
     }
-    std::ranges::for_each(outcome.result.notes, add);
+    std::ranges::for_each(outcome.trial_result.notes, add_note);
   }
-  if (!silent.empty()) add(Concat("No read was served at ", absl::StrJoin(silent, ", "), "."));
-  const size_t nodes = outcomes.back().result.names.size();
-  if (nodes > 3 && outcomes.size() > 1)
-    add("The scenarios find more bugs with three nodes, so also run with --nodes 3.");
-  if (SomeWasNotCarriedOut(outcomes)) {
-    if (const std::string missing = WhatIsMissing(outcomes); !missing.empty()) add(missing);
-    if (std::ranges::any_of(outcomes, &Outcome::MissesDemand)) {
-      add("A scenario that was not carried out has not tested its rule. To pass without it, add "
+  if (!nodes_without_reads.empty()) {
+    add_note(Concat("No read was served at ", absl::StrJoin(nodes_without_reads, ", "), "."));
+  }
+  const size_t node_count = outcomes.back().trial_result.node_names.size();
+  if (node_count > 3 && outcomes.size() > 1) {
+    add_note("The scenarios find more bugs with three nodes, so also run with --nodes 3.");
+  }
+  if (HasSkippedStep(outcomes)) {
+    if (const std::string advice = MissingFeatureAdvice(outcomes); !advice.empty()) {
+      add_note(advice);
+    }
+    if (std::ranges::any_of(outcomes, &ClusterOutcome::MissesRequirement)) {
+      add_note(
+          "A scenario that was not carried out has not tested its rule. To pass without it, add "
           "--strict=false.");
     } else if (!options.strict.has_value()) {
-      add("A scenario that was not carried out has not tested its rule. To demand all, add "
+      add_note(
+          "A scenario that was not carried out has not tested its rule. To demand all, add "
           "--strict.");
     }
   }
-  const auto threw =
-      std::ranges::find_if(outcomes, [](const Outcome& one) { return !one.exception.empty(); });
-  if (threw != outcomes.end()) add(threw->exception);
+  const auto outcome_with_exception = std::ranges::find_if(
+      outcomes, [](const ClusterOutcome& one) { return !one.uncaught_exception.empty(); });
+  if (outcome_with_exception != outcomes.end()) {
+    add_note(outcome_with_exception->uncaught_exception);
+  }
   return absl::StrJoin(notes, "\n");
 }
 
-// Returns which demand the outcomes miss, as the end of a sentence; empty if they miss none.
-std::string_view MissedDemand(const std::vector<Outcome>& outcomes) {
-  const auto missed = std::ranges::find_if(outcomes, &Outcome::MissesDemand);
-  switch (missed == outcomes.end() ? Demand::kNone : missed->demand) {
-    case Demand::kLeaderChange:
+// Returns which requirement the outcomes miss, as the end of a sentence; empty if they miss none.
+std::string_view DescribeMissedRequirement(const std::vector<ClusterOutcome>& outcomes) {
+  const auto unmet_outcome = std::ranges::find_if(outcomes, &ClusterOutcome::MissesRequirement);
+  switch (unmet_outcome == outcomes.end() ? ScenarioRequirement::kNone
+                                          : unmet_outcome->requirement) {
+    case ScenarioRequirement::kLeaderChange:
       return "the harness could not replace the leader.";
-    case Demand::kNamed:
+    case ScenarioRequirement::kNamedByUser:
       return "a scenario that you named could not be carried out.";
-    case Demand::kStrict:
+    case ScenarioRequirement::kStrict:
       return "--strict demands that every scenario is carried out.";
-    case Demand::kNone:
+    case ScenarioRequirement::kNone:
       break;
   }
   return "";
@@ -198,79 +226,102 @@ std::string_view MissedDemand(const std::vector<Outcome>& outcomes) {
 
 }  // namespace
 
-Demand DemandFor(const Scenario& scenario, const Options& options, bool leader_is_fixed) {
-  if (options.strict.has_value()) return *options.strict ? Demand::kStrict : Demand::kNone;
-  if (!scenario.built_in || !options.only.empty()) return Demand::kNamed;
+ScenarioRequirement RequirementFor(const Scenario& scenario, const RunOptions& options,
+                                   bool is_leader_fixed) {
+  if (options.strict.has_value()) {
+    return *options.strict ? ScenarioRequirement::kStrict : ScenarioRequirement::kNone;
+  }
+  if (!scenario.is_built_in || !options.only_scenarios.empty()) {
+    return ScenarioRequirement::kNamedByUser;
+  }
   // Any design with elections can play these two, whichever node wins.
   const bool replaces_leader = scenario.name == "old_leader" || scenario.name == "leader_killed";
-  return replaces_leader && !leader_is_fixed ? Demand::kLeaderChange : Demand::kNone;
+  return replaces_leader && !is_leader_fixed ? ScenarioRequirement::kLeaderChange
+                                             : ScenarioRequirement::kNone;
 }
 
-Verdict VerdictOn(const std::vector<Outcome>& outcomes, const Options& options) {
-  const Result& last = outcomes.back().result;
-  if (!last.violations.empty()) {
-    Verdict verdict = {Explain(last), Status::kBroken};
-    verdict.details += Indented(outcomes.back().exception);
+WorkloadVerdict DecideVerdict(const std::vector<ClusterOutcome>& outcomes,
+                              const RunOptions& options) {
+  const TrialResult& last_result = outcomes.back().trial_result;
+  if (!last_result.violations.empty()) {
+    WorkloadVerdict verdict = {Explain(last_result), ExitStatus::kFailed};
+    verdict.details += IndentLines(outcomes.back().uncaught_exception);
     return verdict;
   }
-  if (CaughtSignal() != 0) return NotTested("Interrupted. No answer so far was wrong.", "");
-  Tally writes, reads;
-  for (const Outcome& outcome : outcomes) {
-    if (!outcome.result.unjudged.empty())
-      return NotTested("The answers could not be judged.", outcome.result.unjudged);
-    for (const Call& call : outcome.result.calls)
-      (call.IsRead() ? reads : writes).Add(call, outcome.result.faults);
+  if (CaughtSignal() != 0) return NotTestedVerdict("Interrupted. No answer so far was wrong.", "");
+  RequestCounts writes, reads;
+  for (const ClusterOutcome& outcome : outcomes) {
+    if (!outcome.trial_result.no_verdict_reason.empty()) {
+      return NotTestedVerdict("The answers could not be judged.",
+                              outcome.trial_result.no_verdict_reason);
+    }
+    for (const Call& call : outcome.trial_result.calls) {
+      (call.IsRead() ? reads : writes).Add(call, outcome.trial_result.faults);
+    }
   }
-  const std::string served = Concat(writes.served, " of ", writes.asked, " writes and ",
-                                    reads.served, " of ", reads.asked, " reads were served.\n");
-  if (std::string trouble = outcomes.back().trouble; !trouble.empty()) {
-    if (const std::string log = StderrOfUntested(outcomes.back()); !log.empty())
-      ConcatTo(&trouble, "\n", log);
-    const size_t end = std::min(trouble.find('\n'), trouble.size());
-    const std::string more = trouble.substr(std::min(end + 1, trouble.size()));
-    return NotTested(trouble.substr(0, end),
-                     reads.served == 0 ? more : Concat(more, more.empty() ? "" : "\n", served));
+  const std::string served_text =
+      Concat(writes.served_count, " of ", writes.sent_count, " writes and ", reads.served_count,
+             " of ", reads.sent_count, " reads were served.\n");
+  if (std::string setup_error = outcomes.back().setup_error; !setup_error.empty()) {
+    if (const std::string stderr_text = StderrForSetupError(outcomes.back());
+        !stderr_text.empty()) {
+      ConcatTo(&setup_error, "\n", stderr_text);
+    }
+    const size_t headline_end = std::min(setup_error.find('\n'), setup_error.size());
+    const std::string details = setup_error.substr(std::min(headline_end + 1, setup_error.size()));
+    return NotTestedVerdict(setup_error.substr(0, headline_end),
+                            reads.served_count == 0
+                                ? details
+                                : Concat(details, details.empty() ? "" : "\n", served_text));
   }
-  if (!writes.Enough() || !reads.Enough()) {
-    Verdict verdict =
-        NotTested("No answer was wrong, but too few requests were served to tell.", served);
-    const Call* const failure = writes.Enough() ? reads.failure : writes.failure;
-    if (failure != nullptr) verdict.details += Exchange("a request that was not served", *failure);
-    verdict.details += Indented(StderrOfUntested(outcomes.back()));
+  if (!writes.HasEnoughServed() || !reads.HasEnoughServed()) {
+    WorkloadVerdict verdict = NotTestedVerdict(
+        "No answer was wrong, but too few requests were served to tell.", served_text);
+    const Call* const unserved_call =
+        writes.HasEnoughServed() ? reads.unserved_example : writes.unserved_example;
+    if (unserved_call != nullptr) {
+      verdict.details += FormatExchange("a request that was not served", *unserved_call);
+    }
+    verdict.details += IndentLines(StderrForSetupError(outcomes.back()));
     return verdict;
   }
-  if (const std::string_view missed = MissedDemand(outcomes); !missed.empty()) {
-    return NotTested(Concat("No answer was wrong, but ", missed),
-                     Concat(served, Remarks(outcomes, options)));
+  if (const std::string_view missed_requirement = DescribeMissedRequirement(outcomes);
+      !missed_requirement.empty()) {
+    return NotTestedVerdict(Concat("No answer was wrong, but ", missed_requirement),
+                            Concat(served_text, FormatRemarks(outcomes, options)));
   }
-  const bool ryw = last.workload == Workload::kRyw;
+  const bool is_ryw = last_result.workload == Workload::kRyw;
   return {
-      {.headline = Concat(
-           ryw ? "Every client read its own writes" : "All answers were linearizable",
-           options.nodes == 1 ? ", but no follower was tested: there was only one node." : "."),
-       .details = Indented(Concat(served, ryw && options.nodes > 1 ? FollowerReads(outcomes) : "",
-                                  FaultsText(outcomes, options), Remarks(outcomes, options)))},
-      Status::kKept};
+      {.headline =
+           Concat(is_ryw ? "Every client read its own writes" : "All answers were linearizable",
+                  options.node_count == 1 ? ", but no follower was tested: there was only one node."
+                                          : "."),
+       .details = IndentLines(Concat(
+           served_text, is_ryw && options.node_count > 1 ? SummarizeFollowerReads(outcomes) : "",
+           SummarizeFaults(outcomes, options), FormatRemarks(outcomes, options)))},
+      ExitStatus::kPassed};
 }
 
-Verdict WithWarnings(Verdict verdict, const std::vector<Warning>& warnings,
-                     const Options& options) {
+WorkloadVerdict ApplyWarningsToVerdict(WorkloadVerdict verdict,
+                                       const std::vector<Warning>& warnings,
+                                       const RunOptions& options) {
   using transcript::Severity;
   const auto severity = [](const Warning& warning) { return SeverityOf(warning.kind); };
-  const auto worst = std::ranges::max_element(warnings, {}, severity);
-  if (verdict.status != Status::kKept || worst == warnings.end() ||
-      !Fails(worst->kind, options.fail_on_warning))
+  const auto worst_warning = std::ranges::max_element(warnings, {}, severity);
+  if (verdict.status != ExitStatus::kPassed || worst_warning == warnings.end() ||
+      !IsFailingWarning(worst_warning->kind, options.fail_on_warning)) {
     return verdict;
-  verdict.status = Status::kBroken;
+  }
+  verdict.status = ExitStatus::kFailed;
   verdict.guarantee = "warning";
-  if (severity(*worst) == Severity::kWrong) {
-    verdict.headline = worst->kind == transcript::WarningKind::kIgnoredRequest
+  if (severity(*worst_warning) == Severity::kNodeBug) {
+    verdict.headline = worst_warning->kind == transcript::WarningKind::kIgnoredRequest
                            ? "A node ignores a kind of request."
                            : "A request got two different replies.";
   } else if (options.fail_on_warning) {
     verdict.headline = "No answer was wrong, but --fail-on-warning is set.";
   } else {
-    verdict.status = Status::kNoVerdict;
+    verdict.status = ExitStatus::kNoVerdict;
     verdict.headline = "No answer was wrong, but your scenario checks less than it says.";
   }
   return verdict;

@@ -11,20 +11,24 @@
 
 namespace tidemark::run {
 
-struct Verdict : workload::Explanation {
-  Status status = Status::kNoVerdict;
+struct WorkloadVerdict : workload::Explanation {
+  ExitStatus status = ExitStatus::kNoVerdict;
 };
 
 // Returns why `scenario` must be carried out, if it is played. Most built-in scenarios need not be,
 // because they rely on the luck of an election, or on a design that a correct node may not have.
-Demand DemandFor(const Scenario& scenario, const Options& options, bool leader_is_fixed);
+ScenarioRequirement RequirementFor(const Scenario& scenario, const RunOptions& options,
+                                   bool is_leader_fixed);
 
 // Returns the workload's verdict, without regard to warnings.
 // REQUIRES: if any outcome has failed, the last one is a failure.
-Verdict VerdictOn(const std::vector<Outcome>& outcomes, const Options& options);
+WorkloadVerdict DecideVerdict(const std::vector<ClusterOutcome>& outcomes,
+                              const RunOptions& options);
 
 // Returns `verdict`, but no pass if one of `warnings` rules that out.
-Verdict WithWarnings(Verdict verdict, const std::vector<Warning>& warnings, const Options& options);
+WorkloadVerdict ApplyWarningsToVerdict(WorkloadVerdict verdict,
+                                       const std::vector<Warning>& warnings,
+                                       const RunOptions& options);
 
 }  // namespace tidemark::run
 

@@ -10,7 +10,7 @@ namespace tidemark::run {
 
 // Returns the outcomes' own warnings, and one for each kind of mistake that their replies show
 // often enough.
-std::vector<Warning> WarningsOf(const std::vector<Outcome>& outcomes);
+std::vector<Warning> WarningsOf(const std::vector<ClusterOutcome>& outcomes);
 
 }  // namespace tidemark::run
 

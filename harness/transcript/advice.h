@@ -16,23 +16,24 @@
 namespace tidemark::transcript {
 
 // The findings from replaying a failed transcript past its first mismatch.
-struct Outlook {
-  std::string report;
+struct MismatchFollowUp {
+  std::string extra_report;
   std::string advice;
   std::optional<std::vector<Warning>> warnings;  // if set, replaces the first replay's warnings
 };
 
 // Replays the script past its first mismatch, and may save plausible changes for a later review.
 // Overwrites the nodes' stderr files.
-Outlook PlayOn(const std::string& path, const ReplayOptions& options, const Script& script,
-               const PlaybackResult& played);
+MismatchFollowUp ReplayPastMismatch(const std::string& path, const ReplayOptions& options,
+                                    const Script& script, const PlaybackResult& playback_result);
 
-// Returns advice about `settled.needed_line`, a line that an update cannot replace because other
-// lines depend on it. Returns "" if there is no such line. Uses the line numbers of `before`.
-std::string AdviceOnNeededLine(const std::string& before, const UpdatedTranscript& settled);
+// Returns advice about `updated.unchangeable_line`, a line that an update cannot replace because
+// other lines depend on it. Returns "" if there is no such line. Uses the line numbers of
+// `old_text`.
+std::string AdviceOnUnchangeableLine(const std::string& old_text, const UpdatedTranscript& updated);
 
 // Returns advice for the user if a node exited unexpectedly, and otherwise "".
-std::string AdviceOnExit(const UpdatedTranscript& settled, const std::vector<Change>& changes);
+std::string AdviceOnExit(const UpdatedTranscript& updated, const std::vector<LineChange>& changes);
 
 }  // namespace tidemark::transcript
 

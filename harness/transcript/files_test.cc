@@ -83,12 +83,12 @@ TEST_F(FilesTest, SaysWhatItCannotReadOrWrite) {
 
 TEST_F(FilesTest, TheTail) {
   Put("log", "1\n2\n3\n4\n");
-  EXPECT_EQ(TailOf(Path("log"), 2), "3\n4");
-  EXPECT_EQ(TailOf(Path("log"), 9), "1\n2\n3\n4");
-  EXPECT_EQ(TailOf(Path("none"), 2), "");
+  EXPECT_EQ(ReadLastLines(Path("log"), 2), "3\n4");
+  EXPECT_EQ(ReadLastLines(Path("log"), 9), "1\n2\n3\n4");
+  EXPECT_EQ(ReadLastLines(Path("none"), 2), "");
   ASSERT_EQ(WriteFileAtomically(Path("long"), std::string(1 << 20, 'x') + "\nlast\n"),
             absl::OkStatus());
-  EXPECT_EQ(EndOfFile(Path("long")), "last\n");
+  EXPECT_EQ(ReadLastBytes(Path("long")), "last\n");
 }
 
 TEST_F(FilesTest, OnlyAFileWithTheNameAndTheTextOfATranscriptIsMissed) {
@@ -98,7 +98,7 @@ TEST_F(FilesTest, OnlyAFileWithTheNameAndTheTextOfATranscriptIsMissed) {
   Put("build.json", R"({"src": "lib"})");
   Put("list.json", "[1]");
   Put("folder.jsonl/BUILD", "");
-  std::vector<LeftOut> left_out;
+  std::vector<SkippedFile> left_out;
   EXPECT_TRUE(FindTranscripts({dir_.path()}, &left_out).value().empty());
   ASSERT_EQ(left_out.size(), 1u);
   EXPECT_EQ(left_out[0].path, Path("missed.JSON"));
@@ -106,9 +106,9 @@ TEST_F(FilesTest, OnlyAFileWithTheNameAndTheTextOfATranscriptIsMissed) {
 
 TEST_F(FilesTest, ANameIsCompletedOnlyIfThatFindsAMissingFile) {
   for (const char* name : {"one.jsonl", "both.jsonl", "both"}) Put(name, "");
-  EXPECT_EQ(PathNamed(Path("one")), Path("one.jsonl"));
-  EXPECT_EQ(PathNamed(Path("both")), Path("both"));
-  EXPECT_EQ(PathNamed(Path("none")), Path("none"));
+  EXPECT_EQ(ResolveTranscriptPath(Path("one")), Path("one.jsonl"));
+  EXPECT_EQ(ResolveTranscriptPath(Path("both")), Path("both"));
+  EXPECT_EQ(ResolveTranscriptPath(Path("none")), Path("none"));
 }
 
 }  // namespace

@@ -11,11 +11,11 @@
 
 namespace tidemark::transcript {
 
-// Returns the most likely hint for a failed replay, or `otherwise` if no mistake is apparent. If
-// requests got no reply and `otherwise` is empty, the fallback hint suggests an `unanswered`
+// Returns the most likely hint for a failed replay, or `fallback` if no mistake is apparent. If
+// requests got no reply and `fallback` is empty, the fallback hint suggests an `unanswered`
 // directive.
-std::string BestHint(const Script& script, const PlaybackResult& played, const PlayOptions& options,
-                     const std::string& otherwise = "");
+std::string BestHint(const Script& script, const PlaybackResult& playback_result,
+                     const PlayOptions& options, const std::string& fallback = "");
 
 // Returns a hint if a `hold` directive above `line` has cut off a node, with no `release` since.
 // That may explain an error or a missing reply. Users often mean `hold_entries`, because the
@@ -23,7 +23,7 @@ std::string BestHint(const Script& script, const PlaybackResult& played, const P
 std::string HoldHint(const Script& script, size_t line);
 
 // Returns a hint if a client sent a request while still awaiting a reply that may affect it.
-std::string RaceHint(const PlaybackResult& played);
+std::string RaceHint(const PlaybackResult& playback_result);
 
 // Returns whether the transcript expected a message that is not an error, but got an error or
 // nothing.

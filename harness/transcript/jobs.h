@@ -11,19 +11,19 @@
 
 namespace tidemark::transcript {
 
-struct Finished {
-  size_t file = 0;  // index into ReplayAll's `files`
-  Replayed replayed;
-  double ms = 0;
+struct FinishedJob {
+  size_t file_index = 0;  // index into ReplayAll's `files`
+  ReplayResult result;
+  double elapsed_ms = 0;
 };
 
 // Replays all `files`, at most `jobs` at a time, in forked workers. If a worker dies, only its
 // current file fails, its nodes are terminated, and a new worker takes over. `options.play.dir` is
-// ignored: each file gets its own directory. `report` is called in the order of the files. Errors:
-// Cancelled on SIGINT, SIGTERM or SIGHUP (after all started processes have ended), or the error of
-// a failed system call.
+// ignored: each file gets its own directory. `on_finished` is called in the order of the files.
+// Errors: Cancelled on SIGINT, SIGTERM or SIGHUP (after all started processes have ended), or the
+// error of a failed system call.
 absl::Status ReplayAll(const std::vector<std::string>& files, const ReplayOptions& options,
-                       int jobs, const std::function<void(const Finished&)>& report);
+                       int jobs, const std::function<void(const FinishedJob&)>& on_finished);
 
 }  // namespace tidemark::transcript
 

@@ -12,31 +12,32 @@
 
 namespace tidemark::transcript {
 
-struct Result {
+struct TestCaseResult {
   std::string path;  // the transcript's path
-  Verdict verdict = Verdict::kPassed;
-  std::string text;  // the report, which may have colours
-  double ms = 0;
-  bool skipped = false;  // if true, `text` says why the test was skipped
-  size_t warnings = 0;   // number of warnings, including any that `text` omits
+  ReplayVerdict verdict = ReplayVerdict::kPassed;
+  std::string report_text;  // may have colours
+  double elapsed_ms = 0;
+  bool is_skipped = false;   // if true, `report_text` says why the test was skipped
+  size_t warning_count = 0;  // number of warnings, including any that `report_text` omits
 };
 
 // Returns a JUnit report with one test case per result. A case's class is the transcript's folder,
 // and its name is the transcript's file name without the extension, made unique if necessary. A
 // mismatch is reported as a failure. A transcript that could not be read or run is reported as an
 // error.
-std::string JunitXml(const std::vector<Result>& results, std::string_view suite = "harness replay");
+std::string JunitXml(const std::vector<TestCaseResult>& results,
+                     std::string_view suite = "harness replay");
 
 // Call before the tests begin. Writes a placeholder report with a single error to `path`. If the
 // tests never finish, CI then sees that error instead of an earlier run's report. Writes nothing if
 // `path` is empty, or is a stream such as a pipe, which could not be overwritten later. Returns an
 // error if the file cannot be written.
-absl::Status BeginJunit(const std::string& path, std::string_view suite);
+absl::Status WritePlaceholderJunit(const std::string& path, std::string_view suite);
 
 // Call if a command cannot start. If `path` holds an earlier JUnit report, replaces it with a
-// report of the error `why`. Any other file is left alone, because it may be an input of the
+// report of the error `reason`. Any other file is left alone, because it may be an input of the
 // command.
-void ReplaceOldJunit(const std::string& path, std::string_view suite, std::string_view why);
+void ReplaceOldJunit(const std::string& path, std::string_view suite, std::string_view reason);
 
 }  // namespace tidemark::transcript
 

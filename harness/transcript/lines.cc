@@ -18,31 +18,33 @@ Lines SplitLines(std::string_view text) {
   return lines;
 }
 
-std::vector<json::Json> ParseLines(const Lines& lines) {
+std::vector<json::Json> ParseLinesAsJson(const Lines& lines) {
   std::vector<json::Json> jsons;
-  for (const std::string_view line : lines)
+  for (const std::string_view line : lines) {
     jsons.push_back(json::ParseJson(line, json::kNestedLimits).value_or(json::Json()));
+  }
   return jsons;
 }
 
-LineWriter::LineWriter(std::string_view old) {
-  const std::vector<TextLine> lines = AllTextLines(old);
+LineWriter::LineWriter(std::string_view old_text) {
+  const std::vector<TextLine> lines = AllTextLines(old_text);
   if (lines.empty()) return;
   const char* begin = lines[0].text.data();
-  out_.assign(old.data(), begin);
+  out_.assign(old_text.data(), begin);
   for (size_t i = 1; i <= lines.size(); ++i) {
-    const char* const end = i < lines.size() ? lines[i].with_marks.data() : old.data() + old.size();
-    old_.emplace_back(std::exchange(begin, end), end);
+    const char* const end =
+        i < lines.size() ? lines[i].with_marks.data() : old_text.data() + old_text.size();
+    old_lines_.emplace_back(std::exchange(begin, end), end);
   }
-  if (old_[0].ends_with("\r\n")) end_ = "\r\n";
-  if (old_[0].ends_with('\r')) end_ = "\r";
+  if (old_lines_[0].ends_with("\r\n")) line_ending_ = "\r\n";
+  if (old_lines_[0].ends_with('\r')) line_ending_ = "\r";
 }
 
-void LineWriter::Keep(size_t line) {
-  ConcatTo(&out_, old_[line], EndsWithNewline(old_[line]) ? "" : end_);
+void LineWriter::CopyOldLine(size_t line) {
+  ConcatTo(&out_, old_lines_[line], EndsWithNewline(old_lines_[line]) ? "" : line_ending_);
 }
 
-void LineWriter::Add(std::string_view line) { ConcatTo(&out_, line, end_); }
+void LineWriter::AddLine(std::string_view line) { ConcatTo(&out_, line, line_ending_); }
 
 std::string LineWriter::Finish(bool ends_with_newline) {
   for (const char c : {'\n', '\r'}) {
@@ -61,40 +63,50 @@ std::string Shortened(std::string_view line, size_t max_bytes) {
   return text;
 }
 
-Pairs CommonLines(const Lines& before, const Lines& after) {
+IndexPairs CommonLines(const Lines& before, const Lines& after) {
   constexpr size_t kMaxPairs = 250'000;
-  const size_t shorter = std::min(before.size(), after.size());
-  size_t begin = 0, end = 0;
-  while (begin < shorter && before[begin] == after[begin]) ++begin;
-  while (end < shorter - begin &&
-         before[before.size() - end - 1] == after[after.size() - end - 1]) {
-    ++end;
+  const size_t min_line_count = std::min(before.size(), after.size());
+  size_t prefix_length = 0, suffix_length = 0;
+  while (prefix_length < min_line_count && before[prefix_length] == after[prefix_length]) {
+    ++prefix_length;
   }
-  Pairs common;
-  for (size_t i = 0; i < begin; ++i) common.emplace_back(i, i);
-  const size_t olds = before.size() - begin - end, news = after.size() - begin - end;
-  const auto same = [&](size_t i, size_t j) { return before[begin + i] == after[begin + j]; };
-  const auto equal_texts = [&] {
-    Candidates candidates = {news, {}, {}};
-    std::map<std::string_view, size_t> lists;
+  while (suffix_length < min_line_count - prefix_length &&
+         before[before.size() - suffix_length - 1] == after[after.size() - suffix_length - 1]) {
+    ++suffix_length;
+  }
+  IndexPairs common_pairs;
+  for (size_t i = 0; i < prefix_length; ++i) common_pairs.emplace_back(i, i);
+  const size_t old_count = before.size() - prefix_length - suffix_length,
+               new_count = after.size() - prefix_length - suffix_length;
+  const auto is_equal = [&](size_t i, size_t j) {
+    return before[prefix_length + i] == after[prefix_length + j];
+  };
+  const auto find_candidates = [&] {
+    MatchCandidates candidates = {new_count, {}, {}};
+    std::map<std::string_view, size_t> list_by_text;
     const auto list_of = [&](std::string_view text) {
-      const size_t list = lists.try_emplace(text, lists.size()).first->second;
-      candidates.lists.resize(lists.size());
+      const size_t list = list_by_text.try_emplace(text, list_by_text.size()).first->second;
+      candidates.lists.resize(list_by_text.size());
       return list;
     };
-    for (size_t i = 0; i < olds; ++i) candidates.list_of.push_back(list_of(before[begin + i]));
-    for (size_t j = 0; j < news; ++j) {
-      const size_t list = list_of(after[begin + j]);
+    for (size_t i = 0; i < old_count; ++i) {
+      candidates.list_by_line.push_back(list_of(before[prefix_length + i]));
+    }
+    for (size_t j = 0; j < new_count; ++j) {
+      const size_t list = list_of(after[prefix_length + j]);
       candidates.lists[list].push_back(j);
     }
     return candidates;
   };
-  for (const auto& [i, j] : olds* news <= kMaxPairs ? LongestCommon(olds, news, same)
-                                                    : LongCommon(olds, news, same, equal_texts)) {
-    common.emplace_back(begin + i, begin + j);
+  for (const auto& [i, j] : old_count* new_count <= kMaxPairs
+                                ? ExactLcs(old_count, new_count, is_equal)
+                                : ApproximateLcs(old_count, new_count, is_equal, find_candidates)) {
+    common_pairs.emplace_back(prefix_length + i, prefix_length + j);
   }
-  for (size_t i = end; i > 0; --i) common.emplace_back(before.size() - i, after.size() - i);
-  return common;
+  for (size_t i = suffix_length; i > 0; --i) {
+    common_pairs.emplace_back(before.size() - i, after.size() - i);
+  }
+  return common_pairs;
 }
 
 }  // namespace tidemark::transcript

@@ -17,23 +17,23 @@ using Lines = std::vector<std::string_view>;
 Lines SplitLines(std::string_view text);
 
 // Returns each line as JSON, or null if the line is not JSON.
-std::vector<json::Json> ParseLines(const Lines& lines);
+std::vector<json::Json> ParseLinesAsJson(const Lines& lines);
 
 // Builds a new version of a text. Kept lines are copied byte for byte, and new lines get the old
 // version's line ending. A byte-order mark is preserved.
 class LineWriter {
  public:
-  // `old` must outlive this object.
-  explicit LineWriter(std::string_view old);
+  // `old_text` must outlive this object.
+  explicit LineWriter(std::string_view old_text);
 
   // Appends a line of the old version, counted from 0.
-  void Keep(size_t line);
-  void Add(std::string_view line);
+  void CopyOldLine(size_t line);
+  void AddLine(std::string_view line);
   std::string Finish(bool ends_with_newline);
 
  private:
-  Lines old_;  // the old lines, with their line endings
-  std::string_view end_ = "\n";
+  Lines old_lines_;  // the old lines, with their line endings
+  std::string_view line_ending_ = "\n";
   std::string out_;
 };
 
@@ -45,7 +45,7 @@ std::string Shortened(std::string_view line, size_t max_bytes);
 
 // Returns the index pairs of a longest common subsequence of the lines. For long texts the result
 // is approximate.
-Pairs CommonLines(const Lines& before, const Lines& after);
+IndexPairs CommonLines(const Lines& before, const Lines& after);
 
 }  // namespace tidemark::transcript
 

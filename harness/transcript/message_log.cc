@@ -14,94 +14,101 @@ namespace {
 
 using json::Json;
 
-std::string TextOf(const cluster::Line& line) { return line.text; }
+std::string ToTranscriptLine(const cluster::OutputLine& line) { return line.text; }
 
-std::string TextOf(const cluster::Exit& exit) {
-  const bool killed = exit.status.signal != 0;
-  const int64_t how = killed ? exit.status.signal : exit.status.code;
+std::string ToTranscriptLine(const cluster::NodeExit& exit) {
+  const bool was_killed = exit.status.signal != 0;
+  const int64_t signal_or_code = was_killed ? exit.status.signal : exit.status.code;
   return Json::Object({{"exit", Json::Object({{"node", Json::String(exit.node)},
-                                              {killed ? "signal" : "status", Json::Number(how)}})}})
-      .Spaced();
+                                              {was_killed ? "signal" : "status",
+                                               Json::Number(signal_or_code)}})}})
+      .ToMessageText();
 }
 
 }  // namespace
 
-void Conversation::TraceDirective(Time now, std::string_view text) {
-  if (trace_) Remember(now, Exchange::Kind::kDirective, std::string(text));
+void MessageLog::TraceDirective(Time now, std::string_view text) {
+  if (is_tracing_) AddToRecent(now, TranscriptMessage::Kind::kDirective, std::string(text));
 }
 
-void Conversation::RecordDirective(Time now, std::string_view text) {
-  if (recording_ != nullptr) recording_->Directive(now, text);
+void MessageLog::RecordDirective(Time now, std::string_view text) {
+  if (recording_ != nullptr) recording_->RecordDirective(now, text);
 }
 
-void Conversation::Send(Time now, const std::string& bytes, bool is_message) {
-  Remember(now, Exchange::Kind::kToNode, bytes);
-  if (recording_ != nullptr && is_message) recording_->Message(now, bytes);
+void MessageLog::RecordSent(Time now, const std::string& bytes, bool is_message) {
+  AddToRecent(now, TranscriptMessage::Kind::kToNode, bytes);
+  if (recording_ != nullptr && is_message) recording_->RecordMessage(now, bytes);
 }
 
-size_t Conversation::Ask(Request request, std::string bytes) {
-  round_trips_.push_back({request.line, std::move(bytes), exchanges_.count() - 1});
-  clients_.insert(request.name.src);
+size_t MessageLog::AddRequest(SentRequest request, std::string bytes) {
+  round_trips_.push_back(
+      {request.line_index, std::move(bytes), recent_messages_.total_count() - 1});
+  clients_.insert(request.id.src);
   return requests_.Add(std::move(request));
 }
 
-size_t Conversation::Hear(cluster::World* world, size_t line,
-                          const std::function<bool(const cluster::Line&, const Arrival&)>& take) {
-  const size_t first_new = waiting_.size();
-  for (const cluster::Seen& seen : world->TakeSeen()) {
-    const bool spoken_before = peer_spoken_to_;
+size_t MessageLog::ReceiveOutput(
+    cluster::World* world, size_t line,
+    const std::function<bool(const cluster::OutputLine&, const ReceivedOutput&)>& intercept) {
+  const size_t first_new_index = unmatched_output_.size();
+  for (const cluster::NodeOutput& world_output : world->TakeOutputs()) {
+    const bool had_sent_to_peer = has_sent_to_simulated_peer_;
     std::visit(
-        [&](const auto& one) {
-          std::string text = TextOf(one);
-          const size_t number = Remember(one.at, Exchange::Kind::kFromNode, text);
-          waiting_.push_back({std::move(text), one.node, one.at, line, number});
-          Follow(one, *world);
+        [&](const auto& output) {
+          std::string text = ToTranscriptLine(output);
+          const size_t position =
+              AddToRecent(output.time, TranscriptMessage::Kind::kFromNode, text);
+          unmatched_output_.push_back({std::move(text), output.node, output.time, line, position});
+          TrackOutput(output, *world);
         },
-        seen);
-    const auto* const message = std::get_if<cluster::Line>(&seen);
-    if (message == nullptr || !take(*message, waiting_.back())) continue;
-    waiting_.pop_back();
-    peer_spoken_to_ = spoken_before;
+        world_output);
+    const auto* const message = std::get_if<cluster::OutputLine>(&world_output);
+    if (message == nullptr || !intercept(*message, unmatched_output_.back())) continue;
+    unmatched_output_.pop_back();
+    has_sent_to_simulated_peer_ = had_sent_to_peer;
   }
-  return first_new;
+  return first_new_index;
 }
 
-std::optional<Arrival> Conversation::Take() {
-  if (waiting_.empty()) return std::nullopt;
-  Arrival oldest = std::move(waiting_.front());
-  waiting_.pop_front();
+std::optional<ReceivedOutput> MessageLog::TakeOldestOutput() {
+  if (unmatched_output_.empty()) return std::nullopt;
+  ReceivedOutput oldest = std::move(unmatched_output_.front());
+  unmatched_output_.pop_front();
   return oldest;
 }
 
-void Conversation::Follow(const cluster::Line& line, const cluster::World& world) {
+void MessageLog::TrackOutput(const cluster::OutputLine& line, const cluster::World& world) {
   if (line.to.empty()) return;
   // Messages between running nodes are recorded by the network, so skip them here.
-  const bool leaves = !world.Owns(line.to);
-  if (recording_ != nullptr && leaves) recording_->Message(line.at, line.text);
+  const bool leaves_cluster = !world.HasStarted(line.to);
+  if (recording_ != nullptr && leaves_cluster) recording_->RecordMessage(line.time, line.text);
   const std::optional<cluster::Envelope> envelope = cluster::ParseEnvelope(line.text);
-  const std::optional<int64_t> id = envelope ? envelope->Integer("in_reply_to") : std::nullopt;
+  const std::optional<int64_t> in_reply_to =
+      envelope ? envelope->IntegerField("in_reply_to") : std::nullopt;
   // A receiver that has sent no request counts as a peer. But a `raw` line may get a reply too.
-  const bool is_reply = id || (envelope && envelope->type() == "error");
-  peer_spoken_to_ |= leaves && !is_reply && !clients_.contains(line.to);
-  if (envelope && !id && leaves && spelling_advice_.empty())
-    spelling_advice_ = cluster::AdviceOnInReplyTo(ParseLines({envelope->body})[0]);
-  const std::optional<size_t> number =
-      id ? requests_.Answer({line.to, line.node, *id}) : std::nullopt;
-  if (!number) return;
-  RoundTrip& trip = round_trips_[*number];
+  const bool is_reply = in_reply_to || (envelope && envelope->type() == "error");
+  has_sent_to_simulated_peer_ |= leaves_cluster && !is_reply && !clients_.contains(line.to);
+  if (envelope && !in_reply_to && leaves_cluster && in_reply_to_advice_.empty()) {
+    in_reply_to_advice_ = cluster::AdviceOnInReplyTo(ParseLinesAsJson({envelope->body})[0]);
+  }
+  const std::optional<size_t> request_number =
+      in_reply_to ? requests_.RemoveAnswered({line.to, line.node, *in_reply_to}) : std::nullopt;
+  if (!request_number) return;
+  RoundTrip& trip = round_trips_[*request_number];
   trip.reply = line.text;
-  trip.answered = waiting_.back().number;
-  waiting_.back().request = trip.line;
+  trip.reply_position = unmatched_output_.back().position;
+  unmatched_output_.back().request_line = trip.line_index;
 }
 
-void Conversation::Follow(const cluster::Exit& exit, const cluster::World& /*world*/) {
-  RecordDirective(exit.at, TextOf(exit));
-  requests_.Lose(exit.node);
+void MessageLog::TrackOutput(const cluster::NodeExit& exit, const cluster::World& /*world*/) {
+  RecordDirective(exit.time, ToTranscriptLine(exit));
+  requests_.MarkLost(exit.node);
 }
 
-size_t Conversation::Remember(Time at, Exchange::Kind kind, std::string text) {
-  const size_t oldest = waiting_.empty() ? exchanges_.count() : waiting_.front().number;
-  return exchanges_.Add({at, kind, std::move(text)}, oldest);
+size_t MessageLog::AddToRecent(Time time, TranscriptMessage::Kind kind, std::string text) {
+  const size_t oldest_needed = unmatched_output_.empty() ? recent_messages_.total_count()
+                                                         : unmatched_output_.front().position;
+  return recent_messages_.Add({time, kind, std::move(text)}, oldest_needed);
 }
 
 }  // namespace tidemark::transcript

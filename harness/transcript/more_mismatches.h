@@ -16,21 +16,22 @@ namespace tidemark::transcript {
 
 // Formats one `group` of `changes` (see GroupChanges) like a mismatch report: a headline, then the
 // old and new lines. `path` is the transcript's path.
-std::string DescribeChange(std::string_view path, const std::vector<Change>& changes,
-                           const std::vector<size_t>& group, bool colour);
+std::string DescribeChange(std::string_view path, const std::vector<LineChange>& changes,
+                           const std::vector<size_t>& group, bool uses_colour);
 
-// Formats the `changes` that turn `script` into `settled.text` as mismatch reports, with the
+// Formats the `changes` that turn `script` into `updated.text` as mismatch reports, with the
 // messages actually received. Shows at most 20 reports.
 std::string DescribeChanges(std::string_view path, const Script& script,
-                            const UpdatedTranscript& settled, const std::vector<Change>& changes,
-                            bool colour);
+                            const UpdatedTranscript& updated,
+                            const std::vector<LineChange>& changes, bool uses_colour);
 
 // Returns `changes` without the changes that the report of `mismatch` already shows.
-std::vector<Change> OtherThan(const Mismatch& mismatch, std::vector<Change> changes);
+std::vector<LineChange> WithoutReportedChanges(const Mismatch& mismatch,
+                                               std::vector<LineChange> changes);
 
-// Returns a sentence that lists the expected lines after index `stopped_at`, which the replay did
+// Returns a sentence that lists the expected lines after index `stop_line`, which the replay did
 // not reach. Returns "" if there are none.
-std::string NotCompared(const Script& script, size_t stopped_at);
+std::string DescribeUncomparedLines(const Script& script, size_t stop_line);
 
 }  // namespace tidemark::transcript
 

@@ -20,16 +20,17 @@ class MoreMismatchesTest : public ::testing::Test {
 
   // Describes the lines that an update adds below a request, given the messages of the last run.
   static std::string Added(const std::string& lines, const std::vector<std::string>& messages) {
-    const UpdatedTranscript settled = {.text = Concat(kAsked, "\n", lines), .messages = messages};
+    const UpdatedTranscript settled = {.text = Concat(kAsked, "\n", lines),
+                                       .received_messages = messages};
     return DescribeChanges("t", ParseScript(kAsked).value(), settled,
-                           FindChanges(kAsked, settled.text), /*colour=*/false);
+                           FindChanges(kAsked, settled.text), /*uses_colour=*/false);
   }
 };
 
 TEST_F(MoreMismatchesTest, AnInsertionAndARemovalShowTheirOneLine) {
-  EXPECT_EQ(DescribeChange("t", {{2, std::nullopt, Reply("1")}}, {0}, /*colour=*/false),
+  EXPECT_EQ(DescribeChange("t", {{2, std::nullopt, Reply("1")}}, {0}, /*uses_colour=*/false),
             "t:2: an unexpected message came after this line\n  actual    " + Reply("1") + "\n");
-  EXPECT_EQ(DescribeChange("t", {{2, Reply("1"), std::nullopt}}, {0}, /*colour=*/false),
+  EXPECT_EQ(DescribeChange("t", {{2, Reply("1"), std::nullopt}}, {0}, /*uses_colour=*/false),
             "t:2: no message came\n  expected  " + Reply("1") + "\n");
 }
 

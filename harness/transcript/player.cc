@@ -21,15 +21,17 @@ namespace {
 
 // Returns whether the step may send something to a node, or let time pass. Returns false for all
 // faults.
-bool Acts(const Step& step) {
+bool SendsOrAdvancesTime(const Step& step) {
   return std::visit(
-      []<typename One>(const One&) {
-        return !(std::is_same_v<One, Silent> || std::is_same_v<One, cluster::Fault> ||
-                 std::is_same_v<One, AnyOrder> || std::is_same_v<One, Redact> ||
-                 std::is_same_v<One, CheckReplies> || std::is_same_v<One, Unanswered> ||
-                 std::is_same_v<One, Never> || std::is_same_v<One, RetryMs> ||
-                 std::is_same_v<One, InTurn> || std::is_same_v<One, Show> ||
-                 std::is_same_v<One, IfServed>);
+      []<typename StepType>(const StepType&) {
+        return !(
+            std::is_same_v<StepType, NoOp> || std::is_same_v<StepType, cluster::Fault> ||
+            std::is_same_v<StepType, AnyOrderDirective> ||
+            std::is_same_v<StepType, RedactDirective> || std::is_same_v<StepType, CheckDirective> ||
+            std::is_same_v<StepType, UnansweredDirective> ||
+            std::is_same_v<StepType, NeverDirective> || std::is_same_v<StepType, RetryDirective> ||
+            std::is_same_v<StepType, InTurnDirective> || std::is_same_v<StepType, ShowDirective> ||
+            std::is_same_v<StepType, IfServedDirective>);
       },
       step);
 }
@@ -39,208 +41,225 @@ bool Acts(const Step& step) {
 class Player {
  public:
   Player(const Script& script, const PlayOptions& options)
-      : script_(script), play_(script, options) {}
+      : script_(script), playback_(script, options) {}
 
   PlaybackResult Play() {
-    for (size_t i = 0; i < script_.lines.size() && !play_.stopped(); ++i) {
-      if (checked_.Skips(script_.lines[i])) continue;
-      play_.set_line(i);
+    for (size_t i = 0; i < script_.lines.size() && !playback_.is_stopped(); ++i) {
+      if (checked_steps_.ShouldSkip(script_.lines[i])) continue;
+      playback_.set_line_index(i);
       Progress::ReportPart(Concat("line ", i + 1, " of ", script_.lines.size()));
-      std::visit([this](const auto& step) { Do(step); }, script_.lines[i].step);
-      play_.Listen();
-      checked_.Judge();
-      if (play_.has_world() && Acts(script_.lines[i].step)) play_.faults().NoteAction();
+      std::visit([this](const auto& step) { PlayStep(step); }, script_.lines[i].step);
+      playback_.CollectOutput();
+      checked_steps_.StopIfViolated();
+      if (playback_.has_world() && SendsOrAdvancesTime(script_.lines[i].step)) {
+        playback_.fault_effects().CountAction();
+      }
     }
-    PlaybackResult& played = play_.played();
-    played.stopped_at = play_.stopped() ? play_.line() : script_.lines.size();
-    if (!play_.stopped()) End();
-    checked_.Finish();
-    if (played.run.ok() && play_.has_world()) Warn();
-    played.spelling_advice = play_.conversation().spelling_advice();
-    played.round_trips = play_.conversation().TakeRoundTrips();
-    played.last_captures = play_.comparer().captures();
-    played.captures = play_.comparer().TakeKnown();
-    if (play_.options().trace) played.trace = play_.conversation().exchanges().TakeAll();
-    played.follows_clock = play_.has_world() && play_.world().follows_clock();
-    return std::move(played);
+    PlaybackResult& playback_result = playback_.result();
+    playback_result.stop_line =
+        playback_.is_stopped() ? playback_.line_index() : script_.lines.size();
+    if (!playback_.is_stopped()) FinishScript();
+    checked_steps_.Finish();
+    if (playback_result.run_status.ok() && playback_.has_world()) CollectWarnings();
+    playback_result.in_reply_to_advice = playback_.message_log().in_reply_to_advice();
+    playback_result.round_trips = playback_.message_log().TakeRoundTrips();
+    playback_result.final_captures = playback_.comparer().captures();
+    playback_result.captures_by_line = playback_.comparer().TakeCapturesByLine();
+    if (playback_.options().records_trace) {
+      playback_result.trace = playback_.message_log().recent_messages().TakeAll();
+    }
+    playback_result.follows_virtual_clock =
+        playback_.has_world() && playback_.world().follows_clock();
+    return std::move(playback_result);
   }
 
-  bool ended_at_init() const { return ended_at_init_; }
+  bool exited_at_init() const { return exited_at_init_; }
 
  private:
-  void Do(const Silent&) {}
-  void Do(const AnyOrder&) {}      // ParseScript has joined the lines of the group
-  void Do(const Redact&) {}        // ParseScript has applied the redaction
-  void Do(const CheckReplies&) {}  // applies to the whole file
-  void Do(const Unanswered&) {}    // checked at the end
-  void Do(const Never&) { play_.Forbid(); }
+  void PlayStep(const NoOp&) {}
+  void PlayStep(const AnyOrderDirective&) {}    // ParseScript has joined the lines of the group
+  void PlayStep(const RedactDirective&) {}      // ParseScript has applied the redaction
+  void PlayStep(const CheckDirective&) {}       // applies to the whole file
+  void PlayStep(const UnansweredDirective&) {}  // checked at the end
+  void PlayStep(const NeverDirective&) { playback_.ActivateProhibition(); }
 
-  void Do(const Input& step) { golden_.Do(step); }
-  void Do(const Expected& step) { golden_.Do(step); }
-  void Do(const RetryMs& step) { golden_.Do(step); }
-  void Do(const InTurn& step) { golden_.Do(step); }
+  void PlayStep(const NodeInput& step) { golden_steps_.PlayStep(step); }
+  void PlayStep(const ExpectedLine& step) { golden_steps_.PlayStep(step); }
+  void PlayStep(const RetryDirective& step) { golden_steps_.PlayStep(step); }
+  void PlayStep(const InTurnDirective& step) { golden_steps_.PlayStep(step); }
 
-  void Do(const Burst& step) { DoChecked(step); }
-  void Do(const DropAfterWrites& step) { DoChecked(step); }
-  void Do(const Await& step) { DoChecked(step); }
-  void Do(const AwaitLeader& step) { DoChecked(step); }
-  void Do(const AwaitStepDown& step) { DoChecked(step); }
-  void Do(const SplitVote& step) { DoChecked(step); }
-  void Do(const Elect& step) { DoChecked(step); }
-  void Do(const IfServed& step) { DoChecked(step); }
-  void Do(const Roles& step) { DoChecked(step); }
-  void Do(const ReadBack& step) { DoChecked(step); }
+  void PlayStep(const BurstDirective& step) { PlayCheckedStep(step); }
+  void PlayStep(const DropAfterWritesDirective& step) { PlayCheckedStep(step); }
+  void PlayStep(const AwaitDirective& step) { PlayCheckedStep(step); }
+  void PlayStep(const AwaitLeaderDirective& step) { PlayCheckedStep(step); }
+  void PlayStep(const AwaitStepDownDirective& step) { PlayCheckedStep(step); }
+  void PlayStep(const SplitVoteDirective& step) { PlayCheckedStep(step); }
+  void PlayStep(const ElectDirective& step) { PlayCheckedStep(step); }
+  void PlayStep(const IfServedDirective& step) { PlayCheckedStep(step); }
+  void PlayStep(const RolesDirective& step) { PlayCheckedStep(step); }
+  void PlayStep(const ReadBackDirective& step) { PlayCheckedStep(step); }
 
   template <typename Directive>
-  void DoChecked(const Directive& step) {
-    if (BeginDirective()) checked_.Do(step);
+  void PlayCheckedStep(const Directive& step) {
+    if (BeginDirective()) checked_steps_.PlayStep(step);
   }
 
-  void Do(const CheckedRequest& request) {
-    play_.Anchor();
-    golden_.set_after_request(true);
-    checked_.Do(request);
+  void PlayStep(const CheckedRequest& request) {
+    playback_.BeginBlock();
+    golden_steps_.set_after_request(true);
+    checked_steps_.PlayStep(request);
   }
 
-  void Do(const Start& start) {
-    play_.Anchor();
-    RecordDirective(play_.has_world() ? play_.world().Now() : Time());
-    if (play_.has_world()) {
-      LetJoin(start.start);
+  void PlayStep(const StartDirective& start) {
+    playback_.BeginBlock();
+    RecordDirective(playback_.has_world() ? playback_.world().Now() : Time());
+    if (playback_.has_world()) {
+      AddJoiningNodes(start.started_nodes);
     } else {
-      play_.Begin(start);
-      names_ = start.nodes;
+      playback_.CreateWorld(start);
+      initial_nodes_ = start.cluster_nodes;
     }
-    cluster::World& world = play_.world();
-    if (script_.check) world.AddAllServices();
+    cluster::World& world = playback_.world();
+    if (script_.checked_workload) world.AddAllServices();
     for (const std::string& name : start.services) world.AddService(name);
-    for (const std::string& name : start.start) {
-      if (!play_.Check(world.Start(name, start.args))) return;
+    for (const std::string& name : start.started_nodes) {
+      if (!playback_.StopOnError(world.Start(name, start.args))) return;
     }
-    init_ = start.init;
-    if (init_) play_.Check(world.Init(start.start));
-    const auto has_ended = [&](const std::string& name) { return !world.Running(name); };
-    ended_at_init_ = play_.stopped() && std::ranges::any_of(start.start, has_ended);
-    play_.played().ended_at_init = ended_at_init_;
+    sends_init_ = start.sends_init;
+    if (sends_init_) playback_.StopOnError(world.Init(start.started_nodes));
+    const auto has_ended = [&](const std::string& name) { return !world.IsRunning(name); };
+    exited_at_init_ = playback_.is_stopped() && std::ranges::any_of(start.started_nodes, has_ended);
+    playback_.result().exited_at_init = exited_at_init_;
   }
 
   // Tells the test cluster about nodes that were not in the first `start`. They become Raft members
   // only through a later request.
-  void LetJoin(const std::vector<std::string>& nodes) {
+  void AddJoiningNodes(const std::vector<std::string>& nodes) {
     for (const std::string& name : nodes) {
-      if (std::ranges::count(names_, name) == 0) play_.world().AddName(name);
+      if (std::ranges::count(initial_nodes_, name) == 0) playback_.world().AddJoiningNode(name);
     }
   }
 
-  void Do(const AdvanceMs& advance) {
+  void PlayStep(const AdvanceDirective& advance) {
     if (!BeginDirective()) return;
-    if (script_.check) return checked_.Pass(Duration::Millis(advance.ms));
-    play_.Check(play_.world().Pass(Duration::Millis(advance.ms)));
+    if (script_.checked_workload) return checked_steps_.AdvanceTime(Duration::Millis(advance.ms));
+    playback_.StopOnError(playback_.world().AdvanceTime(Duration::Millis(advance.ms)));
   }
 
-  void Do(const Show& show) {
-    if (BeginRecordedDirective()) play_.world().set_show_peers(show.raft);
+  void PlayStep(const ShowDirective& show) {
+    if (BeginRecordedDirective()) playback_.world().set_shows_peer_messages(show.shows_peers);
   }
 
-  void Do(cluster::Fault fault) {
+  void PlayStep(cluster::Fault fault) {
     if (!BeginRecordedDirective()) return;
-    checked_.BeforeFault();
-    for (std::string* name : cluster::NamesIn(&fault)) *name = play_.ValueOf(*name);
+    checked_steps_.BeforeFault();
+    for (std::string* name : cluster::NodeNamesIn(&fault)) *name = playback_.ResolveNode(*name);
     const std::string node = cluster::NodeOf(fault) != nullptr ? *cluster::NodeOf(fault) : "";
-    if (play_.options().tolerant) NoteOvertaken(fault);
-    const absl::Status status = play_.faults().Inject(fault, &play_.current());
-    if (absl::IsFailedPrecondition(status)) return play_.Cannot(MessageOf(status), node);
-    if (!play_.Check(status)) return;
-    const bool restarts = std::holds_alternative<cluster::Restart>(fault);
-    if (restarts || std::holds_alternative<cluster::Kill>(fault)) play_.conversation().Lose(node);
-    if (restarts && init_ && !play_.Check(play_.world().Init(node)))
-      play_.played().ended_at_init = !play_.world().Running(node);
-  }
-
-  // Records the open requests that this fault interrupts. Skips requests that are at least a second
-  // old, since the author may intend the fault to hit them.
-  void NoteOvertaken(const cluster::Fault& fault) {
-    if (!cluster::KindOf(fault) || std::holds_alternative<cluster::Delay>(fault)) return;
-    const OpenRequests& requests = play_.conversation().requests();
-    for (auto open = requests.all().lower_bound(requests_before_fault_);
-         open != requests.all().end(); ++open) {
-      const Request& request = open->second;
-      if (!request.lost && play_.world().Now() - request.sent < Duration::Millis(1000))
-        play_.played().overtaken.push_back({request, play_.line()});
+    if (playback_.options().continues_after_mismatch) RecordInterruptedRequests(fault);
+    const absl::Status status = playback_.fault_effects().Inject(fault, &playback_.current_line());
+    if (absl::IsFailedPrecondition(status)) return playback_.FailStep(MessageOf(status), node);
+    if (!playback_.StopOnError(status)) return;
+    const bool is_restart = std::holds_alternative<cluster::Restart>(fault);
+    if (is_restart || std::holds_alternative<cluster::Kill>(fault)) {
+      playback_.message_log().MarkRequestsLost(node);
     }
-    requests_before_fault_ = requests.count();
+    if (is_restart && sends_init_ && !playback_.StopOnError(playback_.world().Init(node))) {
+      playback_.result().exited_at_init = !playback_.world().IsRunning(node);
+    }
   }
 
-  void Do(const CloseStdin& close) {
+  // Records the pending requests that this fault interrupts. Skips requests that are at least a
+  // second old, since the author may intend the fault to hit them.
+  void RecordInterruptedRequests(const cluster::Fault& fault) {
+    if (!cluster::KindOf(fault) || std::holds_alternative<cluster::Delay>(fault)) return;
+    const PendingRequests& requests = playback_.message_log().requests();
+    for (auto pending = requests.by_number().lower_bound(requests_before_fault_);
+         pending != requests.by_number().end(); ++pending) {
+      const SentRequest& request = pending->second;
+      if (!request.is_lost && playback_.world().Now() - request.sent_at < Duration::Millis(1000)) {
+        playback_.result().interrupted_requests.push_back({request, playback_.line_index()});
+      }
+    }
+    requests_before_fault_ = requests.total_count();
+  }
+
+  void PlayStep(const CloseStdinDirective& close) {
     if (!BeginRecordedDirective()) return;
-    const std::string node = play_.ValueOf(close.node);
-    if (!play_.world().Running(node)) return play_.Cannot(Concat(node, " is not running"), node);
-    play_.Check(play_.world().CloseStdin(node));
+    const std::string node = playback_.ResolveNode(close.node);
+    if (!playback_.world().IsRunning(node)) {
+      return playback_.FailStep(Concat(node, " is not running"), node);
+    }
+    playback_.StopOnError(playback_.world().CloseStdin(node));
   }
 
-  void End() {
-    play_.set_line(script_.lines.size());
-    if (!play_.has_world()) return;
-    checked_.AwaitReplies();
-    if (play_.options().tolerant) AwaitLateAnswers(&play_, &golden_);
-    if (!play_.stopped()) golden_.End();
-    if (!play_.stopped()) checked_.ReadBackIfNoReadWasServed();
+  void FinishScript() {
+    playback_.set_line_index(script_.lines.size());
+    if (!playback_.has_world()) return;
+    checked_steps_.AwaitReplies();
+    if (playback_.options().continues_after_mismatch) AwaitLateReplies(&playback_, &golden_steps_);
+    if (!playback_.is_stopped()) golden_steps_.FinishScript();
+    if (!playback_.is_stopped()) checked_steps_.ReadBackIfNoReadWasServed();
   }
 
   // Collects warnings about lines that had no effect. Faults and `never` directives get none if
   // lines were skipped, because the skipping may be the cause.
-  void Warn() {
-    PlaybackResult& played = play_.played();
-    if (played.mismatch && played.mismatch->kind != Mismatch::Kind::kUnanswered) {
-      if (!checked_.skips()) played.warnings = play_.faults().Finish(/*is_cut_short=*/true);
+  void CollectWarnings() {
+    PlaybackResult& playback_result = playback_.result();
+    if (playback_result.mismatch && playback_result.mismatch->kind != Mismatch::Kind::kUnanswered) {
+      if (!checked_steps_.is_skipping()) {
+        playback_result.warnings = playback_.fault_effects().CollectWarnings(/*is_cut_short=*/true);
+      }
       return;
     }
-    checked_.Warn();
-    if (checked_.skips()) return;
-    for (const auto& [number, request] : play_.conversation().requests().all()) {
-      const auto message = cluster::ParseEnvelope(script_.lines[request.line].text);
-      play_.prohibitions().NoteSilence(request.name, message ? message->type() : "");
+    checked_steps_.AddWarnings();
+    if (checked_steps_.is_skipping()) return;
+    for (const auto& [number, request] : playback_.message_log().requests().by_number()) {
+      const auto message = cluster::ParseEnvelope(script_.lines[request.line_index].text);
+      playback_.prohibitions().OnRequestUnanswered(request.id, message ? message->type() : "");
     }
-    std::ranges::copy(play_.unnumbered().Warnings(script_), std::back_inserter(played.warnings));
-    std::ranges::copy(play_.prohibitions().Warnings(), std::back_inserter(played.warnings));
-    std::ranges::copy(play_.faults().Finish(/*is_cut_short=*/false),
-                      std::back_inserter(played.warnings));
+    std::ranges::copy(playback_.unnumbered_requests().Warnings(script_),
+                      std::back_inserter(playback_result.warnings));
+    std::ranges::copy(playback_.prohibitions().Warnings(),
+                      std::back_inserter(playback_result.warnings));
+    std::ranges::copy(playback_.fault_effects().CollectWarnings(/*is_cut_short=*/false),
+                      std::back_inserter(playback_result.warnings));
   }
 
   // Prepares for a directive, and returns whether to carry it out. Unlike BeginRecordedDirective,
   // does not add the directive to the recording. That suits directives that wait, because the
   // recording's timestamps already show the wait.
   bool BeginDirective() {
-    play_.Anchor();
-    golden_.set_after_request(false);
-    if (!play_.NeedWorld()) return false;
-    checked_.AwaitReplies();
-    checked_.Judge();
-    if (play_.stopped()) return false;
-    play_.conversation().TraceDirective(play_.world().Now(), play_.current().text);
+    playback_.BeginBlock();
+    golden_steps_.set_after_request(false);
+    if (!playback_.RequireWorld()) return false;
+    checked_steps_.AwaitReplies();
+    checked_steps_.StopIfViolated();
+    if (playback_.is_stopped()) return false;
+    playback_.message_log().TraceDirective(playback_.world().Now(), playback_.current_line().text);
     return true;
   }
 
   bool BeginRecordedDirective() {
     if (!BeginDirective()) return false;
-    RecordDirective(play_.world().Now());
+    RecordDirective(playback_.world().Now());
     return true;
   }
 
   void RecordDirective(Time now) {
-    const std::string& text = play_.current().text;
-    play_.conversation().RecordDirective(now,
-                                         FillIn(text, play_.comparer().captures()).value_or(text));
+    const std::string& text = playback_.current_line().text;
+    playback_.message_log().RecordDirective(
+        now, FillInCaptures(text, playback_.comparer().captures()).value_or(text));
   }
 
   const Script& script_;
-  Playback play_;
-  GoldenSteps golden_{&play_};
-  CheckedSteps checked_{&play_};
-  std::vector<std::string> names_;  // the cluster's initial nodes
-  bool init_ = false;               // whether started and restarted nodes are sent init
-  bool ended_at_init_ = false;
-  size_t requests_before_fault_ = 0;  // requests sent before NoteOvertaken last recorded a fault
+  Playback playback_;
+  GoldenSteps golden_steps_{&playback_};
+  CheckedSteps checked_steps_{&playback_};
+  std::vector<std::string> initial_nodes_;
+  bool sends_init_ = false;  // whether started and restarted nodes are sent init
+  bool exited_at_init_ = false;
+  // Requests sent before RecordInterruptedRequests last recorded a fault.
+  size_t requests_before_fault_ = 0;
 };
 
 }  // namespace
@@ -248,28 +267,31 @@ class Player {
 PlaybackResult Play(const Script& script, const PlayOptions& options) {
   {
     Player player(script, options);
-    PlaybackResult played = player.Play();
-    if (!script.check || !options.real_clock || options.own_folder.has_value() ||
-        !player.ended_at_init())
-      return played;
+    PlaybackResult playback_result = player.Play();
+    if (!script.checked_workload || !options.uses_real_clock ||
+        options.uses_empty_folder.has_value() || !player.exited_at_init()) {
+      return playback_result;
+    }
   }
   // Retry in the current folder, because the node may need files from there.
-  PlayOptions here = options;
-  here.own_folder = false;
-  return Player(script, here).Play();
+  PlayOptions current_folder_options = options;
+  current_folder_options.uses_empty_folder = false;
+  return Player(script, current_folder_options).Play();
 }
 
 PlaybackResult PlayWithRetry(const Script& script, const PlayOptions& options) {
-  PlaybackResult played = Play(script, options);
-  const auto has = [&](WarningKind kind) {
-    return std::ranges::count(played.warnings, kind, &Warning::kind) > 0;
+  PlaybackResult playback_result = Play(script, options);
+  const auto has_warning = [&](WarningKind kind) {
+    return std::ranges::count(playback_result.warnings, kind, &Warning::kind) > 0;
   };
-  const bool is_wrong = has(WarningKind::kSecondReply) ||
-                        (played.mismatch && played.mismatch->kind != Mismatch::Kind::kCannot);
-  const bool has_missed_step =
-      played.mismatch ? played.step_timed_out : has(WarningKind::kSkippedStep);
-  return options.real_clock && has_missed_step && !is_wrong ? Play(script, options)
-                                                            : std::move(played);
+  const bool has_wrong_reply =
+      has_warning(WarningKind::kConflictingReply) ||
+      (playback_result.mismatch && playback_result.mismatch->kind != Mismatch::Kind::kStepFailed);
+  const bool has_missed_step = playback_result.mismatch ? playback_result.step_timed_out
+                                                        : has_warning(WarningKind::kSkippedStep);
+  return options.uses_real_clock && has_missed_step && !has_wrong_reply
+             ? Play(script, options)
+             : std::move(playback_result);
 }
 
 }  // namespace tidemark::transcript

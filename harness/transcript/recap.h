@@ -8,14 +8,15 @@
 
 namespace tidemark::transcript {
 
-struct Screen {
+struct ScreenSize {
   size_t columns = 80;
   size_t rows = 24;
 };
 
 // Returns a short repeat of the failure of the transcript at `path`, or "" if the failure is still
-// on the screen. `printed` is all output since that transcript's result began.
-std::string Recap(std::string_view path, std::string_view printed, Screen screen);
+// on the screen. `printed_output` is all output since that transcript's result began.
+std::string RepeatFirstFailure(std::string_view path, std::string_view printed_output,
+                               ScreenSize screen);
 
 }  // namespace tidemark::transcript
 

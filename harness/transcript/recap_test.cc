@@ -9,17 +9,17 @@ namespace {
 
 TEST(Recap, RepeatsOnlyAHeadlineThatHasLeftTheScreen) {
   const std::string printed = "t:2: wrong\n  expected  1\n  actual    2\nadvice\nadvice\nadvice\n";
-  EXPECT_EQ(Recap("t", printed, {80, 9}), "");
-  EXPECT_EQ(Recap("other", printed, {80, 2}), "");
-  EXPECT_EQ(Recap("t", printed, {80, 8}),
+  EXPECT_EQ(RepeatFirstFailure("t", printed, {80, 9}), "");
+  EXPECT_EQ(RepeatFirstFailure("other", printed, {80, 2}), "");
+  EXPECT_EQ(RepeatFirstFailure("t", printed, {80, 8}),
             "The first failure again:\nt:2: wrong\n  expected  1\n  actual    2\n\n");
-  EXPECT_EQ(Recap("t", printed, {80, 6}),
+  EXPECT_EQ(RepeatFirstFailure("t", printed, {80, 6}),
             "The first failure again:\nt:2: wrong\n  expected  1\n  …\n\n");
 }
 
 TEST(Recap, PrefersTheFieldsThatDifferToTheWholeMessages) {
   const std::string printed = "t:2: wrong\n  expected  1\n  actual    2\n  differs   x\nadvice\n";
-  EXPECT_EQ(Recap("t", printed, {80, 7}),
+  EXPECT_EQ(RepeatFirstFailure("t", printed, {80, 7}),
             "The first failure again:\nt:2: wrong\n  differs   x\n\n");
 }
 

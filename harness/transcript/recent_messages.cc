@@ -7,32 +7,33 @@
 namespace tidemark::transcript {
 namespace {
 
-constexpr size_t kShown = 5;
+constexpr size_t kContextMessages = 5;
 
 }  // namespace
 
-size_t Exchanges::Add(Exchange exchange, size_t oldest) {
-  kept_.push_back(std::move(exchange));
-  const size_t position = count() - 1;
-  while (!keep_all_ && forgotten_ + kShown < std::min(oldest, position)) {
-    kept_.pop_front();
-    ++forgotten_;
+size_t RecentMessages::Add(TranscriptMessage message, size_t oldest_needed) {
+  messages_.push_back(std::move(message));
+  const size_t position = total_count() - 1;
+  while (!keeps_all_ && dropped_count_ + kContextMessages < std::min(oldest_needed, position)) {
+    messages_.pop_front();
+    ++dropped_count_;
   }
   return position;
 }
 
-std::vector<Exchange> Exchanges::Before(size_t position) const {
-  std::vector<Exchange> before;
-  for (size_t i = std::min(position, count()); i-- > forgotten_ && before.size() < kShown;) {
-    const Exchange& exchange = kept_[i - forgotten_];
-    if (exchange.kind != Exchange::Kind::kDirective) before.push_back(exchange);
+std::vector<TranscriptMessage> RecentMessages::MessagesBefore(size_t position) const {
+  std::vector<TranscriptMessage> preceding_messages;
+  for (size_t i = std::min(position, total_count());
+       i-- > dropped_count_ && preceding_messages.size() < kContextMessages;) {
+    const TranscriptMessage& message = messages_[i - dropped_count_];
+    if (message.kind != TranscriptMessage::Kind::kDirective) preceding_messages.push_back(message);
   }
-  std::reverse(before.begin(), before.end());
-  return before;
+  std::reverse(preceding_messages.begin(), preceding_messages.end());
+  return preceding_messages;
 }
 
-std::vector<Exchange> Exchanges::TakeAll() {
-  return {std::make_move_iterator(kept_.begin()), std::make_move_iterator(kept_.end())};
+std::vector<TranscriptMessage> RecentMessages::TakeAll() {
+  return {std::make_move_iterator(messages_.begin()), std::make_move_iterator(messages_.end())};
 }
 
 }  // namespace tidemark::transcript

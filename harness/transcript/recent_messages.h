@@ -12,31 +12,31 @@
 namespace tidemark::transcript {
 
 // A message to or from a node, or a directive (only in a trace).
-struct Exchange {
+struct TranscriptMessage {
   enum class Kind { kToNode, kFromNode, kDirective };
-  Time at;
+  Time time;
   Kind kind = Kind::kToNode;
   std::string text;
 };
 
-class Exchanges {
+class RecentMessages {
  public:
-  // If `keep_all` is true, nothing is forgotten, and TakeAll returns everything.
-  explicit Exchanges(bool keep_all) : keep_all_(keep_all) {}
+  // If `keeps_all` is true, nothing is forgotten, and TakeAll returns everything.
+  explicit RecentMessages(bool keeps_all) : keeps_all_(keeps_all) {}
 
-  // Stores an exchange and returns its position. `oldest` is the earliest position at which a
-  // mismatch may still be reported. Unless `keep_all` is set, keeps only five exchanges before that
+  // Stores a message and returns its position. `oldest_needed` is the earliest position at which a
+  // mismatch may still be reported. Unless `keeps_all` is set, keeps only five messages before that
   // position.
-  size_t Add(Exchange exchange, size_t oldest);
+  size_t Add(TranscriptMessage message, size_t oldest_needed);
   // Returns up to five messages that precede `position`, oldest first.
-  std::vector<Exchange> Before(size_t position) const;
-  size_t count() const { return forgotten_ + kept_.size(); }
-  std::vector<Exchange> TakeAll();
+  std::vector<TranscriptMessage> MessagesBefore(size_t position) const;
+  size_t total_count() const { return dropped_count_ + messages_.size(); }
+  std::vector<TranscriptMessage> TakeAll();
 
  private:
-  const bool keep_all_;
-  std::deque<Exchange> kept_;
-  size_t forgotten_ = 0;  // number of exchanges dropped from the front
+  const bool keeps_all_;
+  std::deque<TranscriptMessage> messages_;
+  size_t dropped_count_ = 0;  // messages dropped from the front
 };
 
 }  // namespace tidemark::transcript

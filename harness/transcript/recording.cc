@@ -7,40 +7,49 @@
 namespace tidemark::transcript {
 namespace {
 
-constexpr int64_t kApartUs = 20;
+constexpr int64_t kMinEventGapUs = 20;
 
 }  // namespace
 
-void Recording::Directive(Time now, std::string_view line) {
-  const int64_t ms = Moment(now) / 1000;
-  if (ms > stated_ms_) ConcatTo(&text_, R"({"advance_ms": )", ms - stated_ms_, "}\n");
-  stated_ms_ = ms;
+void Recording::RecordDirective(Time now, std::string_view line) {
+  const int64_t ms = NextTimestampUs(now) / 1000;
+  if (ms > last_directive_ms_) {
+    ConcatTo(&text_, R"({"advance_ms": )", ms - last_directive_ms_, "}\n");
+  }
+  last_directive_ms_ = ms;
   ConcatTo(&text_, line, "\n");
 }
 
-void Recording::Message(Time now, std::string_view line) { Print(line, Concat(Moment(now))); }
-
-void Recording::Sent(uint64_t number, Time now) { sent_us_[number] = Moment(now); }
-
-void Recording::Arrived(uint64_t number, const cluster::Network::Delivery& delivery, Time now) {
-  Print(delivery.line, Concat("[", sent_us_[number], ", ", Moment(now), "]"));
-  sent_us_.erase(number);
+void Recording::RecordMessage(Time now, std::string_view line) {
+  AppendWithTimestamp(line, Concat(NextTimestampUs(now)));
 }
 
-void Recording::Lost(uint64_t number, const cluster::Network::Delivery& delivery, Time /*now*/) {
-  Print(delivery.line, Concat("[", sent_us_[number], ", null]"));
-  sent_us_.erase(number);
+void Recording::OnSent(uint64_t message_id, Time now) {
+  send_times_us_[message_id] = NextTimestampUs(now);
 }
 
-int64_t Recording::Moment(Time now) {
-  last_us_ = std::max(now.us, last_us_ + kApartUs);
-  return last_us_;
+void Recording::OnArrived(uint64_t message_id, const cluster::Network::Delivery& delivery,
+                          Time now) {
+  AppendWithTimestamp(delivery.line,
+                      Concat("[", send_times_us_[message_id], ", ", NextTimestampUs(now), "]"));
+  send_times_us_.erase(message_id);
 }
 
-void Recording::Print(std::string_view line, std::string_view us) {
+void Recording::OnLost(uint64_t message_id, const cluster::Network::Delivery& delivery,
+                       Time /*now*/) {
+  AppendWithTimestamp(delivery.line, Concat("[", send_times_us_[message_id], ", null]"));
+  send_times_us_.erase(message_id);
+}
+
+int64_t Recording::NextTimestampUs(Time now) {
+  last_timestamp_us_ = std::max(now.us, last_timestamp_us_ + kMinEventGapUs);
+  return last_timestamp_us_;
+}
+
+void Recording::AppendWithTimestamp(std::string_view line, std::string_view timestamp_json) {
   const size_t brace = line.rfind('}');
   if (brace == line.npos) return;  // not a JSON message
-  ConcatTo(&text_, line.substr(0, brace), R"(, "us": )", us, "}\n");
+  ConcatTo(&text_, line.substr(0, brace), R"(, "us": )", timestamp_json, "}\n");
 }
 
 }  // namespace tidemark::transcript

@@ -16,26 +16,28 @@ namespace tidemark::transcript {
 class Recording final : public cluster::Network::Observer {
  public:
   // Records a directive or a note.
-  void Directive(Time now, std::string_view line);
-  // Records a message to or from a node. Messages between nodes use Sent, Arrived and Lost instead.
-  void Message(Time now, std::string_view line);
+  void RecordDirective(Time now, std::string_view line);
+  // Records a message to or from a node. Messages between nodes use OnSent, OnArrived and OnLost
+  // instead.
+  void RecordMessage(Time now, std::string_view line);
 
-  void Sent(uint64_t number, Time now) override;
-  void Arrived(uint64_t number, const cluster::Network::Delivery& delivery, Time now) override;
-  void Lost(uint64_t number, const cluster::Network::Delivery& delivery, Time now) override;
+  void OnSent(uint64_t message_id, Time now) override;
+  void OnArrived(uint64_t message_id, const cluster::Network::Delivery& delivery,
+                 Time now) override;
+  void OnLost(uint64_t message_id, const cluster::Network::Delivery& delivery, Time now) override;
 
   const std::string& text() const { return text_; }
 
  private:
   // Returns an event's timestamp in microseconds. Timestamps are kept at least 20 us apart, so that
   // simultaneous events show their order.
-  int64_t Moment(Time now);
-  void Print(std::string_view line, std::string_view us);
+  int64_t NextTimestampUs(Time now);
+  void AppendWithTimestamp(std::string_view line, std::string_view timestamp_json);
 
   std::string text_;
-  int64_t last_us_ = 0;
-  int64_t stated_ms_ = 0;
-  std::map<uint64_t, int64_t> sent_us_;  // send times of the messages in flight
+  int64_t last_timestamp_us_ = 0;
+  int64_t last_directive_ms_ = 0;
+  std::map<uint64_t, int64_t> send_times_us_;  // of the messages in flight
 };
 
 }  // namespace tidemark::transcript

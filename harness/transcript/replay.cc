@@ -21,41 +21,48 @@ namespace {
 
 // Returns true if the lines after the mismatch can still be compared.
 bool CanCompareRest(const Mismatch& mismatch) {
-  return mismatch.kind != Mismatch::Kind::kCannot && mismatch.kind != Mismatch::Kind::kForbidden &&
-         mismatch.kind != Mismatch::Kind::kViolation;
+  return mismatch.kind != Mismatch::Kind::kStepFailed &&
+         mismatch.kind != Mismatch::Kind::kForbidden && mismatch.kind != Mismatch::Kind::kViolation;
 }
 
-Replayed PlayText(const std::string& path, const ReplayOptions& options, const std::string& text) {
-  const Judge judge(path, options);
+ReplayResult ReplayText(const std::string& path, const ReplayOptions& options,
+                        const std::string& text) {
+  const ReplayEvaluator evaluator(path, options);
   absl::StatusOr<Script> script = ParseScript(text);
-  if (!script.ok()) return judge.Unreadable(script.status());
-  if (const absl::Status kind = RefuseMergedRun(*script); !kind.ok()) return judge.Unreadable(kind);
-  const PlaybackResult played = PlayWithRetry(*script, options.play);
-  Replayed replayed = judge.Run(*script, played);
-  std::vector<Warning> warnings = Appended(script->warnings, played.warnings);
-  if (played.run.ok() && options.keep_pending) ForgetPending(path);
-  std::string advice;
-  const bool only_checked = script->check && !script->expects;
-  if (!played.run.ok() || only_checked || (played.mismatch && !CanCompareRest(*played.mismatch))) {
-    replayed.text += NotCompared(*script, played.stopped_at);
-  } else if (played.mismatch) {
-    Outlook outlook = PlayOn(path, options, *script, played);
-    replayed.text += outlook.report;
-    if (outlook.warnings) warnings = *std::move(outlook.warnings);
-    advice = std::move(outlook.advice);
+  if (!script.ok()) return evaluator.UnreadableResult(script.status());
+  if (const absl::Status status = CheckNotMergedRun(*script); !status.ok()) {
+    return evaluator.UnreadableResult(status);
   }
-  judge.AddWarnings(std::move(warnings), &replayed);
-  replayed.text += judge.Hint(*script, played, advice);
-  replayed.text.insert(0, TraceText(played.trace));
-  return replayed;
+  const PlaybackResult playback_result = PlayWithRetry(*script, options.play_options);
+  ReplayResult result = evaluator.Evaluate(*script, playback_result);
+  std::vector<Warning> warnings = ConcatWarnings(script->warnings, playback_result.warnings);
+  if (playback_result.run_status.ok() && options.saves_pending_update) DeletePendingUpdate(path);
+  std::string advice;
+  const bool is_only_checked = script->checked_workload && !script->has_expectations;
+  if (!playback_result.run_status.ok() || is_only_checked ||
+      (playback_result.mismatch && !CanCompareRest(*playback_result.mismatch))) {
+    result.report_text += DescribeUncomparedLines(*script, playback_result.stop_line);
+  } else if (playback_result.mismatch) {
+    MismatchFollowUp follow_up = ReplayPastMismatch(path, options, *script, playback_result);
+    result.report_text += follow_up.extra_report;
+    if (follow_up.warnings) warnings = *std::move(follow_up.warnings);
+    advice = std::move(follow_up.advice);
+  }
+  evaluator.AddWarnings(std::move(warnings), &result);
+  result.report_text += evaluator.FormatHint(*script, playback_result, advice);
+  result.report_text.insert(0, FormatTrace(playback_result.trace));
+  return result;
 }
 
 }  // namespace
 
-Replayed ReplayFile(const std::string& path, const ReplayOptions& options) {
+ReplayResult ReplayFile(const std::string& path, const ReplayOptions& options) {
   const absl::StatusOr<std::string> text = ReadWholeFile(path);
-  if (!text.ok()) return {Verdict::kUnreadable, Concat(OneLine(MessageOf(text.status())), "\n")};
-  return options.update ? UpdateFile(path, options, *text) : PlayText(path, options, *text);
+  if (!text.ok()) {
+    return {ReplayVerdict::kUnreadable, Concat(OneLine(MessageOf(text.status())), "\n")};
+  }
+  return options.is_update ? UpdateTranscriptFile(path, options, *text)
+                           : ReplayText(path, options, *text);
 }
 
 }  // namespace tidemark::transcript

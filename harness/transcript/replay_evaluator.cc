@@ -15,91 +15,100 @@
 namespace tidemark::transcript {
 namespace {
 
-std::string Explained(const PlaybackResult& played) {
-  if (!played.checked || !Violates(played)) return "";
-  const workload::Explanation explanation = Explain(*played.checked);
+std::string ExplainViolation(const PlaybackResult& playback_result) {
+  if (!playback_result.check_result || !HasViolation(playback_result)) return "";
+  const workload::Explanation explanation = Explain(*playback_result.check_result);
   return Concat("  ", OneLine(explanation.headline), "\n", ManyLines(explanation.details));
 }
 
 }  // namespace
 
-Replayed Judge::Run(const Script& script, const PlaybackResult& played) const {
-  if (!played.run.ok()) {
-    return {Verdict::kCannotRun, Concat(About(played.run), Stderrs(script))};
+ReplayResult ReplayEvaluator::Evaluate(const Script& script,
+                                       const PlaybackResult& playback_result) const {
+  if (!playback_result.run_status.ok()) {
+    return {ReplayVerdict::kCannotRun,
+            Concat(FormatError(playback_result.run_status), FormatStderrTails(script))};
   }
-  if (!played.mismatch) return played.checked ? Passed(played) : AssertsSomething(script);
-  const Mismatch& mismatch = *played.mismatch;
-  const std::string log = EndOfFile(StderrFile(options_.play, mismatch.node));
-  return {Verdict::kMismatch,
-          Concat(Report(script, mismatch, log, {path_, options_.colour}), Explained(played))};
+  if (!playback_result.mismatch) {
+    return playback_result.check_result ? PassedResult(playback_result)
+                                        : FailIfNothingExpected(script);
+  }
+  const Mismatch& mismatch = *playback_result.mismatch;
+  const std::string stderr_tail = ReadLastBytes(StderrPath(options_.play_options, mismatch.node));
+  return {ReplayVerdict::kMismatch,
+          Concat(FormatMismatchReport(script, mismatch, stderr_tail, {path_, options_.uses_colour}),
+                 ExplainViolation(playback_result))};
 }
 
-std::string Judge::Hint(const Script& script, const PlaybackResult& played,
-                        const std::string& otherwise) const {
-  return Paragraph(BestHint(script, played, options_.play, otherwise));
+std::string ReplayEvaluator::FormatHint(const Script& script, const PlaybackResult& playback_result,
+                                        const std::string& fallback) const {
+  return AsParagraph(BestHint(script, playback_result, options_.play_options, fallback));
 }
 
-bool Judge::IsFailure(const Warning& warning) const {
-  return Fails(warning.kind, options_.fail_on_warning) &&
+bool ReplayEvaluator::IsFailure(const Warning& warning) const {
+  return IsFailingWarning(warning.kind, options_.fail_on_warning) &&
          !(options_.accept_weaker && CanBeAccepted(warning.kind));
 }
 
-void Judge::AddWarnings(std::vector<Warning> warnings, Replayed* replayed) const {
+void ReplayEvaluator::AddWarnings(std::vector<Warning> warnings, ReplayResult* result) const {
   if (warnings.empty()) return;
-  replayed->warnings = warnings.size();
+  result->warning_count = warnings.size();
   const auto is_failure = [this](const Warning& warning) { return IsFailure(warning); };
-  const bool fails =
-      replayed->verdict == Verdict::kPassed && std::ranges::any_of(warnings, is_failure);
-  const bool is_advice = GravestOf(warnings) == Severity::kAdvice;
-  const std::string text = WarningsText(path_, std::move(warnings));
-  if (fails) {
-    replayed->verdict = Verdict::kMismatch;
-    replayed->text = Concat(
-        text, is_advice ? "With --fail-on-warning, a warning is a failure.\n" : "", replayed->text);
+  const bool should_fail =
+      result->verdict == ReplayVerdict::kPassed && std::ranges::any_of(warnings, is_failure);
+  const bool is_advice = MaxSeverity(warnings) == Severity::kAdvice;
+  const std::string warnings_text = FormatWarnings(path_, std::move(warnings));
+  if (should_fail) {
+    result->verdict = ReplayVerdict::kMismatch;
+    result->report_text =
+        Concat(warnings_text, is_advice ? "With --fail-on-warning, a warning is a failure.\n" : "",
+               result->report_text);
   } else {
-    replayed->text += text;
+    result->report_text += warnings_text;
   }
 }
 
-Replayed Judge::Passed(const PlaybackResult& played) const {
-  Replayed replayed;
-  for (const Warning& step : played.not_carried_out) {
-    ConcatTo(&replayed.text, OneLine(Concat(path_, ":", step.line, ": ", step.text)),
+ReplayResult ReplayEvaluator::PassedResult(const PlaybackResult& playback_result) const {
+  ReplayResult result;
+  for (const Warning& skipped_step : playback_result.skipped_steps) {
+    ConcatTo(&result.report_text,
+             OneLine(Concat(path_, ":", skipped_step.line_number, ": ", skipped_step.text)),
              ", so this step was not carried out\n");
   }
   // Tell users who forgot --node that this run tested Tidemark's node instead of their own.
-  if (options_.play.node_is_default) {
-    replayed.text +=
+  if (options_.play_options.is_default_node) {
+    result.report_text +=
         "This tested Tidemark's own node. To test yours, add: --clock real --node PROGRAM\n";
   }
-  return replayed;
+  return result;
 }
 
-Replayed Judge::AssertsSomething(const Script& script) const {
-  if (script.expects) return {};
+ReplayResult ReplayEvaluator::FailIfNothingExpected(const Script& script) const {
+  if (script.has_expectations) return {};
   return {
-      Verdict::kMismatch,
+      ReplayVerdict::kMismatch,
       Concat(OneLine(path_), ": the transcript expects no message, so it tests nothing. Write the ",
              "messages to the nodes; `", options_.update_command(path_),
              "` adds their answers.\n")};
 }
 
-Replayed Judge::Unreadable(const absl::Status& status) const {
-  return {Verdict::kUnreadable, About(status)};
+ReplayResult ReplayEvaluator::UnreadableResult(const absl::Status& status) const {
+  return {ReplayVerdict::kUnreadable, FormatError(status)};
 }
 
-std::string Judge::About(const absl::Status& status) const {
+std::string ReplayEvaluator::FormatError(const absl::Status& status) const {
   return OneLine(Concat(path_, ":", MessageOf(status))) + "\n";
 }
 
-std::string Judge::Stderrs(const Script& script) const {
-  std::string all;
-  for (const std::string& node : script.run) {
-    std::string tail = TailOf(StderrFile(options_.play, node), kStderrLines);
-    if (!tail.empty())
-      ConcatTo(&all, "The end of ", OneLine(node), "'s stderr:\n", ManyLines(tail), "\n");
+std::string ReplayEvaluator::FormatStderrTails(const Script& script) const {
+  std::string text;
+  for (const std::string& node : script.started_nodes) {
+    std::string tail = ReadLastLines(StderrPath(options_.play_options, node), kMaxStderrLines);
+    if (!tail.empty()) {
+      ConcatTo(&text, "The end of ", OneLine(node), "'s stderr:\n", ManyLines(tail), "\n");
+    }
   }
-  return all;
+  return text;
 }
 
 }  // namespace tidemark::transcript

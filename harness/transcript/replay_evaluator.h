@@ -13,37 +13,40 @@
 namespace tidemark::transcript {
 
 // Returns `lines` preceded by a blank line, or "" if `lines` is empty.
-inline std::string Paragraph(const std::string& lines) { return lines.empty() ? "" : "\n" + lines; }
+inline std::string AsParagraph(const std::string& lines) {
+  return lines.empty() ? "" : "\n" + lines;
+}
 
-class Judge {
+class ReplayEvaluator {
  public:
   // Both arguments must outlive this object.
-  Judge(const std::string& path, const ReplayOptions& options) : path_(path), options_(options) {}
+  ReplayEvaluator(const std::string& path, const ReplayOptions& options)
+      : path_(path), options_(options) {}
 
-  Replayed Run(const Script& script, const PlaybackResult& played) const;
+  ReplayResult Evaluate(const Script& script, const PlaybackResult& playback_result) const;
   // Returns the result for a transcript that ParseScript rejected with `status`.
-  Replayed Unreadable(const absl::Status& status) const;
+  ReplayResult UnreadableResult(const absl::Status& status) const;
   // Returns the most likely hint for a failed replay (BestHint), after a blank line.
-  std::string Hint(const Script& script, const PlaybackResult& played,
-                   const std::string& otherwise = "") const;
+  std::string FormatHint(const Script& script, const PlaybackResult& playback_result,
+                         const std::string& fallback = "") const;
   // Returns whether the warning fails a replay, or stops an update.
   bool IsFailure(const Warning& warning) const;
   // Adds the warnings to the text, and fails the replay if one of them is a failure.
-  void AddWarnings(std::vector<Warning> warnings, Replayed* replayed) const;
+  void AddWarnings(std::vector<Warning> warnings, ReplayResult* result) const;
 
  private:
-  Replayed Passed(const PlaybackResult& played) const;
-  Replayed AssertsSomething(const Script& script) const;
-  std::string About(const absl::Status& status) const;
-  std::string Stderrs(const Script& script) const;
+  ReplayResult PassedResult(const PlaybackResult& playback_result) const;
+  ReplayResult FailIfNothingExpected(const Script& script) const;
+  std::string FormatError(const absl::Status& status) const;
+  std::string FormatStderrTails(const Script& script) const;
 
   const std::string& path_;
   const ReplayOptions& options_;
 };
 
 // Returns whether the history checker has found a wrong reply.
-inline bool Violates(const PlaybackResult& played) {
-  return played.mismatch && played.mismatch->kind == Mismatch::Kind::kViolation;
+inline bool HasViolation(const PlaybackResult& playback_result) {
+  return playback_result.mismatch && playback_result.mismatch->kind == Mismatch::Kind::kViolation;
 }
 
 }  // namespace tidemark::transcript

@@ -11,25 +11,26 @@
 
 namespace tidemark::transcript {
 
-inline constexpr int kStderrLines = 10;  // lines of a node's stderr in a report
+inline constexpr int kMaxStderrLines = 10;  // lines of a node's stderr in a report
 
 struct ReportOptions {
   std::string path;  // the transcript's path as the user gave it
-  bool colour = false;
+  bool uses_colour = false;
 };
 
-// Returns a multi-line description of the mismatch. `log` is the stderr of the node involved.
-std::string Report(const Script& script, const Mismatch& mismatch, std::string_view log,
-                   const ReportOptions& options);
+// Returns a multi-line description of the mismatch. `stderr_text` is the stderr of the node
+// involved.
+std::string FormatMismatchReport(const Script& script, const Mismatch& mismatch,
+                                 std::string_view stderr_text, const ReportOptions& options);
 
 // Returns, for example, "n1 exited with status 3" if `actual` is an `exit` line, and otherwise "".
-std::string HowItEnded(const json::Json& actual);
+std::string DescribeExit(const json::Json& actual);
 
-// Like HowItEnded, but also returns "" for an exit with status 0.
-std::string HowItCrashed(const json::Json& actual);
+// Like DescribeExit, but also returns "" for an exit with status 0.
+std::string DescribeCrash(const json::Json& actual);
 
-// Returns the conversation, one line for each message and directive.
-std::string TraceText(const std::vector<Exchange>& exchanges);
+// Returns one line for each message and directive.
+std::string FormatTrace(const std::vector<TranscriptMessage>& messages);
 
 }  // namespace tidemark::transcript
 

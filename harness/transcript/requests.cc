@@ -5,56 +5,60 @@
 
 namespace tidemark::transcript {
 
-size_t OpenRequests::Add(Request request) {
-  const RequestName& name = request.name;
-  asked_.insert(name);
-  keys_.emplace(name.src, name.msg_id, name.dest, count_);
-  by_node_[name.dest].push_back(count_);
-  open_.emplace(count_, std::move(request));
-  return count_++;
+size_t PendingRequests::Add(SentRequest request) {
+  const RequestId& id = request.id;
+  sent_ids_.insert(id);
+  lookup_keys_.emplace(id.src, id.msg_id, id.dest, total_count_);
+  numbers_by_node_[id.dest].push_back(total_count_);
+  pending_.emplace(total_count_, std::move(request));
+  return total_count_++;
 }
 
-std::optional<size_t> OpenRequests::NumberOf(const RequestName& name) const {
-  const auto key = keys_.lower_bound({name.src, name.msg_id, name.dest, 0});
-  if (key == keys_.end() || open_.at(std::get<size_t>(*key)).name != name) return std::nullopt;
+std::optional<size_t> PendingRequests::FindNumber(const RequestId& id) const {
+  const auto key = lookup_keys_.lower_bound({id.src, id.msg_id, id.dest, 0});
+  if (key == lookup_keys_.end() || pending_.at(std::get<size_t>(*key)).id != id) {
+    return std::nullopt;
+  }
   return std::get<size_t>(*key);
 }
 
-std::optional<Request> OpenRequests::Remove(const RequestName& name) {
-  const std::optional<size_t> number = NumberOf(name);
+std::optional<SentRequest> PendingRequests::Remove(const RequestId& id) {
+  const std::optional<size_t> number = FindNumber(id);
   if (!number) return std::nullopt;
-  keys_.erase({name.src, name.msg_id, name.dest, *number});
-  return std::move(open_.extract(*number).mapped());
+  lookup_keys_.erase({id.src, id.msg_id, id.dest, *number});
+  return std::move(pending_.extract(*number).mapped());
 }
 
-std::optional<size_t> OpenRequests::Answer(const RequestName& name) {
-  const std::optional<size_t> number = asked_.contains(name) ? NumberOf(name) : PassedOn(name);
+std::optional<size_t> PendingRequests::RemoveAnswered(const RequestId& id) {
+  const std::optional<size_t> number = sent_ids_.contains(id) ? FindNumber(id) : FindForwarded(id);
   if (!number) return std::nullopt;
-  const Request request = open_.at(*number);
-  Remove(request.name);
-  return request.lost ? std::nullopt : number;
+  const SentRequest request = pending_.at(*number);
+  Remove(request.id);
+  return request.is_lost ? std::nullopt : number;
 }
 
-std::optional<size_t> OpenRequests::PassedOn(const RequestName& name) const {
-  size_t passed_on = count_;
-  for (auto key = keys_.lower_bound({name.src, name.msg_id, "", 0}); key != keys_.end(); ++key) {
+std::optional<size_t> PendingRequests::FindForwarded(const RequestId& id) const {
+  size_t oldest = total_count_;
+  for (auto key = lookup_keys_.lower_bound({id.src, id.msg_id, "", 0}); key != lookup_keys_.end();
+       ++key) {
     const auto& [src, msg_id, dest, number] = *key;
-    if (src != name.src || msg_id != name.msg_id) break;
-    passed_on = std::min(passed_on, number);
+    if (src != id.src || msg_id != id.msg_id) break;
+    oldest = std::min(oldest, number);
   }
-  return passed_on == count_ ? std::nullopt : std::optional(passed_on);
+  return oldest == total_count_ ? std::nullopt : std::optional(oldest);
 }
 
-void OpenRequests::Lose(const std::string& node) {
-  for (const size_t number : std::exchange(by_node_[node], {})) {
-    if (const auto request = open_.find(number); request != open_.end())
-      request->second.lost = true;
+void PendingRequests::MarkLost(const std::string& node) {
+  for (const size_t number : std::exchange(numbers_by_node_[node], {})) {
+    if (const auto request = pending_.find(number); request != pending_.end()) {
+      request->second.is_lost = true;
+    }
   }
 }
 
-bool OpenRequests::MayBeAnswered(size_t number) const {
-  const auto request = open_.find(number);
-  return request != open_.end() && !request->second.lost;
+bool PendingRequests::MayBeAnswered(size_t number) const {
+  const auto request = pending_.find(number);
+  return request != pending_.end() && !request->second.is_lost;
 }
 
 }  // namespace tidemark::transcript

@@ -16,57 +16,58 @@
 
 namespace tidemark::transcript {
 
-struct Request {
-  size_t line = 0;  // index in the script
-  RequestName name;
-  Time sent = {};
-  bool lost = false;  // true if the node has exited or been killed since the request was sent
+struct SentRequest {
+  size_t line_index = 0;  // index in the script
+  RequestId id;
+  Time sent_at = {};
+  bool is_lost = false;  // true if the node has exited or been killed since the request was sent
 };
 
-// A request and its reply. `sent` and `answered` are positions in the sequence of exchanged
-// messages.
+// A request and its reply. `request_position` and `reply_position` are positions in the sequence of
+// exchanged messages.
 struct RoundTrip {
-  static constexpr size_t kNever = SIZE_MAX;
+  static constexpr size_t kNoReply = SIZE_MAX;
 
-  size_t line = 0;  // index in the script
+  size_t line_index = 0;  // index in the script
   std::string request;
-  size_t sent = 0;
+  size_t request_position = 0;
   std::string reply = {};  // empty if none came
-  size_t answered = kNever;
+  size_t reply_position = kNoReply;
 };
 
 // Tracks unanswered requests. Requests are numbered from 0 in sending order.
-class OpenRequests {
+class PendingRequests {
  public:
   // Returns the number of the request.
-  size_t Add(Request request);
-  // Removes the first request with that name, and returns it if there is one.
-  std::optional<Request> Remove(const RequestName& name);
-  // Closes the request that a reply answers. `name.dest` is the replying node. It may differ from
+  size_t Add(SentRequest request);
+  // Removes the first request with that id, and returns it if there is one.
+  std::optional<SentRequest> Remove(const RequestId& id);
+  // Removes the request that a reply answers. `id.dest` is the replying node. It may differ from
   // the node that was asked, if the request was forwarded. Returns the request's number, or nullopt
-  // if the request was not open or its node has exited.
-  std::optional<size_t> Answer(const RequestName& name);
-  // Marks the open requests to `node` as lost. Call when the node exits.
-  void Lose(const std::string& node);
+  // if the request was not pending or its node has exited.
+  std::optional<size_t> RemoveAnswered(const RequestId& id);
+  // Marks the pending requests to `node` as lost. Call when the node exits.
+  void MarkLost(const std::string& node);
   // Returns whether the request is unanswered and its node has not exited since.
   bool MayBeAnswered(size_t number) const;
 
-  const std::map<size_t, Request>& all() const { return open_; }  // the open requests, by number
-  size_t count() const { return count_; }  // all requests so far, answered or not
+  const std::map<size_t, SentRequest>& by_number() const { return pending_; }
+  size_t total_count() const { return total_count_; }  // all requests so far, answered or not
 
  private:
-  std::optional<size_t> NumberOf(const RequestName& name) const;
-  // Returns the oldest open request with this client and msg_id, whichever node was asked.
-  std::optional<size_t> PassedOn(const RequestName& name) const;
+  std::optional<size_t> FindNumber(const RequestId& id) const;
+  // Returns the oldest pending request with this client and msg_id, whichever node was asked.
+  std::optional<size_t> FindForwarded(const RequestId& id) const;
 
-  using Key = std::tuple<std::string, int64_t, std::string, size_t>;  // src, msg_id, dest, number
+  // A request's src, msg_id, dest and number.
+  using LookupKey = std::tuple<std::string, int64_t, std::string, size_t>;
 
-  std::map<size_t, Request> open_;
-  std::set<Key> keys_;  // one key per open request
+  std::map<size_t, SentRequest> pending_;
+  std::set<LookupKey> lookup_keys_;  // one key per pending request
   // For each node, the numbers of the requests sent to it since it last exited.
-  std::map<std::string, std::vector<size_t>> by_node_;
-  std::set<RequestName> asked_;  // all requests so far
-  size_t count_ = 0;
+  std::map<std::string, std::vector<size_t>> numbers_by_node_;
+  std::set<RequestId> sent_ids_;
+  size_t total_count_ = 0;
 };
 
 }  // namespace tidemark::transcript

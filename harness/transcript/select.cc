@@ -15,49 +15,49 @@
 namespace tidemark::transcript {
 namespace {
 
-using Contains = std::function<bool(const std::string& file, const std::string& text)>;
+using ContainsFn = std::function<bool(const std::string& file, const std::string& text)>;
 
-bool NameContains(const std::string& file, const std::string& text) {
+bool PathContains(const std::string& file, const std::string& text) {
   return file.find(text) != std::string::npos;
 }
 
 bool NoteContains(const std::string& file, const std::string& text) {
   const absl::StatusOr<std::string> content = ReadTextFile(file);
   if (!content.ok()) return false;
-  const std::string wanted = absl::AsciiStrToLower(text);
+  const std::string lower_text = absl::AsciiStrToLower(text);
   for (const std::string_view line : SplitLines(*content)) {
     if (line.find("\"note\"") == std::string_view::npos) continue;
     const absl::StatusOr<json::Json> json = json::ParseJson(line);
     const json::Json* note = json.ok() ? json->Find("note") : nullptr;
     if (note == nullptr) continue;
-    const std::string output = note->is_string() ? note->string_value() : note->Spaced();
-    if (absl::AsciiStrToLower(output).find(wanted) != std::string::npos) return true;
+    const std::string note_text = note->is_string() ? note->string_value() : note->ToMessageText();
+    if (absl::AsciiStrToLower(note_text).find(lower_text) != std::string::npos) return true;
   }
   return false;
 }
 
-// Keeps the files that contain one of `texts`.
-absl::Status Keep(std::string_view what, const std::vector<std::string>& texts,
-                  const Contains& contains, std::vector<std::string>* files) {
-  if (texts.empty()) return absl::OkStatus();
-  std::vector<bool> kept(files->size());
-  for (const std::string& text : texts) {
-    bool found = false;
+// Keeps the files that contain one of `substrings`.
+absl::Status FilterFiles(std::string_view searched_part, const std::vector<std::string>& substrings,
+                         const ContainsFn& contains, std::vector<std::string>* files) {
+  if (substrings.empty()) return absl::OkStatus();
+  std::vector<bool> is_selected(files->size());
+  for (const std::string& text : substrings) {
+    bool has_match = false;
     for (size_t i = 0; i < files->size(); ++i) {
       if (!contains((*files)[i], text)) continue;
-      found = true;
-      kept[i] = true;
+      has_match = true;
+      is_selected[i] = true;
     }
-    if (!found) {
-      return absl::NotFoundError(
-          Concat("none of the ", files->size(), " transcripts has \"", text, "\" in ", what));
+    if (!has_match) {
+      return absl::NotFoundError(Concat("none of the ", files->size(), " transcripts has \"", text,
+                                        "\" in ", searched_part));
     }
   }
-  std::vector<std::string> chosen;
+  std::vector<std::string> selected_files;
   for (size_t i = 0; i < files->size(); ++i) {
-    if (kept[i]) chosen.push_back(std::move((*files)[i]));
+    if (is_selected[i]) selected_files.push_back(std::move((*files)[i]));
   }
-  *files = std::move(chosen);
+  *files = std::move(selected_files);
   return absl::OkStatus();
 }
 
@@ -73,17 +73,21 @@ absl::StatusOr<Shard> ParseShard(std::string_view text) {
       Concat("\"", text, "\" is not a shard: write 2/5 for the second of five"));
 }
 
-absl::StatusOr<std::vector<std::string>> Select(const std::vector<std::string>& files,
-                                                const Selection& selection) {
-  std::vector<std::string> chosen = files;
-  absl::Status status = Keep("its path", selection.names, NameContains, &chosen);
-  if (status.ok()) status = Keep("a note", selection.notes, NoteContains, &chosen);
-  if (!status.ok()) return status;
-  std::vector<std::string> shard;
-  for (size_t i = selection.shard.number - 1; i < chosen.size(); i += selection.shard.count) {
-    shard.push_back(chosen[i]);
+absl::StatusOr<std::vector<std::string>> SelectTranscripts(const std::vector<std::string>& files,
+                                                           const TranscriptFilter& selection) {
+  std::vector<std::string> selected_files = files;
+  absl::Status status =
+      FilterFiles("its path", selection.path_substrings, PathContains, &selected_files);
+  if (status.ok()) {
+    status = FilterFiles("a note", selection.note_substrings, NoteContains, &selected_files);
   }
-  return shard;
+  if (!status.ok()) return status;
+  std::vector<std::string> shard_files;
+  for (size_t i = selection.shard.number - 1; i < selected_files.size();
+       i += selection.shard.count) {
+    shard_files.push_back(selected_files[i]);
+  }
+  return shard_files;
 }
 
 }  // namespace tidemark::transcript

@@ -17,11 +17,12 @@ struct Shard {
   size_t count = 1;
 };
 
-struct Selection {
-  // Filters; an empty list allows all transcripts. The path must contain one of `names`. A note in
-  // the transcript must contain one of `notes`. Only the search in notes ignores case.
-  std::vector<std::string> names;
-  std::vector<std::string> notes;
+struct TranscriptFilter {
+  // Filters; an empty list allows all transcripts. The path must contain one of `path_substrings`.
+  // A note in the transcript must contain one of `note_substrings`. Only the search in notes
+  // ignores case.
+  std::vector<std::string> path_substrings;
+  std::vector<std::string> note_substrings;
   Shard shard;
 };
 
@@ -31,8 +32,8 @@ absl::StatusOr<Shard> ParseShard(std::string_view text);
 // Returns the selected files in their original order. The result may be empty if there are more
 // shards than files. Returns NotFound if a name or note filter matches no file, which suggests a
 // typo.
-absl::StatusOr<std::vector<std::string>> Select(const std::vector<std::string>& files,
-                                                const Selection& selection);
+absl::StatusOr<std::vector<std::string>> SelectTranscripts(const std::vector<std::string>& files,
+                                                           const TranscriptFilter& selection);
 
 }  // namespace tidemark::transcript
 

@@ -25,8 +25,8 @@ class SelectTest : public ::testing::Test {
     EXPECT_EQ(WriteFileAtomically(files_.back(), text), absl::OkStatus());
   }
   // Returns the numbers of the chosen files.
-  std::string Chosen(const Selection& selection) const {
-    const auto chosen = Select(files_, selection);
+  std::string Chosen(const TranscriptFilter& selection) const {
+    const auto chosen = SelectTranscripts(files_, selection);
     if (!chosen.ok()) return MessageOf(chosen.status());
     std::string numbers;
     for (const std::string& file : *chosen) {

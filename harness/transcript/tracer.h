@@ -11,10 +11,10 @@
 
 namespace tidemark::transcript {
 
-class Tracer final : public cluster::Network::Observer {
+class NetworkTracer final : public cluster::Network::Observer {
  public:
   // Forwards all network events to `recording`, which may be null.
-  Tracer(const cluster::World& world, cluster::Network::Observer* recording)
+  NetworkTracer(const cluster::World& world, cluster::Network::Observer* recording)
       : world_(world), recording_(recording) {}
 
   using Delivery = cluster::Network::Delivery;
@@ -26,15 +26,15 @@ class Tracer final : public cluster::Network::Observer {
   std::function<void(const Delivery&)> on_arrival;
 
  private:
-  void Sent(uint64_t number, Time now) override;
-  void Arrived(uint64_t number, const Delivery& delivery, Time now) override;
-  void Lost(uint64_t number, const Delivery& delivery, Time now) override;
-  void AddToTrace(uint64_t number, const Delivery& delivery, Time arrived);
+  void OnSent(uint64_t message_id, Time now) override;
+  void OnArrived(uint64_t message_id, const Delivery& delivery, Time now) override;
+  void OnLost(uint64_t message_id, const Delivery& delivery, Time now) override;
+  void AddToTrace(uint64_t message_id, const Delivery& delivery, Time arrived_at);
 
   const cluster::World& world_;
   cluster::Network::Observer* const recording_;
   workload::Trace trace_;
-  std::map<uint64_t, Time> sent_;  // send times of the messages in flight
+  std::map<uint64_t, Time> send_times_;  // send times of the messages in flight
 };
 
 }  // namespace tidemark::transcript

@@ -11,26 +11,31 @@
 
 namespace tidemark::transcript {
 
-std::vector<Warning> Appended(std::vector<Warning> all, const std::vector<Warning>& more) {
-  all.insert(all.end(), more.begin(), more.end());
-  return all;
+std::vector<Warning> ConcatWarnings(std::vector<Warning> warnings,
+                                    const std::vector<Warning>& extra) {
+  warnings.insert(warnings.end(), extra.begin(), extra.end());
+  return warnings;
 }
 
-std::vector<Warning> Renumbered(std::vector<Warning> warnings, std::string_view from,
-                                std::string_view to) {
-  if (warnings.empty() || from == to) return warnings;
-  const LineMap number_of(from, to);
+std::vector<Warning> RenumberWarnings(std::vector<Warning> warnings, std::string_view from_text,
+                                      std::string_view to_text) {
+  if (warnings.empty() || from_text == to_text) return warnings;
+  const LineNumberMap to_new_line(from_text, to_text);
   for (Warning& warning : warnings) {
-    warning.line = number_of(warning.line);
-    if (warning.cited_line != 0) warning.cited_line = number_of(warning.cited_line);
+    warning.line_number = to_new_line(warning.line_number);
+    if (warning.cited_line_number != 0) {
+      warning.cited_line_number = to_new_line(warning.cited_line_number);
+    }
   }
   return warnings;
 }
 
-Severity GravestOf(const std::vector<Warning>& warnings) {
-  Severity gravest = Severity::kAdvice;
-  for (const Warning& warning : warnings) gravest = std::max(gravest, SeverityOf(warning.kind));
-  return gravest;
+Severity MaxSeverity(const std::vector<Warning>& warnings) {
+  Severity max_severity = Severity::kAdvice;
+  for (const Warning& warning : warnings) {
+    max_severity = std::max(max_severity, SeverityOf(warning.kind));
+  }
+  return max_severity;
 }
 
 void SortBySeverity(std::vector<Warning>* warnings) {
@@ -38,26 +43,28 @@ void SortBySeverity(std::vector<Warning>* warnings) {
                            [](const Warning& warning) { return SeverityOf(warning.kind); });
 }
 
-std::string FullText(const Warning& warning) {
-  if (warning.cited_line == 0) return warning.text;
-  return absl::StrReplaceAll(warning.text, {{"$0", Concat(warning.cited_line)}});
+std::string ExpandWarningText(const Warning& warning) {
+  if (warning.cited_line_number == 0) return warning.text;
+  return absl::StrReplaceAll(warning.text, {{"$0", Concat(warning.cited_line_number)}});
 }
 
-std::string Formatted(const Warning& warning) {
-  return Concat(warning.line, ": warning: ", FullText(warning));
+std::string FormatWarning(const Warning& warning) {
+  return Concat(warning.line_number, ": warning: ", ExpandWarningText(warning));
 }
 
-std::string WarningsText(std::string_view path, std::vector<Warning> warnings) {
+std::string FormatWarnings(std::string_view path, std::vector<Warning> warnings) {
   constexpr size_t kMaxWarnings = 20;
-  std::ranges::stable_sort(warnings, {}, &Warning::line);
+  std::ranges::stable_sort(warnings, {}, &Warning::line_number);
   SortBySeverity(&warnings);
-  const std::span shown(warnings.data(), std::min(warnings.size(), kMaxWarnings));
-  std::ranges::stable_sort(shown, {}, &Warning::line);
+  const std::span shown_warnings(warnings.data(), std::min(warnings.size(), kMaxWarnings));
+  std::ranges::stable_sort(shown_warnings, {}, &Warning::line_number);
   std::string text;
-  for (const Warning& warning : shown)
-    ConcatTo(&text, OneLine(Concat(path, ":", Formatted(warning))), "\n");
-  if (warnings.size() > kMaxWarnings)
+  for (const Warning& warning : shown_warnings) {
+    ConcatTo(&text, OneLine(Concat(path, ":", FormatWarning(warning))), "\n");
+  }
+  if (warnings.size() > kMaxWarnings) {
     ConcatTo(&text, "… and ", warnings.size() - kMaxWarnings, " more warnings\n");
+  }
   return text;
 }
 

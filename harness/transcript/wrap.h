@@ -11,7 +11,7 @@ namespace tidemark::transcript {
 // Wraps UTF-8 text at `columns`, and indents continuation lines by `indent`. Colour escape
 // sequences have zero width. Overlong marker lines ("   ^^^") are dropped, because wrapping would
 // misalign them.
-std::string Wrapped(std::string_view text, size_t columns, size_t indent);
+std::string WrapLines(std::string_view text, size_t columns, size_t indent);
 
 }  // namespace tidemark::transcript
 

@@ -8,63 +8,70 @@
 namespace tidemark::workload {
 
 bool ReasonIsRedirect(const Call& read) {
-  return read.Text("reason").find("redirected") != std::string::npos;
+  return read.ReplyString("reason").find("redirected") != std::string::npos;
 }
 
 bool ClaimsRedirect(const Call& read) {
-  const std::string server = read.Text("served_by");
-  return (!server.empty() && server != read.node) || ReasonIsRedirect(read);
+  const std::string served_by = read.ReplyString("served_by");
+  return (!served_by.empty() && served_by != read.node) || ReasonIsRedirect(read);
 }
 
-Traffic::Traffic(const Result& result) {
-  const std::set<std::string> nodes(result.names.begin(), result.names.end());
+PeerTraffic::PeerTraffic(const TrialResult& result) {
+  const std::set<std::string> nodes(result.node_names.begin(), result.node_names.end());
   const auto is_peer = [&](const std::string& name) {
     return nodes.contains(name) || cluster::IsServiceName(name);
   };
   for (const Trace::Message& message : result.trace.messages()) {
-    if (message.arrived == Time::Never()) continue;
-    if (!result.trace.has_all_messages() && complete_from_ == Time())
-      complete_from_ = message.arrived;
+    if (message.arrived_at == Time::Never()) continue;
+    if (!result.trace.has_all_messages() && trace_complete_since_ == Time()) {
+      trace_complete_since_ = message.arrived_at;
+    }
     if (message.from == message.to || !is_peer(message.from) || !is_peer(message.to)) continue;
-    from_[message.from].push_back(&message);
-    to_[message.to].push_back(&message);
+    messages_by_sender_[message.from].push_back(&message);
+    messages_by_receiver_[message.to].push_back(&message);
   }
 }
 
-Traffic::~Traffic() = default;
+PeerTraffic::~PeerTraffic() = default;
 
-std::span<const Trace::Message* const> Traffic::During(const Messages& messages,
-                                                       const std::string& node, const Call& call) {
+std::span<const Trace::Message* const> PeerTraffic::MessagesDuring(const MessagesByNode& messages,
+                                                                   const std::string& node,
+                                                                   const Call& call) {
   const auto found = messages.find(node);
   if (found == messages.end()) return {};
-  return {std::ranges::lower_bound(found->second, call.invoked, {}, &Trace::Message::arrived),
-          std::ranges::upper_bound(found->second, call.ended, {}, &Trace::Message::arrived)};
+  return {std::ranges::lower_bound(found->second, call.invoked_at, {}, &Trace::Message::arrived_at),
+          std::ranges::upper_bound(found->second, call.ended_at, {}, &Trace::Message::arrived_at)};
 }
 
-bool Traffic::ShowsRedirect(const Call& read) const {
-  return read.reply && (read.replier != read.node || (ClaimsRedirect(read) && PassedKeyOn(read) &&
-                                                      !HeardNobody(read.node, read)));
+bool PeerTraffic::ShowsRedirect(const Call& read) const {
+  return read.reply &&
+         (read.replying_node != read.node ||
+          (ClaimsRedirect(read) && ForwardedKey(read) && !ReceivedFromNoPeer(read.node, read)));
 }
 
-bool Traffic::RulesOutRedirect(const Call& read) const {
-  return read.replier == read.node &&
-         (ReachedNobody(read.node, read) || HeardNobody(read.node, read));
+bool PeerTraffic::RulesOutRedirect(const Call& read) const {
+  return read.replying_node == read.node &&
+         (ReachedNoPeer(read.node, read) || ReceivedFromNoPeer(read.node, read));
 }
 
-bool Traffic::PassedKeyOn(const Call& read) const {
-  const std::string key = read.key().Spaced();
-  return std::ranges::any_of(During(from_, read.node, read), [&](const Trace::Message* message) {
-    return message->sent >= read.invoked && message->body.find(key) != std::string::npos &&
-           message->body.find("read") != std::string::npos;
-  });
+bool PeerTraffic::ForwardedKey(const Call& read) const {
+  const std::string key = read.key().ToMessageText();
+  return std::ranges::any_of(MessagesDuring(messages_by_sender_, read.node, read),
+                             [&](const Trace::Message* message) {
+                               return message->sent_at >= read.invoked_at &&
+                                      message->body.find(key) != std::string::npos &&
+                                      message->body.find("read") != std::string::npos;
+                             });
 }
 
-bool Traffic::ReachedNobody(const std::string& node, const Call& call) const {
-  return call.invoked >= complete_from_ && During(from_, node, call).empty();
+bool PeerTraffic::ReachedNoPeer(const std::string& node, const Call& call) const {
+  return call.invoked_at >= trace_complete_since_ &&
+         MessagesDuring(messages_by_sender_, node, call).empty();
 }
 
-bool Traffic::HeardNobody(const std::string& node, const Call& call) const {
-  return call.invoked >= complete_from_ && During(to_, node, call).empty();
+bool PeerTraffic::ReceivedFromNoPeer(const std::string& node, const Call& call) const {
+  return call.invoked_at >= trace_complete_since_ &&
+         MessagesDuring(messages_by_receiver_, node, call).empty();
 }
 
 }  // namespace tidemark::workload

@@ -19,11 +19,11 @@ bool ClaimsRedirect(const Call& read);
 
 // Checks whether a read was really redirected to another node, using the recorded messages. The
 // result may be inconclusive, because nodes need not send keys as plain text.
-class Traffic {
+class PeerTraffic {
  public:
   // `result` must outlive this object.
-  explicit Traffic(const Result& result);
-  ~Traffic();
+  explicit PeerTraffic(const TrialResult& result);
+  ~PeerTraffic();
 
   // Returns whether another node sent the reply, or the reply claims a redirect that the messages
   // confirm.
@@ -33,22 +33,23 @@ class Traffic {
   bool RulesOutRedirect(const Call& read) const;
   // Returns whether the node that was asked sent a peer a message that contains the key and the
   // word "read" during the call.
-  bool PassedKeyOn(const Call& read) const;
-  // ReachedNobody returns whether the trace shows that no message from `node` reached another node
-  // or service during the call. HeardNobody checks the opposite direction.
-  bool ReachedNobody(const std::string& node, const Call& call) const;
-  bool HeardNobody(const std::string& node, const Call& call) const;
+  bool ForwardedKey(const Call& read) const;
+  // ReachedNoPeer returns whether the trace shows that no message from `node` reached another node
+  // or service during the call. ReceivedFromNoPeer checks the opposite direction.
+  bool ReachedNoPeer(const std::string& node, const Call& call) const;
+  bool ReceivedFromNoPeer(const std::string& node, const Call& call) const;
 
  private:
   // Each node's messages, in order of arrival.
-  using Messages = std::map<std::string, std::vector<const Trace::Message*>>;
+  using MessagesByNode = std::map<std::string, std::vector<const Trace::Message*>>;
 
-  static std::span<const Trace::Message* const> During(const Messages& messages,
-                                                       const std::string& node, const Call& call);
+  static std::span<const Trace::Message* const> MessagesDuring(const MessagesByNode& messages,
+                                                               const std::string& node,
+                                                               const Call& call);
 
-  Messages from_;
-  Messages to_;
-  Time complete_from_;  // the trace has dropped the messages before this time
+  MessagesByNode messages_by_sender_;
+  MessagesByNode messages_by_receiver_;
+  Time trace_complete_since_;  // the trace has dropped the messages before this time
 };
 
 }  // namespace tidemark::workload

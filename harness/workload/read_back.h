@@ -13,20 +13,20 @@ namespace tidemark::workload {
 
 struct ReadBackResult {
   enum class Kind : uint8_t {
-    kRead,         // every key was read at some node, or the run ended early
-    kNoLeader,     // no node acknowledged a probe write in time
-    kUnknownRead,  // the nodes do not support the workload's read request
-    kUnread,       // there is a leader, but some key could not be read
+    kAllRead,          // every key was read at some node, or the run ended early
+    kNoLeader,         // no node acknowledged a probe write in time
+    kReadUnsupported,  // the nodes do not support the workload's read request
+    kSomeUnread,       // there is a leader, but some key could not be read
   };
-  Kind kind = Kind::kRead;
-  std::string why;  // a message for the user; empty for kRead
+  Kind kind = Kind::kAllRead;
+  std::string reason;  // a message for the user; empty for kAllRead
   std::string leader = {};
 };
 
 // Reads the written keys at each node in `group` that is running and not paused. If no leader is
 // found, still tries each such node once.
 ReadBackResult ReadBack(Trial* trial, Probes* probes, const std::vector<std::string>& group,
-                        Duration leader_limit, Duration read_limit);
+                        Duration leader_timeout, Duration read_timeout);
 
 }  // namespace tidemark::workload
 

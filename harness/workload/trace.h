@@ -14,8 +14,8 @@ namespace tidemark::workload {
 class Trace {
  public:
   struct Message {
-    Time sent;
-    Time arrived;  // Time::Never() if the message was lost
+    Time sent_at;
+    Time arrived_at;  // Time::Never() if the message was lost
     std::string from;
     std::string to;
     std::string type;
@@ -23,7 +23,7 @@ class Trace {
   };
 
   // Records a message. Truncates long bodies, and drops the oldest message when the trace is full.
-  void Add(Time sent, Time arrived, std::string_view line);
+  void Add(Time sent_at, Time arrived_at, std::string_view line);
 
   const std::deque<Message>& messages() const { return messages_; }
   bool has_all_messages() const { return has_all_messages_; }

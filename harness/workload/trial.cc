@@ -7,72 +7,75 @@
 
 namespace tidemark::workload {
 
-std::string Seconds(Duration span) {
-  const int64_t hundredths = span.ToMillis() / 10;
+std::string FormatSeconds(Duration duration) {
+  const int64_t hundredths = duration.ToMillis() / 10;
   return Concat(hundredths / 100, ".", hundredths / 10 % 10, hundredths % 10, " s");
 }
 
 Trial::Trial(Workload workload, Transport* transport)
     : workload_(workload), transport_(*transport), clients_(transport) {
   transport_.on_reply = [this](const Reply& reply) {
-    const Call* const call = clients_.Hear(reply);
-    if (call != nullptr && call->served) ++served_;
+    const Call* const call = clients_.OnReply(reply);
+    if (call != nullptr && call->was_served) ++served_count_;
   };
 }
 
 Trial::~Trial() = default;
 
-bool Trial::Until(const std::function<bool()>& done, Duration limit) {
-  const Time end = Now() + limit;
-  while (!over()) {
-    if (done()) return true;
-    if (Now() >= end) break;
-    if (Now() >= next_check_) Judge();
-    transport_.Pass(std::min(end, clients_.NextDeadline()));
-    clients_.Expire();
+bool Trial::RunUntil(const std::function<bool()>& is_done, Duration limit) {
+  const Time deadline = Now() + limit;
+  while (!is_over()) {
+    if (is_done()) return true;
+    if (Now() >= deadline) break;
+    if (Now() >= next_check_at_) MaybeCheckHistory();
+    transport_.AdvanceTime(std::min(deadline, clients_.NextDeadline()));
+    clients_.ProcessTimeouts();
     on_progress();
   }
   return false;
 }
 
-void Trial::Pass(Duration span) {
-  Until([] { return false; }, span);
+void Trial::AdvanceTime(Duration duration) {
+  RunUntil([] { return false; }, duration);
 }
 
-bool Trial::Await(const Call& call, Duration limit) {
-  Until([&call] { return !call.open(); }, limit);
-  return call.ok;
+bool Trial::AwaitCall(const Call& call, Duration limit) {
+  RunUntil([&call] { return !call.is_pending(); }, limit);
+  return call.succeeded;
 }
 
 // Checks the history and schedules the next periodic check. Checks block message delivery, so the
 // periodic ones are spaced to use at most a tenth of the time.
-void Trial::Judge() {
-  if (judged_ == served_ || violated()) return;
-  constexpr size_t kLongHistory = 200;
-  if (in_batches_ && judged_ >= kLongHistory && served_ < judged_ + judged_ / 8) return;
-  const Time began = Now();
-  Check(200'000);
-  next_check_ = Now() + std::max(Duration::Millis(10), (Now() - began) * 10);
+void Trial::MaybeCheckHistory() {
+  if (last_checked_served_count_ == served_count_ || has_violation()) return;
+  constexpr size_t kLongHistorySize = 200;
+  if (checks_in_batches_ && last_checked_served_count_ >= kLongHistorySize &&
+      served_count_ < last_checked_served_count_ + last_checked_served_count_ / 8) {
+    return;
+  }
+  const Time started_at = Now();
+  RunChecker(200'000);
+  next_check_at_ = Now() + std::max(Duration::Millis(10), (Now() - started_at) * 10);
 }
 
-Result Trial::Finish() {
-  clients_.GiveUp();
-  if (!violated()) Check(check::CheckOptions().steps);
-  return {workload_,          transport_.names(), clients_.calls(),
-          clients_.history(), transport_.trace(), transport_.world().faults(),
-          violations_,        unjudged_,          notes_};
+TrialResult Trial::Finish() {
+  clients_.AbandonPending();
+  if (!has_violation()) RunChecker(check::CheckOptions().max_search_steps);
+  return {workload_,          transport_.node_names(), clients_.calls(),
+          clients_.history(), transport_.trace(),      transport_.world().faults(),
+          violations_,        no_verdict_reason_,      notes_};
 }
 
-void Trial::Check(uint64_t steps) {
-  judged_ = served_;
+void Trial::RunChecker(uint64_t max_steps) {
+  last_checked_served_count_ = served_count_;
   check::CheckOptions options;
-  options.search = workload_ == Workload::kLinKv;
-  options.steps = steps;
+  options.search_for_order = workload_ == Workload::kLinKv;
+  options.max_search_steps = max_steps;
   violations_.clear();
-  unjudged_.clear();
+  no_verdict_reason_.clear();
   for (check::Violation& violation : check::CheckHistory(clients_.history(), options)) {
     if (violation.check == "unknown") {
-      unjudged_ = std::move(violation.text);
+      no_verdict_reason_ = std::move(violation.text);
     } else {
       violations_.push_back(std::move(violation));
     }

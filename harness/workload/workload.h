@@ -23,7 +23,7 @@ constexpr std::string_view NameOf(Workload workload) {
   return "";
 }
 
-constexpr check::Function ReadOf(Workload workload) {
+constexpr check::Function ReadFunctionOf(Workload workload) {
   return workload == Workload::kRyw ? check::Function::kRywRead : check::Function::kRead;
 }
 

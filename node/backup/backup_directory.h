@@ -14,16 +14,17 @@ namespace tidemark::backup {
 struct ListedBackup {
   std::string name;
   // The session token for the backup's last log entry, or the error that makes the file unusable.
-  absl::StatusOr<protocol::Session> covers;
+  absl::StatusOr<protocol::Session> last_position;
 };
 
 // Verifies the backup file's checksums without loading its state, and returns the session token for
 // its last log entry.
-absl::StatusOr<protocol::Session> ReadCovers(storage::FileSystem* files, const std::string& path);
+absl::StatusOr<protocol::Session> ReadLastPosition(storage::FileSystem* files,
+                                                   const std::string& path);
 
 // Returns the sorted names of the files *.backup that are not hidden.
-absl::StatusOr<std::vector<std::string>> BackupNames(const storage::FileSystem& files,
-                                                     const std::string& directory);
+absl::StatusOr<std::vector<std::string>> ListBackupNames(const storage::FileSystem& files,
+                                                         const std::string& directory);
 
 // Verifies the directory's backups and returns them by ascending index, unusable ones first.
 absl::StatusOr<std::vector<ListedBackup>> ListBackups(storage::FileSystem* files,
@@ -31,8 +32,9 @@ absl::StatusOr<std::vector<ListedBackup>> ListBackups(storage::FileSystem* files
 
 // Returns the path of the intact backup whose history includes that of every other intact backup.
 // Fails if there is none, or a file is unreadable. Adds a warning for each corrupt file.
-absl::StatusOr<std::string> NewestBackup(storage::FileSystem* files, const std::string& directory,
-                                         std::vector<std::string>* warnings);
+absl::StatusOr<std::string> FindNewestBackup(storage::FileSystem* files,
+                                             const std::string& directory,
+                                             std::vector<std::string>* warnings);
 
 }  // namespace tidemark::backup
 

@@ -14,27 +14,30 @@ namespace {
 
 // Returns why the backup cannot be restored, or null.
 const char* RefusalReason(const Backup& backup) {
-  const kv::History& history = backup.state->history();
+  const kv::TermHistory& history = backup.state->history();
   const Term term = backup.snapshot.last_included.term;
   if (history.empty() || history.cluster() == 0 || history.terms().back().term > term.value()) {
     return "its state is not that of a cluster";
   }
-  if (backup.last() > kHighestIndex) return "its index is too high";
+  if (backup.last_index() > kMaxRestorableIndex) return "its index is too high";
   // The other nodes of the restored cluster start in term 0, and would reject messages whose term
   // is too far ahead.
-  return term.value() >= raft::kFarthestJump / 2 ? "its term is too high" : nullptr;
+  return term.value() >= raft::kMaxTermJump / 2 ? "its term is too high" : nullptr;
 }
 
 }  // namespace
 
-protocol::Verdict Backup::Judge(const protocol::Session& token,
-                                protocol::LogIndex last_write_index) const {
-  const kv::History& history = state->history();
-  const protocol::Verdict verdict = history.Judge(history.Inherit(token), last());
+protocol::Verdict Backup::ValidateToken(const protocol::Session& token,
+                                        protocol::LogIndex last_write_index) const {
+  const kv::TermHistory& history = state->history();
+  const protocol::Verdict verdict =
+      history.ValidateToken(history.TranslateParentToken(token), last_index());
   if (verdict == protocol::Verdict::kOtherCluster) return verdict;
-  const bool saw_more = last_write_index > last() || history.Skipped(last_write_index);
-  return verdict == protocol::Verdict::kHolds && !saw_more ? verdict
-                                                           : protocol::Verdict::kLostHistory;
+  const bool has_seen_lost_writes =
+      last_write_index > last_index() || history.WasSkipped(last_write_index);
+  return verdict == protocol::Verdict::kValid && !has_seen_lost_writes
+             ? verdict
+             : protocol::Verdict::kLostHistory;
 }
 
 absl::StatusOr<Backup> ReadBackup(storage::FileSystem* files, const std::string& path) {
@@ -50,8 +53,9 @@ absl::StatusOr<Backup> ReadBackup(storage::FileSystem* files, const std::string&
 std::string Describe(const Backup& backup) {
   std::string text = "the backup of cluster ";
   AppendHex(backup.state->history().cluster(), 8, &text);
-  const size_t keys = backup.state->size();
-  ConcatTo(&text, " up to index ", backup.last(), ", with ", keys, keys == 1 ? " key" : " keys");
+  const size_t key_count = backup.state->size();
+  ConcatTo(&text, " up to index ", backup.last_index(), ", with ", key_count,
+           key_count == 1 ? " key" : " keys");
   return text;
 }
 

@@ -17,13 +17,13 @@ struct Backup {
   raft::Snapshot snapshot;
   std::shared_ptr<kv::StateMachine> state;
 
-  protocol::LogIndex last() const { return snapshot.last_included.index.value(); }
+  protocol::LogIndex last_index() const { return snapshot.last_included.index.value(); }
   // Returns the session token of a client that has seen every write in the backup.
-  protocol::Session covers() const { return state->history().At(last()); }
-  // Checks a client's session `token` and `last_write_index` against this backup. Returns kHolds if
+  protocol::Session last_position() const { return state->history().TokenAt(last_index()); }
+  // Checks a client's session `token` and `last_write_index` against this backup. Returns kValid if
   // a cluster restored from it would accept them, and otherwise kLostHistory or kOtherCluster.
-  protocol::Verdict Judge(const protocol::Session& token,
-                          protocol::LogIndex last_write_index = 0) const;
+  protocol::Verdict ValidateToken(const protocol::Session& token,
+                                  protocol::LogIndex last_write_index = 0) const;
 };
 
 // Reads and verifies the whole file. Errors name the file: DataLoss (truncated or corrupt),

@@ -24,19 +24,19 @@ class Commands {
   // Returns why --bootstrap-until or --if-empty requires skipping the restore, or an empty string.
   absl::StatusOr<std::string> ReasonToSkip(storage::FileSystem* files) const;
   int RunRestore(storage::FileSystem* files) const;
-  int RunCheck(storage::FileSystem* files) const;
+  int RunCheckBackup(storage::FileSystem* files) const;
 
-  CLI::App* restore_;
-  CLI::App* check_;
-  std::string file_;
-  std::string dir_;
-  std::string id_;
-  std::vector<std::string> tokens_;
+  CLI::App* restore_command_;
+  CLI::App* check_command_;
+  std::string backup_path_;
+  std::string data_dir_;
+  std::string node_id_;
+  std::vector<std::string> session_tokens_;
   std::string bootstrap_until_;
   std::string compared_dir_;
   bool if_empty_ = false;
-  bool json_ = false;
-  bool only_covers_ = false;
+  bool print_json_ = false;
+  bool only_last_position_ = false;
 };
 
 }  // namespace tidemark::backup

@@ -18,26 +18,26 @@ namespace tidemark::backup {
 
 // The highest restorable index. The new cluster's indexes must stay exact as JSON numbers, because
 // clients send them back.
-inline constexpr protocol::LogIndex kHighestIndex = protocol::LogIndex{1} << 52;
+inline constexpr protocol::LogIndex kMaxRestorableIndex = protocol::LogIndex{1} << 52;
 
-struct Founding {
-  raft::LogPosition parent_last;  // where the parent's data ends
-  Term term;                      // of the new cluster's first entry; above that of `parent_last`
-  raft::ConfigurationEntry entry;
+struct NewClusterParams {
+  raft::LogPosition parent_last_position;  // where the parent's data ends
+  Term term;  // of the new cluster's first entry; above that of `parent_last_position`
+  raft::ConfigurationEntry first_entry;
   uint64_t now_us = 0;  // since 1970; zero if unknown
   // How much time has passed for the keys that expire.
   uint64_t elapsed_ms = 0;
 };
 
 // Turns the parent's `state` into that of the new cluster, and installs it in `snapshots`.
-absl::Status InstallFirstSnapshot(Founding founding, kv::StateMachine* state,
+absl::Status InstallFirstSnapshot(NewClusterParams params, kv::StateMachine* state,
                                   storage::SnapshotStore* snapshots);
 
 // Returns whether the log ends with the entry of a force at this node, so that FinishForce is due.
-bool HasUnfinishedForce(const server::Recovered& recovered);
+bool HasUnfinishedForce(const server::RecoveredState& recovered);
 // Returns ResourceExhausted if FinishForce may not find enough room in `node_dir`.
-absl::Status CheckRoomToFinishForce(const storage::FileSystem& files, const std::string& node_dir,
-                                    const server::Recovered& recovered);
+absl::Status CheckSpaceToFinishForce(const storage::FileSystem& files, const std::string& node_dir,
+                                     const server::RecoveredState& recovered);
 // Applies the old cluster's entries, and installs the forced cluster's first snapshot. Afterwards
 // `storage` must be closed and opened again. REQUIRES: HasUnfinishedForce.
 absl::Status FinishForce(uint64_t now_us, storage::NodeStorage* storage);

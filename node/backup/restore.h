@@ -18,46 +18,47 @@
 namespace tidemark::backup {
 
 // Describes a backup that was restored into a node's directory, and awaits the cluster's bootstrap.
-struct Restored {
+struct RestoredBackup {
   uint64_t checksum = 0;  // the backup file's checksum
-  kv::Parent parent;
+  kv::ParentCluster parent;
   std::string description;
 };
 
 // What Restore() does if the node's directory already contains another restored backup.
-enum class IfWaiting { kRefuse, kReplaceOlder };
+enum class IfAlreadyRestored { kRefuse, kReplaceOlder };
 
-// Verifies the backup at `path`, and only then copies it into the directory of `node` in `dir`,
-// which must never have held a log entry or a snapshot. With kReplaceOlder, the backup may replace
-// an older one of the same history. Errors: those of ReadBackup, AlreadyExists, and those of the
-// file system.
-absl::StatusOr<Restored> Restore(storage::FileSystem* files, const std::string& path,
-                                 const std::string& dir, const NodeId& node,
-                                 IfWaiting if_waiting = IfWaiting::kRefuse);
+// Verifies the backup at `path`, and only then copies it into the directory of `node` in
+// `data_dir`, which must never have held a log entry or a snapshot. With kReplaceOlder, the backup
+// may replace an older one of the same history. Errors: those of ReadBackup, AlreadyExists, and
+// those of the file system.
+absl::StatusOr<RestoredBackup> Restore(
+    storage::FileSystem* files, const std::string& path, const std::string& data_dir,
+    const NodeId& node, IfAlreadyRestored if_already_restored = IfAlreadyRestored::kRefuse);
 
-// Returns whether `dir` contains evidence that the cluster of `node` already exists. If so, `serve`
-// does not bootstrap an empty cluster there.
-absl::StatusOr<bool> HasClusterData(storage::FileSystem* files, const std::string& dir,
+// Returns whether `data_dir` contains evidence that the cluster of `node` already exists. If so,
+// `serve` does not bootstrap an empty cluster there.
+absl::StatusOr<bool> HasClusterData(storage::FileSystem* files, const std::string& data_dir,
                                     const NodeId& node);
 
 // Removes the partial file of an interrupted restore, so that the node can start without the
 // backup.
-absl::Status RemoveUnfinishedRestore(storage::FileSystem* files, const std::string& dir,
+absl::Status RemoveUnfinishedRestore(storage::FileSystem* files, const std::string& data_dir,
                                      const NodeId& node);
 
 // Returns the backup in `node_dir` after verifying it, or nullopt if there is none.
-absl::StatusOr<std::optional<Restored>> FindRestored(storage::FileSystem* files,
-                                                     const std::string& node_dir);
+absl::StatusOr<std::optional<RestoredBackup>> FindRestoredBackup(storage::FileSystem* files,
+                                                                 const std::string& node_dir);
 // Removes the restored backup, if any. Called once the node has a cluster's data.
-absl::Status RemoveRestored(storage::FileSystem* files, const std::string& node_dir);
+absl::Status RemoveRestoredBackup(storage::FileSystem* files, const std::string& node_dir);
 
 // Installs a new cluster's first snapshot: the backup in `node_dir`, without the keys that have
-// expired by `now_us` (storage::WallClock), and with the configuration entry `first` applied.
-// Without a backup, `first` would be the first log entry. Returns a notice about the keys with a
-// lifetime, or an empty string if there were none.
-absl::StatusOr<std::string> FoundFromRestored(storage::FileSystem* files,
-                                              const std::string& node_dir, const raft::Entry& first,
-                                              uint64_t now_us, storage::SnapshotStore* snapshots);
+// expired by `now_us` (storage::WallClock), and with the configuration entry `first_entry` applied.
+// Without a backup, `first_entry` would be the first log entry. Returns a notice about the keys
+// with a lifetime, or an empty string if there were none.
+absl::StatusOr<std::string> BootstrapFromRestored(storage::FileSystem* files,
+                                                  const std::string& node_dir,
+                                                  const raft::Entry& first_entry, uint64_t now_us,
+                                                  storage::SnapshotStore* snapshots);
 
 }  // namespace tidemark::backup
 

@@ -20,11 +20,11 @@ class Commands {
   std::optional<int> Run() const;
 
  private:
-  CLI::App* certs_;
-  CLI::App* token_;
+  CLI::App* certs_command_;
+  CLI::App* token_command_;
   std::string path_;
   std::vector<std::string> nodes_;
-  std::string id_;
+  std::string token_id_;
   std::string access_;
 };
 

@@ -12,7 +12,7 @@ namespace tidemark::credentials {
 // WriteCertificates() and AddToken() return InvalidArgument if an argument is wrong or names a file
 // with unexpected contents.
 
-// Writes the CAs, certificates and keys that docs/operations.md lists, as tools/certs does. Each of
+// Writes the CAs, certificates and keys that docs/security.md lists, as tools/certs does. Each of
 // `nodes` is NAME or NAME=HOST,HOST. Returns a summary for the user.
 absl::StatusOr<std::string> WriteCertificates(const std::string& directory,
                                               const std::vector<std::string>& nodes);

@@ -11,10 +11,10 @@
 
 namespace tidemark::disk_workers {
 
-Inbox::Inbox(Announce announce)
-    : announce_(std::move(announce)),
+Inbox::Inbox(WakeCallback wake_callback)
+    : wake_callback_(std::move(wake_callback)),
       wake_fd_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
-      collector_(std::this_thread::get_id()) {
+      collector_thread_(std::this_thread::get_id()) {
   if (wake_fd_ < 0) {
     throw std::system_error(errno, std::generic_category(), "no descriptor for the disk's news");
   }
@@ -22,66 +22,67 @@ Inbox::Inbox(Announce announce)
 
 Inbox::~Inbox() { close(wake_fd_); }
 
-void Inbox::PostPersisted(uint64_t sequence, const std::optional<server::FreeSpace>& free_space,
-                          bool idle) {
+void Inbox::PostPersisted(uint64_t batch_number,
+                          const std::optional<server::FreeSpaceReport>& free_space,
+                          bool is_caller_idle) {
   MutexLock lock(mutex_);
-  persisted_ = server::Persisted{sequence};
+  persisted_batch_ = server::BatchPersisted{batch_number};
   if (free_space) free_space_ = free_space;
-  Wake(&lock, idle);
+  WakeCollector(&lock, is_caller_idle);
 }
 
-void Inbox::PostSpace(const server::FreeSpace& free_space) {
+void Inbox::PostFreeSpace(const server::FreeSpaceReport& free_space) {
   MutexLock lock(mutex_);
   free_space_ = free_space;
-  Wake(&lock);
+  WakeCollector(&lock);
 }
 
 void Inbox::Post(server::Input input) {
   MutexLock lock(mutex_);
-  others_.push_back(std::move(input));
-  Wake(&lock);
+  other_inputs_.push_back(std::move(input));
+  WakeCollector(&lock);
 }
 
-void Inbox::Fail(absl::Status status) {
+void Inbox::PostFatalError(absl::Status status) {
   MutexLock lock(mutex_);
-  status_.Update(std::move(status));
-  Wake(&lock);
+  fatal_error_.Update(std::move(status));
+  WakeCollector(&lock);
 }
 
-void Inbox::Wake(std::unique_lock<std::mutex>* lock, bool idle) {
-  if (announce_ != nullptr) {
-    if (std::exchange(awake_, true)) return;
+void Inbox::WakeCollector(std::unique_lock<std::mutex>* lock, bool is_caller_idle) {
+  if (wake_callback_ != nullptr) {
+    if (std::exchange(was_signalled_, true)) return;
     lock->unlock();  // so that the woken thread does not block on the mutex
-    return announce_(idle);
+    return wake_callback_(is_caller_idle);
   }
-  if (awake_ || std::this_thread::get_id() == collector_) return;
-  awake_ = true;
-  const uint64_t one = 1;
-  TM_ASSERT(write(wake_fd_, &one, sizeof one) == sizeof one);
+  if (was_signalled_ || std::this_thread::get_id() == collector_thread_) return;
+  was_signalled_ = true;
+  const uint64_t increment = 1;
+  TM_ASSERT(write(wake_fd_, &increment, sizeof increment) == sizeof increment);
 }
 
 std::vector<server::Input> Inbox::Collect() {
   const MutexLock lock(mutex_);
-  if (std::exchange(awake_, false) && announce_ == nullptr) {
+  if (std::exchange(was_signalled_, false) && wake_callback_ == nullptr) {
     uint64_t count = 0;
     TM_ASSERT(read(wake_fd_, &count, sizeof count) == sizeof count);
   }
   std::vector<server::Input> inputs;
-  if (persisted_) inputs.emplace_back(*std::exchange(persisted_, std::nullopt));
+  if (persisted_batch_) inputs.emplace_back(*std::exchange(persisted_batch_, std::nullopt));
   if (free_space_) inputs.emplace_back(*std::exchange(free_space_, std::nullopt));
-  for (server::Input& other : others_) inputs.push_back(std::move(other));
-  others_.clear();
+  for (server::Input& input : other_inputs_) inputs.push_back(std::move(input));
+  other_inputs_.clear();
   return inputs;
 }
 
 absl::Status Inbox::status() const {
   const MutexLock lock(mutex_);
-  return status_;
+  return fatal_error_;
 }
 
-bool Inbox::ready() const {
+bool Inbox::has_results() const {
   const MutexLock lock(mutex_);
-  return persisted_ || free_space_ || !others_.empty() || !status_.ok();
+  return persisted_batch_ || free_space_ || !other_inputs_.empty() || !fatal_error_.ok();
 }
 
 }  // namespace tidemark::disk_workers

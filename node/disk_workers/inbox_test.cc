@@ -24,14 +24,14 @@ TEST(InboxTest, WakesTheCollectorForEachPostOfAnotherThreadUntilItCollects) {
     EXPECT_EQ(inbox.Collect().size(), 1u);
     EXPECT_FALSE(Wakes(inbox)) << sequence;
   }
-  std::thread([&] { inbox.Fail(absl::InternalError("broken")); }).join();
+  std::thread([&] { inbox.PostFatalError(absl::InternalError("broken")); }).join();
   EXPECT_TRUE(Wakes(inbox));
 }
 
 TEST(InboxTest, PostsOfTheCollectorItselfWakeNobody) {
   Inbox inbox;
   inbox.PostPersisted(1);
-  EXPECT_TRUE(inbox.ready());
+  EXPECT_TRUE(inbox.has_results());
   EXPECT_FALSE(Wakes(inbox));
 }
 

@@ -13,36 +13,36 @@
 
 namespace tidemark::disk_workers {
 
-class LogReadPace {
+class LogReadThrottle {
  public:
   // A `bytes_per_s` of zero means no limit.
-  explicit LogReadPace(uint64_t bytes_per_s) : bytes_per_s_(bytes_per_s) {}
+  explicit LogReadThrottle(uint64_t bytes_per_s) : bytes_per_s_(bytes_per_s) {}
 
-  void Answered(const server::LogEntries& found);
-  // Records that entries up to `last` were compressed from `plain` to `sent` bytes. The rate limit
-  // applies to the compressed size.
-  void Sent(Index last, uint64_t plain, uint64_t sent);
-  // Whether any peer is being throttled, so that Apply must be called.
-  bool active() const { return !debts_.empty(); }
+  void OnEntriesRead(const server::LogEntriesRead& result);
+  // Records that entries up to `last_index` were compressed from `uncompressed_bytes` to
+  // `compressed_bytes`. The rate limit applies to the compressed size.
+  void OnEntriesSent(Index last_index, uint64_t uncompressed_bytes, uint64_t compressed_bytes);
+  // Whether any peer is being throttled, so that ThrottleReads must be called.
+  bool is_throttling() const { return !debts_by_last_index_.empty(); }
   // Throttles the log reads in `out`: holds back those over the rate limit, and adds back those
   // that have waited long enough. No timer is needed, because a leader produces output at least
   // once per heartbeat.
-  void Apply(Time now, server::Output* out);
+  void ThrottleReads(Time now, server::Output* out);
 
  private:
   struct Debt {
     double bytes = 0;
-    Time as_of = Time::Never();
+    Time updated_at = Time::Never();
     // The bytes before and after compression, which give the compression ratio so far.
-    double plain = 1;
-    double sent = 1;
+    double uncompressed_bytes = 1;
+    double compressed_bytes = 1;
   };
 
   const uint64_t bytes_per_s_;
   // For each peer, how many bytes were read beyond the rate limit. Its next read waits until that
   // excess has dropped to zero. Peers are identified by the index of the last entry read for them.
-  std::map<Index, Debt> debts_;
-  std::vector<raft::LogRead> waiting_;
+  std::map<Index, Debt> debts_by_last_index_;
+  std::vector<raft::LogRead> delayed_reads_;
 };
 
 }  // namespace tidemark::disk_workers

@@ -11,29 +11,35 @@ namespace {
 // How often the worker checks whether a full disk has free space again, and whether the directory
 // lock is lost.
 constexpr std::chrono::milliseconds kFreeSpaceCheckInterval(1'000);
-constexpr std::chrono::milliseconds kBetweenLooksAtLock(500);
+constexpr std::chrono::milliseconds kLockCheckInterval(500);
 // Once the commit index has been unchanged for this long, it is written even if there are no other
 // records to write.
-constexpr std::chrono::milliseconds kHintSettles(100);
+constexpr std::chrono::milliseconds kCommitHintDelay(100);
 // The pause between steps of zero-filling the next log segment. Without it, the log's next sync
 // would queue behind all those writes.
-constexpr std::chrono::milliseconds kBetweenParts(20);
+constexpr std::chrono::milliseconds kPreallocationPause(20);
 
 }  // namespace
 
-LogWorker::LogWorker(storage::LogStore* log, const storage::Lock* lock, uint64_t enough_space,
-                     Inbox* inbox, Runs runs)
-    : log_(log), lock_(lock), enough_space_(enough_space), inbox_(inbox), looked_at_(Clock::now()) {
+LogWorker::LogWorker(storage::LogStore* log, const storage::DirectoryLock* lock,
+                     uint64_t target_free_bytes, Inbox* inbox, RunMode run_mode)
+    : log_store_(log),
+      directory_lock_(lock),
+      target_free_bytes_(target_free_bytes),
+      inbox_(inbox),
+      last_check_at_(Clock::now()) {
   // Preallocate before the first report, so that a nearly full segment at startup is not mistaken
   // for a full disk.
-  while (more_space_ && log_->free_space() < enough_space_ && Do({})) continue;
-  ReportSpace();
-  if (runs == Runs::kInThread) thread_ = std::thread([this] { Run(); });
+  while (is_preallocating_ && log_store_->free_space() < target_free_bytes_ && PerformWork({})) {
+    continue;
+  }
+  ReportFreeSpace();
+  if (run_mode == RunMode::kOwnThread) thread_ = std::thread([this] { RunWorkerLoop(); });
 }
 
 LogWorker::~LogWorker() {
   if (!thread_.joinable()) {
-    WriteHint();
+    WriteCommitHint();
     return;
   }
   Stop();
@@ -43,168 +49,185 @@ LogWorker::~LogWorker() {
 void LogWorker::Stop() {
   {
     const MutexLock lock(mutex_);
-    stop_ = true;
+    should_stop_ = true;
   }
-  changed_.notify_one();
+  work_available_.notify_one();
 }
 
-void LogWorker::Write(std::vector<server::Record> records, uint64_t sequence, Index committed) {
+void LogWorker::Write(std::vector<server::Record> records, uint64_t batch_number,
+                      Index commit_index) {
   if (!thread_.joinable()) {
-    Work work{.sequence = sequence, .first = dropped_, .committed = committed};
+    Work work{
+        .batch_number = batch_number, .drop_below = dropped_below_, .commit_index = commit_index};
     work.batches.push_back(std::move(records));
-    while (Do(work) && more_space_ && log_->free_space() < enough_space_) work.batches.clear();
+    while (PerformWork(work) && is_preallocating_ &&
+           log_store_->free_space() < target_free_bytes_) {
+      work.batches.clear();
+    }
     return;
   }
   {
     const MutexLock lock(mutex_);
-    work_.batches.push_back(std::move(records));
-    work_.sequence = sequence;
-    Hint(committed);
+    queued_work_.batches.push_back(std::move(records));
+    queued_work_.batch_number = batch_number;
+    UpdateCommitHint(commit_index);
   }
-  changed_.notify_one();
+  work_available_.notify_one();
 }
 
-void LogWorker::NoteCommitted(Index committed) {
-  if (!thread_.joinable()) return log_->NoteCommitted(committed);
+void LogWorker::RecordCommitIndex(Index commit_index) {
+  if (!thread_.joinable()) return log_store_->RecordCommitIndex(commit_index);
   {
     const MutexLock lock(mutex_);
-    if (!Hint(committed)) return;
+    if (!UpdateCommitHint(commit_index)) return;
   }
-  changed_.notify_one();
+  work_available_.notify_one();
 }
 
-bool LogWorker::Hint(Index committed) {
-  if (committed <= work_.committed) return false;
-  work_.committed = committed;
-  hint_since_ = Clock::now();
-  return !std::exchange(hint_pending_, true);
+bool LogWorker::UpdateCommitHint(Index commit_index) {
+  if (commit_index <= queued_work_.commit_index) return false;
+  queued_work_.commit_index = commit_index;
+  hint_changed_at_ = Clock::now();
+  return !std::exchange(is_hint_pending_, true);
 }
 
-void LogWorker::DropBelow(Index first) {
+void LogWorker::DropBelow(Index first_kept_index) {
   if (!thread_.joinable()) {
-    if (first > dropped_) Do({.first = first});
+    if (first_kept_index > dropped_below_) PerformWork({.drop_below = first_kept_index});
     return;
   }
   {
     const MutexLock lock(mutex_);
-    if (first <= work_.first) return;
-    work_.first = first;
+    if (first_kept_index <= queued_work_.drop_below) return;
+    queued_work_.drop_below = first_kept_index;
   }
-  changed_.notify_one();
+  work_available_.notify_one();
 }
 
-void LogWorker::Run() {
+void LogWorker::RunWorkerLoop() {
   MutexLock lock(mutex_);
   while (true) {
-    Await(&lock);
-    if (stop_) break;
-    Work work = std::exchange(work_, Work{.first = work_.first, .committed = work_.committed});
-    const bool settled = hint_pending_ && Clock::now() >= hint_since_ + kHintSettles;
-    if (settled) hint_pending_ = false;
+    WaitForWork(&lock);
+    if (should_stop_) break;
+    Work work = std::exchange(queued_work_, Work{.drop_below = queued_work_.drop_below,
+                                                 .commit_index = queued_work_.commit_index});
+    const bool is_hint_due =
+        is_hint_pending_ && Clock::now() >= hint_changed_at_ + kCommitHintDelay;
+    if (is_hint_due) is_hint_pending_ = false;
     lock.unlock();
-    looked_at_ = Clock::now();
-    if (!Do(work) || (settled && !WriteHint())) return;
+    last_check_at_ = Clock::now();
+    if (!PerformWork(work) || (is_hint_due && !WriteCommitHint())) return;
     lock.lock();
   }
   // At shutdown, record the latest commit index only if all batches were written. Otherwise it
   // might refer to entries that are not on disk.
-  if (work_.batches.empty()) log_->NoteCommitted(work_.committed);
-  WriteHint();
+  if (queued_work_.batches.empty()) log_store_->RecordCommitIndex(queued_work_.commit_index);
+  WriteCommitHint();
 }
 
-void LogWorker::Await(MutexLock* lock) {
-  while (!stop_ && Idle()) {
-    const Clock::time_point due = NextDue();
-    if (due <= Clock::now()) return;
-    if (due == Clock::time_point::max()) {
-      changed_.wait(*lock);
+void LogWorker::WaitForWork(MutexLock* lock) {
+  while (!should_stop_ && IsIdle()) {
+    const Clock::time_point deadline = NextDeadline();
+    if (deadline <= Clock::now()) return;
+    if (deadline == Clock::time_point::max()) {
+      work_available_.wait(*lock);
     } else {
-      changed_.wait_until(*lock, due);
+      work_available_.wait_until(*lock, deadline);
     }
   }
 }
 
-LogWorker::Clock::time_point LogWorker::NextDue() const {
-  if (more_space_ && (log_->free_space() < enough_space_ || !log_->may_pause())) return looked_at_;
-  Clock::time_point due = Clock::time_point::max();
-  if (hint_pending_) due = hint_since_ + kHintSettles;
-  if (more_space_) due = std::min(due, looked_at_ + kBetweenParts);
-  if (lock_ != nullptr) due = std::min(due, looked_at_ + kBetweenLooksAtLock);
-  if (log_->free_space() < enough_space_) due = std::min(due, looked_at_ + kFreeSpaceCheckInterval);
-  return due;
+LogWorker::Clock::time_point LogWorker::NextDeadline() const {
+  if (is_preallocating_ &&
+      (log_store_->free_space() < target_free_bytes_ || !log_store_->can_pause_preallocation())) {
+    return last_check_at_;
+  }
+  Clock::time_point deadline = Clock::time_point::max();
+  if (is_hint_pending_) deadline = hint_changed_at_ + kCommitHintDelay;
+  if (is_preallocating_) deadline = std::min(deadline, last_check_at_ + kPreallocationPause);
+  if (directory_lock_ != nullptr) {
+    deadline = std::min(deadline, last_check_at_ + kLockCheckInterval);
+  }
+  if (log_store_->free_space() < target_free_bytes_) {
+    deadline = std::min(deadline, last_check_at_ + kFreeSpaceCheckInterval);
+  }
+  return deadline;
 }
 
-absl::Status LogWorker::CheckLock() const {
-  return lock_ == nullptr ? absl::OkStatus() : lock_->Check();
+absl::Status LogWorker::CheckDirectoryLock() const {
+  return directory_lock_ == nullptr ? absl::OkStatus() : directory_lock_->CheckStillHeld();
 }
 
-bool LogWorker::WriteHint() {
-  if (failed_) return false;
-  absl::Status done = CheckLock();
-  if (done.ok()) done = log_->WriteHint();
-  if (!done.ok()) return Fail(std::move(done));
-  ReportSpace();
+bool LogWorker::WriteCommitHint() {
+  if (has_failed_) return false;
+  absl::Status status = CheckDirectoryLock();
+  if (status.ok()) status = log_store_->WriteCommitHint();
+  if (!status.ok()) return ReportFailure(std::move(status));
+  ReportFreeSpace();
   return true;
 }
 
 // Reports a fatal error. If the directory lock is lost, reports that instead of `status`, because
 // it is the likely cause: the node's directory may have been removed.
-bool LogWorker::Fail(absl::Status status) {
-  failed_ = true;
-  absl::Status held = CheckLock();
-  inbox_->Fail(held.ok() ? std::move(status) : std::move(held));
+bool LogWorker::ReportFailure(absl::Status status) {
+  has_failed_ = true;
+  absl::Status lock_status = CheckDirectoryLock();
+  inbox_->PostFatalError(lock_status.ok() ? std::move(status) : std::move(lock_status));
   return false;
 }
 
-bool LogWorker::Do(const Work& work) {
-  if (failed_) return false;
-  absl::Status done = CheckLock();
-  if (done.ok() && !work.batches.empty()) {
-    done = Sync(work);
-  } else if (done.ok()) {
-    log_->NoteCommitted(work.committed);
+bool LogWorker::PerformWork(const Work& work) {
+  if (has_failed_) return false;
+  absl::Status status = CheckDirectoryLock();
+  if (status.ok() && !work.batches.empty()) {
+    status = AppendAndSync(work);
+  } else if (status.ok()) {
+    log_store_->RecordCommitIndex(work.commit_index);
   }
-  if (done.ok() && work.first > dropped_) {
-    done = log_->DropBelow(work.first);
-    dropped_ = work.first;
+  if (status.ok() && work.drop_below > dropped_below_) {
+    status = log_store_->DropBelow(work.drop_below);
+    dropped_below_ = work.drop_below;
   }
-  if (done.ok()) {
-    const absl::StatusOr<bool> more = log_->MakeRoom();
-    done = more.status();
-    more_space_ = more.ok() && *more;
-    ReportSpace();
+  if (status.ok()) {
+    const absl::StatusOr<bool> has_more_steps = log_store_->PreallocateStep();
+    status = has_more_steps.status();
+    is_preallocating_ = has_more_steps.ok() && *has_more_steps;
+    ReportFreeSpace();
   }
-  return done.ok() || Fail(std::move(done));
+  return status.ok() || ReportFailure(std::move(status));
 }
 
-absl::Status LogWorker::Sync(const Work& work) {
-  for (const std::vector<server::Record>& batch : work.batches) log_->Append(batch);
-  log_->NoteCommitted(work.committed);
-  if (absl::Status synced = log_->Sync(); !synced.ok()) return synced;
+absl::Status LogWorker::AppendAndSync(const Work& work) {
+  for (const std::vector<server::Record>& batch : work.batches) log_store_->Append(batch);
+  log_store_->RecordCommitIndex(work.commit_index);
+  if (absl::Status sync_status = log_store_->Sync(); !sync_status.ok()) return sync_status;
   // Check the directory lock before reporting the records as durable. Without the lock, the
   // directory may have been replaced, or another process may be writing to it.
-  if (absl::Status held = CheckLock(); !held.ok()) return held;
-  sequence_ = work.sequence;
-  inbox_->PostPersisted(sequence_, NewSpace(), /*idle=*/!HasBatches());
+  if (absl::Status lock_status = CheckDirectoryLock(); !lock_status.ok()) return lock_status;
+  synced_batch_number_ = work.batch_number;
+  inbox_->PostPersisted(synced_batch_number_, FreeSpaceIfChanged(),
+                        /*is_caller_idle=*/!HasQueuedBatches());
   return absl::OkStatus();
 }
 
-bool LogWorker::HasBatches() {
+bool LogWorker::HasQueuedBatches() {
   const MutexLock lock(mutex_);
-  return !work_.batches.empty();
+  return !queued_work_.batches.empty();
 }
 
-std::optional<server::FreeSpace> LogWorker::NewSpace() {
-  const uint64_t free_space = log_->free_space();
+std::optional<server::FreeSpaceReport> LogWorker::FreeSpaceIfChanged() {
+  const uint64_t free_space = log_store_->free_space();
   if (free_space == storage::kUnlimitedSpace) return std::nullopt;
-  const server::FreeSpace now{sequence_, free_space, log_->full(), log_->scarce()};
-  if (now == reported_space_) return std::nullopt;
-  return reported_space_ = now;
+  const server::FreeSpaceReport report{synced_batch_number_, free_space, log_store_->is_disk_full(),
+                                       log_store_->is_low_on_space()};
+  if (report == reported_space_) return std::nullopt;
+  return reported_space_ = report;
 }
 
-void LogWorker::ReportSpace() {
-  if (const std::optional<server::FreeSpace> free_space = NewSpace())
-    inbox_->PostSpace(*free_space);
+void LogWorker::ReportFreeSpace() {
+  if (const std::optional<server::FreeSpaceReport> free_space = FreeSpaceIfChanged()) {
+    inbox_->PostFreeSpace(*free_space);
+  }
 }
 
 }  // namespace tidemark::disk_workers

@@ -6,9 +6,9 @@
 
 namespace tidemark::disk_workers {
 
-SnapshotWorker::SnapshotWorker(storage::SnapshotStore* store, Inbox* inbox, Runs runs)
-    : work_(store), inbox_(inbox) {
-  if (runs == Runs::kInThread) thread_ = std::thread([this] { Run(); });
+SnapshotWorker::SnapshotWorker(storage::SnapshotStore* store, Inbox* inbox, RunMode run_mode)
+    : task_runner_(store), inbox_(inbox) {
+  if (run_mode == RunMode::kOwnThread) thread_ = std::thread([this] { RunWorkerLoop(); });
 }
 
 SnapshotWorker::~SnapshotWorker() {
@@ -20,78 +20,78 @@ SnapshotWorker::~SnapshotWorker() {
 void SnapshotWorker::Stop() {
   {
     const MutexLock lock(mutex_);
-    stop_ = true;
+    should_stop_ = true;
   }
-  changed_.notify_one();
+  work_available_.notify_one();
 }
 
-void SnapshotWorker::Take(storage::EncodedSlice slice) {
-  if (!slice.abandoned) {
+void SnapshotWorker::WriteSlice(storage::EncodedSlice slice) {
+  if (!slice.is_abandoned) {
     const MutexLock lock(mutex_);
-    if (thread_.joinable()) ++slices_;
-    ++waiting_slices_;
-    if (slices_ < kMaxSlices || !thread_.joinable()) AnswerWaitingSlice();
+    if (thread_.joinable()) ++queued_slice_count_;
+    ++unacknowledged_slice_count_;
+    if (queued_slice_count_ < kMaxQueuedSlices || !thread_.joinable()) AcknowledgeSlice();
   }
   Submit(std::move(slice));
 }
 
-void SnapshotWorker::Receive(raft::SnapshotChunk chunk) { Submit(std::move(chunk)); }
+void SnapshotWorker::ReceiveChunk(raft::SnapshotChunk chunk) { Submit(std::move(chunk)); }
 
 void SnapshotWorker::Read(const raft::SnapshotRead& read) { Submit(read); }
 
-void SnapshotWorker::Keep(std::vector<raft::Snapshot> snapshots) {
-  Submit(storage::KeptSnapshots{std::move(snapshots)});
+void SnapshotWorker::RetainForTransfer(std::vector<raft::Snapshot> snapshots) {
+  Submit(storage::RetainSnapshotsTask{std::move(snapshots)});
 }
 
-void SnapshotWorker::Free(std::shared_ptr<kv::StateMachine> state) {
-  Submit(storage::ReplacedState{std::move(state)});
+void SnapshotWorker::DestroyState(std::shared_ptr<kv::StateMachine> state) {
+  Submit(storage::DestroyStateTask{std::move(state)});
 }
 
 void SnapshotWorker::Submit(storage::SnapshotTask task) {
   if (!thread_.joinable()) {
-    Do(task);
+    RunTask(task);
     return;
   }
   {
     const MutexLock lock(mutex_);
     tasks_.push_back(std::move(task));
   }
-  changed_.notify_one();
+  work_available_.notify_one();
 }
 
-void SnapshotWorker::AnswerWaitingSlice() {
-  if (waiting_slices_ == 0) return;
-  --waiting_slices_;
+void SnapshotWorker::AcknowledgeSlice() {
+  if (unacknowledged_slice_count_ == 0) return;
+  --unacknowledged_slice_count_;
   inbox_->Post(server::SliceAccepted{});
 }
 
-void SnapshotWorker::Run() {
+void SnapshotWorker::RunWorkerLoop() {
   MutexLock lock(mutex_);
   while (true) {
-    while (!stop_ && tasks_.empty()) changed_.wait(lock);
-    if (stop_) return;
+    while (!should_stop_ && tasks_.empty()) work_available_.wait(lock);
+    if (should_stop_) return;
     storage::SnapshotTask task = std::move(tasks_.front());
     tasks_.pop_front();
     const auto* slice = std::get_if<storage::EncodedSlice>(&task);
-    if (slice != nullptr && !slice->abandoned) {
-      --slices_;
-      AnswerWaitingSlice();
+    if (slice != nullptr && !slice->is_abandoned) {
+      --queued_slice_count_;
+      AcknowledgeSlice();
     }
     lock.unlock();
-    if (!Do(task)) return;
-    task = storage::ReplacedState{};  // frees the task's data outside the lock
+    if (!RunTask(task)) return;
+    task = storage::DestroyStateTask{};  // frees the task's data outside the lock
     lock.lock();
   }
 }
 
-bool SnapshotWorker::Do(const storage::SnapshotTask& task) {
-  if (failed_) return false;
-  std::vector<server::Input> news;
-  absl::Status done = work_.Do(task, &news);
-  for (server::Input& one : news) inbox_->Post(std::move(one));
-  if (done.ok()) return true;
-  failed_ = true;
-  inbox_->Fail(std::move(done));
+bool SnapshotWorker::RunTask(const storage::SnapshotTask& task) {
+  if (has_failed_) return false;
+  std::vector<server::Input> results;
+  absl::Status status = task_runner_.RunTask(task, &results);
+  for (server::Input& result : results) inbox_->Post(std::move(result));
+  if (status.ok()) return true;
+  has_failed_ = true;
+  inbox_->PostFatalError(std::move(status));
   return false;
 }
 

@@ -21,54 +21,55 @@
 namespace tidemark::disk_workers {
 
 // Runs snapshot disk work and posts the results to the inbox. For flow control, it acknowledges
-// each batch passed to Take with SliceAccepted, unless the snapshot is abandoned. The
-// acknowledgement is delayed while kMaxSlices batches are queued. After a fatal file system error
-// (a full disk is not one), no more tasks run.
+// each slice passed to WriteSlice with SliceAccepted, unless the snapshot is abandoned. The
+// acknowledgement is delayed while kMaxQueuedSlices slices are queued. After a fatal file system
+// error (a full disk is not one), no more tasks run.
 class SnapshotWorker {
  public:
-  static constexpr size_t kMaxSlices = 4;
+  static constexpr size_t kMaxQueuedSlices = 4;
 
   // `store` and `inbox` must outlive this object.
-  SnapshotWorker(storage::SnapshotStore* store, Inbox* inbox, Runs runs);
+  SnapshotWorker(storage::SnapshotStore* store, Inbox* inbox, RunMode run_mode);
   // Drops the tasks that are still queued.
   ~SnapshotWorker();
   SnapshotWorker(const SnapshotWorker&) = delete;
   SnapshotWorker& operator=(const SnapshotWorker&) = delete;
 
-  // Take writes a batch of this node's own snapshot. Receive writes a chunk from another node. Read
-  // fetches a chunk or log entries to send. For Keep see SnapshotStore.
-  void Take(storage::EncodedSlice slice);
-  void Receive(raft::SnapshotChunk chunk);
+  // WriteSlice writes a part of this node's own snapshot. ReceiveChunk writes a chunk from another
+  // node. Read fetches a chunk or log entries to send. For RetainForTransfer see SnapshotStore.
+  void WriteSlice(storage::EncodedSlice slice);
+  void ReceiveChunk(raft::SnapshotChunk chunk);
   void Read(const raft::SnapshotRead& read);
   void Read(const raft::LogRead& read) { Submit(read); }
-  void Keep(std::vector<raft::Snapshot> snapshots);
-  void AbandonReceived() { Submit(storage::AbandonedTransfer{}); }
-  void SetSpareMemory(uint64_t bytes) { Submit(storage::SpareMemory{bytes}); }
-  void Decide(server::LoadDecision decision) { Submit(std::move(decision)); }
+  void RetainForTransfer(std::vector<raft::Snapshot> snapshots);
+  void AbandonReceived() { Submit(storage::AbandonTransferTask{}); }
+  void SetSpareMemory(uint64_t bytes) { Submit(storage::SetSpareMemoryTask{bytes}); }
+  void SubmitLoadDecision(server::LoadDecision decision) { Submit(std::move(decision)); }
   // Destroys `state` on the worker, because that takes time proportional to its size.
-  void Free(std::shared_ptr<kv::StateMachine> state);
+  void DestroyState(std::shared_ptr<kv::StateMachine> state);
   // Tells the thread to end after the task that is running. The destructor waits for that.
   void Stop();
 
  private:
   void Submit(storage::SnapshotTask task);
-  void Run();
-  // Posts SliceAccepted for one snapshot batch that has not been acknowledged yet, if there is one.
-  void AnswerWaitingSlice() TM_REQUIRES(mutex_);
+  void RunWorkerLoop();
+  // Posts SliceAccepted for one slice that has not been acknowledged yet, if there is one.
+  void AcknowledgeSlice() TM_REQUIRES(mutex_);
   // Runs `task`. Returns false after a failure, which is posted to the inbox.
-  bool Do(const storage::SnapshotTask& task);
+  bool RunTask(const storage::SnapshotTask& task);
 
-  // Only the worker's thread uses `work_` and `failed_`.
-  storage::SnapshotWork work_;
+  // Only the worker's thread uses `task_runner_` and `has_failed_`.
+  storage::SnapshotTaskRunner task_runner_;
   Inbox* const inbox_;
-  bool failed_ = false;
+  bool has_failed_ = false;
 
   Mutex mutex_;
-  std::condition_variable changed_;
+  std::condition_variable work_available_;
   std::deque<storage::SnapshotTask> tasks_ TM_GUARDED_BY(mutex_);
-  size_t slices_ TM_GUARDED_BY(mutex_) = 0;          // the number of snapshot batches in tasks_
-  size_t waiting_slices_ TM_GUARDED_BY(mutex_) = 0;  // batches that still await SliceAccepted
-  bool stop_ TM_GUARDED_BY(mutex_) = false;
+  size_t queued_slice_count_ TM_GUARDED_BY(mutex_) = 0;
+  // The slices that still await SliceAccepted.
+  size_t unacknowledged_slice_count_ TM_GUARDED_BY(mutex_) = 0;
+  bool should_stop_ TM_GUARDED_BY(mutex_) = false;
   std::thread thread_;
 };
 

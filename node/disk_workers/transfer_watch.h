@@ -14,13 +14,15 @@ class TransferWatch {
   // snapshot file, and resume the transfer.
   static constexpr Duration kWaitForNewLeader = Duration::Millis(10'000);
 
-  // Whether `out` may affect a snapshot transfer, and so must be passed to IsAbandoned.
-  bool Concerns(const server::Output& out) const { return last_ || !out.snapshot_chunks.empty(); }
+  // Whether `out` may affect a snapshot transfer, and so must be passed to DetectAbandonment.
+  bool IsAffectedBy(const server::Output& out) const {
+    return incoming_last_index_ || !out.snapshot_chunks.empty();
+  }
   // Returns true once for each snapshot transfer that the leader seems to have abandoned.
-  bool IsAbandoned(Time now, const server::Output& out);
+  bool DetectAbandonment(Time now, const server::Output& out);
 
  private:
-  Index last_;  // the last index of the partly received snapshot, or zero
+  Index incoming_last_index_;  // the last index of the partly received snapshot, or zero
   Time give_up_at_ = Time::Never();
 };
 

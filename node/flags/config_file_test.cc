@@ -85,10 +85,10 @@ TEST(ConfigFileTest, WarnsOfEachValueThatNeedsQuotes) {
 
 TEST(ConfigFileTest, AllSavedFormsGiveTheSame) {
   constexpr std::string_view kClean = "x = [  # a comment\n  'a',\n  b\n]\n";
-  for (const auto& [name, bytes] : SavedForms(kClean)) {
+  for (const auto& [name, bytes] : EquivalentSavedForms(kClean)) {
     EXPECT_THAT(ConfigValues(bytes), ElementsAre("a", "b")) << name;
   }
-  for (const auto& [name, bytes] : WideForms(kClean)) {
+  for (const auto& [name, bytes] : WideEncodedForms(kClean)) {
     EXPECT_THAT(ConfigValues(bytes), ElementsAre(HasSubstr(name.substr(0, 6)))) << name;
   }
 }

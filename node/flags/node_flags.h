@@ -20,10 +20,11 @@ namespace tidemark::flags {
 
 struct NodeFlags {
   std::string data_dir;
-  uint64_t segment_bytes = storage::Options().segment_bytes;
+  uint64_t segment_bytes = storage::StorageOptions().segment_bytes;
   std::optional<uint64_t> snapshot_log_bytes;  // by default it scales with the state's size
   std::string force_new_cluster;               // the cluster id; empty if none was given
-  const CLI::Option* forces = nullptr;         // to check if --force-new-cluster was given
+  // To check if --force-new-cluster was given.
+  const CLI::Option* force_new_cluster_option = nullptr;
   // Used if `snapshot_log_bytes` is not set: the minimum log size between snapshots, and the amount
   // of log kept in memory.
   uint64_t min_snapshot_log_bytes = uint64_t{16} << 20;
@@ -35,16 +36,16 @@ struct NodeFlags {
   int64_t heartbeat_ms = 50;
   std::vector<int64_t> election_timeout_ms = {250, 500};
   int64_t follower_wait_ms = 100;
-  const CLI::Option* follower_wait = nullptr;  // to check if --follower-wait-ms was given
+  const CLI::Option* follower_wait_option = nullptr;  // to check if --follower-wait-ms was given
   int64_t request_timeout_ms = 10'000;
   size_t max_open_bytes = server::Options().max_open_bytes;
   size_t max_waiting_reads = server::Options().max_waiting_reads;
   size_t max_waiting_changes = server::Options().max_waiting_changes;
   size_t change_history_bytes = server::Options().change_history_bytes;
-  // Used to check whether --change-history-bytes was given. Set by DescribeLimits.
-  const CLI::Option* change_history = nullptr;
-  uint64_t max_line_bytes = Limits().line;
-  // LimitsOf computes the defaults of these three limits.
+  // Used to check whether --change-history-bytes was given. Set by AddLimitFlags.
+  const CLI::Option* change_history_option = nullptr;
+  uint64_t max_line_bytes = Limits().line_bytes;
+  // ToLimits computes the defaults of these three limits.
   std::optional<uint64_t> max_key_bytes;
   std::optional<uint64_t> max_value_bytes;
   std::optional<uint64_t> max_answer_bytes;
@@ -52,22 +53,22 @@ struct NodeFlags {
   recorder::Options recording;
 };
 
-inline constexpr int64_t kDayMs = 86'400'000;
+inline constexpr int64_t kMsPerDay = 86'400'000;
 
-// Each Describe function adds a group of flags to `app`. None adds --data-dir, whose meaning
+// Each of these functions adds a group of flags to `app`. None adds --data-dir, whose meaning
 // depends on the command. `flags` must outlive `app`.
-void DescribeStorage(CLI::App* app, NodeFlags* flags);
-void DescribeMembers(CLI::App* app, NodeFlags* flags);
-void DescribeTimes(CLI::App* app, NodeFlags* flags);
-void DescribeLimits(CLI::App* app, NodeFlags* flags);
-void DescribeLog(CLI::App* app, logging::Options* log);
-void DescribeRecording(CLI::App* app, NodeFlags* flags);
+void AddStorageFlags(CLI::App* app, NodeFlags* flags);
+void AddMemberFlags(CLI::App* app, NodeFlags* flags);
+void AddTimingFlags(CLI::App* app, NodeFlags* flags);
+void AddLimitFlags(CLI::App* app, NodeFlags* flags);
+void AddLogFlags(CLI::App* app, logging::Options* log);
+void AddRecordingFlags(CLI::App* app, NodeFlags* flags);
 
 // Returns what is wrong with the combination of flags, and what to do, or an empty string.
-std::string Contradiction(const NodeFlags& flags);
+std::string FindFlagConflict(const NodeFlags& flags);
 
-server::Options ServerOptionsOf(const NodeFlags& flags);
-host::StartOptions StartOptionsOf(const NodeFlags& flags);
+server::Options ToServerOptions(const NodeFlags& flags);
+host::StartOptions ToStartOptions(const NodeFlags& flags);
 
 }  // namespace tidemark::flags
 

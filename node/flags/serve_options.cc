@@ -14,7 +14,7 @@ constexpr uint64_t kAppliedBytesPerStep = uint64_t{256} << 10;
 // Even an idle node checks that its data is up to date, four times in each period of this length. A
 // client may fail over to the idle node and read with stale_if_error_ms. To serve that read, the
 // node must know how stale its data is.
-constexpr Duration kAlwaysKeptFresh = Duration::Millis(4'000);
+constexpr Duration kIdleFreshnessPeriod = Duration::Millis(4'000);
 constexpr Duration kDefaultMaxStaleness = Duration::Millis(1'000);
 
 }  // namespace
@@ -24,15 +24,18 @@ constexpr Duration kDefaultMaxStaleness = Duration::Millis(1'000);
 // entries.
 NodeFlags DefaultServeFlags() { return {.heartbeat_ms = 30, .election_timeout_ms = {150, 300}}; }
 
-server::Options ServeOptionsOf(const NodeFlags& flags, Duration max_staleness) {
-  server::Options options = ServerOptionsOf(flags);
+server::Options ServerOptionsForServe(const NodeFlags& flags, Duration max_staleness) {
+  server::Options options = ToServerOptions(flags);
   options.raft.fast_reads = true;
-  options.raft.any_probe_counts = true;
-  options.wait_from_reply = flags.follower_wait == nullptr || flags.follower_wait->count() == 0;
-  options.keep_fresh = kAlwaysKeptFresh;
-  // Check freshness more often if `max_staleness` is below kAlwaysKeptFresh. Otherwise, after an
-  // idle period, the first read with a session token would have to wait for the leader.
-  if (max_staleness > Duration()) options.keep_fresh = std::min(kAlwaysKeptFresh, max_staleness);
+  options.raft.accept_any_probe_reply = true;
+  options.wait_from_reply =
+      flags.follower_wait_option == nullptr || flags.follower_wait_option->count() == 0;
+  options.keep_fresh = kIdleFreshnessPeriod;
+  // Check freshness more often if `max_staleness` is below kIdleFreshnessPeriod. Otherwise, after
+  // an idle period, the first read with a session token would have to wait for the leader.
+  if (max_staleness > Duration()) {
+    options.keep_fresh = std::min(kIdleFreshnessPeriod, max_staleness);
+  }
   options.applied_bytes_per_step = kAppliedBytesPerStep;
   return options;
 }
@@ -40,7 +43,7 @@ server::Options ServeOptionsOf(const NodeFlags& flags, Duration max_staleness) {
 server::Options DefaultServeOptions() {
   NodeFlags flags = DefaultServeFlags();
   flags.data_dir = "data";
-  return ServeOptionsOf(flags, kDefaultMaxStaleness);
+  return ServerOptionsForServe(flags, kDefaultMaxStaleness);
 }
 
 }  // namespace tidemark::flags

@@ -16,7 +16,7 @@ NodeFlags DefaultServeFlags();
 
 // `max_staleness` is the value of --http-max-staleness-ms. The caller adds the node's addresses,
 // and decides whether the node may bootstrap.
-server::Options ServeOptionsOf(const NodeFlags& flags, Duration max_staleness);
+server::Options ServerOptionsForServe(const NodeFlags& flags, Duration max_staleness);
 
 // The options of a node with --data-dir and no other flag.
 server::Options DefaultServeOptions();

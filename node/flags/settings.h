@@ -26,9 +26,9 @@ class Settings {
   void Parse(std::vector<std::string> arguments);
 
   // Returns whether --print-config was given.
-  bool prints() const { return prints_; }
+  bool should_print_config() const { return should_print_config_; }
   // Returns each option with its value and its source, formatted as a file for --config.
-  std::string Text() const;
+  std::string FormatAsConfig() const;
   // Returns where `flag`, such as "--id", was set: "the command line", an environment variable's
   // name, or the config file's path. Returns nullopt if the flag was not set.
   std::optional<std::string> SourceOf(const std::string& flag) const;
@@ -36,16 +36,16 @@ class Settings {
   std::optional<std::string> GivenValueOf(const std::string& flag) const;
 
  private:
-  void ParseInOurWords(std::vector<std::string> arguments);
+  void ParseAndRewordErrors(std::vector<std::string> arguments);
   void LogWarnings() const;
   std::string SourceOf(const CLI::Option& option) const;
 
   CLI::App* const app_;
-  const logging::Options* const log_;  // if null, the default options apply
-  bool prints_ = false;
+  const logging::Options* const log_options_;  // if null, the default options apply
+  bool should_print_config_ = false;
   std::vector<std::string> warnings_;
   // The source of each option that was set on the command line or in the environment.
-  std::map<const CLI::Option*, std::string> sources_;
+  std::map<const CLI::Option*, std::string> sources_by_option_;
 };
 
 }  // namespace tidemark::flags

@@ -63,9 +63,9 @@ TEST_F(SettingsTest, SayWhereEachValueComesFrom) {
   setenv("TIDEMARK_IN_MEMORY", "true", 1);
   Settings settings(&app_);
   settings.Parse({"--config", file, "--id=a \"b\"", "--print-config"});
-  EXPECT_TRUE(settings.prints());
+  EXPECT_TRUE(settings.should_print_config());
   EXPECT_TRUE(in_memory_);
-  EXPECT_EQ(settings.Text(),
+  EXPECT_EQ(settings.FormatAsConfig(),
             "id = \"a \\\"b\\\"\"  # the command line\n"
             "data-dir = \"file\"  # " +
                 file +
@@ -96,12 +96,12 @@ TEST_F(SettingsTest, OnlyAListMayBeEmptyInTheFile) {
 TEST_F(SettingsTest, ShowTheWordsThatWereGiven) {
   NodeFlags flags;
   CLI::App app;
-  DescribeLog(&app, &flags.log);
+  AddLogFlags(&app, &flags.log);
   Settings settings(&app);
   settings.Parse({"--log-level=Warning", "--log-format=json"});
   EXPECT_EQ(flags.log.min_level, logging::Level::kWarning);
   EXPECT_EQ(flags.log.format, logging::Format::kJson);
-  EXPECT_EQ(settings.Text(),
+  EXPECT_EQ(settings.FormatAsConfig(),
             "log-level = \"warning\"  # the command line\n"
             "log-format = \"json\"  # the command line\n");
 }
@@ -116,7 +116,7 @@ TEST_F(SettingsTest, AnEmptyVariableIsNotSet) {
   EXPECT_EQ(data_dir_, "");
   EXPECT_EQ(times_, (std::vector<int64_t>{1, 2}));
   EXPECT_FALSE(in_memory_);
-  EXPECT_THAT(settings.Text(), Not(HasSubstr("TIDEMARK_")));
+  EXPECT_THAT(settings.FormatAsConfig(), Not(HasSubstr("TIDEMARK_")));
 }
 
 TEST_F(SettingsTest, NoOptionTakesAnotherOneFromTheEnvironmentForItsValue) {
@@ -144,7 +144,7 @@ TEST_F(SettingsTest, WhatTheyPrintCanBeReadAgain) {
     app.add_option("--data-dir", data_dir);
     Settings settings(&app);
     settings.Parse({"--data-dir", odd});
-    return File(settings.Text());
+    return File(settings.FormatAsConfig());
   }();
   Settings settings(&app_);
   settings.Parse({"--config", file});

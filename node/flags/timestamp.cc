@@ -10,15 +10,15 @@ namespace tidemark::flags {
 std::optional<absl::Time> ParseTimestamp(const std::string& text) {
   // The position of the T between date and time. `date --rfc-3339` prints a space there instead.
   constexpr size_t kDateLength = sizeof "2030-01-31" - 1;
-  std::string strict = text;
-  if (strict.find(' ') == kDateLength) strict[kDateLength] = 'T';
+  std::string normalized = text;
+  if (normalized.find(' ') == kDateLength) normalized[kDateLength] = 'T';
   // Remove a space before the time zone, which git prints.
-  strict = absl::StrReplaceAll(strict, {{" +", "+"}, {" -", "-"}});
+  normalized = absl::StrReplaceAll(normalized, {{" +", "+"}, {" -", "-"}});
   absl::Time time;
   // Require a four-digit year, because Abseil also accepts "infinite-future" and years of any
   // length.
   if (text.find_first_not_of("0123456789") != 4 ||
-      !absl::ParseTime(absl::RFC3339_full, strict, &time, nullptr)) {
+      !absl::ParseTime(absl::RFC3339_full, normalized, &time, nullptr)) {
     return std::nullopt;
   }
   return time;

@@ -14,22 +14,25 @@ namespace {
 
 constexpr std::string_view kNumberCharacters = "0123456789._ ";
 
-std::optional<uint64_t> MicrosecondsIn(std::string_view unit) {
+std::optional<uint64_t> MicrosecondsPerUnit(std::string_view unit) {
   if (unit.empty()) return std::nullopt;
   return ParseWithUnit(Concat("1", unit), BaseUnit::kMicroseconds);
 }
 
-// Returns whether `next` is a further part of `duration`, as "500ms" is of "1s". That is so if its
-// first unit is smaller than the last unit of `duration`.
-bool Continues(std::string_view duration, std::string_view next) {
-  next.remove_prefix(std::min(next.size(), next.find_first_not_of(kNumberCharacters)));
-  const auto last = MicrosecondsIn(duration.substr(duration.find_last_of(kNumberCharacters) + 1));
-  const auto first = MicrosecondsIn(next.substr(0, next.find_first_of(kNumberCharacters)));
-  return last && first && *first < *last;
+// Returns whether `next_part` is a further part of `duration`, as "500ms" is of "1s". That is so if
+// its first unit is smaller than the last unit of `duration`.
+bool ContinuesDuration(std::string_view duration, std::string_view next_part) {
+  next_part.remove_prefix(
+      std::min(next_part.size(), next_part.find_first_not_of(kNumberCharacters)));
+  const auto last_unit_us =
+      MicrosecondsPerUnit(duration.substr(duration.find_last_of(kNumberCharacters) + 1));
+  const auto next_unit_us =
+      MicrosecondsPerUnit(next_part.substr(0, next_part.find_first_of(kNumberCharacters)));
+  return last_unit_us && next_unit_us && *next_unit_us < *last_unit_us;
 }
 
 // Splits `text` at white space, but keeps a unit with its number: "1 s 2s" gives "1 s" and "2s".
-std::vector<std::string> NumbersWithUnits(std::string text) {
+std::vector<std::string> SplitNumbersWithUnits(std::string text) {
   std::erase_if(text, [](char c) { return c == '"' || c == '\''; });
   std::vector<std::string> parts;
   std::istringstream words(text);
@@ -59,11 +62,11 @@ std::string ProtectBrackets(std::string_view list) {
 }
 
 std::vector<std::string> SplitDurations(std::string_view text) {
-  std::vector<std::string> parts = NumbersWithUnits(std::string(text));
+  std::vector<std::string> parts = SplitNumbersWithUnits(std::string(text));
   if (parts.size() <= 2) return parts;
   std::vector<std::string> durations;
   for (const std::string& part : parts) {
-    if (!durations.empty() && Continues(durations.back(), part)) {
+    if (!durations.empty() && ContinuesDuration(durations.back(), part)) {
       ConcatTo(&durations.back(), " ", part);
     } else {
       durations.push_back(part);

@@ -9,20 +9,21 @@
 namespace tidemark::host {
 namespace {
 
-constexpr char kExitStatus[] = "tidemark/exit-status";
+constexpr char kExitStatusPayloadUrl[] = "tidemark/exit-status";
 
 }  // namespace
 
-absl::Status EndsWith(ExitStatus exit_status, absl::Status why) {
-  TM_ASSERT(!why.ok());
-  why.SetPayload(kExitStatus, absl::Cord(std::string(1, static_cast<char>(exit_status))));
-  return why;
+absl::Status WithExitStatus(ExitStatus exit_status, absl::Status error) {
+  TM_ASSERT(!error.ok());
+  error.SetPayload(kExitStatusPayloadUrl,
+                   absl::Cord(std::string(1, static_cast<char>(exit_status))));
+  return error;
 }
 
-ExitStatus ExitStatusOf(const absl::Status& why) {
-  TM_ASSERT(!why.ok());
-  const auto output = why.GetPayload(kExitStatus);
-  return output ? static_cast<ExitStatus>((*output)[0]) : kExitStorage;
+ExitStatus ExitStatusOf(const absl::Status& error) {
+  TM_ASSERT(!error.ok());
+  const auto payload = error.GetPayload(kExitStatusPayloadUrl);
+  return payload ? static_cast<ExitStatus>((*payload)[0]) : kExitStorage;
 }
 
 }  // namespace tidemark::host

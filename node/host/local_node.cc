@@ -18,54 +18,57 @@
 namespace tidemark::host {
 namespace {
 
-std::string Text(const Limits& limits) {
+std::string FormatLimits(const Limits& limits) {
   std::string text;
-  for (const Limit one : {Limit::kLine, Limit::kKey, Limit::kValue, Limit::kAnswer}) {
-    ConcatTo(&text, text.empty() ? "" : ", ", NameOf(one), " ", limits.Of(one));
+  for (const Limit limit : {Limit::kLine, Limit::kKey, Limit::kValue, Limit::kAnswer}) {
+    ConcatTo(&text, text.empty() ? "" : ", ", NameOf(limit), " ", limits.BytesFor(limit));
   }
   return text;
 }
 
-std::string Message(const absl::Status& status) { return std::string(status.message()); }
+std::string StatusText(const absl::Status& status) { return std::string(status.message()); }
 
-bool WinsBootstrap(const server::Event& event) {
-  const auto* const of_raft = std::get_if<raft::Event>(&event);
-  return of_raft != nullptr && std::holds_alternative<raft::BootstrapsCluster>(*of_raft);
+bool IsBootstrapWin(const server::Event& event) {
+  const auto* const raft_event = std::get_if<raft::Event>(&event);
+  return raft_event != nullptr && std::holds_alternative<raft::BootstrappingCluster>(*raft_event);
 }
 
 }  // namespace
 
-LocalNode::LocalNode(const server::Options& options, std::unique_ptr<NodeStart> start,
-                     storage::NodeStorage storage, disk_workers::Runs runs, Time now,
-                     FrontEnd* front_end, disk_workers::Announce announce, uint64_t log_bytes_per_s)
+LocalNode::LocalNode(const server::Options& options, std::unique_ptr<NodeStarter> starter,
+                     storage::NodeStorage storage, disk_workers::RunMode run_mode, Time now,
+                     FrontEnd* front_end, disk_workers::WakeCallback wake_callback,
+                     uint64_t log_read_bytes_per_s)
     : options_(options),
-      start_(std::move(start)),
-      runs_(runs),
+      starter_(std::move(starter)),
+      run_mode_(run_mode),
       front_end_(front_end),
-      announce_(std::move(announce)),
-      log_bytes_per_s_(log_bytes_per_s) {
-  TM_ASSERT(start_ != nullptr && front_end_ != nullptr);
-  Make(std::move(storage), now);
+      wake_callback_(std::move(wake_callback)),
+      log_read_bytes_per_s_(log_read_bytes_per_s) {
+  TM_ASSERT(starter_ != nullptr && front_end_ != nullptr);
+  CreateServerAndWorkers(std::move(storage), now);
 }
 
 LocalNode::~LocalNode() = default;
 
-void LocalNode::Make(storage::NodeStorage storage, Time now) {
+void LocalNode::CreateServerAndWorkers(storage::NodeStorage storage, Time now) {
   TM_ASSERT(storage.log != nullptr && storage.snapshots != nullptr);
   storage_ = std::move(storage);
-  if (had_data()) ForbidBootstrap();
-  const server::StartParameters parameters = start_->DrawParameters(storage_.incarnation);
+  if (had_former_data()) ForbidBootstrap();
+  const server::StartParameters parameters =
+      starter_->GenerateStartParameters(storage_.incarnation);
   // Enough free disk space for any record: every record fits into half a segment.
-  const uint64_t enough_space = start_->options().storage.segment_bytes / 2 + raft::kReservedSpace;
-  const disk_workers::WorkersOptions work{.log = runs_,
-                                          .snapshots = runs_,
-                                          .enough_space = enough_space,
-                                          .lock = storage_.lock.get(),
-                                          .announce = announce_,
-                                          .log_bytes_per_s = log_bytes_per_s_};
+  const uint64_t target_free_bytes =
+      starter_->options().storage.segment_bytes / 2 + raft::kReservedDiskBytes;
+  const disk_workers::WorkersOptions worker_options{.log_mode = run_mode_,
+                                                    .snapshot_mode = run_mode_,
+                                                    .target_free_bytes = target_free_bytes,
+                                                    .directory_lock = storage_.lock.get(),
+                                                    .wake_callback = wake_callback_,
+                                                    .log_read_bytes_per_s = log_read_bytes_per_s_};
   BeginRecording(parameters, now);
-  workers_ =
-      std::make_unique<disk_workers::Workers>(storage_.log.get(), storage_.snapshots.get(), work);
+  workers_ = std::make_unique<disk_workers::Workers>(storage_.log.get(), storage_.snapshots.get(),
+                                                     worker_options);
   Ports* const ports = this;
   host_ =
       std::make_unique<NodeHost>(options_, parameters, std::move(storage_.recovered), now, ports);
@@ -77,122 +80,126 @@ void LocalNode::ForbidBootstrap() {
   const bool has_data = !storage_.recovered.log.empty() || storage_.recovered.snapshot;
   if (has_data || !std::exchange(options_.raft.may_bootstrap, false)) return;
   storage_.notices.push_back(
-      Concat(start_->node_id(),
+      Concat(starter_->node_id(),
              " does not bootstrap a cluster, because it has belonged to one: it waits for the "
              "leader. To found a new cluster, give it another or an empty --data-dir"));
 }
 
 void LocalNode::BeginRecording(const server::StartParameters& parameters, Time now) {
-  const recorder::Options& options = start_->options().recording;
+  const recorder::Options& options = starter_->options().recording;
   if (options.path.empty()) return;
   if (recorder_ == nullptr) {
     recorder_ = std::make_unique<recorder::Recorder>(storage::PosixFileSystem(), options,
-                                                     start_->node_id());
+                                                     starter_->node_id());
   }
-  recorder_->Started({options_, parameters, now}, storage_.recovered, storage_.snapshots.get());
+  recorder_->RecordStart({options_, parameters, now}, storage_.recovered, storage_.snapshots.get());
 }
 
-void LocalNode::CheckRecording() {
+void LocalNode::StopRecordingIfFailed() {
   if (recorder_ == nullptr || recorder_->status().ok()) return;
   front_end_->Log(
       logging::Level::kWarning,
-      Concat(start_->node_id(), " goes on without recording: ", Message(recorder_->status())));
+      Concat(starter_->node_id(), " goes on without recording: ", StatusText(recorder_->status())));
   recorder_.reset();
 }
 
-void LocalNode::Begin(Time now) {
+void LocalNode::Start(Time now) {
   for (const std::string& notice : storage_.notices) {
     front_end_->Log(logging::Level::kWarning, notice);
   }
-  if (start_->options().directory.empty()) {
+  if (starter_->options().directory.empty()) {
     front_end_->Log(
         logging::Level::kInfo,
-        Concat(start_->node_id(),
+        Concat(starter_->node_id(),
                " keeps its data only in memory, because it was started without --data-dir: the "
                "data is lost when the process ends"));
-  } else if (!start_->is_replay()) {
+  } else if (!starter_->is_deterministic()) {
     std::error_code ignored;
-    const std::filesystem::path own = std::filesystem::path(start_->options().directory) /
-                                      storage::DirectoryName(start_->node_id());
+    const std::filesystem::path node_dir = std::filesystem::path(starter_->options().directory) /
+                                           storage::DirectoryName(starter_->node_id());
     front_end_->Log(logging::Level::kInfo,
-                    Concat(start_->node_id(), " keeps its data in ",
-                           std::filesystem::absolute(own, ignored).string()));
+                    Concat(starter_->node_id(), " keeps its data in ",
+                           std::filesystem::absolute(node_dir, ignored).string()));
   }
-  if (restored()) {
+  if (restored_backup()) {
     front_end_->Log(logging::Level::kInfo,
-                    Concat(start_->node_id(), " has ", restored()->description,
+                    Concat(starter_->node_id(), " has ", restored_backup()->description,
                            ". A cluster begins with it when all its nodes have the same backup and "
                            "run with --bootstrap"));
   }
   AdoptLimits();
-  TakeFromDisk(now);
+  ProcessDiskResults(now);
 }
 
 void LocalNode::Step(Time now, absl::Span<server::Input> inputs) {
-  if (!open()) return;
+  if (!is_running()) return;
   // Save the recording if an assertion fails, to keep the inputs that caused it. The hook is
   // installed per step, because steps may run on different threads.
-  std::optional<AbortReport> saves;
-  if (recorder_ != nullptr) saves.emplace([this] { SaveRecording(); });
+  std::optional<AbortReport> save_on_abort;
+  if (recorder_ != nullptr) save_on_abort.emplace([this] { SaveRecording(); });
   now_ = now;
   host_->Step(now, inputs);
-  CheckRecording();
-  if (open() && founding_) return BeginAsFounder(now);
-  if (open() && restored() && server().applied()) RemoveRestored();
-  if (open()) AdoptLimits();
-  if (open() && host_->over()) BeginAfterRollback(now);
-  if (open() && JoinsWithoutItsData()) BeginAfterRemoval(now);
-  if (open() && server().must_restart() && !host_->rolled_back()) BeginAfterFailedLoad(now);
+  StopRecordingIfFailed();
+  if (is_running() && founding_entry_) return RestartAsFounder(now);
+  if (is_running() && restored_backup() && server().applied_index()) RemoveRestoredBackup();
+  if (is_running()) AdoptLimits();
+  if (is_running() && host_->is_rollback_recorded()) RestartAfterRollback(now);
+  if (is_running() && ShouldRejoinEmpty()) RestartAfterRemoval(now);
+  if (is_running() && server().must_restart() && !host_->is_rolled_back()) {
+    RestartAfterFailedLoad(now);
+  }
 }
 
 void LocalNode::BeforeStep(absl::Span<const server::Input> inputs) {
-  if (recorder_ != nullptr) recorder_->StepBegins(now_, inputs);
-  if (!restored()) return;
+  if (recorder_ != nullptr) recorder_->RecordInputs(now_, inputs);
+  if (!restored_backup()) return;
   for (const server::Input& input : inputs) {
     const auto* const request = std::get_if<protocol::ClientRequest>(&input);
-    if (request != nullptr) unanswered_.push_back(*request);
+    if (request != nullptr) unanswered_requests_.push_back(*request);
   }
 }
 
 void LocalNode::AfterStep(const server::Output& out) {
-  if (recorder_ != nullptr) recorder_->StepEnds(out);
-  if (restored() && std::ranges::any_of(out.events, WinsBootstrap)) {
-    founding_ = server().raft().log().At(Index(1));
+  if (recorder_ != nullptr) recorder_->RecordOutput(out);
+  if (restored_backup() && std::ranges::any_of(out.events, IsBootstrapWin)) {
+    founding_entry_ = server().raft().log().At(Index(1));
   }
 }
 
 void LocalNode::SendReply(protocol::Reply&& reply) {
-  if (!unanswered_.empty()) {
-    const auto request = std::ranges::find(unanswered_, reply.to, &protocol::ClientRequest::from);
-    if (request != unanswered_.end()) unanswered_.erase(request);
+  if (!unanswered_requests_.empty()) {
+    const auto request =
+        std::ranges::find(unanswered_requests_, reply.to, &protocol::ClientRequest::from);
+    if (request != unanswered_requests_.end()) unanswered_requests_.erase(request);
   }
   front_end_->SendReply(std::move(reply));
 }
 
-void LocalNode::TakeFromDisk(Time now) {
-  std::vector<server::Input> done = CollectFromDisk();
-  Step(now, absl::MakeSpan(done));
+void LocalNode::ProcessDiskResults(Time now) {
+  std::vector<server::Input> results = CollectFromDisk();
+  Step(now, absl::MakeSpan(results));
 }
 
-std::vector<server::Input> LocalNode::Settled() {
-  return workers_->settling() ? CollectFromDisk() : std::vector<server::Input>();
+std::vector<server::Input> LocalNode::CollectInlineResults() {
+  return workers_->has_inline_results() ? CollectFromDisk() : std::vector<server::Input>();
 }
 
 std::vector<server::Input> LocalNode::CollectFromDisk() {
   TM_ASSERT(workers_ != nullptr);
   std::vector<server::Input> inputs = workers_->Collect();
-  const absl::Status failed = workers_->status();
-  if (failed.ok()) return inputs;
-  const bool lost = absl::IsFailedPrecondition(failed);
-  status_ = EndsWith(
+  const absl::Status disk_status = workers_->status();
+  if (disk_status.ok()) return inputs;
+  const bool is_lock_lost = absl::IsFailedPrecondition(disk_status);
+  status_ = WithExitStatus(
       kExitDiskFailed,
       absl::Status(
-          failed.code(),
-          Concat(start_->node_id(), " stops: ", Message(failed),
+          disk_status.code(),
+          Concat(starter_->node_id(), " stops: ", StatusText(disk_status),
                  ". Nothing that was not on disk has been acknowledged; ",
-                 lost ? "put the directory back as it was, if no other process uses it, then start "
-                        "the node again"
-                      : "check the disk, then start the node again")));
+                 is_lock_lost
+                     ? "put the directory back as it was, if no other process uses it, then start "
+                       "the node again"
+                     : "check the disk, then start the node again")));
   return {};
 }
 
@@ -204,79 +211,81 @@ void LocalNode::AdoptLimits() {
   if (limits != options_.raft.limits) {
     front_end_->Log(
         logging::Level::kWarning,
-        Concat(start_->node_id(), " was started with ", Text(options_.raft.limits),
-               ", but its cluster has ", Text(limits),
+        Concat(starter_->node_id(), " was started with ", FormatLimits(options_.raft.limits),
+               ", but its cluster has ", FormatLimits(limits),
                ", which it uses. Start it with the cluster's limits to avoid this message"));
   }
-  if (start_->options().directory.empty()) return;
-  const absl::Status holds = storage::HoldsEntriesOf(limits, start_->options().storage);
-  if (holds.ok()) return;
-  status_ =
-      EndsWith(kExitStorage,
-               absl::Status(holds.code(), Concat(start_->node_id(), " stops: ", Message(holds))));
+  if (starter_->options().directory.empty()) return;
+  const absl::Status fit_status =
+      storage::CheckSegmentsFitLimits(limits, starter_->options().storage);
+  if (fit_status.ok()) return;
+  status_ = WithExitStatus(
+      kExitStorage, absl::Status(fit_status.code(),
+                                 Concat(starter_->node_id(), " stops: ", StatusText(fit_status))));
 }
 
-// Restarts or stops a node whose storage was rolled back, once the RolledBack record is on disk.
-void LocalNode::BeginAfterRollback(Time now) {
-  TM_ASSERT(!host_->holds() && server().raft().lost_entry());
-  const server::RolledBack mark{*server().raft().lost_entry()};
+// Restarts or stops a node whose storage was rolled back, once the RollbackRecord record is on
+// disk.
+void LocalNode::RestartAfterRollback(Time now) {
+  TM_ASSERT(!host_->has_unsent_durable_messages() && server().raft().lost_entry());
+  const server::RollbackRecord rollback{*server().raft().lost_entry()};
   CloseStorage();
-  ResetIncarnation(start_->OpenAnew(mark), now);
+  RestartWithStorage(starter_->OpenAfterRollback(rollback), now);
 }
 
 // Returns whether to restart with an empty directory and rejoin. That happens if the node has
 // --join, started with old data, and was removed from the cluster while down or catching up. The
 // removal must be on disk first. A node that was removed while up to date stays removed: its --join
 // is left over from an earlier join.
-bool LocalNode::JoinsWithoutItsData() const {
+bool LocalNode::ShouldRejoinEmpty() const {
   const raft::Raft& raft = server().raft();
-  return raft.removed_at() && !raft.was_up_to_date() && start_->options().join && !storage_.fresh &&
-         !disk_busy();
+  return raft.removal_index() && !raft.was_up_to_date() && starter_->options().cluster_to_join &&
+         !storage_.is_new && !is_disk_busy();
 }
 
-void LocalNode::BeginAfterRemoval(Time now) {
+void LocalNode::RestartAfterRemoval(Time now) {
   CloseStorage();
-  ResetIncarnation(start_->Open(), now);
+  RestartWithStorage(starter_->Open(), now);
 }
 
 // Restarts a node that dropped its keys to make room for a received snapshot, and then failed to
 // load that snapshot. The node's own snapshot and log are still on disk, so this is an ordinary
 // start.
-void LocalNode::BeginAfterFailedLoad(Time now) {
-  server::Input stopping = server::Stopping{};
+void LocalNode::RestartAfterFailedLoad(Time now) {
+  server::Input stopping = server::NodeStopping{};
   host_->Step(now, absl::MakeSpan(&stopping, 1));
   CloseStorage();
-  ResetIncarnation(start_->Reopen(), now);
+  RestartWithStorage(starter_->Reopen(), now);
 }
 
 // Restarts the server from the restored backup, and resubmits the unanswered requests. That is safe
 // because none of them has reached a log.
-void LocalNode::BeginAsFounder(Time now) {
-  const raft::EntryRef first = std::exchange(founding_, nullptr);
-  std::vector<server::Input> requests(std::make_move_iterator(unanswered_.begin()),
-                                      std::make_move_iterator(unanswered_.end()));
-  unanswered_.clear();
-  std::string text = Concat(start_->node_id(), " bootstraps cluster ");
-  AppendHex(ConfigurationIn(*first)->configuration.cluster.value(), 8, &text);
-  front_end_->Log(logging::Level::kInfo, Concat(text, " from ", restored()->description));
+void LocalNode::RestartAsFounder(Time now) {
+  const raft::EntryRef first_entry = std::exchange(founding_entry_, nullptr);
+  std::vector<server::Input> requests(std::make_move_iterator(unanswered_requests_.begin()),
+                                      std::make_move_iterator(unanswered_requests_.end()));
+  unanswered_requests_.clear();
+  std::string text = Concat(starter_->node_id(), " bootstraps cluster ");
+  AppendHex(ConfigurationIn(*first_entry)->configuration.cluster.value(), 8, &text);
+  front_end_->Log(logging::Level::kInfo, Concat(text, " from ", restored_backup()->description));
   workers_.reset();
-  ResetIncarnation(start_->OpenAsFounder(*first, &storage_), now);
+  RestartWithStorage(starter_->OpenAsFounder(*first_entry, &storage_), now);
   Step(now, absl::MakeSpan(requests));
 }
 
 // Removes the restored backup once the node has a cluster's data. Warns if the node joined a
 // running cluster instead of using the backup.
-void LocalNode::RemoveRestored() {
-  const std::vector<kv::Parent>& parents = server().machine().history().parents();
-  if (parents.empty() || parents.back() != restored()->parent) {
+void LocalNode::RemoveRestoredBackup() {
+  const std::vector<kv::ParentCluster>& parents = server().machine().history().parents();
+  if (parents.empty() || parents.back() != restored_backup()->parent) {
     front_end_->Log(logging::Level::kWarning,
-                    Concat(start_->node_id(), " has joined a running cluster, and does not use ",
-                           restored()->description,
+                    Concat(starter_->node_id(), " has joined a running cluster, and does not use ",
+                           restored_backup()->description,
                            ". To restore it, stop all nodes and restore it for each of them"));
   }
-  unanswered_.clear();
+  unanswered_requests_.clear();
   // If the removal fails, the next start retries it.
-  start_->RemoveRestored().IgnoreError();
+  starter_->RemoveRestoredBackup().IgnoreError();
 }
 
 void LocalNode::CloseStorage() {
@@ -284,13 +293,13 @@ void LocalNode::CloseStorage() {
   storage_ = {};
 }
 
-void LocalNode::ResetIncarnation(absl::StatusOr<storage::NodeStorage> opened, Time now) {
+void LocalNode::RestartWithStorage(absl::StatusOr<storage::NodeStorage> opened_storage, Time now) {
   TM_ASSERT(workers_ == nullptr);
-  status_ = opened.status();
+  status_ = opened_storage.status();
   if (!status_.ok()) return;
   adopted_limits_.reset();
-  Make(*std::move(opened), now);
-  Begin(now);
+  CreateServerAndWorkers(*std::move(opened_storage), now);
+  Start(now);
 }
 
 }  // namespace tidemark::host

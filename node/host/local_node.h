@@ -28,8 +28,8 @@
 
 namespace tidemark::host {
 
-// The callbacks from LocalNode to its front end. They are called only within Begin, Step and
-// TakeFromDisk.
+// The callbacks from LocalNode to its front end. They are called only within Start, Step and
+// ProcessDiskResults.
 class FrontEnd {
  public:
   virtual ~FrontEnd() = default;
@@ -43,21 +43,23 @@ class FrontEnd {
   // Reports the cluster's limits, which replace those from the node's flags.
   virtual void AdoptLimits(const Limits& limits) = 0;
   // Returns false once the process should exit. The node then performs no more work.
-  virtual bool open() const { return true; }
+  virtual bool is_running() const { return true; }
 };
 
 class LocalNode final : private Ports {
  public:
-  // `storage` is the result of start->Open(). `runs` selects whether disk work runs inline or on
-  // threads. `front_end` must outlive this object. `announce`, if set, replaces wake_fd(): see
-  // disk_workers::Inbox. Throws std::system_error if a thread or file descriptor cannot be created.
-  LocalNode(const server::Options& options, std::unique_ptr<NodeStart> start,
-            storage::NodeStorage storage, disk_workers::Runs runs, Time now, FrontEnd* front_end,
-            disk_workers::Announce announce = nullptr, uint64_t log_bytes_per_s = 0);
+  // `storage` is the result of starter->Open(). `run_mode` selects whether disk work runs inline or
+  // on threads. `front_end` must outlive this object. `wake_callback`, if set, replaces wake_fd():
+  // see disk_workers::Inbox. Throws std::system_error if a thread or file descriptor cannot be
+  // created.
+  LocalNode(const server::Options& options, std::unique_ptr<NodeStarter> starter,
+            storage::NodeStorage storage, disk_workers::RunMode run_mode, Time now,
+            FrontEnd* front_end, disk_workers::WakeCallback wake_callback = nullptr,
+            uint64_t log_read_bytes_per_s = 0);
   ~LocalNode() override;
 
   // Must be called once, before anything else. Performs the server's startup work.
-  void Begin(Time now);
+  void Start(Time now);
   // Like NodeHost::Step, but may restart the node. After a restart, server() refers to a new
   // object. There are three kinds of restart:
   // - The node starts with an empty directory if its storage was rolled back and it may rejoin. The
@@ -70,80 +72,84 @@ class LocalNode final : private Ports {
   void Step(Time now, absl::Span<server::Input> inputs);
   // Returns whether the next Step() may restart the node, which stops the disk threads. A restart
   // first waits for the disk, so it is known at least one step ahead.
-  bool may_begin_again() const {
-    return restored() || server().raft().lost_entry() || server().raft().removed_at() ||
+  bool may_restart() const {
+    return restored_backup() || server().raft().lost_entry() || server().raft().removal_index() ||
            !server().has_keys();
   }
 
   // Writes out the recording of the node's inputs and outputs. The front end must call this before
   // it emits the node's output, and before it blocks.
   void SaveRecording() {
-    if (recorder_ != nullptr) recorder_->Save();
+    if (recorder_ != nullptr) recorder_->Flush();
   }
 
   // Not OK if the node has stopped. The process must then end with ExitStatusOf(status()). The
   // message tells the operator what to do.
   const absl::Status& status() const { return status_; }
   const server::Server& server() const { return host_->server(); }
-  // Returns whether the node once had other data, and so must not bootstrap (NodeStart::had_data).
-  bool had_data() const { return start_->had_data(); }
-  // Returns the restored backup that awaits the bootstrap, if any (NodeStart::restored).
-  const std::optional<backup::Restored>& restored() const { return start_->restored(); }
+  // Returns whether the node once had other data, and so must not bootstrap
+  // (NodeStarter::had_former_data).
+  bool had_former_data() const { return starter_->had_former_data(); }
+  // Returns the restored backup that awaits the bootstrap, if any (NodeStarter::restored_backup).
+  const std::optional<backup::RestoredBackup>& restored_backup() const {
+    return starter_->restored_backup();
+  }
   // Returns when to call Step() next if no input arrives earlier.
   Time deadline() const { return host_->deadline(); }
 
-  // Whether the disk threads have results for TakeFromDisk to pass to the node. Check this before
-  // waiting for wake_fd() to become readable. This function and the public ones below it require
-  // that status() is OK.
-  bool disk_ready() const { return workers_->ready(); }
+  // Whether the disk threads have results for ProcessDiskResults to pass to the node. Check this
+  // before waiting for wake_fd() to become readable. This function and the public ones below it
+  // require that status() is OK.
+  bool has_disk_results() const { return workers_->has_results(); }
   int wake_fd() const { return workers_->wake_fd(); }
-  void TakeFromDisk(Time now);
+  void ProcessDiskResults(Time now);
   // Returns whether log records are still being written or synced.
-  bool disk_busy() const { return workers_->busy(); }
+  bool is_disk_busy() const { return workers_->has_unsynced_records(); }
   void set_spare_memory(uint64_t bytes) { workers_->set_spare_memory(bytes); }
   uint64_t loading_bytes() const { return storage_.snapshots->loading_bytes(); }
-  disk_workers::LogReadPace& log_read_pace() { return workers_->pace(); }
+  disk_workers::LogReadThrottle& log_read_throttle() { return workers_->log_read_throttle(); }
 
  private:
-  void Make(storage::NodeStorage storage, Time now);
+  void CreateServerAndWorkers(storage::NodeStorage storage, Time now);
   void ForbidBootstrap();
   // Returns the disk's completions as inputs. Sets status() if the disk has failed.
   std::vector<server::Input> CollectFromDisk();
   void AdoptLimits();
-  void BeginAfterRollback(Time now);
-  bool JoinsWithoutItsData() const;
-  void BeginAfterRemoval(Time now);
-  void BeginAfterFailedLoad(Time now);
-  void BeginAsFounder(Time now);
-  void RemoveRestored();
+  void RestartAfterRollback(Time now);
+  bool ShouldRejoinEmpty() const;
+  void RestartAfterRemoval(Time now);
+  void RestartAfterFailedLoad(Time now);
+  void RestartAsFounder(Time now);
+  void RemoveRestoredBackup();
   void CloseStorage();
-  // Restarts the server on the storage in `opened`, or sets status() if opening failed.
-  void ResetIncarnation(absl::StatusOr<storage::NodeStorage> opened, Time now);
+  // Restarts the server on the storage in `opened_storage`, or sets status() if opening failed.
+  void RestartWithStorage(absl::StatusOr<storage::NodeStorage> opened_storage, Time now);
   void BeginRecording(const server::StartParameters& parameters, Time now);
   // If the recorder has failed, logs a warning and continues without recording.
-  void CheckRecording();
+  void StopRecordingIfFailed();
 
   void Emit(const server::Event& event) override {
-    if (!founding_) front_end_->Emit(event);
+    if (!founding_entry_) front_end_->Emit(event);
   }
   void Submit(server::Output* out) override {
-    if (!founding_) workers_->Submit(out);
+    if (!founding_entry_) workers_->Submit(out);
   }
-  std::vector<server::Input> Settled() override;
+  std::vector<server::Input> CollectInlineResults() override;
   void Send(server::PeerMessage message) override {
-    if (!founding_) front_end_->Send(std::move(message));
+    if (!founding_entry_) front_end_->Send(std::move(message));
   }
   void SendReply(protocol::Reply&& reply) override;
   void BeforeStep(absl::Span<const server::Input> inputs) override;
   void AfterStep(const server::Output& out) override;
-  bool open() const override { return status_.ok() && front_end_->open(); }
+  bool is_running() const override { return status_.ok() && front_end_->is_running(); }
 
   server::Options options_;
-  const std::unique_ptr<NodeStart> start_;
-  const disk_workers::Runs runs_;
+  const std::unique_ptr<NodeStarter> starter_;
+  const disk_workers::RunMode run_mode_;
   FrontEnd* const front_end_;
-  const disk_workers::Announce announce_;
-  const uint64_t log_bytes_per_s_;  // limits log reads from disk for lagging peers; 0: no limit
+  const disk_workers::WakeCallback wake_callback_;
+  // Limits log reads from disk for lagging peers; 0: no limit.
+  const uint64_t log_read_bytes_per_s_;
 
   storage::NodeStorage storage_;  // its field `recovered` has been moved to the server
   std::unique_ptr<disk_workers::Workers> workers_;
@@ -155,10 +161,10 @@ class LocalNode final : private Ports {
   // The new cluster's first log entry. Set if this node has just won the bootstrap election and
   // must start the cluster from a restored backup. Meanwhile messages and disk writes are dropped,
   // because the entry without the backup would start an empty cluster.
-  raft::EntryRef founding_;
+  raft::EntryRef founding_entry_;
   // Unanswered client requests. Kept only while a restored backup awaits the bootstrap, so that
   // they can be resubmitted after the server restarts from that backup.
-  std::deque<protocol::ClientRequest> unanswered_;
+  std::deque<protocol::ClientRequest> unanswered_requests_;
 };
 
 }  // namespace tidemark::host

@@ -40,13 +40,13 @@ class LocalNodeTest : public ::testing::Test, public FrontEnd {
 
   absl::Status Start(std::vector<NodeId> node_ids = {"n1"}) {
     node_.reset();
-    auto start = std::make_unique<NodeStart>(files_, start_options_,
-                                             storage::Owner{"n1", std::move(node_ids)}, nullptr);
+    auto start = std::make_unique<NodeStarter>(
+        files_, start_options_, storage::DirectoryOwner{"n1", std::move(node_ids)}, nullptr);
     auto opened = start->Open();
     if (!opened.ok()) return opened.status();
     node_ = std::make_unique<LocalNode>(server::Options(), std::move(start), *std::move(opened),
-                                        disk_workers::Runs::kInCall, now_, this);
-    node_->Begin(now_);
+                                        disk_workers::RunMode::kInline, now_, this);
+    node_->Start(now_);
     return node_->status();
   }
   void Give(server::Input input) { node_->Step(now_, absl::MakeSpan(&input, 1)); }
@@ -82,7 +82,7 @@ class LocalNodeTest : public ::testing::Test, public FrontEnd {
   }
   // n2 sends it an entry with this body after the last one, and says that it is committed.
   void TakeCommitted(decltype(raft::Entry::body) body) {
-    const raft::LogPosition last = node_->server().raft().log().last();
+    const raft::LogPosition last = node_->server().raft().log().last_position();
     raft::AppendEntries append;
     append.term = Term(1);
     append.prev = last;
@@ -99,7 +99,7 @@ class LocalNodeTest : public ::testing::Test, public FrontEnd {
     start_options_.directory = ::testing::TempDir() + directory;
     std::filesystem::remove_all(start_options_.directory);
     StartAsFollower();
-    start_options_.join = kCluster;
+    start_options_.cluster_to_join = kCluster;
     ASSERT_EQ(Start({"n1", "n2", "n3"}), absl::OkStatus());
   }
   // n2 sends it a configuration without this node, and says that it is committed.
@@ -130,7 +130,7 @@ class LocalNodeTest : public ::testing::Test, public FrontEnd {
   static inline const Member kLeader{"n2", Incarnation(22)};
   static constexpr ClusterId kCluster{0xc1};
   // A leader says that this node had an entry which it lacks.
-  static constexpr server::RolledBack kMark{{Term(2), Index(9)}};
+  static constexpr server::RollbackRecord kMark{{Term(2), Index(9)}};
 
   storage::SimulatedFileSystem simulated_;
   storage::FileSystem* files_ = &simulated_;
@@ -194,7 +194,7 @@ TEST_F(LocalNodeTest, WithoutADirectoryIsAnotherIncarnationEachTime) {
 TEST_F(LocalNodeTest, DoesNotStartInAnotherCluster) {
   ASSERT_EQ(Start(), absl::OkStatus());
   const absl::Status refused = Start({"n1", "n2"});
-  EXPECT_TRUE(storage::IsOtherCluster(refused)) << refused;
+  EXPECT_TRUE(storage::IsOtherClusterError(refused)) << refused;
   EXPECT_EQ(ExitStatusOf(refused), kExitStorage);
   EXPECT_THAT(std::string(refused.message()),
               HasSubstr("n1 cannot start: data/n1 contains the data"));
@@ -202,7 +202,7 @@ TEST_F(LocalNodeTest, DoesNotStartInAnotherCluster) {
 
 TEST_F(LocalNodeTest, DoesNotStartOnADirectoryThatIsInUse) {
   ASSERT_EQ(Start(), absl::OkStatus());
-  NodeStart second(files_, start_options_, {"n1", {"n1"}}, nullptr);
+  NodeStarter second(files_, start_options_, {"n1", {"n1"}}, nullptr);
   EXPECT_EQ(ExitStatusOf(second.Open().status()), kExitStorage);
 }
 
@@ -228,17 +228,18 @@ TEST_F(LocalNodeTest, ForcesANewClusterOnANodeThatWasRemoved) {
   without.configuration = {kCluster, {kLeader}};
   without.configuration.removed = {{node_->server().raft().self()}};
   TakeCommitted(std::move(without));
-  ASSERT_TRUE(node_->server().raft().removed_at());
+  ASSERT_TRUE(node_->server().raft().removal_index());
   const Incarnation removed = incarnation();
   ExpectOfUseAgain();
   EXPECT_NE(incarnation(), removed);
 }
 
-// Its log has an opening of its writer that its disk has forgotten.
+// Its log has a registration of its writer that its disk has forgotten.
 TEST_F(LocalNodeTest, ForcesANewClusterOnANodeThatHasGoneBack) {
   StartAsFollower();
   const Member self = node_->server().raft().self();
-  TakeCommitted(kv::Encode({{}, protocol::OpenWriter{self.id, self.incarnation.value(), 5, 7}}));
+  TakeCommitted(
+      kv::EncodeCommand({{}, protocol::RegisterWriter{self.id, self.incarnation.value(), 5, 7}}));
   ASSERT_EQ(ExitStatusOf(node_->status()), kExitRolledBack);
   ExpectOfUseAgain();
 }
@@ -246,7 +247,7 @@ TEST_F(LocalNodeTest, ForcesANewClusterOnANodeThatHasGoneBack) {
 // Whoever follows the advice for a node under quarantine deletes the only data.
 TEST_F(LocalNodeTest, IsNotUnderQuarantineWhenANewClusterIsForced) {
   StartAsFollower();
-  Record(server::Quarantine{Index(1)}, {"n1", "n2", "n3"});
+  Record(server::QuarantineRecord{Index(1)}, {"n1", "n2", "n3"});
   ASSERT_EQ(Start({"n1", "n2", "n3"}), absl::OkStatus());
   EXPECT_THAT(log_, HasSubstr("n1 is under quarantine"));
   log_.clear();
@@ -308,10 +309,10 @@ TEST_F(LocalNodeTest, FoundsNoClusterAfterItHasBegunAnewToJoinOne) {
   std::filesystem::remove_all(start_options_.directory);
   StartAsFollower();
   node_.reset();
-  start_options_.join = ClusterId(0xc2);
-  NodeStart joins(files_, start_options_, {"n1", {"n1"}, /*may_differ=*/true}, nullptr);
+  start_options_.cluster_to_join = ClusterId(0xc2);
+  NodeStarter joins(files_, start_options_, {"n1", {"n1"}, /*node_ids_may_differ=*/true}, nullptr);
   ASSERT_EQ(joins.Open().status(), absl::OkStatus());
-  start_options_.join.reset();
+  start_options_.cluster_to_join.reset();
   ASSERT_EQ(Start(), absl::OkStatus());
   EXPECT_FALSE(node_->server().raft().cluster());
 }
@@ -324,7 +325,7 @@ TEST_F(LocalNodeTest, BeginsAnewWhenItLearnsThatItsDirectoryWasRolledBack) {
   std::filesystem::remove_all(start_options_.directory);
   StartAsFollower();
   const Incarnation first = incarnation();
-  Hear(raft::Rollback{Term(1), 1, {Term(1), Index(9)}, raft::BootId(2)});
+  Hear(raft::RollbackNotice{Term(1), 1, {Term(1), Index(9)}, raft::BootId(2)});
 
   EXPECT_EQ(node_->status(), absl::OkStatus());
   EXPECT_NE(incarnation(), first);
@@ -337,11 +338,11 @@ TEST_F(LocalNodeTest, JoinsAnotherClusterWithoutItsData) {
   std::filesystem::remove_all(start_options_.directory);
   StartAsFollower();
   const Incarnation first = incarnation();
-  start_options_.join = kCluster;
+  start_options_.cluster_to_join = kCluster;
   ASSERT_EQ(Start({"n1", "n2", "n3"}), absl::OkStatus());
   EXPECT_EQ(incarnation(), first) << "its data is that of this cluster";
 
-  start_options_.join = ClusterId(0xc2);
+  start_options_.cluster_to_join = ClusterId(0xc2);
   ASSERT_EQ(Start({"n1", "n2", "n3"}), absl::OkStatus());
   EXPECT_NE(incarnation(), first);
   EXPECT_TRUE(node_->server().raft().log().empty());
@@ -358,10 +359,10 @@ TEST_F(LocalNodeTest, JoinsAnotherClusterWithoutDataThatWasRolledBack) {
   std::filesystem::remove_all(start_options_.directory);
   StartAsFollower();
   Record(kMark, {"n1", "n2", "n3"});
-  start_options_.join = kCluster;
+  start_options_.cluster_to_join = kCluster;
   EXPECT_EQ(ExitStatusOf(Start({"n1", "n2", "n3"})), kExitRolledBack);
 
-  start_options_.join = ClusterId(0xc2);
+  start_options_.cluster_to_join = ClusterId(0xc2);
   ASSERT_EQ(Start({"n1", "n2", "n3"}), absl::OkStatus());
   EXPECT_TRUE(node_->server().raft().log().empty());
   EXPECT_TRUE(files_->Exists(start_options_.directory + "/n1.former/identity"));
@@ -375,7 +376,7 @@ TEST_F(LocalNodeTest, JoinsTheClusterThatRemovedItWithoutItsData) {
   StartAsFollower();
   const Incarnation first = incarnation();
   TakeRemoval();
-  start_options_.join = kCluster;
+  start_options_.cluster_to_join = kCluster;
   ASSERT_EQ(Start({"n1", "n2", "n3"}), absl::OkStatus());
   EXPECT_NE(incarnation(), first);
   EXPECT_THAT(log_, HasSubstr("it was removed from cluster 000000c1"));
@@ -385,7 +386,7 @@ TEST_F(LocalNodeTest, JoinsTheClusterThatRemovedItWithoutItsData) {
 TEST_F(LocalNodeTest, JoinsWithoutItsDataWhenItIsToldThatItWasRemovedWhileItWasDown) {
   RestartToJoin("/told-late");
   const Incarnation first = incarnation();
-  Hear(raft::Removed{Index(8)});
+  Hear(raft::RemovalNotice{Index(8)});
 
   EXPECT_EQ(node_->status(), absl::OkStatus());
   EXPECT_NE(incarnation(), first);
@@ -397,7 +398,7 @@ TEST_F(LocalNodeTest, JoinsWithoutItsDataWhenItFindsItsRemovalWhileItCatchesUp) 
   RestartToJoin("/found-late");
   const Incarnation first = incarnation();
   Hear(raft::AppendEntries{.term = Term(1),
-                           .prev = node_->server().raft().log().last(),
+                           .prev = node_->server().raft().log().last_position(),
                            .commit_index = Index(2),
                            .round = 2,
                            .boot_id = raft::BootId(2)});
@@ -410,11 +411,11 @@ TEST_F(LocalNodeTest, JoinsWithoutItsDataAlthoughANewLeaderDidNotKnowOfItsRemova
   RestartToJoin("/new-leader");
   const Incarnation first = incarnation();
   Hear(raft::AppendEntries{.term = Term(2),
-                           .prev = node_->server().raft().log().last(),
+                           .prev = node_->server().raft().log().last_position(),
                            .commit_index = Index(1),
                            .round = 1,
                            .boot_id = raft::BootId(2)});
-  Hear(raft::Removed{Index(8)});
+  Hear(raft::RemovalNotice{Index(8)});
   EXPECT_NE(incarnation(), first);
 }
 
@@ -426,14 +427,14 @@ TEST_F(LocalNodeTest, StaysRemovedIfItIsRemovedWhileItFollows) {
   TakeCommitted(raft::NoOp{});
   TakeRemoval();
   EXPECT_EQ(incarnation(), first);
-  EXPECT_TRUE(node_->server().raft().removed_at());
+  EXPECT_TRUE(node_->server().raft().removal_index());
 }
 
 // The flag may have been right before a new cluster was forced on this node.
 TEST_F(LocalNodeTest, KeepsTheDataOfAClusterThatHasNoOtherVoter) {
   ASSERT_EQ(Start(), absl::OkStatus());
   ASSERT_NE(Write(), nullptr);
-  start_options_.join = ClusterId(0xc2);
+  start_options_.cluster_to_join = ClusterId(0xc2);
   const absl::Status refused = Start();
   EXPECT_EQ(ExitStatusOf(refused), kExitStorage) << refused;
   EXPECT_THAT(std::string(refused.message()), HasSubstr("of which it is the only voter"));
@@ -446,14 +447,14 @@ TEST_F(LocalNodeTest, KeepsTheDataOfAClusterWhoseOtherMembersAreLearners) {
       kCluster,
       {node_->server().raft().self(), raft::ConfiguredMember(kLeader, MemberRole::kLearner)}};
   TakeCommitted(std::move(others_learn));
-  start_options_.join = ClusterId(0xc2);
+  start_options_.cluster_to_join = ClusterId(0xc2);
   EXPECT_THAT(std::string(Start({"n1", "n2", "n3"}).message()), HasSubstr("the only voter"));
 }
 
 // Otherwise somebody who sees identities could compute the secret.
 TEST(NodeStartTest, DrawsTheSecretFromTheEntropyItself) {
-  NodeStart start(storage::PosixFileSystem(), {}, {"n1", {"n1"}}, [] { return uint64_t{42}; });
-  EXPECT_EQ(start.DrawParameters(Incarnation(1)).secret, 42u);
+  NodeStarter start(storage::PosixFileSystem(), {}, {"n1", {"n1"}}, [] { return uint64_t{42}; });
+  EXPECT_EQ(start.GenerateStartParameters(Incarnation(1)).secret, 42u);
 }
 
 TEST(ProblemWithLearnersTest, NamesWhoIsUnknownAndWhoIsMissing) {
@@ -494,7 +495,7 @@ TEST_F(LocalNodeTest, KeepsTheChangesOfALongLogOverARestart) {
 TEST_F(LocalNodeTest, ServesReadsAfterRestartsOnAFullDisk) {
   ASSERT_EQ(Start(), absl::OkStatus());
   ASSERT_NE(Ask(protocol::WriteRequest{protocol::Write{"1", "7", {}, 3'600'000}}), nullptr);
-  simulated_.set_capacity(0);
+  simulated_.set_capacity_bytes(0);
   for (const size_t bytes : {500'000, 20'000, 1'000, 1}) {
     const protocol::WriteRequest write{protocol::Write{"2", std::string(bytes, '7')}};
     while (std::holds_alternative<protocol::WriteOk>(*Ask(write))) continue;
@@ -514,14 +515,14 @@ TEST_F(LocalNodeTest, ServesReadsAfterRestartsOnAFullDisk) {
 TEST_F(LocalNodeTest, DoesNotStartWhereItsSegmentsAreTooSmallForTheCluster) {
   ASSERT_EQ(Start(), absl::OkStatus());
   ASSERT_NE(Write(), nullptr);
-  start_options_.storage.segment_bytes = Limits().line;
+  start_options_.storage.segment_bytes = Limits().line_bytes;
   const absl::Status refused = Start();
   EXPECT_EQ(ExitStatusOf(refused), kExitStorage) << refused;
   EXPECT_EQ(node_, nullptr) << "it has not begun";
 }
 
 TEST_F(LocalNodeTest, EndsWhenItLearnsThatItsSegmentsAreTooSmallForTheCluster) {
-  start_options_.storage.segment_bytes = Limits().line;
+  start_options_.storage.segment_bytes = Limits().line_bytes;
   const absl::Status ended = Start();
   ASSERT_NE(ended, absl::OkStatus());
   EXPECT_EQ(ExitStatusOf(ended), kExitStorage) << ended;

@@ -24,12 +24,13 @@ class Ports {
 
   // Reports an event to the operator's log.
   virtual void Emit(const server::Event& event) = 0;
-  // Starts the disk work that `out` requests (records, snapshot work, log_first and committed). The
-  // results come back as inputs, from Settled() or in a later Step().
+  // Starts the disk work that `out` requests (records, snapshot work, first_needed_index and
+  // durable_commit_index). The results come back as inputs, from CollectInlineResults() or in a
+  // later Step().
   virtual void Submit(server::Output* out) = 0;
   // Returns the results of finished disk work, which the node processes before anything else. A
   // disk that works synchronously in Submit() returns all its results here.
-  virtual std::vector<server::Input> Settled() = 0;
+  virtual std::vector<server::Input> CollectInlineResults() = 0;
   virtual void Send(server::PeerMessage message) = 0;
   virtual void SendReply(protocol::Reply&& reply) = 0;
 
@@ -38,7 +39,7 @@ class Ports {
   virtual void BeforeStep(absl::Span<const server::Input> /*inputs*/) {}
   virtual void AfterStep(const server::Output& /*out*/) {}
   // Returns false once the node has stopped and must perform no more work.
-  virtual bool open() const { return true; }
+  virtual bool is_running() const { return true; }
 };
 
 class NodeHost {
@@ -46,7 +47,7 @@ class NodeHost {
   // `ports` must outlive this object. The first Step() performs the startup work. Its only inputs
   // may be reports from the disk.
   NodeHost(const server::Options& options, const server::StartParameters& start_parameters,
-           server::Recovered recovered, Time now, Ports* ports);
+           server::RecoveredState recovered, Time now, Ports* ports);
   NodeHost(const NodeHost&) = delete;
   NodeHost& operator=(const NodeHost&) = delete;
 
@@ -62,15 +63,18 @@ class NodeHost {
   Time deadline() const { return deadline_; }
   const server::Server& server() const { return server_; }
   // Returns whether any messages are waiting for a disk sync.
-  bool holds() const { return !held_.empty(); }
+  bool has_unsent_durable_messages() const { return !messages_awaiting_sync_.empty(); }
   // Returns whether the node has detected a rollback of its storage. It then sends no more messages
-  // that need a sync, and over() becomes true once the RolledBack record is on disk.
-  bool rolled_back() const { return rolled_back_at_.has_value(); }
-  bool over() const { return rolled_back_at_ && *rolled_back_at_ <= persisted_; }
+  // that need a sync, and is_rollback_recorded() becomes true once the RollbackRecord is on
+  // disk.
+  bool is_rolled_back() const { return rollback_batch_.has_value(); }
+  bool is_rollback_recorded() const {
+    return rollback_batch_ && *rollback_batch_ <= persisted_batch_;
+  }
 
  private:
-  struct Held {
-    uint64_t sequence = 0;
+  struct PendingMessages {
+    uint64_t batch_number = 0;
     std::vector<server::PeerMessage> messages;
   };
 
@@ -78,18 +82,18 @@ class NodeHost {
   bool StepOnce(Time now, absl::Span<server::Input> inputs);
   void Defragment(Time now);
   void SendDurableMessages(absl::Span<const server::Input> inputs);
-  void CarryOut(server::Output* out);
-  void Hold(uint64_t sequence, std::vector<server::PeerMessage>* durable_messages);
+  void ExecuteOutput(server::Output* out);
+  void QueueUntilSynced(uint64_t batch_number, std::vector<server::PeerMessage>* durable_messages);
   void Send(std::vector<server::PeerMessage>* messages);
 
   Ports* const ports_;
   server::Server server_;
-  std::deque<Held> held_;   // messages that wait for a disk sync, sorted by sequence
-  uint64_t sequence_ = 0;   // the last step's Output::sequence
-  uint64_t persisted_ = 0;  // the records of all steps up to this number are on disk
-  std::optional<uint64_t> rolled_back_at_;
+  std::deque<PendingMessages> messages_awaiting_sync_;  // sorted by batch_number
+  uint64_t last_batch_number_ = 0;                      // the last step's Output::batch_number
+  uint64_t persisted_batch_ = 0;  // the records of all steps up to this number are on disk
+  std::optional<uint64_t> rollback_batch_;
   Time deadline_ = Time::Never();
-  Time defragment_at_;  // earliest time for the next Defragment()
+  Time next_defragment_at_;
 };
 
 }  // namespace tidemark::host

@@ -26,8 +26,8 @@ class NodeHostTest : public ::testing::Test, public Ports {
   NodeHostTest() {
     raft::ConfigurationEntry first;
     first.configuration = {kCluster, {kSelf, kLeader, Member{"n3", Incarnation(33)}}};
-    first.stamp = raft::Stamp(7);
-    server::Recovered recovered;
+    first.stamp = raft::TermStamp(7);
+    server::RecoveredState recovered;
     recovered.hard_state = {kTerm, kLeader};
     recovered.log = {
         std::make_shared<const raft::Entry>(raft::Entry{{kTerm, Index(1)}, std::move(first)})};
@@ -41,15 +41,15 @@ class NodeHostTest : public ::testing::Test, public Ports {
 
   void Emit(const server::Event& /*event*/) override {}
   void Submit(server::Output* out) override {
-    if (!out->records.empty()) submitted_ = out->sequence;
+    if (!out->records.empty()) submitted_ = out->batch_number;
   }
-  std::vector<server::Input> Settled() override { return {}; }
+  std::vector<server::Input> CollectInlineResults() override { return {}; }
   void Send(server::PeerMessage message) override {
     const auto* body = std::get_if<raft::Body>(&message.body);
     const auto* reply = body == nullptr ? nullptr : std::get_if<raft::AppendReply>(body);
     if (reply == nullptr) return;
     last_round_ = reply->echo.round;
-    acknowledged_.push_back(std::get<raft::Appended>(reply->result).match_index.value());
+    acknowledged_.push_back(std::get<raft::AppendAccepted>(reply->result).match_index.value());
   }
   void SendReply(protocol::Reply&& /*reply*/) override {}
 
@@ -63,7 +63,7 @@ class NodeHostTest : public ::testing::Test, public Ports {
     append.term = kTerm;
     append.prev = {kTerm, Index(index - 1)};
     append.entries = {std::make_shared<const raft::Entry>(
-        raft::Entry{{kTerm, Index(index)}, raft::NoOp{raft::Stamp(7)}})};
+        raft::Entry{{kTerm, Index(index)}, raft::NoOp{raft::TermStamp(7)}})};
     append.round = index;
     append.boot_id = raft::BootId(2);
     Hear(std::move(append));
@@ -84,12 +84,12 @@ TEST_F(NodeHostTest, DurableMessagesLeaveWhenTheirRecordsAreOnDisk) {
     sequences.push_back(submitted_);
   }
   EXPECT_THAT(Acknowledged(), IsEmpty());
-  EXPECT_TRUE(host_->holds());
-  Give(server::Persisted{sequences[0]});
+  EXPECT_TRUE(host_->has_unsent_durable_messages());
+  Give(server::BatchPersisted{sequences[0]});
   EXPECT_THAT(Acknowledged(), ElementsAre(2));
-  Give(server::Persisted{sequences[2]});
+  Give(server::BatchPersisted{sequences[2]});
   EXPECT_THAT(Acknowledged(), ElementsAre(3, 4));
-  EXPECT_FALSE(host_->holds());
+  EXPECT_FALSE(host_->has_unsent_durable_messages());
 }
 
 // A leader sends heartbeats for as long as the disk of its follower hangs.
@@ -100,18 +100,18 @@ TEST_F(NodeHostTest, FewDurableMessagesWaitForADiskThatHangsForLong) {
         .term = kTerm, .prev = {kTerm, Index(2)}, .round = round, .boot_id = raft::BootId(2)});
   }
   EXPECT_THAT(Acknowledged(), IsEmpty());
-  Give(server::Persisted{submitted_});
+  Give(server::BatchPersisted{submitted_});
   EXPECT_EQ(last_round_, 9'999);
   EXPECT_LE(Acknowledged().size(), 1'000);
 }
 
 TEST_F(NodeHostTest, NoDurableMessageLeavesAfterARollback) {
   Append(2);
-  Hear(raft::Rollback{kTerm, 3, {kTerm, Index(9)}, raft::BootId(2)});
-  EXPECT_TRUE(host_->rolled_back());
-  EXPECT_FALSE(host_->over()) << "the mark is not on disk yet";
-  Give(server::Persisted{submitted_});
-  EXPECT_TRUE(host_->over());
+  Hear(raft::RollbackNotice{kTerm, 3, {kTerm, Index(9)}, raft::BootId(2)});
+  EXPECT_TRUE(host_->is_rolled_back());
+  EXPECT_FALSE(host_->is_rollback_recorded()) << "the mark is not on disk yet";
+  Give(server::BatchPersisted{submitted_});
+  EXPECT_TRUE(host_->is_rollback_recorded());
   EXPECT_THAT(Acknowledged(), IsEmpty());
 }
 

@@ -23,20 +23,20 @@ namespace tidemark::host {
 
 struct StartOptions {
   std::string directory;  // the parent of the node's directory; empty to keep the data in memory
-  storage::Options storage;
+  storage::StorageOptions storage;
   // If set, the node's data becomes the start of a new cluster (--force-new-cluster). The value is
   // the id of the cluster to replace, or zero if the flag did not name one.
   std::optional<ClusterId> force_new_cluster;
   // If set, is asked just before a cluster with this configuration is replaced. An error prevents
   // the force and the start.
-  std::function<absl::Status(const raft::Configuration&)> may_force;
+  std::function<absl::Status(const raft::Configuration&)> check_force_allowed;
   // What to do if the directory was rolled back to an older state. True: move it aside and begin
   // with an empty one. False: do not start.
   bool rejoin_on_rollback = false;
   // The cluster to join. If the directory belongs to another cluster, or the node was removed from
   // this one, the directory is moved aside and the node starts empty. A cluster's only voter
   // refuses to start instead.
-  std::optional<ClusterId> join;
+  std::optional<ClusterId> cluster_to_join;
   // Seeds the server's random generator. Default: from the same source as the node's ids.
   std::optional<uint64_t> seed;
   recorder::Options recording;
@@ -49,7 +49,7 @@ struct StartOptions {
 
 // A source of 64 random bits. Null selects deterministic mode, where all random values depend only
 // on the seed (default 1) and the node's name. In the other mode, storage uses the system's clock.
-using Entropy = uint64_t (*)();
+using EntropySource = uint64_t (*)();
 uint64_t SystemEntropy();
 
 // Checks `learners` against the `nodes` of a new cluster; both must be sorted. Returns an error
@@ -60,81 +60,83 @@ std::string ProblemWithLearners(const std::vector<NodeId>& learners,
 // Describes the data of other nodes in `directory` that suggests that this node's cluster already
 // exists: a volume may be unmounted or attached to the wrong machine. Returns an empty string if
 // there is no such data, or if this node has its own.
-absl::StatusOr<std::string> SignOfACluster(storage::FileSystem* files, const std::string& directory,
-                                           const storage::Owner& owner);
+absl::StatusOr<std::string> FindEvidenceOfCluster(storage::FileSystem* files,
+                                                  const std::string& directory,
+                                                  const storage::DirectoryOwner& owner);
 
-class NodeStart {
+class NodeStarter {
  public:
   // `files` must outlive this object.
-  NodeStart(storage::FileSystem* files, StartOptions options, storage::Owner owner,
-            Entropy entropy);
+  NodeStarter(storage::FileSystem* files, StartOptions options, storage::DirectoryOwner owner,
+              EntropySource entropy);
 
   // Locks the node's directory, creating it if necessary, and recovers its data. Applies
   // --force-new-cluster and --join, and handles a directory that is marked as rolled back. The
   // result's notices are for the operator.
   //
-  // Returns the errors of storage::OpenNodeStorage, storage::HoldsEntriesOf and
+  // Returns the errors of storage::OpenNodeStorage, storage::CheckSegmentsFitLimits and
   // storage::ForceNewCluster, and FailedPrecondition for a rolled-back directory. The message says
   // what to do, and ExitStatusOf(error) is the exit status to use. If
-  // storage::IsOtherCluster(error), only the owner's node_ids are wrong, and a start with different
-  // ones may succeed.
+  // storage::IsOtherClusterError(error), only the owner's node_ids are wrong, and a start with
+  // different ones may succeed.
   absl::StatusOr<storage::NodeStorage> Open();
   // Opens the directory again after the node has closed it. Unlike Open, does not act on startup
   // flags such as --force-new-cluster, which have already taken effect.
-  absl::StatusOr<storage::NodeStorage> Reopen() { return OpenDirectory(/*forces=*/false); }
+  absl::StatusOr<storage::NodeStorage> Reopen() { return OpenDirectory(/*should_force=*/false); }
   // Call when the running node finds that its storage was rolled back. With `rejoin_on_rollback`,
-  // moves the directory aside and opens an empty one; otherwise returns an error. `mark` must be on
-  // disk, and the old storage must be closed.
-  absl::StatusOr<storage::NodeStorage> OpenAnew(const server::RolledBack& mark);
+  // moves the directory aside and opens an empty one; otherwise returns an error. `rollback` must
+  // be on disk, and the old storage must be closed.
+  absl::StatusOr<storage::NodeStorage> OpenAfterRollback(const server::RollbackRecord& rollback);
 
   // For a node that won the bootstrap with a restored backup: installs the new cluster's first
-  // snapshot in `storage`, then closes and reopens the storage. `first` is the bootstrap's log
-  // entry. Nothing else may use `storage` any more.
-  absl::StatusOr<storage::NodeStorage> OpenAsFounder(const raft::Entry& first,
+  // snapshot in `storage`, then closes and reopens the storage. `first_entry` is the bootstrap's
+  // log entry. Nothing else may use `storage` any more.
+  absl::StatusOr<storage::NodeStorage> OpenAsFounder(const raft::Entry& first_entry,
                                                      storage::NodeStorage* storage);
   // Returns the restored backup that the cluster will start from, while the node has no other data.
-  const std::optional<backup::Restored>& restored() const { return restored_; }
+  const std::optional<backup::RestoredBackup>& restored_backup() const { return restored_backup_; }
   // Removes the restored backup. Called once the node has a cluster's data.
-  absl::Status RemoveRestored();
+  absl::Status RemoveRestoredBackup();
 
   // Returns the clusters that were replaced by a force in this directory.
-  const std::vector<ClusterId>& replaced() const { return replaced_; }
+  const std::vector<ClusterId>& replaced_clusters() const { return replaced_clusters_; }
 
   // Generates the random values that a starting server needs: its boot id, seed and secret.
-  server::StartParameters DrawParameters(Incarnation incarnation);
+  server::StartParameters GenerateStartParameters(Incarnation incarnation);
 
   // Returns whether the node had other data before, such as a directory that it moved aside. If so,
   // a cluster exists, and the node must not bootstrap one.
-  bool had_data() const { return had_data_; }
+  bool had_former_data() const { return had_former_data_; }
   // Returns whether the run is deterministic: its behavior and logs must not depend on where or
   // when it runs.
-  bool is_replay() const { return entropy_ == nullptr; }
+  bool is_deterministic() const { return entropy_ == nullptr; }
   const StartOptions& options() const { return options_; }
   const NodeId& node_id() const { return owner_.node_id; }
 
  private:
-  absl::StatusOr<storage::NodeStorage> OpenDirectory(bool forces);
+  absl::StatusOr<storage::NodeStorage> OpenDirectory(bool should_force);
   // Returns why the node cannot join its cluster with this data, or an empty string.
-  std::string RefusalReason(const server::Recovered& recovered) const;
+  std::string JoinRefusalReason(const server::RecoveredState& recovered) const;
   absl::StatusOr<storage::NodeStorage> OpenToJoin(const std::string& refusal_reason);
-  // Sets had_data(). If the node had data but its directory is new, records that fact in the log.
-  absl::Status RememberFormerData(storage::NodeStorage* opened);
-  absl::Status PrepareForce(const server::Recovered& recovered);
+  // Sets had_former_data(). If the node had data but its directory is new, records that fact in the
+  // log.
+  absl::Status RecordFormerData(storage::NodeStorage* node_storage);
+  absl::Status PrepareForce(const server::RecoveredState& recovered);
   // Installs the forced cluster's first snapshot, then closes and reopens the storage.
   absl::StatusOr<storage::NodeStorage> FinishForce(storage::NodeStorage* storage);
-  absl::Status FindRestored(const server::Recovered& recovered);
+  absl::Status LoadRestoredBackup(const server::RecoveredState& recovered);
   std::string NodeDirectory() const;
-  std::string QuarantineNotice(Index since) const;
-  absl::Status CannotStart(const absl::Status& why) const;
+  std::string QuarantineNotice(Index since_index) const;
+  absl::Status StartError(const absl::Status& error) const;
 
   storage::FileSystem* const files_;
   const StartOptions options_;
-  const storage::Owner owner_;
-  const Entropy entropy_;
-  Random identities_;
-  bool had_data_ = false;
-  std::optional<backup::Restored> restored_;
-  std::vector<ClusterId> replaced_;
+  const storage::DirectoryOwner owner_;
+  const EntropySource entropy_;
+  Random id_generator_;
+  bool had_former_data_ = false;
+  std::optional<backup::RestoredBackup> restored_backup_;
+  std::vector<ClusterId> replaced_clusters_;
 };
 
 }  // namespace tidemark::host

@@ -22,30 +22,30 @@
 namespace tidemark::inspect {
 namespace {
 
-std::string Describe(const storage::LoadedSnapshot& loaded) {
-  if (!loaded.snapshot) return "no snapshot";
-  const size_t expiring = loaded.machine->expiring();
-  return Concat("snapshot up to entry ", loaded.snapshot->last_included.index.value(), " (",
-                loaded.machine->size(), " keys, ",
-                expiring == 0 ? "" : Concat(expiring, " of which expire, "), loaded.snapshot->bytes,
-                " bytes)");
+std::string Describe(const storage::LoadedSnapshot& loaded_snapshot) {
+  if (!loaded_snapshot.snapshot) return "no snapshot";
+  const size_t expiring_count = loaded_snapshot.machine->expiring_count();
+  return Concat("snapshot up to entry ", loaded_snapshot.snapshot->last_included.index.value(),
+                " (", loaded_snapshot.machine->size(), " keys, ",
+                expiring_count == 0 ? "" : Concat(expiring_count, " of which expire, "),
+                loaded_snapshot.snapshot->file_bytes, " bytes)");
 }
 
-std::string Describe(const storage::FoundLog& log) {
-  const server::Recovered& recovered = log.result.recovered;
+std::string Describe(const storage::RecoveredLog& log) {
+  const server::RecoveredState& recovered = log.replay.recovered;
   std::string text = "log ";
   if (recovered.log.empty()) {
     ConcatTo(&text, "empty behind entry ", recovered.log_base.index.value());
   } else {
-    ConcatTo(&text, "of entries ", recovered.log.front()->at.index.value(), " to ",
-             recovered.log.back()->at.index.value());
+    ConcatTo(&text, "of entries ", recovered.log.front()->position.index.value(), " to ",
+             recovered.log.back()->position.index.value());
   }
-  if (log.noted_commit) {
-    ConcatTo(&text, " (committed at least up to ", log.noted_commit.value(), ")");
+  if (log.recorded_commit_index) {
+    ConcatTo(&text, " (committed at least up to ", log.recorded_commit_index.value(), ")");
   }
   ConcatTo(&text, " in ", log.segments.size(), log.segments.size() == 1 ? " segment" : " segments");
-  if (log.remains_end > log.end) {
-    ConcatTo(&text, ", ", log.remains_end - log.end,
+  if (log.torn_tail_end > log.records_end) {
+    ConcatTo(&text, ", ", log.torn_tail_end - log.records_end,
              " half-written bytes at its end, which the next start removes");
   }
   return text;
@@ -53,13 +53,13 @@ std::string Describe(const storage::FoundLog& log) {
 
 // Describes the last log entry. Its term and index show which node is most up to date, as in an
 // election.
-std::string LastEntry(const server::Recovered& recovered) {
-  const raft::LogPosition last = storage::LastOf(recovered);
+std::string DescribeLastEntry(const server::RecoveredState& recovered) {
+  const raft::LogPosition last = storage::LastLogPosition(recovered);
   if (!last.index) return "no entry";
   return Concat("last entry ", last.index.value(), " of term ", last.term.value());
 }
 
-std::string Describe(const server::Quarantine& quarantine) {
+std::string Describe(const server::QuarantineRecord& quarantine) {
   if (!quarantine.index) return "";
   return Concat(
       "; it is under quarantine, because other nodes had another state or another committed entry "
@@ -67,87 +67,92 @@ std::string Describe(const server::Quarantine& quarantine) {
       quarantine.index.value(), ": prefer their data");
 }
 
-std::string Describe(const server::RolledBack& rolled_back) {
-  if (!rolled_back.lost.index) return "";
-  return Concat("; it was rolled back and lacks entry ", rolled_back.lost.index.value(),
-                " of term ", rolled_back.lost.term.value(),
+std::string Describe(const server::RollbackRecord& rolled_back) {
+  if (!rolled_back.lost_entry.index) return "";
+  return Concat("; it was rolled back and lacks entry ", rolled_back.lost_entry.index.value(),
+                " of term ", rolled_back.lost_entry.term.value(),
                 ", which it had acknowledged: a node starts with it only with --force-new-cluster");
 }
 
-std::string Describe(const server::Removal& removal) {
+std::string Describe(const server::RemovalRecord& removal) {
   if (!removal.index) return "";
   return Concat("; the node was removed from its cluster, as entry ", removal.index.value(),
                 " says, and joins again only without this data");
 }
 
 // Returns the one-line summary of a node's data, prefixed with `name`.
-std::string Summary(const std::string& name, const storage::Identity& identity,
-                    const storage::LoadedSnapshot& loaded, const storage::FoundLog& log) {
-  const server::Recovered& recovered = log.result.recovered;
-  const ClusterId cluster = log.result.cluster;
-  const Incarnation reborn = recovered.new_incarnation.incarnation;
-  const Incarnation incarnation = reborn ? reborn : identity.owner.incarnation;
+std::string FormatSummary(const std::string& name, const storage::Identity& identity,
+                          const storage::LoadedSnapshot& loaded_snapshot,
+                          const storage::RecoveredLog& log) {
+  const server::RecoveredState& recovered = log.replay.recovered;
+  const ClusterId cluster = log.replay.cluster;
+  const Incarnation new_incarnation = recovered.new_incarnation.incarnation;
+  const Incarnation incarnation = new_incarnation ? new_incarnation : identity.owner.incarnation;
   return Concat(name, ": incarnation ", absl::StrFormat("%016x", incarnation.value()), ", ",
                 cluster ? absl::StrFormat("cluster %08x", cluster.value()) : "no cluster yet", ", ",
-                LastEntry(recovered), ", current term ", recovered.hard_state.term.value(), ", ",
-                Describe(loaded), ", ", Describe(log), Describe(recovered.quarantine),
-                Describe(recovered.rolled_back), Describe(recovered.removal));
+                DescribeLastEntry(recovered), ", current term ", recovered.hard_state.term.value(),
+                ", ", Describe(loaded_snapshot), ", ", Describe(log),
+                Describe(recovered.quarantine), Describe(recovered.rolled_back),
+                Describe(recovered.removal));
 }
 
 // Returns whether `status` is OK, and records it as a problem if it is not.
-bool Passed(const absl::Status& status, CheckResult* result) {
+bool RecordProblemUnlessOk(const absl::Status& status, CheckResult* result) {
   if (status.ok()) return true;
   result->problems.emplace_back(status.message());
-  result->verdict = Verdict::kDamaged;
+  result->status = DirectoryStatus::kDamaged;
   return false;
 }
 
 void CheckContents(storage::FileSystem* file_system, const std::string& directory,
                    const storage::Identity& identity, const NodeReader& reader,
                    CheckResult* result) {
-  absl::StatusOr<storage::LoadedSnapshot> loaded =
+  absl::StatusOr<storage::LoadedSnapshot> loaded_snapshot =
       storage::ReadNewestSnapshot(file_system, directory);
-  const bool snapshot_passed = Passed(loaded.status(), result);
-  absl::StatusOr<storage::FoundLog> log =
-      reader.Log(identity, snapshot_passed ? loaded->snapshot : std::nullopt);
-  if (!Passed(log.status(), result)) return;
-  for (const std::string& change : storage::DescribeFlipped(directory, *log)) {
-    result->notes.push_back(change);
+  const bool is_snapshot_intact = RecordProblemUnlessOk(loaded_snapshot.status(), result);
+  absl::StatusOr<storage::RecoveredLog> log =
+      reader.ReadLog(identity, is_snapshot_intact ? loaded_snapshot->snapshot : std::nullopt);
+  if (!RecordProblemUnlessOk(log.status(), result)) return;
+  for (const std::string& warning : storage::DescribeBitFlips(directory, *log)) {
+    result->warnings.push_back(warning);
   }
-  const absl::Status together = storage::CheckTogether(
-      directory, identity, snapshot_passed ? *loaded : storage::LoadedSnapshot(), *log);
-  if (Passed(together, result) && snapshot_passed) {
+  const absl::Status consistency = storage::CheckFilesConsistent(
+      directory, identity, is_snapshot_intact ? *loaded_snapshot : storage::LoadedSnapshot(), *log);
+  if (RecordProblemUnlessOk(consistency, result) && is_snapshot_intact) {
     const NodeId& id = identity.owner.id;
-    const bool misnamed = NameNote(*file_system, directory, identity).has_value();
-    result->summary =
-        Summary(misnamed ? Concat(directory, ", of ", id) : id, identity, *loaded, *log);
+    const bool is_misnamed =
+        MisnamedDirectoryWarning(*file_system, directory, identity).has_value();
+    result->summary = FormatSummary(is_misnamed ? Concat(directory, ", of ", id) : id, identity,
+                                    *loaded_snapshot, *log);
   }
 }
 
-void NoteStrays(const storage::FileSystem& file_system, const std::string& directory,
-                CheckResult* result) {
-  absl::StatusOr<std::vector<std::string>> strays = storage::StrayNames(file_system, directory);
-  if (!Passed(strays.status(), result)) return;
-  for (const std::string& name : *strays) {
-    result->notes.push_back(StrayNote(file_system, directory, name));
+void WarnAboutStrayFiles(const storage::FileSystem& file_system, const std::string& directory,
+                         CheckResult* result) {
+  absl::StatusOr<std::vector<std::string>> stray_files =
+      storage::ListStrayFiles(file_system, directory);
+  if (!RecordProblemUnlessOk(stray_files.status(), result)) return;
+  for (const std::string& name : *stray_files) {
+    result->warnings.push_back(StrayFileWarning(file_system, directory, name));
   }
 }
 
 // Runs the checks that a start makes before it opens the node's directory. For the new directory of
 // an upgrade, checks the node that it is for, whose own directory may be missing.
-absl::Status CheckSurroundings(storage::FileSystem* file_system, std::string_view directory,
-                               const NodeReader& reader) {
+absl::Status RunStartupPrechecks(storage::FileSystem* file_system, std::string_view directory,
+                                 const NodeReader& reader) {
   while (directory.size() > 1 && directory.ends_with('/')) directory.remove_suffix(1);
   if (directory.ends_with(storage::kUpgradingSuffix)) {
     directory.remove_suffix(storage::kUpgradingSuffix.size());
   }
-  absl::Status finished = storage::CheckFinished(*file_system, std::string(directory));
-  const std::optional<storage::Identity> identity = reader.Identity().value_or(std::nullopt);
-  if (!finished.ok() || !identity) return finished;
-  const std::string ending = Concat("/", storage::DirectoryName(identity->owner.id));
-  if (!directory.ends_with(ending) || directory == ending) return absl::OkStatus();
-  directory.remove_suffix(ending.size());
-  return storage::CheckDataDirLevel(file_system, std::string(directory), identity->owner.id)
+  absl::Status interruption_status =
+      storage::CheckNotInterrupted(*file_system, std::string(directory));
+  const std::optional<storage::Identity> identity = reader.ReadIdentity().value_or(std::nullopt);
+  if (!interruption_status.ok() || !identity) return interruption_status;
+  const std::string suffix = Concat("/", storage::DirectoryName(identity->owner.id));
+  if (!directory.ends_with(suffix) || directory == suffix) return absl::OkStatus();
+  directory.remove_suffix(suffix.size());
+  return storage::CheckDataDirDepth(file_system, std::string(directory), identity->owner.id)
       .status();
 }
 
@@ -156,26 +161,30 @@ absl::Status CheckSurroundings(storage::FileSystem* file_system, std::string_vie
 CheckResult CheckNode(storage::FileSystem* file_system, const std::string& directory) {
   CheckResult result;
   absl::StatusOr<NodeReader> reader = NodeReader::Open(file_system, directory);
-  if (!Passed(reader.status(), &result)) {
-    if (storage::IsInUse(reader.status())) result.verdict = Verdict::kInUse;
+  if (!RecordProblemUnlessOk(reader.status(), &result)) {
+    if (storage::IsInUseError(reader.status())) result.status = DirectoryStatus::kInUse;
     return result;
   }
-  if (!Passed(CheckSurroundings(file_system, directory, *reader), &result)) return result;
-  NoteStrays(*file_system, directory, &result);
-  Passed(storage::CheckPrepared(file_system, directory), &result);
-  const std::string restored = Concat(directory, "/", storage::kRestoredName);
-  const bool has_backup = file_system->Exists(restored);
-  if (has_backup && !Passed(storage::LoadSnapshot(file_system, restored).status(), &result)) {
+  if (!RecordProblemUnlessOk(RunStartupPrechecks(file_system, directory, *reader), &result)) {
     return result;
   }
-  absl::StatusOr<std::optional<storage::Identity>> identity = reader->Identity();
-  if (!Passed(identity.status(), &result)) return result;
+  WarnAboutStrayFiles(*file_system, directory, &result);
+  RecordProblemUnlessOk(storage::CheckScratchFiles(file_system, directory), &result);
+  const std::string restored_path = Concat(directory, "/", storage::kRestoredFileName);
+  const bool has_backup = file_system->Exists(restored_path);
+  if (has_backup &&
+      !RecordProblemUnlessOk(storage::LoadSnapshot(file_system, restored_path).status(), &result)) {
+    return result;
+  }
+  absl::StatusOr<std::optional<storage::Identity>> identity = reader->ReadIdentity();
+  if (!RecordProblemUnlessOk(identity.status(), &result)) return result;
   if (identity->has_value()) {
-    if (std::optional<std::string> note = NameNote(*file_system, directory, **identity)) {
-      result.notes.push_back(*std::move(note));
+    if (std::optional<std::string> warning =
+            MisnamedDirectoryWarning(*file_system, directory, **identity)) {
+      result.warnings.push_back(*std::move(warning));
     }
     CheckContents(file_system, directory, **identity, *reader, &result);
-  } else if (Passed(storage::CheckLeftovers(file_system, directory), &result)) {
+  } else if (RecordProblemUnlessOk(storage::CheckNoOrphanedData(file_system, directory), &result)) {
     result.summary = Concat(
         directory, has_backup ? ": a restored backup, from which no cluster has begun yet"
                               : ": no data, because no node has finished its first start here");

@@ -17,11 +17,11 @@ struct CheckResult {
   // Problems that keep the node from starting, one line each: file, offset and what to do.
   std::vector<std::string> problems;
   // Warnings about things that are unusual, but do not keep the node from starting.
-  std::vector<std::string> notes;
-  Verdict verdict = Verdict::kWell;
+  std::vector<std::string> warnings;
+  DirectoryStatus status = DirectoryStatus::kHealthy;
 };
 
-// Checks the directory of a single node, as found by NodeDirectories().
+// Checks the directory of a single node, as found by FindNodeDirectories().
 CheckResult CheckNode(storage::FileSystem* file_system, const std::string& directory);
 
 }  // namespace tidemark::inspect

@@ -25,11 +25,11 @@ class Commands {
  private:
   int RunOnDirectories(storage::FileSystem* file_system) const;
 
-  CLI::App* check_;
-  CLI::App* dump_;
-  std::string dir_;
+  CLI::App* check_command_;
+  CLI::App* dump_command_;
+  std::string path_;
   DumpOptions dump_options_;
-  bool exports_ = false;
+  bool is_export_ = false;
   ExportOptions export_options_;
 };
 

@@ -52,7 +52,7 @@ TEST_F(InspectCommands, AreLeftAloneUnlessAskedFor) { EXPECT_EQ(Run({}), std::nu
 TEST_F(InspectCommands, GiveALineForEachNodeThatIsWell) {
   OpenNode("n1");
   OpenNode("n2");
-  EXPECT_EQ(Run({"check", "data"}), kExitWell);
+  EXPECT_EQ(Run({"check", "data"}), kExitOk);
   EXPECT_THAT(out_, StartsWith("n1: incarnation"));
   EXPECT_THAT(out_, HasSubstr("\nn2: incarnation"));
   EXPECT_THAT(errors_, IsEmpty());
@@ -84,14 +84,14 @@ TEST_F(InspectCommands, SayThatThereIsNoNode) {
 TEST_F(InspectCommands, WarnOfStrayFiles) {
   OpenNode("n1");
   files_.SetContents("data/notes.txt", "bring milk");
-  EXPECT_EQ(Run({"check", "data"}), kExitWell);
+  EXPECT_EQ(Run({"check", "data"}), kExitOk);
   EXPECT_THAT(errors_, StartsWith("tidemark warning: data/notes.txt does not belong to a node"));
   EXPECT_THAT(out_, StartsWith("n1: incarnation"));
 }
 
 TEST_F(InspectCommands, PrintLinesOfJson) {
   OpenNode("n1");
-  EXPECT_EQ(Run({"dump", "data", "--keys"}), kExitWell);
+  EXPECT_EQ(Run({"dump", "data", "--keys"}), kExitOk);
   EXPECT_THAT(out_, StartsWith("{\"identity\": "));
   EXPECT_EQ(out_.back(), '\n');
 }

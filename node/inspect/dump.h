@@ -12,19 +12,21 @@
 namespace tidemark::inspect {
 
 struct DumpOptions {
-  bool keys = false;  // include the snapshot's keys and values
+  bool include_keys = false;  // include the snapshot's keys and values
 };
 
 // Calls `print` with one JSON object at a time: the node's identity, any restored backup, the
 // snapshot, then the log records. On damage, prints the problem and salvages the rest: the
 // snapshot's keys up to the damage, and each log segment's records up to the damage. Prints only
 // data whose checksum has been verified. Reports every problem that CheckNode reports.
-Verdict DumpNode(storage::FileSystem* file_system, const std::string& directory,
-                 const DumpOptions& options, const std::function<void(std::string_view)>& print);
+DirectoryStatus DumpNode(storage::FileSystem* file_system, const std::string& directory,
+                         const DumpOptions& options,
+                         const std::function<void(std::string_view)>& print);
 
 // Prints the contents of a backup file as JSON objects, like DumpNode().
-Verdict DumpBackup(storage::FileSystem* file_system, const std::string& path,
-                   const DumpOptions& options, const std::function<void(std::string_view)>& print);
+DirectoryStatus DumpBackup(storage::FileSystem* file_system, const std::string& path,
+                           const DumpOptions& options,
+                           const std::function<void(std::string_view)>& print);
 
 }  // namespace tidemark::inspect
 

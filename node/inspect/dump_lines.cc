@@ -14,7 +14,7 @@ using json::ObjectWriter;
 
 // Returns the JSON line {<fields>}.
 template <typename Fields>
-std::string Line(Fields write_fields) {
+std::string JsonLine(Fields write_fields) {
   std::string line;
   ObjectWriter object(&line);
   write_fields(&object);
@@ -24,14 +24,14 @@ std::string Line(Fields write_fields) {
 
 // Returns the JSON line {"<kind>": {<fields>}}.
 template <typename Fields>
-std::string Line(std::string_view kind, Fields write_fields) {
-  return Line([&](ObjectWriter* object) { *object->Begin(kind) += Line(write_fields); });
+std::string JsonLine(std::string_view kind, Fields write_fields) {
+  return JsonLine([&](ObjectWriter* object) { *object->Begin(kind) += JsonLine(write_fields); });
 }
 
 }  // namespace
 
 std::string IdentityLine(std::string_view directory, const storage::Identity& identity) {
-  return Line("identity", [&](ObjectWriter* fields) {
+  return JsonLine("identity", [&](ObjectWriter* fields) {
     fields->String("directory", directory);
     fields->String("node_id", identity.owner.id);
     fields->Strings("node_ids", identity.node_ids);
@@ -41,26 +41,28 @@ std::string IdentityLine(std::string_view directory, const storage::Identity& id
 }
 
 std::string SnapshotLine(std::string_view file, const raft::Snapshot& snapshot,
-                         const kv::StateHead& head) {
-  return Line("snapshot", [&](ObjectWriter* fields) {
+                         const kv::StateHeader& header) {
+  return JsonLine("snapshot", [&](ObjectWriter* fields) {
     fields->String("file", file);
     fields->Integer("term", snapshot.last_included.term.value());
     fields->Integer("index", snapshot.last_included.index.value());
-    fields->Integer("bytes", snapshot.bytes);
+    fields->Integer("bytes", snapshot.file_bytes);
     fields->Hex("checksum", snapshot.checksum, 16);
     ObjectWriter configuration(fields->Begin("configuration"));
     wire::AppendConfigurationText(snapshot.configuration, &configuration);
     configuration.Close();
-    json::JsonFieldWriter(fields).Object("state", head);
+    json::JsonFieldWriter(fields).Object("state", header);
   });
 }
 
-std::string KeyLine(const kv::KeyPart& key, protocol::LogIndex versions_from) {
-  return Line([&](ObjectWriter* object) {
+std::string KeyLine(const kv::KeyPart& key, protocol::LogIndex versions_start_index) {
+  return JsonLine([&](ObjectWriter* object) {
     object->Value("key", key.key);
     object->Value("value", key.value);
     const auto& [mod_index, ttl_ms, deadline_ms] = key.version;
-    if (versions_from != 0) object->Integer("mod_index", std::max(mod_index, versions_from));
+    if (versions_start_index != 0) {
+      object->Integer("mod_index", std::max(mod_index, versions_start_index));
+    }
     if (ttl_ms != 0) object->Integer("ttl_ms", ttl_ms);
     if (deadline_ms != 0) object->Integer("deadline_ms", deadline_ms);
   });
@@ -68,7 +70,7 @@ std::string KeyLine(const kv::KeyPart& key, protocol::LogIndex versions_from) {
 
 std::string RecordLine(std::string_view file, uint64_t offset, bool in_snapshot,
                        const server::Record& record) {
-  return Line([&](ObjectWriter* object) {
+  return JsonLine([&](ObjectWriter* object) {
     object->String("file", file);
     object->Integer("offset", offset);
     if (in_snapshot) object->Bool("in_snapshot", true);
@@ -77,11 +79,11 @@ std::string RecordLine(std::string_view file, uint64_t offset, bool in_snapshot,
 }
 
 std::string ProblemLine(std::string_view problem) {
-  return Line([&](ObjectWriter* object) { object->String("problem", problem); });
+  return JsonLine([&](ObjectWriter* object) { object->String("problem", problem); });
 }
 
 std::string NoteLine(std::string_view note) {
-  return Line([&](ObjectWriter* object) { object->String("note", note); });
+  return JsonLine([&](ObjectWriter* object) { object->String("note", note); });
 }
 
 }  // namespace tidemark::inspect

@@ -15,12 +15,12 @@
 namespace tidemark::inspect {
 
 std::string IdentityLine(std::string_view directory, const storage::Identity& identity);
-// Formats the summary line of a snapshot. `head` is the first part of its state.
+// Formats the summary line of a snapshot. `header` is the first part of its state.
 std::string SnapshotLine(std::string_view file, const raft::Snapshot& snapshot,
-                         const kv::StateHead& head);
-// Formats one key. `versions_from` is the index from which the state tracks key versions, or 0 if
-// it tracks none.
-std::string KeyLine(const kv::KeyPart& key, protocol::LogIndex versions_from);
+                         const kv::StateHeader& header);
+// Formats one key. `versions_start_index` is the index from which the state tracks key versions, or
+// 0 if it tracks none.
+std::string KeyLine(const kv::KeyPart& key, protocol::LogIndex versions_start_index);
 // Formats one log record. `in_snapshot` is true for an entry that the snapshot also contains.
 std::string RecordLine(std::string_view file, uint64_t offset, bool in_snapshot,
                        const server::Record& record);

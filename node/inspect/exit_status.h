@@ -5,8 +5,8 @@
 namespace tidemark::inspect {
 
 enum ExitStatus : int {
-  kExitWell = 0,
-  kExitOutputGone = 1,
+  kExitOk = 0,
+  kExitStdoutFailed = 1,
   kExitDamaged = 3,  // the data is damaged or unreadable
   kExitInUse = 5,    // a node is running in the directory
 };

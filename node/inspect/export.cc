@@ -16,13 +16,13 @@ namespace {
 
 // Returns the backup file that `path` refers to. For a node's directory, that is its restored
 // backup. The node's snapshot would not do, because it lacks the writes that are in the log.
-absl::StatusOr<std::string> BackupAt(const storage::FileSystem& file_system,
-                                     const std::string& path) {
+absl::StatusOr<std::string> ResolveBackupFile(const storage::FileSystem& file_system,
+                                              const std::string& path) {
   if (!file_system.List(path).ok()) return path;
-  const absl::StatusOr<FoundDirectories> found = NodeDirectories(file_system, path);
-  if (found.ok() && found->nodes.size() == 1) {
-    std::string restored = Concat(found->nodes.front(), "/", storage::kRestoredName);
-    if (file_system.Exists(restored)) return restored;
+  const absl::StatusOr<FoundDirectories> directories = FindNodeDirectories(file_system, path);
+  if (directories.ok() && directories->paths.size() == 1) {
+    std::string restored_path = Concat(directories->paths.front(), "/", storage::kRestoredFileName);
+    if (file_system.Exists(restored_path)) return restored_path;
   }
   return absl::FailedPreconditionError(Concat(
       "--export needs the file of a backup, or the freshly restored directory of one node, and ",
@@ -31,8 +31,8 @@ absl::StatusOr<std::string> BackupAt(const storage::FileSystem& file_system,
 
 // Returns the lifetime that a key has left `age_ms` after a snapshot whose clock shows `clock_ms`,
 // or nullopt if the key does not expire.
-std::optional<uint64_t> RemainingMs(const kv::KeyVersion& version, uint64_t clock_ms,
-                                    uint64_t age_ms) {
+std::optional<uint64_t> RemainingTtlMs(const kv::KeyVersion& version, uint64_t clock_ms,
+                                       uint64_t age_ms) {
   if (!version.expires()) return std::nullopt;
   const uint64_t deadline_ms =
       version.deadline_ms != 0 ? version.deadline_ms : clock_ms + version.ttl_ms;
@@ -44,38 +44,40 @@ std::optional<uint64_t> RemainingMs(const kv::KeyVersion& version, uint64_t cloc
 absl::StatusOr<ExportCounts> ExportBackup(storage::FileSystem* file_system, const std::string& path,
                                           const ExportOptions& options,
                                           const std::function<void(std::string_view)>& print) {
-  const absl::StatusOr<std::string> file = BackupAt(*file_system, path);
-  if (!file.ok()) return file.status();
-  const auto ignore = [](const kv::StatePart&) { return absl::OkStatus(); };
-  absl::Status status = storage::ReadSnapshotParts(file_system, *file, ignore).status();
+  const absl::StatusOr<std::string> backup_path = ResolveBackupFile(*file_system, path);
+  if (!backup_path.ok()) return backup_path.status();
+  const auto ignore_part = [](const kv::StatePart&) { return absl::OkStatus(); };
+  absl::Status status = storage::ReadSnapshotParts(file_system, *backup_path, ignore_part).status();
   if (!status.ok()) return status;
-  const absl::StatusOr<storage::SnapshotTime> taken = storage::ReadSnapshotTime(file_system, *file);
-  if (!taken.ok()) return taken.status();
-  const uint64_t age_ms = taken->AgeMs(options.wall_clock()).value_or(0);
-  std::string beginning;  // the prefix as a JSON string, without the closing quote
+  const absl::StatusOr<storage::SnapshotTime> backup_time =
+      storage::ReadSnapshotTime(file_system, *backup_path);
+  if (!backup_time.ok()) return backup_time.status();
+  const uint64_t age_ms = backup_time->AgeMs(options.wall_clock()).value_or(0);
+  std::string key_prefix;  // the prefix as a JSON string, without the closing quote
   if (!options.prefix.empty()) {
-    json::AppendQuoted(options.prefix, &beginning);
-    beginning.pop_back();
+    json::AppendQuoted(options.prefix, &key_prefix);
+    key_prefix.pop_back();
   }
   ExportCounts counts;
   uint64_t clock_ms = 0;
-  const auto take = [&](const kv::StatePart& part) {
-    const auto* const head = std::get_if<kv::StateHead>(&part);
-    if (head != nullptr && head->versions) clock_ms = head->versions->clock_ms;
+  const auto export_part = [&](const kv::StatePart& part) {
+    const auto* const header = std::get_if<kv::StateHeader>(&part);
+    if (header != nullptr && header->versioning) clock_ms = header->versioning->clock_ms;
     const auto* const key = std::get_if<kv::KeyPart>(&part);
-    if (key == nullptr || !key->key.starts_with(beginning)) return absl::OkStatus();
-    const std::optional<uint64_t> ttl_ms = RemainingMs(key->version, clock_ms, age_ms);
+    if (key == nullptr || !key->key.starts_with(key_prefix)) return absl::OkStatus();
+    const std::optional<uint64_t> ttl_ms = RemainingTtlMs(key->version, clock_ms, age_ms);
     if (options.skip_expiring && ttl_ms) {
-      ++counts.skipped;
+      ++counts.skipped_keys;
     } else if (ttl_ms == 0) {
-      ++counts.expired;
+      ++counts.expired_keys;
     } else {
-      ++counts.printed;
-      print(KeyLine({key->key, key->value, {.ttl_ms = ttl_ms.value_or(0)}}, /*versions_from=*/0));
+      ++counts.printed_keys;
+      print(KeyLine({key->key, key->value, {.ttl_ms = ttl_ms.value_or(0)}},
+                    /*versions_start_index=*/0));
     }
     return absl::OkStatus();
   };
-  status = storage::ReadSnapshotParts(file_system, *file, take).status();
+  status = storage::ReadSnapshotParts(file_system, *backup_path, export_part).status();
   if (!status.ok()) return status;
   return counts;
 }

@@ -20,9 +20,9 @@ struct ExportOptions {
 };
 
 struct ExportCounts {
-  uint64_t printed = 0;
-  uint64_t skipped = 0;  // keys left out because they have a TTL
-  uint64_t expired = 0;  // keys left out because their TTL has run out since the backup
+  uint64_t printed_keys = 0;
+  uint64_t skipped_keys = 0;  // keys left out because they have a TTL
+  uint64_t expired_keys = 0;  // keys left out because their TTL has run out since the backup
 };
 
 // Prints the keys of the backup at `path`, which is a file or a freshly restored node directory.

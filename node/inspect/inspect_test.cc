@@ -45,7 +45,7 @@ constexpr char kSnapshot[] = "data/n1/snapshot-0000000000000003-0000000000000002
 
 const raft::Configuration kConfiguration{
     ClusterId(0xc1), {Member{"n1", Incarnation(0xa1)}, Member{"n2", Incarnation(0xa2)}}};
-const protocol::Command kOpening{{0, 0, 0}, protocol::OpenWriter{"n1", 0xa1, 1}};
+const protocol::Command kOpening{{0, 0, 0}, protocol::RegisterWriter{"n1", 0xa1, 1}};
 const protocol::Command kWrite{{2, 1, 1}, protocol::Write{"\"k\"", "[1,2]"}};
 
 server::Record EntryAt(uint64_t index, decltype(raft::Entry::body) body) {
@@ -53,7 +53,7 @@ server::Record EntryAt(uint64_t index, decltype(raft::Entry::body) body) {
 }
 
 server::Record CommandAt(uint64_t index, const protocol::Command& command) {
-  return EntryAt(index, kv::Encode(command));
+  return EntryAt(index, kv::EncodeCommand(command));
 }
 
 // The encoded state after entry 3, which is `last`.
@@ -65,9 +65,9 @@ std::string State(const protocol::Command& last) {
   machine.Apply(3, last);
   std::string bytes;
   std::vector<kv::StatePart> parts;
-  machine.BeginCopy();
+  machine.BeginSnapshot();
   for (bool more = true; more;) {
-    more = machine.NextParts(1'000, &parts);
+    more = machine.NextSnapshotParts(1'000, &parts);
     for (const kv::StatePart& part : parts) wire::AppendStatePart(part, &bytes);
   }
   return bytes;
@@ -86,9 +86,9 @@ class Inspect : public testing::Test {
   void MakeNode(bool with_snapshot) {
     storage::NodeStorage node = OpenNode("n1");
     node.log->Append({raft::HardState{Term(2), {"n2", Incarnation(0xa2)}},
-                      EntryAt(1, raft::ConfigurationEntry{kConfiguration, raft::Stamp(7)}),
-                      server::WriterNumber{1, 7}, CommandAt(2, kOpening), CommandAt(3, kWrite),
-                      CommandAt(4, kWrite)});
+                      EntryAt(1, raft::ConfigurationEntry{kConfiguration, raft::TermStamp(7)}),
+                      server::WriterRegistrationRecord{1, 7}, CommandAt(2, kOpening),
+                      CommandAt(3, kWrite), CommandAt(4, kWrite)});
     ASSERT_TRUE(node.log->Sync().ok());
     if (with_snapshot) TakeSnapshot(kWrite, &node);
   }
@@ -98,31 +98,31 @@ class Inspect : public testing::Test {
     raft::Snapshot snapshot;
     snapshot.last_included = {Term(2), Index(3)};
     snapshot.configuration = kConfiguration;
-    ASSERT_TRUE(node->snapshots->Begin(snapshot).ok());
-    ASSERT_TRUE(node->snapshots->Add(State(last)).ok());
-    ASSERT_TRUE(node->snapshots->Finish().ok());
+    ASSERT_TRUE(node->snapshots->BeginSnapshot(snapshot).ok());
+    ASSERT_TRUE(node->snapshots->AppendState(State(last)).ok());
+    ASSERT_TRUE(node->snapshots->FinishSnapshot().ok());
   }
 
   void Flip(const std::string& path, size_t at) {
-    std::string bytes = files_.Contents(path);
+    std::string bytes = files_.ReadContents(path);
     ASSERT_LT(at, bytes.size());
     bytes[at] ^= 1;
     files_.SetContents(path, bytes);
   }
 
   CheckResult Check() {
-    const uint64_t operations = files_.operations();
+    const uint64_t operations = files_.operation_count();
     CheckResult result = CheckNode(&files_, kNode);
-    EXPECT_EQ(files_.operations(), operations) << "it has changed something";
+    EXPECT_EQ(files_.operation_count(), operations) << "it has changed something";
     return result;
   }
 
   std::vector<std::string> Dump(bool keys = false) {
     std::vector<std::string> lines;
-    const uint64_t operations = files_.operations();
-    verdict_ = DumpNode(&files_, kNode, {.keys = keys},
+    const uint64_t operations = files_.operation_count();
+    verdict_ = DumpNode(&files_, kNode, {.include_keys = keys},
                         [&](std::string_view line) { lines.emplace_back(line); });
-    EXPECT_EQ(files_.operations(), operations) << "it has changed something";
+    EXPECT_EQ(files_.operation_count(), operations) << "it has changed something";
     for (const std::string& line : lines) EXPECT_TRUE(json::ParseJson(line).ok()) << line;
     return lines;
   }
@@ -135,7 +135,7 @@ class Inspect : public testing::Test {
   }
 
   storage::SimulatedFileSystem files_;
-  Verdict verdict_ = Verdict::kWell;
+  DirectoryStatus verdict_ = DirectoryStatus::kHealthy;
 };
 
 // --- Where nodes are ----------------------------------------------------------------------------
@@ -145,12 +145,12 @@ TEST_F(Inspect, FindsTheNodesOfADirectory) {
   OpenNode("n1");
   ASSERT_TRUE(files_.MakeDirectories("data/something").ok());
   files_.SetContents("data/notes.txt", "bring milk");
-  const FoundDirectories found = *NodeDirectories(files_, "data");
-  EXPECT_THAT(found.nodes, ElementsAre("data/n1", "data/n2"));
-  EXPECT_THAT(found.notes, ElementsAre(HasSubstr("data/notes.txt does not belong to a node"),
-                                       HasSubstr("data/something")));
-  EXPECT_THAT(NodeDirectories(files_, "data/n1")->nodes, ElementsAre("data/n1"));
-  EXPECT_TRUE(absl::IsNotFound(NodeDirectories(files_, "data/something").status()));
+  const FoundDirectories found = *FindNodeDirectories(files_, "data");
+  EXPECT_THAT(found.paths, ElementsAre("data/n1", "data/n2"));
+  EXPECT_THAT(found.warnings, ElementsAre(HasSubstr("data/notes.txt does not belong to a node"),
+                                          HasSubstr("data/something")));
+  EXPECT_THAT(FindNodeDirectories(files_, "data/n1")->paths, ElementsAre("data/n1"));
+  EXPECT_TRUE(absl::IsNotFound(FindNodeDirectories(files_, "data/something").status()));
 }
 
 // A copy has no lock, and its identity may be lost.
@@ -160,9 +160,9 @@ TEST_F(Inspect, FindsWhatIsLeftOfANode) {
   for (const char* name : {"identity", "lock"}) {
     ASSERT_TRUE(files_.Remove(Concat(kNode, "/", name)).ok());
   }
-  EXPECT_THAT(NodeDirectories(files_, "data")->nodes, ElementsAre("data/n1", "data/n2"));
-  EXPECT_THAT(NodeDirectories(files_, kNode)->nodes, ElementsAre(kNode));
-  EXPECT_EQ(Check().verdict, Verdict::kDamaged);
+  EXPECT_THAT(FindNodeDirectories(files_, "data")->paths, ElementsAre("data/n1", "data/n2"));
+  EXPECT_THAT(FindNodeDirectories(files_, kNode)->paths, ElementsAre(kNode));
+  EXPECT_EQ(Check().status, DirectoryStatus::kDamaged);
 }
 
 // A file system that is mounted at --data-dir, as a user sees it who is not root.
@@ -174,17 +174,18 @@ class MountedFiles final : public storage::FileSystem {
     return absl::PermissionDeniedError(directory);
   }
   bool Exists(const std::string& /*path*/) const override { return true; }
-  absl::StatusOr<std::unique_ptr<storage::File>> Open(const std::string&, Mode) override {
+  absl::StatusOr<std::unique_ptr<storage::File>> Open(const std::string&, OpenMode) override {
     return No();
   }
   absl::Status MakeDirectories(const std::string&) override { return No(); }
   absl::Status SyncDirectory(const std::string&) override { return No(); }
   absl::Status Rename(const std::string&, const std::string&) override { return No(); }
   absl::Status Remove(const std::string&) override { return No(); }
-  absl::StatusOr<std::unique_ptr<storage::Lock>> TakeLock(const std::string&) override {
+  absl::StatusOr<std::unique_ptr<storage::DirectoryLock>> LockExclusive(
+      const std::string&) override {
     return No();
   }
-  absl::StatusOr<std::unique_ptr<storage::Lock>> ShareLock(const std::string&) override {
+  absl::StatusOr<std::unique_ptr<storage::DirectoryLock>> LockShared(const std::string&) override {
     return No();
   }
 
@@ -193,9 +194,9 @@ class MountedFiles final : public storage::FileSystem {
 };
 
 TEST(InspectMounted, LeavesLostAndFoundAlone) {
-  const FoundDirectories found = *NodeDirectories(MountedFiles(), "data");
-  EXPECT_THAT(found.nodes, ElementsAre("data/n1", "data/n2"));
-  EXPECT_THAT(found.notes, ElementsAre(HasSubstr("data/lost+found may not be read")));
+  const FoundDirectories found = *FindNodeDirectories(MountedFiles(), "data");
+  EXPECT_THAT(found.paths, ElementsAre("data/n1", "data/n2"));
+  EXPECT_THAT(found.warnings, ElementsAre(HasSubstr("data/lost+found may not be read")));
 }
 
 // --- Check --------------------------------------------------------------------------------------
@@ -237,9 +238,9 @@ TEST(InspectOnDisk, FindsAllThatKeepsANodeFromStarting) {
 TEST_F(Inspect, SaysWhatANodeRemembers) {
   MakeNode(true);
   const CheckResult result = Check();
-  EXPECT_EQ(result.verdict, Verdict::kWell);
+  EXPECT_EQ(result.status, DirectoryStatus::kHealthy);
   EXPECT_THAT(result.problems, IsEmpty());
-  const std::string bytes = std::to_string(files_.Contents(kSnapshot).size());
+  const std::string bytes = std::to_string(files_.ReadContents(kSnapshot).size());
   EXPECT_EQ(
       result.summary,
       "n1: incarnation 00000000000000a1, cluster 000000c1, last entry 4 of term 2, current term "
@@ -273,7 +274,7 @@ TEST_F(Inspect, SaysAndShowsThatAMemoryHasRolledBack) {
   MakeNode(false);
   {
     storage::NodeStorage node = OpenNode("n1");
-    node.log->Append({server::RolledBack{{Term(2), Index(9)}}});
+    node.log->Append({server::RollbackRecord{{Term(2), Index(9)}}});
     ASSERT_TRUE(node.log->Sync().ok());
   }
   EXPECT_THAT(Check().summary, HasSubstr("it was rolled back and lacks entry 9 of term 2"));
@@ -286,7 +287,7 @@ TEST_F(Inspect, SaysThatANodeIsUnderQuarantine) {
   MakeNode(false);
   {
     storage::NodeStorage node = OpenNode("n1");
-    node.log->Append({server::Quarantine{Index(3)}});
+    node.log->Append({server::QuarantineRecord{Index(3)}});
     ASSERT_TRUE(node.log->Sync().ok());
   }
   EXPECT_THAT(Check().summary, HasSubstr("; it is under quarantine, because other nodes had "
@@ -297,7 +298,7 @@ TEST_F(Inspect, SaysThatItsNodeWasRemoved) {
   MakeNode(false);
   {
     storage::NodeStorage node = OpenNode("n1");
-    node.log->Append({server::Removal{Index(9)}});
+    node.log->Append({server::RemovalRecord{Index(9)}});
     ASSERT_TRUE(node.log->Sync().ok());
   }
   EXPECT_THAT(Check().summary, HasSubstr("removed from its cluster, as entry 9 says"));
@@ -313,16 +314,16 @@ TEST_F(Inspect, SaysThatANewNodeRemembersNothing) {
 
 TEST_F(Inspect, SaysThatAFirstStartCameToNoEnd) {
   ASSERT_TRUE(files_.MakeDirectories(kNode).ok());
-  ASSERT_TRUE(files_.TakeLock("data/n1/lock").ok());
+  ASSERT_TRUE(files_.LockExclusive("data/n1/lock").ok());
   const CheckResult result = Check();
-  EXPECT_EQ(result.verdict, Verdict::kWell);
+  EXPECT_EQ(result.status, DirectoryStatus::kHealthy);
   EXPECT_THAT(result.summary, HasSubstr("no data"));
 }
 
 TEST_F(Inspect, SaysThatAnIdentityIsLost) {
   MakeNode(true);
   ASSERT_TRUE(files_.Remove("data/n1/identity").ok());
-  EXPECT_EQ(Check().verdict, Verdict::kDamaged);
+  EXPECT_EQ(Check().status, DirectoryStatus::kDamaged);
   const std::vector<std::string> lines = Dump();
   EXPECT_EQ(Entries(lines), 4u);
   EXPECT_THAT(lines.at(0), StartsWith(R"({"snapshot")"));
@@ -333,34 +334,35 @@ TEST_F(Inspect, SaysThatATailIsTorn) {
   {
     storage::NodeStorage node = OpenNode("n1");
     const protocol::Command large{{2, 1, 1}, protocol::Write{"\"k\"", std::string(3'000, '1')}};
-    node.log->Append({EntryAt(1, raft::ConfigurationEntry{kConfiguration, raft::Stamp(7)})});
+    node.log->Append({EntryAt(1, raft::ConfigurationEntry{kConfiguration, raft::TermStamp(7)})});
     node.log->Append({CommandAt(2, large)});
     ASSERT_TRUE(node.log->Sync().ok());
   }
-  std::string bytes = files_.Contents(kLog);
+  std::string bytes = files_.ReadContents(kLog);
   bytes.replace(1'024, 512, 512, '\0');  // one sector was not written
   files_.SetContents(kLog, bytes);
   const CheckResult result = Check();
-  EXPECT_EQ(result.verdict, Verdict::kWell);
+  EXPECT_EQ(result.status, DirectoryStatus::kHealthy);
   EXPECT_THAT(result.summary, HasSubstr("entries 1 to 1"));
   EXPECT_THAT(result.summary, HasSubstr("half-written bytes at its end"));
 }
 
 TEST_F(Inspect, WarnsOfADiskThatHasChangedWhatIsNotInUse) {
   MakeNode(true);
-  Flip(kLog, files_.Contents(kLog).size() - 2'000);
+  Flip(kLog, files_.ReadContents(kLog).size() - 2'000);
   const CheckResult result = Check();
-  EXPECT_EQ(result.verdict, Verdict::kWell);
+  EXPECT_EQ(result.status, DirectoryStatus::kHealthy);
   EXPECT_NE(result.summary, "");
-  EXPECT_THAT(result.notes, ElementsAre(StartsWith(std::string(kLog) + " had changed at byte ")));
+  EXPECT_THAT(result.warnings,
+              ElementsAre(StartsWith(std::string(kLog) + " had changed at byte ")));
 }
 
 TEST_F(Inspect, NamesAllThatIsDamaged) {
   MakeNode(true);
-  Flip(kSnapshot, files_.Contents(kSnapshot).size() - 1);
+  Flip(kSnapshot, files_.ReadContents(kSnapshot).size() - 1);
   Flip(kLog, 600);
   const CheckResult result = Check();
-  EXPECT_EQ(result.verdict, Verdict::kDamaged);
+  EXPECT_EQ(result.status, DirectoryStatus::kDamaged);
   EXPECT_EQ(result.summary, "");
   EXPECT_THAT(result.problems,
               ElementsAre(StartsWith(std::string(kSnapshot) + " is damaged at byte "),
@@ -376,18 +378,19 @@ TEST_F(Inspect, DoesNotBlameTheLogForTheSnapshot) {
 TEST_F(Inspect, LeavesANodeThatRunsAlone) {
   const storage::NodeStorage running = OpenNode("n1");
   const CheckResult result = Check();
-  EXPECT_EQ(result.verdict, Verdict::kInUse);
+  EXPECT_EQ(result.status, DirectoryStatus::kInUse);
   EXPECT_EQ(result.problems.size(), 1u);
   Dump();
-  EXPECT_EQ(verdict_, Verdict::kInUse);
+  EXPECT_EQ(verdict_, DirectoryStatus::kInUse);
 }
 
 TEST_F(Inspect, SaysWhatNoNodeHasPutThere) {
   MakeNode(true);
   files_.SetContents("data/n1/log-1.bak", "old");
   const CheckResult result = Check();
-  EXPECT_EQ(result.verdict, Verdict::kWell);
-  EXPECT_THAT(result.notes, ElementsAre(StartsWith("data/n1/log-1.bak does not belong to a node")));
+  EXPECT_EQ(result.status, DirectoryStatus::kHealthy);
+  EXPECT_THAT(result.warnings,
+              ElementsAre(StartsWith("data/n1/log-1.bak does not belong to a node")));
 }
 
 TEST_F(Inspect, SaysThatADirectoryIsNotCalledAsItsNodes) {
@@ -395,19 +398,21 @@ TEST_F(Inspect, SaysThatADirectoryIsNotCalledAsItsNodes) {
   ASSERT_TRUE(files_.MakeDirectories("data/backup").ok());
   const std::vector<std::string> names = *files_.List(kNode);
   for (const std::string& name : names) {
-    files_.SetContents("data/backup/" + name, files_.Contents("data/n1/" + name));
+    files_.SetContents("data/backup/" + name, files_.ReadContents("data/n1/" + name));
   }
   CheckResult result = CheckNode(&files_, "data/backup");
-  EXPECT_EQ(result.verdict, Verdict::kWell);
+  EXPECT_EQ(result.status, DirectoryStatus::kHealthy);
   EXPECT_THAT(result.summary, StartsWith("data/backup, of n1: incarnation "));
-  EXPECT_THAT(result.notes, ElementsAre("data/backup contains data of node n1, which does not use "
-                                        "it, because its directory is data/n1"));
-  EXPECT_THAT(CheckNode(&files_, "data/n1/").notes, IsEmpty());
+  EXPECT_THAT(result.warnings,
+              ElementsAre("data/backup contains data of node n1, which does not use "
+                          "it, because its directory is data/n1"));
+  EXPECT_THAT(CheckNode(&files_, "data/n1/").warnings, IsEmpty());
 
   ASSERT_TRUE(files_.Remove("data/n1/identity").ok());
   result = CheckNode(&files_, "data/backup");
-  EXPECT_THAT(result.notes, ElementsAre(AllOf(HasSubstr("data/backup contains the data of node n1"),
-                                              HasSubstr("with the name n1: rename it"))));
+  EXPECT_THAT(result.warnings,
+              ElementsAre(AllOf(HasSubstr("data/backup contains the data of node n1"),
+                                HasSubstr("with the name n1: rename it"))));
 }
 
 TEST_F(Inspect, SaysThatANodeHasMovedItsDirectoryAside) {
@@ -416,30 +421,30 @@ TEST_F(Inspect, SaysThatANodeHasMovedItsDirectoryAside) {
   for (const char* name :
        {"data/n1.rolled-back", "data/n1.rolled-back-2/", "data/n1.former", "n1.former-10"}) {
     EXPECT_THAT(
-        NameNote(files_, name, identity),
+        MisnamedDirectoryWarning(files_, name, identity),
         Optional(AllOf(HasSubstr("moved it aside itself: delete it"), Not(HasSubstr("rename")))));
   }
   for (const char* name :
        {"data/n2.former", "data/n1.former-", "data/n1.former-old", "data/n1.x"}) {
-    EXPECT_THAT(NameNote(files_, name, identity), Optional(HasSubstr("rename it")));
+    EXPECT_THAT(MisnamedDirectoryWarning(files_, name, identity), Optional(HasSubstr("rename it")));
   }
 }
 
 TEST_F(Inspect, SaysThatASnapshotIsOfAnotherCluster) {
   MakeNode(true);
-  const std::string snapshot = files_.Contents(kSnapshot);
+  const std::string snapshot = files_.ReadContents(kSnapshot);
   files_ = storage::SimulatedFileSystem();
   {
     storage::NodeStorage node = OpenNode("n1");
     raft::Configuration other = kConfiguration;
     other.cluster = ClusterId(0xc2);
-    node.log->Append({EntryAt(1, raft::ConfigurationEntry{other, raft::Stamp(7), {}}),
+    node.log->Append({EntryAt(1, raft::ConfigurationEntry{other, raft::TermStamp(7), {}}),
                       CommandAt(2, kOpening), CommandAt(3, kWrite)});
     ASSERT_TRUE(node.log->Sync().ok());
   }
   files_.SetContents(kSnapshot, snapshot);
   const CheckResult result = Check();
-  EXPECT_EQ(result.verdict, Verdict::kDamaged);
+  EXPECT_EQ(result.status, DirectoryStatus::kDamaged);
   EXPECT_THAT(result.problems,
               ElementsAre(HasSubstr("one of the two was put here from elsewhere")));
 }
@@ -458,7 +463,7 @@ TEST_F(Inspect, ShowsWhoseMemoryItIs) {
   EXPECT_EQ(Dump().at(0),
             R"({"identity": {"directory": "data/n1", "node_id": "n1", "node_ids": ["n1", "n2"], )"
             R"("incarnation": "00000000000000a1", "cluster": null}})");
-  EXPECT_EQ(verdict_, Verdict::kWell);
+  EXPECT_EQ(verdict_, DirectoryStatus::kHealthy);
 }
 
 TEST_F(Inspect, ShowsEachRecord) {
@@ -526,7 +531,7 @@ TEST_F(Inspect, ShowsWhatStandsBesideDamage) {
   MakeNode(true);
   Flip(kSnapshot, 30);
   const std::vector<std::string> lines = Dump();
-  EXPECT_EQ(verdict_, Verdict::kDamaged);
+  EXPECT_EQ(verdict_, DirectoryStatus::kDamaged);
   EXPECT_THAT(lines.at(0), StartsWith(R"({"identity")"));
   EXPECT_THAT(lines.at(1), StartsWith(std::string(R"({"problem": ")") + kSnapshot));
   EXPECT_THAT(lines.back(), HasSubstr(R"("index": 4)"));
@@ -543,9 +548,9 @@ TEST_F(Inspect, ShowsTheKeysBeforeTheDamageInASnapshot) {
     storage::NodeStorage node = OpenNode("n1");
     TakeSnapshot({{2, 1, 1}, txn}, &node);
   }
-  Flip(kSnapshot, files_.Contents(kSnapshot).size() - 100);  // in the last of four blocks
+  Flip(kSnapshot, files_.ReadContents(kSnapshot).size() - 100);  // in the last of four blocks
   const std::vector<std::string> lines = Dump(true);
-  EXPECT_EQ(verdict_, Verdict::kDamaged);
+  EXPECT_EQ(verdict_, DirectoryStatus::kDamaged);
   const auto problem = std::find_if(lines.begin(), lines.end(), [](const std::string& line) {
     return line.starts_with(R"({"problem")");
   });
@@ -582,12 +587,12 @@ class InspectDamaged : public Inspect {
   }
   static std::string Segment(int number) { return Concat("data/n1/log-000000000000000", number); }
   void Cut(int number, size_t bytes) {
-    files_.SetContents(Segment(number), files_.Contents(Segment(number)).substr(0, bytes));
+    files_.SetContents(Segment(number), files_.ReadContents(Segment(number)).substr(0, bytes));
   }
   // How many entries are printed. There must be a problem, and the same ones as in Check.
   size_t Left() {
     const std::vector<std::string> lines = Dump();
-    EXPECT_EQ(verdict_, Verdict::kDamaged);
+    EXPECT_EQ(verdict_, DirectoryStatus::kDamaged);
     for (const std::string& problem : Check().problems) {
       EXPECT_THAT(lines, testing::Contains(HasSubstr(problem)));
     }
@@ -628,27 +633,27 @@ TEST_F(InspectDamaged, ShowsTheOtherSegmentsIfOneIsMissing) {
 // Each file is intact, and the node does not start.
 TEST_F(Inspect, SaysInADumpWhatDoesNotBelongTogether) {
   MakeNode(true);
-  const std::string snapshot = files_.Contents(kSnapshot);
+  const std::string snapshot = files_.ReadContents(kSnapshot);
   files_ = storage::SimulatedFileSystem();
   {
     storage::NodeStorage node = OpenNode("n1");
     raft::Configuration other = kConfiguration;
     other.cluster = ClusterId(0xc2);
-    node.log->Append({EntryAt(1, raft::ConfigurationEntry{other, raft::Stamp(7), {}})});
+    node.log->Append({EntryAt(1, raft::ConfigurationEntry{other, raft::TermStamp(7), {}})});
     ASSERT_TRUE(node.log->Sync().ok());
-    while (*node.log->MakeRoom()) continue;
+    while (*node.log->PreallocateStep()) continue;
   }
   files_.SetContents(kSnapshot, snapshot);
   EXPECT_THAT(Dump(), testing::Contains(StartsWith(R"({"problem": )")));
-  EXPECT_EQ(verdict_, Verdict::kDamaged);
+  EXPECT_EQ(verdict_, DirectoryStatus::kDamaged);
 }
 
 TEST_F(Inspect, ShowsWhatStandsBeforeDamage) {
   MakeNode(false);
-  const std::string whole = files_.Contents(kLog);
+  const std::string whole = files_.ReadContents(kLog);
   Flip(kLog, whole.find_last_not_of('\0') - 4);
   const std::vector<std::string> lines = Dump();
-  EXPECT_EQ(verdict_, Verdict::kDamaged);
+  EXPECT_EQ(verdict_, DirectoryStatus::kDamaged);
   EXPECT_THAT(lines.at(lines.size() - 2), HasSubstr(R"("index": 3)"));
   EXPECT_THAT(lines.back(), StartsWith(std::string(R"({"problem": ")") + kLog));
 }

@@ -9,13 +9,14 @@ namespace tidemark::inspect {
 absl::StatusOr<NodeReader> NodeReader::Open(storage::FileSystem* file_system,
                                             const std::string& directory) {
   NodeReader reader(file_system, directory);
-  absl::StatusOr<std::unique_ptr<storage::Lock>> lock = file_system->ShareLock(directory + "/lock");
+  absl::StatusOr<std::unique_ptr<storage::DirectoryLock>> lock =
+      file_system->LockShared(directory + "/lock");
   if (!lock.ok()) return lock.status();
   reader.lock_ = *std::move(lock);
   return reader;
 }
 
-absl::StatusOr<std::optional<storage::Identity>> NodeReader::Identity() const {
+absl::StatusOr<std::optional<storage::Identity>> NodeReader::ReadIdentity() const {
   return storage::ReadIdentity(file_system_, directory_);
 }
 
@@ -33,8 +34,8 @@ absl::StatusOr<std::optional<std::string>> NodeReader::SnapshotPath() const {
   return std::optional<std::string>(directory_ + "/" + storage::SnapshotName(**position));
 }
 
-absl::StatusOr<storage::FoundLog> NodeReader::Log(const storage::Identity& identity,
-                                                  std::optional<raft::Snapshot> snapshot) const {
+absl::StatusOr<storage::RecoveredLog> NodeReader::ReadLog(
+    const storage::Identity& identity, std::optional<raft::Snapshot> snapshot) const {
   absl::StatusOr<std::optional<raft::LogPosition>> position = SnapshotPosition();
   if (!position.ok()) return position.status();
   if (!snapshot && position->has_value()) snapshot.emplace().last_included = **position;

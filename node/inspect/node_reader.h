@@ -15,8 +15,8 @@
 namespace tidemark::inspect {
 
 // The result of examining a directory.
-enum class Verdict {
-  kWell,
+enum class DirectoryStatus {
+  kHealthy,
   kDamaged,  // damaged or unreadable
   kInUse,    // a node is running there, so nothing was examined
 };
@@ -24,21 +24,21 @@ enum class Verdict {
 class NodeReader {
  public:
   // Takes a shared lock on the directory for the reader's lifetime. If a node is running there,
-  // returns an error for which IsInUse() is true.
+  // returns an error for which IsInUseError() is true.
   static absl::StatusOr<NodeReader> Open(storage::FileSystem* file_system,
                                          const std::string& directory);
 
   // The read functions return the errors that the node would report at startup, and nullopt if the
   // file does not exist.
-  absl::StatusOr<std::optional<storage::Identity>> Identity() const;
+  absl::StatusOr<std::optional<storage::Identity>> ReadIdentity() const;
   // Return the position of the newest snapshot's last entry (parsed from the file name), and that
   // snapshot's path.
   absl::StatusOr<std::optional<raft::LogPosition>> SnapshotPosition() const;
   absl::StatusOr<std::optional<std::string>> SnapshotPath() const;
   // Reads the log, and checks that it fits `snapshot`, the newest snapshot. If that could not be
   // read, pass nullopt, and its position is taken from its file name.
-  absl::StatusOr<storage::FoundLog> Log(const storage::Identity& identity,
-                                        std::optional<raft::Snapshot> snapshot) const;
+  absl::StatusOr<storage::RecoveredLog> ReadLog(const storage::Identity& identity,
+                                                std::optional<raft::Snapshot> snapshot) const;
 
  private:
   NodeReader(storage::FileSystem* file_system, std::string directory)
@@ -46,7 +46,7 @@ class NodeReader {
 
   storage::FileSystem* file_system_;
   std::string directory_;
-  std::unique_ptr<storage::Lock> lock_;
+  std::unique_ptr<storage::DirectoryLock> lock_;
 };
 
 }  // namespace tidemark::inspect

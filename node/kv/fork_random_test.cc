@@ -40,10 +40,11 @@ Seen Look(const StateMachine& machine, const CommandGenerator& generator) {
     seen.values.push_back(std::string(value.value_or("(missing)")));
     seen.metas.push_back(machine.MetaOf(key));
   }
-  seen.expiring = machine.expiring();
+  seen.expiring = machine.expiring_count();
   seen.size = machine.size();
   seen.hash = machine.Hash();
-  seen.outcomes = machine.writers().nodes().outcomes() + machine.writers().clients().outcomes();
+  seen.outcomes =
+      machine.writers().nodes().outcome_count() + machine.writers().clients().outcome_count();
   return seen;
 }
 
@@ -85,17 +86,18 @@ void RunAhead(const std::vector<Step>& steps, LogIndex first, const CommandGener
   ASSERT_EQ(Look(fork, generator), before);
   std::vector<std::pair<ApplyResult, Seen>> ahead;
   for (size_t i = 0; i < steps.size(); ++i) {
-    const ApplyResult applied = Take(first + i, steps[i], &fork);
+    const ApplyResult applied = ApplyStep(first + i, steps[i], &fork);
     ahead.emplace_back(applied, Look(fork, generator));
     if (std::holds_alternative<SessionRefused>(applied.outcome.result)) ++counts->sessions_refused;
   }
   ASSERT_EQ(Look(*machine, generator), before) << "the base was changed";
   CountGone(*machine, fork, generator, counts);
   for (size_t i = 0; i < steps.size(); ++i) {
-    ASSERT_EQ(Take(first + i, steps[i], machine), ahead[i].first) << "at " << first + i;
+    ASSERT_EQ(ApplyStep(first + i, steps[i], machine), ahead[i].first) << "at " << first + i;
     ASSERT_EQ(Look(*machine, generator), ahead[i].second) << "at " << first + i;
-    for (const ChangedKey& one : machine->changed())
+    for (const ChangedKey& one : machine->changed_keys()) {
       counts->expired += one.kind == Change::Kind::kExpire ? 1 : 0;
+    }
   }
 }
 
@@ -104,11 +106,11 @@ TEST(ForkRandomTest, ForkMatchesTheMachineOnTheSameCommands) {
   for (uint64_t seed = 1; seed <= 300; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     CommandGenerator generator(seed);
-    StateMachine machine(generator.SmallLimits());
+    StateMachine machine(generator.RandomWriterLimits());
     for (LogIndex next = 1; next < 300;) {
       std::vector<Step> steps;
-      for (uint64_t n = generator.Below(40); n > 0; --n) {
-        steps.push_back(generator.Draw(next + steps.size()));
+      for (uint64_t n = generator.Uniform(40); n > 0; --n) {
+        steps.push_back(generator.RandomStep(next + steps.size()));
       }
       RunAhead(steps, next, generator, &machine, &counts);
       if (HasFatalFailure()) return;

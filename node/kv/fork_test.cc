@@ -11,15 +11,15 @@
 namespace tidemark::kv {
 
 using protocol::Command;
+using protocol::CommandResult;
 using protocol::Delete;
 using protocol::Done;
 using protocol::KeyMissing;
 using protocol::LogIndex;
-using protocol::OpenWriter;
 using protocol::Operation;
 using protocol::Outcome;
 using protocol::OutcomeForgotten;
-using protocol::Result;
+using protocol::RegisterWriter;
 using protocol::SeqReused;
 using protocol::Session;
 using protocol::TooLarge;
@@ -34,10 +34,10 @@ constexpr uint64_t kBits = 0xab;  // of writer 2
 class ForkTest : public testing::Test {
  protected:
   // In the base 1 is [1] and 2 is "x". Its writer 2 keeps the outcomes of seqs 3 and 4.
-  ForkTest() : base_({.max_writers = 2, .max_outcomes = 3}) {
+  ForkTest() : base_({.max_node_writers = 2, .max_outcomes_per_writer = 3}) {
     base_.Configure(1, 9, Limits());
     base_.BeginTerm(1, 1, 11);
-    base_.Apply(2, Command{{}, OpenWriter{"n1", 7, 1, kBits}});
+    base_.Apply(2, Command{{}, RegisterWriter{"n1", 7, 1, kBits}});
     base_.Apply(3, Command{{2, 3, 0, kBits}, Write{"1", "[1]"}});
     base_.Apply(4, Command{{2, 4, 0, kBits}, Write{"2", "\"x\""}});
   }
@@ -58,7 +58,7 @@ TEST_F(ForkTest, NewForkEqualsItsBase) {
   EXPECT_EQ(Value(fork, "1"), "[1]");
   EXPECT_EQ(fork.size(), 2u);
   EXPECT_EQ(fork.Hash(), base_.Hash());
-  EXPECT_EQ(fork.history().At(4), base_.history().At(4));
+  EXPECT_EQ(fork.history().TokenAt(4), base_.history().TokenAt(4));
 }
 
 TEST_F(ForkTest, WritesDoNotChangeTheBase) {
@@ -79,13 +79,13 @@ TEST_F(ForkTest, WritesDoNotChangeTheBase) {
 
 TEST_F(ForkTest, DeletionHidesTheBasesValue) {
   StateMachine fork(&base_);
-  EXPECT_EQ(fork.Apply(5, Do(5, Delete{"1"})).outcome.result, Result(Done{}));
+  EXPECT_EQ(fork.Apply(5, Do(5, Delete{"1"})).outcome.result, CommandResult(Done{}));
   EXPECT_EQ(Value(fork, "1"), "(missing)");
-  EXPECT_EQ(fork.Apply(6, Do(6, Delete{"1"})).outcome.result, Result(KeyMissing{}));
+  EXPECT_EQ(fork.Apply(6, Do(6, Delete{"1"})).outcome.result, CommandResult(KeyMissing{}));
   EXPECT_EQ(fork.size(), 1u);
   fork.Apply(7, Do(7, Txn{{{TxnOp::Kind::kAppend, "1", "2"}}}));
   EXPECT_EQ(Value(fork, "1"), "[2]") << "the base's list is gone";
-  EXPECT_EQ(fork.Apply(8, Do(8, Delete{"1"})).outcome.result, Result(Done{}));
+  EXPECT_EQ(fork.Apply(8, Do(8, Delete{"1"})).outcome.result, CommandResult(Done{}));
   EXPECT_EQ(Value(fork, "1"), "(missing)");
   EXPECT_EQ(fork.size(), 1u);
 }
@@ -106,12 +106,12 @@ TEST_F(ForkTest, DropsOutcomesOnlyInTheFork) {
 
 TEST_F(ForkTest, EvictsTheOldestWriterOnlyInTheFork) {
   StateMachine fork(&base_);
-  fork.Apply(5, Command{{}, OpenWriter{"n2", 7, 1}});
-  fork.Apply(6, Command{{}, OpenWriter{"n3", 7, 1}});
+  fork.Apply(5, Command{{}, RegisterWriter{"n2", 7, 1}});
+  fork.Apply(6, Command{{}, RegisterWriter{"n3", 7, 1}});
   EXPECT_EQ(fork.writers().nodes().size(), 2u);
-  EXPECT_EQ(fork.writers().nodes().outcomes(), 0u);
+  EXPECT_EQ(fork.writers().nodes().outcome_count(), 0u);
   EXPECT_EQ(fork.Apply(7, Do(3, Write{"1", "[1]"})).outcome, (Outcome{7, OutcomeForgotten{}}));
-  EXPECT_EQ(base_.writers().nodes().outcomes(), 2u);
+  EXPECT_EQ(base_.writers().nodes().outcome_count(), 2u);
 }
 
 TEST_F(ForkTest, NewTermDoesNotChangeTheBase) {
@@ -126,15 +126,15 @@ TEST_F(ForkTest, NewTermDoesNotChangeTheBase) {
 TEST_F(ForkTest, UsesTheLimitsAppliedInTheFork) {
   StateMachine fork(&base_);
   const std::string longer(20, '1');
-  fork.Configure(5, 9, {.key = 16, .value = 16});
+  fork.Configure(5, 9, {.key_bytes = 16, .value_bytes = 16});
   EXPECT_EQ(fork.Apply(6, Do(5, Write{"1", longer})).outcome.result,
-            Result(TooLarge{Limit::kValue, 16}));
+            CommandResult(TooLarge{Limit::kValue, 16}));
   EXPECT_EQ(base_.limits(), Limits());
   StateMachine other(&base_);
-  EXPECT_EQ(other.Apply(6, Do(5, Write{"1", longer})).outcome.result, Result(Done{}));
-  base_.Configure(5, 9, {.key = 16, .value = 16});
+  EXPECT_EQ(other.Apply(6, Do(5, Write{"1", longer})).outcome.result, CommandResult(Done{}));
+  base_.Configure(5, 9, {.key_bytes = 16, .value_bytes = 16});
   EXPECT_EQ(base_.Apply(6, Do(5, Write{"1", longer})).outcome.result,
-            Result(TooLarge{Limit::kValue, 16}));
+            CommandResult(TooLarge{Limit::kValue, 16}));
   const StateMachine later(&base_);
   EXPECT_EQ(later.limits(), base_.limits());
   EXPECT_EQ(later.Hash(), base_.Hash());

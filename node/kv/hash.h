@@ -14,26 +14,27 @@ namespace tidemark::kv {
 
 // An incremental hash of a text that grows at its end. Only the added bytes are hashed, so n
 // appends cost O(n) instead of O(n²).
-class GrowingTextHash {
+class IncrementalTextHash {
  public:
-  explicit GrowingTextHash(uint64_t seed) : state_(seed) {}
+  explicit IncrementalTextHash(uint64_t seed) : state_(seed) {}
   // Resumes a hash from its saved `state` and the length of the text hashed so far.
-  GrowingTextHash(uint64_t state, size_t text_bytes)
-      : state_(state), taken_(text_bytes == 0 ? 0 : (text_bytes - 1) / kWordBytes * kWordBytes) {}
+  IncrementalTextHash(uint64_t state, size_t text_bytes)
+      : state_(state),
+        hashed_bytes_(text_bytes == 0 ? 0 : (text_bytes - 1) / kWordBytes * kWordBytes) {}
 
   uint64_t state() const { return state_; }
 
   // Updates the hash after `text` has grown. The earlier text must be unchanged, except for its
   // last byte: an append overwrites a list's closing bracket.
-  void Grow(std::string_view text) {
-    for (; taken_ + kWordBytes < text.size(); taken_ += kWordBytes) {
-      state_ = HashStep(state_, FewBytesAt(text.data() + taken_, kWordBytes));
+  void Extend(std::string_view text) {
+    for (; hashed_bytes_ + kWordBytes < text.size(); hashed_bytes_ += kWordBytes) {
+      state_ = HashStep(state_, FewBytesAt(text.data() + hashed_bytes_, kWordBytes));
     }
   }
 
-  // Returns the hash of `text`, which must be the text last passed to Grow.
+  // Returns the hash of `text`, which must be the text last passed to Extend.
   uint64_t Finish(std::string_view text) const {
-    const uint64_t tail = FewBytesAt(text.data() + taken_, text.size() - taken_);
+    const uint64_t tail = FewBytesAt(text.data() + hashed_bytes_, text.size() - hashed_bytes_);
     return HashFinish(HashStep(HashStep(state_, tail), text.size()));
   }
 
@@ -42,12 +43,12 @@ class GrowingTextHash {
 
   uint64_t state_;
   // The bytes hashed into state_: whole 8-byte words, never the text's last byte.
-  size_t taken_ = 0;
+  size_t hashed_bytes_ = 0;
 };
 
 inline uint64_t HashText(uint64_t seed, std::string_view text) {
-  GrowingTextHash hash(seed);
-  hash.Grow(text);
+  IncrementalTextHash hash(seed);
+  hash.Extend(text);
   return hash.Finish(text);
 }
 

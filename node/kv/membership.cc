@@ -10,87 +10,90 @@
 namespace tidemark::kv {
 
 using protocol::ChangeMember;
+using protocol::CommandResult;
 using protocol::Done;
 using protocol::LogIndex;
 using protocol::MemberRefused;
-using protocol::Result;
 
 namespace {
 
-using Members = std::vector<WantedMember>;
-using Why = MemberRefused::Why;
+using Members = std::vector<TargetMember>;
+using Cause = MemberRefused::Cause;
 
-Members::iterator PlaceOf(std::string_view node, Members* members) {
+Members::iterator LowerBound(std::string_view node, Members* members) {
   return std::lower_bound(
       members->begin(), members->end(), node,
-      [](const WantedMember& member, std::string_view id) { return member.node < id; });
+      [](const TargetMember& member, std::string_view id) { return member.node < id; });
 }
 
-WantedMember* Find(std::string_view node, Members* members) {
-  const auto place = PlaceOf(node, members);
-  return place == members->end() || place->node != node ? nullptr : &*place;
+TargetMember* FindMember(std::string_view node, Members* members) {
+  const auto it = LowerBound(node, members);
+  return it == members->end() || it->node != node ? nullptr : &*it;
 }
 
 // Whether `members` has a voter. Voters that are being replaced do not count, since they will
 // leave.
 bool HasVoter(const Members& members) {
-  return std::any_of(members.begin(), members.end(), [](const WantedMember& member) {
+  return std::any_of(members.begin(), members.end(), [](const TargetMember& member) {
     return member.role == MemberRole::kVoter && member.replaced_by.empty();
   });
 }
 
-Result Add(WantedMember member, Members* members) {
-  if (Find(member.node, members) != nullptr) return MemberRefused{Why::kIsMember};
-  if (members->size() >= kMaxMembers) return MemberRefused{Why::kTooMany};
-  members->insert(PlaceOf(member.node, members), std::move(member));
+CommandResult AddMember(TargetMember member, Members* members) {
+  if (FindMember(member.node, members) != nullptr) return MemberRefused{Cause::kAlreadyMember};
+  if (members->size() >= kMaxMembers) return MemberRefused{Cause::kTooManyMembers};
+  members->insert(LowerBound(member.node, members), std::move(member));
   return Done{};
 }
 
-Result Remove(std::string_view node, Members* members) {
-  Members left = *members;
-  left.erase(PlaceOf(node, &left));
-  for (WantedMember& member : left) {
+CommandResult RemoveMember(std::string_view node, Members* members) {
+  Members remaining = *members;
+  remaining.erase(LowerBound(node, &remaining));
+  for (TargetMember& member : remaining) {
     if (member.replaced_by == node) member.replaced_by.clear();
   }
-  if (!HasVoter(left)) return MemberRefused{Why::kLastVoter};
-  *members = std::move(left);
+  if (!HasVoter(remaining)) return MemberRefused{Cause::kLastVoter};
+  *members = std::move(remaining);
   return Done{};
 }
 
-// Adds `change.by` as the successor of `change.node`, and of any node that `change.node` was itself
-// replacing.
-Result Replace(const ChangeMember& change, Members* members) {
-  const MemberRole role = Find(change.node, members)->role;
-  Result added = Add({change.by, role, change.peer_address, change.client_address, {}}, members);
-  if (!std::holds_alternative<Done>(added)) return added;
-  for (WantedMember& member : *members) {
-    const bool leaves = member.node == change.node || member.replaced_by == change.node;
-    if (leaves) member.replaced_by = change.by;
+// Adds `change.replacement` as the successor of `change.node`, and of any node that `change.node`
+// was itself replacing.
+CommandResult ReplaceMember(const ChangeMember& change, Members* members) {
+  const MemberRole role = FindMember(change.node, members)->role;
+  CommandResult result = AddMember(
+      {change.replacement, role, change.peer_address, change.client_address, {}}, members);
+  if (!std::holds_alternative<Done>(result)) return result;
+  for (TargetMember& member : *members) {
+    const bool is_leaving = member.node == change.node || member.replaced_by == change.node;
+    if (is_leaving) member.replaced_by = change.replacement;
   }
-  return added;
+  return result;
 }
 
-Result SetRole(std::string_view node, MemberRole role, Members* members) {
-  Members changed = *members;
-  Find(node, &changed)->role = role;
-  if (role == MemberRole::kLearner && !HasVoter(changed)) return MemberRefused{Why::kLastVoter};
-  *members = std::move(changed);
+CommandResult SetRole(std::string_view node, MemberRole role, Members* members) {
+  Members new_members = *members;
+  FindMember(node, &new_members)->role = role;
+  if (role == MemberRole::kLearner && !HasVoter(new_members)) {
+    return MemberRefused{Cause::kLastVoter};
+  }
+  *members = std::move(new_members);
   return Done{};
 }
 
-Result ExecuteOn(const ChangeMember& change, Members* members) {
+CommandResult ApplyToMembers(const ChangeMember& change, Members* members) {
   using Kind = ChangeMember::Kind;
-  if (change.kind != Kind::kAdd && Find(change.node, members) == nullptr) {
-    return MemberRefused{Why::kNoMember};
+  if (change.kind != Kind::kAdd && FindMember(change.node, members) == nullptr) {
+    return MemberRefused{Cause::kNotMember};
   }
   switch (change.kind) {
     case Kind::kAdd:
-      return Add({change.node, change.role, change.peer_address, change.client_address, {}},
-                 members);
+      return AddMember({change.node, change.role, change.peer_address, change.client_address, {}},
+                       members);
     case Kind::kRemove:
-      return Remove(change.node, members);
+      return RemoveMember(change.node, members);
     case Kind::kReplace:
-      return Replace(change, members);
+      return ReplaceMember(change, members);
     case Kind::kPromote:
       return SetRole(change.node, MemberRole::kVoter, members);
     case Kind::kDemote:
@@ -102,32 +105,33 @@ Result ExecuteOn(const ChangeMember& change, Members* members) {
 
 }  // namespace
 
-Result Execute(LogIndex index, const ChangeMember& change, Membership* membership) {
+CommandResult ApplyMemberChange(LogIndex index, const ChangeMember& change,
+                                Membership* membership) {
   TM_ASSERT(index > membership->changed_at);
-  if (change.of != 0 && change.of != membership->changed_at) {
-    return MemberRefused{Why::kChangedSince};
+  if (change.if_changed_at != 0 && change.if_changed_at != membership->changed_at) {
+    return MemberRefused{Cause::kChangedSince};
   }
-  Result result = ExecuteOn(change, &membership->members);
+  CommandResult result = ApplyToMembers(change, &membership->members);
   if (std::holds_alternative<Done>(result)) membership->changed_at = index;
   return result;
 }
 
-void ForgetReplaced(const std::vector<WantedMember>& configured, Membership* membership) {
-  const Membership in_force{0, configured};
-  std::erase_if(membership->members, [&](const WantedMember& member) {
-    return !member.replaced_by.empty() && in_force.Find(member.node) == nullptr &&
-           in_force.Find(member.replaced_by) != nullptr;
+void RemoveReplacedMembers(const std::vector<TargetMember>& raft_members, Membership* membership) {
+  const Membership raft_membership{0, raft_members};
+  std::erase_if(membership->members, [&](const TargetMember& member) {
+    return !member.replaced_by.empty() && raft_membership.Find(member.node) == nullptr &&
+           raft_membership.Find(member.replaced_by) != nullptr;
   });
 }
 
 uint64_t HashMembership(const Membership& membership) {
-  uint64_t state = HashStep(membership.changed_at, membership.members.size());
-  for (const WantedMember& member : membership.members) {
-    state = HashText(HashStep(state, static_cast<uint64_t>(member.role)), member.node);
-    state = HashText(HashText(state, member.peer_address), member.client_address);
-    state = HashText(state, member.replaced_by);
+  uint64_t hash = HashStep(membership.changed_at, membership.members.size());
+  for (const TargetMember& member : membership.members) {
+    hash = HashText(HashStep(hash, static_cast<uint64_t>(member.role)), member.node);
+    hash = HashText(HashText(hash, member.peer_address), member.client_address);
+    hash = HashText(hash, member.replaced_by);
   }
-  return HashFinish(state);
+  return HashFinish(hash);
 }
 
 }  // namespace tidemark::kv

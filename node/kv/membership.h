@@ -12,12 +12,13 @@ namespace tidemark::kv {
 
 // Executes `change`, the log entry at `index`. Returns Done, or returns MemberRefused and changes
 // nothing.
-protocol::Result Execute(protocol::LogIndex index, const protocol::ChangeMember& change,
-                         Membership* membership);
+protocol::CommandResult ApplyMemberChange(protocol::LogIndex index,
+                                          const protocol::ChangeMember& change,
+                                          Membership* membership);
 
 // Removes from `membership` each node whose replacement is complete: the Raft configuration
-// `configured` contains its successor, and no longer the node itself.
-void ForgetReplaced(const std::vector<WantedMember>& configured, Membership* membership);
+// `raft_members` contains its successor, and no longer the node itself.
+void RemoveReplacedMembers(const std::vector<TargetMember>& raft_members, Membership* membership);
 
 uint64_t HashMembership(const Membership& membership);
 

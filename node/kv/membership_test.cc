@@ -13,17 +13,17 @@ namespace tidemark::kv {
 
 using protocol::ChangeMember;
 using protocol::Command;
+using protocol::CommandResult;
 using protocol::Done;
 using protocol::LogIndex;
 using protocol::MemberRefused;
-using protocol::OpenWriter;
 using protocol::Outcome;
-using protocol::Result;
+using protocol::RegisterWriter;
 
 namespace {
 
 using MemberChange = ChangeMember::Kind;
-using WhyRefused = MemberRefused::Why;
+using WhyRefused = MemberRefused::Cause;
 
 // A cluster that n1, n2 and n3 have founded, with one writer.
 class MembershipTest : public testing::Test {
@@ -31,11 +31,11 @@ class MembershipTest : public testing::Test {
   MembershipTest() {
     machine_.Configure(1, 9, Limits());
     machine_.ConfigureMembers(1, Named({"n1", "n2", "n3"}), true);
-    machine_.Apply(2, Command{{}, OpenWriter{"n1", 7, 1}});
+    machine_.Apply(2, Command{{}, RegisterWriter{"n1", 7, 1}});
   }
 
-  static std::vector<WantedMember> Named(const std::vector<std::string>& nodes) {
-    std::vector<WantedMember> members;
+  static std::vector<TargetMember> Named(const std::vector<std::string>& nodes) {
+    std::vector<TargetMember> members;
     for (const std::string& node : nodes) members.push_back({node, MemberRole::kVoter, "", "", ""});
     return members;
   }
@@ -43,7 +43,7 @@ class MembershipTest : public testing::Test {
     ChangeMember change;
     change.kind = kind;
     change.node = std::move(node);
-    change.by = std::move(by);
+    change.replacement = std::move(by);
     return change;
   }
   static ChangeMember Learner(std::string node) {
@@ -51,11 +51,11 @@ class MembershipTest : public testing::Test {
     change.role = MemberRole::kLearner;
     return change;
   }
-  Result Do(ChangeMember change) {
+  CommandResult Do(ChangeMember change) {
     ++last_;
     return machine_.Apply(last_, Command{{2, last_, last_}, std::move(change)}).outcome.result;
   }
-  Result Do(MemberChange kind, std::string node, std::string by = "") {
+  CommandResult Do(MemberChange kind, std::string node, std::string by = "") {
     return Do(Change(kind, std::move(node), std::move(by)));
   }
   // The configuration has these members now, all of them voters.
@@ -67,7 +67,7 @@ class MembershipTest : public testing::Test {
   // "n1 (n2) n3>n4": n2 is a learner, and n4 replaces n3.
   std::string Members() const {
     std::string text;
-    for (const WantedMember& member : machine_.membership().members) {
+    for (const TargetMember& member : machine_.membership().members) {
       text += text.empty() ? "" : " ";
       text += member.role == MemberRole::kVoter ? member.node : "(" + member.node + ")";
       text += member.replaced_by.empty() ? "" : ">" + member.replaced_by;
@@ -86,12 +86,12 @@ TEST_F(MembershipTest, BeginsWithTheFounders) {
 }
 
 TEST_F(MembershipTest, AppliesAddPromoteDemoteAndRemove) {
-  EXPECT_EQ(Do(MemberChange::kAdd, "n5"), Result(Done{}));
-  EXPECT_EQ(Do(Learner("n4")), Result(Done{}));
+  EXPECT_EQ(Do(MemberChange::kAdd, "n5"), CommandResult(Done{}));
+  EXPECT_EQ(Do(Learner("n4")), CommandResult(Done{}));
   EXPECT_EQ(Members(), "n1 n2 n3 (n4) n5");
-  EXPECT_EQ(Do(MemberChange::kPromote, "n4"), Result(Done{}));
-  EXPECT_EQ(Do(MemberChange::kDemote, "n5"), Result(Done{}));
-  EXPECT_EQ(Do(MemberChange::kRemove, "n1"), Result(Done{}));
+  EXPECT_EQ(Do(MemberChange::kPromote, "n4"), CommandResult(Done{}));
+  EXPECT_EQ(Do(MemberChange::kDemote, "n5"), CommandResult(Done{}));
+  EXPECT_EQ(Do(MemberChange::kRemove, "n1"), CommandResult(Done{}));
   EXPECT_EQ(Members(), "n2 n3 n4 (n5)");
   EXPECT_EQ(machine_.membership().changed_at, last_);
 }
@@ -101,18 +101,19 @@ TEST_F(MembershipTest, KeepsTheAddressesOfANewMember) {
   change.peer_address = "four:1";
   change.client_address = "four:2";
   Do(change);
-  const WantedMember* added = machine_.membership().Find("n4");
+  const TargetMember* added = machine_.membership().Find("n4");
   ASSERT_NE(added, nullptr);
-  EXPECT_EQ(*added, (WantedMember{"n4", MemberRole::kVoter, "four:1", "four:2", ""}));
+  EXPECT_EQ(*added, (TargetMember{"n4", MemberRole::kVoter, "four:1", "four:2", ""}));
 }
 
 TEST_F(MembershipTest, RejectsInvalidChanges) {
   const uint64_t hash = machine_.membership_hash();
-  EXPECT_EQ(Do(MemberChange::kAdd, "n1"), Result(MemberRefused{WhyRefused::kIsMember}));
-  EXPECT_EQ(Do(MemberChange::kReplace, "n1", "n2"), Result(MemberRefused{WhyRefused::kIsMember}));
+  EXPECT_EQ(Do(MemberChange::kAdd, "n1"), CommandResult(MemberRefused{WhyRefused::kAlreadyMember}));
+  EXPECT_EQ(Do(MemberChange::kReplace, "n1", "n2"),
+            CommandResult(MemberRefused{WhyRefused::kAlreadyMember}));
   for (const MemberChange kind : {MemberChange::kRemove, MemberChange::kReplace,
                                   MemberChange::kPromote, MemberChange::kDemote}) {
-    EXPECT_EQ(Do(kind, "n9", "n4"), Result(MemberRefused{WhyRefused::kNoMember}));
+    EXPECT_EQ(Do(kind, "n9", "n4"), CommandResult(MemberRefused{WhyRefused::kNotMember}));
   }
   EXPECT_EQ(machine_.membership_hash(), hash);
   EXPECT_EQ(machine_.membership().changed_at, 1u);
@@ -120,28 +121,29 @@ TEST_F(MembershipTest, RejectsInvalidChanges) {
 
 TEST_F(MembershipTest, HasALimit) {
   for (size_t i = 3; i < kMaxMembers; ++i) {
-    EXPECT_EQ(Do(Learner("x" + std::to_string(i))), Result(Done{}));
+    EXPECT_EQ(Do(Learner("x" + std::to_string(i))), CommandResult(Done{}));
   }
-  EXPECT_EQ(Do(MemberChange::kAdd, "n4"), Result(MemberRefused{WhyRefused::kTooMany}));
+  EXPECT_EQ(Do(MemberChange::kAdd, "n4"),
+            CommandResult(MemberRefused{WhyRefused::kTooManyMembers}));
 }
 
 // Somebody else has changed the members since the operator looked at them.
 TEST_F(MembershipTest, CanBeNamedByAChange) {
   ChangeMember change = Change(MemberChange::kRemove, "n3");
-  change.of = 1;
-  EXPECT_EQ(Do(MemberChange::kRemove, "n2"), Result(Done{}));
-  EXPECT_EQ(Do(change), Result(MemberRefused{WhyRefused::kChangedSince}));
+  change.if_changed_at = 1;
+  EXPECT_EQ(Do(MemberChange::kRemove, "n2"), CommandResult(Done{}));
+  EXPECT_EQ(Do(change), CommandResult(MemberRefused{WhyRefused::kChangedSince}));
   EXPECT_EQ(Members(), "n1 n3");
-  change.of = machine_.membership().changed_at;
-  EXPECT_EQ(Do(change), Result(Done{}));
+  change.if_changed_at = machine_.membership().changed_at;
+  EXPECT_EQ(Do(change), CommandResult(Done{}));
 }
 
 TEST_F(MembershipTest, KeepsAVoter) {
   Do(MemberChange::kRemove, "n2");
   Do(MemberChange::kDemote, "n3");
-  EXPECT_EQ(Do(MemberChange::kRemove, "n1"), Result(MemberRefused{WhyRefused::kLastVoter}));
-  EXPECT_EQ(Do(MemberChange::kDemote, "n1"), Result(MemberRefused{WhyRefused::kLastVoter}));
-  EXPECT_EQ(Do(MemberChange::kRemove, "n3"), Result(Done{}));
+  EXPECT_EQ(Do(MemberChange::kRemove, "n1"), CommandResult(MemberRefused{WhyRefused::kLastVoter}));
+  EXPECT_EQ(Do(MemberChange::kDemote, "n1"), CommandResult(MemberRefused{WhyRefused::kLastVoter}));
+  EXPECT_EQ(Do(MemberChange::kRemove, "n3"), CommandResult(Done{}));
   EXPECT_EQ(Members(), "n1");
 }
 
@@ -151,8 +153,8 @@ TEST_F(MembershipTest, KeepsAVoterThatStays) {
   Do(MemberChange::kRemove, "n3");
   Do(MemberChange::kReplace, "n1", "n4");
   EXPECT_EQ(Members(), "n1>n4 n4");
-  EXPECT_EQ(Do(MemberChange::kDemote, "n4"), Result(MemberRefused{WhyRefused::kLastVoter}));
-  EXPECT_EQ(Do(MemberChange::kRemove, "n4"), Result(Done{}));
+  EXPECT_EQ(Do(MemberChange::kDemote, "n4"), CommandResult(MemberRefused{WhyRefused::kLastVoter}));
+  EXPECT_EQ(Do(MemberChange::kRemove, "n4"), CommandResult(Done{}));
   EXPECT_EQ(Members(), "n1");
 }
 

@@ -11,6 +11,7 @@
 
 namespace tidemark::kv {
 
+using protocol::CommandResult;
 using protocol::Delete;
 using protocol::Done;
 using protocol::HasKeyPrefix;
@@ -18,7 +19,6 @@ using protocol::KeyLess;
 using protocol::KeyMeta;
 using protocol::Page;
 using protocol::PageItem;
-using protocol::Result;
 using protocol::Scan;
 using protocol::Write;
 
@@ -35,10 +35,10 @@ class Scanned {
   void Change() {
     const std::string key = Key();
     if (Below(4) == 0) {
-      store_.Do(Delete{key});
+      store_.Execute(Delete{key});
       keys_.erase(key);
     } else {
-      store_.Do(Write{key, keys_[key] = std::string(Below(80) + 1, '7')});
+      store_.Execute(Write{key, keys_[key] = std::string(Below(80) + 1, '7')});
     }
   }
 
@@ -61,8 +61,8 @@ class Scanned {
       const Page page = store_->Scan(scan);
       ASSERT_EQ(page.count, std::min(scan.limit, expected.size() - found.size()));
       found.insert(found.end(), page.items.begin(), page.items.end());
-      ASSERT_EQ(page.next.empty(), found.size() == expected.size());
-      scan.after = page.next;
+      ASSERT_EQ(page.next_key.empty(), found.size() == expected.size());
+      scan.after = page.next_key;
     } while (!scan.after.empty());
     ASSERT_EQ(found, expected);
   }
@@ -80,8 +80,9 @@ class Scanned {
     static const char* const kPieces[] = {"a",   "b",    "!",      "é", "0123456789ab",
                                           "\\n", "\\\"", "\\u0000"};
     std::string text = "\"" + (Below(4) == 0 ? "" : common_);
-    for (uint64_t n = Below(max_pieces + 1); n > 0; --n)
+    for (uint64_t n = Below(max_pieces + 1); n > 0; --n) {
       text += kPieces[Below(Below(4) == 0 ? 8 : 5)];
+    }
     return text + "\"";
   }
   std::string Key() {
@@ -101,20 +102,20 @@ TEST(OrderedScans, MatchASortedList) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     Scanned scanned(seed);
     for (int round = 0; round < 6; ++round) {
-      if (round == 4) scanned.store()->BeginCopy();
+      if (round == 4) scanned.store()->BeginSnapshot();
       for (uint64_t n = scanned.Below(1500); n > 0; --n) scanned.Change();
-      if (round == 2) scanned.store().Reload();
+      if (round == 2) scanned.store().ReloadFromSnapshot();
       for (int i = 0; i < 10; ++i) ASSERT_NO_FATAL_FAILURE(scanned.Check());
     }
   }
 }
 
 TEST(OrderedScans, FillAPageUpToTheLargestAnswer) {
-  Store store(kLevelOfVersions, {.answer = 300});
-  store.Do(Write{"1", std::string(400, '7'), {}, 50});
-  for (const char* key : {"2", "3", "4"}) store.Do(Write{key, std::string(100, '7')});
-  EXPECT_EQ(store->Scan({}).next, "1") << "a page has a key, however large";
-  EXPECT_EQ(store->Scan({.after = "1"}).next, "3");
+  Store store(kKeyVersionsLevel, {.answer_bytes = 300});
+  store.Execute(Write{"1", std::string(400, '7'), {}, 50});
+  for (const char* key : {"2", "3", "4"}) store.Execute(Write{key, std::string(100, '7')});
+  EXPECT_EQ(store->Scan({}).next_key, "1") << "a page has a key, however large";
+  EXPECT_EQ(store->Scan({.after = "1"}).next_key, "3");
   EXPECT_EQ(store->Scan({.keys_only = true}).count, 4u);
   EXPECT_EQ(store->Scan({.limit = 1, .keys_only = true, .meta = true}),
             (Page{{{"1", "", KeyMeta{3, Store::kStamp, 50}}}, 1, "1"}));
@@ -122,7 +123,7 @@ TEST(OrderedScans, FillAPageUpToTheLargestAnswer) {
 
 TEST(OrderedScans, CountByPages) {
   Store store;
-  for (int i = 0; i < 250'010; ++i) store.Do(Write{std::to_string(i), "1"});
+  for (int i = 0; i < 250'010; ++i) store.Execute(Write{std::to_string(i), "1"});
   EXPECT_EQ(store->Scan({.count_only = true}), (Page{{}, 250'000, "249999"}));
   EXPECT_EQ(store->Scan({.after = "249999", .count_only = true}), (Page{{}, 10, ""}));
 }
@@ -132,10 +133,10 @@ TEST(OrderedScans, KeepTextsApartThatAreNotCanonical) {
   Store store;
   const std::vector<std::string> keys = {
       "\"A\"", "\"\\u0041\"", "\"\\u-001\"", "\"\xff\"", "\"A'", "\"", "", "1"};
-  for (const std::string& key : keys) store.Do(Write{key, "1"});
-  store.Reload();
+  for (const std::string& key : keys) store.Execute(Write{key, "1"});
+  store.ReloadFromSnapshot();
   EXPECT_EQ(store->Scan({.count_only = true}).count, keys.size());
-  for (const std::string& key : keys) EXPECT_EQ(store.Do(Delete{key}), Result(Done{}));
+  for (const std::string& key : keys) EXPECT_EQ(store.Execute(Delete{key}), CommandResult(Done{}));
   EXPECT_EQ(store->Scan({}), Page());
 }
 

@@ -13,8 +13,8 @@ using protocol::ApplyResult;
 using protocol::Command;
 using protocol::Done;
 using protocol::LogIndex;
-using protocol::Opened;
-using protocol::OpenWriter;
+using protocol::Registered;
+using protocol::RegisterWriter;
 using protocol::Session;
 using protocol::SessionRefused;
 using protocol::Verdict;
@@ -29,7 +29,7 @@ class SessionTest : public testing::Test {
   SessionTest() {
     machine_.BeginTerm(1, 1, 11);
     machine_.Configure(1, kCluster, Limits());
-    machine_.Apply(2, Command{{}, OpenWriter{"n1", 7, 1}});
+    machine_.Apply(2, Command{{}, RegisterWriter{"n1", 7, 1}});
   }
 
   static Command AWrite(uint64_t seq, std::optional<Session> session) {
@@ -80,38 +80,39 @@ TEST_F(SessionTest, RetryGetsItsOutcomeEvenIfItsTokenIsNowInvalid) {
 
 TEST_F(SessionTest, ARetryThatHasSeenMoreThanTheStateIsNotAnsweredFromIt) {
   machine_.Apply(3, AWrite(0, Here(2)));
-  EXPECT_EQ(machine_.Known(AWrite(0, Here(4))), std::nullopt);
+  EXPECT_EQ(machine_.FindStoredResult(AWrite(0, Here(4))), std::nullopt);
   machine_.Apply(4, AWrite(1, Here(3)));
-  EXPECT_EQ(machine_.Known(AWrite(0, Here(4))), (ApplyResult{{3, Done{}}, Here(4)}));
+  EXPECT_EQ(machine_.FindStoredResult(AWrite(0, Here(4))), (ApplyResult{{3, Done{}}, Here(4)}));
 }
 
 TEST_F(SessionTest, ARefusalIsKnownWhateverTheRetryHasSeen) {
   const SessionRefused future{Verdict::kFromFuture};
   machine_.Apply(3, AWrite(0, Here(9)));
-  EXPECT_EQ(machine_.Known(AWrite(0, Here(9))), (ApplyResult{{3, future}, std::nullopt}));
+  EXPECT_EQ(machine_.FindStoredResult(AWrite(0, Here(9))),
+            (ApplyResult{{3, future}, std::nullopt}));
 }
 
 // Otherwise the client's later reads would miss what its session stands for.
 TEST_F(SessionTest, RetryWithAnInvalidTokenGetsItsOutcomeButNoToken) {
   machine_.Apply(3, AWrite(0, Here(2)));
   const ApplyResult done{{3, Done{}}, std::nullopt};
-  EXPECT_EQ(machine_.Known(AWrite(0, Session{kCluster + 1, 2, 1, 11})), done);
-  EXPECT_EQ(machine_.Known(AWrite(0, Session{kCluster, 2, 1, 12})), done);
+  EXPECT_EQ(machine_.FindStoredResult(AWrite(0, Session{kCluster + 1, 2, 1, 11})), done);
+  EXPECT_EQ(machine_.FindStoredResult(AWrite(0, Session{kCluster, 2, 1, 12})), done);
 }
 
 // After a rollback, the number may belong to another writer, whose writes have other outcomes.
 TEST_F(SessionTest, NothingIsKnownOfAWriteWithAnotherKey) {
   machine_.Apply(3, AWrite(0, std::nullopt));
   Command other = AWrite(0, std::nullopt);
-  EXPECT_NE(machine_.Known(other), std::nullopt);
-  other.id.key = 1;
-  EXPECT_EQ(machine_.Known(other), std::nullopt);
+  EXPECT_NE(machine_.FindStoredResult(other), std::nullopt);
+  other.id.secret = 1;
+  EXPECT_EQ(machine_.FindStoredResult(other), std::nullopt);
 }
 
 TEST_F(SessionTest, NoTokenIsIssuedBeforeTheFirstTerm) {
   StateMachine machine;
-  EXPECT_EQ(machine.Apply(1, Command{{}, OpenWriter{"n1", 7, 1}}),
-            (ApplyResult{{1, Opened{}}, std::nullopt}));
+  EXPECT_EQ(machine.Apply(1, Command{{}, RegisterWriter{"n1", 7, 1}}),
+            (ApplyResult{{1, Registered{}}, std::nullopt}));
 }
 
 TEST_F(SessionTest, HashCoversClusterAndTerms) {

@@ -29,9 +29,9 @@ namespace tidemark::kv {
 struct ChangedKey {
   std::string key;
   protocol::Change::Kind kind = protocol::Change::Kind::kWrite;
-  // The key's previous version (`base`) and value size, if the log entry only appended to the value
-  // or set its TTL. Otherwise zero.
-  protocol::LogIndex base = 0;
+  // The key's previous version (`base_mod_index`) and value size, if the log entry only appended to
+  // the value or set its TTL. Otherwise zero.
+  protocol::LogIndex base_mod_index = 0;
   size_t base_bytes = 0;
   bool operator==(const ChangedKey&) const = default;
 };
@@ -56,10 +56,10 @@ class StateMachine : public Keyspace {
   // - no result is stored, or a transaction's read values were evicted,
   // - the command's id was used for another operation, or
   // - its session token is newer than this state, unless the result is SessionRefused.
-  std::optional<protocol::ApplyResult> Known(const protocol::Command& command) const;
+  std::optional<protocol::ApplyResult> FindStoredResult(const protocol::Command& command) const;
   // Whether a result is stored under this write id.
-  bool Keeps(const protocol::WriteId& id, bool of_client) const {
-    return FindKept(id, of_client) != nullptr;
+  bool HasStoredOutcome(const protocol::WriteId& id, bool is_client) const {
+    return FindStoredOutcome(id, is_client) != nullptr;
   }
   // These apply log entries that are not commands. Call BeginTerm for the first entry of a term.
   // Call Configure for a configuration entry, whose `limits` apply to all later entries. One entry
@@ -67,14 +67,15 @@ class StateMachine : public Keyspace {
   void BeginTerm(protocol::LogIndex index, uint64_t term, uint32_t stamp);
   void Configure(protocol::LogIndex index, uint32_t cluster, const Limits& limits);
   // Updates the membership from the configuration entry at `index`, which was just passed to
-  // Configure. `members` is sorted by name. If the entry `founds` a cluster, `members` becomes the
-  // membership.
-  void ConfigureMembers(protocol::LogIndex index, std::vector<WantedMember> members, bool founds);
+  // Configure. `members` is sorted by name. If the entry bootstraps a cluster (`is_bootstrap`),
+  // `members` becomes the membership.
+  void ConfigureMembers(protocol::LogIndex index, std::vector<TargetMember> members,
+                        bool is_bootstrap);
   // Raises the cluster's feature level to that of the configuration just applied. Never lowers it.
-  void ReachLevel(uint32_t level);
+  void RaiseLevel(uint32_t level);
   // Prepares a state loaded from a backup for use by a new cluster. Records the old cluster's id
-  // and the backup's `last` index, and discards all writer ids and their stored results.
-  void BecomeParent(protocol::LogIndex last);
+  // and the backup's `last_index`, and discards all writer ids and their stored results.
+  void PrepareForNewCluster(protocol::LogIndex last_index);
 
   // The value of `key` (canonical text), or nullopt if the key is missing. Valid until the next
   // call of a non-const function.
@@ -86,29 +87,33 @@ class StateMachine : public Keyspace {
   // Returns the keys that the last applied entry changed, each once, ordered by first change. The
   // list is empty in a copy-on-write fork, just after loading, and until the cluster has enabled
   // key versions.
-  std::span<const ChangedKey> changed() const { return {changed_.data(), changes_}; }
+  std::span<const ChangedKey> changed_keys() const {
+    return {changed_keys_.data(), changed_key_count_};
+  }
   // The extra work that the last applied entry caused by expiring keys, assigning deadlines or
   // copying values. The unit is the work of applying one byte of an ordinary entry.
   uint64_t extra_work() const { return extra_work_; }
 
-  uint32_t level() const { return versions_ ? kLevelOfVersions : 1; }
+  uint32_t level() const { return versioning_ ? kKeyVersionsLevel : 1; }
   // Returns the log index of the oldest write whose TTL has not been converted into a deadline yet,
   // or 0. Tick entries in the log do that conversion.
-  protocol::LogIndex first_without_deadline() const;
+  protocol::LogIndex first_index_without_deadline() const;
   // Returns how far the replicated clock must advance for the next key to expire, or nullopt if no
   // key has a deadline.
-  std::optional<uint64_t> ms_until_due() const;
+  std::optional<uint64_t> ms_until_next_expiry() const;
 
   // The index of the last applied log entry, of any kind.
   protocol::LogIndex last_applied() const { return last_applied_; }
   size_t size() const;
   // The limit for data_bytes(), the size of the stored data; 0 if there is none.
-  uint64_t max_data_bytes() const { return versions_ ? versions_->max_data_bytes : 0; }
+  uint64_t max_data_bytes() const { return versioning_ ? versioning_->max_data_bytes : 0; }
   // The size limit for the values that transactions have read, which are stored to answer clients'
   // retries. 0 means no limit.
-  uint64_t max_kept_read_bytes() const { return versions_ ? versions_->max_kept_read_bytes : 0; }
-  const Writers& writers() const;
-  const History& history() const;
+  uint64_t max_kept_read_bytes() const {
+    return versioning_ ? versioning_->max_kept_read_bytes : 0;
+  }
+  const WriterRegistry& writers() const;
+  const TermHistory& history() const;
   // The nodes that the operator wants in the cluster. Empty before the first configuration.
   const Membership& membership() const { return *membership_; }
   uint64_t membership_hash() const { return membership_hash_; }
@@ -117,17 +122,17 @@ class StateMachine : public Keyspace {
   // every process. O(1), because each command updates the hash.
   uint64_t Hash() const;
 
-  // Begins a snapshot of the current state, to be read with NextParts. There can be one snapshot at
-  // a time, and none of a copy-on-write fork. O(number of terms).
-  void BeginCopy();
-  // Replaces the contents of `parts` by the next parts of the snapshot: about `bytes` bytes of keys
-  // and values, but at least one part. Commands applied between the calls do not affect the
+  // Begins a snapshot of the current state, to be read with NextSnapshotParts. There can be one
+  // snapshot at a time, and none of a copy-on-write fork. O(number of terms).
+  void BeginSnapshot();
+  // Replaces the contents of `parts` by the next parts of the snapshot: about `max_bytes` bytes of
+  // keys and values, but at least one part. Commands applied between the calls do not affect the
   // snapshot. The parts' strings stay valid until the next non-const call. Returns false with the
-  // last parts. REQUIRES: copying().
-  bool NextParts(size_t bytes, std::vector<StatePart>* parts);
-  // Ends the snapshot early. REQUIRES: copying().
-  void AbandonCopy();
-  bool copying() const { return copying_; }
+  // last parts. REQUIRES: is_snapshotting().
+  bool NextSnapshotParts(size_t max_bytes, std::vector<StatePart>* parts);
+  // Ends the snapshot early. REQUIRES: is_snapshotting().
+  void AbandonSnapshot();
+  bool is_snapshotting() const { return is_snapshotting_; }
 
   // Moves all keys into the returned object, which may only be destroyed. Afterwards this state
   // machine must not apply entries or take snapshots. It can still be queried for its terms,
@@ -137,69 +142,72 @@ class StateMachine : public Keyspace {
  private:
   friend class StateBuilder;
 
-  void CheckBase() const;
-  void Enter(protocol::LogIndex index);
+  void AssertBaseUnchanged() const;
+  void BeginEntry(protocol::LogIndex index);
   // Returns the result stored under `id`, or nullptr.
-  const Outcomes::Kept* FindKept(const protocol::WriteId& id, bool of_client) const;
-  StateHead Head() const;
-  protocol::Outcome Settle(protocol::LogIndex index, const protocol::Command& command,
-                           protocol::Verdict verdict);
+  const OutcomeTable::StoredOutcome* FindStoredOutcome(const protocol::WriteId& id,
+                                                       bool is_client) const;
+  StateHeader MakeHeader() const;
+  protocol::Outcome DeduplicateAndExecute(protocol::LogIndex index,
+                                          const protocol::Command& command,
+                                          protocol::Verdict verdict);
 
-  protocol::Result Execute(protocol::LogIndex index, const protocol::Command& command);
-  protocol::Result Execute(const protocol::Write& write);
-  protocol::Result Execute(const protocol::Cas& cas);
-  protocol::Result Execute(const protocol::Delete& deletion);
-  protocol::Result Execute(const protocol::Txn& txn);
-  protocol::Result Execute(const protocol::Tick& tick);
-  protocol::Result Execute(const protocol::SetLimit& limit);
-  protocol::Result Execute(const protocol::LimitKeptReads& limit);
-  // Whether growing by `growth` bytes, or writing `value` to `key`, would exceed the data limit.
-  bool ExceedsDataLimit(int64_t growth) const;
+  protocol::CommandResult Execute(protocol::LogIndex index, const protocol::Command& command);
+  protocol::CommandResult Execute(const protocol::Write& write);
+  protocol::CommandResult Execute(const protocol::Cas& cas);
+  protocol::CommandResult Execute(const protocol::Delete& deletion);
+  protocol::CommandResult Execute(const protocol::Txn& txn);
+  protocol::CommandResult Execute(const protocol::Tick& tick);
+  protocol::CommandResult Execute(const protocol::SetLimit& limit);
+  protocol::CommandResult Execute(const protocol::LimitKeptReads& limit);
+  // Whether growing by `growth_bytes` bytes, or writing `value` to `key`, would exceed the data
+  // limit.
+  bool ExceedsDataLimit(int64_t growth_bytes) const;
   bool ExceedsDataLimit(std::string_view key, std::string_view value) const;
   void SetMembership(Membership membership);
 
   // These execute the transaction operation `op`, which must have passed the checks of
-  // WhyImpossible, and store any result in `op->value`.
+  // FindTxnError, and store any result in `op->value`.
   void ExecuteOp(protocol::TxnOp* op);
-  void Add(protocol::TxnOp* op);
-  void Append(const protocol::TxnOp& op);
+  void ExecuteAdd(protocol::TxnOp* op);
+  void ExecuteAppend(const protocol::TxnOp& op);
   void PutKeepingTtl(std::string_view key, std::string_view value);
-  void SetTtl(protocol::TxnOp* op);
+  void ExecuteSetTtl(protocol::TxnOp* op);
   // Merges the recorded changes of each key that a transaction deleted into one change. Drops that
   // change if the key exists neither before nor after the transaction.
-  void MergeChanges(const std::map<std::string_view, bool>& existed);
-  void Put(std::string_view key, std::string_view text, uint64_t ttl_ms = 0);
-  void NoteChange(std::string_view key, protocol::Change::Kind kind);
+  void MergeChanges(const std::map<std::string_view, bool>& existed_before);
+  void Put(std::string_view key, std::string_view value, uint64_t ttl_ms = 0);
+  void RecordChange(std::string_view key, protocol::Change::Kind kind);
   // Records an append to `item` or a change of its TTL. Call this before making the change.
-  void NoteDelta(const Item& item);
-  // Marks each key whose value `txn` replaced as fully rewritten, by resetting ChangedKey::base.
+  void RecordDelta(const Item& item);
+  // Marks each key whose value `txn` replaced as fully rewritten, by resetting
+  // ChangedKey::base_mod_index.
   void ClearReplacedBases(const protocol::Txn& txn);
 
   // Returns the first version condition that fails, if any.
-  std::optional<protocol::IndexMismatch> Violated(std::string_view key,
-                                                  const protocol::Condition& condition) const;
-  std::optional<protocol::IndexMismatch> Violated(const protocol::Txn& txn) const;
-  // FixDeadlines assigns deadlines to new keys with a TTL, and DeleteDueKeys deletes expired keys.
-  // Both run on a clock tick, and return their share of extra_work().
-  uint64_t FixDeadlines();
-  uint64_t DeleteDueKeys();
+  std::optional<protocol::IndexMismatch> FindFailedCondition(
+      std::string_view key, const protocol::Condition& condition) const;
+  std::optional<protocol::IndexMismatch> FindFailedCondition(const protocol::Txn& txn) const;
+  // AssignDeadlines assigns deadlines to new keys with a TTL, and DeleteExpiredKeys deletes expired
+  // keys. Both run on a clock tick, and return their share of extra_work().
+  uint64_t AssignDeadlines();
+  uint64_t DeleteExpiredKeys();
 
   const StateMachine* base_ = nullptr;
-  protocol::LogIndex base_applied_ =
-      0;  // base's last_applied_ at the time of the fork; it must not change
-  Writers writers_;
+  protocol::LogIndex base_applied_at_fork_ = 0;  // the base's last_applied_ must keep this value
+  WriterRegistry writers_;
   SharedValue<Membership> membership_;  // shared with forks, to avoid a copy
   uint64_t membership_hash_ = 0;        // 0 while membership_ is empty
   protocol::LogIndex last_applied_ = 0;
 
-  // Storage for changed(). Only the first `changes_` elements are valid. One more may be kept so
-  // that its memory can be reused.
-  std::vector<ChangedKey> changed_;
-  size_t changes_ = 0;
+  // Storage for changed_keys(). Only the first `changed_key_count_` elements are valid. One more
+  // may be kept so that its memory can be reused.
+  std::vector<ChangedKey> changed_keys_;
+  size_t changed_key_count_ = 0;
   uint64_t extra_work_ = 0;
 
-  bool copying_ = false;
-  std::optional<StateHead> head_to_copy_;
+  bool is_snapshotting_ = false;
+  std::optional<StateHeader> pending_snapshot_header_;
 };
 
 }  // namespace tidemark::kv

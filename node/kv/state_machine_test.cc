@@ -17,25 +17,25 @@ namespace tidemark::kv {
 using protocol::Cas;
 using protocol::CasMismatch;
 using protocol::Command;
+using protocol::CommandResult;
 using protocol::Delete;
 using protocol::Done;
 using protocol::Fate;
-using protocol::Fated;
 using protocol::KeyMissing;
 using protocol::LogIndex;
 using protocol::NotAList;
-using protocol::Opened;
-using protocol::OpeningVoid;
-using protocol::OpenWriter;
 using protocol::Operation;
 using protocol::Outcome;
 using protocol::OutcomeForgotten;
 using protocol::ReadsForgotten;
-using protocol::Result;
+using protocol::Registered;
+using protocol::RegisterWriter;
+using protocol::RegistrationOutdated;
 using protocol::Txn;
 using protocol::TxnDone;
 using protocol::TxnOp;
 using protocol::Write;
+using protocol::WriteFate;
 using protocol::WriteId;
 using protocol::WriterClosed;
 
@@ -48,9 +48,9 @@ TxnOp Saw(std::string key, std::string v) {
 // A machine with one writer. Each operation has an id of its own and stands at the next index.
 class StateMachineTest : public testing::Test {
  protected:
-  StateMachineTest() { machine_.Apply(1, Command{{}, OpenWriter{"n1", 7, 1}}); }
+  StateMachineTest() { machine_.Apply(1, Command{{}, RegisterWriter{"n1", 7, 1}}); }
 
-  Result Do(Operation operation) {
+  CommandResult Do(Operation operation) {
     ++last_;
     const Outcome outcome = Apply(last_, Command{{1, last_, last_}, std::move(operation)});
     EXPECT_EQ(outcome.index, last_);
@@ -70,25 +70,26 @@ class StateMachineTest : public testing::Test {
 
 TEST_F(StateMachineTest, AWriteIsRead) {
   EXPECT_EQ(Value("1"), "(missing)");
-  EXPECT_EQ(Do(Write{"1", "2"}), Result(Done{}));
+  EXPECT_EQ(Do(Write{"1", "2"}), CommandResult(Done{}));
   EXPECT_EQ(Value("1"), "2");
-  EXPECT_EQ(Do(Write{"1", "3"}), Result(Done{}));
+  EXPECT_EQ(Do(Write{"1", "3"}), CommandResult(Done{}));
   EXPECT_EQ(Value("1"), "3");
   EXPECT_EQ(machine_.size(), 1u);
 }
 
-// The bytes of all outcomes are limited, and the writer that was opened first pays for them.
+// The bytes of all outcomes are limited, and the writer that was registered first pays for them.
 TEST(CasOfALargeValue, EvictsNoOtherWriter) {
   StateMachine machine(WriterLimits{.max_outcome_bytes = 5'000});
-  machine.Apply(1, Command{{}, OpenWriter{"n1", 7, 1}});
-  machine.Apply(2, Command{{}, OpenWriter{"n2", 8, 1}});
+  machine.Apply(1, Command{{}, RegisterWriter{"n1", 7, 1}});
+  machine.Apply(2, Command{{}, RegisterWriter{"n2", 8, 1}});
   machine.Apply(3, Command{{2, 3}, Write{"1", std::string(1'000, '1')}});
   for (LogIndex index = 4; index < 14; ++index) {
-    const Result result =
+    const CommandResult result =
         machine.Apply(index, Command{{2, index}, Cas{"1", "2", "3"}}).outcome.result;
     EXPECT_TRUE(std::holds_alternative<CasMismatch>(result));
   }
-  EXPECT_EQ(machine.Apply(14, Command{{1, 1}, Write{"2", "3"}}).outcome.result, Result(Done{}));
+  EXPECT_EQ(machine.Apply(14, Command{{1, 1}, Write{"2", "3"}}).outcome.result,
+            CommandResult(Done{}));
 }
 
 // Writer 1 has written once, and writer 2 executes transactions whose outcomes are all kept. There
@@ -98,8 +99,8 @@ class ForgottenReads : public testing::Test {
   static constexpr uint64_t kFirst = 5;  // the seq of the first transaction
 
   ForgottenReads() {
-    machine_.Apply(1, Command{{}, OpenWriter{"n1", 7, 1}});
-    machine_.Apply(2, Command{{}, OpenWriter{"n2", 8, 1}});
+    machine_.Apply(1, Command{{}, RegisterWriter{"n1", 7, 1}});
+    machine_.Apply(2, Command{{}, RegisterWriter{"n2", 8, 1}});
     machine_.Apply(3, Command{{1, 3}, Write{"1", kLong}});
     machine_.Apply(4, Command{{2, 4}, writing_});
     for (uint64_t seq = kFirst; seq < kFirst + 10; ++seq) {
@@ -107,11 +108,12 @@ class ForgottenReads : public testing::Test {
     }
   }
   Outcome Do(uint64_t seq) {
-    return machine_.Apply(machine_.last_applied() + 1, Command{{2, seq}, Txn{{R("1")}}}).outcome;
+    return machine_.Apply(machine_.last_applied() + 1, Command{{2, seq}, Txn{{ReadOp("1")}}})
+        .outcome;
   }
 
   const std::string kLong = std::string(1'500, '1');
-  const Txn writing_{{W("2", "3"), A("3", "4")}};
+  const Txn writing_{{WriteOp("2", "3"), AppendOp("3", "4")}};
   StateMachine machine_{WriterLimits{.max_outcome_bytes = 5'500}};
 };
 
@@ -128,9 +130,9 @@ TEST_F(ForgottenReads, OldestTransactionsLoseTheirReadsFirst) {
 }
 
 TEST_F(ForgottenReads, LeaveTheFateOfTheTransaction) {
-  const Fate fate{WriteId{2, kFirst}.Tagged()};
+  const Fate fate{WriteId{2, kFirst}.WithTag()};
   EXPECT_EQ(machine_.Apply(20, Command{{1, 4}, fate}).outcome.result,
-            Result(Fated{Fated::Kind::kCommitted, kFirst}));
+            CommandResult(WriteFate{WriteFate::Kind::kCommitted, kFirst}));
 }
 
 TEST_F(ForgottenReads, WriteOnlyTransactionKeepsItsResult) {
@@ -140,14 +142,14 @@ TEST_F(ForgottenReads, WriteOnlyTransactionKeepsItsResult) {
 
 // An earlier entry may still tell what was read.
 TEST_F(ForgottenReads, AreNotAnsweredFromTheState) {
-  EXPECT_EQ(machine_.Known(Command{{2, kFirst}, Txn{{R("1")}}}), std::nullopt);
-  EXPECT_NE(machine_.Known(Command{{2, kFirst + 9}, Txn{{R("1")}}}), std::nullopt);
+  EXPECT_EQ(machine_.FindStoredResult(Command{{2, kFirst}, Txn{{ReadOp("1")}}}), std::nullopt);
+  EXPECT_NE(machine_.FindStoredResult(Command{{2, kFirst + 9}, Txn{{ReadOp("1")}}}), std::nullopt);
 }
 
 // The process that waited for the answers has ended.
 TEST_F(ForgottenReads, ClosingAWriterDropsAllItsReads) {
   EXPECT_GT(machine_.writers().nodes().bytes(), 3'000u);
-  machine_.Apply(20, Command{{}, OpenWriter{"n2", 8, 2}});
+  machine_.Apply(20, Command{{}, RegisterWriter{"n2", 8, 2}});
   EXPECT_LT(machine_.writers().nodes().bytes(), 3'000u);
   EXPECT_EQ(Do(kFirst + 9), (Outcome{kFirst + 9, ReadsForgotten{}}));
 }
@@ -163,35 +165,35 @@ TEST_F(StateMachineTest, KeysAreTexts) {
 
 TEST_F(StateMachineTest, CasWritesWhereTheValueIsTheExpectedOne) {
   Do(Write{"1", "2"});
-  EXPECT_EQ(Do(Cas{"1", "2", "3"}), Result(Done{}));
+  EXPECT_EQ(Do(Cas{"1", "2", "3"}), CommandResult(Done{}));
   EXPECT_EQ(Value("1"), "3");
 }
 
 TEST_F(StateMachineTest, CasMismatchReturnsTheValueAndChangesNothing) {
   Do(Write{"1", "2"});
-  EXPECT_EQ(Do(Cas{"1", "\"2\"", "3", true}), Result(CasMismatch{"2"}));
+  EXPECT_EQ(Do(Cas{"1", "\"2\"", "3", true}), CommandResult(CasMismatch{"2"}));
   EXPECT_EQ(Value("1"), "2");
 }
 
 TEST_F(StateMachineTest, CasOfAMissingKeyCreatesItOnlyIfAsked) {
-  EXPECT_EQ(Do(Cas{"1", "2", "3", false}), Result(KeyMissing{}));
+  EXPECT_EQ(Do(Cas{"1", "2", "3", false}), CommandResult(KeyMissing{}));
   EXPECT_EQ(Value("1"), "(missing)");
-  EXPECT_EQ(Do(Cas{"1", "2", "3", true}), Result(Done{}));
+  EXPECT_EQ(Do(Cas{"1", "2", "3", true}), CommandResult(Done{}));
   EXPECT_EQ(Value("1"), "3");
 }
 
 TEST_F(StateMachineTest, DeleteTakesTheKeyAwayOnce) {
   Do(Write{"1", "2"});
-  EXPECT_EQ(Do(Delete{"1"}), Result(Done{}));
+  EXPECT_EQ(Do(Delete{"1"}), CommandResult(Done{}));
   EXPECT_EQ(Value("1"), "(missing)");
-  EXPECT_EQ(Do(Delete{"1"}), Result(KeyMissing{}));
+  EXPECT_EQ(Do(Delete{"1"}), CommandResult(KeyMissing{}));
   EXPECT_EQ(machine_.size(), 0u);
 }
 
 struct TxnCase {
   const char* what;
   std::vector<TxnOp> asked;
-  Result result;
+  CommandResult result;
   const char* x;  // the values afterwards; before, x is [1] and s is "text"
   const char* y;
   const char* s;
@@ -203,61 +205,61 @@ TEST_F(StateMachineTest, TransactionsAreAllOrNothing) {
   const TxnCase cases[] = {
       {"nothing", {}, TxnDone{}, "[1]", "(missing)", untouched},
       {"a missing key reads null",
-       {R("y")},
+       {ReadOp("y")},
        TxnDone{{Saw("y", "null")}},
        "[1]",
        "(missing)",
        untouched},
       {"reads see own writes",
-       {R("x"), W("x", "5"), R("x")},
-       TxnDone{{Saw("x", "[1]"), W("x", "5"), Saw("x", "5")}},
+       {ReadOp("x"), WriteOp("x", "5"), ReadOp("x")},
+       TxnDone{{Saw("x", "[1]"), WriteOp("x", "5"), Saw("x", "5")}},
        "5",
        "(missing)",
        untouched},
       {"reads see own appends",
-       {A("x", "2"), R("x"), A("x", "[]"), R("x")},
-       TxnDone{{A("x", "2"), Saw("x", "[1,2]"), A("x", "[]"), Saw("x", "[1,2,[]]")}},
+       {AppendOp("x", "2"), ReadOp("x"), AppendOp("x", "[]"), ReadOp("x")},
+       TxnDone{{AppendOp("x", "2"), Saw("x", "[1,2]"), AppendOp("x", "[]"), Saw("x", "[1,2,[]]")}},
        "[1,2,[]]",
        "(missing)",
        untouched},
       {"append makes a list",
-       {A("y", "2"), A("y", "3")},
-       TxnDone{{A("y", "2"), A("y", "3")}},
+       {AppendOp("y", "2"), AppendOp("y", "3")},
+       TxnDone{{AppendOp("y", "2"), AppendOp("y", "3")}},
        "[1]",
        "[2,3]",
        untouched},
       {"append to an empty list",
-       {W("y", "[]"), A("y", "3")},
-       TxnDone{{W("y", "[]"), A("y", "3")}},
+       {WriteOp("y", "[]"), AppendOp("y", "3")},
+       TxnDone{{WriteOp("y", "[]"), AppendOp("y", "3")}},
        "[1]",
        "[3]",
        untouched},
       {"append to an own list over a text",
-       {W("s", "[]"), A("s", "3")},
-       TxnDone{{W("s", "[]"), A("s", "3")}},
+       {WriteOp("s", "[]"), AppendOp("s", "3")},
+       TxnDone{{WriteOp("s", "[]"), AppendOp("s", "3")}},
        "[1]",
        "(missing)",
        "[3]"},
       {"append to a text undoes all",
-       {W("x", "5"), A("y", "2"), R("x"), A("s", "1")},
+       {WriteOp("x", "5"), AppendOp("y", "2"), ReadOp("x"), AppendOp("s", "1")},
        NotAList{"s"},
        "[1]",
        "(missing)",
        untouched},
       {"append to an own text",
-       {W("x", "5"), A("x", "2")},
+       {WriteOp("x", "5"), AppendOp("x", "2")},
        NotAList{"x"},
        "[1]",
        "(missing)",
        untouched},
       {"a null that was written is no list",
-       {W("y", "null"), A("y", "2")},
+       {WriteOp("y", "null"), AppendOp("y", "2")},
        NotAList{"y"},
        "[1]",
        "(missing)",
        untouched},
       {"the first impossible append is named",
-       {A("y", "1"), W("y", "{}"), A("s", "1"), A("y", "1")},
+       {AppendOp("y", "1"), WriteOp("y", "{}"), AppendOp("s", "1"), AppendOp("y", "1")},
        NotAList{"s"},
        "[1]",
        "(missing)",
@@ -278,8 +280,9 @@ TEST_F(StateMachineTest, AnAbortedTransactionLeavesTheDataHashAsItWas) {
   Do(Write{"s", "1"});
   StateMachine aborting(&machine_);
   StateMachine other(&machine_);
-  const Command impossible{{1, 98, 0}, Txn{{W("x", "5"), A("y", "2"), A("s", "1")}}};
-  EXPECT_EQ(aborting.Apply(98, impossible).outcome.result, Result(NotAList{"s"}));
+  const Command impossible{{1, 98, 0},
+                           Txn{{WriteOp("x", "5"), AppendOp("y", "2"), AppendOp("s", "1")}}};
+  EXPECT_EQ(aborting.Apply(98, impossible).outcome.result, CommandResult(NotAList{"s"}));
   // `last` makes both machines forget earlier outcomes: that of the aborted transaction, and none.
   const Command last{{1, 99, 99}, Delete{"nothing"}};
   EXPECT_EQ(aborting.Apply(99, last), other.Apply(99, last));
@@ -288,11 +291,11 @@ TEST_F(StateMachineTest, AnAbortedTransactionLeavesTheDataHashAsItWas) {
 }
 
 TEST_F(StateMachineTest, ARepeatedWriteHappensOnce) {
-  const Command append{{1, 50, 0}, Txn{{A("x", "1"), R("x")}}};
+  const Command append{{1, 50, 0}, Txn{{AppendOp("x", "1"), ReadOp("x")}}};
   const Outcome first = Apply(2, append);
   const uint64_t hash = machine_.Hash();
   EXPECT_EQ(Apply(3, append), first);
-  EXPECT_EQ(first, (Outcome{2, TxnDone{{A("x", "1"), Saw("x", "[1]")}}}));
+  EXPECT_EQ(first, (Outcome{2, TxnDone{{AppendOp("x", "1"), Saw("x", "[1]")}}}));
   EXPECT_EQ(Value("x"), "[1]");
   EXPECT_EQ(machine_.Hash(), hash);
 }
@@ -306,7 +309,7 @@ TEST_F(StateMachineTest, ARefusalIsRememberedToo) {
 }
 
 TEST_F(StateMachineTest, AClosedWriterAndAnUnknownOneExecuteNothing) {
-  EXPECT_EQ(Apply(2, Command{{}, OpenWriter{"n1", 7, 2}}), (Outcome{2, Opened{}}));
+  EXPECT_EQ(Apply(2, Command{{}, RegisterWriter{"n1", 7, 2}}), (Outcome{2, Registered{}}));
   EXPECT_EQ(Apply(3, Command{{1, 9, 9}, Write{"1", "2"}}), (Outcome{3, WriterClosed{}}));
   EXPECT_EQ(Apply(4, Command{{3, 9, 9}, Write{"1", "2"}}), (Outcome{4, OutcomeForgotten{}}));
   EXPECT_EQ(Apply(5, Command{{}, Write{"1", "2"}}), (Outcome{5, OutcomeForgotten{}}));
@@ -314,9 +317,9 @@ TEST_F(StateMachineTest, AClosedWriterAndAnUnknownOneExecuteNothing) {
 }
 
 TEST_F(StateMachineTest, DuplicateOpeningOpensOneWriter) {
-  const Command opening{{}, OpenWriter{"n1", 7, 2}};
-  EXPECT_EQ(Apply(2, opening), (Outcome{2, Opened{}}));
-  EXPECT_EQ(Apply(3, opening), (Outcome{3, OpeningVoid{}}));
+  const Command opening{{}, RegisterWriter{"n1", 7, 2}};
+  EXPECT_EQ(Apply(2, opening), (Outcome{2, Registered{}}));
+  EXPECT_EQ(Apply(3, opening), (Outcome{3, RegistrationOutdated{}}));
   EXPECT_EQ(Apply(4, Command{{2, 0, 0}, Write{"1", "2"}}), (Outcome{4, Done{}}));
 }
 
@@ -328,7 +331,7 @@ TEST_F(StateMachineTest, EveryChangeOfTheDataChangesTheHash) {
   };
   for (const Operation& operation :
        std::vector<Operation>{Write{"1", "2"}, Write{"2", "1"}, Write{"1", "[]"},
-                              Txn{{A("1", "1")}}, Delete{"2"}, Cas{"1", "[1]", "0"}}) {
+                              Txn{{AppendOp("1", "1")}}, Delete{"2"}, Cas{"1", "[1]", "0"}}) {
     Do(operation);
     expect_new();
   }
@@ -337,7 +340,7 @@ TEST_F(StateMachineTest, EveryChangeOfTheDataChangesTheHash) {
 TEST_F(StateMachineTest, ALongListGrowsInPlace) {
   std::string expected = "[";
   for (int i = 0; i < 100'000; ++i) {
-    Do(Txn{{A("x", "12345678")}});
+    Do(Txn{{AppendOp("x", "12345678")}});
     expected += i == 0 ? "12345678" : ",12345678";
   }
   EXPECT_EQ(Value("x"), expected + "]");

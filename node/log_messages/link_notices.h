@@ -15,15 +15,15 @@ namespace tidemark::log_messages {
 
 class LinkNotices {
  public:
-  // `other_end` names the link's other end in log messages: "the leader" or "its upstream".
-  explicit LinkNotices(std::string other_end) : other_end_(std::move(other_end)) {}
+  // `remote_name` names the link's other end in log messages: "the leader" or "its upstream".
+  explicit LinkNotices(std::string remote_name) : remote_name_(std::move(remote_name)) {}
 
   // Returns the messages to log for changes in `status`. Call it after each step of `node`.
   std::vector<logging::Notice> Update(const std::string& node, Time now,
                                       const server::LinkStatus& status);
 
  private:
-  struct Debounced {
+  struct DebouncedFlag {
     // Sets `value` to `observed` once they have differed for long enough. Returns whether `value`
     // changed.
     bool Update(Time now, bool observed);
@@ -32,9 +32,9 @@ class LinkNotices {
     Time differs_since = Time::Never();
   };
 
-  const std::string other_end_;
-  Debounced has_backlog_;
-  Debounced holds_reads_;
+  const std::string remote_name_;
+  DebouncedFlag has_backlog_;
+  DebouncedFlag is_throttling_reads_;
 };
 
 }  // namespace tidemark::log_messages

@@ -15,59 +15,61 @@ namespace {
 using logging::Level;
 using logging::Notice;
 
-// A visitor that returns the log message for each server event. `me` is the node where it happened.
-struct ServerNotices {
-  const NodeId& me;
+// A visitor that returns the log message for each server event. `self` is the node where it
+// happened.
+struct ServerEventFormatter {
+  const NodeId& self;
 
-  Notice operator()(const raft::Event& e) const { return RaftNoticeFor(me, e); }
+  Notice operator()(const raft::Event& e) const { return RaftNoticeFor(self, e); }
 
   Notice operator()(const server::DiskIsFull&) const {
     return {Level::kWarning,
-            absl::StrCat("the disk of ", me, " is full: ", me,
+            absl::StrCat("the disk of ", self, " is full: ", self,
                          " takes no more entries and does not stand for election. If it leads, it "
                          "refuses writes until it has handed over to a node with room; reads go "
                          "on. Free space on the disk of its data directory")};
   }
   Notice operator()(const server::DiskHasSpace&) const {
-    return {Level::kWarning, absl::StrCat("the disk of ", me, " has room again")};
+    return {Level::kWarning, absl::StrCat("the disk of ", self, " has room again")};
   }
   Notice operator()(const server::SnapshotNotWritten&) const {
     return {Level::kWarning,
-            absl::StrCat(me,
+            absl::StrCat(self,
                          " could not write a snapshot of its state: the disk is full. The log "
                          "grows until there is room; free some space")};
   }
-  Notice operator()(const server::PreferredLeaderIsNoVoter& e) const {
+  Notice operator()(const server::PreferredLeaderNotVoter& e) const {
     return {Level::kWarning, absl::StrCat("--prefer-leader names ", e.name,
-                                          ", which is not a voter of this cluster. ", me,
+                                          ", which is not a voter of this cluster. ", self,
                                           " ignores that name until it is one")};
   }
   Notice operator()(const server::OwnLogUnreadable& e) const {
-    return {Level::kError, absl::StrCat(me, " cannot read its log from entry ", e.first.value(),
-                                        " on, and sends a new snapshot instead: ", e.problem)};
+    return {Level::kError,
+            absl::StrCat(self, " cannot read its log from entry ", e.first_index.value(),
+                         " on, and sends a new snapshot instead: ", e.problem)};
   }
-  Notice operator()(const server::LoadsInPlace& e) const {
+  Notice operator()(const server::LoadingSnapshotInPlace& e) const {
     return {Level::kInfo,
-            absl::StrCat(me,
+            absl::StrCat(self,
                          " has no memory for two copies of the data, so it drops its own and "
                          "loads the snapshot at index ",
                          e.last_included.value(), " in place. It is not ready until then")};
   }
   Notice operator()(const server::LoadInPlaceFailed& e) const {
-    return {Level::kError, absl::StrCat(me, " could not load the snapshot at index ",
+    return {Level::kError, absl::StrCat(self, " could not load the snapshot at index ",
                                         e.last_included.value(), " (", e.problem,
                                         "). It loads its own data again, and its leader sends the "
                                         "snapshot once more. Look for disk errors (dmesg)")};
   }
   Notice operator()(const server::OwnSnapshotDamaged& e) const {
     return {Level::kError,
-            absl::StrCat("the snapshot at index ", e.last_included.value(), " on the disk of ", me,
-                         " is damaged, so ", me,
+            absl::StrCat("the snapshot at index ", e.last_included.value(), " on the disk of ",
+                         self, " is damaged, so ", self,
                          " writes a new one from its memory. Look for disk errors (dmesg)")};
   }
   Notice operator()(const server::SnapshotDamaged& e) const {
     return {Level::kError,
-            absl::StrCat("the snapshot at index ", e.last_included.value(), " that ", me,
+            absl::StrCat("the snapshot at index ", e.last_included.value(), " that ", self,
                          " was sent is damaged (", e.problem,
                          "): it was dropped, and its leader sends it again. If this goes on, let "
                          "another node lead, which sends its own (",
@@ -76,96 +78,100 @@ struct ServerNotices {
                          "the former leader and check its directory (",
                          NameOf(Program::kNode), " check)")};
   }
-  Notice operator()(const server::OpeningForgotten& e) const {
-    return {
-        Level::kError,
-        absl::StrCat("the disk of ", me, " was rolled back: the log has a writer that ", me,
-                     " opened as its number ", e.opened, ", and its disk remembers ", e.remembered,
-                     e.remembered == e.opened ? " as another one" : " as the last",
-                     ". Its directory or volume was replaced by an older copy")};
+  Notice operator()(const server::RegistrationNotOnDisk& e) const {
+    return {Level::kError,
+            absl::StrCat("the disk of ", self, " was rolled back: the log has a writer that ", self,
+                         " opened as its number ", e.number_in_log, ", and its disk remembers ",
+                         e.number_on_disk,
+                         e.number_on_disk == e.number_in_log ? " as another one" : " as the last",
+                         ". Its directory or volume was replaced by an older copy")};
   }
 
   Notice operator()(const server::PeerStateDiffers& e) const {
     return {Level::kWarning,
             absl::StrCat("the state of ", e.peer, " at index ", e.index.value(),
-                         " is not the one that a majority has, ", me, " among it: from now on ", me,
-                         " ignores what ", e.peer, " says about states. Replace ", e.peer)};
+                         " is not the one that a majority has, ", self, " among it: from now on ",
+                         self, " ignores what ", e.peer, " says about states. Replace ", e.peer)};
   }
   Notice operator()(const server::StateDiffers& e) const {
     return {Level::kError,
-            absl::StrCat("a majority of the nodes has another state than ", me, " at index ",
-                         e.index.value(), ": ", me,
+            absl::StrCat("a majority of the nodes has another state than ", self, " at index ",
+                         e.index.value(), ": ", self,
                          " quarantines itself, serves nothing and does not lead any more. Stop it, "
                          "keep a copy of its directory to find the cause (memory? disk? a bug?), "
                          "and let it join again with an empty one")};
   }
-  Notice operator()(const server::NoMajorityOfStates& e) const {
+  Notice operator()(const server::NoStateMajority& e) const {
     return {Level::kError,
             absl::StrCat("the nodes' states differ at index ", e.index.value(),
-                         ", and no majority agrees on one: ", me,
+                         ", and no majority agrees on one: ", self,
                          " serves nothing until a majority does. Start the nodes that are down; if "
                          "that does not help, keep copies of all directories and look for what "
                          "differs (",
                          NameOf(Program::kNode), " dump)")};
   }
-  Notice operator()(const server::MajorityOfStates& e) const {
-    return {Level::kWarning, absl::StrCat("a majority has the same state as ", me, " at index ",
-                                          e.index.value(), ": ", me, " serves again")};
+  Notice operator()(const server::StateMajorityFound& e) const {
+    return {Level::kWarning, absl::StrCat("a majority has the same state as ", self, " at index ",
+                                          e.index.value(), ": ", self, " serves again")};
   }
 
-  Notice operator()(const server::ImpossibleOutcome&) const {
+  Notice operator()(const server::ImpossibleWriteOutcome&) const {
     return {Level::kError,
-            absl::StrCat(me,
+            absl::StrCat(self,
                          " was told an outcome that its write cannot have; it ignored that, and "
                          "asks again. Check that all nodes run the same version")};
   }
 };
 
-// Calls `take` with the concrete event struct in `event`, unwrapping a nested raft::Event.
-template <typename Take>
-std::string_view VisitStruct(const server::Event& event, const Take& take) {
-  const auto of_raft = [&take](const raft::Event& inner) { return std::visit(take, inner); };
-  return std::visit(Overloaded{of_raft, take}, event);
+// Calls `visitor` with the concrete event struct in `event`, unwrapping a nested raft::Event.
+template <typename Visitor>
+std::string_view VisitConcreteEvent(const server::Event& event, const Visitor& visitor) {
+  const auto visit_raft_event = [&visitor](const raft::Event& inner) {
+    return std::visit(visitor, inner);
+  };
+  return std::visit(Overloaded{visit_raft_event, visitor}, event);
 }
 
 template <typename Event, typename... Events>
-constexpr bool kOneOf = (std::is_same_v<Event, Events> || ...);
+constexpr bool kIsOneOf = (std::is_same_v<Event, Events> || ...);
 
 // Returns the topic whose state an event of type `E` reports, such as "leader". Empty for one-off
 // events.
 template <typename E>
 std::string_view SubjectOf(const E& /*event*/) {
-  if (kOneOf<E, raft::AwaitsBootstrap, raft::BecameLeader, raft::SteppedDown, raft::FollowsLeader,
-             raft::LeaderReelected, raft::LostLeader, raft::TransfersLeadership,
-             raft::TransferFailed>) {
+  if (kIsOneOf<E, raft::WaitingForBootstrap, raft::BecameLeader, raft::SteppedDown,
+               raft::StartedFollowing, raft::LeaderReelected, raft::LostLeader,
+               raft::TransferStarted, raft::TransferFailed>) {
     return "leader";
   }
-  if (kOneOf<E, server::DiskIsFull, server::SnapshotNotWritten, server::DiskHasSpace>)
+  if (kIsOneOf<E, server::DiskIsFull, server::SnapshotNotWritten, server::DiskHasSpace>) {
     return "room";
-  if (kOneOf<E, raft::TimeoutsLengthened, raft::TimeoutsRestored>) return "timeouts";
-  if (kOneOf<E, server::NoMajorityOfStates, server::MajorityOfStates, server::StateDiffers>) {
+  }
+  if (kIsOneOf<E, raft::TimeoutsLengthened, raft::TimeoutsRestored>) return "timeouts";
+  if (kIsOneOf<E, server::NoStateMajority, server::StateMajorityFound, server::StateDiffers>) {
     return "audit";
   }
-  return kOneOf<E, raft::ChangesMembers> ? "members" : "";
+  return kIsOneOf<E, raft::ChangingMembers> ? "members" : "";
 }
 
-bool Recurs(const server::Event& event) {
-  const auto* const of_raft = std::get_if<raft::Event>(&event);
-  return of_raft != nullptr ? std::holds_alternative<raft::AwaitsBootstrap>(*of_raft)
-                            : std::holds_alternative<server::SnapshotNotWritten>(event);
+bool IsRecurring(const server::Event& event) {
+  const auto* const raft_event = std::get_if<raft::Event>(&event);
+  return raft_event != nullptr ? std::holds_alternative<raft::WaitingForBootstrap>(*raft_event)
+                               : std::holds_alternative<server::SnapshotNotWritten>(event);
 }
 
 }  // namespace
 
 Notice NoticeFor(const NodeId& node, const server::Event& event) {
-  Notice notice = std::visit(ServerNotices{node}, event);
-  notice.subject = VisitStruct(event, [](const auto& e) { return SubjectOf(e); });
-  notice.recurs = Recurs(event);
+  Notice notice = std::visit(ServerEventFormatter{node}, event);
+  notice.subject = VisitConcreteEvent(event, [](const auto& e) { return SubjectOf(e); });
+  notice.is_recurring = IsRecurring(event);
   return notice;
 }
 
-std::string_view KindOf(const server::Event& event) {
-  return VisitStruct(event, [](const auto& e) { return std::string_view(typeid(e).name()); });
+std::string_view RateLimitKindOf(const server::Event& event) {
+  return VisitConcreteEvent(event,
+                            [](const auto& e) { return std::string_view(typeid(e).name()); });
 }
 
 }  // namespace tidemark::log_messages

@@ -16,7 +16,7 @@ logging::Notice NoticeFor(const NodeId& node, const server::Event& event);
 
 // Returns a key that is equal for all events of the same type, so that the log can count
 // repetitions.
-std::string_view KindOf(const server::Event& event);
+std::string_view RateLimitKindOf(const server::Event& event);
 
 }  // namespace tidemark::log_messages
 

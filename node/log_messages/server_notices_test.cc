@@ -30,58 +30,60 @@ std::vector<Case> MakeCases() {
     cases.push_back({std::move(event), level, text});
   };
   add(raft::BecameLeader{Term(2), Index(7)}, Level::kInfo, "n1 leads in term 2 from index 7");
-  add(raft::SteppedDown{Term(2), raft::SteppedDown::Why::kNoMajority}, Level::kInfo,
+  add(raft::SteppedDown{Term(2), raft::SteppedDown::Reason::kNoMajority}, Level::kInfo,
       "n1 no longer leads in term 2: no majority has answered for an election timeout");
-  using Why = raft::SteppedDown::Why;
-  for (const auto& [why, text] : std::vector<std::pair<Why, std::string_view>>{
+  using Why = raft::SteppedDown::Reason;
+  for (const auto& [reason, text] : std::vector<std::pair<Why, std::string_view>>{
            {Why::kNewerTerm, "n1 no longer leads in term 2: a newer term has begun"},
            {Why::kDiskHangs, "n1 no longer leads in term 2: its disk hangs"},
            {Why::kRolledBack, "n1 no longer leads in term 2: its disk was rolled back"},
            {Why::kStateDiffers, "n1 no longer leads in term 2: a majority has another state"},
-           {Why::kNoVoter, "n1 no longer leads in term 2: it has no vote any more"},
+           {Why::kNoLongerVoter, "n1 no longer leads in term 2: it has no vote any more"},
            {Why::kContradictsCommit,
             "n1 no longer leads in term 2: its log contradicts what is committed"}}) {
-    add(raft::SteppedDown{Term(2), why}, Level::kInfo, text);
+    add(raft::SteppedDown{Term(2), reason}, Level::kInfo, text);
   }
-  add(raft::FollowsLeader{"n2", Term(3)}, Level::kInfo, "n1 follows n2 in term 3");
+  add(raft::StartedFollowing{"n2", Term(3)}, Level::kInfo, "n1 follows n2 in term 3");
   add(raft::LeaderReelected{"n2", Term(5)}, Level::kInfo,
       "n1 still follows n2, which was elected again, in term 5");
   add(raft::LostLeader{"n2", std::nullopt}, Level::kInfo,
       "n1 follows nobody: its leader was n2, and it was not heard for an election timeout");
   add(raft::LostLeader{"n2", Term(6)}, Level::kInfo,
       "n1 follows nobody: its leader was n2, and term 6 has begun");
-  add(raft::TransfersLeadership{"n2", Term(3)}, Level::kInfo,
+  add(raft::TransferStarted{"n2", Term(3)}, Level::kInfo,
       "n1 hands its leadership of term 3 over to n2");
   add(raft::TransferFailed{"n2", Term(3)}, Level::kWarning,
       "n1 goes on leading in term 3: n2 has not taken over within an election timeout");
-  add(raft::BootstrapsCluster{kOurs, {"n1", "n2"}}, Level::kInfo,
+  add(raft::BootstrappingCluster{kOurs, {"n1", "n2"}}, Level::kInfo,
       "n1 bootstraps cluster 00000abc of [n1, n2]");
-  add(raft::AwaitsBootstrap{{"n1", "n2", "n3"}, {"n2"}, {"n3"}, "n1"}, Level::kWarning,
+  add(raft::WaitingForBootstrap{{"n1", "n2", "n3"}, {"n2"}, {"n3"}, "n1"}, Level::kWarning,
       "the cluster of [n1, n2, n3] is not bootstrapped yet, which needs an answer from each node: "
       "n1 has no answer from n2; check that they run and that messages reach them: n3 "
       "refused; the log there says why");
-  add(raft::AwaitsBootstrap{{"n0", "n1", "n2"}, {}, {}, "n0"}, Level::kWarning,
+  add(raft::WaitingForBootstrap{{"n0", "n1", "n2"}, {}, {}, "n0"}, Level::kWarning,
       "the cluster of [n0, n1, n2] is not bootstrapped yet, which needs an answer from each node: "
       "n1 has agreed, and n0 waits for another node");
-  add(raft::EmptiedFounder{"n2"}, Level::kWarning,
+  add(raft::BootstrapRequestRefused{"n2"}, Level::kWarning,
       "n2 asked n1 to bootstrap a cluster, but n1 has a log already");
   add(raft::NodeIdsDiffer{"n2", {"n1", "n2"}, {"n1", "n2", "n3"}}, Level::kError,
       "n2 wants to bootstrap a cluster of [n1, n2], but n1 was started for [n1, n2, n3]");
   add(raft::RefusedOtherCluster{"n2", kTheirs, kOurs}, Level::kError,
       "refused a message from n2: it belongs to cluster 00000def, and n1 to 00000abc");
   add(raft::RefusedByOtherCluster{"n2"}, Level::kError, "n2 refuses the messages of n1");
-  add(raft::RefusedTerm{"n2", Term(900), Term(3), raft::RefusedTerm::Why::kTooFar}, Level::kError,
+  add(raft::RefusedTerm{"n2", Term(900), Term(3), raft::RefusedTerm::Reason::kTooFarAhead},
+      Level::kError,
       "refused a message from n2 of term 900: n1 is in term 3, and no cluster gets that far at "
       "once. If this goes on, stop n2, empty its data directory and let it join again");
-  add(raft::RefusedTerm{"n2", Term(900), Term(3), raft::RefusedTerm::Why::kTooHigh}, Level::kError,
+  add(raft::RefusedTerm{"n2", Term(900), Term(3), raft::RefusedTerm::Reason::kTooHigh},
+      Level::kError,
       "refused a message from n2 of term 900: n1 is in term 3, and no cluster reaches such a term");
   add(raft::RefusedSecondLeader{"n2", Term(3)}, Level::kError,
       "ignored a message from n2: it claims to lead in term 3, in which n1 was elected");
-  add(raft::RefusedOtherEntry{"n2", {Term(3), Index(9)}}, Level::kError,
+  add(raft::RefusedConflictingEntry{"n2", {Term(3), Index(9)}}, Level::kError,
       "refused entry 9 of term 3 from n2: n1 has another one there");
   add(raft::RefusedSnapshot{Term(4), Term(3)}, Level::kError,
       "refused a snapshot that ends in term 4: it was sent in term 3");
-  add(raft::IsUnlisted{kOurs, Incarnation(11)}, Level::kWarning,
+  add(raft::SelfIsUnlisted{kOurs, Incarnation(11)}, Level::kWarning,
       "n1 is no member of cluster 00000abc yet, which knows another incarnation of it, or none. As "
       "incarnation 000000000000000b it is brought up to date");
   add(raft::PeerIsUnlisted{"n2"}, Level::kWarning, "n2 has no data, or is no member yet");
@@ -100,9 +102,9 @@ std::vector<Case> MakeCases() {
       "take up to 0 ms, syncs of disks up to 0 ms, and 2 elections in a row have failed");
   add(raft::TimeoutsRestored{}, Level::kInfo,
       "the election timeouts of n1 are those of --election-timeout-ms again");
-  add(raft::RefusedOtherHistory{"n2", Index(7)}, Level::kWarning,
+  add(raft::RefusedVoteForOtherHistory{"n2", Index(7)}, Level::kWarning,
       "n1 does not vote for n2, whose log lacks entry 7 as it is committed here");
-  add(raft::DiskHangs{Index(8)}, Level::kWarning,
+  add(raft::DiskHangDetected{Index(8)}, Level::kWarning,
       "the disk of n1 hangs: it has not acknowledged entry 8");
   add(raft::DiskRolledBack{"n2", Term(4), {Term(3), Index(9)}, {Term(2), Index(5)}}, Level::kError,
       "the disk of n1 was rolled back: n1 had acknowledged entry 9 of term 3 to n2, which leads "
@@ -122,11 +124,11 @@ std::vector<Case> MakeCases() {
   add(raft::SnapshotContradictsLog{Index(9)}, Level::kError,
       "n1 leads, and was sent a snapshot of committed entries up to index 9");
   add(raft::TermsExhausted{Term(77)}, Level::kError, "n1 is in term 77, the last that there is");
-  add(raft::RaisesLevel{raft::Level(2)}, Level::kInfo,
+  add(raft::RaisingFeatureLevel{raft::FeatureLevel(2)}, Level::kInfo,
       "all members run a release that knows level 2: n1 raises the cluster to it");
-  add(raft::ChangesMembers{Index(9), {"n4"}, {"n3"}, {"n1", "n4"}}, Level::kInfo,
+  add(raft::ChangingMembers{Index(9), {"n4"}, {"n3"}, {"n1", "n4"}}, Level::kInfo,
       "n1 changes the members with entry 9; new: n4; leaving: n3; voters from then on: n1, n4");
-  add(raft::WasRemoved{kOurs, Index(9)}, Level::kWarning,
+  add(raft::RemovedFromCluster{kOurs, Index(9)}, Level::kWarning,
       "n1 is no member of cluster 00000abc any more: with this data it refuses all requests. If it "
       "is not to join again, stop it. Otherwise it needs an empty directory, which a start with "
       "--join=00000abc gives it. With --dev, start a new cluster instead");
@@ -135,21 +137,21 @@ std::vector<Case> MakeCases() {
   add(server::SnapshotNotWritten{}, Level::kWarning, "n1 could not write a snapshot of its state");
   add(server::SnapshotDamaged{Index(9), "too short"}, Level::kError,
       "the snapshot at index 9 that n1 was sent is damaged (too short)");
-  add(server::PreferredLeaderIsNoVoter{"n9"}, Level::kWarning,
+  add(server::PreferredLeaderNotVoter{"n9"}, Level::kWarning,
       "--prefer-leader names n9, which is not a voter");
   add(server::OwnLogUnreadable{Index(9), "it is damaged"}, Level::kError,
       "n1 cannot read its log from entry 9 on, and sends a new snapshot instead: it is damaged");
-  add(server::LoadsInPlace{Index(9)}, Level::kInfo,
+  add(server::LoadingSnapshotInPlace{Index(9)}, Level::kInfo,
       "n1 has no memory for two copies of the data, so it drops its own and loads the snapshot at "
       "index 9 in place");
   add(server::LoadInPlaceFailed{Index(9), "too short"}, Level::kError,
       "n1 could not load the snapshot at index 9 (too short). It loads its own data again");
   add(server::OwnSnapshotDamaged{Index(9)}, Level::kError,
       "the snapshot at index 9 on the disk of n1 is damaged");
-  add(server::OpeningForgotten{4, 3}, Level::kError,
+  add(server::RegistrationNotOnDisk{4, 3}, Level::kError,
       "the disk of n1 was rolled back: the log has a writer that n1 opened as its number 4, and "
       "its disk remembers 3 as the last");
-  add(server::OpeningForgotten{4, 4}, Level::kError,
+  add(server::RegistrationNotOnDisk{4, 4}, Level::kError,
       "the disk of n1 was rolled back: the log has a writer that n1 opened as its number 4, and "
       "its disk remembers 4 as another one");
   add(server::PeerStateDiffers{"n2", Index(9)}, Level::kWarning,
@@ -157,10 +159,10 @@ std::vector<Case> MakeCases() {
       "ignores what n2 says about states. Replace n2");
   add(server::StateDiffers{Index(9)}, Level::kError,
       "a majority of the nodes has another state than n1 at index 9: n1 quarantines itself");
-  add(server::NoMajorityOfStates{Index(9)}, Level::kError, "the nodes' states differ at index 9");
-  add(server::MajorityOfStates{Index(9)}, Level::kWarning,
+  add(server::NoStateMajority{Index(9)}, Level::kError, "the nodes' states differ at index 9");
+  add(server::StateMajorityFound{Index(9)}, Level::kWarning,
       "a majority has the same state as n1 at index 9: n1 serves again");
-  add(server::ImpossibleOutcome{}, Level::kError,
+  add(server::ImpossibleWriteOutcome{}, Level::kError,
       "n1 was told an outcome that its write cannot have");
   return cases;
 }
@@ -190,11 +192,11 @@ TEST(ServerNotices, AreOneLineWithoutAFullStopAtItsEnd) {
 TEST(Subject, IsSharedByEventsThatOutdateEachOther) {
   const auto of = [](const server::Event& event) { return NoticeFor("n1", event).subject; };
   const std::vector<std::vector<server::Event>> subjects = {
-      {raft::FollowsLeader{}, raft::LostLeader{}, raft::LeaderReelected{}, raft::BecameLeader{},
-       raft::SteppedDown{}, raft::TransferFailed{}, raft::AwaitsBootstrap{}},
+      {raft::StartedFollowing{}, raft::LostLeader{}, raft::LeaderReelected{}, raft::BecameLeader{},
+       raft::SteppedDown{}, raft::TransferFailed{}, raft::WaitingForBootstrap{}},
       {server::DiskIsFull{}, server::DiskHasSpace{}, server::SnapshotNotWritten{}},
       {raft::TimeoutsLengthened{}, raft::TimeoutsRestored{}},
-      {server::NoMajorityOfStates{}, server::MajorityOfStates{}},
+      {server::NoStateMajority{}, server::StateMajorityFound{}},
       {raft::RefusedTerm{}, raft::RefusedOtherCluster{}}};
   std::set<std::string> different;
   for (const std::vector<server::Event>& events : subjects) {
@@ -203,15 +205,15 @@ TEST(Subject, IsSharedByEventsThatOutdateEachOther) {
   }
   EXPECT_EQ(different.size(), subjects.size());
   EXPECT_EQ(of(raft::RefusedTerm{}), "");
-  EXPECT_TRUE(NoticeFor("n1", raft::AwaitsBootstrap{}).recurs);
-  EXPECT_FALSE(NoticeFor("n1", server::DiskIsFull{}).recurs);
+  EXPECT_TRUE(NoticeFor("n1", raft::WaitingForBootstrap{}).is_recurring);
+  EXPECT_FALSE(NoticeFor("n1", server::DiskIsFull{}).is_recurring);
 }
 
 TEST(Kind, IsThatOfTheStruct) {
-  EXPECT_EQ(KindOf(raft::BecameLeader{Term(2), Index(7)}),
-            KindOf(raft::BecameLeader{Term(9), Index(8)}));
+  EXPECT_EQ(RateLimitKindOf(raft::BecameLeader{Term(2), Index(7)}),
+            RateLimitKindOf(raft::BecameLeader{Term(9), Index(8)}));
   std::set<std::string_view> kinds;
-  for (const Case& one : Cases()) kinds.insert(KindOf(one.event));
+  for (const Case& one : Cases()) kinds.insert(RateLimitKindOf(one.event));
   EXPECT_EQ(kinds.size(), std::variant_size_v<server::Event> - 1 + std::variant_size_v<raft::Event>)
       << "and each event stands in the table above";
 }

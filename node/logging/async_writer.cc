@@ -18,121 +18,121 @@
 namespace tidemark::logging {
 namespace {
 
-constexpr std::chrono::milliseconds kBetweenLooks(5);
+constexpr std::chrono::milliseconds kFlushPollInterval(5);
 
 }  // namespace
 
-struct Writer::State {
-  State(int fd_in, const Options& options_in, Lost lost_in)
-      : fd(fd_in), options(options_in), lost(std::move(lost_in)) {}
+struct AsyncWriter::SharedState {
+  SharedState(int fd_in, const Options& options_in, DroppedLineFormatter formatter)
+      : fd(fd_in), options(options_in), format_dropped(std::move(formatter)) {}
 
   const int fd;
   const Options options;
-  const Lost lost;
+  const DroppedLineFormatter format_dropped;
 
   Mutex mutex;
-  std::condition_variable changed;  // wakes the writer thread
-  std::condition_variable idle;     // wakes Finish()
-  struct Item {
+  std::condition_variable work_available;  // wakes the writer thread
+  std::condition_variable became_idle;     // wakes Finish()
+  struct QueuedLine {
     std::string line;
-    uint64_t lost = 0;  // if not 0, `line` reports this many dropped lines
+    uint64_t dropped_count = 0;  // if not 0, `line` reports this many dropped lines
   };
-  std::deque<Item> queue TM_GUARDED_BY(mutex);
-  size_t bytes TM_GUARDED_BY(mutex) = 0;  // total size of the lines in `queue`
-  uint64_t dropped TM_GUARDED_BY(mutex) = 0;
-  bool failed TM_GUARDED_BY(mutex) = false;  // the last line could not be written
-  bool writing TM_GUARDED_BY(mutex) = false;
-  bool stop TM_GUARDED_BY(mutex) = false;
+  std::deque<QueuedLine> queue TM_GUARDED_BY(mutex);
+  size_t queued_bytes TM_GUARDED_BY(mutex) = 0;  // total size of the lines in `queue`
+  uint64_t dropped_line_count TM_GUARDED_BY(mutex) = 0;
+  bool last_write_failed TM_GUARDED_BY(mutex) = false;
+  bool is_writing TM_GUARDED_BY(mutex) = false;
+  bool should_stop TM_GUARDED_BY(mutex) = false;
 
-  bool Done() const TM_REQUIRES(mutex) {
-    return queue.empty() && !writing && (dropped == 0 || failed);
+  bool IsDrained() const TM_REQUIRES(mutex) {
+    return queue.empty() && !is_writing && (dropped_line_count == 0 || last_write_failed);
   }
 
-  void Push(Item item) TM_REQUIRES(mutex) {
-    bytes += item.line.size();
-    queue.push_back(std::move(item));
+  void Push(QueuedLine queued_line) TM_REQUIRES(mutex) {
+    queued_bytes += queued_line.line.size();
+    queue.push_back(std::move(queued_line));
   }
 
   // Queues the report of dropped lines, if any, at the position in the log where they are missing.
-  void PushLost() TM_REQUIRES(mutex) {
-    if (dropped == 0) return;
-    Push({lost(dropped), dropped});
-    dropped = 0;
+  void PushDroppedNotice() TM_REQUIRES(mutex) {
+    if (dropped_line_count == 0) return;
+    Push({format_dropped(dropped_line_count), dropped_line_count});
+    dropped_line_count = 0;
   }
 
-  void Run() {
+  void RunWriterLoop() {
     MutexLock lock(mutex);
-    while (!stop) {
-      Await(&lock);
-      if (queue.empty()) PushLost();
+    while (!should_stop) {
+      WaitForWork(&lock);
+      if (queue.empty()) PushDroppedNotice();
       WriteQueue(&lock);
-      idle.notify_all();
+      became_idle.notify_all();
     }
   }
 
-  void Await(MutexLock* lock) TM_REQUIRES(mutex) {
-    const auto wanted = [this]() TM_REQUIRES(mutex) {
-      return stop || !queue.empty() || (dropped > 0 && !failed);
+  void WaitForWork(MutexLock* lock) TM_REQUIRES(mutex) {
+    const auto has_work = [this]() TM_REQUIRES(mutex) {
+      return should_stop || !queue.empty() || (dropped_line_count > 0 && !last_write_failed);
     };
-    if (dropped > 0) {
-      changed.wait_for(*lock, options.retry, wanted);
+    if (dropped_line_count > 0) {
+      work_available.wait_for(*lock, options.retry_interval, has_work);
     } else {
-      changed.wait(*lock, wanted);
+      work_available.wait(*lock, has_work);
     }
   }
 
   void WriteQueue(std::unique_lock<std::mutex>* lock) TM_REQUIRES(mutex) {
-    while (!queue.empty() && !stop) {
-      const Item item = std::move(queue.front());
+    while (!queue.empty() && !should_stop) {
+      const QueuedLine queued_line = std::move(queue.front());
       queue.pop_front();
-      bytes -= item.line.size();
-      writing = true;
+      queued_bytes -= queued_line.line.size();
+      is_writing = true;
       lock->unlock();
-      const bool written = WriteAll(fd, item.line);
+      const bool was_written = WriteAll(fd, queued_line.line);
       lock->lock();
-      writing = false;
-      failed = !written;
-      if (failed) dropped += std::max<uint64_t>(item.lost, 1);
+      is_writing = false;
+      last_write_failed = !was_written;
+      if (last_write_failed) dropped_line_count += std::max<uint64_t>(queued_line.dropped_count, 1);
     }
   }
 };
 
-Writer::Writer(int fd, const Options& options, Lost lost)
-    : state_(std::make_shared<State>(fd, options, std::move(lost))) {
-  std::thread([state = state_] { state->Run(); }).detach();
+AsyncWriter::AsyncWriter(int fd, const Options& options, DroppedLineFormatter format_dropped)
+    : state_(std::make_shared<SharedState>(fd, options, std::move(format_dropped))) {
+  std::thread([state = state_] { state->RunWriterLoop(); }).detach();
 }
 
-Writer::~Writer() {
+AsyncWriter::~AsyncWriter() {
   const MutexLock lock(state_->mutex);
-  state_->stop = true;
-  state_->changed.notify_all();
+  state_->should_stop = true;
+  state_->work_available.notify_all();
 }
 
-void Writer::Write(std::string line) {
+void AsyncWriter::Write(std::string line) {
   TM_ASSERT(!line.empty() && line.back() == '\n');
   const MutexLock lock(state_->mutex);
-  if (state_->bytes + line.size() > state_->options.max_queued_bytes) {
-    ++state_->dropped;
+  if (state_->queued_bytes + line.size() > state_->options.max_queued_bytes) {
+    ++state_->dropped_line_count;
     return;
   }
-  state_->PushLost();
+  state_->PushDroppedNotice();
   state_->Push({std::move(line)});
-  state_->changed.notify_one();
+  state_->work_available.notify_one();
 }
 
-bool Writer::Finish(std::chrono::milliseconds timeout) {
+bool AsyncWriter::Finish(std::chrono::milliseconds timeout) {
   MutexLock lock(state_->mutex);
-  return state_->idle.wait_for(lock, timeout,
-                               [this]() TM_REQUIRES(state_->mutex) { return state_->Done(); });
+  return state_->became_idle.wait_for(
+      lock, timeout, [this]() TM_REQUIRES(state_->mutex) { return state_->IsDrained(); });
 }
 
-void Writer::FlushBeforeExit(std::chrono::milliseconds timeout) {
-  for (std::chrono::milliseconds waited(0); waited < timeout; waited += kBetweenLooks) {
+void AsyncWriter::FlushBeforeExit(std::chrono::milliseconds timeout) {
+  for (std::chrono::milliseconds waited(0); waited < timeout; waited += kFlushPollInterval) {
     if (state_->mutex.try_lock()) {
       const MutexLock lock(state_->mutex, std::adopt_lock);
-      if (state_->Done()) return;
+      if (state_->IsDrained()) return;
     }
-    poll(nullptr, 0, static_cast<int>(kBetweenLooks.count()));
+    poll(nullptr, 0, static_cast<int>(kFlushPollInterval.count()));
   }
 }
 

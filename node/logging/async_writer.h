@@ -17,23 +17,23 @@ namespace tidemark::logging {
 // be written again.
 //
 // The flags of the descriptor are not changed: a terminal or other processes may share them.
-class Writer {
+class AsyncWriter {
  public:
   struct Options {
     size_t max_queued_bytes = size_t{256} << 10;
     // After a write error, how long to wait before retrying if no new line arrives.
-    std::chrono::milliseconds retry = std::chrono::seconds(20);
+    std::chrono::milliseconds retry_interval = std::chrono::seconds(20);
   };
   // Returns the newline-terminated line that reports how many lines were dropped. Called from
   // Write() or from the writer thread.
-  using Lost = std::function<std::string(uint64_t dropped)>;
+  using DroppedLineFormatter = std::function<std::string(uint64_t dropped)>;
 
   // Throws std::system_error if no thread can be created.
-  Writer(int fd, const Options& options, Lost lost);
+  AsyncWriter(int fd, const Options& options, DroppedLineFormatter format_dropped);
   // Lines that have not been written are lost, unless Finish was called before.
-  ~Writer();
-  Writer(const Writer&) = delete;
-  Writer& operator=(const Writer&) = delete;
+  ~AsyncWriter();
+  AsyncWriter(const AsyncWriter&) = delete;
+  AsyncWriter& operator=(const AsyncWriter&) = delete;
 
   // Queues `line` without blocking. Lines longer than PIPE_BUF may interleave with other processes'
   // output.
@@ -44,11 +44,11 @@ class Writer {
   void FlushBeforeExit(std::chrono::milliseconds timeout);
 
  private:
-  struct State;
+  struct SharedState;
 
   // Shared with the thread. If the thread is blocked in a write, it cannot be joined, so it may
   // outlive this object.
-  const std::shared_ptr<State> state_;
+  const std::shared_ptr<SharedState> state_;
 };
 
 }  // namespace tidemark::logging

@@ -58,7 +58,7 @@ class Pipe {
 
 TEST(WriterTest, WritesInOrder) {
   Pipe pipe;
-  Writer writer(pipe.write_end(), {}, LostLine);
+  AsyncWriter writer(pipe.write_end(), {}, LostLine);
   for (int i = 0; i < 100; ++i) writer.Write(Concat("line ", i, "\n"));
   for (int i = 0; i < 100; ++i) EXPECT_EQ(pipe.ReadLine(), Concat("line ", i));
   EXPECT_TRUE(writer.Finish(milliseconds(10'000)));
@@ -68,7 +68,7 @@ TEST(WriterTest, NeverWaitsForAReaderAndCountsWhatItDrops) {
   constexpr int kLines = 100'000;
   Pipe pipe;
   pipe.Fill();
-  Writer writer(pipe.write_end(), {.max_queued_bytes = 10'000}, LostLine);
+  AsyncWriter writer(pipe.write_end(), {.max_queued_bytes = 10'000}, LostLine);
   for (int i = 0; i < kLines; ++i) writer.Write(Concat("line ", i, "\n"));
   EXPECT_FALSE(writer.Finish(milliseconds(1))) << "nobody has read anything";
   EXPECT_EQ(pipe.ReadLine()[0], '.');
@@ -95,7 +95,7 @@ TEST(WriterTest, NeverWaitsForAReaderAndCountsWhatItDrops) {
 TEST(WriterTest, TellsOfWhatItDroppedWhereThatIsMissing) {
   Pipe pipe;
   pipe.Fill();
-  Writer writer(pipe.write_end(), {.max_queued_bytes = 20}, LostLine);
+  AsyncWriter writer(pipe.write_end(), {.max_queued_bytes = 20}, LostLine);
   writer.Write("before\n");
   writer.Write("too long for the queue\n");
   writer.Write("after\n");
@@ -107,7 +107,7 @@ TEST(WriterTest, TellsOfWhatCouldNotBeWrittenOnceItCan) {
   const int fd = open("/dev/full", O_WRONLY | O_CLOEXEC);
   ASSERT_GE(fd, 0);
   Pipe pipe;
-  Writer writer(fd, {.retry = milliseconds(1)}, LostLine);
+  AsyncWriter writer(fd, {.retry_interval = milliseconds(1)}, LostLine);
   writer.Write("a\n");
   writer.Write("b\n");
   writer.Write("c\n");
@@ -121,7 +121,7 @@ TEST(WriterTest, TellsOfWhatCouldNotBeWrittenOnceItCan) {
 TEST(WriterTest, ANonBlockingDescriptorIsWaitedFor) {
   Pipe pipe;
   ASSERT_EQ(fcntl(pipe.write_end(), F_SETFL, O_NONBLOCK), 0);
-  Writer writer(pipe.write_end(), {.max_queued_bytes = 1 << 20}, LostLine);
+  AsyncWriter writer(pipe.write_end(), {.max_queued_bytes = 1 << 20}, LostLine);
   constexpr int kLines = 30'000;  // more than fits into a pipe
   for (int i = 0; i < kLines; ++i) writer.Write(Concat("line ", i, "\n"));
   for (int i = 0; i < kLines; ++i) ASSERT_EQ(pipe.ReadLine(), Concat("line ", i));
@@ -129,7 +129,7 @@ TEST(WriterTest, ANonBlockingDescriptorIsWaitedFor) {
 
 TEST(WriterTest, LetsOutWhatWaits) {
   Pipe pipe;
-  Writer writer(pipe.write_end(), {}, LostLine);
+  AsyncWriter writer(pipe.write_end(), {}, LostLine);
   writer.Write("last\n");
   writer.FlushBeforeExit(milliseconds(10'000));
   fcntl(pipe.read_end(), F_SETFL, O_NONBLOCK);

@@ -14,9 +14,9 @@ namespace {
 // whose stderr was redirected inherits it too.
 bool IsJournal(int fd) {
   const char* const stream = std::getenv("JOURNAL_STREAM");
-  struct stat file = {};
-  return stream != nullptr && fstat(fd, &file) == 0 &&
-         stream == Concat(file.st_dev, ":", file.st_ino);
+  struct stat file_stat = {};
+  return stream != nullptr && fstat(fd, &file_stat) == 0 &&
+         stream == Concat(file_stat.st_dev, ":", file_stat.st_ino);
 }
 
 // Returns the syslog(3) priority prefix for `level`.

@@ -22,7 +22,8 @@ std::string_view EnumName(Level level);
 
 // Formats `logged` as one line, newline included. `unix_ms` is the time in milliseconds since 1970
 // (UTC). `node` is the node that logs; empty if it has no name yet.
-std::string Line(Format format, int64_t unix_ms, std::string_view node, const LoggedNotice& logged);
+std::string FormatLine(Format format, int64_t unix_ms, std::string_view node,
+                       const LoggedNotice& logged);
 
 }  // namespace tidemark::logging
 

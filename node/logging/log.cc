@@ -13,82 +13,86 @@
 namespace tidemark::logging {
 namespace {
 
-constexpr std::chrono::milliseconds kTimeout(1000);
+constexpr std::chrono::milliseconds kFlushTimeout(1000);
 
-std::atomic<Writer*> the_writer{nullptr};
+std::atomic<AsyncWriter*> active_writer{nullptr};
 
 void FlushBeforeExit() {
-  if (Writer* const writer = the_writer; writer != nullptr) writer->FlushBeforeExit(kTimeout);
+  if (AsyncWriter* const writer = active_writer; writer != nullptr) {
+    writer->FlushBeforeExit(kFlushTimeout);
+  }
 }
 
-int64_t UnixMs() {
-  const auto since = std::chrono::system_clock::now().time_since_epoch();
-  return std::chrono::duration_cast<std::chrono::milliseconds>(since).count();
+int64_t NowUnixMs() {
+  const auto since_epoch = std::chrono::system_clock::now().time_since_epoch();
+  return std::chrono::duration_cast<std::chrono::milliseconds>(since_epoch).count();
 }
 
-std::string LostLine(Format format, uint64_t dropped) {
-  const std::string text = Concat(
-      dropped, dropped == 1 ? " line" : " lines", " of this log could not be written in time and ",
-      dropped == 1 ? "was" : "were", " dropped: stderr was not read, or could not be written");
-  return Line(format, UnixMs(), "", {{Level::kWarning, text}, 0, {}});
+std::string FormatDroppedLine(Format format, uint64_t dropped_count) {
+  const std::string text =
+      Concat(dropped_count, dropped_count == 1 ? " line" : " lines",
+             " of this log could not be written in time and ", dropped_count == 1 ? "was" : "were",
+             " dropped: stderr was not read, or could not be written");
+  return FormatLine(format, NowUnixMs(), "", {{Level::kWarning, text}, 0, {}});
 }
 
 }  // namespace
 
 Log::Log(int fd, const Options& options) : fd_(fd), options_(options) {
   if (options_.virtual_time) return;
-  const auto lost = [fd, format = options_.format](uint64_t dropped) {
-    return WithJournalPriority(fd, Level::kWarning, LostLine(format, dropped));
+  const auto format_dropped = [fd, format = options_.format](uint64_t dropped_count) {
+    return WithJournalPriority(fd, Level::kWarning, FormatDroppedLine(format, dropped_count));
   };
-  writer_ = std::make_unique<Writer>(fd, Writer::Options(), lost);
-  TM_ASSERT(the_writer == nullptr);
-  the_writer = writer_.get();
+  writer_ = std::make_unique<AsyncWriter>(fd, AsyncWriter::Options(), format_dropped);
+  TM_ASSERT(active_writer == nullptr);
+  active_writer = writer_.get();
   SetFatalMessageHook(FlushBeforeExit);
 }
 
 Log::~Log() {
   if (writer_ == nullptr) return;
   SetFatalMessageHook(nullptr);
-  the_writer = nullptr;
+  active_writer = nullptr;
 }
 
 void Log::Emit(Time now, Notice notice, std::string_view kind) {
-  if (notice.level < options_.min_level || notice.text.empty())
-    return states_.Outdate(notice.subject);
-  if (!notice.subject.empty() && states_.HasSpaceFor(now, notice.subject)) {
-    states_.Take(now, std::move(notice), &reported_);
-  } else {
-    repetitions_.Take(now, std::move(notice), kind, &reported_);
+  if (notice.level < options_.min_level || notice.text.empty()) {
+    return state_limiter_.DropDelayed(notice.subject);
   }
-  Write(now);
+  if (!notice.subject.empty() && state_limiter_.HasSpaceFor(now, notice.subject)) {
+    state_limiter_.Submit(now, std::move(notice), &pending_notices_);
+  } else {
+    repetition_limiter_.Submit(now, std::move(notice), kind, &pending_notices_);
+  }
+  WritePending(now);
 }
 
-void Log::PassDeadline(Time now) {
+void Log::ProcessTimeouts(Time now) {
   if (now < deadline()) return;
-  repetitions_.PassDeadline(now, &reported_);
-  states_.PassDeadline(now, &reported_);
-  Write(now);
+  repetition_limiter_.ProcessTimeouts(now, &pending_notices_);
+  state_limiter_.ProcessTimeouts(now, &pending_notices_);
+  WritePending(now);
 }
 
 void Log::Finish(Time now) {
-  repetitions_.Finish(now, &reported_);
-  states_.Finish(now, &reported_);
-  Write(now);
-  if (writer_ != nullptr) writer_->Finish(kTimeout);
+  repetition_limiter_.Finish(now, &pending_notices_);
+  state_limiter_.Finish(now, &pending_notices_);
+  WritePending(now);
+  if (writer_ != nullptr) writer_->Finish(kFlushTimeout);
 }
 
-void Log::Write(Time now) {
-  for (const LoggedNotice& logged : reported_) {
-    const int64_t unix_ms = options_.virtual_time ? now.us / 1000 : UnixMs();
-    std::string line = WithJournalPriority(fd_, logged.notice.level,
-                                           Line(options_.format, unix_ms, node_, logged));
+void Log::WritePending(Time now) {
+  for (const LoggedNotice& logged : pending_notices_) {
+    const int64_t unix_ms = options_.virtual_time ? now.us / 1000 : NowUnixMs();
+    std::string line = WithJournalPriority(
+        fd_, logged.notice.level, FormatLine(options_.format, unix_ms, node_name_, logged));
     if (writer_ != nullptr) {
       writer_->Write(std::move(line));
     } else {
       static_cast<void>(WriteAll(fd_, line));
     }
   }
-  reported_.clear();
+  pending_notices_.clear();
 }
 
 }  // namespace tidemark::logging

@@ -36,30 +36,32 @@ class Log {
   Log(const Log&) = delete;
   Log& operator=(const Log&) = delete;
 
-  void set_node(std::string node) { node_ = std::move(node); }
+  void set_node(std::string node) { node_name_ = std::move(node); }
 
   // Logs `notice` if it reaches the minimum level, subject to a rate limit: per subject if it has
-  // one (class States), and otherwise per `kind` (class Repetitions). `now` must not decrease
-  // between calls.
+  // one (class StateNoticeLimiter), and otherwise per `kind` (class RepetitionLimiter). `now` must
+  // not decrease between calls.
   void Emit(Time now, Notice notice, std::string_view kind = {});
-  // Returns when PassDeadline() must be called next. With virtual time, calling it whenever time
+  // Returns when ProcessTimeouts() must be called next. With virtual time, calling it whenever time
   // advances is fine too.
-  Time deadline() const { return std::min(repetitions_.deadline(), states_.deadline()); }
-  void PassDeadline(Time now);
+  Time deadline() const {
+    return std::min(repetition_limiter_.deadline(), state_limiter_.deadline());
+  }
+  void ProcessTimeouts(Time now);
   // Call at shutdown. Logs the suppressed notices, and waits up to a second for all lines to be
   // written.
   void Finish(Time now);
 
  private:
-  void Write(Time now);
+  void WritePending(Time now);
 
   const int fd_;
   const Options options_;
-  std::string node_;  // empty until the node has a name
-  Repetitions repetitions_;
-  States states_;
-  std::vector<LoggedNotice> reported_;  // notices to write; empty between calls
-  std::unique_ptr<Writer> writer_;      // null with Options::virtual_time
+  std::string node_name_;  // empty until the node has a name
+  RepetitionLimiter repetition_limiter_;
+  StateNoticeLimiter state_limiter_;
+  std::vector<LoggedNotice> pending_notices_;  // notices to write; empty between calls
+  std::unique_ptr<AsyncWriter> writer_;        // null with Options::virtual_time
 };
 
 }  // namespace tidemark::logging

@@ -41,9 +41,9 @@ TEST_F(LogTest, InVirtualTimeEachLineIsThereAtOnceWithItsTime) {
   log.Emit(Seconds(1), {Level::kWarning, ""});
   log.Emit(Seconds(2), {Level::kInfo, "n1 leads"});
   EXPECT_EQ(Read(), "");
-  log.PassDeadline(Seconds(60));
+  log.ProcessTimeouts(Seconds(60));
   EXPECT_EQ(Read(), "");
-  log.PassDeadline(Seconds(61));
+  log.ProcessTimeouts(Seconds(61));
   EXPECT_EQ(Read(),
             "1970-01-01T00:01:01.000Z tidemark info: n1 leads (again, 1 time in the last 60 s)\n");
 }
@@ -53,7 +53,7 @@ TEST_F(LogTest, AStateBelowTheLevelEndsTheOneBefore) {
   const Notice lost{Level::kWarning, "lost n2", "n2", true};
   log.Emit(Seconds(1), lost);
   log.Emit(Seconds(2), lost);
-  log.PassDeadline(Seconds(61));
+  log.ProcessTimeouts(Seconds(61));
   log.Emit(Seconds(62), lost);
   log.Emit(Seconds(63), {Level::kInfo, "n2 is back", "n2"});
   log.Finish(Seconds(200));

@@ -14,7 +14,7 @@ struct Notice {
   // The topic whose state this notice reports, such as "leader", or empty. The notice supersedes
   // earlier ones on the same topic.
   std::string subject;
-  bool recurs = false;  // the notice is repeated while its state lasts
+  bool is_recurring = false;  // the notice is repeated while its state lasts
 };
 
 }  // namespace tidemark::logging

@@ -8,63 +8,68 @@
 
 namespace tidemark::logging {
 
-void Repetitions::Take(Time now, Notice notice, std::string_view kind,
-                       std::vector<LoggedNotice>* logged) {
-  if (now >= next_end_) PassDeadline(now, logged);
-  Kind& of = KindFor(now, notice, kind);
-  const size_t text = std::hash<std::string>()(notice.text);
-  const bool known = std::find(of.texts.begin(), of.texts.end(), text) != of.texts.end();
-  if (!known && !of.flooded && of.texts.size() < kMaxTexts) {
-    of.texts.push_back(text);
-    logged->push_back({std::move(notice), 0, {}});
+void RepetitionLimiter::Submit(Time now, Notice notice, std::string_view kind,
+                               std::vector<LoggedNotice>* to_log) {
+  if (now >= next_window_end_) ProcessTimeouts(now, to_log);
+  KindState& state = FindOrAddKind(now, notice, kind);
+  const size_t text_hash = std::hash<std::string>()(notice.text);
+  const bool was_logged =
+      std::find(state.logged_text_hashes.begin(), state.logged_text_hashes.end(), text_hash) !=
+      state.logged_text_hashes.end();
+  if (!was_logged && !state.is_flooded && state.logged_text_hashes.size() < kMaxDistinctTexts) {
+    state.logged_text_hashes.push_back(text_hash);
+    to_log->push_back({std::move(notice), 0, {}});
     return;
   }
-  ++of.held_back;
-  of.last = std::move(notice);
-  deadline_ = std::min(deadline_, of.since + kSpan);
+  ++state.suppressed_count;
+  state.last_suppressed = std::move(notice);
+  deadline_ = std::min(deadline_, state.window_start + kWindow);
 }
 
-Repetitions::Kind& Repetitions::KindFor(Time now, const Notice& notice, std::string_view kind) {
+RepetitionLimiter::KindState& RepetitionLimiter::FindOrAddKind(Time now, const Notice& notice,
+                                                               std::string_view kind) {
   std::string key(kind.empty() ? notice.text : kind);
-  auto at = kinds_.find(key);
-  if (at == kinds_.end() && kinds_.size() >= kMaxKinds) {
+  auto it = states_by_kind_.find(key);
+  if (it == states_by_kind_.end() && states_by_kind_.size() >= kMaxKinds) {
     key = "others";
-    at = kinds_.find(key);
+    it = states_by_kind_.find(key);
   }
-  if (at != kinds_.end()) return at->second;
-  next_end_ = std::min(next_end_, now + kSpan);
-  return kinds_.emplace(std::move(key), Kind{now, {}, false, 0, {}}).first->second;
+  if (it != states_by_kind_.end()) return it->second;
+  next_window_end_ = std::min(next_window_end_, now + kWindow);
+  return states_by_kind_.emplace(std::move(key), KindState{now, {}, false, 0, {}}).first->second;
 }
 
-void Repetitions::PassDeadline(Time now, std::vector<LoggedNotice>* logged) {
-  next_end_ = deadline_ = Time::Never();
-  for (auto it = kinds_.begin(); it != kinds_.end();) {
-    Kind& kind = it->second;
-    const bool over = kind.since + kSpan <= now;
-    if (over && kind.held_back == 0) {
-      it = kinds_.erase(it);
+void RepetitionLimiter::ProcessTimeouts(Time now, std::vector<LoggedNotice>* to_log) {
+  next_window_end_ = deadline_ = Time::Never();
+  for (auto it = states_by_kind_.begin(); it != states_by_kind_.end();) {
+    KindState& state = it->second;
+    const bool window_has_ended = state.window_start + kWindow <= now;
+    if (window_has_ended && state.suppressed_count == 0) {
+      it = states_by_kind_.erase(it);
       continue;
     }
-    if (over) ReportSuppressed(now, &kind, logged);
-    next_end_ = std::min(next_end_, kind.since + kSpan);
-    if (kind.held_back > 0) deadline_ = std::min(deadline_, kind.since + kSpan);
+    if (window_has_ended) ReportSuppressed(now, &state, to_log);
+    next_window_end_ = std::min(next_window_end_, state.window_start + kWindow);
+    if (state.suppressed_count > 0) deadline_ = std::min(deadline_, state.window_start + kWindow);
     ++it;
   }
-  TM_ASSERT(deadline_ >= next_end_);
+  TM_ASSERT(deadline_ >= next_window_end_);
 }
 
-void Repetitions::Finish(Time now, std::vector<LoggedNotice>* logged) {
-  for (auto& [key, kind] : kinds_) {
-    if (kind.held_back > 0) ReportSuppressed(now, &kind, logged);
+void RepetitionLimiter::Finish(Time now, std::vector<LoggedNotice>* to_log) {
+  for (auto& [key, state] : states_by_kind_) {
+    if (state.suppressed_count > 0) ReportSuppressed(now, &state, to_log);
   }
-  kinds_.clear();
-  next_end_ = deadline_ = Time::Never();
+  states_by_kind_.clear();
+  next_window_end_ = deadline_ = Time::Never();
 }
 
-void Repetitions::ReportSuppressed(Time now, Kind* kind, std::vector<LoggedNotice>* logged) {
-  TM_ASSERT(kind->held_back > 0);
-  logged->push_back({std::move(kind->last), kind->held_back, now - kind->since});
-  *kind = Kind{now, {}, true, 0, {}};
+void RepetitionLimiter::ReportSuppressed(Time now, KindState* state,
+                                         std::vector<LoggedNotice>* to_log) {
+  TM_ASSERT(state->suppressed_count > 0);
+  to_log->push_back(
+      {std::move(state->last_suppressed), state->suppressed_count, now - state->window_start});
+  *state = KindState{now, {}, true, 0, {}};
 }
 
 }  // namespace tidemark::logging

@@ -16,12 +16,12 @@ class RepetitionsTest : public testing::Test {
   // Returns what is logged, as "text" or "text xCOUNT".
   std::vector<std::string> Take(std::string text, std::string_view kind = {}) {
     std::vector<LoggedNotice> logged;
-    of_.Take(now_, {Level::kInfo, std::move(text)}, kind, &logged);
+    of_.Submit(now_, {Level::kInfo, std::move(text)}, kind, &logged);
     return Texts(logged);
   }
   std::vector<std::string> PassDeadline() {
     std::vector<LoggedNotice> logged;
-    of_.PassDeadline(now_, &logged);
+    of_.ProcessTimeouts(now_, &logged);
     return Texts(logged);
   }
   std::vector<std::string> Finish() {
@@ -35,13 +35,13 @@ class RepetitionsTest : public testing::Test {
     std::vector<std::string> texts;
     for (const LoggedNotice& one : logged) {
       texts.push_back(one.notice.text);
-      if (one.again > 0) ConcatTo(&texts.back(), " x", one.again);
+      if (one.repeat_count > 0) ConcatTo(&texts.back(), " x", one.repeat_count);
     }
     return texts;
   }
 
   using Texts_ = std::vector<std::string>;
-  Repetitions of_;
+  RepetitionLimiter of_;
   Time now_;
 };
 
@@ -65,7 +65,7 @@ TEST_F(RepetitionsTest, WhatIsSaidAgainMuchLaterIsToldAtOnce) {
 TEST_F(RepetitionsTest, TheSameTextIsCountedAndToldOnceAMinute) {
   EXPECT_EQ(Take("refused"), Texts_{"refused"});
   for (int i = 0; i < 1203; ++i) EXPECT_EQ(Take("refused"), Texts_{});
-  EXPECT_EQ(of_.deadline(), Time() + Repetitions::kSpan);
+  EXPECT_EQ(of_.deadline(), Time() + RepetitionLimiter::kWindow);
   Advance(60);
   EXPECT_EQ(PassDeadline(), Texts_{"refused x1203"});
   EXPECT_EQ(Take("refused"), Texts_{}) << "this minute's has been told";
@@ -77,7 +77,7 @@ TEST_F(RepetitionsTest, TheSameTextIsCountedAndToldOnceAMinute) {
 }
 
 TEST_F(RepetitionsTest, TextsOfOneKindAreCountedTogether) {
-  for (uint64_t i = 0; i < Repetitions::kMaxTexts; ++i) {
+  for (uint64_t i = 0; i < RepetitionLimiter::kMaxDistinctTexts; ++i) {
     const std::string text = Concat("n1 leads in term ", i);
     EXPECT_EQ(Take(text, "leads"), Texts_{text});
   }
@@ -92,7 +92,7 @@ TEST_F(RepetitionsTest, TextsOfOneKindAreCountedTogether) {
 TEST_F(RepetitionsTest, WhoeverMakesUpTextsGetsTenAMinute) {
   size_t logged = 0;
   for (int i = 0; i < 100'000; ++i) logged += Take(Concat("made up: x", i, "y"), "refused").size();
-  EXPECT_EQ(logged, Repetitions::kMaxTexts);
+  EXPECT_EQ(logged, RepetitionLimiter::kMaxDistinctTexts);
   Advance(60);
   EXPECT_EQ(PassDeadline(), Texts_{"made up: x99999y x99990"});
 }
@@ -100,7 +100,7 @@ TEST_F(RepetitionsTest, WhoeverMakesUpTextsGetsTenAMinute) {
 TEST_F(RepetitionsTest, KindsAreBounded) {
   size_t logged = 0;
   for (int i = 0; i < 100'000; ++i) logged += Take(Concat("made up: x", i, "y")).size();
-  EXPECT_EQ(logged, Repetitions::kMaxKinds + Repetitions::kMaxTexts);
+  EXPECT_EQ(logged, RepetitionLimiter::kMaxKinds + RepetitionLimiter::kMaxDistinctTexts);
   Advance(61);
   EXPECT_EQ(PassDeadline().size(), 1u);
 }

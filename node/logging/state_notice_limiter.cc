@@ -7,71 +7,79 @@
 namespace tidemark::logging {
 namespace {
 
-size_t HashOf(const Notice& notice) { return std::hash<std::string>()(notice.text); }
+size_t HashNoticeText(const Notice& notice) { return std::hash<std::string>()(notice.text); }
 
 }  // namespace
 
-Time States::Subject::Due() const {
-  if (held_back == 0) return Time::Never();
-  return changed ? Time{earned_at.us - (kBurst - 1) * kPause.us} : reported_at + Repetitions::kSpan;
+Time StateNoticeLimiter::SubjectState::DueTime() const {
+  if (suppressed_count == 0) return Time::Never();
+  return has_state_change ? Time{bucket_full_at.us - (kBurstLines - 1) * kRefillInterval.us}
+                          : last_logged_at + RepetitionLimiter::kWindow;
 }
 
-void States::Subject::Emit(Time now, uint64_t again, std::vector<LoggedNotice>* logged) {
-  if (last.recurs && changed) {
-    if (texts.size() == Repetitions::kMaxTexts) texts.erase(texts.begin());
-    texts.push_back(HashOf(last));
+void StateNoticeLimiter::SubjectState::Emit(Time now, uint64_t repeat_count,
+                                            std::vector<LoggedNotice>* to_log) {
+  if (last_delayed.is_recurring && has_state_change) {
+    if (logged_text_hashes.size() == RepetitionLimiter::kMaxDistinctTexts) {
+      logged_text_hashes.erase(logged_text_hashes.begin());
+    }
+    logged_text_hashes.push_back(HashNoticeText(last_delayed));
   }
-  logged->push_back({std::exchange(last, {}), again, again == 0 ? Duration() : now - reported_at});
-  reported_at = now;
-  earned_at = std::max(earned_at, now) + kPause;
-  changed = false;
-  held_back = 0;
+  to_log->push_back({std::exchange(last_delayed, {}), repeat_count,
+                     repeat_count == 0 ? Duration() : now - last_logged_at});
+  last_logged_at = now;
+  bucket_full_at = std::max(bucket_full_at, now) + kRefillInterval;
+  has_state_change = false;
+  suppressed_count = 0;
 }
 
-bool States::HasSpaceFor(Time now, const std::string& subject) {
+bool StateNoticeLimiter::HasSpaceFor(Time now, const std::string& subject) {
   if (subjects_.size() < kMaxSubjects || subjects_.contains(subject)) return true;
-  std::erase_if(subjects_, [now](const auto& one) {
-    return one.second.held_back == 0 && one.second.earned_at + Repetitions::kSpan <= now;
+  std::erase_if(subjects_, [now](const auto& entry) {
+    return entry.second.suppressed_count == 0 &&
+           entry.second.bucket_full_at + RepetitionLimiter::kWindow <= now;
   });
   return subjects_.size() < kMaxSubjects;
 }
 
-void States::Take(Time now, Notice notice, std::vector<LoggedNotice>* logged) {
-  if (now >= deadline_) PassDeadline(now, logged);
-  Subject& of = subjects_[notice.subject];
-  if (!notice.recurs) of.texts.clear();
-  of.changed |= std::find(of.texts.begin(), of.texts.end(), HashOf(notice)) == of.texts.end();
-  ++of.held_back;
-  of.last = std::move(notice);
-  if (of.Due() <= now) of.Emit(now, 0, logged);
+void StateNoticeLimiter::Submit(Time now, Notice notice, std::vector<LoggedNotice>* to_log) {
+  if (now >= deadline_) ProcessTimeouts(now, to_log);
+  SubjectState& state = subjects_[notice.subject];
+  if (!notice.is_recurring) state.logged_text_hashes.clear();
+  state.has_state_change |=
+      std::find(state.logged_text_hashes.begin(), state.logged_text_hashes.end(),
+                HashNoticeText(notice)) == state.logged_text_hashes.end();
+  ++state.suppressed_count;
+  state.last_delayed = std::move(notice);
+  if (state.DueTime() <= now) state.Emit(now, 0, to_log);
   UpdateDeadline();
 }
 
-void States::Outdate(const std::string& subject) {
+void StateNoticeLimiter::DropDelayed(const std::string& subject) {
   const auto found = subjects_.find(subject);
   if (found == subjects_.end()) return;
-  found->second =
-      Subject{.reported_at = found->second.reported_at, .earned_at = found->second.earned_at};
+  found->second = SubjectState{.last_logged_at = found->second.last_logged_at,
+                               .bucket_full_at = found->second.bucket_full_at};
   UpdateDeadline();
 }
 
-void States::PassDeadline(Time now, std::vector<LoggedNotice>* logged) {
+void StateNoticeLimiter::ProcessTimeouts(Time now, std::vector<LoggedNotice>* to_log) {
   for (auto& [name, subject] : subjects_) {
-    if (subject.Due() <= now) subject.Emit(now, subject.held_back, logged);
+    if (subject.DueTime() <= now) subject.Emit(now, subject.suppressed_count, to_log);
   }
   UpdateDeadline();
 }
 
-void States::Finish(Time now, std::vector<LoggedNotice>* logged) {
+void StateNoticeLimiter::Finish(Time now, std::vector<LoggedNotice>* to_log) {
   for (auto& [name, subject] : subjects_) {
-    if (subject.held_back > 0) subject.Emit(now, subject.held_back, logged);
+    if (subject.suppressed_count > 0) subject.Emit(now, subject.suppressed_count, to_log);
   }
   deadline_ = Time::Never();
 }
 
-void States::UpdateDeadline() {
+void StateNoticeLimiter::UpdateDeadline() {
   deadline_ = Time::Never();
-  for (const auto& [name, subject] : subjects_) deadline_ = std::min(deadline_, subject.Due());
+  for (const auto& [name, subject] : subjects_) deadline_ = std::min(deadline_, subject.DueTime());
 }
 
 }  // namespace tidemark::logging

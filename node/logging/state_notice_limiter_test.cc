@@ -19,26 +19,29 @@ class StatesTest : public testing::Test {
  protected:
   void Change(std::string text, std::string subject = "n2") {
     ASSERT_TRUE(states_.HasSpaceFor(now_, subject));
-    states_.Take(now_, {Level::kInfo, std::move(text), std::move(subject)}, &reported_);
+    states_.Submit(now_, {Level::kInfo, std::move(text), std::move(subject)}, &reported_);
   }
   void Recur(std::string text) {
-    states_.Take(now_, {Level::kWarning, std::move(text), "n2", true}, &reported_);
+    states_.Submit(now_, {Level::kWarning, std::move(text), "n2", true}, &reported_);
   }
   void Advance(int64_t ms) {
     const Time end = now_ + Duration::Millis(ms);
-    while (states_.deadline() <= end) states_.PassDeadline(now_ = states_.deadline(), &reported_);
+    while (states_.deadline() <= end) {
+      states_.ProcessTimeouts(now_ = states_.deadline(), &reported_);
+    }
     now_ = end;
   }
   // Each as "text" or "text xCOUNT".
   std::vector<std::string> Lines() const {
     std::vector<std::string> lines;
     for (const LoggedNotice& one : reported_) {
-      lines.push_back(Concat(one.notice.text, one.again > 0 ? Concat(" x", one.again) : ""));
+      lines.push_back(
+          Concat(one.notice.text, one.repeat_count > 0 ? Concat(" x", one.repeat_count) : ""));
     }
     return lines;
   }
 
-  States states_;
+  StateNoticeLimiter states_;
   Time now_;
   std::vector<LoggedNotice> reported_;
 };
@@ -65,10 +68,10 @@ TEST_F(StatesTest, WhatRecursIsToldOnceAMinuteAndNotAfterItsEnd) {
 
 TEST_F(StatesTest, AFloodDelaysOnlyItsOwnSubject) {
   for (int i = 0; i < 1'000; ++i) Change(Concat("state ", i));
-  EXPECT_EQ(std::ssize(reported_), States::kBurst);
+  EXPECT_EQ(std::ssize(reported_), StateNoticeLimiter::kBurstLines);
   reported_.clear();
   Change("full", "disk");
-  Advance(States::kPause.ToMillis());
+  Advance(StateNoticeLimiter::kRefillInterval.ToMillis());
   Change("the last");
   states_.Finish(now_, &reported_);
   EXPECT_THAT(Lines(), ElementsAre("full", "state 999 x970", "the last x1"));
@@ -77,14 +80,14 @@ TEST_F(StatesTest, AFloodDelaysOnlyItsOwnSubject) {
 TEST_F(StatesTest, WhatIsOutdatedIsNotTold) {
   Recur("refused");
   Recur("refused");
-  states_.Outdate("n2");
+  states_.DropDelayed("n2");
   EXPECT_EQ(states_.deadline(), Time::Never());
   Recur("refused");
   EXPECT_THAT(Lines(), ElementsAre("refused", "refused"));
 }
 
 TEST_F(StatesTest, SubjectsAreBounded) {
-  for (size_t i = 0; i < States::kMaxSubjects; ++i) Change("lost", Concat("n", i));
+  for (size_t i = 0; i < StateNoticeLimiter::kMaxSubjects; ++i) Change("lost", Concat("n", i));
   EXPECT_FALSE(states_.HasSpaceFor(now_, "another"));
   EXPECT_TRUE(states_.HasSpaceFor(now_, "n7"));
   Advance(65'000);
@@ -100,9 +103,11 @@ TEST_F(StatesTest, TheLastLineIsTrueAfterAPauseAndLinesAreFew) {
       state = random() % 2 == 0 ? "lost" : "back";
       state == "lost" ? Recur(state) : Change(state);
     }
-    Advance(States::kPause.ToMillis());
+    Advance(StateNoticeLimiter::kRefillInterval.ToMillis());
     ASSERT_EQ(reported_.back().notice.text, state) << round;
-    ASSERT_LE(std::ssize(reported_), States::kBurst + now_.us / States::kPause.us) << round;
+    ASSERT_LE(std::ssize(reported_),
+              StateNoticeLimiter::kBurstLines + now_.us / StateNoticeLimiter::kRefillInterval.us)
+        << round;
   }
 }
 

@@ -14,16 +14,16 @@
 namespace tidemark::monitoring {
 
 // A member's latest answer.
-struct Heard {
-  std::string metrics;               // empty until the first answer
-  std::optional<CheckResult> check;  // a node of the previous release sends none
-  Time asked_at = Time::Never();     // time of the oldest unanswered request
-  Duration disconnected_for;         // zero while it is connected
+struct MemberReport {
+  std::string metrics;                          // empty until the first answer
+  std::optional<SelfCheckResult> check_result;  // a node of the previous release sends none
+  Time unanswered_since = Time::Never();        // time of the oldest unanswered request
+  Duration disconnected_for;                    // zero while it is connected
 };
 
 struct ClusterView {
   NodeId self;
-  std::map<NodeId, Heard> members;  // with `self`
+  std::map<NodeId, MemberReport> reports_by_member;  // with `self`
   Time started_at;
 };
 

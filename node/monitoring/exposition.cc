@@ -19,47 +19,51 @@ std::string SecondsText(Duration duration) {
 
 }  // namespace
 
-Exposition& Exposition::Metric(std::string_view name, std::string_view help) {
-  Begin(name, help, name.ends_with("_total") ? "counter" : "gauge");
+Exposition& Exposition::BeginMetric(std::string_view name, std::string_view help) {
+  WriteHeader(name, help, name.ends_with("_total") ? "counter" : "gauge");
   return *this;
 }
 
-void Exposition::Add(uint64_t value, Labels labels) { Sample("", labels, Concat(value)); }
-
-void Exposition::Add(Duration value, Labels labels) { Sample("", labels, SecondsText(value)); }
-
-void Exposition::Histogram(std::string_view name, std::string_view help,
-                           std::span<const int64_t> bounds_us, std::span<const uint64_t> counts,
-                           Duration sum, std::optional<Label> label) {
-  TM_ASSERT(counts.size() == bounds_us.size() + 1);
-  if (name != name_) Begin(name, help, "histogram");
-  std::vector<Label> labels;
-  if (label) labels.push_back(*label);
-  uint64_t all = 0;
-  for (size_t i = 0; i < counts.size(); ++i) {
-    all += counts[i];
-    const std::string bound = i < bounds_us.size() ? SecondsText({bounds_us[i]}) : "+Inf";
-    labels.emplace_back("le", bound);
-    Sample("_bucket", labels, Concat(all));
-    labels.pop_back();
-  }
-  Sample("_sum", labels, SecondsText(sum));
-  Sample("_count", labels, Concat(all));
+void Exposition::AddSample(uint64_t value, Labels labels) {
+  WriteSample("", labels, Concat(value));
 }
 
-void Exposition::Begin(std::string_view name, std::string_view help, std::string_view type) {
-  name_ = name;
+void Exposition::AddSample(Duration value, Labels labels) {
+  WriteSample("", labels, SecondsText(value));
+}
+
+void Exposition::AddHistogram(std::string_view name, std::string_view help,
+                              std::span<const int64_t> bounds_us, std::span<const uint64_t> counts,
+                              Duration sum, std::optional<Label> label) {
+  TM_ASSERT(counts.size() == bounds_us.size() + 1);
+  if (name != metric_name_) WriteHeader(name, help, "histogram");
+  std::vector<Label> labels;
+  if (label) labels.push_back(*label);
+  uint64_t cumulative = 0;
+  for (size_t i = 0; i < counts.size(); ++i) {
+    cumulative += counts[i];
+    const std::string bound = i < bounds_us.size() ? SecondsText({bounds_us[i]}) : "+Inf";
+    labels.emplace_back("le", bound);
+    WriteSample("_bucket", labels, Concat(cumulative));
+    labels.pop_back();
+  }
+  WriteSample("_sum", labels, SecondsText(sum));
+  WriteSample("_count", labels, Concat(cumulative));
+}
+
+void Exposition::WriteHeader(std::string_view name, std::string_view help, std::string_view type) {
+  metric_name_ = name;
   if (form_ == Form::kTerse) return;
   ConcatTo(&text_, "# HELP ", name, " ", help, "\n# TYPE ", name, " ", type, "\n");
 }
 
-void Exposition::Sample(std::string_view suffix, std::span<const Label> labels,
-                        std::string_view value) {
+void Exposition::WriteSample(std::string_view suffix, std::span<const Label> labels,
+                             std::string_view value) {
   if (form_ == Form::kTerse && value == "0") return;
-  ConcatTo(&text_, name_, suffix);
-  std::string_view before = "{";
+  ConcatTo(&text_, metric_name_, suffix);
+  std::string_view separator = "{";
   for (const auto& [name, text] : labels) {
-    ConcatTo(&text_, std::exchange(before, ","), name, "=\"");
+    ConcatTo(&text_, std::exchange(separator, ","), name, "=\"");
     for (const char c : OneLine(text)) {
       if (c == '"' || c == '\\') text_ += '\\';
       text_ += c;

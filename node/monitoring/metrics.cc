@@ -26,177 +26,189 @@ std::string_view RoleOf(const raft::Raft& raft) {
     case raft::Raft::Role::kFollower:
       break;
   }
-  return raft.HasVote() ? "follower" : "learner";
+  return raft.IsVoter() ? "follower" : "learner";
 }
 
 void ExposeRaftState(const server::Server& server, Exposition* out) {
   const raft::Raft& raft = server.raft();
   ExposeInfo(server.node_id(), raft.cluster(), out);
-  out->Metric("tidemark_role", "1 for the role of this node. A learner has no vote.");
+  out->BeginMetric("tidemark_role", "1 for the role of this node. A learner has no vote.");
   for (const std::string_view role : {"leader", "follower", "candidate", "learner"}) {
-    out->Add(role == RoleOf(raft), {{"role", role}});
+    out->AddSample(role == RoleOf(raft), {{"role", role}});
   }
-  out->Metric("tidemark_term", "The term. It rises with each election.").Add(raft.term().value());
-  out->Metric("tidemark_has_leader", "1 if this node leads or knows who does.")
-      .Add(!raft.leader().empty());
-  const bool removed(raft.removed_at());
-  out->Metric("tidemark_removed", "1 if this node was removed from its cluster.").Add(removed);
-  out->Metric("tidemark_diverged",
-              "1 if this node's state may differ from that of the other nodes.")
-      .Add(!server.sound() && !removed);
-  out->Metric("tidemark_last_index", "The last entry in the log.")
-      .Add(raft.log().last_index().value());
-  out->Metric("tidemark_commit_index", "The last entry that is known to be committed.")
-      .Add(raft.commit_index().value());
-  out->Metric("tidemark_applied_index", "The last entry that reads at this node see.")
-      .Add(server.applied().value());
-  out->Metric("tidemark_snapshot_index", "The last entry in the snapshot.")
-      .Add(raft.snapshot() ? raft.snapshot()->last_included.index.value() : 0);
+  out->BeginMetric("tidemark_term", "The term. It rises with each election.")
+      .AddSample(raft.term().value());
+  out->BeginMetric("tidemark_has_leader", "1 if this node leads or knows who does.")
+      .AddSample(!raft.leader().empty());
+  const bool is_removed(raft.removal_index());
+  out->BeginMetric("tidemark_removed", "1 if this node was removed from its cluster.")
+      .AddSample(is_removed);
+  out->BeginMetric("tidemark_diverged",
+                   "1 if this node's state may differ from that of the other nodes.")
+      .AddSample(!server.is_state_trusted() && !is_removed);
+  out->BeginMetric("tidemark_last_index", "The last entry in the log.")
+      .AddSample(raft.log().last_index().value());
+  out->BeginMetric("tidemark_commit_index", "The last entry that is known to be committed.")
+      .AddSample(raft.commit_index().value());
+  out->BeginMetric("tidemark_applied_index", "The last entry that reads at this node see.")
+      .AddSample(server.applied_index().value());
+  out->BeginMetric("tidemark_snapshot_index", "The last entry in the snapshot.")
+      .AddSample(raft.snapshot() ? raft.snapshot()->last_included.index.value() : 0);
 }
 
 void ExposePeers(const raft::Raft& raft, Time now, Exposition* out) {
-  if (!raft.leads()) return;
-  out->Metric("tidemark_peer_match_index", "The last entry that a peer has acknowledged.");
+  if (!raft.is_leader()) return;
+  out->BeginMetric("tidemark_peer_match_index", "The last entry that a peer has acknowledged.");
   for (const raft::Progress& peer : raft.peers()) {
-    out->Add(peer.match_index().value(), {{"peer", peer.peer().id}});
+    out->AddSample(peer.match_index().value(), {{"peer", peer.member().id}});
   }
-  out->Metric("tidemark_peer_lag_entries", "Committed entries that a peer has not acknowledged.");
+  out->BeginMetric("tidemark_peer_lag_entries",
+                   "Committed entries that a peer has not acknowledged.");
   for (const raft::Progress& peer : raft.peers()) {
-    const uint64_t committed = raft.commit_index().value();
-    out->Add(committed - std::min(committed, peer.match_index().value()),
-             {{"peer", peer.peer().id}});
+    const uint64_t commit_index = raft.commit_index().value();
+    out->AddSample(commit_index - std::min(commit_index, peer.match_index().value()),
+                   {{"peer", peer.member().id}});
   }
-  out->Metric("tidemark_peer_silence_seconds", "The time since a peer has last answered.");
+  out->BeginMetric("tidemark_peer_silence_seconds", "The time since a peer has last answered.");
   for (const raft::Progress& peer : raft.peers()) {
-    out->Add(now - peer.last_answered(), {{"peer", peer.peer().id}});
+    out->AddSample(now - peer.last_reply_at(), {{"peer", peer.member().id}});
   }
 }
 
 void ExposeProcess(Exposition* out) {
-  timespec used = {};
-  if (clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used) == 0) {
-    out->Metric("process_cpu_seconds_total", "The processor time of all threads.")
-        .Add(Duration{used.tv_sec * 1'000'000 + used.tv_nsec / 1'000});
+  timespec cpu_time = {};
+  if (clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &cpu_time) == 0) {
+    out->BeginMetric("process_cpu_seconds_total", "The processor time of all threads.")
+        .AddSample(Duration{cpu_time.tv_sec * 1'000'000 + cpu_time.tv_nsec / 1'000});
   }
   // The second number in statm is the count of resident pages.
-  const absl::StatusOr<std::string> sizes = ReadWholeFile("/proc/self/statm");
-  if (!sizes.ok() || sizes->find(' ') == std::string::npos) return;
-  const uint64_t pages = std::strtoull(sizes->c_str() + sizes->find(' '), nullptr, 10);
-  out->Metric("process_resident_memory_bytes", "The memory in use.")
-      .Add(pages * static_cast<uint64_t>(getpagesize()));
+  const absl::StatusOr<std::string> statm = ReadWholeFile("/proc/self/statm");
+  if (!statm.ok() || statm->find(' ') == std::string::npos) return;
+  const uint64_t resident_pages = std::strtoull(statm->c_str() + statm->find(' '), nullptr, 10);
+  out->BeginMetric("process_resident_memory_bytes", "The memory in use.")
+      .AddSample(resident_pages * static_cast<uint64_t>(getpagesize()));
 }
 
 // Writes latency histograms for reads and writes only. The other request types are rare, or are
 // meant to wait.
-void ExposeRequestTimes(const net::ClientPort& clients, Exposition* out) {
+void ExposeRequestTimes(const net::ClientPort& client_port, Exposition* out) {
   using enum net::RequestType;
   for (const net::RequestType type :
        {kRead, kRywRead, kScan, kBatchRead, kWrite, kCas, kDelete, kTxn}) {
-    const net::RequestTimes::Histogram times = clients.TimesOf(type);
-    out->Histogram("tidemark_request_duration_seconds",
-                   "The time from reading a request until its reply is ready.",
-                   net::RequestTimes::kBoundsUs, times.counts, times.sum,
-                   Exposition::Label("type", net::kRequestTypeNames[static_cast<size_t>(type)]));
+    const net::RequestTimes::Histogram histogram = client_port.LatencyHistogram(type);
+    out->AddHistogram("tidemark_request_duration_seconds",
+                      "The time from reading a request until its reply is ready.",
+                      net::RequestTimes::kBucketBoundsUs, histogram.counts, histogram.sum,
+                      Exposition::Label("type", net::kRequestTypeNames[static_cast<size_t>(type)]));
   }
 }
 
 void ExposeTokenRequests(const net::Tokens* tokens, Exposition* out) {
-  out->Metric("tidemark_token_requests_total", "The requests of each access token.");
+  out->BeginMetric("tidemark_token_requests_total", "The requests of each access token.");
   if (tokens == nullptr) return;
   const auto table = tokens->table();
-  for (const auto& [id, token] : *table) out->Add(token.requests->load(), {{"token_id", id}});
+  for (const auto& [id, token] : *table) {
+    out->AddSample(token.request_count->load(), {{"token_id", id}});
+  }
 }
 
 void ExposeCertificates(const net::Security& security, Exposition* out) {
   using Certificate = protocol::CertificateStatus;
-  std::vector<Certificate> all = security.CertificatesAt(std::time(nullptr));
+  std::vector<Certificate> certificates = security.CertificatesAt(std::time(nullptr));
   const auto add_first_of_each_port = [&](int64_t Certificate::*seconds) {
     std::string_view port;
-    for (const Certificate& one : all) {
-      if (one.port == port) continue;
-      port = one.port;
-      out->Add(Duration::Millis(one.*seconds * 1'000), {{"port", one.port}});
+    for (const Certificate& certificate : certificates) {
+      if (certificate.port == port) continue;
+      port = certificate.port;
+      out->AddSample(Duration::Millis(certificate.*seconds * 1'000), {{"port", certificate.port}});
     }
   };
-  out->Metric("tidemark_certificate_remaining_seconds",
-              "The time until the first certificate or CA of a port expires.");
+  out->BeginMetric("tidemark_certificate_remaining_seconds",
+                   "The time until the first certificate or CA of a port expires.");
   add_first_of_each_port(&Certificate::remaining_seconds);
-  out->Metric("tidemark_certificate_lifetime_seconds",
-              "The whole lifetime of the certificate or CA of a port that expires first.");
+  out->BeginMetric("tidemark_certificate_lifetime_seconds",
+                   "The whole lifetime of the certificate or CA of a port that expires first.");
   add_first_of_each_port(&Certificate::lifetime_seconds);
-  std::erase_if(all, [](const Certificate& one) {
-    return !net::NeedsRenewal(one.remaining_seconds, one.lifetime_seconds);
+  std::erase_if(certificates, [](const Certificate& certificate) {
+    return !net::NeedsRenewal(certificate.remaining_seconds, certificate.lifetime_seconds);
   });
-  out->Metric("tidemark_certificate_expiring_seconds",
-              "The time until the first certificate or CA of a port that needs renewal expires.");
+  out->BeginMetric(
+      "tidemark_certificate_expiring_seconds",
+      "The time until the first certificate or CA of a port that needs renewal expires.");
   add_first_of_each_port(&Certificate::remaining_seconds);
 }
 
 }  // namespace
 
 void ExposeReads(const server::ReadCounters& reads, Exposition* out) {
-  out->Metric("tidemark_session_reads_total",
-              "Served ryw_reads and scans, by how they were served.");
-  out->Add(reads.at_once, {{"served", "at_once"}});
-  out->Add(reads.waited, {{"served", "waited"}});
-  out->Add(reads.proved, {{"served", "proved"}});
-  out->Add(reads.redirected, {{"served", "redirected"}});
-  out->Add(reads.as_leader, {{"served", "as_leader"}});
-  out->Histogram("tidemark_session_read_wait_seconds",
-                 "How long served ryw_reads and scans waited.", server::ReadCounters::kWaitBoundsUs,
-                 reads.waits, Duration{static_cast<int64_t>(reads.waited_us)});
-  out->Metric("tidemark_outage_reads_total",
-              "Session reads that got old data because stale_if_error_ms allowed it.")
-      .Add(reads.served_stale);
-  out->Metric("tidemark_session_reads_refused_total",
-              "Session reads that were refused, by the reason.");
-  out->Add(reads.stale, {{"reason", "stale"}});
-  out->Add(reads.behind, {{"reason", "behind"}});
-  out->Add(reads.verdicts, {{"reason", "token"}});
-  out->Metric(
+  out->BeginMetric("tidemark_session_reads_total",
+                   "Served ryw_reads and scans, by how they were served.");
+  out->AddSample(reads.served_at_once, {{"served", "at_once"}});
+  out->AddSample(reads.served_after_wait, {{"served", "waited"}});
+  out->AddSample(reads.served_by_proof, {{"served", "proved"}});
+  out->AddSample(reads.redirected, {{"served", "redirected"}});
+  out->AddSample(reads.served_as_leader, {{"served", "as_leader"}});
+  out->AddHistogram("tidemark_session_read_wait_seconds",
+                    "How long served ryw_reads and scans waited.",
+                    server::ReadCounters::kWaitBoundsUs, reads.wait_histogram,
+                    Duration{static_cast<int64_t>(reads.total_wait_us)});
+  out->BeginMetric("tidemark_outage_reads_total",
+                   "Session reads that got old data because stale_if_error_ms allowed it.")
+      .AddSample(reads.served_stale);
+  out->BeginMetric("tidemark_session_reads_refused_total",
+                   "Session reads that were refused, by the reason.");
+  out->AddSample(reads.refused_as_stale, {{"reason", "stale"}});
+  out->AddSample(reads.refused_as_behind, {{"reason", "behind"}});
+  out->AddSample(reads.refused_sessions, {{"reason", "token"}});
+  out->BeginMetric(
          "tidemark_stale_reads_prevented_total",
          "Session reads whose key had changed in entries that this node had not applied when they "
          "arrived. Always 0 at a read replica.")
-      .Add(reads.stale_reads_prevented);
+      .AddSample(reads.stale_reads_prevented);
 }
 
 void ExposeLink(const server::LinkStatus& link, Exposition* out) {
-  out->Metric("tidemark_link_backlog",
-              "1 while the link from the leader or upstream has a backlog.")
-      .Add(link.has_backlog);
-  out->Metric("tidemark_held_reads",
-              "Reads that are held back until the link from the leader or upstream has room.")
-      .Add(link.held_reads);
+  out->BeginMetric("tidemark_link_backlog",
+                   "1 while the link from the leader or upstream has a backlog.")
+      .AddSample(link.has_backlog);
+  out->BeginMetric("tidemark_held_reads",
+                   "Reads that are held back until the link from the leader or upstream has room.")
+      .AddSample(link.throttled_read_count);
 }
 
 void ExposeLongestStep(Duration cpu_time, Exposition* out) {
-  out->Metric("tidemark_longest_step_cpu_seconds", "The most processor time that a step has taken.")
-      .Add(cpu_time);
+  out->BeginMetric("tidemark_longest_step_cpu_seconds",
+                   "The most processor time that a step has taken.")
+      .AddSample(cpu_time);
 }
 
 void ExposeUptime(Duration uptime, Exposition* out) {
-  out->Metric("tidemark_uptime_seconds", "The time since the start.").Add(uptime);
+  out->BeginMetric("tidemark_uptime_seconds", "The time since the start.").AddSample(uptime);
 }
 
 void ExposeSecurity(const net::Security& security, Exposition* out) {
-  out->Metric("tidemark_reload_failed", "1 while a file of certificates or tokens is unusable.")
-      .Add(security.reload_failed());
+  out->BeginMetric("tidemark_reload_failed",
+                   "1 while a file of certificates or tokens is unusable.")
+      .AddSample(security.reload_failed());
 }
 
-void ExposeInfo(const NodeId& name, ClusterId id, Exposition* out) {
-  std::string cluster;
-  if (id) AppendHex(id.value(), 8, &cluster);
-  out->Metric("tidemark_info", "The names of this node and its cluster, and its release.")
-      .Add(1, {{"node", name}, {"cluster_id", cluster}, {"version", protocol::kVersion}});
+void ExposeInfo(const NodeId& node_id, ClusterId cluster_id, Exposition* out) {
+  std::string cluster_hex;
+  if (cluster_id) AppendHex(cluster_id.value(), 8, &cluster_hex);
+  out->BeginMetric("tidemark_info", "The names of this node and its cluster, and its release.")
+      .AddSample(1,
+                 {{"node", node_id}, {"cluster_id", cluster_hex}, {"version", protocol::kVersion}});
 }
 
-void ExposeKeys(const kv::Keyspace& state, Exposition* out) {
-  out->Metric("tidemark_keys", "The keys in the state.").Add(state.data().size());
-  out->Metric("tidemark_expiring_keys", "The keys that have a lifetime.").Add(state.expiring());
-  out->Metric("tidemark_state_bytes", "The size of all keys and values.").Add(state.bytes());
-  out->Metric("tidemark_data_bytes",
-              "The bytes that the keys and values here count towards the limit for the data.")
-      .Add(state.data_bytes());
+void ExposeKeys(const kv::Keyspace& keyspace, Exposition* out) {
+  out->BeginMetric("tidemark_keys", "The keys in the state.").AddSample(keyspace.data().size());
+  out->BeginMetric("tidemark_expiring_keys", "The keys that have a lifetime.")
+      .AddSample(keyspace.expiring_count());
+  out->BeginMetric("tidemark_state_bytes", "The size of all keys and values.")
+      .AddSample(keyspace.bytes());
+  out->BeginMetric("tidemark_data_bytes",
+                   "The bytes that the keys and values here count towards the limit for the data.")
+      .AddSample(keyspace.data_bytes());
 }
 
 void ExposeServer(const server::Server& server, Time now, Exposition* out) {
@@ -206,56 +218,64 @@ void ExposeServer(const server::Server& server, Time now, Exposition* out) {
   ExposeLink(server.link_status(), out);
   const kv::StateMachine& state = server.machine();
   ExposeKeys(state, out);
-  out->Metric("tidemark_max_data_bytes", "The cluster's limit for the data, or 0 if there is none.")
-      .Add(state.max_data_bytes());
-  out->Metric("tidemark_kept_read_bytes", "The values that are kept for retries of transactions.")
-      .Add(state.writers().clients().read_bytes());
-  out->Metric("tidemark_max_kept_read_bytes",
-              "The memory guard's limit for the values that are kept for retries, or 0 if there is "
-              "none.")
-      .Add(state.max_kept_read_bytes());
-  out->Metric("tidemark_log_bytes", "The size of the entries in the log.")
-      .Add(server.raft().log().bytes());
-  out->Metric("tidemark_open_requests", "Requests that wait for their answer.")
-      .Add(server.open_requests().all() - server.open_requests().feeds);
-  out->Metric("tidemark_subscribers", "The read replicas that are fed from here.")
-      .Add(server.subscribers());
+  out->BeginMetric("tidemark_max_data_bytes",
+                   "The cluster's limit for the data, or 0 if there is none.")
+      .AddSample(state.max_data_bytes());
+  out->BeginMetric("tidemark_kept_read_bytes",
+                   "The values that are kept for retries of transactions.")
+      .AddSample(state.writers().clients().txn_read_bytes());
+  out->BeginMetric(
+         "tidemark_max_kept_read_bytes",
+         "The memory guard's limit for the values that are kept for retries, or 0 if there is "
+         "none.")
+      .AddSample(state.max_kept_read_bytes());
+  out->BeginMetric("tidemark_log_bytes", "The size of the entries in the log.")
+      .AddSample(server.raft().log().bytes());
+  out->BeginMetric("tidemark_open_requests", "Requests that wait for their answer.")
+      .AddSample(server.pending_requests().total() - server.pending_requests().feeds);
+  out->BeginMetric("tidemark_subscribers", "The read replicas that are fed from here.")
+      .AddSample(server.subscriber_count());
 }
 
-void ExposeClients(const net::ClientPort& clients, Exposition* out) {
-  out->Metric("tidemark_requests_total", "The answered requests of this node's clients.");
+void ExposeClients(const net::ClientPort& client_port, Exposition* out) {
+  out->BeginMetric("tidemark_requests_total", "The answered requests of this node's clients.");
   for (size_t type = 0; type < net::kRequestTypeNames.size(); ++type) {
     for (size_t outcome = 0; outcome < net::kRequestOutcomeNames.size(); ++outcome) {
-      out->Add(clients.Answered(static_cast<net::RequestType>(type),
-                                static_cast<net::RequestOutcome>(outcome)),
-               {{"type", net::kRequestTypeNames[type]},
-                {"outcome", net::kRequestOutcomeNames[outcome]}});
+      out->AddSample(client_port.AnsweredCount(static_cast<net::RequestType>(type),
+                                               static_cast<net::RequestOutcome>(outcome)),
+                     {{"type", net::kRequestTypeNames[type]},
+                      {"outcome", net::kRequestOutcomeNames[outcome]}});
     }
   }
-  const net::ClientCounts& counts = clients.counts();
-  out->Metric("tidemark_requests_rejected_total", "Requests that were unreadable or lacked access.")
-      .Add(counts.refused_lines.load());
-  out->Metric("tidemark_connections", "The open connections of clients.").Add(counts.sockets());
-  out->Metric("tidemark_max_connections", "How many connections of clients may be open at present.")
-      .Add(clients.connection_limit());
-  out->Metric("tidemark_disconnects_total", "Clients that were disconnected, as for being slow.")
-      .Add(counts.disconnected.load());
+  const net::ClientCounters& counters = client_port.counters();
+  out->BeginMetric("tidemark_requests_rejected_total",
+                   "Requests that were unreadable or lacked access.")
+      .AddSample(counters.refused_requests.load());
+  out->BeginMetric("tidemark_connections", "The open connections of clients.")
+      .AddSample(counters.socket_count());
+  out->BeginMetric("tidemark_max_connections",
+                   "How many connections of clients may be open at present.")
+      .AddSample(client_port.connection_limit());
+  out->BeginMetric("tidemark_disconnects_total",
+                   "Clients that were disconnected, as for being slow.")
+      .AddSample(counters.disconnected_clients.load());
   // Skip the remaining metrics in the terse form: the live page does not show them, and the terse
   // form is sent between nodes, so it must stay short.
   if (out->form() == Exposition::Form::kTerse) return;
-  out->Metric("tidemark_data_full_total", "Writes that were refused because of the data limit.")
-      .Add(clients.DataFullRefusals());
-  ExposeRequestTimes(clients, out);
-  ExposeTokenRequests(clients.tokens(), out);
+  out->BeginMetric("tidemark_data_full_total",
+                   "Writes that were refused because of the data limit.")
+      .AddSample(client_port.DataFullRefusals());
+  ExposeRequestTimes(client_port, out);
+  ExposeTokenRequests(client_port.tokens(), out);
 }
 
 void ExposeMachine(const std::string& directory, const net::Security& security, Exposition* out) {
   if (struct statvfs disk = {}; !directory.empty() && statvfs(directory.c_str(), &disk) == 0) {
-    out->Metric("tidemark_disk_free_bytes", "The free space for the data directory.")
-        .Add(uint64_t{disk.f_bavail} * disk.f_frsize);
-    out->Metric("tidemark_disk_size_bytes",
-                "The size of the file system that holds the data directory.")
-        .Add(uint64_t{disk.f_blocks} * disk.f_frsize);
+    out->BeginMetric("tidemark_disk_free_bytes", "The free space for the data directory.")
+        .AddSample(uint64_t{disk.f_bavail} * disk.f_frsize);
+    out->BeginMetric("tidemark_disk_size_bytes",
+                     "The size of the file system that holds the data directory.")
+        .AddSample(uint64_t{disk.f_blocks} * disk.f_frsize);
   }
   ExposeCertificates(security, out);
   ExposeProcess(out);

@@ -14,31 +14,31 @@
 
 namespace tidemark::monitoring {
 
-class Observer {
+class MetricsObserver {
  public:
-  void Emit(const server::Event& event);
+  void OnEvent(const server::Event& event);
   // Call after each step of the server.
-  void Stepped(const raft::Raft& raft, Time begun_at, Time now);
-  void set_data_capacity(uint64_t bytes) { data_capacity_ = bytes; }
-  void CountGuardLimit() { ++guard_limits_; }
+  void OnStepFinished(const raft::Raft& raft, Time started_at, Time now);
+  void set_data_capacity(uint64_t bytes) { data_capacity_bytes_ = bytes; }
+  void OnMemoryGuardLimitSet() { ++memory_guard_limit_count_; }
 
   void Expose(Time now, Exposition* out) const;
 
  private:
   // The log entry whose disk sync is being timed. Only one is timed at a time.
-  struct Sync {
+  struct TimedSync {
     Index index;
-    Time begun_at;
+    Time started_at;
   };
 
-  TimeHistogram steps_;
-  TimeHistogram syncs_;
-  std::optional<Sync> sync_;
+  TimeHistogram step_histogram_;
+  TimeHistogram sync_histogram_;
+  std::optional<TimedSync> timed_sync_;
   uint64_t elections_won_ = 0;
   uint64_t leaders_lost_ = 0;
-  uint64_t data_capacity_ = 0;
-  uint64_t guard_limits_ = 0;
-  bool disk_full_ = false;
+  uint64_t data_capacity_bytes_ = 0;
+  uint64_t memory_guard_limit_count_ = 0;
+  bool is_disk_full_ = false;
   raft::BootId boot_id_;
 };
 

@@ -26,14 +26,14 @@
 namespace tidemark::monitoring {
 
 // The node's components that the Monitor uses. All must outlive it.
-struct Parts {
+struct NodeComponents {
   const host::LocalNode* node = nullptr;
-  const Observer* observer = nullptr;
-  const net::ClientPort* clients = nullptr;
-  net::PeerPort* peers = nullptr;
+  const MetricsObserver* observer = nullptr;
+  const net::ClientPort* client_port = nullptr;
+  net::PeerPort* peer_port = nullptr;
   const net::Security* security = nullptr;
-  net::Mailbox* core = nullptr;  // runs tasks in the server's step loop
-  std::string directory;         // empty: the data is in memory
+  net::Mailbox* core_mailbox = nullptr;  // runs tasks in the server's step loop
+  std::string data_dir;                  // empty: the data is in memory
   const Duration* longest_step_cpu = nullptr;
 };
 
@@ -41,7 +41,7 @@ struct Parts {
 // tasks.
 class Monitor {
  public:
-  explicit Monitor(Parts parts);
+  explicit Monitor(NodeComponents components);
 
   // This object must live as long as the routes are used.
   void AddRoutes(std::vector<http::Route>* routes);
@@ -51,24 +51,24 @@ class Monitor {
   SelfCheck& self_check() { return self_check_; }
 
  private:
-  void ServeCluster(http::Exchange* exchange);
+  void ServeLivePageData(http::Exchange* exchange);
 
-  std::string MetricsOfCore(Exposition::Form form) const;
+  std::string CoreMetrics(Exposition::Form form) const;
   std::vector<NodeId> OtherMembers() const;
   void SendNote(const NodeId& peer, std::string note) const;
   void RunAfter(Duration delay, net::Task task) const;
-  void AskMembers(Time now);
-  std::string WhyNoRead() const;
-  // Checks this node, and calls `done` with the note that answers a request for metrics.
-  void Answer(std::function<void(std::string)> done);
-  void Hear(const NodeId& member, std::string note);
+  void RequestMemberMetrics(Time now);
+  std::string ReadBlockedReason() const;
+  // Checks this node, and calls `on_done` with the note that answers a request for metrics.
+  void BuildMetricsNote(std::function<void(std::string)> on_done);
+  void RecordMetricsNote(const NodeId& member, std::string note);
 
-  const Parts parts_;
+  const NodeComponents components_;
   ClusterView view_;
-  Time next_ask_at_;
-  Time discard_at_;  // when `view_` is too old to be shown
+  Time next_metrics_request_at_;
+  Time view_expires_at_;  // when `view_` is too old to be shown
   SelfCheck self_check_;
-  ReplicaCollector replicas_;
+  ReplicaCollector replica_collector_;
 };
 
 }  // namespace tidemark::monitoring

@@ -11,17 +11,18 @@
 namespace tidemark::monitoring {
 namespace {
 
-http::Route FileRoute(std::string_view path, std::string_view type, std::string_view text) {
-  return {"GET", path, net::Access::kNone, {}, [type, text](http::Exchange* exchange) {
+http::Route FileRoute(std::string_view path, std::string_view content_type,
+                      std::string_view content) {
+  return {"GET", path, net::Access::kNone, {}, [content_type, content](http::Exchange* exchange) {
             exchange->headers()->append(
                 "Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; "
                 "connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; "
                 "frame-ancestors 'none'\r\n");
-            exchange->Respond(200, type, text);
+            exchange->Respond(200, content_type, content);
           }};
 }
 
-void ServeReplicas(const Probes& probes, http::Exchange* exchange) {
+void ServeReplicas(const ProbeHandlers& handlers, http::Exchange* exchange) {
   // Require read access to all keys: the replicas' key prefixes reveal other applications' keys.
   if (!exchange->rights().Allows(net::Access::kRead, "")) {
     return exchange->Fail({403,
@@ -30,25 +31,25 @@ void ServeReplicas(const Probes& probes, http::Exchange* exchange) {
                             .reason = protocol::Reason::kAccessDenied},
                            "insufficient_scope"});
   }
-  exchange->MayWaitLong();
-  probes.core->Put([collect = probes.collect_reports, resume = exchange->Suspend()] {
-    collect([resume](const std::shared_ptr<const CollectedReports>& all) {
-      resume([all](http::Exchange* resumed) {
-        const json::Json body = json::Json::Object(
-            protocol::ReplicasAsJson(protocol::ArrangeReplicas(all->reports), all->unanswered));
-        resumed->Respond(200, http::kJson, body.Spaced() + "\n");
+  exchange->MarkLongRunning();
+  handlers.core_mailbox->Put([collect = handlers.collect_reports, resume = exchange->Suspend()] {
+    collect([resume](const std::shared_ptr<const CollectedReports>& collected) {
+      resume([collected](http::Exchange* resumed) {
+        const json::Json body = json::Json::Object(protocol::ReplicasAsJson(
+            protocol::BuildReplicaTree(collected->reports), collected->unanswered_members));
+        resumed->Respond(200, http::kJsonContentType, body.ToMessageText() + "\n");
       });
     });
   });
 }
 
-void StartReadinessProbe(const Probes& probes, http::Exchange* exchange) {
-  const std::string* const member = exchange->Find("member");
+void StartReadinessProbe(const ProbeHandlers& handlers, http::Exchange* exchange) {
+  const std::string* const member = exchange->FindParameter("member");
   if (member == nullptr || *member == "false" || *member == "0") {
-    return probes.serve_readiness(exchange, Readiness::kServes);
+    return handlers.serve_readiness(exchange, ReadinessKind::kServesReads);
   }
   if (*member == "true" || *member == "1" || !exchange->parameters().front().has_value) {
-    return probes.serve_readiness(exchange, Readiness::kMember);
+    return handlers.serve_readiness(exchange, ReadinessKind::kIsMember);
   }
   exchange->Fail(http::Malformed("the parameter member must be true or false"));
 }
@@ -67,52 +68,55 @@ void SetClusterHeaders(ClusterId cluster, const NodeId& leader, http::Exchange* 
   headers->append("Tidemark-Cluster: ");
   AppendHex(cluster.value(), 8, headers);
   if (!leader.empty()) headers->append("\r\nTidemark-Leader: ");
-  http::AppendEscaped(leader, headers);
+  http::AppendPercentEncoded(leader, headers);
   headers->append("\r\n");
 }
 
-void RespondWith(std::string_view status, http::Exchange* exchange) {
-  exchange->Respond(200, http::kJson,
+void RespondHealthy(std::string_view status, http::Exchange* exchange) {
+  exchange->Respond(200, http::kJsonContentType,
                     Concat(R"({"status": ")", status, R"(", "node": )",
-                           JsonString(exchange->site().node), "}\n"));
+                           JsonString(exchange->http_config().node), "}\n"));
 }
 
-void AddProbeRoutes(const Probes& probes, std::vector<http::Route>* routes) {
+void AddProbeRoutes(const ProbeHandlers& handlers, std::vector<http::Route>* routes) {
   using net::Access;
   // /livez responds through the server's step loop, which proves that the loop is running.
-  const auto liveness = [core = probes.core](http::Exchange* exchange) {
+  const auto serve_liveness = [core = handlers.core_mailbox](http::Exchange* exchange) {
     core->Put([resume = exchange->Suspend()] {
-      resume([](http::Exchange* resumed) { RespondWith("alive", resumed); });
+      resume([](http::Exchange* resumed) { RespondHealthy("alive", resumed); });
     });
   };
-  const auto metrics = [probes](http::Exchange* exchange) {
-    probes.core->Put([probes, resume = exchange->Suspend()] {
-      resume([probes, core = probes.metrics_of_core()](http::Exchange* resumed) {
-        Exposition machine(Exposition::Form::kFull);
-        ExposeMachine(probes.directory, *probes.security, &machine);
-        resumed->Respond(200, "text/plain; version=0.0.4; charset=utf-8", core + machine.Take());
+  const auto serve_metrics = [handlers](http::Exchange* exchange) {
+    handlers.core_mailbox->Put([handlers, resume = exchange->Suspend()] {
+      resume([handlers, core = handlers.core_metrics()](http::Exchange* resumed) {
+        Exposition machine_metrics(Exposition::Form::kFull);
+        ExposeMachine(handlers.data_dir, *handlers.security, &machine_metrics);
+        resumed->Respond(200, "text/plain; version=0.0.4; charset=utf-8",
+                         core + machine_metrics.TakeText());
       });
     });
   };
-  const auto replicas = [probes](http::Exchange* exchange) { ServeReplicas(probes, exchange); };
-  const auto readiness = [probes](http::Exchange* exchange) {
-    StartReadinessProbe(probes, exchange);
+  const auto serve_replicas = [handlers](http::Exchange* exchange) {
+    ServeReplicas(handlers, exchange);
+  };
+  const auto serve_readiness = [handlers](http::Exchange* exchange) {
+    StartReadinessProbe(handlers, exchange);
   };
   constexpr auto kMonitoring = net::AdmissionClass::kMonitoring;
-  constexpr http::RouteTraits kLiveness{.any_host = true, .admission = kMonitoring};
-  constexpr http::RouteTraits kReadiness{.any_host = true,
+  constexpr http::RouteTraits kLiveness{.allows_any_host = true, .admission = kMonitoring};
+  constexpr http::RouteTraits kReadiness{.allows_any_host = true,
                                          .admission = net::AdmissionClass::kReadiness};
   routes->insert(routes->end(),
-                 {{"GET", "/livez", Access::kNone, {}, liveness, kLiveness},
-                  {"GET", "/readyz", Access::kNone, {"member"}, readiness, kReadiness},
+                 {{"GET", "/livez", Access::kNone, {}, serve_liveness, kLiveness},
+                  {"GET", "/readyz", Access::kNone, {"member"}, serve_readiness, kReadiness},
                   // haproxy probes with OPTIONS unless it is given a method, and at / unless it is
                   // given a path.
-                  {"OPTIONS", "/livez", Access::kNone, {}, liveness, kLiveness},
-                  {"OPTIONS", "/readyz", Access::kNone, {"member"}, readiness, kReadiness},
-                  {"OPTIONS", "/", Access::kNone, {}, readiness, kReadiness},
-                  {"GET", "/metrics", Access::kRead, {}, metrics, {.admission = kMonitoring}},
-                  {"GET", "/v1/replicas", Access::kRead, {}, replicas},
-                  {"GET", "/live.json", Access::kRead, {}, probes.serve_page_data},
+                  {"OPTIONS", "/livez", Access::kNone, {}, serve_liveness, kLiveness},
+                  {"OPTIONS", "/readyz", Access::kNone, {"member"}, serve_readiness, kReadiness},
+                  {"OPTIONS", "/", Access::kNone, {}, serve_readiness, kReadiness},
+                  {"GET", "/metrics", Access::kRead, {}, serve_metrics, {.admission = kMonitoring}},
+                  {"GET", "/v1/replicas", Access::kRead, {}, serve_replicas},
+                  {"GET", "/live.json", Access::kRead, {}, handlers.serve_page_data},
                   FileRoute("/", "text/html; charset=utf-8", kLiveHtml),
                   FileRoute("/live.css", "text/css; charset=utf-8", kLiveCss),
                   FileRoute("/live.js", "text/javascript; charset=utf-8", kLiveJs)});

@@ -16,28 +16,28 @@
 
 namespace tidemark::monitoring {
 
-enum class Readiness {
-  kServes,  // /readyz
-  kMember,  // /readyz?member=true
+enum class ReadinessKind {
+  kServesReads,  // /readyz
+  kIsMember,     // /readyz?member=true
 };
 
-struct Probes {
-  net::Mailbox* core = nullptr;  // runs tasks in the server's step loop
+struct ProbeHandlers {
+  net::Mailbox* core_mailbox = nullptr;  // runs tasks in the server's step loop
   const net::Security* security = nullptr;
-  std::string directory;  // the data directory; empty if there is none
-  std::function<void(http::Exchange*, Readiness)> serve_readiness;
-  std::function<std::string()> metrics_of_core;  // called in the step loop
+  std::string data_dir;  // empty if there is none
+  std::function<void(http::Exchange*, ReadinessKind)> serve_readiness;
+  std::function<std::string()> core_metrics;  // called in the step loop
   std::function<void(http::Exchange*)> serve_page_data;
-  std::function<void(OnReports)> collect_reports;  // called in the step loop
+  std::function<void(ReportsCallback)> collect_reports;  // called in the step loop
 };
 
-void AddProbeRoutes(const Probes& probes, std::vector<http::Route>* routes);
+void AddProbeRoutes(const ProbeHandlers& handlers, std::vector<http::Route>* routes);
 
 // Adds the Tidemark-Cluster and Tidemark-Leader headers, which let clients check that they reach
 // the right cluster. Omits the leader if it is unknown, and both if the cluster is unknown.
 void SetClusterHeaders(ClusterId cluster, const NodeId& leader, http::Exchange* exchange);
 // Sends the 200 response of a successful health probe.
-void RespondWith(std::string_view status, http::Exchange* exchange);
+void RespondHealthy(std::string_view status, http::Exchange* exchange);
 std::string JsonString(std::string_view text);
 
 }  // namespace tidemark::monitoring

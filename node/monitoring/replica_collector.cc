@@ -17,91 +17,101 @@ namespace {
 
 using protocol::ReplicaReport;
 
-constexpr std::string_view kReportsQuestion = "?replicas";
-constexpr std::string_view kReportsAnswer = "=replicas";
+constexpr std::string_view kReportsRequestNote = "?replicas";
+constexpr std::string_view kReportsReplyPrefix = "=replicas";
 // Limits on the size and frequency of the messages that carry replica reports, because members drop
 // monitoring messages that are too long or too frequent.
-constexpr size_t kMaxReportsNote = size_t{64} << 10;
-constexpr Duration kBetweenRounds = Duration::Millis(500);
+constexpr size_t kMaxReportsNoteBytes = size_t{64} << 10;
+constexpr Duration kMinRoundInterval = Duration::Millis(500);
 constexpr Duration kRoundTimeout = Duration::Millis(2'500);
 
 // Encodes `reports` as one message of limited size. Reports that do not fit are merged into totals.
-// Unhealthy replicas have priority for the space, within the limit kSilentBeforeLiving.
+// Unhealthy replicas have priority for the space, within the limit kMaxPrioritizedSilent.
 std::string EncodeReports(std::vector<ReplicaReport> reports) {
-  std::stable_partition(reports.begin(), reports.end(), [](const ReplicaReport& one) {
-    return protocol::ReplicaState(one) != "ok";
+  std::stable_partition(reports.begin(), reports.end(), [](const ReplicaReport& report) {
+    return protocol::ReplicaStateName(report) != "ok";
   });
   // At most this many unresponsive replicas get priority, so that they cannot crowd the live ones
   // out of the message.
-  constexpr size_t kSilentBeforeLiving = 16;
-  std::set<Incarnation> first_silent;
-  for (const ReplicaReport& one : reports) {
-    if (one.silent && first_silent.size() < kSilentBeforeLiving)
-      first_silent.insert(one.incarnation);
+  constexpr size_t kMaxPrioritizedSilent = 16;
+  std::set<Incarnation> prioritized_silent;
+  for (const ReplicaReport& report : reports) {
+    if (report.is_silent && prioritized_silent.size() < kMaxPrioritizedSilent) {
+      prioritized_silent.insert(report.incarnation);
+    }
   }
-  std::stable_partition(reports.begin(), reports.end(), [&](const ReplicaReport& one) {
-    return !one.silent || first_silent.contains(one.incarnation);
+  std::stable_partition(reports.begin(), reports.end(), [&](const ReplicaReport& report) {
+    return !report.is_silent || prioritized_silent.contains(report.incarnation);
   });
   // Move a live replica's report to the front. The totals of the omitted reports are added to the
   // first one, and would be ignored if that replica were unresponsive.
-  const auto alive = std::ranges::find(reports, false, &ReplicaReport::silent);
-  if (alive != reports.end()) std::rotate(reports.begin(), alive, alive + 1);
+  const auto live_report = std::ranges::find(reports, false, &ReplicaReport::is_silent);
+  if (live_report != reports.end()) std::rotate(reports.begin(), live_report, live_report + 1);
   for (;;) {
-    std::string note(kReportsAnswer);
+    std::string note(kReportsReplyPrefix);
     ByteWriter bytes(&note);
-    ByteFieldWriter(&bytes).List("reports", reports, 0, protocol::kMaxKeptReports);
-    if (note.size() <= kMaxReportsNote || reports.size() == 1) return note;
-    const size_t kept = std::max<size_t>(1, reports.size() * kMaxReportsNote / note.size());
-    for (; reports.size() > kept; reports.pop_back())
+    ByteFieldWriter(&bytes).List("reports", reports, 0, protocol::kMaxStoredReports);
+    if (note.size() <= kMaxReportsNoteBytes || reports.size() == 1) return note;
+    const size_t num_to_keep =
+        std::max<size_t>(1, reports.size() * kMaxReportsNoteBytes / note.size());
+    for (; reports.size() > num_to_keep; reports.pop_back()) {
       server::CountAsUnlisted(reports.back(), &reports.front());
+    }
   }
 }
 
-bool DecodeReports(std::string_view note, std::vector<ReplicaReport>* all) {
-  ByteReader bytes(note.substr(kReportsAnswer.size()));
+bool DecodeReports(std::string_view note, std::vector<ReplicaReport>* out) {
+  ByteReader bytes(note.substr(kReportsReplyPrefix.size()));
   std::vector<ReplicaReport> reports;
-  ByteFieldReader(&bytes).List("reports", reports, 0, protocol::kMaxKeptReports);
-  if (bytes.ok()) std::ranges::move(reports, std::back_inserter(*all));
+  ByteFieldReader(&bytes).List("reports", reports, 0, protocol::kMaxStoredReports);
+  if (bytes.ok()) std::ranges::move(reports, std::back_inserter(*out));
   return bytes.ok();
 }
 
 }  // namespace
 
-ReplicaCollector::ReplicaCollector(Node node) : node_(std::move(node)) {}
+ReplicaCollector::ReplicaCollector(NodeHooks hooks) : hooks_(std::move(hooks)) {}
 
-void ReplicaCollector::Collect(OnReports done) {
+void ReplicaCollector::Collect(ReportsCallback on_done) {
   const Time now = net::Now();
-  if (waiting_.empty() && collected_ != nullptr && now < begun_at_ + kBetweenRounds)
-    return done(collected_);
-  waiting_.push_back(std::move(done));
-  if (waiting_.size() > 1) return;
-  begun_at_ = now;
-  collected_ = std::make_shared<CollectedReports>(CollectedReports{.reports = node_.own_reports()});
-  for (const NodeId& member : node_.other_members()) {
-    pending_.insert(member);
-    node_.send_note(member, std::string(kReportsQuestion));
+  if (callbacks_.empty() && collected_reports_ != nullptr &&
+      now < round_started_at_ + kMinRoundInterval) {
+    return on_done(collected_reports_);
   }
-  if (pending_.empty()) return FinishRound();
-  node_.run_after(kRoundTimeout, [this, now] {
-    if (begun_at_ == now) FinishRound();
+  callbacks_.push_back(std::move(on_done));
+  if (callbacks_.size() > 1) return;
+  round_started_at_ = now;
+  collected_reports_ =
+      std::make_shared<CollectedReports>(CollectedReports{.reports = hooks_.own_reports()});
+  for (const NodeId& member : hooks_.other_members()) {
+    pending_members_.insert(member);
+    hooks_.send_note(member, std::string(kReportsRequestNote));
+  }
+  if (pending_members_.empty()) return FinishRound();
+  hooks_.run_after(kRoundTimeout, [this, now] {
+    if (round_started_at_ == now) FinishRound();
   });
 }
 
 bool ReplicaCollector::HandleNote(const NodeId& peer, std::string_view note) {
-  if (note == kReportsQuestion) {
-    node_.send_note(peer, EncodeReports(node_.own_reports()));
+  if (note == kReportsRequestNote) {
+    hooks_.send_note(peer, EncodeReports(hooks_.own_reports()));
     return true;
   }
-  if (!note.starts_with(kReportsAnswer)) return false;
-  if (pending_.erase(peer) == 0) return true;
-  if (!DecodeReports(note, &collected_->reports)) collected_->unanswered.push_back(peer);
-  if (pending_.empty()) FinishRound();
+  if (!note.starts_with(kReportsReplyPrefix)) return false;
+  if (pending_members_.erase(peer) == 0) return true;
+  if (!DecodeReports(note, &collected_reports_->reports)) {
+    collected_reports_->unanswered_members.push_back(peer);
+  }
+  if (pending_members_.empty()) FinishRound();
   return true;
 }
 
 void ReplicaCollector::FinishRound() {
-  for (const NodeId& member : std::exchange(pending_, {})) collected_->unanswered.push_back(member);
-  for (const OnReports& done : std::exchange(waiting_, {})) done(collected_);
+  for (const NodeId& member : std::exchange(pending_members_, {})) {
+    collected_reports_->unanswered_members.push_back(member);
+  }
+  for (const ReportsCallback& on_done : std::exchange(callbacks_, {})) on_done(collected_reports_);
 }
 
 }  // namespace tidemark::monitoring

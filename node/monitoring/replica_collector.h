@@ -17,28 +17,28 @@ namespace tidemark::monitoring {
 
 struct CollectedReports {
   std::vector<protocol::ReplicaReport> reports;
-  std::vector<NodeId> unanswered;
+  std::vector<NodeId> unanswered_members;
 };
-using OnReports = std::function<void(const std::shared_ptr<const CollectedReports>&)>;
+using ReportsCallback = std::function<void(const std::shared_ptr<const CollectedReports>&)>;
 
 // A node appends this marker to its metrics, because a node of release 0.15 asks for reports only
 // if it sees the marker.
-inline constexpr std::string_view kOffersReports = "# replicas\n";
+inline constexpr std::string_view kOffersReportsMarker = "# replicas\n";
 
 // Collects the members' reports on read replicas. Use it only from the server's step loop.
 class ReplicaCollector {
  public:
-  struct Node {
+  struct NodeHooks {
     std::function<std::vector<NodeId>()> other_members;
     std::function<std::vector<protocol::ReplicaReport>()> own_reports;
     std::function<void(const NodeId&, std::string)> send_note;
     std::function<void(Duration, std::function<void()>)> run_after;
   };
-  explicit ReplicaCollector(Node node);
+  explicit ReplicaCollector(NodeHooks hooks);
 
-  // Collects all members' reports and calls `done`. Calls during a round of requests, or within 500
-  // ms of its start, share its result.
-  void Collect(OnReports done);
+  // Collects all members' reports and calls `on_done`. Calls during a round of requests, or within
+  // 500 ms of its start, share its result.
+  void Collect(ReportsCallback on_done);
   // Must be called for every monitoring message (`note`) from a peer. Returns false if the note
   // requests or contains metrics, which the caller must handle.
   bool HandleNote(const NodeId& peer, std::string_view note);
@@ -46,11 +46,11 @@ class ReplicaCollector {
  private:
   void FinishRound();
 
-  const Node node_;
-  std::shared_ptr<CollectedReports> collected_;  // immutable once its round has finished
-  Time begun_at_;                                // start of the latest round
-  std::set<NodeId> pending_;
-  std::vector<OnReports> waiting_;  // empty if no round is running
+  const NodeHooks hooks_;
+  std::shared_ptr<CollectedReports> collected_reports_;  // immutable once its round has finished
+  Time round_started_at_;
+  std::set<NodeId> pending_members_;
+  std::vector<ReportsCallback> callbacks_;  // empty if no round is running
 };
 
 }  // namespace tidemark::monitoring

@@ -16,19 +16,19 @@
 namespace tidemark::monitoring {
 
 // The replica's components that its routes use. All must outlive the routes.
-struct ReplicaParts {
+struct ReplicaComponents {
   NodeId name;
   const replica::Replica* replica = nullptr;
-  const net::ClientPort* clients = nullptr;
+  const net::ClientPort* client_port = nullptr;
   const net::Security* security = nullptr;
-  net::Mailbox* core = nullptr;                // runs tasks in the replica's step loop
+  net::Mailbox* core_mailbox = nullptr;        // runs tasks in the replica's step loop
   replica::LazyReport* lazy_report = nullptr;  // null without --lazy
-  const TimeHistogram* steps = nullptr;
+  const TimeHistogram* step_histogram = nullptr;
   std::function<uint64_t()> data_capacity;  // null with --memory-guard=off
   const Duration* longest_step_cpu = nullptr;
 };
 
-void AddReplicaRoutes(const ReplicaParts& parts, std::vector<http::Route>* routes);
+void AddReplicaRoutes(const ReplicaComponents& components, std::vector<http::Route>* routes);
 
 }  // namespace tidemark::monitoring
 

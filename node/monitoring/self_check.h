@@ -17,53 +17,53 @@ namespace tidemark::monitoring {
 
 // A member that takes longer to answer, or to serve a read, is not ready. This allows two round
 // trips of a second each.
-inline constexpr Duration kMaxSilence = Duration::Millis(2'500);
+inline constexpr Duration kMaxUnansweredTime = Duration::Millis(2'500);
 
-struct CheckResult {
+struct SelfCheckResult {
   protocol::ReplyBody status;   // or an error
   protocol::ReplyBody members;  // or an error
   // Why the read has failed; empty if it was served. Nullopt if it is too early to tell.
-  std::optional<std::string> problem;
+  std::optional<std::string> read_error;
 };
 
 // Writes `result` as comment lines of the metrics, which is how it travels to other members.
-std::string EncodeCheck(const CheckResult& result);
+std::string EncodeCheckResult(const SelfCheckResult& result);
 // Removes those lines, and all that follows them, from `note`. Returns nullopt if it has none.
-std::optional<CheckResult> TakeCheck(std::string* note);
+std::optional<SelfCheckResult> ExtractCheckResult(std::string* note);
 
 class SelfCheck {
  public:
-  using Done = std::function<void(const CheckResult&)>;
-  struct Node {
+  using DoneCallback = std::function<void(const SelfCheckResult&)>;
+  struct NodeHooks {
     // Returns why a read could only wait or fail, or an empty string.
-    std::function<std::string()> why_no_read;
+    std::function<std::string()> read_blocked_reason;
     // Both run a task between two steps of the server.
     std::function<void(std::function<void()>)> run_soon;
     std::function<void(Duration, std::function<void()>)> run_after;
   };
-  explicit SelfCheck(Node node);
+  explicit SelfCheck(NodeHooks hooks);
 
-  // Checks the node, and calls `done` within a fraction of a second. If the read takes longer, the
-  // result has the outcome of the previous one. Calls during a check share its result.
-  void Run(Done done);
+  // Checks the node, and calls `on_done` within a fraction of a second. If the read takes longer,
+  // the result has the outcome of the previous one. Calls during a check share its result.
+  void Run(DoneCallback on_done);
 
   // Call this before each step of the server.
-  void AddRequests(std::vector<server::Input>* inputs);
+  void TakeQueuedRequests(std::vector<server::Input>* inputs);
   // Call this with each reply of the server. Returns whether the reply belongs to a check.
-  bool TakeReply(const protocol::Reply& reply);
+  bool HandleReply(const protocol::Reply& reply);
 
  private:
-  enum Question : uint8_t { kStatus, kMembers, kRead };
+  enum RequestKind : uint8_t { kStatus, kMembers, kRead };
 
-  void Ask(Question question, protocol::RequestBody body);
-  void Finish(uint64_t check);
+  void QueueRequest(RequestKind kind, protocol::RequestBody body);
+  void Finish(uint64_t check_number);
 
-  const Node node_;
-  std::vector<server::Input> requests_;
-  std::vector<Done> waiting_;  // empty if no check is running
-  uint64_t checks_ = 0;
-  CheckResult result_;
-  Time read_begun_at_ = Time::Never();  // Never unless a read is open
+  const NodeHooks hooks_;
+  std::vector<server::Input> queued_requests_;
+  std::vector<DoneCallback> callbacks_;  // empty if no check is running
+  uint64_t check_number_ = 0;
+  SelfCheckResult result_;
+  Time read_started_at_ = Time::Never();  // Never unless a read is pending
   Time read_ended_at_;
 };
 

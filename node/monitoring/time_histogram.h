@@ -16,20 +16,20 @@ class TimeHistogram {
  public:
   void Add(Duration time) {
     size_t bucket = 0;
-    while (bucket < kBoundsUs.size() && time.us > kBoundsUs[bucket]) ++bucket;
+    while (bucket < kBucketBoundsUs.size() && time.us > kBucketBoundsUs[bucket]) ++bucket;
     ++counts_[bucket];
     sum_.us += time.us;
   }
   void Expose(std::string_view name, std::string_view help, Exposition* out) const {
-    out->Histogram(name, help, kBoundsUs, counts_, sum_);
+    out->AddHistogram(name, help, kBucketBoundsUs, counts_, sum_);
   }
 
  private:
-  static constexpr auto kBoundsUs =
+  static constexpr auto kBucketBoundsUs =
       std::to_array<int64_t>({50, 100, 250, 500, 1'000, 2'500, 5'000, 10'000, 25'000, 50'000,
                               100'000, 250'000, 500'000, 1'000'000, 5'000'000});
 
-  std::array<uint64_t, kBoundsUs.size() + 1> counts_ = {};
+  std::array<uint64_t, kBucketBoundsUs.size() + 1> counts_ = {};
   Duration sum_;
 };
 

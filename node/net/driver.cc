@@ -24,8 +24,8 @@ namespace {
 // The shutdown phases' timeouts. Together they must stay below the five seconds allowed for
 // stopping.
 constexpr Duration kHandOverTimeout = Duration::Millis(1'000);
-constexpr Duration kFinishTimeout = Duration::Millis(3'000);
-constexpr Duration kGiveUpTimeout = Duration::Millis(500);
+constexpr Duration kDrainTimeout = Duration::Millis(3'000);
+constexpr Duration kAbortTimeout = Duration::Millis(500);
 constexpr std::chrono::seconds kExitTimeout(5);
 constexpr int kShutdownPollMs = 10;
 // The memory for client buffers when the memory guard is off: about the kernel buffers of 250
@@ -34,27 +34,28 @@ constexpr uint64_t kUnguardedClientBytes = uint64_t{1} << 30;
 
 // Returns the probe and metrics routes for --monitor-listen. They need no access token, because
 // that port has no TLS to protect one.
-http::Site MonitorSite(http::Site site) {
-  std::erase_if(site.routes, [](const http::Route& route) {
+http::HttpConfig MakeMonitorConfig(http::HttpConfig http_config) {
+  std::erase_if(http_config.routes, [](const http::Route& route) {
     return route.path != "/livez" && route.path != "/readyz" && route.path != "/metrics";
   });
-  for (http::Route& route : site.routes) route.access = Access::kNone;
-  site.checks_host = false;
-  return site;
+  for (http::Route& route : http_config.routes) route.access = Access::kNone;
+  http_config.should_check_host = false;
+  return http_config;
 }
 
 }  // namespace
 
-Driver::Driver(ClientSide side, const Limits& limits, Signals* signals, logging::Log* log)
-    : side_(std::move(side)),
+Driver::Driver(ClientServingOptions serving_options, const Limits& limits, Signals* signals,
+               logging::Log* log)
+    : serving_options_(std::move(serving_options)),
       signals_(signals),
-      log_(log),
+      logger_(log),
       scheduler_([this] { return StepInIoThread(); }),
-      mailbox_(side_.mailbox_bytes, [this] { scheduler_.Announce(); }),
+      mailbox_(serving_options_.mailbox_bytes, [this] { scheduler_.NotifyInputReady(); }),
       limits_(limits),
-      site_(side_.http),
-      client_mailbox_(side_.mailbox_bytes, [this] { scheduler_.Announce(); }) {
-  TM_ASSERT(side_.io_threads > 0);
+      http_config_(serving_options_.http),
+      client_mailbox_(serving_options_.mailbox_bytes, [this] { scheduler_.NotifyInputReady(); }) {
+  TM_ASSERT(serving_options_.io_threads > 0);
 }
 
 Driver::~Driver() = default;
@@ -70,33 +71,37 @@ host::ExitStatus Driver::Run() {
   // others, which are started only after it is ready.
   if (status.ok()) NotifySystemd("READY=1");
   while (status.ok() && phase_ != Phase::kStopped) {
-    const bool signalled = Wait();
+    const bool may_have_signal = WaitForWork();
     status = CoreStatus();  // an I/O thread may have run a step
     if (!status.ok()) break;
-    if (signalled) HandleSignals();
+    if (may_have_signal) HandleSignals();
     longest_step_.Measure([this] { Step(); });
-    clients_->AwaitEncoding();
+    client_port_->AwaitEncoding();
     status = CoreStatus();
   }
   if (status.ok()) {
-    Log(logging::Level::kInfo, Concat(side_.id, " has stopped: ", step_times_.ToString()));
+    Log(logging::Level::kInfo,
+        Concat(serving_options_.id, " has stopped: ", step_times_.ToString()));
   } else {
     Log(logging::Level::kError, std::string(status.message()));
-    DeliverLastAnswers();
+    DeliverLastReplies();
   }
-  log_->Finish(Now());
+  logger_->Finish(Now());
   return status.ok() ? host::kExitOk : host::ExitStatusOf(status);
 }
 
 absl::Status Driver::Start() {
-  while (threads_.size() <= side_.io_threads) threads_.push_back(std::make_unique<IoThread>());
+  while (threads_.size() <= serving_options_.io_threads) {
+    threads_.push_back(std::make_unique<IoThread>());
+  }
   threads_[0]->loop()->Post([this] { ExitIfStoppedWhileStarting(); });
-  absl::StatusOr<std::unique_ptr<Security>> security = Security::Load(side_.id, side_.security);
-  if (!security.ok()) return host::EndsWith(host::kExitUsage, security.status());
+  absl::StatusOr<std::unique_ptr<Security>> security =
+      Security::Load(serving_options_.id, serving_options_.security);
+  if (!security.ok()) return host::WithExitStatus(host::kExitUsage, security.status());
   security_ = *std::move(security);
-  if (side_.memory) purger_.emplace(side_.memory);
-  if (!side_.memory) limits_.set_free_memory(kUnguardedClientBytes);
-  WarnOfLittleMemory(LeastSafeMemory(0));
+  if (serving_options_.memory_limit) page_purger_.emplace(serving_options_.memory_limit);
+  if (!serving_options_.memory_limit) limits_.set_free_memory(kUnguardedClientBytes);
+  WarnIfMemoryIsLow(MinSafeMemory(0));
   return StartCore();
 }
 
@@ -110,138 +115,141 @@ void Driver::ExitIfStoppedWhileStarting() {
 bool Driver::SetLimits(const Limits& limits) {
   if (std::exchange(cluster_limits_, limits) == limits) return false;
   limits_.Set(limits);
-  const uint64_t least = LeastSafeMemory(limits_.extra_bytes());
-  if (least > LeastSafeMemory(0)) WarnOfLittleMemory(least);
+  const uint64_t min_bytes = MinSafeMemory(limits_.extra_message_bytes());
+  if (min_bytes > MinSafeMemory(0)) WarnIfMemoryIsLow(min_bytes);
   return true;
 }
 
 // Rounds `bytes` down to whole MiB, so that the limit rarely changes between steps.
 void Driver::SetMemoryForClients(uint64_t bytes) {
-  const uint64_t before = limits_.free_memory();
-  const uint64_t now = bytes >> 20 << 20;
-  if (now == before) return;
-  limits_.set_free_memory(now);
-  if (now < before) clients_->FitIntoMemory();
+  const uint64_t old_bytes = limits_.free_memory();
+  const uint64_t new_bytes = bytes >> 20 << 20;
+  if (new_bytes == old_bytes) return;
+  limits_.set_free_memory(new_bytes);
+  if (new_bytes < old_bytes) client_port_->EnforceMemoryLimit();
 }
 
-void Driver::WarnOfLittleMemory(uint64_t least) {
-  if (!side_.memory) return;
-  const uint64_t memory = side_.memory();
-  if (memory >= least) return;
+void Driver::WarnIfMemoryIsLow(uint64_t min_bytes) {
+  if (!serving_options_.memory_limit) return;
+  const uint64_t memory = serving_options_.memory_limit();
+  if (memory >= min_bytes) return;
   Log(logging::Level::kWarning,
-      Concat(side_.id, " has only ", memory >> 20, " MiB of memory (--memory-guard), and may run ",
-             "out of it under load. Give it at least ", least >> 20, " MiB",
-             least > LeastSafeMemory(0) ? ", because the cluster's size limits allow long messages"
-                                        : ""));
+      Concat(serving_options_.id, " has only ", memory >> 20,
+             " MiB of memory (--memory-guard), and may run ",
+             "out of it under load. Give it at least ", min_bytes >> 20, " MiB",
+             min_bytes > MinSafeMemory(0)
+                 ? ", because the cluster's size limits allow long messages"
+                 : ""));
 }
 
-std::function<void(std::string)> Driver::Warner() {
+std::function<void(std::string)> Driver::MakeWarningCallback() {
   return [this](std::string text) {
     mailbox_.Put(LogMessage{{logging::Level::kWarning, std::move(text)}, ""});
   };
 }
 
-std::vector<IoThread*> Driver::AdmitThreads() {
+std::vector<IoThread*> Driver::EnableSteppingInIoThreads() {
   std::vector<IoThread*> threads;
-  for (size_t i = 0; i < side_.io_threads; ++i) threads.push_back(threads_[i].get());
-  for (IoThread* thread : threads) scheduler_.Admit(thread->loop());
+  for (size_t i = 0; i < serving_options_.io_threads; ++i) threads.push_back(threads_[i].get());
+  for (IoThread* thread : threads) scheduler_.AllowStepsIn(thread->loop());
   return threads;
 }
 
 void Driver::ServeClients(const Ports& ports) {
   std::vector<IoThread*> threads;
-  for (size_t i = 0; i < side_.io_threads; ++i) threads.push_back(threads_[i].get());
-  ClientOptions options = side_.clients;
+  for (size_t i = 0; i < serving_options_.io_threads; ++i) threads.push_back(threads_[i].get());
+  ClientOptions options = serving_options_.clients;
   security_->Configure(&options);
-  clients_ = std::make_unique<ClientPort>(threads, ports.clients.front().fd, options, &limits_,
-                                          security_->client_transport(), &client_mailbox_);
-  threads_[0]->RunEverySecond([this] { ReloadSecurity(/*always=*/false); });
-  const std::string peers =
+  client_port_ = std::make_unique<ClientPort>(threads, ports.clients.front().fd, options, &limits_,
+                                              security_->client_transport(), &client_mailbox_);
+  threads_[0]->RunEverySecond([this] { ReloadSecurity(/*force=*/false); });
+  const std::string peer_port_text =
       ports.peers.empty() ? ""
                           : Concat(" and for nodes on ", ports.peers.front().endpoint.ToString());
-  Log(logging::Level::kInfo, Concat(side_.id, " listens for clients on ",
-                                    ports.clients.front().endpoint.ToString(), peers));
+  Log(logging::Level::kInfo, Concat(serving_options_.id, " listens for clients on ",
+                                    ports.clients.front().endpoint.ToString(), peer_port_text));
   for (size_t i = 1; i < ports.clients.size(); ++i) {
-    clients_->ListenOn(ports.clients[i].fd);
-    Log(logging::Level::kInfo,
-        Concat(side_.id, " also accepts clients on ", ports.clients[i].endpoint.ToString()));
+    client_port_->ListenOn(ports.clients[i].fd);
+    Log(logging::Level::kInfo, Concat(serving_options_.id, " also accepts clients on ",
+                                      ports.clients[i].endpoint.ToString()));
   }
 }
 
 void Driver::ServeHttp(const Ports& ports) {
-  needs_https_ = http::LastResponse(
-      http::Unsupported(400, Concat(side_.id, " accepts connections with TLS only: use https")));
+  https_required_response_ = http::ClosingResponse(http::Unsupported(
+      400, Concat(serving_options_.id, " accepts connections with TLS only: use https")));
   for (const ListeningSocket& socket : ports.http) {
-    clients_->ListenOn(socket.fd, security_->client_transport(&needs_https_),
-                       http::ProtocolOf(&site_));
-    Log(logging::Level::kInfo, Concat(side_.id, " serves HTTP on ", socket.endpoint.ToString()));
-  }
-  monitor_site_ = MonitorSite(site_);
-  for (const ListeningSocket& socket : ports.monitor) {
-    clients_->ListenOn(socket.fd, NewPlainTransport,
-                       http::ProtocolOf(&monitor_site_, ClientPortKind::kMonitor));
+    client_port_->ListenOn(socket.fd, security_->client_transport(&https_required_response_),
+                           http::MakeProtocol(&http_config_));
     Log(logging::Level::kInfo,
-        Concat(side_.id, " serves probes and metrics on ", socket.endpoint.ToString()));
+        Concat(serving_options_.id, " serves HTTP on ", socket.endpoint.ToString()));
+  }
+  monitor_http_config_ = MakeMonitorConfig(http_config_);
+  for (const ListeningSocket& socket : ports.monitor) {
+    client_port_->ListenOn(socket.fd, NewPlainTransport,
+                           http::MakeProtocol(&monitor_http_config_, ClientPortKind::kMonitor));
+    Log(logging::Level::kInfo,
+        Concat(serving_options_.id, " serves probes and metrics on ", socket.endpoint.ToString()));
   }
 }
 
 Time Driver::NextDeadline() const {
-  return std::min({CoreDeadline(), log_->deadline(), phase_deadline_});
+  return std::min({CoreDeadline(), logger_->deadline(), phase_deadline_});
 }
 
 bool Driver::HasWork() const {
-  return CoreHasWork() || !requests_.empty() || !client_mailbox_.empty();
+  return CoreHasWork() || !request_queue_.empty() || !client_mailbox_.empty();
 }
 
-bool Driver::Wait() {
+bool Driver::WaitForWork() {
   if (HasWork()) return true;
-  const bool runs = phase_ == Phase::kRunning;
+  const bool is_running = phase_ == Phase::kRunning;
   // During shutdown, poll: nothing wakes this thread when the last client has been answered.
-  const Time deadline = runs ? NextDeadline() : Now() + Duration::Millis(kShutdownPollMs);
-  return scheduler_.Sleep(deadline, signals_->fd(), /*lends=*/runs);
+  const Time deadline = is_running ? NextDeadline() : Now() + Duration::Millis(kShutdownPollMs);
+  return scheduler_.Sleep(deadline, signals_->fd(), /*let_io_threads_step=*/is_running);
 }
 
 // Runs a step in an I/O thread. Returns the next deadline, or nullopt if the core thread must take
 // over. Skips the step if too many replies await encoding: only the core thread can wait for the
 // I/O threads to encode them.
 std::optional<Time> Driver::StepInIoThread() {
-  if (clients_->encoding_lags() || NeedsCoreThread()) return std::nullopt;
+  if (client_port_->has_encoding_backlog() || NeedsCoreThread()) return std::nullopt;
   longest_step_.Measure([this] { Step(); });
   if (!CoreStatus().ok() || HasWork()) return std::nullopt;
   return NextDeadline();
 }
 
 void Driver::HandleSignals() {
-  while (const std::optional<Signals::Command> command = signals_->Next()) {
+  while (const std::optional<Signals::Command> command = signals_->NextCommand()) {
     if (*command == Signals::Command::kReload) {
-      threads_[0]->loop()->Post([this] { ReloadSecurity(/*always=*/true); });
+      threads_[0]->loop()->Post([this] { ReloadSecurity(/*force=*/true); });
       continue;
     }
     if (phase_ != Phase::kRunning) continue;
-    Log(logging::Level::kInfo, Concat(side_.id, " is told to stop"));
+    Log(logging::Level::kInfo, Concat(serving_options_.id, " is told to stop"));
     NotifySystemd("STOPPING=1");
     // Force the exit after a timeout, because a hung disk could block a thread for longer.
     Signals::ExitAfter(kExitTimeout);
-    clients_->StopListening();
+    client_port_->StopListening();
     if (!MustHandOver()) {
-      BeginFinishing();
+      BeginDraining();
       continue;
     }
-    Enter(Phase::kHandingOver, kHandOverTimeout);
+    EnterPhase(Phase::kHandingOver, kHandOverTimeout);
   }
 }
 
 void Driver::RefillRequests() {
-  if (requests_.empty()) requests_.Fill(Unpack(client_mailbox_.TakeAll()));
+  if (request_queue_.empty()) request_queue_.Fill(UnpackMailbox(client_mailbox_.TakeAll()));
 }
 
-std::vector<server::Input> Driver::Unpack(MailboxContents contents) {
-  if (contents.was_full && clients_ != nullptr) {
-    clients_->ResumeReading();
+std::vector<server::Input> Driver::UnpackMailbox(MailboxContents contents) {
+  if (contents.was_full && client_port_ != nullptr) {
+    client_port_->ResumeReading();
     ResumeReading();
   }
   for (LogMessage& message : contents.log_messages) {
-    log_->Emit(Now(), std::move(message.notice), message.kind);
+    logger_->Emit(Now(), std::move(message.notice), message.kind);
   }
   if (contents.log_messages_dropped > 0) {
     Log(logging::Level::kWarning,
@@ -252,43 +260,43 @@ std::vector<server::Input> Driver::Unpack(MailboxContents contents) {
 
 void Driver::SendToClient(protocol::Reply&& reply) {
   if (auto* status = std::get_if<protocol::StatusOk>(&reply.body)) {
-    status->rejected_messages += clients_->counts().refused_lines;
+    status->rejected_messages += client_port_->counters().refused_requests;
     status->certificates = security_->CertificatesAt(std::time(nullptr));
   }
-  clients_->Send(std::move(reply));
+  client_port_->Send(std::move(reply));
 }
 
-void Driver::EndStep(Duration took) {
-  step_times_.Add(took);
-  requests_.StepTook(took);
-  CheckShutdown(Now());
+void Driver::EndStep(Duration duration) {
+  step_times_.Add(duration);
+  request_queue_.AdaptBatchSize(duration);
+  AdvanceShutdown(Now());
 }
 
 void Driver::Log(logging::Level level, std::string text) {
-  log_->Emit(Now(), {level, std::move(text)});
+  logger_->Emit(Now(), {level, std::move(text)});
 }
 
-void Driver::ReloadSecurity(bool always) {
+void Driver::ReloadSecurity(bool force) {
   constexpr char kSubject[] = "certificates and tokens";
-  const Security::Reloaded reloaded = security_->Reload(always);
-  if (reloaded.for_clients) clients_->RecheckAccess();
+  const Security::ReloadSummary summary = security_->Reload(force);
+  if (summary.client_access_changed) client_port_->RecheckAccess();
   // Report the new peer certificates before queuing the log messages below, because those messages
   // trigger the step that handles the change.
-  if (reloaded.for_peers) PeerCertificatesChanged();
-  for (const std::string_view files : reloaded.succeeded) {
+  if (summary.peer_certificates_changed) OnPeerCertificatesChanged();
+  for (const std::string_view files : summary.reloaded_files) {
     mailbox_.Put(
         LogMessage{{logging::Level::kInfo, Concat(files, " were reloaded"), kSubject}, ""});
   }
-  if (!reloaded.problems.empty()) {  // log one line, which supersedes earlier reload messages
-    std::string text = Concat("a reload has failed: ", absl::StrJoin(reloaded.problems, ". "));
+  if (!summary.problems.empty()) {  // log one line, which supersedes earlier reload messages
+    std::string text = Concat("a reload has failed: ", absl::StrJoin(summary.problems, ". "));
     mailbox_.Put(
-        LogMessage{{logging::Level::kError, std::move(text), kSubject, /*recurs=*/true}, ""});
+        LogMessage{{logging::Level::kError, std::move(text), kSubject, /*is_recurring=*/true}, ""});
   }
-  for (const std::string& pipe : always ? KeptPipePaths() : std::vector<std::string>()) {
-    Warner()(Concat(pipe, " was not read again, because it is a pipe: restart ", side_.id,
-                    " to use new contents"));
+  for (const std::string& pipe : force ? KeptPipePaths() : std::vector<std::string>()) {
+    MakeWarningCallback()(Concat(pipe, " was not read again, because it is a pipe: restart ",
+                                 serving_options_.id, " to use new contents"));
   }
-  for (std::string& warning : security_->NewWarnings(std::time(nullptr))) {
+  for (std::string& warning : security_->TakeNewWarnings(std::time(nullptr))) {
     mailbox_.Put(LogMessage{{logging::Level::kWarning, std::move(warning)}, ""});
   }
 }
@@ -298,43 +306,45 @@ void Driver::NotifySystemd(std::string_view state) {
   if (!status.ok()) Log(logging::Level::kWarning, std::string(status.message()));
 }
 
-void Driver::Enter(Phase phase, Duration timeout) {
+void Driver::EnterPhase(Phase phase, Duration timeout) {
   phase_ = phase;
   phase_deadline_ = Now() + timeout;
 }
 
-void Driver::BeginFinishing() {
-  Enter(Phase::kFinishing, kFinishTimeout);
-  clients_->Finish();
+void Driver::BeginDraining() {
+  EnterPhase(Phase::kDraining, kDrainTimeout);
+  client_port_->BeginShutdown();
 }
 
-void Driver::CheckShutdown(Time now) {
-  const bool late = now >= phase_deadline_;
+void Driver::AdvanceShutdown(Time now) {
+  const bool is_overdue = now >= phase_deadline_;
   switch (phase_) {
     case Phase::kRunning:
     case Phase::kStopped:
       return;
     case Phase::kHandingOver:
-      if (HasHandedOver() || late) BeginFinishing();
+      if (HasHandedOver() || is_overdue) BeginDraining();
       return;
-    case Phase::kFinishing:
-    case Phase::kGivingUp:
-      if (clients_->counts().all_closed() || (late && phase_ == Phase::kGivingUp)) {
+    case Phase::kDraining:
+    case Phase::kAborting:
+      if (client_port_->counters().all_closed() || (is_overdue && phase_ == Phase::kAborting)) {
         phase_ = Phase::kStopped;
-      } else if (late) {
-        Enter(Phase::kGivingUp, kGiveUpTimeout);
+      } else if (is_overdue) {
+        EnterPhase(Phase::kAborting, kAbortTimeout);
       }
   }
 }
 
-void Driver::DeliverLastAnswers() {
-  if (clients_ == nullptr) return;
-  clients_->StopListening();
-  BeforeLastAnswers();
-  clients_->Flush();
-  clients_->Abandon();
-  const Time deadline = Now() + kGiveUpTimeout;
-  while (!clients_->counts().all_closed() && Now() < deadline) poll(nullptr, 0, kShutdownPollMs);
+void Driver::DeliverLastReplies() {
+  if (client_port_ == nullptr) return;
+  client_port_->StopListening();
+  OnFatalError();
+  client_port_->Flush();
+  client_port_->AbandonRequests();
+  const Time deadline = Now() + kAbortTimeout;
+  while (!client_port_->counters().all_closed() && Now() < deadline) {
+    poll(nullptr, 0, kShutdownPollMs);
+  }
 }
 
 }  // namespace tidemark::net

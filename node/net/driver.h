@@ -1,4 +1,4 @@
-// Runs the core (the single-threaded logic) of a node (network_driver.h) or of a read replica
+// Runs the core (the single-threaded logic) of a node (serve/network_driver.h) or of a read replica
 // (replica/replica_driver.h), and connects it to the network.
 //
 // I/O threads read, decode, encode and write. The core processes the requests and messages that
@@ -38,20 +38,20 @@
 namespace tidemark::net {
 
 // The options for serving clients, shared by nodes and read replicas.
-struct ClientSide {
+struct ClientServingOptions {
   bool serves_http() const { return http_listen || monitor_listen; }
 
   NodeId id;
   Address client_listen;
   std::optional<Address> http_listen;
   std::optional<Address> monitor_listen;
-  http::Site http;
+  http::HttpConfig http;
   size_t io_threads = 1;
   // The capacity of each input queue. The step loop drains a whole queue at once, so this also
   // bounds the memory of the drained inputs.
   size_t mailbox_bytes = size_t{32} << 20;
   // Returns the memory that the process may use. Null with --memory-guard=off.
-  std::function<uint64_t()> memory;
+  std::function<uint64_t()> memory_limit;
   ClientOptions clients;
   SecurityOptions security;
 };
@@ -70,13 +70,14 @@ class Driver {
   enum class Phase {
     kRunning,
     kHandingOver,  // transferring the leadership before stopping
-    kFinishing,    // answering the open requests
-    kGivingUp,     // failing the requests that are still open
+    kDraining,     // answering the pending requests
+    kAborting,     // failing the requests that are still pending
     kStopped,
   };
 
   // `signals` and `log` must outlive this object.
-  Driver(ClientSide side, const Limits& limits, Signals* signals, logging::Log* log);
+  Driver(ClientServingOptions serving_options, const Limits& limits, Signals* signals,
+         logging::Log* log);
 
   // Opens the ports and starts the node or replica.
   virtual absl::Status StartCore() = 0;
@@ -93,28 +94,28 @@ class Driver {
   // Called after a full input queue was drained, so that the sockets are read again.
   virtual void ResumeReading() {}
   // Called from an I/O thread.
-  virtual void PeerCertificatesChanged() {}
+  virtual void OnPeerCertificatesChanged() {}
   // Called after a fatal error, just before the last replies are sent.
-  virtual void BeforeLastAnswers() {}
+  virtual void OnFatalError() {}
 
   // Allows the I/O threads that serve connections to run steps of the core, and returns those
   // threads. One extra thread, threads_.back(), is reserved for the subclass.
-  std::vector<IoThread*> AdmitThreads();
+  std::vector<IoThread*> EnableSteppingInIoThreads();
   // Returns a thread-safe callback that logs a warning, for OpenPorts().
-  std::function<void(std::string)> Warner();
+  std::function<void(std::string)> MakeWarningCallback();
   void ServeClients(const Ports& ports);
-  // REQUIRES: site_ has all its routes.
+  // REQUIRES: http_config_ has all its routes.
   void ServeHttp(const Ports& ports);
   // RefillRequests() refills the request queue if it is empty. TakeRequests() then moves a batch of
   // requests to `inputs`.
   void RefillRequests();
-  void TakeRequests(std::vector<server::Input>* inputs) { requests_.TakeNext(inputs); }
+  void TakeRequests(std::vector<server::Input>* inputs) { request_queue_.TakeBatch(inputs); }
   // Writes the log messages in `contents` to the log, resumes reading if the mailbox was full, and
   // returns the inputs.
-  std::vector<server::Input> Unpack(MailboxContents contents);
+  std::vector<server::Input> UnpackMailbox(MailboxContents contents);
   void SendToClient(protocol::Reply&& reply);
   // Records the step's duration, and advances the shutdown if one is in progress.
-  void EndStep(Duration took);
+  void EndStep(Duration duration);
   // Replaces the size limits from the flags by the cluster's `limits`. Returns whether `limits` has
   // changed since the previous call.
   bool SetLimits(const Limits& limits);
@@ -125,14 +126,14 @@ class Driver {
   void StopThreads();
   Phase phase() const { return phase_; }
 
-  const ClientSide side_;
+  const ClientServingOptions serving_options_;
   Signals* const signals_;
-  logging::Log* const log_;
+  logging::Log* const logger_;
   StepScheduler scheduler_;
   Mailbox mailbox_;  // for peer messages, tasks and log messages
   SharedLimits limits_;
   std::unique_ptr<Security> security_;
-  http::Site site_;
+  http::HttpConfig http_config_;
   LongestStep longest_step_;
 
  private:
@@ -140,27 +141,27 @@ class Driver {
   // Runs repeatedly in an I/O thread, because a start can block for long on a pipe, a name lookup
   // or the data. Exiting is safe, because no request has been handled yet.
   void ExitIfStoppedWhileStarting();
-  void WarnOfLittleMemory(uint64_t least);
+  void WarnIfMemoryIsLow(uint64_t min_bytes);
   // Blocks until there is work. Returns whether a signal may have arrived.
-  bool Wait();
+  bool WaitForWork();
   bool HasWork() const;
   std::optional<Time> StepInIoThread();
   Time NextDeadline() const;
   void HandleSignals();
-  void BeginFinishing();
-  void Enter(Phase phase, Duration timeout);
-  void CheckShutdown(Time now);
+  void BeginDraining();
+  void EnterPhase(Phase phase, Duration timeout);
+  void AdvanceShutdown(Time now);
   // After a fatal error, waits briefly for the replies produced so far to reach their clients.
-  void DeliverLastAnswers();
+  void DeliverLastReplies();
   void NotifySystemd(std::string_view state);
   // Runs in the first I/O thread rather than in the step loop, because it reads files.
-  void ReloadSecurity(bool always);
+  void ReloadSecurity(bool force);
 
-  Mailbox client_mailbox_;  // drained when `requests_` is empty
-  RequestQueue requests_;
-  std::string needs_https_;  // the response to plain HTTP on a TLS port
-  http::Site monitor_site_;
-  std::optional<PagePurger> purger_;
+  Mailbox client_mailbox_;  // drained when `request_queue_` is empty
+  RequestQueue request_queue_;
+  std::string https_required_response_;  // the response to plain HTTP on a TLS port
+  http::HttpConfig monitor_http_config_;
+  std::optional<PagePurger> page_purger_;
   std::optional<Limits> cluster_limits_;
   StepTimes step_times_;
   std::atomic<bool> is_starting_ = true;
@@ -170,7 +171,7 @@ class Driver {
  protected:
   // Declared last, so that they are destroyed before the members that they use.
   std::vector<std::unique_ptr<IoThread>> threads_;
-  std::unique_ptr<ClientPort> clients_;
+  std::unique_ptr<ClientPort> client_port_;
 };
 
 }  // namespace tidemark::net

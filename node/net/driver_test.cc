@@ -28,7 +28,7 @@ using ::testing::Optional;
 // Answers no request. It runs `task` once its port is open, and then fails or is told to stop.
 class DriverWithoutCore final : public Driver {
  public:
-  DriverWithoutCore(const ClientSide& side, Signals* signals, logging::Log* log)
+  DriverWithoutCore(const ClientServingOptions& side, Signals* signals, logging::Log* log)
       : Driver(side, Limits(), signals, log) {}
   ~DriverWithoutCore() override {
     is_destroyed_ = true;
@@ -38,7 +38,7 @@ class DriverWithoutCore final : public Driver {
   using Driver::SetLimits;
   using Driver::SetMemoryForClients;
   uint64_t free_memory() const { return limits_.free_memory(); }
-  const ClientCounts& counts() const { return clients_->counts(); }
+  const ClientCounters& counts() const { return client_port_->counters(); }
   // From now on, time passes but no connection is served or closed.
   void StallConnections() {
     threads_[0]->loop()->Post([this] {
@@ -66,7 +66,7 @@ class DriverWithoutCore final : public Driver {
   }
   void Step() override {
     alarm(0);  // otherwise it would end this process
-    has_given_up_requests |= phase() == Phase::kGivingUp;
+    has_given_up_requests |= phase() == Phase::kAborting;
     clock_.Advance(Duration::Millis(1'000));
     EndStep(Duration());
   }
@@ -79,21 +79,21 @@ class DriverWithoutCore final : public Driver {
 class AnyDriver : public ::testing::Test {
  protected:
   static constexpr uint64_t kMiB = uint64_t{1} << 20;
-  static constexpr Limits kLongAnswers{.answer = 64 * kMiB};
+  static constexpr Limits kLongAnswers{.answer_bytes = 64 * kMiB};
 
   ~AnyDriver() override { close(log_fd_); }
 
   // Each regular connection needs one MiB of free memory.
   void RunWith(std::optional<uint64_t> memory_mib, const std::function<void(uint16_t)>& task) {
-    ClientSide side{.id = "n1", .clients = {.bytes_per_connection = kMiB}};
-    if (memory_mib) side.memory = [bytes = *memory_mib * kMiB] { return bytes; };
+    ClientServingOptions side{.id = "n1", .clients = {.bytes_per_connection = kMiB}};
+    if (memory_mib) side.memory_limit = [bytes = *memory_mib * kMiB] { return bytes; };
     driver_.emplace(side, &signals_, &log_).task = task;
     const host::ExitStatus status = driver_->Run();
     EXPECT_EQ(status != host::kExitOk, driver_->fails) << status;
   }
   // The refusal of the second line shows that the request has been read.
   void OpenRequestAt(uint16_t port) {
-    EXPECT_THAT(client_.emplace(port).Ask("{\"type\": \"status\", \"msg_id\": 1}\n[]"),
+    EXPECT_THAT(client_.emplace(port).SendAndReadLine("{\"type\": \"status\", \"msg_id\": 1}\n[]"),
                 Optional(HasSubstr(R"("code": 12)")));
   }
   std::vector<std::string> MemoryWarnings() const {
@@ -136,14 +136,14 @@ TEST_F(AnyDriver, ClosesConnectionsAsSoonAsTheirMemoryIsNeeded) {
     driver_->SetMemoryForClients(kMiB);
     OpenRequestAt(port);
     driver_->SetMemoryForClients(0);
-    EXPECT_THAT(client_->Line(), Optional(HasSubstr("for lack of memory")));
+    EXPECT_THAT(client_->ReadLine(), Optional(HasSubstr("for lack of memory")));
   });
 }
 
 TEST_F(AnyDriver, DoesNotStopAtOnceWhileASpareConnectionHasAnOpenRequest) {
   RunWith(4'096, [this](uint16_t port) {
     OpenRequestAt(port);
-    EXPECT_EQ(driver_->counts().spare, 1u);
+    EXPECT_EQ(driver_->counts().spare_connections, 1u);
   });
   EXPECT_TRUE(driver_->has_given_up_requests);
 }
@@ -157,7 +157,7 @@ TEST_F(AnyDriver, WaitsALimitedTimeForASpareConnectionAfterItsCoreHasFailed) {
     driver_->StallConnections();
   });
   EXPECT_GE((Now() - failed_at).ToMillis(), 500);
-  EXPECT_EQ(driver_->counts().spare, 1u);
+  EXPECT_EQ(driver_->counts().spare_connections, 1u);
 }
 
 }  // namespace

@@ -20,28 +20,31 @@ class LongestStep {
 
   template <typename Step>
   void Measure(const Step& step) {
-    Reading& start = LastReading();
-    if (const Time now = Now(); now >= start.outdated_at) start = {CpuTime(), now + kPrecision};
+    CpuTimeSample& start = LastSample();
+    if (const Time now = Now(); now >= start.expires_at) {
+      start = {ThreadCpuTime(), now + kPrecision};
+    }
     step();
-    if (Now() + kPrecision - start.outdated_at > cpu_time_)
-      cpu_time_ = std::max(cpu_time_, Duration{CpuTime().us - start.cpu_time.us});
+    if (Now() + kPrecision - start.expires_at > cpu_time_) {
+      cpu_time_ = std::max(cpu_time_, Duration{ThreadCpuTime().us - start.cpu_time.us});
+    }
   }
   const Duration& cpu_time() const { return cpu_time_; }
 
  private:
-  struct Reading {
+  struct CpuTimeSample {
     Duration cpu_time;
-    Time outdated_at;
+    Time expires_at;
   };
 
-  static Reading& LastReading() {
-    thread_local Reading reading;
-    return reading;
+  static CpuTimeSample& LastSample() {
+    thread_local CpuTimeSample sample;
+    return sample;
   }
-  static Duration CpuTime() {
-    timespec used{};
-    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
-    return Duration{used.tv_sec * 1'000'000 + used.tv_nsec / 1'000};
+  static Duration ThreadCpuTime() {
+    timespec cpu_clock{};
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &cpu_clock);
+    return Duration{cpu_clock.tv_sec * 1'000'000 + cpu_clock.tv_nsec / 1'000};
   }
 
   Duration cpu_time_;

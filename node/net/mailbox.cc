@@ -13,8 +13,8 @@ constexpr size_t kMaxLogMessages = 1'000;
 
 }  // namespace
 
-Mailbox::Mailbox(size_t max_bytes, std::function<void()> announce)
-    : max_bytes_(max_bytes), announce_(std::move(announce)) {}
+Mailbox::Mailbox(size_t max_bytes, std::function<void()> notify)
+    : max_bytes_(max_bytes), notify_(std::move(notify)) {}
 
 void Mailbox::Put(std::vector<server::Input>* inputs, size_t bytes) {
   if (inputs->empty()) return;
@@ -26,10 +26,10 @@ void Mailbox::Put(std::vector<server::Input>* inputs, size_t bytes) {
     } else {
       std::move(inputs->begin(), inputs->end(), std::back_inserter(contents_.inputs));
     }
-    empty_ = false;
+    is_empty_ = false;
   }
   inputs->clear();
-  announce_();
+  notify_();
 }
 
 void Mailbox::Put(LogMessage message) {
@@ -40,28 +40,28 @@ void Mailbox::Put(LogMessage message) {
     } else {
       ++contents_.log_messages_dropped;
     }
-    empty_ = false;
+    is_empty_ = false;
   }
-  announce_();
+  notify_();
 }
 
 void Mailbox::Put(Task task) {
   {
     const MutexLock lock(mutex_);
     contents_.tasks.push_back(std::move(task));
-    empty_ = false;
+    is_empty_ = false;
   }
-  announce_();
+  notify_();
 }
 
 MailboxContents Mailbox::TakeAll() {
   MailboxContents taken;
-  if (empty_) return taken;
+  if (is_empty_) return taken;
   const MutexLock lock(mutex_);
   std::swap(taken, contents_);
-  taken.was_full = full();
+  taken.was_full = is_full();
   bytes_ = 0;
-  empty_ = true;
+  is_empty_ = true;
   return taken;
 }
 

@@ -15,7 +15,7 @@
 namespace tidemark::net {
 
 // A log message from an I/O thread. Only the step loop may use the log directly. For `kind` see
-// logging::Repetitions::Take.
+// logging::RepetitionLimiter::Submit.
 struct LogMessage {
   logging::Notice notice;
   std::string kind;
@@ -36,9 +36,9 @@ struct MailboxContents {
 // the mutex is held.
 class Mailbox {
  public:
-  // The mailbox is full when its inputs use `max_bytes` bytes. Put() calls `announce` in the
+  // The mailbox is full when its inputs use `max_bytes` bytes. Put() calls `notify` in the
   // producer's thread after adding something.
-  Mailbox(size_t max_bytes, std::function<void()> announce);
+  Mailbox(size_t max_bytes, std::function<void()> notify);
 
   // Moves `inputs`, which use `bytes` bytes of memory, into the mailbox. Succeeds even if the
   // mailbox is full, because data that was already read must not be lost.
@@ -46,18 +46,18 @@ class Mailbox {
   void Put(LogMessage message);
   void Put(Task task);
   // Returns whether the I/O threads should stop reading until the mailbox is drained.
-  bool full() const { return bytes_.load(std::memory_order_relaxed) >= max_bytes_; }
+  bool is_full() const { return bytes_.load(std::memory_order_relaxed) >= max_bytes_; }
 
   // Removes and returns the mailbox's whole contents.
   MailboxContents TakeAll();
-  bool empty() const { return empty_; }
+  bool empty() const { return is_empty_; }
 
  private:
   const size_t max_bytes_;
-  const std::function<void()> announce_;
+  const std::function<void()> notify_;
   Mutex mutex_;
   std::atomic<size_t> bytes_ = 0;  // memory used by the queued inputs
-  std::atomic<bool> empty_ = true;
+  std::atomic<bool> is_empty_ = true;
   MailboxContents contents_ TM_GUARDED_BY(mutex_);
 };
 

@@ -12,7 +12,7 @@ namespace {
 
 std::vector<server::Input> Persisted(uint64_t sequence) {
   std::vector<server::Input> inputs;
-  inputs.emplace_back(server::Persisted{sequence});
+  inputs.emplace_back(server::BatchPersisted{sequence});
   return inputs;
 }
 
@@ -44,14 +44,14 @@ TEST_F(MailboxTest, AnnouncesWhatIsPutIn) {
 
 TEST_F(MailboxTest, AcceptsInputsWhenItIsFull) {
   for (uint64_t i = 0; i < 3; ++i) {
-    EXPECT_EQ(mailbox.full(), i == 2);
+    EXPECT_EQ(mailbox.is_full(), i == 2);
     std::vector<server::Input> inputs = Persisted(i);
     mailbox.Put(&inputs, 50);
   }
   const MailboxContents mail = mailbox.TakeAll();
   EXPECT_EQ(mail.inputs.size(), 3u);
   EXPECT_TRUE(mail.was_full);
-  EXPECT_FALSE(mailbox.full());
+  EXPECT_FALSE(mailbox.is_full());
   EXPECT_FALSE(mailbox.TakeAll().was_full);
 }
 

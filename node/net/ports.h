@@ -12,7 +12,7 @@
 
 namespace tidemark::net {
 
-struct ClientSide;
+struct ClientServingOptions;
 struct NetworkOptions;
 class Security;
 
@@ -25,10 +25,11 @@ struct Ports {
 };
 
 // Opens all ports. Errors carry an exit status. `loop` runs in another thread. Both threads call
-// `warn`, possibly after this returns. `node` is null for a read replica, which has no peers.
-absl::StatusOr<Ports> OpenPorts(const ClientSide& options, const NetworkOptions* node,
-                                const Security& security, EventLoop* loop,
-                                const std::function<void(std::string)>& warn);
+// `warn`, possibly after this returns. `node_options` is null for a read replica, which has no
+// peers.
+absl::StatusOr<Ports> OpenPorts(const ClientServingOptions& options,
+                                const NetworkOptions* node_options, const Security& security,
+                                EventLoop* loop, const std::function<void(std::string)>& warn);
 
 }  // namespace tidemark::net
 

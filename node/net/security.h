@@ -26,9 +26,9 @@ struct SecurityOptions {
   // cannot authenticate with certificates.
   TlsFiles clients;
   TlsFiles peers;
-  TlsFiles upstreams;     // for a read replica; TLS is used if `ca` is set
-  std::string peer_name;  // a certificate name valid for every node; may be empty
-  std::string tokens;     // the file with the clients' tokens; may be empty
+  TlsFiles upstreams;            // for a read replica; TLS is used if `ca` is set
+  std::string shared_peer_name;  // a certificate name valid for every node; may be empty
+  std::string tokens_file;       // the file with the clients' tokens; may be empty
   bool insecure_network = false;
 };
 
@@ -52,38 +52,38 @@ class Security {
 
   // Returns the TLS settings for a read replica's connections to its upstreams, or null without
   // TLS.
-  const Tls* tls_for_upstreams() const { return upstreams_.get(); }
+  const Tls* tls_for_upstreams() const { return upstream_tls_.get(); }
   // Thread-safe. Returns, for each port, the certificate that expires first, followed by any others
   // that need renewal.
   std::vector<protocol::CertificateStatus> CertificatesAt(std::time_t now) const;
 
-  struct Reloaded {
-    bool for_clients = false;  // new client certificates or tokens are in use
-    bool for_peers = false;    // new peer certificates are in use
+  struct ReloadSummary {
+    bool client_access_changed = false;      // new client certificates or tokens are in use
+    bool peer_certificates_changed = false;  // new peer certificates are in use
     // The groups of files that were read without any problem, such as "the access tokens".
-    std::vector<std::string_view> succeeded;
+    std::vector<std::string_view> reloaded_files;
     // One message per unusable file: what is wrong, and what is in use instead.
     std::vector<std::string> problems;
   };
-  // Rereads the files that changed since their last successful read, or all files if `always`.
+  // Rereads the files that changed since their last successful read, or all files if `force`.
   // Usable files take effect even if others have problems, because a new file may revoke access.
   // Call it from one thread only.
-  Reloaded Reload(bool always);
+  ReloadSummary Reload(bool force);
   // Thread-safe. Returns whether the last Reload() had problems.
   bool reload_failed() const { return reload_failed_; }
   // Returns those warnings about certificates that are new since the last call. Call it
   // from the thread that calls Reload().
-  std::vector<std::string> NewWarnings(std::time_t now);
+  std::vector<std::string> TakeNewWarnings(std::time_t now);
 
  private:
   explicit Security(const SecurityOptions& options);
 
   const SecurityOptions options_;
-  std::unique_ptr<Tls> clients_;  // this and the next three pointers may be null
-  std::unique_ptr<Tls> peers_;
-  std::unique_ptr<Tls> upstreams_;
+  std::unique_ptr<Tls> client_tls_;  // this and the next three pointers may be null
+  std::unique_ptr<Tls> peer_tls_;
+  std::unique_ptr<Tls> upstream_tls_;
   std::unique_ptr<Tokens> tokens_;
-  std::set<std::string> warned_;
+  std::set<std::string> reported_warnings_;
   std::atomic<bool> reload_failed_ = false;
 };
 

@@ -48,8 +48,8 @@ std::string ErrorOf(const SecurityOptions& options) {
 }
 
 TEST(SecurityFilesTest, ErrorsNameTheFileAndSayWhatToDo) {
-  const TlsFiles good = FilesOf("n1-client", "client-ca");
-  EXPECT_EQ(ErrorOf({.clients = good, .peers = FilesOf("n1", "peer-ca")}), "none");
+  const TlsFiles good = TlsFilesOf("n1-client", "client-ca");
+  EXPECT_EQ(ErrorOf({.clients = good, .peers = TlsFilesOf("n1", "peer-ca")}), "none");
   const auto with = [&good](std::string TlsFiles::*file, const std::string& name) {
     SecurityOptions options{.clients = good};
     options.clients.*file = PathOf(name);
@@ -64,29 +64,29 @@ TEST(SecurityFilesTest, ErrorsNameTheFileAndSayWhatToDo) {
   EXPECT_THAT(with(&TlsFiles::ca, "garbage.pem"), HasSubstr("garbage.pem"));
   EXPECT_THAT(ErrorOf({.clients = {PathOf("admin.pem"), PathOf("encrypted.key"), ""}}),
               HasSubstr("without a password"));
-  EXPECT_THAT(ErrorOf({.clients = FilesOf("expired", "")}), HasSubstr("has expired: renew it"));
+  EXPECT_THAT(ErrorOf({.clients = TlsFilesOf("expired", "")}), HasSubstr("has expired: renew it"));
   for (const char* name : {"n2", "read"}) {
-    EXPECT_THAT(ErrorOf({.peers = FilesOf(name, "peer-ca")}),
+    EXPECT_THAT(ErrorOf({.peers = TlsFilesOf(name, "peer-ca")}),
                 HasSubstr("is not the certificate of n1"));
   }
 }
 
 TEST(SecurityFilesTest, NodesShareACertificateOnlyWhereTheOperatorSaysSo) {
-  SecurityOptions options{.peers = FilesOf("elsewhere", "client-ca")};
+  SecurityOptions options{.peers = TlsFilesOf("elsewhere", "client-ca")};
   EXPECT_THAT(ErrorOf(options), HasSubstr("--peer-cert-name"));
-  options.peer_name = "db2.example";
+  options.shared_peer_name = "db2.example";
   EXPECT_THAT(ErrorOf(options), HasSubstr("is not the certificate of n1"));
   for (const char* name : {"DB1.example", "db1.example.", "DNS:db1.example"}) {
-    options.peer_name = name;
+    options.shared_peer_name = name;
     EXPECT_EQ(ErrorOf(options), "none") << name;
   }
 }
 
 TEST(SecurityFilesTest, EachWarningComesOnce) {
-  const auto security = Security::Load("n1", {.peers = FilesOf("n1", "peer-ca")});
+  const auto security = Security::Load("n1", {.peers = TlsFilesOf("n1", "peer-ca")});
   ASSERT_TRUE(security.ok());
   const auto after = [&](int days) {
-    return (*security)->NewWarnings(std::time(nullptr) + days * 86'400L + 3'600);
+    return (*security)->TakeNewWarnings(std::time(nullptr) + days * 86'400L + 3'600);
   };
   EXPECT_THAT(after(0), IsEmpty());
   EXPECT_THAT(after(360), ElementsAre(HasSubstr("n1.pem expires within 5 days")));
@@ -98,14 +98,14 @@ TEST(SecurityFilesTest, EachWarningComesOnce) {
 }
 
 TEST(SecurityFilesTest, TheCertificatesOfAllRolesAreWatchedBeyondTheirExpiry) {
-  const auto security = Security::Load("n1", {.clients = FilesOf("n1-client", ""),
-                                              .peers = FilesOf("n1", "peer-ca"),
-                                              .upstreams = FilesOf("read", "client-ca")});
+  const auto security = Security::Load("n1", {.clients = TlsFilesOf("n1-client", ""),
+                                              .peers = TlsFilesOf("n1", "peer-ca"),
+                                              .upstreams = TlsFilesOf("read", "client-ca")});
   ASSERT_TRUE(security.ok());
   for (const int days : {360, 369}) {
     const std::time_t now = std::time(nullptr) + days * 86'400L;
     EXPECT_THAT(
-        (*security)->NewWarnings(now),
+        (*security)->TakeNewWarnings(now),
         ElementsAre(HasSubstr("n1-client.pem"), HasSubstr("n1.pem"), HasSubstr("read.pem")));
     std::vector<std::string> ports;
     for (const protocol::CertificateStatus& one : (*security)->CertificatesAt(now)) {
@@ -121,13 +121,13 @@ TEST(SecurityFilesTest, AMalformedLineOfTokensIsNamed) {
   const std::string path = PathOf("bad-tokens");
   for (const char* line : {"c1", "c1 write", "c1 write abc", "c.1 write 0", "c1 boss 0"}) {
     std::ofstream(path) << "# comment\n\n" << line << "\n";
-    EXPECT_THAT(ErrorOf({.tokens = path}), HasSubstr("bad-tokens, line 3")) << line;
+    EXPECT_THAT(ErrorOf({.tokens_file = path}), HasSubstr("bad-tokens, line 3")) << line;
   }
 }
 
 TEST(SecurityFilesTest, TokensThatCannotBeReadAreNamed) {
-  EXPECT_THAT(ErrorOf({.tokens = PathOf("missing")}), HasSubstr("missing"));
-  EXPECT_THAT(ErrorOf({.tokens = CertificateDir()}),
+  EXPECT_THAT(ErrorOf({.tokens_file = PathOf("missing")}), HasSubstr("missing"));
+  EXPECT_THAT(ErrorOf({.tokens_file = CertificateDir()}),
               AllOf(HasSubstr(CertificateDir()), HasSubstr("Is a directory")));
 }
 
@@ -147,9 +147,9 @@ TEST(SecurityFilesTest, OtherMachinesNeedTlsAndAuthentication) {
   EXPECT_THAT(check({}, everywhere, here), HasSubstr("--client-cert"));
   EXPECT_THAT(check({}, here, everywhere), HasSubstr("--peer-cert"));
   EXPECT_EQ(check({.insecure_network = true}, everywhere, everywhere), "");
-  EXPECT_THAT(check({.clients = FilesOf("n1-client", "")}, everywhere, here),
+  EXPECT_THAT(check({.clients = TlsFilesOf("n1-client", "")}, everywhere, here),
               HasSubstr("use --tokens or --client-ca"));
-  EXPECT_EQ(check({.clients = FilesOf("n1-client", "client-ca")}, everywhere, here), "");
+  EXPECT_EQ(check({.clients = TlsFilesOf("n1-client", "client-ca")}, everywhere, here), "");
 }
 
 // Whoever has begun a handshake earlier must not get in with a certificate that was revoked since.
@@ -159,17 +159,17 @@ TEST(SecurityFilesTest, ACertificateThatIsRevokedDuringTheHandshakeIsRefused) {
     std::ofstream(ca) << std::ifstream(PathOf(from)).rdbuf();
   };
   copy("client-ca.pem");
-  TlsFiles files = FilesOf("n1-client", "");
+  TlsFiles files = TlsFilesOf("n1-client", "");
   files.ca = ca;
   const auto node_tls = Tls::Load(files, {.side = Side::kAccepts});
   ASSERT_TRUE(node_tls.ok()) << node_tls.status();
-  const auto client_tls = ClientTls("write");
+  const auto client_tls = LoadClientTls("write");
   int fds[2];
   ASSERT_EQ(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds), 0);
   const std::unique_ptr<Transport> node = (*node_tls)->Accept(fds[0]);
   const std::unique_ptr<Transport> client = client_tls->Connect(fds[1]);
   copy("client-ca-with-revocation.pem");
-  ASSERT_THAT((*node_tls)->Reload(/*always=*/true).problems, IsEmpty());
+  ASSERT_THAT((*node_tls)->Reload(/*force=*/true).problems, IsEmpty());
   IoResult last{IoResult::State::kAwaitsReadable};
   while (last.state == IoResult::State::kAwaitsReadable) {
     (void)client->Handshake();
@@ -222,7 +222,7 @@ class SecureClientsTest : public ::testing::Test {
     core_ = std::thread([this] { AnswerRequests(); });
   }
   void StartWithEverything() {
-    Start({.clients = FilesOf("n1-client", "client-ca"), .tokens = tokens_});
+    Start({.clients = TlsFilesOf("n1-client", "client-ca"), .tokens_file = tokens_});
   }
   void StopCore() { stop_ = true; }
 
@@ -240,7 +240,7 @@ class SecureClientsTest : public ::testing::Test {
   // What the client at the other end of `tls` is told: its connection's problem, or the reply.
   std::string Told(const Tls& tls, const std::string& line) {
     Client client(port_number_, &tls);
-    const std::optional<std::string> reply = client.Ask(line);
+    const std::optional<std::string> reply = client.SendAndReadLine(line);
     return reply ? *reply : client.problem();
   }
 
@@ -287,8 +287,8 @@ std::string AuthOf(const std::string& token) {
 
 TEST_F(SecureClientsTest, ACertificateGivesTheAccessThatItNames) {
   StartWithEverything();
-  const auto reader = ClientTls("read");
-  const auto writer = ClientTls("write");
+  const auto reader = LoadClientTls("read");
+  const auto writer = LoadClientTls("write");
   for (const std::string& body : kReads) {
     EXPECT_THAT(Told(*reader, LineOf(body)), HasSubstr("echo_ok")) << body;
   }
@@ -298,7 +298,7 @@ TEST_F(SecureClientsTest, ACertificateGivesTheAccessThatItNames) {
                 AllOf(HasSubstr("\"code\": 10"), HasSubstr("needs the access \\\"write\\\"")))
         << body;
   }
-  const auto admin = ClientTls("admin");
+  const auto admin = LoadClientTls("admin");
   for (const std::string& body : kAdministration) {
     EXPECT_THAT(Told(*admin, LineOf(body)), HasSubstr("echo_ok")) << body;
     EXPECT_THAT(Told(*writer, LineOf(body)), HasSubstr("needs the access \\\"admin\\\"")) << body;
@@ -309,7 +309,7 @@ TEST_F(SecureClientsTest, ACertificateGivesTheAccessThatItNames) {
 TEST_F(SecureClientsTest, WithoutAuthenticationNothingIsAllowed) {
   StartWithEverything();
   for (const char* name : {"", "no-access", "named-like-a-node"}) {
-    const auto tls = ClientTls(name);
+    const auto tls = LoadClientTls(name);
     for (const std::string& body : kReads) {
       EXPECT_THAT(Told(*tls, LineOf(body)), HasSubstr("has \\\"none\\\": authenticate")) << name;
     }
@@ -320,7 +320,7 @@ TEST_F(SecureClientsTest, WithoutAuthenticationNothingIsAllowed) {
 // The parts of a handshake may arrive at any moment.
 TEST_F(SecureClientsTest, EveryHandshakeSucceeds) {
   StartWithEverything();
-  const auto tls = ClientTls("read");
+  const auto tls = LoadClientTls("read");
   for (int i = 0; i < 200; ++i) {
     ASSERT_THAT(Told(*tls, LineOf(kReads[0])), HasSubstr("echo_ok")) << i;
   }
@@ -330,30 +330,30 @@ TEST_F(SecureClientsTest, EveryHandshakeSucceeds) {
 TEST_F(SecureClientsTest, WhoDoesNotFinishTheHandshakeIsDisconnected) {
   handshake_timeout_ = Duration::Millis(50);
   StartWithEverything();
-  const auto tls = ClientTls("read");
+  const auto tls = LoadClientTls("read");
   StoppedClock clock;
   Client reader(port_number_, tls.get());
-  EXPECT_THAT(reader.Ask(LineOf(kReads[0])), Optional(HasSubstr("echo_ok")));
+  EXPECT_THAT(reader.SendAndReadLine(LineOf(kReads[0])), Optional(HasSubstr("echo_ok")));
   clock.Resume();
   Client silent(port_number_);
-  EXPECT_EQ(silent.Line(), std::nullopt);
-  EXPECT_TRUE(Await([this] { return port_->counts().connections == 1; }));
-  EXPECT_THAT(reader.Ask(LineOf(kReads[0])), Optional(HasSubstr("echo_ok")));
+  EXPECT_EQ(silent.ReadLine(), std::nullopt);
+  EXPECT_TRUE(Await([this] { return port_->counters().connections == 1; }));
+  EXPECT_THAT(reader.SendAndReadLine(LineOf(kReads[0])), Optional(HasSubstr("echo_ok")));
   StopCore();
 }
 
 TEST_F(SecureClientsTest, WrongCertificatesAreRefused) {
   StartWithEverything();
   const std::string status = LineOf(kReads[2]);
-  EXPECT_THAT(Told(*ClientTls("forged"), status), HasSubstr("the other side"));
-  EXPECT_THAT(Told(*ClientTls("n2"), status), HasSubstr("does not know who signed"));
-  EXPECT_THAT(Told(*ClientTls("n1-client"), status), HasSubstr("the other side"));
+  EXPECT_THAT(Told(*LoadClientTls("forged"), status), HasSubstr("the other side"));
+  EXPECT_THAT(Told(*LoadClientTls("n2"), status), HasSubstr("does not know who signed"));
+  EXPECT_THAT(Told(*LoadClientTls("n1-client"), status), HasSubstr("the other side"));
   StopCore();
 }
 
 TEST_F(SecureClientsTest, TheClientRefusesANodeOfAnotherCa) {
   StartWithEverything();
-  const auto tls = ClientTls("", "other-ca");
+  const auto tls = LoadClientTls("", "other-ca");
   EXPECT_THAT(Client(port_number_, tls.get()).problem(), HasSubstr("was not signed by the CA in"));
   StopCore();
 }
@@ -361,84 +361,85 @@ TEST_F(SecureClientsTest, TheClientRefusesANodeOfAnotherCa) {
 TEST_F(SecureClientsTest, AClientWithoutTlsIsToldToUseIt) {
   StartWithEverything();
   Client client(port_number_);
-  EXPECT_THAT(client.Ask(LineOf(kReads[2])), Optional(HasSubstr("with TLS only")));
-  EXPECT_EQ(client.Line(), std::nullopt);
+  EXPECT_THAT(client.SendAndReadLine(LineOf(kReads[2])), Optional(HasSubstr("with TLS only")));
+  EXPECT_EQ(client.ReadLine(), std::nullopt);
   StopCore();
 }
 
 TEST_F(SecureClientsTest, ATokenGivesItsAccess) {
   StartWithEverything();
-  const auto tls = ClientTls("");
+  const auto tls = LoadClientTls("");
   Client client(port_number_, tls.get());
-  EXPECT_THAT(client.Ask(AuthOf("reader.secret")),
+  EXPECT_THAT(client.SendAndReadLine(AuthOf("reader.secret")),
               Optional(HasSubstr(R"("type": "auth_ok", "in_reply_to": 1, "msg_id": 0, )"
                                  R"("access": "read")")));
-  EXPECT_THAT(client.Ask(LineOf(kReads[0])), Optional(HasSubstr("echo_ok")));
-  EXPECT_THAT(client.Ask(LineOf(kWrites[0])), Optional(HasSubstr("needs the access")));
-  EXPECT_THAT(client.Ask(AuthOf("writer.secret")), Optional(HasSubstr("auth_ok")));
-  EXPECT_THAT(client.Ask(LineOf(kWrites[0])), Optional(HasSubstr("echo_ok")));
+  EXPECT_THAT(client.SendAndReadLine(LineOf(kReads[0])), Optional(HasSubstr("echo_ok")));
+  EXPECT_THAT(client.SendAndReadLine(LineOf(kWrites[0])), Optional(HasSubstr("needs the access")));
+  EXPECT_THAT(client.SendAndReadLine(AuthOf("writer.secret")), Optional(HasSubstr("auth_ok")));
+  EXPECT_THAT(client.SendAndReadLine(LineOf(kWrites[0])), Optional(HasSubstr("echo_ok")));
   StopCore();
 }
 
 TEST_F(SecureClientsTest, WrongTokensAreRefusedSlowlyAndThreeTimes) {
   StartWithEverything();
-  const auto tls = ClientTls("");
+  const auto tls = LoadClientTls("");
   for (const char* token : {"reader.Secret", "nobody.secret", "secret", ".", "reader."}) {
     EXPECT_THAT(Told(*tls, AuthOf(token)), HasSubstr("the token is not valid")) << token;
   }
   Client client(port_number_, tls.get());
   const Time begun_at = Now();
   for (int i = 0; i < 2; ++i) {
-    EXPECT_THAT(client.Ask(AuthOf("reader.wrong")), Optional(HasSubstr("is not valid")));
+    EXPECT_THAT(client.SendAndReadLine(AuthOf("reader.wrong")),
+                Optional(HasSubstr("is not valid")));
   }
   // Lines that arrive together with the third wrong token count for nothing.
   const std::string behind = Concat("\n", AuthOf("reader.secret"), "\n", LineOf(kReads[0]));
-  EXPECT_THAT(client.Ask(Concat(AuthOf("reader.wrong"), behind)),
+  EXPECT_THAT(client.SendAndReadLine(Concat(AuthOf("reader.wrong"), behind)),
               Optional(HasSubstr("is not valid")));
-  EXPECT_EQ(client.Line(), std::nullopt);
+  EXPECT_EQ(client.ReadLine(), std::nullopt);
   EXPECT_GT(Now() - begun_at, Duration::Millis(500)) << "one attempt in a second";
-  EXPECT_THAT(Told(*ClientTls("read"), LineOf(kReads[0])), HasSubstr("echo_ok"));
+  EXPECT_THAT(Told(*LoadClientTls("read"), LineOf(kReads[0])), HasSubstr("echo_ok"));
   EXPECT_EQ(asked_, 1);
   StopCore();
 }
 
 TEST_F(SecureClientsTest, ARevokedTokenEndsItsConnections) {
   StartWithEverything();
-  const auto tls = ClientTls("");
+  const auto tls = LoadClientTls("");
   Client reader(port_number_, tls.get());
   Client writer(port_number_, tls.get());
-  EXPECT_THAT(reader.Ask(AuthOf("reader.secret")), Optional(HasSubstr("auth_ok")));
-  EXPECT_THAT(writer.Ask(AuthOf("writer.secret")), Optional(HasSubstr("auth_ok")));
-  EXPECT_FALSE(security_->Reload(/*always=*/false).for_clients);
+  EXPECT_THAT(reader.SendAndReadLine(AuthOf("reader.secret")), Optional(HasSubstr("auth_ok")));
+  EXPECT_THAT(writer.SendAndReadLine(AuthOf("writer.secret")), Optional(HasSubstr("auth_ok")));
+  EXPECT_FALSE(security_->Reload(/*force=*/false).client_access_changed);
   SetTokens({{"writer", "read"}});
-  EXPECT_TRUE(security_->Reload(/*always=*/false).for_clients);
+  EXPECT_TRUE(security_->Reload(/*force=*/false).client_access_changed);
   port_->RecheckAccess();
-  EXPECT_THAT(reader.Line(), Optional(HasSubstr("is not accepted any more")));
-  EXPECT_EQ(reader.Line(), std::nullopt);
-  EXPECT_THAT(writer.Ask(LineOf(kWrites[0])), Optional(HasSubstr("has \\\"read\\\"")));
+  EXPECT_THAT(reader.ReadLine(), Optional(HasSubstr("is not accepted any more")));
+  EXPECT_EQ(reader.ReadLine(), std::nullopt);
+  EXPECT_THAT(writer.SendAndReadLine(LineOf(kWrites[0])), Optional(HasSubstr("has \\\"read\\\"")));
   StopCore();
 }
 
 // Tokens are changed while the cluster works.
 TEST_F(SecureClientsTest, ATokenDoesNotConcernTheConnectionsOfNodes) {
-  Start({.peers = FilesOf("n1", "peer-ca"), .tokens = tokens_});
+  Start({.peers = TlsFilesOf("n1", "peer-ca"), .tokens_file = tokens_});
   AddToken("another", "read", "secret");
-  const Security::Reloaded reloaded = security_->Reload(/*always=*/false);
-  EXPECT_TRUE(reloaded.for_clients);
-  EXPECT_FALSE(reloaded.for_peers);
+  const Security::ReloadSummary reloaded = security_->Reload(/*force=*/false);
+  EXPECT_TRUE(reloaded.client_access_changed);
+  EXPECT_FALSE(reloaded.peer_certificates_changed);
   StopCore();
 }
 
 TEST_F(SecureClientsTest, ATokenThatAnotherOneReplacesEndsItsConnections) {
   StartWithEverything();
-  const auto tls = ClientTls("");
+  const auto tls = LoadClientTls("");
   Client reader(port_number_, tls.get());
-  EXPECT_THAT(reader.Ask(AuthOf("reader.secret")), Optional(HasSubstr("auth_ok")));
+  EXPECT_THAT(reader.SendAndReadLine(AuthOf("reader.secret")), Optional(HasSubstr("auth_ok")));
   SetTokens({{"writer", "write"}});
   AddToken("reader", "admin", "another secret");
-  ASSERT_THAT(security_->Reload(/*always=*/true).problems, IsEmpty());
+  ASSERT_THAT(security_->Reload(/*force=*/true).problems, IsEmpty());
   port_->RecheckAccess();
-  EXPECT_THAT(reader.Line(), Optional(HasSubstr("is not accepted any more")));
+  EXPECT_THAT(reader.ReadLine(), Optional(HasSubstr("is not accepted any more")));
   StopCore();
 }
 
@@ -448,20 +449,20 @@ TEST_F(SecureClientsTest, ARevokedCertificateEndsItsConnections) {
     std::ofstream(ca) << std::ifstream(PathOf(from)).rdbuf();
   };
   copy("client-ca.pem");
-  SecurityOptions options{.clients = FilesOf("n1-client", "")};
+  SecurityOptions options{.clients = TlsFilesOf("n1-client", "")};
   options.clients.ca = ca;
   Start(options);
-  const auto writer_tls = ClientTls("write");
-  const auto reader_tls = ClientTls("read");
+  const auto writer_tls = LoadClientTls("write");
+  const auto reader_tls = LoadClientTls("read");
   Client writer(port_number_, writer_tls.get());
   Client reader(port_number_, reader_tls.get());
-  EXPECT_THAT(writer.Ask(LineOf(kWrites[0])), Optional(HasSubstr("echo_ok")));
-  EXPECT_THAT(reader.Ask(LineOf(kReads[0])), Optional(HasSubstr("echo_ok")));
+  EXPECT_THAT(writer.SendAndReadLine(LineOf(kWrites[0])), Optional(HasSubstr("echo_ok")));
+  EXPECT_THAT(reader.SendAndReadLine(LineOf(kReads[0])), Optional(HasSubstr("echo_ok")));
   copy("client-ca-with-revocation.pem");
-  EXPECT_TRUE(security_->Reload(/*always=*/false).for_clients);
+  EXPECT_TRUE(security_->Reload(/*force=*/false).client_access_changed);
   port_->RecheckAccess();
-  EXPECT_THAT(writer.Line(), Optional(HasSubstr("is not accepted any more")));
-  EXPECT_THAT(reader.Ask(LineOf(kReads[0])), Optional(HasSubstr("echo_ok")));
+  EXPECT_THAT(writer.ReadLine(), Optional(HasSubstr("is not accepted any more")));
+  EXPECT_THAT(reader.SendAndReadLine(LineOf(kReads[0])), Optional(HasSubstr("echo_ok")));
   EXPECT_THAT(Told(*writer_tls, LineOf(kReads[0])), HasSubstr("revoked"));
   StopCore();
 }
@@ -469,19 +470,19 @@ TEST_F(SecureClientsTest, ARevokedCertificateEndsItsConnections) {
 // A client would take an error with in_reply_to as a denial, and give up.
 TEST_F(SecureClientsTest, ATokenOnABadLineIsUnavailableAfterTwoSeconds) {
   StartWithEverything();
-  const auto tls = ClientTls("");
+  const auto tls = LoadClientTls("");
   Client reader(port_number_, tls.get());
   SetTokens({{"reader", "raed"}});
   StoppedClock clock;
-  EXPECT_THAT(security_->Reload(/*always=*/true).problems,
+  EXPECT_THAT(security_->Reload(/*force=*/true).problems,
               ElementsAre(HasSubstr("line 1: \"raed\" is no access")));
-  EXPECT_THAT(reader.Ask(AuthOf("reader.secret")), Optional(HasSubstr("auth_ok")));
+  EXPECT_THAT(reader.SendAndReadLine(AuthOf("reader.secret")), Optional(HasSubstr("auth_ok")));
   clock.Advance(Duration::Millis(2'000));
-  EXPECT_TRUE(security_->Reload(/*always=*/false).for_clients);
+  EXPECT_TRUE(security_->Reload(/*force=*/false).client_access_changed);
   clock.Resume();
   port_->RecheckAccess();
   const auto is_unavailable = AllOf(HasSubstr("\"code\": 11"), Not(HasSubstr("in_reply_to")));
-  EXPECT_THAT(reader.Line(), Optional(is_unavailable));
+  EXPECT_THAT(reader.ReadLine(), Optional(is_unavailable));
   EXPECT_THAT(Told(*tls, AuthOf("reader.secret")), is_unavailable);
   EXPECT_THAT(Told(*tls, AuthOf("writer.secret")), HasSubstr("access_denied"));
   StopCore();
@@ -494,12 +495,12 @@ TEST_F(SecureClientsTest, AFileThatCouldNotBeReadIsReadLater) {
   ASSERT_EQ(getrlimit(RLIMIT_NOFILE, &descriptors), 0);
   const rlimit none{0, descriptors.rlim_max};
   ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &none), 0);
-  const Security::Reloaded failed = security_->Reload(/*always=*/false);
+  const Security::ReloadSummary failed = security_->Reload(/*force=*/false);
   ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &descriptors), 0);
   EXPECT_THAT(failed.problems, ElementsAre(HasSubstr("Too many open files")));
-  EXPECT_TRUE(security_->Reload(/*always=*/false).for_clients);
-  EXPECT_FALSE(security_->Reload(/*always=*/false).for_clients);
-  EXPECT_THAT(Told(*ClientTls(""), AuthOf("reader.secret")), HasSubstr("is not valid"));
+  EXPECT_TRUE(security_->Reload(/*force=*/false).client_access_changed);
+  EXPECT_FALSE(security_->Reload(/*force=*/false).client_access_changed);
+  EXPECT_THAT(Told(*LoadClientTls(""), AuthOf("reader.secret")), HasSubstr("is not valid"));
   StopCore();
 }
 
@@ -509,14 +510,14 @@ TEST_F(SecureClientsTest, AFileThatChangesUnderItsOldTimeIsReadAgain) {
   const auto time = std::filesystem::last_write_time(tokens_);
   SetTokens({{"READER", "read"}, {"writer", "write"}});
   std::filesystem::last_write_time(tokens_, time);
-  EXPECT_TRUE(security_->Reload(/*always=*/false).for_clients);
+  EXPECT_TRUE(security_->Reload(/*force=*/false).client_access_changed);
   StopCore();
 }
 
 TEST_F(SecureClientsTest, WithoutTokensThereIsNoAuth) {
-  Start({.clients = FilesOf("n1-client", "")});
-  EXPECT_THAT(Told(*ClientTls(""), AuthOf("reader.secret")), HasSubstr("without --tokens"));
-  EXPECT_THAT(Told(*ClientTls(""), LineOf(kWrites[0])), HasSubstr("echo_ok"));
+  Start({.clients = TlsFilesOf("n1-client", "")});
+  EXPECT_THAT(Told(*LoadClientTls(""), AuthOf("reader.secret")), HasSubstr("without --tokens"));
+  EXPECT_THAT(Told(*LoadClientTls(""), LineOf(kWrites[0])), HasSubstr("echo_ok"));
   StopCore();
 }
 

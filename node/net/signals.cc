@@ -16,7 +16,7 @@ sigset_t HandledSignals() { return SignalSet({SIGTERM, SIGINT, SIGHUP}); }
 Signals::Signals() : fd_(BlockAndOpenSignalFd(HandledSignals(), SFD_NONBLOCK)) {}
 Signals::~Signals() { close(fd_); }
 
-std::optional<Signals::Command> Signals::Next() {
+std::optional<Signals::Command> Signals::NextCommand() {
   signalfd_siginfo signal;
   if (read(fd_, &signal, sizeof signal) != sizeof signal) return std::nullopt;
   return signal.ssi_signo == SIGHUP ? Command::kReload : Command::kStop;
@@ -31,8 +31,8 @@ bool Signals::StopIsPending() {
 void Signals::ExitOnStop() {
   Block();
   for (const int number : {SIGTERM, SIGINT}) std::signal(number, [](int) { _exit(0); });
-  const sigset_t stops = SignalSet({SIGTERM, SIGINT});
-  pthread_sigmask(SIG_UNBLOCK, &stops, nullptr);
+  const sigset_t stop_signals = SignalSet({SIGTERM, SIGINT});
+  pthread_sigmask(SIG_UNBLOCK, &stop_signals, nullptr);
 }
 
 void Signals::Block() {
@@ -40,9 +40,9 @@ void Signals::Block() {
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);
 }
 
-void Signals::ExitAfter(std::chrono::seconds time) {
+void Signals::ExitAfter(std::chrono::seconds delay) {
   std::signal(SIGALRM, [](int) { _exit(0); });
-  alarm(static_cast<unsigned>(time.count()));
+  alarm(static_cast<unsigned>(delay.count()));
 }
 
 }  // namespace tidemark::net

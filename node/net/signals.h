@@ -24,9 +24,9 @@ class Signals {
   // Returns a descriptor that is readable while a signal is pending.
   int fd() const { return fd_; }
   // Returns the next command, or nullopt if there is none.
-  std::optional<Command> Next();
+  std::optional<Command> NextCommand();
 
-  // Returns whether a stop signal waits for Next(). Any thread may call this.
+  // Returns whether a stop signal waits for NextCommand(). Any thread may call this.
   static bool StopIsPending();
 
   // For the start of a program: makes a stop signal end the process at once with status 0, until
@@ -35,7 +35,7 @@ class Signals {
   static void ExitOnStop();
   static void Block();
   // Ends the process with status 0 after this time, whatever its threads are waiting for.
-  static void ExitAfter(std::chrono::seconds time);
+  static void ExitAfter(std::chrono::seconds delay);
 
  private:
   const int fd_;

@@ -9,7 +9,7 @@
 namespace tidemark::net {
 namespace {
 
-thread_local EventLoop* admitted_loop = nullptr;  // this thread's loop, if it may run steps
+thread_local EventLoop* stepping_loop = nullptr;  // this thread's loop, if it may run steps
 thread_local bool step_is_posted = false;
 
 int MillisUntil(Time deadline) {
@@ -19,38 +19,38 @@ int MillisUntil(Time deadline) {
 
 }  // namespace
 
-StepScheduler::StepScheduler(Step step) : step_(std::move(step)) {}
+StepScheduler::StepScheduler(StepFunction step) : step_(std::move(step)) {}
 
-void StepScheduler::Admit(EventLoop* loop) {
-  loop->Post([loop] { admitted_loop = loop; });
+void StepScheduler::AllowStepsIn(EventLoop* loop) {
+  loop->Post([loop] { stepping_loop = loop; });
 }
 
-void StepScheduler::Announce() {
-  if (admitted_loop == nullptr) return bell_.Ring();
-  if (!std::exchange(step_is_posted, true)) admitted_loop->Post([this] { TryStep(); });
+void StepScheduler::NotifyInputReady() {
+  if (stepping_loop == nullptr) return doorbell_.Ring();
+  if (!std::exchange(step_is_posted, true)) stepping_loop->Post([this] { TryStep(); });
 }
 
-// Runs a step in this I/O thread without blocking. If another thread is running one, or `lent_` is
-// false, wakes the core thread instead.
+// Runs a step in this I/O thread without blocking. If another thread is running one, or
+// `io_threads_may_step_` is false, wakes the core thread instead.
 void StepScheduler::TryStep() {
   step_is_posted = false;
   if (mutex_.try_lock()) {
     const MutexLock lock(mutex_, std::adopt_lock);
-    const std::optional<Time> next = lent_ ? step_() : std::nullopt;
-    if (next && *next >= wakes_at_) return;
-    if (!next) lent_ = false;
+    const std::optional<Time> next_deadline = io_threads_may_step_ ? step_() : std::nullopt;
+    if (next_deadline && *next_deadline >= core_wakes_at_) return;
+    if (!next_deadline) io_threads_may_step_ = false;
   }
-  bell_.Ring();
+  doorbell_.Ring();
 }
 
-bool StepScheduler::Sleep(Time deadline, int fd, bool lends) {
+bool StepScheduler::Sleep(Time deadline, int fd, bool let_io_threads_step) {
   {
     const MutexLock lock(mutex_);
-    wakes_at_ = deadline;
-    lent_ = lends;
+    core_wakes_at_ = deadline;
+    io_threads_may_step_ = let_io_threads_step;
   }
-  const bool readable = bell_.Wait(MillisUntil(deadline), fd).other;
-  lent_ = false;
+  const bool readable = doorbell_.Wait(MillisUntil(deadline), fd).other;
+  io_threads_may_step_ = false;
   const MutexLock step_has_ended(mutex_);
   return readable;
 }

@@ -20,15 +20,15 @@ class StepScheduler {
  public:
   // Runs one step in an I/O thread. Returns the next deadline, or nullopt if the core thread must
   // take over at once.
-  using Step = std::function<std::optional<Time>()>;
-  explicit StepScheduler(Step step);
+  using StepFunction = std::function<std::optional<Time>()>;
+  explicit StepScheduler(StepFunction step);
 
   // Allows the thread of `loop` to run steps. That thread must be stopped before this object is
   // destroyed.
-  void Admit(EventLoop* loop);
+  void AllowStepsIn(EventLoop* loop);
   // Signals that there is input for a step. Thread-safe. If the calling thread may run steps, it
   // first reads its other ready connections, to batch their requests.
-  void Announce();
+  void NotifyInputReady();
   // If the thread of `loop` is asleep, the calling thread stands in for it: it tries to run a step
   // and send the output. Returns false if that thread is awake.
   bool StepInPlaceOf(EventLoop* loop) {
@@ -36,18 +36,18 @@ class StepScheduler {
   }
 
   // Called by the core thread. Sleeps until `deadline`, until `fd` is readable, or until the thread
-  // must run a step. If `lends`, I/O threads may run steps until this call returns. Returns whether
-  // `fd` is readable.
-  bool Sleep(Time deadline, int fd, bool lends);
+  // must run a step. If `let_io_threads_step`, I/O threads may run steps until this call returns.
+  // Returns whether `fd` is readable.
+  bool Sleep(Time deadline, int fd, bool let_io_threads_step);
 
  private:
   void TryStep();
 
-  const Step step_;
-  Doorbell bell_;
+  const StepFunction step_;
+  Doorbell doorbell_;
   Mutex mutex_;  // held while an I/O thread runs a step
-  std::atomic<bool> lent_ = false;
-  Time wakes_at_ TM_GUARDED_BY(mutex_);  // the core thread's next deadline
+  std::atomic<bool> io_threads_may_step_ = false;
+  Time core_wakes_at_ TM_GUARDED_BY(mutex_);  // the core thread's next deadline
 };
 
 }  // namespace tidemark::net

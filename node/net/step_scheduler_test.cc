@@ -15,16 +15,16 @@ namespace {
 // The test is the core thread. A Sleep that is not woken would last until the test's timeout.
 class StepSchedulerTest : public ::testing::Test {
  protected:
-  StepSchedulerTest() { scheduler_.Admit(io_.loop()); }
+  StepSchedulerTest() { scheduler_.AllowStepsIn(io_.loop()); }
 
   void Announce() {
-    io_.loop()->Post([this] { scheduler_.Announce(); });
+    io_.loop()->Post([this] { scheduler_.NotifyInputReady(); });
   }
   // An announcement may come before the core thread sleeps, and then wakes it instead.
   void SleepUntilSteps(int steps, Time deadline) {
     while (steps_ < steps) {
       Announce();
-      scheduler_.Sleep(deadline, -1, /*lends=*/true);
+      scheduler_.Sleep(deadline, -1, /*let_io_threads_step=*/true);
     }
   }
 
@@ -64,7 +64,7 @@ TEST_F(StepSchedulerTest, NobodyElseStepsWhileTheCoreThreadIsAwake) {
     }
   });
   for (int rounds = 0; rounds < 200 || steps_ == 0; ++rounds) {
-    scheduler_.Sleep(Now() + Duration::Millis(1), -1, /*lends=*/true);
+    scheduler_.Sleep(Now() + Duration::Millis(1), -1, /*let_io_threads_step=*/true);
     const int before = steps_;
     EXPECT_FALSE(in_step_);
     std::this_thread::yield();
@@ -76,10 +76,10 @@ TEST_F(StepSchedulerTest, NobodyElseStepsWhileTheCoreThreadIsAwake) {
 
 TEST_F(StepSchedulerTest, TheCoreThreadIsWokenIfItDoesNotLendOrTheThreadIsNotAdmitted) {
   Announce();
-  scheduler_.Sleep(Time::Never(), -1, /*lends=*/false);
+  scheduler_.Sleep(Time::Never(), -1, /*let_io_threads_step=*/false);
   IoThread other;
-  other.loop()->Post([this] { scheduler_.Announce(); });
-  scheduler_.Sleep(Time::Never(), -1, /*lends=*/true);
+  other.loop()->Post([this] { scheduler_.NotifyInputReady(); });
+  scheduler_.Sleep(Time::Never(), -1, /*let_io_threads_step=*/true);
   EXPECT_EQ(steps_, 0);
 }
 

@@ -25,17 +25,17 @@ class StepTimes {
 
   // Returns the (1 - 1/`n`) quantile of the step durations, in microseconds rounded up to a power
   // of two.
-  Duration AllButOneIn(uint64_t n) const {
-    uint64_t longer = 0;
+  Duration TailQuantile(uint64_t n) const {
+    uint64_t slower_steps = 0;
     for (size_t bits = histogram_.size(); bits > 0; --bits) {
-      longer += histogram_[bits - 1];
-      if (longer * n > count_) return Duration{int64_t{1} << (bits - 1)};
+      slower_steps += histogram_[bits - 1];
+      if (slower_steps * n > count_) return Duration{int64_t{1} << (bits - 1)};
     }
     return Duration{};
   }
 
   std::string ToString() const {
-    return Concat(count_, " steps, 99.9 % of them within ", AllButOneIn(1'000).us,
+    return Concat(count_, " steps, 99.9 % of them within ", TailQuantile(1'000).us,
                   " us, the longest in ", longest_.us, " us");
   }
 

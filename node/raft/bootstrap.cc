@@ -19,9 +19,9 @@ const NodeId& Raft::Founder() const {
   const auto is_learner = [this](const NodeId& id) {
     return std::binary_search(options_.learners.begin(), options_.learners.end(), id);
   };
-  const auto first =
+  const auto first_voter =
       std::find_if_not(identity_.node_ids.begin(), identity_.node_ids.end(), is_learner);
-  return first != identity_.node_ids.end() ? *first : identity_.node_ids.front();
+  return first_voter != identity_.node_ids.end() ? *first_voter : identity_.node_ids.front();
 }
 
 void Raft::Bootstrap(Time now) {
@@ -29,17 +29,17 @@ void Raft::Bootstrap(Time now) {
   if (!HasSpaceToLead()) return;
   const NodeId& founder = Founder();
   if (!IsFounder()) {
-    bootstrap_answers_.Begin(now, {founder});
+    bootstrap_votes_.StartWaiting(now, {founder});
     ReportMissingVotes(now);
-    const bool heard = incarnations_.contains(founder);
-    if (options_.silent_until_contacted && !heard) return;
-    Send(MemberFor(founder), BootstrapWanted{identity_.node_ids}, &ready_.send_now);
+    const bool has_founder_contact = incarnations_.contains(founder);
+    if (options_.silent_until_contacted && !has_founder_contact) return;
+    Send(MemberFor(founder), BootstrapWanted{identity_.node_ids}, &ready_.immediate_messages);
     return;
   }
-  if (!unbootstrapped() || hard_state_.term >= kHighestTerm) return;
-  std::vector<NodeId> others = identity_.node_ids;
-  std::erase(others, self().id);
-  bootstrap_answers_.Begin(now, std::move(others));
+  if (!needs_bootstrap() || hard_state_.term >= kMaxTerm) return;
+  std::vector<NodeId> other_nodes = identity_.node_ids;
+  std::erase(other_nodes, self().id);
+  bootstrap_votes_.StartWaiting(now, std::move(other_nodes));
   ReportMissingVotes(now);
   const auto* candidate = std::get_if<Candidate>(&role_);
   if (candidate == nullptr || candidate->election_kind != ElectionKind::kBootstrap) {
@@ -49,57 +49,58 @@ void Raft::Bootstrap(Time now) {
     // be late because its node was not running yet.
     if (options_.silent_until_contacted) own_election_ = {hard_state_.term, now, now};
   }
-  AskForBootstrap();
+  RequestBootstrapVotes();
 }
 
-std::vector<NodeId> Raft::bootstrap_awaits() const {
-  if (!log_.empty() || HasALeader()) return {};
-  std::set<NodeId> awaited = bootstrap_answers_.silent();
-  awaited.insert(bootstrap_answers_.refusing().begin(), bootstrap_answers_.refusing().end());
+std::vector<NodeId> Raft::bootstrap_awaited_nodes() const {
+  if (!log_.empty() || KnowsExistingCluster()) return {};
+  std::set<NodeId> awaited = bootstrap_votes_.silent_nodes();
+  awaited.insert(bootstrap_votes_.refusing_nodes().begin(),
+                 bootstrap_votes_.refusing_nodes().end());
   return {awaited.begin(), awaited.end()};
 }
 
 // Returns whether this node knows a leader or is installing a snapshot. If so, a cluster exists and
 // will bring this node up to date.
-bool Raft::HasALeader() const { return !leader().empty() || InstallsSnapshot(); }
+bool Raft::KnowsExistingCluster() const { return !leader().empty() || IsInstallingSnapshot(); }
 
 void Raft::ReportMissingVotes(Time now) {
-  if (HasALeader() || !bootstrap_answers_.ReportIsDue(now)) return;
-  const std::set<NodeId>& silent = bootstrap_answers_.silent();
-  const std::set<NodeId>& refusing = bootstrap_answers_.refusing();
-  Report(AwaitsBootstrap{identity_.node_ids,
-                         {silent.begin(), silent.end()},
-                         {refusing.begin(), refusing.end()},
-                         Founder()});
+  if (KnowsExistingCluster() || !bootstrap_votes_.TakeDueReport(now)) return;
+  const std::set<NodeId>& silent = bootstrap_votes_.silent_nodes();
+  const std::set<NodeId>& refusing = bootstrap_votes_.refusing_nodes();
+  ReportEvent(WaitingForBootstrap{identity_.node_ids,
+                                  {silent.begin(), silent.end()},
+                                  {refusing.begin(), refusing.end()},
+                                  Founder()});
 }
 
 // Sends RequestBootstrap to the nodes that have not voted yet. The requests go out only after this
 // node's own vote is on disk.
-void Raft::AskForBootstrap() {
+void Raft::RequestBootstrapVotes() {
   const auto& votes = std::get<Candidate>(role_).votes;
   for (const NodeId& id : identity_.node_ids) {
-    const bool voted = std::any_of(votes.begin(), votes.end(),
-                                   [&](const Member& voter) { return voter.id == id; });
-    if (id == self().id || voted) continue;
+    const bool has_voted = std::any_of(votes.begin(), votes.end(),
+                                       [&](const Member& voter) { return voter.id == id; });
+    if (id == self().id || has_voted) continue;
     Send(MemberFor(id), RequestBootstrap{hard_state_.term, identity_.node_ids},
-         &ready_.send_durable);
+         &ready_.durable_messages);
   }
 }
 
 void Raft::HandleRequestBootstrap(Time now, const Header& header, const RequestBootstrap& request) {
-  bool grants = AgreesToBootstrap(header, request) && request.term >= hard_state_.term;
-  if (grants && request.term > hard_state_.term) AdoptTerm(now, request.term);
-  grants = grants && GrantsVote(header.from, LogPosition{});
-  if (grants) {
+  bool granted = AgreesToBootstrap(header, request) && request.term >= hard_state_.term;
+  if (granted && request.term > hard_state_.term) AdoptTerm(now, request.term);
+  granted = granted && CanGrantVote(header.from, LogPosition{});
+  if (granted) {
     CastVote(header.from);
     // Forget any cluster id learned from messages, because this node has none of that cluster's
     // entries.
     adopted_cluster_ = ClusterId();
   }
   if (log_.empty() && header.from.id == Founder()) {
-    bootstrap_answers_.Answered(header.from.id, true);
+    bootstrap_votes_.RecordVote(header.from.id, true);
   }
-  Reply(header, Vote{hard_state_.term, ElectionKind::kBootstrap, request.term, grants});
+  SendDurableReply(header, Vote{hard_state_.term, ElectionKind::kBootstrap, request.term, granted});
 }
 
 // Returns whether this node agrees to bootstrap a new cluster. A node with a log refuses and
@@ -110,22 +111,22 @@ bool Raft::AgreesToBootstrap(const Header& header, const RequestBootstrap& reque
     // of its original bootstrap request. (Only a faulty peer can cause a log without a
     // configuration.)
     const Configuration* configuration = log_.configuration();
-    if (configuration != nullptr && configuration->Names(header.from)) return false;
-    Report(EmptiedFounder{header.from.id});
+    if (configuration != nullptr && configuration->Contains(header.from)) return false;
+    ReportEvent(BootstrapRequestRefused{header.from.id});
     return false;
   }
-  if (!options_.may_bootstrap || InstallsSnapshot()) return false;
+  if (!options_.may_bootstrap || IsInstallingSnapshot()) return false;
   if (request.node_ids != identity_.node_ids) {
-    Report(NodeIdsDiffer{header.from.id, request.node_ids, identity_.node_ids});
+    ReportEvent(NodeIdsDiffer{header.from.id, request.node_ids, identity_.node_ids});
     return false;
   }
   return header.from.id == Founder();
 }
 
-void Raft::HandleBootstrapWanted(Time now, const Header& header, const BootstrapWanted& wanted) {
-  if (!IsFounder() || !unbootstrapped()) return;
-  if (wanted.node_ids != identity_.node_ids) {
-    Report(NodeIdsDiffer{header.from.id, wanted.node_ids, identity_.node_ids});
+void Raft::HandleBootstrapWanted(Time now, const Header& header, const BootstrapWanted& request) {
+  if (!IsFounder() || !needs_bootstrap()) return;
+  if (request.node_ids != identity_.node_ids) {
+    ReportEvent(NodeIdsDiffer{header.from.id, request.node_ids, identity_.node_ids});
     return;
   }
   Bootstrap(now);
@@ -137,22 +138,22 @@ void Raft::HandleBootstrapWanted(Time now, const Header& header, const Bootstrap
 void Raft::ForgetBootstrapVote(const NodeId& voter) {
   auto* candidate = std::get_if<Candidate>(&role_);
   if (candidate == nullptr || candidate->election_kind != ElectionKind::kBootstrap) return;
-  const size_t forgotten =
-      std::erase_if(candidate->votes, [&](const Member& one) { return one.id == voter; });
-  if (forgotten > 0) bootstrap_answers_.Forget(voter);
+  const size_t erased_count =
+      std::erase_if(candidate->votes, [&](const Member& vote) { return vote.id == voter; });
+  if (erased_count > 0) bootstrap_votes_.ForgetVote(voter);
 }
 
 // Returns `member` as a voter, with the addresses that it has last announced.
-ConfiguredMember Raft::Described(const Member& member) const {
-  ConfiguredMember described(member);
+ConfiguredMember Raft::WithAnnouncedAddresses(const Member& member) const {
+  ConfiguredMember configured(member);
   if (member == self()) {
-    described.peer_address = options_.peer_address;
-    described.client_address = options_.client_address;
-  } else if (const auto info = peer_infos_.find(member.id); info != peer_infos_.end()) {
-    described.peer_address = info->second.peer_address;
-    described.client_address = info->second.client_address;
+    configured.peer_address = options_.peer_address;
+    configured.client_address = options_.client_address;
+  } else if (const auto peer_info = peer_infos_.find(member.id); peer_info != peer_infos_.end()) {
+    configured.peer_address = peer_info->second.peer_address;
+    configured.client_address = peer_info->second.client_address;
   }
-  return described;
+  return configured;
 }
 
 void Raft::CountBootstrapVotes(Time now) {
@@ -160,23 +161,23 @@ void Raft::CountBootstrapVotes(Time now) {
   std::vector<Member> members = candidate.votes;
   if (HasOwnVoteOnDisk()) members.push_back(self());
   std::sort(members.begin(), members.end());
-  std::vector<NodeId> voters;
-  for (const Member& member : members) voters.push_back(member.id);
-  if (voters != identity_.node_ids || !log_.empty()) return;
+  std::vector<NodeId> voter_ids;
+  for (const Member& member : members) voter_ids.push_back(member.id);
+  if (voter_ids != identity_.node_ids || !log_.empty()) return;
   Configuration configuration{ClusterId(random_->NextIdentity32()), {}, options_.limits};
   configuration.level = options_.newest_level;
   for (const Member& member : members) {
     configuration.level =
-        std::max(std::min(configuration.level, LevelKnownBy(member)), kFirstLevel);
-    configuration.members.push_back(Described(member));
-    const bool learns =
+        std::max(std::min(configuration.level, LevelSupportedBy(member)), kFirstLevel);
+    configuration.members.push_back(WithAnnouncedAddresses(member));
+    const bool is_learner =
         std::binary_search(options_.learners.begin(), options_.learners.end(), member.id);
-    if (learns && member != self()) configuration.members.back().role = MemberRole::kLearner;
+    if (is_learner && member != self()) configuration.members.back().role = MemberRole::kLearner;
   }
-  Report(BootstrapsCluster{configuration.cluster, identity_.node_ids});
-  BeginLeading(
-      now,
-      Entry{{}, ConfigurationEntry{std::move(configuration), Stamp(random_->NextIdentity32())}});
+  ReportEvent(BootstrappingCluster{configuration.cluster, identity_.node_ids});
+  StartLeaderTerm(now, Entry{{},
+                             ConfigurationEntry{std::move(configuration),
+                                                TermStamp(random_->NextIdentity32())}});
 }
 
 }  // namespace tidemark::raft

@@ -5,35 +5,35 @@
 namespace tidemark::raft {
 namespace {
 
-constexpr Duration kFirstReport = Duration::Millis(1'000);
-constexpr Duration kNextReport = Duration::Millis(60'000);
+constexpr Duration kFirstReportDelay = Duration::Millis(1'000);
+constexpr Duration kReportInterval = Duration::Millis(60'000);
 
 }  // namespace
 
-void BootstrapAnswers::Begin(Time now, std::vector<NodeId> others) {
-  if (next_report_ != Time::Never()) return;
-  next_report_ = now + kFirstReport;
-  silent_ = {others.begin(), others.end()};
-  TM_ASSERT(silent_.size() == others.size());
+void BootstrapVoteTracker::StartWaiting(Time now, std::vector<NodeId> awaited_nodes) {
+  if (next_report_at_ != Time::Never()) return;
+  next_report_at_ = now + kFirstReportDelay;
+  silent_nodes_ = {awaited_nodes.begin(), awaited_nodes.end()};
+  TM_ASSERT(silent_nodes_.size() == awaited_nodes.size());
 }
 
-void BootstrapAnswers::Answered(const NodeId& node, bool agrees) {
-  silent_.erase(node);
-  if (agrees) {
-    refusing_.erase(node);
+void BootstrapVoteTracker::RecordVote(const NodeId& node, bool granted) {
+  silent_nodes_.erase(node);
+  if (granted) {
+    refusing_nodes_.erase(node);
   } else {
-    refusing_.insert(node);
+    refusing_nodes_.insert(node);
   }
 }
 
-void BootstrapAnswers::Forget(const NodeId& node) {
-  silent_.insert(node);
-  refusing_.erase(node);
+void BootstrapVoteTracker::ForgetVote(const NodeId& node) {
+  silent_nodes_.insert(node);
+  refusing_nodes_.erase(node);
 }
 
-bool BootstrapAnswers::ReportIsDue(Time now) {
-  if (now < next_report_) return false;
-  next_report_ = now + kNextReport;
+bool BootstrapVoteTracker::TakeDueReport(Time now) {
+  if (now < next_report_at_) return false;
+  next_report_at_ = now + kReportInterval;
   return true;
 }
 

@@ -11,25 +11,25 @@
 
 namespace tidemark::raft {
 
-class BootstrapAnswers {
+class BootstrapVoteTracker {
  public:
-  // Starts waiting for an answer from each of `others`, when a bootstrap begins or is requested.
-  // Further calls change nothing.
-  void Begin(Time now, std::vector<NodeId> others);
-  void Answered(const NodeId& node, bool agrees);
+  // Starts waiting for an answer from each of `awaited_nodes`, when a bootstrap begins or is
+  // requested. Further calls change nothing.
+  void StartWaiting(Time now, std::vector<NodeId> awaited_nodes);
+  void RecordVote(const NodeId& node, bool granted);
   // Discards the answer of `node`, which counts as silent again.
-  void Forget(const NodeId& node);
+  void ForgetVote(const NodeId& node);
 
-  // The nodes that have not answered, and those that have refused.
-  const std::set<NodeId>& silent() const { return silent_; }
-  const std::set<NodeId>& refusing() const { return refusing_; }
-  // Returns whether to report to the operator now: one second after Begin, and then once a minute.
-  bool ReportIsDue(Time now);
+  const std::set<NodeId>& silent_nodes() const { return silent_nodes_; }
+  const std::set<NodeId>& refusing_nodes() const { return refusing_nodes_; }
+  // Returns whether to report to the operator now: one second after StartWaiting, and then once a
+  // minute.
+  bool TakeDueReport(Time now);
 
  private:
-  Time next_report_ = Time::Never();  // Never until Begin is called
-  std::set<NodeId> silent_;
-  std::set<NodeId> refusing_;
+  Time next_report_at_ = Time::Never();  // Never until StartWaiting is called
+  std::set<NodeId> silent_nodes_;
+  std::set<NodeId> refusing_nodes_;
 };
 
 }  // namespace tidemark::raft

@@ -11,29 +11,30 @@
 
 namespace tidemark::raft {
 
-class ReceiverWatch {
+class CatchUpTracker {
  public:
-  explicit ReceiverWatch(Time now) : advanced_at_(now) {}
+  explicit CatchUpTracker(Time now) : last_progress_at_(now) {}
 
   // The peer has written the first `bytes` bytes of a snapshot.
-  void Wrote(Time now, uint64_t bytes);
-  // Records that the peer still lacks `bytes` bytes of entries. Only a new minimum counts as
-  // progress, so a peer that is slower than the incoming writes makes none.
-  void Lacks(Time now, uint64_t bytes);
-  // Like Lacks, for `count` missing entries whose size is unknown because some are only on disk.
-  // Any such count is treated as more than any number of bytes.
-  void LacksEntries(Time now, uint64_t count) { Lacks(now, uint64_t{1} << 63 | count); }
+  void OnSnapshotBytesWritten(Time now, uint64_t bytes);
+  // Records that the peer still lacks `missing_bytes` bytes of entries. Only a new minimum counts
+  // as progress, so a peer that is slower than the incoming writes makes none.
+  void UpdateMissingBytes(Time now, uint64_t missing_bytes);
+  // Like UpdateMissingBytes, for `missing_count` missing entries whose size is unknown because some
+  // are only on disk. Any such count is treated as more than any number of bytes.
+  void UpdateMissingEntries(Time now, uint64_t missing_count) {
+    UpdateMissingBytes(now, uint64_t{1} << 63 | missing_count);
+  }
   // The transfer restarts, with the same snapshot or another one. That does not count as progress.
-  void BeginAgain() { written_ = 0; }
-  // The time of the last progress.
-  Time advanced_at() const { return advanced_at_; }
+  void OnTransferRestarted() { written_bytes_ = 0; }
+  Time last_progress_at() const { return last_progress_at_; }
 
  private:
   friend struct StateView;  // lets verification tools copy and compare nodes
 
-  Time advanced_at_;
-  uint64_t written_ = 0;
-  uint64_t min_lacking_ = std::numeric_limits<uint64_t>::max();
+  Time last_progress_at_;
+  uint64_t written_bytes_ = 0;
+  uint64_t min_missing_bytes_ = std::numeric_limits<uint64_t>::max();
 };
 
 }  // namespace tidemark::raft

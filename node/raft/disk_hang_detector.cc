@@ -9,31 +9,33 @@ namespace {
 
 // How long the leader's disk may lag behind a majority, in election timeouts. A disk may need a
 // second now and then to flush a large cache, and an election costs one timeout.
-constexpr int64_t kTimeout = 3;
-constexpr int64_t kMaxTimeout = 10;
+constexpr int64_t kMinLagTimeouts = 3;
+constexpr int64_t kMaxLagTimeouts = 10;
 
 }  // namespace
 
-void DiskWatch::Update(Time now, Index last, Index durable, Index others) {
-  TM_ASSERT(durable <= last);
-  if (watched_ <= durable) {
-    *this = DiskWatch();
-    if (durable == last) return;
-    watched_ = last;
-    since_ = now;
+void DiskHangDetector::Update(Time now, Index last_index, Index durable_index,
+                              Index majority_index) {
+  TM_ASSERT(durable_index <= last_index);
+  if (watched_index_ <= durable_index) {
+    *this = DiskHangDetector();
+    if (durable_index == last_index) return;
+    watched_index_ = last_index;
+    watched_since_ = now;
   }
-  if (others < watched_) {
-    others_have_ = Time::Never();
+  if (majority_index < watched_index_) {
+    majority_stored_at_ = Time::Never();
   } else {
-    others_have_ = std::min(others_have_, now);
+    majority_stored_at_ = std::min(majority_stored_at_, now);
   }
 }
 
-bool DiskWatch::Hangs(Time now, Duration election_timeout) const {
-  if (others_have_ == Time::Never()) return false;
-  TM_ASSERT(others_have_ >= since_);
-  return now - others_have_ >= std::clamp(others_have_ - since_, election_timeout * kTimeout,
-                                          election_timeout * kMaxTimeout);
+bool DiskHangDetector::IsHung(Time now, Duration election_timeout) const {
+  if (majority_stored_at_ == Time::Never()) return false;
+  TM_ASSERT(majority_stored_at_ >= watched_since_);
+  return now - majority_stored_at_ >= std::clamp(majority_stored_at_ - watched_since_,
+                                                 election_timeout * kMinLagTimeouts,
+                                                 election_timeout * kMaxLagTimeouts);
 }
 
 }  // namespace tidemark::raft

@@ -8,24 +8,26 @@
 
 namespace tidemark::raft {
 
-class DiskWatch {
+class DiskHangDetector {
  public:
-  // Records the current progress. The leader's log ends at `last`, and its own disk has the log up
-  // to `durable`. A responsive majority without the leader has the log on disk up to `others`.
-  void Update(Time now, Index last, Index durable, Index others);
+  // Records the current progress. The leader's log ends at `last_index`, and its own disk has the
+  // log up to `durable_index`. A responsive majority without the leader has the log on disk up to
+  // `majority_index`.
+  void Update(Time now, Index last_index, Index durable_index, Index majority_index);
   // Returns whether this node's disk hangs: it still lacks an entry that a majority wrote three
   // election timeouts ago. If the majority itself took longer to write the entry, that time is the
   // limit instead, up to ten timeouts.
-  bool Hangs(Time now, Duration election_timeout) const;
+  bool IsHung(Time now, Duration election_timeout) const;
   // Returns the entry that this node's disk is expected to acknowledge; zero if there is none.
-  Index watched() const { return watched_; }
+  Index watched_index() const { return watched_index_; }
 
  private:
   friend struct StateView;  // lets verification tools copy and compare nodes
 
-  Index watched_;
-  Time since_;                        // when the wait for the entry `watched_` began
-  Time others_have_ = Time::Never();  // since when a majority has had `watched_`, or Never
+  Index watched_index_;
+  Time watched_since_;  // when the wait for the entry `watched_index_` began
+  // Since when a majority has had `watched_index_`, or Never.
+  Time majority_stored_at_ = Time::Never();
 };
 
 }  // namespace tidemark::raft

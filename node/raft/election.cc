@@ -9,16 +9,16 @@ namespace tidemark::raft {
 
 // Handles an election timeout by starting an election. A candidate instead extends its deadline if
 // new measurements show that its current election needs more time.
-void Raft::PassElectionDeadline(Time now) {
+void Raft::OnElectionTimeout(Time now) {
   auto* const candidate = std::get_if<Candidate>(&role_);
   if (candidate != nullptr && candidate->election_kind != ElectionKind::kPreVote &&
-      !IsWritingItsVote()) {
-    const TimeoutRange range = timeouts_.ForDurableReply(now);
-    if (now < own_election_.began + range.min) {
-      candidate->deadline = DrawDeadline(own_election_.began, range);
+      !IsPersistingOwnVote()) {
+    const TimeoutRange timeout_range = timeouts_.DurableReplyTimeout(now);
+    if (now < own_election_.started_at + timeout_range.min) {
+      candidate->deadline = RandomDeadline(own_election_.started_at, timeout_range);
       return;
     }
-    timeouts_.ElectionFailed();
+    timeouts_.OnElectionFailed();
   }
   StartElection(now);
   ReportTimeouts(now);
@@ -29,29 +29,29 @@ void Raft::StartElection(Time now) {
   // A leader must be able to write its term's first entry. Without disk space, leave the election
   // to another node.
   if (!HasSpaceToLead()) {
-    BecomeFollower({.election_deadline = DrawElectionDeadline(now)});
+    BecomeFollower({.election_deadline = RandomElectionDeadline(now)});
     return;
   }
-  if (IsWritingItsVote() || OthersCanReplaceItsDisk()) return WaitForDisk(now);
-  Campaign(now, alone() ? ElectionKind::kElection : ElectionKind::kPreVote);
+  if (IsPersistingOwnVote() || ShouldYieldForSlowDisk()) return PostponeElection(now);
+  Campaign(now, is_sole_voter() ? ElectionKind::kElection : ElectionKind::kPreVote);
 }
 
 // Makes a learner send pre-vote requests, only to find out whether it was removed while it was
-// down. Members do not contact a removed node, but they answer its requests with Removed.
+// down. Members do not contact a removed node, but they answer its requests with a RemovalNotice.
 void Raft::AskWhetherRemoved(Time now) {
   const Configuration* configuration = log_.configuration();
-  const bool learns = configuration != nullptr && configuration->Names(self()) &&
-                      !voter_set().Has(self()) && !removed_at_;
-  if (!learns) return BecomeFollower({});
-  BecomeFollower({.election_deadline = DrawElectionDeadline(now)});
-  const RequestVote request = RequestFor(ElectionKind::kPreVote, hard_state_.term.Next());
-  for (const Member& voter : voter_set().Voters()) Send(voter, request, &ready_.send_now);
+  const bool is_learner = configuration != nullptr && configuration->Contains(self()) &&
+                          !voter_set().Contains(self()) && !removal_index_;
+  if (!is_learner) return BecomeFollower({});
+  BecomeFollower({.election_deadline = RandomElectionDeadline(now)});
+  const RequestVote request = MakeVoteRequest(ElectionKind::kPreVote, hard_state_.term.Next());
+  for (const Member& voter : voter_set().Voters()) Send(voter, request, &ready_.immediate_messages);
 }
 
 // Returns whether this candidate's own vote is not on disk yet. It must not start another election
 // then: if a sync takes longer than an election timeout, each timeout would begin a new term, and
 // no vote would ever be durable.
-bool Raft::IsWritingItsVote() const {
+bool Raft::IsPersistingOwnVote() const {
   const auto* candidate = std::get_if<Candidate>(&role_);
   return candidate != nullptr && candidate->election_kind != ElectionKind::kPreVote &&
          !HasOwnVoteOnDisk();
@@ -60,20 +60,20 @@ bool Raft::IsWritingItsVote() const {
 // Returns whether this node's vote for itself is on disk. Requires a candidate that has cast that
 // vote.
 bool Raft::HasOwnVoteOnDisk() const {
-  return !hard_state_changed_ &&
-         persisted_sequence_ >= std::get<Candidate>(role_).own_vote_sequence;
+  return !has_hard_state_changed_ &&
+         persisted_batch_number_ >= std::get<Candidate>(role_).own_vote_batch_number;
 }
 
 // Returns whether this node's disk has unacknowledged writes, and the other voters can elect a
 // leader without it. Such a node does not campaign, because its disk may be hung.
-bool Raft::OthersCanReplaceItsDisk() const {
-  return DiskIsBehind() && voter_set().CanDoWithout(self());
+bool Raft::ShouldYieldForSlowDisk() const {
+  return HasUnpersistedWrites() && voter_set().HasMajorityWithout(self());
 }
 
 // Postpones the election. A candidate whose own vote is being written stays a candidate in its
 // term.
-void Raft::WaitForDisk(Time now) {
-  const Time deadline = DrawElectionDeadline(now);
+void Raft::PostponeElection(Time now) {
+  const Time deadline = RandomElectionDeadline(now);
   auto* candidate = std::get_if<Candidate>(&role_);
   if (candidate == nullptr || candidate->election_kind == ElectionKind::kPreVote) {
     return BecomeFollower({.election_deadline = deadline});
@@ -83,96 +83,105 @@ void Raft::WaitForDisk(Time now) {
 
 void Raft::Campaign(Time now, ElectionKind election_kind) {
   TM_ASSERT(MayCampaign());
-  const TimeoutRange range = election_kind == ElectionKind::kPreVote
-                                 ? timeouts_.ForSilence(now)
-                                 : timeouts_.ForDurableReply(now);
-  role_ = Candidate{.election_kind = election_kind, .deadline = DrawDeadline(now, range)};
+  const TimeoutRange timeout_range = election_kind == ElectionKind::kPreVote
+                                         ? timeouts_.ContactTimeout(now)
+                                         : timeouts_.DurableReplyTimeout(now);
+  role_ = Candidate{.election_kind = election_kind, .deadline = RandomDeadline(now, timeout_range)};
   const Term term = hard_state_.term.Next();
   if (election_kind != ElectionKind::kPreVote) SetHardState({term, self()});
   if (election_kind != ElectionKind::kPreVote) own_election_ = {term, now};
-  const RequestVote request = RequestFor(election_kind, term);
+  const RequestVote request = MakeVoteRequest(election_kind, term);
   // A real vote request is sent only after the candidate's own vote is on disk. A pre-vote request
   // is sent at once.
-  auto* out = election_kind != ElectionKind::kPreVote ? &ready_.send_durable : &ready_.send_now;
+  auto* outbox = election_kind != ElectionKind::kPreVote ? &ready_.durable_messages
+                                                         : &ready_.immediate_messages;
   for (const Member& voter : voter_set().Voters()) {
-    if (voter.id != self().id) Send(voter, request, out);
+    if (voter.id != self().id) Send(voter, request, outbox);
   }
   if (election_kind == ElectionKind::kPreVote) std::get<Candidate>(role_).votes.push_back(self());
 }
 
-RequestVote Raft::RequestFor(ElectionKind election_kind, Term term) const {
-  return {election_kind, term, log_.last(), log_.RecentTermsAt(log_.last_index())};
+RequestVote Raft::MakeVoteRequest(ElectionKind election_kind, Term term) const {
+  return {election_kind, term, log_.last_position(), log_.RecentTermsAt(log_.last_index())};
 }
 
 void Raft::CountVotes(Time now) {
   auto& candidate = std::get<Candidate>(role_);
   auto& votes = candidate.votes;
-  const bool own_is_durable =
+  const bool is_own_vote_durable =
       candidate.election_kind != ElectionKind::kPreVote && HasOwnVoteOnDisk();
-  if (own_is_durable && std::find(votes.begin(), votes.end(), self()) == votes.end()) {
+  if (is_own_vote_durable && std::find(votes.begin(), votes.end(), self()) == votes.end()) {
     votes.push_back(self());
-    own_election_.asked = now;
+    own_election_.requests_sent_at = now;
   }
-  if (!voter_set().Won(votes)) return;
+  if (!voter_set().IsMajority(votes)) return;
   // Check again after a pre-vote, because a snapshot may have shown meanwhile that this node is no
   // longer a voter.
-  const bool may_go_on = candidate.election_kind != ElectionKind::kPreVote || MayCampaign();
-  if (!may_go_on || !HasSpaceToLead()) return StartElection(now);
-  if (candidate.election_kind == ElectionKind::kPreVote)
+  const bool may_continue = candidate.election_kind != ElectionKind::kPreVote || MayCampaign();
+  if (!may_continue || !HasSpaceToLead()) return StartElection(now);
+  if (candidate.election_kind == ElectionKind::kPreVote) {
     return Campaign(now, ElectionKind::kElection);
-  const bool took_over = candidate.election_kind == ElectionKind::kTransfer;
+  }
+  const bool is_transfer = candidate.election_kind == ElectionKind::kTransfer;
   BecomeLeader(now);
-  std::get<Leader>(role_).took_over = took_over;
+  std::get<Leader>(role_).was_elected_by_transfer = is_transfer;
 }
 
 void Raft::HandleRequestVote(Time now, const Header& header, const RequestVote& request) {
-  const auto answer = [&](bool granted) {
-    Reply(header, Vote{hard_state_.term, request.election_kind, request.term, granted});
+  const auto reply = [&](bool granted) {
+    SendDurableReply(header, Vote{hard_state_.term, request.election_kind, request.term, granted});
   };
-  CampaignIfNeeded(now, header, request);
-  if (RefusesHistory(header, request)) return answer(false);
+  EnableCampaignIfNeeded(now, header, request);
+  if (RefuseIfHistoryDiffers(header, request)) return reply(false);
   if (request.election_kind == ElectionKind::kPreVote) {
-    const bool would_vote = GrantsPreVote(now, request);
+    const bool would_vote = CanGrantPreVote(now, request);
     if (would_vote) YieldToCandidate(now, header.from.id, request);
-    return answer(would_vote);
+    return reply(would_vote);
   }
   // A node that hears from its leader neither votes nor adopts the term. So a node that was
   // partitioned cannot depose the leader, except in a leadership transfer (dissertation §4.2.3).
-  const bool sticky = request.election_kind != ElectionKind::kTransfer && Sticky(now);
-  if (request.term < hard_state_.term || sticky) return answer(false);
+  const bool has_leader_contact =
+      request.election_kind != ElectionKind::kTransfer && HasRecentLeaderContact(now);
+  if (request.term < hard_state_.term || has_leader_contact) return reply(false);
   if (request.term > hard_state_.term) AdoptTerm(now, request.term);
-  const bool grants = GrantsVote(header.from, request.last);
-  if (grants) {
+  const bool can_grant = CanGrantVote(header.from, request.last_entry);
+  if (can_grant) {
     CastVote(header.from);
     if (auto* follower = std::get_if<Follower>(&role_)) {
-      follower->election_deadline = DrawDeadline(now, timeouts_.ForDurableReply(now));
+      follower->election_deadline = RandomDeadline(now, timeouts_.DurableReplyTimeout(now));
     }
   }
-  answer(grants);
+  reply(can_grant);
 }
 
 // Lets this node campaign, even as a learner, if it hears no leader and a candidate with an older
 // log asks for its vote. That candidate may need the vote but cannot get it, so otherwise no node
 // might be elected.
-void Raft::CampaignIfNeeded(Time now, const Header& header, const RequestVote& request) {
+void Raft::EnableCampaignIfNeeded(Time now, const Header& header, const RequestVote& request) {
   const Configuration* const configuration = log_.configuration();
-  const bool has_own = configuration != nullptr && configuration->cluster == cluster();
-  if (!has_own || header.to != self() || request.last >= log_.last() || Sticky(now)) return;
+  const bool has_own_cluster_config =
+      configuration != nullptr && configuration->cluster == cluster();
+  if (!has_own_cluster_config || header.to != self() ||
+      request.last_entry >= log_.last_position() || HasRecentLeaderContact(now)) {
+    return;
+  }
   if (IsNeededInElections()) return;
-  blocks_election_ = true;
+  is_blocking_election_ = true;
   auto* const follower = std::get_if<Follower>(&role_);
   if (follower != nullptr && follower->election_deadline == Time::Never()) {
-    follower->election_deadline = DrawElectionDeadline(now);
+    follower->election_deadline = RandomElectionDeadline(now);
   }
 }
 
 // Returns whether the candidate's log looks up to date but lacks entries that are committed here,
 // which can happen after a disk rollback.
-bool Raft::RefusesHistory(const Header& header, const RequestVote& request) {
-  if (!request.history || request.last < log_.last()) return false;
-  const Index last = request.last.index;
-  if (last >= commit_index_ && !DiffersInCommitted(last, *request.history)) return false;
-  Report(RefusedOtherHistory{header.from.id, commit_index_});
+bool Raft::RefuseIfHistoryDiffers(const Header& header, const RequestVote& request) {
+  if (!request.recent_terms || request.last_entry < log_.last_position()) return false;
+  const Index last_index = request.last_entry.index;
+  if (last_index >= commit_index_ && !DiffersFromCommittedLog(last_index, *request.recent_terms)) {
+    return false;
+  }
+  ReportEvent(RefusedVoteForOtherHistory{header.from.id, commit_index_});
   return true;
 }
 
@@ -181,25 +190,31 @@ bool Raft::RefusesHistory(const Header& header, const RequestVote& request) {
 // tie, the one with the smaller name. A node yields only once per term, because the candidate may
 // be unable to receive votes.
 void Raft::YieldToCandidate(Time now, const NodeId& candidate, const RequestVote& request) {
-  if (!timeouts_.DurableReplyIsLengthened(now) || yielded_in_ >= request.term) return;
-  auto* const own = std::get_if<Candidate>(&role_);
-  const bool asks_too = own != nullptr && own->election_kind == ElectionKind::kPreVote;
-  if (asks_too && request.last == log_.last() && self().id < candidate) return;
-  yielded_in_ = request.term;
-  const Time until = std::max(deadline(), DrawDeadline(now, timeouts_.ForDurableReply(now)));
-  if (asks_too) return BecomeFollower({.election_deadline = until});
-  (own != nullptr ? own->deadline : std::get<Follower>(role_).election_deadline) = until;
+  if (!timeouts_.IsDurableReplyTimeoutRaised(now) || last_yielded_term_ >= request.term) return;
+  auto* const own_candidacy = std::get_if<Candidate>(&role_);
+  const bool is_pre_candidate =
+      own_candidacy != nullptr && own_candidacy->election_kind == ElectionKind::kPreVote;
+  if (is_pre_candidate && request.last_entry == log_.last_position() && self().id < candidate) {
+    return;
+  }
+  last_yielded_term_ = request.term;
+  const Time new_deadline =
+      std::max(deadline(), RandomDeadline(now, timeouts_.DurableReplyTimeout(now)));
+  if (is_pre_candidate) return BecomeFollower({.election_deadline = new_deadline});
+  (own_candidacy != nullptr ? own_candidacy->deadline
+                            : std::get<Follower>(role_).election_deadline) = new_deadline;
 }
 
-bool Raft::GrantsPreVote(Time now, const RequestVote& request) const {
-  return request.term > hard_state_.term && !Sticky(now) && request.last >= log_.last();
+bool Raft::CanGrantPreVote(Time now, const RequestVote& request) const {
+  return request.term > hard_state_.term && !HasRecentLeaderContact(now) &&
+         request.last_entry >= log_.last_position();
 }
 
 // "If votedFor is null or candidateId, and candidate's log is at least as up-to-date as receiver's
 // log, grant vote" (figure 2). The candidate is a name and an incarnation.
-bool Raft::GrantsVote(const Member& candidate, LogPosition last) const {
+bool Raft::CanGrantVote(const Member& candidate, LogPosition last_entry) const {
   const Member& voted_for = hard_state_.voted_for;
-  return (voted_for.id.empty() || voted_for == candidate) && last >= log_.last();
+  return (voted_for.id.empty() || voted_for == candidate) && last_entry >= log_.last_position();
 }
 
 void Raft::CastVote(const Member& candidate) {
@@ -208,22 +223,26 @@ void Raft::CastVote(const Member& candidate) {
 
 // Estimates the round-trip time from a vote, even one that is too late to count. An election takes
 // one round trip and two disk syncs.
-void Raft::MeasureElection(Time now, const Vote& vote) {
-  const bool was_written = vote.election_kind != ElectionKind::kPreVote;
-  const bool is_own = own_election_.term && vote.asked_term == own_election_.term;
-  if (!was_written || !is_own || own_election_.asked > now || !leader().empty()) return;
-  const Duration sync = own_election_.asked - own_election_.began;
-  timeouts_.RoundTripTook(now, now - sync - own_election_.asked);
+void Raft::MeasureVoteRoundTrip(Time now, const Vote& vote) {
+  const bool is_durable_vote = vote.election_kind != ElectionKind::kPreVote;
+  const bool is_own_election = own_election_.term && vote.request_term == own_election_.term;
+  if (!is_durable_vote || !is_own_election || own_election_.requests_sent_at > now ||
+      !leader().empty()) {
+    return;
+  }
+  const Duration sync_latency = own_election_.requests_sent_at - own_election_.started_at;
+  timeouts_.RecordRoundTrip(now, now - sync_latency - own_election_.requests_sent_at);
   // Measure only the first bootstrap vote, because later ones may come from nodes that started
   // later.
   if (vote.election_kind == ElectionKind::kBootstrap) own_election_ = {};
 }
 
 void Raft::HandleVote(Time now, const Header& header, const Vote& vote) {
-  MeasureElection(now, vote);
-  const bool refused_bootstrap = vote.election_kind == ElectionKind::kBootstrap && !vote.granted;
-  if (vote.election_kind == ElectionKind::kBootstrap)
-    bootstrap_answers_.Answered(header.from.id, vote.granted);
+  MeasureVoteRoundTrip(now, vote);
+  const bool is_bootstrap_refused = vote.election_kind == ElectionKind::kBootstrap && !vote.granted;
+  if (vote.election_kind == ElectionKind::kBootstrap) {
+    bootstrap_votes_.RecordVote(header.from.id, vote.granted);
+  }
   if (vote.term > hard_state_.term) {
     // Adopt the voter's higher term. If this node is bootstrapping a cluster, its next request then
     // uses a term that the voter can accept.
@@ -232,19 +251,19 @@ void Raft::HandleVote(Time now, const Header& header, const Vote& vote) {
   }
   auto* candidate = std::get_if<Candidate>(&role_);
   if (candidate == nullptr || candidate->election_kind != vote.election_kind) return;
-  if (refused_bootstrap) {
+  if (is_bootstrap_refused) {
     // Become a follower, so that the next bootstrap attempt uses a later term. The voter may have
     // spent this term's vote on this node before this node lost its data.
-    if (vote.asked_term == hard_state_.term) BecomeFollower({});
+    if (vote.request_term == hard_state_.term) BecomeFollower({});
     return;
   }
-  const Term stands_in =
+  const Term election_term =
       vote.election_kind == ElectionKind::kPreVote ? hard_state_.term.Next() : hard_state_.term;
-  if (!vote.granted || vote.asked_term != stands_in) return;
-  const bool has_vote =
-      vote.election_kind == ElectionKind::kBootstrap || voter_set().Has(header.from);
+  if (!vote.granted || vote.request_term != election_term) return;
+  const bool is_voter =
+      vote.election_kind == ElectionKind::kBootstrap || voter_set().Contains(header.from);
   auto& votes = candidate->votes;
-  if (!has_vote || std::find(votes.begin(), votes.end(), header.from) != votes.end()) return;
+  if (!is_voter || std::find(votes.begin(), votes.end(), header.from) != votes.end()) return;
   votes.push_back(header.from);
   if (vote.election_kind == ElectionKind::kBootstrap) return CountBootstrapVotes(now);
   CountVotes(now);

@@ -22,24 +22,24 @@ struct BecameLeader {
 };
 
 struct SteppedDown {
-  enum class Why {
+  enum class Reason {
     kNewerTerm,          // a newer term has begun
     kNoMajority,         // no majority has answered for an election timeout (CheckQuorum)
     kDiskHangs,          // this node's disk does not acknowledge writes
     kRolledBack,         // this node's disk was replaced by an older copy
     kStateDiffers,       // this node's state differs from the majority's
     kContradictsCommit,  // a received snapshot conflicts with this node's log
-    kNoVoter,            // this node is no longer a voter
+    kNoLongerVoter,      // this node is no longer a voter
   };
   Term term;  // the term in which this node led
-  Why why = Why::kNewerTerm;
+  Reason reason = Reason::kNewerTerm;
   bool operator==(const SteppedDown&) const = default;
 };
 
-struct FollowsLeader {
+struct StartedFollowing {
   NodeId leader;
   Term term;
-  bool operator==(const FollowsLeader&) const = default;
+  bool operator==(const StartedFollowing&) const = default;
 };
 
 // The leader that this node follows was elected once more.
@@ -56,10 +56,10 @@ struct LostLeader {
 };
 
 // This leader hands its leadership over to `to`, and proposes nothing meanwhile.
-struct TransfersLeadership {
+struct TransferStarted {
   NodeId to;
   Term term;
-  bool operator==(const TransfersLeadership&) const = default;
+  bool operator==(const TransferStarted&) const = default;
 };
 
 // `to` has not taken the leadership over within an election timeout.
@@ -71,34 +71,34 @@ struct TransferFailed {
 
 // --- How a cluster begins ------------------------------------------------------------------------
 
-struct BootstrapsCluster {
+struct BootstrappingCluster {
   ClusterId cluster;
   std::vector<NodeId> node_ids;
-  bool operator==(const BootstrapsCluster&) const = default;
+  bool operator==(const BootstrappingCluster&) const = default;
 };
 
-// A request needs a leader, but the cluster cannot be bootstrapped without the nodes in `silent`
-// and `refusing`.
-struct AwaitsBootstrap {
+// A request needs a leader, but the cluster cannot be bootstrapped without the nodes in
+// `silent_nodes` and `refusing_nodes`.
+struct WaitingForBootstrap {
   std::vector<NodeId> node_ids;
-  std::vector<NodeId> silent;    // nodes that have not answered
-  std::vector<NodeId> refusing;  // nodes that have refused
-  NodeId founder;                // the node that runs the bootstrap
-  bool operator==(const AwaitsBootstrap&) const = default;
+  std::vector<NodeId> silent_nodes;  // nodes that have not answered
+  std::vector<NodeId> refusing_nodes;
+  NodeId founder;  // the node that runs the bootstrap
+  bool operator==(const WaitingForBootstrap&) const = default;
 };
 
 // `from` asked to bootstrap a new cluster, but this node already has a log. So `from` has probably
 // lost its data.
-struct EmptiedFounder {
+struct BootstrapRequestRefused {
   NodeId from;
-  bool operator==(const EmptiedFounder&) const = default;
+  bool operator==(const BootstrapRequestRefused&) const = default;
 };
 
 // `from` was started with a different list of nodes than this node.
 struct NodeIdsDiffer {
   NodeId from;
-  std::vector<NodeId> theirs;
-  std::vector<NodeId> ours;
+  std::vector<NodeId> their_ids;
+  std::vector<NodeId> our_ids;
   bool operator==(const NodeIdsDiffer&) const = default;
 };
 
@@ -106,8 +106,8 @@ struct NodeIdsDiffer {
 
 struct RefusedOtherCluster {
   NodeId from;
-  ClusterId theirs;
-  ClusterId ours;
+  ClusterId their_cluster;
+  ClusterId our_cluster;
   bool operator==(const RefusedOtherCluster&) const = default;
 };
 
@@ -117,14 +117,14 @@ struct RefusedByOtherCluster {
 };
 
 struct RefusedTerm {
-  enum class Why {
-    kTooHigh,  // the term is above kHighestTerm
-    kTooFar,   // the term is implausibly far above this node's
+  enum class Reason {
+    kTooHigh,      // the term is above kMaxTerm
+    kTooFarAhead,  // the term is implausibly far above this node's
   };
   NodeId from;
-  Term theirs;
-  Term ours;
-  Why why = Why::kTooHigh;
+  Term their_term;
+  Term our_term;
+  Reason reason = Reason::kTooHigh;
   bool operator==(const RefusedTerm&) const = default;
 };
 
@@ -136,16 +136,16 @@ struct RefusedSecondLeader {
 };
 
 // `from` sent an entry that differs from this node's entry with the same index and term.
-struct RefusedOtherEntry {
+struct RefusedConflictingEntry {
   NodeId from;
-  LogPosition at;
-  bool operator==(const RefusedOtherEntry&) const = default;
+  LogPosition position;
+  bool operator==(const RefusedConflictingEntry&) const = default;
 };
 
 // This node refused a snapshot whose last entry has a later term than the message that carried it.
 struct RefusedSnapshot {
-  Term last_included;
-  Term sent_in;
+  Term last_included_term;
+  Term message_term;
   bool operator==(const RefusedSnapshot&) const = default;
 };
 
@@ -153,10 +153,10 @@ struct RefusedSnapshot {
 
 // This node is not a member: the configuration lists its name with another incarnation (id of a
 // node's data), or not at all.
-struct IsUnlisted {
+struct SelfIsUnlisted {
   ClusterId cluster;
   Incarnation incarnation;
-  bool operator==(const IsUnlisted&) const = default;
+  bool operator==(const SelfIsUnlisted&) const = default;
 };
 
 struct PeerIsUnlisted {
@@ -185,63 +185,63 @@ struct SnapshotSent {
 // --- Feature levels ------------------------------------------------------------------------------
 
 // All members support feature level `level`, so this leader raises the cluster to it.
-struct RaisesLevel {
-  Level level;
-  bool operator==(const RaisesLevel&) const = default;
+struct RaisingFeatureLevel {
+  FeatureLevel level;
+  bool operator==(const RaisingFeatureLevel&) const = default;
 };
 
 // --- Membership ----------------------------------------------------------------------------------
 
-// This leader changes the members. `joins` lists the new members, including new incarnations of
-// existing ones. `leaves` lists the departing members, and `votes` the voters after the change.
-struct ChangesMembers {
+// This leader changes the members. `joining` lists the new members, including new incarnations of
+// existing ones. `leaving` lists the departing members, and `voters` the voters after the change.
+struct ChangingMembers {
   Index index;  // the index of the configuration entry
-  std::vector<NodeId> joins;
-  std::vector<NodeId> leaves;
-  std::vector<NodeId> votes;
-  bool operator==(const ChangesMembers&) const = default;
+  std::vector<NodeId> joining;
+  std::vector<NodeId> leaving;
+  std::vector<NodeId> voters;
+  bool operator==(const ChangingMembers&) const = default;
 };
 
 // This node was removed from the cluster, by a configuration that is committed at or before
 // `index`.
-struct WasRemoved {
+struct RemovedFromCluster {
   ClusterId cluster;
   Index index;
-  bool operator==(const WasRemoved&) const = default;
+  bool operator==(const RemovedFromCluster&) const = default;
 };
 
 // --- Disks and histories -------------------------------------------------------------------------
 
 // The other nodes have an entry on a majority of disks, but this leader's own disk has not
 // acknowledged it.
-struct DiskHangs {
-  Index waits_for;
-  bool operator==(const DiskHangs&) const = default;
+struct DiskHangDetected {
+  Index awaited_index;
+  bool operator==(const DiskHangDetected&) const = default;
 };
 
-// This node's disk was rolled back: it lacks the entry `lost`, which it had acknowledged to
-// `leader`. Its log ends at `last`.
+// This node's disk was rolled back: it lacks the entry `lost_entry`, which it had acknowledged to
+// `leader`. Its log ends at `last_entry`.
 struct DiskRolledBack {
   NodeId leader;
   Term leader_term;
-  LogPosition lost;
-  LogPosition last;
+  LogPosition lost_entry;
+  LogPosition last_entry;
   bool operator==(const DiskRolledBack&) const = default;
 };
 
-// The disk of `peer` was rolled back: it had acknowledged the entry `lost`, but now lacks the entry
-// at index `lacks`.
+// The disk of `peer` was rolled back: it had acknowledged the entry `lost_entry`, but now lacks the
+// entry at index `first_missing_index`.
 struct PeerRolledBack {
   NodeId peer;
-  LogPosition lost;
-  Index lacks;
+  LogPosition lost_entry;
+  Index first_missing_index;
   bool operator==(const PeerRolledBack&) const = default;
 };
 
-// `leader` claims that this node has lost the entry `lost`, but this node has it.
+// `leader` claims that this node has lost the entry `lost_entry`, but this node has it.
 struct RollbackRefuted {
   NodeId leader;
-  LogPosition lost;
+  LogPosition lost_entry;
   bool operator==(const RollbackRefuted&) const = default;
 };
 
@@ -266,22 +266,22 @@ struct TermsExhausted {
 
 // This node refused its vote, because `candidate` lacks the entry that this node has committed at
 // `index`.
-struct RefusedOtherHistory {
+struct RefusedVoteForOtherHistory {
   NodeId candidate;
   Index index;
-  bool operator==(const RefusedOtherHistory&) const = default;
+  bool operator==(const RefusedVoteForOtherHistory&) const = default;
 };
 
 // --- Timeouts -----------------------------------------------------------------------------------
 
 // Measured delays have made the timeouts longer than configured. The timeout of an election is now
-// between `min` and `max`.
+// between `min_timeout` and `max_timeout`.
 struct TimeoutsLengthened {
   Duration round_trip;
-  Duration sync;
+  Duration sync_latency;
   uint32_t failed_elections = 0;
-  Duration min;
-  Duration max;
+  Duration min_timeout;
+  Duration max_timeout;
   bool operator==(const TimeoutsLengthened&) const = default;
 };
 
@@ -291,14 +291,15 @@ struct TimeoutsRestored {
 };
 
 using Event =
-    std::variant<BecameLeader, SteppedDown, FollowsLeader, LeaderReelected, LostLeader,
-                 TransfersLeadership, TransferFailed, BootstrapsCluster, AwaitsBootstrap,
-                 EmptiedFounder, NodeIdsDiffer, RefusedOtherCluster, RefusedByOtherCluster,
-                 RefusedTerm, RefusedSecondLeader, RefusedOtherEntry, RefusedSnapshot, IsUnlisted,
-                 PeerIsUnlisted, IncarnationReset, SnapshotSent, DiskHangs, DiskRolledBack,
-                 PeerRolledBack, RollbackRefuted, CommittedEntryContradicted,
-                 SnapshotContradictsLog, TermsExhausted, RaisesLevel, ChangesMembers, WasRemoved,
-                 RefusedOtherHistory, TimeoutsLengthened, TimeoutsRestored>;
+    std::variant<BecameLeader, SteppedDown, StartedFollowing, LeaderReelected, LostLeader,
+                 TransferStarted, TransferFailed, BootstrappingCluster, WaitingForBootstrap,
+                 BootstrapRequestRefused, NodeIdsDiffer, RefusedOtherCluster, RefusedByOtherCluster,
+                 RefusedTerm, RefusedSecondLeader, RefusedConflictingEntry, RefusedSnapshot,
+                 SelfIsUnlisted, PeerIsUnlisted, IncarnationReset, SnapshotSent, DiskHangDetected,
+                 DiskRolledBack, PeerRolledBack, RollbackRefuted, CommittedEntryContradicted,
+                 SnapshotContradictsLog, TermsExhausted, RaisingFeatureLevel, ChangingMembers,
+                 RemovedFromCluster, RefusedVoteForOtherHistory, TimeoutsLengthened,
+                 TimeoutsRestored>;
 
 }  // namespace tidemark::raft
 

@@ -11,31 +11,35 @@ namespace {
 class FastLeader : public NodeUnderTest {
  public:
   explicit FastLeader(const std::string& members = "n1 n2 n3", bool commits = true)
-      : NodeUnderTest(LogOfMembers({Configured(1, 1, members)}, 1), {.fast_reads = true}) {
+      : NodeUnderTest(MakeRestoredState({MakeConfigurationEntry(1, 1, members)}, 1),
+                      {.fast_reads = true}) {
     Campaign();
-    Hear(kN3, Vote{Term(1), ElectionKind::kPreVote, Term(2), true});
+    Receive(kN3, Vote{Term(1), ElectionKind::kPreVote, Term(2), true});
     Persist();
-    for (const Member& voter : {kN2, kN3})
-      Hear(voter, Vote{Term(2), ElectionKind::kElection, Term(2), true});
+    for (const Member& voter : {kN2, kN3}) {
+      Receive(voter, Vote{Term(2), ElectionKind::kElection, Term(2), true});
+    }
     Persist();
     if (commits) AllAcknowledge();
   }
 
-  uint64_t round() const { return Last<AppendEntries>()->round; }
+  uint64_t round() const { return LastMessage<AppendEntries>()->round; }
   void AllAcknowledge() {
-    const AppendReply reply = Replied(Term(2), round(), Appended{raft().log().last_index()});
-    for (const Member& voter : {kN2, kN3}) Hear(voter, reply);
+    const AppendReply reply =
+        MakeAppendReply(Term(2), round(), AppendAccepted{raft().log().last_index()});
+    for (const Member& voter : {kN2, kN3}) Receive(voter, reply);
   }
   FollowerState StateAt(uint64_t index) {
     const Log& log = raft().log();
     return {Term(2), kBootId, log.PositionAt(Index(index)), log.HashAt(Index(index))};
   }
   bool ConfirmsAtOnce(const Member& from, const FollowerState& state) {
-    Do([&](Raft* raft, Time now) {
-      EXPECT_EQ(raft->Admit(now, {from, kN1, kCluster}, nullptr), Admission::kAdmitted);
-      last_read_ = raft->StartReadFor(now, from.id, state);
+    Perform([&](Raft* raft, Time now) {
+      EXPECT_EQ(raft->AdmitMessage(now, {from, kN1, kCluster}, nullptr),
+                MessageAdmission::kAdmitted);
+      last_read_ = raft->StartReadForPeer(now, from.id, state);
     });
-    return Confirmed(last_read_);
+    return IsReadConfirmed(last_read_);
   }
   uint64_t last_read() const { return last_read_; }
 
@@ -46,10 +50,10 @@ class FastLeader : public NodeUnderTest {
 TEST(FastRead, IsConfirmedAtTheCommitIndexWithoutAMessage) {
   FastLeader n1;
   n1.Propose();
-  n1.Forget();
+  n1.ClearMessages();
   ASSERT_TRUE(n1.ConfirmsAtOnce(kN3, n1.StateAt(3)));
-  EXPECT_EQ(n1.last().confirmed_reads[0].read_index, Index(2));
-  EXPECT_EQ(n1.said(), 0u);
+  EXPECT_EQ(n1.last_ready().confirmed_reads[0].read_index, Index(2));
+  EXPECT_EQ(n1.message_count(), 0u);
 }
 
 TEST(FastRead, TellsTheFollowerWhatIsCommittedWhileWritesAreInFlight) {
@@ -57,9 +61,9 @@ TEST(FastRead, TellsTheFollowerWhatIsCommittedWhileWritesAreInFlight) {
   n1.Propose();
   n1.Propose();
   n1.Persist();
-  n1.Hear(kN2, Replied(Term(2), 1, Appended{Index(3)}));
+  n1.Receive(kN2, MakeAppendReply(Term(2), 1, AppendAccepted{Index(3)}));
   ASSERT_TRUE(n1.ConfirmsAtOnce(kN3, n1.StateAt(2)));
-  EXPECT_EQ(n1.Last<CommitNotice>()->committed, At(2, 3));
+  EXPECT_EQ(n1.LastMessage<CommitNotice>()->committed_entry, At(2, 3));
 }
 
 TEST(FastRead, NeedsTheLeadersTermAndOtherwiseGetsARound) {
@@ -69,7 +73,7 @@ TEST(FastRead, NeedsTheLeadersTermAndOtherwiseGetsARound) {
     state.term = term;
     EXPECT_FALSE(n1.ConfirmsAtOnce(kN3, state));
     n1.AllAcknowledge();
-    EXPECT_TRUE(n1.Confirmed(n1.last_read()));
+    EXPECT_TRUE(n1.IsReadConfirmed(n1.last_read()));
   }
 }
 
@@ -88,22 +92,24 @@ TEST(FastRead, NeedsTheFirstEntryOfTheTermCommitted) {
 TEST(FastRead, NeedsTheTwoToBeAQuorum) {
   for (const char* members : {"n1 n2 (n3)", "n1 n2 n3 n4", "n1 n2 n3 n4 n5"}) {
     FastLeader n1(members);
-    ASSERT_TRUE(n1.raft().term_has_begun());
+    ASSERT_TRUE(n1.raft().has_committed_in_term());
     EXPECT_FALSE(n1.ConfirmsAtOnce(kN3, n1.StateAt(2))) << members;
   }
 }
 
 TEST(FastRead, NeedsACommittedConfiguration) {
   FastLeader n1;
-  n1.Do([](Raft* raft, Time now) { raft->SetMembership(now, WantedOf("n1 n2 (n3)")); });
-  n1.Advance(50);
+  n1.Perform([](Raft* raft, Time now) {
+    raft->SetTargetMembership(now, ParseTargetMembership("n1 n2 (n3)"));
+  });
+  n1.AdvanceTime(50);
   ASSERT_EQ(n1.raft().log().configuration_index(), Index(3));
   EXPECT_FALSE(n1.ConfirmsAtOnce(kN2, n1.StateAt(3)));
 }
 
 TEST(FastRead, NeedsTheIncarnationThatVotes) {
   FastLeader n1;
-  EXPECT_FALSE(n1.ConfirmsAtOnce(kN3Again, n1.StateAt(2)));
+  EXPECT_FALSE(n1.ConfirmsAtOnce(kN3NewIncarnation, n1.StateAt(2)));
 }
 
 TEST(FastRead, NeedsWhatTheSenderHasAcknowledged) {
@@ -121,9 +127,9 @@ TEST(FastRead, NeedsALastEntryOfTheLeadersHistory) {
 
 TEST(FastRead, NeedsASenderThatWasNotRolledBack) {
   FastLeader n1;
-  n1.Advance(50);
-  n1.Hear(kN3, Replied(Term(2), 2, Conflict{Index(2), Term(), Index(2)}));
-  ASSERT_NE(n1.Last<Rollback>(), nullptr);
+  n1.AdvanceTime(50);
+  n1.Receive(kN3, MakeAppendReply(Term(2), 2, AppendConflict{Index(2), Term(), Index(2)}));
+  ASSERT_NE(n1.LastMessage<RollbackNotice>(), nullptr);
   EXPECT_FALSE(n1.ConfirmsAtOnce(kN3, n1.StateAt(2)));
 }
 
@@ -131,15 +137,15 @@ TEST(FastRead, ConfirmsNoOtherRead) {
   FastLeader n1;
   const uint64_t other = n1.StartRead();
   ASSERT_TRUE(n1.ConfirmsAtOnce(kN3, n1.StateAt(2)));
-  EXPECT_FALSE(n1.Confirmed(other));
+  EXPECT_FALSE(n1.IsReadConfirmed(other));
 }
 
 TEST(FastRead, DoesNotKeepALeaderFromSteppingDown) {
   FastLeader n1;
-  n1.Advance(400);
+  n1.AdvanceTime(400);
   ASSERT_TRUE(n1.ConfirmsAtOnce(kN3, n1.StateAt(2)));
-  n1.Advance(200);
-  EXPECT_FALSE(n1.raft().leads());
+  n1.AdvanceTime(200);
+  EXPECT_FALSE(n1.raft().is_leader());
 }
 
 TEST(OverlappingRounds, ConfirmOnlyTheReadsThatCameBeforeThem) {
@@ -147,20 +153,20 @@ TEST(OverlappingRounds, ConfirmOnlyTheReadsThatCameBeforeThem) {
   const uint64_t first = n1.StartRead();
   const uint64_t second = n1.StartRead();
   EXPECT_EQ(n1.round(), 2u);
-  n1.Advance(2);
+  n1.AdvanceTime(2);
   EXPECT_EQ(n1.round(), 3u);
-  n1.Hear(kN2, Replied(Term(2), 2, Appended{Index(2)}));
-  EXPECT_TRUE(n1.Confirmed(first));
-  EXPECT_FALSE(n1.Confirmed(second));
+  n1.Receive(kN2, MakeAppendReply(Term(2), 2, AppendAccepted{Index(2)}));
+  EXPECT_TRUE(n1.IsReadConfirmed(first));
+  EXPECT_FALSE(n1.IsReadConfirmed(second));
   n1.AllAcknowledge();
-  EXPECT_TRUE(n1.Confirmed(second));
+  EXPECT_TRUE(n1.IsReadConfirmed(second));
 }
 
 TEST(OverlappingRounds, AreLimitedWhilePeersHang) {
   FastLeader n1;
   for (int i = 0; i < 200; ++i) {
     n1.StartRead();
-    n1.Advance(2);
+    n1.AdvanceTime(2);
   }
   EXPECT_LT(n1.round(), 80u);
 }

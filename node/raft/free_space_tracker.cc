@@ -2,35 +2,39 @@
 
 namespace tidemark::raft {
 
-void FreeSpace::Set(uint64_t sequence, uint64_t bytes, bool full) {
-  if (known_ && sequence < sequence_) return;
-  known_ = true;
-  full_ = full;
-  sequence_ = sequence;
-  bytes_ = bytes;
-  Forget(sequence);
+void FreeSpaceTracker::SetFreeBytes(uint64_t batch_number, uint64_t bytes, bool is_full) {
+  if (has_report_ && batch_number < reported_batch_number_) return;
+  has_report_ = true;
+  is_disk_full_ = is_full;
+  reported_batch_number_ = batch_number;
+  reported_free_bytes_ = bytes;
+  DropBatchesUpTo(batch_number);
 }
 
-void FreeSpace::Use(uint64_t bytes) {
-  in_flight_ += bytes;
-  used_ += bytes;
+void FreeSpaceTracker::RecordAppend(uint64_t bytes) {
+  current_batch_bytes_ += bytes;
+  bytes_since_report_ += bytes;
 }
 
-void FreeSpace::EndStep(uint64_t sequence) {
-  if (in_flight_ == 0) return;
-  if (steps_.empty() || steps_.back().sequence != sequence) steps_.push_back({sequence, 0});
-  steps_.back().bytes += in_flight_;
-  in_flight_ = 0;
+void FreeSpaceTracker::EndBatch(uint64_t batch_number) {
+  if (current_batch_bytes_ == 0) return;
+  if (batches_.empty() || batches_.back().batch_number != batch_number) {
+    batches_.push_back({batch_number, 0});
+  }
+  batches_.back().bytes += current_batch_bytes_;
+  current_batch_bytes_ = 0;
 }
 
-void FreeSpace::Persisted(uint64_t sequence) {
-  if (!known_) Forget(sequence);
+void FreeSpaceTracker::OnPersisted(uint64_t batch_number) {
+  if (!has_report_) DropBatchesUpTo(batch_number);
 }
 
-void FreeSpace::Forget(uint64_t sequence) {
-  auto step = steps_.begin();
-  for (; step != steps_.end() && step->sequence <= sequence; ++step) used_ -= step->bytes;
-  steps_.erase(steps_.begin(), step);
+void FreeSpaceTracker::DropBatchesUpTo(uint64_t batch_number) {
+  auto batch = batches_.begin();
+  for (; batch != batches_.end() && batch->batch_number <= batch_number; ++batch) {
+    bytes_since_report_ -= batch->bytes;
+  }
+  batches_.erase(batches_.begin(), batch);
 }
 
 }  // namespace tidemark::raft

@@ -10,43 +10,46 @@ namespace tidemark::raft {
 // The disk space that commands must leave free, so that a node with a full disk can still store the
 // first entries of about ten terms. The smallest log segment holds this in addition to the largest
 // entry.
-inline constexpr uint64_t kReservedSpace = uint64_t{4} << 10;
+inline constexpr uint64_t kReservedDiskBytes = uint64_t{4} << 10;
 
-// Until Set is called, space is unlimited.
-class FreeSpace {
+// Until SetFreeBytes is called, space is unlimited.
+class FreeSpaceTracker {
  public:
-  // Records that `bytes` bytes are free after the records of step `sequence`. `full` means that the
-  // disk is full, so the log cannot grow beyond those bytes. The call is ignored if a later step
-  // was already reported.
-  void Set(uint64_t sequence, uint64_t bytes, bool full);
+  // Records that `bytes` bytes are free after the records of batch `batch_number`. `is_full` means
+  // that the disk is full, so the log cannot grow beyond those bytes. The call is ignored if a
+  // later batch was already reported.
+  void SetFreeBytes(uint64_t batch_number, uint64_t bytes, bool is_full);
   // Returns whether `bytes` more bytes fit, counting all that was appended since the last report.
-  bool Has(uint64_t bytes) const { return !known_ || used_ + bytes <= bytes_; }
+  bool HasSpaceFor(uint64_t bytes) const {
+    return !has_report_ || bytes_since_report_ + bytes <= reported_free_bytes_;
+  }
 
-  bool full() const { return full_; }
+  bool is_disk_full() const { return is_disk_full_; }
 
-  // Use() records `bytes` appended in the current step. EndStep() gives that step its number.
-  void Use(uint64_t bytes);
-  void EndStep(uint64_t sequence);
-  // Step `sequence` is on disk, so Set will not be called for an earlier step.
-  void Persisted(uint64_t sequence);
+  // RecordAppend() records `bytes` appended in the current batch. EndBatch() gives that batch its
+  // number.
+  void RecordAppend(uint64_t bytes);
+  void EndBatch(uint64_t batch_number);
+  // Batch `batch_number` is on disk, so SetFreeBytes will not be called for an earlier batch.
+  void OnPersisted(uint64_t batch_number);
 
  private:
   friend struct StateView;  // lets verification tools copy and compare nodes
 
-  struct Step {
-    uint64_t sequence = 0;
+  struct Batch {
+    uint64_t batch_number = 0;
     uint64_t bytes = 0;
   };
 
-  void Forget(uint64_t sequence);
+  void DropBatchesUpTo(uint64_t batch_number);
 
-  bool known_ = false;
-  bool full_ = false;
-  uint64_t sequence_ = 0;
-  uint64_t bytes_ = 0;
-  uint64_t in_flight_ = 0;   // bytes appended in the current step
-  uint64_t used_ = 0;        // bytes appended in steps_ and in the current step
-  std::vector<Step> steps_;  // the few steps since the last report
+  bool has_report_ = false;
+  bool is_disk_full_ = false;
+  uint64_t reported_batch_number_ = 0;
+  uint64_t reported_free_bytes_ = 0;
+  uint64_t current_batch_bytes_ = 0;
+  uint64_t bytes_since_report_ = 0;  // bytes appended in batches_ and in the current batch
+  std::vector<Batch> batches_;       // the few batches since the last report
 };
 
 }  // namespace tidemark::raft

@@ -4,17 +4,21 @@
 
 namespace tidemark::raft {
 
-void Rounds::Begin(Time now) {
-  TM_ASSERT(begun_.empty() || begun_.back().at <= now);
-  ++last_;
-  while (!begun_.empty() && begun_.front().at + keep_ < now) begun_.pop_front();
-  if (begun_.empty() || begun_.back().at + grain_ <= now) begun_.push_back({last_, now});
+void HeartbeatRounds::StartRound(Time now) {
+  TM_ASSERT(round_starts_.empty() || round_starts_.back().time <= now);
+  ++last_round_;
+  while (!round_starts_.empty() && round_starts_.front().time + retention_ < now) {
+    round_starts_.pop_front();
+  }
+  if (round_starts_.empty() || round_starts_.back().time + granularity_ <= now) {
+    round_starts_.push_back({last_round_, now});
+  }
 }
 
-std::optional<Time> Rounds::BegunAt(uint64_t round) const {
-  if (round > last_) return std::nullopt;
-  for (auto it = begun_.rbegin(); it != begun_.rend(); ++it) {
-    if (it->first <= round) return it->at;
+std::optional<Time> HeartbeatRounds::StartTimeOf(uint64_t round) const {
+  if (round > last_round_) return std::nullopt;
+  for (auto it = round_starts_.rbegin(); it != round_starts_.rend(); ++it) {
+    if (it->first_round <= round) return it->time;
   }
   return std::nullopt;
 }

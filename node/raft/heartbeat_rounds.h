@@ -10,32 +10,34 @@
 
 namespace tidemark::raft {
 
-class Rounds {
+class HeartbeatRounds {
  public:
-  // A round's start time is kept for the duration `keep`. Rounds that begin within `grain` of each
-  // other share the first one's time, which bounds memory however many reads start rounds.
-  Rounds(Duration keep, Duration grain) : keep_(keep), grain_(grain) {}
+  // A round's start time is kept for the duration `retention`. Rounds that begin within
+  // `granularity` of each other share the first one's time, which bounds memory however many reads
+  // start rounds.
+  HeartbeatRounds(Duration retention, Duration granularity)
+      : retention_(retention), granularity_(granularity) {}
 
   // The last round that has begun; zero if there is none.
-  uint64_t last() const { return last_; }
-  void Begin(Time now);
+  uint64_t last_round() const { return last_round_; }
+  void StartRound(Time now);
   // Returns when `round` began, or a slightly earlier time. Returns nullopt if that is forgotten,
   // or if the round has not begun.
-  std::optional<Time> BegunAt(uint64_t round) const;
+  std::optional<Time> StartTimeOf(uint64_t round) const;
 
  private:
   friend struct StateView;  // lets verification tools copy and compare nodes
 
-  // The start time of all rounds from `first` up to the next element's `first`.
-  struct Begun {
-    uint64_t first = 0;
-    Time at;
+  // The start time of all rounds from `first_round` up to the next element's `first_round`.
+  struct RoundStart {
+    uint64_t first_round = 0;
+    Time time;
   };
 
-  Duration keep_;
-  Duration grain_;
-  uint64_t last_ = 0;
-  std::deque<Begun> begun_;  // in ascending order
+  Duration retention_;
+  Duration granularity_;
+  uint64_t last_round_ = 0;
+  std::deque<RoundStart> round_starts_;  // in ascending order
 };
 
 }  // namespace tidemark::raft

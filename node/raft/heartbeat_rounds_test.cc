@@ -17,34 +17,34 @@ constexpr Time Ms(int64_t ms) { return Time() + Duration::Millis(ms); }
 // --- When a round began -------------------------------------------------------------------------
 
 TEST(Rounds, KnowWhenEachBegan) {
-  Rounds rounds(Duration::Millis(500), Duration::Millis(5));
-  EXPECT_EQ(rounds.BegunAt(1), std::nullopt);
-  rounds.Begin(Ms(100));
-  rounds.Begin(Ms(150));
-  EXPECT_EQ(rounds.last(), 2u);
-  EXPECT_EQ(rounds.BegunAt(0), std::nullopt);
-  EXPECT_EQ(rounds.BegunAt(1), Ms(100));
-  EXPECT_EQ(rounds.BegunAt(2), Ms(150));
-  EXPECT_EQ(rounds.BegunAt(3), std::nullopt) << "it has not begun";
+  HeartbeatRounds rounds(Duration::Millis(500), Duration::Millis(5));
+  EXPECT_EQ(rounds.StartTimeOf(1), std::nullopt);
+  rounds.StartRound(Ms(100));
+  rounds.StartRound(Ms(150));
+  EXPECT_EQ(rounds.last_round(), 2u);
+  EXPECT_EQ(rounds.StartTimeOf(0), std::nullopt);
+  EXPECT_EQ(rounds.StartTimeOf(1), Ms(100));
+  EXPECT_EQ(rounds.StartTimeOf(2), Ms(150));
+  EXPECT_EQ(rounds.StartTimeOf(3), std::nullopt) << "it has not begun";
 }
 
 TEST(Rounds, ForgetOldStartTimes) {
-  Rounds rounds(Duration::Millis(500), Duration::Millis(5));
-  rounds.Begin(Ms(100));
-  rounds.Begin(Ms(200));
-  rounds.Begin(Ms(600));
-  EXPECT_EQ(rounds.BegunAt(1), Ms(100));
-  rounds.Begin(Ms(650));
-  EXPECT_EQ(rounds.BegunAt(1), std::nullopt);
-  EXPECT_EQ(rounds.BegunAt(2), Ms(200));
+  HeartbeatRounds rounds(Duration::Millis(500), Duration::Millis(5));
+  rounds.StartRound(Ms(100));
+  rounds.StartRound(Ms(200));
+  rounds.StartRound(Ms(600));
+  EXPECT_EQ(rounds.StartTimeOf(1), Ms(100));
+  rounds.StartRound(Ms(650));
+  EXPECT_EQ(rounds.StartTimeOf(1), std::nullopt);
+  EXPECT_EQ(rounds.StartTimeOf(2), Ms(200));
 }
 
 TEST(Rounds, CloseRoundsShareTheEarliestStartTime) {
-  Rounds rounds(Duration::Millis(500), Duration::Millis(5));
-  for (int64_t ms = 0; ms < 10; ++ms) rounds.Begin(Ms(ms));
-  EXPECT_EQ(rounds.BegunAt(5), Ms(0));
-  EXPECT_EQ(rounds.BegunAt(6), Ms(5));
-  EXPECT_EQ(rounds.BegunAt(10), Ms(5));
+  HeartbeatRounds rounds(Duration::Millis(500), Duration::Millis(5));
+  for (int64_t ms = 0; ms < 10; ++ms) rounds.StartRound(Ms(ms));
+  EXPECT_EQ(rounds.StartTimeOf(5), Ms(0));
+  EXPECT_EQ(rounds.StartTimeOf(6), Ms(5));
+  EXPECT_EQ(rounds.StartTimeOf(10), Ms(5));
 }
 
 // --- What a leader takes for an answer ----------------------------------------------------------
@@ -53,35 +53,35 @@ TEST(Rounds, CloseRoundsShareTheEarliestStartTime) {
 // index 4. A read waits for round `round_`.
 class Answers : public testing::Test {
  protected:
-  Answers() : n1_(1, {Bootstrap(), Noop(1, 2)}) {
+  Answers() : n1_(1, {BootstrapEntry(), NoOpEntry(1, 2)}) {
     n1_.Elect();
     n1_.Persist();
-    n1_.Hear(kN2, NewerTerm{Term(2)});
-    while (n1_.raft().leads()) n1_.Advance(50);
+    n1_.Receive(kN2, NewerTerm{Term(2)});
+    while (n1_.raft().is_leader()) n1_.AdvanceTime(50);
     n1_.Elect();
     n1_.Persist();
-    n1_.Hear(kN2, Replied(Term(3), 1, Appended{Index(2)}));
-    n1_.Hear(kN3, Replied(Term(3), 1, Appended{Index(2)}));
+    n1_.Receive(kN2, MakeAppendReply(Term(3), 1, AppendAccepted{Index(2)}));
+    n1_.Receive(kN3, MakeAppendReply(Term(3), 1, AppendAccepted{Index(2)}));
     read_ = n1_.StartRead();
-    round_ = n1_.Sent<AppendEntries>()->round;
+    round_ = n1_.LastSent<AppendEntries>()->round;
   }
 
   RoundEcho Echo() const { return {kBootId, Term(3), round_}; }
   const Progress& n2() { return n1_.raft().peers().front(); }
   void ExpectNothingComesOf(const RoundEcho& echo, Term own = Term(3)) {
-    const Time heard = n2().last_followed();
-    const Time answered = n2().last_answered();
+    const Time heard = n2().last_confirmed_at();
+    const Time answered = n2().last_reply_at();
     const Index next = n2().next_index();
-    n1_.Advance(20);
-    n1_.Hear(kN2, AppendReply{own, echo, Appended{Index(4)}});
-    n1_.Hear(kN2, AppendReply{own, echo, Conflict{Index(4), Term(), Index(3)}});
-    EXPECT_FALSE(n1_.Confirmed(read_));
+    n1_.AdvanceTime(20);
+    n1_.Receive(kN2, AppendReply{own, echo, AppendAccepted{Index(4)}});
+    n1_.Receive(kN2, AppendReply{own, echo, AppendConflict{Index(4), Term(), Index(3)}});
+    EXPECT_FALSE(n1_.IsReadConfirmed(read_));
     EXPECT_EQ(n1_.raft().commit_index(), Index());
     EXPECT_EQ(n2().match_index(), Index(2));
     EXPECT_EQ(n2().next_index(), next);
-    EXPECT_EQ(n2().last_followed(), heard);
-    EXPECT_EQ(n2().last_answered(), answered);
-    EXPECT_TRUE(n1_.raft().leads());
+    EXPECT_EQ(n2().last_confirmed_at(), heard);
+    EXPECT_EQ(n2().last_reply_at(), answered);
+    EXPECT_TRUE(n1_.raft().is_leader());
   }
 
   NodeUnderTest n1_;
@@ -90,9 +90,9 @@ class Answers : public testing::Test {
 };
 
 TEST_F(Answers, CountForTheCurrentTermAndBoot) {
-  n1_.Hear(kN2, AppendReply{Term(3), Echo(), Appended{Index(4)}});
+  n1_.Receive(kN2, AppendReply{Term(3), Echo(), AppendAccepted{Index(4)}});
   EXPECT_EQ(n1_.raft().commit_index(), Index(4));
-  EXPECT_TRUE(n1_.Confirmed(read_));
+  EXPECT_TRUE(n1_.IsReadConfirmed(read_));
 }
 
 TEST_F(Answers, AreIgnoredForAFormerTerm) { ExpectNothingComesOf({kBootId, Term(2), round_}); }
@@ -108,18 +108,18 @@ TEST_F(Answers, AreIgnoredFromAPeerInAnOlderTerm) { ExpectNothingComesOf(Echo(),
 TEST_F(Answers, AreIgnoredForAFutureRound) { ExpectNothingComesOf({kBootId, Term(3), round_ + 1}); }
 
 TEST_F(Answers, HigherTermDeposesTheLeaderAndConfirmsNothing) {
-  n1_.Hear(kN2, AppendReply{Term(4), Echo(), Appended{Index(4)}});
-  EXPECT_FALSE(n1_.raft().leads());
+  n1_.Receive(kN2, AppendReply{Term(4), Echo(), AppendAccepted{Index(4)}});
+  EXPECT_FALSE(n1_.raft().is_leader());
   EXPECT_EQ(n1_.raft().term(), Term(4));
   EXPECT_EQ(n1_.raft().commit_index(), Index());
-  EXPECT_FALSE(n1_.Confirmed(read_));
+  EXPECT_FALSE(n1_.IsReadConfirmed(read_));
 }
 
 TEST_F(Answers, NewerTermMessageDeposesTheLeader) {
-  n1_.Hear(kN2, NewerTerm{Term(3)});
-  EXPECT_TRUE(n1_.raft().leads()) << "that is its own";
-  n1_.Hear(kN2, NewerTerm{Term(4)});
-  EXPECT_FALSE(n1_.raft().leads());
+  n1_.Receive(kN2, NewerTerm{Term(3)});
+  EXPECT_TRUE(n1_.raft().is_leader()) << "that is its own";
+  n1_.Receive(kN2, NewerTerm{Term(4)});
+  EXPECT_FALSE(n1_.raft().is_leader());
   EXPECT_EQ(n1_.raft().term(), Term(4));
 }
 
@@ -128,18 +128,18 @@ TEST_F(Answers, NewerTermMessageDeposesTheLeader) {
 // n1 leads, and a round begins each 50 ms.
 class QuorumCheck : public testing::Test {
  protected:
-  QuorumCheck() : n1_(1, {Bootstrap()}) {
+  QuorumCheck() : n1_(1, {BootstrapEntry()}) {
     n1_.Elect();
     n1_.Persist();
-    for (int i = 0; i < 4; ++i) n1_.Advance(50);
-    round_ = n1_.Sent<AppendEntries>()->round;
+    for (int i = 0; i < 4; ++i) n1_.AdvanceTime(50);
+    round_ = n1_.LastSent<AppendEntries>()->round;
   }
   void Hear(const Member& from, uint64_t round) {
-    n1_.Hear(from, Replied(n1_.raft().term(), round, Appended{Index(2)}));
+    n1_.Receive(from, MakeAppendReply(n1_.raft().term(), round, AppendAccepted{Index(2)}));
   }
   int64_t MsUntilItStepsDown() {
     int64_t ms = 0;
-    for (; n1_.raft().leads() && ms < 2'000; ms += 10) n1_.Advance(10);
+    for (; n1_.raft().is_leader() && ms < 2'000; ms += 10) n1_.AdvanceTime(10);
     return ms;
   }
 
@@ -154,18 +154,18 @@ TEST_F(QuorumCheck, TimeoutCountsFromTheStartOfTheLastAnsweredRound) {
 
 TEST_F(QuorumCheck, IsNotProlongedByTheTimeThatAnAnswerTook) {
   const uint64_t answered = round_;
-  for (int i = 0; i < 5; ++i) n1_.Advance(50);
+  for (int i = 0; i < 5; ++i) n1_.AdvanceTime(50);
   for (int i = 0; i < 10; ++i) Hear(kN2, answered);
   EXPECT_EQ(MsUntilItStepsDown(), 250) << "the round began 250 ms ago";
 }
 
 TEST_F(QuorumCheck, IsNotProlongedByAlternatingIncarnations) {
-  for (int i = 0; i < 40 && n1_.raft().leads(); ++i) {
-    n1_.Hear({"n2", Incarnation(99)}, BootstrapWanted{{"n1", "n2", "n3"}});
-    n1_.Hear(kN2, BootstrapWanted{{"n1", "n2", "n3"}});
-    n1_.Advance(50);
+  for (int i = 0; i < 40 && n1_.raft().is_leader(); ++i) {
+    n1_.Receive({"n2", Incarnation(99)}, BootstrapWanted{{"n1", "n2", "n3"}});
+    n1_.Receive(kN2, BootstrapWanted{{"n1", "n2", "n3"}});
+    n1_.AdvanceTime(50);
   }
-  EXPECT_FALSE(n1_.raft().leads());
+  EXPECT_FALSE(n1_.raft().is_leader());
 }
 
 // --- What a follower answers --------------------------------------------------------------------
@@ -181,35 +181,35 @@ constexpr BootId kBootIdOfN2(0x2fe);
 constexpr BootId kBootIdOfN3(0x3fe);
 
 TEST(Echo, IdentifiesTheAnsweredMessage) {
-  NodeUnderTest n1(2, {Bootstrap()});
-  n1.Hear(kN2, AppendEntries{Term(3), At(1, 1), {Noop(3, 2)}, Index(1), 41, kBootIdOfN2});
-  EXPECT_EQ(n1.Last<AppendReply>()->echo, (RoundEcho{kBootIdOfN2, Term(3), 41}));
-  n1.Hear(kN2, AppendEntries{Term(3), At(3, 7), {}, Index(1), 42, kBootIdOfN2});
-  EXPECT_EQ(n1.Last<AppendReply>()->echo, (RoundEcho{kBootIdOfN2, Term(3), 42}));
-  n1.Hear(kN2, Chunk(3, 43, kBootIdOfN2, 0, 0));
-  EXPECT_EQ(n1.Last<InstallReply>()->echo, (ProbeEcho{kBootIdOfN2, Term(3), 43}));
+  NodeUnderTest n1(2, {BootstrapEntry()});
+  n1.Receive(kN2, AppendEntries{Term(3), At(1, 1), {NoOpEntry(3, 2)}, Index(1), 41, kBootIdOfN2});
+  EXPECT_EQ(n1.LastMessage<AppendReply>()->echo, (RoundEcho{kBootIdOfN2, Term(3), 41}));
+  n1.Receive(kN2, AppendEntries{Term(3), At(3, 7), {}, Index(1), 42, kBootIdOfN2});
+  EXPECT_EQ(n1.LastMessage<AppendReply>()->echo, (RoundEcho{kBootIdOfN2, Term(3), 42}));
+  n1.Receive(kN2, Chunk(3, 43, kBootIdOfN2, 0, 0));
+  EXPECT_EQ(n1.LastMessage<InstallReply>()->echo, (ProbeEcho{kBootIdOfN2, Term(3), 43}));
 }
 
 TEST(Echo, IsNotGivenToALeaderOfAnOlderTerm) {
-  NodeUnderTest n1(3, {Bootstrap()});
-  n1.Hear(kN2, AppendEntries{Term(2), At(1, 1), {}, Index(1), 41, kBootIdOfN2});
-  n1.Hear(kN2, Chunk(2, 41, kBootIdOfN2, 0, 0));
-  EXPECT_EQ(n1.said(), 2u);
-  EXPECT_EQ(n1.Count<NewerTerm>(), 2u);
+  NodeUnderTest n1(3, {BootstrapEntry()});
+  n1.Receive(kN2, AppendEntries{Term(2), At(1, 1), {}, Index(1), 41, kBootIdOfN2});
+  n1.Receive(kN2, Chunk(2, 41, kBootIdOfN2, 0, 0));
+  EXPECT_EQ(n1.message_count(), 2u);
+  EXPECT_EQ(n1.CountMessages<NewerTerm>(), 2u);
 }
 
 // n2 leads in term 3 and has sent a chunk, which the disk has not written yet.
 class Later : public testing::Test {
  protected:
-  Later() : n1_(2, {Bootstrap()}) {
-    n1_.Hear(kN2, Chunk(3, 41, kBootIdOfN2, 0, 100));
-    n1_.Forget();
+  Later() : n1_(2, {BootstrapEntry()}) {
+    n1_.Receive(kN2, Chunk(3, 41, kBootIdOfN2, 0, 100));
+    n1_.ClearMessages();
   }
   void Written() {
-    n1_.Do([&](Raft* raft, Time) { raft->ChunkWritten(kFile, 100, true); });
+    n1_.Perform([&](Raft* raft, Time) { raft->OnChunkWritten(kFile, 100, true); });
   }
   void Installed() {
-    n1_.Do([&](Raft* raft, Time now) { raft->SnapshotInstalled(now, kFile); });
+    n1_.Perform([&](Raft* raft, Time now) { raft->OnSnapshotInstalled(now, kFile); });
   }
 
   NodeUnderTest n1_;
@@ -217,48 +217,48 @@ class Later : public testing::Test {
 
 TEST_F(Later, TheLeaderThatAskedIsAnswered) {
   Written();
-  EXPECT_EQ(n1_.Last<InstallReply>()->echo, (ProbeEcho{kBootIdOfN2, Term(3), 41}));
+  EXPECT_EQ(n1_.LastMessage<InstallReply>()->echo, (ProbeEcho{kBootIdOfN2, Term(3), 41}));
   Installed();
-  EXPECT_EQ(n1_.Last<AppendReply>()->echo, (RoundEcho{kBootIdOfN2, Term(3), 0}));
+  EXPECT_EQ(n1_.LastMessage<AppendReply>()->echo, (RoundEcho{kBootIdOfN2, Term(3), 0}));
 }
 
 TEST_F(Later, TheLastProbeOfThatLeaderIsAnswered) {
-  n1_.Hear(kN2, Chunk(3, 43, kBootIdOfN2, 0, 0));
-  n1_.Hear(kN2, Chunk(3, 42, kBootIdOfN2, 0, 0));
+  n1_.Receive(kN2, Chunk(3, 43, kBootIdOfN2, 0, 0));
+  n1_.Receive(kN2, Chunk(3, 42, kBootIdOfN2, 0, 0));
   Written();
-  EXPECT_EQ(n1_.Last<InstallReply>()->echo, (ProbeEcho{kBootIdOfN2, Term(3), 43}));
+  EXPECT_EQ(n1_.LastMessage<InstallReply>()->echo, (ProbeEcho{kBootIdOfN2, Term(3), 43}));
 }
 
 TEST_F(Later, AnotherLeaderIsNotAnswered) {
-  n1_.Hear(kN3, AppendEntries{Term(4), At(1, 1), {}, Index(1), 90, kBootIdOfN3});
-  n1_.Forget();
+  n1_.Receive(kN3, AppendEntries{Term(4), At(1, 1), {}, Index(1), 90, kBootIdOfN3});
+  n1_.ClearMessages();
   Written();
   Installed();
-  EXPECT_EQ(n1_.said(), 0u) << "n3 has asked nothing of it";
+  EXPECT_EQ(n1_.message_count(), 0u) << "n3 has asked nothing of it";
 }
 
 TEST_F(Later, NobodyIsAnsweredOnceANewerTermHasBegun) {
-  n1_.Hear(kN3, NewerTerm{Term(4)});
+  n1_.Receive(kN3, NewerTerm{Term(4)});
   Written();
   Installed();
-  EXPECT_EQ(n1_.said(), 0u);
+  EXPECT_EQ(n1_.message_count(), 0u);
 }
 
 TEST_F(Later, TheSameNameInALaterTermIsNotAnswered) {
-  n1_.Hear(kN2, AppendEntries{Term(4), At(1, 1), {}, Index(1), 1, kBootIdOfN2});
-  n1_.Forget();
+  n1_.Receive(kN2, AppendEntries{Term(4), At(1, 1), {}, Index(1), 1, kBootIdOfN2});
+  n1_.ClearMessages();
   Written();
   Installed();
-  EXPECT_EQ(n1_.said(), 0u) << "its probes began anew";
+  EXPECT_EQ(n1_.message_count(), 0u) << "its probes began anew";
 }
 
 TEST_F(Later, TheMostRecentSenderIsAnswered) {
-  n1_.Hear(kN3, Chunk(4, 2, kBootIdOfN3, 100, 0));
-  n1_.Forget();
+  n1_.Receive(kN3, Chunk(4, 2, kBootIdOfN3, 100, 0));
+  n1_.ClearMessages();
   Written();
-  EXPECT_EQ(n1_.Last<InstallReply>()->echo, (ProbeEcho{kBootIdOfN3, Term(4), 2}));
+  EXPECT_EQ(n1_.LastMessage<InstallReply>()->echo, (ProbeEcho{kBootIdOfN3, Term(4), 2}));
   Installed();
-  EXPECT_EQ(n1_.Last<AppendReply>()->echo, (RoundEcho{kBootIdOfN3, Term(4), 0}));
+  EXPECT_EQ(n1_.LastMessage<AppendReply>()->echo, (RoundEcho{kBootIdOfN3, Term(4), 0}));
 }
 
 }  // namespace

@@ -12,7 +12,7 @@ namespace {
 // n1 leads in term 2, with the bootstrap entry and its term's first on disk, and so do n2 and n3.
 class HungDisk : public testing::Test {
  protected:
-  HungDisk() : n1_(1, {Bootstrap()}) {
+  HungDisk() : n1_(1, {BootstrapEntry()}) {
     n1_.Elect();
     n1_.Persist();
     Acknowledge(kN2, 2);
@@ -20,19 +20,20 @@ class HungDisk : public testing::Test {
   }
 
   void Acknowledge(const Member& peer, uint64_t match) {
-    n1_.Hear(peer, Replied(Term(2), n1_.Last<AppendEntries>()->round, Appended{Index(match)}));
+    n1_.Receive(peer, MakeAppendReply(Term(2), n1_.LastMessage<AppendEntries>()->round,
+                                      AppendAccepted{Index(match)}));
   }
   // For `ms` milliseconds n2 has everything up to `n2` on disk, and n3 everything up to `n3`. Zero
   // means that it does not answer.
   void Run(int64_t ms, uint64_t n2, uint64_t n3) {
-    for (int64_t passed = 0; passed < ms && n1_.raft().leads(); passed += 50) {
-      n1_.Advance(50);
-      if (!n1_.raft().leads()) return;
+    for (int64_t passed = 0; passed < ms && n1_.raft().is_leader(); passed += 50) {
+      n1_.AdvanceTime(50);
+      if (!n1_.raft().is_leader()) return;
       if (n2 != 0) Acknowledge(kN2, n2);
       if (n3 != 0) Acknowledge(kN3, n3);
     }
   }
-  bool leads() { return n1_.raft().leads(); }
+  bool leads() { return n1_.raft().is_leader(); }
 
   NodeUnderTest n1_;
 };
@@ -43,12 +44,12 @@ TEST_F(HungDisk, EndsALeadershipAfterThreeElectionTimeouts) {
   Run(1'500, 3, 3);
   EXPECT_TRUE(leads());
   EXPECT_EQ(n1_.raft().commit_index(), Index(3)) << "the others are a majority";
-  EXPECT_TRUE(n1_.Confirmed(read));
+  EXPECT_TRUE(n1_.IsReadConfirmed(read));
   Run(50, 3, 3);
   n1_.StartRead();
-  n1_.Advance(50);
+  n1_.AdvanceTime(50);
   EXPECT_FALSE(leads());
-  EXPECT_EQ(n1_.last().lost_reads.size(), 1u);
+  EXPECT_EQ(n1_.last_ready().failed_reads.size(), 1u);
 }
 
 TEST_F(HungDisk, TimeoutCountsFromTheFirstUnsyncedEntry) {
@@ -111,31 +112,31 @@ TEST_F(HungDisk, PreventsCampaigning) {
   n1_.Propose();
   Run(2'000, 3, 3);
   ASSERT_FALSE(leads());
-  n1_.Forget();
-  for (int i = 0; i < 20; ++i) n1_.Advance(500);
+  n1_.ClearMessages();
+  for (int i = 0; i < 20; ++i) n1_.AdvanceTime(500);
   EXPECT_EQ(n1_.raft().role(), Raft::Role::kFollower);
-  EXPECT_EQ(n1_.said(), 0u);
+  EXPECT_EQ(n1_.message_count(), 0u);
   n1_.Persist();
-  for (int i = 0; i < 2; ++i) n1_.Advance(500);
+  for (int i = 0; i < 2; ++i) n1_.AdvanceTime(500);
   EXPECT_EQ(n1_.raft().role(), Raft::Role::kCandidate);
 }
 
 // The candidate's own vote is being written. It stays a candidate, and asks for no pre-votes.
 TEST(HungDiskOfACandidate, StartsNoNewElectionUntilItsVoteIsDurable) {
-  NodeUnderTest n1(1, {Bootstrap()});
+  NodeUnderTest n1(1, {BootstrapEntry()});
   n1.Campaign();
   ASSERT_EQ(n1.raft().term(), Term(2));
-  n1.Forget();
-  for (int i = 0; i < 10; ++i) n1.Advance(500);
-  EXPECT_EQ(n1.said(), 0u);
+  n1.ClearMessages();
+  for (int i = 0; i < 10; ++i) n1.AdvanceTime(500);
+  EXPECT_EQ(n1.message_count(), 0u);
   EXPECT_EQ(n1.raft().term(), Term(2));
   n1.Persist();
-  n1.Hear(kN2, Vote{Term(2), ElectionKind::kElection, Term(2), true});
-  EXPECT_TRUE(n1.raft().leads());
+  n1.Receive(kN2, Vote{Term(2), ElectionKind::kElection, Term(2), true});
+  EXPECT_TRUE(n1.raft().is_leader());
 }
 
 EntryRef BootstrapOf(std::vector<ConfiguredMember> members) {
-  const ConfigurationEntry entry{{kCluster, std::move(members)}, Stamp(1)};
+  const ConfigurationEntry entry{{kCluster, std::move(members)}, TermStamp(1)};
   return std::make_shared<const Entry>(Entry{{Term(1), Index(1)}, entry});
 }
 
@@ -143,20 +144,20 @@ EntryRef BootstrapOf(std::vector<ConfiguredMember> members) {
 TEST(SlowDiskOfOne, IsWaitedForInOneTerm) {
   NodeUnderTest n1(1, {BootstrapOf({kN1})});
   ASSERT_EQ(n1.raft().term(), Term(2));
-  for (int i = 0; i < 10; ++i) n1.Advance(500);
+  for (int i = 0; i < 10; ++i) n1.AdvanceTime(500);
   EXPECT_EQ(n1.raft().term(), Term(2));
-  n1.Do([](Raft* raft, Time now) { raft->Persisted(now, 1); });
-  EXPECT_TRUE(n1.raft().leads());
+  n1.Perform([](Raft* raft, Time now) { raft->OnPersisted(now, 1); });
+  EXPECT_TRUE(n1.raft().is_leader());
 }
 
 TEST(SlowDiskOfTwo, IsWaitedForInOneTerm) {
   NodeUnderTest n1(1, {BootstrapOf({kN1, kN2})});
   n1.Campaign();
-  for (int i = 0; i < 10; ++i) n1.Advance(500);
+  for (int i = 0; i < 10; ++i) n1.AdvanceTime(500);
   EXPECT_EQ(n1.raft().term(), Term(2));
   n1.Persist();
-  n1.Hear(kN2, Vote{Term(2), ElectionKind::kElection, Term(2), true});
-  EXPECT_TRUE(n1.raft().leads());
+  n1.Receive(kN2, Vote{Term(2), ElectionKind::kElection, Term(2), true});
+  EXPECT_TRUE(n1.raft().is_leader());
 }
 
 // No other node could lead.
@@ -164,21 +165,22 @@ TEST(HungDiskOfTwo, ChangesNothing) {
   NodeUnderTest n1(1, {BootstrapOf({kN1, kN2})});
   n1.Elect();
   for (int i = 0; i < 200; ++i) {
-    n1.Advance(50);
-    n1.Hear(kN2, Replied(Term(2), n1.Last<AppendEntries>()->round, Appended{Index(2)}));
+    n1.AdvanceTime(50);
+    n1.Receive(kN2, MakeAppendReply(Term(2), n1.LastMessage<AppendEntries>()->round,
+                                    AppendAccepted{Index(2)}));
   }
-  EXPECT_TRUE(n1.raft().leads());
+  EXPECT_TRUE(n1.raft().is_leader());
 }
 
 TEST(AbandonedRead, IsNeitherConfirmedNorLost) {
-  NodeUnderTest n1(1, {Bootstrap()});
+  NodeUnderTest n1(1, {BootstrapEntry()});
   n1.Elect();
   const uint64_t first = n1.StartRead();
   const uint64_t second = n1.StartRead();
-  n1.Do([&](Raft* raft, Time) { raft->AbandonRead(first); });
-  EXPECT_EQ(n1.raft().open_reads(), 1u);
-  n1.Do([](Raft* raft, Time now) { raft->Quarantine(now); });
-  EXPECT_EQ(n1.last().lost_reads, std::vector<uint64_t>{second});
+  n1.Perform([&](Raft* raft, Time) { raft->AbandonRead(first); });
+  EXPECT_EQ(n1.raft().pending_read_count(), 1u);
+  n1.Perform([](Raft* raft, Time now) { raft->EnterQuarantine(now); });
+  EXPECT_EQ(n1.last_ready().failed_reads, std::vector<uint64_t>{second});
 }
 
 }  // namespace

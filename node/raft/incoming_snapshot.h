@@ -13,24 +13,24 @@ namespace tidemark::raft {
 
 // The data needed to reply to a leader's message later. The reply is sent only while this node
 // still follows that leader in the message's term.
-struct LeaderMessage {
+struct ReplyContext {
   Member leader;
   ProbeEcho echo;
 };
 
 struct IncomingSnapshot {
   Snapshot snapshot;
-  LeaderMessage last_message;  // the last message about this snapshot
-  uint64_t received = 0;       // all bytes before this offset were passed to the disk
-  uint64_t written = 0;        // everything before this offset is in the file
-  uint64_t unwritten_chunks = 0;
+  ReplyContext reply_context;   // the last message about this snapshot
+  uint64_t received_bytes = 0;  // all bytes before this offset were passed to the disk
+  uint64_t written_bytes = 0;   // everything before this offset is in the file
+  uint64_t unwritten_chunk_count = 0;
   // True if the disk had no space for a chunk. The transfer restarts once the disk has also
   // reported on the later chunks.
-  bool failed = false;
+  bool has_write_failed = false;
 
-  void StartOver() {
-    received = written = unwritten_chunks = 0;
-    failed = false;
+  void Restart() {
+    received_bytes = written_bytes = unwritten_chunk_count = 0;
+    has_write_failed = false;
   }
 };
 

@@ -17,7 +17,8 @@ namespace {
 
 // n1 follows n2, which leads in term 3. A snapshot replaces the committed entries up to index 5.
 NodeUnderTest WithBase(std::vector<EntryRef> log) {
-  return NodeUnderTest(Restored{{Term(3), {}}, Taken(), At(1, 5), std::move(log)}, Small());
+  return NodeUnderTest(RestoredState{{Term(3), {}}, MakeSnapshot(), At(1, 5), std::move(log)},
+                       SmallChunkOptions());
 }
 
 TEST(Base, IsCommittedAndPartOfTheCluster) {
@@ -25,60 +26,61 @@ TEST(Base, IsCommittedAndPartOfTheCluster) {
   EXPECT_EQ(n1.raft().commit_index(), Index(5));
   EXPECT_EQ(n1.raft().durable_index(), Index(5));
   EXPECT_EQ(n1.raft().cluster(), kCluster);
-  EXPECT_FALSE(n1.raft().unbootstrapped());
-  n1.Hear(kN3, RequestVote{ElectionKind::kElection, Term(4), At(1, 4)});
-  EXPECT_FALSE(n1.Last<Vote>()->granted);
-  n1.Hear(kN3, RequestVote{ElectionKind::kElection, Term(4), At(1, 5)});
-  EXPECT_TRUE(n1.Last<Vote>()->granted);
-  n1.Hear(kN2, RequestBootstrap{Term(9), {"n1", "n2", "n3"}});
-  EXPECT_FALSE(n1.Last<Vote>()->granted);
+  EXPECT_FALSE(n1.raft().needs_bootstrap());
+  n1.Receive(kN3, RequestVote{ElectionKind::kElection, Term(4), At(1, 4)});
+  EXPECT_FALSE(n1.LastMessage<Vote>()->granted);
+  n1.Receive(kN3, RequestVote{ElectionKind::kElection, Term(4), At(1, 5)});
+  EXPECT_TRUE(n1.LastMessage<Vote>()->granted);
+  n1.Receive(kN2, RequestBootstrap{Term(9), {"n1", "n2", "n3"}});
+  EXPECT_FALSE(n1.LastMessage<Vote>()->granted);
 }
 
 TEST(Base, IsTheLastPositionInAVoteRequest) {
   NodeUnderTest n1 = WithBase({});
-  n1.Advance(1'000);
-  EXPECT_EQ(n1.Last<RequestVote>()->last, At(1, 5));
+  n1.AdvanceTime(1'000);
+  EXPECT_EQ(n1.LastMessage<RequestVote>()->last_entry, At(1, 5));
 }
 
 TEST(Base, OverlappingAppendAddsOnlyLaterEntries) {
   NodeUnderTest n1 = WithBase({});
-  n1.Hear(kN2, Append(3, At(1, 3), {Noop(1, 4), Noop(1, 5), Noop(1, 6)}, 6));
-  EXPECT_EQ(n1.raft().log().last(), At(1, 6));
+  n1.Receive(
+      kN2, MakeAppendEntries(3, At(1, 3), {NoOpEntry(1, 4), NoOpEntry(1, 5), NoOpEntry(1, 6)}, 6));
+  EXPECT_EQ(n1.raft().log().last_position(), At(1, 6));
   EXPECT_EQ(n1.raft().commit_index(), Index(6));
-  ASSERT_NE(n1.Last<AppendReply>(), nullptr);
-  EXPECT_EQ(std::get<Appended>(n1.Last<AppendReply>()->result).match_index, Index(6));
+  ASSERT_NE(n1.LastMessage<AppendReply>(), nullptr);
+  EXPECT_EQ(std::get<AppendAccepted>(n1.LastMessage<AppendReply>()->result).match_index, Index(6));
 }
 
 TEST(Base, AppendOfCompactedEntriesIsAcknowledged) {
-  NodeUnderTest n1 = WithBase({Noop(1, 6)});
-  n1.Hear(kN2, Append(3, {}, {Bootstrap(), Noop(1, 2)}, 6));
-  EXPECT_EQ(std::get<Appended>(n1.Last<AppendReply>()->result).match_index, Index(2));
-  n1.Hear(kN2, Append(3, At(1, 3), {}, 6));
-  EXPECT_EQ(std::get<Appended>(n1.Last<AppendReply>()->result).match_index, Index(3));
-  EXPECT_EQ(n1.raft().log().last(), At(1, 6));
+  NodeUnderTest n1 = WithBase({NoOpEntry(1, 6)});
+  n1.Receive(kN2, MakeAppendEntries(3, {}, {BootstrapEntry(), NoOpEntry(1, 2)}, 6));
+  EXPECT_EQ(std::get<AppendAccepted>(n1.LastMessage<AppendReply>()->result).match_index, Index(2));
+  n1.Receive(kN2, MakeAppendEntries(3, At(1, 3), {}, 6));
+  EXPECT_EQ(std::get<AppendAccepted>(n1.LastMessage<AppendReply>()->result).match_index, Index(3));
+  EXPECT_EQ(n1.raft().log().last_position(), At(1, 6));
   EXPECT_EQ(n1.raft().commit_index(), Index(5));
 }
 
 TEST(Base, AppendEntriesThatContradictItChangeNothing) {
-  NodeUnderTest n1 = WithBase({Noop(1, 6)});
-  n1.Hear(kN2, Append(3, At(1, 4), {Noop(2, 5), Noop(2, 6)}, 6));
-  EXPECT_EQ(n1.Count<AppendReply>(), 0u) << "what is committed gives way to nobody";
-  EXPECT_EQ(n1.last().contradicted, Index(5));
-  EXPECT_EQ(n1.raft().log().last(), At(1, 6));
+  NodeUnderTest n1 = WithBase({NoOpEntry(1, 6)});
+  n1.Receive(kN2, MakeAppendEntries(3, At(1, 4), {NoOpEntry(2, 5), NoOpEntry(2, 6)}, 6));
+  EXPECT_EQ(n1.CountMessages<AppendReply>(), 0u) << "what is committed gives way to nobody";
+  EXPECT_EQ(n1.last_ready().contradicted_index, Index(5));
+  EXPECT_EQ(n1.raft().log().last_position(), At(1, 6));
 }
 
 TEST(Base, StaleTermAppendOfCompactedEntriesIsRejected) {
   NodeUnderTest n1 = WithBase({});
-  n1.Hear(kN2, Append(2, At(1, 3), {Noop(1, 4)}));
-  EXPECT_EQ(n1.Count<AppendReply>(), 0u);
-  EXPECT_EQ(*n1.Last<NewerTerm>(), NewerTerm{Term(3)});
+  n1.Receive(kN2, MakeAppendEntries(2, At(1, 3), {NoOpEntry(1, 4)}));
+  EXPECT_EQ(n1.CountMessages<AppendReply>(), 0u);
+  EXPECT_EQ(*n1.LastMessage<NewerTerm>(), NewerTerm{Term(3)});
 }
 
 TEST(Base, ConflictHintStopsAtTheCompactedLog) {
-  NodeUnderTest n1 = WithBase({Noop(1, 6), Noop(1, 7)});
-  n1.Hear(kN2, Append(3, At(2, 7), {}));
-  EXPECT_EQ(std::get<Conflict>(n1.Last<AppendReply>()->result),
-            (Conflict{Index(7), Term(1), Index(6)}));
+  NodeUnderTest n1 = WithBase({NoOpEntry(1, 6), NoOpEntry(1, 7)});
+  n1.Receive(kN2, MakeAppendEntries(3, At(2, 7), {}));
+  EXPECT_EQ(std::get<AppendConflict>(n1.LastMessage<AppendReply>()->result),
+            (AppendConflict{Index(7), Term(1), Index(6)}));
 }
 
 // --- A follower ---------------------------------------------------------------------------------
@@ -86,39 +88,41 @@ TEST(Base, ConflictHintStopsAtTheCompactedLog) {
 // n2 leads in term 3 and sends n1 the state at index 9 of term 2.
 class SnapshotFollower : public testing::Test {
  protected:
-  explicit SnapshotFollower(std::vector<EntryRef> log = {Bootstrap(), Noop(1, 2)})
-      : n1_(Restored{{Term(2), {}}, {}, {}, std::move(log)}, Small()) {}
+  explicit SnapshotFollower(std::vector<EntryRef> log = {BootstrapEntry(), NoOpEntry(1, 2)})
+      : n1_(RestoredState{{Term(2), {}}, {}, {}, std::move(log)}, SmallChunkOptions()) {}
 
   void Send(uint64_t offset, uint64_t bytes = 10, const Member& from = kN2, uint64_t term = 3) {
-    n1_.Hear(from, InstallSnapshot{Term(term), 4, ChunkOf(kSnapshot, offset, bytes), kBootId});
+    n1_.Receive(from, InstallSnapshot{Term(term), 4, ChunkOf(kSnapshot, offset, bytes), kBootId});
   }
   void Written(uint64_t end, bool taken = true) {
-    n1_.Do([&](Raft* raft, Time) { raft->ChunkWritten(kSnapshot, end, taken); });
+    n1_.Perform([&](Raft* raft, Time) { raft->OnChunkWritten(kSnapshot, end, taken); });
   }
   bool Installed() {
     bool replaces = false;
-    n1_.Do([&](Raft* raft, Time now) { replaces = raft->SnapshotInstalled(now, kSnapshot); });
+    n1_.Perform(
+        [&](Raft* raft, Time now) { replaces = raft->OnSnapshotInstalled(now, kSnapshot); });
     return replaces;
   }
-  size_t chunks() const { return n1_.last().snapshot_chunks.size(); }
+  size_t chunks() const { return n1_.last_ready().snapshot_chunks.size(); }
   void ExpectAnswer(uint64_t offset, uint64_t written, uint64_t term = 3) {
-    ASSERT_NE(n1_.Last<InstallReply>(), nullptr);
-    EXPECT_EQ(*n1_.Last<InstallReply>(), ReplyOf(term, 4, kSnapshot, offset, written));
+    ASSERT_NE(n1_.LastMessage<InstallReply>(), nullptr);
+    EXPECT_EQ(*n1_.LastMessage<InstallReply>(),
+              MakeInstallReply(term, 4, kSnapshot, offset, written));
   }
   static constexpr auto kAppended = [](const AppendReply* reply) {
-    const auto* appended = reply == nullptr ? nullptr : std::get_if<Appended>(&reply->result);
+    const auto* appended = reply == nullptr ? nullptr : std::get_if<AppendAccepted>(&reply->result);
     return appended == nullptr ? Index() : appended->match_index;
   };
 
-  const Snapshot kSnapshot = Taken(2, 9);
+  const Snapshot kSnapshot = MakeSnapshot(2, 9);
   NodeUnderTest n1_;
 };
 
 TEST_F(SnapshotFollower, AcceptsChunksInOrderAndRepliesOnceWritten) {
   Send(0);
   ASSERT_EQ(chunks(), 1u);
-  EXPECT_EQ(n1_.last().snapshot_chunks[0], ChunkOf(kSnapshot, 0));
-  EXPECT_EQ(n1_.Count<InstallReply>(), 0u);
+  EXPECT_EQ(n1_.last_ready().snapshot_chunks[0], ChunkOf(kSnapshot, 0));
+  EXPECT_EQ(n1_.CountMessages<InstallReply>(), 0u);
   Send(10);
   EXPECT_EQ(chunks(), 1u);
   Written(10);
@@ -142,7 +146,7 @@ TEST_F(SnapshotFollower, RejectsChunkOutOfOrder) {
   EXPECT_EQ(chunks(), 0u);
   ExpectAnswer(0, 0);
   Send(0);
-  n1_.Forget();
+  n1_.ClearMessages();
   Send(0);
   EXPECT_EQ(chunks(), 0u) << "twice";
   ExpectAnswer(10, 0);
@@ -164,12 +168,12 @@ TEST_F(SnapshotFollower, ResumesWithANewLeaderThatHasTheSameFile) {
 
 TEST_F(SnapshotFollower, RestartsTheTransferForAnotherFile) {
   Send(0);
-  const Snapshot other = Taken(2, 9, 99);
-  n1_.Hear(kN3, InstallSnapshot{Term(4), 1, ChunkOf(other, 10)});
-  EXPECT_EQ(n1_.Last<InstallReply>()->offset, 0u);
-  n1_.Hear(kN3, InstallSnapshot{Term(4), 1, ChunkOf(other, 0)});
+  const Snapshot other = MakeSnapshot(2, 9, 99);
+  n1_.Receive(kN3, InstallSnapshot{Term(4), 1, ChunkOf(other, 10)});
+  EXPECT_EQ(n1_.LastMessage<InstallReply>()->next_offset, 0u);
+  n1_.Receive(kN3, InstallSnapshot{Term(4), 1, ChunkOf(other, 0)});
   EXPECT_EQ(chunks(), 1u);
-  n1_.Hear(kN3, InstallSnapshot{Term(4), 1, ChunkOf(Taken(2, 8), 0)});
+  n1_.Receive(kN3, InstallSnapshot{Term(4), 1, ChunkOf(MakeSnapshot(2, 8), 0)});
   EXPECT_EQ(chunks(), 0u) << "an older one of the same leader is late";
 }
 
@@ -177,7 +181,7 @@ TEST_F(SnapshotFollower, RestartsTheTransferAfterAFullDisk) {
   Send(0);
   Send(10);
   Written(10, false);
-  n1_.Forget();
+  n1_.ClearMessages();
   Send(20);
   EXPECT_EQ(chunks(), 0u) << "the disk has not answered for the second piece";
   Written(20, false);
@@ -201,7 +205,7 @@ TEST_F(SnapshotFollower, RestartsTheTransferIfTheFileIsCorrupt) {
   Send(0, 100);
   Written(100);
   ExpectAnswer(100, 100);
-  n1_.Do([&](Raft* raft, Time) { raft->SnapshotRefused(kSnapshot); });
+  n1_.Perform([&](Raft* raft, Time) { raft->OnSnapshotRefused(kSnapshot); });
   Send(0, 0);
   ExpectAnswer(0, 0);
   EXPECT_EQ(n1_.raft().commit_index(), Index());
@@ -209,7 +213,7 @@ TEST_F(SnapshotFollower, RestartsTheTransferIfTheFileIsCorrupt) {
 
 TEST_F(SnapshotFollower, IgnoresWrittenChunksOfThePreviousFile) {
   Send(0, 50);
-  n1_.Do([&](Raft* raft, Time) { raft->SnapshotRefused(kSnapshot); });
+  n1_.Perform([&](Raft* raft, Time) { raft->OnSnapshotRefused(kSnapshot); });
   Send(0);
   Written(50);
   ExpectAnswer(10, 10);
@@ -218,63 +222,63 @@ TEST_F(SnapshotFollower, IgnoresWrittenChunksOfThePreviousFile) {
 TEST_F(SnapshotFollower, AcknowledgesOnlyAfterTheInstall) {
   Send(0, 100);
   Written(100);
-  EXPECT_EQ(n1_.Count<AppendReply>(), 0u);
+  EXPECT_EQ(n1_.CountMessages<AppendReply>(), 0u);
   EXPECT_TRUE(Installed());
-  EXPECT_EQ(n1_.Sent<AppendReply>(), nullptr) << "its log does not say so yet";
-  ASSERT_EQ(n1_.last().records.size(), 1u);
-  EXPECT_EQ(std::get<LogBase>(n1_.last().records[0]), (LogBase{At(2, 9), kCluster}));
+  EXPECT_EQ(n1_.LastSent<AppendReply>(), nullptr) << "its log does not say so yet";
+  ASSERT_EQ(n1_.last_ready().records.size(), 1u);
+  EXPECT_EQ(std::get<LogBase>(n1_.last_ready().records[0]), (LogBase{At(2, 9), kCluster}));
   n1_.Persist();
-  EXPECT_EQ(kAppended(n1_.Sent<AppendReply>()), Index(9));
-  EXPECT_EQ(n1_.Sent<AppendReply>()->echo.round, 0u) << "it proves none";
+  EXPECT_EQ(kAppended(n1_.LastSent<AppendReply>()), Index(9));
+  EXPECT_EQ(n1_.LastSent<AppendReply>()->echo.round, 0u) << "it proves none";
   EXPECT_EQ(n1_.raft().log().base(), At(2, 9));
   EXPECT_EQ(n1_.raft().commit_index(), Index(9));
   EXPECT_EQ(n1_.raft().durable_index(), Index(9));
   EXPECT_EQ(n1_.raft().snapshot(), kSnapshot);
-  n1_.Hear(kN2, Append(3, At(2, 9), {Noop(3, 10)}, 10));
+  n1_.Receive(kN2, MakeAppendEntries(3, At(2, 9), {NoOpEntry(3, 10)}, 10));
   EXPECT_EQ(n1_.raft().commit_index(), Index(10));
 }
 
 TEST_F(SnapshotFollower, AcknowledgesAnAlreadyCommittedSnapshotImmediately) {
-  n1_.Hear(kN2, Append(3, At(1, 2), {Noop(2, 3), Noop(2, 4)}, 4));
-  n1_.Forget();
-  n1_.Hear(kN2, InstallSnapshot{Term(3), 5, ChunkOf(Taken(2, 4), 0)});
+  n1_.Receive(kN2, MakeAppendEntries(3, At(1, 2), {NoOpEntry(2, 3), NoOpEntry(2, 4)}, 4));
+  n1_.ClearMessages();
+  n1_.Receive(kN2, InstallSnapshot{Term(3), 5, ChunkOf(MakeSnapshot(2, 4), 0)});
   EXPECT_EQ(chunks(), 0u);
-  EXPECT_EQ(kAppended(n1_.Last<AppendReply>()), Index(4));
-  EXPECT_EQ(n1_.Last<AppendReply>()->echo.round, 0u);
+  EXPECT_EQ(kAppended(n1_.LastMessage<AppendReply>()), Index(4));
+  EXPECT_EQ(n1_.LastMessage<AppendReply>()->echo.round, 0u);
 }
 
 TEST_F(SnapshotFollower, SkipsTheInstallIfItCaughtUpMeanwhile) {
   Send(0, 100);
   Written(100);
   std::vector<EntryRef> entries;
-  for (uint64_t i = 3; i <= 12; ++i) entries.push_back(Noop(2, i));
-  n1_.Hear(kN2, Append(3, At(1, 2), entries, 11));
+  for (uint64_t i = 3; i <= 12; ++i) entries.push_back(NoOpEntry(2, i));
+  n1_.Receive(kN2, MakeAppendEntries(3, At(1, 2), entries, 11));
   EXPECT_FALSE(Installed());
-  EXPECT_EQ(n1_.raft().log().last(), At(2, 12));
+  EXPECT_EQ(n1_.raft().log().last_position(), At(2, 12));
   EXPECT_EQ(n1_.raft().commit_index(), Index(11));
   EXPECT_EQ(n1_.raft().snapshot(), kSnapshot);
 }
 
 TEST_F(SnapshotFollower, NoLongerReceivesASnapshotOnceANewLeaderHasSentItsEntries) {
-  EXPECT_FALSE(n1_.raft().receives_snapshot());
+  EXPECT_FALSE(n1_.raft().is_receiving_snapshot());
   Send(0);
-  EXPECT_TRUE(n1_.raft().receives_snapshot());
+  EXPECT_TRUE(n1_.raft().is_receiving_snapshot());
   std::vector<EntryRef> entries;
-  for (uint64_t i = 3; i <= 9; ++i) entries.push_back(Noop(2, i));
-  n1_.Hear(kN3, Append(4, At(1, 2), entries, 9));
-  EXPECT_FALSE(n1_.raft().receives_snapshot());
+  for (uint64_t i = 3; i <= 9; ++i) entries.push_back(NoOpEntry(2, i));
+  n1_.Receive(kN3, MakeAppendEntries(4, At(1, 2), entries, 9));
+  EXPECT_FALSE(n1_.raft().is_receiving_snapshot());
 }
 
 TEST_F(SnapshotFollower, ReceivesAWholeSnapshotUntilItIsLoadedEvenAfterCatchingUp) {
   Send(0, 100);
   Written(100);
   std::vector<EntryRef> entries;
-  for (uint64_t i = 3; i <= 9; ++i) entries.push_back(Noop(2, i));
-  n1_.Hear(kN2, Append(3, At(1, 2), entries, 9));
+  for (uint64_t i = 3; i <= 9; ++i) entries.push_back(NoOpEntry(2, i));
+  n1_.Receive(kN2, MakeAppendEntries(3, At(1, 2), entries, 9));
   n1_.Persist();
-  EXPECT_TRUE(n1_.raft().receives_snapshot());
+  EXPECT_TRUE(n1_.raft().is_receiving_snapshot());
   Installed();
-  EXPECT_FALSE(n1_.raft().receives_snapshot());
+  EXPECT_FALSE(n1_.raft().is_receiving_snapshot());
 }
 
 class FollowerShortOfMemory : public SnapshotFollower {
@@ -286,14 +290,14 @@ class FollowerShortOfMemory : public SnapshotFollower {
   }
   bool BeginsLoad(const Snapshot& snapshot) {
     bool begins = false;
-    n1_.Do([&](Raft* raft, Time now) { begins = raft->BeginLoad(now, snapshot); });
+    n1_.Perform([&](Raft* raft, Time now) { begins = raft->BeginSnapshotLoad(now, snapshot); });
     return begins;
   }
 };
 
 TEST_F(FollowerShortOfMemory, LoadsOnlyTheSnapshotThatItReceivedLast) {
   ReceiveAll();
-  EXPECT_FALSE(BeginsLoad(Taken(2, 8)));
+  EXPECT_FALSE(BeginsLoad(MakeSnapshot(2, 8)));
   EXPECT_TRUE(BeginsLoad(kSnapshot));
 }
 
@@ -308,15 +312,15 @@ TEST_F(FollowerShortOfMemory, ReceivesAPartialSnapshotAnewInsteadOfLoadingIt) {
 TEST_F(FollowerShortOfMemory, KeepsItsKeysIfItHasCaughtUpMeanwhile) {
   ReceiveAll();
   std::vector<EntryRef> entries;
-  for (uint64_t i = 3; i <= 9; ++i) entries.push_back(Noop(2, i));
-  n1_.Hear(kN2, Append(3, At(1, 2), entries, 9));
+  for (uint64_t i = 3; i <= 9; ++i) entries.push_back(NoOpEntry(2, i));
+  n1_.Receive(kN2, MakeAppendEntries(3, At(1, 2), entries, 9));
   EXPECT_FALSE(BeginsLoad(kSnapshot));
 }
 
 TEST_F(FollowerShortOfMemory, KeepsItsKeysIfItWasElectedMeanwhile) {
   ReceiveAll();
   n1_.Elect();
-  ASSERT_TRUE(n1_.raft().leads());
+  ASSERT_TRUE(n1_.raft().is_leader());
   EXPECT_FALSE(BeginsLoad(kSnapshot));
 }
 
@@ -331,13 +335,13 @@ TEST_F(FollowerShortOfMemory, GivesUpItsCandidacyToLoad) {
 TEST_F(SnapshotFollower, RefusesALeaderOfAnOlderTerm) {
   Send(0, 10, kN2, 1);
   EXPECT_EQ(chunks(), 0u);
-  EXPECT_EQ(*n1_.Last<NewerTerm>(), NewerTerm{Term(2)});
-  EXPECT_EQ(n1_.Count<InstallReply>(), 0u) << "it says nothing of the file, and no round";
+  EXPECT_EQ(*n1_.LastMessage<NewerTerm>(), NewerTerm{Term(2)});
+  EXPECT_EQ(n1_.CountMessages<InstallReply>(), 0u) << "it says nothing of the file, and no round";
   EXPECT_EQ(n1_.raft().leader(), "");
 }
 
 TEST_F(SnapshotFollower, RefusesASnapshotOfALaterTermThanItsSenders) {
-  n1_.Hear(kN2, InstallSnapshot{Term(3), 4, ChunkOf(Taken(4, 9), 0)});
+  n1_.Receive(kN2, InstallSnapshot{Term(3), 4, ChunkOf(MakeSnapshot(4, 9), 0)});
   EXPECT_EQ(chunks(), 0u);
   EXPECT_FALSE(n1_.events().empty());
 }
@@ -346,26 +350,26 @@ TEST_F(SnapshotFollower, RefusesASnapshotOfALaterTermThanItsSenders) {
 TEST_F(SnapshotFollower, ChunksDoNotResetTheElectionTimer) {
   Send(0);
   n1_.Persist();
-  n1_.Forget();
+  n1_.ClearMessages();
   for (uint64_t offset = 10; offset < 100; offset += 10) {
-    n1_.Advance(50);
+    n1_.AdvanceTime(50);
     Send(offset);
   }
-  n1_.Advance(50);
-  EXPECT_GT(n1_.Count<RequestVote>(), 0u);
+  n1_.AdvanceTime(50);
+  EXPECT_GT(n1_.CountMessages<RequestVote>(), 0u);
 }
 
 // The dead leader's chunks do not make it a follower again. A heartbeat does.
 TEST_F(SnapshotFollower, ChunkDoesNotTurnACandidateIntoAFollower) {
   Send(0);
   n1_.Persist();
-  n1_.Advance(1'000);
+  n1_.AdvanceTime(1'000);
   ASSERT_EQ(n1_.raft().role(), Raft::Role::kCandidate);
   Send(10);
   EXPECT_EQ(chunks(), 0u);
-  n1_.Hear(kN3, RequestVote{ElectionKind::kPreVote, Term(4), At(2, 9)});
-  EXPECT_TRUE(n1_.Last<Vote>()->granted);
-  n1_.Hear(kN2, Append(3, At(2, 9), {}));
+  n1_.Receive(kN3, RequestVote{ElectionKind::kPreVote, Term(4), At(2, 9)});
+  EXPECT_TRUE(n1_.LastMessage<Vote>()->granted);
+  n1_.Receive(kN2, MakeAppendEntries(3, At(2, 9), {}));
   Send(10);
   EXPECT_EQ(chunks(), 1u);
 }
@@ -374,20 +378,20 @@ TEST_F(SnapshotFollower, ChunkDoesNotTurnACandidateIntoAFollower) {
 TEST_F(SnapshotFollower, ChunkDoesNotRestoreTheLeaderOnAFullDisk) {
   Send(0);
   n1_.Persist();
-  n1_.Do([](Raft* raft, Time) { raft->SetSpace(1, 0); });
-  n1_.Advance(1'000);
+  n1_.Perform([](Raft* raft, Time) { raft->SetFreeSpace(1, 0); });
+  n1_.AdvanceTime(1'000);
   ASSERT_EQ(n1_.raft().leader(), "");
   Send(10);
-  n1_.Hear(kN3, RequestVote{ElectionKind::kPreVote, Term(4), At(2, 9)});
-  EXPECT_TRUE(n1_.Last<Vote>()->granted);
+  n1_.Receive(kN3, RequestVote{ElectionKind::kPreVote, Term(4), At(2, 9)});
+  EXPECT_TRUE(n1_.LastMessage<Vote>()->granted);
 }
 
 TEST_F(SnapshotFollower, SendsNoReplyAfterItsElectionTimeout) {
   Send(0);
-  n1_.Advance(1'000);
-  n1_.Forget();
+  n1_.AdvanceTime(1'000);
+  n1_.ClearMessages();
   Written(10);
-  EXPECT_EQ(n1_.said(), 0u);
+  EXPECT_EQ(n1_.message_count(), 0u);
 }
 
 // A new cluster was forced on n3 by mistake, so two leaders bring n1 up to date.
@@ -396,9 +400,9 @@ class SnapshotOfOneOfTwoClusters : public SnapshotFollower {
   SnapshotOfOneOfTwoClusters() : SnapshotFollower({}) {}
 
   void HearTheOther() {
-    const ConfigurationEntry body{{kOther, {kN3}}, Stamp(5)};
+    const ConfigurationEntry body{{kOther, {kN3}}, TermStamp(5)};
     const auto first = std::make_shared<const Entry>(Entry{{Term(4), Index(1)}, body});
-    n1_.Hear(kN3, Append(4, {}, {first}, 1), kOther);
+    n1_.Receive(kN3, MakeAppendEntries(4, {}, {first}, 1), kOther);
   }
   static constexpr ClusterId kOther{0xdef};
 };
@@ -410,7 +414,7 @@ TEST_F(SnapshotOfOneOfTwoClusters, BelongsToTheLogThatFollows) {
   EXPECT_TRUE(Installed());
   HearTheOther();
   EXPECT_EQ(n1_.raft().cluster(), kCluster);
-  EXPECT_EQ(n1_.raft().log().last(), At(2, 9));
+  EXPECT_EQ(n1_.raft().log().last_position(), At(2, 9));
 }
 
 TEST_F(SnapshotOfOneOfTwoClusters, MayBeLeftBeforeItIsComplete) {
@@ -425,21 +429,21 @@ class TwoSnapshotsOfOneCluster : public SnapshotOfOneOfTwoClusters {
  protected:
   TwoSnapshotsOfOneCluster() {
     Send(0, 100);
-    n1_.Hear(kN2, InstallSnapshot{Term(3), 5, ChunkOf(kNext, 0, 100), kBootId});
+    n1_.Receive(kN2, InstallSnapshot{Term(3), 5, ChunkOf(kNext, 0, 100), kBootId});
   }
   void ExpectToBelongToTheSecond() {
     HearTheOther();
     EXPECT_TRUE(n1_.raft().log().empty()) << "the disk installs the second one";
-    n1_.Do([&](Raft* raft, Time now) { raft->SnapshotInstalled(now, kNext); });
+    n1_.Perform([&](Raft* raft, Time now) { raft->OnSnapshotInstalled(now, kNext); });
     EXPECT_EQ(n1_.raft().cluster(), kCluster);
-    EXPECT_EQ(n1_.raft().log().last(), At(2, 12));
+    EXPECT_EQ(n1_.raft().log().last_position(), At(2, 12));
   }
 
-  const Snapshot kNext = Taken(2, 12);
+  const Snapshot kNext = MakeSnapshot(2, 12);
 };
 
 TEST_F(TwoSnapshotsOfOneCluster, SecondBindsTheNodeIfTheFirstIsCorrupt) {
-  n1_.Do([&](Raft* raft, Time) { raft->SnapshotRefused(kSnapshot); });
+  n1_.Perform([&](Raft* raft, Time) { raft->OnSnapshotRefused(kSnapshot); });
   ExpectToBelongToTheSecond();
 }
 
@@ -449,8 +453,8 @@ TEST_F(TwoSnapshotsOfOneCluster, SecondBindsTheNodeIfTheFirstLacksSpace) {
 }
 
 TEST_F(TwoSnapshotsOfOneCluster, NodeIsUnboundOnceBothAreRejected) {
-  n1_.Do([&](Raft* raft, Time) { raft->SnapshotRefused(kSnapshot); });
-  n1_.Do([&](Raft* raft, Time) { raft->SnapshotRefused(kNext); });
+  n1_.Perform([&](Raft* raft, Time) { raft->OnSnapshotRefused(kSnapshot); });
+  n1_.Perform([&](Raft* raft, Time) { raft->OnSnapshotRefused(kNext); });
   HearTheOther();
   EXPECT_EQ(n1_.raft().cluster(), kOther);
   EXPECT_EQ(n1_.raft().commit_index(), Index(1));
@@ -458,24 +462,24 @@ TEST_F(TwoSnapshotsOfOneCluster, NodeIsUnboundOnceBothAreRejected) {
 
 // Everybody else was emptied, and begins a new cluster.
 TEST(InstalledSnapshot, KeepsItsNodeOutOfANewCluster) {
-  NodeUnderTest n2(Restored{}, Small(), kN2);
-  n2.Hear(kN3, InstallSnapshot{Term(3), 4, ChunkOf(Taken(2, 9), 0, 100), kBootId});
-  n2.Hear(kN1, RequestBootstrap{Term(4), {"n1", "n2", "n3"}});
-  ASSERT_NE(n2.Last<Vote>(), nullptr);
-  EXPECT_FALSE(n2.Last<Vote>()->granted);
-  n2.Do([](Raft* raft, Time) { raft->SnapshotRefused(Taken(2, 9)); });
-  n2.Hear(kN1, RequestBootstrap{Term(5), {"n1", "n2", "n3"}});
-  EXPECT_TRUE(n2.Last<Vote>()->granted) << "it has nothing";
+  NodeUnderTest n2(RestoredState{}, SmallChunkOptions(), kN2);
+  n2.Receive(kN3, InstallSnapshot{Term(3), 4, ChunkOf(MakeSnapshot(2, 9), 0, 100), kBootId});
+  n2.Receive(kN1, RequestBootstrap{Term(4), {"n1", "n2", "n3"}});
+  ASSERT_NE(n2.LastMessage<Vote>(), nullptr);
+  EXPECT_FALSE(n2.LastMessage<Vote>()->granted);
+  n2.Perform([](Raft* raft, Time) { raft->OnSnapshotRefused(MakeSnapshot(2, 9)); });
+  n2.Receive(kN1, RequestBootstrap{Term(5), {"n1", "n2", "n3"}});
+  EXPECT_TRUE(n2.LastMessage<Vote>()->granted) << "it has nothing";
 }
 
 // Entries 8 to 10. The snapshot ends with entry 9.
 class SnapshotOfATail : public SnapshotFollower {
  protected:
   static std::vector<EntryRef> LogOf(uint64_t term) {
-    std::vector<EntryRef> log{Bootstrap()};
-    for (uint64_t i = 2; i <= 8; ++i) log.push_back(Noop(1, i));
-    log.push_back(Noop(term, 9));
-    log.push_back(Noop(term, 10));
+    std::vector<EntryRef> log{BootstrapEntry()};
+    for (uint64_t i = 2; i <= 8; ++i) log.push_back(NoOpEntry(1, i));
+    log.push_back(NoOpEntry(term, 9));
+    log.push_back(NoOpEntry(term, 10));
     return log;
   }
   explicit SnapshotOfATail(uint64_t term = 2) : SnapshotFollower(LogOf(term)) {}
@@ -485,11 +489,11 @@ TEST_F(SnapshotOfATail, KeepsLaterEntries) {
   Send(0, 100);
   Written(100);
   EXPECT_TRUE(Installed());
-  EXPECT_TRUE(n1_.last().records.empty());
-  EXPECT_EQ(n1_.raft().log().last(), At(2, 10));
+  EXPECT_TRUE(n1_.last_ready().records.empty());
+  EXPECT_EQ(n1_.raft().log().last_position(), At(2, 10));
   EXPECT_EQ(n1_.raft().log().base(), At(2, 9)) << "by compaction";
   EXPECT_EQ(n1_.raft().commit_index(), Index(9));
-  EXPECT_EQ(kAppended(n1_.Last<AppendReply>()), Index(9));
+  EXPECT_EQ(kAppended(n1_.LastMessage<AppendReply>()), Index(9));
 }
 
 class SnapshotOfAConflict : public SnapshotOfATail {
@@ -501,20 +505,20 @@ TEST_F(SnapshotOfAConflict, DropsALogThatContradictsIt) {
   Send(0, 100);
   Written(100);
   EXPECT_TRUE(Installed());
-  EXPECT_EQ(n1_.raft().log().last(), At(2, 9));
+  EXPECT_EQ(n1_.raft().log().last_position(), At(2, 9));
   EXPECT_EQ(n1_.raft().commit_index(), Index(9));
 }
 
 // Entries that were being written when the log was replaced are not part of the new log.
 TEST_F(SnapshotFollower, DiscardedLogDoesNotCountAsDurable) {
   std::vector<EntryRef> entries;
-  for (uint64_t i = 3; i <= 12; ++i) entries.push_back(Noop(1, i));
-  n1_.Hear(kN3, Append(2, At(1, 2), entries));
+  for (uint64_t i = 3; i <= 12; ++i) entries.push_back(NoOpEntry(1, i));
+  n1_.Receive(kN3, MakeAppendEntries(2, At(1, 2), entries));
   Send(0, 100);
   Written(100);
   EXPECT_TRUE(Installed());
-  n1_.Hear(kN2, Append(3, At(2, 9), {Noop(3, 10), Noop(3, 11)}));
-  n1_.Do([](Raft* raft, Time now) { raft->Persisted(now, 1); });
+  n1_.Receive(kN2, MakeAppendEntries(3, At(2, 9), {NoOpEntry(3, 10), NoOpEntry(3, 11)}));
+  n1_.Perform([](Raft* raft, Time now) { raft->OnPersisted(now, 1); });
   EXPECT_EQ(n1_.raft().durable_index(), Index(9));
   n1_.Persist();
   EXPECT_EQ(n1_.raft().durable_index(), Index(11));
@@ -529,14 +533,14 @@ class SnapshotOfANewNode : public SnapshotFollower {
 TEST_F(SnapshotOfANewNode, IsInstalledDespiteANewIncarnation) {
   Send(0, 100);
   Written(100);
-  n1_.Hear(kN2, Removed{Index(12)});
+  n1_.Receive(kN2, RemovalNotice{Index(12)});
   ASSERT_NE(n1_.raft().self(), kN1);
   ASSERT_EQ(n1_.raft().term(), Term());
   EXPECT_TRUE(Installed());
-  EXPECT_EQ(n1_.raft().log().last(), At(2, 9));
-  ASSERT_EQ(n1_.last().records.size(), 2u);
-  EXPECT_EQ(std::get<HardState>(n1_.last().records[0]), (HardState{Term(2), {}}));
-  EXPECT_TRUE(std::holds_alternative<LogBase>(n1_.last().records[1]));
+  EXPECT_EQ(n1_.raft().log().last_position(), At(2, 9));
+  ASSERT_EQ(n1_.last_ready().records.size(), 2u);
+  EXPECT_EQ(std::get<HardState>(n1_.last_ready().records[0]), (HardState{Term(2), {}}));
+  EXPECT_TRUE(std::holds_alternative<LogBase>(n1_.last_ready().records[1]));
 }
 
 }  // namespace

@@ -10,17 +10,17 @@ namespace tidemark::raft {
 class Raft;
 
 // The values from one invariant check that the next check compares against.
-struct CheckedState {
+struct InvariantBaseline {
   Term term;
   Member voted_for;
-  bool leads = false;
+  bool is_leader = false;
   Index last_index;
   Index commit_index;
 };
 
-// Asserts that the state of `raft` is valid, and may follow `*last`. Then updates `*last` for the
-// next check.
-void CheckInvariants(const Raft& raft, CheckedState* last);
+// Asserts that the state of `raft` is valid, and may follow `*last_checked`. Then updates
+// `*last_checked` for the next check.
+void CheckInvariants(const Raft& raft, InvariantBaseline* last_checked);
 
 }  // namespace tidemark::raft
 

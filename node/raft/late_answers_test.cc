@@ -20,16 +20,17 @@ Snapshot StateAt(LogPosition at) { return {at, {kCluster, {kN1, kN2, kN3}}, 100,
 // n1 leads in term 3, which begins with entry 3. Both peers have been sent that entry.
 class MangledAnswers : public testing::Test {
  protected:
-  MangledAnswers() : n1_(2, {Bootstrap(), Noop(1, 2)}) {
+  MangledAnswers() : n1_(2, {BootstrapEntry(), NoOpEntry(1, 2)}) {
     n1_.Elect();
     n1_.Persist();
   }
 
   // Returns how many messages the leader sends when n3 refuses what follows `prev`.
   size_t SentFor(uint64_t prev, uint64_t first) {
-    const size_t before = n1_.Count<AppendEntries>();
-    n1_.Hear(kN3, Replied(Term(3), 1, Conflict{Index(prev), Term(), Index(first)}));
-    return n1_.Count<AppendEntries>() - before;
+    const size_t before = n1_.CountMessages<AppendEntries>();
+    n1_.Receive(kN3,
+                MakeAppendReply(Term(3), 1, AppendConflict{Index(prev), Term(), Index(first)}));
+    return n1_.CountMessages<AppendEntries>() - before;
   }
 
   NodeUnderTest n1_;
@@ -44,15 +45,15 @@ TEST_F(MangledAnswers, ConflictBeyondTheSentEntriesIsIgnored) {
 class LateAnswersAboutASnapshot : public testing::Test {
  protected:
   LateAnswersAboutASnapshot()
-      : n1_(Restored{{Term(2), {}}, StateAt(At(1, 5)), At(1, 5), {Noop(1, 6)}}) {
+      : n1_(RestoredState{{Term(2), {}}, StateAt(At(1, 5)), At(1, 5), {NoOpEntry(1, 6)}}) {
     n1_.Elect();
     n1_.Persist();
-    n1_.Hear(kN3, Replied(Term(3), 1, Conflict{Index(6), Term(), Index(1)}));
+    n1_.Receive(kN3, MakeAppendReply(Term(3), 1, AppendConflict{Index(6), Term(), Index(1)}));
   }
   // Returns how much the leader reads when n3 says that it has everything before `offset`.
   size_t ReadFor(const ProbeEcho& echo, uint64_t offset = 50) {
-    n1_.Hear(kN3, InstallReply{Term(3), echo, At(1, 5), 100, 7, offset, offset});
-    return n1_.last().snapshot_reads.size();
+    n1_.Receive(kN3, InstallReply{Term(3), echo, At(1, 5), 100, 7, offset, offset});
+    return n1_.last_ready().snapshot_reads.size();
   }
   NodeUnderTest n1_;
 };
@@ -71,20 +72,20 @@ TEST_F(LateAnswersAboutASnapshot, AreIgnoredFromAnotherBoot) {
 // n2 sent n1 a chunk in term 3. Before n1's disk has it, n2 leads again, in term 5.
 class LatePieces : public testing::Test {
  protected:
-  LatePieces() : n1_(2, {Bootstrap(), Noop(1, 2)}) {
-    n1_.Hear(kN2, InstallSnapshot{Term(3), 4, {kState, 0, std::string(100, 'x')}, kOtherBoot});
-    n1_.Hear(kN2, AppendEntries{Term(5), At(1, 1), {}, Index(), 1, kOtherBoot});
+  LatePieces() : n1_(2, {BootstrapEntry(), NoOpEntry(1, 2)}) {
+    n1_.Receive(kN2, InstallSnapshot{Term(3), 4, {kState, 0, std::string(100, 'x')}, kOtherBoot});
+    n1_.Receive(kN2, AppendEntries{Term(5), At(1, 1), {}, Index(), 1, kOtherBoot});
     n1_.Persist();
-    n1_.Forget();
-    n1_.Do([&](Raft* raft, Time) { raft->ChunkWritten(kState, 100, true); });
+    n1_.ClearMessages();
+    n1_.Perform([&](Raft* raft, Time) { raft->OnChunkWritten(kState, 100, true); });
   }
   const Snapshot kState = StateAt(At(2, 9));
   NodeUnderTest n1_;
 };
 
 TEST_F(LatePieces, AreNotAcknowledgedUnderALaterTerm) {
-  n1_.Do([&](Raft* raft, Time now) { raft->SnapshotInstalled(now, kState); });
-  EXPECT_EQ(n1_.Count<AppendReply>(), 0u);
+  n1_.Perform([&](Raft* raft, Time now) { raft->OnSnapshotInstalled(now, kState); });
+  EXPECT_EQ(n1_.CountMessages<AppendReply>(), 0u);
 }
 
 }  // namespace

@@ -14,50 +14,50 @@ AppendEntries Heartbeat(uint64_t term, uint64_t round = 1) {
 }
 
 TEST(LeaderEvents, NewLeaderIsReportedOnce) {
-  NodeUnderTest n1(1, {Bootstrap()});
-  n1.Hear(kN2, Heartbeat(2));
-  EXPECT_EQ(n1.events(), (Events{FollowsLeader{"n2", Term(2)}}));
-  n1.Hear(kN2, Heartbeat(2, 2));
+  NodeUnderTest n1(1, {BootstrapEntry()});
+  n1.Receive(kN2, Heartbeat(2));
+  EXPECT_EQ(n1.events(), (Events{StartedFollowing{"n2", Term(2)}}));
+  n1.Receive(kN2, Heartbeat(2, 2));
   EXPECT_EQ(n1.events(), Events{});
 }
 
 TEST(LeaderEvents, LossAndReturnOfTheLeaderAreReported) {
-  NodeUnderTest n1(1, {Bootstrap()});
-  n1.Hear(kN2, Heartbeat(2));
-  n1.Advance(1'000);
+  NodeUnderTest n1(1, {BootstrapEntry()});
+  n1.Receive(kN2, Heartbeat(2));
+  n1.AdvanceTime(1'000);
   EXPECT_EQ(n1.events(), (Events{LostLeader{"n2", std::nullopt}}));
-  n1.Advance(1'000);
+  n1.AdvanceTime(1'000);
   EXPECT_EQ(n1.events(), Events{}) << "the second pre-vote is no news";
-  n1.Hear(kN2, Heartbeat(2, 9));
-  EXPECT_EQ(n1.events(), (Events{FollowsLeader{"n2", Term(2)}}));
+  n1.Receive(kN2, Heartbeat(2, 9));
+  EXPECT_EQ(n1.events(), (Events{StartedFollowing{"n2", Term(2)}}));
 }
 
 TEST(LeaderEvents, NewerTermIsReportedAsALostLeader) {
-  NodeUnderTest n1(1, {Bootstrap()});
-  n1.Hear(kN2, Heartbeat(2));
-  n1.Advance(260);  // no longer sticky, whether or not it stands yet
-  n1.Hear(kN2, Heartbeat(2, 2));
-  n1.Hear(kN2, NewerTerm{Term(3)});
+  NodeUnderTest n1(1, {BootstrapEntry()});
+  n1.Receive(kN2, Heartbeat(2));
+  n1.AdvanceTime(260);  // no recent leader contact, whether or not it stands yet
+  n1.Receive(kN2, Heartbeat(2, 2));
+  n1.Receive(kN2, NewerTerm{Term(3)});
   EXPECT_EQ(n1.events(), (Events{LostLeader{"n2", Term(3)}}));
-  n1.Hear(kN3, Heartbeat(3));
-  EXPECT_EQ(n1.events(), (Events{FollowsLeader{"n3", Term(3)}}));
+  n1.Receive(kN3, Heartbeat(3));
+  EXPECT_EQ(n1.events(), (Events{StartedFollowing{"n3", Term(3)}}));
 }
 
 TEST(LeaderEvents, SameLeaderInANewTermIsReportedAsReelected) {
-  NodeUnderTest n1(1, {Bootstrap()});
-  n1.Hear(kN2, Heartbeat(2));
-  n1.Hear(kN2, Heartbeat(4));
+  NodeUnderTest n1(1, {BootstrapEntry()});
+  n1.Receive(kN2, Heartbeat(2));
+  n1.Receive(kN2, Heartbeat(4));
   EXPECT_EQ(n1.events(), (Events{LeaderReelected{"n2", Term(4)}}));
 }
 
 TEST(LeaderEvents, OwnLeadershipIsNotReportedAsALostLeader) {
-  NodeUnderTest n1(1, {Bootstrap()});
+  NodeUnderTest n1(1, {BootstrapEntry()});
   n1.Elect();
   EXPECT_EQ(n1.events(), (Events{BecameLeader{Term(2), Index(2)}}));
-  n1.Hear(kN3, NewerTerm{Term(3)});
-  EXPECT_EQ(n1.events(), (Events{SteppedDown{Term(2), SteppedDown::Why::kNewerTerm}}));
-  n1.Hear(kN3, Heartbeat(3));
-  EXPECT_EQ(n1.events(), (Events{FollowsLeader{"n3", Term(3)}}));
+  n1.Receive(kN3, NewerTerm{Term(3)});
+  EXPECT_EQ(n1.events(), (Events{SteppedDown{Term(2), SteppedDown::Reason::kNewerTerm}}));
+  n1.Receive(kN3, Heartbeat(3));
+  EXPECT_EQ(n1.events(), (Events{StartedFollowing{"n3", Term(3)}}));
 }
 
 }  // namespace

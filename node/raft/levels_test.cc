@@ -15,7 +15,7 @@ namespace {
 
 Options Knowing(uint32_t level) {
   Options options;
-  options.newest_level = Level(level);
+  options.newest_level = FeatureLevel(level);
   return options;
 }
 
@@ -23,22 +23,24 @@ Options Knowing(uint32_t level) {
 // committed, and so is the configuration.
 class Levels : public ::testing::Test {
  protected:
-  Levels() : Levels(Bootstrap()) {}
+  Levels() : Levels(BootstrapEntry()) {}
   explicit Levels(EntryRef first)
-      : n1_(Restored{{Term(1), {}}, {}, {}, {std::move(first)}}, Knowing(3)) {
+      : n1_(RestoredState{{Term(1), {}}, {}, {}, {std::move(first)}}, Knowing(3)) {
     n1_.Elect();
     n1_.Persist();
   }
 
   void Acknowledge(uint64_t index) {
     n1_.Persist();
-    n1_.Hear(kN2, Replied(Term(2), 1, Appended{Index(index)}));
+    n1_.Receive(kN2, MakeAppendReply(Term(2), 1, AppendAccepted{Index(index)}));
   }
   void Connect(const Member& peer, uint32_t level) {
-    n1_.Do([&](Raft* raft, Time) { raft->Connected({peer, "", "", Level(level)}); });
+    n1_.Perform([&](Raft* raft, Time) {
+      raft->OnPeerConnected({peer, "", "", FeatureLevel(level)});
+    });
   }
   void Disconnect(const Member& peer) {
-    n1_.Do([&](Raft* raft, Time) { raft->Disconnected(peer.id); });
+    n1_.Perform([&](Raft* raft, Time) { raft->OnPeerDisconnected(peer.id); });
   }
   uint32_t level() { return n1_.raft().log().configuration()->level.value(); }
 
@@ -53,7 +55,7 @@ TEST_F(Levels, AreRaisedOnceAllMembersKnowTheNext) {
   EXPECT_EQ(level(), 1u);
   Connect(kN3, 3);
   EXPECT_EQ(level(), 2u) << "that is what all three know";
-  EXPECT_EQ(n1_.events(), Events{RaisesLevel{Level(2)}});
+  EXPECT_EQ(n1_.events(), Events{RaisingFeatureLevel{FeatureLevel(2)}});
   Connect(kN2, 3);
   EXPECT_EQ(level(), 2u) << "the configuration is not committed yet";
   Acknowledge(3);
@@ -67,7 +69,7 @@ TEST_F(Levels, ChangeNothingElseInTheConfiguration) {
   Connect(kN2, 3);
   Connect(kN3, 3);
   Configuration after = *n1_.raft().log().configuration();
-  EXPECT_EQ(after.level, Level(3));
+  EXPECT_EQ(after.level, FeatureLevel(3));
   after.level = before.level;
   EXPECT_EQ(after, before);
 }
@@ -96,12 +98,12 @@ TEST_F(Levels, AreNotRaisedBeforeTheTermHasBegun) {
 
 TEST_F(Levels, AllowFeaturesOnlyUpToTheCurrentLevel) {
   Acknowledge(2);
-  EXPECT_TRUE(n1_.raft().Allows(Level(1)));
-  EXPECT_FALSE(n1_.raft().Allows(Level(2)));
+  EXPECT_TRUE(n1_.raft().HasFeatureLevel(FeatureLevel(1)));
+  EXPECT_FALSE(n1_.raft().HasFeatureLevel(FeatureLevel(2)));
   Connect(kN2, 2);
   Connect(kN3, 2);
-  EXPECT_TRUE(n1_.raft().Allows(Level(2)));
-  EXPECT_FALSE(n1_.raft().Allows(Level(3)));
+  EXPECT_TRUE(n1_.raft().HasFeatureLevel(FeatureLevel(2)));
+  EXPECT_FALSE(n1_.raft().HasFeatureLevel(FeatureLevel(3)));
 }
 
 // --- A new cluster -------------------------------------------------------------------------------
@@ -110,23 +112,25 @@ TEST_F(Levels, AllowFeaturesOnlyUpToTheCurrentLevel) {
 uint32_t FoundedLevel(const std::string& address, const std::vector<PeerInfo>& hellos) {
   Options options = Knowing(3);
   options.peer_address = address;
-  NodeUnderTest n1(Restored{}, options);
-  n1.Do([&](Raft* raft, Time now) {
-    for (const PeerInfo& hello : hellos) raft->Connected(hello);
+  NodeUnderTest n1(RestoredState{}, options);
+  n1.Perform([&](Raft* raft, Time now) {
+    for (const PeerInfo& hello : hellos) raft->OnPeerConnected(hello);
     raft->Bootstrap(now);
   });
   n1.Persist();
   for (const Member& voter : {kN2, kN3}) {
-    n1.Hear(voter, Vote{Term(1), ElectionKind::kBootstrap, Term(1), true}, ClusterId());
+    n1.Receive(voter, Vote{Term(1), ElectionKind::kBootstrap, Term(1), true}, ClusterId());
   }
   EXPECT_EQ(n1.raft().log().last_index(), Index(1));
   return n1.raft().log().configuration()->level.value();
 }
 
 TEST(FoundedLevels, AreTheLowestOfTheMembers) {
-  EXPECT_EQ(FoundedLevel("one:1", {{kN2, "", "", Level(4)}, {kN3, "", "", Level(4)}}), 3u);
-  EXPECT_EQ(FoundedLevel("one:1", {{kN2, "", "", Level(2)}, {kN3, "", "", Level(3)}}), 2u);
-  EXPECT_EQ(FoundedLevel("one:1", {{kN2, "", "", Level(3)}}), 1u) << "n3 has said nothing";
+  EXPECT_EQ(FoundedLevel("one:1", {{kN2, "", "", FeatureLevel(4)}, {kN3, "", "", FeatureLevel(4)}}),
+            3u);
+  EXPECT_EQ(FoundedLevel("one:1", {{kN2, "", "", FeatureLevel(2)}, {kN3, "", "", FeatureLevel(3)}}),
+            2u);
+  EXPECT_EQ(FoundedLevel("one:1", {{kN2, "", "", FeatureLevel(3)}}), 1u) << "n3 has said nothing";
 }
 
 TEST(FoundedLevels, DefaultToTheFoundersWithoutHellos) { EXPECT_EQ(FoundedLevel("", {}), 3u); }
@@ -134,7 +138,7 @@ TEST(FoundedLevels, DefaultToTheFoundersWithoutHellos) { EXPECT_EQ(FoundedLevel(
 // --- Learners ------------------------------------------------------------------------------------
 
 EntryRef WithALearner() {
-  ConfigurationEntry entry = *ConfigurationIn(*Bootstrap());
+  ConfigurationEntry entry = *ConfigurationIn(*BootstrapEntry());
   entry.configuration.members[2].role = MemberRole::kLearner;
   return std::make_shared<const Entry>(Entry{{Term(1), Index(1)}, std::move(entry)});
 }
@@ -146,14 +150,14 @@ class WithLearner : public Levels {
 };
 
 TEST_F(WithLearner, LearnerReceivesEntriesButIsNotInTheQuorum) {
-  n1_.Hear(kN3, Replied(Term(2), 1, Appended{Index(2)}));
+  n1_.Receive(kN3, MakeAppendReply(Term(2), 1, AppendAccepted{Index(2)}));
   EXPECT_EQ(n1_.raft().commit_index(), Index(0));
-  n1_.Forget();
+  n1_.ClearMessages();
   n1_.Propose();
-  EXPECT_EQ(n1_.Count<AppendEntries>(), 2u);
+  EXPECT_EQ(n1_.CountMessages<AppendEntries>(), 2u);
   Acknowledge(3);
   EXPECT_EQ(n1_.raft().commit_index(), Index(3));
-  EXPECT_FALSE(n1_.raft().Counts(n1_.raft().peers()[1]));
+  EXPECT_FALSE(n1_.raft().CountsTowardQuorum(n1_.raft().peers()[1]));
 }
 
 // It applies the same entries as the others.
@@ -167,15 +171,15 @@ TEST_F(WithLearner, RaisingTheLevelWaitsForTheLearner) {
 
 TEST(Learner, IsNotAskedToVoteAndDoesNotCampaign) {
   NodeUnderTest n1(1, {WithALearner()});
-  n1.Advance(1'000);
-  EXPECT_EQ(n1.Count<RequestVote>(), 1u);
+  n1.AdvanceTime(1'000);
+  EXPECT_EQ(n1.CountMessages<RequestVote>(), 1u);
   NodeUnderTest n3(HardState{Term(1), {}}, {WithALearner()}, kN3);
-  n3.Advance(1'000);
-  n3.Hear(kN1, Vote{Term(1), ElectionKind::kPreVote, Term(2), true});
-  n3.Hear(kN2, Vote{Term(1), ElectionKind::kPreVote, Term(2), true});
+  n3.AdvanceTime(1'000);
+  n3.Receive(kN1, Vote{Term(1), ElectionKind::kPreVote, Term(2), true});
+  n3.Receive(kN2, Vote{Term(1), ElectionKind::kPreVote, Term(2), true});
   EXPECT_EQ(n3.raft().role(), Raft::Role::kFollower);
   EXPECT_EQ(n3.raft().term(), Term(1));
-  EXPECT_FALSE(n3.raft().unlisted());
+  EXPECT_FALSE(n3.raft().is_unlisted());
 }
 
 }  // namespace

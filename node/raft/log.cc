@@ -10,24 +10,24 @@ namespace tidemark::raft {
 Log::Log(std::vector<EntryRef> entries, LogPosition base,
          std::optional<Configuration> configuration, TermHashes hashes)
     : base_(base),
-      last_(base),
+      last_position_(base),
       base_configuration_(std::move(configuration)),
-      hashes_(std::move(hashes)) {
-  hashes_.KeepUpTo(base.index);
+      term_hashes_(std::move(hashes)) {
+  term_hashes_.TruncateAfter(base.index);
   for (EntryRef& entry : entries) Append(std::move(entry));
 }
 
 Term Log::TermAt(Index index) const {
   if (index == base_.index) return base_.term;
   TM_ASSERT(index > base_.index);
-  TM_ASSERT(index <= last_.index);
-  return entries_[Slot(index)].term;
+  TM_ASSERT(index <= last_position_.index);
+  return entries_[OffsetOf(index)].term;
 }
 
 const EntryRef& Log::At(Index index) const {
   TM_ASSERT(index > base_.index);
-  TM_ASSERT(index <= last_.index);
-  return entries_[Slot(index)].entry;
+  TM_ASSERT(index <= last_position_.index);
+  return entries_[OffsetOf(index)].entry;
 }
 
 bool Log::Matches(LogPosition position) const {
@@ -36,101 +36,109 @@ bool Log::Matches(LogPosition position) const {
          TermAt(position.index) == position.term;
 }
 
-Index Log::FirstOfTermAt(Index index) const {
+Index Log::FirstIndexOfTermAt(Index index) const {
   if (index == base_.index) return index;
   const Term term = TermAt(index);
   auto first = std::partition_point(entries_.begin(), entries_.end(),
-                                    [&](const Stored& h) { return h.term < term; });
-  return first->entry->at.index;
+                                    [&](const StoredEntry& stored) { return stored.term < term; });
+  return first->entry->position.index;
 }
 
-Index Log::LastAtMost(Term term) const {
+Index Log::LastIndexUpToTerm(Term term) const {
   if (base_.term > term) return Index();
-  auto beyond = std::partition_point(entries_.begin(), entries_.end(),
-                                     [&](const Stored& h) { return h.term <= term; });
-  return base_.index.Plus(static_cast<uint64_t>(beyond - entries_.begin()));
+  auto it = std::partition_point(entries_.begin(), entries_.end(),
+                                 [&](const StoredEntry& stored) { return stored.term <= term; });
+  return base_.index.Plus(static_cast<uint64_t>(it - entries_.begin()));
 }
 
 void Log::Append(EntryRef entry) {
-  TM_ASSERT(entry->at.index == last_index().Next());
-  TM_ASSERT(entry->at.term >= last_.term);
+  TM_ASSERT(entry->position.index == last_index().Next());
+  TM_ASSERT(entry->position.term >= last_position_.term);
   if (const ConfigurationEntry* configuration = ConfigurationIn(*entry)) {
-    configurations_.push_back(entry->at.index);
-    latest_ = configuration;
+    configuration_indexes_.push_back(entry->position.index);
+    latest_configuration_ = configuration;
   }
-  const uint64_t end = EndAt(last_.index) + entry->SizeBytes();
-  if (entry->at.term != last_.term) hashes_.Append(last_.term, *entry);
-  last_ = entry->at;
-  entries_.push_back({std::move(entry), last_.term, end});
+  const uint64_t cumulative_bytes = CumulativeBytesAt(last_position_.index) + entry->SizeBytes();
+  if (entry->position.term != last_position_.term) term_hashes_.Append(last_position_.term, *entry);
+  last_position_ = entry->position;
+  entries_.push_back({std::move(entry), last_position_.term, cumulative_bytes});
 }
 
 void Log::TruncateFrom(Index index) {
   TM_ASSERT(index > base_.index);
   TM_ASSERT(index <= last_index());
-  entries_.erase(entries_.begin() + static_cast<std::ptrdiff_t>(Slot(index)), entries_.end());
-  last_ = entries_.empty() ? base_ : entries_.back().entry->at;
-  hashes_.KeepUpTo(last_.index);
-  while (!configurations_.empty() && configurations_.back() >= index) configurations_.pop_back();
-  FindLatestConfiguration();
+  entries_.erase(entries_.begin() + static_cast<std::ptrdiff_t>(OffsetOf(index)), entries_.end());
+  last_position_ = entries_.empty() ? base_ : entries_.back().entry->position;
+  term_hashes_.TruncateAfter(last_position_.index);
+  while (!configuration_indexes_.empty() && configuration_indexes_.back() >= index) {
+    configuration_indexes_.pop_back();
+  }
+  UpdateLatestConfiguration();
 }
 
 void Log::CompactTo(Index index) {
   const LogPosition base{TermAt(index), index};
-  const auto beyond = std::upper_bound(configurations_.begin(), configurations_.end(), index);
-  if (beyond != configurations_.begin()) {
+  const auto first_kept =
+      std::upper_bound(configuration_indexes_.begin(), configuration_indexes_.end(), index);
+  if (first_kept != configuration_indexes_.begin()) {
     base_configuration_ = *ConfigurationAt(index);
-    configurations_.erase(configurations_.begin(), beyond);
+    configuration_indexes_.erase(configuration_indexes_.begin(), first_kept);
   }
-  base_end_bytes_ = EndAt(index);
+  base_cumulative_bytes_ = CumulativeBytesAt(index);
   for (Index i = base_.index; i < index; i = i.Next()) entries_.pop_front();
   base_ = base;
-  FindLatestConfiguration();
+  UpdateLatestConfiguration();
 }
 
 void Log::ResetTo(LogPosition base, Configuration configuration, TermHashes hashes) {
   entries_.clear();
-  configurations_.clear();
-  latest_ = nullptr;
-  base_ = last_ = base;
-  base_end_bytes_ = 0;
+  configuration_indexes_.clear();
+  latest_configuration_ = nullptr;
+  base_ = last_position_ = base;
+  base_cumulative_bytes_ = 0;
   base_configuration_ = std::move(configuration);
-  hashes_ = std::move(hashes);
-  hashes_.KeepUpTo(base.index);
+  term_hashes_ = std::move(hashes);
+  term_hashes_.TruncateAfter(base.index);
 }
 
-void Log::FindLatestConfiguration() {
-  latest_ = configurations_.empty() ? nullptr : ConfigurationIn(Get(configurations_.back()));
-  TM_ASSERT(configurations_.empty() || latest_ != nullptr);
+void Log::UpdateLatestConfiguration() {
+  latest_configuration_ = configuration_indexes_.empty()
+                              ? nullptr
+                              : ConfigurationIn(EntryAt(configuration_indexes_.back()));
+  TM_ASSERT(configuration_indexes_.empty() || latest_configuration_ != nullptr);
 }
 
-LogPosition Log::configured_at() const {
-  return configurations_.empty() ? base_ : Get(configurations_.back()).at;
+LogPosition Log::configuration_position() const {
+  return configuration_indexes_.empty() ? base_ : EntryAt(configuration_indexes_.back()).position;
 }
 
 const Configuration* Log::ConfigurationAt(Index index) const {
   if (index >= configuration_index()) return configuration();
-  auto beyond = configurations_.end();
-  while (beyond != configurations_.begin() && *std::prev(beyond) > index) --beyond;
-  if (beyond == configurations_.begin()) {
+  auto it = configuration_indexes_.end();
+  while (it != configuration_indexes_.begin() && *std::prev(it) > index) --it;
+  if (it == configuration_indexes_.begin()) {
     return base_configuration_ ? &*base_configuration_ : nullptr;
   }
-  const ConfigurationEntry* entry = ConfigurationIn(Get(*std::prev(beyond)));
+  const ConfigurationEntry* entry = ConfigurationIn(EntryAt(*std::prev(it)));
   TM_ASSERT(entry != nullptr);
   return &entry->configuration;
 }
 
-Index Log::LastWithBytesAfter(uint64_t bytes) const {
-  const uint64_t end = EndAt(last_index());
+Index Log::LastIndexWithBytesAfter(uint64_t bytes) const {
+  const uint64_t total_bytes = CumulativeBytesAt(last_index());
   // Fast path: usually nothing has changed since the last compaction, and the result is the base.
-  if (entries_.empty() || end - entries_.front().end_bytes < bytes) return base_.index;
-  auto beyond = std::partition_point(entries_.begin(), entries_.end(),
-                                     [&](const Stored& h) { return end - h.end_bytes >= bytes; });
-  return base_.index.Plus(static_cast<uint64_t>(beyond - entries_.begin()));
+  if (entries_.empty() || total_bytes - entries_.front().cumulative_bytes < bytes) {
+    return base_.index;
+  }
+  auto it = std::partition_point(entries_.begin(), entries_.end(), [&](const StoredEntry& stored) {
+    return total_bytes - stored.cumulative_bytes >= bytes;
+  });
+  return base_.index.Plus(static_cast<uint64_t>(it - entries_.begin()));
 }
 
-uint64_t Log::EndAt(Index index) const {
+uint64_t Log::CumulativeBytesAt(Index index) const {
   TM_ASSERT(index >= base_.index);
-  return index == base_.index ? base_end_bytes_ : entries_[Slot(index)].end_bytes;
+  return index == base_.index ? base_cumulative_bytes_ : entries_[OffsetOf(index)].cumulative_bytes;
 }
 
 }  // namespace tidemark::raft

@@ -19,14 +19,15 @@ struct LogRead {
 struct LogCursor {
   // Returns the entry at `index`, or null if it is not in `entries`.
   const EntryRef* Find(Index index) const {
-    if (entries.empty() || index < entries.front()->at.index || index > entries.back()->at.index) {
+    if (entries.empty() || index < entries.front()->position.index ||
+        index > entries.back()->position.index) {
       return nullptr;
     }
-    return &entries[index.value() - entries.front()->at.index.value()];
+    return &entries[index.value() - entries.front()->position.index.value()];
   }
 
   std::vector<EntryRef> entries;  // consecutive entries
-  std::optional<LogRead> reading;
+  std::optional<LogRead> pending_read;
 };
 
 }  // namespace tidemark::raft

@@ -9,13 +9,13 @@ namespace tidemark::raft {
 namespace {
 
 EntryRef Noop(uint64_t term, uint64_t index) {
-  return std::make_shared<const Entry>(Entry{{Term(term), Index(index)}, NoOp{Stamp(1)}});
+  return std::make_shared<const Entry>(Entry{{Term(term), Index(index)}, NoOp{TermStamp(1)}});
 }
 
 EntryRef ConfigurationOf(uint64_t term, uint64_t index, const NodeId& id) {
   Configuration configuration{ClusterId(7), {Member{id, Incarnation(1)}}};
   return std::make_shared<const Entry>(
-      Entry{{Term(term), Index(index)}, ConfigurationEntry{configuration, Stamp(1)}});
+      Entry{{Term(term), Index(index)}, ConfigurationEntry{configuration, TermStamp(1)}});
 }
 
 // Terms 1 1 3 3 3 6.
@@ -37,11 +37,11 @@ TEST(Log, MatchesOnlyTheSameTermAtTheSameIndex) {
 
 TEST(Log, FindsWhereTermsBeginAndEnd) {
   const Log log = Sample();
-  EXPECT_EQ(log.FirstOfTermAt(Index(5)), Index(3));
-  EXPECT_EQ(log.FirstOfTermAt(Index(1)), Index(1));
-  EXPECT_EQ(log.LastAtMost(Term(3)), Index(5));
-  EXPECT_EQ(log.LastAtMost(Term(5)), Index(5));
-  EXPECT_EQ(log.LastAtMost(Term(0)), Index());
+  EXPECT_EQ(log.FirstIndexOfTermAt(Index(5)), Index(3));
+  EXPECT_EQ(log.FirstIndexOfTermAt(Index(1)), Index(1));
+  EXPECT_EQ(log.LastIndexUpToTerm(Term(3)), Index(5));
+  EXPECT_EQ(log.LastIndexUpToTerm(Term(5)), Index(5));
+  EXPECT_EQ(log.LastIndexUpToTerm(Term(0)), Index());
 }
 
 TEST(Log, AConfigurationCountsFromTheMomentItIsAppendedUntilItIsTruncated) {
@@ -66,7 +66,7 @@ TEST(LogWithBase, IsNotEmptyThoughItHasNoEntries) {
   EXPECT_FALSE(log.empty());
   EXPECT_EQ(log.first_index(), Index(11));
   EXPECT_EQ(log.last_index(), Index(10));
-  EXPECT_EQ(log.last(), (LogPosition{Term(3), Index(10)}));
+  EXPECT_EQ(log.last_position(), (LogPosition{Term(3), Index(10)}));
   EXPECT_TRUE(Log().empty());
 }
 
@@ -82,13 +82,13 @@ TEST(LogWithBase, KnowsTheTermOfItsBaseAndNothingBelow) {
 
 TEST(LogWithBase, FindsTermBoundariesInTheRetainedEntries) {
   const Log log = SampleWithBase();
-  EXPECT_EQ(log.FirstOfTermAt(Index(12)), Index(11));
-  EXPECT_EQ(log.FirstOfTermAt(Index(10)), Index(10));
-  EXPECT_EQ(log.FirstOfTermAt(Index(14)), Index(13));
-  EXPECT_EQ(log.LastAtMost(Term(4)), Index(12));
-  EXPECT_EQ(log.LastAtMost(Term(9)), Index(14));
-  EXPECT_EQ(log.LastAtMost(Term(2)), Index());
-  EXPECT_EQ(Log({Noop(5, 11)}, {Term(3), Index(10)}).LastAtMost(Term(3)), Index(10));
+  EXPECT_EQ(log.FirstIndexOfTermAt(Index(12)), Index(11));
+  EXPECT_EQ(log.FirstIndexOfTermAt(Index(10)), Index(10));
+  EXPECT_EQ(log.FirstIndexOfTermAt(Index(14)), Index(13));
+  EXPECT_EQ(log.LastIndexUpToTerm(Term(4)), Index(12));
+  EXPECT_EQ(log.LastIndexUpToTerm(Term(9)), Index(14));
+  EXPECT_EQ(log.LastIndexUpToTerm(Term(2)), Index());
+  EXPECT_EQ(Log({Noop(5, 11)}, {Term(3), Index(10)}).LastIndexUpToTerm(Term(3)), Index(10));
 }
 
 TEST(LogWithBase, CompactionKeepsLaterEntriesAndTheConfiguration) {
@@ -106,31 +106,31 @@ TEST(LogWithBase, CompactionKeepsLaterEntriesAndTheConfiguration) {
   EXPECT_EQ(log.bytes(), Noop(2, 3)->SizeBytes());
   log.CompactTo(Index(3));
   EXPECT_EQ(log.bytes(), 0u);
-  EXPECT_EQ(log.last(), (LogPosition{Term(2), Index(3)}));
+  EXPECT_EQ(log.last_position(), (LogPosition{Term(2), Index(3)}));
   EXPECT_EQ(log.configuration()->members.front().node.id, "a");
 }
 
 TEST(LogWithBase, ResetsToAGivenPosition) {
   Log log = SampleWithBase();
   log.ResetTo({Term(6), Index(40)}, {ClusterId(7), {Member{"c", Incarnation(1)}}});
-  EXPECT_EQ(log.last(), (LogPosition{Term(6), Index(40)}));
+  EXPECT_EQ(log.last_position(), (LogPosition{Term(6), Index(40)}));
   EXPECT_EQ(log.configuration()->members.front().node.id, "c");
   EXPECT_EQ(log.bytes(), 0u);
   log.Append(Noop(6, 41));
-  EXPECT_EQ(log.At(Index(41))->at.index, Index(41));
+  EXPECT_EQ(log.At(Index(41))->position.index, Index(41));
 }
 
 TEST(LogBytes, FindTheLastIndexFollowedByAGivenSize) {
   Log log = Sample();
   const uint64_t one = Noop(1, 1)->SizeBytes();
   EXPECT_EQ(log.bytes(), 6 * one);
-  EXPECT_EQ(log.LastWithBytesAfter(2 * one), Index(4));
-  EXPECT_EQ(log.LastWithBytesAfter(2 * one + 1), Index(3));
-  EXPECT_EQ(log.LastWithBytesAfter(0), Index(6));
-  EXPECT_EQ(log.LastWithBytesAfter(7 * one), Index(0));
+  EXPECT_EQ(log.LastIndexWithBytesAfter(2 * one), Index(4));
+  EXPECT_EQ(log.LastIndexWithBytesAfter(2 * one + 1), Index(3));
+  EXPECT_EQ(log.LastIndexWithBytesAfter(0), Index(6));
+  EXPECT_EQ(log.LastIndexWithBytesAfter(7 * one), Index(0));
   log.CompactTo(Index(3));
-  EXPECT_EQ(log.LastWithBytesAfter(2 * one), Index(4));
-  EXPECT_EQ(log.LastWithBytesAfter(4 * one), Index(3));
+  EXPECT_EQ(log.LastIndexWithBytesAfter(2 * one), Index(4));
+  EXPECT_EQ(log.LastIndexWithBytesAfter(4 * one), Index(3));
 }
 
 }  // namespace

@@ -21,69 +21,71 @@ std::vector<NodeId> IdsOf(const std::vector<Member>& members) {
   return ids;
 }
 
-// Returns the nodes of `members` that are not in `other`.
-std::vector<Member> NotIn(const std::vector<ConfiguredMember>& other,
-                          const std::vector<ConfiguredMember>& members) {
+// Returns the nodes of `members` that are not in `reference`.
+std::vector<Member> MembersMissingFrom(const std::vector<ConfiguredMember>& reference,
+                                       const std::vector<ConfiguredMember>& members) {
   std::vector<Member> missing;
   for (const ConfiguredMember& member : members) {
-    const bool has = std::any_of(other.begin(), other.end(), [&](const ConfiguredMember& one) {
-      return one.node == member.node;
-    });
-    if (!has) missing.push_back(member.node);
+    const bool is_present = std::any_of(
+        reference.begin(), reference.end(),
+        [&](const ConfiguredMember& candidate) { return candidate.node == member.node; });
+    if (!is_present) missing.push_back(member.node);
   }
   return missing;
 }
 
-// Returns whether `next` has more than half of the desired number of voters. Without this check, if
-// all members are replaced, the first new voter would be the only one for a while.
-bool HasEnoughVoters(const Configuration& next, const Membership& wanted) {
-  const auto wanted_voters =
-      std::count_if(wanted.members.begin(), wanted.members.end(), [](const WantedMember& member) {
+// Returns whether `next_config` has more than half of the target number of voters. Without this
+// check, if all members are replaced, the first new voter would be the only one for a while.
+bool HasEnoughVoters(const Configuration& next_config, const Membership& target) {
+  const auto target_voter_count =
+      std::count_if(target.members.begin(), target.members.end(), [](const TargetMember& member) {
         return member.role == MemberRole::kVoter && member.replaced_by.empty();
       });
-  const auto voters = std::count_if(next.members.begin(), next.members.end(),
-                                    [](const ConfiguredMember& member) { return member.votes(); });
-  return voters * 2 > wanted_voters;
+  const auto voter_count =
+      std::count_if(next_config.members.begin(), next_config.members.end(),
+                    [](const ConfiguredMember& member) { return member.is_voter(); });
+  return voter_count * 2 > target_voter_count;
 }
 
-// Undoes the removals and demotions in the sorted list `next`: adds back the members of `current`
-// that it lacks, and restores their votes.
-void KeepVotes(const std::vector<ConfiguredMember>& current, std::vector<ConfiguredMember>* next) {
-  for (const ConfiguredMember& member : current) {
-    const auto place = std::lower_bound(
-        next->begin(), next->end(), member.node.id,
-        [](const ConfiguredMember& one, const NodeId& id) { return one.node.id < id; });
-    if (place == next->end() || place->node.id != member.node.id) {
-      next->insert(place, member);
-    } else if (member.votes()) {
-      place->role = MemberRole::kVoter;
+// Undoes the removals and demotions in the sorted list `next_members`: adds back the members of
+// `current_members` that it lacks, and restores their votes.
+void UndoRemovalsAndDemotions(const std::vector<ConfiguredMember>& current_members,
+                              std::vector<ConfiguredMember>* next_members) {
+  for (const ConfiguredMember& member : current_members) {
+    const auto it = std::lower_bound(
+        next_members->begin(), next_members->end(), member.node.id,
+        [](const ConfiguredMember& listed, const NodeId& id) { return listed.node.id < id; });
+    if (it == next_members->end() || it->node.id != member.node.id) {
+      next_members->insert(it, member);
+    } else if (member.is_voter()) {
+      it->role = MemberRole::kVoter;
     }
   }
 }
 
-void AddRemoved(const std::vector<Member>& members, Configuration* configuration) {
+void AddRemovedMembers(const std::vector<Member>& members, Configuration* configuration) {
   if (members.empty()) return;
   if (!configuration->removed) configuration->removed.emplace();
   std::vector<Member>& removed = configuration->removed->members;
   removed.insert(removed.end(), members.begin(), members.end());
-  if (removed.size() <= kMaxRemoved) return;
-  removed.erase(removed.begin(), removed.end() - static_cast<std::ptrdiff_t>(kMaxRemoved));
+  if (removed.size() <= kMaxRemovedMembers) return;
+  removed.erase(removed.begin(), removed.end() - static_cast<std::ptrdiff_t>(kMaxRemovedMembers));
 }
 
 }  // namespace
 
-void Raft::SetMembership(Time now, const Membership& wanted) {
-  TM_ASSERT(leads() && term_has_begun());
-  std::get<Leader>(role_).wanted = wanted;
-  AddPeers(now);
+void Raft::SetTargetMembership(Time now, const Membership& target) {
+  TM_ASSERT(is_leader() && has_committed_in_term());
+  std::get<Leader>(role_).target_membership = target;
+  AddMissingPeers(now);
 }
 
 bool Raft::PostponePromotion(const NodeId& node) {
   const ConfiguredMember* const member = log_.configuration()->Find(node);
-  if (member != nullptr && member->votes()) return false;
-  if (std::optional<Membership>& wanted = std::get<Leader>(role_).wanted) {
-    for (WantedMember& one : wanted->members) {
-      if (one.node == node) one.role = MemberRole::kLearner;
+  if (member != nullptr && member->is_voter()) return false;
+  if (std::optional<Membership>& target = std::get<Leader>(role_).target_membership) {
+    for (TargetMember& target_member : target->members) {
+      if (target_member.node == node) target_member.role = MemberRole::kLearner;
     }
   }
   return true;
@@ -96,233 +98,253 @@ const Configuration* Raft::CommittedConfiguration() const {
 // A configuration may be proposed only after both the previous configuration and an entry of this
 // term are committed (dissertation §4.1). So at most one change is in progress.
 bool Raft::MayChangeConfiguration() const {
-  return term_has_begun() && !transfers() && log_.configuration_index() <= commit_index_;
+  return has_committed_in_term() && !is_transferring() &&
+         log_.configuration_index() <= commit_index_;
 }
 
-void Raft::ContinueChange() {
-  const Configuration& current = *log_.configuration();
-  const bool complete = !current.former && current.level >= options_.newest_level;
-  if (complete || !MayChangeConfiguration()) return;
-  current.former ? FinishJointConfiguration() : RaiseLevel();
+void Raft::ContinueConfigurationChange() {
+  const Configuration& current_config = *log_.configuration();
+  const bool is_complete = !current_config.former && current_config.level >= options_.newest_level;
+  if (is_complete || !MayChangeConfiguration()) return;
+  current_config.former ? FinishJointConfiguration() : MaybeRaiseLevel();
 }
 
 // Appends the final configuration after a joint one. Any leader does this when it finds a joint
 // configuration in its log, because the leader that began the change may be gone.
 void Raft::FinishJointConfiguration() {
-  Configuration next = *log_.configuration();
-  AddRemoved(NotIn(next.members, next.former->members), &next);
-  next.former.reset();
-  AppendConfiguration(std::move(next));
+  Configuration final_config = *log_.configuration();
+  AddRemovedMembers(MembersMissingFrom(final_config.members, final_config.former->members),
+                    &final_config);
+  final_config.former.reset();
+  AppendConfiguration(std::move(final_config));
 }
 
-// Moves the configuration one step towards the desired membership. Called with each heartbeat.
-void Raft::ChangeMembers(Time now) {
+// Moves the configuration one step towards the target membership. Called with each heartbeat.
+void Raft::AdvanceMembership(Time now) {
   auto& leader = std::get<Leader>(role_);
-  std::deque<Index>& lasts = leader.last_at_heartbeats;
-  lasts.push_back(log_.last_index());
-  size_t kept = 1;
+  std::deque<Index>& last_indexes = leader.last_index_per_heartbeat;
+  last_indexes.push_back(log_.last_index());
+  size_t max_lag_heartbeats = 1;
   for (Progress& peer : leader.peers) {
     // Allow the peer to lag by as many heartbeats as fit into its acknowledgement timeout, because
     // an acknowledgement may take nearly as long as the longest election timeout.
-    const size_t heartbeats = std::max<size_t>(
+    const size_t allowed_lag_heartbeats = std::max<size_t>(
         1, static_cast<size_t>(AckTimeoutFor(now, peer).us / options_.heartbeat.us));
-    kept = std::max(kept, heartbeats);
-    const Index earlier = lasts[lasts.size() - std::min(heartbeats, lasts.size())];
-    const bool near = IsHeard(now, peer) && peer.match_index() >= earlier;
-    peer.CountHeartbeat(near, peer.acked_at() >= LastHeartbeat());
+    max_lag_heartbeats = std::max(max_lag_heartbeats, allowed_lag_heartbeats);
+    const Index required_index =
+        last_indexes[last_indexes.size() - std::min(allowed_lag_heartbeats, last_indexes.size())];
+    const bool is_keeping_up =
+        HasRepliedRecently(now, peer) && peer.match_index() >= required_index;
+    peer.UpdateCaughtUpCount(is_keeping_up, peer.round_acked_at() >= LastHeartbeatTime());
   }
-  while (lasts.size() > kept) lasts.pop_front();
+  while (last_indexes.size() > max_lag_heartbeats) last_indexes.pop_front();
   ForgetRemovedPeers(now);
   if (!MayChangeConfiguration() || log_.configuration()->former) return;
-  if (!voter_set().Has(self())) return ResignLeadership(now);
-  if (!leader.wanted) return;
-  const Configuration& current = *log_.configuration();
-  Configuration next = NextConfiguration(now);
-  if (next.members == current.members && !WantsReplaced()) return;
-  for (const ConfiguredMember& member : next.members) {
-    const ConfiguredMember* before = current.Find(member.node.id);
-    if (before != nullptr && before->node != member.node) leader.readmitted[member.node.id] = now;
+  if (!voter_set().Contains(self())) return ResignLeadership(now);
+  if (!leader.target_membership) return;
+  const Configuration& current_config = *log_.configuration();
+  Configuration next_config = NextConfiguration(now);
+  if (next_config.members == current_config.members && !TargetListsReplacedNode()) return;
+  for (const ConfiguredMember& member : next_config.members) {
+    const ConfiguredMember* old_member = current_config.Find(member.node.id);
+    if (old_member != nullptr && old_member->node != member.node) {
+      leader.readmitted_at[member.node.id] = now;
+    }
   }
-  if (VotersOf(next) != VotersOf(current)) {
-    next.former = FormerMembers{current.members};
+  if (VotersOf(next_config) != VotersOf(current_config)) {
+    next_config.former = FormerMembers{current_config.members};
   } else {
-    AddRemoved(NotIn(next.members, current.members), &next);
+    AddRemovedMembers(MembersMissingFrom(next_config.members, current_config.members),
+                      &next_config);
   }
-  AppendConfiguration(std::move(next));
+  AppendConfiguration(std::move(next_config));
 }
 
-// Returns the configuration that is as close to the desired membership as is safe now. Removals and
+// Returns the configuration that is as close to the target membership as is safe now. Removals and
 // demotions are postponed while they would leave too few voters, or too few responsive ones.
 Configuration Raft::NextConfiguration(Time now) const {
-  const Configuration& current = *log_.configuration();
-  TM_ASSERT(!current.former);
-  const Membership& wanted = *std::get<Leader>(role_).wanted;
-  Configuration next = current;
-  next.members.clear();
-  for (const WantedMember& one : wanted.members) {
-    if (auto member = NextMember(now, one)) next.members.push_back(*std::move(member));
+  const Configuration& current_config = *log_.configuration();
+  TM_ASSERT(!current_config.former);
+  const Membership& target = *std::get<Leader>(role_).target_membership;
+  Configuration next_config = current_config;
+  next_config.members.clear();
+  for (const TargetMember& target_member : target.members) {
+    if (auto member = NextConfiguredMember(now, target_member)) {
+      next_config.members.push_back(*std::move(member));
+    }
   }
-  if (HasEnoughVoters(next, wanted) && IsAnsweredByMajorityOf(now, next)) return next;
-  KeepVotes(current.members, &next.members);
-  const bool possible = next.members.size() <= kMaxMembers && IsAnsweredByMajorityOf(now, next);
-  return possible ? next : current;
+  if (HasEnoughVoters(next_config, target) && HasResponsiveMajority(now, next_config)) {
+    return next_config;
+  }
+  UndoRemovalsAndDemotions(current_config.members, &next_config.members);
+  const bool is_safe =
+      next_config.members.size() <= kMaxMembers && HasResponsiveMajority(now, next_config);
+  return is_safe ? next_config : current_config;
 }
 
 // Returns the node's entry in the next configuration, or nullopt if it should not be a member yet,
 // or any more.
-std::optional<ConfiguredMember> Raft::NextMember(Time now, const WantedMember& wanted) const {
-  const ConfiguredMember* present = log_.configuration()->Find(wanted.node);
-  if (HasTakenPlace(wanted)) return std::nullopt;
-  if (present == nullptr) return Joining(now, wanted);
-  ConfiguredMember next = *present;
-  DescribeAddresses(wanted, &next);
-  const Progress* peer = FindPeer(wanted.node);  // null if `wanted` is this node
-  const bool is_same = peer == nullptr || peer->peer() == present->node;
-  if (!is_same && MayReadmit(now, *peer)) next.node = peer->peer();
-  if (wanted.role == MemberRole::kLearner) next.role = MemberRole::kLearner;
-  const bool may_vote = peer == nullptr || (is_same && HasCaughtUp(*peer));
-  if (wanted.role == MemberRole::kVoter && may_vote) next.role = MemberRole::kVoter;
-  return next;
+std::optional<ConfiguredMember> Raft::NextConfiguredMember(Time now,
+                                                           const TargetMember& target) const {
+  const ConfiguredMember* current_member = log_.configuration()->Find(target.node);
+  if (IsReplacementReady(target)) return std::nullopt;
+  if (current_member == nullptr) return MakeJoiningMember(now, target);
+  ConfiguredMember next_member = *current_member;
+  FillAddresses(target, &next_member);
+  const Progress* peer = FindPeer(target.node);  // null if `target` is this node
+  const bool is_same_incarnation = peer == nullptr || peer->member() == current_member->node;
+  if (!is_same_incarnation && MayReadmit(now, *peer)) next_member.node = peer->member();
+  if (target.role == MemberRole::kLearner) next_member.role = MemberRole::kLearner;
+  const bool may_vote = peer == nullptr || (is_same_incarnation && HasCaughtUp(*peer));
+  if (target.role == MemberRole::kVoter && may_vote) next_member.role = MemberRole::kVoter;
+  return next_member;
 }
 
 // Returns whether `peer` has answered this leader within an election timeout. False for all peers
 // of a new leader until they reply.
-bool Raft::IsHeard(Time now, const Progress& peer) const {
-  return peer.acked_round() > 0 && Follows(now, peer);
+bool Raft::HasRepliedRecently(Time now, const Progress& peer) const {
+  return peer.acked_round() > 0 && IsPeerActive(now, peer);
 }
 
 // Returns the configuration entry for a new node, or nullopt if it cannot join yet. A node joins as
 // a learner once it follows this leader, and is promoted when it has caught up (dissertation
 // §4.2.1).
-std::optional<ConfiguredMember> Raft::Joining(Time now, const WantedMember& wanted) const {
-  const Progress* peer = FindPeer(wanted.node);
-  if (peer == nullptr || !IsHeard(now, *peer)) return std::nullopt;
-  const Member& node = peer->peer();
-  if (!KnowsLevel(node) || log_.configuration()->HasRemoved(node)) return std::nullopt;
+std::optional<ConfiguredMember> Raft::MakeJoiningMember(Time now,
+                                                        const TargetMember& target) const {
+  const Progress* peer = FindPeer(target.node);
+  if (peer == nullptr || !HasRepliedRecently(now, *peer)) return std::nullopt;
+  const Member& node = peer->member();
+  if (!SupportsClusterLevel(node) || log_.configuration()->HasRemoved(node)) return std::nullopt;
   ConfiguredMember joining(node, MemberRole::kLearner);
-  DescribeAddresses(wanted, &joining);
+  FillAddresses(target, &joining);
   return joining;
 }
 
-// Returns whether the node that replaces `wanted` has all data, so that `wanted` may leave.
-bool Raft::HasTakenPlace(const WantedMember& wanted) const {
-  if (wanted.replaced_by.empty()) return false;
-  const ConfiguredMember* replacement = log_.configuration()->Find(wanted.replaced_by);
+// Returns whether the node that replaces `target` has all data, so that `target` may leave.
+bool Raft::IsReplacementReady(const TargetMember& target) const {
+  if (target.replaced_by.empty()) return false;
+  const ConfiguredMember* replacement = log_.configuration()->Find(target.replaced_by);
   if (replacement == nullptr) return false;
   // The replacement may have been promoted since the request. It may also be this leader, which has
   // no Progress.
-  if (replacement->votes()) return true;
+  if (replacement->is_voter()) return true;
   // A learner that is not in the configuration serves nobody, so there is no reason to wait.
-  const bool serves = log_.configuration()->Find(wanted.node) != nullptr;
-  if (wanted.role == MemberRole::kLearner && !serves) return true;
-  const Progress* peer = CountedPeer(replacement->node);
+  const bool is_configured = log_.configuration()->Find(target.node) != nullptr;
+  if (target.role == MemberRole::kLearner && !is_configured) return true;
+  const Progress* peer = FindQuorumPeer(replacement->node);
   return peer != nullptr && HasCaughtUp(*peer);
 }
 
-// Returns whether the desired membership still lists a node that was replaced before it ever
-// joined. The state machine drops such a node only when it applies a configuration entry. So the
-// leader must append one, even if nothing changes.
-bool Raft::WantsReplaced() const {
-  const std::vector<WantedMember>& wanted = std::get<Leader>(role_).wanted->members;
-  return std::any_of(wanted.begin(), wanted.end(), [this](const WantedMember& one) {
-    return log_.configuration()->Find(one.node) == nullptr && HasTakenPlace(one);
+// Returns whether the target membership still lists a node that was replaced before it ever joined.
+// The state machine drops such a node only when it applies a configuration entry. So the leader
+// must append one, even if nothing changes.
+bool Raft::TargetListsReplacedNode() const {
+  const std::vector<TargetMember>& targets = std::get<Leader>(role_).target_membership->members;
+  return std::any_of(targets.begin(), targets.end(), [this](const TargetMember& target) {
+    return log_.configuration()->Find(target.node) == nullptr && IsReplacementReady(target);
   });
 }
 
 bool Raft::HasCaughtUp(const Progress& peer) const {
-  return !peer.lost_entry() && peer.heartbeats_near() >= options_.heartbeats_to_catch_up;
+  return !peer.lost_entry() && peer.caught_up_heartbeats() >= options_.heartbeats_to_catch_up;
 }
 
 // Returns whether `peer`, which has come back with new data, may replace the member with its name.
 // The peer must have caught up first. Any message from the old process restarts the catch-up, so
 // two live processes with one name cannot keep replacing each other.
 bool Raft::MayReadmit(Time now, const Progress& peer) const {
-  if (!options_.readmit || log_.configuration()->HasRemoved(peer.peer())) return false;
-  const auto& readmitted = std::get<Leader>(role_).readmitted;
-  const auto last = readmitted.find(peer.peer().id);
-  const bool waits = last != readmitted.end() && now < last->second + options_.readmit_interval;
-  return !waits && KnowsLevel(peer.peer()) && HasCaughtUp(peer);
+  if (!options_.readmit || log_.configuration()->HasRemoved(peer.member())) return false;
+  const auto& readmit_times = std::get<Leader>(role_).readmitted_at;
+  const auto last_readmission = readmit_times.find(peer.member().id);
+  const bool is_too_soon = last_readmission != readmit_times.end() &&
+                           now < last_readmission->second + options_.readmit_interval;
+  return !is_too_soon && SupportsClusterLevel(peer.member()) && HasCaughtUp(peer);
 }
 
 // Sets the member's addresses. Addresses that the node announces itself override those from the
 // operator, but only if they come from this same incarnation.
-void Raft::DescribeAddresses(const WantedMember& wanted, ConfiguredMember* member) const {
-  const auto info = peer_infos_.find(member->node.id);
-  const bool spoke = info != peer_infos_.end() && info->second.node == member->node;
-  const ConfiguredMember described =
-      spoke || member->node == self() ? Described(member->node) : ConfiguredMember();
-  const auto choose = [](const std::string& own, const std::string& reported,
-                         std::string* address) {
-    if (!own.empty()) *address = own;
-    if (address->empty()) *address = reported;
+void Raft::FillAddresses(const TargetMember& target, ConfiguredMember* member) const {
+  const auto peer_info = peer_infos_.find(member->node.id);
+  const bool has_announced =
+      peer_info != peer_infos_.end() && peer_info->second.node == member->node;
+  const ConfiguredMember announced = has_announced || member->node == self()
+                                         ? WithAnnouncedAddresses(member->node)
+                                         : ConfiguredMember();
+  const auto choose_address = [](const std::string& announced_address,
+                                 const std::string& target_address, std::string* address) {
+    if (!announced_address.empty()) *address = announced_address;
+    if (address->empty()) *address = target_address;
   };
-  choose(described.peer_address, wanted.peer_address, &member->peer_address);
-  choose(described.client_address, wanted.client_address, &member->client_address);
+  choose_address(announced.peer_address, target.peer_address, &member->peer_address);
+  choose_address(announced.client_address, target.client_address, &member->client_address);
 }
 
-bool Raft::CanLose(Time now, const NodeId& voter) const {
-  TM_ASSERT(leads());
-  Configuration without = *log_.configuration();
-  std::erase_if(without.members,
+bool Raft::HasQuorumWithout(Time now, const NodeId& voter) const {
+  TM_ASSERT(is_leader());
+  Configuration remaining = *log_.configuration();
+  std::erase_if(remaining.members,
                 [&](const ConfiguredMember& member) { return member.node.id == voter; });
-  const bool has_voter = std::any_of(without.members.begin(), without.members.end(),
-                                     [](const ConfiguredMember& member) { return member.votes(); });
+  const bool has_voter =
+      std::any_of(remaining.members.begin(), remaining.members.end(),
+                  [](const ConfiguredMember& member) { return member.is_voter(); });
   // The last voter needs no check here, because the state machine refuses to remove it.
   if (!has_voter) return true;
   // A new leader counts its peers as responsive even before they reply. That is safe, because it
   // waits for real replies before it changes the configuration.
-  return IsWonBy(without, [&](const Progress& peer) { return Follows(now, peer); });
+  return HasMajorityWhere(remaining, [&](const Progress& peer) { return IsPeerActive(now, peer); });
 }
 
 // Returns whether a majority of `configuration` is responsive. Without one, nothing could be
 // committed after the change, not even another change.
-bool Raft::IsAnsweredByMajorityOf(Time now, const Configuration& configuration) const {
+bool Raft::HasResponsiveMajority(Time now, const Configuration& configuration) const {
   // Use the CheckQuorum timeout here, even for a peer that has a longer timeout of its own.
-  const Duration timeout = std::get<Leader>(role_).timeout;
-  return IsWonBy(configuration, [&](const Progress& peer) {
-    return IsHeard(now, peer) && peer.last_followed() + timeout > now;
+  const Duration timeout = std::get<Leader>(role_).quorum_timeout;
+  return HasMajorityWhere(configuration, [&](const Progress& peer) {
+    return HasRepliedRecently(now, peer) && peer.last_confirmed_at() + timeout > now;
   });
 }
 
-// Returns whether this node and the peers for which `answers` is true are a majority of the voters
-// in `configuration.members`. Peers with a rolled-back disk do not count.
-bool Raft::IsWonBy(const Configuration& configuration,
-                   absl::FunctionRef<bool(const Progress&)> answers) const {
-  std::vector<Member> answering{self()};
+// Returns whether this node and the peers for which `predicate` is true are a majority of the
+// voters in `configuration.members`. Peers with a rolled-back disk do not count.
+bool Raft::HasMajorityWhere(const Configuration& configuration,
+                            absl::FunctionRef<bool(const Progress&)> predicate) const {
+  std::vector<Member> votes{self()};
   for (const Progress& peer : std::get<Leader>(role_).peers) {
-    if (answers(peer) && !peer.lost_entry()) answering.push_back(peer.peer());
+    if (predicate(peer) && !peer.lost_entry()) votes.push_back(peer.member());
   }
-  return VoterSet(VoterSet::Members(configuration.members)).Won(answering);
+  return VoterSet(VoterSet::Members(configuration.members)).IsMajority(votes);
 }
 
-void Raft::AppendConfiguration(Configuration next) {
+void Raft::AppendConfiguration(Configuration next_config) {
   auto& leader = std::get<Leader>(role_);
   leader.quorum_deadline.reset();
   // A node that failed to take over the leadership may succeed after this change.
-  leader.did_not_take_over = {};
-  const Configuration& current = *log_.configuration();
+  leader.failed_transfer_target = {};
+  const Configuration& current_config = *log_.configuration();
   Entry entry{{hard_state_.term, log_.last_index().Next()},
-              ConfigurationEntry{std::move(next), {}, {}}};
+              ConfigurationEntry{std::move(next_config), {}, {}}};
   if (!HasSpaceFor(DiskBytes(entry))) return;
-  const Configuration& appended = ConfigurationIn(entry)->configuration;
-  Report(ChangesMembers{entry.at.index, IdsOf(NotIn(current.members, appended.members)),
-                        IdsOf(NotIn(appended.members, current.members)),
-                        IdsOf(VotersOf(appended))});
-  AppendOwn(std::move(entry));
+  const Configuration& appended_config = ConfigurationIn(entry)->configuration;
+  ReportEvent(
+      ChangingMembers{entry.position.index,
+                      IdsOf(MembersMissingFrom(current_config.members, appended_config.members)),
+                      IdsOf(MembersMissingFrom(appended_config.members, current_config.members)),
+                      IdsOf(VotersOf(appended_config))});
+  AppendAsLeader(std::move(entry));
 }
 
 // Adds a Progress for each peer that has none yet. A removed peer keeps its Progress, because it
 // must be sent the configuration that removes it.
-void Raft::AddPeers(Time now) {
+void Raft::AddMissingPeers(Time now) {
   auto& leader = std::get<Leader>(role_);
   auto& peers = leader.peers;
   leader.quorum_deadline.reset();
   for (const NodeId& id : peer_ids()) {
-    const auto place = std::lower_bound(
+    const auto it = std::lower_bound(
         peers.begin(), peers.end(), id,
-        [](const Progress& peer, const NodeId& name) { return peer.peer().id < name; });
-    if (place != peers.end() && place->peer().id == id) continue;
-    peers.insert(place, Progress(MemberFor(id), log_.last_index(), Time(), now));
+        [](const Progress& peer, const NodeId& name) { return peer.member().id < name; });
+    if (it != peers.end() && it->member().id == id) continue;
+    peers.insert(it, Progress(MemberFor(id), log_.last_index(), Time(), now));
   }
 }
 
@@ -330,31 +352,34 @@ void Raft::AddPeers(Time now) {
 // node does. A node that is to rejoin keeps its Progress, because it waits for the leader to
 // contact it.
 void Raft::ForgetRemovedPeers(Time now) {
-  const Configuration* committed = CommittedConfiguration();
-  if (committed == nullptr) return;
+  const Configuration* committed_config = CommittedConfiguration();
+  if (committed_config == nullptr) return;
   auto& leader = std::get<Leader>(role_);
   leader.quorum_deadline.reset();
-  const std::vector<NodeId> named = peer_ids();
-  const bool no_change_is_open = log_.configuration_index() <= commit_index_;
+  const std::vector<NodeId> known_ids = peer_ids();
+  const bool is_config_committed = log_.configuration_index() <= commit_index_;
   std::erase_if(leader.peers, [&](const Progress& peer) {
-    const NodeId& id = peer.peer().id;
-    const bool returns = leader.wanted && leader.wanted->Find(id) != nullptr;
-    const bool unknown = no_change_is_open && !std::binary_search(named.begin(), named.end(), id);
-    return !Follows(now, peer) && !returns && (unknown || committed->HasRemoved(peer.peer()));
+    const NodeId& id = peer.member().id;
+    const bool will_rejoin =
+        leader.target_membership && leader.target_membership->Find(id) != nullptr;
+    const bool is_unknown =
+        is_config_committed && !std::binary_search(known_ids.begin(), known_ids.end(), id);
+    return !IsPeerActive(now, peer) && !will_rejoin &&
+           (is_unknown || committed_config->HasRemoved(peer.member()));
   });
-  std::erase_if(leader.former,
-                [&](const auto& former) { return committed->HasRemoved(former.first); });
+  std::erase_if(leader.saved_progress,
+                [&](const auto& saved) { return committed_config->HasRemoved(saved.first); });
 }
 
 // Returns whether this node should campaign. Voters do. So does a former voter whose demotion or
 // removal is uncommitted, because it may be the only electable node. It does not count its own vote
-// (dissertation §4.2.2). See also CampaignIfNeeded.
+// (dissertation §4.2.2). See also EnableCampaignIfNeeded.
 bool Raft::IsNeededInElections() const {
-  if (voter_set().Has(self()) || blocks_election_) return true;
-  const Index latest = log_.configuration_index();
-  if (latest <= commit_index_) return false;
-  const Configuration* before = log_.ConfigurationAt(latest.Prev());
-  return before != nullptr && VoterSet(*before).Has(self());
+  if (voter_set().Contains(self()) || is_blocking_election_) return true;
+  const Index latest_index = log_.configuration_index();
+  if (latest_index <= commit_index_) return false;
+  const Configuration* previous = log_.ConfigurationAt(latest_index.Prev());
+  return previous != nullptr && VoterSet(*previous).Contains(self());
 }
 
 // Transfers the leadership, or else steps down, after the configuration that takes away this
@@ -362,36 +387,37 @@ bool Raft::IsNeededInElections() const {
 void Raft::ResignLeadership(Time now) {
   const auto& leader = std::get<Leader>(role_);
   TM_ASSERT(!leader.transfer);
-  const bool hands_over = leader.did_not_take_over.id.empty() && TransferLeadership(now, NodeId());
-  if (!hands_over) StepDown(now, SteppedDown::Why::kNoVoter);
+  const bool started_transfer =
+      leader.failed_transfer_target.id.empty() && TransferLeadership(now, NodeId());
+  if (!started_transfer) StepDown(now, SteppedDown::Reason::kNoLongerVoter);
 }
 
-void Raft::HandleRemoved(const Header& header, const Removed& removed) {
-  const bool concerns_me = header.to == self() && header.cluster && header.cluster == cluster();
-  if (removed.history && DiffersInCommitted(removed.index, *removed.history)) return;
+void Raft::HandleRemovalNotice(const Header& header, const RemovalNotice& notice) {
+  const bool is_for_self = header.to == self() && header.cluster && header.cluster == cluster();
+  if (notice.recent_terms && DiffersFromCommittedLog(notice.index, *notice.recent_terms)) return;
   // A leader ignores the message: it learns of its removal from its own log, and transfers the
   // leadership first.
-  if (concerns_me && !leads()) ObeyRemoval(removed.index);
+  if (is_for_self && !is_leader()) LeaveCluster(notice.index);
 }
 
 bool Raft::IsRemovalCommitted() const {
-  const Configuration* committed = CommittedConfiguration();
-  return committed != nullptr && committed->HasRemoved(self());
+  const Configuration* committed_config = CommittedConfiguration();
+  return committed_config != nullptr && committed_config->HasRemoved(self());
 }
 
 // Detects this node's removal from a committed configuration in its own log.
-void Raft::NoticeRemoval() {
-  if (leads() || removed_at_) return;
-  if (IsRemovalCommitted()) ObeyRemoval(commit_index_);
+void Raft::DetectOwnRemoval() {
+  if (is_leader() || removal_index_) return;
+  if (IsRemovalCommitted()) LeaveCluster(commit_index_);
 }
 
-void Raft::ObeyRemoval(Index index) {
-  TM_ASSERT(index && !removed_at_);
-  TM_ASSERT(!leads());
-  Report(WasRemoved{cluster(), index});
+void Raft::LeaveCluster(Index index) {
+  TM_ASSERT(index && !removal_index_);
+  TM_ASSERT(!is_leader());
+  ReportEvent(RemovedFromCluster{cluster(), index});
   BecomeFollower({});
-  incoming_.reset();
-  removed_at_ = index;
+  incoming_snapshot_.reset();
+  removal_index_ = index;
 }
 
 }  // namespace tidemark::raft

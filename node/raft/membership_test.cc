@@ -13,30 +13,32 @@ namespace {
 
 using Peers = std::vector<Member>;
 
-const Member kN3Thrice = NodeNamed("n3''");
+const Member kN3Thrice = ParseNode("n3''");
 
 // n1 leads in term 2, and its first entry is committed. n2 has answered it, and nobody else.
 class ChangingLeader : public testing::Test {
  protected:
   explicit ChangingLeader(const Options& options = {}, const std::string& members = "n1 n2 n3")
-      : n1_(LogOfMembers({Configured(1, 1, members)}), options) {
+      : n1_(MakeRestoredState({MakeConfigurationEntry(1, 1, members)}), options) {
     n1_.Elect();
     n1_.Persist();
     Answer(kN2, 2);
   }
 
   void Want(const std::string& members) {
-    n1_.Do([&](Raft* raft, Time now) { raft->SetMembership(now, WantedOf(members)); });
+    n1_.Perform([&](Raft* raft, Time now) {
+      raft->SetTargetMembership(now, ParseTargetMembership(members));
+    });
   }
   // `peer` has n1's log up to `match`.
   void Answer(const Member& peer, uint64_t match) {
-    if (const auto* append = n1_.Last<AppendEntries>()) round_ = append->round;
-    n1_.Hear(peer, Replied(n1_.raft().term(), round_, Appended{Index(match)}));
+    if (const auto* append = n1_.LastMessage<AppendEntries>()) round_ = append->round;
+    n1_.Receive(peer, MakeAppendReply(n1_.raft().term(), round_, AppendAccepted{Index(match)}));
   }
   // A heartbeat. The peers have everything that n1 has sent before.
   void Beat(const Peers& peers, int times = 1) {
     for (int i = 0; i < times; ++i) {
-      n1_.Advance(50);
+      n1_.AdvanceTime(50);
       Settle(peers);
     }
   }
@@ -47,7 +49,7 @@ class ChangingLeader : public testing::Test {
   // Lets heartbeats pass until n1 has this configuration. The peers have not answered that one.
   bool Reaches(const std::string& configuration, const Peers& peers, int beats = 50) {
     for (int i = 0; i < beats; ++i) {
-      n1_.Advance(50);
+      n1_.AdvanceTime(50);
       if (members() == configuration) return true;
       Settle(peers);
       if (members() == configuration) return true;
@@ -56,19 +58,21 @@ class ChangingLeader : public testing::Test {
   }
   bool CanLose(const NodeId& node) {
     bool can = false;
-    n1_.Do([&](Raft* raft, Time now) { can = raft->CanLose(now, node); });
+    n1_.Perform([&](Raft* raft, Time now) { can = raft->HasQuorumWithout(now, node); });
     return can;
   }
   bool HandsOver(const NodeId& node) {
     bool does = false;
-    n1_.Do([&](Raft* raft, Time now) { does = raft->TransferLeadership(now, node); });
+    n1_.Perform([&](Raft* raft, Time now) { does = raft->TransferLeadership(now, node); });
     return does;
   }
   void Connect(const Member& node, const std::string& address, uint32_t level = 1) {
-    n1_.Do([&](Raft* raft, Time) { raft->Connected({node, address, "", Level(level)}); });
+    n1_.Perform([&](Raft* raft, Time) {
+      raft->OnPeerConnected({node, address, "", FeatureLevel(level)});
+    });
   }
 
-  std::string members() { return TextOf(*n1_.raft().log().configuration()); }
+  std::string members() { return FormatMembers(*n1_.raft().log().configuration()); }
   uint64_t last() { return n1_.raft().log().last_index().value(); }
   uint64_t committed() { return n1_.raft().commit_index().value(); }
 
@@ -96,7 +100,7 @@ TEST_F(ChangingLeader, ForgetsANodeThatNeverAnswered) {
   const auto knows_n4 = [this] {
     const std::vector<Progress>& peers = n1_.raft().peers();
     return std::any_of(peers.begin(), peers.end(),
-                       [](const Progress& peer) { return peer.peer().id == "n4"; });
+                       [](const Progress& peer) { return peer.member().id == "n4"; });
   };
   Want("n1 n2 n3 n4");
   Beat({kN2, kN3}, 20);
@@ -165,9 +169,9 @@ TEST_F(ChangingLeader, ReadsWithAMajorityOfEach) {
   for (const Member& peer : {kN4, kN5, kN2}) Answer(peer, before);  // the round before
   Answer(kN4, before);
   Answer(kN5, before);
-  EXPECT_FALSE(n1_.Confirmed(read));
+  EXPECT_FALSE(n1_.IsReadConfirmed(read));
   Answer(kN2, before);
-  EXPECT_TRUE(n1_.Confirmed(read));
+  EXPECT_TRUE(n1_.IsReadConfirmed(read));
 }
 
 TEST_F(ChangingLeader, MakesOneChangeAfterTheOther) {
@@ -233,9 +237,9 @@ TEST_F(ChangingLeader, HandsOverOnlyToAVoterThatAnswers) {
   EXPECT_FALSE(HandsOver("n3")) << "it is down";
   EXPECT_FALSE(HandsOver("n4")) << "it has no vote";
   EXPECT_FALSE(HandsOver("n9"));
-  EXPECT_FALSE(n1_.raft().transfers());
+  EXPECT_FALSE(n1_.raft().is_transferring());
   EXPECT_TRUE(HandsOver("n2"));
-  EXPECT_TRUE(n1_.raft().transfers());
+  EXPECT_TRUE(n1_.raft().is_transferring());
   EXPECT_TRUE(HandsOver("")) << "it does so already";
 }
 
@@ -257,7 +261,7 @@ class LeavingLeader : public ChangingLeader {
 TEST_F(LeavingLeader, DoesNotCountItself) {
   Answer(kN2, last());
   EXPECT_LT(committed(), last());
-  EXPECT_TRUE(n1_.raft().leads());
+  EXPECT_TRUE(n1_.raft().is_leader());
   Answer(kN3, last());
   EXPECT_EQ(committed(), last());
 }
@@ -265,34 +269,34 @@ TEST_F(LeavingLeader, DoesNotCountItself) {
 TEST_F(LeavingLeader, HandsOverWhenItsRemovalIsCommitted) {
   const uint64_t removal = last();
   Beat({});
-  EXPECT_FALSE(n1_.raft().transfers());
+  EXPECT_FALSE(n1_.raft().is_transferring());
   Settle({kN2, kN3});
   Beat({});
-  EXPECT_EQ(n1_.Count<TimeoutNow>(), 1u);
-  n1_.Forget();
-  n1_.Hear(kN2, Append(3, At(2, removal), {Noop(3, removal + 1)}, removal));
-  EXPECT_EQ(n1_.events().back(), Event(WasRemoved{kCluster, Index(removal)}));
-  n1_.Advance(10'000);
+  EXPECT_EQ(n1_.CountMessages<TimeoutNow>(), 1u);
+  n1_.ClearMessages();
+  n1_.Receive(kN2, MakeAppendEntries(3, At(2, removal), {Noop(3, removal + 1)}, removal));
+  EXPECT_EQ(n1_.events().back(), Event(RemovedFromCluster{kCluster, Index(removal)}));
+  n1_.AdvanceTime(10'000);
   n1_.Persist();
-  EXPECT_EQ(n1_.said(), 0u);
+  EXPECT_EQ(n1_.message_count(), 0u);
 }
 
 TEST_F(LeavingLeader, StepsDownIfNobodyTakesOver) {
   Beat({kN2, kN3}, 20);
-  EXPECT_FALSE(n1_.raft().leads());
-  EXPECT_TRUE(n1_.raft().removed_at());
+  EXPECT_FALSE(n1_.raft().is_leader());
+  EXPECT_TRUE(n1_.raft().removal_index());
 }
 
 // --- Incarnations --------------------------------------------------------------------------------
 
 TEST_F(ChangingLeader, ReadmitsAWipedNode) {
   Want("n1 n2 n3");
-  Beat({kN2, kN3Again}, 8);
+  Beat({kN2, kN3NewIncarnation}, 8);
   EXPECT_EQ(members(), "n1 n2 n3");
-  ASSERT_TRUE(Reaches("n1 n2 n3' < n1 n2 n3", {kN2, kN3Again}));
+  ASSERT_TRUE(Reaches("n1 n2 n3' < n1 n2 n3", {kN2, kN3NewIncarnation}));
   n1_.Persist();
   const uint64_t joint = last();
-  Answer(kN3Again, joint);
+  Answer(kN3NewIncarnation, joint);
   EXPECT_LT(committed(), joint) << "it has acknowledged nothing for its former incarnation";
   Answer(kN2, joint);
   EXPECT_EQ(members(), "n1 n2 n3' - n3");
@@ -300,7 +304,7 @@ TEST_F(ChangingLeader, ReadmitsAWipedNode) {
 
 TEST_F(ChangingLeader, WaitsBeforeReadmittingANodeAgain) {
   Want("n1 n2 n3");
-  Beat({kN2, kN3Again}, 20);
+  Beat({kN2, kN3NewIncarnation}, 20);
   EXPECT_EQ(members(), "n1 n2 n3' - n3");
   Beat({kN2, kN3Thrice}, 100);
   EXPECT_EQ(members(), "n1 n2 n3' - n3");
@@ -312,7 +316,7 @@ TEST_F(ChangingLeader, WaitsBeforeReadmittingANodeAgain) {
 TEST_F(ChangingLeader, DoesNotReplaceALiveIncarnation) {
   Want("n1 n2 n3");
   for (int i = 0; i < 20; ++i) {
-    Beat({kN2, kN3Again}, 6);
+    Beat({kN2, kN3NewIncarnation}, 6);
     Beat({kN2, kN3});
   }
   EXPECT_EQ(members(), "n1 n2 n3");
@@ -331,7 +335,7 @@ class StrictLeader : public ChangingLeader {
 
 TEST_F(StrictLeader, GivesNobodyTheVoteOfAFormerIncarnation) {
   Want("n1 n2 n3");
-  Beat({kN2, kN3Again}, 50);
+  Beat({kN2, kN3NewIncarnation}, 50);
   EXPECT_EQ(members(), "n1 n2 n3");
 }
 
@@ -340,7 +344,7 @@ TEST_F(StrictLeader, GivesNobodyTheVoteOfAFormerIncarnation) {
 TEST_F(ChangingLeader, RecordsTheAddressesOfItsMembers) {
   Want("n1 n2 n3");
   Connect(kN2, "two:1");
-  Connect(kN3Again, "stranger:1");
+  Connect(kN3NewIncarnation, "stranger:1");
   Beat({kN2, kN3}, 2);
   const Configuration& now = *n1_.raft().log().configuration();
   EXPECT_EQ(now.Find("n2")->peer_address, "two:1");
@@ -350,7 +354,7 @@ TEST_F(ChangingLeader, RecordsTheAddressesOfItsMembers) {
 
 Options OfLevel2() {
   Options options;
-  options.newest_level = Level(2);
+  options.newest_level = FeatureLevel(2);
   return options;
 }
 
@@ -394,8 +398,8 @@ TEST_F(ChangingLeader, ContactsARemovedNodeThatIsAddedAgain) {
   Want("n1 n2 n3");
   Beat({kN2}, 12);
   EXPECT_EQ(n1_.raft().peers().size(), 2u);
-  n1_.Hear(kN3Again, WrongIncarnation{});
-  EXPECT_TRUE(Reaches("n1 n2 (n3') - n3", {kN2, kN3Again})) << members();
+  n1_.Receive(kN3NewIncarnation, WrongIncarnation{});
+  EXPECT_TRUE(Reaches("n1 n2 (n3') - n3", {kN2, kN3NewIncarnation})) << members();
 }
 
 // The term of a node without a vote does not count, and it cannot come back from it by itself.
@@ -403,9 +407,9 @@ TEST_F(ChangingLeader, IgnoresTheHigherTermOfAnEmptyLearner) {
   Want("n1 n2 n3 (n4)");
   Beat({kN2, kN3, kN4}, 3);
   ASSERT_EQ(members(), "n1 n2 n3 (n4)");
-  n1_.Hear(kN4, NewerTerm{Term(5)}, ClusterId());
-  EXPECT_TRUE(n1_.raft().leads());
-  EXPECT_EQ(n1_.Count<Unlisted>(), 1u);
+  n1_.Receive(kN4, NewerTerm{Term(5)}, ClusterId());
+  EXPECT_TRUE(n1_.raft().is_leader());
+  EXPECT_EQ(n1_.CountMessages<UnlistedNotice>(), 1u);
 }
 
 }  // namespace

@@ -5,10 +5,10 @@
 
 namespace tidemark::raft {
 
-Message::Message(Header its_header, Body&& its_body)
-    : header(std::move(its_header)), body(std::move(its_body)) {}
-Message::Message(const Member& from, const Member& to, ClusterId cluster, Body&& its_body)
-    : header{from, to, cluster}, body(std::move(its_body)) {}
+Message::Message(Header message_header, Body&& message_body)
+    : header(std::move(message_header)), body(std::move(message_body)) {}
+Message::Message(const Member& from, const Member& to, ClusterId cluster, Body&& message_body)
+    : header{from, to, cluster}, body(std::move(message_body)) {}
 Message::Message(const Message&) = default;
 Message::Message(Message&&) noexcept = default;
 Message& Message::operator=(const Message&) = default;

@@ -37,8 +37,8 @@ enum class ElectionKind {
 struct RequestVote {
   ElectionKind election_kind = ElectionKind::kElection;  // never kBootstrap
   Term term;                                             // the election's term, also in a pre-vote
-  LogPosition last;                                      // the candidate's last entry
-  std::optional<RecentTerms> history;                    // the term hashes up to `last`
+  LogPosition last_entry;                                // the candidate's last entry
+  std::optional<RecentTerms> recent_terms;               // the term hashes up to `last_entry`
   bool operator==(const RequestVote&) const = default;
 };
 
@@ -51,13 +51,13 @@ struct RequestBootstrap {
 struct Vote {
   Term term;  // the voter's term, after it has handled the request
   ElectionKind election_kind = ElectionKind::kElection;
-  Term asked_term;  // the term of the request
+  Term request_term;  // the term of the request
   bool granted = false;
   bool operator==(const Vote&) const = default;
 };
 
 // Most messages contain one entry, which this vector stores without allocating.
-using SentEntries = absl::InlinedVector<EntryRef, 1>;
+using EntryBatch = absl::InlinedVector<EntryRef, 1>;
 
 // `round` counts the leader's heartbeat rounds in this term. The reply echoes it, so that the
 // leader knows when the follower still followed it (dissertation §6.4). Each term begins with round
@@ -66,7 +66,7 @@ using SentEntries = absl::InlinedVector<EntryRef, 1>;
 struct AppendEntries {
   Term term;
   LogPosition prev;
-  SentEntries entries;
+  EntryBatch entries;
   Index commit_index;
   uint64_t round = 0;
   BootId boot_id;
@@ -88,79 +88,80 @@ struct RoundEcho {
 struct FollowerState {
   Term term;
   BootId leader_boot_id;
-  LogPosition last;
+  LogPosition last_entry;
   HistoryHash last_hash;
   bool operator==(const FollowerState&) const = default;
 };
 
-struct Appended {
+struct AppendAccepted {
   Index match_index;  // up to here the follower has the leader's log on disk
-  bool operator==(const Appended&) const = default;
+  bool operator==(const AppendAccepted&) const = default;
 };
 
-// Returns the fields that the reply to `sent`, an AppendEntries or a Rollback, must echo.
-template <typename Sent>
-RoundEcho EchoOf(const Sent& sent) {
+// Returns the fields that the reply to `sent`, an AppendEntries or a RollbackNotice, must echo.
+template <typename LeaderMessage>
+RoundEcho EchoOf(const LeaderMessage& sent) {
   return {sent.boot_id, sent.term, sent.round};
 }
 
 // Rejects an AppendEntries: the follower has no entry at `prev`, or one of another term. `term` and
 // `first_index` let the leader skip a whole term (§5.3, end). If the term matches but the history
 // hash does not, the follower replies as if its log ended before that term.
-struct Conflict {
+struct AppendConflict {
   Index prev_index;   // copied from the request, so that the leader recognizes a late reply
   Term term;          // the follower's term at prev_index; zero if its log ends before that
   Index first_index;  // the first index of `term`; if the log is too short, its last index + 1
-  bool operator==(const Conflict&) const = default;
+  bool operator==(const AppendConflict&) const = default;
 };
 
 struct AppendReply {
   Term term;  // the follower's term
   RoundEcho echo;
-  std::variant<Appended, Conflict> result;
+  std::variant<AppendAccepted, AppendConflict> result;
   bool operator==(const AppendReply&) const = default;
 };
 
 // A chunk of the leader's snapshot, for a peer that needs entries which the leader's log no longer
-// has (§7). A message without bytes is a probe, which asks how much the peer has; `offset` is
+// has (§7). A message without bytes is a probe, which asks how much the peer has; its `offset` is
 // unused then. These messages may be queued for a long time, so they do not count as heartbeats:
 // the peer is also sent AppendEntries.
 struct InstallSnapshot {
   Term term;
-  uint64_t probe = 0;  // this probe's number; for a chunk, that of the last probe sent
+  uint64_t probe_number = 0;  // this probe's number; for a chunk, that of the last probe sent
   SnapshotChunk chunk;
   BootId boot_id;
-  std::optional<RecentTerms> history;  // the term hashes up to the snapshot's last entry
+  std::optional<RecentTerms> recent_terms;  // the term hashes up to the snapshot's last entry
   bool operator==(const InstallSnapshot&) const = default;
 };
 
-// The fields that an InstallReply echoes, like RoundEcho. `probe` is the highest probe number
-// received for this file.
+// The fields that an InstallReply echoes, like RoundEcho. `probe_number` is the highest probe
+// number received for this file.
 struct ProbeEcho {
   BootId boot_id;
   Term term;
-  uint64_t probe = 0;
+  uint64_t probe_number = 0;
   bool operator==(const ProbeEcho&) const = default;
 };
 
-// A peer's report of how much of a snapshot it has. last_included, bytes and checksum identify the
-// file. After it has installed the snapshot, the peer sends an AppendReply of round 0 instead.
+// A peer's report of how much of a snapshot it has. last_included, file_bytes and checksum identify
+// the file. After it has installed the snapshot, the peer sends an AppendReply of round 0 instead.
 struct InstallReply {
   Term term;  // the follower's term
   ProbeEcho echo;
   LogPosition last_included;
-  uint64_t bytes = 0;
+  uint64_t file_bytes = 0;
   uint64_t checksum = 0;
-  uint64_t offset = 0;   // where the next chunk must begin
-  uint64_t written = 0;  // everything before this offset is in the file
+  uint64_t next_offset = 0;    // where the next chunk must begin
+  uint64_t written_bytes = 0;  // everything before this offset is in the file
   bool operator==(const InstallReply&) const = default;
 };
 
-// Tells a follower that the leader's log is committed up to `committed`. It is not acknowledged,
-// and confirms no heartbeat round. If it is lost, the next AppendEntries carries the commit index.
+// Tells a follower that the leader's log is committed up to `committed_entry`. It is not
+// acknowledged, and confirms no heartbeat round. If it is lost, the next AppendEntries carries the
+// commit index.
 struct CommitNotice {
   Term term;
-  LogPosition committed;
+  LogPosition committed_entry;
   HistoryHash committed_hash;
   bool operator==(const CommitNotice&) const = default;
 };
@@ -175,28 +176,28 @@ struct NewerTerm {
 // Tells a non-voter with an empty log that the leader ignores its higher term, because the
 // configuration does not name that incarnation as a voter. The receiver resets its term and takes a
 // new identity.
-struct Unlisted {
+struct UnlistedNotice {
   Term term;  // the leader's term
-  bool operator==(const Unlisted&) const = default;
+  bool operator==(const UnlistedNotice&) const = default;
 };
 
-// Tells a peer that its disk was rolled back: it had acknowledged the entry `lost`, but a later
-// reply shows that it lacks that entry. The peer is sent nothing else. If it has the entry after
-// all, it answers with an AppendReply.
-struct Rollback {
+// Tells a peer that its disk was rolled back: it had acknowledged the entry `lost_entry`, but a
+// later reply shows that it lacks that entry. The peer is sent nothing else. If it has the entry
+// after all, it answers with an AppendReply.
+struct RollbackNotice {
   Term term;
   uint64_t round = 0;  // the leader's heartbeat round, which a reply echoes
-  LogPosition lost;
+  LogPosition lost_entry;
   BootId boot_id;
   HistoryHash lost_hash;
-  bool operator==(const Rollback&) const = default;
+  bool operator==(const RollbackNotice&) const = default;
 };
 
 // Tells the receiver to start an election at once, to take over the leadership (dissertation
 // §3.10). The receiver replies only if `term` is outdated.
 struct TimeoutNow {
   Term term;
-  LogPosition last;  // the leader's last entry, which the receiver has acknowledged
+  LogPosition last_entry;  // the leader's last entry, which the receiver has acknowledged
   bool operator==(const TimeoutNow&) const = default;
 };
 
@@ -220,10 +221,10 @@ struct WrongCluster {
 
 // The reply to a message from an incarnation that the cluster has removed. The removal is committed
 // at or before `index`.
-struct Removed {
+struct RemovalNotice {
   Index index;
-  std::optional<RecentTerms> history;  // the term hashes up to `index`
-  bool operator==(const Removed&) const = default;
+  std::optional<RecentTerms> recent_terms;  // the term hashes up to `index`
+  bool operator==(const RemovalNotice&) const = default;
 };
 
 // A leader's ping to a peer whose replies may be late. Neither the Ping nor the Pong queues behind
@@ -242,14 +243,14 @@ struct Pong {
   Term term;
   BootId boot_id;
   Time sent_at;
-  Duration sync;  // the sender's longest recent disk sync
+  Duration sync_latency;  // the sender's longest recent disk sync
   bool operator==(const Pong&) const = default;
 };
 
-using Body =
-    std::variant<RequestVote, RequestBootstrap, Vote, AppendEntries, AppendReply, BootstrapWanted,
-                 WrongIncarnation, WrongCluster, InstallSnapshot, InstallReply, NewerTerm, Unlisted,
-                 CommitNotice, Rollback, TimeoutNow, Removed, Ping, Pong>;
+using Body = std::variant<RequestVote, RequestBootstrap, Vote, AppendEntries, AppendReply,
+                          BootstrapWanted, WrongIncarnation, WrongCluster, InstallSnapshot,
+                          InstallReply, NewerTerm, UnlistedNotice, CommitNotice, RollbackNotice,
+                          TimeoutNow, RemovalNotice, Ping, Pong>;
 
 // Returns whether a message must not queue behind entries or snapshots. Such messages are short,
 // and may overtake others.
@@ -257,8 +258,8 @@ bool IsUrgent(const Body& body);
 
 struct Message {
   // Defined out of line, because inline they add half a second to each file's compile time.
-  Message(Header its_header, Body&& its_body);
-  Message(const Member& from, const Member& to, ClusterId cluster, Body&& its_body);
+  Message(Header message_header, Body&& message_body);
+  Message(const Member& from, const Member& to, ClusterId cluster, Body&& message_body);
   Message(const Message&);
   Message(Message&&) noexcept;
   Message& operator=(const Message&);

@@ -26,7 +26,7 @@ struct Options {
   size_t max_inflight_messages = 32;
   // These options limit a leader's uncommitted entries. The first entry of the leader's term does
   // not count. The default size equals the bytes that may be in flight to one peer. The default
-  // count equals the number of client requests that may be open at one node.
+  // count equals the number of client requests that may be pending at one node.
   uint64_t max_uncommitted_bytes = uint64_t{8} << 20;
   uint64_t max_uncommitted_entries = 32'768;
   // When the log is truncated after a snapshot, its last keep_log_bytes are kept. Entries that a
@@ -35,7 +35,7 @@ struct Options {
   uint64_t max_log_bytes = uint64_t{32} << 20;
   // The size of the chunks in which a snapshot is sent, and how many chunks may be in flight.
   uint64_t snapshot_chunk_bytes = uint64_t{256} << 10;
-  uint64_t snapshot_window = 4;
+  uint64_t max_inflight_chunks = 4;
   // The limits for a cluster that this node bootstraps. An existing cluster keeps its own limits.
   Limits limits;
   // While its log is empty, the node sends nothing but RequestBootstrap to nodes that it has not
@@ -58,8 +58,9 @@ struct Options {
   Duration readmit_interval = Duration::Millis(10'000);
   // The highest feature level (version of the cluster's features) that this node supports. It is
   // lower for a node that runs on stdin and stdout.
-  Level newest_level = kNewestLevel;
-  // Whether entries dropped from memory (see Retention) can be read back from disk with a LogRead.
+  FeatureLevel newest_level = kNewestLevel;
+  // Whether entries dropped from memory (see LogRetention) can be read back from disk with a
+  // LogRead.
   bool log_on_disk = false;
   // Turns on two optimizations for reads. First, a follower sends its FollowerState with its
   // requests, so that the leader can often confirm a read without a round of heartbeats. Second,
@@ -71,7 +72,7 @@ struct Options {
   // If true, a reply to any probe can end the leader's search for a peer's match index. If false,
   // only a reply to the latest probe can. False for nodes on stdin, because users' tests depend on
   // their timing.
-  bool any_probe_counts = false;
+  bool accept_any_probe_reply = false;
   // No further entries are sent to a peer while more than this many bytes are unacknowledged.
   // Otherwise long entries overflow that peer's send queue, and are dropped.
   std::optional<uint64_t> max_inflight_bytes;
@@ -80,18 +81,18 @@ struct Options {
 // With infrequent snapshots, the log can grow too large for memory. These fields control which
 // entries stay in memory (docs/internals/consensus.md, "a log that has left memory"). If all fields
 // are zero, an entry is dropped only after a snapshot covers it.
-struct Retention {
-  // Entries up to `applied` may leave memory before a snapshot covers them; they stay on disk. The
-  // newest `resident_bytes` of the log stay in memory. Zero `resident_bytes` turns this early
-  // eviction off.
-  Index applied;
+struct LogRetention {
+  // Entries up to `applied_index` may leave memory before a snapshot covers them; they stay on
+  // disk. The newest `resident_bytes` of the log stay in memory. Zero `resident_bytes` turns this
+  // early eviction off.
+  Index applied_index;
   uint64_t resident_bytes = 0;
   // The leader keeps up to this many bytes of entries for a peer that lacks them, even if the peer
   // is unresponsive.
-  uint64_t absent_bytes = 0;
-  // Entries up to this index are no longer kept for unresponsive peers, despite `absent_bytes` and
-  // Options::keep_log_bytes.
-  Index outdated;
+  uint64_t absent_peer_bytes = 0;
+  // Entries up to this index are no longer kept for unresponsive peers, despite `absent_peer_bytes`
+  // and Options::keep_log_bytes.
+  Index outdated_index;
 };
 
 }  // namespace tidemark::raft

@@ -12,25 +12,26 @@ namespace {
 
 // A peer with more unacknowledged bytes than this is pinged in advance, because a heartbeat queued
 // behind them may be late.
-constexpr uint64_t kLongOnTheWire = uint64_t{64} << 10;
+constexpr uint64_t kPingThresholdBytes = uint64_t{64} << 10;
 // After a peer has sent no AppendReply for this long, its pongs no longer keep the leader from
 // stepping down.
-constexpr Duration kOnlyPongs = Duration::Millis(20'000);
-constexpr int64_t kFarQuicker = 10;
+constexpr Duration kMaxPongOnlyTime = Duration::Millis(20'000);
+constexpr int64_t kOutageRoundTripRatio = 10;
 
 }  // namespace
 
 // Adapts the leader's timeout to the round trips of pings, using one sample per peer and call. A
 // sample is discarded if the next one is far shorter, because it then reflects an outage.
-void Raft::AdaptTimeout(Time now) {
+void Raft::AdaptQuorumTimeout(Time now) {
   auto& leader = std::get<Leader>(role_);
   for (Progress& peer : leader.peers) {
-    const Duration next = std::exchange(peer.pings().round_trip, Duration());
-    const Duration took = std::exchange(peer.pings().round_trip_before, next);
-    const bool was_outage = next > Duration() && next * kFarQuicker < took;
-    if (!was_outage && AffectsTimeouts(peer.peer())) timeouts_.RoundTripTook(now, took);
+    const Duration latest_round_trip = std::exchange(peer.ping_state().round_trip, Duration());
+    const Duration sample = std::exchange(peer.ping_state().previous_round_trip, latest_round_trip);
+    const bool was_outage =
+        latest_round_trip > Duration() && latest_round_trip * kOutageRoundTripRatio < sample;
+    if (!was_outage && AffectsTimeouts(peer.member())) timeouts_.RecordRoundTrip(now, sample);
   }
-  leader.timeout = timeouts_.ForSilence(now).max;
+  leader.quorum_timeout = timeouts_.ContactTimeout(now).max;
   leader.quorum_deadline.reset();
   ReportTimeouts(now);
 }
@@ -40,89 +41,94 @@ void Raft::AdaptTimeout(Time now) {
 // needed.
 bool Raft::AffectsTimeouts(const Member& peer) const {
   const auto* const leader = std::get_if<Leader>(&role_);
-  const WantedMember* const wanted =
-      leader != nullptr && leader->wanted ? leader->wanted->Find(peer.id) : nullptr;
-  if (wanted != nullptr && wanted->role == MemberRole::kVoter) return true;
-  return log_.configuration() != nullptr && voter_set().Has(peer);
+  const TargetMember* const target = leader != nullptr && leader->target_membership
+                                         ? leader->target_membership->Find(peer.id)
+                                         : nullptr;
+  if (target != nullptr && target->role == MemberRole::kVoter) return true;
+  return log_.configuration() != nullptr && voter_set().Contains(peer);
 }
 
 // Returns how long the leader waits for an acknowledgement before it considers `peer` absent or
 // lagging.
 Duration Raft::AckTimeoutFor(Time now, const Progress& peer) const {
-  return std::max(timeouts_.ForDurableReply(now).max, peer.pings().ack_timeout);
+  return std::max(timeouts_.DurableReplyTimeout(now).max, peer.ping_state().ack_timeout);
 }
 
 // Decides which peers to ping. Called with each heartbeat, before its round begins.
-void Raft::PlanPings(Time now) {
+void Raft::SchedulePings(Time now) {
   auto& leader = std::get<Leader>(role_);
-  // If the timeout is lengthened, ping all peers, so that they lengthen theirs too.
-  const bool all = timeouts_.SilenceIsLengthened(now);
+  // If the timeout is raised, ping all peers, so that they raise theirs too.
+  const bool should_ping_all = timeouts_.IsContactTimeoutRaised(now);
   for (Progress& peer : leader.peers) {
-    const Index has = std::max(peer.match_index(), log_.base().index);
-    const bool late = peer.pings().answered_round < peer.pings().awaited_round;
-    if (!late) peer.pings().ack_timeout = Duration();
-    peer.pings().due = !peer.lost_entry() && (all || late || log_.BytesAfter(has) > kLongOnTheWire);
+    const Index match_index = std::max(peer.match_index(), log_.base().index);
+    const bool is_late = peer.ping_state().last_replied_round < peer.ping_state().last_sent_round;
+    if (!is_late) peer.ping_state().ack_timeout = Duration();
+    peer.ping_state().is_ping_due =
+        !peer.lost_entry() &&
+        (should_ping_all || is_late || log_.BytesAfter(match_index) > kPingThresholdBytes);
   }
 }
 
 void Raft::SendPing(const Progress& peer) {
-  const Time now = LastHeartbeat();
-  Send(peer.peer(), Ping{hard_state_.term, identity_.boot_id, now, timeouts_.round_trip(now)},
-       &ready_.send_now);
+  const Time now = LastHeartbeatTime();
+  Send(peer.member(), Ping{hard_state_.term, identity_.boot_id, now, timeouts_.round_trip(now)},
+       &ready_.immediate_messages);
 }
 
 // Answers a leader's Ping. A Ping from an older term is ignored; its sender learns the newer term
 // from the reply to its heartbeat. All Pings are ignored once a leader's log has contradicted this
 // node's committed entries, because this node cannot follow that leader.
 void Raft::HandlePing(Time now, const Header& header, const Ping& ping) {
-  if (ping.term < hard_state_.term || contradicted_) return;
-  timeouts_.RoundTripTook(now, ping.round_trip);
+  if (ping.term < hard_state_.term || was_commit_contradicted_) return;
+  timeouts_.RecordRoundTrip(now, ping.round_trip);
   auto* const follower = std::get_if<Follower>(&role_);
-  const bool follows = follower != nullptr && ping.term == hard_state_.term &&
-                       follower->leader == header.from.id &&
-                       follower->election_deadline != Time::Never();
-  if (follows && !timeouts_.SilenceIsLengthened(now)) {
+  const bool is_from_leader = follower != nullptr && ping.term == hard_state_.term &&
+                              follower->leader == header.from.id &&
+                              follower->election_deadline != Time::Never();
+  if (is_from_leader && !timeouts_.IsContactTimeoutRaised(now)) {
     // Shift the election deadline without drawing a new random timeout, so that pings do not change
     // the random sequence of a seeded run.
-    const Time sticky_until = std::max(follower->sticky_until, now + options_.election_timeout_min);
+    const Time refuse_votes_until =
+        std::max(follower->refuse_votes_until, now + options_.election_timeout_min);
     follower->election_deadline =
-        sticky_until + (follower->election_deadline - follower->sticky_until);
-    follower->sticky_until = sticky_until;
+        refuse_votes_until + (follower->election_deadline - follower->refuse_votes_until);
+    follower->refuse_votes_until = refuse_votes_until;
   } else if (!AcceptLeader(now, header, ping.term)) {
     return;
   }
-  Send(header.from, Pong{ping.term, ping.boot_id, ping.sent_at, timeouts_.sync(now)},
-       &ready_.send_now);
+  Send(header.from, Pong{ping.term, ping.boot_id, ping.sent_at, timeouts_.sync_latency(now)},
+       &ready_.immediate_messages);
   ReportTimeouts(now);
 }
 
 void Raft::HandlePong(Time now, const Header& header, const Pong& pong) {
   if (pong.boot_id != identity_.boot_id || pong.sent_at > now) return;
   if (AffectsTimeouts(header.from)) {
-    timeouts_.PeersSyncTook(now, pong.sync);
+    timeouts_.RecordPeerSync(now, pong.sync_latency);
     // If no leader is known, record the round trip here: this node may have stepped down because
     // this Pong was late.
-    if (leader().empty()) timeouts_.RoundTripTook(now, now - pong.sent_at);
+    if (leader().empty()) timeouts_.RecordRoundTrip(now, now - pong.sent_at);
   }
-  if (!leads() || pong.term != hard_state_.term) return;
+  if (!is_leader() || pong.term != hard_state_.term) return;
   Progress* const peer = FindPeer(header.from.id);
-  if (peer == nullptr || peer->peer() != header.from) return;
-  peer->pings().round_trip = now - pong.sent_at;
-  peer->pings().ack_timeout = timeouts_.ForDurableReplyOf(now - pong.sent_at, pong.sync);
-  if (now >= peer->last_answered() + kOnlyPongs) return;
-  peer->Followed(pong.sent_at);
+  if (peer == nullptr || peer->member() != header.from) return;
+  peer->ping_state().round_trip = now - pong.sent_at;
+  peer->ping_state().ack_timeout =
+      timeouts_.MaxDurableReplyTimeout(now - pong.sent_at, pong.sync_latency);
+  if (now >= peer->last_reply_at() + kMaxPongOnlyTime) return;
+  peer->OnLeadershipConfirmed(pong.sent_at);
   std::get<Leader>(role_).quorum_deadline.reset();
 }
 
-void Raft::SyncTook(Time now, Duration took) {
-  timeouts_.SyncTook(now, took);
+void Raft::RecordSyncLatency(Time now, Duration duration) {
+  timeouts_.RecordOwnSync(now, duration);
   ReportTimeouts(now);
 }
 
 void Raft::ReportTimeouts(Time now) {
   // Report nothing if this node is a majority by itself, because it waits for no other node.
-  if (alone()) return;
-  if (std::optional<Event> event = timeouts_.TakeEvent(now)) Report(*std::move(event));
+  if (is_sole_voter()) return;
+  if (std::optional<Event> event = timeouts_.TakeEvent(now)) ReportEvent(*std::move(event));
 }
 
 }  // namespace tidemark::raft

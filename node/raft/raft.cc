@@ -16,7 +16,7 @@ namespace tidemark::raft {
 
 namespace {
 
-Log LogOf(Restored* restored) {
+Log TakeRestoredLog(RestoredState* restored) {
   std::optional<Configuration> configuration = std::move(restored->configuration);
   if (!configuration && restored->snapshot) configuration = restored->snapshot->configuration;
   return Log(std::move(restored->log), restored->base, std::move(configuration), restored->hashes);
@@ -32,28 +32,30 @@ Ready& Ready::operator=(Ready&&) noexcept = default;
 Ready::~Ready() = default;
 
 bool Ready::empty() const {
-  return records.empty() && send_now.empty() && send_durable.empty() && confirmed_reads.empty() &&
-         lost_reads.empty() && snapshot_chunks.empty() && snapshot_reads.empty() &&
-         log_reads.empty() && !kept_snapshots && !contradicted && events.empty();
+  return records.empty() && immediate_messages.empty() && durable_messages.empty() &&
+         confirmed_reads.empty() && failed_reads.empty() && snapshot_chunks.empty() &&
+         snapshot_reads.empty() && log_reads.empty() && !retained_snapshots &&
+         !contradicted_index && events.empty();
 }
 
-Raft::Raft(Identity identity, const Options& options, Restored restored, Random* random, Time now)
+Raft::Raft(Identity identity, const Options& options, RestoredState restored, Random* random,
+           Time now)
     : identity_(std::move(identity)),
       options_(options),
       random_(random),
       hard_state_(std::move(restored.hard_state)),
-      log_(LogOf(&restored)),
+      log_(TakeRestoredLog(&restored)),
       snapshot_(std::move(restored.snapshot)),
-      removed_at_(restored.removed_at),
+      removal_index_(restored.removal_index),
       timeouts_({options.election_timeout_min, options.election_timeout_max}) {
   TM_ASSERT(std::is_sorted(identity_.node_ids.begin(), identity_.node_ids.end()));
   TM_ASSERT(identity_.self.incarnation);
   TM_ASSERT(identity_.boot_id);
   TM_ASSERT(options_.election_timeout_min <= options_.election_timeout_max);
   // An entry proves that its term has begun, even if the node crashed before it stored the term.
-  if (log_.last().term > hard_state_.term) SetHardState({log_.last().term, {}});
-  if (hard_state_.term >= kHighestTerm) {
-    Report(TermsExhausted{hard_state_.term});
+  if (log_.last_position().term > hard_state_.term) SetHardState({log_.last_position().term, {}});
+  if (hard_state_.term >= kMaxTerm) {
+    ReportEvent(TermsExhausted{hard_state_.term});
   }
   durable_index_ = log_.last_index();
   commit_index_ = log_.base().index;
@@ -62,124 +64,130 @@ Raft::Raft(Identity identity, const Options& options, Restored restored, Random*
     commit_index_ = snapshot_->last_included.index;
     // If the hashes differ, the node crashed while replacing a different log history with this
     // snapshot. Finish the replacement.
-    if (Differ(log_.HashAt(commit_index_), restored.hashes.At(commit_index_))) {
-      Replace(*snapshot_, restored.hashes);
-      restored.committed = commit_index_;
+    if (HashesDiffer(log_.HashAt(commit_index_), restored.hashes.HashAt(commit_index_))) {
+      RestoreFromSnapshot(*snapshot_, restored.hashes);
+      restored.commit_index = commit_index_;
     }
   }
-  TM_ASSERT(restored.committed <= log_.last_index());
-  CommitUpTo(restored.committed);
+  TM_ASSERT(restored.commit_index <= log_.last_index());
+  CommitUpTo(restored.commit_index);
   AdvanceReadableBase();
-  if (!removed_at_) BecomeFollower({.election_deadline = DrawElectionDeadline(now)});
-  if (MayCampaign() && alone()) StartElection(now);
-  if (unbootstrapped() && identity_.node_ids.size() == 1) Bootstrap(now);
+  if (!removal_index_) BecomeFollower({.election_deadline = RandomElectionDeadline(now)});
+  if (MayCampaign() && is_sole_voter()) StartElection(now);
+  if (needs_bootstrap() && identity_.node_ids.size() == 1) Bootstrap(now);
   ReportIfUnlisted();
-  if (removed_at_) Report(WasRemoved{cluster(), removed_at_});
-  CheckInvariants(*this, &last_checked_);
+  if (removal_index_) ReportEvent(RemovedFromCluster{cluster(), removal_index_});
+  CheckInvariants(*this, &invariant_baseline_);
 }
 
 Raft::~Raft() = default;
 
-Admission Raft::Admit(Time now, const Header& header, const Body* body) {
-  if (lost_entry_ || removed_at_) return Admission::kRefused;
+MessageAdmission Raft::AdmitMessage(Time now, const Header& header, const Body* body) {
+  if (lost_entry_ || removal_index_) return MessageAdmission::kRefused;
   // Never answer a refusal with a refusal, or two nodes would loop forever. A Ping needs no
   // refusal, because the heartbeat that accompanies it gets one.
-  const bool may_answer =
+  const bool may_reply =
       body == nullptr || (!IsRefusal(*body) && !std::holds_alternative<Ping>(*body));
-  if (!SameText(header.to.id, self().id) || !Knows(header, body)) return Admission::kRefused;
+  if (!SameText(header.to.id, self().id) || !IsKnownSender(header, body)) {
+    return MessageAdmission::kRefused;
+  }
   // A node without a log joins the cluster of any leader that contacts it.
-  const bool joins = HasNothing() && body != nullptr && IsLeaders(*body);
-  const bool foreign = header.cluster && cluster() && header.cluster != cluster() && !joins;
+  const bool is_joining = HasNoLogOrSnapshot() && body != nullptr && IsLeaderMessage(*body);
+  const bool is_other_cluster =
+      header.cluster && cluster() && header.cluster != cluster() && !is_joining;
   // Tell a removed sender of its removal, even if its message is addressed to an old identity
   // (incarnation) of this node. Otherwise, once every member has a new identity, no member would
   // ever tell the sender.
-  if (!foreign && RefusesRemoved(header, body)) {
+  if (!is_other_cluster && IsFromRemovedNode(header, body)) {
     // A node whose own state or log is in doubt must not tell another node that it was removed.
-    if (may_answer && !quarantined_ && !contradicted_) {
-      Send(header.from, Removed{commit_index_, log_.RecentTermsAt(commit_index_)},
-           &ready_.send_now);
+    if (may_reply && !is_quarantined_ && !was_commit_contradicted_) {
+      Send(header.from, RemovalNotice{commit_index_, log_.RecentTermsAt(commit_index_)},
+           &ready_.immediate_messages);
     }
-    return Admission::kRefused;
+    return MessageAdmission::kRefused;
   }
   if (header.to.incarnation && header.to.incarnation != self().incarnation) {
     // Refuse a message that was meant for this node before it lost its data (an earlier
     // incarnation), because it no longer has those votes and acknowledgements.
-    if (may_answer) Send(header.from, WrongIncarnation{}, &ready_.send_now);
-    return Admission::kRefused;
+    if (may_reply) Send(header.from, WrongIncarnation{}, &ready_.immediate_messages);
+    return MessageAdmission::kRefused;
   }
-  if (foreign) {
-    Report(RefusedOtherCluster{header.from.id, header.cluster, cluster()});
-    if (may_answer) Send(header.from, WrongCluster{}, &ready_.send_now);
-    return Admission::kRefused;
+  if (is_other_cluster) {
+    ReportEvent(RefusedOtherCluster{header.from.id, header.cluster, cluster()});
+    if (may_reply) Send(header.from, WrongCluster{}, &ready_.immediate_messages);
+    return MessageAdmission::kRefused;
   }
   if (header.cluster && log_.empty()) adopted_cluster_ = header.cluster;
   UpdateIncarnation(now, header.from);
-  return Admission::kAdmitted;
+  return MessageAdmission::kAdmitted;
 }
 
 // Returns whether to accept messages from the sender. Any node of this cluster is accepted, even an
 // unknown one, because this node may lack the entry that added it. Such a node may need this node's
 // vote, or be its leader.
-bool Raft::Knows(const Header& header, const Body* body) const {
+bool Raft::IsKnownSender(const Header& header, const Body* body) const {
   if (!header.from.incarnation || SameText(header.from.id, self().id)) return false;
-  const bool of_cluster = header.cluster && header.cluster == cluster();
-  const bool leads_here = header.cluster && log_.empty() && body != nullptr && IsLeaders(*body);
-  return of_cluster || leads_here || IsPeer(header.from.id);
+  const bool is_same_cluster = header.cluster && header.cluster == cluster();
+  const bool is_first_leader =
+      header.cluster && log_.empty() && body != nullptr && IsLeaderMessage(*body);
+  return is_same_cluster || is_first_leader || IsPeer(header.from.id);
 }
 
 // Returns whether to refuse the sender because its removal is committed. A removed leader's
 // messages are still accepted, so that it can hand over its leadership.
-bool Raft::RefusesRemoved(const Header& header, const Body* body) const {
-  const Configuration* committed = CommittedConfiguration();
-  if (committed == nullptr || !committed->HasRemoved(header.from)) return false;
-  return header.from != MemberFor(leader()) && (body == nullptr || !IsLeaders(*body));
+bool Raft::IsFromRemovedNode(const Header& header, const Body* body) const {
+  const Configuration* committed_config = CommittedConfiguration();
+  if (committed_config == nullptr || !committed_config->HasRemoved(header.from)) return false;
+  return header.from != MemberFor(leader()) && (body == nullptr || !IsLeaderMessage(*body));
 }
 
-void Raft::Receive(Time now, const Header& header, Body body) {
-  if (!BelievesTerm(header, body)) return;
-  std::visit(Overloaded{[&](AppendEntries& m) { HandleAppendEntries(now, header, m); },
-                        [&](const CommitNotice& m) { HandleCommitNotice(now, header, m); },
-                        [&](const AppendReply& m) { HandleAppendReply(now, header, m); },
-                        [&](const RequestVote& m) { HandleRequestVote(now, header, m); },
-                        [&](const Vote& m) { HandleVote(now, header, m); },
-                        [&](const RequestBootstrap& m) { HandleRequestBootstrap(now, header, m); },
-                        [&](const BootstrapWanted& m) { HandleBootstrapWanted(now, header, m); },
-                        [&](InstallSnapshot& m) { HandleInstallSnapshot(now, header, m); },
-                        [&](const InstallReply& m) { HandleInstallReply(now, header, m); },
-                        [&](const NewerTerm& m) { HandleNewerTerm(now, m); },
-                        [&](const Unlisted& m) { HandleUnlisted(now, header, m); },
-                        [&](const Rollback& m) { HandleRollback(now, header, m); },
-                        [&](const TimeoutNow& m) { HandleTimeoutNow(now, header, m); },
-                        [&](const Ping& m) { HandlePing(now, header, m); },
-                        [&](const Pong& m) { HandlePong(now, header, m); },
-                        [&](const Removed& m) {
-                          // A removed node without a log can rejoin at once, with a new identity.
-                          if (log_.empty()) return HandleUnlisted(now, header, Unlisted{});
-                          HandleRemoved(header, m);
-                        },
-                        [&](const WrongCluster&) { Report(RefusedByOtherCluster{header.from.id}); },
-                        // The message carries only the sender's incarnation, which Admit has
-                        // recorded.
-                        [](const WrongIncarnation&) {}},
-             body);
+void Raft::HandleMessage(Time now, const Header& header, Body body) {
+  if (!ValidateTerm(header, body)) return;
+  std::visit(
+      Overloaded{[&](AppendEntries& m) { HandleAppendEntries(now, header, m); },
+                 [&](const CommitNotice& m) { HandleCommitNotice(now, header, m); },
+                 [&](const AppendReply& m) { HandleAppendReply(now, header, m); },
+                 [&](const RequestVote& m) { HandleRequestVote(now, header, m); },
+                 [&](const Vote& m) { HandleVote(now, header, m); },
+                 [&](const RequestBootstrap& m) { HandleRequestBootstrap(now, header, m); },
+                 [&](const BootstrapWanted& m) { HandleBootstrapWanted(now, header, m); },
+                 [&](InstallSnapshot& m) { HandleInstallSnapshot(now, header, m); },
+                 [&](const InstallReply& m) { HandleInstallReply(now, header, m); },
+                 [&](const NewerTerm& m) { HandleNewerTerm(now, m); },
+                 [&](const UnlistedNotice& m) { HandleUnlistedNotice(now, header, m); },
+                 [&](const RollbackNotice& m) { HandleRollbackNotice(now, header, m); },
+                 [&](const TimeoutNow& m) { HandleTimeoutNow(now, header, m); },
+                 [&](const Ping& m) { HandlePing(now, header, m); },
+                 [&](const Pong& m) { HandlePong(now, header, m); },
+                 [&](const RemovalNotice& m) {
+                   // A removed node without a log can rejoin at once, with a new identity.
+                   if (log_.empty()) return HandleUnlistedNotice(now, header, UnlistedNotice{});
+                   HandleRemovalNotice(header, m);
+                 },
+                 [&](const WrongCluster&) { ReportEvent(RefusedByOtherCluster{header.from.id}); },
+                 // The message carries only the sender's incarnation, which AdmitMessage has
+                 // recorded.
+                 [](const WrongIncarnation&) {}},
+      body);
 }
 
-void Raft::PassDeadlines(Time now) {
-  if (leads() && ReadRoundDeadline() <= now) {
+void Raft::ProcessTimeouts(Time now) {
+  if (is_leader() && ReadRoundDeadline() <= now) {
     ConfirmReads(now);
     if (deadline() > now) return;
   }
-  if (leads()) return PassLeaderDeadlines(now);
-  if (deadline() <= now) PassElectionDeadline(now);
+  if (is_leader()) return ProcessLeaderTimeouts(now);
+  if (deadline() <= now) OnElectionTimeout(now);
 }
 
-void Raft::Persisted(Time now, uint64_t sequence) {
-  persisted_sequence_ = std::max(persisted_sequence_, sequence);
-  while (!unpersisted_.empty() && unpersisted_.front().sequence <= sequence) {
-    durable_index_ = std::max(durable_index_, unpersisted_.front().last_index);
-    unpersisted_.pop_front();
+void Raft::OnPersisted(Time now, uint64_t batch_number) {
+  persisted_batch_number_ = std::max(persisted_batch_number_, batch_number);
+  while (!unpersisted_batches_.empty() &&
+         unpersisted_batches_.front().batch_number <= batch_number) {
+    durable_index_ = std::max(durable_index_, unpersisted_batches_.front().last_index);
+    unpersisted_batches_.pop_front();
   }
-  free_space_.Persisted(sequence);
+  free_space_.OnPersisted(batch_number);
   if (std::holds_alternative<Candidate>(role_)) {
     if (std::get<Candidate>(role_).election_kind == ElectionKind::kBootstrap) {
       CountBootstrapVotes(now);
@@ -187,55 +195,57 @@ void Raft::Persisted(Time now, uint64_t sequence) {
       CountVotes(now);
     }
   }
-  if (leads()) AdvanceCommit(now);
+  if (is_leader()) AdvanceCommit(now);
 }
 
-Ready* Raft::CollectReady(uint64_t sequence) {
-  if (leads()) ContinueChange();
-  if (leads()) SendAppends();
-  NoticeRemoval();
-  if (lost_entry_ || removed_at_) {
-    ready_.send_now.clear();
-    ready_.send_durable.clear();
+Ready* Raft::CollectReady(uint64_t batch_number) {
+  if (is_leader()) ContinueConfigurationChange();
+  if (is_leader()) SendAppends();
+  DetectOwnRemoval();
+  if (lost_entry_ || removal_index_) {
+    ready_.immediate_messages.clear();
+    ready_.durable_messages.clear();
   }
-  if (hard_state_changed_ || incarnation_changed_) RecordIdentity(sequence);
-  if (log_changed_) {
-    TM_ASSERT(unpersisted_.empty() || unpersisted_.back().sequence <= sequence);
-    unpersisted_.push_back({sequence, log_.last_index()});
-    log_changed_ = false;
+  if (has_hard_state_changed_ || has_incarnation_changed_) AddHardStateRecords(batch_number);
+  if (has_log_changed_) {
+    TM_ASSERT(unpersisted_batches_.empty() ||
+              unpersisted_batches_.back().batch_number <= batch_number);
+    unpersisted_batches_.push_back({batch_number, log_.last_index()});
+    has_log_changed_ = false;
   }
   if (!ready_.records.empty()) {
-    written_sequence_ = sequence;
+    last_batch_number_ = batch_number;
     ReportIfUnlisted();
   }
-  free_space_.EndStep(sequence);
+  free_space_.EndBatch(batch_number);
   CompactLog();
   AdvanceReadableBase();
-  UpdateKeptSnapshots();
+  UpdateRetainedSnapshots();
   ReportLeaderChange();
   if (auto* leader = std::get_if<Leader>(&role_); leader != nullptr && !leader->quorum_deadline) {
     leader->quorum_deadline = QuorumDeadline();
   }
-  CheckInvariants(*this, &last_checked_);
+  CheckInvariants(*this, &invariant_baseline_);
   return &ready_;
 }
 
 // Inserts the records of a new incarnation and of the hard state before this step's log records.
-void Raft::RecordIdentity(uint64_t sequence) {
+void Raft::AddHardStateRecords(uint64_t batch_number) {
   auto& records = ready_.records;
-  if (std::exchange(hard_state_changed_, false)) {
+  if (std::exchange(has_hard_state_changed_, false)) {
     records.insert(records.begin(), hard_state_);
     auto* candidate = std::get_if<Candidate>(&role_);
-    const bool voted = candidate != nullptr && candidate->election_kind != ElectionKind::kPreVote;
-    if (voted) candidate->own_vote_sequence = sequence;
+    const bool has_voted_for_self =
+        candidate != nullptr && candidate->election_kind != ElectionKind::kPreVote;
+    if (has_voted_for_self) candidate->own_vote_batch_number = batch_number;
   }
-  if (std::exchange(incarnation_changed_, false)) {
+  if (std::exchange(has_incarnation_changed_, false)) {
     records.insert(records.begin(), NewIncarnation{identity_.self.incarnation});
   }
 }
 
-void Raft::Send(const Member& to, Body&& body, std::vector<Message>* out) {
-  out->emplace_back(self(), to, ClusterInHeaders(), std::move(body));
+void Raft::Send(const Member& to, Body&& body, std::vector<Message>* outbox) {
+  outbox->emplace_back(self(), to, ClusterInHeaders(), std::move(body));
 }
 
 // Only a node with a log puts its cluster's id on messages.
@@ -243,140 +253,147 @@ ClusterId Raft::ClusterInHeaders() const {
   return log_.configuration() != nullptr ? cluster() : ClusterId();
 }
 
-void Raft::Reply(const Header& header, Body body) {
-  Send(header.from, std::move(body), &ready_.send_durable);
+void Raft::SendDurableReply(const Header& header, Body body) {
+  Send(header.from, std::move(body), &ready_.durable_messages);
 }
 
 void Raft::SetHardState(HardState hard_state) {
   hard_state_ = std::move(hard_state);
-  hard_state_changed_ = true;
+  has_hard_state_changed_ = true;
 }
 
 // "If RPC request or response contains term T > currentTerm: set currentTerm = T, convert to
 // follower" (figure 2).
 void Raft::AdoptTerm(Time now, Term term) {
   TM_ASSERT(term > hard_state_.term);
-  if (leads()) StepDown(now, SteppedDown::Why::kNewerTerm);
+  if (is_leader()) StepDown(now, SteppedDown::Reason::kNewerTerm);
   SetHardState({term, {}});
   // A follower keeps its election deadline, because the newer term may come from a candidate and
   // not from a leader.
   const Time deadline = std::holds_alternative<Follower>(role_)
                             ? std::get<Follower>(role_).election_deadline
-                            : DrawElectionDeadline(now);
+                            : RandomElectionDeadline(now);
   BecomeFollower({.election_deadline = deadline});
 }
 
 void Raft::FollowLeader(Time now, const NodeId& leader) {
-  timeouts_.LeaderFound();
-  blocks_election_ = false;
-  const TimeoutRange range = timeouts_.ForSilence(now);
+  timeouts_.OnLeaderFound();
+  is_blocking_election_ = false;
+  const TimeoutRange range = timeouts_.ContactTimeout(now);
   BecomeFollower({.leader = leader,
-                  .sticky_until = now + range.min,
-                  .election_deadline = DrawDeadline(now, range)});
+                  .refuse_votes_until = now + range.min,
+                  .election_deadline = RandomDeadline(now, range)});
 }
 
-void Raft::StepDown(Time now, SteppedDown::Why why) {
-  for (const PendingRead& read : std::get<Leader>(role_).reads) {
-    ready_.lost_reads.push_back(read.id);
+void Raft::StepDown(Time now, SteppedDown::Reason reason) {
+  for (const PendingRead& read : std::get<Leader>(role_).pending_reads) {
+    ready_.failed_reads.push_back(read.id);
   }
-  Report(SteppedDown{hard_state_.term, why});
-  BecomeFollower({.election_deadline = DrawElectionDeadline(now)});
+  ReportEvent(SteppedDown{hard_state_.term, reason});
+  BecomeFollower({.election_deadline = RandomElectionDeadline(now)});
 }
 
 void Raft::BecomeFollower(Follower follower) { role_ = std::move(follower); }
 
-Time Raft::DrawElectionDeadline(Time now) { return DrawDeadline(now, timeouts_.ForSilence(now)); }
+Time Raft::RandomElectionDeadline(Time now) {
+  return RandomDeadline(now, timeouts_.ContactTimeout(now));
+}
 
-Time Raft::DrawDeadline(Time from, TimeoutRange range) {
+Time Raft::RandomDeadline(Time from, TimeoutRange range) {
   return from + Duration{random_->Between(range.min.us, range.max.us)};
 }
 
-// A node at kHighestTerm may not campaign, because all nodes reject higher terms.
+// A node at kMaxTerm may not campaign, because all nodes reject higher terms.
 bool Raft::MayCampaign() const {
-  return log_.configuration() != nullptr && IsNeededInElections() && !quarantined_ &&
-         !removed_at_ && hard_state_.term < kHighestTerm;
+  return log_.configuration() != nullptr && IsNeededInElections() && !is_quarantined_ &&
+         !removal_index_ && hard_state_.term < kMaxTerm;
 }
 
 // Returns whether the disk has space for a term's first entry.
 bool Raft::HasSpaceToLead() const { return HasSpaceFor(DiskBytes(Entry{{}, NoOp{}})); }
 
 // Returns whether this node could append any kind of command as leader, which needs disk space
-// beyond kReservedSpace. A leader with only that reserve would hand over again, and each new term
-// would use up some of the reserve.
+// beyond kReservedDiskBytes. A leader with only that reserve would hand over again, and each new
+// term would use up some of the reserve.
 bool Raft::HasSpaceToTakeOver() const {
-  return !filters_commands() && HasSpaceForCommands(DiskBytes(Entry{{}, NoOp{}}));
+  return !has_command_filter() && HasSpaceForCommands(DiskBytes(Entry{{}, NoOp{}}));
 }
 
 // Returns whether disk space, backpressure and the command filter let this follower append `entry`.
-// Commands of earlier terms may use kReservedSpace, because the follower must store them before it
-// can store the new leader's no-op.
+// Commands of earlier terms may use kReservedDiskBytes, because the follower must store them before
+// it can store the new leader's no-op.
 bool Raft::HasSpaceToAccept(const Entry& entry) const {
-  if (backpressure_ && std::holds_alternative<Payload>(entry.body)) return false;
+  if (has_backpressure_ && std::holds_alternative<Payload>(entry.body)) return false;
   const bool is_new_command =
-      std::holds_alternative<Payload>(entry.body) && entry.at.term == hard_state_.term;
+      std::holds_alternative<Payload>(entry.body) && entry.position.term == hard_state_.term;
   if (is_new_command && !PassesFilter(std::get<Payload>(entry.body))) return false;
   return is_new_command ? HasSpaceForCommands(DiskBytes(entry)) : HasSpaceFor(DiskBytes(entry));
 }
 
 // Returns whether some writes are not yet acknowledged by the disk.
-bool Raft::DiskIsBehind() const {
-  return hard_state_changed_ || log_changed_ || persisted_sequence_ < written_sequence_;
+bool Raft::HasUnpersistedWrites() const {
+  return has_hard_state_changed_ || has_log_changed_ ||
+         persisted_batch_number_ < last_batch_number_;
 }
 
-void Raft::SetSpace(uint64_t sequence, uint64_t bytes, bool full) {
-  free_space_.Set(sequence, bytes, full);
+void Raft::SetFreeSpace(uint64_t batch_number, uint64_t bytes, bool is_disk_full) {
+  free_space_.SetFreeBytes(batch_number, bytes, is_disk_full);
 }
 
-void Raft::Quarantine(Time now) {
-  quarantined_ = true;
-  if (leads()) StepDown(now, SteppedDown::Why::kStateDiffers);
+void Raft::EnterQuarantine(Time now) {
+  is_quarantined_ = true;
+  if (is_leader()) StepDown(now, SteppedDown::Reason::kStateDiffers);
   if (role() == Role::kCandidate) {
-    BecomeFollower({.election_deadline = DrawElectionDeadline(now)});
+    BecomeFollower({.election_deadline = RandomElectionDeadline(now)});
   }
 }
 
-void Raft::MarkRolledBack(Time now, LogPosition lost) {
-  TM_ASSERT(lost.index);
-  if (leads()) StepDown(now, SteppedDown::Why::kRolledBack);
+void Raft::MarkRolledBack(Time now, LogPosition lost_position) {
+  TM_ASSERT(lost_position.index);
+  if (is_leader()) StepDown(now, SteppedDown::Reason::kRolledBack);
   BecomeFollower({});
-  incoming_.reset();
-  lost_entry_ = lost;
+  incoming_snapshot_.reset();
+  lost_entry_ = lost_position;
 }
 
-// Reports, once, that this node is not in the configuration. A removed node reports WasRemoved
-// instead. The condition can change only in a step that writes records.
+// Reports, once, that this node is not in the configuration. A removed node reports
+// RemovedFromCluster instead. The condition can change only in a step that writes records.
 void Raft::ReportIfUnlisted() {
-  if (!unlisted() || log_.configuration()->HasRemoved(self())) {
-    reported_unlisted_ = false;
+  if (!is_unlisted() || log_.configuration()->HasRemoved(self())) {
+    has_reported_unlisted_ = false;
     return;
   }
-  if (std::exchange(reported_unlisted_, true)) return;
-  Report(IsUnlisted{cluster(), self().incarnation});
+  if (std::exchange(has_reported_unlisted_, true)) return;
+  ReportEvent(SelfIsUnlisted{cluster(), self().incarnation});
 }
 
-void Raft::Report(Event&& event) { ready_.events.push_back(std::move(event)); }
+void Raft::ReportEvent(Event&& event) { ready_.events.push_back(std::move(event)); }
 
 // Reports a change of leader by comparing the state after a step with the last report. So a leader
 // that is lost and found again within one step is not reported, and nothing is reported twice.
 void Raft::ReportLeaderChange() {
   // Return early if this node leads and this term's leader was already reported.
-  const bool known = reported_leader_.term == hard_state_.term && !reported_leader_.id.empty();
-  if (known && leads()) return;
-  const NodeId& now = leader();
-  const bool same = SameText(now, reported_leader_.id);
-  if (same && (now.empty() || reported_leader_.term == hard_state_.term)) return;
+  const bool is_term_reported =
+      reported_leader_.term == hard_state_.term && !reported_leader_.id.empty();
+  if (is_term_reported && is_leader()) return;
+  const NodeId& current_leader = leader();
+  const bool is_same_leader = SameText(current_leader, reported_leader_.id);
+  if (is_same_leader && (current_leader.empty() || reported_leader_.term == hard_state_.term)) {
+    return;
+  }
   // Skip this node's own leadership, which the events BecameLeader and SteppedDown report.
-  const bool own = leads() || (now.empty() && reported_leader_.id == self().id);
-  if (!own) ReportLeader(now);
-  reported_leader_ = {now, hard_state_.term};
+  const bool is_own_leadership =
+      is_leader() || (current_leader.empty() && reported_leader_.id == self().id);
+  if (!is_own_leadership) ReportLeader(current_leader);
+  reported_leader_ = {current_leader, hard_state_.term};
 }
 
 void Raft::ReportLeader(const NodeId& leader) {
   const Term term = hard_state_.term;
-  if (leader == reported_leader_.id) return Report(LeaderReelected{leader, term});
-  if (!leader.empty()) return Report(FollowsLeader{leader, term});
-  const bool newer_term = term > reported_leader_.term;
-  Report(LostLeader{reported_leader_.id, newer_term ? std::optional(term) : std::nullopt});
+  if (leader == reported_leader_.id) return ReportEvent(LeaderReelected{leader, term});
+  if (!leader.empty()) return ReportEvent(StartedFollowing{leader, term});
+  const bool is_newer_term = term > reported_leader_.term;
+  ReportEvent(LostLeader{reported_leader_.id, is_newer_term ? std::optional(term) : std::nullopt});
 }
 
 Member Raft::MemberFor(const NodeId& id) const {

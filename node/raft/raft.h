@@ -40,14 +40,14 @@
 
 namespace tidemark::raft {
 
-enum class Admission { kAdmitted, kRefused };
+enum class MessageAdmission { kAdmitted, kRefused };
 
 struct StateView;
 
 class Raft {
  public:
   // `random` must outlive this object.
-  Raft(Identity identity, const Options& options, Restored restored, Random* random, Time now);
+  Raft(Identity identity, const Options& options, RestoredState restored, Random* random, Time now);
   Raft& operator=(const Raft&) = delete;
   ~Raft();
 
@@ -57,54 +57,55 @@ class Raft {
   // remembers the sender's incarnation. An incarnation is a random id of a node's data: each new
   // data directory gets a new one (docs/internals/consensus.md, who is in the cluster). `body` is
   // null if the message does not concern consensus. A refused message must be ignored.
-  Admission Admit(Time now, const Header& header, const Body* body);
+  MessageAdmission AdmitMessage(Time now, const Header& header, const Body* body);
   // Handles a message that was admitted.
-  void Receive(Time now, const Header& header, Body body);
+  void HandleMessage(Time now, const Header& header, Body body);
   // Handles the timers that have expired. Call it at deadline().
-  void PassDeadlines(Time now);
-  // Reports that the log records of step `sequence`, and of all earlier steps, are on disk.
-  void Persisted(Time now, uint64_t sequence);
+  void ProcessTimeouts(Time now);
+  // Reports that the log records of batch `batch_number`, and of all earlier batches, are on disk.
+  void OnPersisted(Time now, uint64_t batch_number);
   // Reports how long a log sync took, so that the timeouts can adapt to a slow disk.
-  void SyncTook(Time now, Duration took);
+  void RecordSyncLatency(Time now, Duration duration);
 
-  // Appends a command to the leader's log (§5.3) and returns its position. Requires leads(),
-  // HasSpaceFor(the entry) and TailHasSpaceFor(the command), and that transfers() is false.
+  // Appends a command to the leader's log (§5.3) and returns its position. Requires is_leader(),
+  // HasSpaceFor(the entry) and UncommittedTailHasSpaceFor(the command), and that is_transferring()
+  // is false.
   LogPosition Propose(Payload command);
   // Starts a linearizable read (ReadIndex, dissertation §6.4) and returns its id. A later
-  // CollectReady reports the read as confirmed or as lost. Requires leads().
+  // CollectReady reports the read as confirmed or as failed. Requires is_leader().
   uint64_t StartRead(Time now);
-  // Like StartRead, for a read index request from `peer` that Admit has just admitted. `state` is
-  // the peer's follower_state() when it sent the request, and may confirm the read without a
-  // heartbeat round. The read index is valid only for reads that reached the peer before it sent
-  // the request.
-  uint64_t StartReadFor(Time now, const NodeId& peer, const FollowerState& state);
-  // Cancels a read. CollectReady will report it neither as confirmed nor as lost.
+  // Like StartRead, for a read index request from `peer` that AdmitMessage has just admitted.
+  // `state` is the peer's follower_state() when it sent the request, and may confirm the read
+  // without a heartbeat round. The read index is valid only for reads that reached the peer before
+  // it sent the request.
+  uint64_t StartReadForPeer(Time now, const NodeId& peer, const FollowerState& state);
+  // Cancels a read. CollectReady will report it neither as confirmed nor as failed.
   void AbandonRead(uint64_t id);
   // Sends `peer` the entries that it lacks and the commit index, without waiting for a heartbeat.
-  // Requires leads().
+  // Requires is_leader().
   void SendCatchUp(const NodeId& peer);
   // Returns true if `peer` is replicating normally and has acknowledged the committed entry at
   // `index`. In that case the peer is sent the commit index by the next CollectReady at the latest.
-  // Requires leads().
-  bool NotifyCommitted(const NodeId& peer, Index index);
+  // Requires is_leader().
+  bool TryNotifyCommitted(const NodeId& peer, Index index);
   // Transfers the leadership to `to`, or to the best voter if `to` is empty (dissertation §3.10).
-  // transfers() is then true until this node steps down or an election timeout passes. Returns
-  // false if no such voter is responsive, unless one that was asked earlier may still take over.
-  // Starts nothing during a transfer, or if the successor ignored a request within the last
-  // kBetweenTransfers. Requires leads().
+  // is_transferring() is then true until this node steps down or an election timeout passes.
+  // Returns false if no such voter is responsive, unless one that was asked earlier may still take
+  // over. Starts nothing during a transfer, or if the successor ignored a request within the last
+  // kTransferRetryInterval. Requires is_leader().
   bool TransferLeadership(Time now, const NodeId& to);
-  // Sets the target membership. `wanted` is the membership stored in the state machine once all
+  // Sets the target membership. `target` is the membership stored in the state machine once all
   // committed entries are applied. The leader changes the Raft configuration step by step until it
-  // matches `wanted`. Requires leads() and term_has_begun().
-  void SetMembership(Time now, const Membership& wanted);
-  // If `node` has no vote, does not promote it before the next SetMembership, and returns true.
-  // Requires leads().
+  // matches `target`. Requires is_leader() and has_committed_in_term().
+  void SetTargetMembership(Time now, const Membership& target);
+  // If `node` has no vote, does not promote it before the next SetTargetMembership, and returns
+  // true. Requires is_leader().
   bool PostponePromotion(const NodeId& node);
   // Reports a new connection to a peer. `peer` is the peer's description of itself, and replaces
   // any earlier description under that name.
-  void Connected(PeerInfo peer);
+  void OnPeerConnected(PeerInfo peer);
   // Reports that the connection to `peer` has ended.
-  void Disconnected(const NodeId& peer);
+  void OnPeerDisconnected(const NodeId& peer);
   // Starts a new cluster if none exists; call it when a request needs a leader. The voter with the
   // smallest id does the bootstrap, unless it has heard from an existing cluster. Other nodes ask
   // that voter to do it.
@@ -116,65 +117,66 @@ class Raft {
   void AdoptSnapshot(Snapshot snapshot);
   // Like AdoptSnapshot, for a snapshot that this node has written. Unlike AdoptSnapshot, replaces
   // the current snapshot even if both end at the same entry, because the old file may be damaged.
-  void SnapshotWritten(Snapshot snapshot);
+  void OnSnapshotWritten(Snapshot snapshot);
   // Sets how much of the log is kept. Takes effect at the next CollectReady.
-  void SetRetention(const Retention& retention) { retention_ = retention; }
+  void SetRetention(const LogRetention& retention) { retention_ = retention; }
   // Delivers the bytes that a SnapshotRead asked for. An empty chunk means that the file is gone or
   // is damaged.
-  void SnapshotBytes(const SnapshotChunk& chunk);
+  void OnSnapshotChunkRead(const SnapshotChunk& chunk);
   // Delivers the entries that a LogRead asked for. Returns false if a peer is waiting for them, but
   // `entries` is empty or does not match this log. That peer is sent a snapshot instead.
-  bool EntriesRead(const LogRead& read, absl::Span<const EntryRef> entries);
-  // Reports that the incoming snapshot is written up to offset `end`. If `had_space` is false, the
-  // disk was full and has deleted all that it had received of this snapshot.
-  void ChunkWritten(const Snapshot& snapshot, uint64_t end, bool had_space);
+  bool OnEntriesRead(const LogRead& read, absl::Span<const EntryRef> entries);
+  // Reports that the incoming snapshot is written up to offset `end_offset`. If `had_space` is
+  // false, the disk was full and has deleted all that it had received of this snapshot.
+  void OnChunkWritten(const Snapshot& snapshot, uint64_t end_offset, bool had_space);
   // Reports that the received `snapshot` is complete, valid and on disk. The log is kept if it
   // contains the snapshot's last entry (§7, figure 13, steps 6 to 8). Returns true if the snapshot
   // advances this node's commit index. The owner replaces its state machine if the snapshot is
   // ahead of the applied index and belongs to the log's history. `hashes` are the term hashes
   // stored in the snapshot's state.
-  bool SnapshotInstalled(Time now, const Snapshot& snapshot, const TermHashes& hashes = {});
+  bool OnSnapshotInstalled(Time now, const Snapshot& snapshot, const TermHashes& hashes = {});
   // Reports that the received `snapshot` is damaged, so the leader must send it again.
-  void SnapshotRefused(const Snapshot& snapshot);
+  void OnSnapshotRefused(const Snapshot& snapshot);
   // Call this before dropping the state machine's keys in order to load `snapshot`. Refuses the
   // snapshot and returns false if this node leads, no longer needs the snapshot, or does not have
-  // all of it on disk. Otherwise the node appends no entries and starts no election until EndLoad.
-  bool BeginLoad(Time now, const Snapshot& snapshot);
-  void EndLoad() { loading_ = false; }
+  // all of it on disk. Otherwise the node appends no entries and starts no election until
+  // EndSnapshotLoad.
+  bool BeginSnapshotLoad(Time now, const Snapshot& snapshot);
+  void EndSnapshotLoad() { is_loading_snapshot_ = false; }
   // While backpressure is on, this node appends no commands to its log, as leader or as follower.
-  void SetBackpressure(bool on) { backpressure_ = on; }
-  bool has_backpressure() const { return backpressure_; }
+  void SetBackpressure(bool is_on) { has_backpressure_ = is_on; }
+  bool has_backpressure() const { return has_backpressure_; }
   // Reports that the disk has space for `bytes` more bytes of entries (as counted by DiskBytes)
-  // after the records of step `sequence`. Until the first call, space is unlimited. A node without
-  // space still votes and answers, but starts no election and appends no entries. `full` means that
-  // the disk is full; a leader then tries to transfer its leadership.
-  void SetSpace(uint64_t sequence, uint64_t bytes, bool full = false);
+  // after the records of batch `batch_number`. Until the first call, space is unlimited. A node
+  // without space still votes and answers, but starts no election and appends no entries.
+  // `is_disk_full` means that the disk is full; a leader then tries to transfer its leadership.
+  void SetFreeSpace(uint64_t batch_number, uint64_t bytes, bool is_disk_full = false);
   // A predicate for new commands. A command that fails it is treated as if the disk were full.
   using CommandFilter = bool (*)(const Payload&);
   void SetCommandFilter(CommandFilter filter) { command_filter_ = filter; }
-  bool filters_commands() const { return command_filter_ != nullptr; }
+  bool has_command_filter() const { return command_filter_ != nullptr; }
   bool PassesFilter(const Payload& command) const {
-    return !filters_commands() || command_filter_(command);
+    return !has_command_filter() || command_filter_(command);
   }
   // Call this when the node's state differs from a majority's, or its committed log from a
   // leader's. The node steps down, and starts no more elections. It still votes and acknowledges
   // entries.
-  void Quarantine(Time now);
-  // Call this when the node's disk was rolled back and lacks the entry `lost`, which it once had.
-  // The node may have forgotten votes and acknowledgements, so from now on it sends nothing,
-  // ignores all messages and does not lead.
-  void MarkRolledBack(Time now, LogPosition lost);
+  void EnterQuarantine(Time now);
+  // Call this when the node's disk was rolled back and lacks the entry `lost_position`, which it
+  // once had. The node may have forgotten votes and acknowledgements, so from now on it sends
+  // nothing, ignores all messages and does not lead.
+  void MarkRolledBack(Time now, LogPosition lost_position);
 
-  // Returns all pending work. Its records belong to step `sequence`. The caller must move the work
-  // out before the next input, leaving an empty Ready. If there was any work, carry it out and call
-  // CollectReady again.
-  Ready* CollectReady(uint64_t sequence);
+  // Returns all pending work. Its records belong to batch `batch_number`. The caller must move the
+  // work out before the next input, leaving an empty Ready. If there was any work, carry it out and
+  // call CollectReady again.
+  Ready* CollectReady(uint64_t batch_number);
 
   // --- State ------------------------------------------------------------------------------------
 
   enum class Role { kFollower, kCandidate, kLeader };
   Role role() const { return static_cast<Role>(role_.index()); }
-  bool leads() const { return role() == Role::kLeader; }
+  bool is_leader() const { return role() == Role::kLeader; }
   const Member& self() const { return identity_.self; }
   const Identity& identity() const { return identity_; }
   Term term() const { return hard_state_.term; }
@@ -190,42 +192,47 @@ class Raft {
   Index snapshot_index() const { return snapshot_ ? snapshot_->last_included.index : Index(); }
   // Returns the lowest index that a new snapshot must cover, if a responsive peer is waiting for
   // one; otherwise zero.
-  Index wanted_snapshot() const;
+  Index required_snapshot_index() const;
   // Returns the index after which the disk must keep the entries, for a restart or for a peer.
-  Index disk_base() const { return std::min(SendableBase(), snapshot_index()); }
+  Index disk_log_base() const { return std::min(SendableBase(), snapshot_index()); }
   // Returns whether the disk has room for `bytes` bytes of entries (as counted by DiskBytes). False
-  // between BeginLoad and EndLoad.
-  bool HasSpaceFor(uint64_t bytes) const { return !loading_ && free_space_.Has(bytes); }
-  // Like HasSpaceFor, but for new commands, which must leave kReservedSpace bytes of disk space
+  // between BeginSnapshotLoad and EndSnapshotLoad.
+  bool HasSpaceFor(uint64_t bytes) const {
+    return !is_loading_snapshot_ && free_space_.HasSpaceFor(bytes);
+  }
+  // Like HasSpaceFor, but for new commands, which must leave kReservedDiskBytes bytes of disk space
   // free. False during backpressure.
   bool HasSpaceForCommands(uint64_t bytes) const {
-    return !backpressure_ && HasSpaceFor(bytes + kReservedSpace);
+    return !has_backpressure_ && HasSpaceFor(bytes + kReservedDiskBytes);
   }
   // Returns whether the uncommitted tail of the log can take a command of `bytes` bytes. Options
-  // limits the size of the tail, but one command is always allowed, and a node that is alone() has
-  // no limit. Requires leads().
-  bool TailHasSpaceFor(size_t bytes) const;
+  // limits the size of the tail, but one command is always allowed, and a sole voter has no limit.
+  // Requires is_leader().
+  bool UncommittedTailHasSpaceFor(size_t bytes) const;
   // Returns whether the cluster can do without the vote of `voter`: a majority of the remaining
   // voters is responsive. Also true if no voter would remain. `voter` need not have a vote now.
-  // Requires leads().
-  bool CanLose(Time now, const NodeId& voter) const;
+  // Requires is_leader().
+  bool HasQuorumWithout(Time now, const NodeId& voter) const;
   // Whether a leadership transfer from this node is under way. The leader proposes nothing
   // meanwhile, so that its successor can catch up.
-  bool transfers() const;
-  // Whether this node leads because the previous leader handed over to it. Requires leads().
-  bool took_over() const { return std::get<Leader>(role_).took_over; }
+  bool is_transferring() const;
+  // Whether this node leads because the previous leader handed over to it. Requires is_leader().
+  bool was_elected_by_transfer() const { return std::get<Leader>(role_).was_elected_by_transfer; }
   // This follower's term and last log entry, to attach to a read index request that is sent in this
-  // step (see StartReadFor). Returns nullopt if this node is not a follower or cannot provide them.
+  // step (see StartReadForPeer). Returns nullopt if this node is not a follower or cannot provide
+  // them.
   std::optional<FollowerState> follower_state() const;
   // Whether this term's first entry is committed, and with it all entries of earlier terms. Until
-  // then the leader does not know which of them are committed. Requires leads().
-  bool term_has_begun() const { return commit_index_ >= std::get<Leader>(role_).no_op_index; }
-  bool quarantined() const { return quarantined_; }
+  // then the leader does not know which of them are committed. Requires is_leader().
+  bool has_committed_in_term() const {
+    return commit_index_ >= std::get<Leader>(role_).no_op_index;
+  }
+  bool is_quarantined() const { return is_quarantined_; }
   // Returns the entry that this node has lost in a disk rollback (see MarkRolledBack), if any.
   const std::optional<LogPosition>& lost_entry() const { return lost_entry_; }
   // Returns a committed index at or before which this node was removed from the cluster; zero if it
   // was not removed. A removed node sends nothing and ignores all messages.
-  Index removed_at() const { return removed_at_; }
+  Index removal_index() const { return removal_index_; }
   // Whether this node has been up to date at any time since it started: it has led, or its commit
   // index has reached its leader's. If this is false for a removed node, the node was removed while
   // it was offline or still catching up.
@@ -235,27 +242,27 @@ class Raft {
   ClusterId cluster() const;
   // Whether this node refuses to vote because it leads or has just heard from its leader
   // (dissertation §4.2.3).
-  bool Sticky(Time now) const;
+  bool HasRecentLeaderContact(Time now) const;
   // Whether the log is empty, and this node knows of no existing cluster.
-  bool unbootstrapped() const { return log_.empty() && !cluster(); }
+  bool needs_bootstrap() const { return log_.empty() && !cluster(); }
   // Returns the nodes that hold up this node's bootstrap, because they have refused or not
   // answered. Meaningful after Bootstrap, while the log is empty. Empty at a node that has agreed
   // to another node's bootstrap.
-  std::vector<NodeId> bootstrap_awaits() const;
+  std::vector<NodeId> bootstrap_awaited_nodes() const;
   // Whether the configuration lacks this node under its current identity (incarnation). If so, its
   // votes and acknowledgements do not count.
-  bool unlisted() const;
+  bool is_unlisted() const;
   // Returns whether this node is a member. A node without a log counts only if it has no network
   // address and may still take part in a bootstrap. False after a node has lost its data, until its
   // readmission is committed.
-  bool IsCounted() const;
-  // Returns whether this node is a member (see IsCounted) and a voter.
-  bool HasVote() const;
+  bool IsMember() const;
+  // Returns whether this node is a member (see IsMember) and a voter.
+  bool IsVoter() const;
   // Returns whether a node with other data (another incarnation) is known to run under the name of
   // `member`.
-  bool HasResetIncarnation(const Member& member) const;
+  bool HasNewIncarnation(const Member& member) const;
   // How long to wait for another node before asking it again.
-  Duration RetryInterval(Time now) const { return timeouts_.ForSilence(now).min; }
+  Duration RetryInterval(Time now) const { return timeouts_.ContactTimeout(now).min; }
   // Returns whether this node exchanges messages with the node `id`. That is so if `id` is in the
   // current configuration, in the leader's target membership, or in the list given at startup.
   bool IsPeer(const NodeId& id) const;
@@ -263,27 +270,27 @@ class Raft {
   std::vector<NodeId> peer_ids() const;
   // Whether this node is a majority by itself, or will be after its bootstrap. It never waits for
   // another node.
-  bool alone() const;
+  bool is_sole_voter() const;
   // Whether a snapshot that this node needs is arriving, or is being loaded.
-  bool receives_snapshot() const {
-    return installing_ || (incoming_ && incoming_->snapshot.last_included.index > commit_index_);
+  bool is_receiving_snapshot() const {
+    return installing_snapshot_ ||
+           (incoming_snapshot_ && incoming_snapshot_->snapshot.last_included.index > commit_index_);
   }
-  // Returns the replication progress of each peer. Requires leads().
+  // Returns the replication progress of each peer. Requires is_leader().
   const std::vector<Progress>& peers() const;
   // Returns whether the answers of `peer` count: it has a vote, and its disk was not rolled back.
-  bool Counts(const Progress& peer) const;
+  bool CountsTowardQuorum(const Progress& peer) const;
   // Whether the cluster's feature level is at least `level`. Only then may entries that need
   // `level` be appended, because an older follower could not apply them
   // (docs/internals/consensus.md, levels).
-  bool Allows(Level level) const;
-  // The number of reads that are not confirmed yet.
-  size_t open_reads() const;
-  // When to call PassDeadlines.
+  bool HasFeatureLevel(FeatureLevel level) const;
+  size_t pending_read_count() const;
+  // When to call ProcessTimeouts.
   Time deadline() const;
   // Returns the header for a non-consensus message to `peer`.
   Header HeaderFor(const NodeId& peer) const;
-  // The last step that was reported to Persisted.
-  uint64_t persisted_sequence() const { return persisted_sequence_; }
+  // The last batch that was reported to OnPersisted.
+  uint64_t persisted_batch_number() const { return persisted_batch_number_; }
 
  private:
   // Gives verification/explore access to the whole state, here and in the classes that a node
@@ -294,22 +301,21 @@ class Raft {
   // --- The algorithm of the paper (figure 2) -----------------------------------------------------
 
   // Terms, roles and messages, for all nodes: raft.cc.
-  bool Knows(const Header& header, const Body* body) const;
-  bool RefusesRemoved(const Header& header, const Body* body) const;
-  bool InstallsSnapshot() const { return installing_.has_value(); }
-  // Whether the log is empty, and no snapshot is being installed.
-  bool HasNothing() const { return log_.empty() && !InstallsSnapshot(); }
-  void Send(const Member& to, Body&& body, std::vector<Message>* out);
+  bool IsKnownSender(const Header& header, const Body* body) const;
+  bool IsFromRemovedNode(const Header& header, const Body* body) const;
+  bool IsInstallingSnapshot() const { return installing_snapshot_.has_value(); }
+  bool HasNoLogOrSnapshot() const { return log_.empty() && !IsInstallingSnapshot(); }
+  void Send(const Member& to, Body&& body, std::vector<Message>* outbox);
   ClusterId ClusterInHeaders() const;
-  void Reply(const Header& header, Body body);
-  void Report(Event&& event);
+  void SendDurableReply(const Header& header, Body body);
+  void ReportEvent(Event&& event);
   void SetHardState(HardState hard_state);
   void AdoptTerm(Time now, Term term);
   void FollowLeader(Time now, const NodeId& leader);
-  void StepDown(Time now, SteppedDown::Why why);
+  void StepDown(Time now, SteppedDown::Reason reason);
   void BecomeFollower(Follower follower);
-  Time DrawElectionDeadline(Time now);
-  Time DrawDeadline(Time from, TimeoutRange range);
+  Time RandomElectionDeadline(Time now);
+  Time RandomDeadline(Time from, TimeoutRange range);
   bool MayCampaign() const;
   bool HasSpaceToLead() const;
   bool HasSpaceToTakeOver() const;
@@ -318,31 +324,31 @@ class Raft {
   VoterSet voter_set() const { return VoterSet(*log_.configuration()); }
   // The latest configuration that is committed; null if there is none.
   const Configuration* CommittedConfiguration() const;
-  bool DiskIsBehind() const;
-  void RecordIdentity(uint64_t sequence);
+  bool HasUnpersistedWrites() const;
+  void AddHardStateRecords(uint64_t batch_number);
   void ReportIfUnlisted();
   void ReportLeaderChange();
   void ReportLeader(const NodeId& leader);
   Member MemberFor(const NodeId& id) const;
 
   // Elections (§5.2), with PreVote (dissertation §9.6): election.cc.
-  void PassElectionDeadline(Time now);
+  void OnElectionTimeout(Time now);
   void StartElection(Time now);
   void AskWhetherRemoved(Time now);
-  bool IsWritingItsVote() const;
+  bool IsPersistingOwnVote() const;
   bool HasOwnVoteOnDisk() const;
-  bool OthersCanReplaceItsDisk() const;
-  void WaitForDisk(Time now);
+  bool ShouldYieldForSlowDisk() const;
+  void PostponeElection(Time now);
   void Campaign(Time now, ElectionKind election_kind);
   void CountVotes(Time now);
   void HandleRequestVote(Time now, const Header& header, const RequestVote& request);
-  RequestVote RequestFor(ElectionKind election_kind, Term term) const;
-  void CampaignIfNeeded(Time now, const Header& header, const RequestVote& request);
-  bool RefusesHistory(const Header& header, const RequestVote& request);
+  RequestVote MakeVoteRequest(ElectionKind election_kind, Term term) const;
+  void EnableCampaignIfNeeded(Time now, const Header& header, const RequestVote& request);
+  bool RefuseIfHistoryDiffers(const Header& header, const RequestVote& request);
   void YieldToCandidate(Time now, const NodeId& candidate, const RequestVote& request);
-  void MeasureElection(Time now, const Vote& vote);
-  bool GrantsPreVote(Time now, const RequestVote& request) const;
-  bool GrantsVote(const Member& candidate, LogPosition last) const;
+  void MeasureVoteRoundTrip(Time now, const Vote& vote);
+  bool CanGrantPreVote(Time now, const RequestVote& request) const;
+  bool CanGrantVote(const Member& candidate, LogPosition last_entry) const;
   void HandleVote(Time now, const Header& header, const Vote& vote);
   void CastVote(const Member& candidate);
 
@@ -350,64 +356,66 @@ class Raft {
   bool AcceptLeader(Time now, const Header& header, Term term);
   void HandleAppendEntries(Time now, const Header& header, AppendEntries& append);
   void HandleCommitNotice(Time now, const Header& header, const CommitNotice& notice);
-  Conflict ConflictAt(LogPosition prev) const;
-  void SkipCompacted(AppendEntries* append) const;
+  AppendConflict ConflictAt(LogPosition prev) const;
+  void SkipCompactedEntries(AppendEntries* append) const;
   std::optional<Index> AppendNewEntries(const Header& header, AppendEntries& append);
-  bool RefusesEntry(const Header& header, const Entry& entry, HistoryHash hash);
-  bool ContradictsCommitted(const LogPosition& theirs, HistoryHash hash) const;
-  bool DiffersInCommitted(Index last, const RecentTerms& theirs) const;
-  void HandleContradiction(const NodeId& leader, Index index);
-  void HandleRollback(Time now, const Header& header, const Rollback& rollback);
-  void RefuteRollback(const Header& header, const Rollback& rollback);
+  bool RefuseIfEntryDiffers(const Header& header, const Entry& entry, HistoryHash hash);
+  bool ContradictsCommitted(const LogPosition& position, HistoryHash hash) const;
+  bool DiffersFromCommittedLog(Index their_last_index, const RecentTerms& their_terms) const;
+  void OnCommitContradicted(const NodeId& leader, Index index);
+  void HandleRollbackNotice(Time now, const Header& header, const RollbackNotice& rollback);
+  void RefuteRollback(const Header& header, const RollbackNotice& rollback);
   void TruncateFrom(Index index);
   void AppendToLog(EntryRef entry);
   void CommitUpTo(Index index);
 
   // A leader's term, heartbeats and CheckQuorum (dissertation §6.2): leader.cc.
   void BecomeLeader(Time now);
-  void BeginLeading(Time now, Entry first);
-  EntryRef AppendOwn(Entry entry);
+  void StartLeaderTerm(Time now, Entry first_entry);
+  EntryRef AppendAsLeader(Entry entry);
   Progress* FindPeer(const NodeId& id);
   const Progress* FindPeer(const NodeId& id) const;
-  bool Follows(Time now, const Progress& peer) const;
-  const Progress* CountedPeer(const Member& voter) const;
+  bool IsPeerActive(Time now, const Progress& peer) const;
+  const Progress* FindQuorumPeer(const Member& voter) const;
   void UpdateIncarnation(Time now, const Member& peer);
-  void BeginRound(Time now);
+  void BeginRoundForAllPeers(Time now);
   void BeginHeartbeat(Time now);
   Time QuorumDeadline() const;
-  void PassLeaderDeadlines(Time now);
-  Index HeldByOthers(Time now) const;
-  void WatchOwnDisk(Time now);
-  // Returns the progress of `voter`: `own` for this node, the result of `reached` for a peer that
-  // counts (see CountedPeer), and otherwise zero.
+  void ProcessLeaderTimeouts(Time now);
+  Index QuorumMatchWithoutSelf(Time now) const;
+  void StepDownIfDiskHangs(Time now);
+  // Returns the progress of `voter`: `own_value` for this node, the result of `getter` for a peer
+  // that counts (see FindQuorumPeer), and otherwise zero.
   template <typename T>
-  T ReachedBy(const Member& voter, T own, T (Progress::*reached)() const) const {
-    if (voter == self()) return own;
-    const Progress* peer = CountedPeer(voter);
-    return peer != nullptr ? (peer->*reached)() : T();
+  T VoterProgress(const Member& voter, T own_value, T (Progress::*getter)() const) const {
+    if (voter == self()) return own_value;
+    const Progress* peer = FindQuorumPeer(voter);
+    return peer != nullptr ? (peer->*getter)() : T();
   }
 
   // A leader sends entries and snapshots (§5.3, §7): sending.cc.
-  bool IsAskedToCatchUp(const Progress& peer) const;
+  bool HasCatchUpRequest(const Progress& peer) const;
   void SendAppends();
   void SendAppendsTo(Progress* peer, bool must_send);
-  void SendRollback(const Progress& peer);
+  void SendRollbackNotice(const Progress& peer);
   void SendAppend(Progress* peer, bool with_entries);
   void SendCommitNotice(Progress* peer);
-  void SendHeartbeat(const Progress& peer);
+  void SendHeartbeatDuringSnapshot(const Progress& peer);
   void SendSnapshot(Progress* peer, bool must_send);
-  bool IsTransferObsolete(const Progress& peer) const;
-  void BeginTransferTo(Progress* peer);
-  void SendChunk(const Progress& peer, uint64_t probe, SnapshotChunk chunk);
+  bool IsSnapshotTransferObsolete(const Progress& peer) const;
+  void BeginSnapshotTransfer(Progress* peer);
+  void SendSnapshotChunk(const Progress& peer, uint64_t probe_number, SnapshotChunk chunk);
 
   // A leader counts replies, and commits (§5.3, §5.4.2): replies.cc.
-  Progress* AnsweringPeer(Time now, const Header& header, Term term, const RoundEcho& echo);
-  void CountAnswer(Time now, const RoundEcho& echo, Index has, Progress* peer);
+  Progress* FindReplyingPeer(Time now, const Header& header, Term term, const RoundEcho& echo);
+  void RecordReply(Time now, const RoundEcho& echo, Index match_index, Progress* peer);
   void HandleNewerTerm(Time now, const NewerTerm& newer);
   void HandleAppendReply(Time now, const Header& header, const AppendReply& reply);
-  void HandleAppended(Time now, const RoundEcho& echo, const Appended& appended, Progress* peer);
-  void HandleConflict(Time now, const RoundEcho& echo, const Conflict& conflict, Progress* peer);
-  void HandlePeerRollback(const Conflict& conflict, Progress* peer);
+  void HandleAppendAccepted(Time now, const RoundEcho& echo, const AppendAccepted& accepted,
+                            Progress* peer);
+  void HandleAppendConflict(Time now, const RoundEcho& echo, const AppendConflict& conflict,
+                            Progress* peer);
+  void HandlePeerRollback(const AppendConflict& conflict, Progress* peer);
   void ReportSnapshotSent(const Progress& peer, Index match_index);
   void HandleInstallReply(Time now, const Header& header, const InstallReply& reply);
   void AdvanceCommit(Time now);
@@ -416,54 +424,54 @@ class Raft {
 
   // Membership changes (§6): membership.cc.
   bool MayChangeConfiguration() const;
-  void ContinueChange();
+  void ContinueConfigurationChange();
   void FinishJointConfiguration();
-  void ChangeMembers(Time now);
+  void AdvanceMembership(Time now);
   Configuration NextConfiguration(Time now) const;
-  std::optional<ConfiguredMember> NextMember(Time now, const WantedMember& wanted) const;
-  bool IsHeard(Time now, const Progress& peer) const;
-  std::optional<ConfiguredMember> Joining(Time now, const WantedMember& wanted) const;
-  bool WantsReplaced() const;
-  bool HasTakenPlace(const WantedMember& wanted) const;
+  std::optional<ConfiguredMember> NextConfiguredMember(Time now, const TargetMember& target) const;
+  bool HasRepliedRecently(Time now, const Progress& peer) const;
+  std::optional<ConfiguredMember> MakeJoiningMember(Time now, const TargetMember& target) const;
+  bool TargetListsReplacedNode() const;
+  bool IsReplacementReady(const TargetMember& target) const;
   bool HasCaughtUp(const Progress& peer) const;
   bool MayReadmit(Time now, const Progress& peer) const;
-  void DescribeAddresses(const WantedMember& wanted, ConfiguredMember* member) const;
-  bool IsAnsweredByMajorityOf(Time now, const Configuration& configuration) const;
-  bool IsWonBy(const Configuration& configuration,
-               absl::FunctionRef<bool(const Progress&)> answers) const;
-  void AppendConfiguration(Configuration next);
-  void AddPeers(Time now);
+  void FillAddresses(const TargetMember& target, ConfiguredMember* member) const;
+  bool HasResponsiveMajority(Time now, const Configuration& configuration) const;
+  bool HasMajorityWhere(const Configuration& configuration,
+                        absl::FunctionRef<bool(const Progress&)> predicate) const;
+  void AppendConfiguration(Configuration next_config);
+  void AddMissingPeers(Time now);
   bool IsNeededInElections() const;
   void ResignLeadership(Time now);
   void ForgetRemovedPeers(Time now);
-  void HandleRemoved(const Header& header, const Removed& removed);
+  void HandleRemovalNotice(const Header& header, const RemovalNotice& notice);
   bool IsRemovalCommitted() const;
-  void NoticeRemoval();
-  void ObeyRemoval(Index index);
+  void DetectOwnRemoval();
+  void LeaveCluster(Index index);
 
   // A follower receives a snapshot (§7): installing.cc.
   void HandleInstallSnapshot(Time now, const Header& header, InstallSnapshot& install);
-  bool AcceptSender(Time now, const Header& header, const LeaderMessage& message);
-  bool Expects(const LeaderMessage& message, const Snapshot& snapshot);
-  bool StillFollows(const LeaderMessage& message) const;
-  void AnswerInstall();
-  void AcknowledgeSnapshot(const LeaderMessage& message, Index last);
-  bool ContradictsSnapshot(const InstallSnapshot& install) const;
-  void Replace(const Snapshot& snapshot, const TermHashes& hashes);
-  void EndInstallation(const Snapshot& snapshot);
+  bool AcceptSnapshotSender(Time now, const Header& header, const ReplyContext& reply_context);
+  bool TrackIncomingSnapshot(const ReplyContext& reply_context, const Snapshot& snapshot);
+  bool IsFromCurrentLeader(const ReplyContext& reply_context) const;
+  void SendInstallReply();
+  void AcknowledgeSnapshot(const ReplyContext& reply_context, Index last_index);
+  bool SnapshotContradictsCommitted(const InstallSnapshot& install) const;
+  void RestoreFromSnapshot(const Snapshot& snapshot, const TermHashes& hashes);
+  void ClearInstallingSnapshot(const Snapshot& snapshot);
 
   // Log compaction (§7): compaction.cc.
   void CompactLog();
-  Index Releasable() const;
-  Index LastWithoutReserve() const;
-  bool Answers(const Progress& peer, int64_t timeout_count = 1) const;
-  Index HeldByPeers() const;
-  Index HeldForSnapshots() const;
-  Index HeldByThoseCatchingUp() const;
-  Time LastHeartbeat() const;
-  bool IsLoading(const Progress& peer) const;
+  Index LastEvictableIndex() const;
+  Index LastIndexBeforeReserve() const;
+  bool IsResponsive(const Progress& peer, int64_t timeout_count = 1) const;
+  Index MinResponsivePeerIndex() const;
+  Index MinIndexForSnapshotPeers() const;
+  Index MinCatchingUpPeerIndex() const;
+  Time LastHeartbeatTime() const;
+  bool IsPeerLoadingSnapshot(const Progress& peer) const;
   bool IsCatchingUp(const Progress& peer) const;
-  void UpdateKeptSnapshots();
+  void UpdateRetainedSnapshots();
 
   // ReadIndex (dissertation §6.4): reads.cc.
   uint64_t ConfirmedRound() const;
@@ -474,58 +482,58 @@ class Raft {
 
   // Leadership transfer (dissertation §3.10): transfer.cc.
   const Progress* ChooseSuccessor(Time now, const NodeId& to) const;
-  void LeaveFullDisk(Time now);
-  void SendTimeoutNow();
-  void EndTransfer();
-  void HandleTimeoutNow(Time now, const Header& header, const TimeoutNow& timeout);
+  void TransferIfDiskFull(Time now);
+  void MaybeSendTimeoutNow();
+  void AbortLeadershipTransfer();
+  void HandleTimeoutNow(Time now, const Header& header, const TimeoutNow& request);
 
   // --- Tidemark's additions (docs/internals/consensus.md) ----------------------------------------
 
   // The first election of a cluster: bootstrap.cc.
   const NodeId& Founder() const;
   bool IsFounder() const { return Founder() == identity_.self.id; }
-  void AskForBootstrap();
-  bool HasALeader() const;
+  void RequestBootstrapVotes();
+  bool KnowsExistingCluster() const;
   void ReportMissingVotes(Time now);
   void HandleRequestBootstrap(Time now, const Header& header, const RequestBootstrap& request);
   bool AgreesToBootstrap(const Header& header, const RequestBootstrap& request);
-  void HandleBootstrapWanted(Time now, const Header& header, const BootstrapWanted& wanted);
+  void HandleBootstrapWanted(Time now, const Header& header, const BootstrapWanted& request);
   void ForgetBootstrapVote(const NodeId& voter);
-  ConfiguredMember Described(const Member& member) const;
+  ConfiguredMember WithAnnouncedAddresses(const Member& member) const;
   void CountBootstrapVotes(Time now);
 
   // Terms that a node refuses to adopt: terms.cc.
-  bool BelievesTerm(const Header& header, const Body& body);
+  bool ValidateTerm(const Header& header, const Body& body);
   bool MayRaiseTerm(const Header& header, const Body& body) const;
-  void RefuseTerm(const Header& header, Term term, RefusedTerm::Why why);
-  void SendUnlisted(const Header& header);
-  void HandleUnlisted(Time now, const Header& header, const Unlisted& unlisted);
+  void RefuseTerm(const Header& header, Term term, RefusedTerm::Reason reason);
+  void SendUnlistedNotice(const Header& header);
+  void HandleUnlistedNotice(Time now, const Header& header, const UnlistedNotice& notice);
   void BecomeNewIncarnation(Time now);
 
   // Feature levels, for rolling upgrades: levels.cc.
-  bool AllowsKind(const Entry& entry) const;
-  Level LevelKnownBy(const Member& node) const;
-  bool KnowsLevel(const Member& node) const;
-  Level LevelOfAll(const Configuration& configuration) const;
-  void RaiseLevel();
+  bool AllowsEntryKind(const Entry& entry) const;
+  FeatureLevel LevelSupportedBy(const Member& node) const;
+  bool SupportsClusterLevel(const Member& node) const;
+  FeatureLevel LevelSupportedByAll(const Configuration& configuration) const;
+  void MaybeRaiseLevel();
 
   // Timeouts that adapt to the network: pings.cc.
-  void AdaptTimeout(Time now);
+  void AdaptQuorumTimeout(Time now);
   bool AffectsTimeouts(const Member& peer) const;
   Duration AckTimeoutFor(Time now, const Progress& peer) const;
-  void PlanPings(Time now);
+  void SchedulePings(Time now);
   void SendPing(const Progress& peer);
   void HandlePing(Time now, const Header& header, const Ping& ping);
   void HandlePong(Time now, const Header& header, const Pong& pong);
   void ReportTimeouts(Time now);
 
   // Entries that are read back from disk for a peer: log_reads.cc.
-  bool ReadsDisk() const { return options_.log_on_disk && !log_unreadable_; }
+  bool CanReadLogFromDisk() const { return options_.log_on_disk && !is_log_unreadable_; }
   // Returns the index after which entries can still be sent. A peer that lacks the entry at this
   // index needs a snapshot.
-  Index SendableBase() const { return ReadsDisk() ? readable_base_ : log_.base().index; }
+  Index SendableBase() const { return CanReadLogFromDisk() ? readable_base_ : log_.base().index; }
   const EntryRef* FindEntry(Progress* peer, Index index) const;
-  void ReadLogFor(Progress* peer);
+  void MaybeReadLogFor(Progress* peer);
   void AdvanceReadableBase();
 
   // --- Data --------------------------------------------------------------------------------------
@@ -535,8 +543,8 @@ class Raft {
   Random* random_;
 
   HardState hard_state_;
-  bool hard_state_changed_ = false;
-  bool incarnation_changed_ = false;  // true if the incarnation changed since the last CollectReady
+  bool has_hard_state_changed_ = false;
+  bool has_incarnation_changed_ = false;  // since the last CollectReady
   Log log_;
   Index commit_index_;
   // The cluster id learned from messages. It is used until the log lists this node.
@@ -547,63 +555,63 @@ class Raft {
   // connected.
   std::map<NodeId, PeerInfo> peer_infos_;
 
-  // A step whose records are not on disk yet, and the index up to which the log is durable once
+  // A batch whose records are not on disk yet, and the index up to which the log is durable once
   // they are.
-  struct Unpersisted {
-    uint64_t sequence = 0;
+  struct UnpersistedBatch {
+    uint64_t batch_number = 0;
     Index last_index;
   };
   Index durable_index_;  // up to here the log is on disk
-  std::deque<Unpersisted> unpersisted_;
-  uint64_t persisted_sequence_ = 0;
-  uint64_t written_sequence_ = 0;  // the last step that had records
-  bool log_changed_ = false;
+  std::deque<UnpersistedBatch> unpersisted_batches_;
+  uint64_t persisted_batch_number_ = 0;
+  uint64_t last_batch_number_ = 0;  // the last batch that had records
+  bool has_log_changed_ = false;
 
   std::optional<Snapshot> snapshot_;
-  Retention retention_;
+  LogRetention retention_;
   // The entries after this index can be sent to peers, from disk or memory. At most the log's base.
   Index readable_base_;
-  bool log_unreadable_ = false;  // a LogRead failed; set until the peers have caught up
-  // The last value reported in Ready::kept_snapshots.
-  std::vector<Snapshot> kept_snapshots_;
-  std::optional<IncomingSnapshot> incoming_;
+  bool is_log_unreadable_ = false;  // a LogRead failed; set until the peers have caught up
+  // The last value reported in Ready::retained_snapshots.
+  std::vector<Snapshot> retained_snapshots_;
+  std::optional<IncomingSnapshot> incoming_snapshot_;
   // The last snapshot that was received completely, until the disk reports whether it is valid.
-  std::optional<Snapshot> installing_;
-  FreeSpace free_space_;
-  bool loading_ = false;  // true while a snapshot is loaded, between BeginLoad and EndLoad
-  bool backpressure_ = false;
+  std::optional<Snapshot> installing_snapshot_;
+  FreeSpaceTracker free_space_;
+  bool is_loading_snapshot_ = false;  // between BeginSnapshotLoad and EndSnapshotLoad
+  bool has_backpressure_ = false;
   CommandFilter command_filter_ = nullptr;
-  bool quarantined_ = false;
-  bool contradicted_ = false;
+  bool is_quarantined_ = false;
+  bool was_commit_contradicted_ = false;
   std::optional<LogPosition> lost_entry_;
-  Index removed_at_;
+  Index removal_index_;
   bool was_up_to_date_ = false;
   // These fields record what was reported to the operator, so that it is not repeated with each
   // message.
-  bool reported_unlisted_ = false;
+  bool has_reported_unlisted_ = false;
   struct ReportedLeader {
     NodeId id;  // empty if there was no leader
     Term term;
   };
   ReportedLeader reported_leader_;
-  BootstrapAnswers bootstrap_answers_;
+  BootstrapVoteTracker bootstrap_votes_;
   std::map<NodeId, Term> refused_terms_;  // the last refused term of each sender
-  LogPosition refused_entry_;
+  LogPosition last_refused_entry_;
   // The last term in which a leader wrongly claimed that this disk was rolled back.
-  Term refuted_term_;
+  Term rollback_refuted_term_;
 
   Timeouts timeouts_;
   OwnElection own_election_;
-  Term yielded_in_;  // the last term in which this node deferred to another candidate
+  Term last_yielded_term_;  // the last term in which this node deferred to another candidate
   // True if this node must be able to campaign, because it refused its vote to a candidate with an
   // older log. Cleared when there is a leader.
-  bool blocks_election_ = false;
+  bool is_blocking_election_ = false;
 
   BootId leader_boot_id_;  // from the last AppendEntries; zero without Options::fast_reads
   uint64_t next_read_id_ = 1;
-  std::vector<NodeId> catch_up_requests_;  // the peers to send to in the next CollectReady
+  std::vector<NodeId> peers_to_catch_up_;  // the peers to send to in the next CollectReady
   Ready ready_;
-  CheckedState last_checked_;
+  InvariantBaseline invariant_baseline_;
 };
 
 }  // namespace tidemark::raft

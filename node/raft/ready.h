@@ -30,27 +30,27 @@ struct Ready {
   Ready& operator=(Ready&&) noexcept;
   ~Ready();
 
-  // Records that must be on disk before `send_durable` is sent. In order: a new incarnation, the
-  // hard state, then entries and log bases.
+  // Records that must be on disk before `durable_messages` is sent. In order: a new incarnation,
+  // the hard state, then entries and log bases.
   std::vector<std::variant<HardState, EntryRef, LogBase, NewIncarnation>> records;
-  std::vector<Message> send_now;
-  std::vector<Message> send_durable;
+  std::vector<Message> immediate_messages;
+  std::vector<Message> durable_messages;
   std::vector<ConfirmedRead> confirmed_reads;
-  std::vector<uint64_t> lost_reads;  // reads still unconfirmed when the leadership ended
+  std::vector<uint64_t> failed_reads;  // reads still unconfirmed when the leadership ended
   // Chunks of the snapshot that this node is receiving, to be written to its file in order. The
-  // caller answers each chunk with ChunkWritten, and the last chunk also with SnapshotInstalled or
-  // SnapshotRefused.
+  // caller answers each chunk with OnChunkWritten, and the last chunk also with OnSnapshotInstalled
+  // or OnSnapshotRefused.
   std::vector<SnapshotChunk> snapshot_chunks;
-  // Reads from snapshot files. The caller answers each with SnapshotBytes.
+  // Reads from snapshot files. The caller answers each with OnSnapshotChunkRead.
   std::vector<SnapshotRead> snapshot_reads;
-  // Reads from the log on disk. The caller answers each with EntriesRead.
+  // Reads from the log on disk. The caller answers each with OnEntriesRead.
   std::vector<LogRead> log_reads;
   // The snapshots that are being sent to peers that make progress; set only when the list changes.
   // Their files must be kept, even if there are newer snapshots.
-  std::optional<std::vector<Snapshot>> kept_snapshots;
+  std::optional<std::vector<Snapshot>> retained_snapshots;
   // Set if a leader's log conflicts with an entry that this node has committed. The logs differ
   // at or before this index. Only the first conflict is reported.
-  std::optional<Index> contradicted;
+  std::optional<Index> contradicted_index;
   std::vector<Event> events;  // events to report to the operator
 
   bool empty() const;

@@ -12,193 +12,199 @@ namespace {
 // An unanswered probe (an AppendEntries that seeks the peer's match index) is repeated with each
 // heartbeat. If the log has more than this many bytes after the probed index, the repeats carry no
 // entries, because the copies could fill a slow link.
-constexpr uint64_t kLongProbe = uint64_t{4} << 10;
+constexpr uint64_t kMaxRepeatedProbeBytes = uint64_t{4} << 10;
 
 }  // namespace
 
 void Raft::SendCatchUp(const NodeId& peer) {
-  TM_ASSERT(leads());
-  catch_up_requests_.push_back(peer);
+  TM_ASSERT(is_leader());
+  peers_to_catch_up_.push_back(peer);
 }
 
-bool Raft::NotifyCommitted(const NodeId& peer, Index index) {
-  TM_ASSERT(leads() && index <= commit_index_);
+bool Raft::TryNotifyCommitted(const NodeId& peer, Index index) {
+  TM_ASSERT(is_leader() && index <= commit_index_);
   Progress* progress = FindPeer(peer);
-  if (progress == nullptr || !progress->replicating()) return false;
+  if (progress == nullptr || !progress->is_replicating()) return false;
   if (progress->match_index() < index) return false;
-  progress->SetNoticeDue();
+  progress->SetCommitNoticeDue();
   return true;
 }
 
-bool Raft::IsAskedToCatchUp(const Progress& peer) const {
-  const auto& asked = catch_up_requests_;
-  return !asked.empty() && std::find(asked.begin(), asked.end(), peer.peer().id) != asked.end();
+bool Raft::HasCatchUpRequest(const Progress& peer) const {
+  const auto& ids = peers_to_catch_up_;
+  return !ids.empty() && std::find(ids.begin(), ids.end(), peer.member().id) != ids.end();
 }
 
 void Raft::SendAppends() {
   auto& leader = std::get<Leader>(role_);
   // Send commit notices unprompted only when the whole log is committed. One notice then covers all
   // the entries.
-  const bool idle = commit_index_ == log_.last_index();
+  const bool is_all_committed = commit_index_ == log_.last_index();
   for (Progress& peer : leader.peers) {
-    SendAppendsTo(&peer, peer.round_due() || IsAskedToCatchUp(peer));
-    if (options_.log_on_disk) ReadLogFor(&peer);
-    if (idle || peer.notice_due()) SendCommitNotice(&peer);
-    if (peer.pings().due) SendPing(peer);
-    peer.NothingDue();
+    SendAppendsTo(&peer, peer.is_round_due() || HasCatchUpRequest(peer));
+    if (options_.log_on_disk) MaybeReadLogFor(&peer);
+    if (is_all_committed || peer.is_commit_notice_due()) SendCommitNotice(&peer);
+    if (peer.ping_state().is_ping_due) SendPing(peer);
+    peer.ClearDueFlags();
   }
-  catch_up_requests_.clear();
-  SendTimeoutNow();
+  peers_to_catch_up_.clear();
+  MaybeSendTimeoutNow();
 }
 
 void Raft::SendAppendsTo(Progress* peer, bool must_send) {
-  if (peer->is_sent_rollback()) {
-    if (must_send) SendRollback(*peer);
+  if (peer->needs_rollback_notice()) {
+    if (must_send) SendRollbackNotice(*peer);
     return;
   }
   if (peer->next_index().Prev() < SendableBase()) return SendSnapshot(peer, must_send);
   while (FindEntry(peer, peer->next_index()) != nullptr &&
          peer->MaySendEntries(options_.max_inflight_messages, options_.max_inflight_bytes)) {
-    const bool repeats = !peer->replicating() && peer->probe_is_open();
-    const Index prev = std::max(peer->next_index().Prev(), log_.base().index);
-    SendAppend(peer, !repeats || log_.BytesAfter(prev) <= kLongProbe);
+    const bool is_repeated_probe = !peer->is_replicating() && peer->is_probe_in_flight();
+    const Index prev_index = std::max(peer->next_index().Prev(), log_.base().index);
+    SendAppend(peer, !is_repeated_probe || log_.BytesAfter(prev_index) <= kMaxRepeatedProbeBytes);
     must_send = false;
   }
   if (must_send) SendAppend(peer, /*with_entries=*/false);
 }
 
-void Raft::SendRollback(const Progress& peer) {
-  const uint64_t round = std::get<Leader>(role_).rounds.last();
-  const LogPosition lost = *peer.lost_entry();
-  Send(peer.peer(),
-       Rollback{hard_state_.term, round, lost, identity_.boot_id, log_.HashAt(lost.index)},
-       &ready_.send_now);
+void Raft::SendRollbackNotice(const Progress& peer) {
+  const uint64_t round = std::get<Leader>(role_).rounds.last_round();
+  const LogPosition lost_position = *peer.lost_entry();
+  Send(peer.member(),
+       RollbackNotice{hard_state_.term, round, lost_position, identity_.boot_id,
+                      log_.HashAt(lost_position.index)},
+       &ready_.immediate_messages);
 }
 
 void Raft::SendAppend(Progress* peer, bool with_entries) {
-  const Index prev = peer->next_index().Prev();
+  const Index prev_index = peer->next_index().Prev();
   Body body = AppendEntries{hard_state_.term,
-                            log_.PositionAt(prev),
+                            log_.PositionAt(prev_index),
                             {},
                             commit_index_,
-                            std::get<Leader>(role_).rounds.last(),
+                            std::get<Leader>(role_).rounds.last_round(),
                             identity_.boot_id,
-                            log_.HashAt(prev)};
+                            log_.HashAt(prev_index)};
   auto& append = std::get<AppendEntries>(body);
-  size_t bytes = 0;
-  for (Index i = prev.Next(); with_entries; i = i.Next()) {
+  size_t batch_bytes = 0;
+  for (Index i = prev_index.Next(); with_entries; i = i.Next()) {
     const EntryRef* const entry = FindEntry(peer, i);
     if (entry == nullptr) break;
-    const size_t with_entry = bytes + (*entry)->SizeBytes();
-    const bool full = append.entries.size() == options_.max_entries_per_message ||
-                      with_entry > options_.max_bytes_per_message;
-    if (full && !append.entries.empty()) break;
+    const size_t bytes_with_entry = batch_bytes + (*entry)->SizeBytes();
+    const bool is_full = append.entries.size() == options_.max_entries_per_message ||
+                         bytes_with_entry > options_.max_bytes_per_message;
+    if (is_full && !append.entries.empty()) break;
     append.entries.push_back(*entry);
-    bytes = with_entry;
+    batch_bytes = bytes_with_entry;
   }
-  peer->Sent(append.entries.size(), bytes, commit_index_, options_.any_probe_counts);
+  peer->OnAppendSent(append.entries.size(), batch_bytes, commit_index_,
+                     options_.accept_any_probe_reply);
   // Entries may be sent before they are on the leader's own disk, because the leader counts itself
   // towards a majority only after that (dissertation §10.2.1).
-  Send(peer->peer(), std::move(body), &ready_.send_now);
+  Send(peer->member(), std::move(body), &ready_.immediate_messages);
 }
 
 // Sends the commit index to a peer that is replicating normally, unless an earlier message has
 // already carried it.
 void Raft::SendCommitNotice(Progress* peer) {
-  const Index committed = std::min(commit_index_, peer->next_index().Prev());
-  if (!peer->replicating() || peer->sent_commit() >= committed) return;
-  peer->SentNotice(committed);
-  Send(peer->peer(),
-       CommitNotice{hard_state_.term, log_.PositionAt(committed), log_.HashAt(committed)},
-       &ready_.send_now);
+  const Index notice_index = std::min(commit_index_, peer->next_index().Prev());
+  if (!peer->is_replicating() || peer->sent_commit_index() >= notice_index) return;
+  peer->OnCommitNoticeSent(notice_index);
+  Send(peer->member(),
+       CommitNotice{hard_state_.term, log_.PositionAt(notice_index), log_.HashAt(notice_index)},
+       &ready_.immediate_messages);
 }
 
 // Sends a heartbeat to a peer that needs a snapshot. Even a rejection shows that the peer follows
 // this leader. `prev` is the peer's last acknowledged entry, if any, so that a disk rollback is
 // detected.
-void Raft::SendHeartbeat(const Progress& peer) {
-  const LogPosition needed =
-      peer.awaits_snapshot() ? log_.base() : peer.transfer()->snapshot().last_included;
-  const LogPosition acknowledged = peer.acknowledged();
-  const LogPosition prev = acknowledged.index ? acknowledged : needed;
-  Send(peer.peer(),
+void Raft::SendHeartbeatDuringSnapshot(const Progress& peer) {
+  const LogPosition needed_entry =
+      peer.awaits_snapshot() ? log_.base() : peer.snapshot_transfer()->snapshot().last_included;
+  const LogPosition last_acked = peer.last_acked_entry();
+  const LogPosition prev = last_acked.index ? last_acked : needed_entry;
+  Send(peer.member(),
        AppendEntries{hard_state_.term,
                      prev,
                      {},
                      commit_index_,
-                     std::get<Leader>(role_).rounds.last(),
+                     std::get<Leader>(role_).rounds.last_round(),
                      identity_.boot_id,
                      log_.HashAt(prev.index)},
-       &ready_.send_now);
+       &ready_.immediate_messages);
 }
 
 void Raft::SendSnapshot(Progress* peer, bool must_send) {
   // Start a snapshot transfer if none is running, or if the peer has the whole snapshot and still
   // needs compacted entries. A newer snapshot does not interrupt a running transfer.
-  const SnapshotTransfer* in_flight = peer->transfer();
-  if (in_flight == nullptr || in_flight->snapshot().last_included.index <= peer->match_index()) {
-    BeginTransferTo(peer);
-  } else if (IsTransferObsolete(*peer)) {
+  const SnapshotTransfer* current_transfer = peer->snapshot_transfer();
+  if (current_transfer == nullptr ||
+      current_transfer->snapshot().last_included.index <= peer->match_index()) {
+    BeginSnapshotTransfer(peer);
+  } else if (IsSnapshotTransferObsolete(*peer)) {
     peer->AwaitSnapshot();
   }
-  if (must_send) SendHeartbeat(*peer);
+  if (must_send) SendHeartbeatDuringSnapshot(*peer);
   if (peer->awaits_snapshot()) return;
-  SnapshotTransfer& transfer = *peer->transfer();
-  if (transfer.probe_due()) SendChunk(*peer, transfer.Probe(), {transfer.snapshot(), 0, {}});
-  while (auto read = transfer.NextRead(options_.snapshot_chunk_bytes, options_.snapshot_window)) {
+  SnapshotTransfer& transfer = *peer->snapshot_transfer();
+  if (transfer.is_probe_due()) {
+    SendSnapshotChunk(*peer, transfer.StartProbe(), {transfer.snapshot(), 0, {}});
+  }
+  while (auto read =
+             transfer.NextRead(options_.snapshot_chunk_bytes, options_.max_inflight_chunks)) {
     ready_.snapshot_reads.push_back(*std::move(read));
   }
 }
 
 // Returns whether to give up a snapshot transfer: the peer is unresponsive, and the entries after
 // that snapshot are gone. The peer would need a second snapshot anyway. False if
-// Retention::resident_bytes is zero.
-bool Raft::IsTransferObsolete(const Progress& peer) const {
-  return retention_.resident_bytes > 0 && !Answers(peer) &&
-         peer.transfer()->snapshot().last_included.index < SendableBase();
+// LogRetention::resident_bytes is zero.
+bool Raft::IsSnapshotTransferObsolete(const Progress& peer) const {
+  return retention_.resident_bytes > 0 && !IsResponsive(peer) &&
+         peer.snapshot_transfer()->snapshot().last_included.index < SendableBase();
 }
 
 // Starts sending the snapshot to `peer`, or makes the peer wait if the snapshot is too old. If
-// entries may leave memory early (Retention::resident_bytes), only a responsive peer gets the
+// entries may leave memory early (LogRetention::resident_bytes), only a responsive peer gets the
 // snapshot, and the entries after it are kept for that peer.
-void Raft::BeginTransferTo(Progress* peer) {
-  const bool releases = retention_.resident_bytes > 0;
+void Raft::BeginSnapshotTransfer(Progress* peer) {
+  const bool evicts_early = retention_.resident_bytes > 0;
   if (snapshot_index() < SendableBase()) return peer->AwaitSnapshot();
-  if (releases && !Answers(*peer)) return peer->AwaitSnapshot();
-  peer->BeginTransfer(*snapshot_);
-  if (releases) peer->RestartWatch(LastHeartbeat());
+  if (evicts_early && !IsResponsive(*peer)) return peer->AwaitSnapshot();
+  peer->BeginSnapshotTransfer(*snapshot_);
+  if (evicts_early) peer->RestartCatchUpTracker(LastHeartbeatTime());
 }
 
-Index Raft::wanted_snapshot() const {
+Index Raft::required_snapshot_index() const {
   const Index base = SendableBase();
-  if (!leads() || snapshot_index() >= base) return Index();
-  const auto waits = [this](const Progress& peer) {
-    return peer.awaits_snapshot() && Answers(peer);
+  if (!is_leader() || snapshot_index() >= base) return Index();
+  const auto is_waiting = [this](const Progress& peer) {
+    return peer.awaits_snapshot() && IsResponsive(peer);
   };
-  return std::ranges::any_of(peers(), waits) ? base : Index();
+  return std::ranges::any_of(peers(), is_waiting) ? base : Index();
 }
 
-void Raft::SendChunk(const Progress& peer, uint64_t probe, SnapshotChunk chunk) {
-  RecentTerms history = log_.RecentTermsAt(chunk.snapshot.last_included.index);
-  Send(peer.peer(),
-       InstallSnapshot{hard_state_.term, probe, std::move(chunk), identity_.boot_id,
-                       std::move(history)},
-       &ready_.send_now);
+void Raft::SendSnapshotChunk(const Progress& peer, uint64_t probe_number, SnapshotChunk chunk) {
+  RecentTerms recent_terms = log_.RecentTermsAt(chunk.snapshot.last_included.index);
+  Send(peer.member(),
+       InstallSnapshot{hard_state_.term, probe_number, std::move(chunk), identity_.boot_id,
+                       std::move(recent_terms)},
+       &ready_.immediate_messages);
 }
 
-void Raft::SnapshotBytes(const SnapshotChunk& chunk) {
-  if (!leads()) return;
+void Raft::OnSnapshotChunkRead(const SnapshotChunk& chunk) {
+  if (!is_leader()) return;
   auto& leader = std::get<Leader>(role_);
   for (Progress& peer : leader.peers) {
-    SnapshotTransfer* transfer = peer.transfer();
+    SnapshotTransfer* transfer = peer.snapshot_transfer();
     if (transfer == nullptr || transfer->snapshot() != chunk.snapshot) continue;
     if (!transfer->FinishRead(chunk)) continue;
     if (!chunk.bytes.empty()) {
-      SendChunk(peer, transfer->last_probe(), chunk);
+      SendSnapshotChunk(peer, transfer->last_probe_number(), chunk);
     } else if (chunk.snapshot == *snapshot_) {
-      transfer->StartOver();
+      transfer->Restart();
     } else {
-      BeginTransferTo(&peer);
+      BeginSnapshotTransfer(&peer);
     }
   }
 }

@@ -11,12 +11,12 @@
 namespace tidemark::raft {
 
 // Identifies a snapshot and its file, since two nodes may have different files for the same state.
-// `bytes` and `checksum` are zero until the file is written.
+// `file_bytes` and `checksum` are zero until the file is written.
 struct Snapshot {
   LogPosition last_included;    // the last entry that has been applied to the state
   Configuration configuration;  // the latest configuration up to `last_included`
-  uint64_t bytes = 0;           // the size of the file
-  uint64_t checksum = 0;        // the checksum of the whole file
+  uint64_t file_bytes = 0;
+  uint64_t checksum = 0;  // the checksum of the whole file
   bool operator==(const Snapshot&) const = default;
 };
 
@@ -28,12 +28,13 @@ struct SnapshotRead {
   bool operator==(const SnapshotRead&) const = default;
 };
 
-// A part of a snapshot's file. The file is complete with the chunk that ends at snapshot.bytes.
+// A part of a snapshot's file. The file is complete with the chunk that ends at
+// snapshot.file_bytes.
 struct SnapshotChunk {
   Snapshot snapshot;
   uint64_t offset = 0;
   std::string bytes;
-  uint64_t end() const { return offset + bytes.size(); }
+  uint64_t end_offset() const { return offset + bytes.size(); }
   bool operator==(const SnapshotChunk&) const = default;
 };
 

@@ -51,7 +51,7 @@ struct DurableState {
     if (const auto* hard = std::get_if<HardState>(&record)) {
       hard_state = *hard;
     } else if (const auto* entry = std::get_if<EntryRef>(&record)) {
-      log.resize((*entry)->at.index.value() - base.index.value() - 1);
+      log.resize((*entry)->position.index.value() - base.index.value() - 1);
       log.push_back(*entry);
     } else if (const auto* new_incarnation = std::get_if<NewIncarnation>(&record)) {
       incarnation = new_incarnation->incarnation;
@@ -62,7 +62,7 @@ struct DurableState {
     }
   }
   // What recovery reads. A log that does not reach the snapshot is ignored.
-  Restored Recover() {
+  RestoredState Recover() {
     if (snapshot && !Log(log, base).Matches(snapshot->last_included)) {
       base = snapshot->last_included;
       log.clear();
@@ -86,7 +86,7 @@ class Chaos {
   // Without any faults, until all nodes have applied everything that is committed.
   bool Settle() {
     calm_ = true;
-    for (Node& node : nodes_) node.raft->SetSpace(~uint64_t{0}, uint64_t{1} << 60);
+    for (Node& node : nodes_) node.raft->SetFreeSpace(~uint64_t{0}, uint64_t{1} << 60);
     for (int i = 0; i < 30'000; ++i) {
       Step();
       if (i % 100 == 0 && Agreed()) return true;
@@ -127,7 +127,7 @@ class Chaos {
   void Start(size_t n) {
     Node& node = nodes_[n];
     node = Node();
-    const Restored restored = disks_[n].Recover();
+    const RestoredState restored = disks_[n].Recover();
     if (restored.snapshot) {
       node.state = {restored.snapshot->last_included.index, restored.snapshot->checksum};
     }
@@ -152,7 +152,7 @@ class Chaos {
       case 0:
         now_ = now_ + Duration::Millis(random_.Between(0, calm_ ? 10 : 40));
         for (size_t i = 0; i < 3; ++i) {
-          if (nodes_[i].raft->deadline() <= now_) nodes_[i].raft->PassDeadlines(now_);
+          if (nodes_[i].raft->deadline() <= now_) nodes_[i].raft->ProcessTimeouts(now_);
           Take(i);
         }
         break;
@@ -169,7 +169,7 @@ class Chaos {
         Install(n);
         break;
       case 7:
-        if (node.raft->leads() && node.raft->HasSpaceFor(1'000)) {
+        if (node.raft->is_leader() && node.raft->HasSpaceFor(1'000)) {
           node.raft->Propose(Payload(std::to_string(++proposed_)));
         }
         break;
@@ -180,8 +180,9 @@ class Chaos {
         if (Chance(4)) Crash(n);
         break;
       case 10:
-        if (Chance(5))
-          node.raft->SetSpace(node.raft->persisted_sequence(), Chance(30) ? 500 : 1 << 20);
+        if (Chance(5)) {
+          node.raft->SetFreeSpace(node.raft->persisted_batch_number(), Chance(30) ? 500 : 1 << 20);
+        }
         break;
       default:
         for (int i = 0; i < 4; ++i) Deliver();
@@ -200,8 +201,8 @@ class Chaos {
     for (size_t n = 0; n < 3; ++n) {
       if (message.header.to.id != Name(n)) continue;
       Raft& raft = *nodes_[n].raft;
-      if (raft.Admit(now_, message.header, &message.body) == Admission::kAdmitted) {
-        raft.Receive(now_, message.header, std::move(message.body));
+      if (raft.AdmitMessage(now_, message.header, &message.body) == MessageAdmission::kAdmitted) {
+        raft.HandleMessage(now_, message.header, std::move(message.body));
       }
       return Take(n);
     }
@@ -214,7 +215,7 @@ class Chaos {
     node.unsynced.pop_front();
     for (const auto& record : step.records) disks_[n].Write(record);
     Move(&step.durable_messages);
-    node.raft->Persisted(now_, step.sequence);
+    node.raft->OnPersisted(now_, step.sequence);
   }
 
   void WriteChunk(size_t n) {
@@ -228,18 +229,18 @@ class Chaos {
     EXPECT_TRUE(chunk.offset == 0 || continues || node.file_failed) << chunk.offset;
     node.file_failed = !taken || (node.file_failed && chunk.offset > 0);
     node.file = chunk.snapshot;
-    node.file_end = chunk.end();
-    node.raft->ChunkWritten(chunk.snapshot, chunk.end(), taken);
-    if (taken && chunk.end() == chunk.snapshot.bytes) node.installing = chunk.snapshot;
+    node.file_end = chunk.end_offset();
+    node.raft->OnChunkWritten(chunk.snapshot, chunk.end_offset(), taken);
+    if (taken && chunk.end_offset() == chunk.snapshot.file_bytes) node.installing = chunk.snapshot;
   }
 
   void Install(size_t n) {
     Node& node = nodes_[n];
     if (!node.installing) return;
     const Snapshot snapshot = *std::exchange(node.installing, std::nullopt);
-    if (!calm_ && Chance(10)) return node.raft->SnapshotRefused(snapshot);
+    if (!calm_ && Chance(10)) return node.raft->OnSnapshotRefused(snapshot);
     Keep(n, snapshot);
-    if (!node.raft->SnapshotInstalled(now_, snapshot)) return;
+    if (!node.raft->OnSnapshotInstalled(now_, snapshot)) return;
     ++installed_;
     node.state = {snapshot.last_included.index, snapshot.checksum};
   }
@@ -250,7 +251,7 @@ class Chaos {
     const SnapshotRead read = node.reads.front();
     node.reads.pop_front();
     const bool there = disks_[n].snapshot == read.snapshot || Chance(70);
-    node.raft->SnapshotBytes(
+    node.raft->OnSnapshotChunkRead(
         {read.snapshot, read.offset, there ? std::string(read.bytes, 'x') : std::string()});
   }
 
@@ -281,15 +282,17 @@ class Chaos {
   void Take(size_t n) {
     Node& node = nodes_[n];
     Ready ready = std::exchange(*node.raft->CollectReady(node.sequence + 1), Ready());
-    Move(&ready.send_now);
+    Move(&ready.immediate_messages);
     if (!ready.records.empty()) {
       node.unsynced.push_back({++node.sequence, std::move(ready.records), {}});
     }
     if (node.unsynced.empty()) {
-      Move(&ready.send_durable);
+      Move(&ready.durable_messages);
     } else {
       auto& durable_messages = node.unsynced.back().durable_messages;
-      for (Message& message : ready.send_durable) durable_messages.push_back(std::move(message));
+      for (Message& message : ready.durable_messages) {
+        durable_messages.push_back(std::move(message));
+      }
     }
     for (SnapshotChunk& chunk : ready.snapshot_chunks) node.chunks.push_back(std::move(chunk));
     for (SnapshotRead& read : ready.snapshot_reads) node.reads.push_back(std::move(read));
@@ -301,7 +304,7 @@ class Chaos {
     while (state.applied < node->raft->commit_index()) {
       state.applied = state.applied.Next();
       const Entry& entry = *node->raft->log().At(state.applied);
-      state.digest = HashStep(HashStep(state.digest, entry.at.term.value()), NumberOf(entry));
+      state.digest = HashStep(HashStep(state.digest, entry.position.term.value()), NumberOf(entry));
       const auto [known, is_new] = digests_.emplace(state.applied, state.digest);
       ASSERT_EQ(known->second, state.digest) << "at index " << state.applied.value();
     }

@@ -18,40 +18,44 @@ namespace {
 // n1 leads in term 3. Its log begins after index 5, and it has just learned that n3 has nothing.
 class SnapshotLeader : public testing::Test {
  protected:
-  SnapshotLeader() : n1_(Restored{{Term(2), {}}, Taken(), At(1, 5), {Noop(1, 6)}}, Small()) {
+  SnapshotLeader()
+      : n1_(RestoredState{{Term(2), {}}, MakeSnapshot(), At(1, 5), {Noop(1, 6)}},
+            SmallChunkOptions()) {
     n1_.Elect();
     n1_.Persist();
-    n1_.Hear(kN2, Replied(Term(3), 1, Appended{Index(7)}));
-    n1_.Forget();
-    n1_.Hear(kN3, Replied(Term(3), 1, Conflict{Index(6), Term(), Index(1)}));
+    n1_.Receive(kN2, MakeAppendReply(Term(3), 1, AppendAccepted{Index(7)}));
+    n1_.ClearMessages();
+    n1_.Receive(kN3, MakeAppendReply(Term(3), 1, AppendConflict{Index(6), Term(), Index(1)}));
   }
 
-  uint64_t round() { return n1_.Sent<AppendEntries>()->round; }
-  uint64_t probe() { return n1_.Sent<InstallSnapshot>()->probe; }
+  uint64_t round() { return n1_.LastSent<AppendEntries>()->round; }
+  uint64_t probe() { return n1_.LastSent<InstallSnapshot>()->probe_number; }
   void Answer(uint64_t offset, uint64_t written, std::optional<uint64_t> to_probe = {}) {
-    n1_.Hear(kN3, ReplyOf(3, to_probe.value_or(probe()), Taken(), offset, written));
+    n1_.Receive(kN3,
+                MakeInstallReply(3, to_probe.value_or(probe()), MakeSnapshot(), offset, written));
   }
   // n3 answers a heartbeat.
   void Follow(uint64_t in_round) {
-    n1_.Hear(kN3, Replied(Term(3), in_round, Conflict{Index(5), Term(), Index(1)}));
+    n1_.Receive(kN3,
+                MakeAppendReply(Term(3), in_round, AppendConflict{Index(5), Term(), Index(1)}));
   }
   // The disk does the reads of the last step, and n3 is sent the bytes.
   void Read() {
-    for (const SnapshotRead& read : std::vector<SnapshotRead>(n1_.last().snapshot_reads)) {
-      n1_.Do([&](Raft* raft, Time) {
-        raft->SnapshotBytes(ChunkOf(read.snapshot, read.offset, read.bytes));
+    for (const SnapshotRead& read : std::vector<SnapshotRead>(n1_.last_ready().snapshot_reads)) {
+      n1_.Perform([&](Raft* raft, Time) {
+        raft->OnSnapshotChunkRead(ChunkOf(read.snapshot, read.offset, read.bytes));
       });
     }
   }
   std::vector<uint64_t> Reads() {
     std::vector<uint64_t> offsets;
-    for (const SnapshotRead& read : n1_.last().snapshot_reads) offsets.push_back(read.offset);
+    for (const SnapshotRead& read : n1_.last_ready().snapshot_reads) offsets.push_back(read.offset);
     return offsets;
   }
   void Heartbeat() {
-    n1_.Advance(50);
-    n1_.Hear(kN2, Replied(Term(3), round(), Appended{Index(7)}));
-    n1_.Advance(0);
+    n1_.AdvanceTime(50);
+    n1_.Receive(kN2, MakeAppendReply(Term(3), round(), AppendAccepted{Index(7)}));
+    n1_.AdvanceTime(0);
   }
 
   // For `ms` milliseconds only n2 answers.
@@ -65,17 +69,17 @@ class SnapshotLeader : public testing::Test {
 using Offsets = std::vector<uint64_t>;
 
 TEST_F(SnapshotLeader, ProbesThePeersOffsetFirst) {
-  EXPECT_EQ(n1_.Count<AppendEntries>(), 0u);
-  ASSERT_EQ(n1_.Count<InstallSnapshot>(), 1u);
-  EXPECT_EQ(n1_.Last<InstallSnapshot>()->chunk, (SnapshotChunk{Taken(), 0, ""}));
-  EXPECT_TRUE(n1_.last().snapshot_reads.empty());
+  EXPECT_EQ(n1_.CountMessages<AppendEntries>(), 0u);
+  ASSERT_EQ(n1_.CountMessages<InstallSnapshot>(), 1u);
+  EXPECT_EQ(n1_.LastMessage<InstallSnapshot>()->chunk, (SnapshotChunk{MakeSnapshot(), 0, ""}));
+  EXPECT_TRUE(n1_.last_ready().snapshot_reads.empty());
 }
 
 TEST_F(SnapshotLeader, SendsPiecesAsThePeerWritesThem) {
   Answer(0, 0);
   EXPECT_EQ(Reads(), (Offsets{0, 10, 20, 30}));
   Read();
-  EXPECT_EQ(n1_.Last<InstallSnapshot>()->chunk, ChunkOf(Taken(), 30));
+  EXPECT_EQ(n1_.LastMessage<InstallSnapshot>()->chunk, ChunkOf(MakeSnapshot(), 30));
   Answer(30, 0);
   EXPECT_EQ(Reads(), Offsets{}) << "what is not written is waited for";
   Answer(40, 20);
@@ -83,21 +87,21 @@ TEST_F(SnapshotLeader, SendsPiecesAsThePeerWritesThem) {
 }
 
 TEST_F(SnapshotLeader, RetainsTheFileWhileThePeerMakesProgress) {
-  const std::vector<Snapshot> file{Taken()};
-  EXPECT_TRUE(n1_.kept().empty()) << "n3 may be gone";
+  const std::vector<Snapshot> file{MakeSnapshot()};
+  EXPECT_TRUE(n1_.retained_snapshots().empty()) << "n3 may be gone";
   Answer(0, 0);
-  EXPECT_EQ(n1_.kept(), file);
+  EXPECT_EQ(n1_.retained_snapshots(), file);
   Pass(9'000);
   Answer(10, 10);
   Pass(9'000);
-  EXPECT_EQ(n1_.kept(), file);
+  EXPECT_EQ(n1_.retained_snapshots(), file);
   Answer(10, 10);
   Pass(2'000);
-  EXPECT_TRUE(n1_.kept().empty()) << "it has written no more for ten seconds";
+  EXPECT_TRUE(n1_.retained_snapshots().empty()) << "it has written no more for ten seconds";
   Answer(20, 20);
-  EXPECT_EQ(n1_.kept(), file);
-  n1_.Hear(kN3, Replied(Term(3), round(), Appended{Index(5)}));
-  EXPECT_TRUE(n1_.kept().empty()) << "it has all of it";
+  EXPECT_EQ(n1_.retained_snapshots(), file);
+  n1_.Receive(kN3, MakeAppendReply(Term(3), round(), AppendAccepted{Index(5)}));
+  EXPECT_TRUE(n1_.retained_snapshots().empty()) << "it has all of it";
 }
 
 // A second has passed when its first answer comes.
@@ -107,15 +111,15 @@ TEST_F(SnapshotLeader, RetainsTheFileLongerForADistantPeer) {
   Follow(first);
   Answer(0, 0);
   Pass(13'500);
-  EXPECT_EQ(n1_.kept().size(), 1u);
+  EXPECT_EQ(n1_.retained_snapshots().size(), 1u);
   Pass(1'000);
-  EXPECT_TRUE(n1_.kept().empty());
+  EXPECT_TRUE(n1_.retained_snapshots().empty());
 }
 
 TEST_F(SnapshotLeader, ReadsAShortLastChunk) {
   Answer(95, 95);
-  ASSERT_EQ(n1_.last().snapshot_reads.size(), 1u);
-  EXPECT_EQ(n1_.last().snapshot_reads[0], (SnapshotRead{Taken(), 95, 5}));
+  ASSERT_EQ(n1_.last_ready().snapshot_reads.size(), 1u);
+  EXPECT_EQ(n1_.last_ready().snapshot_reads[0], (SnapshotRead{MakeSnapshot(), 95, 5}));
   Read();
   Answer(100, 100);
   EXPECT_EQ(Reads(), Offsets{});
@@ -172,13 +176,13 @@ TEST_F(SnapshotLeader, DoesNotResendOnALateReply) {
 
 TEST_F(SnapshotLeader, SendsEntriesOnceThePeerHasTheSnapshot) {
   Answer(100, 100);
-  n1_.Forget();
+  n1_.ClearMessages();
   n1_.Propose();
-  EXPECT_EQ(n1_.Count<AppendEntries>(), 1u) << "n2's";
-  n1_.Hear(kN3, Replied(Term(3), round(), Appended{Index(5)}));
-  ASSERT_NE(n1_.Last<AppendEntries>(), nullptr);
-  EXPECT_EQ(n1_.Last<AppendEntries>()->prev, At(1, 5));
-  EXPECT_EQ(n1_.Last<AppendEntries>()->entries.size(), 3u);
+  EXPECT_EQ(n1_.CountMessages<AppendEntries>(), 1u) << "n2's";
+  n1_.Receive(kN3, MakeAppendReply(Term(3), round(), AppendAccepted{Index(5)}));
+  ASSERT_NE(n1_.LastMessage<AppendEntries>(), nullptr);
+  EXPECT_EQ(n1_.LastMessage<AppendEntries>()->prev, At(1, 5));
+  EXPECT_EQ(n1_.LastMessage<AppendEntries>()->entries.size(), 3u);
 }
 
 TEST_F(SnapshotLeader, ReportsTheBytesSent) {
@@ -186,37 +190,37 @@ TEST_F(SnapshotLeader, ReportsTheBytesSent) {
     Answer(offset, offset);
     Read();
   }
-  n1_.Hear(kN3, Replied(Term(3), 0, Appended{Index(5)}));
+  n1_.Receive(kN3, MakeAppendReply(Term(3), 0, AppendAccepted{Index(5)}));
   EXPECT_EQ(n1_.events(), Events{(SnapshotSent{"n3", Index(5), 100, 100})});
 }
 
 TEST_F(SnapshotLeader, IgnoresAStaleAcknowledgement) {
   Answer(20, 20);
-  n1_.Forget();
-  n1_.Hear(kN3, Replied(Term(3), 1, Appended{Index(3)}));
-  n1_.Hear(kN3, Replied(Term(3), 1, Conflict{Index(6), Term(), Index(1)}));
-  EXPECT_EQ(n1_.said(), 0u);
+  n1_.ClearMessages();
+  n1_.Receive(kN3, MakeAppendReply(Term(3), 1, AppendAccepted{Index(3)}));
+  n1_.Receive(kN3, MakeAppendReply(Term(3), 1, AppendConflict{Index(6), Term(), Index(1)}));
+  EXPECT_EQ(n1_.message_count(), 0u);
   Answer(30, 30);
   EXPECT_EQ(Reads(), Offsets{60});
 }
 
 TEST_F(SnapshotLeader, SendsHeartbeatsBesideTheTransfer) {
-  n1_.Forget();
-  n1_.Advance(50);
-  EXPECT_EQ(n1_.Count<InstallSnapshot>(), 1u) << "a probe";
-  ASSERT_EQ(n1_.Count<AppendEntries>(), 1u) << "n2 has just acknowledged entries";
-  EXPECT_EQ(n1_.Last<AppendEntries>()->prev, At(1, 5));
-  EXPECT_TRUE(n1_.Last<AppendEntries>()->entries.empty());
-  n1_.Advance(50);
-  EXPECT_EQ(n1_.Count<InstallSnapshot>(), 2u);
-  EXPECT_EQ(n1_.Count<AppendEntries>(), 3u);
+  n1_.ClearMessages();
+  n1_.AdvanceTime(50);
+  EXPECT_EQ(n1_.CountMessages<InstallSnapshot>(), 1u) << "a probe";
+  ASSERT_EQ(n1_.CountMessages<AppendEntries>(), 1u) << "n2 has just acknowledged entries";
+  EXPECT_EQ(n1_.LastMessage<AppendEntries>()->prev, At(1, 5));
+  EXPECT_TRUE(n1_.LastMessage<AppendEntries>()->entries.empty());
+  n1_.AdvanceTime(50);
+  EXPECT_EQ(n1_.CountMessages<InstallSnapshot>(), 2u);
+  EXPECT_EQ(n1_.CountMessages<AppendEntries>(), 3u);
 }
 
 TEST_F(SnapshotLeader, SendsNoProbeBetweenHeartbeats) {
-  n1_.Forget();
-  n1_.Do([](Raft* raft, Time) { raft->SendCatchUp("n3"); });
-  EXPECT_EQ(n1_.Count<AppendEntries>(), 1u);
-  EXPECT_EQ(n1_.Count<InstallSnapshot>(), 0u);
+  n1_.ClearMessages();
+  n1_.Perform([](Raft* raft, Time) { raft->SendCatchUp("n3"); });
+  EXPECT_EQ(n1_.CountMessages<AppendEntries>(), 1u);
+  EXPECT_EQ(n1_.CountMessages<InstallSnapshot>(), 0u);
 }
 
 // Heartbeats overtake the chunks, which have a connection of their own.
@@ -224,7 +228,7 @@ TEST_F(SnapshotLeader, DoesNotResendOnAHeartbeatReply) {
   Answer(0, 0);
   Read();
   const uint64_t earlier = probe();
-  n1_.Advance(50);
+  n1_.AdvanceTime(50);
   Follow(round());
   Answer(10, 10, earlier);
   EXPECT_EQ(Reads(), Offsets{40});
@@ -233,33 +237,34 @@ TEST_F(SnapshotLeader, DoesNotResendOnAHeartbeatReply) {
 TEST_F(SnapshotLeader, IsConfirmedByAPeerThatIsSentASnapshot) {
   Answer(0, 0);
   const uint64_t read = n1_.StartRead();
-  n1_.Advance(50);  // n2, which was asked, says nothing: the heartbeat asks both
+  n1_.AdvanceTime(50);  // n2, which was asked, says nothing: the heartbeat asks both
   Answer(0, 0);
-  EXPECT_FALSE(n1_.Confirmed(read)) << "what is said about the file may be old";
+  EXPECT_FALSE(n1_.IsReadConfirmed(read)) << "what is said about the file may be old";
   Follow(round());
-  EXPECT_TRUE(n1_.Confirmed(read));
+  EXPECT_TRUE(n1_.IsReadConfirmed(read));
 }
 
 TEST_F(SnapshotLeader, SnapshotReceiverCountsForTheQuorumCheck) {
   for (int i = 0; i < 40; ++i) {
-    n1_.Advance(50);
+    n1_.AdvanceTime(50);
     Follow(round());
   }
-  EXPECT_TRUE(n1_.raft().leads());
+  EXPECT_TRUE(n1_.raft().is_leader());
 }
 
 TEST_F(SnapshotLeader, KeepsSendingAnOlderFileWhileItExists) {
   Answer(0, 0);
   Read();
-  n1_.Do([](Raft* raft, Time) { raft->AdoptSnapshot(Taken(3, 7, 8)); });
+  n1_.Perform([](Raft* raft, Time) { raft->AdoptSnapshot(MakeSnapshot(3, 7, 8)); });
   Answer(10, 10);
   ASSERT_EQ(Reads(), Offsets{40});
-  EXPECT_EQ(n1_.last().snapshot_reads[0].snapshot, Taken());
-  n1_.Forget();
-  n1_.Do([](Raft* raft, Time) { raft->SnapshotBytes({Taken(), 40, ""}); });
-  ASSERT_EQ(n1_.Count<InstallSnapshot>(), 1u) << "begins with the newer one at once";
-  EXPECT_EQ(n1_.Last<InstallSnapshot>()->chunk, (SnapshotChunk{Taken(3, 7, 8), 0, ""}));
-  n1_.Hear(kN3, ReplyOf(3, probe(), Taken(3, 7, 8), 0, 0));
+  EXPECT_EQ(n1_.last_ready().snapshot_reads[0].snapshot, MakeSnapshot());
+  n1_.ClearMessages();
+  n1_.Perform([](Raft* raft, Time) { raft->OnSnapshotChunkRead({MakeSnapshot(), 40, ""}); });
+  ASSERT_EQ(n1_.CountMessages<InstallSnapshot>(), 1u) << "begins with the newer one at once";
+  EXPECT_EQ(n1_.LastMessage<InstallSnapshot>()->chunk,
+            (SnapshotChunk{MakeSnapshot(3, 7, 8), 0, ""}));
+  n1_.Receive(kN3, MakeInstallReply(3, probe(), MakeSnapshot(3, 7, 8), 0, 0));
   EXPECT_EQ(Reads(), (Offsets{0, 10, 20, 30}));
 }
 
@@ -268,56 +273,57 @@ class SnapshotLeaderWithNewIncarnation : public SnapshotLeader {
  protected:
   SnapshotLeaderWithNewIncarnation() {
     Answer(0, 0);
-    n1_.Do([](Raft* raft, Time) { raft->AdoptSnapshot(Taken(3, 7, 8)); });
-    n1_.Do([](Raft* raft, Time) { raft->SnapshotBytes({Taken(), 0, ""}); });
+    n1_.Perform([](Raft* raft, Time) { raft->AdoptSnapshot(MakeSnapshot(3, 7, 8)); });
+    n1_.Perform([](Raft* raft, Time) { raft->OnSnapshotChunkRead({MakeSnapshot(), 0, ""}); });
   }
 };
 
 TEST_F(SnapshotLeaderWithNewIncarnation, IgnoresRepliesAboutThePreviousFile) {
-  n1_.Hear(kN3, ReplyOf(3, probe(), Taken(), 50, 50));
+  n1_.Receive(kN3, MakeInstallReply(3, probe(), MakeSnapshot(), 50, 50));
   EXPECT_EQ(Reads(), Offsets{});
-  n1_.Hear(kN3, ReplyOf(3, probe(), Taken(3, 7, 8), 0, 0));
+  n1_.Receive(kN3, MakeInstallReply(3, probe(), MakeSnapshot(3, 7, 8), 0, 0));
   EXPECT_EQ(Reads(), (Offsets{0, 10, 20, 30}));
 }
 
 TEST_F(SnapshotLeaderWithNewIncarnation, SendsNoChunkOfThePreviousFile) {
-  n1_.Hear(kN3, ReplyOf(3, probe(), Taken(3, 7, 8), 0, 0));
-  n1_.Forget();
-  n1_.Do([](Raft* raft, Time) { raft->SnapshotBytes(ChunkOf(Taken(), 10)); });
-  EXPECT_EQ(n1_.Count<InstallSnapshot>(), 0u) << "its own bytes at 10 are still to come";
-  n1_.Do([](Raft* raft, Time) { raft->SnapshotBytes(ChunkOf(Taken(3, 7, 8), 10)); });
-  EXPECT_EQ(n1_.Count<InstallSnapshot>(), 1u);
+  n1_.Receive(kN3, MakeInstallReply(3, probe(), MakeSnapshot(3, 7, 8), 0, 0));
+  n1_.ClearMessages();
+  n1_.Perform([](Raft* raft, Time) { raft->OnSnapshotChunkRead(ChunkOf(MakeSnapshot(), 10)); });
+  EXPECT_EQ(n1_.CountMessages<InstallSnapshot>(), 0u) << "its own bytes at 10 are still to come";
+  n1_.Perform(
+      [](Raft* raft, Time) { raft->OnSnapshotChunkRead(ChunkOf(MakeSnapshot(3, 7, 8), 10)); });
+  EXPECT_EQ(n1_.CountMessages<InstallSnapshot>(), 1u);
 }
 
 TEST_F(SnapshotLeader, RetainsTheLogAfterTheSnapshotInTransfer) {
   Answer(10, 10);
-  n1_.Do([](Raft* raft, Time) { raft->AdoptSnapshot(Taken(3, 7, 8)); });
-  n1_.Advance(0);
+  n1_.Perform([](Raft* raft, Time) { raft->AdoptSnapshot(MakeSnapshot(3, 7, 8)); });
+  n1_.AdvanceTime(0);
   EXPECT_EQ(n1_.raft().log().base(), At(1, 5)) << "n3 will go on with entry 6";
 }
 
 TEST_F(SnapshotLeader, SendsTheNewerSnapshotIfTheLogWasCompactedMeanwhile) {
   Answer(100, 100);
-  n1_.Do([](Raft* raft, Time) { raft->AdoptSnapshot(Taken(3, 7, 8)); });
+  n1_.Perform([](Raft* raft, Time) { raft->AdoptSnapshot(MakeSnapshot(3, 7, 8)); });
   Pass(10'500);
   ASSERT_EQ(n1_.raft().log().base(), At(3, 7)) << "n3 has come no nearer";
-  n1_.Hear(kN3, Replied(Term(3), round(), Appended{Index(5)}));
-  EXPECT_EQ(n1_.Last<InstallSnapshot>()->chunk.snapshot, Taken(3, 7, 8));
+  n1_.Receive(kN3, MakeAppendReply(Term(3), round(), AppendAccepted{Index(5)}));
+  EXPECT_EQ(n1_.LastMessage<InstallSnapshot>()->chunk.snapshot, MakeSnapshot(3, 7, 8));
 }
 
 TEST_F(SnapshotLeader, RetriesAnUnreadableFileAtTheNextHeartbeat) {
   Answer(50, 50);
-  n1_.Forget();
-  n1_.Do([](Raft* raft, Time) { raft->SnapshotBytes({Taken(), 50, ""}); });
-  EXPECT_EQ(n1_.Count<InstallSnapshot>(), 0u);
-  n1_.Advance(50);
+  n1_.ClearMessages();
+  n1_.Perform([](Raft* raft, Time) { raft->OnSnapshotChunkRead({MakeSnapshot(), 50, ""}); });
+  EXPECT_EQ(n1_.CountMessages<InstallSnapshot>(), 0u);
+  n1_.AdvanceTime(50);
   Answer(50, 50);
   EXPECT_EQ(Reads(), (Offsets{50, 60, 70, 80}));
 }
 
 TEST_F(SnapshotLeader, StepsDownOnAHigherTerm) {
-  n1_.Hear(kN3, ReplyOf(9, 1, Taken(), 0, 0));
-  EXPECT_FALSE(n1_.raft().leads());
+  n1_.Receive(kN3, MakeInstallReply(9, 1, MakeSnapshot(), 0, 0));
+  EXPECT_FALSE(n1_.raft().is_leader());
   EXPECT_EQ(n1_.raft().term(), Term(9));
 }
 
@@ -326,8 +332,8 @@ TEST_F(SnapshotLeader, StepsDownOnAHigherTerm) {
 // n1 leads in term 2; n2 and n3 have all of its log of 40 entries.
 class Compaction : public testing::Test {
  protected:
-  explicit Compaction(Options options = Small())
-      : n1_(Restored{{Term(1), {}}, {}, {}, {Bootstrap()}}, options) {
+  explicit Compaction(Options options = SmallChunkOptions())
+      : n1_(RestoredState{{Term(1), {}}, {}, {}, {BootstrapEntry()}}, options) {
     n1_.Elect();
     for (int i = 0; i < 38; ++i) n1_.Propose();
     n1_.Persist();
@@ -335,8 +341,8 @@ class Compaction : public testing::Test {
     Acknowledge(kN3, 40);
   }
   void Acknowledge(const Member& peer, uint64_t match) {
-    const uint64_t round = n1_.Last<AppendEntries>()->round;
-    n1_.Hear(peer, Replied(Term(2), round, Appended{Index(match)}));
+    const uint64_t round = n1_.LastMessage<AppendEntries>()->round;
+    n1_.Receive(peer, MakeAppendReply(Term(2), round, AppendAccepted{Index(match)}));
   }
   void Propose(int count) {
     for (int i = 0; i < count; ++i) n1_.Propose();
@@ -344,7 +350,7 @@ class Compaction : public testing::Test {
     Acknowledge(kN2, 40 + count);
   }
   void Take(uint64_t index) {
-    n1_.Do([&](Raft* raft, Time) { raft->AdoptSnapshot(Taken(2, index)); });
+    n1_.Perform([&](Raft* raft, Time) { raft->AdoptSnapshot(MakeSnapshot(2, index)); });
   }
   Index base() { return n1_.raft().log().base().index; }
 
@@ -368,7 +374,7 @@ TEST_F(Compaction, RetainsEntriesForASlowFollowerWhileItResponds) {
   Acknowledge(kN3, 45);
   EXPECT_EQ(base(), Index(45));
   for (int i = 0; i < 12; ++i) {
-    n1_.Advance(50);
+    n1_.AdvanceTime(50);
     Acknowledge(kN2, 50);
   }
   EXPECT_EQ(base(), Index(50)) << "n3 is silent";
@@ -408,13 +414,14 @@ TEST_F(CompactionOfMuch, KeepsNoMoreForASlowFollowerThanItsLimit) {
 }
 
 TEST(CompactionOfALongLog, TakesManySteps) {
-  std::vector<EntryRef> log{Bootstrap()};
+  std::vector<EntryRef> log{BootstrapEntry()};
   for (uint64_t i = 2; i <= 20'000; ++i) log.push_back(Noop(1, i));
-  NodeUnderTest n1(Restored{{Term(1), {}}, Taken(1, 19'900), {}, std::move(log)}, Small());
+  NodeUnderTest n1(RestoredState{{Term(1), {}}, MakeSnapshot(1, 19'900), {}, std::move(log)},
+                   SmallChunkOptions());
   EXPECT_EQ(n1.raft().log().base(), At(1, 4'000));
-  for (int i = 0; i < 3; ++i) n1.Advance(0);
+  for (int i = 0; i < 3; ++i) n1.AdvanceTime(0);
   EXPECT_EQ(n1.raft().log().base(), At(1, 16'000));
-  for (int i = 0; i < 3; ++i) n1.Advance(0);
+  for (int i = 0; i < 3; ++i) n1.AdvanceTime(0);
   EXPECT_EQ(n1.raft().log().base(), At(1, 19'900));
 }
 }  // namespace

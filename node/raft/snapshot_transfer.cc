@@ -6,68 +6,86 @@
 
 namespace tidemark::raft {
 
-bool SnapshotTransfer::Concerns(const InstallReply& reply) const {
-  return reply.last_included == snapshot_.last_included && reply.bytes == snapshot_.bytes &&
-         reply.checksum == snapshot_.checksum;
+bool SnapshotTransfer::IsSameFile(const InstallReply& reply) const {
+  return reply.last_included == snapshot_.last_included &&
+         reply.file_bytes == snapshot_.file_bytes && reply.checksum == snapshot_.checksum;
 }
 
-uint64_t SnapshotTransfer::Probe() {
-  probe_due_ = false;
+uint64_t SnapshotTransfer::StartProbe() {
+  is_probe_due_ = false;
   // Chunks that are still being read from disk will be sent after this probe, so they do not count
   // as sent.
-  const uint64_t sent = reads_.empty() ? next_ : *std::min_element(reads_.begin(), reads_.end());
-  ++last_probe_;
-  if (probed_.empty() || sent > probed_.back().second) probed_.emplace_back(last_probe_, sent);
-  return last_probe_;
+  const uint64_t sent_offset =
+      pending_read_offsets_.empty()
+          ? next_read_offset_
+          : *std::min_element(pending_read_offsets_.begin(), pending_read_offsets_.end());
+  ++last_probe_number_;
+  if (bytes_before_probes_.empty() || sent_offset > bytes_before_probes_.back().second) {
+    bytes_before_probes_.emplace_back(last_probe_number_, sent_offset);
+  }
+  return last_probe_number_;
 }
 
-void SnapshotTransfer::Answered(const InstallReply& reply) {
-  TM_ASSERT(Concerns(reply));
-  if (reply.offset > snapshot_.bytes || reply.written > reply.offset) return;
+void SnapshotTransfer::OnReply(const InstallReply& reply) {
+  TM_ASSERT(IsSameFile(reply));
+  if (reply.next_offset > snapshot_.file_bytes || reply.written_bytes > reply.next_offset) return;
   // Detect lost chunks: the peer has answered a probe, but lacks bytes that were sent before that
   // probe. Each probe detects a loss at most once.
-  const auto has_arrived = [&](const auto& probe) { return probe.first <= reply.echo.probe; };
-  while (probed_.size() > 1 && has_arrived(probed_[1])) probed_.erase(probed_.begin());
-  const uint64_t expected = !probed_.empty() && has_arrived(probed_[0]) ? probed_[0].second : 0;
-  const bool lost = reply.offset < expected;
-  if (!position_known_ || lost || reply.offset > next_) {
-    one_at_a_time_ = lost;
-    ContinueFrom(reply.offset);
-    written_ = reply.written;
+  const auto has_arrived = [&](const auto& probe) {
+    return probe.first <= reply.echo.probe_number;
+  };
+  while (bytes_before_probes_.size() > 1 && has_arrived(bytes_before_probes_[1])) {
+    bytes_before_probes_.erase(bytes_before_probes_.begin());
   }
-  if (reply.written > written_) one_at_a_time_ = false;
-  written_ = std::max(written_, reply.written);
+  const uint64_t expected_offset =
+      !bytes_before_probes_.empty() && has_arrived(bytes_before_probes_[0])
+          ? bytes_before_probes_[0].second
+          : 0;
+  const bool has_lost_chunks = reply.next_offset < expected_offset;
+  if (!is_peer_offset_known_ || has_lost_chunks || reply.next_offset > next_read_offset_) {
+    is_window_reduced_ = has_lost_chunks;
+    ContinueFrom(reply.next_offset);
+    written_bytes_ = reply.written_bytes;
+  }
+  if (reply.written_bytes > written_bytes_) is_window_reduced_ = false;
+  written_bytes_ = std::max(written_bytes_, reply.written_bytes);
 }
 
 void SnapshotTransfer::ContinueFrom(uint64_t offset) {
-  position_known_ = true;
-  next_ = offset;
-  probed_.clear();
-  reads_.clear();
+  is_peer_offset_known_ = true;
+  next_read_offset_ = offset;
+  bytes_before_probes_.clear();
+  pending_read_offsets_.clear();
 }
 
-std::optional<SnapshotRead> SnapshotTransfer::NextRead(uint64_t chunk_bytes, uint64_t window) {
-  const uint64_t open = chunk_bytes * (one_at_a_time_ ? 1 : window);
-  if (!position_known_ || next_ == snapshot_.bytes || next_ - written_ >= open) return std::nullopt;
-  SnapshotRead read{snapshot_, next_, std::min(chunk_bytes, snapshot_.bytes - next_)};
-  reads_.push_back(next_);
-  next_ += read.bytes;
+std::optional<SnapshotRead> SnapshotTransfer::NextRead(uint64_t chunk_bytes,
+                                                       uint64_t max_inflight_chunks) {
+  const uint64_t window_bytes = chunk_bytes * (is_window_reduced_ ? 1 : max_inflight_chunks);
+  if (!is_peer_offset_known_ || next_read_offset_ == snapshot_.file_bytes ||
+      next_read_offset_ - written_bytes_ >= window_bytes) {
+    return std::nullopt;
+  }
+  SnapshotRead read{snapshot_, next_read_offset_,
+                    std::min(chunk_bytes, snapshot_.file_bytes - next_read_offset_)};
+  pending_read_offsets_.push_back(next_read_offset_);
+  next_read_offset_ += read.bytes;
   return read;
 }
 
 bool SnapshotTransfer::FinishRead(const SnapshotChunk& chunk) {
   TM_ASSERT(chunk.snapshot == snapshot_);
-  const auto found = std::find(reads_.begin(), reads_.end(), chunk.offset);
-  if (found == reads_.end()) return false;
-  reads_.erase(found);
+  const auto pending_offset =
+      std::find(pending_read_offsets_.begin(), pending_read_offsets_.end(), chunk.offset);
+  if (pending_offset == pending_read_offsets_.end()) return false;
+  pending_read_offsets_.erase(pending_offset);
   sent_bytes_ += chunk.bytes.size();
   return true;
 }
 
-void SnapshotTransfer::StartOver() {
+void SnapshotTransfer::Restart() {
   ContinueFrom(0);
-  written_ = 0;
-  position_known_ = false;
+  written_bytes_ = 0;
+  is_peer_offset_known_ = false;
 }
 
 }  // namespace tidemark::raft

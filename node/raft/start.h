@@ -12,7 +12,7 @@
 namespace tidemark::raft {
 
 // What the disk contained when the node started.
-struct Restored {
+struct RestoredState {
   HardState hard_state;
   // The state machine has applied the log up to this snapshot or up to `base`, whichever is later.
   std::optional<Snapshot> snapshot;
@@ -20,8 +20,8 @@ struct Restored {
   // The entries after `base`. If there is a snapshot, the log reaches at least the snapshot's last
   // included index.
   std::vector<EntryRef> log;
-  Index committed;   // at least this much is committed; not beyond the log
-  Index removed_at;  // see Raft::removed_at(); zero if this node was not removed
+  Index commit_index;   // at least this much is committed; not beyond the log
+  Index removal_index;  // see Raft::removal_index(); zero if this node was not removed
   // Hashes of the log's history, taken from the state machine. They also cover the entries that a
   // snapshot has replaced.
   TermHashes hashes;

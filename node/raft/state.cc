@@ -14,11 +14,11 @@ namespace {
 
 // Returns whether `configuration` is a joint one in which `member` replaces a node with the same
 // name but other data (another incarnation).
-bool Readmits(const Configuration* configuration, const Member& member) {
+bool IsReadmitting(const Configuration* configuration, const Member& member) {
   if (configuration == nullptr || !configuration->former) return false;
   const std::vector<ConfiguredMember>& former = configuration->former->members;
-  return std::any_of(former.begin(), former.end(), [&](const ConfiguredMember& one) {
-    return one.node.id == member.id && one.node != member;
+  return std::any_of(former.begin(), former.end(), [&](const ConfiguredMember& old_member) {
+    return old_member.node.id == member.id && old_member.node != member;
   });
 }
 
@@ -26,7 +26,7 @@ bool Readmits(const Configuration* configuration, const Member& member) {
 
 const NodeId& Raft::leader() const {
   static const NodeId kNobody;
-  if (leads()) return self().id;
+  if (is_leader()) return self().id;
   const auto* follower = std::get_if<Follower>(&role_);
   return follower != nullptr ? follower->leader : kNobody;
 }
@@ -40,54 +40,59 @@ ClusterId Raft::cluster() const {
   }
   // After --force-new-cluster, the log begins with entries of the old cluster. A joining node
   // receives those first, but must not adopt the old cluster's id.
-  const bool joins = adopted_cluster_ && unlisted();
-  return joins ? adopted_cluster_ : configuration->cluster;
+  const bool is_joining = adopted_cluster_ && is_unlisted();
+  return is_joining ? adopted_cluster_ : configuration->cluster;
 }
 
-bool Raft::unlisted() const {
+bool Raft::is_unlisted() const {
   const Configuration* configuration = log_.configuration();
-  return configuration != nullptr && !configuration->Names(self());
+  return configuration != nullptr && !configuration->Contains(self());
 }
 
 // Returns whether this node counts as a member. A networked node without a log does not, because it
 // may be cut off from an existing cluster.
-bool Raft::IsCounted() const {
+bool Raft::IsMember() const {
   const Configuration* configuration = log_.configuration();
   if (configuration == nullptr) {
-    return options_.may_bootstrap && !HasALeader() && !incoming_ && options_.peer_address.empty();
+    return options_.may_bootstrap && !KnowsExistingCluster() && !incoming_snapshot_ &&
+           options_.peer_address.empty();
   }
-  return configuration->Names(self()) && !Readmits(configuration, self()) &&
-         !Readmits(CommittedConfiguration(), self());
+  return configuration->Contains(self()) && !IsReadmitting(configuration, self()) &&
+         !IsReadmitting(CommittedConfiguration(), self());
 }
 
-bool Raft::HasVote() const {
-  if (!IsCounted() || removed_at_) return false;
-  if (log_.configuration() != nullptr) return voter_set().Has(self());
+bool Raft::IsVoter() const {
+  if (!IsMember() || removal_index_) return false;
+  if (log_.configuration() != nullptr) return voter_set().Contains(self());
   return IsFounder() ||
          !std::binary_search(options_.learners.begin(), options_.learners.end(), self().id);
 }
 
 // Returns whether a node with other data runs under the name of `member`. A follower judges only by
 // open connections, because its other information may be outdated.
-bool Raft::HasResetIncarnation(const Member& member) const {
-  Member running = self();
+bool Raft::HasNewIncarnation(const Member& member) const {
+  Member running_member = self();
   if (member.id != self().id) {
-    const Progress* const peer = leads() ? FindPeer(member.id) : nullptr;
-    const auto info = peer_infos_.find(member.id);
-    const bool connected = info != peer_infos_.end() && info->second.newest_level;
-    running = peer != nullptr ? peer->peer() : connected ? info->second.node : member;
+    const Progress* const peer = is_leader() ? FindPeer(member.id) : nullptr;
+    const auto peer_info = peer_infos_.find(member.id);
+    const bool is_connected = peer_info != peer_infos_.end() && peer_info->second.newest_level;
+    running_member = peer != nullptr ? peer->member()
+                     : is_connected  ? peer_info->second.node
+                                     : member;
   }
-  return running.incarnation && running != member && !log_.configuration()->HasRemoved(running);
+  return running_member.incarnation && running_member != member &&
+         !log_.configuration()->HasRemoved(running_member);
 }
 
 bool Raft::IsPeer(const NodeId& id) const {
   if (id == self().id) return false;
-  const std::vector<NodeId>& reported = identity_.node_ids;
-  if (std::binary_search(reported.begin(), reported.end(), id)) return true;
+  const std::vector<NodeId>& initial_ids = identity_.node_ids;
+  if (std::binary_search(initial_ids.begin(), initial_ids.end(), id)) return true;
   const Configuration* configuration = log_.configuration();
   if (configuration != nullptr && configuration->Find(id) != nullptr) return true;
   const auto* leader = std::get_if<Leader>(&role_);
-  return leader != nullptr && leader->wanted && leader->wanted->Find(id) != nullptr;
+  return leader != nullptr && leader->target_membership &&
+         leader->target_membership->Find(id) != nullptr;
 }
 
 std::vector<NodeId> Raft::peer_ids() const {
@@ -101,32 +106,36 @@ std::vector<NodeId> Raft::peer_ids() const {
     }
   }
   const auto* leader = std::get_if<Leader>(&role_);
-  if (leader != nullptr && leader->wanted) {
-    for (const WantedMember& member : leader->wanted->members) ids.insert(member.node);
+  if (leader != nullptr && leader->target_membership) {
+    for (const TargetMember& member : leader->target_membership->members) ids.insert(member.node);
   }
   ids.erase(self().id);
   return {ids.begin(), ids.end()};
 }
 
-bool Raft::alone() const {
-  const bool founds = options_.may_bootstrap && identity_.node_ids.size() == 1;
+bool Raft::is_sole_voter() const {
+  const bool bootstraps_alone = options_.may_bootstrap && identity_.node_ids.size() == 1;
   const Configuration* configuration = log_.configuration();
-  if (configuration == nullptr) return founds;
+  if (configuration == nullptr) return bootstraps_alone;
   // Fast path for a single member, which must be a voter. Every request calls this function.
-  const bool one = configuration->members.size() == 1 && !configuration->former;
-  if (one) return configuration->members.front().node == self();
-  return voter_set().Won(absl::MakeConstSpan(&self(), 1));
+  const bool has_one_member = configuration->members.size() == 1 && !configuration->former;
+  if (has_one_member) return configuration->members.front().node == self();
+  return voter_set().IsMajority(absl::MakeConstSpan(&self(), 1));
 }
 
 const std::vector<Progress>& Raft::peers() const { return std::get<Leader>(role_).peers; }
 
-bool Raft::Counts(const Progress& peer) const {
-  return !peer.lost_entry() && voter_set().Has(peer.peer());
+bool Raft::CountsTowardQuorum(const Progress& peer) const {
+  return !peer.lost_entry() && voter_set().Contains(peer.member());
 }
 
-bool Raft::transfers() const { return leads() && std::get<Leader>(role_).transfer.has_value(); }
+bool Raft::is_transferring() const {
+  return is_leader() && std::get<Leader>(role_).transfer.has_value();
+}
 
-size_t Raft::open_reads() const { return leads() ? std::get<Leader>(role_).reads.size() : 0; }
+size_t Raft::pending_read_count() const {
+  return is_leader() ? std::get<Leader>(role_).pending_reads.size() : 0;
+}
 
 Time Raft::deadline() const {
   return std::visit(
@@ -145,10 +154,10 @@ Header Raft::HeaderFor(const NodeId& peer) const {
   return {self(), MemberFor(peer), ClusterInHeaders()};
 }
 
-bool Raft::Sticky(Time now) const {
-  if (leads()) return true;
+bool Raft::HasRecentLeaderContact(Time now) const {
+  if (is_leader()) return true;
   const auto* follower = std::get_if<Follower>(&role_);
-  return follower != nullptr && !follower->leader.empty() && now < follower->sticky_until;
+  return follower != nullptr && !follower->leader.empty() && now < follower->refuse_votes_until;
 }
 
 }  // namespace tidemark::raft

@@ -15,14 +15,14 @@ namespace tidemark::raft {
 // The maximum of recent durations, which decays with a half-life of five seconds.
 class DecayingMax {
  public:
-  void Add(Time now, Duration measured);
-  Duration At(Time now) const;
+  void AddSample(Time now, Duration sample);
+  Duration ValueAt(Time now) const;
 
  private:
   friend struct StateView;  // lets verification tools copy and compare nodes
 
   Duration peak_;
-  Time at_;
+  Time peak_time_;
 };
 
 // A timeout is drawn from [min, max] (§5.2).
@@ -34,29 +34,35 @@ struct TimeoutRange {
 
 class Timeouts {
  public:
-  // The timeouts are never below `min`.
-  explicit Timeouts(TimeoutRange min) : min_(min) {}
+  // The timeouts are never below `configured_range`.
+  explicit Timeouts(TimeoutRange configured_range) : configured_range_(configured_range) {}
 
-  void RoundTripTook(Time now, Duration took) { Measure(now, took, &round_trip_); }
-  void SyncTook(Time now, Duration took) { Measure(now, took, &sync_); }
+  void RecordRoundTrip(Time now, Duration duration) { RecordSample(now, duration, &round_trip_); }
+  void RecordOwnSync(Time now, Duration duration) {
+    RecordSample(now, duration, &own_sync_latency_);
+  }
   // Records a peer's sync time. It is kept apart from this node's own sync time, which is sent to
   // others, or two nodes could echo one value to each other forever.
-  void PeersSyncTook(Time now, Duration took) { Measure(now, took, &peers_sync_); }
-  void ElectionFailed() { ++failed_elections_; }
-  void LeaderFound() { failed_elections_ = 0; }
+  void RecordPeerSync(Time now, Duration duration) {
+    RecordSample(now, duration, &peer_sync_latency_);
+  }
+  void OnElectionFailed() { ++failed_elections_; }
+  void OnLeaderFound() { failed_elections_ = 0; }
 
-  Duration round_trip(Time now) const { return round_trip_.At(now); }
-  Duration sync(Time now) const { return sync_.At(now); }
+  Duration round_trip(Time now) const { return round_trip_.ValueAt(now); }
+  Duration sync_latency(Time now) const { return own_sync_latency_.ValueAt(now); }
   // Returns how long a leader and its followers may go without hearing from each other. Disk
   // latency does not matter, because pings do not wait for the disk.
-  TimeoutRange ForSilence(Time now) const;
+  TimeoutRange ContactTimeout(Time now) const;
   // Returns how long to wait for a reply that needs two disk syncs in sequence: a vote, or an
   // acknowledgement of entries.
-  TimeoutRange ForDurableReply(Time now) const;
-  // Returns the maximum of ForDurableReply for a cluster with this round trip and sync time.
-  Duration ForDurableReplyOf(Duration round_trip, Duration sync) const;
-  bool SilenceIsLengthened(Time now) const { return ForSilence(now) != min_; }
-  bool DurableReplyIsLengthened(Time now) const { return ForDurableReply(now) != min_; }
+  TimeoutRange DurableReplyTimeout(Time now) const;
+  // Returns the maximum of DurableReplyTimeout for a cluster with this round trip and sync time.
+  Duration MaxDurableReplyTimeout(Duration round_trip, Duration sync_time) const;
+  bool IsContactTimeoutRaised(Time now) const { return ContactTimeout(now) != configured_range_; }
+  bool IsDurableReplyTimeoutRaised(Time now) const {
+    return DurableReplyTimeout(now) != configured_range_;
+  }
 
   // Returns an event once when the timeouts have become longer, and once when they are back to
   // normal.
@@ -65,17 +71,17 @@ class Timeouts {
  private:
   friend struct StateView;  // lets verification tools copy and compare nodes
 
-  static void Measure(Time now, Duration took, DecayingMax* peak);
-  Duration SlowestSync(Time now) const;
-  Duration NeededForDurableReply(Time now) const;
-  TimeoutRange AtLeast(Duration needed) const;
+  static void RecordSample(Time now, Duration duration, DecayingMax* peak);
+  Duration MaxSyncLatency(Time now) const;
+  Duration RequiredDurableReplyTime(Time now) const;
+  TimeoutRange RangeCovering(Duration required_time) const;
 
-  TimeoutRange min_;
+  TimeoutRange configured_range_;
   DecayingMax round_trip_;
-  DecayingMax sync_;
-  DecayingMax peers_sync_;
+  DecayingMax own_sync_latency_;
+  DecayingMax peer_sync_latency_;
   uint32_t failed_elections_ = 0;  // counted since this node last knew a leader
-  bool reported_ = false;
+  bool has_reported_raise_ = false;
 };
 
 }  // namespace tidemark::raft

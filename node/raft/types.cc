@@ -12,43 +12,44 @@ namespace {
 
 using Members = std::vector<ConfiguredMember>;
 
-const ConfiguredMember* FindIn(const Members& members, const NodeId& id) {
+const ConfiguredMember* FindById(const Members& members, const NodeId& id) {
   const auto found =
       std::find_if(members.begin(), members.end(),
                    [&](const ConfiguredMember& member) { return member.node.id == id; });
   return found == members.end() ? nullptr : &*found;
 }
 
-bool AreNamed(const Members& members, const Member& member) {
+bool ContainsMember(const Members& members, const Member& member) {
   return std::any_of(members.begin(), members.end(),
-                     [&](const ConfiguredMember& named) { return named.node == member; });
+                     [&](const ConfiguredMember& listed) { return listed.node == member; });
 }
 
 size_t BytesOf(const Members& members) {
-  size_t sum = 0;
+  size_t total_bytes = 0;
   for (const ConfiguredMember& member : members) {
-    sum += 32 + member.node.id.size() + member.peer_address.size() + member.client_address.size();
+    total_bytes +=
+        32 + member.node.id.size() + member.peer_address.size() + member.client_address.size();
   }
-  return sum;
+  return total_bytes;
 }
 
 size_t BytesOf(const Configuration& configuration) {
-  size_t sum = BytesOf(configuration.members);
-  if (configuration.former) sum += BytesOf(configuration.former->members);
-  if (!configuration.removed) return sum;
-  for (const Member& member : configuration.removed->members) sum += 16 + member.id.size();
-  return sum;
+  size_t total_bytes = BytesOf(configuration.members);
+  if (configuration.former) total_bytes += BytesOf(configuration.former->members);
+  if (!configuration.removed) return total_bytes;
+  for (const Member& member : configuration.removed->members) total_bytes += 16 + member.id.size();
+  return total_bytes;
 }
 
 }  // namespace
 
 const ConfiguredMember* Configuration::Find(const NodeId& id) const {
-  const ConfiguredMember* found = FindIn(members, id);
-  return found == nullptr && former ? FindIn(former->members, id) : found;
+  const ConfiguredMember* found = FindById(members, id);
+  return found == nullptr && former ? FindById(former->members, id) : found;
 }
 
-bool Configuration::Names(const Member& member) const {
-  return AreNamed(members, member) || (former && AreNamed(former->members, member));
+bool Configuration::Contains(const Member& member) const {
+  return ContainsMember(members, member) || (former && ContainsMember(former->members, member));
 }
 
 bool Configuration::HasRemoved(const Member& member) const {

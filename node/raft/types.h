@@ -27,7 +27,7 @@ using BootId = Strong<struct BootIdTag>;
 
 // 32 random bits in the first entry of each term. They distinguish two different logs that use the
 // same term number.
-using Stamp = Strong<struct StampTag, uint32_t>;
+using TermStamp = Strong<struct StampTag, uint32_t>;
 
 // A running hash of the first index, the number and the stamp (random id) of every term up to some
 // entry. After a disk rollback a term number can be used twice, so two logs match only if their
@@ -35,9 +35,9 @@ using Stamp = Strong<struct StampTag, uint32_t>;
 // version 1.
 using HistoryHash = Strong<struct HistoryHashTag>;
 
-// The history hash that all entries of one term share. `first` is the term's first index.
+// The history hash that all entries of one term share. `first_index` is the term's first index.
 struct TermHash {
-  Index first;
+  Index first_index;
   HistoryHash hash;
   bool operator==(const TermHash&) const = default;
 };
@@ -53,8 +53,8 @@ inline constexpr size_t kMaxRecentTerms = 64;
 // A member as listed in a configuration. A plain Member converts to a voter without addresses.
 struct ConfiguredMember {
   ConfiguredMember() = default;
-  ConfiguredMember(Member the_node, MemberRole its_role = MemberRole::kVoter)
-      : node(std::move(the_node)), role(its_role) {}
+  ConfiguredMember(Member member, MemberRole member_role = MemberRole::kVoter)
+      : node(std::move(member)), role(member_role) {}
 
   Member node;
   MemberRole role = MemberRole::kVoter;
@@ -63,23 +63,23 @@ struct ConfiguredMember {
   std::string peer_address;
   std::string client_address;
 
-  bool votes() const { return role == MemberRole::kVoter; }
+  bool is_voter() const { return role == MemberRole::kVoter; }
   bool operator==(const ConfiguredMember&) const = default;
 };
 
 // A cluster's feature version. An entry or a command of a newer kind is appended only if the
 // configuration has reached the level of that kind (docs/internals/consensus.md, levels).
-using Level = Strong<struct LevelTag, uint32_t>;
-inline constexpr Level kFirstLevel(1);
+using FeatureLevel = Strong<struct LevelTag, uint32_t>;
+inline constexpr FeatureLevel kFirstLevel(1);
 // The highest feature level that this program supports.
-inline constexpr Level kNewestLevel(5);
+inline constexpr FeatureLevel kNewestLevel(5);
 
 // A node's description of itself, which it sends when a connection opens.
 struct PeerInfo {
   Member node;
   std::string peer_address;
   std::string client_address;
-  Level newest_level;  // the highest feature level that the node supports
+  FeatureLevel newest_level;  // the highest feature level that the node supports
   bool operator==(const PeerInfo&) const = default;
 };
 
@@ -96,7 +96,7 @@ struct RemovedMembers {
   bool operator==(const RemovedMembers&) const = default;
 };
 // The maximum number of removed incarnations that a configuration remembers.
-inline constexpr size_t kMaxRemoved = 64;
+inline constexpr size_t kMaxRemovedMembers = 64;
 
 // The members of a cluster, sorted by id, each id once. A configuration is in force for votes and
 // commitment once it is appended; its limits apply once it is applied.
@@ -104,7 +104,7 @@ struct Configuration {
   ClusterId cluster;
   std::vector<ConfiguredMember> members;
   Limits limits;
-  Level level = kFirstLevel;
+  FeatureLevel level = kFirstLevel;
   // The old members, set only while the voters are being changed (joint consensus, dissertation
   // §4.3). A quorum then needs a majority of both `former` and `members`.
   std::optional<FormerMembers> former;
@@ -114,7 +114,7 @@ struct Configuration {
   // `members` has no such id.
   const ConfiguredMember* Find(const NodeId& id) const;
   // Returns whether this exact incarnation is in `members` or `former`, as a voter or a learner.
-  bool Names(const Member& member) const;
+  bool Contains(const Member& member) const;
   bool HasRemoved(const Member& member) const;
   bool operator==(const Configuration&) const = default;
 };
@@ -133,29 +133,29 @@ using Payload = SharedBytes;
 
 // The entry with which a leader begins its term (§8; dissertation §6.4).
 struct NoOp {
-  Stamp stamp;
+  TermStamp stamp;
   bool operator==(const NoOp&) const = default;
 };
 
 // After --force-new-cluster: the replaced cluster, and the last of its entries that the surviving
 // node had.
-struct Predecessor {
+struct PredecessorCluster {
   ClusterId cluster;
-  LogPosition last;
-  bool operator==(const Predecessor&) const = default;
+  LogPosition last_entry;
+  bool operator==(const PredecessorCluster&) const = default;
 };
 
 // A configuration as a log entry. If it founds a cluster, it is also the first entry of its term,
 // and so carries the term's random `stamp`.
 struct ConfigurationEntry {
   Configuration configuration;
-  Stamp stamp;
-  std::optional<Predecessor> predecessor;  // set only for a forced new cluster
+  TermStamp stamp;
+  std::optional<PredecessorCluster> predecessor;  // set only for a forced new cluster
   bool operator==(const ConfigurationEntry&) const = default;
 };
 
 struct Entry {
-  LogPosition at;
+  LogPosition position;
   std::variant<NoOp, SharedValue<ConfigurationEntry>, Payload> body;
 
   // The approximate size in a message, in bytes.

@@ -11,71 +11,73 @@ namespace {
 
 using Members = VoterSet::Members;
 
-size_t VotersIn(Members members) {
+size_t CountVoters(Members members) {
   return static_cast<size_t>(
       std::count_if(members.begin(), members.end(),
-                    [](const ConfiguredMember& member) { return member.votes(); }));
+                    [](const ConfiguredMember& member) { return member.is_voter(); }));
 }
 
 // The smallest number of voters that is a majority.
-size_t MajorityOf(Members members) { return VotersIn(members) / 2 + 1; }
+size_t MajoritySize(Members members) { return CountVoters(members) / 2 + 1; }
 
 // Whether `member` has a vote in this set.
 bool HasVoter(Members members, const Member& member) {
-  return std::any_of(members.begin(), members.end(), [&](const ConfiguredMember& one) {
-    return one.node == member && one.votes();
+  return std::any_of(members.begin(), members.end(), [&](const ConfiguredMember& candidate) {
+    return candidate.node == member && candidate.is_voter();
   });
 }
 
 template <typename T>
-T ReachedByMajority(Members members, absl::FunctionRef<T(const Member&)> of) {
-  if (members.size() == 1) return of(members.front().node);
-  absl::InlinedVector<T, 8> reached;
+T MajorityValue(Members members, absl::FunctionRef<T(const Member&)> value_of) {
+  if (members.size() == 1) return value_of(members.front().node);
+  absl::InlinedVector<T, 8> values;
   for (const ConfiguredMember& member : members) {
-    if (member.votes()) reached.push_back(of(member.node));
+    if (member.is_voter()) values.push_back(value_of(member.node));
   }
-  const auto nth = reached.begin() + static_cast<std::ptrdiff_t>(reached.size() / 2);
-  std::nth_element(reached.begin(), nth, reached.end(), std::greater<T>());
+  const auto nth = values.begin() + static_cast<std::ptrdiff_t>(values.size() / 2);
+  std::nth_element(values.begin(), nth, values.end(), std::greater<T>());
   return *nth;
 }
 
 // Returns the highest value that a majority has reached, in both sets if there are two.
 template <typename T>
-T Reached(absl::Span<const Members> sets, absl::FunctionRef<T(const Member&)> of) {
-  T reached = ReachedByMajority(sets.front(), of);
+T JointMajorityValue(absl::Span<const Members> sets, absl::FunctionRef<T(const Member&)> value_of) {
+  T value = MajorityValue(sets.front(), value_of);
   for (size_t i = 1; i < sets.size(); ++i) {
-    reached = std::min(reached, ReachedByMajority(sets[i], of));
+    value = std::min(value, MajorityValue(sets[i], value_of));
   }
-  return reached;
+  return value;
 }
 
 }  // namespace
 
 VoterSet::VoterSet(const Configuration& configuration) : VoterSet(configuration.members) {
   if (!configuration.former) return;
-  sets_[1] = configuration.former->members;
-  joint_ = true;
-  TM_ASSERT(VotersIn(sets_[1]) > 0);
+  member_sets_[1] = configuration.former->members;
+  is_joint_ = true;
+  TM_ASSERT(CountVoters(member_sets_[1]) > 0);
 }
 
-VoterSet::VoterSet(Members members) : sets_({members}) { TM_ASSERT(VotersIn(members) > 0); }
+VoterSet::VoterSet(Members members) : member_sets_({members}) {
+  TM_ASSERT(CountVoters(members) > 0);
+}
 
 VoterSet::VoterSet(Members old_members, Members new_members)
-    : sets_({old_members, new_members}), joint_(true) {
-  TM_ASSERT(VotersIn(old_members) > 0);
-  TM_ASSERT(VotersIn(new_members) > 0);
+    : member_sets_({old_members, new_members}), is_joint_(true) {
+  TM_ASSERT(CountVoters(old_members) > 0);
+  TM_ASSERT(CountVoters(new_members) > 0);
 }
 
-bool VoterSet::Has(const Member& member) const {
-  return std::any_of(sets().begin(), sets().end(),
+bool VoterSet::Contains(const Member& member) const {
+  return std::any_of(member_sets().begin(), member_sets().end(),
                      [&](Members members) { return HasVoter(members, member); });
 }
 
 std::vector<Member> VoterSet::Voters() const {
   std::vector<Member> voters;
-  for (const Members members : sets()) {
+  for (const Members members : member_sets()) {
     for (const ConfiguredMember& member : members) {
-      if (member.votes()) voters.push_back(member.node);
+      if (member.is_voter()) voters.push_back(member.node);
     }
   }
   std::sort(voters.begin(), voters.end());
@@ -83,47 +85,49 @@ std::vector<Member> VoterSet::Voters() const {
   return voters;
 }
 
-bool VoterSet::Won(absl::Span<const Member> votes) const {
-  Tally tally(*this);
-  for (const Member& voter : votes) tally.Add(voter);
-  return tally.is_majority();
+bool VoterSet::IsMajority(absl::Span<const Member> votes) const {
+  QuorumCounter counter(*this);
+  for (const Member& voter : votes) counter.AddMember(voter);
+  return counter.is_majority();
 }
 
-bool VoterSet::CanDoWithout(const Member& member) const {
-  return std::all_of(sets().begin(), sets().end(), [&](Members members) {
-    return VotersIn(members) - (HasVoter(members, member) ? 1 : 0) >= MajorityOf(members);
+bool VoterSet::HasMajorityWithout(const Member& member) const {
+  return std::all_of(member_sets().begin(), member_sets().end(), [&](Members members) {
+    return CountVoters(members) - (HasVoter(members, member) ? 1 : 0) >= MajoritySize(members);
   });
 }
 
-Index VoterSet::Committed(absl::FunctionRef<Index(const Member&)> of) const {
-  return Reached(sets(), of);
+Index VoterSet::QuorumIndex(absl::FunctionRef<Index(const Member&)> match_index_of) const {
+  return JointMajorityValue(member_sets(), match_index_of);
 }
 
-uint64_t VoterSet::Confirmed(absl::FunctionRef<uint64_t(const Member&)> of) const {
-  return Reached(sets(), of);
+uint64_t VoterSet::QuorumRound(absl::FunctionRef<uint64_t(const Member&)> round_of) const {
+  return JointMajorityValue(member_sets(), round_of);
 }
 
-Time VoterSet::Followed(absl::FunctionRef<Time(const Member&)> of) const {
-  return Reached(sets(), of);
+Time VoterSet::QuorumTime(absl::FunctionRef<Time(const Member&)> time_of) const {
+  return JointMajorityValue(member_sets(), time_of);
 }
 
-Tally::Tally(const VoterSet& voter_set) {
-  for (const Members members : voter_set.sets()) counts_.push_back({members, MajorityOf(members)});
-}
-
-bool Tally::Add(const Member& member) {
-  bool makes_a_difference = false;
-  for (Count& count : counts_) {
-    if (count.missing == 0 || !HasVoter(count.members, member)) continue;
-    --count.missing;
-    makes_a_difference = true;
+QuorumCounter::QuorumCounter(const VoterSet& voter_set) {
+  for (const Members members : voter_set.member_sets()) {
+    set_counts_.push_back({members, MajoritySize(members)});
   }
-  return makes_a_difference;
 }
 
-bool Tally::is_majority() const {
-  return std::all_of(counts_.begin(), counts_.end(),
-                     [](const Count& count) { return count.missing == 0; });
+bool QuorumCounter::AddMember(const Member& member) {
+  bool was_counted = false;
+  for (MemberSetCount& set_count : set_counts_) {
+    if (set_count.missing_votes == 0 || !HasVoter(set_count.members, member)) continue;
+    --set_count.missing_votes;
+    was_counted = true;
+  }
+  return was_counted;
+}
+
+bool QuorumCounter::is_majority() const {
+  return std::all_of(set_counts_.begin(), set_counts_.end(),
+                     [](const MemberSetCount& set_count) { return set_count.missing_votes == 0; });
 }
 
 }  // namespace tidemark::raft

@@ -28,51 +28,53 @@ class VoterSet {
   VoterSet(Members old_members, Members new_members);
 
   // Returns whether `member`, with this exact incarnation, is a voter.
-  bool Has(const Member& member) const;
+  bool Contains(const Member& member) const;
   // Returns all voters, sorted and without duplicates.
   std::vector<Member> Voters() const;
 
   // Returns whether `votes`, which has no duplicates, is a majority (§5.2). Non-voters are ignored.
-  bool Won(absl::Span<const Member> votes) const;
+  bool IsMajority(absl::Span<const Member> votes) const;
   // Returns whether the voters other than `member` can form a majority.
-  bool CanDoWithout(const Member& member) const;
+  bool HasMajorityWithout(const Member& member) const;
 
-  // Returns the highest index that a majority has on disk. `of` returns a voter's matchIndex
-  // (figure 2).
-  Index Committed(absl::FunctionRef<Index(const Member&)> of) const;
-  // Returns the highest heartbeat round that a majority has answered (dissertation §6.4). `of`
-  // returns a voter's last round.
-  uint64_t Confirmed(absl::FunctionRef<uint64_t(const Member&)> of) const;
+  // Returns the highest index that a majority has on disk. `match_index_of` returns a voter's
+  // matchIndex (figure 2).
+  Index QuorumIndex(absl::FunctionRef<Index(const Member&)> match_index_of) const;
+  // Returns the highest heartbeat round that a majority has answered (dissertation §6.4).
+  // `round_of` returns a voter's last round.
+  uint64_t QuorumRound(absl::FunctionRef<uint64_t(const Member&)> round_of) const;
   // Returns the latest time at which a majority had confirmed this leader (dissertation §6.2,
-  // CheckQuorum). `of` returns one voter's latest confirmation time.
-  Time Followed(absl::FunctionRef<Time(const Member&)> of) const;
+  // CheckQuorum). `time_of` returns one voter's latest confirmation time.
+  Time QuorumTime(absl::FunctionRef<Time(const Member&)> time_of) const;
 
  private:
-  friend class Tally;
+  friend class QuorumCounter;
 
-  absl::Span<const Members> sets() const { return {sets_.data(), joint_ ? size_t{2} : size_t{1}}; }
+  absl::Span<const Members> member_sets() const {
+    return {member_sets_.data(), is_joint_ ? size_t{2} : size_t{1}};
+  }
 
   // Spans that own no memory, because a VoterSet is constructed for each query.
-  std::array<Members, 2> sets_;
-  bool joint_ = false;  // if false, only sets_[0] is used
+  std::array<Members, 2> member_sets_;
+  bool is_joint_ = false;  // if false, only member_sets_[0] is used
 };
 
 // Counts members one after the other until they are a majority.
-class Tally {
+class QuorumCounter {
  public:
-  explicit Tally(const VoterSet& voter_set);
+  explicit QuorumCounter(const VoterSet& voter_set);
 
   // Counts `member`, which must not have been counted before. Returns whether that brought a
   // majority closer.
-  bool Add(const Member& member);
+  bool AddMember(const Member& member);
   bool is_majority() const;
 
  private:
-  struct Count {
+  struct MemberSetCount {
     VoterSet::Members members;
-    size_t missing = 0;  // how many more members make a majority
+    size_t missing_votes = 0;  // how many more members make a majority
   };
-  absl::InlinedVector<Count, 2> counts_;
+  absl::InlinedVector<MemberSetCount, 2> set_counts_;
 };
 
 }  // namespace tidemark::raft

@@ -80,7 +80,7 @@ TEST(VoterSet, IsWonByAMajorityOfEachSet) {
   for (const auto& [old_names, new_names, votes, won] : cases) {
     const Set old_members = SetOf(old_names);
     const Set new_members = SetOf(new_names);
-    EXPECT_EQ(VoterSetOf(old_members, new_members).Won(Nodes(votes)), won)
+    EXPECT_EQ(VoterSetOf(old_members, new_members).IsMajority(Nodes(votes)), won)
         << old_names << " " << new_names << ": " << votes;
   }
 }
@@ -89,7 +89,7 @@ TEST(VoterSet, KnowsWhetherItCanDoWithoutAMember) {
   const auto can = [](const std::string& old_names, const std::string& new_names, char without) {
     const Set old_members = SetOf(old_names);
     const Set new_members = SetOf(new_names);
-    return VoterSetOf(old_members, new_members).CanDoWithout(NodeOf(without));
+    return VoterSetOf(old_members, new_members).HasMajorityWithout(NodeOf(without));
   };
   EXPECT_FALSE(can("a", "", 'a'));
   EXPECT_FALSE(can("ab", "", 'a'));
@@ -104,10 +104,10 @@ TEST(VoterSet, KnowsWhetherItCanDoWithoutAMember) {
 TEST(VoterSet, IdentifiesVotersByIncarnation) {
   const Set members = SetOf("abc");
   const VoterSet voter_set(members);
-  EXPECT_TRUE(voter_set.Has(NodeOf('b')));
-  EXPECT_FALSE(voter_set.Has(NodeOf('b', 2)));
-  EXPECT_FALSE(voter_set.Won({NodeOf('a'), NodeOf('b', 2)}));
-  EXPECT_TRUE(voter_set.Won({NodeOf('a'), NodeOf('b', 2), NodeOf('c')}));
+  EXPECT_TRUE(voter_set.Contains(NodeOf('b')));
+  EXPECT_FALSE(voter_set.Contains(NodeOf('b', 2)));
+  EXPECT_FALSE(voter_set.IsMajority({NodeOf('a'), NodeOf('b', 2)}));
+  EXPECT_TRUE(voter_set.IsMajority({NodeOf('a'), NodeOf('b', 2), NodeOf('c')}));
 }
 
 TEST(VoterSet, JointCommitNeedsBothMajorities) {
@@ -115,38 +115,38 @@ TEST(VoterSet, JointCommitNeedsBothMajorities) {
   const Set new_members = SetOf("cde");
   std::map<std::string, uint64_t> match = {{"a", 9}, {"b", 7}, {"c", 8}, {"d", 3}, {"e", 5}};
   const auto of = [&](const Member& member) { return Index(match.at(member.id)); };
-  EXPECT_EQ(VoterSet(old_members).Committed(of), Index(8));
-  EXPECT_EQ(VoterSet(new_members).Committed(of), Index(5));
-  EXPECT_EQ(VoterSet(old_members, new_members).Committed(of), Index(5));
+  EXPECT_EQ(VoterSet(old_members).QuorumIndex(of), Index(8));
+  EXPECT_EQ(VoterSet(new_members).QuorumIndex(of), Index(5));
+  EXPECT_EQ(VoterSet(old_members, new_members).QuorumIndex(of), Index(5));
   match["e"] = 9;
-  EXPECT_EQ(VoterSet(old_members, new_members).Committed(of), Index(8));
+  EXPECT_EQ(VoterSet(old_members, new_members).QuorumIndex(of), Index(8));
 }
 
 // It receives entries and answers for itself only.
 TEST(VoterSet, DoesNotWaitForALearnerAndIsNotConfirmedByOne) {
   const Set members = SetOf("abcD");
   const VoterSet voter_set(members);
-  EXPECT_FALSE(voter_set.Has(NodeOf('d')));
+  EXPECT_FALSE(voter_set.Contains(NodeOf('d')));
   std::map<std::string, uint64_t> match = {{"a", 9}, {"b", 7}, {"c", 3}, {"d", 9}};
   const auto of = [&](const Member& member) { return Index(match.at(member.id)); };
-  EXPECT_EQ(voter_set.Committed(of), Index(7));
+  EXPECT_EQ(voter_set.QuorumIndex(of), Index(7));
   match["d"] = 0;
-  EXPECT_EQ(voter_set.Committed(of), Index(7));
+  EXPECT_EQ(voter_set.QuorumIndex(of), Index(7));
 }
 
 TEST(Tally, ReportsWhetherAVoteAdvancesTheQuorum) {
   const Set old_members = SetOf("abcF");
   const Set new_members = SetOf("cde");
-  Tally tally(VoterSet(old_members, new_members));
-  EXPECT_FALSE(tally.Add(NodeOf('f')));
-  EXPECT_TRUE(tally.Add(NodeOf('a')));
-  EXPECT_TRUE(tally.Add(NodeOf('b')));
-  EXPECT_FALSE(tally.Add(NodeOf('x')));
+  QuorumCounter tally(VoterSet(old_members, new_members));
+  EXPECT_FALSE(tally.AddMember(NodeOf('f')));
+  EXPECT_TRUE(tally.AddMember(NodeOf('a')));
+  EXPECT_TRUE(tally.AddMember(NodeOf('b')));
+  EXPECT_FALSE(tally.AddMember(NodeOf('x')));
   EXPECT_FALSE(tally.is_majority());
-  EXPECT_TRUE(tally.Add(NodeOf('c'))) << "the new set lacks it";
-  EXPECT_TRUE(tally.Add(NodeOf('e')));
+  EXPECT_TRUE(tally.AddMember(NodeOf('c'))) << "the new set lacks it";
+  EXPECT_TRUE(tally.AddMember(NodeOf('e')));
   EXPECT_TRUE(tally.is_majority());
-  EXPECT_FALSE(tally.Add(NodeOf('d')));
+  EXPECT_FALSE(tally.AddMember(NodeOf('d')));
 }
 
 // --- Compared with a simple implementation, for random configurations ----------------------------
@@ -198,7 +198,7 @@ Set SomeSet(const Members& all, Random* random) {
     const bool learns = random->Between(1, 4) == 1;
     set.emplace_back(one, learns ? MemberRole::kLearner : MemberRole::kVoter);
   }
-  const auto votes = [](const ConfiguredMember& member) { return member.votes(); };
+  const auto votes = [](const ConfiguredMember& member) { return member.is_voter(); };
   return std::any_of(set.begin(), set.end(), votes) ? set : Set{all[1]};
 }
 
@@ -212,11 +212,11 @@ TEST(VoterSet, MatchesTheReferenceModel) {
     const Reference reference(new_members.empty() ? std::vector<Set>{old_members}
                                                   : std::vector<Set>{old_members, new_members});
     const Members votes = Some(all, random.Between(30, 90), &random);
-    EXPECT_EQ(voter_set.Won(votes), reference.IsMajority(votes));
+    EXPECT_EQ(voter_set.IsMajority(votes), reference.IsMajority(votes));
     Members others = all;
     const Member& without = all[static_cast<size_t>(random.Between(0, 8))];
     others.erase(std::find(others.begin(), others.end(), without));
-    EXPECT_EQ(voter_set.CanDoWithout(without), reference.IsMajority(others));
+    EXPECT_EQ(voter_set.HasMajorityWithout(without), reference.IsMajority(others));
 
     std::vector<uint64_t> values;
     for (size_t i = 0; i < all.size(); ++i) {
@@ -226,10 +226,10 @@ TEST(VoterSet, MatchesTheReferenceModel) {
     const auto of = [&](const Member& member) {
       return values[static_cast<size_t>(member.id[0] - 'a')];
     };
-    EXPECT_EQ(voter_set.Confirmed(of), reached);
-    EXPECT_EQ(voter_set.Committed([&](const Member& m) { return Index(of(m)); }), Index(reached));
+    EXPECT_EQ(voter_set.QuorumRound(of), reached);
+    EXPECT_EQ(voter_set.QuorumIndex([&](const Member& m) { return Index(of(m)); }), Index(reached));
     const auto moment = [&](const Member& m) { return Time{static_cast<int64_t>(of(m))}; };
-    EXPECT_EQ(voter_set.Followed(moment), Time{static_cast<int64_t>(reached)});
+    EXPECT_EQ(voter_set.QuorumTime(moment), Time{static_cast<int64_t>(reached)});
   }
 }
 
@@ -241,13 +241,13 @@ TEST(Tally, MatchesTheReferenceModelAfterEachVote) {
     const Set old_members = SomeSet(all, &random);
     const Set new_members = SomeSet(all, &random);
     const Reference reference({old_members, new_members});
-    Tally tally(VoterSet(old_members, new_members));
+    QuorumCounter tally(VoterSet(old_members, new_members));
     Members counted;
     Members needed;
     for (const Member& one : Some(all, 80, &random)) {
       const bool complete = tally.is_majority();
       counted.push_back(one);
-      if (tally.Add(one)) needed.push_back(one);
+      if (tally.AddMember(one)) needed.push_back(one);
       EXPECT_FALSE(complete && !needed.empty() && needed.back() == one);
       EXPECT_EQ(tally.is_majority(), reference.IsMajority(counted));
     }

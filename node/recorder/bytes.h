@@ -20,7 +20,7 @@ namespace tidemark::recorder {
 // Returns the peer protocol version that a recording `format` uses, for messages and other fields.
 constexpr uint8_t PeerVersionOf(uint32_t format) { return format <= 3 ? 1 : 4; }
 
-class FieldWriter : public wire::MessageByteWriter<ByteEnd> {
+class FieldWriter : public wire::MessageByteWriter<StringAppender> {
  public:
   using MessageByteWriter::MessageByteWriter;
   // Writes a nested object. Hides the base class's method, which would write the object without
@@ -40,7 +40,7 @@ class FieldReader : public wire::MessageByteReader {
     Within(name, [&] { Describe(*this, part); });
   }
   // Unlike the base class, takes an empty list. Peers never send one, but a node answers a read
-  // replica with an empty `chain`.
+  // replica with an empty `replica_chain`.
   void Names(std::string_view name, std::vector<std::string>& nodes) {
     const size_t size = Size(name, 0, SIZE_MAX);
     for (size_t i = 0; i < size && in()->ok(); ++i) Name(name, nodes.emplace_back());
@@ -48,9 +48,9 @@ class FieldReader : public wire::MessageByteReader {
   }
   void BodyKind(server::PeerBody& body) {
     const uint8_t number = in()->U8("type");
-    const wire::PeerKind* kind = wire::FindPeerKind(number);
+    const wire::PeerMessageKind* kind = wire::FindPeerMessageKind(number);
     if (kind == nullptr) return in()->RefuseTag("type", number);
-    kind->begin(&body);
+    kind->init_body(&body);
   }
 };
 

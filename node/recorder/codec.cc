@@ -17,7 +17,7 @@ namespace {
 
 // Parses `bytes` with the callback `read`, and checks that no bytes are left over.
 template <typename Value, typename Read>
-absl::StatusOr<Value> ReadAll(std::string_view bytes, uint32_t format, const Read& read) {
+absl::StatusOr<Value> ParseExactly(std::string_view bytes, uint32_t format, const Read& read) {
   ByteReader in(bytes);
   FieldReader fields(&in, PeerVersionOf(format));
   Value value;
@@ -31,48 +31,49 @@ Time ReadTime(ByteReader* in) { return Time{static_cast<int64_t>(in->U64("time")
 
 }  // namespace
 
-void AppendStart(const Start& start, std::string* out) {
-  ByteEnd end(out);
-  BasicByteWriter bytes(&end);
-  bytes.Tag(Part::kStart);
+void AppendStart(const ServerStart& start, std::string* out) {
+  StringAppender appender(out);
+  BasicByteWriter bytes(&appender);
+  bytes.Tag(PartType::kStart);
   FieldWriter fields(&bytes);
   Describe(fields, start.options);
   Describe(fields, start.parameters);
   bytes.U64(static_cast<uint64_t>(start.now.us));
 }
 
-absl::StatusOr<Start> ReadStart(std::string_view bytes, uint32_t format) {
-  return ReadAll<Start>(bytes, format, [](ByteReader& in, FieldReader& fields, Start* start) {
-    Describe(fields, start->options);
-    Describe(fields, start->parameters);
-    start->now = ReadTime(&in);
-  });
+absl::StatusOr<ServerStart> ReadStart(std::string_view bytes, uint32_t format) {
+  return ParseExactly<ServerStart>(bytes, format,
+                                   [](ByteReader& in, FieldReader& fields, ServerStart* start) {
+                                     Describe(fields, start->options);
+                                     Describe(fields, start->parameters);
+                                     start->now = ReadTime(&in);
+                                   });
 }
 
 void AppendRecovered(const server::Record& record, std::string* out) {
-  out->push_back(static_cast<char>(Part::kRecovered));
+  out->push_back(static_cast<char>(PartType::kRecovered));
   wire::AppendRecord(record, out);
 }
 
 void AppendSnapshotChunk(const raft::SnapshotChunk& chunk, std::string* out) {
-  ByteEnd end(out);
-  BasicByteWriter bytes(&end);
-  bytes.Tag(Part::kSnapshot);
+  StringAppender appender(out);
+  BasicByteWriter bytes(&appender);
+  bytes.Tag(PartType::kSnapshot);
   FieldWriter fields(&bytes);
   Describe(fields, chunk);
 }
 
 absl::StatusOr<raft::SnapshotChunk> ReadSnapshotChunk(std::string_view bytes) {
-  return ReadAll<raft::SnapshotChunk>(
+  return ParseExactly<raft::SnapshotChunk>(
       bytes, kFormatVersion, [](ByteReader&, FieldReader& fields, raft::SnapshotChunk* chunk) {
         Describe(fields, *chunk);
       });
 }
 
 void AppendInputs(Time now, absl::Span<const server::Input> inputs, std::string* out) {
-  ByteEnd end(out);
-  BasicByteWriter bytes(&end);
-  bytes.Tag(Part::kInputs);
+  StringAppender appender(out);
+  BasicByteWriter bytes(&appender);
+  bytes.Tag(PartType::kInputs);
   bytes.U64(static_cast<uint64_t>(now.us));
   bytes.Size(inputs.size());
   FieldWriter fields(&bytes);
@@ -82,14 +83,14 @@ void AppendInputs(Time now, absl::Span<const server::Input> inputs, std::string*
 }
 
 absl::StatusOr<StepInputs> ReadInputs(std::string_view bytes, uint32_t format) {
-  return ReadAll<StepInputs>(bytes, format,
-                             [](ByteReader& in, FieldReader& fields, StepInputs* step) {
-                               step->now = ReadTime(&in);
-                               step->inputs.resize(in.Count("inputs", 1));
-                               for (server::Input& input : step->inputs) {
-                                 DescribeAlternative(fields, "input", input, server::kInputs);
-                               }
-                             });
+  return ParseExactly<StepInputs>(bytes, format,
+                                  [](ByteReader& in, FieldReader& fields, StepInputs* step) {
+                                    step->now = ReadTime(&in);
+                                    step->inputs.resize(in.Count("inputs", 1));
+                                    for (server::Input& input : step->inputs) {
+                                      DescribeAlternative(fields, "input", input, server::kInputs);
+                                    }
+                                  });
 }
 
 }  // namespace tidemark::recorder

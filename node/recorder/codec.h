@@ -25,10 +25,10 @@ namespace tidemark::recorder {
 inline constexpr uint32_t kFormatVersion = 5;
 // The oldest recording format that can be read. The `format` parameters below are the file's
 // format.
-inline constexpr uint32_t kOldestFormat = 3;
+inline constexpr uint32_t kOldestReadableFormat = 3;
 
 // The type of a part of a recording, stored in the part's first byte.
-enum class Part : uint8_t {
+enum class PartType : uint8_t {
   kStart = 1,      // a server is created: its options and identities
   kRecovered = 2,  // a record of the state recovered from storage
   kSnapshot = 3,   // a chunk of the snapshot recovered from storage
@@ -37,7 +37,7 @@ enum class Part : uint8_t {
   kEnd = 6,        // end of file: the node has exited, or continues in the next file
 };
 
-struct Start {
+struct ServerStart {
   server::Options options;
   server::StartParameters parameters;
   Time now;
@@ -48,14 +48,14 @@ struct StepInputs {
   std::vector<server::Input> inputs;
 };
 
-void AppendStart(const Start& start, std::string* out);
+void AppendStart(const ServerStart& start, std::string* out);
 void AppendRecovered(const server::Record& record, std::string* out);
 void AppendSnapshotChunk(const raft::SnapshotChunk& chunk, std::string* out);
 void AppendInputs(Time now, absl::Span<const server::Input> inputs, std::string* out);
 
 // The Read functions parse what the Append functions wrote, without the first byte. A kRecovered
 // part is parsed by wire::DecodeRecord instead. Errors are DataLoss and name the field.
-absl::StatusOr<Start> ReadStart(std::string_view bytes, uint32_t format = kFormatVersion);
+absl::StatusOr<ServerStart> ReadStart(std::string_view bytes, uint32_t format = kFormatVersion);
 absl::StatusOr<raft::SnapshotChunk> ReadSnapshotChunk(std::string_view bytes);
 // Parses a step's inputs. A SnapshotReceived input lacks its state machine: see input_fields.h.
 absl::StatusOr<StepInputs> ReadInputs(std::string_view bytes, uint32_t format = kFormatVersion);

@@ -15,10 +15,10 @@ namespace tidemark::raft {
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, Snapshot> snapshot) {
-  auto& [last_included, configuration, bytes, checksum] = snapshot;
+  auto& [last_included, configuration, file_bytes, checksum] = snapshot;
   DescribeEntryPosition(visit, "last_term", "last_index", last_included, kAnyTerm);
   visit.Object("configuration", configuration);
-  visit.Count("bytes", bytes);
+  visit.Count("bytes", file_bytes);
   visit.Bits("checksum", checksum);
 }
 
@@ -49,19 +49,19 @@ constexpr CaseLabel LabelOf(const PeerMessage*) { return {2, "message"}; }
 constexpr CaseLabel LabelOf(const PeerConnected*) { return {3, "peer_connected"}; }
 constexpr CaseLabel LabelOf(const PeerDisconnected*) { return {4, "peer_disconnected"}; }
 constexpr CaseLabel LabelOf(const DeadlinePassed*) { return {5, "deadline_passed"}; }
-constexpr CaseLabel LabelOf(const Persisted*) { return {6, "persisted"}; }
-constexpr CaseLabel LabelOf(const FreeSpace*) { return {7, "room"}; }
+constexpr CaseLabel LabelOf(const BatchPersisted*) { return {6, "persisted"}; }
+constexpr CaseLabel LabelOf(const FreeSpaceReport*) { return {7, "room"}; }
 constexpr CaseLabel LabelOf(const SliceAccepted*) { return {8, "slice_taken"}; }
 constexpr CaseLabel LabelOf(const SnapshotTaken*) { return {9, "snapshot_taken"}; }
-constexpr CaseLabel LabelOf(const SnapshotBytes*) { return {10, "snapshot_bytes"}; }
+constexpr CaseLabel LabelOf(const SnapshotChunkRead*) { return {10, "snapshot_bytes"}; }
 constexpr CaseLabel LabelOf(const ChunkWritten*) { return {11, "piece_written"}; }
 constexpr CaseLabel LabelOf(const SnapshotReceived*) { return {12, "snapshot_installed"}; }
 constexpr CaseLabel LabelOf(const TransferLeadership*) { return {13, "transfer_leadership"}; }
-constexpr CaseLabel LabelOf(const Stopping*) { return {14, "stopping"}; }
-constexpr CaseLabel LabelOf(const Draining*) { return {15, "draining"}; }
+constexpr CaseLabel LabelOf(const NodeStopping*) { return {14, "stopping"}; }
+constexpr CaseLabel LabelOf(const NodeDraining*) { return {15, "draining"}; }
 constexpr CaseLabel LabelOf(const ClientLeft*) { return {16, "client_left"}; }
-constexpr CaseLabel LabelOf(const LogEntries*) { return {17, "log_entries"}; }
-constexpr CaseLabel LabelOf(const HistorySize*) { return {18, "history_size"}; }
+constexpr CaseLabel LabelOf(const LogEntriesRead*) { return {17, "log_entries"}; }
+constexpr CaseLabel LabelOf(const ChangeHistoryLimit*) { return {18, "history_size"}; }
 constexpr CaseLabel LabelOf(const SnapshotStored*) { return {19, "snapshot_stored"}; }
 constexpr CaseLabel LabelOf(const Backpressure*) { return {20, "backpressure"}; }
 constexpr CaseLabel LabelOf(const Fenced*) { return {21, "fenced"}; }
@@ -72,9 +72,9 @@ void Describe(Visitor& /*visit*/, FieldRef<Visitor, DeadlinePassed> /*no fields*
 template <typename Visitor>
 void Describe(Visitor& /*visit*/, FieldRef<Visitor, SliceAccepted> /*no fields*/) {}
 template <typename Visitor>
-void Describe(Visitor& /*visit*/, FieldRef<Visitor, Stopping> /*no fields*/) {}
+void Describe(Visitor& /*visit*/, FieldRef<Visitor, NodeStopping> /*no fields*/) {}
 template <typename Visitor>
-void Describe(Visitor& /*visit*/, FieldRef<Visitor, Draining> /*no fields*/) {}
+void Describe(Visitor& /*visit*/, FieldRef<Visitor, NodeDraining> /*no fields*/) {}
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, PeerMessage> message) {
@@ -92,24 +92,24 @@ void Describe(Visitor& visit, FieldRef<Visitor, PeerConnected> connected) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, PeerDisconnected> ended) {
-  auto& [peer] = ended;
+void Describe(Visitor& visit, FieldRef<Visitor, PeerDisconnected> disconnected) {
+  auto& [peer] = disconnected;
   visit.Name("peer", peer);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, Persisted> persisted) {
-  auto& [sequence] = persisted;
-  visit.Count("sequence", sequence);
+void Describe(Visitor& visit, FieldRef<Visitor, BatchPersisted> persisted) {
+  auto& [batch_number] = persisted;
+  visit.Count("sequence", batch_number);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, FreeSpace> free_space) {
-  auto& [sequence, bytes, full, scarce] = free_space;
-  visit.Count("sequence", sequence);
+void Describe(Visitor& visit, FieldRef<Visitor, FreeSpaceReport> free_space) {
+  auto& [batch_number, bytes, is_full, is_low_on_space] = free_space;
+  visit.Count("sequence", batch_number);
   visit.Count("bytes", bytes, 0, kAnyNumber);
-  visit.Bool("full", full);
-  DescribeAddedFlag(visit, "scarce", scarce);
+  visit.Bool("full", is_full);
+  DescribeAddedFlag(visit, "scarce", is_low_on_space);
 }
 
 template <typename Visitor>
@@ -119,15 +119,15 @@ void Describe(Visitor& visit, FieldRef<Visitor, SnapshotTaken> taken) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, SnapshotBytes> read) {
-  auto& [chunk, damaged] = read;
+void Describe(Visitor& visit, FieldRef<Visitor, SnapshotChunkRead> read) {
+  auto& [chunk, is_damaged] = read;
   visit.Object("piece", chunk);
-  DescribeAddedFlag(visit, "damaged", damaged);
+  DescribeAddedFlag(visit, "damaged", is_damaged);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, LogEntries> found) {
-  auto& [read, entries, problem] = found;
+void Describe(Visitor& visit, FieldRef<Visitor, LogEntriesRead> entries_read) {
+  auto& [read, entries, problem] = entries_read;
   auto& [prev] = read;
   visit.Count("prev_term", prev.term);
   visit.Count("prev_index", prev.index);
@@ -137,17 +137,17 @@ void Describe(Visitor& visit, FieldRef<Visitor, LogEntries> found) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, ChunkWritten> written) {
-  auto& [snapshot, end, had_space] = written;
+  auto& [snapshot, end_offset, had_space] = written;
   visit.Object("snapshot", snapshot);
-  visit.Count("end", end);
+  visit.Count("end", end_offset);
   visit.Bool("taken", had_space);
 }
 
 // The snapshot's state machine is not recorded. A replay rebuilds it from the snapshot chunks that
 // the node received.
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, SnapshotReceived> installed) {
-  auto& [snapshot, machine, problem] = installed;
+void Describe(Visitor& visit, FieldRef<Visitor, SnapshotReceived> received) {
+  auto& [snapshot, machine, problem] = received;
   visit.Object("snapshot", snapshot);
   visit.OptionalText("problem", problem);
 }
@@ -159,15 +159,15 @@ void Describe(Visitor& visit, FieldRef<Visitor, TransferLeadership> transfer) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, ClientLeft> left) {
-  auto& [client, may_read] = left;
+void Describe(Visitor& visit, FieldRef<Visitor, ClientLeft> client_left) {
+  auto& [client, can_read_replies] = client_left;
   visit.Bytes("client", client, kMaxCount);
-  visit.Bool("may_read", may_read);
+  visit.Bool("may_read", can_read_replies);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, HistorySize> size) {
-  auto& [bytes] = size;
+void Describe(Visitor& visit, FieldRef<Visitor, ChangeHistoryLimit> history_limit) {
+  auto& [bytes] = history_limit;
   visit.Count("bytes", bytes);
 }
 
@@ -178,9 +178,9 @@ void Describe(Visitor& visit, FieldRef<Visitor, SnapshotStored> stored) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, Backpressure> pressure) {
-  auto& [on] = pressure;
-  visit.Bool("on", on);
+void Describe(Visitor& visit, FieldRef<Visitor, Backpressure> backpressure) {
+  auto& [is_on] = backpressure;
+  visit.Bool("on", is_on);
 }
 
 template <typename Visitor>

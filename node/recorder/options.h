@@ -10,7 +10,7 @@ namespace tidemark::recorder {
 
 // Settings that only the stdin front end has. They are stored in each recording file's first line.
 struct StdioContext {
-  bool stock_replies = false;
+  bool maelstrom_fields_only = false;
   // Maelstrom's message id of `init`. The ids restart in each Maelstrom test.
   std::optional<uint64_t> init_id;
 };

@@ -28,29 +28,31 @@ namespace {
 
 // --- Notes: rare outputs, which are recorded as text ---------------------------------------------
 
-std::string SliceText(const server::StateSlice& slice) {
+std::string SliceText(const server::SnapshotSlice& slice) {
   return Concat("takes a snapshot up to entry ", slice.snapshot.last_included.index.value(), ": ",
-                slice.parts.size(), " parts", slice.first ? ", the first ones" : "",
-                slice.last ? ", the last ones" : "", slice.abandoned ? ", abandoned" : "");
+                slice.parts.size(), " parts", slice.is_first ? ", the first ones" : "",
+                slice.is_last ? ", the last ones" : "", slice.is_abandoned ? ", abandoned" : "");
 }
 
 // Describes a snapshot chunk by its hash, because the recorded inputs already contain its bytes.
 std::string ChunkText(const raft::SnapshotChunk& chunk) {
-  std::string text =
-      Concat("writes bytes ", chunk.offset, " to ", chunk.end(), " of the snapshot up to entry ",
-             chunk.snapshot.last_included.index.value(), ", with hash ");
+  std::string text = Concat("writes bytes ", chunk.offset, " to ", chunk.end_offset(),
+                            " of the snapshot up to entry ",
+                            chunk.snapshot.last_included.index.value(), ", with hash ");
   AppendHex(XXH3_64bits(chunk.bytes.data(), chunk.bytes.size()), 16, &text);
   return text;
 }
 
-std::string ReadText(const raft::SnapshotRead& read) {
+std::string SnapshotReadText(const raft::SnapshotRead& read) {
   return Concat("reads ", read.bytes, " bytes from ", read.offset,
                 " on of the snapshot up to entry ", read.snapshot.last_included.index.value());
 }
 
-std::string KeptText(const std::vector<raft::Snapshot>& kept) {
+std::string RetainedSnapshotsText(const std::vector<raft::Snapshot>& retained) {
   std::string text = "keeps the snapshots up to the entries:";
-  for (const raft::Snapshot& one : kept) ConcatTo(&text, " ", one.last_included.index.value());
+  for (const raft::Snapshot& snapshot : retained) {
+    ConcatTo(&text, " ", snapshot.last_included.index.value());
+  }
   return text;
 }
 
@@ -60,78 +62,86 @@ std::vector<std::string> NotesOf(const NodeId& node, const server::Output& outpu
     notes.push_back(Concat("tells: ", log_messages::NoticeFor(node, event).text));
   }
   for (const server::LoadDecision& decision : output.load_decisions) {
-    notes.push_back(Concat(decision.load ? "loads" : "deletes", " the snapshot up to entry ",
+    notes.push_back(Concat(decision.should_load ? "loads" : "deletes", " the snapshot up to entry ",
                            decision.snapshot.last_included.index.value()));
   }
   for (const raft::SnapshotChunk& chunk : output.snapshot_chunks) {
     notes.push_back(ChunkText(chunk));
   }
-  for (const raft::SnapshotRead& read : output.snapshot_reads) notes.push_back(ReadText(read));
+  for (const raft::SnapshotRead& read : output.snapshot_reads) {
+    notes.push_back(SnapshotReadText(read));
+  }
   for (const raft::LogRead& read : output.log_reads) {
     notes.push_back(Concat("reads its log after entry ", read.prev.index.value()));
   }
-  if (output.slice) notes.push_back(SliceText(*output.slice));
-  if (output.kept_snapshots) notes.push_back(KeptText(*output.kept_snapshots));
+  if (output.snapshot_slice) notes.push_back(SliceText(*output.snapshot_slice));
+  if (output.retained_snapshots) notes.push_back(RetainedSnapshotsText(*output.retained_snapshots));
   return notes;
 }
 
 // --- Common outputs, which are recorded in binary ------------------------------------------------
 
 // Appends `record` with a length prefix, because DecodeRecord needs the record's exact bytes.
-void AppendSized(const server::Record& record, std::string* out) {
-  const size_t at = out->size();
+void AppendLengthPrefixed(const server::Record& record, std::string* out) {
+  const size_t length_offset = out->size();
   out->append(sizeof(uint32_t), '\0');
   wire::AppendRecord(record, out);
-  ByteFill length{out->data() + at};
-  BasicByteWriter<ByteFill>(&length).Size(out->size() - at - sizeof(uint32_t));
+  ByteFill length{out->data() + length_offset};
+  BasicByteWriter<ByteFill>(&length).Size(out->size() - length_offset - sizeof(uint32_t));
 }
 
-template <typename One>
-void AppendAll(const std::vector<One>& list, FieldWriter* fields) {
-  for (const One& one : list) Describe(*fields, one);
+template <typename Item>
+void AppendAll(const std::vector<Item>& list, FieldWriter* fields) {
+  for (const Item& item : list) Describe(*fields, item);
 }
 
 // Appends the fixed-size header: the part type, the lengths of five lists, and the scalar fields.
 // It uses a single append, because most steps output little else.
-void AppendHead(const server::Output& output, size_t notes, std::string* out) {
-  std::array<char, 1 + 5 * 4 + 4 * 8 + 2> head;
-  ByteFill fill{head.data()};
+void AppendOutputHeader(const server::Output& output, size_t note_count, std::string* out) {
+  std::array<char, 1 + 5 * 4 + 4 * 8 + 2> header;
+  ByteFill fill{header.data()};
   BasicByteWriter<ByteFill> bytes(&fill);
-  bytes.Tag(Part::kOutput);
+  bytes.Tag(PartType::kOutput);
   bytes.Size(output.records.size());
-  bytes.Size(output.send_now.size());
-  bytes.Size(output.send_durable.size());
+  bytes.Size(output.immediate_messages.size());
+  bytes.Size(output.durable_messages.size());
   bytes.Size(output.replies.size());
-  bytes.Size(notes);
-  bytes.U64(output.sequence);
-  bytes.U64(output.log_first.value());
-  bytes.U64(output.committed.value());
+  bytes.Size(note_count);
+  bytes.U64(output.batch_number);
+  bytes.U64(output.first_needed_index.value());
+  bytes.U64(output.durable_commit_index.value());
   bytes.U64(static_cast<uint64_t>(output.deadline.us));
-  bytes.Bool(output.rolled_back);
-  bytes.Bool(output.unfinished);
-  TM_ASSERT(fill.to == head.data() + head.size());
-  out->append(head.data(), head.size());
+  bytes.Bool(output.is_rolled_back);
+  bytes.Bool(output.has_more_work);
+  TM_ASSERT(fill.to == header.data() + header.size());
+  out->append(header.data(), header.size());
 }
 
-class LineReader {
+class OutputReader {
  public:
-  LineReader(const NodeId& node, std::string_view bytes, uint32_t format, bool stock)
-      : node_(node), stock_(stock), in_(bytes), fields_(&in_, PeerVersionOf(format)) {}
+  OutputReader(const NodeId& node, std::string_view bytes, uint32_t format,
+               bool maelstrom_fields_only)
+      : node_(node),
+        maelstrom_fields_only_(maelstrom_fields_only),
+        in_(bytes),
+        fields_(&in_, PeerVersionOf(format)) {}
 
-  void All() {
-    const uint32_t records = in_.U32("records");
-    const uint32_t sent_now = in_.U32("messages");
-    const uint32_t sent_durable = in_.U32("promises");
-    const uint32_t replies = in_.U32("replies");
-    const uint32_t notes = in_.U32("notes");
-    Rest();
-    for (uint32_t i = 0; i < records && in_.ok(); ++i) Record();
-    for (uint32_t i = 0; i < sent_now && in_.ok(); ++i) Message("sends ", &said_.messages);
-    for (uint32_t i = 0; i < sent_durable && in_.ok(); ++i) {
-      Message("sends when its records are on disk ", &said_.durable_messages);
+  void ReadAllFields() {
+    const uint32_t record_count = in_.U32("records");
+    const uint32_t immediate_count = in_.U32("messages");
+    const uint32_t durable_count = in_.U32("promises");
+    const uint32_t reply_count = in_.U32("replies");
+    const uint32_t note_count = in_.U32("notes");
+    ReadScalarFields();
+    for (uint32_t i = 0; i < record_count && in_.ok(); ++i) ReadRecord();
+    for (uint32_t i = 0; i < immediate_count && in_.ok(); ++i) {
+      ReadMessage("sends ", &step_output_.messages);
     }
-    for (uint32_t i = 0; i < replies && in_.ok(); ++i) Reply();
-    for (uint32_t i = 0; i < notes && in_.ok(); ++i) lines_.push_back(in_.String("note"));
+    for (uint32_t i = 0; i < durable_count && in_.ok(); ++i) {
+      ReadMessage("sends when its records are on disk ", &step_output_.durable_messages);
+    }
+    for (uint32_t i = 0; i < reply_count && in_.ok(); ++i) ReadReply();
+    for (uint32_t i = 0; i < note_count && in_.ok(); ++i) lines_.push_back(in_.String("note"));
   }
 
   absl::StatusOr<std::vector<std::string>> Finish() {
@@ -140,54 +150,55 @@ class LineReader {
     return std::move(lines_);
   }
 
-  StepOutput TakeStepOutput() { return std::move(said_); }
+  StepOutput TakeStepOutput() { return std::move(step_output_); }
 
  private:
-  uint64_t Number(const char* name) {
+  uint64_t ReadNumber(const char* name) {
     const uint64_t number = in_.U64(name);
     lines_.push_back(Concat(name, " ", number));
     return number;
   }
-  void Rest() {
-    said_.sequence = Number("number of the last step with records:");
-    Number("the log begins with entry");
-    Number("committed and on disk up to entry");
-    said_.deadline = Time{static_cast<int64_t>(Number("next deadline at (µs)"))};
+  void ReadScalarFields() {
+    step_output_.batch_number = ReadNumber("number of the last step with records:");
+    ReadNumber("the log begins with entry");
+    ReadNumber("committed and on disk up to entry");
+    step_output_.deadline = Time{static_cast<int64_t>(ReadNumber("next deadline at (µs)"))};
     for (const char* const name :
          {"its disk was rolled back: it says nothing more", "it has more to answer"}) {
       if (in_.Bool(name)) lines_.emplace_back(name);
     }
   }
-  void Record() {
+  void ReadRecord() {
     const absl::StatusOr<server::Record> record = wire::DecodeRecord(in_.View("record"));
     if (!record.ok()) return in_.Refuse("record", std::string(record.status().message()));
-    json::ObjectWriter object(Begin("writes to disk "));
+    json::ObjectWriter object(BeginLine("writes to disk "));
     wire::AppendRecordText(*record, &object);
     object.Close();
   }
-  void Message(std::string_view how, std::vector<std::string>* list) {
+  void ReadMessage(std::string_view prefix, std::vector<std::string>* messages) {
     server::PeerMessage message;
     Describe(fields_, message);
     if (!in_.ok()) return;
-    wire::AppendPeerMessage(message, &list->emplace_back());
-    *Begin(how) += list->back();
+    wire::AppendPeerMessage(message, &messages->emplace_back());
+    *BeginLine(prefix) += messages->back();
   }
-  void Reply() {
+  void ReadReply() {
     protocol::Reply reply;
     Describe(fields_, reply);
     if (!in_.ok()) return;
-    reply.to.client = ClientText(reply.to.client);
-    protocol::AppendReply(node_, 0, reply, stock_, &said_.replies.emplace_back());
-    *Begin("answers ") += said_.replies.back();
+    reply.to.client = FormatClientName(reply.to.client);
+    protocol::AppendReply(node_, 0, reply, maelstrom_fields_only_,
+                          &step_output_.replies.emplace_back());
+    *BeginLine("answers ") += step_output_.replies.back();
   }
-  std::string* Begin(std::string_view how) { return &lines_.emplace_back(how); }
+  std::string* BeginLine(std::string_view prefix) { return &lines_.emplace_back(prefix); }
 
   const NodeId node_;
-  const bool stock_;
+  const bool maelstrom_fields_only_;
   ByteReader in_;
   FieldReader fields_;
   std::vector<std::string> lines_;
-  StepOutput said_;
+  StepOutput step_output_;
 };
 
 }  // namespace
@@ -195,37 +206,38 @@ class LineReader {
 void AppendOutput(const NodeId& node, const server::Output& output, std::string* out,
                   uint32_t format) {
   const std::vector<std::string> notes = NotesOf(node, output);
-  AppendHead(output, notes.size(), out);
-  for (const server::Record& record : output.records) AppendSized(record, out);
-  ByteEnd end(out);
-  BasicByteWriter bytes(&end);
+  AppendOutputHeader(output, notes.size(), out);
+  for (const server::Record& record : output.records) AppendLengthPrefixed(record, out);
+  StringAppender appender(out);
+  BasicByteWriter bytes(&appender);
   FieldWriter fields(&bytes, PeerVersionOf(format));
-  AppendAll(output.send_now, &fields);
-  AppendAll(output.send_durable, &fields);
+  AppendAll(output.immediate_messages, &fields);
+  AppendAll(output.durable_messages, &fields);
   AppendAll(output.replies, &fields);
   for (const std::string& note : notes) bytes.String(note);
 }
 
-std::string ClientText(const std::string& client) {
+std::string FormatClientName(const std::string& client) {
   uint64_t connection = 0;
   if (client.size() != sizeof connection || client.find('\0') == std::string::npos) return client;
   std::memcpy(&connection, client.data(), sizeof connection);
   return Concat(kConnectionPrefix, connection);
 }
 
-absl::StatusOr<std::vector<std::string>> OutputLines(const NodeId& node, std::string_view bytes,
-                                                     uint32_t format) {
-  LineReader lines(node, bytes, format, /*stock=*/false);
-  lines.All();
-  return lines.Finish();
+absl::StatusOr<std::vector<std::string>> FormatOutputLines(const NodeId& node,
+                                                           std::string_view bytes,
+                                                           uint32_t format) {
+  OutputReader reader(node, bytes, format, /*maelstrom_fields_only=*/false);
+  reader.ReadAllFields();
+  return reader.Finish();
 }
 
 absl::StatusOr<StepOutput> ReadStepOutput(const NodeId& node, std::string_view bytes,
-                                          uint32_t format, bool stock) {
-  LineReader lines(node, bytes, format, stock);
-  lines.All();
-  if (const auto read = lines.Finish(); !read.ok()) return read.status();
-  return lines.TakeStepOutput();
+                                          uint32_t format, bool maelstrom_fields_only) {
+  OutputReader reader(node, bytes, format, maelstrom_fields_only);
+  reader.ReadAllFields();
+  if (const auto lines = reader.Finish(); !lines.ok()) return lines.status();
+  return reader.TakeStepOutput();
 }
 
 }  // namespace tidemark::recorder

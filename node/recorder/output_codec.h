@@ -14,7 +14,7 @@
 
 namespace tidemark::recorder {
 
-// Appends a Part::kOutput. `node` is the node's name, which is used in the texts of its events.
+// Appends a PartType::kOutput. `node` is the node's name, which is used in the texts of its events.
 void AppendOutput(const NodeId& node, const server::Output& output, std::string* out,
                   uint32_t format = kFormatVersion);
 
@@ -24,26 +24,27 @@ inline constexpr std::string_view kConnectionPrefix("\0connection ", 12);
 
 // Returns a recorded client's name as text. `node serve` names a client by the eight bytes of its
 // connection's number, which need not be valid UTF-8.
-std::string ClientText(const std::string& client);
+std::string FormatClientName(const std::string& client);
 
 // Returns a recorded output as text, one line per message, reply, record and so on. `bytes` is what
 // AppendOutput wrote, minus the first byte. Returns DataLoss if it is malformed.
-absl::StatusOr<std::vector<std::string>> OutputLines(const NodeId& node, std::string_view bytes,
-                                                     uint32_t format = kFormatVersion);
+absl::StatusOr<std::vector<std::string>> FormatOutputLines(const NodeId& node,
+                                                           std::string_view bytes,
+                                                           uint32_t format = kFormatVersion);
 
 // The part of a step's output that the front end acts on. Messages are lines of JSON.
 struct StepOutput {
   std::vector<std::string> messages;
   std::vector<std::string> replies;           // with `msg_id` 0: the front end numbers them
-  std::vector<std::string> durable_messages;  // sent once the records up to `sequence` are on disk
-  uint64_t sequence = 0;
+  std::vector<std::string> durable_messages;  // sent once batch `batch_number` is on disk
+  uint64_t batch_number = 0;
   Time deadline;
 };
 
-// Parses a recorded output, like OutputLines(). If `stock` is true, replies omit the fields that
-// Maelstrom does not know (see protocol::AppendReply).
+// Parses a recorded output, like FormatOutputLines(). If `maelstrom_fields_only` is true, replies
+// omit the fields that Maelstrom does not know (see protocol::AppendReply).
 absl::StatusOr<StepOutput> ReadStepOutput(const NodeId& node, std::string_view bytes,
-                                          uint32_t format, bool stock);
+                                          uint32_t format, bool maelstrom_fields_only);
 
 }  // namespace tidemark::recorder
 

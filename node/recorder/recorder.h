@@ -4,8 +4,8 @@
 // A recording is a series of files, FILE.1, FILE.2 and so on. A new file begins at each node start
 // and when a file is full. Each file has a text line that names the format, followed by parts
 // (codec.h). Parts are framed like WAL records (node/storage/wal/frame.h), so a torn last part is
-// detected. A file that was closed normally ends with Part::kEnd, which shows that no whole parts
-// are missing.
+// detected. A file that was closed normally ends with PartType::kEnd, which shows that no whole
+// parts are missing.
 #ifndef TIDEMARK_NODE_RECORDER_RECORDER_H_
 #define TIDEMARK_NODE_RECORDER_RECORDER_H_
 
@@ -40,16 +40,16 @@ class Recorder {
 
   // Records a server's start and the data recovered from storage. `snapshots` must contain
   // recovered.snapshot.
-  void Started(const Start& start, const server::Recovered& recovered,
-               storage::SnapshotStore* snapshots);
-  // Call StepBegins() before each step of the server, and StepEnds() after it.
-  void StepBegins(Time now, absl::Span<const server::Input> inputs);
-  void StepEnds(const server::Output& output);
+  void RecordStart(const ServerStart& start, const server::RecoveredState& recovered,
+                   storage::SnapshotStore* snapshots);
+  // Call RecordInputs() before each step of the server, and RecordOutput() after it.
+  void RecordInputs(Time now, absl::Span<const server::Input> inputs);
+  void RecordOutput(const server::Output& output);
 
   // Writes the buffer to the file. Call it before any output of a step leaves the process, and
   // before the process blocks, so that a crash loses only steps without visible effects. A failed
-  // assertion in a step also saves, so the inputs that caused it are recorded.
-  void Save();
+  // assertion in a step also flushes, so the inputs that caused it are recorded.
+  void Flush();
 
   // The first recording error, or OK. After an error, the recorder writes nothing more.
   const absl::Status& status() const { return status_; }
@@ -57,27 +57,27 @@ class Recorder {
  private:
   // Adds one framed part to the buffer. `append` writes the part's payload.
   template <typename Append>
-  void Add(const Append& append);
-  // Starts the next file. `bytes` is the size of the data about to be written to it.
-  void BeginFile(uint64_t bytes = 0);
+  void AddPart(const Append& append);
+  // Starts the next file. `needed_bytes` is the size of the data about to be written to it.
+  void BeginFile(uint64_t needed_bytes = 0);
   void EndFile();
-  // Removes the oldest files until `bytes` more fit within Options::max_bytes.
-  absl::Status MakeRoom(uint64_t bytes);
-  absl::Status TooLarge(uint64_t bytes) const;
-  absl::Status FindFiles();
+  // Removes the oldest files until `needed_bytes` more fit within Options::max_bytes.
+  absl::Status RemoveOldFilesToFit(uint64_t needed_bytes);
+  absl::Status TooLargeError(uint64_t bytes) const;
+  absl::Status ScanExistingFiles();
   std::string PathOf(uint64_t number) const;
   void AddSnapshot(const raft::Snapshot& snapshot, storage::SnapshotStore* snapshots);
-  void Check(const absl::Status& status);
+  void UpdateStatus(const absl::Status& status);
 
   storage::FileSystem* const files_;
   const Options options_;
   const NodeId node_;
-  std::string path_;                     // the files' path, without the number at the end
-  std::map<uint64_t, uint64_t> others_;  // the sizes of the other files, by number
-  uint64_t number_ = 0;                  // number of the current file
+  std::string path_prefix_;                      // the files' path, without the number at the end
+  std::map<uint64_t, uint64_t> old_file_sizes_;  // the sizes of the other files, by number
+  uint64_t file_number_ = 0;                     // number of the current file
   std::unique_ptr<storage::File> file_;
-  uint64_t written_ = 0;  // bytes written to `file_`
-  std::string buffer_;    // bytes not yet written to `file_`
+  uint64_t written_bytes_ = 0;  // bytes written to `file_`
+  std::string buffer_;          // bytes not yet written to `file_`
   absl::Status status_;
 };
 

@@ -34,30 +34,30 @@ class RecorderTest : public ::testing::Test {
   void Start() {
     recorder_.reset();
     recorder_ = std::make_unique<Recorder>(&files_, options_, "n1");
-    recorder_->Started({}, {}, nullptr);
+    recorder_->RecordStart({}, {}, nullptr);
   }
   void Step(int64_t us, const std::string& echo = "1") {
     const server::Input input =
         protocol::ClientRequest{{"c1", us, false}, protocol::EchoRequest{echo}, {}};
-    recorder_->StepBegins(Time{us}, absl::MakeSpan(&input, 1));
-    recorder_->StepEnds({});
+    recorder_->RecordInputs(Time{us}, absl::MakeSpan(&input, 1));
+    recorder_->RecordOutput({});
   }
   // What a killed process leaves.
   void Kill() {
-    recorder_->Save();
+    recorder_->Flush();
     const std::string bytes = Bytes("n1.1");
     recorder_.reset();
     Put("n1.1", bytes);
   }
 
   std::string Bytes(const std::string& name) {
-    const auto file = files_.Open(folder_ + name, storage::FileSystem::Mode::kRead);
+    const auto file = files_.Open(folder_ + name, storage::FileSystem::OpenMode::kRead);
     std::string bytes(*(*file)->Size(), '\0');
     EXPECT_EQ((*file)->ReadAt(0, bytes.size(), bytes.data()), absl::OkStatus());
     return bytes;
   }
   void Put(const std::string& name, std::string_view bytes) {
-    const auto file = files_.Open(folder_ + name, storage::FileSystem::Mode::kCreate);
+    const auto file = files_.Open(folder_ + name, storage::FileSystem::OpenMode::kCreate);
     EXPECT_EQ((*file)->WriteAt(0, bytes), absl::OkStatus());
   }
   std::unique_ptr<RecordedFile> Read(const std::string& name) {
@@ -69,7 +69,7 @@ class RecorderTest : public ::testing::Test {
   std::vector<int64_t> Times(const RecordedFile& file) {
     std::vector<int64_t> times;
     for (const std::string_view part : file.parts) {
-      if (static_cast<Part>(part.front()) != Part::kInputs) continue;
+      if (static_cast<PartType>(part.front()) != PartType::kInputs) continue;
       times.push_back(ReadInputs(part.substr(1))->now.us);
     }
     return times;
@@ -84,11 +84,11 @@ class RecorderTest : public ::testing::Test {
 TEST_F(RecorderTest, ACompleteFileEndsWithItsMark) {
   Start();
   Step(5);
-  recorder_->Save();
+  recorder_->Flush();
   Step(6);
   recorder_.reset();
   const auto file = Read("n1.1");
-  EXPECT_TRUE(file->complete);
+  EXPECT_TRUE(file->is_complete);
   EXPECT_EQ(file->torn_bytes, 0);
   EXPECT_THAT(Times(*file), ElementsAre(5, 6));
 }
@@ -98,7 +98,7 @@ TEST_F(RecorderTest, TheFileOfAKilledNodeHasNoEndMark) {
   Step(5);
   Kill();
   const auto file = Read("n1.1");
-  EXPECT_FALSE(file->complete);
+  EXPECT_FALSE(file->is_complete);
   EXPECT_EQ(file->torn_bytes, 0);
   EXPECT_THAT(Times(*file), ElementsAre(5));
 }
@@ -108,7 +108,7 @@ TEST_F(RecorderTest, NothingMayFollowTheEndMark) {
   recorder_.reset();
   Put("n1.1", Bytes("n1.1") + "more");
   const auto file = Read("n1.1");
-  EXPECT_FALSE(file->complete);
+  EXPECT_FALSE(file->is_complete);
   EXPECT_EQ(file->torn_bytes, 4);
 }
 
@@ -127,10 +127,10 @@ TEST_F(RecorderTest, TheOldestFilesMakeRoom) {
   Start();
   for (int64_t us = 1; us <= 40; ++us) {
     Step(us, std::string(5'000, '1'));
-    recorder_->Save();
+    recorder_->Flush();
   }
   EXPECT_EQ(recorder_->status(), absl::OkStatus());
-  const auto left = FindFiles(files_, options_.path);
+  const auto left = FindRecordingFiles(files_, options_.path);
   uint64_t bytes = 0;
   for (const auto& [number, path] : *left) bytes += Bytes(path.substr(folder_.size())).size();
   EXPECT_GT(left->begin()->first, 1);
@@ -143,13 +143,13 @@ TEST_F(RecorderTest, TheRecordingGoesOnIfSomebodyHasRemovedAnOldFile) {
   Start();
   for (int64_t us = 1; us <= 40; ++us) {
     Step(us, std::string(5'000, '1'));
-    recorder_->Save();
+    recorder_->Flush();
     if (us == 10) {
       ASSERT_EQ(files_.Remove(folder_ + "n1.1"), absl::OkStatus());
     }
   }
   EXPECT_EQ(recorder_->status(), absl::OkStatus());
-  const std::string last = FindFiles(files_, options_.path)->rbegin()->second;
+  const std::string last = FindRecordingFiles(files_, options_.path)->rbegin()->second;
   EXPECT_THAT(Times(*Read(last.substr(folder_.size()))), ::testing::Contains(40));
 }
 
@@ -158,20 +158,20 @@ TEST_F(RecorderTest, TwoNodesWithOnePathDoNotOverwriteEachOther) {
   options_.max_bytes = 80'000;
   Start();
   Step(5);
-  recorder_->Save();
+  recorder_->Flush();
   Recorder other(&files_, options_, "n2");
-  other.Started({}, {}, nullptr);
+  other.RecordStart({}, {}, nullptr);
   EXPECT_THAT(std::string(other.status().message()), HasSubstr("--record DIR/"));
   // A node of the same name, in another cluster, counts on from the same file.
   Recorder same_name(&files_, options_, "n1");
-  same_name.Started({}, {}, nullptr);
+  same_name.RecordStart({}, {}, nullptr);
   EXPECT_EQ(same_name.status(), absl::OkStatus());
   for (int64_t us = 6; us <= 9; ++us) {
     Step(us, std::string(5'000, '1'));
-    recorder_->Save();
+    recorder_->Flush();
   }
   EXPECT_THAT(std::string(recorder_->status().message()), HasSubstr("n1.2 is the recording of"));
-  same_name.Save();
+  same_name.Flush();
   EXPECT_THAT(Times(*Read("n1.1")), ElementsAre(5, 6, 7));
   EXPECT_EQ(Read("n1.2")->node, "n1");
 }
@@ -183,13 +183,13 @@ TEST_F(RecorderTest, DataThatIsTooLargeIsNotWritten) {
   Step(5);
   recorder_.reset();
   for (const size_t entry_bytes : {5'000, 3'975}) {
-    server::Recovered recovered;
+    server::RecoveredState recovered;
     for (uint64_t index = 1; index <= 20; ++index) {
       recovered.log.push_back(std::make_shared<raft::Entry>(
           raft::Entry{{Term(1), Index(index)}, raft::Payload(std::string(entry_bytes, '1'))}));
     }
     recorder_ = std::make_unique<Recorder>(&files_, options_, "n1");
-    recorder_->Started({}, recovered, nullptr);
+    recorder_->RecordStart({}, recovered, nullptr);
     EXPECT_THAT(std::string(recorder_->status().message()), HasSubstr("--record-bytes"));
     recorder_.reset();
     EXPECT_FALSE(files_.Exists(folder_ + "n1.2"));
@@ -213,19 +213,19 @@ TEST_F(RecorderTest, AnotherFormatIsRefusedByItsName) {
 
 TEST(OutputCodecTest, OutputsThatDifferHaveOtherBytes) {
   std::vector<server::Output> outputs(9);
-  outputs[1].sequence = 1;
-  outputs[2].log_first = Index(1);
-  outputs[3].committed = Index(1);
+  outputs[1].batch_number = 1;
+  outputs[2].first_needed_index = Index(1);
+  outputs[3].durable_commit_index = Index(1);
   outputs[4].deadline = Time{1};
-  outputs[5].rolled_back = true;
-  outputs[6].unfinished = true;
+  outputs[5].is_rolled_back = true;
+  outputs[6].has_more_work = true;
   outputs[7].replies.push_back({{"c1", 1, false}, protocol::ReadOk{"1"}, {}, {}});
   outputs[8].replies.push_back({{"c1", 1, false}, protocol::ReadOk{"2"}, {}, {}});
   std::vector<std::string> bytes;
   for (const server::Output& output : outputs) AppendOutput("n1", output, &bytes.emplace_back());
   for (size_t i = 0; i < bytes.size(); ++i) {
     for (size_t k = 0; k < i; ++k) EXPECT_NE(bytes[i], bytes[k]) << i << " and " << k;
-    EXPECT_EQ(OutputLines("n1", bytes[i].substr(1)).status(), absl::OkStatus());
+    EXPECT_EQ(FormatOutputLines("n1", bytes[i].substr(1)).status(), absl::OkStatus());
   }
 }
 

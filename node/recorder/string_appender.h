@@ -15,21 +15,21 @@
 
 namespace tidemark::recorder {
 
-inline constexpr size_t kShortText = 2 * sizeof(uint64_t);
+inline constexpr size_t kShortTextBytes = 2 * sizeof(uint64_t);
 
-// Copies `text` to `to` and returns the end of the copy. Short texts, the common case, are copied
+// Copies `text` to `dest` and returns the end of the copy. Short texts, the common case, are copied
 // inline, which is faster than calling memcpy.
-[[gnu::always_inline]] inline char* CopyText(std::string_view text, char* to) {
+[[gnu::always_inline]] inline char* CopyText(std::string_view text, char* dest) {
   const size_t size = text.size();
   const auto copy_ends = [&](auto word) {
     auto last = word;
     std::memcpy(&word, text.data(), sizeof word);
     std::memcpy(&last, text.data() + size - sizeof last, sizeof last);
-    std::memcpy(to, &word, sizeof word);
-    std::memcpy(to + size - sizeof last, &last, sizeof last);
+    std::memcpy(dest, &word, sizeof word);
+    std::memcpy(dest + size - sizeof last, &last, sizeof last);
   };
-  if (size > kShortText) {
-    std::memcpy(to, text.data(), size);
+  if (size > kShortTextBytes) {
+    std::memcpy(dest, text.data(), size);
   } else if (size >= sizeof(uint64_t)) {
     copy_ends(uint64_t{});
   } else if (size >= sizeof(uint32_t)) {
@@ -37,49 +37,50 @@ inline constexpr size_t kShortText = 2 * sizeof(uint64_t);
   } else if (size >= sizeof(uint16_t)) {
     copy_ends(uint16_t{});
   } else if (size == 1) {
-    *to = text.front();
+    *dest = text.front();
   }
-  return to + size;
+  return dest + size;
 }
 
 // Appends to a string, growing it by enough for many fields at a time. Nothing else may use the
 // string while this object exists.
-class ByteEnd {
+class StringAppender {
  public:
-  explicit ByteEnd(std::string* bytes)
-      : bytes_(bytes), at_(bytes->data() + bytes->size()), end_(at_) {}
-  ByteEnd(const ByteEnd&) = delete;
-  ByteEnd& operator=(const ByteEnd&) = delete;
-  ~ByteEnd() { bytes_->resize(written()); }
+  explicit StringAppender(std::string* bytes)
+      : bytes_(bytes), cursor_(bytes->data() + bytes->size()), limit_(cursor_) {}
+  StringAppender(const StringAppender&) = delete;
+  StringAppender& operator=(const StringAppender&) = delete;
+  ~StringAppender() { bytes_->resize(written_bytes()); }
 
   template <typename Number>
   [[gnu::always_inline]] void Put(Number number) {
     static_assert(std::endian::native == std::endian::little);
     if (free_space() < sizeof number) return GrowAndPut(number);
-    std::memcpy(at_, &number, sizeof number);
-    at_ += sizeof number;
+    std::memcpy(cursor_, &number, sizeof number);
+    cursor_ += sizeof number;
   }
   void Append(std::string_view bytes) {
     if (free_space() < bytes.size()) Grow(bytes.size());
-    at_ = CopyText(bytes, at_);
+    cursor_ = CopyText(bytes, cursor_);
   }
   // Appends the length of `text`, then `text`.
   void PutText(std::string_view text) {
     // Handle the rare cases in a tail call, so that the common case need not save CPU registers.
-    if (text.size() > kShortText || free_space() < sizeof(uint32_t) + kShortText)
+    if (text.size() > kShortTextBytes || free_space() < sizeof(uint32_t) + kShortTextBytes) {
       return GrowAndPutText(text);
+    }
     PutReservedText(text);
   }
 
  private:
-  size_t free_space() const { return static_cast<size_t>(end_ - at_); }
-  size_t written() const { return static_cast<size_t>(at_ - bytes_->data()); }
-  [[gnu::noinline]] void Grow(size_t count) {
-    constexpr size_t kSpace = 512;
-    const size_t size = written();
-    bytes_->resize(size + count + kSpace);
-    at_ = bytes_->data() + size;
-    end_ = bytes_->data() + bytes_->size();
+  size_t free_space() const { return static_cast<size_t>(limit_ - cursor_); }
+  size_t written_bytes() const { return static_cast<size_t>(cursor_ - bytes_->data()); }
+  [[gnu::noinline]] void Grow(size_t needed_bytes) {
+    constexpr size_t kGrowthBytes = 512;
+    const size_t size = written_bytes();
+    bytes_->resize(size + needed_bytes + kGrowthBytes);
+    cursor_ = bytes_->data() + size;
+    limit_ = bytes_->data() + bytes_->size();
   }
   template <typename Number>
   [[gnu::noinline]] void GrowAndPut(Number number) {
@@ -94,13 +95,13 @@ class ByteEnd {
   }
   [[gnu::always_inline]] void PutReservedText(std::string_view text) {
     const auto size = static_cast<uint32_t>(text.size());
-    std::memcpy(at_, &size, sizeof size);
-    at_ = CopyText(text, at_ + sizeof size);
+    std::memcpy(cursor_, &size, sizeof size);
+    cursor_ = CopyText(text, cursor_ + sizeof size);
   }
 
   std::string* const bytes_;
-  char* at_;  // the next byte to write
-  char* end_;
+  char* cursor_;  // the next byte to write
+  char* limit_;
 };
 
 }  // namespace tidemark::recorder
@@ -109,9 +110,9 @@ namespace tidemark {
 
 // A specialization that writes each number with one store and no function call.
 template <>
-class BasicByteWriter<recorder::ByteEnd> {
+class BasicByteWriter<recorder::StringAppender> {
  public:
-  explicit BasicByteWriter(recorder::ByteEnd* out) : out_(out) {}
+  explicit BasicByteWriter(recorder::StringAppender* out) : out_(out) {}
 
   template <typename Kind>
   void Tag(Kind kind) {
@@ -128,7 +129,7 @@ class BasicByteWriter<recorder::ByteEnd> {
   void Raw(std::string_view bytes) { out_->Append(bytes); }
 
  private:
-  recorder::ByteEnd* const out_;
+  recorder::StringAppender* const out_;
 };
 
 }  // namespace tidemark

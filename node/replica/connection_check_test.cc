@@ -10,7 +10,7 @@ TEST(CheckOfAConnection, FailsWithoutALeaderButNotUnderOverload) {
     ConnectionCheck check;
     for (int64_t read = 1; read <= 10; ++read) {
       check.BeginRound(read, ClusterId(), Time());
-      EXPECT_TRUE(check.Take({{.request = read}, protocol::Error{.reason = reason}}, Time()));
+      EXPECT_TRUE(check.HandleReply({{.msg_id = read}, protocol::Error{.reason = reason}}, Time()));
     }
     EXPECT_EQ(check.HasFailed(), reason == protocol::Reason::kNoLeader);
   }

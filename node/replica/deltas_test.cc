@@ -17,17 +17,18 @@ class FeedDeltas : public ::testing::Test {
   FeedDeltas() {
     state_.BeginTerm(1, 1, 7);
     state_.Configure(1, 9, Limits());
-    state_.ReachLevel(2);
-    state_.Apply(2, protocol::Command{.operation = protocol::OpenWriter{"n1", 1, 1}});
+    state_.RaiseLevel(2);
+    state_.Apply(2, protocol::Command{.operation = protocol::RegisterWriter{"n1", 1, 1}});
     Begin(&upper_);
   }
 
-  void Begin(Copy* copy, bool loaded = true) {
+  void Begin(LocalCopy* copy, bool loaded = true) {
     const protocol::LogIndex at = state_.last_applied();
-    const protocol::FeedOk page{.after = at,
-                                .position = state_.history().At(at),
-                                .loaded = loaded,
-                                .header = protocol::FeedHeader{.terms = {state_.history().At(1)}}};
+    const protocol::FeedOk page{
+        .after_index = at,
+        .position = state_.history().TokenAt(at),
+        .ends_load = loaded,
+        .header = protocol::FeedHeader{.terms = {state_.history().TokenAt(1)}}};
     ASSERT_EQ(copy->Apply(page, nullptr), absl::OkStatus());
   }
   void Apply(const protocol::Txn& txn) {
@@ -35,20 +36,20 @@ class FeedDeltas : public ::testing::Test {
     state_.Apply(index, protocol::Command{.id = {2, index, index}, .operation = txn});
     history_.Add(txn, state_);
   }
-  protocol::FeedOk PageFor(const Copy& copy, bool from_upper = false, bool deltas = true) {
-    protocol::FeedOk page{.after = copy.position()->index};
+  protocol::FeedOk PageFor(const LocalCopy& copy, bool from_upper = false, bool deltas = true) {
+    protocol::FeedOk page{.after_index = copy.position()->index};
     size_t visited = 0;
-    const auto end =
-        from_upper
-            ? upper_history_.Feed("", deltas, upper_, upper_.position()->index, &page, &visited)
-            : history_.Feed("", deltas, state_, state_.last_applied(), &page, &visited);
-    page.position = state_.history().At(end.value());
+    const auto end = from_upper ? upper_history_.FillFeedPage(
+                                      "", deltas, upper_, upper_.position()->index, &page, &visited)
+                                : history_.FillFeedPage("", deltas, state_, state_.last_applied(),
+                                                        &page, &visited);
+    page.position = state_.history().TokenAt(end.value());
     return page;
   }
 
   kv::StateMachine state_;
   server::ChangeHistory history_{1 << 24};
-  Copy upper_;
+  LocalCopy upper_;
   server::ChangeHistory upper_history_{1 << 24};
 };
 
@@ -58,14 +59,14 @@ TEST_F(FeedDeltas, CarryOnlyWhatIsNew) {
   Apply({{{Kind::kSetTtl, "1", "50"}}});
   const std::vector<protocol::FeedChange> expected = {
       {.index = 3, .key = "1", .value = "[1,2]"},
-      {.index = 4, .key = "1", .value = "[3,4]", .base = 3},
-      {.index = 5, .key = "1", .ttl_ms = 50, .base = 4}};
+      {.index = 4, .key = "1", .value = "[3,4]", .base_mod_index = 3},
+      {.index = 5, .key = "1", .ttl_ms = 50, .base_mod_index = 4}};
   EXPECT_EQ(PageFor(upper_).changes, expected);
 }
 
 TEST_F(FeedDeltas, AreIgnoredOnlyForKeysThatALoadHasNotReached) {
   Apply({{{Kind::kWrite, "1", "[1]"}}});
-  Copy loading, lacking;
+  LocalCopy loading, lacking;
   Begin(&loading, /*loaded=*/false);
   Begin(&lacking);
   Apply({{{Kind::kWrite, "2", "0"}, {Kind::kAppend, "1", "2"}}});
@@ -76,7 +77,7 @@ TEST_F(FeedDeltas, AreIgnoredOnlyForKeysThatALoadHasNotReached) {
 }
 
 TEST_F(FeedDeltas, GiveEachTierAndOlderSubscribersTheSameState) {
-  Copy lower, older;
+  LocalCopy lower, older;
   Begin(&lower);
   Begin(&older);
   Random random(3);
@@ -99,8 +100,9 @@ TEST_F(FeedDeltas, GiveEachTierAndOlderSubscribersTheSameState) {
     ASSERT_TRUE(PageFor(older, true, false) == PageFor(older, false, false)) << round;
     ASSERT_EQ(lower.Apply(PageFor(lower, true), nullptr), absl::OkStatus());
     ASSERT_EQ(older.Apply(PageFor(older, true, false), nullptr), absl::OkStatus());
-    for (const Copy* copy : {&upper_, &lower, &older})
+    for (const LocalCopy* copy : {&upper_, &lower, &older}) {
       ASSERT_EQ(copy->data().hash(), state_.data().hash()) << round;
+    }
   }
 }
 

@@ -10,23 +10,24 @@
 namespace tidemark::replica {
 namespace {
 
-constexpr Duration kProbation = Duration::Millis(9'000);
-constexpr Duration kProbationJitter = Duration::Millis(3'000);
-constexpr Duration kLongestProbation = Duration::Millis(36'000);
+constexpr Duration kObservationPeriod = Duration::Millis(9'000);
+constexpr Duration kObservationJitter = Duration::Millis(3'000);
+constexpr Duration kMaxObservationPeriod = Duration::Millis(36'000);
 // Detects flapping upstreams. If an upstream becomes a candidate again within this time after its
 // last test, it must stay healthy twice as long before the next test.
-constexpr Duration kFlapsWithin = Duration::Millis(30'000);
-constexpr Duration kBetweenQueries = Duration::Millis(1'000);
-constexpr Duration kAnswerHoldsFor = Duration::Millis(3'000);
-constexpr Duration kTrialTimeout = Duration::Millis(10'000);
-constexpr Duration kBetweenGains = Duration::Millis(30'000);
-constexpr uint32_t kBadAnswersOfOneConnection = 10;
+constexpr Duration kFlappingWindow = Duration::Millis(30'000);
+constexpr Duration kQueryInterval = Duration::Millis(1'000);
+constexpr Duration kReplyValidity = Duration::Millis(3'000);
+constexpr Duration kTestSubscriptionTimeout = Duration::Millis(10'000);
+constexpr Duration kCatchUpBackoff = Duration::Millis(30'000);
+constexpr uint32_t kMaxBadRepliesPerConnection = 10;
 
-// Returns a key prefix that should match no key, for a test subscription (see BeginTrial). The
-// result begins with `own`, the replica's configured prefix, so the replica has permission to read
-// it. Both are canonical JSON strings.
-std::string PrefixOfTrial(const std::string& own) {
-  return Concat(own.empty() ? "\"" : own.substr(0, own.size() - 1), "~trial of a feed~\"");
+// Returns a key prefix that should match no key, for a test subscription (see
+// BeginTestSubscription). The result begins with `replica_prefix`, so the replica has permission to
+// read it. Both are canonical JSON strings.
+std::string TestSubscriptionPrefix(const std::string& replica_prefix) {
+  return Concat(replica_prefix.empty() ? "\"" : replica_prefix.substr(0, replica_prefix.size() - 1),
+                "~trial of a feed~\"");
 }
 
 }  // namespace
@@ -40,56 +41,68 @@ Failback::Failback(const Options* options, Upstreams* upstreams, Subscription* s
       random_(*random),
       port_(*port) {}
 
-void Failback::Advance() {
-  const Lag& lag = subscription_.lag();
+void Failback::MaybeSwitchUpstream() {
+  const LagTracker& lag = subscription_.lag_tracker();
   Candidate* const preferred = FindPreferred();
-  bool is_better = subscription_.follows();
+  bool is_preferred = subscription_.is_following();
   // The number of alternative upstreams that this loop has passed, excluding slow ones. The nth
   // alternative is considered once the replica has lagged for n seconds.
-  size_t others = 0;
-  bool has_trial = false;
-  for (Candidate& candidate : upstreams_.all()) {
+  size_t num_alternatives = 0;
+  bool has_test_subscription = false;
+  for (Candidate& candidate : upstreams_.candidates()) {
     if (&candidate == upstreams_.current_upstream()) {
-      is_better = false;
+      is_preferred = false;
       continue;
     }
     // While this replica is catching up, keep postponing the retry of slow upstreams. The delay is
     // long, because catching up happens in bursts, and a short stall must not trigger a retry.
-    if (candidate.slow && lag.is_catching_up())
-      candidate.backoff_ends = std::max(candidate.backoff_ends, port_.now() + kBetweenGains);
+    if (candidate.is_slow && lag.is_catching_up()) {
+      candidate.backoff_ends_at =
+          std::max(candidate.backoff_ends_at, port_.now() + kCatchUpBackoff);
+    }
     // The seconds of lag after which to consider switching to this upstream. An upstream marked as
     // slow comes after all others.
-    const size_t turn = candidate.slow ? upstreams_.size() + 3 : ++others;
-    // Consider an upstream that is not being avoided if the replica has lagged for `turn` seconds,
-    // or if it is preferred over the current one. A preferred upstream that was slow must wait
-    // until the replica is up to date, so that any new lag can be attributed to its link.
-    const bool is_wanted =
-        !upstreams_.Avoids(candidate) &&
-        (turn <= lag.lasting_seconds() || (is_better && (!candidate.slow || lag.is_fresh())));
-    Probation& probation = candidate.probation;
-    if (candidate.connection(Lane::kFeed) != 0) {
-      has_trial = true;
-      if (port_.IsDue(*probation.tried_at + kTrialTimeout)) candidate.Close(Lane::kFeed);
-    } else if (is_wanted && upstreams_.Reach(&candidate, kBetweenQueries)) {
-      Observe(&candidate, is_better);
+    const size_t required_lag_seconds =
+        candidate.is_slow ? upstreams_.size() + 3 : ++num_alternatives;
+    // Consider an upstream that is not being avoided if the replica has lagged for
+    // `required_lag_seconds`, or if it is preferred over the current one. A preferred upstream that
+    // was slow must wait until the replica is up to date, so that any new lag can be attributed to
+    // its link.
+    const bool should_observe = !upstreams_.ShouldAvoid(candidate) &&
+                                (required_lag_seconds <= lag.stalled_seconds() ||
+                                 (is_preferred && (!candidate.is_slow || lag.is_fresh())));
+    FailbackCheck& failback_check = candidate.failback_check;
+    if (candidate.connection(Channel::kFeed) != 0) {
+      has_test_subscription = true;
+      if (port_.IsDue(*failback_check.last_tested_at + kTestSubscriptionTimeout)) {
+        candidate.Close(Channel::kFeed);
+      }
+    } else if (should_observe && upstreams_.KeepConnected(&candidate, kQueryInterval)) {
+      ObserveCandidate(&candidate, is_preferred);
     } else {
-      probation.query = 0;
-      probation.renewed_until = Time();
-      probation.first_index = 0;
-      probation.is_ahead = false;
+      failback_check.freshness_query_id = 0;
+      failback_check.healthy_until = Time();
+      failback_check.first_index = 0;
+      failback_check.is_ahead = false;
     }
   }
-  if (preferred != nullptr && !has_trial && lag.lasting_seconds() > others + 1) ReturnTo(preferred);
+  if (preferred != nullptr && !has_test_subscription &&
+      lag.stalled_seconds() > num_alternatives + 1) {
+    SwitchBackTo(preferred);
+  }
 }
 
 Candidate* Failback::FindPreferred() {
-  if (!subscription_.lag().IsDueToLink()) return nullptr;
-  for (Candidate& candidate : upstreams_.all()) {
+  if (!subscription_.lag_tracker().IsDueToLink()) return nullptr;
+  for (Candidate& candidate : upstreams_.candidates()) {
     if (&candidate == upstreams_.current_upstream()) break;
-    if (upstreams_.Avoids(candidate) || !upstreams_.Reach(&candidate, kBetweenQueries)) continue;
+    if (upstreams_.ShouldAvoid(candidate) ||
+        !upstreams_.KeepConnected(&candidate, kQueryInterval)) {
+      continue;
+    }
     // Skip a candidate that gets its data from this replica, because it cannot have newer data.
-    if (candidate.probation.is_downstream) continue;
-    candidate.CheckLeader(kAnswerHoldsFor);
+    if (candidate.failback_check.is_downstream) continue;
+    candidate.CheckLeader(kReplyValidity);
     if (upstreams_.ReachesLeader(candidate)) return &candidate;
   }
   return nullptr;
@@ -97,148 +110,160 @@ Candidate* Failback::FindPreferred() {
 
 // Switches to `preferred`, and marks all less preferred upstreams as slow so that they are avoided.
 // Their traffic may share a link with that of `preferred`, and keep it from catching up.
-void Failback::ReturnTo(Candidate* preferred) {
+void Failback::SwitchBackTo(Candidate* preferred) {
   BlameCurrentUpstream();
   const Candidate& current_upstream = *upstreams_.current_upstream();
-  for (Candidate& fallback : upstreams_.all() | std::views::reverse) {
+  for (Candidate& fallback : upstreams_.candidates() | std::views::reverse) {
     if (&fallback == preferred) break;
-    fallback.slow = true;
-    fallback.backoff_ends = current_upstream.backoff_ends;
+    fallback.is_slow = true;
+    fallback.backoff_ends_at = current_upstream.backoff_ends_at;
     fallback.backoff_doublings = current_upstream.backoff_doublings;
   }
-  upstreams_.MoveTo(preferred);
+  upstreams_.SwitchTo(preferred);
 }
 
-void Failback::Observe(Candidate* better, bool is_preferred) {
+void Failback::ObserveCandidate(Candidate* candidate, bool is_preferred) {
   using protocol::FeedRequest;
-  Probation& probation = better->probation;
+  FailbackCheck& failback_check = candidate->failback_check;
   const Time now = port_.now();
-  // Decide whether to switch back to the upstream `better`. The `is_ahead` flag behind this
-  // decision is then cleared, because the next page of changes may make it outdated.
-  const bool outruns = is_preferred && Outruns(*better);
-  probation.is_ahead = false;
-  if (probation.bad_answers >= kBadAnswersOfOneConnection) {
-    probation.bad_answers = 0;
-    upstreams_.Disconnect(better);
-  } else if (now < probation.renewed_until && (lags() || port_.IsDue(probation.ends))) {
-    BeginTrial(better);
-  } else if (outruns) {
-    BeginTrial(better);
-    probation.outruns = true;
-  } else if (probation.query == 0 && port_.IsDue(probation.next_query)) {
-    probation.next_query = now + kBetweenQueries;
-    probation.query =
-        better->Send(Lane::kControl, {.body = FeedRequest{.kind = FeedRequest::Kind::kFreshness,
-                                                          .prefix = options_.prefix,
-                                                          .max_age = freshness_.UsualMaxAge()}});
+  // Decide whether to switch back to `candidate`. The `is_ahead` flag behind this decision is then
+  // cleared, because the next page of changes may make it outdated.
+  const bool should_return = is_preferred && ShouldReturnToHub(*candidate);
+  failback_check.is_ahead = false;
+  if (failback_check.bad_reply_count >= kMaxBadRepliesPerConnection) {
+    failback_check.bad_reply_count = 0;
+    upstreams_.DisconnectIfUnused(candidate);
+  } else if (now < failback_check.healthy_until &&
+             (is_lagging() || port_.IsDue(failback_check.observation_ends_at))) {
+    BeginTestSubscription(candidate);
+  } else if (should_return) {
+    BeginTestSubscription(candidate);
+    failback_check.is_returning_to_hub = true;
+  } else if (failback_check.freshness_query_id == 0 && port_.IsDue(failback_check.next_query_at)) {
+    failback_check.next_query_at = now + kQueryInterval;
+    failback_check.freshness_query_id = candidate->Send(
+        Channel::kControl, {.body = FeedRequest{.kind = FeedRequest::Kind::kFreshness,
+                                                .prefix = options_.prefix,
+                                                .max_age = freshness_.DefaultMaxAge()}});
   }
 }
 
 // Whether to switch back to `hub`, a preferred upstream that is itself a replica. Bypassing `hub`
 // gains nothing if this replica still lags as much as `hub` does. Both then probably get their
 // changes over the same slow link.
-bool Failback::Outruns(const Candidate& hub) const {
-  return !hub.is_node && !hub.slow && hub.probation.is_ahead && subscription_.lag().IsDueToLink();
+bool Failback::ShouldReturnToHub(const Candidate& hub) const {
+  return !hub.is_node && !hub.is_slow && hub.failback_check.is_ahead &&
+         subscription_.lag_tracker().IsDueToLink();
 }
 
-// Opens a test subscription to find out whether the upstream `better` still has the changes that
-// this replica needs. The test should take no bandwidth from the current feed. So it uses a prefix
-// that matches no keys, and asks for no pages after the first.
-void Failback::BeginTrial(Candidate* better) {
+// Opens a test subscription to find out whether `candidate` still has the changes that this replica
+// needs. The test should take no bandwidth from the current feed. So it uses a prefix that matches
+// no keys, and asks for no pages after the first.
+void Failback::BeginTestSubscription(Candidate* candidate) {
   using protocol::FeedRequest;
-  Probation& probation = better->probation;
-  probation = {.doublings = probation.doublings, .tried_at = port_.now()};
+  FailbackCheck& failback_check = candidate->failback_check;
+  failback_check = {.period_doublings = failback_check.period_doublings,
+                    .last_tested_at = port_.now()};
   // If the replica lags, delay the next freshness query to this upstream. Each good reply would
   // start another test subscription at once, so the tests would run back to back.
-  if (lags()) probation.next_query = port_.now() + kBetweenQueries;
-  probation.trial =
-      better->Send(Lane::kFeed, {.body = FeedRequest{.kind = FeedRequest::Kind::kSubscribe,
-                                                     .prefix = PrefixOfTrial(options_.prefix),
-                                                     .since = subscription_.position(),
-                                                     .resumes = true,
-                                                     .deltas = true}});
+  if (is_lagging()) failback_check.next_query_at = port_.now() + kQueryInterval;
+  failback_check.test_subscription_id = candidate->Send(
+      Channel::kFeed, {.body = FeedRequest{.kind = FeedRequest::Kind::kSubscribe,
+                                           .prefix = TestSubscriptionPrefix(options_.prefix),
+                                           .since = subscription_.position(),
+                                           .is_resuming = true,
+                                           .accepts_deltas = true}});
 }
 
-void Failback::EndTrial(const protocol::ReplyBody& answer, Candidate* better) {
-  const auto* const error = std::get_if<protocol::Error>(&answer);
-  // If `better` has compacted the changes that this replica needs, switching to it means a full
+void Failback::EndTestSubscription(const protocol::ReplyBody& reply, Candidate* candidate) {
+  const auto* const error = std::get_if<protocol::Error>(&reply);
+  // If `candidate` has compacted the changes that this replica needs, switching to it means a full
   // reload. Accept that in two cases:
   // - This replica keeps falling behind, and will need a reload anyway.
-  // - `better` is a replica that is not behind this one. The switch relieves the slow link, and
-  //   `better` serves the reads during the reload.
-  const bool loads = (lags() || better->probation.outruns) && error != nullptr &&
-                     error->reason == protocol::Reason::kCompacted;
-  // Switch only if the replica still lags, or if `better` is preferred over the current upstream.
-  const auto is_either = [&](const Candidate& one) {
-    return &one == better || &one == upstreams_.current_upstream();
+  // - `candidate` is a replica that is not behind this one. The switch relieves the slow link, and
+  //   `candidate` serves the reads during the reload.
+  const bool accepts_reload = (is_lagging() || candidate->failback_check.is_returning_to_hub) &&
+                              error != nullptr && error->reason == protocol::Reason::kCompacted;
+  // Switch only if the replica still lags, or if `candidate` is preferred over the current
+  // upstream.
+  const auto is_either = [&](const Candidate& upstream) {
+    return &upstream == candidate || &upstream == upstreams_.current_upstream();
   };
-  const bool is_wanted = lags() || &*std::ranges::find_if(upstreams_.all(), is_either) == better;
-  const bool has_caught_up = better->probation.outruns && !subscription_.lag().IsDueToLink();
-  if (!is_wanted || has_caught_up || !better->status() ||
-      (!loads && !std::holds_alternative<protocol::FeedOk>(answer)))
-    return better->Close(Lane::kFeed);
-  if (loads) subscription_.LoadAtNextUpstream();
-  if (better->probation.outruns) return ReturnTo(better);
-  if (lags()) BlameCurrentUpstream();
-  upstreams_.MoveTo(better);
+  const bool should_switch =
+      is_lagging() || &*std::ranges::find_if(upstreams_.candidates(), is_either) == candidate;
+  const bool has_caught_up =
+      candidate->failback_check.is_returning_to_hub && !subscription_.lag_tracker().IsDueToLink();
+  if (!should_switch || has_caught_up || !candidate->status() ||
+      (!accepts_reload && !std::holds_alternative<protocol::FeedOk>(reply))) {
+    return candidate->Close(Channel::kFeed);
+  }
+  if (accepts_reload) subscription_.ReloadAtNextUpstream();
+  if (candidate->failback_check.is_returning_to_hub) return SwitchBackTo(candidate);
+  if (is_lagging()) BlameCurrentUpstream();
+  upstreams_.SwitchTo(candidate);
 }
 
 void Failback::BlameCurrentUpstream() {
-  const bool is_slow = subscription_.lag().IsDueToLink();
+  const bool is_slow = subscription_.lag_tracker().IsDueToLink();
   if (is_slow) upstreams_.MarkCurrentUpstreamAsSlow();
-  port_.Report(Event::Kind::kUpstreamLost,
-               Concat("the upstream ", upstreams_.name(),
-                      is_slow ? " sends the changes more slowly than they are written"
-                              : " lags, and does not catch up"));
+  port_.ReportEvent(Event::Kind::kUpstreamLost,
+                    Concat("the upstream ", upstreams_.current_name(),
+                           is_slow ? " sends the changes more slowly than they are written"
+                                   : " lags, and does not catch up"));
 }
 
 // Handles a reply to a freshness query or test subscription. Subscription::Handle has already
 // consumed the replies of the real subscription.
-bool Failback::Handle(const UpstreamReply& input) {
+bool Failback::TryHandleReply(const UpstreamReply& input) {
   const protocol::Reply& reply = input.reply;
-  for (Candidate& candidate : upstreams_.all()) {
-    Probation& probation = candidate.probation;
-    if (reply.to.request == probation.query) {
-      TakeAnswer(reply.body, &probation);
+  for (Candidate& candidate : upstreams_.candidates()) {
+    FailbackCheck& failback_check = candidate.failback_check;
+    if (reply.to.msg_id == failback_check.freshness_query_id) {
+      HandleFreshnessReply(reply.body, &failback_check);
       return true;
     }
-    if (input.connection != candidate.connection(Lane::kFeed)) continue;
-    EndTrial(reply.body, &candidate);
+    if (input.connection != candidate.connection(Channel::kFeed)) continue;
+    EndTestSubscription(reply.body, &candidate);
     return true;
   }
   return false;
 }
 
-void Failback::TakeAnswer(const protocol::ReplyBody& answer, Probation* probation) {
+void Failback::HandleFreshnessReply(const protocol::ReplyBody& reply,
+                                    FailbackCheck* failback_check) {
   const Time now = port_.now();
-  const auto* const ok = std::get_if<protocol::FreshnessOk>(&answer);
-  probation->query = 0;
-  probation->is_downstream = ok != nullptr && freshness_.IsCycle(*ok);
+  const auto* const ok = std::get_if<protocol::FreshnessOk>(&reply);
+  failback_check->freshness_query_id = 0;
+  failback_check->is_downstream = ok != nullptr && freshness_.IsCycle(*ok);
   const protocol::LogIndex index =
-      ok != nullptr && !probation->is_downstream ? ok->position.index : 0;
-  if (probation->first_index == 0) probation->first_index = index;
+      ok != nullptr && !failback_check->is_downstream ? ok->position.index : 0;
+  if (failback_check->first_index == 0) failback_check->first_index = index;
   // Record whether the candidate upstream keeps pace with this replica. The comparison is fair only
   // just after this replica has received changes. While it waits for a large page, even a much
   // slower upstream would appear to be ahead.
-  probation->is_ahead = index > probation->first_index && subscription_.HasJustAdvanced() &&
-                        index >= subscription_.position().index;
-  if (ok == nullptr || !ok->age || *ok->age > freshness_.UsualMaxAge() ||
-      probation->is_downstream) {
-    probation->renewed_until = Time();
-    ++probation->bad_answers;
+  failback_check->is_ahead = index > failback_check->first_index &&
+                             subscription_.HasJustAdvanced() &&
+                             index >= subscription_.position().index;
+  if (ok == nullptr || !ok->age || *ok->age > freshness_.DefaultMaxAge() ||
+      failback_check->is_downstream) {
+    failback_check->healthy_until = Time();
+    ++failback_check->bad_reply_count;
     return;
   }
-  probation->bad_answers = 0;
-  if (now >= probation->renewed_until) {
-    if (const std::optional<Time> tried_at = std::exchange(probation->tried_at, {})) {
-      const bool flaps = now < *tried_at + kFlapsWithin;
-      probation->doublings = flaps ? probation->doublings + 1 : 0;
+  failback_check->bad_reply_count = 0;
+  if (now >= failback_check->healthy_until) {
+    if (const std::optional<Time> last_tested_at =
+            std::exchange(failback_check->last_tested_at, {})) {
+      const bool is_flapping = now < *last_tested_at + kFlappingWindow;
+      failback_check->period_doublings = is_flapping ? failback_check->period_doublings + 1 : 0;
     }
-    probation->ends = now +
-                      ExponentialBackoff(kProbation, kLongestProbation, probation->doublings) +
-                      Duration{random_.Between(0, kProbationJitter.us)};
+    failback_check->observation_ends_at =
+        now +
+        ExponentialBackoff(kObservationPeriod, kMaxObservationPeriod,
+                           failback_check->period_doublings) +
+        Duration{random_.Between(0, kObservationJitter.us)};
   }
-  probation->renewed_until = now + kAnswerHoldsFor;
+  failback_check->healthy_until = now + kReplyValidity;
 }
 
 }  // namespace tidemark::replica

@@ -21,27 +21,27 @@ class Failback {
 
   // Handles a reply to one of this object's freshness queries or test subscriptions. Returns false
   // for any other reply.
-  bool Handle(const UpstreamReply& input);
-  void Advance();
+  bool TryHandleReply(const UpstreamReply& input);
+  void MaybeSwitchUpstream();
 
  private:
-  bool lags() const { return subscription_.lag().lasting_seconds() > 0; }
+  bool is_lagging() const { return subscription_.lag_tracker().stalled_seconds() > 0; }
   // Returns an upstream to switch back to: the first usable one that is configured before the
   // current one and reaches a leader. Returns null if there is none, or if the current link is not
   // causing lag.
   Candidate* FindPreferred();
-  void ReturnTo(Candidate* preferred);
-  // Monitors `better`, a possible new upstream, and opens a test subscription once it qualifies.
+  void SwitchBackTo(Candidate* preferred);
+  // Monitors `candidate`, a possible new upstream, and opens a test subscription once it qualifies.
   // `is_preferred` means that it is configured before the current upstream.
-  void Observe(Candidate* better, bool is_preferred);
+  void ObserveCandidate(Candidate* candidate, bool is_preferred);
   // Whether to switch back to `hub`, a preferred upstream that is itself a replica. True if the
   // current link is too slow and `hub` keeps pace with this replica, unless `hub` is marked as
   // slow.
-  bool Outruns(const Candidate& hub) const;
-  void BeginTrial(Candidate* better);
-  void EndTrial(const protocol::ReplyBody& answer, Candidate* better);
+  bool ShouldReturnToHub(const Candidate& hub) const;
+  void BeginTestSubscription(Candidate* candidate);
+  void EndTestSubscription(const protocol::ReplyBody& reply, Candidate* candidate);
   void BlameCurrentUpstream();
-  void TakeAnswer(const protocol::ReplyBody& answer, Probation* probation);
+  void HandleFreshnessReply(const protocol::ReplyBody& reply, FailbackCheck* failback_check);
 
   const Options& options_;
   Upstreams& upstreams_;

@@ -13,54 +13,64 @@ constexpr uint64_t kSpareCredits = 16;
 // packet, not per credit.
 constexpr uint64_t kCreditsPerBatch = 32;
 // While the flow-control window limits throughput, it grows by this factor per round trip.
-constexpr uint64_t kWindowGain = 4;
+constexpr uint64_t kWindowGrowthFactor = 4;
 // How long the upstream may batch changes while no client waits for one. Batching saves work,
 // because the upstream's cost is mostly per page, not per change.
-constexpr Duration kRelaxedDelay = Duration::Millis(10);
+constexpr Duration kIdleBatchingDelay = Duration::Millis(10);
 
 }  // namespace
 
-void Credits::Received(Time now, size_t bytes, Duration round_trip) {
-  if (now >= period_ends_) {
-    period_ends_ = now + round_trip;
-    bytes_before_ = std::exchange(bytes_now_, 0);
+void FeedCredits::OnPageReceived(Time now, size_t bytes, Duration round_trip) {
+  if (now >= period_ends_at_) {
+    period_ends_at_ = now + round_trip;
+    previous_period_bytes_ = std::exchange(current_period_bytes_, 0);
   }
-  bytes_now_ += bytes;
+  current_period_bytes_ += bytes;
   unacknowledged_bytes_ += bytes;
-  ++received_;
+  ++pages_received_;
 }
 
 // Keeps enough flow-control credits outstanding for all pages of one round trip, so that the
 // upstream never has to delay a change for lack of a credit.
-uint64_t Credits::TakeDue(Duration round_trip, bool urgent) {
-  const auto under_way = static_cast<uint64_t>(round_trip.us / protocol::kFeedInterval.us);
-  const uint64_t wanted =
-      received_ + std::min(under_way + kSpareCredits + kCreditsPerBatch, protocol::kMaxFeedCredits);
+uint64_t FeedCredits::TakeDueCredits(Duration round_trip, bool is_urgent) {
+  const auto pages_in_flight =
+      static_cast<uint64_t>(round_trip.us / protocol::kMinFeedPushInterval.us);
+  const uint64_t target_credits =
+      pages_received_ +
+      std::min(pages_in_flight + kSpareCredits + kCreditsPerBatch, protocol::kMaxFeedCredits);
   // Send a flow-control credit early if many received bytes are unacknowledged, because a credit
   // also acknowledges them. The upstream stops sending while too many bytes are unacknowledged.
-  const bool acknowledges = unacknowledged_bytes_ >= protocol::kMinFeedWindow / 2;
-  const bool hurries = urgent && !urgent_ && sent_ < received_ + protocol::kMaxFeedCredits;
-  if (sent_ + kCreditsPerBatch > wanted && !acknowledges && !hurries) return 0;
-  urgent_ = urgent;
-  const uint64_t due = std::max(wanted, sent_ + 1) - sent_;
-  sent_ += due;
+  const bool should_acknowledge = unacknowledged_bytes_ >= protocol::kMinFeedWindowBytes / 2;
+  const bool became_urgent =
+      is_urgent && !is_urgent_ && credits_sent_ < pages_received_ + protocol::kMaxFeedCredits;
+  if (credits_sent_ + kCreditsPerBatch > target_credits && !should_acknowledge && !became_urgent) {
+    return 0;
+  }
+  is_urgent_ = is_urgent;
+  const uint64_t due_credits = std::max(target_credits, credits_sent_ + 1) - credits_sent_;
+  credits_sent_ += due_credits;
   unacknowledged_bytes_ = 0;
-  return due;
+  return due_credits;
 }
 
-protocol::FeedRequest Credits::Request(const std::string& prefix) const {
+protocol::FeedRequest FeedCredits::MakeCreditRequest(const std::string& prefix) const {
   return {.kind = protocol::FeedRequest::Kind::kCredit,
           .prefix = prefix,
-          .received = received_,
-          .max_age = delay(),
-          .window = window()};
+          .received_pages = pages_received_,
+          .max_age = batching_delay(),
+          .window_bytes = window_bytes()};
 }
 
-Duration Credits::delay() const { return urgent_ ? Duration() : kRelaxedDelay; }
+Duration FeedCredits::batching_delay() const {
+  return is_urgent_ ? Duration() : kIdleBatchingDelay;
+}
 
-uint64_t Credits::window() const {
-  const uint64_t window = kWindowGain * std::max(bytes_now_, bytes_before_);
-  return window > protocol::kFeedWindow ? std::min(window, protocol::kMaxFeedWindow) : 0;
+uint64_t FeedCredits::window_bytes() const {
+  const uint64_t window =
+      kWindowGrowthFactor * std::max(current_period_bytes_, previous_period_bytes_);
+  return window > protocol::kDefaultFeedWindowBytes
+             ? std::min(window, protocol::kMaxFeedWindowBytes)
+             : 0;
 }
 
 }  // namespace tidemark::replica

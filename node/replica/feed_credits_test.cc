@@ -8,45 +8,45 @@ namespace tidemark::replica {
 namespace {
 
 TEST(FeedCredits, CoverARoundTripAndAreRenewedInBatches) {
-  Credits credits;
+  FeedCredits credits;
   const Duration round_trip = Duration::Millis(10);
-  EXPECT_EQ(credits.TakeDue(round_trip, false), 20 + 47);
+  EXPECT_EQ(credits.TakeDueCredits(round_trip, false), 20 + 47);
   for (int page = 1; page <= 64; ++page) {
-    credits.Received(Time(), 1, round_trip);
-    EXPECT_EQ(credits.TakeDue(round_trip, false), page % 32 == 0 ? 32 : 0);
+    credits.OnPageReceived(Time(), 1, round_trip);
+    EXPECT_EQ(credits.TakeDueCredits(round_trip, false), page % 32 == 0 ? 32 : 0);
   }
 }
 
 TEST(FeedCredits, NeverExceedTheLimitOfTheUpstream) {
-  Credits credits;
-  EXPECT_EQ(credits.TakeDue(Duration::Millis(900), false), protocol::kMaxFeedCredits - 1);
-  EXPECT_EQ(credits.TakeDue(Duration(), true), 0);
-  credits.Received(Time(), 1, Duration());
-  EXPECT_EQ(credits.TakeDue(Duration(), true), 1);
+  FeedCredits credits;
+  EXPECT_EQ(credits.TakeDueCredits(Duration::Millis(900), false), protocol::kMaxFeedCredits - 1);
+  EXPECT_EQ(credits.TakeDueCredits(Duration(), true), 0);
+  credits.OnPageReceived(Time(), 1, Duration());
+  EXPECT_EQ(credits.TakeDueCredits(Duration(), true), 1);
 }
 
 TEST(FeedCredits, AreAlsoSentToAcknowledgeOrToHurry) {
-  Credits credits;
-  credits.TakeDue(Duration::Millis(100), false);
+  FeedCredits credits;
+  credits.TakeDueCredits(Duration::Millis(100), false);
   for (int page = 1; page <= 4; ++page) {
-    credits.Received(Time(), protocol::kMinFeedWindow / 4, Duration());
-    EXPECT_EQ(credits.TakeDue(Duration(), false), 1 - page % 2);
+    credits.OnPageReceived(Time(), protocol::kMinFeedWindowBytes / 4, Duration());
+    EXPECT_EQ(credits.TakeDueCredits(Duration(), false), 1 - page % 2);
   }
-  EXPECT_EQ(credits.TakeDue(Duration(), true), 1);
-  EXPECT_EQ(credits.TakeDue(Duration(), true), 0);
+  EXPECT_EQ(credits.TakeDueCredits(Duration(), true), 1);
+  EXPECT_EQ(credits.TakeDueCredits(Duration(), true), 0);
 }
 
 TEST(FeedCredits, AskForFourTimesWhatARecentRoundTripHasBrought) {
-  Credits credits;
+  FeedCredits credits;
   const auto window_after = [&](int64_t at_us, size_t bytes) {
-    credits.Received(Time{at_us}, bytes, Duration{100});
-    return credits.window();
+    credits.OnPageReceived(Time{at_us}, bytes, Duration{100});
+    return credits.window_bytes();
   };
   EXPECT_EQ(window_after(0, 1 << 18), 0);
   EXPECT_EQ(window_after(99, 1 << 18), 2 << 20);
   EXPECT_EQ(window_after(100, 1), 2 << 20);
   EXPECT_EQ(window_after(200, 1), 0);
-  EXPECT_EQ(window_after(200, 5 << 20), protocol::kMaxFeedWindow);
+  EXPECT_EQ(window_after(200, 5 << 20), protocol::kMaxFeedWindowBytes);
 }
 
 }  // namespace

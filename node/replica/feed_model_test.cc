@@ -19,9 +19,9 @@ class FeedModel {
  public:
   explicit FeedModel(uint64_t seed) : random_(seed) {
     state_.BeginTerm(1, 1, 7);
-    state_.Configure(1, 9, {.answer = 200});  // so a page loads three keys
-    state_.ReachLevel(2);
-    state_.Apply(2, protocol::Command{.operation = protocol::OpenWriter{"n1", 1, 1}});
+    state_.Configure(1, 9, {.answer_bytes = 200});  // so a page loads three keys
+    state_.RaiseLevel(2);
+    state_.Apply(2, protocol::Command{.operation = protocol::RegisterWriter{"n1", 1, 1}});
     tiers_[0].store.set_keyspace(&state_);
     tiers_[1].prefix = OneIn(2) ? "" : R"("b")";
     tiers_[2].prefix = OneIn(2) ? tiers_[1].prefix : R"("b1")";
@@ -38,7 +38,7 @@ class FeedModel {
     }
     for (Tier* const tier : {&tiers_[1], &tiers_[2]}) {
       for (int page = 0; page < 30; ++page) Pull(tier);
-      ASSERT_TRUE(tier->copy->loaded());
+      ASSERT_TRUE(tier->copy->is_loaded());
       EXPECT_EQ(tier->copy->position()->index, state_.last_applied());
     }
   }
@@ -46,15 +46,15 @@ class FeedModel {
  private:
   struct Tier {
     std::string prefix;
-    std::unique_ptr<Copy> copy = std::make_unique<Copy>();
+    std::unique_ptr<LocalCopy> copy = std::make_unique<LocalCopy>();
     bool subscribed = false;
     bool takes_deltas = false;
     Options options;
     server::StoreView store{nullptr};
     server::ChangeHistory changes{1 << 20};
-    server::AnswerBudget budget{SIZE_MAX, true};
+    server::ReplyBudget budget{SIZE_MAX, true};
     std::vector<protocol::Reply> replies;
-    server::LinkShare share{&store};
+    server::LinkThrottle share{&store};
     Freshness freshness{&options, &store, Incarnation(1), &share};
     server::Feeds feeds{
         "", &store, &changes, {&budget, server::RequestClass::kFeed, &replies}, &freshness};
@@ -90,12 +90,13 @@ class FeedModel {
       state_.BeginTerm(index, index, 7);
     } else {
       protocol::Command command{.operation = DrawOperation()};
-      if (!std::holds_alternative<protocol::Tick>(command.operation))
+      if (!std::holds_alternative<protocol::Tick>(command.operation)) {
         command.id = {2, index, index};
+      }
       state_.Apply(index, command);
       tiers_[0].changes.Add(std::move(command.operation), state_);
     }
-    tiers_[0].store.set_applied(Index(index));
+    tiers_[0].store.set_applied_index(Index(index));
     shown_[index] = ItemsOf(state_);
   }
 
@@ -103,64 +104,65 @@ class FeedModel {
     std::vector<protocol::PageItem> items;
     for (const kv::Item* const item : keyspace.data().Select({}, 99)) {
       items.push_back(
-          {std::string(item->key()), std::string(item->text()), keyspace.MetaOf(*item)});
+          {std::string(item->key()), std::string(item->value()), keyspace.MetaOf(*item)});
     }
     return items;
   }
 
   static void Drop(Tier* tier) {
-    tier->copy = std::make_unique<Copy>();
+    tier->copy = std::make_unique<LocalCopy>();
     tier->subscribed = false;
   }
 
   // Takes one page, if there is one.
   void Pull(Tier* tier) {
     Tier& above = tier[-1];
-    if (&above != &tiers_[0] && !above.copy->loaded()) return;
-    const Copy& copy = *tier->copy;
+    if (&above != &tiers_[0] && !above.copy->is_loaded()) return;
+    const LocalCopy& copy = *tier->copy;
     if (!std::exchange(tier->subscribed, true)) {
       tier->takes_deltas = !OneIn(4);
       above.feeds.Add({}, {.prefix = tier->prefix,
                            .since = copy.position(),
-                           .resumes = copy.position().has_value(),
-                           .loads = !copy.loaded(),
-                           .after = copy.loaded_to(),
-                           .deltas = tier->takes_deltas});
+                           .is_resuming = copy.position().has_value(),
+                           .is_loading = !copy.is_loaded(),
+                           .after_key = copy.last_loaded_key(),
+                           .accepts_deltas = tier->takes_deltas});
     }
-    above.feeds.Add(
-        {},
-        {.kind = protocol::FeedRequest::Kind::kCredit, .prefix = tier->prefix, .received = 9'999});
+    above.feeds.Add({}, {.kind = protocol::FeedRequest::Kind::kCredit,
+                         .prefix = tier->prefix,
+                         .received_pages = 9'999});
     above.replies.clear();
     above.store.set_now(above.store.now() + Duration::Millis(1));
-    above.feeds.Advance();
+    above.feeds.SendDueReplies();
     if (above.replies.empty()) return;
-    if (const auto* const page = std::get_if<protocol::FeedOk>(&above.replies[0].body))
+    if (const auto* const page = std::get_if<protocol::FeedOk>(&above.replies[0].body)) {
       return Take(*page, tier);
-    EXPECT_LT(copy.position().value().index, above.changes.horizon());
+    }
+    EXPECT_LT(copy.position().value().index, above.changes.compacted_index());
     Drop(tier);
   }
 
   void Take(const protocol::FeedOk& page, Tier* tier) {
-    Copy& copy = *tier->copy;
-    const bool loads = !copy.loaded();
+    LocalCopy& copy = *tier->copy;
+    const bool loads = !copy.is_loaded();
     const protocol::LogIndex index = page.position.index;
     EXPECT_TRUE(tier->takes_deltas ||
-                std::ranges::none_of(page.changes, &protocol::FeedChange::base));
+                std::ranges::none_of(page.changes, &protocol::FeedChange::base_mod_index));
     ASSERT_EQ(copy.Apply(page, loads ? nullptr : &tier->changes), absl::OkStatus());
-    if (loads) tier->changes.BeginAfter(index);
+    if (loads) tier->changes.ResetAfter(index);
     tier->store.set_keyspace(&copy);
-    tier->store.set_applied(Index(index));
+    tier->store.set_applied_index(Index(index));
 
     std::vector<protocol::PageItem> expected = shown_.at(index);
     std::erase_if(expected, [&](const protocol::PageItem& item) {
       if (!tier->prefix.empty() && !protocol::HasKeyPrefix(item.key, tier->prefix)) return true;
-      return !copy.loaded() && item.key > copy.loaded_to() && !copy.data().Get(item.key);
+      return !copy.is_loaded() && item.key > copy.last_loaded_key() && !copy.data().Get(item.key);
     });
     EXPECT_TRUE(ItemsOf(copy) == expected) << "at index " << index;
     if (loads) return;
-    const std::unique_ptr<Copy> clone = copy.Clone();
+    const std::unique_ptr<LocalCopy> clone = copy.Clone();
     EXPECT_TRUE(ItemsOf(*clone) == expected && clone->limits() == state_.limits() &&
-                clone->loaded());
+                clone->is_loaded());
     EXPECT_EQ(ChangesOf(*tier, tier->prefix, page), ChangesOf(tiers_[0], tier->prefix, page));
   }
 
@@ -169,13 +171,14 @@ class FeedModel {
                                const protocol::FeedOk& fed) {
     std::string text;
     size_t visited = 0;
-    for (protocol::LogIndex after = fed.after; after < fed.position.index;) {
-      const protocol::ChangePage page =
-          tier.changes.Page({.prefix = prefix, .keys_only = !prefix.empty()}, after,
-                            tier.store.keyspace(), tier.store.applied().value(), &visited);
+    for (protocol::LogIndex after = fed.after_index; after < fed.position.index;) {
+      const protocol::ChangePage page = tier.changes.ReadPage(
+          {.prefix = prefix, .keys_only = !prefix.empty()}, after, tier.store.keyspace(),
+          tier.store.applied_index().value(), &visited);
       for (const protocol::Change& one : page.changes) {
-        if (one.index <= fed.position.index)
+        if (one.index <= fed.position.index) {
           ConcatTo(&text, one.index, ":", static_cast<int>(one.kind), one.key, one.value, " ");
+        }
       }
       after = page.since.index;
     }

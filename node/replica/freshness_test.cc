@@ -22,44 +22,46 @@ std::optional<protocol::Staleness> StaleMarkOf(const Reply& reply) {
 
 class ReplicaFreshness : public ReplicaFixture {
  protected:
-  ReplicaFreshness() { StartReady({.name = "r1", .upstreams = {"n2"}}); }
+  ReplicaFreshness() { StartAndAwaitReady({.name = "r1", .upstreams = {"n2"}}); }
   int64_t AgeMs(const NodeId& name) { return StatisticsOf(name).age.value().ToMillis(); }
 };
 
 TEST_F(ReplicaFreshness, ReadsWithTheUsualBoundNeverWaitAlongAChain) {
-  StartReady({.name = "r2", .upstreams = {"r1"}});
-  StartReady({.name = "r3", .upstreams = {"r2"}});
+  StartAndAwaitReady({.name = "r2", .upstreams = {"r1"}});
+  StartAndAwaitReady({.name = "r3", .upstreams = {"r2"}});
   for (int i = 0; i < 50; ++i) {
     fleet_.Advance(70);
-    ASSERT_EQ(ServerOf(AskNow("r3", ReadOf("x", Within(1'000)))), "r3");
+    ASSERT_EQ(ServedBy(AskNow("r3", ReadOf("x", StalenessWithin(1'000)))), "r3");
   }
 }
 
 TEST_F(ReplicaFreshness, AShortBoundMakesTheChainRenewItsFreshness) {
-  StartReady({.name = "r2", .upstreams = {"r1"}});
+  StartAndAwaitReady({.name = "r2", .upstreams = {"r1"}});
   fleet_.Advance(100);
-  const protocol::ReadBounds bounds = Within(1, protocol::IfBehind::kWait);
-  EXPECT_EQ(ServerOf(Await(Send("r2", ReadOf("x", bounds)), 20)), "r2");
+  const protocol::ReadBounds bounds = StalenessWithin(1, protocol::IfBehind::kWait);
+  EXPECT_EQ(ServedBy(AwaitReply(Send("r2", ReadOf("x", bounds)), 20)), "r2");
 }
 
 TEST_F(ReplicaFreshness, AnAnswerThatWasLongUnderWayIsOld) {
   const Time until = fleet_.now() + Duration::Millis(1'200);
   bool has_one = false;
-  fleet_.on_reply = [&](const Ends&, Reply* reply) {
+  fleet_.on_reply = [&](const ConnectionEnds&, Reply* reply) {
     return !Is<FreshnessOk>(*reply) || !std::exchange(has_one, true);
   };
-  fleet_.holds = [&](const Ends&, const Reply&) { return fleet_.now() < until; };
+  fleet_.should_hold_reply = [&](const ConnectionEnds&, const Reply&) {
+    return fleet_.now() < until;
+  };
   fleet_.Advance(1'210);
   EXPECT_GT(AgeMs("r1"), 900);
 }
 
 TEST_F(ReplicaFreshness, PagesProveNothing) {
-  fleet_.on_reply = [](const Ends&, Reply* reply) { return !Is<FreshnessOk>(*reply); };
+  fleet_.on_reply = [](const ConnectionEnds&, Reply* reply) { return !Is<FreshnessOk>(*reply); };
   fleet_.Advance(1'000);
-  ASSERT_TRUE(AwaitCovered("r1", Set("x", "1")));
+  ASSERT_TRUE(AwaitCopyIncludes("r1", Set("x", "1")));
   EXPECT_GT(AgeMs("r1"), 1'000);
-  EXPECT_EQ(ServerOf(Ask("r1", ReadOf("x", Within(1'000)))), "n2");
-  const Reply local = Ask("r1", ReadOf("x", Within(1'000, protocol::IfBehind::kWait)));
+  EXPECT_EQ(ServedBy(Ask("r1", ReadOf("x", StalenessWithin(1'000)))), "n2");
+  const Reply local = Ask("r1", ReadOf("x", StalenessWithin(1'000, protocol::IfBehind::kWait)));
   EXPECT_EQ(AsError(local.body).reason, Reason::kStale);
 }
 
@@ -67,44 +69,46 @@ TEST_F(ReplicaFreshness, ATenthOfTheBoundIsLeftForClockDrift) {
   KillNodes();
   const auto is_served_at = [&](int64_t age_ms, const protocol::RequestBody& read) {
     EXPECT_TRUE(fleet_.AdvanceUntil([&] { return AgeMs("r1") == age_ms; }));
-    return ServerOf(AskNow("r1", read)) == "r1";
+    return ServedBy(AskNow("r1", read)) == "r1";
   };
-  EXPECT_TRUE(is_served_at(899, ReadOf("x", Within(1'000))));
-  EXPECT_FALSE(is_served_at(901, ReadOf("x", Within(1'000))));
-  EXPECT_NE(WhyNotReady("r1"), "");
+  EXPECT_TRUE(is_served_at(899, ReadOf("x", StalenessWithin(1'000))));
+  EXPECT_FALSE(is_served_at(901, ReadOf("x", StalenessWithin(1'000))));
+  EXPECT_NE(NotReadyReason("r1"), "");
   EXPECT_TRUE(is_served_at(1'799, ReadOf("x", OrStale(Duration::Millis(2'000)))));
   EXPECT_FALSE(is_served_at(1'801, ReadOf("x", OrStale(Duration::Millis(2'000)))));
 }
 
 TEST_F(ReplicaFreshness, ANewCopyDoesNotInheritTheFreshnessOfADroppedOne) {
-  const Fleet::Cluster::Copy disks = cluster_.CopyDisks();
-  ASSERT_TRUE(AwaitCovered("r1", Set("x", "1")));
-  fleet_.on_reply = [](const Ends&, Reply* reply) { return !Is<FreshnessOk>(*reply); };
+  const Fleet::Cluster::DiskCopies disks = cluster_.CopyDisks();
+  ASSERT_TRUE(AwaitCopyIncludes("r1", Set("x", "1")));
+  fleet_.on_reply = [](const ConnectionEnds&, Reply* reply) { return !Is<FreshnessOk>(*reply); };
   Restore(disks);
-  ASSERT_TRUE(fleet_.AdvanceUntil([&] { return StatisticsOf("r1").loads == 2; }));
+  ASSERT_TRUE(fleet_.AdvanceUntil([&] { return StatisticsOf("r1").completed_loads == 2; }));
   EXPECT_EQ(StatisticsOf("r1").age, std::nullopt);
-  EXPECT_NE(ServerOf(Ask("r1", ReadOf("x", Within(600'000)))), "r1");
+  EXPECT_NE(ServedBy(Ask("r1", ReadOf("x", StalenessWithin(600'000)))), "r1");
 }
 
 TEST_F(ReplicaFreshness, AnAnswerCountsOnlyWhenTheCopyCoversItsPosition) {
-  fleet_.on_reply = [](const Ends&, Reply* reply) { return !Is<protocol::FeedOk>(*reply); };
+  fleet_.on_reply = [](const ConnectionEnds&, Reply* reply) {
+    return !Is<protocol::FeedOk>(*reply);
+  };
   Set("x", "1");
   fleet_.Advance(1'200);
-  EXPECT_EQ(Listed(Ask("r1", ReadOf("x", Within(1'000))).body), "1");
-  EXPECT_EQ(StatisticsOf("r1").lag, 1u);
+  EXPECT_EQ(FormatItems(Ask("r1", ReadOf("x", StalenessWithin(1'000))).body), "1");
+  EXPECT_EQ(StatisticsOf("r1").lag_entries, 1u);
 }
 
 TEST_F(ReplicaFreshness, ACycleNeverLooksFresh) {
-  StartReady({.name = "r2", .upstreams = {"n3", "r3"}});
-  StartReady({.name = "r3", .upstreams = {"r2"}});
+  StartAndAwaitReady({.name = "r2", .upstreams = {"n3", "r3"}});
+  StartAndAwaitReady({.name = "r3", .upstreams = {"r2"}});
   fleet_.Kill("n3");
   for (int seconds = 1; seconds <= 10; ++seconds) {
     fleet_.Advance(1'000);
     EXPECT_GE(AgeMs("r2"), seconds * 1'000);
     EXPECT_GE(AgeMs("r3"), seconds * 1'000);
   }
-  EXPECT_TRUE(Has(fleet_.log("r2"), "the upstream r3 is itself fed by this replica"));
-  EXPECT_EQ(AsError(Ask("r3", ReadOf("x", Within(1'000))).body).reason, Reason::kStale);
+  EXPECT_TRUE(HasSubstring(fleet_.log("r2"), "the upstream r3 is itself fed by this replica"));
+  EXPECT_EQ(AsError(Ask("r3", ReadOf("x", StalenessWithin(1'000))).body).reason, Reason::kStale);
 }
 
 TEST_F(ReplicaFreshness, InAnOutageOnlyTheFirstStaleReadWaits) {
@@ -114,11 +118,11 @@ TEST_F(ReplicaFreshness, InAnOutageOnlyTheFirstStaleReadWaits) {
   KillNodes();
   const int64_t first = Send("r1", read, token);
   fleet_.Advance(900);
-  EXPECT_EQ(fleet_.Answer(first), nullptr) << "it may still be an election";
-  EXPECT_TRUE(StaleMarkOf(Await(first, 200)));
+  EXPECT_EQ(fleet_.FindReply(first), nullptr) << "it may still be an election";
+  EXPECT_TRUE(StaleMarkOf(AwaitReply(first, 200)));
   fleet_.Advance(10'000);
   const Reply later = AskNow("r1", read, token);
-  EXPECT_EQ(Listed(later.body), "0");
+  EXPECT_EQ(FormatItems(later.body), "0");
   ASSERT_TRUE(StaleMarkOf(later));
   EXPECT_GT(StaleMarkOf(later)->age, Duration::Millis(11'000));
 
@@ -126,7 +130,7 @@ TEST_F(ReplicaFreshness, InAnOutageOnlyTheFirstStaleReadWaits) {
   ASSERT_TRUE(AwaitReady("r1"));
   fleet_.Advance(1'000);
   const Reply after = Ask("r1", read, token);
-  EXPECT_EQ(Listed(after.body), "0");
+  EXPECT_EQ(FormatItems(after.body), "0");
   EXPECT_FALSE(StaleMarkOf(after));
 }
 
@@ -137,11 +141,13 @@ TEST_F(ReplicaFreshness, AReadThatFindsOutAboutAnOutageGetsTheStaleAnswer) {
   fleet_.Advance(2'000);
   // The last question that is answered has left just before the read, and the next one after it.
   int64_t last = 0;
-  fleet_.on_request = [&](const Ends&, const protocol::ClientRequest& request) {
-    if (last == 0 && IsQuery(request)) last = request.from.request;
+  fleet_.on_request = [&](const ConnectionEnds&, const protocol::ClientRequest& request) {
+    if (last == 0 && IsFreshnessQuery(request)) last = request.from.msg_id;
   };
   ASSERT_TRUE(fleet_.AdvanceUntil([&] { return last != 0; }));
-  fleet_.holds = [&](const Ends&, const Reply& reply) { return reply.to.request > last; };
+  fleet_.should_hold_reply = [&](const ConnectionEnds&, const Reply& reply) {
+    return reply.to.msg_id > last;
+  };
   fleet_.Advance(3);
   EXPECT_TRUE(StaleMarkOf(Ask("r1", ReadOf("x", bounds))));
 }
@@ -149,7 +155,7 @@ TEST_F(ReplicaFreshness, AReadThatFindsOutAboutAnOutageGetsTheStaleAnswer) {
 TEST_F(ReplicaFreshness, AReadThatPrefersTheLeaderGetsTheStaleAnswerToo) {
   protocol::RywReadRequest read = ReadOf("x", OrStale(protocol::kAnyAge));
   read.prefer_follower = false;
-  EXPECT_EQ(ServerOf(Ask("r1", read)), "n1");
+  EXPECT_EQ(ServedBy(Ask("r1", read)), "n1");
   KillNodes();
   fleet_.Advance(2'000);
   EXPECT_TRUE(StaleMarkOf(AskNow("r1", read)));
@@ -164,14 +170,14 @@ TEST_F(ReplicaFreshness, AnOutageRelaxesNothingButTheBound) {
   const auto reason = [&](protocol::RequestBody body, const Token& token = {}) {
     return AsError(Ask("r1", std::move(body), token).body).reason;
   };
-  EXPECT_EQ(Listed(AskNow("r1", ReadOf("x", any)).body), "0");
+  EXPECT_EQ(FormatItems(AskNow("r1", ReadOf("x", any)).body), "0");
   EXPECT_EQ(reason(ReadOf("x", any), ahead), Reason::kNoLeader);
   EXPECT_EQ(reason(ReadOf("x", OrStale(protocol::kAnyAge, 0))), Reason::kNoLeader);
-  EXPECT_EQ(reason(ReadOf("x", Within(1'000))), Reason::kStale);
+  EXPECT_EQ(reason(ReadOf("x", StalenessWithin(1'000))), Reason::kStale);
   EXPECT_EQ(reason(ReadOf("x", OrStale(Duration::Millis(4'000)))), Reason::kStale);
-  EXPECT_EQ(reason(ChangesOf("", std::nullopt, 0, any)), Reason::kStale);
-  EXPECT_EQ(WhyNotReady("r1", any), "");
-  EXPECT_TRUE(Has(WhyNotReady("r1"), "cannot show that its copy is fresh"));
+  EXPECT_EQ(reason(ChangesRequestFor("", std::nullopt, 0, any)), Reason::kStale);
+  EXPECT_EQ(NotReadyReason("r1", any), "");
+  EXPECT_TRUE(HasSubstring(NotReadyReason("r1"), "cannot show that its copy is fresh"));
 }
 
 TEST_F(ReplicaFreshness, ACopyThatWasNeverFreshHasAnUnknownAge) {

@@ -17,12 +17,12 @@
 
 namespace tidemark::replica {
 
-class Copy;
+class LocalCopy;
 
 // Identifies a connection to an upstream. Ids start at 1 and are never reused.
 using ConnectionId = uint64_t;
 
-// A reply from an upstream. `reply.to.request` is the id of the request that it answers. Pass each
+// A reply from an upstream. `reply.to.msg_id` is the id of the request that it answers. Pass each
 // connection's replies to the replica in order.
 struct UpstreamReply {
   ConnectionId connection = 0;
@@ -34,7 +34,7 @@ struct UpstreamReply {
 // reply.
 struct ConnectionLost {
   ConnectionId connection = 0;
-  std::string why;
+  std::string reason;
   bool access_denied = false;  // the upstream has refused the replica's access token
   bool overloaded = false;     // the upstream closed the connection due to overload
 };
@@ -45,8 +45,8 @@ struct BytesArrived {
 };
 
 // The DNS result for an entry of Options::upstreams, with at least one address.
-struct Resolved {
-  size_t upstream = 0;
+struct HostResolved {
+  size_t upstream_index = 0;
   std::vector<std::string> addresses;
 };
 
@@ -54,19 +54,20 @@ struct Resolved {
 struct SigningOff {};
 // Tells the replica to end all long polls, because it will stop once its clients are answered.
 struct Draining {};
-// Tells the replica that it is about to stop. Each open request is answered as if it had timed out.
+// Tells the replica that it is about to stop. Each pending request is answered as if it had timed
+// out.
 struct Stopping {};
 
 using Input = std::variant<protocol::ClientRequest, UpstreamReply, ConnectionLost, BytesArrived,
-                           Resolved, SigningOff, Draining, Stopping, server::ClientLeft>;
+                           HostResolved, SigningOff, Draining, Stopping, server::ClientLeft>;
 
 struct Connect {
   ConnectionId connection = 0;
-  size_t upstream = 0;  // an index into Options::upstreams
-  std::string address;  // a resolved address, or empty if there is none
+  size_t upstream_index = 0;  // an index into Options::upstreams
+  std::string address;        // a resolved address, or empty if there is none
 };
 
-// A request to send to an upstream, with its id in `request.from.request`. Send it at most once,
+// A request to send to an upstream, with its id in `request.from.msg_id`. Send it at most once,
 // after the connection is open and authenticated.
 struct UpstreamRequest {
   ConnectionId connection = 0;
@@ -75,13 +76,13 @@ struct UpstreamRequest {
 
 struct Event {
   enum class Kind {
-    kFollows,        // the replica receives changes from an upstream
+    kFollowing,      // the replica receives changes from an upstream
     kLoaded,         // a full copy has been loaded
     kUpstreamLost,   // an upstream or connection was dropped, perhaps temporarily
     kCopyDropped,    // for example, because of lost history or a shortage of memory
     kMisconfigured,  // an upstream is unusable until the operator acts
   };
-  Kind kind = Kind::kFollows;
+  Kind kind = Kind::kFollowing;
   std::string text;  // may contain texts from the upstream
 };
 
@@ -95,7 +96,7 @@ struct Output {
   std::vector<Event> events;
   // Old copies of the data. The caller frees them on another thread, so as not to block the event
   // loop.
-  std::vector<std::shared_ptr<Copy>> discarded;
+  std::vector<std::shared_ptr<LocalCopy>> discarded_copies;
   // When Step must be called next, unless an input arrives first.
   Time deadline = Time::Never();
 };
@@ -108,13 +109,13 @@ class OutputPort {
 
   void BeginStep(Time now) {
     now_ = now;
-    auto& [connects, requests, closes, replies, events, discarded, deadline] = out_;
+    auto& [connects, requests, closes, replies, events, discarded_copies, deadline] = out_;
     connects.clear();
     requests.clear();
     closes.clear();
     replies.clear();
     events.clear();
-    discarded.clear();
+    discarded_copies.clear();
     deadline = Time::Never();
   }
   Time now() const { return now_; }
@@ -129,31 +130,32 @@ class OutputPort {
     return now_ >= time;
   }
 
-  ConnectionId Open(size_t upstream, const std::string& address) {
-    return out_.connects.emplace_back(Connect{++connections_, upstream, address}).connection;
+  ConnectionId OpenConnection(size_t upstream_index, const std::string& address) {
+    return out_.connects.emplace_back(Connect{++last_connection_id_, upstream_index, address})
+        .connection;
   }
   // Queues `request`, and returns its unique id, which the reply will carry.
   int64_t Send(ConnectionId connection, protocol::ClientRequest request) {
-    request.from = {"", ++requests_, request.from.in_session};
+    request.from = {"", ++last_request_id_, request.from.has_session};
     out_.requests.push_back({connection, std::move(request)});
-    return requests_;
+    return last_request_id_;
   }
   // Closes `*connection` and sets it to zero. Does nothing if it is zero already.
   void Close(ConnectionId* connection) {
     if (*connection != 0) out_.closes.push_back(std::exchange(*connection, 0));
   }
-  void Report(Event::Kind kind, std::string text) {
+  void ReportEvent(Event::Kind kind, std::string text) {
     out_.events.push_back({kind, std::move(text)});
   }
-  void Discard(std::shared_ptr<Copy> copy) {
-    if (copy != nullptr) out_.discarded.push_back(std::move(copy));
+  void DiscardCopy(std::shared_ptr<LocalCopy> copy) {
+    if (copy != nullptr) out_.discarded_copies.push_back(std::move(copy));
   }
 
  private:
   Output& out_;
   Time now_;
-  ConnectionId connections_ = 0;
-  int64_t requests_ = 0;
+  ConnectionId last_connection_id_ = 0;
+  int64_t last_request_id_ = 0;
 };
 
 }  // namespace tidemark::replica

@@ -22,13 +22,13 @@ namespace tidemark::replica {
 struct LazyReport {
   struct OutdatedRead {
     std::string key;
-    Index need;  // the index of the read's token; zero for a new session
-    protocol::LogIndex missed = 0;
+    Index min_index;  // the index of the read's token; zero for a new session
+    protocol::LogIndex missed_index = 0;
   };
-  std::deque<OutdatedRead> latest;
-  uint64_t outdated = 0;
-  uint64_t without_token = 0;
-  uint64_t expired = 0;  // reads that were outdated only in that they returned an expired key
+  std::deque<OutdatedRead> latest_reads;
+  uint64_t outdated_count = 0;
+  uint64_t without_token_count = 0;
+  uint64_t expired_count = 0;  // reads that were outdated only in that they returned an expired key
 
   std::string ToText(const NodeId& replica) const;
 };
@@ -40,36 +40,37 @@ class LazyCopy {
 
   // Resets the deliberately outdated state to a clone of `current`, the replica's up-to-date data.
   // `current` may be null, and must stay valid until the next call.
-  void Follow(const Copy* current);
-  // Notes that the replica's current copy includes all writes acknowledged before `time`.
-  void NoteFreshAsOf(std::optional<Time> time) { fresh_as_of_ = time; }
+  void ResetTo(const LocalCopy* current);
+  // Records that the replica's current copy includes all writes acknowledged before `time`.
+  void RecordFreshAsOf(std::optional<Time> time) { fresh_as_of_ = time; }
   // Queues `page`, which was just applied to the replica's current copy.
-  void Queue(const protocol::FeedOk& page);
+  void EnqueuePage(const protocol::FeedOk& page);
 
-  // Advances the deliberately outdated state to log index `need`, and returns it to serve `read`.
-  // Returns null, and applies nothing, if that state might lack a write that was acknowledged
-  // before the time `oldest`. REQUIRES: the replica's up-to-date data could answer the read.
-  const server::StoreView* StateFor(const protocol::RequestBody& read, Index need,
-                                    std::optional<Time> oldest);
-  Index applied() const { return view_.applied(); }
+  // Advances the deliberately outdated state to log index `min_index`, and returns it to serve
+  // `read`. Returns null, and applies nothing, if that state might lack a write that was
+  // acknowledged before the time `min_fresh_as_of`. REQUIRES: the replica's up-to-date data could
+  // answer the read.
+  const server::StoreView* StateForRead(const protocol::RequestBody& read, Index min_index,
+                                        std::optional<Time> min_fresh_as_of);
+  Index applied_index() const { return view_.applied_index(); }
   LazyReport& report() { return report_; }
 
  private:
-  struct Queued {
+  struct QueuedPage {
     protocol::FeedOk page;
     Time fresh_as_of;  // the state just before this page is fresh as of this time
     size_t bytes = 0;
   };
 
   void ApplyUpTo(protocol::LogIndex index);
-  void NoteIfOutdated(const protocol::RequestBody& read, Index need);
+  void RecordIfOutdated(const protocol::RequestBody& read, Index min_index);
 
   const size_t max_queued_bytes_;
-  const Copy* current_ = nullptr;
+  const LocalCopy* current_copy_ = nullptr;
   std::optional<Time> fresh_as_of_;
-  std::unique_ptr<Copy> copy_;
+  std::unique_ptr<LocalCopy> lagging_copy_;
   server::StoreView view_{nullptr};
-  std::deque<Queued> queue_;
+  std::deque<QueuedPage> queue_;
   size_t queued_bytes_ = 0;
   LazyReport report_;
 };

@@ -15,37 +15,39 @@
 
 namespace tidemark::replica {
 
-class Copy : public kv::Keyspace {
+class LocalCopy : public kv::Keyspace {
  public:
-  // Applies the upstream's next page of changes, and records them in `changes` unless that is null.
-  // An invalid page changes nothing and returns an error. The error is DataLoss if an append or TTL
-  // change does not fit the key's stored version or value. The data must then be reloaded.
-  absl::Status Apply(const protocol::FeedOk& page, server::ChangeHistory* changes);
+  // Applies the upstream's next page of changes, and records them in `change_history` unless that
+  // is null. An invalid page changes nothing and returns an error. The error is DataLoss if an
+  // append or TTL change does not fit the key's stored version or value. The data must then be
+  // reloaded.
+  absl::Status Apply(const protocol::FeedOk& page, server::ChangeHistory* change_history);
 
-  // Returns a deep copy. REQUIRES: loaded().
-  std::unique_ptr<Copy> Clone() const;
+  // Returns a deep copy. REQUIRES: is_loaded().
+  std::unique_ptr<LocalCopy> Clone() const;
 
   // The session token of the last log entry in this copy; nullopt before the first page.
   const std::optional<protocol::Session>& position() const { return position_; }
-  bool loaded() const { return loaded_; }
+  bool is_loaded() const { return is_loaded_; }
   // The last key that the initial load has delivered so far; empty if none.
-  const std::string& loaded_to() const { return loaded_to_; }
+  const std::string& last_loaded_key() const { return last_loaded_key_; }
   // Whether this copy includes the log entry that the token `session` names.
-  bool Covers(const protocol::Session& session) const {
-    return position_ && history_.Judge(session, position_->index) == protocol::Verdict::kHolds;
+  bool Includes(const protocol::Session& session) const {
+    return position_ &&
+           history_.ValidateToken(session, position_->index) == protocol::Verdict::kValid;
   }
 
  private:
-  absl::Status Check(const protocol::FeedOk& page, const kv::History& history) const;
-  absl::Status CheckDeltas(const protocol::FeedOk& page) const;
-  bool IsLoaded(std::string_view key) const;
+  absl::Status ValidatePage(const protocol::FeedOk& page, const kv::TermHistory& history) const;
+  absl::Status ValidateDeltas(const protocol::FeedOk& page) const;
+  bool IsKeyLoaded(std::string_view key) const;
   void ApplyDelta(const protocol::FeedChange& change);
   void Apply(const protocol::FeedChange& change);
   void Apply(const protocol::FeedTick& tick);
 
   std::optional<protocol::Session> position_;
-  bool loaded_ = false;
-  std::string loaded_to_;
+  bool is_loaded_ = false;
+  std::string last_loaded_key_;
 };
 
 }  // namespace tidemark::replica

@@ -30,10 +30,10 @@ struct Options {
   size_t max_open_requests = 32'768;
   size_t max_open_bytes = size_t{64} << 20;
   size_t max_waiting_changes = 16'384;
-  size_t answer_bytes_per_step = size_t{1} << 20;
+  size_t reply_bytes_per_step = size_t{1} << 20;
   size_t change_history_bytes = size_t{16} << 20;
   std::optional<uint64_t> max_feed_bytes;
-  bool lazy = false;  // serve the oldest state that a token allows; see lazy_copy.h
+  bool is_lazy = false;  // serve the oldest state that a token allows; see lazy_copy.h
 };
 
 }  // namespace tidemark::replica

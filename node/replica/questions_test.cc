@@ -9,8 +9,8 @@ namespace {
 
 class FreshnessQuestions : public ::testing::Test {
  protected:
-  using Finding = Freshness::Finding;
-  using enum server::Confirmation;
+  using Finding = Freshness::QueryResult;
+  using enum server::ConfirmationStatus;
 
   static Duration Ms(int64_t ms) { return Duration::Millis(ms); }
   static protocol::Session At(uint64_t index) { return {7, index, 1, 11}; }
@@ -18,9 +18,10 @@ class FreshnessQuestions : public ::testing::Test {
   // The copy is at index 10, and question 1 is open.
   FreshnessQuestions() {
     const protocol::FeedHeader header{.terms = {At(1)}};
-    EXPECT_TRUE(copy_.Apply({.after = 10, .position = At(10), .header = header}, nullptr).ok());
-    freshness_.Use(&upstream_);
-    freshness_.Advance();
+    EXPECT_TRUE(
+        copy_.Apply({.after_index = 10, .position = At(10), .header = header}, nullptr).ok());
+    freshness_.SetUpstream(&upstream_);
+    freshness_.MaybeSendQuery();
   }
 
   Time now() const { return store_.now(); }
@@ -29,7 +30,7 @@ class FreshnessQuestions : public ::testing::Test {
   int64_t Await() {
     const int64_t before = last();
     const Time start = now();
-    for (freshness_.Advance(); last() == before; freshness_.Advance()) {
+    for (freshness_.MaybeSendQuery(); last() == before; freshness_.MaybeSendQuery()) {
       if (freshness_.deadline() == Time::Never()) return -1;
       store_.set_now(freshness_.deadline());
     }
@@ -40,23 +41,23 @@ class FreshnessQuestions : public ::testing::Test {
     return std::get<protocol::FeedRequest>(out_.requests.back().request.body);
   }
   Finding Answer(int64_t number, protocol::FreshnessOk answer = {
-                                     .position = At(10), .age = Ms(0), .confirmed = true}) {
-    const Finding finding = freshness_.Answered(number, std::move(answer));
-    freshness_.TakeCovered(copy_);
+                                     .position = At(10), .age = Ms(0), .is_confirmed = true}) {
+    const Finding finding = freshness_.HandleReply(number, std::move(answer));
+    freshness_.OnCopyAdvanced(copy_);
     return finding;
   }
   void Reach(uint64_t index) {
     EXPECT_TRUE(copy_.Apply({copy_.position()->index, At(index)}, nullptr).ok());
-    freshness_.TakeCovered(copy_);
+    freshness_.OnCopyAdvanced(copy_);
   }
 
   Options options_;
-  Copy copy_;
+  LocalCopy copy_;
   server::StoreView store_{&copy_};
   Output out_;
   OutputPort port_{&out_};
   Upstream upstream_{0, "", &port_};
-  server::LinkShare share_{&store_};
+  server::LinkThrottle share_{&store_};
   Freshness freshness_{&options_, &store_, Incarnation(5), &share_};
 };
 
@@ -64,43 +65,43 @@ TEST_F(FreshnessQuestions, ComeFourTimesWithinTheBoundAndAtMostEightAreOpen) {
   for (const auto& [bound, ms] : {std::pair{1'000, 250}, {1, 10}, {9'000, 1'000}, {0, 1'000}}) {
     options_.max_staleness = Ms(bound);
     EXPECT_EQ(Await(), ms * 1'000);
-    EXPECT_TRUE(query().max_age == Ms(ms) && !query().confirm);
+    EXPECT_TRUE(query().max_age == Ms(ms) && !query().wants_confirmation);
   }
   for (int i = 0; i < 9; ++i) Await();
   EXPECT_EQ(last(), 8);
 }
 
 TEST_F(FreshnessQuestions, FollowTheSmallestBoundOfTheLastFiveSeconds) {
-  freshness_.Expect(Ms(8'000));
+  freshness_.KeepFreshFor(Ms(8'000));
   EXPECT_EQ(Await(), 250'000);
-  freshness_.Expect(Ms(100));
+  freshness_.KeepFreshFor(Ms(100));
   EXPECT_EQ(Await(), 25'000);
-  freshness_.Expect(Ms(100));
+  freshness_.KeepFreshFor(Ms(100));
   Pass(4'975);
-  freshness_.Expect(Ms(400));
+  freshness_.KeepFreshFor(Ms(400));
   Await();
   EXPECT_EQ(query().max_age, Ms(25));
   EXPECT_EQ(Await(), 250'000);
-  freshness_.Expect(Ms(400));
+  freshness_.KeepFreshFor(Ms(400));
   EXPECT_EQ(Await(), 100'000);
 }
 
 TEST_F(FreshnessQuestions, ComeEarlyOnlyForATimeThatNoneHasAskedFor) {
-  for (const int64_t ago : {30, 10, 20}) freshness_.WantFreshAsOf(now() - Ms(ago));
+  for (const int64_t ago : {30, 10, 20}) freshness_.RequestFreshAsOf(now() - Ms(ago));
   EXPECT_EQ(Await(), 1'000);
   EXPECT_EQ(query().max_age, Ms(11));
   const Time asked_for = now() - Ms(11);
-  freshness_.Confirm(freshness_.Arrival());
+  freshness_.ConfirmFreshAsOf(freshness_.CurrentStepTime());
   Await();
-  freshness_.WantFreshAsOf(asked_for);
+  freshness_.RequestFreshAsOf(asked_for);
   EXPECT_EQ(Await(), 250'000);
   Pass(40);
   Answer(last());
-  freshness_.WantFreshAsOf(now() - Ms(40));
+  freshness_.RequestFreshAsOf(now() - Ms(40));
   EXPECT_EQ(Await(), 210'000) << "the copy is that fresh";
-  freshness_.WantFreshAsOf(now());
+  freshness_.RequestFreshAsOf(now());
   EXPECT_EQ(Await(), 20'000) << "half a round trip";
-  freshness_.WantFreshAsOf(now());
+  freshness_.RequestFreshAsOf(now());
   Pass(900);
   Await();
   EXPECT_EQ(query().max_age, Ms(250));
@@ -108,62 +109,62 @@ TEST_F(FreshnessQuestions, ComeEarlyOnlyForATimeThatNoneHasAskedFor) {
 
 TEST_F(FreshnessQuestions, ForConfirmationsOverlapFourToAnAnswer) {
   const auto confirm = [&] {
-    EXPECT_EQ(freshness_.Confirm(freshness_.Arrival()), kPending);
-    freshness_.Confirm({now(), 1});
+    EXPECT_EQ(freshness_.ConfirmFreshAsOf(freshness_.CurrentStepTime()), kPending);
+    freshness_.ConfirmFreshAsOf({now(), 1});
     const int64_t us = Await();
-    EXPECT_TRUE(query().confirm);
+    EXPECT_TRUE(query().wants_confirmation);
     return us;
   };
   EXPECT_EQ(confirm(), 250);
   Pass(40);
-  Answer(2, {.confirmed = true});
+  Answer(2, {.is_confirmed = true});
   EXPECT_EQ(confirm(), 0);
   EXPECT_EQ(confirm(), 10'000);
   for (const int64_t number : {1, 3, 4}) Answer(number);
   EXPECT_EQ(confirm(), 0);
   EXPECT_EQ(Await(), 250'000);
-  EXPECT_FALSE(query().confirm);
+  EXPECT_FALSE(query().wants_confirmation);
 }
 
 TEST_F(FreshnessQuestions, ConfirmOnlyIfBothSidesSaySo) {
-  const server::StepTime arrival = freshness_.Arrival();
+  const server::StepTime arrival = freshness_.CurrentStepTime();
   Await();
   Answer(2);
   Answer(1, {At(10), Ms(0)});
-  EXPECT_EQ(freshness_.Confirm(arrival), kPending);
+  EXPECT_EQ(freshness_.ConfirmFreshAsOf(arrival), kPending);
   Await();
   Answer(3, {At(10), Ms(0)});
-  EXPECT_EQ(freshness_.Confirm(arrival), kUnavailable);
+  EXPECT_EQ(freshness_.ConfirmFreshAsOf(arrival), kUnavailable);
   for (const int64_t number : {4, 5}) {
     EXPECT_EQ(Await(), 250'000);
     Answer(number);
-    EXPECT_EQ(freshness_.Confirm(arrival), kConfirmed);
+    EXPECT_EQ(freshness_.ConfirmFreshAsOf(arrival), kConfirmed);
   }
 }
 
 TEST_F(FreshnessQuestions, AreAskedAgainAtANewUpstream) {
-  const server::StepTime arrival = freshness_.Arrival();
-  freshness_.Confirm(arrival);
-  freshness_.WantFreshAsOf(arrival.at);
+  const server::StepTime arrival = freshness_.CurrentStepTime();
+  freshness_.ConfirmFreshAsOf(arrival);
+  freshness_.RequestFreshAsOf(arrival.time);
   Await();
   Pass(2);
-  Answer(2, {.chain = {"above"}});
-  freshness_.Use(&upstream_);
-  EXPECT_FALSE(freshness_.Asked(1));
+  Answer(2, {.replica_chain = {"above"}});
+  freshness_.SetUpstream(&upstream_);
+  EXPECT_FALSE(freshness_.IsPendingQuery(1));
   EXPECT_EQ(freshness_.round_trip(), Duration());
-  EXPECT_EQ(freshness_.Confirm(arrival), kPending);
-  freshness_.WantFreshAsOf(arrival.at);
+  EXPECT_EQ(freshness_.ConfirmFreshAsOf(arrival), kPending);
+  freshness_.RequestFreshAsOf(arrival.time);
   EXPECT_EQ(Await(), 0);
-  EXPECT_TRUE(query().confirm && query().max_age == now() - arrival.at);
+  EXPECT_TRUE(query().wants_confirmation && query().max_age == now() - arrival.time);
   protocol::FreshnessOk own;
   freshness_.DescribeSource(&own);
-  EXPECT_EQ(own.chain.size(), 1);
-  freshness_.Use(&upstream_);
+  EXPECT_EQ(own.replica_chain.size(), 1);
+  freshness_.SetUpstream(&upstream_);
   Await();
   Answer(last());
-  freshness_.Use(&upstream_);
+  freshness_.SetUpstream(&upstream_);
   EXPECT_EQ(Await(), 0);
-  EXPECT_TRUE(freshness_.renews()) << "a move back has no gap";
+  EXPECT_TRUE(freshness_.is_renewing()) << "a move back has no gap";
 }
 
 TEST_F(FreshnessQuestions, ProveTheTimeOfTheQuestionLessTheAgeOnceTheCopyHasThePosition) {
@@ -175,9 +176,9 @@ TEST_F(FreshnessQuestions, ProveTheTimeOfTheQuestionLessTheAgeOnceTheCopyHasTheP
   Reach(12);
   Answer(1);
   EXPECT_EQ(freshness_.FreshAsOf(), Time() + Ms(470));
-  EXPECT_EQ(freshness_.index(), 12);
+  EXPECT_EQ(freshness_.fresh_index(), 12);
   Answer(5, {At(13), Ms(0)});
-  freshness_.Forget();
+  freshness_.Reset();
   Reach(13);
   EXPECT_FALSE(freshness_.FreshAsOf());
 }
@@ -186,12 +187,12 @@ TEST_F(FreshnessQuestions, OfALongLagKeepTheOldestAndTheNewestAnswers) {
   for (uint64_t index = 11; index <= 110; ++index, Await()) Answer(last(), {At(index), Ms(0)});
   for (const auto& [reached, proved] : {std::pair{11, 11}, {78, 42}, {79, 79}, {110, 110}}) {
     Reach(reached);
-    EXPECT_EQ(freshness_.index(), proved);
+    EXPECT_EQ(freshness_.fresh_index(), proved);
   }
 }
 
 TEST_F(FreshnessQuestions, RenewOnlyByAnAgeThatWasAskedFor) {
-  EXPECT_FALSE(freshness_.renews());
+  EXPECT_FALSE(freshness_.is_renewing());
   for (const std::optional<Duration> age :
        {std::optional<Duration>(), {Ms(-1)}, {protocol::kAnyAge}, {Ms(251)}}) {
     EXPECT_EQ(Answer(last(), {At(10), age}), Finding::kTooOld);
@@ -202,9 +203,9 @@ TEST_F(FreshnessQuestions, RenewOnlyByAnAgeThatWasAskedFor) {
   Await();
   Await();
   EXPECT_EQ(Answer(5, {At(10), Ms(250)}), Finding::kRenewed);
-  EXPECT_EQ(freshness_.unrenewed_since(), now() - Ms(250));
+  EXPECT_EQ(freshness_.waiting_since(), now() - Ms(250));
   Answer(7);
-  EXPECT_FALSE(freshness_.awaits_answer());
+  EXPECT_FALSE(freshness_.is_awaiting_reply());
 }
 
 TEST_F(FreshnessQuestions, MeasureTheRoundTripWithoutTheUpstreamsWait) {
@@ -212,30 +213,29 @@ TEST_F(FreshnessQuestions, MeasureTheRoundTripWithoutTheUpstreamsWait) {
     Await();
     Pass(ms);
     Answer(last(), {.waited = Ms(waited_ms)});
-    return std::vector{freshness_.round_trip().ToMillis(),
-                       freshness_.shortest_round_trip().ToMillis(),
+    return std::vector{freshness_.round_trip().ToMillis(), freshness_.min_round_trip().ToMillis(),
                        freshness_.late_after().ToMillis()};
   };
   using Figures = std::vector<int64_t>;
   EXPECT_EQ(answer_after(100, 20), (Figures{80, 80, 250}));
   EXPECT_EQ(answer_after(160, -5), (Figures{90, 80, 340}));
   EXPECT_EQ(answer_after(900, 5'000), (Figures{78, 0, 700}));
-  freshness_.Use(nullptr);
+  freshness_.SetUpstream(nullptr);
   EXPECT_EQ(freshness_.round_trip().ToMillis(), 78);
-  freshness_.Use(&upstream_);
+  freshness_.SetUpstream(&upstream_);
   EXPECT_EQ(answer_after(600, 0), (Figures{600, 600, 1'000}));
 }
 
 TEST_F(FreshnessQuestions, NameTheChainSoThatACycleProvesNothing) {
-  Answer(1, {.level = 3, .leader = "n2", .chain = {"above"}});
+  Answer(1, {.level = 3, .leader = "n2", .replica_chain = {"above"}});
   protocol::FreshnessOk own{At(10), Ms(0)};
   freshness_.DescribeSource(&own);
   EXPECT_TRUE(own.level == 3 && own.leader == "n2");
-  EXPECT_EQ(own.chain, (std::vector<std::string>{"0000000000000005", "above"}));
+  EXPECT_EQ(own.replica_chain, (std::vector<std::string>{"0000000000000005", "above"}));
   Await();
   EXPECT_EQ(Answer(2, own), Finding::kCycle);
   EXPECT_FALSE(freshness_.FreshAsOf());
-  EXPECT_FALSE(freshness_.IsCycle({.chain = {63, "above"}}));
+  EXPECT_FALSE(freshness_.IsCycle({.replica_chain = {63, "above"}}));
   Pass(750);
   freshness_.DescribeSource(&own);
   EXPECT_EQ(own.leader, "");

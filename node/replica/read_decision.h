@@ -18,16 +18,16 @@ struct ReadSituation {
   std::optional<protocol::IfBehind> if_behind;
   bool accepts_stale = false;  // has a nonzero staleness bound and allows stale_if_error
   // The state of the replica's copy:
-  bool behind = false;         // the copy lacks an index that the client has seen
-  bool fresh = true;           // the copy meets the read's staleness bound
-  bool stale_will_do = false;  // the copy is stale, but within stale_if_error
-  bool has_all_before_arrival = false;
+  bool is_behind = false;                 // the copy lacks an index that the client has seen
+  bool is_fresh = true;                   // the copy meets the read's staleness bound
+  bool is_within_stale_if_error = false;  // the copy is stale, but within stale_if_error
+  bool is_fresh_as_of_arrival = false;
   // Set only for a linearizable read: the state of its read index.
-  std::optional<server::Confirmation> confirmation;
+  std::optional<server::ConfirmationStatus> confirmation;
   // The state of the upstreams:
   bool can_forward = true;  // some upstream is known to reach a leader
   bool in_outage = false;   // no upstream has confirmed freshness for too long
-  server::Waits<bool> ended;
+  server::WaitLimits<bool> expired_waits;
 };
 
 // Why a read is passed on to the upstream, for metrics.

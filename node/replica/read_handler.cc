@@ -19,467 +19,541 @@ using Decision = protocol::Explanation::Decision;
 
 // How long a read waits for a missing write before the replica sends a freshness query to speed it
 // up. The write usually arrives sooner, and the query costs the leader a round of messages.
-constexpr Duration kAskAfter = Duration::Millis(2);
+constexpr Duration kFreshnessQueryDelay = Duration::Millis(2);
 // Unless it sets `if_behind`, a non-linearizable read waits at most four round trips plus this
 // margin before it may be forwarded. The margin allows for delays in a chain of replicas.
 constexpr Duration kWaitMargin = Duration::Millis(20);
 // Extra time that a read may wait for fresh data, on top of its max_wait and two round trips. Some
-// reads wait longer; see EndsOfWaits.
+// reads wait longer; see WaitDeadlines.
 constexpr Duration kFreshnessMargin = Duration::Millis(500);
 // How long a linearizable long poll waits for a read index before it is forwarded. Forwarding is
 // avoided, because the upstream would send the same changes once for each poll.
-constexpr Duration kWatchAwaitsConfirmation = Duration::Millis(2'000);
-constexpr Duration kRecallAfter = Duration::Millis(100);
+constexpr Duration kPollReadIndexTimeout = Duration::Millis(2'000);
+constexpr Duration kRecallDelay = Duration::Millis(100);
 
 }  // namespace
 
-Reads::Reads(const Options* options, const server::StoreView* store,
-             const server::ChangeHistory* changes, const server::ReplyPort& clients,
-             const Upstreams* upstreams, Freshness* freshness, Subscription* subscription,
-             Polls* polls, Forwards* forwards, server::LinkShare* share, LazyCopy* lazy)
+ReadHandler::ReadHandler(const Options* options, const server::StoreView* store,
+                         const server::ChangeHistory* change_history,
+                         const server::ReplyPort& reply_port, const Upstreams* upstreams,
+                         Freshness* freshness, Subscription* subscription,
+                         PollTracker* poll_tracker, Forwarder* forwarder,
+                         server::LinkThrottle* link_throttle, LazyCopy* lazy_copy)
     : options_(*options),
       store_(*store),
-      changes_(*changes),
-      clients_(clients),
+      change_history_(*change_history),
+      reply_port_(reply_port),
       upstreams_(*upstreams),
       freshness_(*freshness),
       subscription_(*subscription),
-      polls_(*polls),
-      forwards_(*forwards),
-      share_(*share),
-      lazy_(lazy) {}
+      poll_tracker_(*poll_tracker),
+      forwarder_(*forwarder),
+      link_throttle_(*link_throttle),
+      lazy_copy_(lazy_copy) {}
 
-void Reads::Add(PendingRequest&& open) {
-  const std::optional<Read> read = server::ReadIn(open.request.body);
-  if (!read) return forwards_.Add(std::move(open));
-  open.number = next_number_++;
-  open.arrived = store_.now();
-  open.to_confirm = freshness_.Arrival();
-  if (!open.was_forwarded && !IsProbe(read->query)) {
-    ++total_;
-    if (lazy_ != nullptr && !open.poll && !IsLazy(*read) && !server::SeenBy(open.request))
-      ++lazy_->report().without_token;
+void ReadHandler::HandleRequest(PendingRequest&& pending) {
+  const std::optional<Read> read = server::ReadIn(pending.request.body);
+  if (!read) return forwarder_.Forward(std::move(pending));
+  pending.number = next_request_id_++;
+  pending.arrived_at = store_.now();
+  pending.confirm_as_of = freshness_.CurrentStepTime();
+  if (!pending.was_forwarded && !IsProbeRead(read->query)) {
+    ++total_reads_;
+    if (lazy_copy_ != nullptr && !pending.poll && !IsLazy(*read) &&
+        !server::HighestSeenIndex(pending.request)) {
+      ++lazy_copy_->report().without_token_count;
+    }
   }
-  Decide(&open);
+  Dispatch(&pending);
 }
 
-void Reads::Decide(PendingRequest* open) {
-  if (open->LacksPosition()) {
-    if (open->poll->start->has_present()) return AwaitLaterWrites(open);
-    polls_.TakePositionIfOverdue(open);
+void ReadHandler::Dispatch(PendingRequest* pending) {
+  if (pending->LacksStartPosition()) {
+    if (pending->poll->start_tracker->has_first_page()) return AwaitLaterWrites(pending);
+    poll_tracker_.UseFallbackStartIfOverdue(pending);
   }
-  const Read read = *server::ReadIn(open->request.body);
-  if (!IsWithin(options_.prefix, read.query))
-    return Forward(open, read, ForwardReason::kOtherPrefix);
-  if (!HasCopyFor(*open, read)) return Forward(open, read, ForwardReason::kNoCopy);
-  const std::optional<Index> need = NeedIn(store_, open->request, read);
-  if (!need) return Forward(open, read, ForwardReason::kOtherHistory);
+  const Read read = *server::ReadIn(pending->request.body);
+  if (!IsWithinPrefix(options_.prefix, read.query)) {
+    return Forward(pending, read, ForwardReason::kOtherPrefix);
+  }
+  if (!HasCopyFor(*pending, read)) return Forward(pending, read, ForwardReason::kNoCopy);
+  const std::optional<Index> min_index = MinIndexAtReplica(store_, pending->request, read);
+  if (!min_index) return Forward(pending, read, ForwardReason::kOtherHistory);
   // At a lazy replica (which serves outdated data on purpose), wait for a read index first, so that
   // the replica has caught up. Otherwise timing would decide whether the read gets outdated data or
   // is forwarded.
-  if (const server::StepTime arrival = open->to_confirm; IsLazy(read)) {
-    const Time until =
-        std::min({open->arrived + options_.outage_after, freshness_.outage_at(), open->expires});
-    if (store_.now() < until && freshness_.Confirm(arrival) == server::Confirmation::kPending)
-      return by_confirmation_.Set(Enter(open, until), arrival);
+  if (const server::StepTime arrival = pending->confirm_as_of; IsLazy(read)) {
+    const Time wake_at = std::min(
+        {pending->arrived_at + options_.outage_after, freshness_.outage_at(), pending->expires_at});
+    if (store_.now() < wake_at &&
+        freshness_.ConfirmFreshAsOf(arrival) == server::ConfirmationStatus::kPending) {
+      return by_confirmation_.InsertOrUpdate(Enqueue(pending, wake_at), arrival);
+    }
   }
 
-  const ReadBounds& bounds = *read.demand.bounds;
-  const ReadDecision decision = DecideRead(SituationOf(*open, read.demand, *need));
+  const ReadBounds& bounds = *read.requirements.bounds;
+  const ReadDecision decision = DecideRead(SituationOf(*pending, read.requirements, *min_index));
   switch (decision.action) {
     case ReadDecision::Action::kServe:
-      return Serve(open, read, *need, bounds);
+      return Serve(pending, read, *min_index, bounds);
     case ReadDecision::Action::kServeStale:
-      return Serve(open, read, *need,
-                   *server::StaleBounds(bounds, freshness_.FreshAsOf(), store_.now()));
+      return Serve(pending, read, *min_index,
+                   *server::BoundsForStaleReply(bounds, freshness_.FreshAsOf(), store_.now()));
     case ReadDecision::Action::kWaitForEntries:
     case ReadDecision::Action::kWaitForFreshness:
     case ReadDecision::Action::kWaitForConfirmation:
-      return Await(decision.action, open, read, *need);
+      return EnqueueWaiting(decision.action, pending, read, *min_index);
     case ReadDecision::Action::kForward:
-      return Forward(open, read, decision.reason);
+      return Forward(pending, read, decision.reason);
     case ReadDecision::Action::kRefuseBehind:
-      subscription_.Hurry();
-      return Refuse(open, Reason::kBehind,
-                    Concat("has index ", store_.applied().value(), " and the read needs ",
-                           need->value(), "; if_behind forbids asking the upstream"),
-                    need);
+      subscription_.RequestImmediatePush();
+      return Refuse(pending, Reason::kBehind,
+                    Concat("has index ", store_.applied_index().value(), " and the read needs ",
+                           min_index->value(), "; if_behind forbids asking the upstream"),
+                    min_index);
     case ReadDecision::Action::kRefuseStale:
       return Refuse(
-          open, Reason::kStale,
+          pending, Reason::kStale,
           Concat("cannot show that its copy is at most ", bounds.max_staleness->ToMillis(),
                  " ms old (max_staleness_ms): no upstream has confirmed that in time"));
   }
 }
 
-bool Reads::HasCopyFor(const PendingRequest& open, const Read& read) const {
+bool ReadHandler::HasCopyFor(const PendingRequest& pending, const Read& read) const {
   // While the replica reloads its data, the old copy gets no more changes. So that copy cannot
   // serve a long poll that starts at the latest log entry, or after the copy's last entry.
-  if (open.poll && subscription_.may_reload() && store_.now() < freshness_.outage_at()) {
+  if (pending.poll && subscription_.may_reload() && store_.now() < freshness_.outage_at()) {
     const server::Token& since = WatchIn(read.query)->since;
-    if (open.LacksPosition() || (since && since->index > store_.applied().value())) return false;
+    if (pending.LacksStartPosition() || (since && since->index > store_.applied_index().value())) {
+      return false;
+    }
   }
   // Check that the cluster has enabled the features that this query needs. If keys have versions,
-  // the feature level is at least kQueryLevel, even if the upstream has not reported it yet.
-  const raft::Level level = LevelFor(read.query);
+  // the feature level is at least kQueryFeatureLevel, even if the upstream has not reported it yet.
+  const raft::FeatureLevel level = RequiredLevel(read.query);
   return store_.has_versions() &&
-         (level == server::kQueryLevel || freshness_.level() >= level.value());
+         (level == server::kQueryFeatureLevel || freshness_.feature_level() >= level.value());
 }
 
-server::Waits<Time> Reads::EndsOfWaits(const PendingRequest& open,
-                                       const server::Demand& demand) const {
-  const ReadBounds& bounds = *demand.bounds;
+server::WaitLimits<Time> ReadHandler::WaitDeadlines(
+    const PendingRequest& pending, const server::ReadRequirements& requirements) const {
+  const ReadBounds& bounds = *requirements.bounds;
   // The default time to wait for missing changes. A round trip may be added, since the changes can
   // take that long and forwarding would be no faster.
-  Duration usual = options_.follower_wait;
-  if (options_.wait_from_reply) usual.us += freshness_.shortest_round_trip().us;
-  Duration wait = std::min(demand.max_wait.value_or(usual),
+  Duration default_wait = options_.follower_wait;
+  if (options_.wait_from_reply) default_wait.us += freshness_.min_round_trip().us;
+  Duration wait = std::min(requirements.max_wait.value_or(default_wait),
                            Duration{freshness_.round_trip().us * 4 + kWaitMargin.us});
   if (bounds.max_staleness == Duration()) {
     // Forward a probe (a test read) without waiting: a downstream replica sends it to learn quickly
     // whether this replica can forward.
-    const bool is_probe = IsProbe(server::ReadIn(open.request.body)->query);
-    wait = freshness_.renews() && !is_probe ? freshness_.late_after() : Duration();
-    const bool misses_nothing =
-        open.poll && (!open.LacksPosition() || open.poll->position_due != Time::Never());
-    if (misses_nothing && store_.now() < freshness_.unrenewed_since() + kFailoverTime)
-      wait = kWatchAwaitsConfirmation;
+    const bool is_probe = IsProbeRead(server::ReadIn(pending.request.body)->query);
+    wait = freshness_.is_renewing() && !is_probe ? freshness_.late_after() : Duration();
+    const bool poll_can_wait = pending.poll && (!pending.LacksStartPosition() ||
+                                                pending.poll->fallback_start_at != Time::Never());
+    if (poll_can_wait && store_.now() < freshness_.waiting_since() + kFailoverTime) {
+      wait = kPollReadIndexTimeout;
+    }
     // Wait for at most half of the request timeout, to leave time for forwarding.
-    wait = std::min({wait, demand.max_wait.value_or(wait), options_.request_timeout / 2});
+    wait = std::min({wait, requirements.max_wait.value_or(wait), options_.request_timeout / 2});
   }
-  Time stale_at = open.arrived + demand.max_wait.value_or(Duration()) + kFreshnessMargin +
-                  freshness_.round_trip() * 2;
-  if (!demand.max_wait && !bounds.if_behind) {
-    stale_at =
-        std::max(stale_at, std::min(freshness_.unrenewed_since(), open.arrived) + kFailoverTime);
+  Time freshness_deadline = pending.arrived_at + requirements.max_wait.value_or(Duration()) +
+                            kFreshnessMargin + freshness_.round_trip() * 2;
+  if (!requirements.max_wait && !bounds.if_behind) {
+    freshness_deadline =
+        std::max(freshness_deadline,
+                 std::min(freshness_.waiting_since(), pending.arrived_at) + kFailoverTime);
   }
   // A read with stale_if_error may get stale data once an outage is detected, so let it wait that
   // long. Detection starts with the next freshness query, which may be sent after the read arrived.
   if (bounds.stale_if_error) {
-    stale_at = std::max(stale_at,
-                        std::min(freshness_.outage_at(), open.arrived + options_.outage_after * 2));
+    freshness_deadline =
+        std::max(freshness_deadline,
+                 std::min(freshness_.outage_at(), pending.arrived_at + options_.outage_after * 2));
   }
-  return {std::min(open.arrived + wait, open.expires),
-          demand.max_wait ? std::min(open.arrived + *demand.max_wait, open.expires) : open.expires,
-          std::min(stale_at, open.expires)};
+  return {std::min(pending.arrived_at + wait, pending.expires_at),
+          requirements.max_wait
+              ? std::min(pending.arrived_at + *requirements.max_wait, pending.expires_at)
+              : pending.expires_at,
+          std::min(freshness_deadline, pending.expires_at)};
 }
 
-ReadSituation Reads::SituationOf(const PendingRequest& open, const server::Demand& demand,
-                                 Index need) {
+ReadSituation ReadHandler::SituationOf(const PendingRequest& pending,
+                                       const server::ReadRequirements& requirements,
+                                       Index min_index) {
   const Time now = store_.now();
-  const ReadBounds& bounds = *demand.bounds;
-  const std::optional<Duration>& bound = bounds.max_staleness;
-  ReadSituation situation{.prefer_follower = demand.prefer_follower,
-                          .if_behind = bounds.if_behind,
-                          .behind = need > store_.applied(),
-                          .has_all_before_arrival = freshness_.IsFreshAsOf(open.arrived),
-                          .can_forward = upstreams_.can_forward(),
-                          .in_outage = now >= freshness_.outage_at(),
-                          .ended = EndedBy(now, EndsOfWaits(open, demand))};
-  if (bound == Duration()) {
-    if (demand.prefer_follower) situation.confirmation = freshness_.Confirm(open.to_confirm);
-  } else if (bound) {
+  const ReadBounds& bounds = *requirements.bounds;
+  const std::optional<Duration>& max_staleness = bounds.max_staleness;
+  ReadSituation situation{
+      .prefer_follower = requirements.prefer_follower,
+      .if_behind = bounds.if_behind,
+      .is_behind = min_index > store_.applied_index(),
+      .is_fresh_as_of_arrival = freshness_.IsFreshAsOf(pending.arrived_at),
+      .can_forward = upstreams_.can_forward(),
+      .in_outage = now >= freshness_.outage_at(),
+      .expired_waits = ExpiredLimits(now, WaitDeadlines(pending, requirements))};
+  if (max_staleness == Duration()) {
+    if (requirements.prefer_follower) {
+      situation.confirmation = freshness_.ConfirmFreshAsOf(pending.confirm_as_of);
+    }
+  } else if (max_staleness) {
     situation.accepts_stale = bounds.stale_if_error.has_value();
-    if (demand.prefer_follower || situation.accepts_stale) freshness_.Expect(*bound);
-    situation.fresh = freshness_.IsFreshAsOf(open.arrived - server::OnOwnClock(*bound));
-    situation.stale_will_do =
-        !situation.fresh && server::StaleBounds(bounds, freshness_.FreshAsOf(), now);
+    if (requirements.prefer_follower || situation.accepts_stale) {
+      freshness_.KeepFreshFor(*max_staleness);
+    }
+    situation.is_fresh =
+        freshness_.IsFreshAsOf(pending.arrived_at - server::WithClockDriftMargin(*max_staleness));
+    situation.is_within_stale_if_error =
+        !situation.is_fresh && server::BoundsForStaleReply(bounds, freshness_.FreshAsOf(), now);
   }
   return situation;
 }
 
-void Reads::Await(ReadDecision::Action what, PendingRequest* open, const Read& read, Index need) {
-  if (read.demand.explain) Explain(Decision::kWait, need, open);
-  const server::Waits<Time> ends = EndsOfWaits(*open, read.demand);
-  const auto enter = [&](auto... also_at) {
-    open = Enter(open, server::FirstAfter(store_.now(),
-                                          {ends.before_redirect, ends.client_max, also_at...}));
+void ReadHandler::EnqueueWaiting(ReadDecision::Action action, PendingRequest* pending,
+                                 const Read& read, Index min_index) {
+  if (read.requirements.explain) SetExplanation(Decision::kWait, min_index, pending);
+  const server::WaitLimits<Time> deadlines = WaitDeadlines(*pending, read.requirements);
+  const auto enqueue = [&](auto... other_deadlines) {
+    pending = Enqueue(pending, server::FirstTimeAfter(
+                                   store_.now(), {deadlines.redirect_wait,
+                                                  deadlines.client_max_wait, other_deadlines...}));
   };
-  if (what == ReadDecision::Action::kWaitForFreshness) {
-    const Time as_of = open->arrived - server::OnOwnClock(*read.demand.bounds->max_staleness);
-    freshness_.WantFreshAsOf(as_of);
-    enter(ends.for_freshness, freshness_.outage_at());
-    by_freshness_.Set(open, as_of);
-  } else if (what == ReadDecision::Action::kWaitForEntries) {
-    if (store_.now() >= open->arrived + kAskAfter) freshness_.WantFreshAsOf(open->arrived);
-    enter(open->arrived + kAskAfter);
-    by_index_.Set(open, need);
-    by_freshness_.Set(open, open->arrived);
+  if (action == ReadDecision::Action::kWaitForFreshness) {
+    const Time as_of = pending->arrived_at -
+                       server::WithClockDriftMargin(*read.requirements.bounds->max_staleness);
+    freshness_.RequestFreshAsOf(as_of);
+    enqueue(deadlines.freshness_wait, freshness_.outage_at());
+    by_freshness_.InsertOrUpdate(pending, as_of);
+  } else if (action == ReadDecision::Action::kWaitForEntries) {
+    if (store_.now() >= pending->arrived_at + kFreshnessQueryDelay) {
+      freshness_.RequestFreshAsOf(pending->arrived_at);
+    }
+    enqueue(pending->arrived_at + kFreshnessQueryDelay);
+    by_index_.InsertOrUpdate(pending, min_index);
+    by_freshness_.InsertOrUpdate(pending, pending->arrived_at);
   } else {
-    enter();
-    by_confirmation_.Set(open, open->to_confirm);
+    enqueue();
+    by_confirmation_.InsertOrUpdate(pending, pending->confirm_as_of);
   }
 }
 
 // Fills in the reply's `explain` details. A replica has no log, so it reports its applied index in
 // place of the log's index.
-void Reads::Explain(Decision decision, Index need, PendingRequest* open) const {
-  const Index applied = store_.applied();
-  open->explanation = {decision, applied, need, applied, applied >= need, freshness_.round_trip()};
+void ReadHandler::SetExplanation(Decision decision, Index min_index,
+                                 PendingRequest* pending) const {
+  const Index applied_index = store_.applied_index();
+  pending->explanation = {decision,
+                          applied_index,
+                          min_index,
+                          applied_index,
+                          applied_index >= min_index,
+                          freshness_.round_trip()};
 }
 
-bool Reads::IsLazy(const Read& read) const {
-  return lazy_ != nullptr && WatchIn(read.query) == nullptr &&
-         read.demand.bounds->max_staleness != Duration();
+bool ReadHandler::IsLazy(const Read& read) const {
+  return lazy_copy_ != nullptr && WatchIn(read.query) == nullptr &&
+         read.requirements.bounds->max_staleness != Duration();
 }
 
-const server::StoreView& Reads::StateFor(const PendingRequest& open, const Read& read, Index need) {
-  if (!IsLazy(read) || (IsProbe(read.query) && need > lazy_->applied())) return store_;
-  std::optional<Time> oldest;
-  if (const auto& bound = read.demand.bounds->max_staleness)
-    oldest = open.arrived - server::OnOwnClock(*bound);
-  const server::StoreView* const state = lazy_->StateFor(open.request.body, need, oldest);
+const server::StoreView& ReadHandler::StateForRead(const PendingRequest& pending, const Read& read,
+                                                   Index min_index) {
+  if (!IsLazy(read) || (IsProbeRead(read.query) && min_index > lazy_copy_->applied_index())) {
+    return store_;
+  }
+  std::optional<Time> min_fresh_as_of;
+  if (const auto& bound = read.requirements.bounds->max_staleness) {
+    min_fresh_as_of = pending.arrived_at - server::WithClockDriftMargin(*bound);
+  }
+  const server::StoreView* const state =
+      lazy_copy_->StateForRead(pending.request.body, min_index, min_fresh_as_of);
   return state != nullptr ? *state : store_;
 }
 
-void Reads::Serve(PendingRequest* open, const Read& read, Index need, const ReadBounds& bounds) {
-  server::ReplyPort port = clients_.For(ClassOf(read.query));
-  if (port.output_full()) return postponed_.Set(Enter(open, Time::Never()), port.kind());
-  if (open->poll) return ServePoll(open, need);
-  if (!open->was_forwarded && IsCounted(read.query)) {
-    ++(open->arrived == store_.now() ? counters_.at_once : counters_.waited);
+void ReadHandler::Serve(PendingRequest* pending, const Read& read, Index min_index,
+                        const ReadBounds& bounds) {
+  server::ReplyPort class_port = reply_port_.ForClass(RequestClassOf(read.query));
+  if (class_port.is_budget_exhausted()) {
+    return awaiting_reply_budget_.InsertOrUpdate(Enqueue(pending, Time::Never()),
+                                                 class_port.request_class());
+  }
+  if (pending->poll) return ServePoll(pending, min_index);
+  if (!pending->was_forwarded && IsCountedInMetrics(read.query)) {
+    ++(pending->arrived_at == store_.now() ? counters_.served_at_once
+                                           : counters_.served_after_wait);
     counters_.served_stale += bounds.stale ? 1 : 0;
-    counters_.AddWait(store_.now() - open->arrived);
+    counters_.AddWait(store_.now() - pending->arrived_at);
   }
   // Record "served" in the reply's `explain` details, unless they already say that the read waited.
-  if (read.demand.explain && (!open->explanation || open->explanation->decision != Decision::kWait))
-    Explain(Decision::kServe, need, open);
-  size_t work = 0;
-  server::ReadServed found = Evaluate(read.query, StateFor(*open, read, need), {}, &work);
-  port.Spend(work);
-  Reply(open, read.query, &found, bounds);
-}
-
-void Reads::Reply(PendingRequest* open, const server::Query& query, server::ReadServed* found,
-                  const ReadBounds& bounds) {
-  const auto served = [&] {
-    return protocol::ServedByFollower{options_.name, Index(found->session->index),
-                                      (store_.now() - open->arrived).ToMillis()};
-  };
-  const auto body = [&] {
-    return ReplyTo(query, found, MakeVariant<protocol::Served>(served), bounds,
-                   store_.keyspace().limits());
-  };
-  clients_.For(ClassOf(query))
-      .ReplyWith(std::move(open->request.from), body, found->session, open->explanation);
-}
-
-void Reads::ServePoll(PendingRequest* open, Index need) {
-  Poll& poll = *open->poll;
-  const Read read = server::AsRead(open->changes());
-  const std::optional<Duration> bound = read.demand.bounds->max_staleness;
-  if (open->LacksPosition()) {
-    const protocol::LogIndex present = std::max(
-        {need.value(), poll.start->Earliest(), bound ? freshness_.index() : 0, changes_.horizon()});
-    if (!polls_.BeginsWith({.since = store_.keyspace().history().At(present)}, open))
-      return AwaitLaterWrites(open);
+  if (read.requirements.explain &&
+      (!pending->explanation || pending->explanation->decision != Decision::kWait)) {
+    SetExplanation(Decision::kServe, min_index, pending);
   }
-  server::ChangesAfter after = ChangesFor(read.query, changes_, need);
-  after.index = std::max(
-      {after.index, poll.seen_to, HasApplied(store_, poll.quiet_to) ? poll.quiet_to->index : 0});
-  size_t work = 0;
-  server::ReadServed found = Evaluate(read.query, store_, after, &work);
-  if (found.compacted) return Forward(open, read, ForwardReason::kCompacted);
-  clients_.For(RequestClass::kChanges).Spend(work);
-  poll.start.reset();
-  protocol::ChangePage& page = *found.changes;
-  Time until = polls_.WaitEnds(poll);
-  if (!page.changes.empty() || !page.complete || store_.now() >= until) {
+  size_t work_bytes = 0;
+  server::ReadAnswer result =
+      EvaluateQuery(read.query, StateForRead(*pending, read, min_index), {}, &work_bytes);
+  class_port.SpendBudget(work_bytes);
+  ReplyToClient(pending, read.query, &result, bounds);
+}
+
+void ReadHandler::ReplyToClient(PendingRequest* pending, const server::Query& query,
+                                server::ReadAnswer* result, const ReadBounds& bounds) {
+  const auto make_served_by = [&] {
+    return protocol::ServedByFollower{options_.name, Index(result->session->index),
+                                      (store_.now() - pending->arrived_at).ToMillis()};
+  };
+  const auto make_body = [&] {
+    return MakeQueryReply(query, result, MakeVariant<protocol::ServedByNode>(make_served_by),
+                          bounds, store_.keyspace().limits());
+  };
+  reply_port_.ForClass(RequestClassOf(query))
+      .EmplaceReply(std::move(pending->request.from), make_body, result->session,
+                    pending->explanation);
+}
+
+void ReadHandler::ServePoll(PendingRequest* pending, Index min_index) {
+  Poll& poll = *pending->poll;
+  const Read read = server::AsRead(pending->changes_request());
+  const std::optional<Duration> max_staleness = read.requirements.bounds->max_staleness;
+  if (pending->LacksStartPosition()) {
+    const protocol::LogIndex start_index =
+        std::max({min_index.value(), poll.start_tracker->EarliestStartIndex(),
+                  max_staleness ? freshness_.fresh_index() : 0, change_history_.compacted_index()});
+    if (!poll_tracker_.TrySetStartPosition(
+            {.since = store_.keyspace().history().TokenAt(start_index)}, pending)) {
+      return AwaitLaterWrites(pending);
+    }
+  }
+  server::ChangeCursor cursor = ChangeCursorFor(read.query, change_history_, min_index);
+  cursor.after_index =
+      std::max({cursor.after_index, poll.seen_index,
+                IsTokenApplied(store_, poll.unchanged_up_to) ? poll.unchanged_up_to->index : 0});
+  size_t work_bytes = 0;
+  server::ReadAnswer result = EvaluateQuery(read.query, store_, cursor, &work_bytes);
+  if (result.compacted_index) return Forward(pending, read, ForwardReason::kCompacted);
+  reply_port_.ForClass(RequestClass::kChanges).SpendBudget(work_bytes);
+  poll.start_tracker.reset();
+  protocol::ChangePage& page = *result.changes;
+  Time wake_at = poll_tracker_.WaitDeadline(poll);
+  if (!page.changes.empty() || !page.complete || store_.now() >= wake_at) {
     // Mark the page as incomplete if the replica's data no longer meets the staleness bound.
-    if (bound > Duration() && !freshness_.IsFreshAsOf(store_.now() - server::OnOwnClock(*bound)))
+    if (max_staleness > Duration() &&
+        !freshness_.IsFreshAsOf(store_.now() - server::WithClockDriftMargin(*max_staleness))) {
       page.complete = false;
-    return Reply(open, read.query, &found, *read.demand.bounds);
+    }
+    return ReplyToClient(pending, read.query, &result, *read.requirements.bounds);
   }
   // How often to check the replica's freshness while this long poll waits. Check rarely for a
   // linearizable poll, because each check costs the leader a round of messages.
   const Duration interval =
-      server::WatcherCheckInterval(bound > Duration() ? *bound : kFailoverTime);
-  if (bound) until = std::min(until, store_.now() + interval);
-  open = Enter(open, until);
-  waiting_.AwaitChange(open, &open->changes().watch);
-  watched_to_ = page.since;
+      server::WatcherCheckInterval(max_staleness > Duration() ? *max_staleness : kFailoverTime);
+  if (max_staleness) wake_at = std::min(wake_at, store_.now() + interval);
+  pending = Enqueue(pending, wake_at);
+  waiting_.AwaitChange(pending, &pending->changes_request().watch);
+  polls_checked_up_to_ = page.since;
 }
 
-void Reads::AwaitLaterWrites(PendingRequest* open) {
-  Poll& poll = *open->poll;
-  if (const std::optional<uint64_t> write = poll.start->AwaitedWrite())
-    return by_write_.Set(Enter(open, poll.start->until()), *write);
-  server::Token& since = open->changes().watch.since = poll.start->Position();
-  poll.start.reset();
-  if (!since) since = poll.position_at_arrival;
-  if (since) return Decide(open);
-  clients_.Reply(std::move(open->request.from), server::NoPosition(options_.name));
-}
-
-void Reads::Forward(PendingRequest* open, const Read& read, ForwardReason reason) {
-  if (!Admit(open, read, reason)) return Hold(open, read, reason);
-  if (open->poll) {
-    const Duration left = std::max(polls_.WaitEnds(*open->poll) - store_.now(), Duration());
-    // Round up to whole milliseconds, so that the upstream does not end the wait early.
-    open->changes().max_wait = Duration::Millis((left.us + 999) / 1000);
+void ReadHandler::AwaitLaterWrites(PendingRequest* pending) {
+  Poll& poll = *pending->poll;
+  if (const std::optional<uint64_t> write_id = poll.start_tracker->AwaitedWrite()) {
+    return by_awaited_write_.InsertOrUpdate(Enqueue(pending, poll.start_tracker->wait_deadline()),
+                                            *write_id);
   }
-  open->copy_may_catch_up = reason != ForwardReason::kOtherPrefix &&
-                            reason != ForwardReason::kCompacted && read.demand.prefer_follower &&
-                            read.demand.bounds->if_behind != protocol::IfBehind::kRedirect;
-  if (read.demand.explain) {
+  server::Token& since = pending->changes_request().watch.since =
+      poll.start_tracker->StartPosition();
+  poll.start_tracker.reset();
+  if (!since) since = poll.position_at_arrival;
+  if (since) return Dispatch(pending);
+  reply_port_.Reply(std::move(pending->request.from), server::NoPositionError(options_.name));
+}
+
+void ReadHandler::Forward(PendingRequest* pending, const Read& read, ForwardReason reason) {
+  if (!AdmitToLink(pending, read, reason)) return EnqueueThrottled(pending, read, reason);
+  if (pending->poll) {
+    const Duration remaining_wait =
+        std::max(poll_tracker_.WaitDeadline(*pending->poll) - store_.now(), Duration());
+    // Round up to whole milliseconds, so that the upstream does not end the wait early.
+    pending->changes_request().max_wait = Duration::Millis((remaining_wait.us + 999) / 1000);
+  }
+  pending->copy_may_catch_up = reason != ForwardReason::kOtherPrefix &&
+                               reason != ForwardReason::kCompacted &&
+                               read.requirements.prefer_follower &&
+                               read.requirements.bounds->if_behind != protocol::IfBehind::kRedirect;
+  if (read.requirements.explain) {
     const Decision decision = reason == ForwardReason::kLeaderPreferred ? Decision::kLeaderPreferred
                                                                         : Decision::kRedirect;
-    Explain(upstreams_.route() != nullptr ? decision : Decision::kNoLeader,
-            server::SeenBy(open->request), open);
+    SetExplanation(upstreams_.forwarding_upstream() != nullptr ? decision : Decision::kNoLeader,
+                   server::HighestSeenIndex(pending->request), pending);
   }
-  if (!std::exchange(open->was_forwarded, true) && !IsProbe(read.query)) {
-    counters_.redirected += IsCounted(read.query) ? 1 : 0;
-    ++forward_reasons_[static_cast<size_t>(reason)];
+  if (!std::exchange(pending->was_forwarded, true) && !IsProbeRead(read.query)) {
+    counters_.redirected += IsCountedInMetrics(read.query) ? 1 : 0;
+    ++forwards_by_reason_[static_cast<size_t>(reason)];
   }
-  forwards_.Add(std::move(*open));
+  forwarder_.Forward(std::move(*pending));
 }
 
 // Takes back forwarded reads that the replica's copy can now serve. On a saturated link, the copy
 // may catch up long before their replies arrive.
-void Reads::RecallForwarded() {
-  if (forwards_.size() == 0 || store_.now() < next_recall_) return;
-  next_recall_ = store_.now() + kRecallAfter;
-  const auto can_serve = [this](const PendingRequest& open) {
-    if (!open.copy_may_catch_up || store_.now() < open.arrived + kRecallAfter) return false;
-    const Read read = *server::ReadIn(open.request.body);
-    const auto need = HasCopyFor(open, read) ? NeedIn(store_, open.request, read) : std::nullopt;
-    return need &&
-           DecideRead(SituationOf(open, read.demand, *need)).action == ReadDecision::Action::kServe;
+void ReadHandler::RecallForwardedReads() {
+  if (forwarder_.size() == 0 || store_.now() < next_recall_at_) return;
+  next_recall_at_ = store_.now() + kRecallDelay;
+  const auto can_serve = [this](const PendingRequest& pending) {
+    if (!pending.copy_may_catch_up || store_.now() < pending.arrived_at + kRecallDelay) {
+      return false;
+    }
+    const Read read = *server::ReadIn(pending.request.body);
+    const auto min_index =
+        HasCopyFor(pending, read) ? MinIndexAtReplica(store_, pending.request, read) : std::nullopt;
+    return min_index && DecideRead(SituationOf(pending, read.requirements, *min_index)).action ==
+                            ReadDecision::Action::kServe;
   };
-  for (PendingRequest& open : forwards_.TakeIf(can_serve)) {
-    open.number = next_number_++;
-    Decide(&open);
+  for (PendingRequest& pending : forwarder_.TakeIf(can_serve)) {
+    pending.number = next_request_id_++;
+    Dispatch(&pending);
   }
 }
 
-void Reads::Refuse(PendingRequest* open, Reason reason, const std::string& why,
-                   std::optional<Index> need) {
+void ReadHandler::Refuse(PendingRequest* pending, Reason reason, const std::string& detail,
+                         std::optional<Index> min_index) {
   const protocol::Error error{
       .code = protocol::ErrorCode::kUnavailable,
-      .text = Concat(options_.name, " ", why, "; ", protocol::phrases::kNothingDone,
+      .text = Concat(options_.name, " ", detail, "; ", protocol::phrases::kNothingDone,
                      " try again, or ask another node"),
       .reason = reason,
       .leader = freshness_.leader(),
-      .applied_index = store_.applied(),
-      .need = need};
-  if (!open->was_forwarded && IsCounted(server::ReadIn(open->request.body)->query))
+      .applied_index = store_.applied_index(),
+      .min_index = min_index};
+  if (!pending->was_forwarded && IsCountedInMetrics(server::ReadIn(pending->request.body)->query)) {
     counters_.AddRefusal(error);
-  forwards_.Reply(open, {.body = error});
-}
-
-PendingRequest* Reads::Enter(PendingRequest* open, Time until) {
-  const size_t bytes = server::HeldBytes(open->request);
-  open = waiting_.Add(std::move(*open), bytes);
-  by_time_.Set(open, until);
-  if (open->poll) polls_by_client_.Set(open, open->request.from.client);
-  return open;
-}
-
-// Removes `open` from `waiting_`. If it is a poll that was waiting for a change, resets its arrival
-// time to now.
-std::unique_ptr<PendingRequest> Reads::Remove(PendingRequest* open) {
-  if (open->poll && waiting_.AwaitsChange(open)) {
-    open->poll->quiet_to = watched_to_;
-    open->arrived = store_.now();
-    if (store_.now() >= by_time_.KeyOf(open)) open->to_confirm = freshness_.Arrival();
   }
-  share_.Cancel(static_cast<uint64_t>(open->number));
-  return waiting_.Remove(open);
+  forwarder_.ReplyToClient(pending, {.body = error});
 }
 
-void Reads::CopyAdvanced(const protocol::FeedOk& page) {
-  if (watches() == 0) return;
-  std::vector<std::unique_ptr<PendingRequest>> woken;
+PendingRequest* ReadHandler::Enqueue(PendingRequest* pending, Time wake_at) {
+  const size_t bytes = server::MemoryBytes(pending->request);
+  pending = waiting_.Add(std::move(*pending), bytes);
+  by_wake_time_.InsertOrUpdate(pending, wake_at);
+  if (pending->poll) polls_by_client_.InsertOrUpdate(pending, pending->request.from.client);
+  return pending;
+}
+
+// Removes `pending` from `waiting_`. If it is a poll that was waiting for a change, resets its
+// arrival time to now.
+std::unique_ptr<PendingRequest> ReadHandler::Remove(PendingRequest* pending) {
+  if (pending->poll && waiting_.AwaitsChange(pending)) {
+    pending->poll->unchanged_up_to = polls_checked_up_to_;
+    pending->arrived_at = store_.now();
+    if (store_.now() >= by_wake_time_.KeyOf(pending)) {
+      pending->confirm_as_of = freshness_.CurrentStepTime();
+    }
+  }
+  link_throttle_.CancelWaiting(static_cast<uint64_t>(pending->number));
+  return waiting_.Remove(pending);
+}
+
+void ReadHandler::OnCopyAdvanced(const protocol::FeedOk& page) {
+  if (watch_count() == 0) return;
+  std::vector<std::unique_ptr<PendingRequest>> woken_polls;
   for (const protocol::FeedChange& change : page.changes) {
-    for (const uint64_t number : waiting_.Watching(change.key))
-      woken.push_back(Remove(waiting_.Find(static_cast<int64_t>(number))));
+    for (const uint64_t request_id : waiting_.WatchersOf(change.key)) {
+      woken_polls.push_back(Remove(waiting_.Find(static_cast<int64_t>(request_id))));
+    }
   }
-  watched_to_ = page.position;
-  for (const auto& open : woken) Decide(open.get());
+  polls_checked_up_to_ = page.position;
+  for (const auto& pending : woken_polls) Dispatch(pending.get());
 }
 
 // Re-evaluates all waiting reads. Removes them all from the queue first, because requeuing one long
-// poll advances `watched_to_`. Polls still in the queue would then skip changes that they have not
-// seen.
-void Reads::DecideAll() {
-  std::vector<std::unique_ptr<PendingRequest>> all;
-  while (size() > 0) all.push_back(Remove(waiting_.first()));
-  for (const auto& open : all) Decide(open.get());
+// poll advances `polls_checked_up_to_`. Polls still in the queue would then skip changes that they
+// have not seen.
+void ReadHandler::RedispatchAll() {
+  std::vector<std::unique_ptr<PendingRequest>> removed;
+  while (size() > 0) removed.push_back(Remove(waiting_.first()));
+  for (const auto& pending : removed) Dispatch(pending.get());
 }
 
-void Reads::RouteChanged() {
-  for (PendingRequest* const open : by_freshness_.Between({INT64_MIN}, Time::Never()))
-    DecideAgain(open);
+void ReadHandler::OnRouteChanged() {
+  for (PendingRequest* const pending : by_freshness_.InRange({INT64_MIN}, Time::Never())) {
+    Redispatch(pending);
+  }
 }
 
-void Reads::Advance() {
-  RecallForwarded();
-  for (const uint64_t write : polls_.TakeAnsweredWrites()) {
-    while (PendingRequest* const open = by_write_.Find(write)) DecideAgain(open);
+void ReadHandler::WakeReadyReads() {
+  RecallForwardedReads();
+  for (const uint64_t write_id : poll_tracker_.TakeAnsweredWrites()) {
+    while (PendingRequest* const pending = by_awaited_write_.Find(write_id)) Redispatch(pending);
   }
   // When a full reload becomes likely, re-evaluate the long polls that have no start point yet.
   // They are waiting for the replica's old data to catch up, which it will not do.
   if (!std::exchange(expects_reload_, subscription_.may_reload()) && expects_reload_) {
-    for (PendingRequest* const open : waiting_.All()) {
-      if (open->LacksPosition()) DecideAgain(open);
+    for (PendingRequest* const pending : waiting_.All()) {
+      if (pending->LacksStartPosition()) Redispatch(pending);
     }
   }
   if (size() == 0) return;
-  for (const RequestClass kind : server::kRequestClasses) {
-    while (postponed_.Find(kind) != nullptr && !clients_.For(kind).output_full())
-      DecideAgain(postponed_.Find(kind));
+  for (const RequestClass request_class : server::kRequestClasses) {
+    while (awaiting_reply_budget_.Find(request_class) != nullptr &&
+           !reply_port_.ForClass(request_class).is_budget_exhausted()) {
+      Redispatch(awaiting_reply_budget_.Find(request_class));
+    }
   }
   const auto is_fresh = [this](Time time) { return freshness_.IsFreshAsOf(time); };
   const auto is_answered = [this](server::StepTime arrival) {
-    return freshness_.Confirm(arrival) != server::Confirmation::kPending;
+    return freshness_.ConfirmFreshAsOf(arrival) != server::ConfirmationStatus::kPending;
   };
-  while (PendingRequest* const open = by_index_.TakeUpTo(store_.applied())) DecideAgain(open);
-  while (PendingRequest* const open = by_freshness_.TakeIf(is_fresh)) DecideAgain(open);
-  while (PendingRequest* const open = by_confirmation_.TakeIf(is_answered)) DecideAgain(open);
-  while (by_time_.deadline() <= store_.now()) DecideAgain(by_time_.Find(by_time_.deadline()));
-  ReleaseHeld();
+  while (PendingRequest* const pending = by_index_.TakeUpTo(store_.applied_index())) {
+    Redispatch(pending);
+  }
+  while (PendingRequest* const pending = by_freshness_.TakeIf(is_fresh)) Redispatch(pending);
+  while (PendingRequest* const pending = by_confirmation_.TakeIf(is_answered)) Redispatch(pending);
+  while (by_wake_time_.deadline() <= store_.now()) {
+    Redispatch(by_wake_time_.Find(by_wake_time_.deadline()));
+  }
+  ReleaseThrottledReads();
 }
 
-void Reads::EndWatchesOf(const std::string& client) {
-  while (PendingRequest* const open = polls_by_client_.Find(client)) {
-    const int64_t number = open->number;
-    open->poll->wait_for_change_ends = store_.now();
-    DecideAgain(open);
-    if (PendingRequest* const waits = waiting_.Find(number)) {
-      Refuse(Remove(waits).get(), Reason::kCancelled,
+void ReadHandler::EndWatchesOf(const std::string& client) {
+  while (PendingRequest* const pending = polls_by_client_.Find(client)) {
+    const int64_t request_id = pending->number;
+    pending->poll->wait_deadline = store_.now();
+    Redispatch(pending);
+    if (PendingRequest* const still_waiting = waiting_.Find(request_id)) {
+      Refuse(Remove(still_waiting).get(), Reason::kCancelled,
              "has ended the wait of a client that has left");
     }
   }
 }
 
-void Reads::Drain() {
-  if (!polls_.Drain()) return;
+void ReadHandler::Drain() {
+  if (!poll_tracker_.BeginDraining()) return;
   auto forwarded =
-      forwards_.TakeIf([](const PendingRequest& open) { return open.poll != nullptr; });
-  DecideAll();
-  for (PendingRequest& open : forwarded) Add(std::move(open));
+      forwarder_.TakeIf([](const PendingRequest& pending) { return pending.poll != nullptr; });
+  RedispatchAll();
+  for (PendingRequest& pending : forwarded) HandleRequest(std::move(pending));
 }
 
-void Reads::Stop() {
+void ReadHandler::Stop() {
   Drain();
   while (size() > 0) Refuse(Remove(waiting_.first()).get(), Reason::kTimedOut, "is shutting down");
 }
 
-Time Reads::deadline() const {
-  Time first = std::min(by_time_.deadline(), share_.deadline());
-  if (postponed_.empty()) return first;
-  for (const RequestClass kind : server::kRequestClasses) {
-    if (postponed_.Find(kind) != nullptr) first = std::min(first, clients_.For(kind).next_step());
+Time ReadHandler::deadline() const {
+  Time earliest = std::min(by_wake_time_.deadline(), link_throttle_.deadline());
+  if (awaiting_reply_budget_.empty()) return earliest;
+  for (const RequestClass request_class : server::kRequestClasses) {
+    if (awaiting_reply_budget_.Find(request_class) != nullptr) {
+      earliest = std::min(earliest, reply_port_.ForClass(request_class).next_reply_time());
+    }
   }
-  return first;
+  return earliest;
 }
 
-void Reads::CheckInvariants() const {
+void ReadHandler::CheckInvariants() const {
   waiting_.CheckInvariants();
-  for (const PendingRequest* const open : waiting_.All()) {
-    TM_ASSERT(postponed_.Has(open) || by_time_.KeyOf(open) <= open->expires);
-    TM_ASSERT(!by_index_.Has(open) || by_index_.KeyOf(open) > store_.applied());
-    TM_ASSERT(!waiting_.AwaitsChange(open) || watched_to_ == store_.session());
+  for (const PendingRequest* const pending : waiting_.All()) {
+    TM_ASSERT(awaiting_reply_budget_.Contains(pending) ||
+              by_wake_time_.KeyOf(pending) <= pending->expires_at);
+    TM_ASSERT(!by_index_.Contains(pending) || by_index_.KeyOf(pending) > store_.applied_index());
+    TM_ASSERT(!waiting_.AwaitsChange(pending) || polls_checked_up_to_ == store_.session_token());
   }
 }
 

@@ -26,12 +26,13 @@ class ReadModel : public ReplicaFixture, public ::testing::WithParamInterface<in
   void Invoke(const NodeId& at) {
     Call call{at, WriteOf("x", Concat(calls_.size())), OneIn(2) ? newest_ : Token(), fleet_.now()};
     protocol::ReadBounds bounds;
-    if (!OneIn(3)) bounds = Within(OneIn(2) ? 0 : random_.Between(1, 60));
+    if (!OneIn(3)) bounds = StalenessWithin(OneIn(2) ? 0 : random_.Between(1, 60));
     if (OneIn(4)) bounds.if_behind = static_cast<protocol::IfBehind>(random_.Between(0, 2));
     const int64_t kind = random_.Between(1, 4);
     if (kind == 1) call.body = ReadOf("x", bounds);
-    if (kind >= 3)
-      call.body = ChangesOf("x", OneIn(2) ? newest_ : Token(), OneIn(4) ? 0 : 30, bounds);
+    if (kind >= 3) {
+      call.body = ChangesRequestFor("x", OneIn(2) ? newest_ : Token(), OneIn(4) ? 0 : 30, bounds);
+    }
     call.number = Send(at, call.body, call.token);
     calls_.push_back(call);
     TakeAnswers();
@@ -42,7 +43,7 @@ class ReadModel : public ReplicaFixture, public ::testing::WithParamInterface<in
     bool all = true;
     for (Call& call : calls_) {
       if (call.answered != Time::Never()) continue;
-      const protocol::Reply* const reply = fleet_.Answer(call.number);
+      const protocol::Reply* const reply = fleet_.FindReply(call.number);
       all = all && reply != nullptr;
       if (reply != nullptr) call.answered = fleet_.now();
       if (reply != nullptr && reply->session) newest_ = reply->session;
@@ -51,10 +52,10 @@ class ReadModel : public ReplicaFixture, public ::testing::WithParamInterface<in
   }
 
   void DrawFault() {
-    fleet_.holds = nullptr;
+    fleet_.should_hold_reply = nullptr;
     if (OneIn(4)) HoldPages();
     fleet_.delay_ms = random_.Between(1, 8);
-    cluster_.Slow("n1", "n2", Duration::Millis(random_.Between(0, 15)));
+    cluster_.SlowDownLink("n1", "n2", Duration::Millis(random_.Between(0, 15)));
     if (OneIn(8)) fleet_.Disconnect(OneIn(2) ? "r1" : "r2");
   }
 
@@ -63,7 +64,7 @@ class ReadModel : public ReplicaFixture, public ::testing::WithParamInterface<in
     uint64_t floor = read.token ? read.token->index : 0;
     for (const auto& [index, write] : writes_) {
       if (bounds.max_staleness && write->answered < read.sent - *bounds.max_staleness &&
-          Is<protocol::WriteOk>(*fleet_.Answer(write->number))) {
+          Is<protocol::WriteOk>(*fleet_.FindReply(write->number))) {
         floor = std::max(floor, index);
       }
     }
@@ -97,9 +98,9 @@ class ReadModel : public ReplicaFixture, public ::testing::WithParamInterface<in
 };
 
 TEST_P(ReadModel, EachReplyFitsTheWrites) {
-  StartReady({.name = "r1", .upstreams = {"n2", "n3"}});
-  StartReady({.name = "r2", .upstreams = {"r1"}, .change_history_bytes = 100});
-  StartReady({.name = "r3", .upstreams = {"r1"}, .prefix = Text("other")});
+  StartAndAwaitReady({.name = "r1", .upstreams = {"n2", "n3"}});
+  StartAndAwaitReady({.name = "r2", .upstreams = {"r1"}, .change_history_bytes = 100});
+  StartAndAwaitReady({.name = "r3", .upstreams = {"r1"}, .prefix = JsonString("other")});
   const protocol::Session start = Ask("n1", ReadOf("x")).session.value();
   for (int round = 0; round < 120; ++round) {
     if (OneIn(10)) DrawFault();
@@ -109,22 +110,24 @@ TEST_P(ReadModel, EachReplyFitsTheWrites) {
     while (!OneIn(3));
     fleet_.AdvanceUntil([&] { return TakeAnswers(); }, random_.Between(0, 20));
   }
-  fleet_.holds = nullptr;
+  fleet_.should_hold_reply = nullptr;
   ASSERT_TRUE(fleet_.AdvanceUntil([&] { return TakeAnswers(); }, 5'000));
 
-  for (const protocol::Change& change : ChangesIn(Ask("n1", ChangesOf("x", start)).body).changes)
+  for (const protocol::Change& change :
+       ChangesIn(Ask("n1", ChangesRequestFor("x", start)).body).changes) {
     writes_[change.index] = &calls_.at(std::stoul(change.value));
+  }
   size_t refused = 0;
   for (const Call& call : calls_) {
     SCOPED_TRACE(Concat("call ", &call - calls_.data(), " at ", call.at));
-    const protocol::Reply& reply = *fleet_.Answer(call.number);
+    const protocol::Reply& reply = *fleet_.FindReply(call.number);
     refused += Is<protocol::Error>(reply) ? 1 : 0;
     if (Is<protocol::ChangesOk>(reply)) CheckPoll(call, ChangesIn(reply.body));
     if (!Is<protocol::RywReadOk>(reply)) continue;
     const uint64_t index = reply.session.value().index;
     EXPECT_GE(index, Floor(call, std::get<protocol::RywReadRequest>(call.body).bounds));
     const auto next = writes_.upper_bound(index);
-    EXPECT_EQ(Listed(reply.body),
+    EXPECT_EQ(FormatItems(reply.body),
               Concat(next == writes_.begin() ? 0 : std::prev(next)->second - calls_.data()));
   }
   EXPECT_LT(refused, calls_.size() / 5);

@@ -25,12 +25,12 @@ using protocol::ErrorCode;
 namespace {
 
 // The highest cluster feature level whose requests this replica can serve or forward.
-constexpr uint32_t kKnownLevel = 5;
+constexpr uint32_t kMaxKnownFeatureLevel = 5;
 // If a timer fires this much too late, the replica assumes that its process was paused.
-constexpr Duration kPausedAfter = Duration::Millis(200);
+constexpr Duration kPauseDetectionThreshold = Duration::Millis(200);
 
-server::StoreView EmptyStore(const kv::Keyspace* nothing, Time now) {
-  server::StoreView store(nothing);
+server::StoreView EmptyStore(const kv::Keyspace* empty_keyspace, Time now) {
+  server::StoreView store(empty_keyspace);
   store.set_now(now);
   return store;
 }
@@ -39,277 +39,301 @@ server::StoreView EmptyStore(const kv::Keyspace* nothing, Time now) {
 
 Replica::Replica(Options options, uint64_t seed, Time now)
     : options_(std::move(options)),
-      started_(now),
+      started_at_(now),
       random_(seed),
       self_{options_.name, Incarnation(random_.NextIdentity())},
-      store_(EmptyStore(&nothing_, now)),
-      changes_(options_.change_history_bytes),
-      budget_(options_.answer_bytes_per_step, /*interleaves=*/true) {}
+      store_(EmptyStore(&empty_keyspace_, now)),
+      change_history_(options_.change_history_bytes),
+      reply_budget_(options_.reply_bytes_per_step, /*allows_interleaving=*/true) {}
 
 Replica::~Replica() = default;
 
 Output& Replica::Step(Time now, std::span<Input> inputs) {
   TM_ASSERT(now >= store_.now());
   store_.set_now(now);
-  const bool was_paused = now - kPausedAfter > out_.deadline;
+  const bool was_paused = now - kPauseDetectionThreshold > out_.deadline;
   port_.BeginStep(now);
   if (was_paused) {
-    upstreams_.ForgiveSilence();
-    subscription_.ForgiveSilence();
+    upstreams_.RestartTimeouts();
+    subscription_.RestartTimeouts();
   }
-  budget_.BeginStep(now);
+  reply_budget_.BeginStep(now);
   // Serve waiting reads first, so that new requests cannot use up this step's budget of reply
   // bytes.
-  reads_.Advance();
-  budget_.Refill(server::RequestClass::kRead);
-  for (Input& input : inputs) std::visit([this](auto& one) { Handle(one); }, input);
-  Advance();
+  read_handler_.WakeReadyReads();
+  reply_budget_.Refill(server::RequestClass::kRead);
+  for (Input& input : inputs) std::visit([this](auto& body) { Handle(body); }, input);
+  RunDueWork();
   out_.deadline = std::min({out_.deadline, subscription_.deadline(), freshness_.deadline(),
-                            forwards_.deadline(), reads_.deadline(), feeds_.deadline()});
+                            forwarder_.deadline(), read_handler_.deadline(), feeds_.deadline()});
   TM_ASSERT(out_.deadline > now);
-  // Each request is open or has been answered, and none has been answered twice.
-  answered_ += out_.replies.size();
-  TM_ASSERT(taken_ == answered_ + open_requests());
+  // Each request is pending or has been answered, and none has been answered twice.
+  replies_sent_ += out_.replies.size();
+  TM_ASSERT(requests_received_ == replies_sent_ + pending_requests());
   return out_;
 }
 
-void Replica::Advance() {
-  if (reads_.size() > 0 || forwards_.size() > 0) subscription_.Hurry();
-  if (reporter_.IsDue()) {
+void Replica::RunDueWork() {
+  if (read_handler_.size() > 0 || forwarder_.size() > 0) subscription_.RequestImmediatePush();
+  if (reporter_.IsReportDue()) {
     subscription_.SampleLag(UpstreamIndex());
-    UpdateUpstream();
+    PropagateUpstreamChanges();
   }
-  subscription_.Advance();
-  UpdateUpstream();
-  upstreams_.Advance(freshness_.renews(), freshness_.late_after());
-  forwards_.Expire(store_.now());
-  UpdateUpstream();
-  failback_.Advance();
-  UpdateUpstream();
-  if (reporter_.IsDue()) Report();
-  data_limit_.Advance(subscription_.receives() ? upstreams_.current_upstream() : nullptr);
-  reads_.Advance();
+  subscription_.RunDueWork();
+  PropagateUpstreamChanges();
+  upstreams_.RunDueWork(freshness_.is_renewing(), freshness_.late_after());
+  forwarder_.ProcessTimeouts(store_.now());
+  PropagateUpstreamChanges();
+  failback_.MaybeSwitchUpstream();
+  PropagateUpstreamChanges();
+  if (reporter_.IsReportDue()) ReportStatus();
+  data_limit_poller_.MaybePoll(subscription_.has_received_page() ? upstreams_.current_upstream()
+                                                                 : nullptr);
+  read_handler_.WakeReadyReads();
   // Expire forwarded requests again, because a read may just have been forwarded at its deadline.
-  forwards_.Expire(store_.now());
-  if (upstreams_.misconfigured()) forwards_.RefuseWaiting(upstreams_.problem());
-  feeds_.Advance();
-  freshness_.Advance();
-  if (freshness_.awaits_answer()) port_.WakeAt(freshness_.late_at());
+  forwarder_.ProcessTimeouts(store_.now());
+  if (upstreams_.is_misconfigured()) forwarder_.FailUnsent(upstreams_.last_error());
+  feeds_.SendDueReplies();
+  freshness_.MaybeSendQuery();
+  if (freshness_.is_awaiting_reply()) port_.WakeAt(freshness_.late_at());
 }
 
-void Replica::UpdateUpstream() {
-  const bool has_other_upstream = upstreams_.TakeUpstreamChange();
-  if (has_other_upstream) subscription_.UpstreamChanged();
-  if (upstreams_.TakeControlChange() || has_other_upstream) {
-    reporter_.UpstreamChanged();
-    data_limit_.UpstreamChanged(upstreams_.current_upstream());
+void Replica::PropagateUpstreamChanges() {
+  const bool upstream_changed = upstreams_.TakeUpstreamChange();
+  if (upstream_changed) subscription_.OnUpstreamChanged();
+  if (upstreams_.TakeControlChange() || upstream_changed) {
+    reporter_.OnUpstreamChanged();
+    data_limit_poller_.OnUpstreamChanged(upstreams_.current_upstream());
   }
-  for (const ConnectionLost& lost : upstreams_.TakeLost()) forwards_.Handle(lost);
-  if (const std::optional<std::string> why = upstreams_.TakeReasonToDrop())
-    subscription_.Drop(*why);
+  for (const ConnectionLost& lost : upstreams_.TakeLostConnections()) forwarder_.Handle(lost);
+  if (const std::optional<std::string> reason = upstreams_.TakeCopyDropReason()) {
+    subscription_.DropAllCopies(*reason);
+  }
   if (upstreams_.TakeRouteChange()) {
-    forwards_.RouteChanged();
-    reads_.RouteChanged();
+    forwarder_.OnRouteChanged();
+    read_handler_.OnRouteChanged();
   }
-  for (PendingRequest& open : forwards_.TakeReturned()) reads_.Add(std::move(open));
+  for (PendingRequest& pending : forwarder_.TakeRequestsToRetry()) {
+    read_handler_.HandleRequest(std::move(pending));
+  }
 }
 
-void Replica::Report() {
-  const Statistics all = statistics(store_.now());
+void Replica::ReportStatus() {
+  const Statistics stats = statistics(store_.now());
   Upstream* const current_upstream =
-      subscription_.receives() ? upstreams_.current_upstream() : nullptr;
-  const Member above = current_upstream != nullptr ? current_upstream->status()->node : Member();
-  protocol::ReplicaReport own{
+      subscription_.has_received_page() ? upstreams_.current_upstream() : nullptr;
+  const Member upstream_member =
+      current_upstream != nullptr ? current_upstream->status()->node : Member();
+  protocol::ReplicaReport report{
       .name = self_.id,
       .incarnation = self_.incarnation,
-      .upstream = above.id,
-      .upstream_incarnation = above.incarnation,
+      .upstream = upstream_member.id,
+      .upstream_incarnation = upstream_member.incarnation,
       .prefix = options_.prefix,
-      .uptime_ms = static_cast<uint64_t>((store_.now() - started_).ToMillis()),
-      .applied_index = store_.applied().value(),
-      .lag = all.lag,
-      .loading = all.loading};
-  if (all.age) own.age_ms = all.age->ToMillis();
-  reporter_.Record(
-      std::move(own), reads_.total(),
-      std::accumulate(all.forward_reasons.begin(), all.forward_reasons.end(), uint64_t{0}));
-  if (current_upstream != nullptr) reporter_.Send(current_upstream, subscription_.limits()->line);
+      .uptime_ms = static_cast<uint64_t>((store_.now() - started_at_).ToMillis()),
+      .applied_index = store_.applied_index().value(),
+      .lag = stats.lag_entries,
+      .is_loading = stats.is_loading};
+  if (stats.age) report.age_ms = stats.age->ToMillis();
+  reporter_.RecordOwnReport(std::move(report), read_handler_.total_reads(),
+                            std::accumulate(stats.forwards_by_reason.begin(),
+                                            stats.forwards_by_reason.end(), uint64_t{0}));
+  if (current_upstream != nullptr) {
+    reporter_.SendReports(current_upstream, subscription_.limits()->line_bytes);
+  }
 }
 
 void Replica::Handle(UpstreamReply& reply) {
-  if (lazy_ != nullptr) lazy_->NoteFreshAsOf(freshness_.FreshAsOf());
-  const bool was_fed_wrong_data = upstreams_.TakeQuarantine(reply);
-  const bool is_own = upstreams_.Handle(reply) || subscription_.Handle(reply) ||
-                      failback_.Handle(reply) || reporter_.Handle(reply) ||
-                      data_limit_.Handle(reply.reply);
-  if (!is_own) forwards_.Handle(std::move(reply));
-  UpdateUpstream();
-  if (was_fed_wrong_data) DropWrongCopy();
+  if (lazy_copy_ != nullptr) lazy_copy_->RecordFreshAsOf(freshness_.FreshAsOf());
+  const bool was_fed_wrong_data = upstreams_.DetectQuarantine(reply);
+  const bool was_handled = upstreams_.Handle(reply) || subscription_.Handle(reply) ||
+                           failback_.TryHandleReply(reply) || reporter_.TryHandleReply(reply) ||
+                           data_limit_poller_.TryHandleReply(reply.reply);
+  if (!was_handled) forwarder_.Handle(std::move(reply));
+  PropagateUpstreamChanges();
+  if (was_fed_wrong_data) DropDivergedCopy();
 }
 
 // Drops the copy, and makes the replicas below this one drop theirs too.
-void Replica::DropWrongCopy() {
-  const std::string why = Concat("it came from a node whose ", protocol::phrases::kDataDiffers);
-  feeds_.EndAllWith({.code = ErrorCode::kUnavailable,
-                     .text = Concat(options_.name, " has dropped its copy, because ", why),
-                     .reason = protocol::Reason::kStateDiverged});
+void Replica::DropDivergedCopy() {
+  const std::string reason = Concat("it came from a node whose ", protocol::phrases::kDataDiffers);
+  feeds_.FailAll({.code = ErrorCode::kUnavailable,
+                  .text = Concat(options_.name, " has dropped its copy, because ", reason),
+                  .reason = protocol::Reason::kStateDiverged});
   if (upstreams_.current_upstream() != nullptr) {
-    upstreams_.Leave(Event::Kind::kUpstreamLost, "is left, so that a new copy can be loaded",
-                     Upstreams::NextUpstream::kRetry);
+    upstreams_.LeaveCurrent(Event::Kind::kUpstreamLost, "is left, so that a new copy can be loaded",
+                            Upstreams::NextUpstream::kRetry);
   }
-  UpdateUpstream();
-  subscription_.Drop(why);
+  PropagateUpstreamChanges();
+  subscription_.DropAllCopies(reason);
 }
 
 void Replica::Handle(ConnectionLost& lost) {
   upstreams_.Handle(lost);
-  UpdateUpstream();
+  PropagateUpstreamChanges();
 }
 
 void Replica::Handle(BytesArrived& bytes) {
   upstreams_.Handle(bytes);
   subscription_.Handle(bytes);
-  forwards_.Handle(bytes);
+  forwarder_.Handle(bytes);
 }
 
-void Replica::Handle(Resolved& resolved) {
+void Replica::Handle(HostResolved& resolved) {
   upstreams_.Handle(resolved);
-  UpdateUpstream();
+  PropagateUpstreamChanges();
 }
 
 void Replica::Handle(SigningOff& /*signing_off*/) { reporter_.SignOff(); }
 
 void Replica::Handle(Draining& /*draining*/) {
-  reads_.Drain();
-  feeds_.EndAll("is shutting down");
+  read_handler_.Drain();
+  feeds_.CancelAll("is shutting down");
 }
 
 void Replica::Handle(Stopping& /*stopping*/) {
-  reads_.Stop();
-  forwards_.Expire(Time::Never());
-  feeds_.EndAll("is shutting down");
+  read_handler_.Stop();
+  forwarder_.ProcessTimeouts(Time::Never());
+  feeds_.CancelAll("is shutting down");
 }
 
-void Replica::CopyAdvanced(const protocol::FeedOk& page) {
-  if (lazy_ != nullptr) lazy_->Queue(page);
+void Replica::OnCopyAdvanced(const protocol::FeedOk& page) {
+  if (lazy_copy_ != nullptr) lazy_copy_->EnqueuePage(page);
   if (options_.prefix.empty() &&
-      page.changes.size() + page.ticks.size() < page.position.index - page.after)
-    data_limit_.AskSoon();
-  reads_.CopyAdvanced(page);
+      page.changes.size() + page.ticks.size() < page.position.index - page.after_index) {
+    data_limit_poller_.PollSoon();
+  }
+  read_handler_.OnCopyAdvanced(page);
 }
 
-void Replica::CopyReplaced() {
-  if (lazy_ != nullptr) lazy_->Follow(copy());
-  if (copy() == nullptr) feeds_.EndAll("has dropped its copy");
-  reads_.DecideAll();
+void Replica::OnCopyReplaced() {
+  if (lazy_copy_ != nullptr) lazy_copy_->ResetTo(copy());
+  if (copy() == nullptr) feeds_.CancelAll("has dropped its copy");
+  read_handler_.RedispatchAll();
 }
 
 void Replica::Handle(ClientRequest& request) {
-  ++taken_;
+  ++requests_received_;
   ClientRef& from = request.from;
-  const auto pass = [&](const auto& /*body*/) { Pass(request); };
-  const auto refuse = [&](const auto& /*body*/) { RefuseAdministration(std::move(from)); };
-  std::visit(
-      Overloaded{[&](protocol::RywReadRequest& read) { pass(read); },
-                 [&](protocol::ScanRequest& scan) { pass(scan); },
-                 [&](protocol::ChangesRequest& changes) { pass(changes); },
-                 [&](protocol::ReadRequest& read) { pass(read); },
-                 [&](protocol::MembersRequest& members) { pass(members); },
-                 [&](protocol::WriteRequest& write) {
-                   const bool administers =
-                       std::holds_alternative<protocol::ChangeMember>(write.operation) ||
-                       std::holds_alternative<protocol::SetLimit>(write.operation);
-                   administers ? refuse(write) : pass(write);
-                 },
-                 [&](protocol::TransferRequest& transfer) { refuse(transfer); },
-                 [&](protocol::BackupRequest& backup) { refuse(backup); },
-                 [&](protocol::StatusRequest& status) {
-                   clients_.Reply(std::move(from), Status(status.meta));
-                 },
-                 [&](protocol::EchoRequest& echo) {
-                   clients_.Reply(std::move(from), protocol::EchoOk{std::move(echo.echo)});
-                 },
-                 [&](protocol::FeedRequest& feed) { Subscribe(std::move(from), std::move(feed)); }},
-      request.body);
+  const auto accept = [&](const auto& /*body*/) { AcceptRequest(request); };
+  const auto refuse = [&](const auto& /*body*/) { RefuseAdminRequest(std::move(from)); };
+  std::visit(Overloaded{[&](protocol::RywReadRequest& read) { accept(read); },
+                        [&](protocol::ScanRequest& scan) { accept(scan); },
+                        [&](protocol::ChangesRequest& changes) { accept(changes); },
+                        [&](protocol::ReadRequest& read) { accept(read); },
+                        [&](protocol::MembersRequest& members) { accept(members); },
+                        [&](protocol::WriteRequest& write) {
+                          const bool is_admin_request =
+                              std::holds_alternative<protocol::ChangeMember>(write.operation) ||
+                              std::holds_alternative<protocol::SetLimit>(write.operation);
+                          is_admin_request ? refuse(write) : accept(write);
+                        },
+                        [&](protocol::TransferRequest& transfer) { refuse(transfer); },
+                        [&](protocol::BackupRequest& backup) { refuse(backup); },
+                        [&](protocol::StatusRequest& status) {
+                          reply_port_.Reply(std::move(from), MakeStatus(status.meta));
+                        },
+                        [&](protocol::EchoRequest& echo) {
+                          reply_port_.Reply(std::move(from),
+                                            protocol::EchoOk{std::move(echo.echo)});
+                        },
+                        [&](protocol::FeedRequest& feed) {
+                          HandleFeedRequest(std::move(from), std::move(feed));
+                        }},
+             request.body);
 }
 
 void Replica::Handle(server::ClientLeft& left) {
-  if (left.may_read) {
-    half_closed_.insert(std::move(left.client));
+  if (left.can_read_replies) {
+    half_closed_clients_.insert(std::move(left.client));
   } else {
-    half_closed_.erase(left.client);
+    half_closed_clients_.erase(left.client);
     EndWatchesOf(left.client);
   }
 }
 
 void Replica::EndWatchesOf(const std::string& client) {
-  reads_.EndWatchesOf(client);
-  forwards_.EndWatchesOf(client);
+  read_handler_.EndWatchesOf(client);
+  forwarder_.EndWatchesOf(client);
 }
 
 bool Replica::HasSpaceFor(const ClientRequest& request) const {
-  const size_t watches = reads_.watches() + forwards_.watches();
-  const size_t held = reads_.bytes() + forwards_.bytes();
+  const size_t watch_count = read_handler_.watch_count() + forwarder_.watch_count();
+  const size_t pending_bytes = read_handler_.bytes() + forwarder_.bytes();
   // Reads get extra capacity, so that writes waiting for the upstream cannot block the reads that
   // the replica's copy can serve.
-  const auto limit = [&request](size_t for_writes) {
-    const bool writes = std::holds_alternative<protocol::WriteRequest>(request.body);
-    return for_writes + (writes ? 0 : for_writes / server::kOpenPerReserved);
+  const auto effective_limit = [&request](size_t write_limit) {
+    const bool is_write = std::holds_alternative<protocol::WriteRequest>(request.body);
+    return write_limit + (is_write ? 0 : write_limit / server::kReservedShareDivisor);
   };
-  if (held > 0 && held + server::HeldBytes(request) > limit(options_.max_open_bytes)) return false;
+  if (pending_bytes > 0 &&
+      pending_bytes + server::MemoryBytes(request) > effective_limit(options_.max_open_bytes)) {
+    return false;
+  }
   return std::holds_alternative<protocol::ChangesRequest>(request.body)
-             ? watches < options_.max_waiting_changes
-             : reads_.size() + forwards_.size() - watches < limit(options_.max_open_requests);
+             ? watch_count < options_.max_waiting_changes
+             : read_handler_.size() + forwarder_.size() - watch_count <
+                   effective_limit(options_.max_open_requests);
 }
 
-void Replica::Pass(ClientRequest& request) {
-  while (!half_closed_.empty() && !HasSpaceFor(request))
-    EndWatchesOf(half_closed_.extract(half_closed_.begin()).value());
-  if (!HasSpaceFor(request))
-    return RefuseForNow(request, protocol::Reason::kOverloaded, "has too many open requests");
+void Replica::AcceptRequest(ClientRequest& request) {
+  while (!half_closed_clients_.empty() && !HasSpaceFor(request)) {
+    EndWatchesOf(half_closed_clients_.extract(half_closed_clients_.begin()).value());
+  }
+  if (!HasSpaceFor(request)) {
+    return RefuseAsUnavailable(request, protocol::Reason::kOverloaded,
+                               "has too many open requests");
+  }
   if (std::holds_alternative<protocol::WriteRequest>(request.body) &&
       upstreams_.CouldOvertake(request.from.client)) {
-    return RefuseForNow(request, protocol::Reason::kNoLeader,
-                        "has an earlier write of this client open at an upstream without a leader");
+    return RefuseAsUnavailable(
+        request, protocol::Reason::kNoLeader,
+        "has an earlier write of this client open at an upstream without a leader");
   }
-  Time expires = store_.now() + options_.request_timeout;
-  if (request.time_left > Duration() &&
-      std::holds_alternative<protocol::WriteRequest>(request.body))
-    expires = std::min(expires, store_.now() + request.time_left);
-  PendingRequest open{.request = std::move(request), .expires = expires, .arrived = store_.now()};
-  polls_.Arrived(&open);
-  reads_.Add(std::move(open));
+  Time expires_at = store_.now() + options_.request_timeout;
+  if (request.replica_timeout > Duration() &&
+      std::holds_alternative<protocol::WriteRequest>(request.body)) {
+    expires_at = std::min(expires_at, store_.now() + request.replica_timeout);
+  }
+  PendingRequest pending{
+      .request = std::move(request), .expires_at = expires_at, .arrived_at = store_.now()};
+  poll_tracker_.OnRequestArrived(&pending);
+  read_handler_.HandleRequest(std::move(pending));
 }
 
-void Replica::RefuseForNow(ClientRequest& request, protocol::Reason reason, const char* why) {
+void Replica::RefuseAsUnavailable(ClientRequest& request, protocol::Reason reason,
+                                  const char* detail) {
   const auto* const write = std::get_if<protocol::WriteRequest>(&request.body);
-  Error error{
-      .code = ErrorCode::kUnavailable,
-      .text = Concat(options_.name, " ", why, "; ", protocol::phrases::kNothingDone, " try later"),
-      .reason = reason};
-  if (reason == protocol::Reason::kOverloaded)
+  Error error{.code = ErrorCode::kUnavailable,
+              .text = Concat(options_.name, " ", detail, "; ", protocol::phrases::kNothingDone,
+                             " try later"),
+              .reason = reason};
+  if (reason == protocol::Reason::kOverloaded) {
     error.retry_after_ms = options_.follower_wait.ToMillis();
-  clients_.Reply(std::move(request.from),
-                 server::OfThisTry(std::move(error), write != nullptr && write->once));
+  }
+  reply_port_.Reply(
+      std::move(request.from),
+      server::WithRetryCaveat(std::move(error), write != nullptr && write->client_write_id));
 }
 
-void Replica::Subscribe(ClientRef&& from, protocol::FeedRequest&& feed) {
+void Replica::HandleFeedRequest(ClientRef&& from, protocol::FeedRequest&& feed) {
   if (feed.kind == protocol::FeedRequest::Kind::kReplicas || options_.prefix.empty() ||
       protocol::HasKeyPrefix(feed.prefix, options_.prefix)) {
-    if (feed.kind == protocol::FeedRequest::Kind::kCredit && feed.max_age == Duration())
-      subscription_.Hurry();
-    reporter_.TakeSignOffs(feed.reports);
+    if (feed.kind == protocol::FeedRequest::Kind::kCredit && feed.max_age == Duration()) {
+      subscription_.RequestImmediatePush();
+    }
+    reporter_.QueueSignOffs(feed.reports);
     return feeds_.Add(std::move(from), std::move(feed));
   }
-  clients_.Reply(
+  reply_port_.Reply(
       std::move(from),
       Error{.code = ErrorCode::kNotSupported,
             .text = Concat(options_.name, " only has the keys with the prefix ", options_.prefix,
                            ": give its subscribers a --prefix that begins with that")});
 }
 
-void Replica::RefuseAdministration(ClientRef&& from) {
-  clients_.Reply(
+void Replica::RefuseAdminRequest(ClientRef&& from) {
+  reply_port_.Reply(
       std::move(from),
       Error{.code = ErrorCode::kNotSupported,
             .text = Concat(options_.name,
@@ -317,36 +341,37 @@ void Replica::RefuseAdministration(ClientRef&& from) {
                            protocol::phrases::kNothingDone, " ask a node of the cluster")});
 }
 
-protocol::StatusOk Replica::Status(bool meta) const {
-  const protocol::Session position = store_.session().value_or(protocol::Session());
+protocol::StatusOk Replica::MakeStatus(bool meta) const {
+  const protocol::Session position = store_.session_token().value_or(protocol::Session());
   protocol::StatusOk status{.node = self_,
                             .cluster = ClusterId(position.cluster),
                             .role = protocol::Role::kReplica,
                             .term = Term(position.term),
                             .leader = freshness_.leader(),
-                            .last_index = store_.applied(),
-                            .commit_index = store_.applied(),
-                            .applied_index = store_.applied(),
-                            .uptime_ms = (store_.now() - started_).ToMillis(),
-                            .learner = true};
-  status.max_data_bytes = data_limit_.max_bytes();
+                            .last_index = store_.applied_index(),
+                            .commit_index = store_.applied_index(),
+                            .applied_index = store_.applied_index(),
+                            .uptime_ms = (store_.now() - started_at_).ToMillis(),
+                            .is_learner = true};
+  status.max_data_bytes = data_limit_poller_.max_data_bytes();
   // The limit applies to all keys, so the size of one prefix would make the cluster look empty.
   const uint64_t data_bytes =
-      options_.prefix.empty() ? store_.keyspace().data_bytes() : data_limit_.data_bytes();
+      options_.prefix.empty() ? store_.keyspace().data_bytes() : data_limit_poller_.data_bytes();
   if (meta || status.max_data_bytes != 0) status.data_bytes = data_bytes;
   if (!meta) return status;
-  status.level = freshness_.level();
-  status.knows_level = kKnownLevel;
+  status.level = freshness_.feature_level();
+  status.max_supported_level = kMaxKnownFeatureLevel;
   return status;
 }
 
-std::optional<std::string> Replica::WhyNotReady(const protocol::ReadBounds& bounds,
-                                                Time now) const {
-  const std::string& problem = upstreams_.problem();
-  const std::string because = problem.empty() ? "" : Concat(": ", problem);
+std::optional<std::string> Replica::NotReadyReason(const protocol::ReadBounds& bounds,
+                                                   Time now) const {
+  const std::string& problem = upstreams_.last_error();
+  const std::string reason_suffix = problem.empty() ? "" : Concat(": ", problem);
   if (copy() == nullptr) {
-    return Concat(options_.name, subscription_.receives() ? " is loading its copy" : " has no copy",
-                  because);
+    return Concat(options_.name,
+                  subscription_.has_received_page() ? " is loading its copy" : " has no copy",
+                  reason_suffix);
   }
   // The replica is not ready if it cannot forward requests, unless stale_if_error allows serving
   // reads without a leader.
@@ -354,21 +379,26 @@ std::optional<std::string> Replica::WhyNotReady(const protocol::ReadBounds& boun
     return Concat(options_.name,
                   " cannot forward requests: a connection to its upstream reaches no leader");
   }
-  const Duration bound = bounds.max_staleness.value_or(Duration());
+  const Duration max_staleness = bounds.max_staleness.value_or(Duration());
   const bool in_outage = now >= freshness_.outage_at();
   const bool is_fresh =
-      bound == Duration() ? !in_outage : freshness_.IsFreshAsOf(now - server::OnOwnClock(bound));
+      max_staleness == Duration()
+          ? !in_outage
+          : freshness_.IsFreshAsOf(now - server::WithClockDriftMargin(max_staleness));
   // The replica is ready if its data is fresh, or no older than stale_if_error allows. It need not
   // have detected an outage yet: a read would wait until it does, and then get the stale data.
-  if (is_fresh || server::StaleBounds(bounds, freshness_.FreshAsOf(), now)) return std::nullopt;
-  // Stay ready during a failover if reads can be forwarded. Otherwise, when an upstream hangs, a
-  // load balancer would drop all of its replicas, although they can still answer reads.
-  const Time unrenewed_since = freshness_.unrenewed_since();
-  if (upstreams_.can_forward() && !freshness_.renews() && now < unrenewed_since + kFailoverTime &&
-      freshness_.IsFreshAsOf(unrenewed_since - bound)) {
+  if (is_fresh || server::BoundsForStaleReply(bounds, freshness_.FreshAsOf(), now)) {
     return std::nullopt;
   }
-  return Concat(options_.name, " cannot show that its copy is fresh", because);
+  // Stay ready during a failover if reads can be forwarded. Otherwise, when an upstream hangs, a
+  // load balancer would drop all of its replicas, although they can still answer reads.
+  const Time waiting_since = freshness_.waiting_since();
+  if (upstreams_.can_forward() && !freshness_.is_renewing() &&
+      now < waiting_since + kFailoverTime &&
+      freshness_.IsFreshAsOf(waiting_since - max_staleness)) {
+    return std::nullopt;
+  }
+  return Concat(options_.name, " cannot show that its copy is fresh", reason_suffix);
 }
 
 protocol::LogIndex Replica::UpstreamIndex() const {
@@ -376,20 +406,23 @@ protocol::LogIndex Replica::UpstreamIndex() const {
 }
 
 Statistics Replica::statistics(Time now) const {
-  Statistics all{.reads = reads_.counters(),
-                 .forwarded_reads = forwards_.reads(),
-                 .forwarded_writes = forwards_.writes(),
-                 .loads = subscription_.loads_completed(),
-                 .upstream_changes = upstreams_.attempts(),
-                 .loading = subscription_.loads(),
-                 .upstream = subscription_.receives() ? upstreams_.entry() : "",
-                 .subscribers = feeds_.subscribers(),
-                 .open_requests = reads_.size() + forwards_.size(),
-                 .forward_reasons = reads_.forward_reasons()};
-  if (const std::optional<Time> fresh_as_of = freshness_.FreshAsOf()) all.age = now - *fresh_as_of;
-  const protocol::LogIndex ahead = UpstreamIndex();
-  all.lag = ahead - std::min(ahead, store_.applied().value());
-  return all;
+  Statistics stats{
+      .reads = read_handler_.counters(),
+      .forwarded_reads = forwarder_.read_count(),
+      .forwarded_writes = forwarder_.write_count(),
+      .completed_loads = subscription_.loads_completed(),
+      .upstream_changes = upstreams_.attempt_count(),
+      .is_loading = subscription_.is_loading(),
+      .upstream = subscription_.has_received_page() ? upstreams_.configured_name() : "",
+      .subscriber_count = feeds_.subscriber_count(),
+      .pending_requests = read_handler_.size() + forwarder_.size(),
+      .forwards_by_reason = read_handler_.forwards_by_reason()};
+  if (const std::optional<Time> fresh_as_of = freshness_.FreshAsOf()) {
+    stats.age = now - *fresh_as_of;
+  }
+  const protocol::LogIndex upstream_index = UpstreamIndex();
+  stats.lag_entries = upstream_index - std::min(upstream_index, store_.applied_index().value());
+  return stats;
 }
 
 }  // namespace tidemark::replica

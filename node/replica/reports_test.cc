@@ -15,8 +15,8 @@ using protocol::Reply;
 class ReplicaReports : public ReplicaFixture {
  protected:
   ReplicaReports() {
-    StartReady({.name = "r1", .upstreams = {"n2"}});
-    StartReady({.name = "r2", .upstreams = {"r1", "n3"}, .prefix = Text("x")});
+    StartAndAwaitReady({.name = "r1", .upstreams = {"n2"}});
+    StartAndAwaitReady({.name = "r2", .upstreams = {"r1", "n3"}, .prefix = JsonString("x")});
     fleet_.Advance(2'500);
   }
   std::vector<ReplicaReport> ListAt(const NodeId& name) {
@@ -27,8 +27,9 @@ class ReplicaReports : public ReplicaFixture {
     std::vector<ReplicaReport> all = ListAt("n2");
     for (const ReplicaReport& report : ListAt("n3")) all.push_back(report);
     std::string text;
-    for (const ReplicaReport& report : protocol::NewestReports(all))
-      ConcatTo(&text, report.upstream, ">", report.name, report.silent ? "? " : " ");
+    for (const ReplicaReport& report : protocol::NewestReports(all)) {
+      ConcatTo(&text, report.upstream, ">", report.name, report.is_silent ? "? " : " ");
+    }
     return text;
   }
 };
@@ -39,11 +40,11 @@ TEST_F(ReplicaReports, ANodeShowsTheReadsOfTheSecondTier) {
   }
   ASSERT_EQ(Tree(), "n2>r1 r1>r2 ");
   const ReplicaReport report = ListAt("n2")[1];
-  EXPECT_EQ(report.prefix, Text("x"));
+  EXPECT_EQ(report.prefix, JsonString("x"));
   EXPECT_EQ(report.reads_per_second, 30u);
   EXPECT_EQ(report.forwarded_per_second, 10u);
   EXPECT_LT(report.age_ms.value(), 1'000u);
-  EXPECT_EQ(StatisticsOf("r2").forward_reasons[static_cast<size_t>(ForwardReason::kOtherPrefix)],
+  EXPECT_EQ(StatisticsOf("r2").forwards_by_reason[static_cast<size_t>(ForwardReason::kOtherPrefix)],
             30u);
 }
 
@@ -51,10 +52,11 @@ TEST_F(ReplicaReports, OneThatMovesOrRestartsAppearsOnceAndASilentOneIsMarked) {
   fleet_.Kill("r1");
   fleet_.Advance(5'000);
   EXPECT_EQ(Tree(), "n2>r1? n3>r2 ");
-  StartReady({.name = "r1", .upstreams = {"n3"}});
+  StartAndAwaitReady({.name = "r1", .upstreams = {"n3"}});
   fleet_.Advance(1'500);
   EXPECT_EQ(Tree(), "n3>r1 n3>r2 ");
-  EXPECT_TRUE(cluster_.node("n2").replicas(fleet_.now() + Duration::Millis(125'000)).empty());
+  EXPECT_TRUE(
+      cluster_.node("n2").replica_reports(fleet_.now() + Duration::Millis(125'000)).empty());
 }
 
 TEST_F(ReplicaReports, BeyondTheSizeLimitOnlyTotalsArePassedOn) {
@@ -65,15 +67,15 @@ TEST_F(ReplicaReports, BeyondTheSizeLimitOnlyTotalsArePassedOn) {
   }
   fleet_.Advance(1'500);
   const std::vector<ReplicaReport> all = ListAt("n2");
-  EXPECT_EQ(all.size(), protocol::kMaxSentReports);
-  EXPECT_EQ(all.size() + all[0].unlisted, 302u);
-  EXPECT_EQ(all[0].unlisted_reads_per_second, 2 * all[0].unlisted);
+  EXPECT_EQ(all.size(), protocol::kMaxReportsPerRequest);
+  EXPECT_EQ(all.size() + all[0].unlisted_count, 302u);
+  EXPECT_EQ(all[0].unlisted_reads_per_second, 2 * all[0].unlisted_count);
 }
 
 TEST_F(ReplicaReports, TheRightToAPrefixDoesNotListThem) {
   const Reply reply =
-      AskNow("n2", FeedRequest{.kind = FeedRequest::Kind::kReplicas, .prefix = Text("x")});
-  EXPECT_TRUE(Has(Listed(reply.body), "prefix: "));
+      AskNow("n2", FeedRequest{.kind = FeedRequest::Kind::kReplicas, .prefix = JsonString("x")});
+  EXPECT_TRUE(HasSubstring(FormatItems(reply.body), "prefix: "));
 }
 
 }  // namespace

@@ -42,8 +42,8 @@ cc_test(
     size = "small",
     srcs = ["encoding_test.cc"],
     linkopts = [
-        "-Wl,--wrap=_ZN8tidemark2kv6EncodeERKNS_8protocol7CommandE",
-        "-Wl,--wrap=_ZN8tidemark2kv9DecodeOwnERKNS_11SharedBytesEPNS_8protocol7CommandE",
+        "-Wl,--wrap=_ZN8tidemark2kv13EncodeCommandERKNS_8protocol7CommandE",
+        "-Wl,--wrap=_ZN8tidemark2kv17DecodeTrustedIntoERKNS_11SharedBytesEPNS_8protocol7CommandE",
     ],
     deps = [
         "//node/kv:command",

@@ -19,24 +19,26 @@ namespace tidemark::server {
 struct AppliedCommand {
   const raft::Payload* payload = nullptr;  // the encoded command, in its entry
   protocol::Command command;
-  protocol::ApplyResult applied;
+  protocol::ApplyResult apply_result;
 };
 
-// Applies `entry` to `machine`, which must have applied all entries before it. `before` is the term
-// of the entry before it, zero for the first one. Returns nullopt if the entry is not a command.
-std::optional<AppliedCommand> ApplyEntry(const raft::Entry& entry, Term before,
+// Applies `entry` to `machine`, which must have applied all entries before it. `prev_term` is the
+// term of the entry before it, zero for the first one. Returns nullopt if the entry is not a
+// command.
+std::optional<AppliedCommand> ApplyEntry(const raft::Entry& entry, Term prev_term,
                                          kv::StateMachine* machine);
 // Calls ApplyEntry for the entry at `index` of `log`.
-std::optional<AppliedCommand> ApplyAt(const raft::Log& log, Index index, kv::StateMachine* machine);
+std::optional<AppliedCommand> ApplyLogEntryAt(const raft::Log& log, Index index,
+                                              kv::StateMachine* machine);
 
 // The maximum number of log entries whose keys PrefetchKeys loads into the CPU cache in one call.
 // In a large state, cache misses would otherwise take a third of the time.
-inline constexpr size_t kPrefetchedEntries = 32;
+inline constexpr size_t kPrefetchBatchSize = 32;
 void PrefetchKeys(const kv::StateMachine& machine, size_t count,
                   absl::FunctionRef<const raft::Entry*(size_t)> entry_at);
 
 // Returns the history hashes of the terms that `state` has applied; empty if `state` is null.
-raft::TermHashes HashesOf(const kv::StateMachine* state);
+raft::TermHashes TermHashesOf(const kv::StateMachine* state);
 
 }  // namespace tidemark::server
 

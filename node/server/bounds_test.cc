@@ -1,4 +1,4 @@
-// Tests the limits, in bytes, for open requests and for answers that were not written yet.
+// Tests the limits, in bytes, for pending requests and for replies that were not written yet.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -45,7 +45,7 @@ class OpenRequests : public ::testing::Test {
   explicit OpenRequests(const Options& options = {.max_open_bytes = 10'000})
       : cluster_({.options = options}) {
     cluster_.Write("n1", "x", "0");
-    cluster_.Advance(200);
+    cluster_.AdvanceTime(200);
     Isolate(&cluster_);
   }
 
@@ -54,7 +54,7 @@ class OpenRequests : public ::testing::Test {
   int Taken(const RequestBody& body, int count) {
     int taken = 0;
     for (int i = 0; i < count; ++i) {
-      const ReplyBody* answer = cluster_.Answer(cluster_.Send("n2", body));
+      const ReplyBody* answer = cluster_.FindReplyBody(cluster_.Send("n2", body));
       if (answer == nullptr) {
         ++taken;
         continue;
@@ -75,7 +75,7 @@ class OpenRequestsOfServe : public OpenRequests {
       : OpenRequests({.max_open_bytes = 10'000, .applied_bytes_per_step = 100'000}) {
     cluster_.Heal();
     cluster_.Write("n1", "x", std::string(6'000, '1'));
-    cluster_.Advance(200);
+    cluster_.AdvanceTime(200);
     Isolate(&cluster_);
   }
 
@@ -94,7 +94,7 @@ TEST_F(OpenRequestsOfServe, LeaveAShareForReadsWhenWritesFillTheLimit) {
   EXPECT_EQ(Taken(reading_, 20), 2);
   EXPECT_EQ(Taken(PutLong(), 1), 0);
   const auto answer = [this](const RequestBody& body) {
-    return cluster_.Answer(cluster_.Send("n2", body));
+    return cluster_.FindReplyBody(cluster_.Send("n2", body));
   };
   const ReplyBody* const read = answer(RywReadRequest{"x", Index(), true, {}});
   EXPECT_TRUE(read != nullptr && std::holds_alternative<protocol::RywReadOk>(*read));
@@ -151,14 +151,14 @@ TEST_F(OpenRequests, SingleOversizedRequestIsAccepted) {
 
 TEST_F(OpenRequests, AnsweredRequestsFreeTheirBudget) {
   EXPECT_GE(Taken(PutLong(), 20), 5);
-  cluster_.Advance(11'000);
+  cluster_.AdvanceTime(11'000);
   EXPECT_GE(Taken(ReadRequest{Long('k')}, 20), 5);
-  cluster_.Advance(11'000);
+  cluster_.AdvanceTime(11'000);
   EXPECT_GE(Taken(RywReadRequest{Long('k'), Index(100), true, {}}, 20), 4);
   cluster_.Heal();
-  cluster_.Advance(11'000);
-  EXPECT_EQ(IndexOf(cluster_.Ask("n2", PutLong())) > 0, true);
-  EXPECT_EQ(cluster_.node("n2").open_requests().all(), 0u);
+  cluster_.AdvanceTime(11'000);
+  EXPECT_EQ(CommitIndexOf(cluster_.Ask("n2", PutLong())) > 0, true);
+  EXPECT_EQ(cluster_.node("n2").pending_requests().total(), 0u);
 }
 
 // The value of x has kLong bytes. A step may contain two of them at most.
@@ -168,29 +168,29 @@ class RepliesInPieces : public ::testing::Test {
   static constexpr int kMany = 40;
 
   explicit RepliesInPieces(uint64_t applied_bytes_per_step = 0)
-      : cluster_({.options = {.answer_bytes_per_step = kPerStep,
+      : cluster_({.options = {.reply_bytes_per_step = kPerStep,
                               .applied_bytes_per_step = applied_bytes_per_step}}) {
     cluster_.Ask("n1", PutLong());
-    cluster_.Advance(200);
+    cluster_.AdvanceTime(200);
     cluster_.on_output = [this](const Output& out) { Look(out); };
   }
 
   void Look(const Output& out) {
     size_t output = 0;
-    for (const Reply& reply : out.replies) output += AnswerBytes(reply.body);
-    for (const PeerMessage& message : out.send_now) {
+    for (const Reply& reply : out.replies) output += ReplyBytes(reply.body);
+    for (const PeerMessage& message : out.immediate_messages) {
       const auto* answer = std::get_if<PeerReply>(&message.body);
       if (answer == nullptr) continue;
-      output += std::visit([](const auto& result) { return AnswerBytes(result); }, answer->result);
+      output += std::visit([](const auto& result) { return ReplyBytes(result); }, answer->result);
     }
     longest_ = std::max(longest_, output);
-    unfinished_ += out.unfinished ? 1 : 0;
+    unfinished_ += out.has_more_work ? 1 : 0;
   }
 
   void ExpectAllAnswered(const std::vector<int64_t>& asked) {
     for (const int64_t one : asked) {
-      ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(one) != nullptr; }));
-      EXPECT_EQ(ValueOf(*cluster_.Answer(one)), Long('v'));
+      ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.FindReplyBody(one) != nullptr; }));
+      EXPECT_EQ(ValueOf(*cluster_.FindReplyBody(one)), Long('v'));
     }
     EXPECT_LE(longest_, kPerStep + 2 * kLong) << "what is said last may go beyond";
     EXPECT_GE(unfinished_, kMany / 4);
@@ -199,7 +199,7 @@ class RepliesInPieces : public ::testing::Test {
   // Keeps all such messages to `node` until DeliverKept.
   template <typename Kind>
   void Keep(const NodeId& node) {
-    cluster_.lose = [this, node](const PeerMessage& message) {
+    cluster_.should_drop = [this, node](const PeerMessage& message) {
       const bool kept = message.header.to.id == node && std::holds_alternative<Kind>(message.body);
       if (kept) kept_.emplace_back(message);
       return kept;
@@ -207,7 +207,7 @@ class RepliesInPieces : public ::testing::Test {
   }
 
   void DeliverKept(const NodeId& node) {
-    cluster_.lose = nullptr;
+    cluster_.should_drop = nullptr;
     ASSERT_GE(kept_.size(), size_t{kMany});
     cluster_.DeliverTogether(node, std::move(kept_));
   }
@@ -226,30 +226,30 @@ class RepliesInPieces : public ::testing::Test {
 };
 
 TEST_F(RepliesInPieces, ReadsThatOneEntryReleasesAreAnsweredInPieces) {
-  cluster_.lose = [](const PeerMessage& message) { return message.header.to.id == "n3"; };
-  const uint64_t index = IndexOf(cluster_.Ask("n1", PutLong()));
+  cluster_.should_drop = [](const PeerMessage& message) { return message.header.to.id == "n3"; };
+  const uint64_t index = CommitIndexOf(cluster_.Ask("n1", PutLong()));
   const auto asked =
       AskMany("n3", RywReadRequest{"x", Index(index), true, Duration::Millis(10'000)});
-  cluster_.lose = nullptr;
+  cluster_.should_drop = nullptr;
   ExpectAllAnswered(asked);
 }
 
 TEST_F(RepliesInPieces, ReadsThatOneRoundConfirmsAreAnsweredInPieces) {
-  ASSERT_TRUE(cluster_.node("n1").raft().leads());
+  ASSERT_TRUE(cluster_.node("n1").raft().is_leader());
   ExpectAllAnswered(AskMany("n1", ReadRequest{"x"}));
 }
 
 TEST_F(RepliesInPieces, ReadsThatAFollowerConfirmsAreAnsweredInPieces) {
   Keep<server::PeerReply>("n2");
   const auto asked = AskMany("n2", ReadRequest{"x"});
-  cluster_.Advance(20);
+  cluster_.AdvanceTime(20);
   DeliverKept("n2");
-  for (const int64_t one : asked) EXPECT_NE(cluster_.Answer(one), nullptr) << "at once";
+  for (const int64_t one : asked) EXPECT_NE(cluster_.FindReplyBody(one), nullptr) << "at once";
   ExpectAllAnswered(asked);
 }
 
 TEST_F(RepliesInPieces, ALeaderAnswersForwardedReadsInPieces) {
-  const uint64_t index = cluster_.node("n1").applied().value();
+  const uint64_t index = cluster_.node("n1").applied_index().value();
   Keep<PeerRequest>("n1");
   const auto asked = AskMany("n3", RywReadRequest{"x", Index(index), false, {}});
   DeliverKept("n1");
@@ -267,8 +267,8 @@ TEST_F(RepliesInPieces, TransactionsThatAreCommittedTogetherAreAppliedInPieces) 
   }
   cluster_.DeliverTogether("n1", std::move(together));
   for (const int64_t one : asked) {
-    ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(one) != nullptr; }));
-    const auto* ok = std::get_if<TxnOk>(cluster_.Answer(one));
+    ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.FindReplyBody(one) != nullptr; }));
+    const auto* ok = std::get_if<TxnOk>(cluster_.FindReplyBody(one));
     ASSERT_NE(ok, nullptr);
     EXPECT_EQ(ok->ops[1].value, Long('v'));
   }
@@ -284,7 +284,8 @@ TEST_F(RepliesInPieces, RepeatedOutcomeQueriesAreAnsweredInPieces) {
   };
   const auto asked =
       AskMany("n2", WriteRequest{protocol::Txn{{{protocol::TxnOp::Kind::kRead, "x", ""}}}, {}});
-  ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(asked.back()) != nullptr; }));
+  ASSERT_TRUE(
+      cluster_.AdvanceUntil([&] { return cluster_.FindReplyBody(asked.back()) != nullptr; }));
   ASSERT_GE(again.size(), size_t{kMany});
   cluster_.on_send = nullptr;
   const std::vector<Input> twice = again;
@@ -300,9 +301,9 @@ TEST_F(RepliesInPieces, ATransactionThatIsRepeatedIsAnsweredInPieces) {
   const protocol::Txn reads{{{protocol::TxnOp::Kind::kRead, "x", ""}}};
   for (const char* node : {"n1", "n2", "n3"}) {
     SCOPED_TRACE(node);
-    const Client client = OpenAt(&cluster_, "n1");
+    const RegisteredClient client = RegisterClientAt(&cluster_, "n1");
     // n3 lacks the entries when the leader applies them, so the leader tells it the outcome.
-    cluster_.Slow("n1", "n3", Duration::Millis(20));
+    cluster_.SlowDownLink("n1", "n3", Duration::Millis(20));
     longest_ = 0;
     std::vector<int64_t> asked;
     std::vector<Input> together;
@@ -313,8 +314,8 @@ TEST_F(RepliesInPieces, ATransactionThatIsRepeatedIsAnsweredInPieces) {
     }
     cluster_.DeliverTogether(node, std::move(together));
     for (const int64_t one : asked) {
-      ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(one) != nullptr; }));
-      EXPECT_TRUE(std::holds_alternative<TxnOk>(*cluster_.Answer(one)));
+      ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.FindReplyBody(one) != nullptr; }));
+      EXPECT_TRUE(std::holds_alternative<TxnOk>(*cluster_.FindReplyBody(one)));
     }
     EXPECT_LE(longest_, kPerStep + 2 * kLong);
   }
@@ -323,14 +324,14 @@ TEST_F(RepliesInPieces, ATransactionThatIsRepeatedIsAnsweredInPieces) {
 // The reads are suspended between two steps: the rest is refused, and none is lost.
 TEST_F(RepliesInPieces, RemainingReadsAreAnsweredAfterStepDown) {
   const auto asked = AskMany("n1", ReadRequest{"x"});
-  cluster_.Advance(1);
+  cluster_.AdvanceTime(1);
   Isolate(&cluster_);
   for (const int64_t one : asked) {
-    EXPECT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(one) != nullptr; }));
+    EXPECT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.FindReplyBody(one) != nullptr; }));
   }
 }
 
-// n2 forwards 40 writes of 100 kB to n1, which may have 1 MB uncommitted. The questions are lost.
+// n2 forwards 40 writes of 100 kB to n1, which may have 1 MB uncommitted. The requests are lost.
 class Forwarded : public ::testing::Test {
  protected:
   static constexpr size_t kBytes = 100'000;
@@ -339,10 +340,10 @@ class Forwarded : public ::testing::Test {
 
   Forwarded() : cluster_(WithLittleUncommitted()) {
     cluster_.Write("n2", "x", "0");
-    cluster_.Advance(200);
-    cluster_.lose = [this](const PeerMessage& message) {
+    cluster_.AdvanceTime(200);
+    cluster_.should_drop = [this](const PeerMessage& message) {
       const auto* peer_request = std::get_if<PeerRequest>(&message.body);
-      const auto* write = peer_request ? std::get_if<ForwardWrite>(&peer_request->ask) : nullptr;
+      const auto* write = peer_request ? std::get_if<ForwardWrite>(&peer_request->body) : nullptr;
       if (write == nullptr) return false;
       forwarded_ += write->command.size();
       return loses_;
@@ -360,8 +361,9 @@ class Forwarded : public ::testing::Test {
 
   void ExpectAllDone() {
     for (const int64_t one : asked_) {
-      ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(one) != nullptr; }));
-      EXPECT_NE(IndexOf(*cluster_.Answer(one)), 0u) << AsError(*cluster_.Answer(one)).text;
+      ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.FindReplyBody(one) != nullptr; }));
+      EXPECT_NE(CommitIndexOf(*cluster_.FindReplyBody(one)), 0u)
+          << AsError(*cluster_.FindReplyBody(one)).text;
     }
   }
 
@@ -387,9 +389,9 @@ TEST_F(Forwarded, WritesThatHaveWaitedAreNotRefusedByTheirNodeWhenItLeads) {
 }
 
 TEST_F(Forwarded, LargeWritesAreRepeatedRarely) {
-  cluster_.Advance(2'000);
+  cluster_.AdvanceTime(2'000);
   EXPECT_LE(forwarded_, 2 * kMax);
-  cluster_.Advance(1'000);
+  cluster_.AdvanceTime(1'000);
   EXPECT_GE(forwarded_, 2 * kMax) << "they may have been lost";
 }
 
@@ -397,7 +399,7 @@ TEST_F(Forwarded, ShortWritesDoNotWaitForLargeOnes) {
   const size_t before = forwarded_;
   cluster_.Send("n2", WriteRequest{protocol::Write{"y", "1"}, {}});
   EXPECT_GT(forwarded_, before);
-  cluster_.Advance(600);
+  cluster_.AdvanceTime(600);
   EXPECT_GE(forwarded_, before + 3 * 20) << "nor are they repeated later";
   EXPECT_LE(forwarded_, before + 3 * kBytes);
 }
@@ -406,7 +408,7 @@ TEST_F(Forwarded, ShortWritesDoNotWaitForLargeOnes) {
 class RepliesWithPauses : public RepliesInPieces {
  protected:
   RepliesWithPauses() : RepliesInPieces(/*applied_bytes_per_step=*/1) {}
-  bool Answered(int64_t one) { return cluster_.Answer(one) != nullptr; }
+  bool Answered(int64_t one) { return cluster_.FindReplyBody(one) != nullptr; }
 };
 
 TEST_F(RepliesWithPauses, AnswersLeaveRoomForMessages) {
@@ -429,14 +431,14 @@ TEST_F(RepliesWithPauses, AnswersLeaveRoomForEntries) {
   }
   Cluster::Setup setup;
   setup.node_ids = {"n1"};
-  setup.options.answer_bytes_per_step = kPerStep;
+  setup.options.reply_bytes_per_step = kPerStep;
   setup.options.applied_bytes_per_step = 1;
   Cluster alone(setup);
   alone.Ask("n1", PutLong());
   alone.DeliverTogether("n1", std::move(together));
-  EXPECT_NE(alone.Answer(kWrite), nullptr);
-  EXPECT_EQ(alone.Answer(kLast), nullptr);
-  EXPECT_TRUE(alone.AdvanceUntil([&] { return alone.Answer(kLast) != nullptr; }));
+  EXPECT_NE(alone.FindReplyBody(kWrite), nullptr);
+  EXPECT_EQ(alone.FindReplyBody(kLast), nullptr);
+  EXPECT_TRUE(alone.AdvanceUntil([&] { return alone.FindReplyBody(kLast) != nullptr; }));
 }
 
 // n3 has missed 40 entries, and applies one of them in each step.
@@ -444,13 +446,13 @@ class AppliedInPieces : public ::testing::Test {
  protected:
   AppliedInPieces() : cluster_(OneInEachStep()) {
     cluster_.Write("n1", "x", "0");
-    cluster_.Advance(200);
-    cluster_.lose = [](const PeerMessage& message) {
-      const auto* append = In<raft::AppendEntries>(message);
+    cluster_.AdvanceTime(200);
+    cluster_.should_drop = [](const PeerMessage& message) {
+      const auto* append = RaftMessageIn<raft::AppendEntries>(message);
       return append != nullptr && message.header.to.id == "n3" && !append->entries.empty();
     };
     for (int i = 0; i < 40; ++i) cluster_.Ask("n1", PutLong());
-    cluster_.lose = nullptr;
+    cluster_.should_drop = nullptr;
   }
   static Cluster::Setup OneInEachStep() {
     Cluster::Setup setup;
@@ -463,7 +465,7 @@ class AppliedInPieces : public ::testing::Test {
   // Lets time pass until n3 has more than this to apply, between two steps.
   bool AwaitUnapplied(uint64_t entries) {
     return cluster_.AdvanceUntil([this, entries] {
-      return n3().raft().commit_index().value() > n3().applied().value() + entries;
+      return n3().raft().commit_index().value() > n3().applied_index().value() + entries;
     });
   }
   const Server& n3() const { return cluster_.node("n3"); }
@@ -473,11 +475,11 @@ class AppliedInPieces : public ::testing::Test {
 
 TEST_F(AppliedInPieces, EntriesLeaveRoomForMessages) {
   ASSERT_TRUE(AwaitUnapplied(20));
-  const Index applied = n3().applied();
+  const Index applied = n3().applied_index();
   cluster_.Send("n3", StatusRequest{});
-  EXPECT_EQ(n3().applied(), applied.Next());
-  cluster_.Advance(1);
-  EXPECT_EQ(n3().applied(), cluster_.node("n1").applied());
+  EXPECT_EQ(n3().applied_index(), applied.Next());
+  cluster_.AdvanceTime(1);
+  EXPECT_EQ(n3().applied_index(), cluster_.node("n1").applied_index());
   EXPECT_EQ(n3().machine().Hash(), cluster_.node("n1").machine().Hash());
 }
 
@@ -485,27 +487,27 @@ TEST_F(AppliedInPieces, ReadWaitsUntilCommittedEntriesAreApplied) {
   Cluster::Setup setup = OneInEachStep();
   setup.node_ids = {"n1"};
   Cluster alone(setup);
-  const uint64_t first = IndexOf(alone.Write("n1", "x", "0"));
+  const uint64_t first = CommitIndexOf(alone.Write("n1", "x", "0"));
   std::vector<Input> together;
   for (int64_t id = 1'000; id < 1'010; ++id) {
     together.emplace_back(ClientRequest{{"c1", id}, PutLong(), {}});
   }
   alone.DeliverTogether("n1", std::move(together));
-  ASSERT_LT(alone.node("n1").applied(), alone.node("n1").raft().commit_index());
+  ASSERT_LT(alone.node("n1").applied_index(), alone.node("n1").raft().commit_index());
   const ReplyBody read = alone.RywRead("n1", "x", first + 10);
   EXPECT_EQ(ValueOf(read), Long('v'));
 }
 
 // The log could otherwise be truncated beyond what is applied.
 TEST_F(AppliedInPieces, NewerSnapshotReplacesUnappliedEntries) {
-  const Recovered recovered = cluster_.disk("n1").Recover();
+  const RecoveredState recovered = cluster_.disk("n1").Recover();
   ASSERT_TRUE(recovered.snapshot);
   ASSERT_TRUE(AwaitUnapplied(30));
-  ASSERT_LT(n3().applied(), recovered.snapshot->last_included.index);
+  ASSERT_LT(n3().applied_index(), recovered.snapshot->last_included.index);
   ASSERT_LE(recovered.snapshot->last_included.index, n3().raft().commit_index());
   cluster_.DeliverTogether("n3", {SnapshotReceived{*recovered.snapshot, recovered.machine, ""}});
-  EXPECT_GE(n3().applied(), recovered.snapshot->last_included.index);
-  cluster_.Advance(200);
+  EXPECT_GE(n3().applied_index(), recovered.snapshot->last_included.index);
+  cluster_.AdvanceTime(200);
   EXPECT_EQ(n3().machine().Hash(), cluster_.node("n1").machine().Hash());
 }
 
@@ -519,21 +521,21 @@ TEST(AppliedWithOutcomes, ShortCommandsWithLongOutcomesAreAppliedInPieces) {
   const protocol::Txn txn{{{protocol::TxnOp::Kind::kRead, "x", ""}}};
   for (const protocol::Operation& operation :
        {protocol::Operation(cas), protocol::Operation(txn)}) {
-    cluster.Advance(200);
-    cluster.lose = [](const PeerMessage& message) {
-      const auto* append = In<raft::AppendEntries>(message);
+    cluster.AdvanceTime(200);
+    cluster.should_drop = [](const PeerMessage& message) {
+      const auto* append = RaftMessageIn<raft::AppendEntries>(message);
       return append != nullptr && message.header.to.id == "n3" && !append->entries.empty();
     };
     for (int i = 0; i < 40; ++i) cluster.Ask("n1", WriteRequest{operation, {}});
-    cluster.lose = nullptr;
-    uint64_t applied = cluster.node("n3").applied().value();
+    cluster.should_drop = nullptr;
+    uint64_t applied = cluster.node("n3").applied_index().value();
     uint64_t max = 0;
     cluster.on_output = [&](const Output&) {
-      const uint64_t before = std::exchange(applied, cluster.node("n3").applied().value());
+      const uint64_t before = std::exchange(applied, cluster.node("n3").applied_index().value());
       max = std::max(max, applied - before);
     };
     EXPECT_TRUE(cluster.AdvanceUntil(
-        [&] { return cluster.node("n3").applied() == cluster.node("n1").applied(); }));
+        [&] { return cluster.node("n3").applied_index() == cluster.node("n1").applied_index(); }));
     EXPECT_GE(max, 1u);
     EXPECT_LE(max, 2u);
     cluster.on_output = nullptr;

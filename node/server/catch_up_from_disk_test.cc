@@ -32,9 +32,9 @@ class CatchUpFromDisk : public ::testing::Test {
     Write(200);
     WriteUntilSnapshot();
     regular_ = Leader().snapshot_index();
-    cluster_.Advance(200);
+    cluster_.AdvanceTime(200);
     cluster_.on_send = [this](const PeerMessage& message) {
-      if (const auto* install = testing::In<raft::InstallSnapshot>(message)) {
+      if (const auto* install = testing::RaftMessageIn<raft::InstallSnapshot>(message)) {
         sent_.insert(install->chunk.snapshot.last_included.index);
       }
     };
@@ -45,7 +45,7 @@ class CatchUpFromDisk : public ::testing::Test {
       }
     };
     cluster_.Kill("n3");
-    cluster_.Advance(3'000);
+    cluster_.AdvanceTime(3'000);
     Write(60);
   }
 
@@ -66,15 +66,15 @@ class CatchUpFromDisk : public ::testing::Test {
   }
   // n3 begins to get the snapshot, and the leader takes the next one meanwhile.
   void SnapshotDuringTransfer() {
-    cluster_.lose = [](const PeerMessage& message) {
-      const auto* install = testing::In<raft::InstallSnapshot>(message);
+    cluster_.should_drop = [](const PeerMessage& message) {
+      const auto* install = testing::RaftMessageIn<raft::InstallSnapshot>(message);
       return install != nullptr && install->chunk.offset > 50'000;
     };
     cluster_.Restart("n3", /*wipe=*/true);
     ASSERT_TRUE(cluster_.AdvanceUntil([&] { return !sent_.empty(); }));
     WriteUntilSnapshot();
     Write(30);
-    cluster_.lose = nullptr;
+    cluster_.should_drop = nullptr;
   }
 
   testing::Cluster cluster_{WithLogOnDisk(4'000)};
@@ -109,7 +109,7 @@ TEST_F(CatchUpFromDisk, SendsEntriesOfEarlierTerms) {
 }
 
 TEST_F(CatchUpFromDisk, ReadsNothingWhileThePeerIsDown) {
-  cluster_.Advance(10'000);
+  cluster_.AdvanceTime(10'000);
   EXPECT_EQ(reads_, 0u);
   cluster_.Restart("n3");
   EXPECT_TRUE(CatchesUp());
@@ -121,22 +121,22 @@ TEST_F(CatchUpFromDisk, KeepsTheLogOnDiskAndNotInMemoryDuringATransfer) {
   EXPECT_LT(Leader().log().bytes(), 20'000u);
   EXPECT_TRUE(CatchesUp());
   EXPECT_EQ(sent_, std::set{regular_});
-  cluster_.Advance(200);
-  EXPECT_EQ(Leader().disk_base(), Leader().snapshot_index());
+  cluster_.AdvanceTime(200);
+  EXPECT_EQ(Leader().disk_log_base(), Leader().snapshot_index());
 }
 
 TEST_F(CatchUpFromDisk, DropsTheLogThatWasKeptForAPeerThatHangs) {
   SnapshotDuringTransfer();
   cluster_.Partition({{"n1", "n2"}, {"n3"}});
-  EXPECT_EQ(Leader().disk_base(), regular_);
-  cluster_.Advance(30'000);
-  EXPECT_EQ(Leader().disk_base(), Leader().snapshot_index());
+  EXPECT_EQ(Leader().disk_log_base(), regular_);
+  cluster_.AdvanceTime(30'000);
+  EXPECT_EQ(Leader().disk_log_base(), Leader().snapshot_index());
   cluster_.Heal();
   EXPECT_TRUE(CatchesUp());
 }
 
 TEST_F(CatchUpFromDisk, SendsANewSnapshotIfTheLogCannotBeRead) {
-  cluster_.disk("n1").log_readable = false;
+  cluster_.disk("n1").is_log_readable = false;
   cluster_.Restart("n3");
   EXPECT_TRUE(CatchesUp());
   EXPECT_EQ(errors_, 1);
@@ -166,29 +166,29 @@ class LongReplay : public ::testing::Test {
 
 TEST_F(LongReplay, IsShortenedByASnapshotOnceTheNodeIsIdle) {
   ChangeKeys(100);
-  cluster_.Advance(10'000);
+  cluster_.AdvanceTime(10'000);
   ChangeKeys(60);
-  cluster_.Advance(1'000);
+  cluster_.AdvanceTime(1'000);
   EXPECT_FALSE(HasSnapshot());
-  cluster_.Advance(2'000);
+  cluster_.AdvanceTime(2'000);
   EXPECT_TRUE(HasSnapshot());
 }
 
 TEST_F(LongReplay, IsShortenedUnderLoadIfItWouldTakeASecond) {
   ChangeKeys(900);
-  cluster_.Advance(100);
+  cluster_.AdvanceTime(100);
   EXPECT_FALSE(HasSnapshot());
   ChangeKeys(110);
   EXPECT_TRUE(HasSnapshot());
 }
 
 TEST_F(LongReplay, IsNotShortenedSoOftenThatSnapshotsSlowABusyNode) {
-  cluster_.Advance(1'000);
+  cluster_.AdvanceTime(1'000);
   for (int round = 0; round < 2; ++round) {
     const Index last = cluster_.node("n1").raft().snapshot_index();
     ChangeKeys(1'010);
     EXPECT_EQ(cluster_.node("n1").raft().snapshot_index(), last);
-    cluster_.Advance(100);
+    cluster_.AdvanceTime(100);
     EXPECT_GT(cluster_.node("n1").raft().snapshot_index(), last);
   }
 }

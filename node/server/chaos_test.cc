@@ -48,7 +48,7 @@ class Chaos {
         cluster_({.node_ids = {"n1", "n2", "n3", "n4", "n5"},
                   .seed = seed,
                   .options = Limits(&random_),
-                  .fate = RoughFate}) {
+                  .random_delays = RoughFate}) {
     cluster_.on_reply = [this](int64_t id, const ReplyBody& body) { Replied(id, body); };
   }
 
@@ -56,7 +56,7 @@ class Chaos {
     for (int i = 0; i < rounds; ++i) {
       Disturb();
       for (int k = 0; k < 3; ++k) Request();
-      cluster_.Advance(random_.Between(0, 400));
+      cluster_.AdvanceTime(random_.Between(0, 400));
       CheckLogs();
     }
     Converge();
@@ -86,7 +86,7 @@ class Chaos {
       case 1:
       case 2:
         for (int i = 1; i <= 5; ++i) {
-          if (!cluster_.alive(absl::StrCat("n", i))) cluster_.Restart(absl::StrCat("n", i));
+          if (!cluster_.is_alive(absl::StrCat("n", i))) cluster_.Restart(absl::StrCat("n", i));
         }
         return;
       case 3:
@@ -114,7 +114,7 @@ class Chaos {
 
   void Request() {
     const NodeId node = AnyNode();
-    if (!cluster_.alive(node)) return;
+    if (!cluster_.is_alive(node)) return;
     if (random_.Between(0, 1) == 0) {
       const int number = next_number_++;
       protocol::Txn append{{{protocol::TxnOp::Kind::kAppend, "list", absl::StrCat(number)}}};
@@ -128,7 +128,7 @@ class Chaos {
       const RywReadRequest read{"list", session_index_, random_.Between(0, 3) > 0, {}};
       auto id = cluster_.Send(node, read);
       reads_expected_[id] = expected;
-      if (cluster_.Answer(id) != nullptr) CheckRead(id, *cluster_.Answer(id));
+      if (cluster_.FindReplyBody(id) != nullptr) CheckRead(id, *cluster_.FindReplyBody(id));
     }
   }
 
@@ -184,7 +184,7 @@ class Chaos {
   void CheckLogs() {
     for (int i = 1; i <= 5; ++i) {
       const NodeId id = absl::StrCat("n", i);
-      if (!cluster_.alive(id)) continue;
+      if (!cluster_.is_alive(id)) continue;
       const raft::Raft& raft = cluster_.node(id).raft();
       for (Index at(1); at <= raft.commit_index(); at = at.Next()) {
         const Term term = raft.log().TermAt(at);
@@ -197,9 +197,9 @@ class Chaos {
   void Converge() {
     cluster_.Heal();
     for (int i = 1; i <= 5; ++i) {
-      if (!cluster_.alive(absl::StrCat("n", i))) cluster_.Restart(absl::StrCat("n", i));
+      if (!cluster_.is_alive(absl::StrCat("n", i))) cluster_.Restart(absl::StrCat("n", i));
     }
-    cluster_.Advance(10'000);
+    cluster_.AdvanceTime(10'000);
     const ReplyBody last = cluster_.Read("n1", "list");
     ASSERT_TRUE(std::holds_alternative<ReadOk>(last)) << std::get<Error>(last).text;
     std::vector<int> list = Numbers(std::get<ReadOk>(last).value);
@@ -211,7 +211,7 @@ class Chaos {
     }
     std::sort(list.begin(), list.end());
     EXPECT_TRUE(std::adjacent_find(list.begin(), list.end()) == list.end()) << "twice";
-    cluster_.Advance(2'000);
+    cluster_.AdvanceTime(2'000);
     for (int i = 2; i <= 5; ++i) {
       EXPECT_EQ(cluster_.node(absl::StrCat("n", i)).machine().Hash(),
                 cluster_.node("n1").machine().Hash());

@@ -51,7 +51,7 @@ int Code(const ReplyBody& reply) {
 TEST(Bootstrap, IsSilentUntilSomebodyNeedsALeader) {
   Cluster cluster({});
   EXPECT_EQ(Code(cluster.RywRead("n2", "x", 0)), 20);
-  cluster.Advance(60'000);
+  cluster.AdvanceTime(60'000);
   EXPECT_EQ(cluster.messages_sent(), 0);
   EXPECT_EQ(cluster.leader(), "");
 }
@@ -82,7 +82,7 @@ TEST(Bootstrap, SucceedsAfterTheFounderHasLostItsMemory) {
   Cluster cluster({});
   cluster.Kill("n3");
   cluster.Send("n1", WriteRequest{protocol::Write{"x", "0"}});
-  cluster.Advance(100);
+  cluster.AdvanceTime(100);
   cluster.Kill("n1");
   cluster.Restart("n1", /*wipe=*/true);
   cluster.Restart("n3");
@@ -114,11 +114,11 @@ TEST(RywRead, BehindAPartitionWaitsThenGoesToTheLeader) {
   const uint64_t index = CommitIndex(cluster.Write("n1", "x", "1"));
   const int64_t read =
       cluster.Send("n2", RywReadRequest{"x", Index(index), true, Duration::Millis(100)});
-  cluster.Advance(90);
-  EXPECT_EQ(cluster.Answer(read), nullptr);
+  cluster.AdvanceTime(90);
+  EXPECT_EQ(cluster.FindReplyBody(read), nullptr);
   cluster.Heal();
-  ASSERT_TRUE(cluster.AdvanceUntil([&] { return cluster.Answer(read) != nullptr; }));
-  EXPECT_EQ(Value(*cluster.Answer(read)), "1");
+  ASSERT_TRUE(cluster.AdvanceUntil([&] { return cluster.FindReplyBody(read) != nullptr; }));
+  EXPECT_EQ(Value(*cluster.FindReplyBody(read)), "1");
 }
 
 TEST(RywRead, FromTheFutureIsRefusedByAConfirmedLeader) {
@@ -138,11 +138,11 @@ TEST(RywRead, PartitionedLeaderDoesNotRejectANewerIndex) {
   cluster.Partition({{"n1"}, {"n2", "n3"}});
   const uint64_t index = CommitIndex(cluster.Write("n2", "x", "1"));
   const int64_t read = cluster.Send("n1", RywReadRequest{"x", Index(index), true, {}});
-  cluster.Advance(3'000);
-  EXPECT_EQ(cluster.Answer(read), nullptr);
+  cluster.AdvanceTime(3'000);
+  EXPECT_EQ(cluster.FindReplyBody(read), nullptr);
   cluster.Heal();
-  ASSERT_TRUE(cluster.AdvanceUntil([&] { return cluster.Answer(read) != nullptr; }));
-  EXPECT_EQ(Value(*cluster.Answer(read)), "1");
+  ASSERT_TRUE(cluster.AdvanceUntil([&] { return cluster.FindReplyBody(read) != nullptr; }));
+  EXPECT_EQ(Value(*cluster.FindReplyBody(read)), "1");
 }
 
 TEST(RywRead, IsServedByTheLeaderOnRequest) {
@@ -170,10 +170,10 @@ TEST(Read, DeposedLeaderWaitsForTheNewLeader) {
   cluster.Partition({{"n1"}, {"n2", "n3"}});
   const int64_t read = cluster.Send("n1", ReadRequest{"x"});
   ASSERT_NE(CommitIndex(cluster.Write("n3", "x", "1")), 0u);
-  EXPECT_EQ(cluster.Answer(read), nullptr);
+  EXPECT_EQ(cluster.FindReplyBody(read), nullptr);
   cluster.Heal();
-  ASSERT_TRUE(cluster.AdvanceUntil([&] { return cluster.Answer(read) != nullptr; }));
-  EXPECT_EQ(Value(*cluster.Answer(read)), "1");
+  ASSERT_TRUE(cluster.AdvanceUntil([&] { return cluster.FindReplyBody(read) != nullptr; }));
+  EXPECT_EQ(Value(*cluster.FindReplyBody(read)), "1");
 }
 
 TEST(Failover, TheNextWriteSucceedsWithinASecond) {
@@ -192,19 +192,19 @@ TEST(Failover, AWriteWhoseLeaderDiesHappensOnceAndIsAcknowledged) {
   cluster.Write("n2", "list", "[]");
   protocol::Txn append{{{protocol::TxnOp::Kind::kAppend, "list", "1"}}};
   const int64_t write = cluster.Send("n2", WriteRequest{append});
-  cluster.Advance(2);  // replicated, not yet known to be committed
+  cluster.AdvanceTime(2);  // replicated, not yet known to be committed
   cluster.Kill("n1");
-  ASSERT_TRUE(cluster.AdvanceUntil([&] { return cluster.Answer(write) != nullptr; }));
-  EXPECT_TRUE(std::holds_alternative<TxnOk>(*cluster.Answer(write)));
+  ASSERT_TRUE(cluster.AdvanceUntil([&] { return cluster.FindReplyBody(write) != nullptr; }));
+  EXPECT_TRUE(std::holds_alternative<TxnOk>(*cluster.FindReplyBody(write)));
   EXPECT_EQ(Value(cluster.Read("n3", "list")), "[1]");
 }
 
-// A lost question is repeated one interval after it was asked, not at some later check.
+// A lost request is repeated one interval after it was sent, not at some later check.
 TEST(Forwarding, ALostQuestionIsAskedAgainOneIntervalLater) {
   int64_t lost_at = -1;
   Cluster cluster({});
   cluster.Write("n2", "x", "0");  // n2 has its writer
-  cluster.Advance(100);
+  cluster.AdvanceTime(100);
   std::vector<int64_t> asked_at;
   cluster.on_send = [&](const PeerMessage& message) {
     const auto* peer_request = std::get_if<PeerRequest>(&message.body);
@@ -213,9 +213,9 @@ TEST(Forwarding, ALostQuestionIsAskedAgainOneIntervalLater) {
   cluster.Send("n2", WriteRequest{protocol::Write{"x", "1"}});
   cluster.Partition({{"n1", "n3"}, {"n2"}});
   lost_at = cluster.now_ms();
-  cluster.Advance(20);
+  cluster.AdvanceTime(20);
   cluster.Heal();
-  cluster.Advance(2'000);
+  cluster.AdvanceTime(2'000);
   ASSERT_EQ(asked_at.size(), 2u);
   EXPECT_EQ(asked_at[1] - lost_at, 250);
 }
@@ -241,7 +241,7 @@ TEST(Forwarding, AWriteUnderWayIsNotAppendedAgain) {
   cluster.Partition({{"n1"}, {"n2", "n3"}});
   cluster.AdvanceUntil([&] { return cluster.leader() != "n1"; });
   cluster.Heal();
-  cluster.Advance(2'000);
+  cluster.AdvanceTime(2'000);
   EXPECT_EQ(Value(cluster.Read("n3", "x")), "1");
 }
 
@@ -260,8 +260,8 @@ TEST(EmptyMemory, WipedNodeIsNotInTheQuorumUntilReadmitted) {
   Cluster cluster({.options = strict});
   const uint64_t index = CommitIndex(cluster.Write("n1", "x", "1"));
   cluster.Restart("n3", /*wipe=*/true);
-  cluster.Advance(500);
-  EXPECT_TRUE(cluster.node("n3").raft().unlisted());
+  cluster.AdvanceTime(500);
+  EXPECT_TRUE(cluster.node("n3").raft().is_unlisted());
   EXPECT_EQ(Value(cluster.RywRead("n3", "x", index)), "1");
   cluster.Kill("n2");
   // n1 and the unlisted node are no majority.
@@ -283,17 +283,17 @@ TEST(EmptyMemory, WipedMajorityDoesNotBootstrapAgain) {
 TEST(Reads, AreConfirmedTogetherWithinAStep) {
   Cluster cluster({});
   cluster.Write("n1", "x", "1");
-  cluster.Advance(200);
+  cluster.AdvanceTime(200);
   const auto read = [](int64_t msg_id) {
     return Input(ClientRequest{{"c1", msg_id}, ReadRequest{"x"}, {}});
   };
   cluster.DeliverTogether("n1", {read(1001), read(1002)});
-  EXPECT_EQ(cluster.node("n1").raft().open_reads(), 1u);
+  EXPECT_EQ(cluster.node("n1").raft().pending_read_count(), 1u);
   cluster.DeliverTogether("n1", {read(1003)});
-  EXPECT_EQ(cluster.node("n1").raft().open_reads(), 2u);
-  cluster.Advance(200);
+  EXPECT_EQ(cluster.node("n1").raft().pending_read_count(), 2u);
+  cluster.AdvanceTime(200);
   for (const int64_t msg_id : {1001, 1002, 1003}) {
-    const ReplyBody* const answer = cluster.Answer(msg_id);
+    const ReplyBody* const answer = cluster.FindReplyBody(msg_id);
     ASSERT_NE(answer, nullptr) << msg_id;
     EXPECT_EQ(Value(*answer), "1");
   }

@@ -32,33 +32,34 @@ class Committed : public testing::Sessions {
 };
 
 TEST_F(Committed, EntriesAreServedBeforeThereIsALeader) {
-  cluster_.disk("n1").hints = true;
+  cluster_.disk("n1").stores_commit_hints = true;
   cluster_.Write("n1", "x", "1");
-  cluster_.Advance(200);
-  const Index applied = cluster_.node("n1").applied();
+  cluster_.AdvanceTime(200);
+  const Index applied = cluster_.node("n1").applied_index();
   RestartAlone();
-  EXPECT_GE(cluster_.node("n1").applied().Next(), applied);
+  EXPECT_GE(cluster_.node("n1").applied_index().Next(), applied);
   EXPECT_EQ(ValueOf(cluster_.RywRead("n1", "x", 0)), "1");
 }
 
 TEST_F(Committed, EntriesAreNotKnownWithoutAHint) {
   cluster_.Write("n1", "x", "1");
-  cluster_.Advance(200);
+  cluster_.AdvanceTime(200);
   RestartAlone();
-  EXPECT_EQ(cluster_.node("n1").applied(), Index());
+  EXPECT_EQ(cluster_.node("n1").applied_index(), Index());
 }
 
 // The other nodes have more of the leader's log on disk than the leader itself.
 TEST_F(Committed, HintCoversOnlyDurableEntries) {
-  cluster_.Hang("n1");
+  cluster_.HangDisk("n1");
   cluster_.Write("n1", "x", "1");
   EXPECT_GT(cluster_.node("n1").raft().commit_index(), cluster_.node("n1").raft().durable_index());
 }
 
 raft::EntryRef ConfigurationOf(uint32_t cluster, uint64_t index) {
   const raft::Configuration configuration{ClusterId(cluster), {Member{"n1", Incarnation(1)}}, {}};
-  return std::make_shared<raft::Entry>(raft::Entry{
-      {Term(index), Index(index)}, raft::ConfigurationEntry{configuration, raft::Stamp(7), {}}});
+  return std::make_shared<raft::Entry>(
+      raft::Entry{{Term(index), Index(index)},
+                  raft::ConfigurationEntry{configuration, raft::TermStamp(7), {}}});
 }
 
 // n1 was the only survivor of cluster 0xa, and became cluster 0xb. It has committed its log, but
@@ -66,7 +67,7 @@ raft::EntryRef ConfigurationOf(uint32_t cluster, uint64_t index) {
 TEST(ForcedCluster, ValidatesTokensAgainstTheCommittedLog) {
   Options options;
   options.applied_bytes_per_step = 1;
-  Recovered recovered;
+  RecoveredState recovered;
   for (uint64_t index = 1; index < 9; ++index) {
     recovered.log.push_back(ConfigurationOf(0xa, index));
   }
@@ -76,11 +77,11 @@ TEST(ForcedCluster, ValidatesTokensAgainstTheCommittedLog) {
   Server server(options, start, std::move(recovered), Time{});
   std::vector<Input> inputs;
   while (server.raft().commit_index() < Index(10)) {
-    inputs = {Persisted{server.Step(Time{1}, absl::MakeSpan(inputs)).sequence}};
+    inputs = {BatchPersisted{server.Step(Time{1}, absl::MakeSpan(inputs)).batch_number}};
   }
   inputs = {ClientRequest{{"c1", 1, true}, RywReadRequest{"x"}, protocol::Session{0xb, 99, 10, 7}}};
   const Output& out = server.Step(Time{1}, absl::MakeSpan(inputs));
-  ASSERT_LT(server.applied(), Index(9));
+  ASSERT_LT(server.applied_index(), Index(9));
   ASSERT_EQ(out.replies.size(), 1u);
   EXPECT_EQ(AsError(out.replies[0].body).reason, Reason::kTokenFromFuture);
 }

@@ -11,7 +11,7 @@ class FarApart : public Queries {
       : Queries({.delay = Duration::Millis(40), .options = {.raft = {.fast_reads = true}}}) {}
 
   static protocol::RywReadRequest Linearizable(bool prefer_follower) {
-    protocol::RywReadRequest read = GetWith({.max_staleness = Duration()});
+    protocol::RywReadRequest read = GetWithBounds({.max_staleness = Duration()});
     read.prefer_follower = prefer_follower;
     return read;
   }
@@ -23,7 +23,7 @@ TEST_F(FarApart, ALinearizableReadTakesOneRoundTripAtEveryNode) {
     for (const protocol::RequestBody& read : reads_) {
       const std::string value = std::to_string(cluster_.now_ms());
       cluster_.Write("n1", "x", value);
-      cluster_.Advance(7);
+      cluster_.AdvanceTime(7);
       const int64_t began = cluster_.now_ms();
       EXPECT_EQ(ValueOf(cluster_.Ask(node, read)), value);
       EXPECT_EQ(cluster_.now_ms() - began, 80) << node << " " << read.index();
@@ -34,11 +34,11 @@ TEST_F(FarApart, ALinearizableReadTakesOneRoundTripAtEveryNode) {
 TEST_F(FarApart, AnAnswerDoesNotCountForAReadThatCameAfterItsQuestion) {
   for (const protocol::RequestBody& read : reads_) {
     const int64_t first = cluster_.Send("n2", read);
-    cluster_.Advance(30);
+    cluster_.AdvanceTime(30);
     const int64_t second = cluster_.Send("n2", read);
-    cluster_.Advance(60);
-    EXPECT_NE(cluster_.Answer(first), nullptr);
-    EXPECT_EQ(cluster_.Answer(second), nullptr);
+    cluster_.AdvanceTime(60);
+    EXPECT_NE(cluster_.FindReplyBody(first), nullptr);
+    EXPECT_EQ(cluster_.FindReplyBody(second), nullptr);
   }
 }
 
@@ -47,7 +47,7 @@ TEST(FirstLeader, StaysWithMaelstromsSlowMessages) {
     Cluster cluster({.delay = Duration::Millis(latency),
                      .options = {.raft = {.silent_until_contacted = true},
                                  .bootstrap_after = Duration::Millis(250)}});
-    cluster.Advance(20'000);
+    cluster.AdvanceTime(20'000);
     EXPECT_EQ(cluster.leader(), "n1");
     EXPECT_EQ(cluster.node("n1").raft().term(), Term(1));
   }

@@ -1,14 +1,14 @@
 // Counts how often a write is encoded and decoded in a cluster of three. The linker redirects calls
-// of kv::Encode and kv::DecodeOwn to the functions below (--wrap, in BUILD), so the product needs
-// no counters.
+// of kv::EncodeCommand and kv::DecodeTrustedInto to the functions below (--wrap, in BUILD), so the
+// product needs no counters.
 #include <string>
 
 #include "gtest/gtest.h"
 #include "node/kv/commands/command_bytes.h"
 #include "node/server/testing/cluster.h"
 
-#define ENCODE "_ZN8tidemark2kv6EncodeERKNS_8protocol7CommandE"
-#define DECODE_OWN "_ZN8tidemark2kv9DecodeOwnERKNS_11SharedBytesEPNS_8protocol7CommandE"
+#define ENCODE "_ZN8tidemark2kv13EncodeCommandERKNS_8protocol7CommandE"
+#define DECODE "_ZN8tidemark2kv17DecodeTrustedIntoERKNS_11SharedBytesEPNS_8protocol7CommandE"
 
 namespace tidemark::server {
 
@@ -24,9 +24,8 @@ SharedBytes CountedEncode(const protocol::Command& command) {
   return RealEncode(command);
 }
 
-void RealDecode(const SharedBytes& bytes, protocol::Command* command) __asm__("__real_" DECODE_OWN);
-void CountedDecode(const SharedBytes& bytes,
-                   protocol::Command* command) __asm__("__wrap_" DECODE_OWN);
+void RealDecode(const SharedBytes& bytes, protocol::Command* command) __asm__("__real_" DECODE);
+void CountedDecode(const SharedBytes& bytes, protocol::Command* command) __asm__("__wrap_" DECODE);
 void CountedDecode(const SharedBytes& bytes, protocol::Command* command) {
   ++decodings;
   RealDecode(bytes, command);
@@ -39,12 +38,12 @@ class Encoding : public ::testing::Test {
   // Afterwards every node has a writer, and no messages are on their way.
   Encoding() : cluster_({}) {
     for (const char* node : {"n1", "n2", "n3"}) cluster_.Write(node, "x", "0");
-    cluster_.Advance(1'000);
+    cluster_.AdvanceTime(1'000);
   }
   void ExpectOneEncodingAndThreeDecodings(const NodeId& node) {
     encodings = decodings = 0;
     EXPECT_TRUE(std::holds_alternative<WriteOk>(cluster_.Write(node, "x", "1")));
-    cluster_.Advance(1'000);
+    cluster_.AdvanceTime(1'000);
     EXPECT_EQ(encodings, 1);
     EXPECT_EQ(decodings, 3);
   }

@@ -37,9 +37,9 @@ struct SnapshotDamaged {
 
 // This node drops its keys before it loads a snapshot, because the old and the new state do not
 // both fit in memory.
-struct LoadsInPlace {
+struct LoadingSnapshotInPlace {
   Index last_included;
-  bool operator==(const LoadsInPlace&) const = default;
+  bool operator==(const LoadingSnapshotInPlace&) const = default;
 };
 
 // Loading the snapshot failed after the keys were dropped, so the node must restart from its disk.
@@ -57,19 +57,19 @@ struct OwnSnapshotDamaged {
 
 // A peer lacks entries that this node could not read from its disk.
 struct OwnLogUnreadable {
-  Index first;
+  Index first_index;
   std::string problem;
   bool operator==(const OwnLogUnreadable&) const = default;
 };
 
 // The log shows that this node registered as a writer, but its disk has no record of that
 // registration. So the disk was rolled back.
-struct OpeningForgotten {
-  uint64_t opened = 0;  // the number of the registration in the log
-  // The last registration number on disk. It can equal `opened` if the two registrations have
-  // different random bits.
-  uint64_t remembered = 0;
-  bool operator==(const OpeningForgotten&) const = default;
+struct RegistrationNotOnDisk {
+  uint64_t number_in_log = 0;  // the number of the registration in the log
+  // The last registration number on disk. It can equal `number_in_log` if the two registrations
+  // have different secrets.
+  uint64_t number_on_disk = 0;
+  bool operator==(const RegistrationNotOnDisk&) const = default;
 };
 
 // --- States that differ --------------------------------------------------------------------------
@@ -89,35 +89,35 @@ struct StateDiffers {
 
 // The nodes' states differ at `index`, and this node has seen no majority agree on one, so it stops
 // serving requests.
-struct NoMajorityOfStates {
+struct NoStateMajority {
   Index index;
-  bool operator==(const NoMajorityOfStates&) const = default;
+  bool operator==(const NoStateMajority&) const = default;
 };
 
-// After NoMajorityOfStates, a majority turned out to share this node's state at `index`.
-struct MajorityOfStates {
+// After NoStateMajority, a majority turned out to share this node's state at `index`.
+struct StateMajorityFound {
   Index index;
-  bool operator==(const MajorityOfStates&) const = default;
+  bool operator==(const StateMajorityFound&) const = default;
 };
 
 // --- Peers ---------------------------------------------------------------------------------------
 
 // A peer has returned a result that is impossible for the type of the forwarded write.
-struct ImpossibleOutcome {
-  bool operator==(const ImpossibleOutcome&) const = default;
+struct ImpossibleWriteOutcome {
+  bool operator==(const ImpossibleWriteOutcome&) const = default;
 };
 
 // A name among the preferred leaders is not that of a voter.
-struct PreferredLeaderIsNoVoter {
+struct PreferredLeaderNotVoter {
   NodeId name;
-  bool operator==(const PreferredLeaderIsNoVoter&) const = default;
+  bool operator==(const PreferredLeaderNotVoter&) const = default;
 };
 
 using Event =
     std::variant<raft::Event, DiskIsFull, DiskHasSpace, SnapshotNotWritten, SnapshotDamaged,
-                 OpeningForgotten, PeerStateDiffers, StateDiffers, NoMajorityOfStates,
-                 MajorityOfStates, ImpossibleOutcome, OwnSnapshotDamaged, OwnLogUnreadable,
-                 PreferredLeaderIsNoVoter, LoadsInPlace, LoadInPlaceFailed>;
+                 RegistrationNotOnDisk, PeerStateDiffers, StateDiffers, NoStateMajority,
+                 StateMajorityFound, ImpossibleWriteOutcome, OwnSnapshotDamaged, OwnLogUnreadable,
+                 PreferredLeaderNotVoter, LoadingSnapshotInPlace, LoadInPlaceFailed>;
 
 }  // namespace tidemark::server
 

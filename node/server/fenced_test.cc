@@ -35,21 +35,21 @@ class FencedNode : public Queries {
   }
   // No time passes.
   void ExpectFenced(int64_t msg_id, protocol::ErrorCode code = protocol::ErrorCode::kUnavailable) {
-    ExpectError(Await(msg_id, 0), code, protocol::Reason::kNoLeader);
-    EXPECT_THAT(AsError(Await(msg_id, 0)).text, ::testing::StartsWith(kReason));
+    ExpectError(AwaitReply(msg_id, 0), code, protocol::Reason::kNoLeader);
+    EXPECT_THAT(AsError(AwaitReply(msg_id, 0)).text, ::testing::StartsWith(kReason));
   }
 
   // Each of these waits at a node that knows no leader.
   std::vector<protocol::RequestBody> RequestsThatWait() {
-    const protocol::Session position = Position();
+    const protocol::Session position = CurrentPosition();
     protocol::Session ahead = position;
     ahead.index += 9;
     return {protocol::WriteRequest{protocol::Write{"x", "5"}},
-            protocol::WriteRequest{protocol::OpenClient{}},
+            protocol::WriteRequest{protocol::RegisterClient{}},
             protocol::ReadRequest{"x"},
-            GetWith({}, ahead.index),
+            GetWithBounds({}, ahead.index),
             protocol::ScanRequest{.last_write_index = Index(ahead.index)},
-            ChangesOf("", position, 60'000),
+            ChangesRequestFor("", position, 60'000),
             protocol::BackupRequest{},
             protocol::TransferRequest{},
             protocol::FeedRequest{.since = ahead},
@@ -61,13 +61,13 @@ class FencedNode : public Queries {
 
 TEST_F(FencedNode, RefusesEachRequestAtOnceExceptForStatusAndMembers) {
   std::vector<protocol::RequestBody> requests = RequestsThatWait();
-  requests.emplace_back(GetWith({}));
+  requests.emplace_back(GetWithBounds({}));
   requests.emplace_back(
-      GetWith({.max_staleness = Duration::Millis(1), .stale_if_error = protocol::kAnyAge}));
+      GetWithBounds({.max_staleness = Duration::Millis(1), .stale_if_error = protocol::kAnyAge}));
   requests.emplace_back(protocol::ScanRequest{});
-  requests.emplace_back(protocol::FeedRequest{.loads = true});
+  requests.emplace_back(protocol::FeedRequest{.is_loading = true});
   requests.emplace_back(protocol::EchoRequest{"0"});
-  protocol::Session foreign = Position();
+  protocol::Session foreign = CurrentPosition();
   ++foreign.cluster;
   Fence("n2");
   for (const protocol::RequestBody& request : requests) {
@@ -76,9 +76,9 @@ TEST_F(FencedNode, RefusesEachRequestAtOnceExceptForStatusAndMembers) {
     ExpectFenced(cluster_.Send("n2", request, foreign));
   }
   EXPECT_TRUE(std::holds_alternative<protocol::StatusOk>(
-      Await(cluster_.Send("n2", protocol::StatusRequest{}, foreign), 0)));
+      AwaitReply(cluster_.Send("n2", protocol::StatusRequest{}, foreign), 0)));
   EXPECT_TRUE(std::holds_alternative<protocol::MembersOk>(
-      Await(cluster_.Send("n2", protocol::MembersRequest{}, foreign), 0)));
+      AwaitReply(cluster_.Send("n2", protocol::MembersRequest{}, foreign), 0)));
 }
 
 TEST_F(FencedNode, EndsItsOpenRequestsAndNeverExecutesThem) {
@@ -88,15 +88,17 @@ TEST_F(FencedNode, EndsItsOpenRequestsAndNeverExecutesThem) {
   ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.node("n2").raft().leader().empty(); }));
   std::vector<int64_t> open;
   open.reserve(requests.size());
-  for (const protocol::RequestBody& request : requests)
+  for (const protocol::RequestBody& request : requests) {
     open.push_back(cluster_.Send("n2", request));
-  cluster_.Advance(10);
-  for (const int64_t msg_id : open)
-    ASSERT_EQ(cluster_.Answer(msg_id), nullptr) << Listed(Await(msg_id));
+  }
+  cluster_.AdvanceTime(10);
+  for (const int64_t msg_id : open) {
+    ASSERT_EQ(cluster_.FindReplyBody(msg_id), nullptr) << FormatItems(AwaitReply(msg_id));
+  }
   Fence("n2");
   for (const int64_t msg_id : open) ExpectFenced(msg_id);
   EndFence("n2");
-  cluster_.Advance(20'000);
+  cluster_.AdvanceTime(20'000);
   EXPECT_EQ(ValueOf(cluster_.Read("n2", "x")), before);
 }
 
@@ -107,23 +109,23 @@ TEST_F(FencedNode, LeavesTheOutcomeOpenOfAWriteThatWasLoggedOrPassedOn) {
     const int64_t write = cluster_.Send(node, protocol::WriteRequest{protocol::Write{"x", "5"}});
     Fence(node);
     ExpectFenced(write, protocol::ErrorCode::kIndefinite);
-    EXPECT_TRUE(AsError(Await(write, 0)).write_id.has_value());
+    EXPECT_TRUE(AsError(AwaitReply(write, 0)).write_id.has_value());
     EndFence(node);
-    cluster_.Advance(1'000);
+    cluster_.AdvanceTime(1'000);
     EXPECT_EQ(ValueOf(cluster_.Read(node, "x")), "5");
   }
 }
 
 TEST_F(FencedNode, LeavesTheOutcomeOpenOfARepeatedWriteThatIsInItsLog) {
   const auto client = std::get<protocol::OpenOk>(
-      cluster_.Ask("n1", protocol::WriteRequest{protocol::OpenClient{}}));
+      cluster_.Ask("n1", protocol::WriteRequest{protocol::RegisterClient{}}));
   const auto write = [&](uint64_t seq) {
-    const protocol::WriteId id{.writer = client.client, .seq = seq, .key = client.key};
+    const protocol::WriteId id{.writer = client.client, .seq = seq, .secret = client.secret};
     return cluster_.Send("n1", protocol::WriteRequest{protocol::Write{"x", "5"}, id});
   };
   CutOffLeader();
   write(1);
-  cluster_.Advance(10);
+  cluster_.AdvanceTime(10);
   cluster_.Restart("n1");
   Fence("n1");
   ExpectFenced(write(1), protocol::ErrorCode::kIndefinite);
@@ -133,11 +135,11 @@ TEST_F(FencedNode, LeavesTheOutcomeOpenOfARepeatedWriteThatIsInItsLog) {
 TEST_F(FencedNode, ServesWritesAndWaitingWatchesAgainWhenTheFenceEnds) {
   Fence("n2");
   EndFence("n2");
-  const int64_t watch = cluster_.Send("n2", ChangesOf("", Position(), 60'000));
-  cluster_.Advance(1'000);
-  EXPECT_EQ(cluster_.Answer(watch), nullptr);
-  cluster_.Write("n2", Text("a"), "1");
-  EXPECT_EQ(Listed(Await(watch)), "\"a\"=1 ");
+  const int64_t watch = cluster_.Send("n2", ChangesRequestFor("", CurrentPosition(), 60'000));
+  cluster_.AdvanceTime(1'000);
+  EXPECT_EQ(cluster_.FindReplyBody(watch), nullptr);
+  cluster_.Write("n2", JsonString("a"), "1");
+  EXPECT_EQ(FormatItems(AwaitReply(watch)), "\"a\"=1 ");
 }
 
 }  // namespace

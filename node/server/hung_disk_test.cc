@@ -16,7 +16,7 @@ using protocol::WriteRequest;
 namespace {
 
 using testing::Cluster;
-using testing::IndexOf;
+using testing::CommitIndexOf;
 using testing::ValueOf;
 
 class ClusterWithHungDisk : public testing::Sessions {
@@ -28,36 +28,36 @@ class ClusterWithHungDisk : public testing::Sessions {
 };
 
 TEST_F(ClusterWithHungDisk, ElectsAnotherLeader) {
-  cluster_.Hang("n1");
-  const uint64_t index = IndexOf(cluster_.Write("n2", "x", "1"));
+  cluster_.HangDisk("n1");
+  const uint64_t index = CommitIndexOf(cluster_.Write("n2", "x", "1"));
   EXPECT_NE(index, 0u);
   ASSERT_TRUE(AwaitAnotherLeader());
   for (int i = 2; i < 20; ++i) {
-    EXPECT_GT(IndexOf(cluster_.Write("n3", "x", absl::StrCat(i))), index);
+    EXPECT_GT(CommitIndexOf(cluster_.Write("n3", "x", absl::StrCat(i))), index);
   }
   EXPECT_EQ(ValueOf(cluster_.Read("n2", "x")), "19");
-  cluster_.Resume("n1");
+  cluster_.ResumeDisk("n1");
   EXPECT_EQ(ValueOf(cluster_.Read("n1", "x")), "19");
 }
 
 // Until the disk answers, it makes no room either. So writes must wait for another leader.
 TEST_F(ClusterWithHungDisk, WritesWaitingForSpaceMoveToTheNewLeader) {
-  cluster_.disk("n1").full = false;
-  cluster_.disk("n1").free_space = raft::kReservedSpace + 400;
-  cluster_.Advance(200);
-  cluster_.Hang("n1");
+  cluster_.disk("n1").reports_full = false;
+  cluster_.disk("n1").free_bytes = raft::kReservedDiskBytes + 400;
+  cluster_.AdvanceTime(200);
+  cluster_.HangDisk("n1");
   for (int i = 0; i < 10; ++i) cluster_.Write("n2", "x", "1");
   EXPECT_NE(cluster_.leader(), "n1");
   EXPECT_LT(cluster_.now_ms(), 5'000);
 }
 
 TEST_F(ClusterWithHungDisk, CrashLosesNoAcknowledgedWrite) {
-  cluster_.Hang("n1");
+  cluster_.HangDisk("n1");
   cluster_.Write("n2", "x", "1");
   ASSERT_TRUE(AwaitAnotherLeader());
   cluster_.Kill("n1");
   cluster_.Write("n2", "x", "2");
-  cluster_.disk("n1").hangs = false;
+  cluster_.disk("n1").is_hung = false;
   cluster_.Restart("n1");
   cluster_.Kill("n2");
   EXPECT_EQ(ValueOf(cluster_.Read("n1", "x")), "2");
@@ -67,28 +67,28 @@ TEST(TwoWithHungDisk, IsWaitedFor) {
   Cluster cluster({.node_ids = {"n1", "n2"}});
   cluster.Write("n1", "x", "0");
   const uint64_t term = cluster.node("n1").raft().term().value();
-  cluster.Hang("n1");
+  cluster.HangDisk("n1");
   const int64_t write = cluster.Send("n2", WriteRequest{protocol::Write{"x", "1"}, {}});
-  cluster.Advance(8'000);
-  EXPECT_EQ(cluster.Answer(write), nullptr);
+  cluster.AdvanceTime(8'000);
+  EXPECT_EQ(cluster.FindReplyBody(write), nullptr);
   EXPECT_EQ(cluster.leader(), "n1");
-  cluster.Resume("n1");
-  cluster.Advance(100);
-  ASSERT_NE(cluster.Answer(write), nullptr);
-  EXPECT_NE(IndexOf(*cluster.Answer(write)), 0u);
+  cluster.ResumeDisk("n1");
+  cluster.AdvanceTime(100);
+  ASSERT_NE(cluster.FindReplyBody(write), nullptr);
+  EXPECT_NE(CommitIndexOf(*cluster.FindReplyBody(write)), 0u);
   EXPECT_EQ(cluster.node("n2").raft().term().value(), term);
 }
 
 TEST(OneWithHungDisk, IsWaitedFor) {
   Cluster cluster({.node_ids = {"n1"}});
   cluster.Write("n1", "x", "0");
-  cluster.Hang("n1");
+  cluster.HangDisk("n1");
   const int64_t write = cluster.Send("n1", WriteRequest{protocol::Write{"x", "1"}, {}});
-  cluster.Advance(8'000);
-  EXPECT_EQ(cluster.Answer(write), nullptr);
+  cluster.AdvanceTime(8'000);
+  EXPECT_EQ(cluster.FindReplyBody(write), nullptr);
   EXPECT_EQ(cluster.leader(), "n1");
-  cluster.Resume("n1");
-  EXPECT_NE(IndexOf(*cluster.Answer(write)), 0u);
+  cluster.ResumeDisk("n1");
+  EXPECT_NE(CommitIndexOf(*cluster.FindReplyBody(write)), 0u);
 }
 
 }  // namespace

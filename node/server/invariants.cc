@@ -13,19 +13,19 @@ using protocol::Reply;
 
 namespace {
 
-void CheckState(const Server& server, const OpenRequests& open) {
-  TM_ASSERT(server.applied() <= server.raft().commit_index());
-  TM_ASSERT(server.machine().last_applied() <= server.applied().value());
-  TM_ASSERT(server.raft().log().base().index <= server.applied());
-  TM_ASSERT((open.limited() == 0) == (server.held_bytes() == 0));
-  TM_ASSERT(server.has_keys() || !server.raft().leads());
-  // A node that does not trust its state has no open requests, because it refuses them.
-  TM_ASSERT(server.sound() || open.all() == 0);
-  TM_ASSERT(server.fence_reason().empty() || open.all() == 0);
+void CheckState(const Server& server, const PendingRequestCounts& pending) {
+  TM_ASSERT(server.applied_index() <= server.raft().commit_index());
+  TM_ASSERT(server.machine().last_applied() <= server.applied_index().value());
+  TM_ASSERT(server.raft().log().base().index <= server.applied_index());
+  TM_ASSERT((pending.limited_total() == 0) == (server.pending_bytes() == 0));
+  TM_ASSERT(server.has_keys() || !server.raft().is_leader());
+  // A node that does not trust its state has no pending requests, because it refuses them.
+  TM_ASSERT(server.is_state_trusted() || pending.total() == 0);
+  TM_ASSERT(server.fence_reason().empty() || pending.total() == 0);
 }
 
 // Returns whether an error with this reason depends on the contents of the state machine.
-bool ComesOfState(Reason reason) {
+bool DependsOnState(Reason reason) {
   switch (reason) {
     case Reason::kNotAList:
     case Reason::kTooLarge:
@@ -70,30 +70,32 @@ bool ComesOfState(Reason reason) {
 // data was lost (docs/protocol.md, Verdicts).
 void CheckReply(const Reply& reply) {
   if (!reply.session) return;
-  TM_ASSERT(reply.to.in_session);
+  TM_ASSERT(reply.to.has_session);
   const Error* const error = std::get_if<Error>(&reply.body);
-  TM_ASSERT(error == nullptr || !error->reason || ComesOfState(*error->reason));
+  TM_ASSERT(error == nullptr || !error->reason || DependsOnState(*error->reason));
 }
 
-void CheckStep(const Server& server, Time now, const Output& out, const CheckedValues& before) {
-  TM_ASSERT(server.applied() >= before.applied);
-  TM_ASSERT(out.sequence == before.sequence + (out.records.empty() ? 0 : 1));
+void CheckStep(const Server& server, Time now, const Output& out,
+               const InvariantBaseline& previous) {
+  TM_ASSERT(server.applied_index() >= previous.applied_index);
+  TM_ASSERT(out.batch_number == previous.batch_number + (out.records.empty() ? 0 : 1));
   TM_ASSERT(out.deadline > now);
-  TM_ASSERT(!out.rolled_back || (out.send_now.empty() && out.send_durable.empty()));
+  TM_ASSERT(!out.is_rolled_back ||
+            (out.immediate_messages.empty() && out.durable_messages.empty()));
   for (const Reply& reply : out.replies) CheckReply(reply);
 }
 
 }  // namespace
 
-CheckedValues CheckInvariants(const Server& server, Time now, const Output& out, uint64_t taken,
-                              const CheckedValues& before) {
-  const OpenRequests open = server.open_requests();
-  CheckState(server, open);
-  CheckStep(server, now, out, before);
-  const uint64_t answered = before.answered + out.replies.size();
-  // Each request is open or has been answered, and none has been answered twice.
-  TM_ASSERT(taken == answered + open.all());
-  return CheckedValues{server.applied(), out.sequence, answered};
+InvariantBaseline CheckInvariants(const Server& server, Time now, const Output& out,
+                                  uint64_t received_count, const InvariantBaseline& previous) {
+  const PendingRequestCounts pending = server.pending_requests();
+  CheckState(server, pending);
+  CheckStep(server, now, out, previous);
+  const uint64_t reply_count = previous.reply_count + out.replies.size();
+  // Each request is pending or has been answered, and none has been answered twice.
+  TM_ASSERT(received_count == reply_count + pending.total());
+  return InvariantBaseline{server.applied_index(), out.batch_number, reply_count};
 }
 
 }  // namespace tidemark::server

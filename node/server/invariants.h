@@ -13,17 +13,17 @@ namespace tidemark::server {
 class Server;
 
 // The values from one invariant check that the next check compares against.
-struct CheckedValues {
-  Index applied;
-  uint64_t sequence = 0;
-  uint64_t answered = 0;  // the number of client requests answered since the start
+struct InvariantBaseline {
+  Index applied_index;
+  uint64_t batch_number = 0;
+  uint64_t reply_count = 0;  // the number of client requests answered since the start
 };
 
 // Asserts that the state of `server` is consistent, and that the step at `now` with the output
-// `out` may follow `before`. `taken` is how many requests clients have made since the start.
-// Returns the values for the next check.
-CheckedValues CheckInvariants(const Server& server, Time now, const Output& out, uint64_t taken,
-                              const CheckedValues& before);
+// `out` may follow `previous`. `received_count` is how many requests clients have made since the
+// start. Returns the values for the next check.
+InvariantBaseline CheckInvariants(const Server& server, Time now, const Output& out,
+                                  uint64_t received_count, const InvariantBaseline& previous);
 
 }  // namespace tidemark::server
 

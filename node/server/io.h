@@ -29,31 +29,31 @@ namespace tidemark::server {
 // --- Inputs -------------------------------------------------------------------------------------
 //
 // Each report from the disk answers a field of an earlier Output:
-//   records                      Persisted, then FreeSpace
+//   records                      BatchPersisted, then FreeSpaceReport
 //   slice, unless abandoned      SliceAccepted; after the last slice also SnapshotTaken
 //   snapshot_chunks              ChunkWritten for each; SnapshotReceived or SnapshotStored after
 //                                the last chunk
 //   load_decisions               SnapshotReceived for each decision to load
-//   snapshot_reads               SnapshotBytes for each
-//   log_reads                    LogEntries for each
+//   snapshot_reads               SnapshotChunkRead for each
+//   log_reads                    LogEntriesRead for each
 
 // The deadline of the last Output has passed.
 struct DeadlinePassed {};
-// All records up to those of Output `sequence` are on disk.
-struct Persisted {
-  uint64_t sequence = 0;
+// All records up to those of Output `batch_number` are on disk.
+struct BatchPersisted {
+  uint64_t batch_number = 0;
 };
 
-// After the records of Output `sequence`, the disk has space for `bytes` more bytes of entries, as
-// measured by raft::DiskBytes. A node that never gets this input assumes that there is space.
-struct FreeSpace {
-  uint64_t sequence = 0;
+// After the records of Output `batch_number`, the disk has space for `bytes` more bytes of entries,
+// as measured by raft::DiskBytes. A node that never gets this input assumes that there is space.
+struct FreeSpaceReport {
+  uint64_t batch_number = 0;
   uint64_t bytes = 0;
-  bool full = false;    // the disk is full, and no more space can be allocated
-  bool scarce = false;  // true if a longer log might leave no space for a snapshot
-  bool operator==(const FreeSpace&) const = default;
+  bool is_full = false;          // the disk is full, and no more space can be allocated
+  bool is_low_on_space = false;  // true if a longer log might leave no space for a snapshot
+  bool operator==(const FreeSpaceReport&) const = default;
 };
-// The disk has accepted the last StateSlice and is ready for the next one.
+// The disk has accepted the last SnapshotSlice and is ready for the next one.
 struct SliceAccepted {};
 // Reports that this node's own snapshot is on disk. `snapshot` is absent if the disk had no space
 // for it; the node should try again later.
@@ -61,23 +61,23 @@ struct SnapshotTaken {
   std::optional<raft::Snapshot> snapshot;
 };
 // The answer to a SnapshotRead. The chunk is empty if that snapshot no longer exists, or if its
-// file is `damaged`.
-struct SnapshotBytes {
+// file is damaged.
+struct SnapshotChunkRead {
   raft::SnapshotChunk chunk;
-  bool damaged = false;
+  bool is_damaged = false;
 };
 // The answer to a LogRead. There are no entries if the disk does not have them, or does not know
 // yet that they are committed. `problem` describes the read error, if there was one.
-struct LogEntries {
+struct LogEntriesRead {
   raft::LogRead read;
-  raft::SentEntries entries;
+  raft::EntryBatch entries;
   std::string problem;
 };
-// The incoming snapshot is written up to offset `end`. If `had_space` is false, the disk was full
-// and has deleted all that it had received of this snapshot.
+// The incoming snapshot is written up to offset `end_offset`. If `had_space` is false, the disk was
+// full and has deleted all that it had received of this snapshot.
 struct ChunkWritten {
   raft::Snapshot snapshot;
-  uint64_t end = 0;
+  uint64_t end_offset = 0;
   bool had_space = true;
 };
 // A snapshot was received completely. If it is valid, it is installed on disk and `machine` holds
@@ -108,65 +108,67 @@ struct PeerDisconnected {
   NodeId peer;
 };
 
-// A client that may have open watches has closed its connection. In TCP, a full close looks like a
-// half-close, after which the client can still read replies. So `may_read` is true until the
-// connection has failed.
+// A client that may have pending watches has closed its connection. In TCP, a full close looks like
+// a half-close, after which the client can still read replies. So `can_read_replies` is true until
+// the connection has failed.
 struct ClientLeft {
   std::string client;
-  bool may_read = false;
+  bool can_read_replies = false;
 };
 
-// This node is about to stop. All open client requests are answered at once, most of them as if
+// This node is about to stop. All pending client requests are answered at once, most of them as if
 // they had timed out.
-struct Stopping {};
+struct NodeStopping {};
 // This node will stop once its clients are answered, so long polls return at once, without waiting
 // for a change.
-struct Draining {};
+struct NodeDraining {};
 
 // Sets a new size limit for the history of recent key changes, overriding
 // Options::change_history_bytes.
-struct HistorySize {
+struct ChangeHistoryLimit {
   uint64_t bytes = 0;
 };
 
-// While `on` is true, new commands wait. Backpressure is turned on when a snapshot in progress
+// While `is_on` is true, new commands wait. Backpressure is turned on when a snapshot in progress
 // keeps too many overwritten values in memory, or when too many entries wait to be applied.
 struct Backpressure {
-  bool on = false;
+  bool is_on = false;
 };
 
 // Begins or ends a fence, which marks this node's data as obsolete (node/net/peers/links/fence.h).
-// A fenced node ends the open requests, and refuses all new ones except for `status` and `members`.
+// A fenced node ends the pending requests, and refuses all new ones except for `status` and
+// `members`.
 struct Fenced {
   std::string reason;  // for the errors; empty if the fence has ended
 };
 
 using Input =
     std::variant<protocol::ClientRequest, PeerMessage, PeerConnected, PeerDisconnected,
-                 DeadlinePassed, Persisted, FreeSpace, SliceAccepted, SnapshotTaken, SnapshotBytes,
-                 ChunkWritten, SnapshotReceived, TransferLeadership, Stopping, Draining, ClientLeft,
-                 LogEntries, HistorySize, SnapshotStored, Backpressure, Fenced>;
+                 DeadlinePassed, BatchPersisted, FreeSpaceReport, SliceAccepted, SnapshotTaken,
+                 SnapshotChunkRead, ChunkWritten, SnapshotReceived, TransferLeadership,
+                 NodeStopping, NodeDraining, ClientLeft, LogEntriesRead, ChangeHistoryLimit,
+                 SnapshotStored, Backpressure, Fenced>;
 
 // --- Output -------------------------------------------------------------------------------------
 
 // The next part of the snapshot that this node takes of its own state.
-struct StateSlice {
+struct SnapshotSlice {
   raft::Snapshot snapshot;  // its size and checksum are not set yet
-  bool first = false;
-  bool last = false;                 // install the snapshot once this slice is written
-  bool abandoned = false;            // delete the partial snapshot; `parts` is empty
+  bool is_first = false;
+  bool is_last = false;              // install the snapshot once this slice is written
+  bool is_abandoned = false;         // delete the partial snapshot; `parts` is empty
   std::vector<kv::StatePart> parts;  // pointers to data that is valid until the next Step
 };
 
 // The server's reply to SnapshotStored. It tells the disk to load or to delete the stored snapshot.
 struct LoadDecision {
   raft::Snapshot snapshot;
-  bool load = false;
+  bool should_load = false;
 };
 
-// The caller reports the events, hands the disk its work, and then sends `send_now` and the replies
-// without waiting for the disk. Only `send_durable` must wait for the disk. host::NodeHost does all
-// this.
+// The caller reports the events, hands the disk its work, and then sends `immediate_messages` and
+// the replies without waiting for the disk. Only `durable_messages` must wait for the disk.
+// host::NodeHost does all this.
 struct Output {
   // Defined out of line, because inline they add half a second to each file's compile time.
   Output();
@@ -176,27 +178,28 @@ struct Output {
   Output& operator=(Output&&) noexcept;
   ~Output();
 
-  // Records to write to disk in this order. Once they are durable, pass Persisted{sequence} to the
-  // node.
+  // Records to write to disk in this order. Once they are durable, pass
+  // BatchPersisted{batch_number} to the node.
   std::vector<Record> records;
   // Increases by one with each Output that has records. An Output without records repeats the
   // previous number.
-  uint64_t sequence = 0;
+  uint64_t batch_number = 0;
   // Messages that need not wait for the disk, including a leader's AppendEntries.
-  std::vector<PeerMessage> send_now;
+  std::vector<PeerMessage> immediate_messages;
   // Messages that depend on the records: votes, acknowledgements, and a candidate's vote requests,
-  // which imply its own vote. They may be sent only when all records up to `sequence` are on disk.
-  std::vector<PeerMessage> send_durable;
+  // which imply its own vote. They may be sent only when all records up to `batch_number` are on
+  // disk.
+  std::vector<PeerMessage> durable_messages;
   std::vector<protocol::Reply> replies;
-  // The following fields are snapshot work for the disk. Handle `kept_snapshots` first. The next
-  // `slice` comes only after SliceAccepted. Write `snapshot_chunks` in order.
-  std::optional<StateSlice> slice;
+  // The following fields are snapshot work for the disk. Handle `retained_snapshots` first. The
+  // next `snapshot_slice` comes only after SliceAccepted. Write `snapshot_chunks` in order.
+  std::optional<SnapshotSlice> snapshot_slice;
   std::vector<raft::SnapshotChunk> snapshot_chunks;
   std::vector<raft::SnapshotRead> snapshot_reads;
   std::vector<raft::LogRead> log_reads;
   // The snapshots that are being sent to other nodes; set only when the list changes. Their files
   // must stay readable even if newer snapshots replace them.
-  std::optional<std::vector<raft::Snapshot>> kept_snapshots;
+  std::optional<std::vector<raft::Snapshot>> retained_snapshots;
   // The old state that a snapshot has replaced, or the keys that were dropped to load one. The
   // caller frees it elsewhere, because freeing a large state would block the node's thread.
   std::shared_ptr<kv::StateMachine> replaced_state;
@@ -204,20 +207,20 @@ struct Output {
   // Handle these decisions after freeing `replaced_state`, and before `snapshot_chunks`.
   std::vector<LoadDecision> load_decisions;
   // The log may drop all entries before this one.
-  Index log_first;
+  Index first_needed_index;
   // The log up to this index is committed, and was on disk before this step's records. Storage
   // keeps this as a CommitHint, so that the node can serve these entries right after its next
   // start.
-  Index committed;
+  Index durable_commit_index;
   // Events to report to the operator.
   std::vector<Event> events;
   // The node has detected that its disk was rolled back to an earlier state. Stop the node once all
-  // records up to `sequence` are on disk. Messages that still wait for the disk, including those of
-  // earlier outputs, must not be sent.
-  bool rolled_back = false;
+  // records up to `batch_number` are on disk. Messages that still wait for the disk, including
+  // those of earlier outputs, must not be sent.
+  bool is_rolled_back = false;
   // The step's reply budget ran out with work left. Carry out this output and call Step again,
   // passing only the disk's reports as inputs.
-  bool unfinished = false;
+  bool has_more_work = false;
   // The time at which to pass DeadlinePassed to the node, unless another step comes first.
   Time deadline = Time::Never();
 };

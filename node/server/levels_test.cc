@@ -21,7 +21,8 @@ namespace {
 // command.
 class OldCluster : public ::testing::Test {
  protected:
-  explicit OldCluster(raft::Level newest = {}) : server_(OptionsOf(newest), kStart, Old(), Time{}) {
+  explicit OldCluster(raft::FeatureLevel newest = {})
+      : server_(OptionsOf(newest), kStart, Old(), Time{}) {
     Step({});
   }
 
@@ -30,22 +31,22 @@ class OldCluster : public ::testing::Test {
       Output& out = server_.Step(now_, absl::MakeSpan(inputs));
       for (Reply& reply : out.replies) replies_.push_back(std::move(reply));
       inputs.clear();
-      inputs.emplace_back(Persisted{out.sequence});
+      inputs.emplace_back(BatchPersisted{out.batch_number});
     }
   }
 
-  static Options OptionsOf(raft::Level newest) {
+  static Options OptionsOf(raft::FeatureLevel newest) {
     Options options;
     options.raft.newest_level = newest;
     return options;
   }
-  static Recovered Old() {
+  static RecoveredState Old() {
     const Member self{"n1", Incarnation(1)};
-    const raft::Configuration configuration{ClusterId(9), {self}, Limits(), raft::Level()};
-    Recovered recovered;
+    const raft::Configuration configuration{ClusterId(9), {self}, Limits(), raft::FeatureLevel()};
+    RecoveredState recovered;
     recovered.hard_state = {Term(1), self};
     recovered.log.push_back(std::make_shared<raft::Entry>(raft::Entry{
-        {Term(1), Index(1)}, raft::ConfigurationEntry{configuration, raft::Stamp(7), {}}}));
+        {Term(1), Index(1)}, raft::ConfigurationEntry{configuration, raft::TermStamp(7), {}}}));
     return recovered;
   }
 
@@ -68,14 +69,14 @@ TEST_F(OldCluster, IsSentNoCommandThatItDoesNotKnow) {
 
 class RaisedCluster : public OldCluster {
  protected:
-  RaisedCluster() : OldCluster(raft::Level(1)) {}
+  RaisedCluster() : OldCluster(raft::FeatureLevel(1)) {}
 };
 
 TEST_F(RaisedCluster, TakesCommands) {
   Step({ClientRequest{{"c1", 1}, Put("1"), {}}});
   ASSERT_EQ(replies_.size(), 1u);
-  EXPECT_GT(IndexOf(replies_[0].body), 0u);
-  EXPECT_EQ(server_.raft().log().configuration()->level, raft::Level(1));
+  EXPECT_GT(CommitIndexOf(replies_[0].body), 0u);
+  EXPECT_EQ(server_.raft().log().configuration()->level, raft::FeatureLevel(1));
 }
 
 }  // namespace

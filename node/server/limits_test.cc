@@ -29,7 +29,8 @@ using protocol::WriteRequest;
 
 namespace {
 
-constexpr Limits kSmall{.line = 1000, .key = 20, .value = 100, .answer = 300};
+constexpr Limits kSmall{
+    .line_bytes = 1000, .key_bytes = 20, .value_bytes = 100, .answer_bytes = 300};
 
 std::string Of(size_t bytes) { return std::string(bytes, '1'); }
 protocol::TxnOp R(std::string key) { return {protocol::TxnOp::Kind::kRead, std::move(key), ""}; }
@@ -44,7 +45,7 @@ void ExpectTooLarge(const ReplyBody& body, ErrorCode code, Limit limit) {
   const Error& error = AsError(body);
   EXPECT_EQ(error.code, code) << error.text;
   EXPECT_EQ(error.reason, Reason::kTooLarge);
-  EXPECT_EQ(error.limit, (protocol::TooLarge{limit, kSmall.Of(limit)}));
+  EXPECT_EQ(error.limit, (protocol::TooLarge{limit, kSmall.BytesFor(limit)}));
 }
 
 // --- The cluster's ------------------------------------------------------------------------------
@@ -89,7 +90,7 @@ TEST_F(ClusterLimits, StateDependentLimitsAreCheckedAtApply) {
                    ErrorCode::kPreconditionFailed, Limit::kAnswer);
     EXPECT_EQ(AsError(cluster_.Read(node, "m")).code, ErrorCode::kKeyMissing) << "it is undone";
   }
-  cluster_.Advance(200);
+  cluster_.AdvanceTime(200);
   for (const char* node : {"n2", "n3"}) {
     EXPECT_EQ(cluster_.node(node).machine().Hash(), cluster_.node("n1").machine().Hash()) << node;
   }
@@ -100,62 +101,62 @@ TEST_F(ClusterLimits, DataLimitIsSetAtAnyNodeAndItsRefusalsAreFinal) {
     const ReplyBody reply = cluster_.Ask(node, WriteRequest{protocol::SetLimit{bytes}, {}});
     EXPECT_TRUE(std::holds_alternative<SetLimitOk>(reply)) << AsError(reply).text;
   };
-  const Client client = Open("n2");
+  const RegisteredClient client = RegisterClient("n2");
   set_limit("n2", 1);
-  EXPECT_EQ(AsError(cluster_.Ask("n2", PutOnce("10", client.Id(1)))).reason, Reason::kDataFull);
+  EXPECT_EQ(AsError(cluster_.Ask("n2", PutWithId("10", client.Id(1)))).reason, Reason::kDataFull);
   cluster_.Kill("n1");
   AwaitSuccessor();
   EXPECT_EQ(AsError(cluster_.Ask("n3", Put("11"))).reason, Reason::kDataFull);
   const auto status = std::get<StatusOk>(cluster_.Ask("n3", StatusRequest{}));
-  EXPECT_EQ(status.data_bytes, kDataBytesPerKey + 2);
+  EXPECT_EQ(status.data_bytes, kKeyOverheadBytes + 2);
   EXPECT_EQ(status.max_data_bytes, 1u);
 
   set_limit("n3", 0);
-  EXPECT_EQ(AsError(cluster_.Ask("n3", PutOnce("10", client.Id(1)))).reason, Reason::kDataFull);
-  EXPECT_EQ(FateIn(cluster_.Ask("n3", FateOf(client.Name(1)))).refusal,
-            protocol::Fated::Refusal::kDataFull);
+  EXPECT_EQ(AsError(cluster_.Ask("n3", PutWithId("10", client.Id(1)))).reason, Reason::kDataFull);
+  EXPECT_EQ(FateIn(cluster_.Ask("n3", FateRequestFor(client.Name(1)))).refusal,
+            protocol::WriteFate::Refusal::kDataFull);
   EXPECT_EQ(ValueOf(cluster_.Read("n2", "x")), "0");
-  EXPECT_GT(IndexOf(cluster_.Ask("n2", Put("12"))), 0u);
+  EXPECT_GT(CommitIndexOf(cluster_.Ask("n2", Put("12"))), 0u);
 }
 
 TEST_F(ClusterLimits, FateReportsARefusalAtApply) {
-  const Client client = Open("n2");
+  const RegisteredClient client = RegisterClient("n2");
   cluster_.Ask("n1", TxnOf({A("l", Of(90))}));
   const protocol::Txn append{{A("l", Of(10))}};
   for (int i = 0; i < 2; ++i) {
     ExpectTooLarge(cluster_.Ask("n2", WriteRequest{append, client.Id(1)}),
                    ErrorCode::kPreconditionFailed, Limit::kValue);
   }
-  const protocol::Fated fated = FateIn(cluster_.Ask("n3", FateOf(client.Name(1))));
-  EXPECT_EQ(fated, (protocol::Fated{protocol::Fated::Kind::kRefused, 0,
-                                    protocol::Fated::Refusal::kTooLarge}));
+  const protocol::WriteFate fated = FateIn(cluster_.Ask("n3", FateRequestFor(client.Name(1))));
+  EXPECT_EQ(fated, (protocol::WriteFate{protocol::WriteFate::Kind::kRefused, 0,
+                                        protocol::WriteFate::Refusal::kTooLarge}));
 }
 
 TEST_F(ClusterLimits, SurviveARestart) {
   for (const char* node : {"n1", "n2", "n3"}) cluster_.Kill(node);
   for (const char* node : {"n1", "n2", "n3"}) cluster_.Restart(node);
-  ASSERT_GT(IndexOf(cluster_.Write("n2", "x", "1")), 0u);
+  ASSERT_GT(CommitIndexOf(cluster_.Write("n2", "x", "1")), 0u);
   ExpectTooLarge(cluster_.Write("n2", "x", Of(101)), ErrorCode::kMalformed, Limit::kValue);
 }
 
-Recovered WithLimits(const Limits& limits) {
+RecoveredState WithLimits(const Limits& limits) {
   const Member self{"n1", Incarnation(1)};
-  const raft::ConfigurationEntry entry{{ClusterId(9), {self}, limits}, raft::Stamp(7)};
-  Recovered recovered;
+  const raft::ConfigurationEntry entry{{ClusterId(9), {self}, limits}, raft::TermStamp(7)};
+  RecoveredState recovered;
   recovered.hard_state = {Term(1), self};
   recovered.log.push_back(std::make_shared<raft::Entry>(raft::Entry{{Term(1), Index(1)}, entry}));
   return recovered;
 }
 
-// --- Openings -----------------------------------------------------------------------------------
+// --- Registrations ------------------------------------------------------------------------------
 
 int OpeningsOf(const raft::Log& log, const NodeId& node) {
   int count = 0;
   for (Index at = log.first_index(); at <= log.last_index(); at = at.Next()) {
     const auto* body = std::get_if<raft::Payload>(&log.At(at)->body);
     if (body == nullptr) continue;
-    const protocol::Command command = kv::CommandIn(*body);
-    const auto* opening = std::get_if<protocol::OpenWriter>(&command.operation);
+    const protocol::Command command = kv::DecodeTrusted(*body);
+    const auto* opening = std::get_if<protocol::RegisterWriter>(&command.operation);
     count += opening != nullptr && opening->node == node ? 1 : 0;
   }
   return count;
@@ -165,19 +166,19 @@ class Openings : public Sessions {};
 
 // n1's messages to n3 take 3 s, and n3 repeats its request every 250 ms.
 TEST_F(Openings, AreAppendedOnceHoweverOftenTheyAreAskedFor) {
-  cluster_.route = [&](const PeerMessage& message) -> std::vector<Duration> {
+  cluster_.delays_for_message = [&](const PeerMessage& message) -> std::vector<Duration> {
     const bool slow = message.header.from.id == "n1" && message.header.to.id == "n3";
     return {slow ? Duration::Millis(cluster_.now_ms() / 2) : Duration()};
   };
-  cluster_.Advance(4'000);
+  cluster_.AdvanceTime(4'000);
   ASSERT_EQ(cluster_.node("n3").raft().leader(), "n1");
   const int64_t asked = cluster_.Send("n3", Put("1"));
-  ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(asked) != nullptr; }));
-  EXPECT_GT(IndexOf(*cluster_.Answer(asked)), 0u);
+  ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.FindReplyBody(asked) != nullptr; }));
+  EXPECT_GT(CommitIndexOf(*cluster_.FindReplyBody(asked)), 0u);
   EXPECT_EQ(OpeningsOf(Log("n1"), "n3"), 1);
 }
 
-// n3 gets its opening in a snapshot, and not as an entry.
+// n3 gets its registration in a snapshot, and not as an entry.
 TEST(OpeningsInASnapshot, AreUsed) {
   Cluster::Setup setup;
   setup.options.snapshot_log_bytes = 2'000;
@@ -186,28 +187,28 @@ TEST(OpeningsInASnapshot, AreUsed) {
   setup.options.request_timeout = Duration::Millis(60'000);
   Cluster cluster(setup);
   cluster.Write("n1", "x", "0");
-  cluster.Advance(200);
-  cluster.lose = [](const PeerMessage& message) { return message.header.to.id == "n3"; };
+  cluster.AdvanceTime(200);
+  cluster.should_drop = [](const PeerMessage& message) { return message.header.to.id == "n3"; };
   const int64_t asked = cluster.Send("n3", Put("1"));
-  cluster.Advance(50);
+  cluster.AdvanceTime(50);
   for (int i = 0; i < 200; ++i) cluster.Write("n1", "\"k\"", Of(20));
   ASSERT_EQ(OpeningsOf(cluster.node("n1").raft().log(), "n3"), 0) << "it is in the snapshot";
-  EXPECT_EQ(cluster.Answer(asked), nullptr);
-  cluster.lose = nullptr;
-  ASSERT_TRUE(cluster.AdvanceUntil([&] { return cluster.Answer(asked) != nullptr; }));
-  EXPECT_GT(IndexOf(*cluster.Answer(asked)), 0u);
+  EXPECT_EQ(cluster.FindReplyBody(asked), nullptr);
+  cluster.should_drop = nullptr;
+  ASSERT_TRUE(cluster.AdvanceUntil([&] { return cluster.FindReplyBody(asked) != nullptr; }));
+  EXPECT_GT(CommitIndexOf(*cluster.FindReplyBody(asked)), 0u);
   EXPECT_EQ(OpeningsOf(cluster.node("n1").raft().log(), "n3"), 0) << "none was needed again";
 }
 
-// The snapshot has an opening whose number is not on the disk, so an older copy has replaced the
-// disk.
+// The snapshot has a registration whose number is not on the disk, so an older copy has replaced
+// the disk.
 TEST(OpeningsInASnapshot, RevealARolledBackDisk) {
-  Recovered recovered = WithLimits(Limits());
+  RecoveredState recovered = WithLimits(Limits());
   const raft::ConfigurationEntry& bootstrap = *ConfigurationIn(*recovered.log[0]);
   recovered.machine = std::make_shared<kv::StateMachine>();
   recovered.machine->Configure(1, 9, Limits());
   recovered.machine->BeginTerm(1, 1, 7);
-  recovered.machine->Apply(2, protocol::Command{{}, protocol::OpenWriter{"n1", 1, 5, 0xb5}});
+  recovered.machine->Apply(2, protocol::Command{{}, protocol::RegisterWriter{"n1", 1, 5, 0xb5}});
   recovered.log_base = {Term(1), Index(2)};
   recovered.snapshot = raft::Snapshot{recovered.log_base, bootstrap.configuration, 1, 1};
   recovered.log.clear();
@@ -215,14 +216,14 @@ TEST(OpeningsInASnapshot, RevealARolledBackDisk) {
                 Time{});
   std::vector<Input> inputs;
   const Output& out = server.Step(Time{1}, absl::MakeSpan(inputs));
-  inputs.emplace_back(Persisted{out.sequence});
+  inputs.emplace_back(BatchPersisted{out.batch_number});
   inputs.emplace_back(ClientRequest{{"c1", 1}, Put("1"), {}});
   server.Step(Time{1}, absl::MakeSpan(inputs));
-  ASSERT_FALSE(out.rolled_back) << "it has not looked yet";
+  ASSERT_FALSE(out.is_rolled_back) << "it has not looked yet";
   inputs.clear();
-  inputs.emplace_back(Persisted{out.sequence});
+  inputs.emplace_back(BatchPersisted{out.batch_number});
   server.Step(Time{2}, absl::MakeSpan(inputs));
-  EXPECT_TRUE(out.rolled_back);
+  EXPECT_TRUE(out.is_rolled_back);
   EXPECT_EQ(server.machine().writers().nodes().size(), 1u) << "it opens no other";
 }
 

@@ -27,12 +27,12 @@ class LoadInPlace : public Queries {
     return setup;
   }
 
-  LoadInPlace() : Queries(WithSmallLogs()), old_position_(Position()) {
+  LoadInPlace() : Queries(WithSmallLogs()), old_position_(CurrentPosition()) {
     cluster_.Write("n3", "x", "0");  // lets n3 register as a writer before it is cut off
     cluster_.disk("n3").two_states_fit = false;
-    cluster_.disk("n3").loads_hang = true;
+    cluster_.disk("n3").snapshot_loads_hang = true;
     cluster_.Partition({{"n1", "n2"}, {"n3"}});
-    cluster_.Advance(3'000);
+    cluster_.AdvanceTime(3'000);
     cluster_.Write("n1", "x", "1");
     WriteUntilSnapshot();
     WriteUntilSnapshot();
@@ -42,7 +42,7 @@ class LoadInPlace : public Queries {
   void WriteUntilSnapshot() {
     const raft::Raft& leader = cluster_.node("n1").raft();
     for (const Index old = leader.snapshot_index(); leader.snapshot_index() == old;) {
-      Set("filler", Text(std::string(1'000, 'v')));
+      Set("filler", JsonString(std::string(1'000, 'v')));
     }
   }
   void BeginLoad() {
@@ -52,12 +52,12 @@ class LoadInPlace : public Queries {
   // The inputs by which a leader of the next term, n2, makes `node` drop its keys within one step.
   std::vector<Input> SuddenSnapshotFor(const NodeId& node, raft::LogPosition last = {}) {
     cluster_.disk(node).two_states_fit = false;
-    cluster_.disk(node).loads_hang = true;
+    cluster_.disk(node).snapshot_loads_hang = true;
     const raft::Raft& sender = cluster_.node("n2").raft();
     raft::Snapshot snapshot = *sender.snapshot();
     snapshot.last_included = {sender.term().Next(), sender.commit_index().Plus(100)};
     if (last.index) snapshot.last_included = last;
-    snapshot.bytes = 1;
+    snapshot.file_bytes = 1;
     const raft::InstallSnapshot install{sender.term().Next(), 1, {snapshot, 0, "x"}};
     return {PeerMessage{sender.HeaderFor(node), raft::Body(install)}, SnapshotStored{snapshot}};
   }
@@ -70,7 +70,7 @@ class LoadInPlace : public Queries {
     cluster_.on_output = nullptr;
     return decisions;
   }
-  void EndLoad() { cluster_.DeliverTogether("n3", cluster_.disk("n3").Load()); }
+  void EndLoad() { cluster_.DeliverTogether("n3", cluster_.disk("n3").LoadReceivedSnapshot()); }
   bool CatchesUp() {
     return cluster_.AdvanceUntil([&] {
       return Loader().machine().Hash() == cluster_.node(cluster_.leader()).machine().Hash();
@@ -86,76 +86,78 @@ TEST_F(LoadInPlace, TheNodeFreesItsOldDataBeforeLoadingTheSnapshot) {
     if (!out.load_decisions.empty()) frees = out.replaced_state != nullptr;
   };
   BeginLoad();
-  cluster_.Advance(1'000);
+  cluster_.AdvanceTime(1'000);
   EXPECT_TRUE(frees);
   EXPECT_EQ(Loader().machine().size(), 0u);
-  EXPECT_FALSE(Loader().ready());
+  EXPECT_FALSE(Loader().is_ready());
   const raft::Raft& leader = cluster_.node("n1").raft();
   EXPECT_LT(leader.peers().back().match_index(), leader.snapshot_index());
   EndLoad();
   EXPECT_TRUE(CatchesUp());
-  EXPECT_TRUE(Loader().ready());
+  EXPECT_TRUE(Loader().is_ready());
 }
 
 TEST_F(LoadInPlace, TheLoadingNodeForwardsReadsItCouldPreviouslyServeLocally) {
   BeginLoad();
-  EXPECT_EQ(ValueOf(cluster_.Ask("n3", GetOwn())), "1");
-  EXPECT_EQ(ValueOf(cluster_.AskInSession("n3", GetOwn(), old_position_).body), "1");
-  EXPECT_EQ(ValueOf(cluster_.Ask("n3", GetWith(Within(60'000)))), "1");
-  ExpectUnavailable(cluster_.Ask("n3", GetWith({.if_behind = protocol::IfBehind::kFail})),
+  EXPECT_EQ(ValueOf(cluster_.Ask("n3", RywGet())), "1");
+  EXPECT_EQ(ValueOf(cluster_.AskInSession("n3", RywGet(), old_position_).body), "1");
+  EXPECT_EQ(ValueOf(cluster_.Ask("n3", GetWithBounds(StalenessWithin(60'000)))), "1");
+  ExpectUnavailable(cluster_.Ask("n3", GetWithBounds({.if_behind = protocol::IfBehind::kFail})),
                     protocol::Reason::kBehind);
 }
 
 TEST_F(LoadInPlace, AReadWaitingForFreshnessIsServedOnlyAfterTheLoad) {
-  cluster_.lose = [](const PeerMessage& message) { return Tells<ReadIndexReply>(message); };
-  protocol::RywReadRequest read = GetWith(Within(1'000, protocol::IfBehind::kWait));
+  cluster_.should_drop = [](const PeerMessage& message) {
+    return IsPeerReply<ReadIndexReply>(message);
+  };
+  protocol::RywReadRequest read = GetWithBounds(StalenessWithin(1'000, protocol::IfBehind::kWait));
   read.max_wait = Duration::Millis(8'000);
   const int64_t asked = cluster_.Send("n3", read);
   BeginLoad();
-  cluster_.lose = nullptr;
-  cluster_.Advance(1'000);
-  EXPECT_EQ(cluster_.Answer(asked), nullptr);
+  cluster_.should_drop = nullptr;
+  cluster_.AdvanceTime(1'000);
+  EXPECT_EQ(cluster_.FindReplyBody(asked), nullptr);
   EndLoad();
-  EXPECT_EQ(ValueOf(Await(asked)), "1");
+  EXPECT_EQ(ValueOf(AwaitReply(asked)), "1");
 }
 
 TEST_F(LoadInPlace, ALinearizableReadWaitsUntilTheSnapshotIsLoaded) {
   BeginLoad();
   PeerRequest peer_request;
-  cluster_.lose = [&](const PeerMessage& message) {
-    if (!Asks<ReadIndexRequest>(message)) return false;
+  cluster_.should_drop = [&](const PeerMessage& message) {
+    if (!IsPeerRequest<ReadIndexRequest>(message)) return false;
     peer_request = std::get<PeerRequest>(message.body);
     return true;
   };
   const int64_t asked = cluster_.Send("n3", Get());
   cluster_.Deliver("n3", {cluster_.node("n1").raft().HeaderFor("n3"),
                           PeerReply{peer_request.boot_id, peer_request.number,
-                                    ReadIndexReply{Loader().applied(), {}}}});
-  EXPECT_EQ(cluster_.Answer(asked), nullptr);
+                                    ReadIndexReply{Loader().applied_index(), {}}}});
+  EXPECT_EQ(cluster_.FindReplyBody(asked), nullptr);
   EndLoad();
-  EXPECT_EQ(ValueOf(Await(asked)), "1");
+  EXPECT_EQ(ValueOf(AwaitReply(asked)), "1");
 }
 
 TEST_F(LoadInPlace, TheLoadingNodeRelaysTheLeadersCompactedErrorToAWatcher) {
   BeginLoad();
   PeerRequest peer_request;
-  cluster_.lose = [&](const PeerMessage& message) {
-    if (!Asks<ForwardRead>(message)) return false;
+  cluster_.should_drop = [&](const PeerMessage& message) {
+    if (!IsPeerRequest<ForwardRead>(message)) return false;
     peer_request = std::get<PeerRequest>(message.body);
     return true;
   };
-  const int64_t asked = cluster_.Send("n3", ChangesOf("", old_position_));
+  const int64_t asked = cluster_.Send("n3", ChangesRequestFor("", old_position_));
   ASSERT_TRUE(cluster_.AdvanceUntil([&] { return peer_request.number != 0; }));
-  cluster_.Deliver(
-      "n3", {cluster_.node("n1").raft().HeaderFor("n3"),
-             PeerReply{peer_request.boot_id, peer_request.number,
-                       ReadServed{.session = old_position_, .compacted = Loader().applied()}}});
-  EXPECT_EQ(AsError(Await(asked, 10)).reason, protocol::Reason::kCompacted);
+  cluster_.Deliver("n3", {cluster_.node("n1").raft().HeaderFor("n3"),
+                          PeerReply{peer_request.boot_id, peer_request.number,
+                                    ReadAnswer{.session = old_position_,
+                                               .compacted_index = Loader().applied_index()}}});
+  EXPECT_EQ(AsError(AwaitReply(asked, 10)).reason, protocol::Reason::kCompacted);
 }
 
 TEST_F(LoadInPlace, TheLoadingNodeForwardsWrites) {
   BeginLoad();
-  EXPECT_GT(IndexOf(cluster_.Write("n3", "x", "2")), 0u);
+  EXPECT_GT(CommitIndexOf(cluster_.Write("n3", "x", "2")), 0u);
   EXPECT_EQ(ValueOf(cluster_.Read("n1", "x")), "2");
 }
 
@@ -163,16 +165,17 @@ TEST_F(LoadInPlace, ANodeThatLoadsASnapshotVotesButDoesNotStartElections) {
   BeginLoad();
   const Index last = Loader().raft().log().last_index();
   cluster_.on_send = [](const PeerMessage& message) {
-    EXPECT_FALSE(message.header.from.id == "n3" && In<raft::RequestVote>(message) != nullptr);
+    EXPECT_FALSE(message.header.from.id == "n3" &&
+                 RaftMessageIn<raft::RequestVote>(message) != nullptr);
   };
   cluster_.Partition({{"n1"}, {"n2"}, {"n3"}});
-  cluster_.Advance(3'000);
+  cluster_.AdvanceTime(3'000);
   cluster_.Kill("n1");
   cluster_.Heal();
   EXPECT_EQ(AwaitSuccessor(), "n2");
   const int64_t write = cluster_.Send("n2", Put("2"));
-  cluster_.Advance(1'000);
-  EXPECT_EQ(cluster_.Answer(write), nullptr) << "the quorum needs the node that loads";
+  cluster_.AdvanceTime(1'000);
+  EXPECT_EQ(cluster_.FindReplyBody(write), nullptr) << "the quorum needs the node that loads";
   EXPECT_EQ(Loader().raft().log().last_index(), last);
 }
 
@@ -181,7 +184,7 @@ TEST_F(LoadInPlace, TheNodeLoadsOnlyOnceEvenIfTheLeaderTakesNewerSnapshots) {
   cluster_.on_output = [&](const Output& out) { loads += out.load_decisions.empty() ? 0 : 1; };
   BeginLoad();
   for (int i = 0; i < 3; ++i) {
-    cluster_.Advance(20'000);
+    cluster_.AdvanceTime(20'000);
     WriteUntilSnapshot();
   }
   EndLoad();
@@ -193,20 +196,20 @@ TEST_F(LoadInPlace, TheLeaderRetainsItsLogForALoadingNodeUpToTenMinutes) {
   BeginLoad();
   WriteUntilSnapshot();
   const raft::Raft& leader = cluster_.node("n1").raft();
-  cluster_.Advance(590'000);
-  EXPECT_LT(leader.disk_base(), leader.snapshot_index());
-  cluster_.Advance(20'000);
-  EXPECT_EQ(leader.disk_base(), std::min(leader.snapshot_index(), leader.log().base().index));
+  cluster_.AdvanceTime(590'000);
+  EXPECT_LT(leader.disk_log_base(), leader.snapshot_index());
+  cluster_.AdvanceTime(20'000);
+  EXPECT_EQ(leader.disk_log_base(), std::min(leader.snapshot_index(), leader.log().base().index));
 }
 
 TEST_F(LoadInPlace, TheNodeRequestsARestartIfTheSnapshotFileIsDamaged) {
   BeginLoad();
-  cluster_.disk("n3").DamageReceived();
+  cluster_.disk("n3").DamageReceivedSnapshot();
   EXPECT_FALSE(Loader().must_restart());
   EndLoad();
   EXPECT_TRUE(Loader().must_restart());
   cluster_.Kill("n3");
-  cluster_.disk("n3").loads_hang = false;
+  cluster_.disk("n3").snapshot_loads_hang = false;
   cluster_.Restart("n3");
   EXPECT_TRUE(CatchesUp());
 }
@@ -214,11 +217,11 @@ TEST_F(LoadInPlace, TheNodeRequestsARestartIfTheSnapshotFileIsDamaged) {
 TEST_F(LoadInPlace, TheNodeKeepsItsDataIfAnUnexpectedSnapshotIsStored) {
   bool load = true;
   cluster_.on_output = [&](const Output& out) {
-    if (!out.load_decisions.empty()) load = out.load_decisions.front().load;
+    if (!out.load_decisions.empty()) load = out.load_decisions.front().should_load;
   };
   cluster_.DeliverTogether("n3", {SnapshotStored{*cluster_.node("n1").raft().snapshot()}});
   EXPECT_FALSE(load);
-  EXPECT_EQ(ValueOf(cluster_.Ask("n3", GetOwn())), "0");
+  EXPECT_EQ(ValueOf(cluster_.Ask("n3", RywGet())), "0");
 }
 
 TEST_F(LoadInPlace, ASnapshotThatIsStoredTwiceGetsOneDecision) {
@@ -229,7 +232,7 @@ TEST_F(LoadInPlace, ASnapshotThatIsStoredTwiceGetsOneDecision) {
 
 TEST_F(LoadInPlace, ASecondLoadDoesNotBeginDuringTheFirst) {
   BeginLoad();
-  EXPECT_FALSE(DecisionsFor(SuddenSnapshotFor("n3")).at(0).load);
+  EXPECT_FALSE(DecisionsFor(SuddenSnapshotFor("n3")).at(0).should_load);
 }
 
 TEST_F(LoadInPlace, TheFailureOfAnotherSnapshotDoesNotEndTheLoad) {
@@ -239,66 +242,68 @@ TEST_F(LoadInPlace, TheFailureOfAnotherSnapshotDoesNotEndTheLoad) {
 }
 
 TEST_F(LoadInPlace, TheNodeAbandonsItsOwnSnapshotAndBeginsNoneWithoutKeys) {
-  cluster_.disk("n1").slow = true;
-  Set("large", Text(std::string(100'000, 'v')));
+  cluster_.disk("n1").delays_slice_acks = true;
+  Set("large", JsonString(std::string(100'000, 'v')));
   const Server& node = cluster_.node("n1");
-  ASSERT_TRUE(node.machine().copying());
+  ASSERT_TRUE(node.machine().is_snapshotting());
   const raft::Snapshot old = *node.raft().snapshot();
   cluster_.DeliverTogether("n1", SuddenSnapshotFor("n1"));
   ASSERT_FALSE(node.has_keys());
   // This makes a new snapshot due.
-  cluster_.DeliverTogether("n1", {SnapshotBytes{{old, 0, ""}, true}});
-  cluster_.Advance(100);
+  cluster_.DeliverTogether("n1", {SnapshotChunkRead{{old, 0, ""}, true}});
+  cluster_.AdvanceTime(100);
   EXPECT_EQ(node.raft().snapshot(), old);
 }
 
 TEST_F(LoadInPlace, FeedsEndAndNoneBeginsDuringTheLoad) {
-  const protocol::FeedRequest request{.since = Position()};
+  const protocol::FeedRequest request{.since = CurrentPosition()};
   const int64_t feed = cluster_.Send("n3", request);
   cluster_.DeliverTogether("n3", SuddenSnapshotFor("n3"));
-  ExpectUnavailable(Await(feed, 0), protocol::Reason::kCancelled);
+  ExpectUnavailable(AwaitReply(feed, 0), protocol::Reason::kCancelled);
   ExpectUnavailable(cluster_.Ask("n3", protocol::FeedRequest()), protocol::Reason::kBehind);
 }
 
 TEST_F(LoadInPlace, AWaitingWatcherDoesNotSleepThroughTheLoad) {
-  const protocol::ReadBounds bounds = Within(60'000, protocol::IfBehind::kFail);
-  const int64_t watch = cluster_.Send("n1", ChangesOf("", Position(), 60'000, bounds));
-  cluster_.Advance(100);
+  const protocol::ReadBounds bounds = StalenessWithin(60'000, protocol::IfBehind::kFail);
+  const int64_t watch =
+      cluster_.Send("n1", ChangesRequestFor("", CurrentPosition(), 60'000, bounds));
+  cluster_.AdvanceTime(100);
   cluster_.DeliverTogether("n1", SuddenSnapshotFor("n1"));
-  ExpectUnavailable(Await(watch, 0), protocol::Reason::kBehind);
+  ExpectUnavailable(AwaitReply(watch, 0), protocol::Reason::kBehind);
 }
 
 TEST_F(LoadInPlace, AReadThatAlreadyWaitsNeedsTheSnapshotToo) {
-  protocol::RywReadRequest read = GetWith(Within(1'000, protocol::IfBehind::kWait));
+  protocol::RywReadRequest read = GetWithBounds(StalenessWithin(1'000, protocol::IfBehind::kWait));
   read.max_wait = Duration::Millis(100);
   const int64_t asked = cluster_.Send("n3", read);
   cluster_.DeliverTogether("n3", SuddenSnapshotFor("n3"));
-  ExpectUnavailable(Await(asked), protocol::Reason::kBehind);
+  ExpectUnavailable(AwaitReply(asked), protocol::Reason::kBehind);
 }
 
 TEST_F(LoadInPlace, ASessionProvesNoReadWithoutKeys) {
-  protocol::Session token = Position();
+  protocol::Session token = CurrentPosition();
   CutOffLeader();
   cluster_.Send("n1", protocol::WriteRequest{protocol::Write{"y", "1"}});
   token.index = Log("n1").last_index().value();
-  cluster_.DeliverTogether("n1", SuddenSnapshotFor("n1", Log("n1").last()));
-  const protocol::RywReadRequest read = GetWith({.if_behind = protocol::IfBehind::kFail});
+  cluster_.DeliverTogether("n1", SuddenSnapshotFor("n1", Log("n1").last_position()));
+  const protocol::RywReadRequest read = GetWithBounds({.if_behind = protocol::IfBehind::kFail});
   ExpectUnavailable(cluster_.AskInSession("n1", read, token).body, protocol::Reason::kBehind);
 }
 
 TEST_F(LoadInPlace, TheHistoryIsEmptyDuringTheLoad) {
   BeginLoad();
-  cluster_.DeliverTogether("n3", {HistorySize{1}});
+  cluster_.DeliverTogether("n3", {ChangeHistoryLimit{1}});
   EndLoad();
   EXPECT_TRUE(CatchesUp());
 }
 
 TEST_F(LoadInPlace, ReadsAreNotComparedWithTheDroppedKeys) {
   BeginLoad();
-  EXPECT_EQ(ValueOf(cluster_.Ask("n3", GetOwn())), "1");
-  const int64_t waiting = cluster_.Send("n3", GetWith({.if_behind = protocol::IfBehind::kWait}));
+  EXPECT_EQ(ValueOf(cluster_.Ask("n3", RywGet())), "1");
+  const int64_t waiting =
+      cluster_.Send("n3", GetWithBounds({.if_behind = protocol::IfBehind::kWait}));
   EndLoad();
-  EXPECT_EQ(ValueOf(Await(waiting)), "1");
+  EXPECT_EQ(ValueOf(AwaitReply(waiting)), "1");
   EXPECT_EQ(Loader().read_counters().stale_reads_prevented, 0u);
 }
 
@@ -307,11 +312,11 @@ TEST_F(LoadInPlace, EntriesThatAreCommittedDuringTheLoadAreNotApplied) {
   cluster_.Send("n1", Put("2"));
   cluster_.DeliverTogether("n1", SuddenSnapshotFor("n1"));
   const Server& node = cluster_.node("n1");
-  const raft::LogPosition last = Log("n1").last();
+  const raft::LogPosition last = Log("n1").last_position();
   const raft::AppendEntries commit{node.raft().term(), last, {}, last.index};
   cluster_.Deliver("n1", {cluster_.node("n2").raft().HeaderFor("n1"), raft::Body(commit)});
   ASSERT_EQ(node.raft().commit_index(), last.index);
-  EXPECT_LT(node.applied(), last.index);
+  EXPECT_LT(node.applied_index(), last.index);
 }
 
 TEST_F(LoadInPlace, AFormerLeaderDoesNotServePostponedReadsWithoutKeys) {
@@ -322,9 +327,11 @@ TEST_F(LoadInPlace, AFormerLeaderDoesNotServePostponedReadsWithoutKeys) {
                                               PeerRequest{1, number, ForwardRead{"x"}}});
   }
   int served = 0;
-  cluster_.on_send = [&](const PeerMessage& message) { served += Tells<ReadServed>(message); };
+  cluster_.on_send = [&](const PeerMessage& message) {
+    served += IsPeerReply<ReadAnswer>(message);
+  };
   cluster_.DeliverTogether("n1", inputs);
-  cluster_.Advance(10);
+  cluster_.AdvanceTime(10);
   EXPECT_EQ(served, 2) << "as many as one step answers";
 }
 
@@ -332,9 +339,9 @@ TEST_F(LoadInPlace, TheLeaderDoesNotRetainItsLogForALoadingNodeThatIsSilent) {
   BeginLoad();
   WriteUntilSnapshot();
   cluster_.Kill("n3");
-  cluster_.Advance(60'000);
+  cluster_.AdvanceTime(60'000);
   const raft::Raft& leader = cluster_.node("n1").raft();
-  EXPECT_EQ(leader.disk_base(), std::min(leader.snapshot_index(), leader.log().base().index));
+  EXPECT_EQ(leader.disk_log_base(), std::min(leader.snapshot_index(), leader.log().base().index));
 }
 
 using WithBackpressure = Queries;
@@ -344,20 +351,21 @@ TEST_F(WithBackpressure, ALeaderDelaysDirectAndForwardedWritesButServesReads) {
   cluster_.DeliverTogether("n1", {Backpressure{true}});
   const int64_t own = cluster_.Send("n1", Put("2"));
   const int64_t forwarded = cluster_.Send("n2", Put("2"));
-  cluster_.Advance(2'000);
+  cluster_.AdvanceTime(2'000);
   EXPECT_EQ(ValueOf(cluster_.Read("n1", "x")), "1");
   cluster_.DeliverTogether("n1", {Backpressure{false}});
-  EXPECT_GT(IndexOf(Await(own, 10)), 0u);
-  EXPECT_GT(IndexOf(Await(forwarded, 10)), 0u);
+  EXPECT_GT(CommitIndexOf(AwaitReply(own, 10)), 0u);
+  EXPECT_GT(CommitIndexOf(AwaitReply(forwarded, 10)), 0u);
 }
 
 TEST_F(WithBackpressure, AFollowerStopsAppendingWithoutBlockingCommitsOnOtherNodes) {
   cluster_.DeliverTogether("n3", {Backpressure{true}});
-  const Index written(IndexOf(cluster_.Write("n1", "x", "1")));
-  cluster_.Advance(1'000);
+  const Index written(CommitIndexOf(cluster_.Write("n1", "x", "1")));
+  cluster_.AdvanceTime(1'000);
   EXPECT_LT(Log("n3").last_index(), written);
   cluster_.DeliverTogether("n3", {Backpressure{false}});
-  EXPECT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.node("n3").applied() >= written; }, 500));
+  EXPECT_TRUE(
+      cluster_.AdvanceUntil([&] { return cluster_.node("n3").applied_index() >= written; }, 500));
 }
 
 }  // namespace

@@ -33,7 +33,7 @@ class Load {
   explicit Load(int64_t think_ms)
       : think_ms_(think_ms), cluster_({.node_ids = {kNodes.begin(), kNodes.end()}}) {
     for (const char* node : kNodes) (void)cluster_.Write(node, "0", "0");
-    cluster_.Advance(100);
+    cluster_.AdvanceTime(100);
     for (int client = 0; client < kClients; ++client) Rest(client);
     cluster_.on_reply = [this](int64_t /*msg_id*/, const ReplyBody&) { ++done_; };
   }
@@ -45,9 +45,9 @@ class Load {
         const int client = due_.extract(due_.begin()).mapped();
         asked_[client] = cluster_.Send(kNodes[client % kNodes.size()], Next());
       }
-      cluster_.Advance(1);
+      cluster_.AdvanceTime(1);
       for (auto it = asked_.begin(); it != asked_.end();) {
-        if (cluster_.Answer(it->second) == nullptr) {
+        if (cluster_.FindReplyBody(it->second) == nullptr) {
           ++it;
         } else {
           Rest(it->first);

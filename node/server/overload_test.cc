@@ -1,4 +1,4 @@
-// Tests the exceptions that `serve` makes to the limits on open requests. Transcripts and older
+// Tests the exceptions that `serve` makes to the limits on pending requests. Transcripts and older
 // recordings depend on not having these exceptions.
 #include <string>
 
@@ -15,14 +15,14 @@ class NodeFullOfWrites {
       : cluster_({.options = {.max_open_requests = 16,
                               .applied_bytes_per_step = serves ? 100'000u : 0u}}) {
     token_ = cluster_.AskInSession("n1", Put("0")).session;
-    cluster_.Advance(200);
+    cluster_.AdvanceTime(200);
     cluster_.Partition({{"n2"}, {"n1", "n3"}});
     for (int i = 0; i < 16; ++i) EXPECT_TRUE(Takes(Put("1")));
   }
 
   bool Takes(const protocol::RequestBody& body, bool with_token = false) {
     const auto* const answer =
-        cluster_.Answer(cluster_.Send("n2", body, with_token ? token_ : Token()));
+        cluster_.FindReplyBody(cluster_.Send("n2", body, with_token ? token_ : Token()));
     return answer == nullptr || AsError(*answer).reason != protocol::Reason::kOverloaded;
   }
 
@@ -59,16 +59,16 @@ class ExpectedResult : public ::testing::Test {
  protected:
   using Kind = protocol::TxnOp::Kind;
 
-  // How much more an open transaction holds on a value of `value_bytes` than on a missing key.
+  // How much more a pending transaction holds on a value of `value_bytes` than on a missing key.
   size_t BytesOf(Kind kind, size_t value_bytes = 2'000, size_t operations = 1) const {
     Cluster cluster({.options = options_});
     cluster.Write("n1", "x", std::string(value_bytes, '1'));
     const auto held_for = [&](const char* key) {
       protocol::Txn txn;
       txn.ops.assign(operations, {kind, key, kind == Kind::kWrite ? "1" : ""});
-      const size_t before = cluster.node("n1").held_bytes();
+      const size_t before = cluster.node("n1").pending_bytes();
       cluster.Send("n1", protocol::WriteRequest{txn});
-      return cluster.node("n1").held_bytes() - before;
+      return cluster.node("n1").pending_bytes() - before;
     };
     const size_t without_value = held_for("y");
     return held_for("x") - without_value;
@@ -85,7 +85,8 @@ TEST_F(ExpectedResult, CountsOnlyLongValuesThatAreReadOrDeleted) {
 }
 
 TEST_F(ExpectedResult, CountsNoMoreThanTheLongestAnswer) {
-  EXPECT_EQ(BytesOf(Kind::kRead, Limits().answer / 50, /*operations=*/60), Limits().answer);
+  EXPECT_EQ(BytesOf(Kind::kRead, Limits().answer_bytes / 50, /*operations=*/60),
+            Limits().answer_bytes);
 }
 
 TEST_F(ExpectedResult, DoesNotCountWithTheUsualMemory) {

@@ -5,8 +5,8 @@
 
 namespace tidemark::server {
 
-PeerMessage::PeerMessage(raft::Header its_header, PeerBody&& its_body)
-    : header(std::move(its_header)), body(std::move(its_body)) {}
+PeerMessage::PeerMessage(raft::Header message_header, PeerBody&& message_body)
+    : header(std::move(message_header)), body(std::move(message_body)) {}
 PeerMessage::PeerMessage(raft::Message&& message)
     : header(std::move(message.header)), body(std::move(message.body)) {}
 PeerMessage::PeerMessage() = default;

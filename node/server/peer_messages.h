@@ -17,18 +17,18 @@
 
 namespace tidemark::server {
 
-// Asks the leader to append this command, encoded by kv::Encode. If the sender has acknowledged the
-// entry when the leader applies it, the sender normally gets only a CommitNotice, and learns the
-// outcome by applying the entry. Otherwise the reply carries the outcome.
+// Asks the leader to append this command, encoded by kv::EncodeCommand. If the sender has
+// acknowledged the entry when the leader applies it, the sender normally gets only a CommitNotice,
+// and learns the outcome by applying the entry. Otherwise the reply carries the outcome.
 struct ForwardWrite {
   raft::Payload command;
   bool operator==(const ForwardWrite&) const = default;
 };
-// Asks the leader to serve a read-your-writes read. `need` is the lowest log index that the read
-// must see, and `session` is the client's token, if it has one.
+// Asks the leader to serve a read-your-writes read. `min_index` is the lowest log index that the
+// read must see, and `session` is the client's token, if it has one.
 struct ForwardRead {
   std::string key;
-  Index need;
+  Index min_index;
   std::optional<protocol::Session> session;
   // The following fields are sent only in a cluster of feature level 2 or higher.
   bool meta = false;
@@ -36,22 +36,22 @@ struct ForwardRead {
   std::optional<Duration> max_staleness;
   // Either of these may be set instead of `key`. For a `watch`, the leader replies without waiting
   // for a change.
-  std::optional<protocol::Selection> scan;
+  std::optional<protocol::KeySelection> scan;
   std::optional<protocol::Watch> watch;
-  std::optional<raft::FollowerState> follower;  // the sender's Raft state; set by PeerPort
+  std::optional<raft::FollowerState> follower_state;  // the sender's Raft state; set by PeerPort
 
-  bool needs_level_2() const { return meta || max_staleness || scan || watch; }
+  bool needs_query_level() const { return meta || max_staleness || scan || watch; }
   bool operator==(const ForwardRead&) const = default;
 };
 // Asks the leader to confirm that it leads, and for its commit index (ReadIndex, dissertation
 // §6.4).
 struct ReadIndexRequest {
-  std::optional<raft::FollowerState> follower;  // the sender's Raft state; set by PeerPort
+  std::optional<raft::FollowerState> follower_state;  // the sender's Raft state; set by PeerPort
   bool operator==(const ReadIndexRequest&) const = default;
 };
-// Asks the leader to send missing entries. `need` is the highest index that a read waits for.
+// Asks the leader to send missing entries. `min_index` is the highest index that a read waits for.
 struct CatchUpRequest {
-  Index need;
+  Index min_index;
   bool operator==(const CatchUpRequest&) const = default;
 };
 
@@ -68,22 +68,22 @@ struct ForwardTransfer {
 struct PeerRequest {
   uint64_t boot_id = 0;
   uint64_t number = 0;
-  std::variant<ForwardWrite, ForwardRead, ReadIndexRequest, CatchUpRequest, ForwardTransfer> ask;
+  std::variant<ForwardWrite, ForwardRead, ReadIndexRequest, CatchUpRequest, ForwardTransfer> body;
   bool operator==(const PeerRequest&) const = default;
 };
 
-struct ReadServed {
+struct ReadAnswer {
   std::optional<std::string> value;  // nullopt for a missing key, a scan or a watch
-  std::optional<protocol::Session>
-      session;  // the token of the state read; nullopt if nothing is applied
+  // The token of the state read; nullopt if nothing is applied.
+  std::optional<protocol::Session> session;
   // The following fields are set only if the request asked for them.
   std::optional<protocol::KeyMeta> meta;
   std::optional<protocol::Page> page;
   std::optional<protocol::ChangePage> changes;
   // Set instead of `changes` if those are no longer kept: only changes after this index are.
-  std::optional<Index> compacted;
+  std::optional<Index> compacted_index;
 
-  bool operator==(const ReadServed&) const = default;
+  bool operator==(const ReadAnswer&) const = default;
 };
 struct ReadIndexReply {
   Index read_index;
@@ -91,20 +91,20 @@ struct ReadIndexReply {
   bool operator==(const ReadIndexReply&) const = default;
 };
 // The leader refuses a read, because its session token or index does not belong to the cluster's
-// history. `committed` is the leader's commit index or applied index; for kFromFuture the read
-// needs more than that. `verdict` is never kHolds.
-struct ReadRefused {
+// history. `commit_index` is the leader's commit index or applied index; for kFromFuture the read
+// needs more than that. `verdict` is never kValid.
+struct ReadRefusal {
   protocol::Verdict verdict = protocol::Verdict::kFromFuture;
-  Index committed;
-  bool operator==(const ReadRefused&) const = default;
+  Index commit_index;
+  bool operator==(const ReadRefusal&) const = default;
 };
-// Answers a CatchUpRequest. If `confirmed`, a quorum confirmed the leadership after the request
-// arrived, so no entry after `committed` was committed when the request was sent. Otherwise
-// `committed` is at least the requested index.
+// Answers a CatchUpRequest. If `is_confirmed`, a quorum confirmed the leadership after the request
+// arrived, so no entry after `commit_index` was committed when the request was sent. Otherwise
+// `commit_index` is at least the requested index.
 struct CatchUpReply {
-  Index committed;
+  Index commit_index;
   ClusterId cluster;  // the leader's cluster id
-  bool confirmed = false;
+  bool is_confirmed = false;
   bool operator==(const CatchUpReply&) const = default;
 };
 // The node has not served the request, usually because it does not lead. `leader` is empty if the
@@ -116,14 +116,14 @@ struct NotLeader {
 
 // Why a leader cannot append a command at the moment.
 enum class RefusalReason {
-  kDisk,    // the leader's disk is full
-  kTail,    // the leader has too many uncommitted entries or waiting writes
-  kLevel,   // a member runs an older release that lacks this command
-  kQuorum,  // after this membership change, too few voters would be reachable
+  kDiskFull,            // the leader's disk is full
+  kTooManyUncommitted,  // the leader has too many uncommitted entries or waiting writes
+  kLevelTooLow,         // a member runs an older release that lacks this command
+  kWouldLoseQuorum,     // after this membership change, too few voters would be reachable
 };
 // The leader cannot append the command and has done nothing. The request may be retried.
 struct CannotAppend {
-  RefusalReason refusal_reason = RefusalReason::kDisk;
+  RefusalReason refusal_reason = RefusalReason::kDiskFull;
   bool operator==(const CannotAppend&) const = default;
 };
 
@@ -135,7 +135,7 @@ struct TransferRefused {
 struct PeerReply {
   uint64_t boot_id = 0;
   uint64_t number = 0;
-  std::variant<protocol::ApplyResult, ReadServed, ReadRefused, ReadIndexReply, CatchUpReply,
+  std::variant<protocol::ApplyResult, ReadAnswer, ReadRefusal, ReadIndexReply, CatchUpReply,
                NotLeader, CannotAppend, TransferRefused>
       result;
   bool operator==(const PeerReply&) const = default;
@@ -153,7 +153,7 @@ using PeerBody = std::variant<raft::Body, PeerRequest, PeerReply, StateHash>;
 struct PeerMessage {
   // Defined out of line, because inline they add half a second to each file's compile time.
   PeerMessage();
-  PeerMessage(raft::Header its_header, PeerBody&& its_body);
+  PeerMessage(raft::Header message_header, PeerBody&& message_body);
   explicit PeerMessage(raft::Message&& message);
   PeerMessage(const PeerMessage&);
   PeerMessage(PeerMessage&&) noexcept;

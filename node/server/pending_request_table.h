@@ -19,78 +19,88 @@
 namespace tidemark::server {
 
 // The fields that every request has. Each table derives its own struct from this one.
-struct OutstandingRequest {
+struct TrackedRequest {
   uint64_t number = 0;
-  Time expires;
+  Time expires_at;
   Time retry_at = Time::Never();
 };
 
-// `T` derives from OutstandingRequest. Pointers to a T are valid until it is removed. All functions
+// `T` derives from TrackedRequest. Pointers to a T are valid until it is removed. All functions
 // except ForEach take amortized O(log n). Finding the oldest request, which is the usual case,
 // takes O(1).
 template <typename T>
-class Outstanding {
+class PendingRequestTable {
  public:
-  // Adds a request. REQUIRES: `number` is higher, and `expires` no earlier, than in previous calls.
-  T* Add(uint64_t number, Time expires, std::unique_ptr<T> request) {
+  // Adds a request. REQUIRES: `number` is higher, and `expires_at` no earlier, than in previous
+  // calls.
+  T* Add(uint64_t number, Time expires_at, std::unique_ptr<T> request) {
     TM_ASSERT(slots_.empty() || slots_.back().number < number);
-    TM_ASSERT(slots_.empty() || last_expiry_ <= expires);
-    last_expiry_ = expires;
+    TM_ASSERT(slots_.empty() || last_expiry_ <= expires_at);
+    last_expiry_ = expires_at;
     T* const added = request.get();
     added->number = number;
-    added->expires = expires;
+    added->expires_at = expires_at;
     slots_.push_back({number, std::move(request)});
     ++size_;
     return added;
   }
-  T* Add(uint64_t number, Time expires, T&& request) {
-    return Add(number, expires, std::make_unique<T>(std::move(request)));
+  T* Add(uint64_t number, Time expires_at, T&& request) {
+    return Add(number, expires_at, std::make_unique<T>(std::move(request)));
   }
   // Adds a default-constructed request, which the caller fills in.
-  T* Add(uint64_t number, Time expires) { return Add(number, expires, std::make_unique<T>()); }
+  T* Add(uint64_t number, Time expires_at) {
+    return Add(number, expires_at, std::make_unique<T>());
+  }
   // Returns the request with this number, or nullptr.
   T* Find(uint64_t number) {
-    Slot* const slot = Locate(number);
+    Slot* const slot = FindSlot(number);
     return slot == nullptr ? nullptr : slot->request.get();
   }
 
   // Removes the request and returns it.
   std::unique_ptr<T> Remove(T* request) {
     ScheduleRetry(request, Time::Never());
-    if (!early_.empty()) early_.erase({request->expires, request->number});
-    Slot* const slot = Locate(request->number);
+    if (!shortened_expiries_.empty()) {
+      shortened_expiries_.erase({request->expires_at, request->number});
+    }
+    Slot* const slot = FindSlot(request->number);
     TM_ASSERT(slot != nullptr && slot->request.get() == request);
     std::unique_ptr<T> removed = std::move(slot->request);
     --size_;
-    DropEmpty();
+    DropEmptySlots();
     return removed;
   }
 
-  // Moves the request's expiry to `at` if that is earlier. REQUIRES: at most one call per request.
-  void ExpireBy(T* request, Time at) {
-    if (at >= request->expires) return;
-    request->expires = at;
-    early_.emplace(at, request->number);
+  // Moves the request's expiry to `time` if that is earlier. REQUIRES: at most one call per
+  // request.
+  void ShortenExpiry(T* request, Time time) {
+    if (time >= request->expires_at) return;
+    request->expires_at = time;
+    shortened_expiries_.emplace(time, request->number);
   }
 
-  // Schedules the next retry at `at` instead of its former time. Never() cancels it.
-  void ScheduleRetry(T* request, Time at) {
-    if (request->retry_at != Time::Never()) retries_.erase({request->retry_at, request->number});
-    request->retry_at = at;
-    if (at != Time::Never()) retries_.emplace(at, request->number);
+  // Schedules the next retry at `time` instead of its former time. Never() cancels it.
+  void ScheduleRetry(T* request, Time time) {
+    if (request->retry_at != Time::Never()) {
+      scheduled_retries_.erase({request->retry_at, request->number});
+    }
+    request->retry_at = time;
+    if (time != Time::Never()) scheduled_retries_.emplace(time, request->number);
   }
 
   // Returns a request that has expired, which the caller must remove; nullptr if there is none.
   T* NextExpired(Time now) {
-    if (!early_.empty() && early_.begin()->first <= now) return Find(early_.begin()->second);
-    if (slots_.empty() || slots_.front().request->expires > now) return nullptr;
+    if (!shortened_expiries_.empty() && shortened_expiries_.begin()->first <= now) {
+      return Find(shortened_expiries_.begin()->second);
+    }
+    if (slots_.empty() || slots_.front().request->expires_at > now) return nullptr;
     return slots_.front().request.get();
   }
 
   // Returns a request whose retry is due and cancels that retry; nullptr if there is none.
-  T* TakeDue(Time now) {
-    if (retries_.empty() || retries_.begin()->first > now) return nullptr;
-    T* const request = Find(retries_.begin()->second);
+  T* TakeDueRetry(Time now) {
+    if (scheduled_retries_.empty() || scheduled_retries_.begin()->first > now) return nullptr;
+    T* const request = Find(scheduled_retries_.begin()->second);
     TM_ASSERT(request != nullptr);
     ScheduleRetry(request, Time::Never());
     return request;
@@ -98,9 +108,10 @@ class Outstanding {
 
   // The time of the first expiry or retry.
   Time deadline() const {
-    Time expiry = slots_.empty() ? Time::Never() : slots_.front().request->expires;
-    if (!early_.empty()) expiry = std::min(expiry, early_.begin()->first);
-    return retries_.empty() ? expiry : std::min(expiry, retries_.begin()->first);
+    Time expiry = slots_.empty() ? Time::Never() : slots_.front().request->expires_at;
+    if (!shortened_expiries_.empty()) expiry = std::min(expiry, shortened_expiries_.begin()->first);
+    return scheduled_retries_.empty() ? expiry
+                                      : std::min(expiry, scheduled_retries_.begin()->first);
   }
 
   // Visits the requests in the order of their numbers. `visit` may remove any of them.
@@ -129,32 +140,33 @@ class Outstanding {
   };
 
   // Returns null if there is no such slot.
-  Slot* Locate(uint64_t number) {
+  Slot* FindSlot(uint64_t number) {
     const bool is_first = !slots_.empty() && slots_.front().number == number;
-    return is_first ? &slots_.front() : Search(number);
+    return is_first ? &slots_.front() : BinarySearchSlot(number);
   }
 
-  [[gnu::noinline]] Slot* Search(uint64_t number) {
-    const auto slot =
-        std::lower_bound(slots_.begin(), slots_.end(), number,
-                         [](const Slot& one, uint64_t wanted) { return one.number < wanted; });
+  [[gnu::noinline]] Slot* BinarySearchSlot(uint64_t number) {
+    const auto slot = std::lower_bound(
+        slots_.begin(), slots_.end(), number,
+        [](const Slot& candidate, uint64_t target) { return candidate.number < target; });
     return slot != slots_.end() && slot->number == number ? &*slot : nullptr;
   }
 
   // Drops empty slots, so that the first slot is in use and at least about half of all slots are.
-  void DropEmpty() {
+  void DropEmptySlots() {
     while (!slots_.empty() && slots_.front().request == nullptr) slots_.pop_front();
-    constexpr size_t kFew = 16;
-    if (slots_.size() <= 2 * size_ + kFew) return;
+    constexpr size_t kSlackSlots = 16;
+    if (slots_.size() <= 2 * size_ + kSlackSlots) return;
     std::erase_if(slots_, [](const Slot& slot) { return slot.request == nullptr; });
     TM_ASSERT(slots_.size() == size_);
   }
 
-  std::deque<Slot> slots_;  // sorted by number, and by expiry except for requests in `early_`
-  size_t size_ = 0;         // the number of slots in use
+  // Sorted by number, and by expiry except for requests in `shortened_expiries_`.
+  std::deque<Slot> slots_;
+  size_t size_ = 0;  // the number of slots in use
   Time last_expiry_;
-  std::set<std::pair<Time, uint64_t>> early_;    // expiries set by ExpireBy: time and number
-  std::set<std::pair<Time, uint64_t>> retries_;  // scheduled retries: time and number
+  std::set<std::pair<Time, uint64_t>> shortened_expiries_;  // time and number
+  std::set<std::pair<Time, uint64_t>> scheduled_retries_;   // time and number
 };
 
 }  // namespace tidemark::server

@@ -9,7 +9,7 @@
 namespace tidemark::server {
 namespace {
 
-struct Named : OutstandingRequest {
+struct Named : TrackedRequest {
   std::string name;
 };
 
@@ -23,7 +23,7 @@ class OutstandingRequests : public ::testing::Test {
     return requests_.Add(number, At(expires_ms), std::move(request));
   }
 
-  Outstanding<Named> requests_;
+  PendingRequestTable<Named> requests_;
 };
 
 TEST_F(OutstandingRequests, AreFoundUntilTheyAreRemoved) {
@@ -56,10 +56,10 @@ TEST_F(OutstandingRequests, AreDueOnceForEachRetryThatWasAskedFor) {
   requests_.ScheduleRetry(second, At(20));
   requests_.ScheduleRetry(first, At(10));
   EXPECT_EQ(requests_.deadline(), At(10));
-  EXPECT_EQ(requests_.TakeDue(At(9)), nullptr);
-  EXPECT_EQ(requests_.TakeDue(At(30)), first);
-  EXPECT_EQ(requests_.TakeDue(At(30)), second);
-  EXPECT_EQ(requests_.TakeDue(At(30)), nullptr);
+  EXPECT_EQ(requests_.TakeDueRetry(At(9)), nullptr);
+  EXPECT_EQ(requests_.TakeDueRetry(At(30)), first);
+  EXPECT_EQ(requests_.TakeDueRetry(At(30)), second);
+  EXPECT_EQ(requests_.TakeDueRetry(At(30)), nullptr);
   EXPECT_EQ(requests_.deadline(), At(100));
 }
 
@@ -67,7 +67,7 @@ TEST_F(OutstandingRequests, AreNoLongerDueOnceTheyAreRemoved) {
   Named* const request = Add(1, 100);
   requests_.ScheduleRetry(request, At(10));
   requests_.Remove(request);
-  EXPECT_EQ(requests_.TakeDue(At(10)), nullptr);
+  EXPECT_EQ(requests_.TakeDueRetry(At(10)), nullptr);
   EXPECT_EQ(requests_.deadline(), Time::Never());
 }
 

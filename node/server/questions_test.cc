@@ -1,4 +1,4 @@
-// Tests repeated questions. A node repeats a question until it gets an answer. A leader keeps it
+// Tests repeated peer requests. A node repeats a request until it gets an answer. A leader keeps it
 // once, and not for ever.
 #include <algorithm>
 #include <cstdint>
@@ -36,19 +36,19 @@ class RepeatedQuestion : public testing::Sessions {
     };
   }
 
-  // Sends n1 a question in the name of n2.
-  template <typename Ask>
-  void AskN1(Ask ask) {
+  // Sends n1 a request in the name of n2.
+  template <typename Body>
+  void AskN1(Body ask) {
     cluster_.Deliver("n1", PeerMessage{cluster_.node("n2").raft().HeaderFor("n1"),
                                        PeerRequest{kBootId, 1, std::move(ask)}});
   }
-  // Repeats a question while n1 gets no answers, but not for so long that it steps down.
-  template <typename Ask>
-  void AskWhileNobodyAnswersN1(const Ask& ask) {
+  // Repeats a request while n1 gets no answers, but not for so long that it steps down.
+  template <typename Body>
+  void AskWhileNobodyAnswersN1(const Body& ask) {
     cluster_.Partition({{"n1"}, {"n2", "n3"}});
     for (int i = 0; i < kTimes; ++i) AskN1(ask);
     cluster_.Heal();
-    cluster_.Advance(200);
+    cluster_.AdvanceTime(200);
   }
 
   int answers_ = 0;
@@ -58,7 +58,7 @@ TEST_F(RepeatedQuestion, ReadIndexRequestIsAnsweredOnce) {
   AskWhileNobodyAnswersN1(ReadIndexRequest{});
   EXPECT_EQ(answers_, 1);
   AskN1(ReadIndexRequest{});
-  cluster_.Advance(200);
+  cluster_.AdvanceTime(200);
   EXPECT_EQ(answers_, 2) << "that answer may be lost";
 }
 
@@ -74,9 +74,9 @@ TEST_F(RepeatedQuestion, CatchUpRequestIsAnsweredOnce) {
 
 TEST_F(RepeatedQuestion, ToOpenAWriterAppendsOneEntry) {
   const Index last = Log("n1").last_index();
-  const protocol::Command opening{{}, protocol::OpenWriter{"n2", 5, 9}};
+  const protocol::Command opening{{}, protocol::RegisterWriter{"n2", 5, 9}};
   cluster_.Partition({{"n1"}, {"n2", "n3"}});
-  for (int i = 0; i < kTimes; ++i) AskN1(ForwardWrite{kv::Encode(opening)});
+  for (int i = 0; i < kTimes; ++i) AskN1(ForwardWrite{kv::EncodeCommand(opening)});
   EXPECT_EQ(Log("n1").last_index(), last.Next());
 }
 
@@ -85,7 +85,7 @@ TEST_F(RepeatedQuestion, ToOpenAWriterAppendsOneEntry) {
 TEST_F(RepeatedQuestion, ForAWriteThatIsAppliedAppendsNothing) {
   const Index last = Log("n1").last_index();
   const auto command = std::get<raft::Payload>(Log("n1").At(last)->body);
-  ASSERT_TRUE(std::holds_alternative<protocol::Write>(kv::CommandIn(command).operation));
+  ASSERT_TRUE(std::holds_alternative<protocol::Write>(kv::DecodeTrusted(command).operation));
   protocol::ApplyResult reported;
   cluster_.on_send = [&](const PeerMessage& message) {
     const auto* answer = std::get_if<server::PeerReply>(&message.body);
@@ -101,11 +101,11 @@ TEST_F(RepeatedQuestion, ForAWriteThatIsAppliedAppendsNothing) {
 }
 
 TEST_F(RepeatedQuestion, ForAWriteOfAClientThatIsAppliedAppendsNothing) {
-  const testing::Client client = Open("n1");
-  cluster_.Ask("n1", testing::PutOnce("1", client.Id(1)));
+  const testing::RegisteredClient client = RegisterClient("n1");
+  cluster_.Ask("n1", testing::PutWithId("1", client.Id(1)));
   const Index last = Log("n1").last_index();
   const auto command = std::get<raft::Payload>(Log("n1").At(last)->body);
-  ASSERT_TRUE(kv::HasClientsId(command));
+  ASSERT_TRUE(kv::HasClientWriteId(command));
   for (int i = 0; i < kTimes; ++i) AskN1(ForwardWrite{command});
   EXPECT_EQ(Log("n1").last_index(), last);
   EXPECT_EQ(answers_, kTimes);
@@ -114,9 +114,9 @@ TEST_F(RepeatedQuestion, ForAWriteOfAClientThatIsAppliedAppendsNothing) {
 // Another value has arrived under the same id, so the log must decide about it.
 TEST_F(RepeatedQuestion, ForAnotherWriteUnderAnIdThatIsAppliedGoesThroughTheLog) {
   const Index last = Log("n1").last_index();
-  protocol::Command other = kv::CommandIn(std::get<raft::Payload>(Log("n1").At(last)->body));
+  protocol::Command other = kv::DecodeTrusted(std::get<raft::Payload>(Log("n1").At(last)->body));
   other.operation = protocol::Write{"x", "other"};
-  AskN1(ForwardWrite{kv::Encode(other)});
+  AskN1(ForwardWrite{kv::EncodeCommand(other)});
   EXPECT_EQ(Log("n1").last_index(), last.Next());
 }
 
@@ -125,61 +125,61 @@ TEST_F(RepeatedQuestion, IsNotAskedAboutAWriteInTheOwnLog) {
   const Index committed = cluster_.node("n1").raft().commit_index();
   std::vector<PeerMessage> appends;
   int asked = 0;
-  cluster_.lose = [&](const PeerMessage& message) {
+  cluster_.should_drop = [&](const PeerMessage& message) {
     asked += std::holds_alternative<PeerRequest>(message.body);
     if (message.header.to.id != "n2") return false;
-    if (testing::In<raft::AppendEntries>(message) != nullptr) appends.push_back(message);
+    if (testing::RaftMessageIn<raft::AppendEntries>(message) != nullptr) appends.push_back(message);
     return true;
   };
   const int64_t write = cluster_.Send("n2", testing::Put("1"));
   for (int i = 0; i < 100; ++i) {
-    cluster_.Advance(10);
+    cluster_.AdvanceTime(10);
     for (PeerMessage& message : std::exchange(appends, {})) {
       auto& append = std::get<raft::AppendEntries>(std::get<raft::Body>(message.body));
       append.commit_index = std::min(append.commit_index, committed);
       cluster_.Deliver("n2", std::move(message));
     }
   }
-  EXPECT_EQ(cluster_.Answer(write), nullptr);
+  EXPECT_EQ(cluster_.FindReplyBody(write), nullptr);
   EXPECT_EQ(asked, 1);
-  cluster_.lose = nullptr;
-  EXPECT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(write) != nullptr; }));
+  cluster_.should_drop = nullptr;
+  EXPECT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.FindReplyBody(write) != nullptr; }));
 }
 
 // Only n2 gets the entry of n1, which then dies. n2 has no room for the entry that would replace
-// it, and its first question to the next leader is lost.
+// it, and its first request to the next leader is lost.
 TEST(RepeatedWrite, IsAskedForIfOnlyAFormerLeaderHasAppendedIt) {
   testing::Cluster cluster({.node_ids = {"n1", "n2", "n3", "n4", "n5"}});
   cluster.Write("n2", "x", "0");
-  cluster.Advance(200);
+  cluster.AdvanceTime(200);
   cluster.Partition({{"n1", "n2"}, {"n3", "n4", "n5"}});
   const int64_t write = cluster.Send("n2", testing::Put("1"));
-  cluster.Advance(10);
-  cluster.disk("n2").free_space = 0;
-  cluster.Advance(100);
+  cluster.AdvanceTime(10);
+  cluster.disk("n2").free_bytes = 0;
+  cluster.AdvanceTime(100);
   cluster.Kill("n1");
   ASSERT_TRUE(cluster.AdvanceUntil([&] { return !cluster.leader().empty(); }));
   int asked = 0;
-  cluster.lose = [&](const PeerMessage& message) {
+  cluster.should_drop = [&](const PeerMessage& message) {
     const bool to_leader = message.header.to.id == cluster.leader();
     return to_leader && std::holds_alternative<PeerRequest>(message.body) && ++asked == 1;
   };
   cluster.Heal();
-  ASSERT_TRUE(cluster.AdvanceUntil([&] { return cluster.Answer(write) != nullptr; }));
-  EXPECT_NE(testing::IndexOf(*cluster.Answer(write)), 0u);
+  ASSERT_TRUE(cluster.AdvanceUntil([&] { return cluster.FindReplyBody(write) != nullptr; }));
+  EXPECT_NE(testing::CommitIndexOf(*cluster.FindReplyBody(write)), 0u);
   EXPECT_EQ(asked, 2);
 }
 
-// n1's disk acknowledges nothing and makes no room. Each copy of the question contains a value.
+// n1's disk acknowledges nothing and makes no room. Each copy of the request contains a value.
 TEST_F(RepeatedQuestion, WriteWaitingForSpaceIsHeldOnce) {
-  cluster_.disk("n1").full = false;
-  cluster_.disk("n1").free_space = 0;
-  cluster_.Advance(200);
+  cluster_.disk("n1").reports_full = false;
+  cluster_.disk("n1").free_bytes = 0;
+  cluster_.AdvanceTime(200);
   const protocol::WriteId last = LastWriteOfN1();
   std::vector<raft::Payload> copies;
   for (int i = 0; i < kTimes; ++i) {
-    copies.push_back(kv::Encode(
-        {{last.writer, last.seq + 1, 0, last.key}, protocol::Write{"x", std::string(4'096, '1')}}));
+    copies.push_back(kv::EncodeCommand({{last.writer, last.seq + 1, 0, last.secret},
+                                        protocol::Write{"x", std::string(4'096, '1')}}));
     AskN1(ForwardWrite{copies.back()});
   }
   int held = 0;
@@ -189,7 +189,7 @@ TEST_F(RepeatedQuestion, WriteWaitingForSpaceIsHeldOnce) {
 
 // The disks of n2 and n3 are full, so the new leader cannot commit the first entry of its term.
 TEST_F(RepeatedQuestion, AbandonedRequestIsDropped) {
-  for (const char* node : {"n2", "n3"}) cluster_.disk(node).free_space = 0;
+  for (const char* node : {"n2", "n3"}) cluster_.disk(node).free_bytes = 0;
   cluster_.Restart("n1");
   ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.leader() == "n1"; }));
   for (int second = 0; second < 60; ++second) {
@@ -197,10 +197,10 @@ TEST_F(RepeatedQuestion, AbandonedRequestIsDropped) {
       cluster_.Send("n1", Get());
       cluster_.Send("n2", Get());
     }
-    cluster_.Advance(1'000);
+    cluster_.AdvanceTime(1'000);
   }
   EXPECT_EQ(cluster_.leader(), "n1");
-  EXPECT_LE(cluster_.node("n1").raft().open_reads(), 2u * 10u * 11u);
+  EXPECT_LE(cluster_.node("n1").raft().pending_read_count(), 2u * 10u * 11u);
 }
 
 // n4 has no data. It hears first from a second cluster, which was forced by mistake. What that has
@@ -228,9 +228,9 @@ TEST_F(RepeatedQuestion, ReadIndexIsRequestedAgainInAnotherCluster) {
   protocol::ChangeMember joins;
   joins.node = "n4";
   cluster_.Ask("n1", WriteRequest{joins});
-  ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(read) != nullptr; }));
+  ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.FindReplyBody(read) != nullptr; }));
   EXPECT_EQ(asked.back(), "n1");
-  EXPECT_EQ(ValueOf(*cluster_.Answer(read)), "0");
+  EXPECT_EQ(ValueOf(*cluster_.FindReplyBody(read)), "0");
 }
 
 }  // namespace

@@ -19,11 +19,13 @@ namespace phrases = protocol::phrases;
 using protocol::Error;
 using protocol::ErrorCode;
 using protocol::Reason;
-using protocol::Served;
+using protocol::ServedByNode;
 
 namespace {
 
-std::string Cluster(uint32_t cluster) { return absl::StrCat(absl::Hex(cluster, absl::kZeroPad8)); }
+std::string FormatClusterId(uint32_t cluster) {
+  return absl::StrCat(absl::Hex(cluster, absl::kZeroPad8));
+}
 
 Reason ReasonOf(protocol::Verdict verdict) {
   switch (verdict) {
@@ -33,44 +35,44 @@ Reason ReasonOf(protocol::Verdict verdict) {
       return Reason::kTokenLostHistory;
     case protocol::Verdict::kFromFuture:
       return Reason::kTokenFromFuture;
-    case protocol::Verdict::kHolds:
+    case protocol::Verdict::kValid:
       break;
   }
   TM_ASSERT(false && "a session that holds is not refused");
   return Reason::kTokenFromFuture;
 }
 
-// Returns a text that says what is wrong with `token`. `reach` is a phrase that says how far the
-// log is committed.
-std::string Wrong(protocol::Verdict verdict, const protocol::Session& token,
-                  const std::string& reach) {
+// Returns a text that says what is wrong with `token`. `commit_phrase` says how far the log is
+// committed.
+std::string DescribeTokenProblem(protocol::Verdict verdict, const protocol::Session& token,
+                                 const std::string& commit_phrase) {
   switch (verdict) {
     case protocol::Verdict::kOtherCluster:
-      return absl::StrCat("the session belongs to cluster ", Cluster(token.cluster),
+      return absl::StrCat("the session belongs to cluster ", FormatClusterId(token.cluster),
                           ", and this is another one");
     case protocol::Verdict::kLostHistory:
       return absl::StrCat(
           "the session has seen index ", token.index, " in term ", token.term,
           ", where this cluster has another entry now: what the session has seen was lost");
     case protocol::Verdict::kFromFuture:
-    case protocol::Verdict::kHolds:
+    case protocol::Verdict::kValid:
       break;
   }
   TM_ASSERT(verdict == protocol::Verdict::kFromFuture);
-  return absl::StrCat("the session has seen index ", token.index, ", but ", reach,
+  return absl::StrCat("the session has seen index ", token.index, ", but ", commit_phrase,
                       ": what the session has seen was lost");
 }
 
-std::string AdviceOnLostSession() {
+std::string LostSessionAdvice() {
   return Concat("; ", phrases::kNothingDone,
                 " begin a new session to use the data that is here now");
 }
 
-std::string WhoIsAwaited(const std::vector<NodeId>& nodes) {
+std::string FormatMissingNodes(const std::vector<NodeId>& nodes) {
   return nodes.empty() ? "" : absl::StrCat("; missing: ", absl::StrJoin(nodes, ", "));
 }
 
-Error DiskFull(const NodeView& node) {
+Error DiskFullError(const NodeView& node) {
   const NodeId& leader = node.leader();
   return {
       .code = ErrorCode::kUnavailable,
@@ -82,7 +84,7 @@ Error DiskFull(const NodeView& node) {
       .retry_after_ms = 1000};
 }
 
-Error TailFull(const NodeView& node) {
+Error TooManyUncommittedError(const NodeView& node) {
   const NodeId& leader = node.leader();
   return {.code = ErrorCode::kUnavailable,
           .text = absl::StrCat("the leader, ", leader,
@@ -96,11 +98,12 @@ Error TailFull(const NodeView& node) {
 
 // Returns the error for a command that only newer releases support (docs/internals/consensus.md,
 // levels).
-Error MemberTooOld(const NodeView& node) {
+Error MemberTooOldError(const NodeView& node) {
   const NodeId& leader = node.leader();
-  if (node.options().raft.newest_level == kBatchLevel && node.raft().Allows(kBatchLevel)) {
+  if (node.options().raft.newest_level == kBatchReadLevel &&
+      node.raft().HasFeatureLevel(kBatchReadLevel)) {
     return {.code = ErrorCode::kUnavailable,
-            .text = Concat("a cluster on stdin stays at level ", kBatchLevel.value(),
+            .text = Concat("a cluster on stdin stays at level ", kBatchReadLevel.value(),
                            ", which lacks this operation: ", phrases::kNothingDoneSentence,
                            " Start the nodes with `serve`"),
             .reason = Reason::kLevelTooLow,
@@ -115,7 +118,7 @@ Error MemberTooOld(const NodeView& node) {
           .retry_after_ms = 1000};
 }
 
-Error QuorumLost(const NodeView& node) {
+Error NoQuorumError(const NodeView& node) {
   return {.code = ErrorCode::kPreconditionFailed,
           .text = Concat("after this change, most of the voters that are left would not answer, "
                          "and nothing could be written: ",
@@ -126,97 +129,99 @@ Error QuorumLost(const NodeView& node) {
           .leader = node.leader()};
 }
 
-std::string WhyUntrusted(const NodeView& node) {
-  if (node.raft().removed_at()) return node.self() + " was removed from the cluster";
+std::string NotServingCause(const NodeView& node) {
+  if (node.raft().removal_index()) return node.self() + " was removed from the cluster";
   if (node.raft().lost_entry()) {
     return node.self() + " stops, because its disk was rolled back to an older state";
   }
-  if (node.fenced()) return node.fence_reason();
+  if (node.is_fenced()) return node.fence_reason();
   return Concat(node.self(), " serves nothing, because its ", phrases::kDataDiffers);
 }
 
 // Returns the phrase for an expired request: "within N ms", or "before NODE had to stop".
-std::string WithinItsTime(const NodeView& node) {
-  if (node.stopping()) return absl::StrCat("before ", node.self(), " had to stop");
+std::string TimeLimitPhrase(const NodeView& node) {
+  if (node.is_stopping()) return absl::StrCat("before ", node.self(), " had to stop");
   return absl::StrCat("within ", node.options().request_timeout.ToMillis(), " ms");
 }
 
-std::string WhatDidNotHappen(const NodeView& node, Awaited awaited) {
+std::string DescribeTimeoutCause(const NodeView& node, WaitReason wait_reason) {
   if (node.leader().empty()) return "no leader was found";
-  std::string unanswered = Concat("the leader, ", node.leader(), ", did not answer");
-  switch (awaited) {
-    case Awaited::kLeader:
-      return node.leads() ? "no majority of the voters confirmed that this node leads" : unanswered;
-    case Awaited::kEntries:
+  std::string no_reply_text = Concat("the leader, ", node.leader(), ", did not answer");
+  switch (wait_reason) {
+    case WaitReason::kLeaderReply:
+      return node.is_leader() ? "no majority of the voters confirmed that this node leads"
+                              : no_reply_text;
+    case WaitReason::kMissingEntries:
       return "this node is behind, and did not catch up";
-    case Awaited::kLink:
+    case WaitReason::kForwardLimit:
       return "this node held the request back, to limit the traffic on its link to the leader";
-    case Awaited::kRegistration:
-      return node.leads() ? "this node registers in the log before its first write, and no "
-                            "majority of the voters stored that entry"
-                          : "this node registers in the log before it forwards its first write, "
-                            "and did not apply that entry";
-    case Awaited::kLog:
+    case WaitReason::kRegistration:
+      return node.is_leader()
+                 ? "this node registers in the log before its first write, and no "
+                   "majority of the voters stored that entry"
+                 : "this node registers in the log before it forwards its first write, "
+                   "and did not apply that entry";
+    case WaitReason::kLogSpace:
       return "this node leads, but could not append the write to its log";
   }
-  return unanswered;
+  return no_reply_text;
 }
 
 }  // namespace
 
-Error Expired(const NodeView& node, Awaited awaited, Index need) {
+Error TimeoutError(const NodeView& node, WaitReason wait_reason, Index min_index) {
   const NodeId& leader = node.leader();
   Error error{.code = ErrorCode::kUnavailable,
               .reason = leader.empty() ? Reason::kNoLeader : Reason::kTimedOut};
-  std::string state = Concat(WhatDidNotHappen(node, awaited), " ", WithinItsTime(node));
-  if (leader.empty() && node.raft().unbootstrapped()) {
+  std::string cause = Concat(DescribeTimeoutCause(node, wait_reason), " ", TimeLimitPhrase(node));
+  if (leader.empty() && node.raft().needs_bootstrap()) {
     error.reason = Reason::kNotBootstrapped;
-    error.awaits = node.raft().bootstrap_awaits();
-    state =
+    error.awaited_nodes = node.raft().bootstrap_awaited_nodes();
+    cause =
         absl::StrCat("the cluster is not bootstrapped yet, which needs an answer from each node",
-                     WhoIsAwaited(error.awaits));
+                     FormatMissingNodes(error.awaited_nodes));
   }
-  error.text = absl::StrCat(node.self(), ": ", state);
-  if (need) {
-    absl::StrAppend(&error.text, "; this node has applied index ", node.applied().value(),
-                    " and the read needs ", need.value());
-    error.need = need;
+  error.text = absl::StrCat(node.self(), ": ", cause);
+  if (min_index) {
+    absl::StrAppend(&error.text, "; this node has applied index ", node.applied_index().value(),
+                    " and the read needs ", min_index.value());
+    error.min_index = min_index;
   }
   absl::StrAppend(&error.text, "; ", phrases::kNothingDone, " try again, or ask another node");
   error.leader = leader;
-  error.applied_index = node.applied();
+  error.applied_index = node.applied_index();
   return error;
 }
 
-Error WriteTimedOut(const NodeView& node, const protocol::Command& write) {
-  const bool asks = std::holds_alternative<protocol::Fate>(write.operation);
-  Error error{
-      .code = ErrorCode::kIndefinite,
-      .text = absl::StrCat(node.self(), ": the outcome of this ", asks ? "fate request" : "write",
-                           " was not known ", WithinItsTime(node)),
-      .reason = Reason::kTimedOut,
-      .leader = node.leader()};
-  if (asks) {
+Error WriteTimeoutError(const NodeView& node, const protocol::Command& write) {
+  const bool is_fate_request = std::holds_alternative<protocol::Fate>(write.operation);
+  Error error{.code = ErrorCode::kIndefinite,
+              .text = absl::StrCat(node.self(), ": the outcome of this ",
+                                   is_fate_request ? "fate request" : "write", " was not known ",
+                                   TimeLimitPhrase(node)),
+              .reason = Reason::kTimedOut,
+              .leader = node.leader()};
+  if (is_fate_request) {
     absl::StrAppend(&error.text, ": ask again");
     return error;
   }
   absl::StrAppend(&error.text, "; it may have happened, or ", phrases::kMayStillHappen,
                   " ask for the fate of its write_id");
-  error.write_id = write.id.Tagged();
+  error.write_id = write.id.WithTag();
   return error;
 }
 
-Error OutcomeMissed(const NodeView& node, const protocol::Command& write) {
+Error OutcomeMissedError(const NodeView& node, const protocol::Command& write) {
   return {.code = ErrorCode::kIndefinite,
           .text = absl::StrCat(node.self(),
                                " has received a snapshot in place of the log that contains the "
                                "outcome of this write; it ",
                                phrases::kMayHaveHappened, " read the key to find out"),
           .leader = node.leader(),
-          .write_id = write.id.Tagged()};
+          .write_id = write.id.WithTag()};
 }
 
-Error TooManyOpen(const NodeView& node) {
+Error TooManyPendingError(const NodeView& node) {
   return {
       .code = ErrorCode::kUnavailable,
       .text = absl::StrCat(node.self(), " has too many open requests (at most ",
@@ -226,81 +231,81 @@ Error TooManyOpen(const NodeView& node) {
       .retry_after_ms = node.options().follower_wait.ToMillis()};
 }
 
-Error TooManyWithOneId(const NodeView& node, size_t max) {
+Error TooManyWithSameIdError(const NodeView& node, size_t max_requests) {
   return {.code = ErrorCode::kUnavailable,
-          .text = absl::StrCat(node.self(), " has ", max, " open requests with this id already; ",
-                               phrases::kNothingDone,
+          .text = absl::StrCat(node.self(), " has ", max_requests,
+                               " open requests with this id already; ", phrases::kNothingDone,
                                " wait for their answers, and give each write its own seq"),
           .reason = Reason::kOverloaded,
           .retry_after_ms = node.options().follower_wait.ToMillis()};
 }
 
-Error NotAppended(const NodeView& node, RefusalReason refusal_reason) {
+Error NotAppendedError(const NodeView& node, RefusalReason refusal_reason) {
   switch (refusal_reason) {
-    case RefusalReason::kDisk:
-      return DiskFull(node);
-    case RefusalReason::kTail:
-      return TailFull(node);
-    case RefusalReason::kLevel:
-      return MemberTooOld(node);
-    case RefusalReason::kQuorum:
-      return QuorumLost(node);
+    case RefusalReason::kDiskFull:
+      return DiskFullError(node);
+    case RefusalReason::kTooManyUncommitted:
+      return TooManyUncommittedError(node);
+    case RefusalReason::kLevelTooLow:
+      return MemberTooOldError(node);
+    case RefusalReason::kWouldLoseQuorum:
+      return NoQuorumError(node);
   }
   TM_ASSERT(false && "every obstacle is told");
-  return DiskFull(node);
+  return DiskFullError(node);
 }
 
-Error QuorumDoubted(const NodeView& node, const protocol::Command& change) {
-  Error error = QuorumLost(node);
+Error QuorumInDoubtError(const NodeView& node, const protocol::Command& change) {
+  Error error = NoQuorumError(node);
   error.code = ErrorCode::kIndefinite;
   error.text +=
       ". (A copy of this request that is still under way may be accepted: see the members)";
-  error.write_id = change.id.Tagged();
+  error.write_id = change.id.WithTag();
   return error;
 }
 
-Error Untrusted(const NodeView& node) {
-  const bool removed(node.raft().removed_at());
-  if (node.fenced() && !removed) {
+Error NotServingError(const NodeView& node) {
+  const bool is_removed(node.raft().removal_index());
+  if (node.is_fenced() && !is_removed) {
     return {.code = ErrorCode::kUnavailable,
-            .text = Concat(WhyUntrusted(node), "; ", phrases::kNothingDone,
+            .text = Concat(NotServingCause(node), "; ", phrases::kNothingDone,
                            " try again, or ask another node"),
             .reason = Reason::kNoLeader};
   }
-  const char* const advice = removed
+  const char* const advice = is_removed
                                  ? ". Stop this one, or empty its directory before it joins again"
                                  : ", and see this one's log";
   return {.code = ErrorCode::kUnavailable,
-          .text = absl::StrCat(WhyUntrusted(node), "; ", phrases::kNothingDone, " ask another node",
-                               advice),
-          .reason = removed ? Reason::kRemoved : Reason::kStateDiverged};
+          .text = absl::StrCat(NotServingCause(node), "; ", phrases::kNothingDone,
+                               " ask another node", advice),
+          .reason = is_removed ? Reason::kRemoved : Reason::kStateDiverged};
 }
 
-Error UntrustedAbout(const NodeView& node, const protocol::Command& write) {
-  Error error = Untrusted(node);
+Error NotServingWriteError(const NodeView& node, const protocol::Command& write) {
+  Error error = NotServingError(node);
   error.code = ErrorCode::kIndefinite;
   if (std::holds_alternative<protocol::Fate>(write.operation)) {
-    error.text = absl::StrCat(WhyUntrusted(node), ": ask another node again");
+    error.text = absl::StrCat(NotServingCause(node), ": ask another node again");
     return error;
   }
   error.text =
-      absl::StrCat(WhyUntrusted(node), "; this write may have happened, or ",
+      absl::StrCat(NotServingCause(node), "; this write may have happened, or ",
                    phrases::kMayStillHappen, " ask another node for the fate of its write_id");
-  error.write_id = write.id.Tagged();
+  error.write_id = write.id.WithTag();
   return error;
 }
 
-Error UntrustedAboutTransfer(const NodeView& node) {
-  Error error = Untrusted(node);
+Error NotServingTransferError(const NodeView& node) {
+  Error error = NotServingError(node);
   error.code = ErrorCode::kIndefinite;
   error.text = absl::StrCat(
-      WhyUntrusted(node),
+      NotServingCause(node),
       "; the leadership may still be handed over: `status` at another node shows who leads");
   return error;
 }
 
-Error OfThisTry(Error error, bool has_clients_id) {
-  if (has_clients_id) {
+Error WithRetryCaveat(Error error, bool has_client_write_id) {
+  if (has_client_write_id) {
     error.text += Concat(" (an earlier try under the same id ", phrases::kMayHaveHappened,
                          " send it again, or ask for its fate)");
   }
@@ -308,12 +313,12 @@ Error OfThisTry(Error error, bool has_clients_id) {
 }
 
 bool StoresNoValue(const raft::Payload& payload) {
-  const protocol::Operation outline = kv::OutlineOf(payload).operation;
+  const protocol::Operation outline = kv::DecodeScalarFields(payload).operation;
   if (!std::holds_alternative<protocol::Txn>(outline)) {
     return !std::holds_alternative<protocol::Write>(outline) &&
            !std::holds_alternative<protocol::Cas>(outline);
   }
-  const protocol::Command command = kv::CommandIn(payload);
+  const protocol::Command command = kv::DecodeTrusted(payload);
   return std::ranges::none_of(std::get<protocol::Txn>(command.operation).ops,
                               [](const protocol::TxnOp& op) {
                                 using Kind = protocol::TxnOp::Kind;
@@ -322,21 +327,22 @@ bool StoresNoValue(const raft::Payload& payload) {
                               });
 }
 
-Error TooManyWaiting(const NodeView& node, Index need, std::optional<Duration> expected) {
-  const int64_t wait_ms = expected.value_or(node.options().follower_wait).ToMillis();
+Error TooManyWaitingReadsError(const NodeView& node, Index min_index,
+                               std::optional<Duration> expected_wait) {
+  const int64_t wait_ms = expected_wait.value_or(node.options().follower_wait).ToMillis();
   return {.code = ErrorCode::kUnavailable,
-          .text = absl::StrCat(node.self(), " has applied index ", node.applied().value(),
-                               "; this read needs ", need.value(),
+          .text = absl::StrCat(node.self(), " has applied index ", node.applied_index().value(),
+                               "; this read needs ", min_index.value(),
                                " or the leader, and too many reads wait here already; ",
                                phrases::kNothingDone, " try again later, or ask another node"),
           .reason = Reason::kOverloaded,
           .leader = node.leader(),
-          .applied_index = node.applied(),
-          .need = need,
+          .applied_index = node.applied_index(),
+          .min_index = min_index,
           .retry_after_ms = std::max<int64_t>(1, wait_ms)};
 }
 
-Error TooManyWatchers(const NodeView& node) {
+Error TooManyWatchersError(const NodeView& node) {
   return {
       .code = ErrorCode::kUnavailable,
       .text = Concat("body.max_wait_ms: too many requests for changes wait at ", node.self(),
@@ -347,56 +353,57 @@ Error TooManyWatchers(const NodeView& node) {
       .retry_after_ms = 1000};
 }
 
-Error LevelTooLow(const NodeView& node, raft::Level level) {
-  const char* const what =
-      level == kBatchLevel ? "batch reads" : "scan, changes, meta, max_staleness_ms and if_behind";
-  return {
-      .code = ErrorCode::kUnavailable,
-      .text = Concat(node.self(), " does not take this yet: ", what, " need a cluster of level ",
-                     level.value(), ", in which all members run a release that knows them; ",
-                     phrases::kNothingDoneSentence, " Update the older members, and try again"),
-      .reason = Reason::kLevelTooLow,
-      .leader = node.leader(),
-      .retry_after_ms = 1000};
+Error LevelTooLowError(const NodeView& node, raft::FeatureLevel level) {
+  const char* const features = level == kBatchReadLevel
+                                   ? "batch reads"
+                                   : "scan, changes, meta, max_staleness_ms and if_behind";
+  return {.code = ErrorCode::kUnavailable,
+          .text = Concat(node.self(), " does not take this yet: ", features,
+                         " need a cluster of level ", level.value(),
+                         ", in which all members run a release that knows them; ",
+                         phrases::kNothingDoneSentence, " Update the older members, and try again"),
+          .reason = Reason::kLevelTooLow,
+          .leader = node.leader(),
+          .retry_after_ms = 1000};
 }
 
-Error Stale(const NodeView& node, Duration bound) {
+Error StaleError(const NodeView& node, Duration bound) {
   const NodeId& leader = node.leader();
-  std::string why = Concat("it has not caught up with the leader, ", leader, ", in time");
-  if (leader.empty()) why = "it knows no leader";
-  if (node.leads()) why = "it leads, but no majority has confirmed that in time";
+  std::string cause = Concat("it has not caught up with the leader, ", leader, ", in time");
+  if (leader.empty()) cause = "it knows no leader";
+  if (node.is_leader()) cause = "it leads, but no majority has confirmed that in time";
   return {.code = ErrorCode::kUnavailable,
           .text = Concat(node.self(), " cannot show that its data is at most ", bound.ToMillis(),
-                         " ms old (max_staleness_ms): ", why, "; ", phrases::kNothingDone,
+                         " ms old (max_staleness_ms): ", cause, "; ", phrases::kNothingDone,
                          " try again, or ask another node"),
           .reason = Reason::kStale,
           .leader = leader,
-          .applied_index = node.applied()};
+          .applied_index = node.applied_index()};
 }
 
-Error Behind(const NodeView& node, Index need) {
+Error BehindError(const NodeView& node, Index min_index) {
   return {.code = ErrorCode::kUnavailable,
-          .text = Concat(node.self(), " has applied index ", node.applied().value(),
-                         " and the read needs ", need.value(),
+          .text = Concat(node.self(), " has applied index ", node.applied_index().value(),
+                         " and the read needs ", min_index.value(),
                          "; if_behind forbids asking the leader, so ", phrases::kNothingDone,
                          " try again, or ask another node"),
           .reason = Reason::kBehind,
           .leader = node.leader(),
-          .applied_index = node.applied(),
-          .need = need};
+          .applied_index = node.applied_index(),
+          .min_index = min_index};
 }
 
-Error Compacted(const Served& served, Index horizon) {
+Error CompactedError(const ServedByNode& served_by, Index compacted_index) {
   const NodeId& node =
-      std::visit([](const auto& by) -> const NodeId& { return by.served_by; }, served);
+      std::visit([](const auto& server) -> const NodeId& { return server.served_by; }, served_by);
   return {.code = ErrorCode::kPreconditionFailed,
           .text = Concat("body.since: ", node, " only knows the changes after index ",
-                         horizon.value(), " ", phrases::kHistoryFlag,
+                         compacted_index.value(), " ", phrases::kHistoryFlag,
                          " scan again, and continue from the position of the first page"),
           .reason = Reason::kCompacted};
 }
 
-Error NoPosition(const NodeId& node) {
+Error NoPositionError(const NodeId& node) {
   return {.code = ErrorCode::kUnavailable,
           .text = Concat(node,
                          " cannot tell where this request for changes has to begin to include the "
@@ -405,40 +412,42 @@ Error NoPosition(const NodeId& node) {
           .reason = Reason::kTimedOut};
 }
 
-Error RefusedRead(protocol::Verdict verdict, const Token& token, Index need, const NodeId& leader,
-                  Index committed) {
+Error RefusedReadError(protocol::Verdict verdict, const Token& token, Index min_index,
+                       const NodeId& leader, Index commit_index) {
   Error error{.code = ErrorCode::kPreconditionFailed,
               .reason = ReasonOf(verdict),
               .leader = leader,
               .applied_index = {},
-              .need = need};
-  const std::string reach =
+              .min_index = min_index};
+  const std::string commit_phrase =
       absl::StrCat(leader.empty() ? "the cluster" : absl::StrCat("the leader, ", leader, ","),
-                   " has committed only up to index ", committed.value());
-  const bool of_index =
-      !token || (verdict == protocol::Verdict::kFromFuture && token->index <= committed.value());
-  error.text = of_index ? absl::StrCat("last_write_index is ", need.value(), ", but ", reach,
-                                       ": it is from another cluster, or what it stands for was "
-                                       "lost; read without it to use the data that is here now")
-                        : absl::StrCat(Wrong(verdict, *token, reach), AdviceOnLostSession());
+                   " has committed only up to index ", commit_index.value());
+  const bool blames_index =
+      !token || (verdict == protocol::Verdict::kFromFuture && token->index <= commit_index.value());
+  error.text =
+      blames_index
+          ? absl::StrCat("last_write_index is ", min_index.value(), ", but ", commit_phrase,
+                         ": it is from another cluster, or what it stands for was "
+                         "lost; read without it to use the data that is here now")
+          : absl::StrCat(DescribeTokenProblem(verdict, *token, commit_phrase), LostSessionAdvice());
   return error;
 }
 
-Error RefusedWrite(protocol::Verdict verdict) {
-  const char* wrong = "has seen entries that were lost";
-  if (verdict == protocol::Verdict::kOtherCluster) wrong = "belongs to another cluster";
+Error RefusedWriteError(protocol::Verdict verdict) {
+  const char* problem = "has seen entries that were lost";
+  if (verdict == protocol::Verdict::kOtherCluster) problem = "belongs to another cluster";
   if (verdict == protocol::Verdict::kFromFuture) {
-    wrong = "has seen more than this cluster has: what it has seen was lost";
+    problem = "has seen more than this cluster has: what it has seen was lost";
   }
   return {.code = ErrorCode::kPreconditionFailed,
-          .text = absl::StrCat("the session of this write ", wrong, AdviceOnLostSession()),
+          .text = absl::StrCat("the session of this write ", problem, LostSessionAdvice()),
           .reason = ReasonOf(verdict)};
 }
 
-Error TooLarge(ErrorCode code, const protocol::TooLarge& beyond) {
+Error TooLargeError(ErrorCode code, const protocol::TooLarge& exceeded) {
   TM_ASSERT(code == ErrorCode::kMalformed || code == ErrorCode::kPreconditionFailed);
-  const auto text = [&beyond] {
-    switch (beyond.limit) {
+  const auto subject = [&exceeded] {
+    switch (exceeded.limit) {
       case Limit::kLine:
         return "the message";
       case Limit::kKey:
@@ -451,29 +460,29 @@ Error TooLarge(ErrorCode code, const protocol::TooLarge& beyond) {
     return "";
   };
   return {.code = code,
-          .text = Concat(text(), " would be larger than ", beyond.bytes,
-                         " bytes, the limit of this cluster (", NameOf(beyond.limit), "); ",
+          .text = Concat(subject(), " would be larger than ", exceeded.limit_bytes,
+                         " bytes, the limit of this cluster (", NameOf(exceeded.limit), "); ",
                          phrases::kNothingDone, " use smaller values, or more requests"),
           .reason = Reason::kTooLarge,
-          .limit = beyond};
+          .limit = exceeded};
 }
 
-Error CannotTakeOver(const NodeView& node, const NodeId& to) {
+Error TransferRefusedError(const NodeView& node, const NodeId& to) {
   const NodeId& leader = node.leader();
-  const std::string why =
+  const std::string cause =
       to.empty() ? absl::StrCat("no other voter answers the leader, ", leader)
                  : absl::StrCat(to, " has no vote, or does not answer the leader, ", leader);
   return {.code = ErrorCode::kPreconditionFailed,
-          .text = absl::StrCat("the leadership was not handed over: ", why),
+          .text = absl::StrCat("the leadership was not handed over: ", cause),
           .leader = leader};
 }
 
-Error NotHandedOver(const NodeView& node, const NodeId& to, bool was_asked) {
-  if (!was_asked) return Expired(node, Awaited::kLeader);
+Error TransferTimeoutError(const NodeView& node, const NodeId& to, bool was_requested) {
+  if (!was_requested) return TimeoutError(node, WaitReason::kLeaderReply);
   const std::string successor = to.empty() ? "another voter" : to;
   return {
       .code = ErrorCode::kIndefinite,
-      .text = absl::StrCat(successor, " has not taken the leadership over ", WithinItsTime(node),
+      .text = absl::StrCat(successor, " has not taken the leadership over ", TimeLimitPhrase(node),
                            ", and may still do so: `status` shows who "
                            "leads, and the log of ",
                            to.empty() ? "the leader" : to, " may say what is wrong"),
@@ -481,40 +490,42 @@ Error NotHandedOver(const NodeView& node, const NodeId& to, bool was_asked) {
       .leader = node.leader()};
 }
 
-Error RefusedChange(const protocol::ChangeMember& change, protocol::MemberRefused::Why why) {
-  using Why = protocol::MemberRefused::Why;
-  const std::string& added = change.by.empty() ? change.node : change.by;
-  const auto text = [&]() -> std::string {
-    switch (why) {
-      case Why::kIsMember:
-        return absl::StrCat(added, " is a member already: remove it first, or use another name");
-      case Why::kNoMember:
+Error RefusedMemberChangeError(const protocol::ChangeMember& change,
+                               protocol::MemberRefused::Cause cause) {
+  using RefusalCause = protocol::MemberRefused::Cause;
+  const std::string& added_node = change.replacement.empty() ? change.node : change.replacement;
+  const auto describe_cause = [&]() -> std::string {
+    switch (cause) {
+      case RefusalCause::kAlreadyMember:
+        return absl::StrCat(added_node,
+                            " is a member already: remove it first, or use another name");
+      case RefusalCause::kNotMember:
         return absl::StrCat("the cluster has no member ", change.node, ": see its members");
-      case Why::kLastVoter:
+      case RefusalCause::kLastVoter:
         return absl::StrCat(change.node, " is the only voter: add or promote another one first");
-      case Why::kChangedSince:
+      case RefusalCause::kChangedSince:
         return "the members were changed since then: see whether the change is still right, and "
                "name the present \"changed_at\"";
-      case Why::kTooMany:
+      case RefusalCause::kTooManyMembers:
         return absl::StrCat("the cluster has ", kMaxMembers, " members, and cannot have more");
     }
     return "";
   };
   return {.code = ErrorCode::kPreconditionFailed,
-          .text = absl::StrCat("the members were not changed: ", text()),
+          .text = absl::StrCat("the members were not changed: ", describe_cause()),
           .reason = Reason::kMembershipRefused};
 }
 
-Error Forgotten(const protocol::TaggedWriteName& write) {
+Error OutcomeForgottenError(const protocol::TaggedWriteName& write) {
   return {.code = ErrorCode::kIndefinite,
           .text = Concat("the outcome of this write is no longer known, or its id belongs to "
                          "another client; it was not executed now, but ",
-                         phrases::kMayHaveBeenBefore, " read the key to find out"),
+                         phrases::kMayHaveRunBefore, " read the key to find out"),
           .reason = Reason::kOutcomeForgotten,
           .write_id = write};
 }
 
-Error ReadsForgotten(const protocol::TaggedWriteName& txn, Index index) {
+Error ReadsForgottenError(const protocol::TaggedWriteName& txn, Index index) {
   return {.code = ErrorCode::kIndefinite,
           .text = absl::StrCat("this transaction was executed at index ", index.value(),
                                ", but what it has read then is no longer known; read the keys to "
@@ -522,7 +533,7 @@ Error ReadsForgotten(const protocol::TaggedWriteName& txn, Index index) {
           .write_id = txn};
 }
 
-Error SeqReused(const protocol::WriteId& id) {
+Error SeqReusedError(const protocol::WriteId& id) {
   return {.code = ErrorCode::kMalformed,
           .text = absl::StrCat("body.once: seq ", id.seq, " of client ", id.writer,
                                " was used for another command; this one ", phrases::kNotExecuted,
@@ -530,11 +541,11 @@ Error SeqReused(const protocol::WriteId& id) {
           .reason = Reason::kSeqReused};
 }
 
-Error Cancelled(const protocol::WriteName& write) {
+Error CancelledError(const protocol::WriteName& write) {
   return {.code = ErrorCode::kAborted,
           .text = absl::StrCat("write ", write.seq, " of writer ", write.writer,
                                " was cancelled when its fate was asked for: it never happened and ",
-                               phrases::kNeverWill, " write it anew"),
+                               phrases::kNeverWillRun, " write it anew"),
           .reason = Reason::kCancelled};
 }
 

@@ -14,20 +14,20 @@ namespace tidemark::server {
 class ReplayEstimate {
  public:
   // A command of `bytes` bytes was applied to the node's state.
-  void Applied(const NodeView& node, size_t bytes);
+  void OnCommandApplied(const NodeView& node, size_t bytes);
   // Records that this start replayed `bytes` bytes of the log, which the next start would replay
   // again.
-  void AppliedAtStart(const NodeView& node, Time now, uint64_t bytes);
+  void OnReplayedAtStart(const NodeView& node, Time now, uint64_t bytes);
   // Resets the estimate, because a snapshot replaces the entries applied so far.
-  void Reset() { replay_ns_ = 0; }
+  void Reset() { replay_time_ns_ = 0; }
   // Returns when a snapshot becomes due if no more keys change; Time::Never() if none is
   // worthwhile.
-  Time DueAt(const NodeView& node) const;
+  Time SnapshotDueAt(const NodeView& node) const;
 
  private:
-  uint64_t replay_ns_ = 0;
-  Time first_applied_at_;  // when the first entry counted in replay_ns_ was applied
-  Time changed_at_;
+  uint64_t replay_time_ns_ = 0;
+  Time first_applied_at_;  // when the first entry counted in replay_time_ns_ was applied
+  Time last_key_change_at_;
 };
 
 }  // namespace tidemark::server

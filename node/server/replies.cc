@@ -30,49 +30,50 @@ using protocol::WriteOk;
 
 namespace {
 
-using kv::Quote;
+using kv::Abbreviate;
 
 // Returns the key of a single-key operation, or an empty string for other operations.
 const std::string& KeyOf(const protocol::Operation& operation) {
-  static const std::string* const kNone = new std::string();
+  static const std::string* const kEmptyKey = new std::string();
   using Key = const std::string&;
   return std::visit(Overloaded{[](const protocol::Write& write) -> Key { return write.key; },
                                [](const protocol::Cas& cas) -> Key { return cas.key; },
                                [](const protocol::Delete& deletion) -> Key { return deletion.key; },
-                               [](const protocol::Txn&) -> Key { return *kNone; },
-                               [](const protocol::OpenWriter&) -> Key { return *kNone; },
-                               [](const protocol::OpenClient&) -> Key { return *kNone; },
-                               [](const protocol::Fate&) -> Key { return *kNone; },
-                               [](const protocol::ChangeMember&) -> Key { return *kNone; },
-                               [](const protocol::SetLimit&) -> Key { return *kNone; },
-                               [](const protocol::LimitKeptReads&) -> Key { return *kNone; },
-                               [](const protocol::Tick&) -> Key { return *kNone; }},
+                               [](const protocol::Txn&) -> Key { return *kEmptyKey; },
+                               [](const protocol::RegisterWriter&) -> Key { return *kEmptyKey; },
+                               [](const protocol::RegisterClient&) -> Key { return *kEmptyKey; },
+                               [](const protocol::Fate&) -> Key { return *kEmptyKey; },
+                               [](const protocol::ChangeMember&) -> Key { return *kEmptyKey; },
+                               [](const protocol::SetLimit&) -> Key { return *kEmptyKey; },
+                               [](const protocol::LimitKeptReads&) -> Key { return *kEmptyKey; },
+                               [](const protocol::Tick&) -> Key { return *kEmptyKey; }},
                     operation);
 }
 
-Error Mismatch(const protocol::Operation& operation, const protocol::CasMismatch& mismatch) {
+Error MismatchError(const protocol::Operation& operation, const protocol::CasMismatch& mismatch) {
   const auto& cas = std::get<protocol::Cas>(operation);
   return {.code = ErrorCode::kPreconditionFailed,
-          .text = absl::StrCat("key ", Quote(cas.key), " holds ", mismatch.current, ", not ",
-                               Quote(cas.from))};
+          .text = absl::StrCat("key ", Abbreviate(cas.key), " holds ", mismatch.current_value,
+                               ", not ", Abbreviate(cas.from))};
 }
 
-// Returns the error for a failed mod_index condition. REQUIRES: CanComeOf(operation, mismatch).
-Error Mismatch(const protocol::Operation& operation, const protocol::IndexMismatch& mismatch) {
+// Returns the error for a failed mod_index condition. REQUIRES: IsPossibleResult(operation,
+// mismatch).
+Error MismatchError(const protocol::Operation& operation, const protocol::IndexMismatch& mismatch) {
   const auto* txn = std::get_if<protocol::Txn>(&operation);
-  const std::string& key = txn != nullptr ? txn->ops[mismatch.op].key : KeyOf(operation);
-  const std::string present = mismatch.mod_index == 0
-                                  ? "does not exist"
-                                  : absl::StrCat("has the mod_index ", mismatch.mod_index);
+  const std::string& key = txn != nullptr ? txn->ops[mismatch.op_index].key : KeyOf(operation);
+  const std::string current_state = mismatch.mod_index == 0
+                                        ? "does not exist"
+                                        : absl::StrCat("has the mod_index ", mismatch.mod_index);
   return {.code = ErrorCode::kPreconditionFailed,
-          .text = absl::StrCat("the condition does not hold: key ", Quote(key), " ", present,
-                               "; nothing was done"),
+          .text = absl::StrCat("the condition does not hold: key ", Abbreviate(key), " ",
+                               current_state, "; nothing was done"),
           .reason = Reason::kIndexMismatch,
           .mod_index = mismatch.mod_index,
           .key = key};
 }
 
-Error NotAList(const protocol::NotAList& result) {
+Error NotAListError(const protocol::NotAList& result) {
   return {
       .code = ErrorCode::kPreconditionFailed,
       .text = absl::StrCat("append: key ", result.key,
@@ -80,18 +81,18 @@ Error NotAList(const protocol::NotAList& result) {
       .reason = Reason::kNotAList};
 }
 
-Error AddRefused(const protocol::AddRefused& result) {
-  const char* const why = result.overflows ? " would overflow a signed integer of 64 bits"
-                                           : " has a value that is not an integer of 64 bits";
-  return {
-      .code = ErrorCode::kPreconditionFailed,
-      .text = absl::StrCat("add: key ", result.key, why, "; the transaction has changed nothing"),
-      .reason = result.overflows ? Reason::kOverflow : Reason::kNotAnInteger};
+Error AddRefusedError(const protocol::AddRefused& result) {
+  const char* const problem = result.overflows ? " would overflow a signed integer of 64 bits"
+                                               : " has a value that is not an integer of 64 bits";
+  return {.code = ErrorCode::kPreconditionFailed,
+          .text = absl::StrCat("add: key ", result.key, problem,
+                               "; the transaction has changed nothing"),
+          .reason = result.overflows ? Reason::kOverflow : Reason::kNotAnInteger};
 }
 
-Error DataFull(const protocol::DataFull& full) {
+Error DataFullError(const protocol::DataFull& data_full) {
   return {.code = ErrorCode::kPreconditionFailed,
-          .text = absl::StrCat("the data would grow beyond ", full.max_data_bytes,
+          .text = absl::StrCat("the data would grow beyond ", data_full.max_data_bytes,
                                " bytes, the limit of this cluster (max_data_bytes); ",
                                protocol::phrases::kNothingDone,
                                " delete keys, or have the limit raised with set_limit"),
@@ -99,12 +100,12 @@ Error DataFull(const protocol::DataFull& full) {
 }
 
 // Aborts. Called for results that a client's command cannot have.
-ReplyBody Impossible() {
+ReplyBody AbortOnImpossibleResult() {
   TM_ASSERT(false && "no client's command comes to this");
   return Error{};
 }
 
-ReplyBody DoneReply(const protocol::Operation& operation, Index index) {
+ReplyBody MakeSuccessReply(const protocol::Operation& operation, Index index) {
   return std::visit(
       Overloaded{[&](const protocol::Write& write) -> ReplyBody {
                    return WriteOk{index, write.condition, write.ttl_ms};
@@ -113,11 +114,11 @@ ReplyBody DoneReply(const protocol::Operation& operation, Index index) {
                  [&](const protocol::Delete& deletion) -> ReplyBody {
                    return DeleteOk{index, deletion.condition};
                  },
-                 [](const protocol::Txn&) { return Impossible(); },
-                 [](const protocol::OpenWriter&) { return Impossible(); },
-                 [](const protocol::OpenClient&) { return Impossible(); },
-                 [](const protocol::Fate&) { return Impossible(); },
-                 [](const protocol::Tick&) { return Impossible(); },
+                 [](const protocol::Txn&) { return AbortOnImpossibleResult(); },
+                 [](const protocol::RegisterWriter&) { return AbortOnImpossibleResult(); },
+                 [](const protocol::RegisterClient&) { return AbortOnImpossibleResult(); },
+                 [](const protocol::Fate&) { return AbortOnImpossibleResult(); },
+                 [](const protocol::Tick&) { return AbortOnImpossibleResult(); },
                  [&](const protocol::SetLimit&) -> ReplyBody { return SetLimitOk{index}; },
                  [&](const protocol::LimitKeptReads&) -> ReplyBody { return SetLimitOk{index}; },
                  [&](const protocol::ChangeMember& change) -> ReplyBody {
@@ -128,54 +129,59 @@ ReplyBody DoneReply(const protocol::Operation& operation, Index index) {
 
 }  // namespace
 
-Error KeyMissing(const std::string& key) {
+Error KeyMissingError(const std::string& key) {
   TM_ASSERT(!key.empty());
   return {.code = ErrorCode::kKeyMissing,
-          .text = absl::StrCat("key ", Quote(key), " does not exist")};
+          .text = absl::StrCat("key ", Abbreviate(key), " does not exist")};
 }
 
-ReplyBody WriteReply(const protocol::Command& command, const protocol::Outcome& outcome) {
+ReplyBody MakeWriteReply(const protocol::Command& command, const protocol::Outcome& outcome) {
   const protocol::Operation& operation = command.operation;
   const Index index(outcome.index);
   return std::visit(
       Overloaded{
-          [&](const protocol::Done&) { return DoneReply(operation, index); },
+          [&](const protocol::Done&) { return MakeSuccessReply(operation, index); },
           [&](const protocol::TxnDone& txn) -> ReplyBody {
             return TxnOk{txn.ops, index};
           },
-          [&](const protocol::Fated& fated) -> ReplyBody { return FateOk{fated}; },
-          [&](const protocol::Opened&) -> ReplyBody {
-            return OpenOk{outcome.index, std::get<protocol::OpenClient>(operation).bits};
+          [&](const protocol::WriteFate& fate) -> ReplyBody { return FateOk{fate}; },
+          [&](const protocol::Registered&) -> ReplyBody {
+            return OpenOk{outcome.index, std::get<protocol::RegisterClient>(operation).secret};
           },
-          [&](const protocol::KeyMissing&) -> ReplyBody { return KeyMissing(KeyOf(operation)); },
+          [&](const protocol::KeyMissing&) -> ReplyBody {
+            return KeyMissingError(KeyOf(operation));
+          },
           [&](const protocol::CasMismatch& mismatch) -> ReplyBody {
-            return Mismatch(operation, mismatch);
+            return MismatchError(operation, mismatch);
           },
           [&](const protocol::IndexMismatch& mismatch) -> ReplyBody {
-            return Mismatch(operation, mismatch);
+            return MismatchError(operation, mismatch);
           },
-          [&](const protocol::TooLarge& beyond) -> ReplyBody {
-            return TooLarge(ErrorCode::kPreconditionFailed, beyond);
+          [&](const protocol::TooLarge& exceeded) -> ReplyBody {
+            return TooLargeError(ErrorCode::kPreconditionFailed, exceeded);
           },
-          [&](const protocol::DataFull& full) -> ReplyBody { return DataFull(full); },
-          [&](const protocol::NotAList& result) -> ReplyBody { return NotAList(result); },
-          [&](const protocol::AddRefused& result) -> ReplyBody { return AddRefused(result); },
+          [&](const protocol::DataFull& full) -> ReplyBody { return DataFullError(full); },
+          [&](const protocol::NotAList& result) -> ReplyBody { return NotAListError(result); },
+          [&](const protocol::AddRefused& result) -> ReplyBody { return AddRefusedError(result); },
           [&](const protocol::MemberRefused& refused) -> ReplyBody {
-            return RefusedChange(std::get<protocol::ChangeMember>(operation), refused.why);
+            return RefusedMemberChangeError(std::get<protocol::ChangeMember>(operation),
+                                            refused.cause);
           },
           [&](const protocol::SessionRefused& refused) -> ReplyBody {
-            return RefusedWrite(refused.verdict);
+            return RefusedWriteError(refused.verdict);
           },
           [&](const protocol::OutcomeForgotten&) -> ReplyBody {
-            return Forgotten(command.id.Tagged());
+            return OutcomeForgottenError(command.id.WithTag());
           },
           [&](const protocol::ReadsForgotten&) -> ReplyBody {
-            return ReadsForgotten(command.id.Tagged(), index);
+            return ReadsForgottenError(command.id.WithTag(), index);
           },
-          [&](const protocol::SeqReused&) -> ReplyBody { return SeqReused(command.id); },
-          [&](const protocol::Cancelled&) -> ReplyBody { return Cancelled(command.id.name()); },
-          [](const protocol::OpeningVoid&) { return Impossible(); },
-          [](const protocol::WriterClosed&) { return Impossible(); }},
+          [&](const protocol::SeqReused&) -> ReplyBody { return SeqReusedError(command.id); },
+          [&](const protocol::Cancelled&) -> ReplyBody {
+            return CancelledError(command.id.name());
+          },
+          [](const protocol::RegistrationOutdated&) { return AbortOnImpossibleResult(); },
+          [](const protocol::WriterClosed&) { return AbortOnImpossibleResult(); }},
       outcome.result);
 }
 
@@ -186,12 +192,12 @@ enum class OperationKind {
   kCas,
   kDelete,
   kTxn,
-  kWriter,
-  kClient,
+  kRegisterWriter,
+  kRegisterClient,
   kFate,
-  kMember,
+  kChangeMember,
   kTick,
-  kLimit
+  kSetLimit
 };
 
 OperationKind KindOfOperation(const protocol::Operation& operation) {
@@ -200,63 +206,66 @@ OperationKind KindOfOperation(const protocol::Operation& operation) {
                  [](const protocol::Cas&) { return OperationKind::kCas; },
                  [](const protocol::Delete&) { return OperationKind::kDelete; },
                  [](const protocol::Txn&) { return OperationKind::kTxn; },
-                 [](const protocol::OpenWriter&) { return OperationKind::kWriter; },
-                 [](const protocol::OpenClient&) { return OperationKind::kClient; },
+                 [](const protocol::RegisterWriter&) { return OperationKind::kRegisterWriter; },
+                 [](const protocol::RegisterClient&) { return OperationKind::kRegisterClient; },
                  [](const protocol::Fate&) { return OperationKind::kFate; },
-                 [](const protocol::ChangeMember&) { return OperationKind::kMember; },
-                 [](const protocol::SetLimit&) { return OperationKind::kLimit; },
-                 [](const protocol::LimitKeptReads&) { return OperationKind::kLimit; },
+                 [](const protocol::ChangeMember&) { return OperationKind::kChangeMember; },
+                 [](const protocol::SetLimit&) { return OperationKind::kSetLimit; },
+                 [](const protocol::LimitKeptReads&) { return OperationKind::kSetLimit; },
                  [](const protocol::Tick&) { return OperationKind::kTick; }},
       operation);
 }
 
-bool HasCondition(const protocol::Operation& operation, uint32_t op) {
-  if (const auto* write = std::get_if<protocol::Write>(&operation))
+bool HasCondition(const protocol::Operation& operation, uint32_t op_index) {
+  if (const auto* write = std::get_if<protocol::Write>(&operation)) {
     return !write->condition.empty();
-  if (const auto* deletion = std::get_if<protocol::Delete>(&operation))
+  }
+  if (const auto* deletion = std::get_if<protocol::Delete>(&operation)) {
     return !deletion->condition.empty();
+  }
   const auto* txn = std::get_if<protocol::Txn>(&operation);
-  return txn != nullptr && op < txn->ops.size() &&
-         txn->ops[op].kind == protocol::TxnOp::Kind::kIfIndex;
+  return txn != nullptr && op_index < txn->ops.size() &&
+         txn->ops[op_index].kind == protocol::TxnOp::Kind::kIfIndex;
 }
 
 }  // namespace
 
-bool CanComeOf(const protocol::Operation& operation, const protocol::Result& result) {
-  const OperationKind asks = KindOfOperation(operation);
-  const bool cas = asks == OperationKind::kCas;
-  const bool txn = asks == OperationKind::kTxn;
-  const bool deletes = asks == OperationKind::kDelete;
-  const bool puts = asks == OperationKind::kWrite || cas;
+bool IsPossibleResult(const protocol::Operation& operation, const protocol::CommandResult& result) {
+  const OperationKind kind = KindOfOperation(operation);
+  const bool is_cas = kind == OperationKind::kCas;
+  const bool is_txn = kind == OperationKind::kTxn;
+  const bool is_delete = kind == OperationKind::kDelete;
+  const bool is_put = kind == OperationKind::kWrite || is_cas;
   return std::visit(
-      Overloaded{[&](const protocol::Done&) {
-                   return puts || deletes || asks == OperationKind::kMember ||
-                          asks == OperationKind::kLimit;
-                 },
-                 [&](const protocol::MemberRefused&) { return asks == OperationKind::kMember; },
-                 [&](const protocol::TxnDone&) { return txn; },
-                 [&](const protocol::ReadsForgotten&) { return txn; },
-                 [&](const protocol::KeyMissing&) { return cas || deletes; },
-                 [&](const protocol::CasMismatch&) { return cas; },
-                 [&](const protocol::NotAList&) { return txn; },
-                 [&](const protocol::AddRefused&) { return txn; },
-                 [&](const protocol::IndexMismatch& mismatch) {
-                   return HasCondition(operation, mismatch.op);
-                 },
-                 [&](const protocol::TooLarge&) { return puts || txn; },
-                 [&](const protocol::DataFull&) { return puts || txn; },
-                 [&](const protocol::Opened&) { return asks == OperationKind::kClient; },
-                 [&](const protocol::Fated&) { return asks == OperationKind::kFate; },
-                 [](const protocol::OpeningVoid&) { return false; },
-                 [](const protocol::WriterClosed&) { return true; },
-                 [](const protocol::OutcomeForgotten&) { return true; },
-                 [](const protocol::SeqReused&) { return true; },
-                 [](const protocol::Cancelled&) { return true; },
-                 [](const protocol::SessionRefused&) { return true; }},
+      Overloaded{
+          [&](const protocol::Done&) {
+            return is_put || is_delete || kind == OperationKind::kChangeMember ||
+                   kind == OperationKind::kSetLimit;
+          },
+          [&](const protocol::MemberRefused&) { return kind == OperationKind::kChangeMember; },
+          [&](const protocol::TxnDone&) { return is_txn; },
+          [&](const protocol::ReadsForgotten&) { return is_txn; },
+          [&](const protocol::KeyMissing&) { return is_cas || is_delete; },
+          [&](const protocol::CasMismatch&) { return is_cas; },
+          [&](const protocol::NotAList&) { return is_txn; },
+          [&](const protocol::AddRefused&) { return is_txn; },
+          [&](const protocol::IndexMismatch& mismatch) {
+            return HasCondition(operation, mismatch.op_index);
+          },
+          [&](const protocol::TooLarge&) { return is_put || is_txn; },
+          [&](const protocol::DataFull&) { return is_put || is_txn; },
+          [&](const protocol::Registered&) { return kind == OperationKind::kRegisterClient; },
+          [&](const protocol::WriteFate&) { return kind == OperationKind::kFate; },
+          [](const protocol::RegistrationOutdated&) { return false; },
+          [](const protocol::WriterClosed&) { return true; },
+          [](const protocol::OutcomeForgotten&) { return true; },
+          [](const protocol::SeqReused&) { return true; },
+          [](const protocol::Cancelled&) { return true; },
+          [](const protocol::SessionRefused&) { return true; }},
       result);
 }
 
-bool SawTheState(const protocol::Result& result) {
+bool MayCarrySessionToken(const protocol::CommandResult& result) {
   return std::visit(Overloaded{[](const protocol::Done&) { return true; },
                                [](const protocol::TxnDone&) { return true; },
                                [](const protocol::KeyMissing&) { return true; },
@@ -265,9 +274,9 @@ bool SawTheState(const protocol::Result& result) {
                                [](const protocol::AddRefused&) { return true; },
                                [](const protocol::TooLarge&) { return true; },
                                [](const protocol::MemberRefused&) { return true; },
-                               [](const protocol::Opened&) { return true; },
-                               [](const protocol::Fated&) { return true; },
-                               [](const protocol::OpeningVoid&) { return true; },
+                               [](const protocol::Registered&) { return true; },
+                               [](const protocol::WriteFate&) { return true; },
+                               [](const protocol::RegistrationOutdated&) { return true; },
                                [](const protocol::WriterClosed&) { return true; },
                                [](const protocol::IndexMismatch&) { return true; },
                                [](const protocol::DataFull&) { return true; },

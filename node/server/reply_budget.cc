@@ -7,16 +7,16 @@ namespace tidemark::server {
 namespace {
 
 // While other request classes are active, scans, long polls and feeds to read replicas are each
-// throttled to about 1/kTimeParts of the time.
-constexpr int64_t kTimeParts = 3;
+// throttled to about 1/kThrottleFactor of the time.
+constexpr int64_t kThrottleFactor = 3;
 // A request class counts as active for this long after its last work.
-constexpr Duration kActiveFor = Duration::Millis(100);
+constexpr Duration kActivityWindow = Duration::Millis(100);
 // The slowest assumed rate of sending replies. The time between two steps may include idle time, so
 // a step is charged at most the time that its replies would take at this rate.
 constexpr size_t kMinBytesPerMicrosecond = 250;
 
-bool MayBeThrottled(RequestClass kind) {
-  switch (kind) {
+bool MayBeThrottled(RequestClass request_class) {
+  switch (request_class) {
     case RequestClass::kRead:
     case RequestClass::kWrite:
       return false;
@@ -32,31 +32,32 @@ bool MayBeThrottled(RequestClass kind) {
 
 // Resets the budgets, and throttles expensive request classes while others are active. A write
 // needs several steps, so writes would be very slow if each step also spent milliseconds on a scan.
-void AnswerBudget::BeginStep(Time now) {
-  const Time last_step = now_;
+void ReplyBudget::BeginStep(Time now) {
+  const Time last_step_at = now_;
   now_ = now;
-  if (!interleaves_) return Refill(RequestClass::kRead);
-  for (const RequestClass kind : kRequestClasses) {
-    Account& account = accounts_[kind];
-    if (account.spent > 0) account.active_at = last_step;
-    if (account.spent >= bytes_per_step_) {
-      const Duration max_cost{static_cast<int64_t>(account.spent / kMinBytesPerMicrosecond)};
-      account.throttled_until = last_step + std::min(now - last_step, max_cost) * kTimeParts;
-      ++account.turn;
+  if (!interleaves_inputs_) return Refill(RequestClass::kRead);
+  for (const RequestClass request_class : kRequestClasses) {
+    ClassBudget& budget = budgets_[request_class];
+    if (budget.spent_bytes > 0) budget.last_active_at = last_step_at;
+    if (budget.spent_bytes >= bytes_per_step_) {
+      const Duration max_cost{static_cast<int64_t>(budget.spent_bytes / kMinBytesPerMicrosecond)};
+      budget.throttled_until =
+          last_step_at + std::min(now - last_step_at, max_cost) * kThrottleFactor;
+      ++budget.exhausted_steps;
     }
-    account.spent = 0;
+    budget.spent_bytes = 0;
   }
-  for (const RequestClass kind : kRequestClasses) {
-    Account& account = accounts_[kind];
-    account.throttled =
-        MayBeThrottled(kind) && now < account.throttled_until && OthersAreActive(kind);
+  for (const RequestClass request_class : kRequestClasses) {
+    ClassBudget& budget = budgets_[request_class];
+    budget.is_throttled = MayBeThrottled(request_class) && now < budget.throttled_until &&
+                          IsOtherClassActive(request_class);
   }
 }
 
-bool AnswerBudget::OthersAreActive(RequestClass kind) const {
-  return std::ranges::any_of(kRequestClasses, [&](RequestClass other) {
-    const std::optional<Time>& active_at = accounts_[other].active_at;
-    return other != kind && active_at && now_ < *active_at + kActiveFor;
+bool ReplyBudget::IsOtherClassActive(RequestClass request_class) const {
+  return std::ranges::any_of(kRequestClasses, [&](RequestClass other_class) {
+    const std::optional<Time>& active_at = budgets_[other_class].last_active_at;
+    return other_class != request_class && active_at && now_ < *active_at + kActivityWindow;
   });
 }
 

@@ -25,65 +25,72 @@ inline constexpr std::array kRequestClasses = {RequestClass::kRead, RequestClass
                                                RequestClass::kFeed};
 
 template <typename T>
-class PerClass {
+class PerRequestClass {
  public:
-  T& operator[](RequestClass kind) { return values_[static_cast<size_t>(kind)]; }
-  const T& operator[](RequestClass kind) const { return values_[static_cast<size_t>(kind)]; }
+  T& operator[](RequestClass request_class) { return values_[static_cast<size_t>(request_class)]; }
+  const T& operator[](RequestClass request_class) const {
+    return values_[static_cast<size_t>(request_class)];
+  }
 
  private:
   std::array<T, kRequestClasses.size()> values_{};
 };
 
-class AnswerBudget {
+class ReplyBudget {
  public:
-  // `interleaves` is true if new inputs may arrive while replies wait for a later step. If it is
-  // false, no request can starve, so all requests share one budget and are answered in order.
-  AnswerBudget(size_t bytes_per_step, bool interleaves)
-      : bytes_per_step_(bytes_per_step), interleaves_(interleaves) {}
+  // `allows_interleaving` is true if new inputs may arrive while replies wait for a later step. If
+  // it is false, no request can starve, so all requests share one budget and are answered in order.
+  ReplyBudget(size_t bytes_per_step, bool allows_interleaving)
+      : bytes_per_step_(bytes_per_step), interleaves_inputs_(allows_interleaving) {}
 
-  bool interleaves() const { return interleaves_; }
-  // Returns the class whose budget and queues a request of `kind` uses.
-  RequestClass Effective(RequestClass kind) const {
-    return interleaves_ ? kind : RequestClass::kRead;
+  bool interleaves_inputs() const { return interleaves_inputs_; }
+  // Returns the class whose budget and queues a request of `request_class` uses.
+  RequestClass EffectiveClass(RequestClass request_class) const {
+    return interleaves_inputs_ ? request_class : RequestClass::kRead;
   }
 
   void BeginStep(Time now);
-  void Spend(RequestClass kind, size_t bytes) { accounts_[Effective(kind)].spent += bytes; }
+  void Spend(RequestClass request_class, size_t bytes) {
+    budgets_[EffectiveClass(request_class)].spent_bytes += bytes;
+  }
   // Marks the request class as active, for work that sends no bytes.
-  void NoteActive(RequestClass kind) { accounts_[kind].active_at = now_; }
+  void MarkActive(RequestClass request_class) { budgets_[request_class].last_active_at = now_; }
   // Gives the request class a fresh reply budget in this step.
-  void Refill(RequestClass kind) { accounts_[kind].spent = 0; }
+  void Refill(RequestClass request_class) { budgets_[request_class].spent_bytes = 0; }
 
   // Returns true if the request class has used up this step's reply budget or is throttled. Replies
   // that contain a value must then wait for a later step.
-  bool spent(RequestClass kind) const {
-    const Account& account = accounts_[Effective(kind)];
-    return account.spent >= bytes_per_step_ || account.throttled;
+  bool IsExhausted(RequestClass request_class) const {
+    const ClassBudget& budget = budgets_[EffectiveClass(request_class)];
+    return budget.spent_bytes >= bytes_per_step_ || budget.is_throttled;
   }
   // Returns the earliest time at which postponed replies of this request class may be sent: when
   // its throttling ends, or else one microsecond from now.
-  Time NextStep(RequestClass kind) const {
-    return accounts_[kind].throttled ? accounts_[kind].throttled_until : now_ + Duration{1};
+  Time NextReplyTime(RequestClass request_class) const {
+    return budgets_[request_class].is_throttled ? budgets_[request_class].throttled_until
+                                                : now_ + Duration{1};
   }
   // Returns the number of steps in which the request class has used up its reply budget. Callers
   // use it to rotate which queue they serve first.
-  size_t turn(RequestClass kind) const { return accounts_[kind].turn; }
+  size_t exhausted_steps(RequestClass request_class) const {
+    return budgets_[request_class].exhausted_steps;
+  }
 
  private:
-  struct Account {
-    size_t spent = 0;
-    size_t turn = 0;
-    std::optional<Time> active_at;
+  struct ClassBudget {
+    size_t spent_bytes = 0;
+    size_t exhausted_steps = 0;
+    std::optional<Time> last_active_at;
     Time throttled_until;
-    bool throttled = false;
+    bool is_throttled = false;
   };
 
-  bool OthersAreActive(RequestClass kind) const;
+  bool IsOtherClassActive(RequestClass request_class) const;
 
   const size_t bytes_per_step_;
-  const bool interleaves_;
+  const bool interleaves_inputs_;
   Time now_;
-  PerClass<Account> accounts_;
+  PerRequestClass<ClassBudget> budgets_;
 };
 
 }  // namespace tidemark::server

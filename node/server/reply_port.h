@@ -17,11 +17,11 @@ namespace tidemark::server {
 
 class ReplyPort {
  public:
-  ReplyPort(AnswerBudget* budget, RequestClass kind, std::vector<protocol::Reply>* out)
-      : budget_(budget), kind_(budget->Effective(kind)), out_(out) {}
+  ReplyPort(ReplyBudget* budget, RequestClass request_class, std::vector<protocol::Reply>* replies)
+      : budget_(budget), request_class_(budget->EffectiveClass(request_class)), replies_(replies) {}
 
-  ReplyPort For(RequestClass kind) const { return {budget_, kind, out_}; }
-  RequestClass kind() const { return kind_; }
+  ReplyPort ForClass(RequestClass kind) const { return {budget_, kind, replies_}; }
+  RequestClass request_class() const { return request_class_; }
 
   // Sends a reply. `session` is the token that records what the client has seen; it is left out if
   // the request did not use a session. A refusal must have no token, unless the stored data caused
@@ -29,30 +29,30 @@ class ReplyPort {
   void Reply(protocol::ClientRef&& to, protocol::ReplyBody&& body,
              const std::optional<protocol::Session>& session = {},
              const std::optional<protocol::Explanation>& explanation = {});
-  // Works like Reply, but constructs the body in place from `make()`, which avoids a move.
-  template <typename Make>
-  void ReplyWith(protocol::ClientRef&& to, const Make& make,
-                 const std::optional<protocol::Session>& session,
-                 const std::optional<protocol::Explanation>& explanation = {}) {
-    const bool in_session = to.in_session;
-    const protocol::Reply& reply = out_->emplace_back(InPlace([&] {
-      return protocol::Reply{std::move(to), make(), in_session ? session : std::nullopt,
+  // Works like Reply, but constructs the body in place from `make_body()`, which avoids a move.
+  template <typename MakeBody>
+  void EmplaceReply(protocol::ClientRef&& to, const MakeBody& make_body,
+                    const std::optional<protocol::Session>& session,
+                    const std::optional<protocol::Explanation>& explanation = {}) {
+    const bool in_session = to.has_session;
+    const protocol::Reply& reply = replies_->emplace_back(InPlace([&] {
+      return protocol::Reply{std::move(to), make_body(), in_session ? session : std::nullopt,
                              explanation};
     }));
-    Spend(AnswerBytes(reply.body));
+    SpendBudget(ReplyBytes(reply.body));
   }
   // Whether the request class is out of budget or throttled, so that replies with a value must
   // wait.
-  bool output_full() const { return budget_->spent(kind_); }
+  bool is_budget_exhausted() const { return budget_->IsExhausted(request_class_); }
   // The earliest time of a step that may have budget again.
-  Time next_step() const { return budget_->NextStep(kind_); }
+  Time next_reply_time() const { return budget_->NextReplyTime(request_class_); }
   // Charges the budget for work that the size of a reply does not reflect.
-  void Spend(size_t bytes) { budget_->Spend(kind_, bytes); }
+  void SpendBudget(size_t bytes) { budget_->Spend(request_class_, bytes); }
 
  private:
-  AnswerBudget* const budget_;
-  const RequestClass kind_;
-  std::vector<protocol::Reply>* const out_;
+  ReplyBudget* const budget_;
+  const RequestClass request_class_;
+  std::vector<protocol::Reply>* const replies_;
 };
 
 }  // namespace tidemark::server

@@ -1,6 +1,6 @@
 // Tests nodes whose disks were rolled back: how that is detected, and what they do until then. Also
 // tests clusters in which all disks were restored from a backup. This cannot be detected, and
-// numbers of openings are then used a second time.
+// numbers of registrations are then used a second time.
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -45,23 +45,23 @@ class RolledBack : public Sessions {
   void ExpectThatN2HasGivenUp() {
     ASSERT_TRUE(cluster_.AdvanceUntil([&] { return HasGivenUp("n2"); }, 5'000));
     const Index lost = cluster_.node("n2").raft().lost_entry()->index;
-    EXPECT_EQ(cluster_.disk("n2").Recover().rolled_back.lost.index, lost);
-    EXPECT_FALSE(cluster_.node("n2").sound());
+    EXPECT_EQ(cluster_.disk("n2").Recover().rolled_back.lost_entry.index, lost);
+    EXPECT_FALSE(cluster_.node("n2").is_state_trusted());
     cluster_.on_send = [](const PeerMessage& message) { EXPECT_NE(message.header.from.id, "n2"); };
-    const Error error = AsError(cluster_.Ask("n2", GetOwn()));
+    const Error error = AsError(cluster_.Ask("n2", RywGet()));
     EXPECT_EQ(error.reason, Reason::kStateDiverged);
     EXPECT_EQ(AsError(cluster_.Ask("n2", Put("8"))).reason, Reason::kStateDiverged);
-    cluster_.Advance(2'000);
+    cluster_.AdvanceTime(2'000);
   }
-  // Returns the number of openings of n2 in n3's log.
+  // Returns the number of registrations of n2 in n3's log.
   int OpeningsOfN2() const {
     int count = 0;
     const raft::Log& log = Log("n3");
     for (Index at = log.first_index(); at <= log.last_index(); at = at.Next()) {
       const auto* body = std::get_if<raft::Payload>(&log.At(at)->body);
       if (body == nullptr) continue;
-      const protocol::Command command = kv::CommandIn(*body);
-      const auto* opening = std::get_if<protocol::OpenWriter>(&command.operation);
+      const protocol::Command command = kv::DecodeTrusted(*body);
+      const auto* opening = std::get_if<protocol::RegisterWriter>(&command.operation);
       count += opening != nullptr && opening->node == "n2" ? 1 : 0;
     }
     return count;
@@ -73,59 +73,59 @@ class RolledBack : public Sessions {
 TEST_F(RolledBack, NodeStopsOnTheLeadersNotice) {
   const MemoryDisk before = cluster_.disk("n2");
   for (const char* value : {"1", "2", "3"}) cluster_.Write("n1", "a", value);
-  cluster_.Advance(200);
+  cluster_.AdvanceTime(200);
   PutBack("n2", before);
   cluster_.Restart("n2");
   ExpectThatN2HasGivenUp();
   const auto status = std::get<StatusOk>(cluster_.Ask("n1", StatusRequest{}));
   EXPECT_TRUE(status.peers.front().rolled_back);
-  EXPECT_FALSE(status.peers.front().counts);
+  EXPECT_FALSE(status.peers.front().counts_for_commit);
   EXPECT_FALSE(status.peers.back().rolled_back);
-  EXPECT_NE(IndexOf(cluster_.Write("n1", "a", "4")), 0u) << "n1 and n3 are a majority";
+  EXPECT_NE(CommitIndexOf(cluster_.Write("n1", "a", "4")), 0u) << "n1 and n3 are a majority";
 }
 
 TEST_F(RolledBack, NodeRejoinsAfterAWipe) {
   const MemoryDisk before = cluster_.disk("n2");
   cluster_.Write("n1", "a", "1");
-  cluster_.Advance(200);
+  cluster_.AdvanceTime(200);
   PutBack("n2", before);
   cluster_.Restart("n2");
   ExpectThatN2HasGivenUp();
   cluster_.on_send = nullptr;
   cluster_.Restart("n2", /*wipe=*/true);
-  cluster_.Advance(300);
-  EXPECT_TRUE(cluster_.node("n2").raft().unlisted());
+  cluster_.AdvanceTime(300);
+  EXPECT_TRUE(cluster_.node("n2").raft().is_unlisted());
   EXPECT_EQ(ValueOf(cluster_.RywRead("n2", "a", 1)), "1");
-  cluster_.Advance(1'000);
-  EXPECT_FALSE(cluster_.node("n2").raft().unlisted()) << "it is a member again";
+  cluster_.AdvanceTime(1'000);
+  EXPECT_FALSE(cluster_.node("n2").raft().is_unlisted()) << "it is a member again";
 }
 
 TEST_F(RolledBack, NodeContinuesIfItsDiskIsRestoredBeforeTheNotice) {
   const MemoryDisk before = cluster_.disk("n2");
   cluster_.Write("n1", "a", "1");
-  cluster_.Advance(200);
+  cluster_.AdvanceTime(200);
   const MemoryDisk right = cluster_.disk("n2");
   PutBack("n2", before);
   bool is_told = false;
-  cluster_.lose = [&](const PeerMessage& message) {
+  cluster_.should_drop = [&](const PeerMessage& message) {
     const auto* body = std::get_if<raft::Body>(&message.body);
-    const bool word = body != nullptr && std::holds_alternative<raft::Rollback>(*body);
+    const bool word = body != nullptr && std::holds_alternative<raft::RollbackNotice>(*body);
     is_told = is_told || word;
     return word;
   };
   cluster_.Restart("n2");
   ASSERT_TRUE(cluster_.AdvanceUntil([&] { return is_told; }, 2'000));
   PutBack("n2", right);
-  cluster_.lose = nullptr;
+  cluster_.should_drop = nullptr;
   cluster_.Restart("n2");
-  cluster_.Advance(300);
+  cluster_.AdvanceTime(300);
   EXPECT_FALSE(cluster_.node("n2").raft().lost_entry());
   cluster_.Write("n1", "a", "2");
-  cluster_.Advance(300);
+  cluster_.AdvanceTime(300);
   EXPECT_EQ(ValueOf(cluster_.Read("n2", "a")), "2") << "it is sent what it lacks";
   // It counts again in the next term.
   cluster_.Kill("n3");
-  EXPECT_NE(IndexOf(cluster_.Write("n1", "a", "3")), 0u);
+  EXPECT_NE(CommitIndexOf(cluster_.Write("n1", "a", "3")), 0u);
 }
 
 // n1 leads in term T, and n2 has acknowledged its entries. In the next term n2 votes for n3 and
@@ -137,89 +137,90 @@ TEST(RolledBackAlone, TheProofDoesNotConfirmAStaleRead) {
   for (uint64_t seed = 1; seed <= 40; ++seed) {
     Cluster cluster({.seed = seed});
     cluster.Write("n1", "x", "0");
-    cluster.Advance(200);
+    cluster.AdvanceTime(200);
     if (cluster.leader() != "n1") continue;
     const MemoryDisk before = cluster.disk("n2");
     cluster.Write("n1", "y", "0");
-    cluster.Advance(100);
+    cluster.AdvanceTime(100);
     // n2 must not start an election.
-    cluster.lose = [](const PeerMessage& message) {
+    cluster.should_drop = [](const PeerMessage& message) {
       const auto* body = std::get_if<raft::Body>(&message.body);
       return body != nullptr && std::holds_alternative<raft::RequestVote>(*body) &&
              message.header.from.id == "n2";
     };
     cluster.Partition({{"n1"}, {"n2", "n3"}});
-    const bool elected = cluster.AdvanceUntil(
-        [&] { return cluster.node("n3").raft().leads() || !cluster.node("n1").raft().leads(); });
+    const bool elected = cluster.AdvanceUntil([&] {
+      return cluster.node("n3").raft().is_leader() || !cluster.node("n1").raft().is_leader();
+    });
     ASSERT_TRUE(elected);
-    if (IndexOf(cluster.Write("n3", "x", "1")) == 0) continue;
-    if (!cluster.node("n1").raft().leads()) continue;
+    if (CommitIndexOf(cluster.Write("n3", "x", "1")) == 0) continue;
+    if (!cluster.node("n1").raft().is_leader()) continue;
     cluster.Kill("n2");
     cluster.disk("n2") = before;
     cluster.Partition({{"n1", "n2"}, {"n3"}});
     cluster.Restart("n2");
     const raft::Raft& n1 = cluster.node("n1").raft();
     const int64_t read = cluster.Send("n1", ReadRequest{"x"});
-    cluster.AdvanceUntil([&] { return cluster.node("n2").raft().lost_entry() || !n1.leads(); },
+    cluster.AdvanceUntil([&] { return cluster.node("n2").raft().lost_entry() || !n1.is_leader(); },
                          400);
-    cluster.Advance(n1.leads() ? 20 : 0);
+    cluster.AdvanceTime(n1.is_leader() ? 20 : 0);
     // Otherwise n1 has stepped down before, and may get a vote that n2 has forgotten, which cannot
     // be detected.
     played += cluster.node("n2").raft().lost_entry().has_value() ? 1 : 0;
-    const ReplyBody* answer = cluster.Answer(read);
+    const ReplyBody* answer = cluster.FindReplyBody(read);
     EXPECT_TRUE(answer == nullptr || !std::holds_alternative<ReadOk>(*answer)) << "seed " << seed;
   }
   EXPECT_GE(played, 3);
 }
 
-// --- By its own openings ------------------------------------------------------------------------
+// --- By its own registrations -------------------------------------------------------------------
 
-// n1, which knew what n2 had acknowledged, is gone. n2 finds an opening of its own in n3's entries,
-// which its disk does not know.
+// n1, which knew what n2 had acknowledged, is gone. n2 finds a registration of its own in n3's
+// entries, which its disk does not know.
 TEST_F(RolledBack, ANodeFindsAnOpeningThatItDoesNotRemember) {
   const MemoryDisk before = cluster_.disk("n2");
   for (const char* value : {"1", "2", "3"}) cluster_.Write("n2", "a", value);
-  cluster_.Advance(200);
+  cluster_.AdvanceTime(200);
   PutBack("n2", before);
   cluster_.Kill("n1");
   cluster_.Restart("n2");
   ExpectThatN2HasGivenUp();
 }
 
-// As above, but n2 gets a write at once. It opens a writer with number 1, which it has used before,
-// and finds the earlier opening with other bits. Otherwise its first write would get the outcome of
-// an earlier one.
+// As above, but n2 gets a write at once. It registers a writer with number 1, which it has used
+// before, and finds the earlier registration with another secret. Otherwise its first write would
+// get the outcome of an earlier one.
 TEST_F(RolledBack, ANodeDoesNotTakeItsPredecessorsWriterForItsOwn) {
   const MemoryDisk before = cluster_.disk("n2");
   for (const char* value : {"1", "2", "3"}) cluster_.Write("n2", "a", value);
-  cluster_.Advance(200);
+  cluster_.AdvanceTime(200);
   PutBack("n2", before);
   cluster_.Kill("n1");
   cluster_.Restart("n2");
   const int64_t write = cluster_.Send("n2", WriteRequest{protocol::Write{"a", "1"}, {}});
   ExpectThatN2HasGivenUp();
-  ASSERT_NE(cluster_.Answer(write), nullptr) << "nobody is left waiting";
-  EXPECT_EQ(AsError(*cluster_.Answer(write)).reason, Reason::kStateDiverged);
+  ASSERT_NE(cluster_.FindReplyBody(write), nullptr) << "nobody is left waiting";
+  EXPECT_EQ(AsError(*cluster_.FindReplyBody(write)).reason, Reason::kStateDiverged);
   EXPECT_LE(OpeningsOfN2(), 2) << "its own, if it has left, is void";
 }
 
 TEST_F(RolledBack, LeaderStepsDownOnFindingAForgottenOpening) {
   const MemoryDisk before = cluster_.disk("n2");
   cluster_.Write("n2", "a", "1");
-  cluster_.Advance(200);
+  cluster_.AdvanceTime(200);
   // n2 has everything except the number.
   MemoryDisk other = cluster_.disk("n2");
-  other.Forget(WriterNumber());
+  other.RollBackRegistration(WriterRegistrationRecord());
   PutBack("n2", other);
   cluster_.Kill("n1");
-  cluster_.lose = [](const PeerMessage& message) {
+  cluster_.should_drop = [](const PeerMessage& message) {
     const auto* body = std::get_if<raft::Body>(&message.body);
     return body != nullptr && std::holds_alternative<raft::RequestVote>(*body) &&
            message.header.from.id == "n3";
   };
   cluster_.Restart("n2");
   ExpectThatN2HasGivenUp();
-  EXPECT_FALSE(cluster_.node("n2").raft().leads());
+  EXPECT_FALSE(cluster_.node("n2").raft().is_leader());
 }
 
 TEST_F(RolledBack, IntactNodeRecognizesItsOwnOpenings) {
@@ -227,7 +228,7 @@ TEST_F(RolledBack, IntactNodeRecognizesItsOwnOpenings) {
     cluster_.Write("n2", "a", "1");
     cluster_.Restart("n2");
   }
-  cluster_.Advance(2'000);
+  cluster_.AdvanceTime(2'000);
   EXPECT_EQ(OpeningsOfN2(), 5);
   EXPECT_FALSE(cluster_.node("n2").raft().lost_entry());
 }
@@ -244,13 +245,13 @@ class RolledBackFar : public RolledBack {
   RolledBackFar() : RolledBack(WithSnapshots()) {}
 };
 
-// n3's log no longer contains the opening, so n2 gets it in a snapshot.
+// n3's log no longer contains the registration, so n2 gets it in a snapshot.
 TEST_F(RolledBackFar, ANodeFindsAnOpeningInTheSnapshotThatItIsSent) {
   const MemoryDisk before = cluster_.disk("n2");
   cluster_.Write("n2", "a", "1");
   cluster_.Kill("n2");
   for (int i = 0; i < 100; ++i) cluster_.Write("n3", "a", std::to_string(i));
-  cluster_.Advance(200);
+  cluster_.AdvanceTime(200);
   cluster_.Kill("n1");
   cluster_.disk("n2") = before;
   cluster_.Restart("n2");
@@ -262,53 +263,55 @@ TEST_F(RolledBackFar, ANodeFindsAnOpeningInTheSnapshotThatItIsSent) {
 
 TEST_F(RolledBack, DivergedNodeStaysQuarantinedAfterARestart) {
   cluster_.Write("n1", "a", "1");
-  cluster_.Advance(200);
+  cluster_.AdvanceTime(200);
   const raft::Raft& n1 = cluster_.node("n1").raft();
   const raft::Raft& n2 = cluster_.node("n2").raft();
   const Index at = n2.commit_index();
   const auto other = std::make_shared<const raft::Entry>(
-      raft::Entry{n2.log().At(at)->at, raft::NoOp{raft::Stamp(7)}});
+      raft::Entry{n2.log().At(at)->position, raft::NoOp{raft::TermStamp(7)}});
   const Index before = at.Prev();
   const raft::AppendEntries append{
       n1.term(), {n2.log().TermAt(before), before}, {other}, at, 1, n1.identity().boot_id};
   cluster_.Deliver("n2", {n1.HeaderFor("n2"), raft::Body(append)});
-  EXPECT_FALSE(cluster_.node("n2").sound());
+  EXPECT_FALSE(cluster_.node("n2").is_state_trusted());
   EXPECT_EQ(AsError(cluster_.Ask("n2", Get())).reason, Reason::kStateDiverged);
-  EXPECT_EQ(cluster_.disk("n2").Recover().quarantine, Quarantine{at});
+  EXPECT_EQ(cluster_.disk("n2").Recover().quarantine, QuarantineRecord{at});
   cluster_.Restart("n2");
-  EXPECT_EQ(AsError(cluster_.Ask("n2", GetOwn())).reason, Reason::kStateDiverged);
+  EXPECT_EQ(AsError(cluster_.Ask("n2", RywGet())).reason, Reason::kStateDiverged);
 }
 
 // --- All of them --------------------------------------------------------------------------------
 
 // All disks are restored from copies, and another client gets a writer with the same index.
 TEST_F(RolledBack, ClientsWithTheSameReissuedNumberStayDistinct) {
-  const Cluster::Copy copy = cluster_.CopyDisks();
+  const Cluster::DiskCopies copy = cluster_.CopyDisks();
   cluster_.RestoreDisks(copy);
-  std::map<protocol::LogIndex, Client> old;
+  std::map<protocol::LogIndex, RegisteredClient> old;
   for (int i = 0; i < 10; ++i) {
-    const Client client = Open("n1");
-    old[client.index] = client;
-    cluster_.Ask("n1", PutOnce("1", client.Id(1)));
+    const RegisteredClient client = RegisterClient("n1");
+    old[client.client_id] = client;
+    cluster_.Ask("n1", PutWithId("1", client.Id(1)));
   }
   cluster_.RestoreDisks(copy);
-  Client fresh = Open("n1");
-  while (old.count(fresh.index) == 0 && fresh.index < old.rbegin()->first) fresh = Open("n1");
-  ASSERT_EQ(old.count(fresh.index), 1u);
-  const Client& former = old.at(fresh.index);
+  RegisteredClient fresh = RegisterClient("n1");
+  while (old.count(fresh.client_id) == 0 && fresh.client_id < old.rbegin()->first) {
+    fresh = RegisterClient("n1");
+  }
+  ASSERT_EQ(old.count(fresh.client_id), 1u);
+  const RegisteredClient& former = old.at(fresh.client_id);
 
-  const uint64_t index = IndexOf(cluster_.Ask("n2", PutOnce("2", fresh.Id(1))));
+  const uint64_t index = CommitIndexOf(cluster_.Ask("n2", PutWithId("2", fresh.Id(1))));
   ASSERT_NE(index, 0u);
-  EXPECT_EQ(AsError(cluster_.Ask("n1", PutOnce("2", former.Id(1)))).reason,
+  EXPECT_EQ(AsError(cluster_.Ask("n1", PutWithId("2", former.Id(1)))).reason,
             Reason::kOutcomeForgotten)
       << "its retry is not answered with what the other's write came to";
-  EXPECT_EQ(AsError(cluster_.Ask("n1", PutOnce("1", former.Id(2)))).reason,
+  EXPECT_EQ(AsError(cluster_.Ask("n1", PutWithId("1", former.Id(2)))).reason,
             Reason::kOutcomeForgotten);
-  EXPECT_EQ(FateIn(cluster_.Ask("n3", FateOf(former.Name(3)))).kind,
-            protocol::Fated::Kind::kUnknown);
-  EXPECT_NE(IndexOf(cluster_.Ask("n2", PutOnce("3", fresh.Id(2)))), 0u);
-  EXPECT_NE(IndexOf(cluster_.Ask("n2", PutOnce("4", fresh.Id(3)))), 0u);
-  EXPECT_EQ(IndexOf(cluster_.Ask("n2", PutOnce("2", fresh.Id(1)))), index);
+  EXPECT_EQ(FateIn(cluster_.Ask("n3", FateRequestFor(former.Name(3)))).kind,
+            protocol::WriteFate::Kind::kUnknown);
+  EXPECT_NE(CommitIndexOf(cluster_.Ask("n2", PutWithId("3", fresh.Id(2)))), 0u);
+  EXPECT_NE(CommitIndexOf(cluster_.Ask("n2", PutWithId("4", fresh.Id(3)))), 0u);
+  EXPECT_EQ(CommitIndexOf(cluster_.Ask("n2", PutWithId("2", fresh.Id(1)))), index);
 }
 
 // --- One disk, while another node is away -------------------------------------------------------
@@ -323,7 +326,7 @@ class TermTwice : public RolledBack {
     cluster_.Restart("n1");
     lost_ = *cluster_.AskInSession("n2", Put("7")).session;
     for (const char* value : {"1", "2"}) cluster_.Write("n2", "y", value);
-    cluster_.Advance(200);
+    cluster_.AdvanceTime(200);
     cluster_.Partition({{"n1", "n3"}, {"n2"}});
     PutBack("n1", before);
     cluster_.Restart("n1");
@@ -342,40 +345,40 @@ TEST_F(TermTwice, TheNodeWithTheOtherHistoryServesNothing) {
   cluster_.Ask("n3", TransferRequest{});
   kept_ = *cluster_.AskInSession("n3", Get(), kept_).session;
   cluster_.Heal();
-  cluster_.Advance(100);
+  cluster_.AdvanceTime(100);
   for (const protocol::Session& token : {kept_, lost_}) {
-    EXPECT_EQ(AsError(cluster_.AskInSession("n2", GetOwn(), token).body).reason,
+    EXPECT_EQ(AsError(cluster_.AskInSession("n2", RywGet(), token).body).reason,
               Reason::kStateDiverged);
   }
-  EXPECT_EQ(ValueOf(cluster_.AskInSession("n1", GetOwn(), kept_).body), "8");
-  ExpectRefused(cluster_.AskInSession("n1", GetOwn(), lost_), Reason::kTokenLostHistory);
+  EXPECT_EQ(ValueOf(cluster_.AskInSession("n1", RywGet(), kept_).body), "8");
+  ExpectRefused(cluster_.AskInSession("n1", RywGet(), lost_), Reason::kTokenLostHistory);
 }
 
 TEST_F(TermTwice, TheNodeWithTheOtherHistoryIsNotElected) {
-  ASSERT_GT(Log("n2").last(), Log("n3").last());
-  cluster_.Advance(1'000);
+  ASSERT_GT(Log("n2").last_position(), Log("n3").last_position());
+  cluster_.AdvanceTime(1'000);
   cluster_.Kill("n1");
   cluster_.Heal();
-  cluster_.Advance(5'000);
-  EXPECT_FALSE(cluster_.node("n2").raft().leads());
-  EXPECT_TRUE(cluster_.node("n3").sound());
+  cluster_.AdvanceTime(5'000);
+  EXPECT_FALSE(cluster_.node("n2").raft().is_leader());
+  EXPECT_TRUE(cluster_.node("n3").is_state_trusted());
 }
 
 TEST_F(TermTwice, AReadIndexOfTheOtherHistoryServesNoRead) {
   // n2 knows who leads, and has not been sent anything that it could compare.
-  cluster_.lose = [](const PeerMessage& message) {
-    const bool compares =
-        In<raft::AppendEntries>(message) != nullptr || In<raft::CommitNotice>(message) != nullptr;
+  cluster_.should_drop = [](const PeerMessage& message) {
+    const bool compares = RaftMessageIn<raft::AppendEntries>(message) != nullptr ||
+                          RaftMessageIn<raft::CommitNotice>(message) != nullptr;
     return compares && message.header.to.id == "n2";
   };
-  cluster_.Advance(1'000);
+  cluster_.AdvanceTime(1'000);
   cluster_.Heal();
-  cluster_.Advance(200);
+  cluster_.AdvanceTime(200);
   ASSERT_EQ(cluster_.node("n2").raft().leader(), cluster_.leader());
-  ASSERT_GE(cluster_.node("n2").applied(), Log("n3").last_index());
+  ASSERT_GE(cluster_.node("n2").applied_index(), Log("n3").last_index());
   const int64_t read = cluster_.Send("n2", Get());
-  cluster_.Advance(200);
-  EXPECT_EQ(cluster_.Answer(read), nullptr);
+  cluster_.AdvanceTime(200);
+  EXPECT_EQ(cluster_.FindReplyBody(read), nullptr);
 }
 
 }  // namespace

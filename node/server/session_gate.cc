@@ -28,7 +28,7 @@ namespace {
 
 // Returns the request's tokens that may be rewritten if they come from a cluster that this one was
 // restored from.
-absl::InlinedVector<protocol::Session*, 2> TokensToInherit(ClientRequest* request) {
+absl::InlinedVector<protocol::Session*, 2> RewritableTokens(ClientRequest* request) {
   absl::InlinedVector<protocol::Session*, 2> tokens;
   if (!request->accept_restored) return tokens;
   if (request->session) tokens.push_back(&*request->session);
@@ -38,29 +38,29 @@ absl::InlinedVector<protocol::Session*, 2> TokensToInherit(ClientRequest* reques
 }
 
 Index LastWriteIndexIn(const RequestBody& body) {
-  const auto of = [](const auto& read) {
+  const auto index_of = [](const auto& read) {
     if constexpr (requires { read.last_write_index; }) return read.last_write_index;
     return Index();
   };
-  return std::visit(of, body);
+  return std::visit(index_of, body);
 }
 
 // Returns the index that must be applied before the request is passed to its handler. That is
 // `seen_index`, or zero if the handler waits for that index anyway. For a backup, the token's index
 // counts too.
-Index NeedAtGate(const ClientRequest& request) {
-  const Index of_token(request.session ? request.session->index : 0);
-  const Index seen = request.seen_index.value_or(Index());
-  if (std::holds_alternative<BackupRequest>(request.body)) return std::max(seen, of_token);
-  return seen > std::max(of_token, LastWriteIndexIn(request.body)) ? seen : Index();
+Index MinIndexAtGate(const ClientRequest& request) {
+  const Index token_index(request.session ? request.session->index : 0);
+  const Index seen_index = request.seen_index.value_or(Index());
+  if (std::holds_alternative<BackupRequest>(request.body)) return std::max(seen_index, token_index);
+  return seen_index > std::max(token_index, LastWriteIndexIn(request.body)) ? seen_index : Index();
 }
 
 bool FailsIfBehind(const RequestBody& body) {
-  const auto of = [](const auto& read) {
+  const auto fails_if_behind = [](const auto& read) {
     if constexpr (requires { read.bounds; }) return read.bounds.if_behind == IfBehind::kFail;
     return false;
   };
-  return std::visit(of, body);
+  return std::visit(fails_if_behind, body);
 }
 
 bool IsPollWithoutPosition(const RequestBody& body) {
@@ -68,17 +68,17 @@ bool IsPollWithoutPosition(const RequestBody& body) {
   return poll != nullptr && !poll->watch.since && !poll->watch.from_start;
 }
 
-Error IndexWasSkipped(const NodeView& node, Index index) {
+Error SkippedIndexError(const NodeView& node, Index index) {
   return {.code = ErrorCode::kPreconditionFailed,
           .text = Concat("the request needs index ", index.value(),
                          ", which was lost when this cluster was restored from a backup; begin a "
                          "new session to use the data that is here now"),
           .reason = Reason::kTokenLostHistory,
           .leader = node.leader(),
-          .need = index};
+          .min_index = index};
 }
 
-Error ParentsUnknown(const NodeView& node) {
+Error NoDataYetError(const NodeView& node) {
   return {.code = ErrorCode::kUnavailable,
           .text = Concat(node.self(),
                          " has no data yet, and cannot judge a session token of another cluster; ",
@@ -89,139 +89,153 @@ Error ParentsUnknown(const NodeView& node) {
 
 }  // namespace
 
-bool SessionGate::AdmitSlowly(ClientRequest* request) {
+bool SessionGate::AdmitSlowPath(ClientRequest* request) {
   // A long poll without `since` must report every write that arrives after it. Only PendingPolls
   // tracks those writes, so the poll must not wait here for `seen_index`. Copying that index into
   // last_write_index makes the poll wait in the read path instead.
   auto* const poll = std::get_if<ChangesRequest>(&request->body);
-  if (IsPollWithoutPosition(request->body) && NeedAtGate(*request) > node_.applied() &&
-      !node_.state().history().Skipped(poll->last_write_index.value())) {
+  if (IsPollWithoutPosition(request->body) && MinIndexAtGate(*request) > node_.applied_index() &&
+      !node_.state().history().WasSkipped(poll->last_write_index.value())) {
     poll->last_write_index = *request->seen_index;
   }
-  const StepTime now = freshness_.RequiredFreshness(Duration());
-  const Decision decision = Judge(request, now);
-  if (decision == Decision::kWaits) Wait({std::move(*request), now, node_.NewExpiry()});
-  return decision == Decision::kAdmitted;
+  const StepTime arrived_at = freshness_.RequiredFreshness(Duration());
+  const Admission admission = ValidateSession(request, arrived_at);
+  if (admission == Admission::kMustWait) {
+    Enqueue({std::move(*request), arrived_at, node_.NewRequestDeadline()});
+  }
+  return admission == Admission::kAdmitted;
 }
 
-SessionGate::Decision SessionGate::Judge(ClientRequest* request, StepTime arrived) {
+SessionGate::Admission SessionGate::ValidateSession(ClientRequest* request, StepTime arrived_at) {
   // Hold back writes while a long poll without `since` waits for this node to apply its first
   // entries. The poll will report only changes after those entries, so it would miss a write among
   // them.
-  if (polls_ > 0 && !applied_ && std::holds_alternative<WriteRequest>(request->body)) {
-    return Decision::kWaits;
+  if (polls_without_position_ > 0 && !checked_applied_index_ &&
+      std::holds_alternative<WriteRequest>(request->body)) {
+    return Admission::kMustWait;
   }
-  const auto tokens = TokensToInherit(request);
-  if (!node_.applied()) {
-    const auto is_own = [this](const protocol::Session* token) {
+  const auto tokens = RewritableTokens(request);
+  if (!node_.applied_index()) {
+    const auto is_same_cluster = [this](const protocol::Session* token) {
       return token->cluster == node_.cluster().value();
     };
-    if (std::ranges::all_of(tokens, is_own) && !NeedAtGate(*request)) return Decision::kAdmitted;
-    return FailsIfBehind(request->body) ? Refuse(request, ParentsUnknown(node_)) : Decision::kWaits;
+    if (std::ranges::all_of(tokens, is_same_cluster) && !MinIndexAtGate(*request)) {
+      return Admission::kAdmitted;
+    }
+    return FailsIfBehind(request->body) ? Refuse(request, NoDataYetError(node_))
+                                        : Admission::kMustWait;
   }
-  const kv::History& history = node_.state().history();
-  for (protocol::Session* token : tokens) *token = history.Inherit(*token);
+  const kv::TermHistory& history = node_.state().history();
+  for (protocol::Session* token : tokens) *token = history.TranslateParentToken(*token);
   // Refuse a request that names a log index which was lost in a restore from a backup. A request
   // with another cluster's token gets a different error later.
-  const bool is_foreign = request->session && request->session->cluster != history.cluster();
+  const bool is_other_cluster = request->session && request->session->cluster != history.cluster();
   for (const Index index :
        {LastWriteIndexIn(request->body), request->seen_index.value_or(Index())}) {
-    if (!is_foreign && history.Skipped(index.value())) {
-      return Refuse(request, IndexWasSkipped(node_, index));
+    if (!is_other_cluster && history.WasSkipped(index.value())) {
+      return Refuse(request, SkippedIndexError(node_, index));
     }
   }
-  const Index need = NeedAtGate(*request);
-  if (need > node_.applied()) return JudgeAhead(request, need, arrived);
-  if (!std::holds_alternative<BackupRequest>(request->body)) return Decision::kAdmitted;
-  const protocol::Verdict verdict = VerdictOn(node_, request->session);
-  if (verdict == protocol::Verdict::kHolds) return Decision::kAdmitted;
-  return Refuse(request,
-                RefusedRead(verdict, request->session, need, node_.leader(), node_.applied()));
+  const Index min_index = MinIndexAtGate(*request);
+  if (min_index > node_.applied_index()) {
+    return ValidateUnappliedIndex(request, min_index, arrived_at);
+  }
+  if (!std::holds_alternative<BackupRequest>(request->body)) return Admission::kAdmitted;
+  const protocol::Verdict verdict = ValidateToken(node_, request->session);
+  if (verdict == protocol::Verdict::kValid) return Admission::kAdmitted;
+  return Refuse(request, RefusedReadError(verdict, request->session, min_index, node_.leader(),
+                                          node_.applied_index()));
 }
 
 // Handles a request that needs an unapplied index. Waits until this node is up to date as of the
-// request's arrival. If `need` is still not applied then, the client cannot have seen it, so the
-// request is refused.
-SessionGate::Decision SessionGate::JudgeAhead(ClientRequest* request, Index need,
-                                              StepTime arrived) {
-  if (!freshness_.IsFreshAsOf(arrived)) {
-    freshness_.Want(arrived);
-    retry_at_ = std::min(retry_at_, node_.NextRetry());
-    return Decision::kWaits;
+// request's arrival. If `min_index` is still not applied then, the client cannot have seen it, so
+// the request is refused.
+SessionGate::Admission SessionGate::ValidateUnappliedIndex(ClientRequest* request, Index min_index,
+                                                           StepTime arrived_at) {
+  if (!freshness_.IsFreshAsOf(arrived_at)) {
+    freshness_.RequestFreshness(arrived_at);
+    retry_at_ = std::min(retry_at_, node_.NextRetryTime());
+    return Admission::kMustWait;
   }
   const Token& token = request->session;
-  protocol::Verdict verdict = VerdictOn(node_, token);
-  if (verdict == protocol::Verdict::kHolds) {
-    verdict = VerdictBeyond(node_.applied(), node_.cluster(), token);
+  protocol::Verdict verdict = ValidateToken(node_, token);
+  if (verdict == protocol::Verdict::kValid) {
+    verdict = VerdictForUncommitted(node_.applied_index(), node_.cluster(), token);
   }
-  return Refuse(request, RefusedRead(verdict, token, need, node_.leader(), node_.applied()));
+  return Refuse(request,
+                RefusedReadError(verdict, token, min_index, node_.leader(), node_.applied_index()));
 }
 
-bool SessionGate::HasChanged() const {
-  return node_.applied() != applied_ || node_.cluster() != cluster_ || retry_at_ <= node_.now() ||
-         (node_.applied() && freshness_.IsFreshAsOf(waiting_.front().arrived));
+bool SessionGate::HasChangedSinceCheck() const {
+  return node_.applied_index() != checked_applied_index_ || node_.cluster() != checked_cluster_ ||
+         retry_at_ <= node_.now() ||
+         (node_.applied_index() && freshness_.IsFreshAsOf(waiting_requests_.front().arrived_at));
 }
 
-void SessionGate::Wait(Waiting&& waiting) {
-  if (waiting_.empty()) {
-    cluster_ = node_.cluster();
-    applied_ = node_.applied();
+void SessionGate::Enqueue(WaitingRequest&& waiting_request) {
+  if (waiting_requests_.empty()) {
+    checked_cluster_ = node_.cluster();
+    checked_applied_index_ = node_.applied_index();
   }
-  bytes_ += sizeof(Waiting) + HeldBytes(waiting.request);
-  polls_ += IsPollWithoutPosition(waiting.request.body) ? 1 : 0;
-  waiting_.push_back(std::move(waiting));
+  waiting_bytes_ += sizeof(WaitingRequest) + MemoryBytes(waiting_request.request);
+  polls_without_position_ += IsPollWithoutPosition(waiting_request.request.body) ? 1 : 0;
+  waiting_requests_.push_back(std::move(waiting_request));
 }
 
-SessionGate::Waiting SessionGate::TakeFirst() {
-  Waiting first = std::move(waiting_.front());
-  waiting_.pop_front();
-  bytes_ -= sizeof(Waiting) + HeldBytes(first.request);
-  polls_ -= IsPollWithoutPosition(first.request.body) ? 1 : 0;
-  if (waiting_.empty()) retry_at_ = Time::Never();
-  return first;
+SessionGate::WaitingRequest SessionGate::Dequeue() {
+  WaitingRequest oldest = std::move(waiting_requests_.front());
+  waiting_requests_.pop_front();
+  waiting_bytes_ -= sizeof(WaitingRequest) + MemoryBytes(oldest.request);
+  polls_without_position_ -= IsPollWithoutPosition(oldest.request.body) ? 1 : 0;
+  if (waiting_requests_.empty()) retry_at_ = Time::Never();
+  return oldest;
 }
 
 std::vector<ClientRequest> SessionGate::TakeAdmitted() {
-  std::vector<Waiting> all;
-  while (!waiting_.empty()) all.push_back(TakeFirst());
+  std::vector<WaitingRequest> requests;
+  while (!waiting_requests_.empty()) requests.push_back(Dequeue());
   std::vector<ClientRequest> admitted;
-  for (Waiting& one : all) {
-    const Decision decision = Judge(&one.request, one.arrived);
-    if (decision == Decision::kAdmitted) {
-      admitted.push_back(std::move(one.request));
-    } else if (decision == Decision::kWaits) {
-      Wait(std::move(one));
+  for (WaitingRequest& waiting_request : requests) {
+    const Admission admission =
+        ValidateSession(&waiting_request.request, waiting_request.arrived_at);
+    if (admission == Admission::kAdmitted) {
+      admitted.push_back(std::move(waiting_request.request));
+    } else if (admission == Admission::kMustWait) {
+      Enqueue(std::move(waiting_request));
     }
   }
   return admitted;
 }
 
-SessionGate::Decision SessionGate::Refuse(ClientRequest* request, Error error) {
+SessionGate::Admission SessionGate::Refuse(ClientRequest* request, Error error) {
   const auto* const write = std::get_if<WriteRequest>(&request->body);
-  clients_.Reply(std::move(request->from),
-                 OfThisTry(std::move(error), write != nullptr && write->once.has_value()));
-  return Decision::kRefused;
+  reply_port_.Reply(
+      std::move(request->from),
+      WithRetryCaveat(std::move(error), write != nullptr && write->client_write_id.has_value()));
+  return Admission::kRefused;
 }
 
-void SessionGate::Expire(Time until) {
-  while (!waiting_.empty() && waiting_.front().expires <= until) {
-    const bool has_asked = freshness_.AwaitsLeaderFor(waiting_.front().arrived);
-    const Awaited awaited = has_asked ? Awaited::kLeader : Awaited::kEntries;
-    ClientRequest request = TakeFirst().request;
-    const bool lacks_data = !node_.leader().empty() && !node_.applied();
-    Refuse(&request, lacks_data ? ParentsUnknown(node_) : Expired(node_, awaited));
+void SessionGate::FailExpired(Time until) {
+  while (!waiting_requests_.empty() && waiting_requests_.front().expires_at <= until) {
+    const bool awaits_leader = freshness_.AwaitsLeaderFor(waiting_requests_.front().arrived_at);
+    const WaitReason wait_reason =
+        awaits_leader ? WaitReason::kLeaderReply : WaitReason::kMissingEntries;
+    ClientRequest request = Dequeue().request;
+    const bool lacks_data = !node_.leader().empty() && !node_.applied_index();
+    Refuse(&request, lacks_data ? NoDataYetError(node_) : TimeoutError(node_, wait_reason));
   }
 }
 
-void SessionGate::Suspend() {
-  while (!waiting_.empty()) {
-    ClientRequest request = TakeFirst().request;
-    Refuse(&request, Untrusted(node_));
+void SessionGate::FailAll() {
+  while (!waiting_requests_.empty()) {
+    ClientRequest request = Dequeue().request;
+    Refuse(&request, NotServingError(node_));
   }
 }
 
 Time SessionGate::deadline() const {
-  return waiting_.empty() ? Time::Never() : std::min(waiting_.front().expires, retry_at_);
+  return waiting_requests_.empty() ? Time::Never()
+                                   : std::min(waiting_requests_.front().expires_at, retry_at_);
 }
 
 }  // namespace tidemark::server

@@ -20,57 +20,59 @@ namespace tidemark::server {
 
 class SessionGate {
  public:
-  SessionGate(const NodeView* node, ReplyPort* clients, Freshness* freshness)
-      : node_(*node), clients_(*clients), freshness_(*freshness) {}
+  SessionGate(const NodeView* node, ReplyPort* reply_port, Freshness* freshness)
+      : node_(*node), reply_port_(*reply_port), freshness_(*freshness) {}
 
   // Returns true if the request is to be served; its tokens may have been rewritten. Otherwise the
   // request was refused, or waits here until the node can check its session.
   bool Admit(protocol::ClientRequest* request) {
-    const bool has_nothing_to_judge =
+    const bool needs_no_validation =
         !request->seen_index && !std::holds_alternative<protocol::BackupRequest>(request->body) &&
-        node_.applied() && node_.state().history().parents().empty() && polls_ == 0;
-    return has_nothing_to_judge || AdmitSlowly(request);
+        node_.applied_index() && node_.state().history().parents().empty() &&
+        polls_without_position_ == 0;
+    return needs_no_validation || AdmitSlowPath(request);
   }
   // Returns whether the waiting requests must be checked again.
-  bool HasNews() const { return !waiting_.empty() && HasChanged(); }
+  bool NeedsRecheck() const { return !waiting_requests_.empty() && HasChangedSinceCheck(); }
   // Checks the waiting requests again, and returns those that are admitted.
   std::vector<protocol::ClientRequest> TakeAdmitted();
 
   // Fails the waiting requests that expire at or before `until`.
-  void Expire(Time until);
+  void FailExpired(Time until);
   // Refuses all waiting requests, because this node's state can no longer be trusted.
-  void Suspend();
+  void FailAll();
 
   Time deadline() const;
-  size_t size() const { return waiting_.size(); }
-  size_t bytes() const { return bytes_; }
+  size_t size() const { return waiting_requests_.size(); }
+  size_t bytes() const { return waiting_bytes_; }
 
  private:
-  struct Waiting {
+  struct WaitingRequest {
     protocol::ClientRequest request;
-    StepTime arrived;
-    Time expires;
+    StepTime arrived_at;
+    Time expires_at;
   };
-  enum class Decision { kAdmitted, kRefused, kWaits };
+  enum class Admission { kAdmitted, kRefused, kMustWait };
 
-  bool AdmitSlowly(protocol::ClientRequest* request);
-  Decision Judge(protocol::ClientRequest* request, StepTime arrived);
+  bool AdmitSlowPath(protocol::ClientRequest* request);
+  Admission ValidateSession(protocol::ClientRequest* request, StepTime arrived_at);
   // Decides on a request whose session needs an index that this node has not applied.
-  Decision JudgeAhead(protocol::ClientRequest* request, Index need, StepTime arrived);
-  bool HasChanged() const;
-  void Wait(Waiting&& waiting);
-  Waiting TakeFirst();
-  Decision Refuse(protocol::ClientRequest* request, protocol::Error error);
+  Admission ValidateUnappliedIndex(protocol::ClientRequest* request, Index min_index,
+                                   StepTime arrived_at);
+  bool HasChangedSinceCheck() const;
+  void Enqueue(WaitingRequest&& waiting_request);
+  WaitingRequest Dequeue();
+  Admission Refuse(protocol::ClientRequest* request, protocol::Error error);
 
   const NodeView& node_;
-  ReplyPort& clients_;
+  ReplyPort& reply_port_;
   Freshness& freshness_;
-  std::deque<Waiting> waiting_;
-  size_t bytes_ = 0;
-  size_t polls_ = 0;  // the number of waiting long polls that have no `since`
+  std::deque<WaitingRequest> waiting_requests_;
+  size_t waiting_bytes_ = 0;
+  size_t polls_without_position_ = 0;  // the number of waiting long polls that have no `since`
   // The node's cluster id and applied index when the first waiting request was last checked.
-  ClusterId cluster_;
-  Index applied_;
+  ClusterId checked_cluster_;
+  Index checked_applied_index_;
   Time retry_at_ = Time::Never();  // when to ask the leader again for its commit index
 };
 

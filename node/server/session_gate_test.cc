@@ -19,7 +19,7 @@ namespace {
 class SecondIndex : public Queries {
  protected:
   int64_t Send(const NodeId& node, RequestBody body, uint64_t seen_index) {
-    const ClientRequest request{.from = {"c1", ++last_id_, /*in_session=*/true},
+    const ClientRequest request{.from = {"c1", ++last_id_, /*has_session=*/true},
                                 .body = std::move(body),
                                 .session = token_,
                                 .seen_index = Index(seen_index)};
@@ -34,34 +34,35 @@ class SecondIndex : public Queries {
 TEST_F(SecondIndex, FromTheFutureIsRefusedForReadsAndWrites) {
   for (const char* node : {"n1", "n2"}) {
     for (const RequestBody& body : {RequestBody(ReadRequest{"x"}), Put("2")}) {
-      ExpectError(Await(Send(node, body, token_.index + 1)), ErrorCode::kPreconditionFailed,
+      ExpectError(AwaitReply(Send(node, body, token_.index + 1)), ErrorCode::kPreconditionFailed,
                   Reason::kTokenFromFuture);
     }
   }
-  EXPECT_EQ(Position().index, token_.index);
+  EXPECT_EQ(CurrentPosition().index, token_.index);
 }
 
 TEST_F(SecondIndex, IsAwaitedByAFollowerThatIsBehind) {
-  StarveN2();
+  DropEntriesToN2();
   const uint64_t seen = Set("b", "1").index;
   const int64_t write = Send("n2", Put("2"), seen);
-  cluster_.Advance(500);
-  EXPECT_EQ(cluster_.Answer(write), nullptr);
-  cluster_.lose = nullptr;
-  EXPECT_GT(IndexOf(Await(write)), seen);
+  cluster_.AdvanceTime(500);
+  EXPECT_EQ(cluster_.FindReplyBody(write), nullptr);
+  cluster_.should_drop = nullptr;
+  EXPECT_GT(CommitIndexOf(AwaitReply(write)), seen);
 }
 
 TEST_F(SecondIndex, IsJudgedAlthoughAQuestionIsLost) {
-  cluster_.Advance(200);
-  cluster_.lose = Asks<ReadIndexRequest>;
+  cluster_.AdvanceTime(200);
+  cluster_.should_drop = IsPeerRequest<ReadIndexRequest>;
   const int64_t write = Send("n2", Put("2"), token_.index + 1);
-  cluster_.lose = nullptr;
-  ExpectError(Await(write, 2'000), ErrorCode::kPreconditionFailed, Reason::kTokenFromFuture);
+  cluster_.should_drop = nullptr;
+  ExpectError(AwaitReply(write, 2'000), ErrorCode::kPreconditionFailed, Reason::kTokenFromFuture);
 }
 
 TEST_F(SecondIndex, GetsNoVerdictFromALeaderThatIsCutOff) {
   cluster_.Partition({{"n1"}, {"n2", "n3"}});
-  EXPECT_EQ(AsError(Await(Send("n1", Put("2"), token_.index + 1))).code, ErrorCode::kUnavailable);
+  EXPECT_EQ(AsError(AwaitReply(Send("n1", Put("2"), token_.index + 1))).code,
+            ErrorCode::kUnavailable);
 }
 
 }  // namespace

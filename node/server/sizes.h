@@ -10,25 +10,25 @@
 
 namespace tidemark::server {
 
-// When writes fill the limits on open requests, other requests may still use 1/kOpenPerReserved of
-// each limit in addition.
-inline constexpr size_t kOpenPerReserved = 8;
+// When writes fill the limits on pending requests, other requests may still use
+// 1/kReservedShareDivisor of each limit in addition.
+inline constexpr size_t kReservedShareDivisor = 8;
 
-// Returns the memory, in bytes, that a request's strings and lists occupy while it is open.
-size_t HeldBytes(const protocol::ClientRequest& request);
-size_t HeldBytes(const protocol::Operation& operation);
-size_t HeldBytes(const protocol::Selection& selection);
+// Returns the memory, in bytes, that a request's strings and lists occupy while it is pending.
+size_t MemoryBytes(const protocol::ClientRequest& request);
+size_t MemoryBytes(const protocol::Operation& operation);
+size_t MemoryBytes(const protocol::KeySelection& selection);
 
 // Returns the bytes that a reply to a client or a peer occupies until it is sent.
-size_t AnswerBytes(const protocol::ReplyBody& body);
-size_t AnswerBytes(const protocol::ApplyResult& result);
-size_t AnswerBytes(const ReadServed& result);
-size_t AnswerBytes(const ReadRefused& result);
-size_t AnswerBytes(const ReadIndexReply& result);
-size_t AnswerBytes(const CatchUpReply& result);
-size_t AnswerBytes(const NotLeader& result);
-size_t AnswerBytes(const CannotAppend& result);
-size_t AnswerBytes(const TransferRefused& result);
+size_t ReplyBytes(const protocol::ReplyBody& body);
+size_t ReplyBytes(const protocol::ApplyResult& result);
+size_t ReplyBytes(const ReadAnswer& result);
+size_t ReplyBytes(const ReadRefusal& result);
+size_t ReplyBytes(const ReadIndexReply& result);
+size_t ReplyBytes(const CatchUpReply& result);
+size_t ReplyBytes(const NotLeader& result);
+size_t ReplyBytes(const CannotAppend& result);
+size_t ReplyBytes(const TransferRefused& result);
 
 }  // namespace tidemark::server
 

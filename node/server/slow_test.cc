@@ -28,21 +28,21 @@ class SlowCluster {
   Cluster* operator->() { return &cluster_; }
   void Set(Slowness slowness) {
     const Duration one_way = Duration::Millis(std::get<0>(slowness) / 2);
-    cluster_.route = [one_way](const PeerMessage&) { return std::vector{one_way}; };
+    cluster_.delays_for_message = [one_way](const PeerMessage&) { return std::vector{one_way}; };
     sync_ms_ = std::get<1>(slowness);
     Sync();
   }
   void Advance(int64_t ms) {
     constexpr int64_t kStep = 10;
     for (int64_t passed = 0; passed < ms; passed += kStep) {
-      cluster_.Advance(kStep);
+      cluster_.AdvanceTime(kStep);
       if (sync_ms_ > 0 && cluster_.now_ms() >= synced_at_ + sync_ms_) Sync();
     }
   }
   bool Writes(const NodeId& node) {
     const int64_t write = cluster_.Send(node, Put("1"));
-    while (cluster_.Answer(write) == nullptr) Advance(10);
-    return IndexOf(*cluster_.Answer(write)) != 0;
+    while (cluster_.FindReplyBody(write) == nullptr) Advance(10);
+    return CommitIndexOf(*cluster_.FindReplyBody(write)) != 0;
   }
   Term term() const { return cluster_.node(cluster_.leader()).raft().term(); }
 
@@ -52,9 +52,9 @@ class SlowCluster {
   void Sync() {
     synced_at_ = cluster_.now_ms();
     for (const char* node : kNodes) {
-      if (!cluster_.alive(node)) continue;
-      cluster_.Resume(node);
-      if (sync_ms_ > 0) cluster_.Hang(node);
+      if (!cluster_.is_alive(node)) continue;
+      cluster_.ResumeDisk(node);
+      if (sync_ms_ > 0) cluster_.HangDisk(node);
     }
   }
 
@@ -102,8 +102,8 @@ TEST(SlowIsNotDead, TheLeadershipIsHandedOver) {
     const NodeId successor = cluster->follower();
     const int64_t transfer = cluster->Send(cluster->leader(), TransferRequest{successor});
     cluster.Advance(10'000);
-    ASSERT_NE(cluster->Answer(transfer), nullptr);
-    EXPECT_TRUE(std::holds_alternative<TransferOk>(*cluster->Answer(transfer)));
+    ASSERT_NE(cluster->FindReplyBody(transfer), nullptr);
+    EXPECT_TRUE(std::holds_alternative<TransferOk>(*cluster->FindReplyBody(transfer)));
   });
 }
 
@@ -138,16 +138,18 @@ TEST(SlowIsNotDead, ADistantLearnerJoinsAndDelaysNoFailover) {
   Cluster cluster({});
   cluster.Write("n1", "x", "0");
   cluster.Join("n4");
-  for (const char* node : {"n1", "n2", "n3"}) cluster.Slow(node, "n4", Duration::Millis(500));
+  for (const char* node : {"n1", "n2", "n3"}) {
+    cluster.SlowDownLink(node, "n4", Duration::Millis(500));
+  }
   protocol::ChangeMember addition;
   addition.kind = protocol::ChangeMember::Kind::kAdd;
   addition.node = "n4";
   addition.role = MemberRole::kLearner;
   cluster.Ask("n1", WriteRequest{addition});
-  cluster.Advance(10'000);
+  cluster.AdvanceTime(10'000);
   EXPECT_NE(cluster.node("n1").raft().log().configuration()->Find("n4"), nullptr);
   cluster.Kill("n1");
-  cluster.Advance(510);
+  cluster.AdvanceTime(510);
   EXPECT_GT(cluster.node("n2").raft().term(), Term(1));
 }
 

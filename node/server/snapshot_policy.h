@@ -1,4 +1,4 @@
-// Decides the distance between snapshots, and how much of the log stays in memory, when both scale
+// Decides the log size between snapshots, and how much of the log stays in memory, when both scale
 // with the size of the state (Options::snapshot_state_percent; docs/internals/durability.md,
 // snapshots).
 #ifndef TIDEMARK_NODE_SERVER_SNAPSHOT_POLICY_H_
@@ -14,42 +14,42 @@
 
 namespace tidemark::server {
 
-class SnapshotPace {
+class SnapshotPolicy {
  public:
   // Records that a snapshot of approximately `state` is on disk.
-  void Taken(const kv::StateMachine& state);
-  // Records the disk's free space. Snapshots are taken more often while space is scarce, and after
-  // a full disk until the next snapshot.
-  void DiskHas(const NodeView& node, const FreeSpace& free_space);
-  // Returns whether disk space is scarce, and the disk has not recovered from being full.
-  bool nearly_full() const { return nearly_full_; }
+  void OnSnapshotTaken(const kv::StateMachine& state);
+  // Records the disk's free space. Snapshots are taken more often while space is low, and after a
+  // full disk until the next snapshot.
+  void OnFreeSpaceReport(const NodeView& node, const FreeSpaceReport& free_space);
+  // Returns whether disk space is low, and the disk has not recovered from being full.
+  bool is_disk_nearly_full() const { return is_disk_nearly_full_; }
   // Records that a snapshot is starting at the applied index.
-  void Begun(const NodeView& node);
+  void OnSnapshotStarted(const NodeView& node);
   // Checks whether the state has shrunk. Call it after entries were applied, and at deadline().
-  void Watch(const NodeView& node);
+  void DetectMassDeletion(const NodeView& node);
 
   // Returns after how many bytes of applied entries a snapshot is due. Zero means never.
-  uint64_t Distance(const NodeView& node) const;
+  uint64_t ThresholdBytes(const NodeView& node) const;
   // Returns the index up to which the log and the snapshots date from before the state shrank a
   // lot. A new snapshot should replace them.
-  Index outdated() const { return outdated_; }
-  raft::Retention RetentionOf(const NodeView& node) const;
-  Time deadline() const { return settled_at_; }
+  Index outdated_index() const { return outdated_index_; }
+  raft::LogRetention ComputeRetention(const NodeView& node) const;
+  Time deadline() const { return shrink_deadline_; }
 
  private:
-  uint64_t snapshot_size_ = 0;  // the state's size at the last snapshot; zeroed by a full disk
-  uint64_t peak_size_ = 0;      // the state's largest size since it last shrank a lot
+  uint64_t state_bytes_at_snapshot_ = 0;  // zeroed by a full disk
+  uint64_t peak_state_bytes_ = 0;         // the state's largest size since it last shrank a lot
   // While the state shrinks, a timer waits for the shrinking to stop. These fields hold the state's
   // size when the timer started, and the timer's deadline.
-  uint64_t low_size_ = 0;
-  Time settled_at_ = Time::Never();
-  Index outdated_;
+  uint64_t shrunk_state_bytes_ = 0;
+  Time shrink_deadline_ = Time::Never();
+  Index outdated_index_;
   // Entries up to this index are not kept for absent peers, because the disk has no space for them.
-  Index unaffordable_;
-  bool knows_space_ = false;
-  bool was_full_ = false;  // the disk was full, and no later snapshot has left free space
-  bool scarce_ = false;
-  bool nearly_full_ = false;
+  Index space_limited_index_;
+  bool has_space_report_ = false;
+  bool was_disk_full_ = false;  // the disk was full, and no later snapshot has left free space
+  bool is_low_on_space_ = false;
+  bool is_disk_nearly_full_ = false;
 };
 
 }  // namespace tidemark::server

@@ -37,9 +37,9 @@ class PacedSnapshots : public ::testing::Test {
   PacedSnapshots() : cluster_(Paced()) {
     Write(kKeys);
     for (const Index before = SnapshotAt("n1"); SnapshotAt("n1") == before;) Write(1);
-    cluster_.Advance(200);
+    cluster_.AdvanceTime(200);
     cluster_.on_send = [this](const PeerMessage& message) {
-      if (const auto* install = testing::In<raft::InstallSnapshot>(message)) {
+      if (const auto* install = testing::RaftMessageIn<raft::InstallSnapshot>(message)) {
         sent_.insert(install->chunk.snapshot.last_included.index);
       }
     };
@@ -67,7 +67,7 @@ class PacedSnapshots : public ::testing::Test {
   // n3 misses so much that it needs a snapshot.
   void LeaveBehind() {
     cluster_.Kill("n3");
-    cluster_.Advance(3'000);
+    cluster_.AdvanceTime(3'000);
     Write(60);
   }
 
@@ -91,14 +91,14 @@ TEST_F(PacedSnapshots, IntervalGrowsWithTheStateSize) {
 TEST_F(PacedSnapshots, LeaveTheLogOnDisk) {
   Write(50);
   ASSERT_GT(LogAt("n2").base().index, SnapshotAt("n2").Plus(40));
-  const Recovered recovered = cluster_.disk("n2").Recover();
+  const RecoveredState recovered = cluster_.disk("n2").Recover();
   EXPECT_LE(recovered.log_base.index, SnapshotAt("n2"));
   EXPECT_EQ(recovered.log_base.index.Plus(recovered.log.size()), LogAt("n2").last_index());
 }
 
 TEST_F(PacedSnapshots, AreNotSentAfterAShortAbsence) {
   cluster_.Kill("n3");
-  cluster_.Advance(3'000);
+  cluster_.AdvanceTime(3'000);
   Write(10);
   cluster_.Restart("n3");
   EXPECT_TRUE(CatchesUp("n3"));
@@ -108,7 +108,7 @@ TEST_F(PacedSnapshots, AreNotSentAfterAShortAbsence) {
 TEST_F(PacedSnapshots, AreTakenForAPeerOnlyWhenItIsBack) {
   const Index regular = SnapshotAt("n1");
   LeaveBehind();
-  cluster_.Advance(3'000);
+  cluster_.AdvanceTime(3'000);
   EXPECT_EQ(SnapshotAt("n1"), regular);
   EXPECT_LT(LogAt("n1").bytes(), 2 * kResident);
   cluster_.Restart("n3");
@@ -121,29 +121,29 @@ TEST_F(PacedSnapshots, AreTakenForAPeerOnlyWhenItIsBack) {
 // large state.
 TEST_F(PacedSnapshots, AreContinuedByTheLogHoweverLongThePeerLoads) {
   LeaveBehind();
-  cluster_.lose = [](const PeerMessage& message) {
-    const auto* install = testing::In<raft::InstallSnapshot>(message);
-    return install != nullptr && install->chunk.end() == install->chunk.snapshot.bytes;
+  cluster_.should_drop = [](const PeerMessage& message) {
+    const auto* install = testing::RaftMessageIn<raft::InstallSnapshot>(message);
+    return install != nullptr && install->chunk.end_offset() == install->chunk.snapshot.file_bytes;
   };
   cluster_.Restart("n3");
   for (int second = 0; second < 20; ++second) {
-    cluster_.Advance(1'000);
+    cluster_.AdvanceTime(1'000);
     Write(3);
   }
-  cluster_.lose = nullptr;
+  cluster_.should_drop = nullptr;
   EXPECT_TRUE(CatchesUp("n3"));
   EXPECT_EQ(sent_.size(), 1u);
 }
 
 TEST_F(PacedSnapshots, AreContinuedByTheLogFromTheirBeginning) {
   LeaveBehind();
-  cluster_.lose = [](const PeerMessage& message) {
-    return testing::In<raft::InstallSnapshot>(message) != nullptr;
+  cluster_.should_drop = [](const PeerMessage& message) {
+    return testing::RaftMessageIn<raft::InstallSnapshot>(message) != nullptr;
   };
   cluster_.Restart("n3");
   ASSERT_TRUE(cluster_.AdvanceUntil([&] { return SnapshotAt("n1") >= LogAt("n1").base().index; }));
   Write(30);
-  cluster_.lose = nullptr;
+  cluster_.should_drop = nullptr;
   EXPECT_TRUE(CatchesUp("n3"));
   EXPECT_EQ(sent_.size(), 1u);
 }
@@ -153,9 +153,9 @@ TEST_F(PacedSnapshots, AreNotFinishedIfTheLogHasGoneOnWithoutThePeer) {
   cluster_.Restart("n3");
   ASSERT_TRUE(cluster_.AdvanceUntil([&] { return !sent_.empty(); }));
   cluster_.Kill("n3");
-  cluster_.Advance(30'000);
+  cluster_.AdvanceTime(30'000);
   Write(30);
-  cluster_.Advance(200);
+  cluster_.AdvanceTime(200);
   sent_.clear();
   cluster_.Restart("n3");
   EXPECT_TRUE(CatchesUp("n3"));
@@ -164,7 +164,7 @@ TEST_F(PacedSnapshots, AreNotFinishedIfTheLogHasGoneOnWithoutThePeer) {
 
 TEST_F(PacedSnapshots, ReplaceTheWholeLogAfterMassDeletions) {
   DeleteMost();
-  cluster_.Advance(6'000);
+  cluster_.AdvanceTime(6'000);
   for (const char* node : {"n1", "n2", "n3"}) {
     EXPECT_EQ(SnapshotAt(node), LogAt(node).last_index()) << node;
     EXPECT_EQ(LogAt(node).bytes(), 0u) << node;
@@ -175,23 +175,23 @@ TEST_F(PacedSnapshots, ReplaceTheWholeLogAfterMassDeletions) {
 TEST_F(PacedSnapshots, AreNotTakenOfAQuietStateThatHasNotShrunk) {
   const Index regular = SnapshotAt("n1");
   Write(50);
-  cluster_.Advance(60'000);
+  cluster_.AdvanceTime(60'000);
   EXPECT_EQ(SnapshotAt("n1"), regular);
 }
 
 TEST_F(PacedSnapshots, ComeEarlyWhenRoomIsScarce) {
   const Index regular = SnapshotAt("n2");
   Write(50);
-  cluster_.DeliverTogether("n2", {FreeSpace{.bytes = 1'000'000, .scarce = true}});
-  cluster_.Advance(200);
+  cluster_.DeliverTogether("n2", {FreeSpaceReport{.bytes = 1'000'000, .is_low_on_space = true}});
+  cluster_.AdvanceTime(200);
   EXPECT_GT(SnapshotAt("n2"), regular);
 }
 
 TEST_F(PacedSnapshots, ComeEarlyWhenTheDiskWasFull) {
   const Index regular = SnapshotAt("n2");
   Write(50);
-  cluster_.DeliverTogether("n2", {FreeSpace{0, 0, /*full=*/true}});
-  cluster_.Advance(200);
+  cluster_.DeliverTogether("n2", {FreeSpaceReport{0, 0, /*is_full=*/true}});
+  cluster_.AdvanceTime(200);
   EXPECT_GT(SnapshotAt("n2"), regular);
 }
 
@@ -218,11 +218,11 @@ TEST(AppendsToALongList, CopyItAsAtTheLeaderAfterASnapshotWasInstalled) {
   cluster.Write("n1", "x", "0");
   cluster.Partition({{"n1", "n2"}, {"n3"}});
   for (const char* key : {"a", "b", "c"}) cluster.Write("n1", key, std::string(40'000, '1'));
-  cluster.Advance(1'000);
+  cluster.AdvanceTime(1'000);
   ASSERT_GT(cluster.node("n1").raft().log().base().index,
             cluster.node("n3").raft().log().last_index());
   cluster.Heal();
-  cluster.Advance(1'000);
+  cluster.AdvanceTime(1'000);
   const protocol::Txn append{{{protocol::TxnOp::Kind::kAppend, "1", std::string(1'100, '1')}}};
   for (int i = 0; i < 8; ++i) {
     cluster.Ask("n3", WriteRequest{append});
@@ -237,7 +237,9 @@ TEST(EntriesForAnAbsentPeer, AreBoundedIfTheDiskHasThemToo) {
     // The percentage stands in for a large state.
     const Options options{.raft = {.log_on_disk = log_on_disk},
                           .snapshot_state_percent = 100'000'000};
-    return SnapshotPace().RetentionOf(NodeView(&options, &n1.raft(), &n1.machine())).absent_bytes >>
+    return SnapshotPolicy()
+               .ComputeRetention(NodeView(&options, &n1.raft(), &n1.machine()))
+               .absent_peer_bytes >>
            20;
   };
   EXPECT_EQ(kept_mib(/*log_on_disk=*/true), 32u);

@@ -12,134 +12,141 @@ namespace {
 // longest that a snapshot delays requests.
 constexpr size_t kSliceBytes = size_t{64} << 10;
 // How long to wait before the state is copied again after the disk was full.
-constexpr Duration kAfterFailure = Duration::Millis(1'000);
+constexpr Duration kRetryDelay = Duration::Millis(1'000);
 // Copying this many bytes takes as long as replaying one byte of ordinary entries.
-constexpr uint64_t kCopiedPerReplayed = 16;
+constexpr uint64_t kCopiedBytesPerReplayedByte = 16;
 
 }  // namespace
 
-void SnapshotTaker::Worked(size_t bytes, uint64_t work) {
+void SnapshotTaker::AddCommandWork(size_t bytes, uint64_t work_bytes) {
   if (!node_.options().snapshot_state_percent) return;
-  applied_bytes_ += std::max<uint64_t>(work / kCopiedPerReplayed, bytes) - bytes;
-  replay_.Applied(node_, bytes);
+  bytes_since_snapshot_ +=
+      std::max<uint64_t>(work_bytes / kCopiedBytesPerReplayedByte, bytes) - bytes;
+  replay_estimate_.OnCommandApplied(node_, bytes);
 }
 
-void SnapshotTaker::AppliedAtStart(Time now, uint64_t bytes) {
-  applied_bytes_ += bytes;
-  if (bytes > 0 && node_.options().snapshot_state_percent)
-    replay_.AppliedAtStart(node_, now, bytes);
+void SnapshotTaker::OnReplayedAtStart(Time now, uint64_t bytes) {
+  bytes_since_snapshot_ += bytes;
+  if (bytes > 0 && node_.options().snapshot_state_percent) {
+    replay_estimate_.OnReplayedAtStart(node_, now, bytes);
+  }
 }
 
-void SnapshotTaker::Replaced() {
-  pace_.Taken(node_.state());
-  failed_ = false;
+void SnapshotTaker::OnSnapshotInstalled() {
+  policy_.OnSnapshotTaken(node_.state());
+  last_snapshot_failed_ = false;
 }
 
-void SnapshotTaker::DiskHas(const FreeSpace& free_space) {
-  disk_full_ = free_space.full;
-  met_full_disk_ |= free_space.full;
-  pace_.DiskHas(node_, free_space);
+void SnapshotTaker::OnFreeSpaceReport(const FreeSpaceReport& free_space) {
+  is_disk_full_ = free_space.is_full;
+  was_disk_full_ |= free_space.is_full;
+  policy_.OnFreeSpaceReport(node_, free_space);
 }
 
-bool SnapshotTaker::failed_with_free_space() const { return failed_ && !met_full_disk_; }
+bool SnapshotTaker::failed_with_free_space() const {
+  return last_snapshot_failed_ && !was_disk_full_;
+}
 
-bool SnapshotTaker::needs_space() const {
-  if (!pace_.nearly_full()) return false;
-  const uint64_t distance = pace_.Distance(node_);
-  return distance > 0 && applied_bytes_ >= distance;
+bool SnapshotTaker::needs_disk_priority() const {
+  if (!policy_.is_disk_nearly_full()) return false;
+  const uint64_t threshold_bytes = policy_.ThresholdBytes(node_);
+  return threshold_bytes > 0 && bytes_since_snapshot_ >= threshold_bytes;
 }
 
 Time SnapshotTaker::deadline() const {
-  const bool retries = not_before_ > node_.now() && needs_space();
-  const Time idle_at = replay_.DueAt(node_);
-  return std::min({pace_.deadline(), retries ? not_before_ : Time::Never(),
-                   idle_at > node_.now() ? idle_at : Time::Never()});
+  const bool is_retry_pending = retry_at_ > node_.now() && needs_disk_priority();
+  const Time replay_due_at = replay_estimate_.SnapshotDueAt(node_);
+  return std::min({policy_.deadline(), is_retry_pending ? retry_at_ : Time::Never(),
+                   replay_due_at > node_.now() ? replay_due_at : Time::Never()});
 }
 
-void SnapshotTaker::Damaged() {
-  if (std::exchange(damaged_, true)) return;
-  events_.Report(OwnSnapshotDamaged{node_.raft().snapshot_index()});
+void SnapshotTaker::OnSnapshotDamaged() {
+  if (std::exchange(is_snapshot_damaged_, true)) return;
+  event_port_.Report(OwnSnapshotDamaged{node_.raft().snapshot_index()});
 }
 
-bool SnapshotTaker::Due(Index wanted) const {
-  const uint64_t limit = pace_.Distance(node_);
+bool SnapshotTaker::IsSnapshotDue(Index backup_index) const {
+  const uint64_t threshold_bytes = policy_.ThresholdBytes(node_);
   const raft::Raft& raft = node_.raft();
-  const bool asked = wanted || raft.wanted_snapshot() || pace_.outdated() > raft.snapshot_index();
-  const bool needed = damaged_ || asked || (limit > 0 && applied_bytes_ >= limit) ||
-                      replay_.DueAt(node_) <= node_.now();
-  return needed && !taking_ && node_.now() >= not_before_ && !node_.raft().quarantined() &&
-         node_.has_keys();
+  const bool is_requested = backup_index || raft.required_snapshot_index() ||
+                            policy_.outdated_index() > raft.snapshot_index();
+  const bool is_needed = is_snapshot_damaged_ || is_requested ||
+                         (threshold_bytes > 0 && bytes_since_snapshot_ >= threshold_bytes) ||
+                         replay_estimate_.SnapshotDueAt(node_) <= node_.now();
+  return is_needed && !snapshot_in_progress_ && node_.now() >= retry_at_ &&
+         !node_.raft().is_quarantined() && node_.has_keys();
 }
 
-void SnapshotTaker::Advanced(kv::StateMachine* state, Index wanted) {
-  pace_.Watch(node_);
-  if (!Due(wanted)) return;
-  TM_ASSERT(!copying_);
+void SnapshotTaker::MaybeBeginSnapshot(kv::StateMachine* state, Index backup_index) {
+  policy_.DetectMassDeletion(node_);
+  if (!IsSnapshotDue(backup_index)) return;
+  TM_ASSERT(!is_copying_);
   const raft::Log& log = node_.log();
-  const Index applied = node_.applied();
-  const raft::Configuration* configuration = log.ConfigurationAt(applied);
+  const Index applied_index = node_.applied_index();
+  const raft::Configuration* configuration = log.ConfigurationAt(applied_index);
   // The log of a faulty peer may lack a configuration. Such a log is not compacted.
   if (configuration == nullptr) return;
-  taking_ = raft::Snapshot{.last_included = {log.TermAt(applied), applied},
-                           .configuration = *configuration};
-  taking_bytes_ = applied_bytes_;
-  met_full_disk_ = disk_full_;
-  pace_.Begun(node_);
-  replay_.Reset();
-  state->BeginCopy();
-  copying_ = first_ = slice_due_ = true;
+  snapshot_in_progress_ = raft::Snapshot{
+      .last_included = {log.TermAt(applied_index), applied_index}, .configuration = *configuration};
+  bytes_at_snapshot_start_ = bytes_since_snapshot_;
+  was_disk_full_ = is_disk_full_;
+  policy_.OnSnapshotStarted(node_);
+  replay_estimate_.Reset();
+  state->BeginSnapshot();
+  is_copying_ = is_first_slice_ = is_slice_due_ = true;
 }
 
-std::optional<StateSlice> SnapshotTaker::NextSlice(kv::StateMachine* state) {
-  if (abandoned_) {
-    abandoned_ = false;
-    return StateSlice{.abandoned = true};
+std::optional<SnapshotSlice> SnapshotTaker::NextSlice(kv::StateMachine* state) {
+  if (must_report_abandoned_) {
+    must_report_abandoned_ = false;
+    return SnapshotSlice{.is_abandoned = true};
   }
-  if (!slice_due_) return std::nullopt;
-  slice_due_ = false;
-  TM_ASSERT(taking_);
-  TM_ASSERT(copying_);
-  StateSlice slice{.snapshot = *taking_, .first = std::exchange(first_, false)};
-  copying_ = state->NextParts(kSliceBytes, &slice.parts);
-  TM_ASSERT(!copying_ || !slice.parts.empty());
-  slice.last = !copying_;
+  if (!is_slice_due_) return std::nullopt;
+  is_slice_due_ = false;
+  TM_ASSERT(snapshot_in_progress_);
+  TM_ASSERT(is_copying_);
+  SnapshotSlice slice{.snapshot = *snapshot_in_progress_,
+                      .is_first = std::exchange(is_first_slice_, false)};
+  is_copying_ = state->NextSnapshotParts(kSliceBytes, &slice.parts);
+  TM_ASSERT(!is_copying_ || !slice.parts.empty());
+  slice.is_last = !is_copying_;
   return slice;
 }
 
-bool SnapshotTaker::Written(const std::optional<raft::Snapshot>& snapshot) {
+bool SnapshotTaker::OnSnapshotWritten(const std::optional<raft::Snapshot>& snapshot) {
   // The disk replies in order, so while abandoned snapshots are unanswered, this result belongs to
   // one of them.
-  if (unanswered_ > 0) {
-    --unanswered_;
+  if (pending_abandoned_count_ > 0) {
+    --pending_abandoned_count_;
     return false;
   }
-  if (!taking_ || copying_) return false;
-  taking_.reset();
-  failed_ = !snapshot;
+  if (!snapshot_in_progress_ || is_copying_) return false;
+  snapshot_in_progress_.reset();
+  last_snapshot_failed_ = !snapshot;
   if (!snapshot) {
-    not_before_ = node_.now() + kAfterFailure;
-    events_.Report(SnapshotNotWritten{});
+    retry_at_ = node_.now() + kRetryDelay;
+    event_port_.Report(SnapshotNotWritten{});
     return false;
   }
-  TM_ASSERT(applied_bytes_ >= taking_bytes_);
-  applied_bytes_ -= taking_bytes_;
-  damaged_ = false;
-  pace_.Taken(node_.state());
+  TM_ASSERT(bytes_since_snapshot_ >= bytes_at_snapshot_start_);
+  bytes_since_snapshot_ -= bytes_at_snapshot_start_;
+  is_snapshot_damaged_ = false;
+  policy_.OnSnapshotTaken(node_.state());
   return true;
 }
 
-void SnapshotTaker::Abandon(kv::StateMachine* state) {
-  applied_bytes_ = 0;
-  replay_.Reset();
-  if (!taking_) return;
-  if (copying_) {
-    state->AbandonCopy();
+void SnapshotTaker::AbandonSnapshot(kv::StateMachine* state) {
+  bytes_since_snapshot_ = 0;
+  replay_estimate_.Reset();
+  if (!snapshot_in_progress_) return;
+  if (is_copying_) {
+    state->AbandonSnapshot();
   } else {
-    ++unanswered_;
+    ++pending_abandoned_count_;
   }
-  abandoned_ = true;
-  taking_.reset();
-  copying_ = slice_due_ = first_ = false;
+  must_report_abandoned_ = true;
+  snapshot_in_progress_.reset();
+  is_copying_ = is_slice_due_ = is_first_slice_ = false;
 }
 
 }  // namespace tidemark::server

@@ -32,14 +32,14 @@ namespace {
 
 using testing::AsError;
 using testing::Cluster;
+using testing::CommitIndexOf;
 using testing::FateIn;
-using testing::FateOf;
-using testing::Follower;
+using testing::FateRequestFor;
 using testing::Get;
-using testing::GetOwn;
-using testing::IndexOf;
 using testing::Put;
-using testing::PutOnce;
+using testing::PutWithId;
+using testing::RywGet;
+using testing::ServedByFollowerIn;
 using testing::ValueOf;
 
 // With these limits, a few dozen writes cause a snapshot, after which the log is truncated.
@@ -56,7 +56,7 @@ class Snapshots : public ::testing::Test {
  protected:
   Snapshots() : cluster_(Small()) {
     cluster_.Write("n1", "x", "0");
-    cluster_.Advance(200);
+    cluster_.AdvanceTime(200);
   }
 
   // Sends `count` writes to n1, each for another key. The other nodes may not have them yet.
@@ -68,12 +68,12 @@ class Snapshots : public ::testing::Test {
   }
   void Fill(int count = 100) {
     Write(count);
-    cluster_.Advance(200);
+    cluster_.AdvanceTime(200);
   }
   Index FirstOf(const char* node) const { return cluster_.node(node).raft().log().first_index(); }
   void ExpectEqualStates() {
     for (const char* node : {"n2", "n3"}) {
-      EXPECT_EQ(cluster_.node(node).applied(), cluster_.node("n1").applied()) << node;
+      EXPECT_EQ(cluster_.node(node).applied_index(), cluster_.node("n1").applied_index()) << node;
       EXPECT_EQ(cluster_.node(node).machine().Hash(), cluster_.node("n1").machine().Hash()) << node;
     }
   }
@@ -100,10 +100,11 @@ TEST_F(Snapshots, RestoreTheStateAtRestart) {
   for (const char* node : {"n1", "n2", "n3"}) cluster_.Kill(node);
   for (const char* node : {"n1", "n2", "n3"}) cluster_.Restart(node);
   for (const char* node : {"n1", "n2", "n3"}) {
-    EXPECT_EQ(cluster_.node(node).applied(), cluster_.disk(node).snapshot()->last_included.index);
+    EXPECT_EQ(cluster_.node(node).applied_index(),
+              cluster_.disk(node).snapshot()->last_included.index);
   }
   EXPECT_EQ(ValueOf(cluster_.Read("n2", "x")), "0");
-  cluster_.Advance(200);
+  cluster_.AdvanceTime(200);
   ExpectEqualStates();
   EXPECT_NE(cluster_.node("n2").machine().Hash(), 0u);
   // A leader's no-op changes the history, so only the keys can be compared with the earlier state.
@@ -113,15 +114,15 @@ TEST_F(Snapshots, RestoreTheStateAtRestart) {
 
 // The hash of n3's earlier state must not be used for the new one.
 TEST_F(Snapshots, InstallDiscardsEarlierStateHashes) {
-  cluster_.lose = [](const PeerMessage& message) {
+  cluster_.should_drop = [](const PeerMessage& message) {
     return std::holds_alternative<StateHash>(message.body);
   };
   cluster_.Partition({{"n1", "n2"}, {"n3"}});
-  const Index before = cluster_.node("n3").applied();
+  const Index before = cluster_.node("n3").applied_index();
   Fill();
   cluster_.Heal();
   ASSERT_TRUE(cluster_.AdvanceUntil(
-      [&] { return cluster_.node("n3").applied() == cluster_.node("n1").applied(); }));
+      [&] { return cluster_.node("n3").applied_index() == cluster_.node("n1").applied_index(); }));
   ASSERT_GT(FirstOf("n3"), before);
   int64_t output = 0;
   cluster_.on_send = [&](const PeerMessage& message) {
@@ -139,9 +140,9 @@ TEST_F(Snapshots, CatchUpALaggingFollower) {
   Fill();
   ASSERT_GT(FirstOf("n1"), Index(20));
   cluster_.Restart("n3");
-  ASSERT_LT(cluster_.node("n3").applied(), FirstOf("n1"));
+  ASSERT_LT(cluster_.node("n3").applied_index(), FirstOf("n1"));
   EXPECT_TRUE(cluster_.AdvanceUntil(
-      [&] { return cluster_.node("n3").applied() == cluster_.node("n1").applied(); }));
+      [&] { return cluster_.node("n3").applied_index() == cluster_.node("n1").applied_index(); }));
   ExpectEqualStates();
   // From then on it gets entries again.
   Fill(3);
@@ -169,7 +170,7 @@ class SnapshotsForOneFarAway : public ::testing::Test {
     cluster_.Kill("n3");
     for (int i = 0; i < 640; ++i) Write();
     cluster_.Restart("n3");
-    for (const char* near : {"n1", "n2"}) cluster_.Slow(near, "n3", Duration::Millis(999));
+    for (const char* near : {"n1", "n2"}) cluster_.SlowDownLink(near, "n3", Duration::Millis(999));
   }
 
   // Writes a value of 76 bytes to one of 160 keys.
@@ -178,16 +179,17 @@ class SnapshotsForOneFarAway : public ::testing::Test {
     cluster_.Send("n1", WriteRequest{protocol::Write{key, absl::StrCat(1'000'000 + written_) +
                                                               std::string(69, '0')},
                                      {}});
-    cluster_.Advance(2);
+    cluster_.AdvanceTime(2);
   }
   uint64_t Lacking() const {
-    return cluster_.node("n1").applied().value() - cluster_.node("n3").applied().value();
+    return cluster_.node("n1").applied_index().value() -
+           cluster_.node("n3").applied_index().value();
   }
   // Writes some 100 bytes every 55 ms.
   void Run(int seconds) {
     for (int i = 0; i < seconds * 18; ++i) {
       Write();
-      cluster_.Advance(53);
+      cluster_.AdvanceTime(53);
     }
   }
 
@@ -207,10 +209,10 @@ TEST_F(SnapshotsForOneFarAway, ArriveThoughNewerOnesAreTaken) {
 // Its disk hangs in the middle of a snapshot.
 TEST_F(SnapshotsForOneFarAway, StalledReceiverDoesNotBlockCompaction) {
   Run(6);
-  cluster_.Hang("n3");
+  cluster_.HangDisk("n3");
   Run(60);
   EXPECT_LT(cluster_.node("n1").raft().log().bytes(), 60u << 10);
-  cluster_.Resume("n3");
+  cluster_.ResumeDisk("n3");
   Run(100);
   EXPECT_LE(Lacking(), 3u * 18u);
 }
@@ -218,9 +220,9 @@ TEST_F(SnapshotsForOneFarAway, StalledReceiverDoesNotBlockCompaction) {
 TEST_F(Snapshots, CatchUpAWipedNode) {
   Fill();
   cluster_.Restart("n3", /*wipe=*/true);
-  cluster_.Advance(300);
+  cluster_.AdvanceTime(300);
   ExpectEqualStates();
-  EXPECT_TRUE(cluster_.node("n3").raft().unlisted());
+  EXPECT_TRUE(cluster_.node("n3").raft().is_unlisted());
 }
 
 // A read waits at a follower for an entry that the snapshot contains. No entry follows that could
@@ -233,27 +235,27 @@ TEST_F(Snapshots, InstallWakesWaitingReads) {
   cluster_.Restart("n3");
   const int64_t read =
       cluster_.Send("n3", RywReadRequest{"x", held, true, Duration::Millis(5'000)});
-  ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.node("n3").applied() >= held; }));
-  ASSERT_EQ(cluster_.node("n3").applied(), held);
-  ASSERT_NE(cluster_.Answer(read), nullptr);
-  EXPECT_EQ(ValueOf(*cluster_.Answer(read)), "7");
-  EXPECT_NE(Follower(*cluster_.Answer(read)), nullptr) << "it was there in time";
+  ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.node("n3").applied_index() >= held; }));
+  ASSERT_EQ(cluster_.node("n3").applied_index(), held);
+  ASSERT_NE(cluster_.FindReplyBody(read), nullptr);
+  EXPECT_EQ(ValueOf(*cluster_.FindReplyBody(read)), "7");
+  EXPECT_NE(ServedByFollowerIn(*cluster_.FindReplyBody(read)), nullptr) << "it was there in time";
 }
 
 TEST_F(Snapshots, IncludeTheOutcomesOfClientWrites) {
-  const testing::Client client = testing::OpenAt(&cluster_, "n1");
-  const uint64_t index = IndexOf(cluster_.Ask("n1", PutOnce("1", client.Id(1, 1))));
+  const testing::RegisteredClient client = testing::RegisterClientAt(&cluster_, "n1");
+  const uint64_t index = CommitIndexOf(cluster_.Ask("n1", PutWithId("1", client.Id(1, 1))));
   cluster_.Ask("n1", Put("2"));
   cluster_.Kill("n3");
   Fill();
   for (const char* node : {"n1", "n2"}) cluster_.Kill(node);
   for (const char* node : {"n1", "n2", "n3"}) cluster_.Restart(node);
-  EXPECT_EQ(IndexOf(cluster_.Ask("n3", PutOnce("1", client.Id(1, 1)))), index);
+  EXPECT_EQ(CommitIndexOf(cluster_.Ask("n3", PutWithId("1", client.Id(1, 1)))), index);
   EXPECT_EQ(ValueOf(cluster_.Ask("n2", Get())), "2") << "the second copy was not executed";
-  EXPECT_EQ(FateIn(cluster_.Ask("n3", FateOf(client.Name(1)))).kind,
-            protocol::Fated::Kind::kCommitted);
-  EXPECT_EQ(FateIn(cluster_.Ask("n3", FateOf(client.Name(2)))).kind,
-            protocol::Fated::Kind::kCancelled);
+  EXPECT_EQ(FateIn(cluster_.Ask("n3", FateRequestFor(client.Name(1)))).kind,
+            protocol::WriteFate::Kind::kCommitted);
+  EXPECT_EQ(FateIn(cluster_.Ask("n3", FateRequestFor(client.Name(2)))).kind,
+            protocol::WriteFate::Kind::kCancelled);
 }
 
 TEST_F(Snapshots, HoldTheHistoryThatSessionsAreJudgedBy) {
@@ -265,10 +267,10 @@ TEST_F(Snapshots, HoldTheHistoryThatSessionsAreJudgedBy) {
   for (const char* node : {"n1", "n2"}) cluster_.Kill(node);
   for (const char* node : {"n1", "n2", "n3"}) cluster_.Restart(node);
   cluster_.Write("n1", "y", "1");
-  cluster_.Advance(500);
+  cluster_.AdvanceTime(500);
   for (const char* node : {"n1", "n2", "n3"}) {
-    EXPECT_EQ(ValueOf(cluster_.AskInSession(node, GetOwn(), early.session).body), "1") << node;
-    EXPECT_EQ(AsError(cluster_.AskInSession(node, GetOwn(), forged).body).reason,
+    EXPECT_EQ(ValueOf(cluster_.AskInSession(node, RywGet(), early.session).body), "1") << node;
+    EXPECT_EQ(AsError(cluster_.AskInSession(node, RywGet(), forged).body).reason,
               Reason::kTokenLostHistory)
         << node;
   }
@@ -276,11 +278,11 @@ TEST_F(Snapshots, HoldTheHistoryThatSessionsAreJudgedBy) {
 
 // Writes between two slices must not be in the snapshot.
 TEST_F(Snapshots, ArePointInTime) {
-  cluster_.disk("n2").slow = true;
+  cluster_.disk("n2").delays_slice_acks = true;
   Write(100, /*value_bytes=*/10'000);
   ASSERT_TRUE(cluster_.disk("n2").snapshot());
   cluster_.Restart("n2");
-  cluster_.Advance(1'000);
+  cluster_.AdvanceTime(1'000);
   ExpectEqualStates();
 }
 
@@ -289,13 +291,13 @@ TEST_F(Snapshots, CatchUpSurvivesALeaderCrash) {
   Fill(200);
   cluster_.Restart("n3");
   // The leader fails after it has sent some chunks.
-  cluster_.Advance(4);
+  cluster_.AdvanceTime(4);
   const std::string leader = cluster_.leader();
   cluster_.Kill(leader);
-  EXPECT_TRUE(
-      cluster_.AdvanceUntil([&] { return cluster_.node("n3").applied() >= Index(written_); }));
+  EXPECT_TRUE(cluster_.AdvanceUntil(
+      [&] { return cluster_.node("n3").applied_index() >= Index(written_); }));
   cluster_.Restart(leader);
-  cluster_.Advance(2'000);
+  cluster_.AdvanceTime(2'000);
   ExpectEqualStates();
 }
 
@@ -310,24 +312,24 @@ TEST(SnapshotTakerTest, IgnoresRepliesAboutAnAbandonedSnapshot) {
   options.snapshot_log_bytes = 1;
   kv::StateMachine state;
   NodeView node(&options, &cluster.node("n1").raft(), &state);
-  node.set_applied(cluster.node("n1").applied());
+  node.set_applied_index(cluster.node("n1").applied_index());
   Output out;
   EventPort events(&out);
   SnapshotTaker taker(&node, &events);
   const auto take = [&] {
-    taker.Applied(1);
-    taker.Advanced(&state, /*wanted=*/Index());
-    std::optional<StateSlice> slice = taker.NextSlice(&state);
-    EXPECT_TRUE(slice && slice->last);
+    taker.OnEntryApplied(1);
+    taker.MaybeBeginSnapshot(&state, /*backup_index=*/Index());
+    std::optional<SnapshotSlice> slice = taker.NextSlice(&state);
+    EXPECT_TRUE(slice && slice->is_last);
     return slice ? slice->snapshot : raft::Snapshot();
   };
   take();
-  taker.Abandon(&state);
-  EXPECT_TRUE(taker.NextSlice(&state)->abandoned);
+  taker.AbandonSnapshot(&state);
+  EXPECT_TRUE(taker.NextSlice(&state)->is_abandoned);
   const raft::Snapshot next = take();
-  EXPECT_FALSE(taker.Written(std::nullopt));
+  EXPECT_FALSE(taker.OnSnapshotWritten(std::nullopt));
   EXPECT_TRUE(out.events.empty());
-  EXPECT_TRUE(taker.Written(next));
+  EXPECT_TRUE(taker.OnSnapshotWritten(next));
 }
 
 }  // namespace

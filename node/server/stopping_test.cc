@@ -29,12 +29,12 @@ class StoppingNode : public ::testing::Test {
   // Returns the error that it answers at once.
   Error ErrorOf(RequestBody body) {
     const int64_t request = cluster_.Send("n1", std::move(body));
-    cluster_.Advance(10);
-    EXPECT_EQ(cluster_.Answer(request), nullptr);
+    cluster_.AdvanceTime(10);
+    EXPECT_EQ(cluster_.FindReplyBody(request), nullptr);
     std::vector<Input> inputs;
-    inputs.emplace_back(Stopping{});
+    inputs.emplace_back(NodeStopping{});
     cluster_.DeliverTogether("n1", std::move(inputs));
-    const ReplyBody* const answer = cluster_.Answer(request);
+    const ReplyBody* const answer = cluster_.FindReplyBody(request);
     if (answer == nullptr || !std::holds_alternative<Error>(*answer)) return {};
     return std::get<Error>(*answer);
   }

@@ -15,35 +15,35 @@ class StoreView {
  public:
   explicit StoreView(const kv::Keyspace* keyspace) : keyspace_(keyspace) {}
 
-  // Returns the state after the entry at applied().
+  // Returns the state after the entry at applied_index().
   const kv::Keyspace& keyspace() const { return *keyspace_; }
-  Index applied() const { return applied_; }
+  Index applied_index() const { return applied_index_; }
   Time now() const { return now_; }
   // Returns whether keys have versions, which scans, change polls and staleness bounds require.
   bool has_versions() const { return keyspace_->has_versions(); }
   // False while a node has dropped its keys to load a snapshot. The rest of keyspace() stays valid.
-  bool has_keys() const { return !least_need_; }
+  bool has_keys() const { return !min_readable_index_; }
   // No read may be served until this index is applied. The index is normally zero. If the node has
   // dropped its keys to load a snapshot, it is the snapshot's last index.
-  Index least_need() const { return least_need_; }
+  Index min_readable_index() const { return min_readable_index_; }
 
   // The token for a client that has seen everything applied here; nullopt if nothing is applied
   // yet.
-  std::optional<protocol::Session> session() const {
+  std::optional<protocol::Session> session_token() const {
     if (keyspace_->history().empty()) return std::nullopt;
-    return keyspace_->history().At(applied_.value());
+    return keyspace_->history().TokenAt(applied_index_.value());
   }
 
   void set_now(Time now) { now_ = now; }
-  void set_applied(Index applied) { applied_ = applied; }
-  void set_least_need(Index index) { least_need_ = index; }
+  void set_applied_index(Index index) { applied_index_ = index; }
+  void set_min_readable_index(Index index) { min_readable_index_ = index; }
   // `keyspace` must stay valid until it is replaced.
   void set_keyspace(const kv::Keyspace* keyspace) { keyspace_ = keyspace; }
 
  private:
   const kv::Keyspace* keyspace_;
-  Index applied_;
-  Index least_need_;
+  Index applied_index_;
+  Index min_readable_index_;
   Time now_;
 };
 

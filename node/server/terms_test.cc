@@ -20,7 +20,7 @@ class EmptiedFounder : public ::testing::Test {
  protected:
   EmptiedFounder() : cluster_({}) {
     EXPECT_TRUE(Written(cluster_.Write("n1", "x", "0")));
-    cluster_.Advance(300);
+    cluster_.AdvanceTime(300);
   }
   // Empties n1 and cuts it off. It tries to bootstrap at each of three starts, in vain.
   void StartThreeTimesCutOff() {
@@ -28,7 +28,7 @@ class EmptiedFounder : public ::testing::Test {
     cluster_.Restart("n1", /*wipe=*/true);
     for (int i = 0; i < 5; ++i) {
       cluster_.Send("n1", WriteRequest{protocol::Write{"x", "1"}});
-      cluster_.Advance(500);
+      cluster_.AdvanceTime(500);
       cluster_.Restart("n1");
     }
   }
@@ -46,18 +46,18 @@ TEST_F(EmptiedFounder, CatchesUpAgain) {
   ASSERT_TRUE(cluster_.AdvanceUntil(
       [&] { return Raft("n1").commit_index() == Raft("n2").commit_index(); }, 5'000));
   EXPECT_NE(Raft("n1").self(), before) << "it may vote again where it has voted";
-  EXPECT_TRUE(Raft("n1").unlisted());
+  EXPECT_TRUE(Raft("n1").is_unlisted());
   EXPECT_TRUE(Written(cluster_.Write("n1", "x", "3")));
 }
 
 TEST_F(EmptiedFounder, KeepsItsNewIncarnationAfterARestart) {
   StartThreeTimesCutOff();
   cluster_.Heal();
-  cluster_.Advance(2'000);
+  cluster_.AdvanceTime(2'000);
   const Member anew = Raft("n1").self();
   cluster_.Restart("n1");
   EXPECT_EQ(Raft("n1").self(), anew);
-  cluster_.Advance(2'000);
+  cluster_.AdvanceTime(2'000);
   EXPECT_EQ(Raft("n1").self(), anew);
   EXPECT_EQ(Raft("n1").commit_index(), Raft("n2").commit_index());
 }
@@ -68,7 +68,7 @@ TEST_F(EmptiedFounder, DeposesNobody) {
   const Term term = Raft("n2").term();
   const NodeId leader = Raft("n2").leader();
   cluster_.Heal();
-  cluster_.Advance(3'000);
+  cluster_.AdvanceTime(3'000);
   EXPECT_EQ(Raft("n2").term(), term);
   EXPECT_EQ(Raft("n2").leader(), leader);
 }

@@ -20,10 +20,11 @@ class TimeoutCause : public Queries {
 
   explicit TimeoutCause(Options options = {}, int64_t timeout_ms = 800)
       : Queries({.options = OnANetwork(std::move(options), timeout_ms)}) {
-    cluster_.lose = [this](const PeerMessage& message) {
-      if (std::holds_alternative<PeerRequest>(message.body))
-        return Asks<ForwardRead>(message) ? loses_forwarded_reads_ : loses_questions_;
-      const auto* const append = In<raft::AppendEntries>(message);
+    cluster_.should_drop = [this](const PeerMessage& message) {
+      if (std::holds_alternative<PeerRequest>(message.body)) {
+        return IsPeerRequest<ForwardRead>(message) ? loses_forwarded_reads_ : loses_questions_;
+      }
+      const auto* const append = RaftMessageIn<raft::AppendEntries>(message);
       return starves_n2_ && message.header.to.id == "n2" && append != nullptr &&
              !append->entries.empty();
     };
@@ -35,7 +36,7 @@ class TimeoutCause : public Queries {
   }
 
   std::string CauseOf(int64_t request) {
-    const std::string text = AsError(Await(request)).text;
+    const std::string text = AsError(AwaitReply(request)).text;
     return text.substr(0, text.find(" within "));
   }
   // Returns the token of a write that never reaches n2.
@@ -47,18 +48,18 @@ class TimeoutCause : public Queries {
   int64_t SendScan(const protocol::Session& token, std::optional<Duration> max_wait = {}) {
     return cluster_.Send(
         "n2",
-        protocol::ScanRequest{.scan = protocol::Scan{.keys_only = true}, .max_wait = max_wait},
+        protocol::ScanRequest{.selection = protocol::Scan{.keys_only = true}, .max_wait = max_wait},
         token);
   }
   void HandOverToN3() {
     cluster_.Send("n1", protocol::TransferRequest{"n3"});
     ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.node("n2").raft().leader() == "n3"; }));
   }
-  size_t HeldReads() const { return cluster_.node("n2").link_status().held_reads; }
+  size_t HeldReads() const { return cluster_.node("n2").link_status().throttled_read_count; }
   // One request for each table in which requests wait for a read index.
   std::vector<int64_t> SendReadsThatNeedAReadIndex(const protocol::Session& token) {
     return {cluster_.Send("n2", Get()),
-            cluster_.Send("n2", GetWith(Within(0, protocol::IfBehind::kWait))),
+            cluster_.Send("n2", GetWithBounds(StalenessWithin(0, protocol::IfBehind::kWait))),
             cluster_.Send("n2", protocol::BackupRequest()),
             cluster_.Send("n2", protocol::BackupRequest(), token)};
   }
@@ -71,11 +72,13 @@ class TimeoutCause : public Queries {
 TEST_F(TimeoutCause, IsTheLeaderOnlyForRequestsThatCameAfterItsLastReadIndex) {
   const protocol::Session token = LeaveN2Behind();
   const std::vector<int64_t> earlier = SendReadsThatNeedAReadIndex(token);
-  cluster_.Advance(20);
+  cluster_.AdvanceTime(20);
   loses_questions_ = true;
   const std::vector<int64_t> later = SendReadsThatNeedAReadIndex(token);
   for (const int64_t request : earlier) EXPECT_EQ(CauseOf(request), kBehind) << request;
-  for (const int64_t request : later) EXPECT_EQ(cluster_.Answer(request), nullptr) << request;
+  for (const int64_t request : later) {
+    EXPECT_EQ(cluster_.FindReplyBody(request), nullptr) << request;
+  }
   for (const int64_t request : later) EXPECT_EQ(CauseOf(request), kSilentN1) << request;
 }
 
@@ -99,7 +102,7 @@ TEST_F(TimeoutCause, IsTheRegistrationForTheFirstWriteAtAFollower) {
 }
 
 TEST_F(TimeoutCause, IsNotTheLinkForAWriteAtANodeThatHasNoLogYet) {
-  const protocol::WriteRequest write{protocol::SetLimit{1}, Open("n1").Id(1)};
+  const protocol::WriteRequest write{protocol::SetLimit{1}, RegisterClient("n1").Id(1)};
   starves_n2_ = true;
   cluster_.Kill("n2");
   cluster_.Restart("n2", /*wipe=*/true);
@@ -120,7 +123,7 @@ TEST_F(TimeoutCauseOfServe, IsNotANewLeaderThatNeverGotTheRead) {
   // These two are forwarded later than the third, but the new leader gets them first.
   for (int i = 0; i < 2; ++i) SendScan(token, Duration::Millis(10));
   const int64_t sent_to_n1 = SendScan(token, Duration::Millis(1));
-  cluster_.Advance(20);
+  cluster_.AdvanceTime(20);
   HandOverToN3();
   EXPECT_EQ(CauseOf(sent_to_n1), kHeldBack);
 }
@@ -130,7 +133,7 @@ TEST_F(TimeoutCauseOfServe, IsNotTheLinkToAFormerLeader) {
   const std::vector scans{SendScan(token), SendScan(token), SendScan(token)};
   ASSERT_TRUE(cluster_.AdvanceUntil([&] { return HeldReads() == 1; }));
   loses_questions_ = true;
-  cluster_.Advance(710);  // a read that gets its turn this late is refused
+  cluster_.AdvanceTime(710);  // a read that gets its turn this late is refused
   ASSERT_EQ(HeldReads(), 1u);
   HandOverToN3();
   EXPECT_EQ(HeldReads(), 0u);
@@ -143,7 +146,7 @@ TEST_F(TimeoutCauseOfServe, IsNotTheLinkIfOnlyAFormerLeaderOwesAnswers) {
   SendScan(token, Duration());
   const int64_t served_here = SendScan(token, Duration());
   starves_n2_ = false;
-  ASSERT_TRUE(std::holds_alternative<protocol::ScanOk>(Await(served_here)));
+  ASSERT_TRUE(std::holds_alternative<protocol::ScanOk>(AwaitReply(served_here)));
   HandOverToN3();
   starves_n2_ = true;
   token = *cluster_.AskInSession("n3", Put("2")).session;
@@ -152,8 +155,8 @@ TEST_F(TimeoutCauseOfServe, IsNotTheLinkIfOnlyAFormerLeaderOwesAnswers) {
 
 TEST_F(TimeoutCauseOfServe, IsNotTheLeaderForAForwardedReadThatWaitsForEntriesAgain) {
   protocol::Session token = LeaveN2Behind();
-  cluster_.Send("n2", GetOwn(token.index));
-  cluster_.Advance(20);  // n2 learns that it lags
+  cluster_.Send("n2", RywGet(token.index));
+  cluster_.AdvanceTime(20);  // n2 learns that it lags
   loses_forwarded_reads_ = false;
   for (int i = 0; i < 2; ++i) SendScan(token);
   loses_questions_ = true;
@@ -161,7 +164,7 @@ TEST_F(TimeoutCauseOfServe, IsNotTheLeaderForAForwardedReadThatWaitsForEntriesAg
   const int64_t scan = SendScan(token);
   ASSERT_TRUE(cluster_.AdvanceUntil([&] { return HeldReads() == 1; }));
   loses_forwarded_reads_ = true;
-  cluster_.Advance(5);
+  cluster_.AdvanceTime(5);
   ASSERT_EQ(HeldReads(), 0u);
   starves_n2_ = false;
   EXPECT_EQ(CauseOf(scan), kBehind);
@@ -182,13 +185,14 @@ class TimeoutCauseAtALeader : public TimeoutCause {
 
 TEST_F(TimeoutCauseAtALeader, IsTheMajorityForARead) {
   CutOffLeader();
-  for (const int64_t read : {cluster_.Send("n1", Get()), cluster_.Send("n1", GetOwn(99))})
+  for (const int64_t read : {cluster_.Send("n1", Get()), cluster_.Send("n1", RywGet(99))}) {
     EXPECT_EQ(CauseOf(read), "n1: no majority of the voters confirmed that this node leads");
+  }
 }
 
 TEST_F(TimeoutCauseAtALeader, IsTheRegistrationForTheFirstWrite) {
   HandOverToN3();
-  cluster_.Advance(20);
+  cluster_.AdvanceTime(20);
   cluster_.Partition({{"n1", "n2"}, {"n3"}});
   EXPECT_EQ(CauseOf(cluster_.Send("n3", Put("1"))),
             "n3: this node registers in the log before its first write, and no majority of the "
@@ -209,7 +213,7 @@ TEST(TimeoutCauseAtABusyLeader, IsItsBacklogOnceTheReadIsConfirmed) {
   setup.options.applied_bytes_per_step = 1;
   setup.options.bootstrap_after = Duration();
   Cluster alone(setup);
-  alone.Advance(1'000);
+  alone.AdvanceTime(1'000);
   ASSERT_TRUE(std::holds_alternative<protocol::WriteOk>(alone.Write("n1", "x", "1")));
   std::vector<Input> writes;
   for (int64_t id = 1'000; id < 2'200; ++id) {

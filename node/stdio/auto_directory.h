@@ -17,16 +17,16 @@ namespace tidemark::stdio {
 // time because pids are reused, and the kernel's boot id because both repeat after a reboot.
 struct ParentRun {
   std::string boot_id;
-  int64_t parent = 0;
-  uint64_t parent_start = 0;  // in ticks since the boot
+  int64_t parent_pid = 0;
+  uint64_t parent_start_ticks = 0;  // in ticks since the boot
 };
 
 // Returns the run of this process's parent, or FailedPrecondition if /proc lacks the information.
-absl::StatusOr<ParentRun> ThisRun();
+absl::StatusOr<ParentRun> CurrentRun();
 
 // The process's start time from the contents of /proc/<pid>/stat (the 22nd field).
 // FailedPrecondition if it is not there.
-absl::StatusOr<uint64_t> StartTimeIn(std::string_view stat);
+absl::StatusOr<uint64_t> ParseStartTime(std::string_view stat);
 
 struct AutoDirectory {
   std::string path;
@@ -37,7 +37,7 @@ struct AutoDirectory {
 // removes the directories that it made for finished runs, once they are unused and a day old.
 // Errors: FailedPrecondition (the path is not a directory that only this user can write to), or a
 // file system error.
-absl::StatusOr<AutoDirectory> MakeAutoDirectory(const std::string& temp, const ParentRun& run);
+absl::StatusOr<AutoDirectory> MakeAutoDirectory(const std::string& temp_dir, const ParentRun& run);
 
 }  // namespace tidemark::stdio
 

@@ -46,10 +46,10 @@ class AutoDirectoryTest : public ::testing::Test {
 
 TEST_F(AutoDirectoryTest, ReadsTheStartTimeBehindAnyName) {
   const std::string rest = " S 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 4711 20 21\n";
-  EXPECT_EQ(*StartTimeIn("12 (java)" + rest), 4711u);
-  EXPECT_EQ(*StartTimeIn("12 (a) S 1 (b)" + rest), 4711u);
-  EXPECT_FALSE(StartTimeIn("12 (java) S 1 2").ok());
-  EXPECT_FALSE(StartTimeIn("").ok());
+  EXPECT_EQ(*ParseStartTime("12 (java)" + rest), 4711u);
+  EXPECT_EQ(*ParseStartTime("12 (a) S 1 (b)" + rest), 4711u);
+  EXPECT_FALSE(ParseStartTime("12 (java) S 1 2").ok());
+  EXPECT_FALSE(ParseStartTime("").ok());
 }
 
 TEST_F(AutoDirectoryTest, OneRunHasOneDirectory) {
@@ -64,10 +64,10 @@ TEST_F(AutoDirectoryTest, OneRunHasOneDirectory) {
 }
 
 TEST_F(AutoDirectoryTest, ThisProcessHasARun) {
-  const auto run = ThisRun();
+  const auto run = CurrentRun();
   ASSERT_TRUE(run.ok()) << run.status();
-  EXPECT_EQ(run->parent, getppid());
-  EXPECT_GT(run->parent_start, 0u);
+  EXPECT_EQ(run->parent_pid, getppid());
+  EXPECT_GT(run->parent_start_ticks, 0u);
   EXPECT_EQ(run->boot_id.size(), 32u);
 }
 
@@ -130,15 +130,15 @@ TEST_F(AutoDirectoryTest, AnOldRunThatCannotBeLookedAtStays) {
 }
 
 TEST_F(AutoDirectoryTest, WhatMayBeOfUseStays) {
-  const auto present = ThisRun();
+  const auto present = CurrentRun();
   ASSERT_TRUE(present.ok());
   const fs::path not_ours = OldRun("notes");
-  const fs::path running = OldRun(present->boot_id + "-" + std::to_string(present->parent) + "-" +
-                                  std::to_string(present->parent_start));
+  const fs::path running = OldRun(present->boot_id + "-" + std::to_string(present->parent_pid) +
+                                  "-" + std::to_string(present->parent_start_ticks));
   const fs::path young = OldRun("bbbb-7-99");
   fs::last_write_time(young, fs::file_time_type::clock::now() - std::chrono::hours(1));
   const fs::path used = OldRun("cccc-7-99");
-  const auto lock = storage::PosixFileSystem()->TakeLock((used / "n1" / "lock").string());
+  const auto lock = storage::PosixFileSystem()->LockExclusive((used / "n1" / "lock").string());
   ASSERT_TRUE(lock.ok()) << lock.status();
   fs::last_write_time(used, fs::file_time_type::clock::now() - std::chrono::hours(48));
 

@@ -10,7 +10,7 @@ namespace tidemark::stdio {
 
 // If `line` is a request without an envelope, returns a warning that shows the corrected message,
 // and otherwise nullopt. `node` is empty before init.
-std::optional<std::string> AdviseEnvelope(std::string_view line, std::string_view node);
+std::optional<std::string> MissingEnvelopeAdvice(std::string_view line, std::string_view node);
 
 }  // namespace tidemark::stdio
 

@@ -15,22 +15,22 @@ constexpr size_t kChunkBytes = size_t{128} << 10;
 
 }  // namespace
 
-LineReader::State LineReader::Read(const TextStream::Handler& handler) {
+LineReader::InputState LineReader::Read(const TextStream::Handler& handler) {
   // The buffer is not zeroed, so that a node that reads little uses little memory.
   static thread_local const auto chunk = std::make_unique_for_overwrite<char[]>(kChunkBytes);
-  ssize_t got = 0;
+  ssize_t bytes_read = 0;
   do {
-    got = read(fd_, chunk.get(), kChunkBytes);
-  } while (got < 0 && errno == EINTR);
-  if (got < 0) {
-    return errno == EAGAIN || errno == EWOULDBLOCK ? State::kOpen : State::kFailed;
+    bytes_read = read(fd_, chunk.get(), kChunkBytes);
+  } while (bytes_read < 0 && errno == EINTR);
+  if (bytes_read < 0) {
+    return errno == EAGAIN || errno == EWOULDBLOCK ? InputState::kOpen : InputState::kFailed;
   }
-  if (got > 0) {
-    lines_.Take(std::string_view(chunk.get(), static_cast<size_t>(got)), handler);
-    return State::kOpen;
+  if (bytes_read > 0) {
+    line_stream_.Take(std::string_view(chunk.get(), static_cast<size_t>(bytes_read)), handler);
+    return InputState::kOpen;
   }
-  lines_.End(handler);
-  return State::kEnded;
+  line_stream_.End(handler);
+  return InputState::kEnded;
 }
 
 }  // namespace tidemark::stdio

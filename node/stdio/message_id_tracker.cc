@@ -13,40 +13,43 @@
 
 namespace tidemark::stdio {
 
-absl::StatusOr<std::unique_ptr<SeenIds>> SeenIds::Open(const std::string& path) {
-  const auto fail = [&](const char* what) {
-    return absl::ErrnoToStatus(errno, absl::StrCat("cannot ", what, " ", path));
+absl::StatusOr<std::unique_ptr<MessageIdTracker>> MessageIdTracker::Open(const std::string& path) {
+  const auto errno_error = [&](const char* action) {
+    return absl::ErrnoToStatus(errno, absl::StrCat("cannot ", action, " ", path));
   };
   const int fd = open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
-  if (fd < 0) return fail("open");
+  if (fd < 0) return errno_error("open");
   absl::Status status;
   void* mapped = MAP_FAILED;
   // Allocate the disk space up front: on a full disk, a write to the mapping would raise SIGBUS.
-  errno = posix_fallocate(fd, 0, sizeof(Kept));
+  errno = posix_fallocate(fd, 0, sizeof(MappedState));
   if (errno != 0) {
-    status = fail("make room for");
+    status = errno_error("make room for");
   } else {
-    mapped = mmap(nullptr, sizeof(Kept), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
-    if (mapped == MAP_FAILED) status = fail("map");
+    mapped = mmap(nullptr, sizeof(MappedState), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+    if (mapped == MAP_FAILED) status = errno_error("map");
   }
   close(fd);
   if (!status.ok()) return status;
-  return std::unique_ptr<SeenIds>(new SeenIds(static_cast<Kept*>(mapped)));
+  return std::unique_ptr<MessageIdTracker>(new MessageIdTracker(static_cast<MappedState*>(mapped)));
 }
 
-SeenIds::~SeenIds() { munmap(kept_, sizeof(Kept)); }
+MessageIdTracker::~MessageIdTracker() { munmap(state_, sizeof(MappedState)); }
 
-uint64_t SeenIds::TestOf(uint64_t id, size_t nodes) {
-  TM_ASSERT(nodes > 0);
-  const bool first = kept_->test == 0 || id < 2 * nodes || id <= kept_->largest_id;
-  if (first) {
-    ++kept_->test;
-    kept_->largest_id = 0;
+uint64_t MessageIdTracker::OnInit(uint64_t id, size_t node_count) {
+  TM_ASSERT(node_count > 0);
+  const bool is_new_test =
+      state_->test_number == 0 || id < 2 * node_count || id <= state_->largest_id;
+  if (is_new_test) {
+    ++state_->test_number;
+    state_->largest_id = 0;
   }
-  Saw(id);
-  return kept_->test;
+  RecordId(id);
+  return state_->test_number;
 }
 
-void SeenIds::Saw(uint64_t id) { kept_->largest_id = std::max(kept_->largest_id, id); }
+void MessageIdTracker::RecordId(uint64_t id) {
+  state_->largest_id = std::max(state_->largest_id, id);
+}
 
 }  // namespace tidemark::stdio

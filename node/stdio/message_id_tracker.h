@@ -14,31 +14,31 @@
 
 namespace tidemark::stdio {
 
-class SeenIds {
+class MessageIdTracker {
  public:
   // Opens the file at `path`, or creates it. Only one process may use it at a time. Errors are
   // those of the file system.
-  static absl::StatusOr<std::unique_ptr<SeenIds>> Open(const std::string& path);
-  ~SeenIds();
-  SeenIds(const SeenIds&) = delete;
-  SeenIds& operator=(const SeenIds&) = delete;
+  static absl::StatusOr<std::unique_ptr<MessageIdTracker>> Open(const std::string& path);
+  ~MessageIdTracker();
+  MessageIdTracker(const MessageIdTracker&) = delete;
+  MessageIdTracker& operator=(const MessageIdTracker&) = delete;
 
   // Returns the number of the test (1, 2, …) that an init with message id `id` belongs to. Ids
   // restart in each test, so a new test has begun if `id` is at most the highest id seen. The same
-  // holds if `id` < 2 * `nodes`, because a test begins with one init and one reply per node.
-  uint64_t TestOf(uint64_t id, size_t nodes);
+  // holds if `id` < 2 * `node_count`, because a test begins with one init and one reply per node.
+  uint64_t OnInit(uint64_t id, size_t node_count);
   // To be called for each message that is read.
-  void Saw(uint64_t id);
+  void RecordId(uint64_t id);
 
  private:
-  struct Kept {
+  struct MappedState {
     uint64_t largest_id = 0;
-    uint64_t test = 0;  // 0: there was no test yet
+    uint64_t test_number = 0;  // 0: there was no test yet
   };
 
-  explicit SeenIds(Kept* kept) : kept_(kept) {}
+  explicit MessageIdTracker(MappedState* state) : state_(state) {}
 
-  Kept* const kept_;  // memory-mapped
+  MappedState* const state_;  // memory-mapped
 };
 
 }  // namespace tidemark::stdio

@@ -25,8 +25,8 @@ class SeenIdsTest : public ::testing::Test {
   ~SeenIdsTest() override { std::filesystem::remove_all(directory_); }
 
   // Simulates a start of the node's process.
-  std::unique_ptr<SeenIds> Start() {
-    auto opened = SeenIds::Open(directory_ + "/n1.ids");
+  std::unique_ptr<MessageIdTracker> Start() {
+    auto opened = MessageIdTracker::Open(directory_ + "/n1.ids");
     EXPECT_TRUE(opened.ok()) << opened.status();
     return *std::move(opened);
   }
@@ -44,46 +44,46 @@ TEST_F(SeenIdsTest, TheirFileHasItsPlaceOnTheDisk) {
 
 TEST_F(SeenIdsTest, ARestartBelongsToItsTest) {
   auto node = Start();
-  EXPECT_EQ(node->TestOf(1, 3), 1u);
-  node->Saw(700);
-  node->Saw(650);  // messages may overtake each other
+  EXPECT_EQ(node->OnInit(1, 3), 1u);
+  node->RecordId(700);
+  node->RecordId(650);  // messages may overtake each other
   node = Start();
-  EXPECT_EQ(node->TestOf(701, 3), 1u);
+  EXPECT_EQ(node->OnInit(701, 3), 1u);
   node = Start();
-  EXPECT_EQ(node->TestOf(702, 3), 1u) << "read no more than its init";
+  EXPECT_EQ(node->OnInit(702, 3), 1u) << "read no more than its init";
 }
 
 TEST_F(SeenIdsTest, TheNextTestCountsAnew) {
   auto node = Start();
-  EXPECT_EQ(node->TestOf(2, 3), 1u);
-  node->Saw(700);
+  EXPECT_EQ(node->OnInit(2, 3), 1u);
+  node->RecordId(700);
   node = Start();
-  EXPECT_EQ(node->TestOf(2, 3), 2u);
+  EXPECT_EQ(node->OnInit(2, 3), 2u);
   // The ids of the previous test must not affect restarts in this one.
-  node->Saw(90);
+  node->RecordId(90);
   node = Start();
-  EXPECT_EQ(node->TestOf(120, 3), 2u);
+  EXPECT_EQ(node->OnInit(120, 3), 2u);
 }
 
 TEST_F(SeenIdsTest, ATestThatEndedEarlyHadReadNextToNothing) {
   auto node = Start();
-  EXPECT_EQ(node->TestOf(0, 3), 1u);
+  EXPECT_EQ(node->OnInit(0, 3), 1u);
   node = Start();
-  EXPECT_EQ(node->TestOf(5, 3), 2u) << "below 2 x nodes";
+  EXPECT_EQ(node->OnInit(5, 3), 2u) << "below 2 x nodes";
   node = Start();
-  EXPECT_EQ(node->TestOf(6, 3), 2u);
+  EXPECT_EQ(node->OnInit(6, 3), 2u);
 }
 
 TEST_F(SeenIdsTest, AnInitThatIsNotBeyondWhatWasReadIsAnotherTests) {
   auto node = Start();
-  EXPECT_EQ(node->TestOf(1, 3), 1u);
-  node->Saw(50);
+  EXPECT_EQ(node->OnInit(1, 3), 1u);
+  node->RecordId(50);
   node = Start();
-  EXPECT_EQ(node->TestOf(50, 3), 2u);
+  EXPECT_EQ(node->OnInit(50, 3), 2u);
   node = Start();
-  EXPECT_EQ(node->TestOf(51, 3), 2u);
+  EXPECT_EQ(node->OnInit(51, 3), 2u);
   node = Start();
-  EXPECT_EQ(node->TestOf(51, 3), 3u) << "the init itself was read, too";
+  EXPECT_EQ(node->OnInit(51, 3), 3u) << "the init itself was read, too";
 }
 
 TEST_F(SeenIdsTest, SurviveAKill) {
@@ -91,19 +91,19 @@ TEST_F(SeenIdsTest, SurviveAKill) {
   ASSERT_GE(child, 0);
   if (child == 0) {
     auto node = Start();
-    (void)node->TestOf(1, 3);
-    node->Saw(4711);
+    (void)node->OnInit(1, 3);
+    node->RecordId(4711);
     (void)kill(getpid(), SIGKILL);
   }
   int status = 0;
   ASSERT_EQ(waitpid(child, &status, 0), child);
   ASSERT_TRUE(WIFSIGNALED(status));
-  EXPECT_EQ(Start()->TestOf(4712, 3), 1u);
-  EXPECT_EQ(Start()->TestOf(4700, 3), 2u);
+  EXPECT_EQ(Start()->OnInit(4712, 3), 1u);
+  EXPECT_EQ(Start()->OnInit(4700, 3), 2u);
 }
 
 TEST_F(SeenIdsTest, AFileThatCannotBeMadeIsAnError) {
-  EXPECT_FALSE(SeenIds::Open(directory_ + "/missing/n1.ids").ok());
+  EXPECT_FALSE(MessageIdTracker::Open(directory_ + "/missing/n1.ids").ok());
 }
 
 }  // namespace

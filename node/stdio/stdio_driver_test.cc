@@ -181,8 +181,9 @@ TEST_F(StdioDriverTest, NoNameIsTooLongForADirectory) {
   };
   Say(init(std::string(256, 'n')));
   std::string longest = "n";
-  while (longest.size() < 255)
+  while (longest.size() < 255) {
     longest += "é";  // each of its bytes has three in the directory's name
+  }
   Say(init(longest));
   EXPECT_THAT(Run(), ElementsAre(HasSubstr("names of at most 255 bytes"), HasSubstr("init_ok")));
 }
@@ -208,8 +209,9 @@ class AdviceOnStdin : public StdioDriverTest {
   int LinesWith(const std::string& text) const {
     std::ifstream log(place_ + "/log");
     int count = 0;
-    for (std::string line; std::getline(log, line);)
+    for (std::string line; std::getline(log, line);) {
       count += line.find(text) != std::string::npos ? 1 : 0;
+    }
     return count;
   }
 };
@@ -219,8 +221,9 @@ TEST_F(AdviceOnStdin, ToRunAloneComesOnceAndWithoutOtherAdvice) {
   Say(WriteOf(1));
   Run();
   EXPECT_EQ(LinesWith(kRunAlone), 1);
-  for (const char* other : {"could not be served", "refused an index", "Ctrl-D", kMayTakeEffect})
+  for (const char* other : {"could not be served", "refused an index", "Ctrl-D", kMayTakeEffect}) {
     EXPECT_EQ(LinesWith(other), 0) << other;
+  }
 }
 
 TEST_F(AdviceOnStdin, ToRunAloneIsNotForAMissingKey) {

@@ -23,7 +23,7 @@ constexpr uint32_t kOurs = 0xc1;
 
 server::Record BootstrapOf(uint32_t cluster) {
   raft::ConfigurationEntry body{
-      {ClusterId(cluster), {Member{"n1", Incarnation(11)}}}, raft::Stamp(kStamp), {}};
+      {ClusterId(cluster), {Member{"n1", Incarnation(11)}}}, raft::TermStamp(kStamp), {}};
   return std::make_shared<raft::Entry>(raft::Entry{{Term(1), Index(1)}, std::move(body)});
 }
 
@@ -38,12 +38,12 @@ class Clusters : public testing::Test {
   void Store(const std::vector<server::Record>& records) {
     storage_.log->Append(records);
     ASSERT_EQ(storage_.log->Sync(), absl::OkStatus());
-    while (*storage_.log->MakeRoom()) continue;
+    while (*storage_.log->PreallocateStep()) continue;
   }
   // Creates a node of `cluster` with four entries.
   void Found(SimulatedNode* node, uint32_t cluster) {
     Open(node);
-    Store({BootstrapOf(cluster), EntryOf(2, 1), EntryOf(3, 1), EntryOf(4, 1)});
+    Store({BootstrapOf(cluster), EntryRecord(2, 1), EntryRecord(3, 1), EntryRecord(4, 1)});
     storage_ = {};
   }
   void Snapshot(SimulatedNode* node) {
@@ -55,7 +55,7 @@ class Clusters : public testing::Test {
     ASSERT_NO_FATAL_FAILURE(Open(node));
     ASSERT_EQ(ForceNewCluster("n1", ClusterId(kOurs), &random_, &storage_), absl::OkStatus());
     forced_ = LatestCluster();
-    while (*storage_.log->MakeRoom()) continue;
+    while (*storage_.log->PreallocateStep()) continue;
     storage_ = {};
   }
   ClusterId LatestCluster() const {
@@ -66,7 +66,7 @@ class Clusters : public testing::Test {
   }
   static void Copy(const std::string& name, const SimulatedNode& from, SimulatedNode* to) {
     const std::string path = SimulatedNode::PathOf(name);
-    to->files.SetContents(path, from.files.Contents(path));
+    to->files.SetContents(path, from.files.ReadContents(path));
   }
   static void ExpectRefused(SimulatedNode* node, const std::string& why) {
     const absl::Status refused = node->Open().status();
@@ -109,16 +109,16 @@ TEST_F(Clusters, AreNeverNamedBeforeThat) {
 
 TEST_F(Clusters, ThatAFullDiskLeavesUnnamedStillGetTheSparesRoom) {
   Open(&node_);
-  while (*storage_.log->MakeRoom()) continue;
+  while (*storage_.log->PreallocateStep()) continue;
   const uint64_t free_space = storage_.log->free_space();
   // After a restart, the spare has its disk space but must be filled again.
   Open(&node_);
-  node_.files.set_capacity(node_.files.used_bytes());
-  Store({BootstrapOf(kOurs), EntryOf(2, 1, std::string(8'000, '7'))});
+  node_.files.set_capacity_bytes(node_.files.used_bytes());
+  Store({BootstrapOf(kOurs), EntryRecord(2, 1, std::string(8'000, '7'))});
   EXPECT_EQ(storage_.log->free_space(), free_space);
   EXPECT_EQ(IdentityOf(&node_), ClusterId());
-  node_.files.set_capacity(uint64_t{1} << 30);
-  ASSERT_TRUE(storage_.log->MakeRoom().ok());
+  node_.files.set_capacity_bytes(uint64_t{1} << 30);
+  ASSERT_TRUE(storage_.log->PreallocateStep().ok());
   EXPECT_EQ(IdentityOf(&node_), ClusterId(kOurs));
 }
 
@@ -155,7 +155,7 @@ TEST_F(Clusters, AreKnownWhenTheFirstEntryIsDropped) {
   Snapshot(&node_);
   Open(&node_);
   for (uint64_t index = 5; node_.Segments().size() < 3; ++index) {
-    Store({EntryOf(index, 1, std::string(900, '7'))});
+    Store({EntryRecord(index, 1, std::string(900, '7'))});
   }
   ASSERT_EQ(storage_.log->DropBelow(Index(3)), absl::OkStatus());
   Open(&node_);
@@ -178,7 +178,7 @@ TEST_F(Clusters, ThatAreForcedNameTheirPredecessor) {
   other_.files = before;
   Copy("identity", other_, &node_);
   ASSERT_NO_FATAL_FAILURE(Open(&node_));
-  while (*storage_.log->MakeRoom()) continue;
+  while (*storage_.log->PreallocateStep()) continue;
   EXPECT_EQ(IdentityOf(&node_), forced_);
 }
 
@@ -187,7 +187,7 @@ TEST_F(Clusters, ThatAreForcedAreNotNamedBeforeTheirEntryIsOnDisk) {
   Open(&node_);
   node_.files.StartTrace();
   ASSERT_EQ(ForceNewCluster("n1", ClusterId(kOurs), &random_, &storage_), absl::OkStatus());
-  while (*storage_.log->MakeRoom()) continue;
+  while (*storage_.log->PreallocateStep()) continue;
   storage_ = {};
   node_.files.EnumerateCrashes(&random_, [&](size_t, SimulatedFileSystem* after) {
     SimulatedNode crashed;
@@ -202,7 +202,7 @@ TEST_F(Clusters, ThatWereReplacedAreRefusedBehindTheEntryThatReplacedThem) {
   Found(&other_, kOurs);
   Force(&other_);
   Open(&other_);
-  Store({EntryOf(6, 2)});
+  Store({EntryRecord(6, 2)});
   ASSERT_EQ(TakeSnapshot(storage_.snapshots.get(), {Term(2), Index(6)}), absl::OkStatus());
   storage_ = {};
   ExpectRefused(&other_, "the snapshot up to there to cluster 000000c1");
@@ -212,8 +212,8 @@ TEST_F(Clusters, ThatAreForcedStandBehindWhatTheyReplace) {
   Found(&node_, kOurs);
   Open(&node_);
   raft::ConfigurationEntry body{{ClusterId(0xc3), {Member{"n1", Incarnation(11)}}},
-                                raft::Stamp(kStamp),
-                                raft::Predecessor{ClusterId(0xc2), {Term(1), Index(4)}}};
+                                raft::TermStamp(kStamp),
+                                raft::PredecessorCluster{ClusterId(0xc2), {Term(1), Index(4)}}};
   Store({std::make_shared<raft::Entry>(raft::Entry{{Term(2), Index(5)}, std::move(body)})});
   storage_ = {};
   ExpectRefused(&node_, "takes the place of cluster 000000c2");

@@ -24,7 +24,7 @@ namespace {
 using Records = std::vector<server::Record>;
 
 uint64_t TermOf(const server::Record& record) {
-  return std::get<raft::EntryRef>(record)->at.term.value();
+  return std::get<raft::EntryRef>(record)->position.term.value();
 }
 
 // What a node should remember.
@@ -40,7 +40,7 @@ struct Model {
 
   // The entry at `index` is of `new_term`. It replaces what was there and after it.
   void BeginTerm(uint64_t index, uint64_t new_term) {
-    std::erase_if(terms, [&](const kv::TermRun& run) { return run.first >= index; });
+    std::erase_if(terms, [&](const kv::TermRun& run) { return run.first_index >= index; });
     if (terms.empty() || terms.back().term != new_term) {
       terms.push_back({index, new_term, kStamp});
     }
@@ -48,9 +48,11 @@ struct Model {
 
   void Add(const server::Record& record) {
     if (const auto* state = std::get_if<raft::HardState>(&record)) term = state->term.value();
-    if (const auto* writer = std::get_if<server::WriterNumber>(&record)) number = writer->number;
+    if (const auto* writer = std::get_if<server::WriterRegistrationRecord>(&record)) {
+      number = writer->number;
+    }
     if (const auto* entry = std::get_if<raft::EntryRef>(&record)) {
-      const uint64_t index = (*entry)->at.index.value();
+      const uint64_t index = (*entry)->position.index.value();
       while (last() >= index) log.pop_back();
       BeginTerm(index, TermOf(record));
       log.push_back(record);
@@ -70,12 +72,13 @@ absl::Status LoadInPlace(SnapshotStore* store, raft::LogPosition included,
   raft::Snapshot snapshot;
   EXPECT_TRUE(TakeSnapshot(sender.snapshots.get(), included, terms, {}, &snapshot).ok());
   store->SetSpareMemory(0);
-  absl::Status received = store->Receive(*sender.snapshots->Read({snapshot, 0, snapshot.bytes}));
+  absl::Status received =
+      store->ReceiveChunk(*sender.snapshots->ReadChunk({snapshot, 0, snapshot.file_bytes}));
   if (!received.ok()) return received;
-  const absl::StatusOr<bool> fits = store->Fits(snapshot);
+  const absl::StatusOr<bool> fits = store->FitsInMemory(snapshot);
   if (!fits.ok()) return fits.status();
   EXPECT_FALSE(*fits);
-  return store->Install(snapshot).status();
+  return store->InstallReceived(snapshot).status();
 }
 
 // Runs a node on a disk: it appends entries, votes, has conflicts, takes snapshots and receives
@@ -97,7 +100,9 @@ class NodeRun {
     if (what < 8) return Compact();
     if (what < 10) return Replace();
     absl::Status status = Sync(what < 25 ? SomeVotes() : SomeEntries());
-    if (status.ok() && random_.Between(0, 2) == 0) status = storage_.log->MakeRoom().status();
+    if (status.ok() && random_.Between(0, 2) == 0) {
+      status = storage_.log->PreallocateStep().status();
+    }
     return status;
   }
 
@@ -117,8 +122,8 @@ class NodeRun {
 
   Records SomeVotes() {
     const uint64_t term = model_.term + 1;
-    if (random_.Between(0, 1) == 0) return {HardStateOf(term, "n2")};
-    return {HardStateOf(term), Number(model_.number + 1)};
+    if (random_.Between(0, 1) == 0) return {HardStateRecord(term, "n2")};
+    return {HardStateRecord(term), MakeRegistrationRecord(model_.number + 1)};
   }
 
   Records SomeEntries() {
@@ -131,7 +136,7 @@ class NodeRun {
     const int64_t count = random_.Between(1, 4);
     for (int64_t i = 0; i < count; ++i) {
       const auto bytes = static_cast<size_t>(random_.Between(1, 900));
-      records.push_back(EntryOf(index++, std::max<uint64_t>(term, 1), std::string(bytes, '7')));
+      records.push_back(EntryRecord(index++, std::max<uint64_t>(term, 1), std::string(bytes, '7')));
     }
     return records;
   }
@@ -141,7 +146,7 @@ class NodeRun {
   absl::Status Compact() {
     if (model_.log.size() < 8) return absl::OkStatus();
     const size_t at = static_cast<size_t>(random_.Between(4, Min(model_.log.size(), 1000))) - 1;
-    const raft::LogPosition included = std::get<raft::EntryRef>(model_.log[at])->at;
+    const raft::LogPosition included = std::get<raft::EntryRef>(model_.log[at])->position;
     absl::Status taken = TakeSnapshot(storage_.snapshots.get(), included, model_.terms);
     if (!taken.ok()) return taken;
     for (Model* model : {&model_, &attempted_}) {
@@ -171,28 +176,29 @@ class NodeRun {
 };
 
 // Checks that `found` is between what was acknowledged and what was attempted.
-void ExpectRecovered(const server::Recovered& found, const Model& min, const Model& max,
+void ExpectRecovered(const server::RecoveredState& found, const Model& min, const Model& max,
                      const std::string& where) {
   ASSERT_GE(found.hard_state.term.value(), min.term) << where;
   ASSERT_LE(found.hard_state.term.value(), max.term) << where;
-  ASSERT_GE(found.writer_number.number, min.number) << where;
-  ASSERT_LE(found.writer_number.number, max.number) << where;
+  ASSERT_GE(found.writer_registration.number, min.number) << where;
+  ASSERT_LE(found.writer_registration.number, max.number) << where;
   const raft::LogPosition included =
       found.snapshot ? found.snapshot->last_included : raft::LogPosition();
   ASSERT_LE(found.log_base.index, included.index) << where;
   uint64_t index = found.log_base.index.value();
-  for (const raft::EntryRef& entry : found.log) ASSERT_EQ(entry->at.index.value(), ++index);
+  for (const raft::EntryRef& entry : found.log) ASSERT_EQ(entry->position.index.value(), ++index);
   for (const server::Record& record : min.log) {
     const raft::EntryRef& wanted = std::get<raft::EntryRef>(record);
-    const Index at = wanted->at.index;
+    const Index at = wanted->position.index;
     if (at <= included.index) continue;
     // An entry may be missing if a later operation was replacing it.
     const bool replaced =
         at.value() > max.last() || max.base.index > min.base.index ||
-        Encoded(max.log[at.value() - max.base.index.value() - 1]) != Encoded(record);
+        EncodeRecord(max.log[at.value() - max.base.index.value() - 1]) != EncodeRecord(record);
     if (replaced) continue;
     ASSERT_LE(at.value(), index) << where << ": entry " << at.value() << " is missing";
-    ASSERT_EQ(Encoded(found.log[at.value() - found.log_base.index.value() - 1]), Encoded(wanted))
+    ASSERT_EQ(EncodeRecord(found.log[at.value() - found.log_base.index.value() - 1]),
+              EncodeRecord(wanted))
         << where;
   }
 }
@@ -207,13 +213,13 @@ void ExpectLives(SimulatedFileSystem* files, const Model& min, const Model& max,
     absl::StatusOr<NodeStorage> opened = node.Open();
     ASSERT_TRUE(opened.ok()) << where << ": " << opened.status();
     ExpectRecovered(opened->recovered, min, max, where);
-    const server::Recovered& found = opened->recovered;
+    const server::RecoveredState& found = opened->recovered;
     now.term = found.hard_state.term.value() + 1;
-    now.number = found.writer_number.number;
+    now.number = found.writer_registration.number;
     now.base = found.log_base;
     for (const raft::EntryRef& entry : found.log) now.log.push_back(entry);
-    now.log.push_back(EntryOf(now.last() + 1, std::max<uint64_t>(1, now.last_term())));
-    opened->log->Append({HardStateOf(now.term), now.log.back()});
+    now.log.push_back(EntryRecord(now.last() + 1, std::max<uint64_t>(1, now.last_term())));
+    opened->log->Append({HardStateRecord(now.term), now.log.back()});
     ASSERT_EQ(opened->log->Sync(), absl::OkStatus()) << where;
   }
   absl::StatusOr<NodeStorage> again = node.Open();
@@ -261,25 +267,25 @@ TEST(CrashTest, AfterAFailureOfTheDiskNothingIsAcknowledgedAndNothingIsLost) {
     SimulatedNode node;
     NodeRun run(&node, 3);
     ASSERT_EQ(run.Start(), absl::OkStatus());
-    const uint64_t before = node.files.operations();
+    const uint64_t before = node.files.operation_count();
     node.files.FailAt(n);
     absl::Status status;
     int steps = 0;
     for (; steps < 120 && status.ok(); ++steps) status = run.Step();
     if (status.ok()) {
-      operations = node.files.operations() - before;
+      operations = node.files.operation_count() - before;
       ASSERT_GT(operations, 200u);
       break;
     }
     // If the log failed (and not the snapshots), it must not write anything more.
-    const bool of_log = !run.log()->MakeRoom().ok();
+    const bool of_log = !run.log()->PreallocateStep().ok();
     if (of_log) {
-      const uint64_t at = node.files.operations();
-      run.log()->Append({HardStateOf(run.model().term + 9)});
+      const uint64_t at = node.files.operation_count();
+      run.log()->Append({HardStateRecord(run.model().term + 9)});
       ASSERT_FALSE(run.log()->Sync().ok());
       ASSERT_FALSE(run.log()->DropBelow(Index(1'000'000)).ok());
       ASSERT_EQ(run.log()->free_space(), 0u);
-      ASSERT_EQ(node.files.operations(), at) << "it went on after a failure";
+      ASSERT_EQ(node.files.operation_count(), at) << "it went on after a failure";
     }
     Random random(n);
     node.files.Crash(&random);
@@ -303,15 +309,15 @@ bool RunIntoFailure(SimulatedNode* node, uint64_t n, Random* random, Model* min,
 // must be on the disk.
 void ExpectStartOnSolidGround(SimulatedNode* node, const Model& min, const Model& max, int entries,
                               Random* random) {
-  server::Recovered believed;
+  server::RecoveredState believed;
   {
     absl::StatusOr<NodeStorage> opened = node->Open();
     ASSERT_EQ(opened.status(), absl::OkStatus());
     believed = opened->recovered;
     ASSERT_NO_FATAL_FAILURE(ExpectRecovered(believed, min, max, "after the failure"));
     for (int i = 0; i < entries; ++i) {
-      const server::Record entry =
-          EntryOf(LastOf(believed).index.value() + 1, max.term + 1, std::string(900, '8'));
+      const server::Record entry = EntryRecord(LastLogPosition(believed).index.value() + 1,
+                                               max.term + 1, std::string(900, '8'));
       opened->log->Append({entry});
       ASSERT_EQ(opened->log->Sync(), absl::OkStatus());
       believed.log.push_back(std::get<raft::EntryRef>(entry));
@@ -320,9 +326,9 @@ void ExpectStartOnSolidGround(SimulatedNode* node, const Model& min, const Model
   node->files.Crash(random);
   const absl::StatusOr<NodeStorage> again = node->Open();
   ASSERT_EQ(again.status(), absl::OkStatus());
-  ASSERT_FALSE(again->fresh);
+  ASSERT_FALSE(again->is_new);
   ASSERT_TRUE(again->recovered.snapshot == believed.snapshot);
-  ASSERT_TRUE(Remember(again->recovered) == Remember(believed));
+  ASSERT_TRUE(ToComparableState(again->recovered) == ToComparableState(believed));
   for (const std::string& notice : again->notices) ASSERT_FALSE(notice.starts_with("cut "));
 }
 
@@ -350,7 +356,7 @@ TEST(CrashTest, AStartAfterAFailureOfTheDiskTrustsNothingThatIsOnlyInMemory) {
 TEST(CrashTest, AStartAfterAFailedStartTrustsNothingThatIsOnlyInMemory) {
   SimulatedNode torn;
   ASSERT_EQ(torn.Open().status(), absl::OkStatus());
-  std::string bytes = torn.files.Contents(SimulatedNode::SegmentPath(1));
+  std::string bytes = torn.files.ReadContents(SimulatedNode::SegmentPath(1));
   bytes.replace(8192, 100, 100, 'x');
   torn.files.SetContents(SimulatedNode::SegmentPath(1), bytes);
   uint64_t n = 1;
@@ -373,7 +379,7 @@ TEST(CrashTest, CrashesWhileSyncsAreUnderWay) {
     NodeRun run(&node, seed);
     ASSERT_EQ(run.Start(), absl::OkStatus());
     for (int64_t i = random.Between(0, 60); i > 0; --i) ASSERT_EQ(run.Step(), absl::OkStatus());
-    node.files.set_deferred(true);
+    node.files.set_defer_syncs(true);
     const Model durable = run.model();
     // The result must be the state after some prefix of the steps. Comparing terms is enough to see
     // that.

@@ -33,7 +33,7 @@ std::string Flipped(std::string bytes, size_t bit) {
 
 class DamageTest : public testing::Test {
  protected:
-  absl::StatusOr<FoundLog> Read() {
+  absl::StatusOr<RecoveredLog> Read() {
     return ReadLog(&node_.files, "data/n1", SimulatedNode::kIncarnation, std::nullopt);
   }
 
@@ -41,14 +41,14 @@ class DamageTest : public testing::Test {
   void Write(const std::vector<Batch>& batches) {
     auto storage = node_.Open();
     ASSERT_TRUE(storage.ok()) << storage.status();
-    ends_.assign(1, Read()->end);
+    ends_.assign(1, Read()->records_end);
     for (const Batch& batch : batches) {
       storage->log->Append(batch);
       ASSERT_EQ(storage->log->Sync(), absl::OkStatus());
-      ends_.push_back(Read()->end);
+      ends_.push_back(Read()->records_end);
       records_.insert(records_.end(), batch.begin(), batch.end());
     }
-    bytes_ = node_.files.Contents(log_);
+    bytes_ = node_.files.ReadContents(log_);
   }
   void WriteAnew(const std::vector<Batch>& batches) {
     node_.files = SimulatedFileSystem();
@@ -68,16 +68,16 @@ class DamageTest : public testing::Test {
     {
       auto storage = node_.Open();
       ASSERT_TRUE(storage.ok()) << storage.status();
-      EXPECT_EQ(Remember(storage->recovered), SumOf(expected));
+      EXPECT_EQ(ToComparableState(storage->recovered), StateAfterRecords(expected));
       EXPECT_EQ(storage->notices.empty(), bytes == Whole(end));
-      EXPECT_EQ(node_.files.Contents(log_), Whole(end));
-      storage->log->Append({Number(1000)});
+      EXPECT_EQ(node_.files.ReadContents(log_), Whole(end));
+      storage->log->Append({MakeRegistrationRecord(1000)});
       EXPECT_EQ(storage->log->Sync(), absl::OkStatus());
     }
-    expected.push_back(Number(1000));
+    expected.push_back(MakeRegistrationRecord(1000));
     auto again = node_.Open();
     ASSERT_TRUE(again.ok()) << again.status();
-    EXPECT_EQ(Remember(again->recovered), SumOf(expected));
+    EXPECT_EQ(ToComparableState(again->recovered), StateAfterRecords(expected));
     EXPECT_TRUE(again->notices.empty());
   }
 
@@ -88,7 +88,7 @@ class DamageTest : public testing::Test {
     ASSERT_TRUE(absl::IsDataLoss(refused)) << refused;
     const std::string where = path + " is damaged at byte " + std::to_string(offset) + ":";
     EXPECT_EQ(std::string(refused.message()).find(where), 0u) << refused << " not at " << offset;
-    ASSERT_EQ(node_.files.Contents(path), bytes);
+    ASSERT_EQ(node_.files.ReadContents(path), bytes);
   }
   void ExpectDamage(const std::string& bytes, uint64_t offset) {
     ExpectDamage(log_, bytes, offset);
@@ -124,13 +124,13 @@ class DamageTest : public testing::Test {
 
 // A segment was filled and synced before it got its name.
 TEST_F(DamageTest, ALogCutShortAtAnyByteIsDamage) {
-  std::vector<Batch> batches = {{HardStateOf(1, "n1")}, {StartOf(1, 1)}};
+  std::vector<Batch> batches = {{HardStateRecord(1, "n1")}, {TermStartRecord(1, 1)}};
   for (uint64_t index = 2; index < 20; ++index) {
-    batches.push_back({EntryOf(index, 1, std::string(index * 37 % 900, '7'))});
+    batches.push_back({EntryRecord(index, 1, std::string(index * 37 % 900, '7'))});
   }
   Write(batches);
   ASSERT_EQ(node_.Segments().size(), 1u);
-  auto file = node_.files.Open(log_, FileSystem::Mode::kReadWrite);
+  auto file = node_.files.Open(log_, FileSystem::OpenMode::kReadWrite);
   ASSERT_TRUE(file.ok());
   for (uint64_t size = bytes_.size(); size-- > 0;) {
     ASSERT_EQ((*file)->Truncate(size), absl::OkStatus());
@@ -144,7 +144,10 @@ TEST_F(DamageTest, ALogCutShortAtAnyByteIsDamage) {
 }
 
 TEST_F(DamageTest, ARecordThatWasNeverWrittenIsTheEnd) {
-  Write({{HardStateOf(1, "n1")}, {StartOf(1, 1)}, {EntryOf(2, 1)}, {Number(3)}});
+  Write({{HardStateRecord(1, "n1")},
+         {TermStartRecord(1, 1)},
+         {EntryRecord(2, 1)},
+         {MakeRegistrationRecord(3)}});
   ExpectCut(Whole(ends_[4]), 4, ends_[4]);
   ExpectCut(Whole(ends_[3]), 3, ends_[3]);
 }
@@ -156,7 +159,7 @@ TEST_F(DamageTest, HeadersAreNeverTorn) {
   }
   node_.files.SetContents(log_, bytes_);
   const std::string path = SimulatedNode::PathOf("identity");
-  const std::string identity = node_.files.Contents(path);
+  const std::string identity = node_.files.ReadContents(path);
   for (uint64_t size = 0; size < identity.size(); ++size) {
     ExpectDamage(path, identity.substr(0, size), 0);
   }
@@ -171,21 +174,22 @@ std::string NoticeOf(const absl::StatusOr<NodeStorage>& opened) {
 
 // Nothing is lost there. But the disk should be checked.
 TEST_F(DamageTest, AFlippedBitBehindTheRecordsIsSetBack) {
-  Write({{HardStateOf(1, "n1")}, {StartOf(1, 1)}, {EntryOf(2, 1)}});
+  Write({{HardStateRecord(1, "n1")}, {TermStartRecord(1, 1)}, {EntryRecord(2, 1)}});
   const uint64_t end = ends_.back();
   for (const uint64_t at : {end, end + 30, end + kSector, bytes_.size() - 17, bytes_.size() - 1}) {
     node_.files.SetContents(log_, Flipped(bytes_, at * 8 + 3));
-    EXPECT_EQ(Read()->segments[0].flipped, std::vector<uint64_t>{at});
+    EXPECT_EQ(Read()->segments[0].bit_flip_offsets, std::vector<uint64_t>{at});
     const absl::StatusOr<NodeStorage> opened = node_.Open();
     EXPECT_THAT(NoticeOf(opened),
                 testing::StartsWith(log_ + " had changed at byte " + std::to_string(at) + ", "));
-    EXPECT_EQ(Remember(opened->recovered), SumOf(records_));
-    EXPECT_EQ(node_.files.Contents(log_), bytes_);
+    EXPECT_EQ(ToComparableState(opened->recovered), StateAfterRecords(records_));
+    EXPECT_EQ(node_.files.ReadContents(log_), bytes_);
   }
 }
 
 TEST_F(DamageTest, AFlippedBitBehindATornTailIsSetBackToo) {
-  Write({{HardStateOf(1, "n1")}, {EntryOf(1, 1, std::string(3 * kSector, '7')), EntryOf(2, 1)}});
+  Write({{HardStateRecord(1, "n1")},
+         {EntryRecord(1, 1, std::string(3 * kSector, '7')), EntryRecord(2, 1)}});
   const uint64_t torn = (ends_[1] / kSector + 1) * kSector;
   std::string bytes = WithZeros(torn, torn + kSector);
   bytes[bytes.size() - 5 * kSector] = 4;
@@ -196,22 +200,26 @@ TEST_F(DamageTest, AFlippedBitBehindATornTailIsSetBackToo) {
       opened->notices,
       testing::ElementsAre(testing::HasSubstr("had changed at byte"),
                            testing::StartsWith("cut " + std::to_string(ends_[2] - ends_[1]))));
-  EXPECT_EQ(node_.files.Contents(log_), Whole(ends_[1]));
+  EXPECT_EQ(node_.files.ReadContents(log_), Whole(ends_[1]));
 }
 
 TEST_F(DamageTest, EveryFlippedBitIsFound) {
   // The end of the last record should be almost alone in its sector.
-  const Batch small = {HardStateOf(1, "n1"), StartOf(1, 1), EntryOf(2, 1), Number(1)};
-  Write({small, {EntryOf(3, 1, std::string(1800, '7'))}, {HardStateOf(2, "n2")}, {EntryOf(4, 1)}});
+  const Batch small = {HardStateRecord(1, "n1"), TermStartRecord(1, 1), EntryRecord(2, 1),
+                       MakeRegistrationRecord(1)};
+  Write({small,
+         {EntryRecord(3, 1, std::string(1800, '7'))},
+         {HardStateRecord(2, "n2")},
+         {EntryRecord(4, 1)}});
   ASSERT_EQ(node_.Open()->notices.size(), 0u);
   for (size_t bit = 0; bit < bytes_.size() * 8; ++bit) {
     node_.files.SetContents(log_, Flipped(bytes_, bit));
-    const absl::StatusOr<FoundLog> found = Read();
+    const absl::StatusOr<RecoveredLog> found = Read();
     if (bit < ends_.back() * 8) {
       ASSERT_TRUE(absl::IsDataLoss(found.status())) << "bit " << bit << ": " << found.status();
     } else {
       ASSERT_TRUE(found.ok()) << "bit " << bit << ": " << found.status();
-      ASSERT_EQ(found->segments[0].flipped, std::vector<uint64_t>{bit / 8});
+      ASSERT_EQ(found->segments[0].bit_flip_offsets, std::vector<uint64_t>{bit / 8});
     }
   }
 }
@@ -220,8 +228,8 @@ TEST_F(DamageTest, EveryFlippedBitIsFound) {
 // begins in its sector.
 TEST_F(DamageTest, EveryFlippedBitOfTheLastRecordIsFoundWhereverItStands) {
   for (size_t value_bytes = 1; value_bytes <= kSector; value_bytes += 5) {
-    WriteAnew(
-        {{EntryOf(1, 1, std::string(value_bytes, '7'))}, {HardStateOf(3, "n2"), HardStateOf(4)}});
+    WriteAnew({{EntryRecord(1, 1, std::string(value_bytes, '7'))},
+               {HardStateRecord(3, "n2"), HardStateRecord(4)}});
     for (size_t bit = ends_[1] * 8; bit < ends_[2] * 8; ++bit) {
       node_.files.SetContents(log_, Flipped(bytes_, bit));
       const absl::Status status = Read().status();
@@ -233,7 +241,7 @@ TEST_F(DamageTest, EveryFlippedBitOfTheLastRecordIsFoundWhereverItStands) {
 TEST_F(DamageTest, EveryFlippedBitOfAnIdentityIsFound) {
   Write({});
   const std::string path = SimulatedNode::PathOf("identity");
-  const std::string identity = node_.files.Contents(path);
+  const std::string identity = node_.files.ReadContents(path);
   for (size_t bit = 0; bit < identity.size() * 8; ++bit) {
     ExpectDamage(path, Flipped(identity, bit), 0);
     if (HasFailure()) return;
@@ -241,7 +249,7 @@ TEST_F(DamageTest, EveryFlippedBitOfAnIdentityIsFound) {
 }
 
 TEST_F(DamageTest, DamageIsNamedWithTheRecordThatItIsIn) {
-  Write({{Number(1)}, {Number(2)}, {Number(3)}});
+  Write({{MakeRegistrationRecord(1)}, {MakeRegistrationRecord(2)}, {MakeRegistrationRecord(3)}});
   for (size_t batch = 0; batch < 3; ++batch) {
     for (const uint64_t at : {ends_[batch], ends_[batch] + 5, ends_[batch + 1] - 1}) {
       ExpectDamage(Flipped(bytes_, at * 8 + 6), ends_[batch]);
@@ -250,7 +258,7 @@ TEST_F(DamageTest, DamageIsNamedWithTheRecordThatItIsIn) {
 }
 
 TEST_F(DamageTest, ARecordOutOfPlaceIsDamage) {
-  Write({{Number(1)}, {Number(2)}, {Number(3)}});
+  Write({{MakeRegistrationRecord(1)}, {MakeRegistrationRecord(2)}, {MakeRegistrationRecord(3)}});
   const uint64_t record = ends_[1] - ends_[0];
   std::string swapped = bytes_;
   swapped.replace(ends_[0], record, bytes_.substr(ends_[1], record));
@@ -265,7 +273,7 @@ class BatchOverSectorsTest : public DamageTest {
   // Entry 2 extends over several sectors, beginning with first_sector_. Entry 3 follows it, intact.
   void WriteLargeBatch() {
     const std::string value(3 * kSector, '7');
-    Write({{EntryOf(1, 1)}, {EntryOf(2, 1, value), EntryOf(3, 1)}});
+    Write({{EntryRecord(1, 1)}, {EntryRecord(2, 1, value), EntryRecord(3, 1)}});
     first_sector_ = (ends_[1] / kSector + 1) * kSector;
     ASSERT_LT(first_sector_ + 2 * kSector, ends_[2]);
   }
@@ -286,7 +294,7 @@ TEST_F(BatchOverSectorsTest, ASectorOfTheLastBatchThatHoldsSomethingElseIsDamage
 TEST_F(BatchOverSectorsTest, AnEmptySectorThatHadBeenSyncedIsDamage) {
   WriteLargeBatch();
   const uint64_t damaged = ends_[1];
-  Write({{Number(1)}});
+  Write({{MakeRegistrationRecord(1)}});
   ExpectDamage(WithZeros(first_sector_, first_sector_ + kSector), damaged);
 }
 
@@ -295,7 +303,7 @@ std::string EntryZero() {
   constexpr uint64_t kIndex = 0x1122334455667788;
   std::string sought;
   AppendInteger(kIndex, &sought);
-  std::string bytes = Encoded(StartOf(kIndex, 1));
+  std::string bytes = EncodeRecord(TermStartRecord(kIndex, 1));
   return bytes.replace(bytes.find(sought), sought.size(), sought.size(), '\0');
 }
 
@@ -306,11 +314,14 @@ TEST_F(DamageTest, RecordsThatDoNotFollowFromEachOtherAreDamage) {
     std::string what;
   };
   const std::vector<Case> cases = {
-      {EntryOf(1, 1), Encoded(EntryOf(3, 1)), "entry 3 stands where at most entry 2 can stand"},
-      {EntryOf(1, 1), EntryZero(), "expected the place of an entry"},
-      {EntryOf(1, 2), Encoded(EntryOf(2, 1)), "entry 2 has term 1, below term 2"},
-      {HardStateOf(2, "n1"), Encoded(HardStateOf(1, "n1")), "the term goes back from 2 to 1"},
-      {Number(2), Encoded(Number(1)), "the number of the node's writer goes back from 2 to 1"},
+      {EntryRecord(1, 1), EncodeRecord(EntryRecord(3, 1)),
+       "entry 3 stands where at most entry 2 can stand"},
+      {EntryRecord(1, 1), EntryZero(), "expected the place of an entry"},
+      {EntryRecord(1, 2), EncodeRecord(EntryRecord(2, 1)), "entry 2 has term 1, below term 2"},
+      {HardStateRecord(2, "n1"), EncodeRecord(HardStateRecord(1, "n1")),
+       "the term goes back from 2 to 1"},
+      {MakeRegistrationRecord(2), EncodeRecord(MakeRegistrationRecord(1)),
+       "the number of the node's writer goes back from 2 to 1"},
   };
   for (const auto& [first, second, what] : cases) {
     WriteAnew({{first}});
@@ -322,7 +333,7 @@ TEST_F(DamageTest, RecordsThatDoNotFollowFromEachOtherAreDamage) {
 TEST_F(DamageTest, AnotherFormatIsNotDamage) {
   Write({});
   const auto expect_refused = [&](const std::string& path, size_t checksummed) {
-    const std::string was = node_.files.Contents(path);
+    const std::string was = node_.files.ReadContents(path);
     std::string other = was;
     other[8] = 5;  // commands had another encoding
     const uint64_t checksum = XXH3_64bits(other.data(), checksummed);
@@ -336,7 +347,7 @@ TEST_F(DamageTest, AnotherFormatIsNotDamage) {
   };
   expect_refused(log_, kSegmentHeaderBytes - 8);
   const std::string identity = SimulatedNode::PathOf("identity");
-  expect_refused(identity, node_.files.Contents(identity).size() - 8);
+  expect_refused(identity, node_.files.ReadContents(identity).size() - 8);
 }
 
 // --- Several segments ---------------------------------------------------------------------------
@@ -346,7 +357,7 @@ class SegmentsTest : public DamageTest {
   SegmentsTest() {
     std::vector<Batch> batches;
     for (uint64_t index = 1; index <= 40; ++index) {
-      batches.push_back({EntryOf(index, 1, std::string(1000, '7'))});
+      batches.push_back({EntryRecord(index, 1, std::string(1000, '7'))});
     }
     Write(batches);
     EXPECT_EQ(node_.Segments(), (std::vector<uint64_t>{1, 2, 3}));
@@ -355,16 +366,16 @@ class SegmentsTest : public DamageTest {
 
 TEST_F(SegmentsTest, EveryFlippedBitOfAFormerSegmentIsFound) {
   const std::string path = SimulatedNode::SegmentPath(2);
-  const std::string bytes = node_.files.Contents(path);
+  const std::string bytes = node_.files.ReadContents(path);
   const size_t trailer = bytes.size() - kSegmentTrailerBytes;
   const size_t end = bytes.find_last_not_of('\0', trailer - 1) + 1;
   for (size_t bit = 0; bit < bytes.size() * 8; bit += bit < 2000 * 8 ? 1 : 11) {
     node_.files.SetContents(path, Flipped(bytes, bit));
-    const absl::StatusOr<FoundLog> found = Read();
+    const absl::StatusOr<RecoveredLog> found = Read();
     const absl::Status& status = found.status();
     if (bit / 8 >= end && bit / 8 < trailer) {
       ASSERT_TRUE(found.ok()) << "bit " << bit << ": " << status;
-      ASSERT_EQ(found->segments[1].flipped, std::vector<uint64_t>{bit / 8});
+      ASSERT_EQ(found->segments[1].bit_flip_offsets, std::vector<uint64_t>{bit / 8});
       continue;
     }
     ASSERT_TRUE(absl::IsDataLoss(status)) << "bit " << bit << ": " << status;
@@ -374,7 +385,7 @@ TEST_F(SegmentsTest, EveryFlippedBitOfAFormerSegmentIsFound) {
 
 TEST_F(SegmentsTest, AFormerSegmentIsNeverTorn) {
   const std::string path = SimulatedNode::SegmentPath(2);
-  const std::string bytes = node_.files.Contents(path);
+  const std::string bytes = node_.files.ReadContents(path);
   for (const size_t size : {size_t{0}, kSegmentHeaderBytes, kSector, bytes.size() - 1}) {
     node_.files.SetContents(path, bytes.substr(0, size));
     EXPECT_TRUE(absl::IsDataLoss(Read().status())) << Read().status();
@@ -389,7 +400,7 @@ TEST_F(SegmentsTest, AFormerSegmentIsNeverTorn) {
 // The first batch was on disk before the segment got its name.
 TEST_F(SegmentsTest, TheFirstBatchOfASegmentIsNeverTorn) {
   const std::string path = SimulatedNode::SegmentPath(3);
-  std::string bytes = node_.files.Contents(path);
+  std::string bytes = node_.files.ReadContents(path);
   for (size_t i = kSegmentHeaderBytes; i < bytes.size(); ++i) bytes[i] = 0;
   ExpectDamage(path, bytes, kSegmentHeaderBytes);
 }
@@ -413,17 +424,17 @@ TEST_F(SegmentsTest, ASegmentOfAnotherStartOrUnderAnotherNameIsDamage) {
   ASSERT_TRUE(
       OpenNodeStorage(&other.files, "data", {"n1", {"n1"}}, Incarnation(8), {.segment_bytes = 0})
           .ok());
-  const std::string foreign = other.files.Contents(log_);
+  const std::string foreign = other.files.ReadContents(log_);
   ExpectDamage(foreign, 0);
-  ExpectDamage(node_.files.Contents(SimulatedNode::SegmentPath(2)), 0);
+  ExpectDamage(node_.files.ReadContents(SimulatedNode::SegmentPath(2)), 0);
 }
 
 // Nothing is wrong with what is in these files.
 TEST_F(SegmentsTest, WhoeverHasRenamedASegmentIsToldItsName) {
   const std::string second = SimulatedNode::SegmentPath(2);
   const std::string third = SimulatedNode::SegmentPath(3);
-  const std::string bytes = node_.files.Contents(second);
-  node_.files.SetContents(second, node_.files.Contents(third));
+  const std::string bytes = node_.files.ReadContents(second);
+  node_.files.SetContents(second, node_.files.ReadContents(third));
   node_.files.SetContents(third, bytes);
   EXPECT_THAT(
       std::string(node_.Open().status().message()),
@@ -438,7 +449,7 @@ TEST_F(SegmentsTest, AFileThatTheLogDoesNotKnowIsNamed) {
   for (const uint64_t number : {4u, 9u}) {
     const std::string path = SimulatedNode::SegmentPath(number);
     for (const std::string& bytes :
-         {std::string(), std::string(9'999, 'x'), node_.files.Contents(log_)}) {
+         {std::string(), std::string(9'999, 'x'), node_.files.ReadContents(log_)}) {
       node_.files = whole;
       node_.files.SetContents(path, bytes);
       EXPECT_THAT(std::string(node_.Open().status().message()),
@@ -461,7 +472,7 @@ TEST_F(DamageTest, AStartThatCameToNoEndIsMadeAnew) {
   ASSERT_EQ(node_.files.Remove(SimulatedNode::PathOf("identity")), absl::OkStatus());
   auto storage = node_.Open();
   ASSERT_TRUE(storage.ok()) << storage.status();
-  EXPECT_TRUE(storage->fresh);
+  EXPECT_TRUE(storage->is_new);
 }
 
 }  // namespace

@@ -46,11 +46,11 @@ class EarlyWriteTest : public testing::Test {
   void TearDown() override { EXPECT_EQ(std::exchange(next_early_write_error, 0), 0); }
 
   std::unique_ptr<File> NewFile() {
-    return *PosixFileSystem()->Open(dir_ + "/file", FileSystem::Mode::kCreate);
+    return *PosixFileSystem()->Open(dir_ + "/file", FileSystem::OpenMode::kCreate);
   }
   static void FailToStartWriting(File* file, int error) {
     next_early_write_error = error;
-    file->StartWriting(0, 4096);
+    file->StartWriteback(0, 4096);
   }
   absl::StatusOr<NodeStorage> OpenNode() {
     return OpenNodeStorage(PosixFileSystem(), dir_, {"n1", {"n1"}}, Incarnation(7),
@@ -59,7 +59,7 @@ class EarlyWriteTest : public testing::Test {
   // Returns when the spare is complete, the disk is full, or the log has failed.
   static absl::Status MakeAllSpace(LogStore* log) {
     absl::StatusOr<bool> more = true;
-    while (more.ok() && *more) more = log->MakeRoom();
+    while (more.ok() && *more) more = log->PreallocateStep();
     return more.status();
   }
 
@@ -71,7 +71,7 @@ TEST_F(EarlyWriteTest, TheNextSyncReturnsTheErrorOnce) {
     for (const int error : {EIO, ENOMEM, EROFS, ENOSPC, EDQUOT}) {
       const std::unique_ptr<File> file = NewFile();
       FailToStartWriting(file.get(), error);
-      file->StartWriting(4096, 4096);
+      file->StartWriteback(4096, 4096);
       const absl::Status synced = (*file.*sync)();
       EXPECT_NE(synced.message().find(file->path()), std::string::npos) << error;
       EXPECT_EQ(absl::IsResourceExhausted(synced), error == ENOSPC || error == EDQUOT) << synced;
@@ -108,10 +108,10 @@ TEST_F(EarlyWriteTest, ASnapshotThatHasLostPagesIsNotInstalled) {
     raft::Snapshot snapshot;
     snapshot.last_included = {Term(1), Index(1)};
     snapshot.configuration = {ClusterId(0xc1), {Member{"n1", Incarnation(7)}}};
-    ASSERT_EQ(node->snapshots->Begin(snapshot), absl::OkStatus());
+    ASSERT_EQ(node->snapshots->BeginSnapshot(snapshot), absl::OkStatus());
     next_early_write_error = error;
-    absl::Status taken = node->snapshots->Add(incompressible);
-    if (taken.ok()) taken = node->snapshots->Finish().status();
+    absl::Status taken = node->snapshots->AppendState(incompressible);
+    if (taken.ok()) taken = node->snapshots->FinishSnapshot().status();
     EXPECT_FALSE(taken.ok());
     EXPECT_EQ(absl::IsResourceExhausted(taken), error == ENOSPC) << taken;
   }
@@ -131,9 +131,9 @@ TEST_F(EarlyWriteTest, ZerosWhoseSyncFailedOnAFullDiskAreWrittenAgain) {
   ASSERT_TRUE(node.ok()) << node.status();
   next_early_write_error = ENOSPC;
   ASSERT_EQ(MakeAllSpace(node->log.get()), absl::OkStatus());
-  ASSERT_TRUE(node->log->full());
+  ASSERT_TRUE(node->log->is_disk_full());
   ASSERT_EQ(MakeAllSpace(node->log.get()), absl::OkStatus());
-  EXPECT_FALSE(node->log->full());
+  EXPECT_FALSE(node->log->is_disk_full());
   const std::string spare = ReadFile(dir_ + "/n1/spare");
   EXPECT_EQ(spare.size(), kSegmentSize);
   EXPECT_EQ(spare.find_first_not_of('\0'), std::string::npos);

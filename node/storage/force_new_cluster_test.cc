@@ -27,10 +27,10 @@ class RecordingLogStore final : public LogStore {
     if (sync_status.ok()) synced = appended.size();
     return sync_status;
   }
-  void NoteCommitted(Index) override {}
-  absl::Status WriteHint() override { return absl::OkStatus(); }
+  void RecordCommitIndex(Index) override {}
+  absl::Status WriteCommitHint() override { return absl::OkStatus(); }
   uint64_t free_space() const override { return space_bytes; }
-  absl::StatusOr<bool> MakeRoom() override {
+  absl::StatusOr<bool> PreallocateStep() override {
     if (parts_to_prepare == 0) return false;
     space_bytes += 100;
     return --parts_to_prepare > 0;
@@ -63,8 +63,9 @@ class ForcedNewCluster : public testing::Test {
   }
 
   void RecoverLog() {
-    storage_.recovered.log = {EntryAt(1, 1, raft::ConfigurationEntry{ThreeNodes(), raft::Stamp(7)}),
-                              EntryAt(2, 4, raft::NoOp{raft::Stamp(8)})};
+    storage_.recovered.log = {
+        EntryAt(1, 1, raft::ConfigurationEntry{ThreeNodes(), raft::TermStamp(7)}),
+        EntryAt(2, 4, raft::NoOp{raft::TermStamp(8)})};
   }
   absl::Status Force(uint32_t replaced = 0xc1) {
     return ForceNewCluster("n2", ClusterId(replaced), &random_, &storage_);
@@ -82,7 +83,7 @@ class ForcedNewCluster : public testing::Test {
 TEST_F(ForcedNewCluster, IsOfThisNodeAlone) {
   RecoverLog();
   ASSERT_TRUE(Force().ok());
-  EXPECT_EQ(LastEntry().at, (raft::LogPosition{Term(5), Index(3)}));
+  EXPECT_EQ(LastEntry().position, (raft::LogPosition{Term(5), Index(3)}));
   const Member self{"n2", storage_.incarnation};
   const raft::ConfigurationEntry& entry = LastConfiguration();
   EXPECT_EQ(entry.configuration.members, std::vector<raft::ConfiguredMember>{self});
@@ -95,7 +96,7 @@ TEST_F(ForcedNewCluster, IsOfThisNodeAlone) {
 // The entries in the log were accepted under these limits.
 TEST_F(ForcedNewCluster, RepeatsTheLimits) {
   RecoverLog();
-  raft::ConfigurationEntry bootstrap{ThreeNodes(), raft::Stamp(7)};
+  raft::ConfigurationEntry bootstrap{ThreeNodes(), raft::TermStamp(7)};
   bootstrap.configuration.limits = {500, 600, 700, 800};
   storage_.recovered.log[0] = EntryAt(1, 1, bootstrap);
   ASSERT_TRUE(Force().ok());
@@ -105,7 +106,7 @@ TEST_F(ForcedNewCluster, RepeatsTheLimits) {
 // With the former members it would need the votes of nodes that are lost.
 TEST_F(ForcedNewCluster, EndsAChangeOfMembersAndKeepsAddresses) {
   RecoverLog();
-  raft::ConfigurationEntry change{ThreeNodes(), raft::Stamp(7)};
+  raft::ConfigurationEntry change{ThreeNodes(), raft::TermStamp(7)};
   change.configuration.former = raft::FormerMembers{ThreeNodes().members};
   change.configuration.removed = {{Member{"n4", Incarnation(44)}}};
   change.configuration.members[1].peer_address = "n2:7412";
@@ -124,7 +125,7 @@ TEST_F(ForcedNewCluster, NamesWhatItTakesThePlaceOf) {
   ASSERT_TRUE(Force().ok());
   ASSERT_TRUE(LastConfiguration().predecessor.has_value());
   EXPECT_EQ(*LastConfiguration().predecessor,
-            (raft::Predecessor{ClusterId(0xc1), {Term(4), Index(2)}}));
+            (raft::PredecessorCluster{ClusterId(0xc1), {Term(4), Index(2)}}));
 }
 
 // The flag may have been left in a service's unit file.
@@ -167,7 +168,7 @@ TEST_F(ForcedNewCluster, TrustsTheStateItIsMadeOf) {
   RecoverLog();
   storage_.recovered.quarantine = {Index(2)};
   ASSERT_TRUE(Force().ok());
-  EXPECT_EQ(storage_.recovered.quarantine, server::Quarantine());
+  EXPECT_EQ(storage_.recovered.quarantine, server::QuarantineRecord());
   EXPECT_NE(storage_.notices[0].find("The quarantine of n2 has ended"), std::string::npos);
 }
 
@@ -175,7 +176,7 @@ TEST_F(ForcedNewCluster, TakesAMemoryThatHasRolledBack) {
   RecoverLog();
   storage_.recovered.rolled_back = {{Term(4), Index(9)}};
   ASSERT_TRUE(Force().ok());
-  EXPECT_EQ(storage_.recovered.rolled_back, server::RolledBack());
+  EXPECT_EQ(storage_.recovered.rolled_back, server::RollbackRecord());
 }
 
 // Its data may be all that is left.
@@ -183,7 +184,7 @@ TEST_F(ForcedNewCluster, TakesANodeThatWasRemoved) {
   RecoverLog();
   storage_.recovered.removal = {Index(9)};
   ASSERT_TRUE(Force().ok());
-  EXPECT_EQ(storage_.recovered.removal, server::Removal());
+  EXPECT_EQ(storage_.recovered.removal, server::RemovalRecord());
 }
 
 TEST_F(ForcedNewCluster, TellsWhatToDoNext) {
@@ -202,19 +203,19 @@ TEST_F(ForcedNewCluster, GoesOnBehindASnapshot) {
   storage_.recovered.snapshot = raft::Snapshot{{Term(4), Index(100)}, ThreeNodes(), 1, 1};
   storage_.recovered.log_base = {Term(4), Index(100)};
   ASSERT_TRUE(Force().ok());
-  EXPECT_EQ(LastEntry().at, (raft::LogPosition{Term(5), Index(101)}));
+  EXPECT_EQ(LastEntry().position, (raft::LogPosition{Term(5), Index(101)}));
 }
 
 TEST_F(ForcedNewCluster, IsOfALaterTermThanTheLogsLastEntry) {
   RecoverLog();
-  storage_.recovered.log.push_back(EntryAt(3, 9, raft::NoOp{raft::Stamp(9)}));
+  storage_.recovered.log.push_back(EntryAt(3, 9, raft::NoOp{raft::TermStamp(9)}));
   ASSERT_TRUE(Force().ok());
-  EXPECT_EQ(LastEntry().at.term, Term(10));
+  EXPECT_EQ(LastEntry().position.term, Term(10));
 }
 
 TEST_F(ForcedNewCluster, NeedsAClusterThatWas) {
   EXPECT_TRUE(absl::IsFailedPrecondition(Force()));
-  storage_.recovered.log = {EntryAt(1, 1, raft::NoOp{raft::Stamp(7)})};
+  storage_.recovered.log = {EntryAt(1, 1, raft::NoOp{raft::TermStamp(7)})};
   EXPECT_TRUE(absl::IsFailedPrecondition(Force()));
   EXPECT_TRUE(log().appended.empty());
 }
@@ -249,7 +250,7 @@ TEST_F(ForcedNewCluster, IsOfAnotherIncarnation) {
   RecoverLog();
   storage_.recovered.hard_state.term = Term(uint64_t{1} << 60);
   ASSERT_TRUE(Force().ok());
-  EXPECT_EQ(LastEntry().at.term, Term(5));
+  EXPECT_EQ(LastEntry().position.term, Term(5));
   EXPECT_NE(storage_.incarnation, Incarnation(22));
   EXPECT_EQ(storage_.recovered.new_incarnation, raft::NewIncarnation{storage_.incarnation});
 }
@@ -257,11 +258,11 @@ TEST_F(ForcedNewCluster, IsOfAnotherIncarnation) {
 TEST_F(ForcedNewCluster, NeedsATermInWhichANodeCanLead) {
   RecoverLog();
   storage_.recovered.log.push_back(
-      EntryAt(3, raft::kHighestTerm.value() - 1, raft::NoOp{raft::Stamp(9)}));
+      EntryAt(3, raft::kMaxTerm.value() - 1, raft::NoOp{raft::TermStamp(9)}));
   EXPECT_TRUE(absl::IsFailedPrecondition(Force()));
   EXPECT_TRUE(log().appended.empty());
   storage_.recovered.log.back() =
-      EntryAt(3, raft::kHighestTerm.value() - 2, raft::NoOp{raft::Stamp(9)});
+      EntryAt(3, raft::kMaxTerm.value() - 2, raft::NoOp{raft::TermStamp(9)});
   EXPECT_TRUE(Force().ok());
 }
 
@@ -279,8 +280,8 @@ class ForcedNewClusterOnDisk : public testing::Test {
   }
   void StoreLog(NodeStorage* storage) {
     storage->log->Append({raft::HardState{Term(5), {"n3", Incarnation(33)}},
-                          EntryAt(1, 1, raft::ConfigurationEntry{ThreeNodes(), raft::Stamp(7)}),
-                          EntryAt(2, 4, raft::NoOp{raft::Stamp(8)})});
+                          EntryAt(1, 1, raft::ConfigurationEntry{ThreeNodes(), raft::TermStamp(7)}),
+                          EntryAt(2, 4, raft::NoOp{raft::TermStamp(8)})});
     ASSERT_TRUE(storage->log->Sync().ok());
   }
 
@@ -294,7 +295,7 @@ TEST_F(ForcedNewClusterOnDisk, IsThereAfterACrash) {
     EXPECT_TRUE(absl::IsFailedPrecondition(Force(&survivor)));
     StoreLog(&survivor);
   }
-  server::Recovered output;
+  server::RecoveredState output;
   {
     NodeStorage forced = Open(&files_);
     ASSERT_TRUE(Force(&forced).ok());
@@ -307,18 +308,18 @@ TEST_F(ForcedNewClusterOnDisk, IsThereAfterACrash) {
   EXPECT_EQ(again.incarnation, output.hard_state.voted_for.incarnation);
   ASSERT_EQ(again.recovered.log.size(), 3u);
   EXPECT_EQ(*ConfigurationIn(*again.recovered.log.back()), *ConfigurationIn(*output.log.back()));
-  EXPECT_EQ(again.recovered.log.back()->at, output.log.back()->at);
+  EXPECT_EQ(again.recovered.log.back()->position, output.log.back()->position);
 }
 
 // The operator starts the node once more with the same flags. Otherwise the node would belong to
 // the new cluster and refuse to start, because its directory would still be marked.
 TEST_F(ForcedNewClusterOnDisk, IsCompleteAfterACrashAndASecondStart) {
-  const server::RolledBack mark{{Term(4), Index(9)}};
-  const server::Quarantine quarantine{Index(2)};
+  const server::RollbackRecord mark{{Term(4), Index(9)}};
+  const server::QuarantineRecord quarantine{Index(2)};
   {
     NodeStorage survivor = Open(&files_);
     StoreLog(&survivor);
-    survivor.log->Append({mark, quarantine, server::Removal{Index(9)}});
+    survivor.log->Append({mark, quarantine, server::RemovalRecord{Index(9)}});
     ASSERT_TRUE(survivor.log->Sync().ok());
   }
   {
@@ -334,13 +335,13 @@ TEST_F(ForcedNewClusterOnDisk, IsCompleteAfterACrashAndASecondStart) {
     begun += !forced && again.recovered.new_incarnation.incarnation;
     done += forced;
     // The mark stays as long as the directory belongs to the old cluster.
-    EXPECT_EQ(again.recovered.rolled_back, forced ? server::RolledBack() : mark);
-    EXPECT_EQ(again.recovered.quarantine, forced ? server::Quarantine() : quarantine);
+    EXPECT_EQ(again.recovered.rolled_back, forced ? server::RollbackRecord() : mark);
+    EXPECT_EQ(again.recovered.quarantine, forced ? server::QuarantineRecord() : quarantine);
     ASSERT_TRUE(Force(&again).ok());
     EXPECT_EQ(again.recovered.log.size(), 3u);
-    EXPECT_EQ(again.recovered.rolled_back, server::RolledBack());
-    EXPECT_EQ(again.recovered.quarantine, server::Quarantine());
-    EXPECT_EQ(again.recovered.removal, server::Removal());
+    EXPECT_EQ(again.recovered.rolled_back, server::RollbackRecord());
+    EXPECT_EQ(again.recovered.quarantine, server::QuarantineRecord());
+    EXPECT_EQ(again.recovered.removal, server::RemovalRecord());
   });
   EXPECT_GT(begun, 0u);
   EXPECT_GT(done, 0u);
@@ -350,17 +351,17 @@ TEST_F(ForcedNewClusterOnDisk, IsCompleteAfterACrashAndASecondStart) {
 TEST_F(ForcedNewClusterOnDisk, IsNotMarkedByLaterSegments) {
   NodeStorage storage = Open(&files_);
   StoreLog(&storage);
-  storage.log->Append({server::RolledBack{{Term(4), Index(9)}}});
+  storage.log->Append({server::RollbackRecord{{Term(4), Index(9)}}});
   ASSERT_TRUE(storage.log->Sync().ok());
   storage = {};
   storage = Open(&files_);
   ASSERT_TRUE(Force(&storage).ok());
   for (uint64_t index = 4; index < 40; ++index) {
-    storage.log->Append({EntryOf(index, 5, std::string(1'000, '7'))});
+    storage.log->Append({EntryRecord(index, 5, std::string(1'000, '7'))});
     ASSERT_TRUE(storage.log->Sync().ok());
   }
   storage = {};
-  EXPECT_EQ(Open(&files_).recovered.rolled_back, server::RolledBack());
+  EXPECT_EQ(Open(&files_).recovered.rolled_back, server::RollbackRecord());
 }
 
 }  // namespace

@@ -33,7 +33,7 @@ class FullDiskTest : public testing::Test {
   }
   void MakeAllSpace() {
     absl::StatusOr<bool> more = true;
-    while (more.ok() && *more) more = storage_.log->MakeRoom();
+    while (more.ok() && *more) more = storage_.log->PreallocateStep();
     ASSERT_TRUE(more.ok()) << more.status();
   }
   absl::Status Store(const server::Record& record) {
@@ -43,7 +43,7 @@ class FullDiskTest : public testing::Test {
     return status;
   }
   server::Record NextEntry(size_t value_bytes) {
-    return EntryOf(++index_, 1, std::string(value_bytes, '7'));
+    return EntryRecord(++index_, 1, std::string(value_bytes, '7'));
   }
   // Appends entries until the log promises no more room.
   void FillWithEntries(size_t value_bytes) {
@@ -51,7 +51,7 @@ class FullDiskTest : public testing::Test {
       const server::Record entry = NextEntry(value_bytes);
       if (DiskBytes(entry) > storage_.log->free_space()) break;
       ASSERT_EQ(Store(entry), absl::OkStatus());
-      ASSERT_TRUE(storage_.log->MakeRoom().ok());
+      ASSERT_TRUE(storage_.log->PreallocateStep().ok());
     }
     --index_;
   }
@@ -67,8 +67,8 @@ TEST_F(FullDiskTest, RoomIsScarceLongBeforeTheDiskIsFullAndUntilTheLogIsDropped)
   constexpr uint64_t kFree = 2 << 20;
   Open();
   MakeAllSpace();
-  node_.files.set_capacity(node_.files.used_bytes() + kFree);
-  while (!storage_.log->scarce()) {
+  node_.files.set_capacity_bytes(node_.files.used_bytes() + kFree);
+  while (!storage_.log->is_low_on_space()) {
     ASSERT_EQ(Store(NextEntry(300)), absl::OkStatus());
     MakeAllSpace();
   }
@@ -76,7 +76,7 @@ TEST_F(FullDiskTest, RoomIsScarceLongBeforeTheDiskIsFullAndUntilTheLogIsDropped)
   EXPECT_LT(node_.files.FreeBytes(""), kFree * 7 / 8);
   ASSERT_EQ(storage_.log->DropBelow(Index(index_)), absl::OkStatus());
   MakeAllSpace();
-  EXPECT_FALSE(storage_.log->scarce());
+  EXPECT_FALSE(storage_.log->is_low_on_space());
 }
 
 TEST_F(FullDiskTest, EntriesThatFitGoVotesAlwaysGoAndServiceComesBack) {
@@ -87,24 +87,24 @@ TEST_F(FullDiskTest, EntriesThatFitGoVotesAlwaysGoAndServiceComesBack) {
     index_ = 0;
     Open();
     const uint64_t used = node_.files.used_bytes();
-    node_.files.set_capacity(used + free);
+    node_.files.set_capacity_bytes(used + free);
     FillWithEntries(300);
     // The spare is prepared in parts; here it is prepared completely.
     ASSERT_GT(index_, ((free >> 14 << 14) + (8 << 10)) / 500);
     for (int vote = 0; vote < 250; ++vote) {
-      ASSERT_EQ(Store(HardStateOf(++term_, "n2")), absl::OkStatus()) << "vote " << vote;
-      ASSERT_TRUE(storage_.log->MakeRoom().ok());
+      ASSERT_EQ(Store(HardStateRecord(++term_, "n2")), absl::OkStatus()) << "vote " << vote;
+      ASSERT_TRUE(storage_.log->PreallocateStep().ok());
     }
     ASSERT_LE(node_.files.used_bytes(), used + free);
     Open();
-    ASSERT_EQ(Remember(storage_.recovered), SumOf(records_));
+    ASSERT_EQ(ToComparableState(storage_.recovered), StateAfterRecords(records_));
 
-    node_.files.set_capacity(used + free + (256 << 10));
+    node_.files.set_capacity_bytes(used + free + (256 << 10));
     MakeAllSpace();
     ASSERT_GT(storage_.log->free_space(), 8u << 10);
     FillWithEntries(300);
     Open();
-    ASSERT_EQ(Remember(storage_.recovered), SumOf(records_));
+    ASSERT_EQ(ToComparableState(storage_.recovered), StateAfterRecords(records_));
     if (HasFatalFailure()) return;
   }
 }
@@ -118,8 +118,8 @@ TEST_F(FullDiskTest, WhatWasPromisedRoomHasItThoughTheDiskIsFullByThen) {
     records_.clear();
     index_ = 0;
     Open();
-    node_.files.set_capacity(node_.files.used_bytes() +
-                             static_cast<uint64_t>(random.Between(0, 200 << 10)));
+    node_.files.set_capacity_bytes(node_.files.used_bytes() +
+                                   static_cast<uint64_t>(random.Between(0, 200 << 10)));
     for (int64_t i = random.Between(0, 60); i > 0; --i) {
       const server::Record entry = NextEntry(static_cast<size_t>(random.Between(1, 900)));
       if (DiskBytes(entry) > storage_.log->free_space()) {
@@ -128,13 +128,15 @@ TEST_F(FullDiskTest, WhatWasPromisedRoomHasItThoughTheDiskIsFullByThen) {
       }
       ASSERT_EQ(Store(entry), absl::OkStatus());
       if (random.Between(0, 2) == 0) continue;
-      ASSERT_TRUE(storage_.log->MakeRoom().ok());
+      ASSERT_TRUE(storage_.log->PreallocateStep().ok());
     }
     if (random.Between(0, 3) == 0) Open();
     if (random.Between(0, 3) > 0) MakeAllSpace();
     uint64_t free_space = storage_.log->free_space();
-    node_.files.set_capacity(0);
-    for (int vote = 0; vote < 8; ++vote) ASSERT_EQ(Store(HardStateOf(++term_)), absl::OkStatus());
+    node_.files.set_capacity_bytes(0);
+    for (int vote = 0; vote < 8; ++vote) {
+      ASSERT_EQ(Store(HardStateRecord(++term_)), absl::OkStatus());
+    }
     Records batch;
     while (true) {
       const int64_t max = random.Between(1, 14'000);
@@ -147,7 +149,7 @@ TEST_F(FullDiskTest, WhatWasPromisedRoomHasItThoughTheDiskIsFullByThen) {
     ASSERT_EQ(storage_.log->Sync(), absl::OkStatus());
     records_.insert(records_.end(), batch.begin(), batch.end());
     Open();
-    ASSERT_EQ(Remember(storage_.recovered), SumOf(records_));
+    ASSERT_EQ(ToComparableState(storage_.recovered), StateAfterRecords(records_));
   }
 }
 
@@ -156,7 +158,7 @@ TEST_F(FullDiskTest, WhatASnapshotStandsForMakesRoomOnAFullDisk) {
   MakeAllSpace();
   while (node_.Segments().size() < 4) ASSERT_EQ(Store(NextEntry(300)), absl::OkStatus());
   ASSERT_EQ(TakeSnapshot(storage_.snapshots.get(), {Term(1), Index(index_)}), absl::OkStatus());
-  node_.files.set_capacity(node_.files.used_bytes());
+  node_.files.set_capacity_bytes(node_.files.used_bytes());
   FillWithEntries(300);
   MakeAllSpace();
   const uint64_t before = storage_.log->free_space();
@@ -165,7 +167,7 @@ TEST_F(FullDiskTest, WhatASnapshotStandsForMakesRoomOnAFullDisk) {
   EXPECT_GT(storage_.log->free_space(), before + (8 << 10));
   FillWithEntries(300);
   Open();
-  ASSERT_EQ(storage_.recovered.log.back()->at.index.value(), index_);
+  ASSERT_EQ(storage_.recovered.log.back()->position.index.value(), index_);
 }
 
 TEST_F(FullDiskTest, AnIdleLogTakesTwoSegmentsAndAReserve) {
@@ -173,7 +175,7 @@ TEST_F(FullDiskTest, AnIdleLogTakesTwoSegmentsAndAReserve) {
   for (int round = 0; round < 20; ++round) {
     for (int i = 0; i < 100; ++i) {
       ASSERT_EQ(Store(NextEntry(300)), absl::OkStatus());
-      ASSERT_TRUE(storage_.log->MakeRoom().ok());
+      ASSERT_TRUE(storage_.log->PreallocateStep().ok());
     }
     ASSERT_EQ(TakeSnapshot(storage_.snapshots.get(), {Term(1), Index(index_)}), absl::OkStatus());
     ASSERT_EQ(storage_.log->DropBelow(Index(index_ + 1)), absl::OkStatus());
@@ -185,14 +187,14 @@ TEST_F(FullDiskTest, AnIdleLogTakesTwoSegmentsAndAReserve) {
 
 TEST_F(FullDiskTest, AFirstStartNeedsRoomAndCanBeTriedAgain) {
   for (uint64_t capacity = 0; capacity < 32u << 10; capacity += 4 << 10) {
-    node_.files.set_capacity(capacity);
+    node_.files.set_capacity_bytes(capacity);
     const absl::Status refused = node_.Open().status();
     ASSERT_TRUE(absl::IsResourceExhausted(refused)) << capacity << ": " << refused;
     EXPECT_NE(std::string(refused.message()).find("Make room"), std::string::npos) << refused;
   }
-  node_.files.set_capacity(64 << 10);
+  node_.files.set_capacity_bytes(64 << 10);
   Open();
-  EXPECT_TRUE(storage_.fresh);
+  EXPECT_TRUE(storage_.is_new);
 }
 
 }  // namespace

@@ -33,11 +33,11 @@ class Histories : public testing::Test {
   // voter, so the log may end before its snapshot does.
   void MakeLog(bool begins_its_term = true) {
     Open(&node_);
-    storage_.log->Append({begins_its_term ? StartOf(1, 1) : EntryOf(1, 1)});
-    for (uint64_t index = 2; index <= 6; ++index) storage_.log->Append({EntryOf(index, 1)});
-    storage_.log->NoteCommitted(Index(6));
+    storage_.log->Append({begins_its_term ? TermStartRecord(1, 1) : EntryRecord(1, 1)});
+    for (uint64_t index = 2; index <= 6; ++index) storage_.log->Append({EntryRecord(index, 1)});
+    storage_.log->RecordCommitIndex(Index(6));
     ASSERT_EQ(storage_.log->Sync(), absl::OkStatus());
-    ASSERT_EQ(storage_.log->WriteHint(), absl::OkStatus());
+    ASSERT_EQ(storage_.log->WriteCommitHint(), absl::OkStatus());
   }
   // Puts a snapshot there that another directory had.
   void PutSnapshot(uint64_t term, uint64_t index, uint32_t stamp) {
@@ -47,13 +47,13 @@ class Histories : public testing::Test {
     ASSERT_EQ(TakeSnapshot(storage_.snapshots.get(), at, {{1, term, stamp}}), absl::OkStatus());
     storage_ = {};
     const std::string path = SimulatedNode::PathOf(SnapshotName(at));
-    node_.files.SetContents(path, other.files.Contents(path));
+    node_.files.SetContents(path, other.files.ReadContents(path));
   }
   std::map<std::string, std::string> Contents() const {
     std::map<std::string, std::string> contents;
     const std::vector<std::string> names = *node_.files.List("data/n1");
     for (const std::string& name : names) {
-      contents[name] = node_.files.Contents(SimulatedNode::PathOf(name));
+      contents[name] = node_.files.ReadContents(SimulatedNode::PathOf(name));
     }
     return contents;
   }
@@ -61,10 +61,10 @@ class Histories : public testing::Test {
   // removes the segments that it replaces.
   void Use(SimulatedNode* node, uint64_t last, bool with_snapshot) {
     Open(node);
-    Index index = storage_.recovered.log.back()->at.index;
+    Index index = storage_.recovered.log.back()->position.index;
     while (node->Segments().back() < last) {
       index = index.Next();
-      storage_.log->Append({EntryOf(index.value(), 1, std::string(900, '7'))});
+      storage_.log->Append({EntryRecord(index.value(), 1, std::string(900, '7'))});
       ASSERT_EQ(storage_.log->Sync(), absl::OkStatus());
     }
     if (with_snapshot) {
@@ -78,7 +78,7 @@ class Histories : public testing::Test {
     const std::vector<std::string> names = *newest.files.List("data/n1");
     for (const std::string& name : names) {
       const std::string path = SimulatedNode::PathOf(name);
-      node_.files.SetContents(path, newest.files.Contents(path));
+      node_.files.SetContents(path, newest.files.ReadContents(path));
     }
   }
   void ExpectRefused(const std::string& why) {

@@ -4,20 +4,22 @@
 
 namespace tidemark::storage {
 
-absl::Status HoldsEntriesOf(const Limits& limits, const Options& options) {
+absl::Status CheckSegmentsFitLimits(const Limits& limits, const StorageOptions& options) {
   if (options.segment_bytes >= MinSegmentBytes(limits)) return absl::OkStatus();
   return absl::FailedPreconditionError(Concat(
-      "its cluster takes messages of up to ", limits.line, " bytes (", NameOf(Limit::kLine),
+      "its cluster takes messages of up to ", limits.line_bytes, " bytes (", NameOf(Limit::kLine),
       "), and an entry with such a message may not fit into the log's files of ",
       options.segment_bytes, " bytes. Start it with --segment-bytes ", MinSegmentBytes(limits)));
 }
 
-const raft::Configuration* LatestConfiguration(const server::Recovered& recovered) {
+const raft::Configuration* LatestConfiguration(const server::RecoveredState& recovered) {
   for (auto entry = recovered.log.rbegin(); entry != recovered.log.rend(); ++entry) {
     const auto* body = ConfigurationIn(**entry);
     if (body != nullptr) return &body->configuration;
   }
-  if (recovered.applied_early.configuration) return &*recovered.applied_early.configuration;
+  if (recovered.applied_during_recovery.configuration) {
+    return &*recovered.applied_during_recovery.configuration;
+  }
   return recovered.snapshot ? &recovered.snapshot->configuration : nullptr;
 }
 

@@ -15,16 +15,18 @@ namespace tidemark::storage {
 
 // Returns the minimum log segment size for `limits`. A record may take at most half a segment, and
 // an entry is at most twice the size of the client's request line.
-constexpr uint64_t MinSegmentBytes(const Limits& limits) { return 4 * limits.line; }
+constexpr uint64_t MinSegmentBytes(const Limits& limits) { return 4 * limits.line_bytes; }
 // Returns the longest client request line whose log entry fits the configured segment size.
-constexpr uint64_t MaxLineBytesFor(const Options& options) { return options.segment_bytes / 4; }
+constexpr uint64_t MaxLineBytesFor(const StorageOptions& options) {
+  return options.segment_bytes / 4;
+}
 
 // Returns FailedPrecondition if the log segments are too small for `limits`. The message gives the
 // flag that fixes this.
-absl::Status HoldsEntriesOf(const Limits& limits, const Options& options);
+absl::Status CheckSegmentsFitLimits(const Limits& limits, const StorageOptions& options);
 
 // The configuration in force at the end of the log (the latest entry counts, paper §6), or nullptr.
-const raft::Configuration* LatestConfiguration(const server::Recovered& recovered);
+const raft::Configuration* LatestConfiguration(const server::RecoveredState& recovered);
 
 }  // namespace tidemark::storage
 

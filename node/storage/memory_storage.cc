@@ -15,10 +15,10 @@ class MemoryLog final : public LogStore {
  public:
   void Append(const std::vector<server::Record>& /*records*/) override {}
   absl::Status Sync() override { return absl::OkStatus(); }
-  void NoteCommitted(Index /*index*/) override {}
-  absl::Status WriteHint() override { return absl::OkStatus(); }
+  void RecordCommitIndex(Index /*index*/) override {}
+  absl::Status WriteCommitHint() override { return absl::OkStatus(); }
   uint64_t free_space() const override { return kUnlimitedSpace; }
-  absl::StatusOr<bool> MakeRoom() override { return false; }
+  absl::StatusOr<bool> PreallocateStep() override { return false; }
   absl::Status DropBelow(Index /*first*/) override { return absl::OkStatus(); }
 };
 
@@ -27,10 +27,11 @@ class MemoryLog final : public LogStore {
 NodeStorage NewMemoryStorage(Incarnation incarnation, WallClock wall_clock) {
   NodeStorage storage;
   storage.incarnation = incarnation;
-  storage.fresh = true;
+  storage.is_new = true;
   storage.log = std::make_unique<MemoryLog>();
-  storage.memory = std::make_unique<MemoryFileSystem>();
-  auto snapshots = OpenSnapshots(storage.memory.get(), "snapshots", LoadedSnapshot(), wall_clock);
+  storage.memory_file_system = std::make_unique<MemoryFileSystem>();
+  auto snapshots =
+      OpenSnapshots(storage.memory_file_system.get(), "snapshots", LoadedSnapshot(), wall_clock);
   TM_ASSERT(snapshots.ok());
   storage.snapshots = std::move(snapshots->store);
   return storage;

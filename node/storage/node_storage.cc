@@ -18,22 +18,23 @@
 namespace tidemark::storage {
 namespace {
 
-constexpr char kOtherCluster[] = "tidemark/other-cluster";
+constexpr char kOtherClusterPayloadUrl[] = "tidemark/other-cluster";
 
-absl::Status CheckName(const std::string& dir, const NodeId& node_id) {
+absl::Status CheckNodeIdLength(const std::string& data_dir, const NodeId& node_id) {
   if (!node_id.empty() && node_id.size() <= kMaxNodeIdBytes) return absl::OkStatus();
-  return absl::InvalidArgumentError(Concat("a node that keeps its data in ", dir,
+  return absl::InvalidArgumentError(Concat("a node that keeps its data in ", data_dir,
                                            " needs a name of 1 to ", kMaxNodeIdBytes,
                                            " bytes; this one has ", node_id.size()));
 }
 
-std::string Joined(const std::vector<NodeId>& ids) {
+std::string JoinNodeIds(const std::vector<NodeId>& ids) {
   std::string joined;
   for (const NodeId& id : ids) ConcatTo(&joined, joined.empty() ? "" : ", ", id);
   return joined;
 }
 
-absl::Status CheckOwner(const std::string& node_dir, const Identity& identity, const Owner& owner) {
+absl::Status CheckOwner(const std::string& node_dir, const Identity& identity,
+                        const DirectoryOwner& owner) {
   if (identity.owner.id != owner.node_id) {
     return absl::FailedPreconditionError(
         Concat(node_dir, " contains the data of node ", identity.owner.id, ", and this is node ",
@@ -43,57 +44,67 @@ absl::Status CheckOwner(const std::string& node_dir, const Identity& identity, c
                "this directory away and start ",
                owner.node_id, " without data"));
   }
-  if (owner.may_differ || identity.node_ids == owner.node_ids) return absl::OkStatus();
-  absl::Status other = absl::FailedPreconditionError(Concat(
-      node_dir, " contains the data of a node that was started in a cluster of ",
-      Joined(identity.node_ids), ", and now it is started in a cluster of ", Joined(owner.node_ids),
-      ". Start it with the names of its first start, or with another directory"));
-  other.SetPayload(kOtherCluster, absl::Cord());
-  return other;
+  if (owner.node_ids_may_differ || identity.node_ids == owner.node_ids) return absl::OkStatus();
+  absl::Status error = absl::FailedPreconditionError(
+      Concat(node_dir, " contains the data of a node that was started in a cluster of ",
+             JoinNodeIds(identity.node_ids), ", and now it is started in a cluster of ",
+             JoinNodeIds(owner.node_ids),
+             ". Start it with the names of its first start, or with another directory"));
+  error.SetPayload(kOtherClusterPayloadUrl, absl::Cord());
+  return error;
 }
 
-absl::Status MakeNode(FileSystem* file_system, const LogLocation& place) {
-  if (absl::Status empty = CheckLeftovers(file_system, place.node_dir); !empty.ok()) return empty;
-  if (absl::Status made = MakeLog(file_system, place); !made.ok()) return made;
-  return WriteIdentity(file_system, place.node_dir, place.identity);
+absl::Status InitializeNodeDirectory(FileSystem* file_system, const LogConfig& log_config) {
+  if (absl::Status status = CheckNoOrphanedData(file_system, log_config.node_dir); !status.ok()) {
+    return status;
+  }
+  if (absl::Status create_status = CreateLog(file_system, log_config); !create_status.ok()) {
+    return create_status;
+  }
+  return WriteIdentity(file_system, log_config.node_dir, log_config.identity);
 }
 
-void Append(std::vector<std::string> more, std::vector<std::string>* notices) {
-  std::move(more.begin(), more.end(), std::back_inserter(*notices));
+void AppendNotices(std::vector<std::string> new_notices, std::vector<std::string>* notices) {
+  std::move(new_notices.begin(), new_notices.end(), std::back_inserter(*notices));
 }
 
-absl::Status OpenStores(FileSystem* file_system, LogLocation place, const Options& options,
-                        NodeStorage* storage) {
-  absl::Status prepared = CheckPrepared(file_system, place.node_dir);
-  if (prepared.ok()) prepared = CheckWritable(file_system, place.node_dir);
-  if (!prepared.ok()) return prepared;
-  absl::StatusOr<LoadedSnapshot> newest =
-      ReadNewestSnapshot(file_system, place.node_dir, Sorting::kLater);
-  if (!newest.ok()) return newest.status();
-  EarlyApply early(&*newest, options.resident_log_bytes, options.change_history_bytes);
-  absl::StatusOr<FoundLog> found =
-      ReadLog(file_system, place.node_dir, place.identity.owner.incarnation, newest->snapshot,
-              [&early](RecordReplay* replay) { early.Advance(replay); });
-  early.Wait();
-  if (!found.ok()) return found.status();
-  absl::Status fits = CheckTogether(place.node_dir, place.identity, *newest, *found);
-  if (fits.ok()) fits = early.CheckComplete(place.node_dir, found->result.recovered);
-  if (!fits.ok()) return fits;
+absl::Status OpenStores(FileSystem* file_system, LogConfig log_config,
+                        const StorageOptions& options, NodeStorage* storage) {
+  absl::Status status = CheckScratchFiles(file_system, log_config.node_dir);
+  if (status.ok()) status = CheckWritable(file_system, log_config.node_dir);
+  if (!status.ok()) return status;
+  absl::StatusOr<LoadedSnapshot> newest_snapshot =
+      ReadNewestSnapshot(file_system, log_config.node_dir, KeySorting::kLater);
+  if (!newest_snapshot.ok()) return newest_snapshot.status();
+  StartupApplier applier(&*newest_snapshot, options.resident_log_bytes,
+                         options.change_history_bytes);
+  absl::StatusOr<RecoveredLog> recovered_log =
+      ReadLog(file_system, log_config.node_dir, log_config.identity.owner.incarnation,
+              newest_snapshot->snapshot,
+              [&applier](RecordReplay* replay) { applier.OnSegmentRead(replay); });
+  applier.WaitForApplyTask();
+  if (!recovered_log.ok()) return recovered_log.status();
+  absl::Status consistency_status = CheckFilesConsistent(log_config.node_dir, log_config.identity,
+                                                         *newest_snapshot, *recovered_log);
+  if (consistency_status.ok()) {
+    consistency_status = applier.CheckNoGap(log_config.node_dir, recovered_log->replay.recovered);
+  }
+  if (!consistency_status.ok()) return consistency_status;
   // Open the snapshot store only after all checks have passed, because that deletes older
   // snapshots. If the newest snapshot came from another cluster, the log would still need an older
   // one.
-  absl::StatusOr<OpenedSnapshots> snapshots =
-      OpenSnapshots(file_system, place.node_dir, *std::move(newest), options.wall_clock);
+  absl::StatusOr<OpenedSnapshots> snapshots = OpenSnapshots(
+      file_system, log_config.node_dir, *std::move(newest_snapshot), options.wall_clock);
   if (!snapshots.ok()) return snapshots.status();
-  Append(std::move(snapshots->notices), &storage->notices);
-  place.snapshot_bytes = snapshots->installed_bytes;
+  AppendNotices(std::move(snapshots->notices), &storage->notices);
+  log_config.snapshot_bytes = snapshots->installed_bytes;
   absl::StatusOr<std::unique_ptr<LogStore>> log =
-      OpenLog(file_system, place, *found, &storage->notices);
+      OpenLog(file_system, log_config, *recovered_log, &storage->notices);
   if (!log.ok()) return log.status();
-  storage->recovered = std::move(found->result.recovered);
+  storage->recovered = std::move(recovered_log->replay.recovered);
   const raft::NewIncarnation& new_incarnation = storage->recovered.new_incarnation;
   if (new_incarnation.incarnation) storage->incarnation = new_incarnation.incarnation;
-  early.Finish(&storage->recovered);
+  applier.Finish(&storage->recovered);
   storage->log = *std::move(log);
   storage->snapshots = std::move(snapshots->store);
   return absl::OkStatus();
@@ -101,39 +112,57 @@ absl::Status OpenStores(FileSystem* file_system, LogLocation place, const Option
 
 }  // namespace
 
-bool IsOtherCluster(const absl::Status& status) {
-  return status.GetPayload(kOtherCluster).has_value();
+bool IsOtherClusterError(const absl::Status& status) {
+  return status.GetPayload(kOtherClusterPayloadUrl).has_value();
 }
 
-absl::StatusOr<NodeStorage> OpenNodeStorage(FileSystem* file_system, const std::string& dir,
-                                            const Owner& owner, Incarnation fresh_incarnation,
-                                            const Options& options) {
-  if (absl::Status named = CheckName(dir, owner.node_id); !named.ok()) return named;
-  const std::string node_dir = dir + "/" + DirectoryName(owner.node_id);
-  if (absl::Status done = CheckFinished(*file_system, node_dir); !done.ok()) return done;
-  absl::StatusOr<std::string> warning = CheckDataDirLevel(file_system, dir, owner.node_id);
+absl::StatusOr<NodeStorage> OpenNodeStorage(FileSystem* file_system, const std::string& data_dir,
+                                            const DirectoryOwner& owner,
+                                            Incarnation fresh_incarnation,
+                                            const StorageOptions& options) {
+  if (absl::Status name_status = CheckNodeIdLength(data_dir, owner.node_id); !name_status.ok()) {
+    return name_status;
+  }
+  const std::string node_dir = data_dir + "/" + DirectoryName(owner.node_id);
+  if (absl::Status status = CheckNotInterrupted(*file_system, node_dir); !status.ok()) {
+    return status;
+  }
+  absl::StatusOr<std::string> warning = CheckDataDirDepth(file_system, data_dir, owner.node_id);
   if (!warning.ok()) return warning.status();
-  if (absl::Status made = file_system->MakeDirectories(node_dir); !made.ok()) return made;
-  absl::StatusOr<std::unique_ptr<Lock>> lock = file_system->TakeLock(node_dir + "/lock");
+  if (absl::Status create_status = file_system->MakeDirectories(node_dir); !create_status.ok()) {
+    return create_status;
+  }
+  absl::StatusOr<std::unique_ptr<DirectoryLock>> lock =
+      file_system->LockExclusive(node_dir + "/lock");
   if (!lock.ok()) return lock.status();
   absl::StatusOr<std::optional<Identity>> identity = ReadIdentity(file_system, node_dir);
   if (!identity.ok()) return identity.status();
 
   NodeStorage storage;
   if (!warning->empty()) storage.notices.push_back(*std::move(warning));
-  storage.fresh = !identity->has_value();
-  const Identity fresh{{owner.node_id, fresh_incarnation}, owner.node_ids, ClusterId()};
-  const LogLocation place = {node_dir, identity->value_or(fresh), options.segment_bytes};
-  if (storage.fresh) {
-    if (absl::Status made = MakeNode(file_system, place); !made.ok()) return made;
+  storage.is_new = !identity->has_value();
+  const Identity new_identity{{owner.node_id, fresh_incarnation}, owner.node_ids, ClusterId()};
+  const LogConfig log_config = {node_dir, identity->value_or(new_identity), options.segment_bytes};
+  if (storage.is_new) {
+    if (absl::Status create_status = InitializeNodeDirectory(file_system, log_config);
+        !create_status.ok()) {
+      return create_status;
+    }
   }
-  if (absl::Status ours = CheckOwner(node_dir, place.identity, owner); !ours.ok()) return ours;
-  storage.incarnation = place.identity.owner.incarnation;
-  if (absl::Status opened = OpenStores(file_system, place, options, &storage); !opened.ok())
-    return opened;
+  if (absl::Status owner_status = CheckOwner(node_dir, log_config.identity, owner);
+      !owner_status.ok()) {
+    return owner_status;
+  }
+  storage.incarnation = log_config.identity.owner.incarnation;
+  if (absl::Status open_status = OpenStores(file_system, log_config, options, &storage);
+      !open_status.ok()) {
+    return open_status;
+  }
   // Sync the parent directory, in case an earlier start created the node's directory and crashed
   // before doing so.
-  if (absl::Status synced = file_system->SyncDirectory(dir); !synced.ok()) return synced;
+  if (absl::Status sync_status = file_system->SyncDirectory(data_dir); !sync_status.ok()) {
+    return sync_status;
+  }
   storage.lock = *std::move(lock);
   return storage;
 }

@@ -18,33 +18,33 @@
 
 namespace tidemark::storage {
 
-struct Options {
+struct StorageOptions {
   // The size of each log segment file: at least 16 KiB, and rounded up to a multiple of 4 KiB.
   // Every record must fit into one segment, after the segment's header and repeated records.
   uint64_t segment_bytes = uint64_t{4} << 20;
   // About how many bytes of the log's tail stay in memory at startup. Earlier committed entries are
-  // applied while the log is read (server::AppliedEarly). Zero keeps the whole log.
+  // applied while the log is read (server::AppliedDuringRecovery). Zero keeps the whole log.
   uint64_t resident_log_bytes = 0;
   // The memory limit for the watchers' history of changes while entries are applied at startup.
   uint64_t change_history_bytes = uint64_t{16} << 20;
   WallClock wall_clock = NoWallClock;
 };
 
-struct Owner {
+struct DirectoryOwner {
   NodeId node_id;
   std::vector<NodeId> node_ids;  // the cluster's nodes as given at this start, sorted
   // Whether `node_ids` may differ from those of the first start. If so, a difference does not mean
   // that the directory belongs to another cluster.
-  bool may_differ = false;
+  bool node_ids_may_differ = false;
 };
 
 struct NodeStorage {
   Incarnation incarnation;
-  bool fresh = false;  // whether the storage was just created, and so is empty
-  server::Recovered recovered;
-  std::vector<std::string> notices;    // for the operator, one line each ("cut 17 bytes …")
-  std::unique_ptr<Lock> lock;          // the directory lock; held while the stores are in use
-  std::unique_ptr<FileSystem> memory;  // the files of a node that keeps nothing on disk
+  bool is_new = false;  // whether the storage was just created, and so is empty
+  server::RecoveredState recovered;
+  std::vector<std::string> notices;     // for the operator, one line each ("cut 17 bytes …")
+  std::unique_ptr<DirectoryLock> lock;  // held while the stores are in use
+  std::unique_ptr<FileSystem> memory_file_system;  // the files of a node that keeps nothing on disk
   std::unique_ptr<LogStore> log;
   std::unique_ptr<SnapshotStore> snapshots;
 };
@@ -56,16 +56,18 @@ struct NodeStorage {
 // messages say what to do:
 // - DataLoss: damage; the message names the file and offset.
 // - FailedPrecondition: for example, the directory is locked by another process, belongs to another
-//   node, has another format, or was created with other `owner.node_ids` and `may_differ` is false.
+//   node, has another format, or was created with other `owner.node_ids` and `node_ids_may_differ`
+//   is false.
 // - InvalidArgument: the node id is empty or too long.
 // - Any error of the file system.
-absl::StatusOr<NodeStorage> OpenNodeStorage(FileSystem* file_system, const std::string& dir,
-                                            const Owner& owner, Incarnation fresh_incarnation,
-                                            const Options& options = {});
+absl::StatusOr<NodeStorage> OpenNodeStorage(FileSystem* file_system, const std::string& data_dir,
+                                            const DirectoryOwner& owner,
+                                            Incarnation fresh_incarnation,
+                                            const StorageOptions& options = {});
 
 // Whether OpenNodeStorage failed because the directory was created with a different list of nodes.
 // That does not indicate damage.
-bool IsOtherCluster(const absl::Status& status);
+bool IsOtherClusterError(const absl::Status& status);
 
 // Returns storage that lives only in memory, so each start needs a new `incarnation` (id of the
 // node's data). The log stores nothing, so it is never full. Snapshots are files in memory.

@@ -23,7 +23,7 @@ constexpr Incarnation kSecond{99};
 
 class NodeStorageTest : public testing::Test {
  protected:
-  static Owner OwnerOf(const std::string& id) { return {id, {"n1", "n2", "n3"}}; }
+  static DirectoryOwner OwnerOf(const std::string& id) { return {id, {"n1", "n2", "n3"}}; }
 
   NodeStorage Open(const std::string& id = "n1", Incarnation fresh = kFirst) {
     absl::StatusOr<NodeStorage> storage =
@@ -31,7 +31,7 @@ class NodeStorageTest : public testing::Test {
     EXPECT_TRUE(storage.ok()) << storage.status();
     return storage.ok() ? *std::move(storage) : NewMemoryStorage(fresh);
   }
-  absl::Status OpenError(const std::string& dir, const Owner& owner = OwnerOf("n1")) {
+  absl::Status OpenError(const std::string& dir, const DirectoryOwner& owner = OwnerOf("n1")) {
     return OpenNodeStorage(PosixFileSystem(), dir, owner, kFirst).status();
   }
   static void Store(const NodeStorage& storage, const std::vector<server::Record>& records) {
@@ -48,18 +48,18 @@ class NodeStorageTest : public testing::Test {
 TEST_F(NodeStorageTest, AFreshOneRemembersNothingAndIsTheGivenIncarnation) {
   const NodeStorage storage = Open();
   EXPECT_EQ(storage.incarnation, kFirst);
-  EXPECT_TRUE(storage.fresh);
-  EXPECT_EQ(Remember(storage.recovered), SumOf({}));
+  EXPECT_TRUE(storage.is_new);
+  EXPECT_EQ(ToComparableState(storage.recovered), StateAfterRecords({}));
   EXPECT_EQ(storage.recovered.log_base, raft::LogPosition());
   EXPECT_TRUE(storage.notices.empty());
   EXPECT_GT(storage.log->free_space(), 3u << 20);
 }
 
 TEST_F(NodeStorageTest, AReopenedOneRemembersWhatWasSyncedAndWhoItIs) {
-  const std::vector<server::Record> first = {HardStateOf(1, "n1"), StartOf(1, 1), EntryOf(2, 1),
-                                             Number(1)};
-  const std::vector<server::Record> second = {EntryOf(3, 1), HardStateOf(4, "n2"), EntryOf(4, 4),
-                                              Number(2)};
+  const std::vector<server::Record> first = {HardStateRecord(1, "n1"), TermStartRecord(1, 1),
+                                             EntryRecord(2, 1), MakeRegistrationRecord(1)};
+  const std::vector<server::Record> second = {EntryRecord(3, 1), HardStateRecord(4, "n2"),
+                                              EntryRecord(4, 4), MakeRegistrationRecord(2)};
   Store(Open(), first);
   Store(Open("n1", kSecond), second);
 
@@ -67,24 +67,25 @@ TEST_F(NodeStorageTest, AReopenedOneRemembersWhatWasSyncedAndWhoItIs) {
   all.insert(all.end(), second.begin(), second.end());
   const NodeStorage storage = Open("n1", kSecond);
   EXPECT_EQ(storage.incarnation, kFirst);
-  EXPECT_FALSE(storage.fresh);
-  EXPECT_EQ(Remember(storage.recovered), SumOf(all));
+  EXPECT_FALSE(storage.is_new);
+  EXPECT_EQ(ToComparableState(storage.recovered), StateAfterRecords(all));
   EXPECT_TRUE(storage.notices.empty());
 }
 
 TEST_F(NodeStorageTest, AnEntryReplacesTheLogFromItsIndexOn) {
-  Store(Open(), {EntryOf(1, 1), EntryOf(2, 1), EntryOf(3, 1), EntryOf(4, 1)});
-  Store(Open(), {EntryOf(2, 2, "\"new\"")});
-  EXPECT_EQ(Remember(Open().recovered), SumOf({EntryOf(1, 1), EntryOf(2, 2, "\"new\"")}));
+  Store(Open(), {EntryRecord(1, 1), EntryRecord(2, 1), EntryRecord(3, 1), EntryRecord(4, 1)});
+  Store(Open(), {EntryRecord(2, 2, "\"new\"")});
+  EXPECT_EQ(ToComparableState(Open().recovered),
+            StateAfterRecords({EntryRecord(1, 1), EntryRecord(2, 2, "\"new\"")}));
 }
 
 TEST_F(NodeStorageTest, WhatWasNotSyncedIsNotPromised) {
   {
     const NodeStorage storage = Open();
-    Store(storage, {EntryOf(1, 1)});
-    storage.log->Append({EntryOf(2, 1)});
+    Store(storage, {EntryRecord(1, 1)});
+    storage.log->Append({EntryRecord(2, 1)});
   }
-  EXPECT_EQ(Remember(Open().recovered), SumOf({EntryOf(1, 1)}));
+  EXPECT_EQ(ToComparableState(Open().recovered), StateAfterRecords({EntryRecord(1, 1)}));
 }
 
 TEST_F(NodeStorageTest, SyncingNothingIsNothing) {
@@ -102,16 +103,16 @@ TEST_F(NodeStorageTest, ALogOfManySegmentsAndLargeRecords) {
   std::vector<server::Record> records;
   for (uint64_t index = 1; index <= 20000; ++index) {
     const size_t bytes = index == 2000 ? size_t{3} << 20 : 500 + index % 700;
-    records.push_back(EntryOf(index, 1 + index / 1000, std::string(bytes, '7')));
+    records.push_back(EntryRecord(index, 1 + index / 1000, std::string(bytes, '7')));
   }
   Store(Open(), records);
   EXPECT_TRUE(std::filesystem::exists(dir_ + "/n1/log-0000000000000005"));
-  EXPECT_EQ(Remember(Open().recovered), SumOf(records));
+  EXPECT_EQ(ToComparableState(Open().recovered), StateAfterRecords(records));
 }
 
 TEST_F(NodeStorageTest, OneThatBeganAnewIsTheOtherIncarnationWithTermsOfItsOwn) {
   const raft::NewIncarnation new_incarnation{kSecond};
-  Store(Open(), {HardStateOf(7, "n1"), new_incarnation, HardStateOf(2, "n2")});
+  Store(Open(), {HardStateRecord(7, "n1"), new_incarnation, HardStateRecord(2, "n2")});
   NodeStorage storage = Open();
   EXPECT_EQ(storage.incarnation, kSecond);
   EXPECT_EQ(storage.recovered.new_incarnation, new_incarnation);
@@ -123,9 +124,11 @@ TEST_F(NodeStorageTest, OneThatBeganAnewIsTheOtherIncarnationWithTermsOfItsOwn) 
 TEST_F(NodeStorageTest, OneThatBeganAnewIsSoInEachSegment) {
   {
     const NodeStorage storage = Open();
-    Store(storage, {HardStateOf(7, "n1"), raft::NewIncarnation{kSecond}, HardStateOf(2, "n2"),
-                    StartOf(1, 1)});
-    for (uint64_t i = 2; i < 20; ++i) Store(storage, {EntryOf(i, 1, std::string(1 << 20, '7'))});
+    Store(storage, {HardStateRecord(7, "n1"), raft::NewIncarnation{kSecond},
+                    HardStateRecord(2, "n2"), TermStartRecord(1, 1)});
+    for (uint64_t i = 2; i < 20; ++i) {
+      Store(storage, {EntryRecord(i, 1, std::string(1 << 20, '7'))});
+    }
   }
   const NodeStorage storage = Open();
   EXPECT_EQ(storage.incarnation, kSecond);
@@ -135,17 +138,19 @@ TEST_F(NodeStorageTest, OneThatBeganAnewIsSoInEachSegment) {
 
 TEST_F(NodeStorageTest, DirectoriesThatAreMissingAreMade) {
   dir_ += "/a/b/c";
-  Store(Open(), {EntryOf(1, 1)});
-  EXPECT_EQ(Remember(Open().recovered), SumOf({EntryOf(1, 1)}));
+  Store(Open(), {EntryRecord(1, 1)});
+  EXPECT_EQ(ToComparableState(Open().recovered), StateAfterRecords({EntryRecord(1, 1)}));
 }
 
 TEST_F(NodeStorageTest, NodesLiveBesideEachOtherWhateverTheyAreCalled) {
   const std::string ids[] = {"n1", "n2", ".", "..", "../n1", "%2E", "N 1", "\xc3\xa9", "a_b-c"};
   uint64_t number = 0;
-  for (const std::string& id : ids) Store(Open(id), {Number(++number)});
+  for (const std::string& id : ids) Store(Open(id), {MakeRegistrationRecord(++number)});
   number = 0;
   for (const std::string& id : ids) {
-    EXPECT_EQ(Remember(Open(id).recovered), SumOf({Number(++number)})) << id;
+    EXPECT_EQ(ToComparableState(Open(id).recovered),
+              StateAfterRecords({MakeRegistrationRecord(++number)}))
+        << id;
   }
   EXPECT_TRUE(std::filesystem::exists(dir_ + "/a_b-c/identity"));
   EXPECT_TRUE(std::filesystem::exists(dir_ + "/%2E%2E%2Fn1/identity"));
@@ -157,7 +162,7 @@ TEST_F(NodeStorageTest, TwoCannotHaveIt) {
     const NodeStorage storage = Open();
     const absl::Status refused = OpenError(dir_);
     EXPECT_TRUE(absl::IsFailedPrecondition(refused)) << refused;
-    EXPECT_FALSE(IsOtherCluster(refused));
+    EXPECT_FALSE(IsOtherClusterError(refused));
     EXPECT_TRUE(Says(refused, dir_ + "/n1 is in use by another process")) << refused;
     EXPECT_TRUE(Says(refused, "Stop that process")) << refused;
     Open("n2");
@@ -180,7 +185,7 @@ TEST_F(NodeStorageTest, TheMemoryOfAnotherNodeIsRefused) {
   std::filesystem::rename(dir_ + "/n1", dir_ + "/n2");
   const absl::Status refused = OpenError(dir_, OwnerOf("n2"));
   EXPECT_TRUE(absl::IsFailedPrecondition(refused)) << refused;
-  EXPECT_FALSE(IsOtherCluster(refused));
+  EXPECT_FALSE(IsOtherClusterError(refused));
   EXPECT_TRUE(Says(refused, dir_ + "/n2 contains the data of node n1, and this is node n2"));
   EXPECT_TRUE(Says(refused, "Nothing is damaged: put the data of n2 back")) << refused;
 }
@@ -189,7 +194,7 @@ TEST_F(NodeStorageTest, AnotherClusterIsRefusedAndToldApart) {
   Open("n1");
   const absl::Status refused = OpenError(dir_, {"n1", {"n1", "n2"}});
   EXPECT_TRUE(absl::IsFailedPrecondition(refused)) << refused;
-  EXPECT_TRUE(IsOtherCluster(refused));
+  EXPECT_TRUE(IsOtherClusterError(refused));
   EXPECT_TRUE(Says(refused, "started in a cluster of n1, n2, n3")) << refused;
 }
 
@@ -229,12 +234,12 @@ TEST_F(NodeStorageTest, TheFormatBeforeThisOneIsNamed) {
 TEST(MemoryStorageTest, ForgetsEverythingButWhoItIs) {
   const NodeStorage storage = NewMemoryStorage(kSecond);
   EXPECT_EQ(storage.incarnation, kSecond);
-  EXPECT_TRUE(storage.fresh);
-  storage.log->Append({EntryOf(1, 1)});
+  EXPECT_TRUE(storage.is_new);
+  storage.log->Append({EntryRecord(1, 1)});
   EXPECT_EQ(storage.log->Sync(), absl::OkStatus());
   EXPECT_EQ(storage.log->free_space(), std::numeric_limits<uint64_t>::max());
-  EXPECT_FALSE(*storage.log->MakeRoom());
-  EXPECT_EQ(Remember(storage.recovered), SumOf({}));
+  EXPECT_FALSE(*storage.log->PreallocateStep());
+  EXPECT_EQ(ToComparableState(storage.recovered), StateAfterRecords({}));
   EXPECT_NE(storage.snapshots, nullptr);
 }
 

@@ -37,22 +37,22 @@ struct Sample {
 std::string BytesOf(kv::StateMachine* machine) {
   std::string bytes;
   std::vector<kv::StatePart> parts;
-  machine->BeginCopy();
+  machine->BeginSnapshot();
   for (bool more = true; more;) {
     parts.clear();
-    more = machine->NextParts(1'000, &parts);
+    more = machine->NextSnapshotParts(1'000, &parts);
     for (const kv::StatePart& part : parts) wire::AppendStatePart(part, &bytes);
   }
   return bytes;
 }
 
-// The state after entry `index`: an opening and writes. Its values can hardly be compressed.
+// The state after entry `index`: a registration and writes. Its values can hardly be compressed.
 Sample SampleUpTo(uint64_t index, size_t value_bytes = 20) {
   kv::StateMachine machine;
   Random random(index);
   machine.BeginTerm(1, 1, 0xabc);
   machine.Configure(1, 0xc1, Limits());
-  machine.Apply(2, {{0, 0, 0}, protocol::OpenWriter{"n1", 11, 1}});
+  machine.Apply(2, {{0, 0, 0}, protocol::RegisterWriter{"n1", 11, 1}});
   for (uint64_t i = 3; i <= index; ++i) {
     std::string value;
     while (value.size() < value_bytes) value += std::to_string(random.Next());
@@ -67,9 +67,9 @@ Sample SampleUpTo(uint64_t index, size_t value_bytes = 20) {
 uint64_t IndexOf(const raft::Snapshot& snapshot) { return snapshot.last_included.index.value(); }
 
 absl::Status BeginAndAdd(SnapshotStore* store, const Sample& sample) {
-  absl::Status status = store->Begin(sample.snapshot);
+  absl::Status status = store->BeginSnapshot(sample.snapshot);
   for (size_t at = 0; status.ok() && at < sample.state.size(); at += 700) {
-    status = store->Add(std::string_view(sample.state).substr(at, 700));
+    status = store->AppendState(std::string_view(sample.state).substr(at, 700));
   }
   return status;
 }
@@ -77,7 +77,7 @@ absl::Status BeginAndAdd(SnapshotStore* store, const Sample& sample) {
 absl::StatusOr<raft::Snapshot> Take(SnapshotStore* store, const Sample& sample) {
   absl::Status added = BeginAndAdd(store, sample);
   if (!added.ok()) return added;
-  return store->Finish();
+  return store->FinishSnapshot();
 }
 
 // The complete file as one chunk, written by a separate store.
@@ -88,7 +88,8 @@ raft::SnapshotChunk FileOf(const Sample& sample) {
   EXPECT_TRUE(opened.ok());
   absl::StatusOr<raft::Snapshot> taken = Take(opened->store.get(), sample);
   EXPECT_TRUE(taken.ok()) << taken.status();
-  absl::StatusOr<raft::SnapshotChunk> chunk = opened->store->Read({*taken, 0, taken->bytes});
+  absl::StatusOr<raft::SnapshotChunk> chunk =
+      opened->store->ReadChunk({*taken, 0, taken->file_bytes});
   EXPECT_TRUE(chunk.ok()) << chunk.status();
   return *chunk;
 }
@@ -96,7 +97,8 @@ raft::SnapshotChunk FileOf(const Sample& sample) {
 absl::Status Receive(SnapshotStore* store, const raft::SnapshotChunk& file, size_t chunk_bytes,
                      size_t from = 0) {
   for (size_t at = from; at < file.bytes.size(); at += chunk_bytes) {
-    absl::Status received = store->Receive({file.snapshot, at, file.bytes.substr(at, chunk_bytes)});
+    absl::Status received =
+        store->ReceiveChunk({file.snapshot, at, file.bytes.substr(at, chunk_bytes)});
     if (!received.ok()) return received;
   }
   return absl::OkStatus();
@@ -106,7 +108,7 @@ absl::StatusOr<std::shared_ptr<kv::StateMachine>> ReceiveAndInstall(
     SnapshotStore* store, const raft::SnapshotChunk& file) {
   absl::Status received = Receive(store, file, 300);
   if (!received.ok()) return received;
-  return store->Install(file.snapshot);
+  return store->InstallReceived(file.snapshot);
 }
 
 class SnapshotFiles : public testing::Test {
@@ -188,7 +190,7 @@ TEST_F(SnapshotFiles, AnEarlierOneNeverReplacesALaterOne) {
 TEST_F(SnapshotFiles, WhatIsAbandonedLeavesNothing) {
   Install(SampleUpTo(20));
   ASSERT_TRUE(BeginAndAdd(store(), SampleUpTo(30)).ok());
-  store()->Abandon();
+  store()->AbandonSnapshot();
   EXPECT_FALSE(files_.Exists(kTaking));
   EXPECT_EQ(FoundIn(&files_), FoundOf(SampleUpTo(20)));
 }
@@ -203,7 +205,7 @@ TEST_F(SnapshotFiles, LeftoversAreRemovedAtAStart) {
   Install(SampleUpTo(20));
   ASSERT_TRUE(BeginAndAdd(store(), SampleUpTo(30)).ok());
   const raft::SnapshotChunk file = FileOf(SampleUpTo(40));
-  ASSERT_TRUE(store()->Receive({file.snapshot, 0, file.bytes.substr(0, 100)}).ok());
+  ASSERT_TRUE(store()->ReceiveChunk({file.snapshot, 0, file.bytes.substr(0, 100)}).ok());
   Open();
   EXPECT_EQ(Names().size(), 1u);
   EXPECT_EQ(opened_.notices.size(), 2u);
@@ -214,12 +216,12 @@ TEST_F(SnapshotFiles, LookingChangesNothing) {
   Install(SampleUpTo(20));
   ASSERT_TRUE(BeginAndAdd(store(), SampleUpTo(30)).ok());
   const std::vector<std::string> before = Names();
-  const uint64_t operations = files_.operations();
+  const uint64_t operations = files_.operation_count();
   absl::StatusOr<LoadedSnapshot> loaded = ReadNewestSnapshot(&files_, kDirectory);
   ASSERT_TRUE(loaded.ok()) << loaded.status();
   EXPECT_EQ(IndexOf(*loaded->snapshot), 20u);
   EXPECT_EQ(Names(), before);
-  EXPECT_EQ(files_.operations(), operations);
+  EXPECT_EQ(files_.operation_count(), operations);
 }
 
 // --- From node to node --------------------------------------------------------------------------
@@ -232,52 +234,55 @@ TEST_F(SnapshotFiles, WhatIsReadHereIsInstalledThere) {
   ASSERT_TRUE(there.MakeDirectories(kDirectory).ok());
   absl::StatusOr<OpenedSnapshots> receiver = OpenSnapshots(&there, kDirectory);
   ASSERT_TRUE(receiver.ok());
-  for (uint64_t at = 0; at < taken->bytes; at += 100) {
-    absl::StatusOr<raft::SnapshotChunk> chunk = store()->Read({*taken, at, 100});
+  for (uint64_t at = 0; at < taken->file_bytes; at += 100) {
+    absl::StatusOr<raft::SnapshotChunk> chunk = store()->ReadChunk({*taken, at, 100});
     ASSERT_TRUE(chunk.ok()) << chunk.status();
-    ASSERT_EQ(chunk->bytes.size(), std::min<uint64_t>(100, taken->bytes - at));
-    ASSERT_TRUE(receiver->store->Receive(*chunk).ok());
+    ASSERT_EQ(chunk->bytes.size(), std::min<uint64_t>(100, taken->file_bytes - at));
+    ASSERT_TRUE(receiver->store->ReceiveChunk(*chunk).ok());
   }
-  absl::StatusOr<std::shared_ptr<kv::StateMachine>> machine = receiver->store->Install(*taken);
+  absl::StatusOr<std::shared_ptr<kv::StateMachine>> machine =
+      receiver->store->InstallReceived(*taken);
   ASSERT_TRUE(machine.ok()) << machine.status();
   EXPECT_EQ((*machine)->Hash(), sample.hash);
   EXPECT_EQ(FoundIn(&there), FoundOf(sample));
-  EXPECT_TRUE(receiver->store->Read({*taken, 0, 1}).ok());
+  EXPECT_TRUE(receiver->store->ReadChunk({*taken, 0, 1}).ok());
 }
 
 TEST_F(SnapshotFiles, TheFormerOneCanBeReadOnUntilTheNext) {
   absl::StatusOr<raft::Snapshot> first = Take(store(), SampleUpTo(20));
   ASSERT_TRUE(first.ok());
   Install(SampleUpTo(30));
-  EXPECT_EQ(store()->Read({*first, 0, first->bytes})->bytes, FileOf(SampleUpTo(20)).bytes);
+  EXPECT_EQ(store()->ReadChunk({*first, 0, first->file_bytes})->bytes,
+            FileOf(SampleUpTo(20)).bytes);
   Install(SampleUpTo(40));
-  EXPECT_TRUE(absl::IsNotFound(store()->Read({*first, 0, 1}).status()));
+  EXPECT_TRUE(absl::IsNotFound(store()->ReadChunk({*first, 0, 1}).status()));
 }
 
 TEST_F(SnapshotFiles, OneThatIsBeingSentCanBeReadForAsLongAsItIs) {
   absl::StatusOr<raft::Snapshot> first = Take(store(), SampleUpTo(20));
   ASSERT_TRUE(first.ok());
-  store()->Keep({*first});
+  store()->RetainForTransfer({*first});
   for (const uint64_t index : {30, 40, 50, 60}) Install(SampleUpTo(index));
-  EXPECT_EQ(store()->Read({*first, 0, first->bytes})->bytes, FileOf(SampleUpTo(20)).bytes);
+  EXPECT_EQ(store()->ReadChunk({*first, 0, first->file_bytes})->bytes,
+            FileOf(SampleUpTo(20)).bytes);
   EXPECT_EQ(FoundIn(&files_), FoundOf(SampleUpTo(60))) << "a start does not see it";
-  store()->Keep({});
-  EXPECT_TRUE(absl::IsNotFound(store()->Read({*first, 0, 1}).status()));
+  store()->RetainForTransfer({});
+  EXPECT_TRUE(absl::IsNotFound(store()->ReadChunk({*first, 0, 1}).status()));
 }
 
 TEST_F(SnapshotFiles, AfterAStartASendingGoesOn) {
   absl::StatusOr<raft::Snapshot> taken = Take(store(), SampleUpTo(20));
   ASSERT_TRUE(taken.ok());
   Open();
-  EXPECT_TRUE(store()->Read({*taken, 50, 100}).ok());
+  EXPECT_TRUE(store()->ReadChunk({*taken, 50, 100}).ok());
   raft::Snapshot other = *taken;
   ++other.checksum;
-  EXPECT_TRUE(absl::IsNotFound(store()->Read({other, 50, 100}).status()));
+  EXPECT_TRUE(absl::IsNotFound(store()->ReadChunk({other, 50, 100}).status()));
 }
 
 TEST_F(SnapshotFiles, AfterAStartAReceivingBeginsAnew) {
   const raft::SnapshotChunk file = FileOf(SampleUpTo(40));
-  ASSERT_TRUE(store()->Receive({file.snapshot, 0, file.bytes.substr(0, 100)}).ok());
+  ASSERT_TRUE(store()->ReceiveChunk({file.snapshot, 0, file.bytes.substr(0, 100)}).ok());
   Open();
   EXPECT_TRUE(ReceiveAndInstall(store(), file).ok());
   EXPECT_EQ(FoundIn(&files_), FoundOf(SampleUpTo(40)));
@@ -285,7 +290,7 @@ TEST_F(SnapshotFiles, AfterAStartAReceivingBeginsAnew) {
 
 TEST_F(SnapshotFiles, ThePiecesOfAnotherOneDropTheFirst) {
   const raft::SnapshotChunk one = FileOf(SampleUpTo(60));
-  ASSERT_TRUE(store()->Receive({one.snapshot, 0, one.bytes.substr(0, 900)}).ok());
+  ASSERT_TRUE(store()->ReceiveChunk({one.snapshot, 0, one.bytes.substr(0, 900)}).ok());
   EXPECT_TRUE(ReceiveAndInstall(store(), FileOf(SampleUpTo(20))).ok());
   EXPECT_EQ(FoundIn(&files_), FoundOf(SampleUpTo(20)));
 }
@@ -294,26 +299,26 @@ TEST_F(SnapshotFiles, ADamagedOneIsRefusedBeforeTheNodeDropsItsKeys) {
   raft::SnapshotChunk file = FileOf(SampleUpTo(40));
   file.bytes[file.bytes.size() / 2] ^= 1;
   store()->SetSpareMemory(0);
-  ASSERT_TRUE(store()->Receive(file).ok());
-  EXPECT_TRUE(absl::IsDataLoss(store()->Fits(file.snapshot).status()));
+  ASSERT_TRUE(store()->ReceiveChunk(file).ok());
+  EXPECT_TRUE(absl::IsDataLoss(store()->FitsInMemory(file.snapshot).status()));
 }
 
 TEST_F(SnapshotFiles, OneIsSyncedBeforeTheNodeDropsItsKeys) {
   const raft::SnapshotChunk file = FileOf(SampleUpTo(40));
   store()->SetSpareMemory(0);
-  ASSERT_TRUE(store()->Receive(file).ok());
+  ASSERT_TRUE(store()->ReceiveChunk(file).ok());
   files_.FailNext();
-  EXPECT_FALSE(store()->Fits(file.snapshot).ok());
+  EXPECT_FALSE(store()->FitsInMemory(file.snapshot).ok());
 }
 
 // A loader that had begun would have ended at the damage, and so would fit.
 TEST_F(SnapshotFiles, NothingIsLoadedFromArrivingPiecesWithoutSpareMemory) {
   const raft::SnapshotChunk file = FileOf(SampleUpTo(20, 100'000));
   store()->SetSpareMemory(0);
-  ASSERT_TRUE(store()->Receive({file.snapshot, 0, file.bytes.substr(0, 100)}).ok());
+  ASSERT_TRUE(store()->ReceiveChunk({file.snapshot, 0, file.bytes.substr(0, 100)}).ok());
   files_.SetContents(kReceiving, std::string(100, 'x'));
   ASSERT_TRUE(Receive(store(), file, 100'000, 100).ok());
-  EXPECT_FALSE(store()->Fits(file.snapshot).value_or(true));
+  EXPECT_FALSE(store()->FitsInMemory(file.snapshot).value_or(true));
 }
 
 TEST(SnapshotFilesOfTheSystem, AreTakenReadAndFoundAgain) {
@@ -327,7 +332,8 @@ TEST(SnapshotFilesOfTheSystem, AreTakenReadAndFoundAgain) {
   ASSERT_TRUE(first.ok()) << first.status();
   const Sample sample = SampleUpTo(30);
   ASSERT_TRUE(ReceiveAndInstall(opened->store.get(), FileOf(sample)).ok());
-  EXPECT_EQ(opened->store->Read({*first, 0, first->bytes})->bytes, FileOf(SampleUpTo(20)).bytes);
+  EXPECT_EQ(opened->store->ReadChunk({*first, 0, first->file_bytes})->bytes,
+            FileOf(SampleUpTo(20)).bytes);
   EXPECT_EQ(files->List(directory)->size(), 1u);
   opened = OpenSnapshots(files, directory);
   ASSERT_TRUE(opened.ok()) << opened.status();
@@ -353,7 +359,7 @@ class BadSnapshot : public SnapshotFiles {
   }
   // The sender's own file is wrong, so its checksum matches.
   void ExpectRefusedWithChecksum(raft::SnapshotChunk file) {
-    file.snapshot.bytes = file.bytes.size();
+    file.snapshot.file_bytes = file.bytes.size();
     file.snapshot.checksum = XXH3_64bits(file.bytes.data(), file.bytes.size());
     ExpectRefused(file);
   }
@@ -420,7 +426,7 @@ class DamagedSnapshotFile : public SnapshotFiles {
   DamagedSnapshotFile() {
     Install(SampleUpTo(30));
     path_ = std::string(kDirectory) + "/" + Names()[0];
-    bytes_ = files_.Contents(path_);
+    bytes_ = files_.ReadContents(path_);
   }
 
   void ExpectDamage(const std::string& bytes, const std::string& what) {
@@ -429,7 +435,7 @@ class DamagedSnapshotFile : public SnapshotFiles {
     ASSERT_TRUE(absl::IsDataLoss(status)) << what << ": " << status;
     const std::string named = path_ + " is damaged at byte ";
     ASSERT_EQ(std::string(status.message()).substr(0, named.size()), named) << what;
-    ASSERT_EQ(files_.Contents(path_), bytes) << what;
+    ASSERT_EQ(files_.ReadContents(path_), bytes) << what;
   }
 
   std::string path_;
@@ -452,7 +458,7 @@ TEST_F(DamagedSnapshotFile, ALargeOneIsReadWholeOrNotAtAll) {
   Install(large);
   EXPECT_EQ(FoundIn(&files_), FoundOf(large));
   path_ = std::string(kDirectory) + "/" + Names()[0];
-  bytes_ = files_.Contents(path_);
+  bytes_ = files_.ReadContents(path_);
   for (const size_t at : {bytes_.size() / 10, bytes_.size() / 2, bytes_.size() - 1}) {
     std::string changed = bytes_;
     changed[at] = static_cast<char>(changed[at] ^ 1);
@@ -569,13 +575,13 @@ TEST_F(SnapshotFiles, AFullDiskKeepsTheEarlierOneAndLetsTheLaterBeBegunAgain) {
       return receive ? ReceiveAndInstall(store(), file).status() : Take(store(), later).status();
     };
     for (const uint64_t more : {0, 4'096, 16'384}) {
-      files_.set_capacity(used + more);
+      files_.set_capacity_bytes(used + more);
       EXPECT_TRUE(absl::IsResourceExhausted(try_it())) << more;
       EXPECT_EQ(files_.used_bytes(), used);
       EXPECT_EQ(Names().size(), 1u);
     }
     EXPECT_EQ(FoundIn(&files_), FoundOf(earlier));
-    files_.set_capacity(used + 1'000'000);
+    files_.set_capacity_bytes(used + 1'000'000);
     EXPECT_TRUE(try_it().ok());
     EXPECT_EQ(FoundIn(&files_), FoundOf(later));
   }
@@ -587,36 +593,37 @@ TEST_F(SnapshotFiles, AFullDiskEndsTheSendingOfFormerOnes) {
   for (const uint64_t index : {20, 30, 40}) {
     absl::StatusOr<raft::Snapshot> taken = Take(store(), SampleUpTo(index));
     ASSERT_TRUE(taken.ok()) << taken.status();
-    reads.push_back({*taken, 0, taken->bytes});
-    store()->Keep({reads[0].snapshot});
+    reads.push_back({*taken, 0, taken->file_bytes});
+    store()->RetainForTransfer({reads[0].snapshot});
   }
-  for (const raft::SnapshotRead& read : reads) EXPECT_TRUE(store()->Read(read).ok());
+  for (const raft::SnapshotRead& read : reads) EXPECT_TRUE(store()->ReadChunk(read).ok());
   const Sample next = SampleUpTo(50, 2'000);
-  ASSERT_EQ(store()->Begin(next.snapshot), absl::OkStatus());
-  files_.set_capacity(0);
-  store()->Add(next.state).IgnoreError();  // it may only be buffered
-  EXPECT_TRUE(absl::IsResourceExhausted(store()->Finish().status()));
-  EXPECT_TRUE(absl::IsNotFound(store()->Read(reads[0]).status()));
-  EXPECT_TRUE(absl::IsNotFound(store()->Read(reads[1]).status()));
-  EXPECT_TRUE(store()->Read(reads[2]).ok());
+  ASSERT_EQ(store()->BeginSnapshot(next.snapshot), absl::OkStatus());
+  files_.set_capacity_bytes(0);
+  store()->AppendState(next.state).IgnoreError();  // it may only be buffered
+  EXPECT_TRUE(absl::IsResourceExhausted(store()->FinishSnapshot().status()));
+  EXPECT_TRUE(absl::IsNotFound(store()->ReadChunk(reads[0]).status()));
+  EXPECT_TRUE(absl::IsNotFound(store()->ReadChunk(reads[1]).status()));
+  EXPECT_TRUE(store()->ReadChunk(reads[2]).ok());
 }
 
 TEST_F(SnapshotFiles, WhatIsUnderWayWhenTheDiskIsFullIsRefusedToo) {
   const Sample sample = SampleUpTo(400, 100);
   const raft::SnapshotChunk file = FileOf(sample);
-  files_.set_capacity(files_.used_bytes());
-  ASSERT_TRUE(store()->Begin(sample.snapshot).ok() == false);
-  EXPECT_TRUE(absl::IsResourceExhausted(store()->Add("more")));
-  EXPECT_TRUE(absl::IsResourceExhausted(store()->Finish().status()));
-  ASSERT_FALSE(store()->Receive({file.snapshot, 0, file.bytes.substr(0, 300)}).ok());
+  files_.set_capacity_bytes(files_.used_bytes());
+  ASSERT_TRUE(store()->BeginSnapshot(sample.snapshot).ok() == false);
+  EXPECT_TRUE(absl::IsResourceExhausted(store()->AppendState("more")));
+  EXPECT_TRUE(absl::IsResourceExhausted(store()->FinishSnapshot().status()));
+  ASSERT_FALSE(store()->ReceiveChunk({file.snapshot, 0, file.bytes.substr(0, 300)}).ok());
   EXPECT_TRUE(absl::IsResourceExhausted(
-      store()->Receive({file.snapshot, 300, file.bytes.substr(300, 300)})));
+      store()->ReceiveChunk({file.snapshot, 300, file.bytes.substr(300, 300)})));
 }
 
 TEST_F(SnapshotFiles, AnAbandonedTransferLeavesNothingAndCanBeginAgain) {
   SnapshotStore* const snapshots = opened_.store.get();
   const raft::SnapshotChunk file = FileOf(SampleUpTo(50));
-  ASSERT_EQ(snapshots->Receive({file.snapshot, 0, file.bytes.substr(0, 300)}), absl::OkStatus());
+  ASSERT_EQ(snapshots->ReceiveChunk({file.snapshot, 0, file.bytes.substr(0, 300)}),
+            absl::OkStatus());
   snapshots->AbandonReceived();
   EXPECT_FALSE(files_.Exists(kReceiving));
   EXPECT_TRUE(absl::IsResourceExhausted(Receive(snapshots, file, 300, /*from=*/300)));
@@ -626,23 +633,23 @@ TEST_F(SnapshotFiles, AnAbandonedTransferLeavesNothingAndCanBeginAgain) {
 TEST_F(SnapshotFiles, OneThatIsKeptForABackupDoesNotMakeTheNextFail) {
   const absl::StatusOr<raft::Snapshot> kept = Take(store(), SampleUpTo(50, 2'000));
   ASSERT_TRUE(kept.ok());
-  store()->Keep({*kept});
-  files_.set_capacity(files_.used_bytes() + kept->bytes * 3 / 2);
+  store()->RetainForTransfer({*kept});
+  files_.set_capacity_bytes(files_.used_bytes() + kept->file_bytes * 3 / 2);
   ASSERT_EQ(Take(store(), SampleUpTo(51, 2'000)).status(), absl::OkStatus());
-  EXPECT_TRUE(store()->Read({*kept, 0, 1}).ok());
+  EXPECT_TRUE(store()->ReadChunk({*kept, 0, 1}).ok());
   // A real disk would count the open file, but the simulated one counts only files with names.
-  files_.set_capacity(files_.used_bytes() + kept->bytes / 2);
-  ASSERT_EQ(store()->Begin(SampleUpTo(52).snapshot), absl::OkStatus());
-  EXPECT_TRUE(absl::IsNotFound(store()->Read({*kept, 0, 1}).status()));
+  files_.set_capacity_bytes(files_.used_bytes() + kept->file_bytes / 2);
+  ASSERT_EQ(store()->BeginSnapshot(SampleUpTo(52).snapshot), absl::OkStatus());
+  EXPECT_TRUE(absl::IsNotFound(store()->ReadChunk({*kept, 0, 1}).status()));
 }
 
 TEST_F(SnapshotFiles, TheFormerOneIsGivenUpIfTheNextNeedsItsRoom) {
   SnapshotStore* const snapshots = opened_.store.get();
   const absl::StatusOr<raft::Snapshot> former = Take(snapshots, SampleUpTo(50, 2'000));
   ASSERT_TRUE(former.ok());
-  files_.set_capacity(files_.used_bytes() + former->bytes * 3 / 2);
+  files_.set_capacity_bytes(files_.used_bytes() + former->file_bytes * 3 / 2);
   ASSERT_EQ(Take(snapshots, SampleUpTo(51, 2'000)).status(), absl::OkStatus());
-  EXPECT_TRUE(absl::IsNotFound(snapshots->Read({*former, 0, 1}).status()));
+  EXPECT_TRUE(absl::IsNotFound(snapshots->ReadChunk({*former, 0, 1}).status()));
 }
 
 }  // namespace

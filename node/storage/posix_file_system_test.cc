@@ -38,9 +38,9 @@ class PosixFiles : public testing::Test {
   void MakeNode() {
     absl::StatusOr<NodeStorage> node = OpenNode();
     ASSERT_TRUE(node.ok()) << node.status();
-    node->log->Append({EntryOf(1, 1), EntryOf(2, 1)});
+    node->log->Append({EntryRecord(1, 1), EntryRecord(2, 1)});
     ASSERT_EQ(node->log->Sync(), absl::OkStatus());
-    while (*node->log->MakeRoom()) continue;
+    while (*node->log->PreallocateStep()) continue;
     const raft::LogPosition at{Term(1), Index(1)};
     ASSERT_EQ(TakeSnapshot(node->snapshots.get(), at), absl::OkStatus());
   }
@@ -53,9 +53,9 @@ TEST_F(PosixFiles, LargeBatchesAreReadBackFromAllocatedSegments) {
   absl::StatusOr<NodeStorage> node = OpenNode();
   ASSERT_TRUE(node.ok()) << node.status();
   for (uint64_t index = 1; index <= 10; ++index) {
-    node->log->Append({EntryOf(index, 1, std::string(20'000, '7'))});
+    node->log->Append({EntryRecord(index, 1, std::string(20'000, '7'))});
     ASSERT_EQ(node->log->Sync(), absl::OkStatus());
-    while (*node->log->MakeRoom()) continue;
+    while (*node->log->PreallocateStep()) continue;
   }
   struct stat spare = {};
   ASSERT_EQ(stat(PathOf("spare").c_str(), &spare), 0);
@@ -74,7 +74,7 @@ TEST_F(PosixFiles, TheSpareHasAllItsDiskSpaceBeforeAnyPause) {
     absl::StatusOr<NodeStorage> node =
         OpenNodeStorage(files_, dir_, {"n1", {"n1"}}, Incarnation(7), {.segment_bytes = kBytes});
     ASSERT_TRUE(node.ok()) << node.status();
-    while (!node->log->may_pause() && *node->log->MakeRoom()) continue;
+    while (!node->log->can_pause_preallocation() && *node->log->PreallocateStep()) continue;
     struct stat spare = {};
     ASSERT_EQ(stat(PathOf("spare").c_str(), &spare), 0);
     EXPECT_GE(spare.st_blocks * S_BLKSIZE, kBytes) << origin;
@@ -88,7 +88,7 @@ TEST_F(PosixFiles, ALargeRemovedFileIsShrunkUnlessOthersCanReadIt) {
   // Returns another descriptor of the file. One with O_PATH cannot read, so it does not count.
   const auto close_large_file = [&](const std::string& name, int flags, bool removes) {
     const std::string path = dir_ + "/" + name;
-    const std::unique_ptr<File> file = *files_->Open(path, FileSystem::Mode::kCreate);
+    const std::unique_ptr<File> file = *files_->Open(path, FileSystem::OpenMode::kCreate);
     EXPECT_EQ(file->Truncate(kBytes), absl::OkStatus());
     const int other = open(path.c_str(), flags);
     if (removes) fs::remove(path);
@@ -138,7 +138,7 @@ TEST_F(PosixFiles, ALinkToAVolumeIsNotMovedAside) {
 // Nothing in /proc can be synced, so a sync that is really asked for fails there.
 TEST_F(PosixFiles, AreSyncedByTheSystem) {
   EXPECT_FALSE(files_->SyncDirectory("/proc").ok());
-  const auto file = files_->Open("/proc/self/comm", FileSystem::Mode::kReadWrite);
+  const auto file = files_->Open("/proc/self/comm", FileSystem::OpenMode::kReadWrite);
   ASSERT_TRUE(file.ok()) << file.status();
   EXPECT_FALSE((*file)->SyncData().ok());
   EXPECT_FALSE((*file)->SyncAll().ok());
@@ -149,7 +149,7 @@ TEST_F(PosixFiles, AreForTheirOwnerAlone) {
   const mode_t mask = umask(0);
   const absl::Status made = files_->MakeDirectories(dir_ + "/data/n1");
   const absl::Status opened =
-      files_->Open(dir_ + "/data/n1/file", FileSystem::Mode::kCreateNew).status();
+      files_->Open(dir_ + "/data/n1/file", FileSystem::OpenMode::kCreateNew).status();
   umask(mask);
   ASSERT_EQ(made, absl::OkStatus());
   ASSERT_EQ(opened, absl::OkStatus());
@@ -162,7 +162,7 @@ TEST_F(PosixFiles, AreForTheirOwnerAlone) {
 // A snapshot may be received again after a restart, and be shorter than the part that is there.
 TEST_F(PosixFiles, AreEmptyWhenTheyAreCreatedAgain) {
   WriteFile(dir_ + "/file", "what was here before");
-  const auto file = files_->Open(dir_ + "/file", FileSystem::Mode::kCreate);
+  const auto file = files_->Open(dir_ + "/file", FileSystem::OpenMode::kCreate);
   ASSERT_TRUE(file.ok()) << file.status();
   EXPECT_EQ(*(*file)->Size(), 0u);
 }
@@ -269,29 +269,30 @@ TEST_F(PosixFiles, HaveRoomBehindTheirLogAfterACopyWithHoles) {
 TEST_F(PosixFiles, LockTheirDirectoryToo) {
   const absl::StatusOr<NodeStorage> first = OpenNode();
   ASSERT_TRUE(first.ok()) << first.status();
-  EXPECT_EQ(first->lock->Check(), absl::OkStatus());
-  EXPECT_TRUE(IsInUse(OpenNode().status()));
+  EXPECT_EQ(first->lock->CheckStillHeld(), absl::OkStatus());
+  EXPECT_TRUE(IsInUseError(OpenNode().status()));
   ASSERT_EQ(files_->Remove(PathOf("lock")), absl::OkStatus());
   const absl::Status second = OpenNode().status();
-  EXPECT_TRUE(IsInUse(second)) << second;
+  EXPECT_TRUE(IsInUseError(second)) << second;
 }
 
 TEST_F(PosixFiles, NoticeThatTheirLockIsGone) {
   absl::StatusOr<NodeStorage> node = OpenNode();
   ASSERT_TRUE(node.ok()) << node.status();
   ASSERT_EQ(files_->Remove(PathOf("lock")), absl::OkStatus());
-  EXPECT_TRUE(absl::IsFailedPrecondition(node->lock->Check())) << node->lock->Check();
+  EXPECT_TRUE(absl::IsFailedPrecondition(node->lock->CheckStillHeld()))
+      << node->lock->CheckStillHeld();
   WriteFile(PathOf("lock"), "");
-  EXPECT_TRUE(absl::IsFailedPrecondition(node->lock->Check())) << "it is another file";
+  EXPECT_TRUE(absl::IsFailedPrecondition(node->lock->CheckStillHeld())) << "it is another file";
 }
 
 TEST_F(PosixFiles, NoticeThatTheirDirectoryIsAnother) {
   absl::StatusOr<NodeStorage> node = OpenNode();
   ASSERT_TRUE(node.ok()) << node.status();
   fs::rename(dir_ + "/n1", dir_ + "/moved");
-  EXPECT_TRUE(absl::IsFailedPrecondition(node->lock->Check())) << "it has moved";
+  EXPECT_TRUE(absl::IsFailedPrecondition(node->lock->CheckStillHeld())) << "it has moved";
   fs::copy(dir_ + "/moved", dir_ + "/n1");
-  EXPECT_TRUE(absl::IsFailedPrecondition(node->lock->Check())) << "it is a copy";
+  EXPECT_TRUE(absl::IsFailedPrecondition(node->lock->CheckStillHeld())) << "it is a copy";
   EXPECT_TRUE(OpenNode().ok()) << "whose place that is now";
 }
 
@@ -306,15 +307,15 @@ TEST_F(PosixFiles, AreSharedByThoseWhoLook) {
   const std::string lock = PathOf("lock");
   {
     const absl::StatusOr<NodeStorage> node = OpenNode();
-    EXPECT_TRUE(IsInUse(files_->ShareLock(lock).status()));
+    EXPECT_TRUE(IsInUseError(files_->LockShared(lock).status()));
     ASSERT_EQ(files_->Remove(lock), absl::OkStatus());
-    EXPECT_TRUE(IsInUse(files_->ShareLock(lock).status())) << "its directory is locked";
+    EXPECT_TRUE(IsInUseError(files_->LockShared(lock).status())) << "its directory is locked";
   }
-  const auto one = files_->ShareLock(lock);
-  const auto two = files_->ShareLock(lock);
+  const auto one = files_->LockShared(lock);
+  const auto two = files_->LockShared(lock);
   EXPECT_TRUE(one.ok() && two.ok()) << one.status() << two.status();
   EXPECT_FALSE(fs::exists(lock)) << "who looks changes nothing";
-  EXPECT_TRUE(IsInUse(OpenNode().status()));
+  EXPECT_TRUE(IsInUseError(OpenNode().status()));
 }
 
 }  // namespace

@@ -23,10 +23,10 @@ class CommittedEntries : public ::testing::Test {
     for (; count > 0; --count) {
       const protocol::Write write{std::to_string(++written_), std::string(500, '1')};
       log_.push_back(std::make_shared<raft::Entry>(
-          raft::Entry{{Term(1), Index(log_.size() + 1)}, kv::Encode({{1, 1, 1}, write})}));
+          raft::Entry{{Term(1), Index(log_.size() + 1)}, kv::EncodeCommand({{1, 1, 1}, write})}));
       storage_.log->Append({log_.back()});
     }
-    storage_.log->NoteCommitted(Index(committed_));
+    storage_.log->RecordCommitIndex(Index(committed_));
     ASSERT_TRUE(storage_.log->Sync().ok());
   }
   void AppendCommitted(uint64_t count) {
@@ -35,7 +35,7 @@ class CommittedEntries : public ::testing::Test {
       Append(1);
     }
   }
-  absl::StatusOr<raft::SentEntries> Read(uint64_t first) { return reader_.Read(Index(first)); }
+  absl::StatusOr<raft::EntryBatch> Read(uint64_t first) { return reader_.Read(Index(first)); }
 
   SimulatedFileSystem files_;
   NodeStorage storage_ = *OpenNodeStorage(&files_, "data", {"n1", {"n1"}}, Incarnation(1),
@@ -56,7 +56,7 @@ TEST_F(CommittedEntries, AreNeverThoseThatWereReplaced) {
   Append(1);
   ASSERT_GT(committed_, 100u);
   for (uint64_t first = 1; first <= log_.size(); ++first) {
-    const absl::StatusOr<raft::SentEntries> entries = Read(first);
+    const absl::StatusOr<raft::EntryBatch> entries = Read(first);
     ASSERT_TRUE(entries.ok()) << entries.status();
     ASSERT_EQ(entries->empty(), first > committed_) << first;
     ASSERT_LT(entries->size(), 30u);
@@ -92,7 +92,8 @@ TEST_F(CommittedEntries, InALostSegmentAreAnErrorThatDroppingTheLogRepairs) {
 TEST_F(CommittedEntries, EndBeforeDamageWhichTheNextReadReports) {
   AppendCommitted(100);
   const std::string path = "data/n1/" + SegmentName(1);
-  ASSERT_TRUE((*files_.Open(path, FileSystem::Mode::kReadWrite))->WriteAt(8'000, "damage").ok());
+  ASSERT_TRUE(
+      (*files_.Open(path, FileSystem::OpenMode::kReadWrite))->WriteAt(8'000, "damage").ok());
   const size_t intact = Read(1)->size();
   EXPECT_GT(intact, 5u);
   const absl::Status damage = Read(intact + 1).status();

@@ -34,7 +34,9 @@ class Segments : public testing::Test {
   }
   // Appends entries of term 1 until there are `segments` segments.
   void Fill(size_t segments) {
-    while (node_.Segments().size() < segments) Store(EntryOf(++last_, 1, std::string(300, '7')));
+    while (node_.Segments().size() < segments) {
+      Store(EntryRecord(++last_, 1, std::string(300, '7')));
+    }
   }
   void Snapshot(uint64_t term, uint64_t index) {
     const raft::LogPosition at{Term(term), Index(index)};
@@ -50,7 +52,7 @@ class Segments : public testing::Test {
 };
 
 TEST_F(Segments, RestateAQuarantineSoThatTheFirstCanGo) {
-  Store(server::Quarantine{Index(3)});
+  Store(server::QuarantineRecord{Index(3)});
   Fill(3);
   Snapshot(1, last_);
   DropBelow(last_);
@@ -63,10 +65,10 @@ TEST_F(Segments, AreDroppedAFewAtATime) {
   node_.segment_bytes = uint64_t{4} << 20;
   Fill(2);
   Open();
-  while (node_.Segments().size() < 12) Store(EntryOf(++last_, 1, std::string(3'000'000, '7')));
+  while (node_.Segments().size() < 12) Store(EntryRecord(++last_, 1, std::string(3'000'000, '7')));
   DropBelow(last_);
   EXPECT_EQ(node_.Segments().size(), 10u);
-  while (*storage_.log->MakeRoom()) continue;
+  while (*storage_.log->PreallocateStep()) continue;
   EXPECT_EQ(node_.Segments().size(), 1u);
 }
 
@@ -76,43 +78,43 @@ TEST_F(Segments, ArePreparedTwiceAsFastAsTheLogGrows) {
   Fill(2);
   const auto parts_until_a_pause = [&] {
     int parts = 0;
-    while (!storage_.log->may_pause() && *storage_.log->MakeRoom()) ++parts;
+    while (!storage_.log->can_pause_preallocation() && *storage_.log->PreallocateStep()) ++parts;
     return parts;
   };
   parts_until_a_pause();
   for (const int parts : {1, 3, 8}) {
-    Store(EntryOf(++last_, 1, std::string(parts * (size_t{64} << 10), '7')));
+    Store(EntryRecord(++last_, 1, std::string(parts * (size_t{64} << 10), '7')));
     EXPECT_EQ(parts_until_a_pause(), 2 * parts);
   }
 }
 
 TEST_F(Segments, ArePreparedWithoutPausesWhileSpaceIsScarce) {
   node_.segment_bytes = uint64_t{4} << 20;
-  node_.files.set_capacity(uint64_t{12} << 20);
+  node_.files.set_capacity_bytes(uint64_t{12} << 20);
   Open();
   int parts = 1;
-  while (!storage_.log->may_pause() && *storage_.log->MakeRoom()) ++parts;
+  while (!storage_.log->can_pause_preallocation() && *storage_.log->PreallocateStep()) ++parts;
   EXPECT_GE(parts, 64);
 }
 
 TEST_F(Segments, ArePreparedWithoutPausesIfPreallocationFails) {
   node_.segment_bytes = uint64_t{4} << 20;
   Open();
-  node_.files.set_capacity(node_.files.used_bytes() + (uint64_t{1} << 20));
-  ASSERT_TRUE(*storage_.log->MakeRoom());
-  node_.files.set_capacity(uint64_t{1} << 30);
-  while (*storage_.log->MakeRoom()) ASSERT_FALSE(storage_.log->may_pause());
-  EXPECT_FALSE(storage_.log->scarce());
+  node_.files.set_capacity_bytes(node_.files.used_bytes() + (uint64_t{1} << 20));
+  ASSERT_TRUE(*storage_.log->PreallocateStep());
+  node_.files.set_capacity_bytes(uint64_t{1} << 30);
+  while (*storage_.log->PreallocateStep()) ASSERT_FALSE(storage_.log->can_pause_preallocation());
+  EXPECT_FALSE(storage_.log->is_low_on_space());
 }
 
 TEST_F(Segments, AreDroppedWithoutPauses) {
   node_.segment_bytes = uint64_t{4} << 20;
   Open();
-  while (node_.Segments().size() < 6) Store(EntryOf(++last_, 1, std::string(1'500'000, '7')));
-  while (*storage_.log->MakeRoom()) continue;
-  EXPECT_TRUE(storage_.log->may_pause());
+  while (node_.Segments().size() < 6) Store(EntryRecord(++last_, 1, std::string(1'500'000, '7')));
+  while (*storage_.log->PreallocateStep()) continue;
+  EXPECT_TRUE(storage_.log->can_pause_preallocation());
   DropBelow(last_);
-  EXPECT_FALSE(storage_.log->may_pause());
+  EXPECT_FALSE(storage_.log->can_pause_preallocation());
 }
 
 TEST_F(Segments, AreAllocatedInOneStepOnlyWhileBatchesAreLarge) {
@@ -120,9 +122,11 @@ TEST_F(Segments, AreAllocatedInOneStepOnlyWhileBatchesAreLarge) {
   Open();
   const auto steps_after_batches_of = [&](size_t bytes) {
     const size_t segments = node_.Segments().size() + 2;
-    while (node_.Segments().size() < segments) Store(EntryOf(++last_, 1, std::string(bytes, '7')));
+    while (node_.Segments().size() < segments) {
+      Store(EntryRecord(++last_, 1, std::string(bytes, '7')));
+    }
     int steps = 1;
-    while (*storage_.log->MakeRoom()) ++steps;
+    while (*storage_.log->PreallocateStep()) ++steps;
     return steps;
   };
   EXPECT_EQ(steps_after_batches_of(200'000), 1);
@@ -131,30 +135,32 @@ TEST_F(Segments, AreAllocatedInOneStepOnlyWhileBatchesAreLarge) {
 
   // A segment that is used again has old records, so its zeros are written.
   const size_t segments = node_.Segments().size() + 1;
-  while (node_.Segments().size() < segments) Store(EntryOf(++last_, 1, std::string(200'000, '7')));
+  while (node_.Segments().size() < segments) {
+    Store(EntryRecord(++last_, 1, std::string(200'000, '7')));
+  }
   DropBelow(last_);
-  const uint64_t before = node_.files.operations();
-  while (*storage_.log->MakeRoom()) continue;
-  EXPECT_GT(node_.files.operations() - before, 16u);
+  const uint64_t before = node_.files.operation_count();
+  while (*storage_.log->PreallocateStep()) continue;
+  EXPECT_GT(node_.files.operation_count() - before, 16u);
 }
 
 TEST_F(Segments, LeaveNoRoomToASnapshotOfAMuchLargerState) {
-  Store(EntryOf(1, 1));
+  Store(EntryRecord(1, 1));
   const uint64_t before = node_.files.used_bytes();
   Random random(1);
   std::string state(1'000'000, '\0');
   for (char& c : state) c = static_cast<char>(random.Next());
   raft::Snapshot large{{Term(1), Index(1)}, {ClusterId(0xc1), {Member{"n1", Incarnation(11)}}}};
-  ASSERT_EQ(storage_.snapshots->Begin(large), absl::OkStatus());
-  ASSERT_EQ(storage_.snapshots->Add(state), absl::OkStatus());
-  large = *storage_.snapshots->Finish();
+  ASSERT_EQ(storage_.snapshots->BeginSnapshot(large), absl::OkStatus());
+  ASSERT_EQ(storage_.snapshots->AppendState(state), absl::OkStatus());
+  large = *storage_.snapshots->FinishSnapshot();
   Snapshot(1, 2);
-  EXPECT_TRUE(absl::IsNotFound(storage_.snapshots->Read({large, 0, 1}).status()));
+  EXPECT_TRUE(absl::IsNotFound(storage_.snapshots->ReadChunk({large, 0, 1}).status()));
   EXPECT_LT(node_.files.used_bytes(), before + state.size() / 10);
 }
 
 TEST_F(Segments, RestateAMarkSoThatTheFirstCanGo) {
-  const server::RolledBack mark{{Term(2), Index(3)}};
+  const server::RollbackRecord mark{{Term(2), Index(3)}};
   Store(mark);
   Fill(3);
   Snapshot(1, last_);
@@ -165,7 +171,7 @@ TEST_F(Segments, RestateAMarkSoThatTheFirstCanGo) {
 }
 
 TEST_F(Segments, RestateThatTheNodeWasRemoved) {
-  const server::Removal removal{Index(3)};
+  const server::RemovalRecord removal{Index(3)};
   Store(removal);
   Fill(3);
   Snapshot(1, last_);
@@ -179,8 +185,8 @@ TEST_F(Segments, RestateThatTheNodeWasRemoved) {
 TEST_F(Segments, RestateWhatWasStoredBeforeTheLastStart) {
   const raft::NewIncarnation incarnation{Incarnation(12)};
   const raft::HardState vote{Term(4), {"n3", Incarnation(33)}};
-  const server::WriterNumber number{5};
-  const server::Quarantine quarantine{Index(3)};
+  const server::WriterRegistrationRecord number{5};
+  const server::QuarantineRecord quarantine{Index(3)};
   Store(incarnation);
   Store(vote);
   Store(number);
@@ -193,7 +199,7 @@ TEST_F(Segments, RestateWhatWasStoredBeforeTheLastStart) {
   Open();
   EXPECT_EQ(storage_.recovered.new_incarnation, incarnation);
   EXPECT_EQ(storage_.recovered.hard_state, vote);
-  EXPECT_EQ(storage_.recovered.writer_number, number);
+  EXPECT_EQ(storage_.recovered.writer_registration, number);
   EXPECT_EQ(storage_.recovered.quarantine, quarantine);
 }
 
@@ -210,7 +216,7 @@ TEST_F(Segments, AreKeptForTheirLastEntry) {
 
 // A crash may come after a snapshot has been installed, and before the log has been adapted to it.
 TEST_F(Segments, OfALogThatDisagreesWithTheSnapshotSayNothing) {
-  for (uint64_t index = 1; index <= 8; ++index) Store(EntryOf(index, 1));
+  for (uint64_t index = 1; index <= 8; ++index) Store(EntryRecord(index, 1));
   Snapshot(2, 5);
   const raft::LogPosition base{Term(2), Index(5)};
   for (int starts = 0; starts < 2; ++starts) {
@@ -219,16 +225,16 @@ TEST_F(Segments, OfALogThatDisagreesWithTheSnapshotSayNothing) {
     EXPECT_EQ(storage_.recovered.log_base, base);
   }
   // The result must be durable, too.
-  Store(EntryOf(6, 2));
+  Store(EntryRecord(6, 2));
   Open();
   ASSERT_EQ(storage_.recovered.log.size(), 1u);
-  EXPECT_EQ(storage_.recovered.log[0]->at.term, Term(2));
+  EXPECT_EQ(storage_.recovered.log[0]->position.term, Term(2));
 }
 
 // Such a node is sent no snapshots, so an older copy of its log has been put beside the newest one.
 TEST_F(Segments, OfTheOnlyVoterReachUpToItsSnapshot) {
   Store(raft::NewIncarnation{Incarnation(11)});  // the only voter in TakeSnapshot
-  for (uint64_t index = 1; index <= 8; ++index) Store(EntryOf(index, 1));
+  for (uint64_t index = 1; index <= 8; ++index) Store(EntryRecord(index, 1));
   Snapshot(1, 8);
   Open();
   const SimulatedFileSystem before = node_.files;
@@ -258,7 +264,7 @@ TEST_F(Segments, ThatAreRefusedKeepTheirSnapshot) {
   DropBelow(last_);
   const std::string path =
       SimulatedNode::PathOf(SnapshotName(raft::LogPosition{Term(1), Index(last_)}));
-  const std::string own = node_.files.Contents(path);
+  const std::string own = node_.files.ReadContents(path);
   Snapshot(1, last_ + 9);
   storage_ = {};
   node_.files.SetContents(path, own);
@@ -286,7 +292,7 @@ TEST_F(Segments, SayThatAnotherFollowsBeforeItIsUsed) {
 // They are prepared under other names.
 TEST_F(Segments, AreNamedByErrors) {
   Fill(2);
-  storage_.log->Append({EntryOf(++last_, 1, "7")});
+  storage_.log->Append({EntryRecord(++last_, 1, "7")});
   node_.files.FailNext();
   const absl::Status failed = storage_.log->Sync();
   EXPECT_NE(failed.message().find(SimulatedNode::SegmentPath(2)), std::string::npos) << failed;
@@ -338,12 +344,12 @@ TEST_F(Segments, MayFollowWithoutBeingAnnouncedAfterACrash) {
     SimulatedNode crashed;
     crashed.files = *after;
     const size_t segments = crashed.Segments().size();
-    const std::string first = crashed.files.Contents(SimulatedNode::SegmentPath(1));
+    const std::string first = crashed.files.ReadContents(SimulatedNode::SegmentPath(1));
     const bool says = first.find_last_not_of('\0') >= first.size() - kSegmentTrailerBytes;
     if (segments == 2) ++(says ? announced : unannounced);
     absl::StatusOr<NodeStorage> opened = crashed.Open();
     ASSERT_TRUE(opened.ok()) << opened.status();
-    opened->log->Append({HardStateOf(9)});
+    opened->log->Append({HardStateRecord(9)});
     ASSERT_EQ(opened->log->Sync(), absl::OkStatus());
   });
   EXPECT_GT(announced, 0u);
@@ -353,7 +359,7 @@ TEST_F(Segments, MayFollowWithoutBeingAnnouncedAfterACrash) {
 TEST_F(Segments, InWhichATermOrANumberGoesBackAreDamaged) {
   const std::vector<std::vector<server::Record>> impossible = {
       {raft::HardState{Term(4), {}}, raft::HardState{Term(3), {}}},
-      {server::WriterNumber{5}, server::WriterNumber{4}},
+      {server::WriterRegistrationRecord{5}, server::WriterRegistrationRecord{4}},
   };
   for (const std::vector<server::Record>& records : impossible) {
     SimulatedNode node;
@@ -373,7 +379,7 @@ TEST_F(Segments, ThatIsShorterThanItsHeaderSaysIsDamage) {
   Fill(2);
   storage_ = {};
   const std::string path = SimulatedNode::SegmentPath(2);
-  const std::string bytes = node_.files.Contents(path);
+  const std::string bytes = node_.files.ReadContents(path);
   node_.files.SetContents(path, bytes.substr(0, bytes.size() - 1));
   const absl::Status refused = node_.Open().status();
   EXPECT_TRUE(absl::IsDataLoss(refused)) << refused;

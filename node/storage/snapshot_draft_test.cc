@@ -17,10 +17,10 @@ TEST(SnapshotDraftTest, IsSyncedAfterEveryTwoMebibytes) {
   ASSERT_TRUE(files.MakeDirectories("/data").ok());
   absl::StatusOr<SnapshotDraft> draft = SnapshotDraft::Create(&files, "/data/draft");
   ASSERT_TRUE(draft.ok()) << draft.status();
-  const uint64_t earlier_syncs = files.syncs();
+  const uint64_t earlier_syncs = files.sync_count();
   while (draft->bytes() < uint64_t{5} << 20) {
     ASSERT_TRUE(draft->Append(std::string(size_t{64} << 10, 'x')).ok());
-    ASSERT_EQ(files.syncs() - earlier_syncs, draft->bytes() / (uint64_t{2} << 20));
+    ASSERT_EQ(files.sync_count() - earlier_syncs, draft->bytes() / (uint64_t{2} << 20));
   }
 }
 
@@ -32,7 +32,7 @@ TEST(SnapshotDraftTest, StartsWritingEachPartOnceThePartIsComplete) {
   ASSERT_TRUE(draft.ok()) << draft.status();
   for (const uint64_t bytes : {kPartBytes - 1, uint64_t{1}, uint64_t{100}, 3 * kPartBytes}) {
     ASSERT_TRUE(draft->Append(std::string(bytes, 'x')).ok());
-    EXPECT_EQ(files.started_bytes(), draft->bytes() / kPartBytes * kPartBytes);
+    EXPECT_EQ(files.writeback_bytes(), draft->bytes() / kPartBytes * kPartBytes);
   }
 }
 

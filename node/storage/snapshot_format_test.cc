@@ -52,7 +52,7 @@ Contents ReadAll(FileSystem* file_system) {
   if (!reader.ok()) return {{}, "", reader.status()};
   Contents contents;
   while (true) {
-    absl::StatusOr<std::optional<std::string_view>> part = reader->Next();
+    absl::StatusOr<std::optional<std::string_view>> part = reader->NextBlock();
     contents.status = part.status();
     if (!part.ok()) return contents;
     if (!*part) break;
@@ -75,13 +75,13 @@ class SnapshotFormat : public testing::Test {
   raft::Snapshot Write(const raft::Snapshot& snapshot, const std::vector<std::string>& parts) {
     absl::StatusOr<SnapshotWriter> writer = SnapshotWriter::Create(&files_, kPath, snapshot);
     EXPECT_TRUE(writer.ok()) << writer.status();
-    for (const std::string& part : parts) EXPECT_TRUE(writer->Add(part).ok());
+    for (const std::string& part : parts) EXPECT_TRUE(writer->AppendState(part).ok());
     absl::StatusOr<raft::Snapshot> written = writer->Finish();
     EXPECT_TRUE(written.ok()) << written.status();
     return *written;
   }
 
-  std::string Bytes() const { return files_.Contents(kPath); }
+  std::string Bytes() const { return files_.ReadContents(kPath); }
   Contents ReadChanged(const std::string& bytes) {
     files_.SetContents(kPath, bytes);
     return ReadAll(&files_);
@@ -92,10 +92,10 @@ class SnapshotFormat : public testing::Test {
 
 TEST_F(SnapshotFormat, WhatHardlyShrinksIsNotCompressedForAWhile) {
   const std::string noise = RandomText(16 * kSnapshotBlockBytes, 64, 1);
-  EXPECT_GT(Write(SnapshotOf(7, 3), {noise}).bytes, noise.size() * 95 / 100);
+  EXPECT_GT(Write(SnapshotOf(7, 3), {noise}).file_bytes, noise.size() * 95 / 100);
   const std::string digits = RandomText(16 * kSnapshotBlockBytes, 10, 2);
   const raft::Snapshot both = Write(SnapshotOf(7, 3), {noise, digits});
-  EXPECT_LT(both.bytes, noise.size() + digits.size() * 6 / 10);
+  EXPECT_LT(both.file_bytes, noise.size() + digits.size() * 6 / 10);
   EXPECT_TRUE(ReadAll(&files_).state == noise + digits);
 }
 
@@ -117,9 +117,9 @@ TEST_F(SnapshotFormat, WhatIsWrittenIsRead) {
 TEST_F(SnapshotFormat, SaysWhichFileItIs) {
   raft::Snapshot written = Write(SnapshotOf(7, 3), {RandomText(100'000, 256, 1)});
   const std::string bytes = Bytes();
-  EXPECT_EQ(written.bytes, bytes.size());
+  EXPECT_EQ(written.file_bytes, bytes.size());
   EXPECT_EQ(written.checksum, XXH3_64bits(bytes.data(), bytes.size()));
-  written.bytes = written.checksum = 0;
+  written.file_bytes = written.checksum = 0;
   EXPECT_EQ(written, SnapshotOf(7, 3));
 }
 
@@ -198,7 +198,7 @@ TEST_F(SnapshotFormat, AnotherFormatIsNoDamage) {
   Write(SnapshotOf(7, 3), {"state"});
   std::string bytes = Bytes();
   const size_t checked = EncodeSnapshotHeader(SnapshotOf(7, 3)).size() - 8;
-  bytes[8] = 1;  // in this format openings had no bits
+  bytes[8] = 1;  // in this format registrations had no secret
   const uint64_t checksum = XXH3_64bits(bytes.data(), checked);
   for (size_t i = 0; i < 8; ++i) bytes[checked + i] = static_cast<char>(checksum >> (8 * i));
   const Contents read = ReadChanged(bytes);
@@ -209,10 +209,10 @@ TEST_F(SnapshotFormat, AnotherFormatIsNoDamage) {
 }
 
 TEST_F(SnapshotFormat, AFullDiskIsSaidToBeFull) {
-  files_.set_capacity(files_.used_bytes() + 100'000);
+  files_.set_capacity_bytes(files_.used_bytes() + 100'000);
   absl::StatusOr<SnapshotWriter> writer = SnapshotWriter::Create(&files_, kPath, SnapshotOf(7, 3));
   ASSERT_TRUE(writer.ok());
-  EXPECT_TRUE(absl::IsResourceExhausted(writer->Add(RandomText(300'000, 256, 1))));
+  EXPECT_TRUE(absl::IsResourceExhausted(writer->AppendState(RandomText(300'000, 256, 1))));
 }
 
 TEST(SnapshotNames, GoThereAndBack) {

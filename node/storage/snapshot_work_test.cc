@@ -17,33 +17,36 @@ namespace {
 raft::Snapshot SnapshotOf(uint64_t bytes) {
   raft::Snapshot snapshot;
   snapshot.last_included = {Term(3), Index(40)};
-  snapshot.bytes = bytes;
+  snapshot.file_bytes = bytes;
   return snapshot;
 }
 
 // A store with room for a limited number of chunks, and with or without room to install them.
 class LittleStore final : public SnapshotStore {
  public:
-  absl::Status Begin(const raft::Snapshot& /*snapshot*/) override { return absl::OkStatus(); }
-  absl::Status Add(std::string_view /*state*/) override { return absl::OkStatus(); }
-  absl::StatusOr<raft::Snapshot> Finish() override { return SnapshotOf(1); }
-  void Abandon() override {}
+  absl::Status BeginSnapshot(const raft::Snapshot& /*snapshot*/) override {
+    return absl::OkStatus();
+  }
+  absl::Status AppendState(std::string_view /*state*/) override { return absl::OkStatus(); }
+  absl::StatusOr<raft::Snapshot> FinishSnapshot() override { return SnapshotOf(1); }
+  void AbandonSnapshot() override {}
   void AbandonReceived() override { ++abandoned; }
-  absl::StatusOr<raft::SentEntries> ReadEntries(Index /*first*/) override {
+  absl::StatusOr<raft::EntryBatch> ReadEntries(Index /*first*/) override {
     return absl::UnavailableError("too many open files");
   }
-  absl::StatusOr<raft::SnapshotChunk> Read(const raft::SnapshotRead& /*read*/) override {
+  absl::StatusOr<raft::SnapshotChunk> ReadChunk(const raft::SnapshotRead& /*read*/) override {
     return absl::NotFoundError("");
   }
-  void Keep(std::vector<raft::Snapshot> /*snapshots*/) override {}
-  absl::Status Receive(const raft::SnapshotChunk& /*chunk*/) override {
+  void RetainForTransfer(std::vector<raft::Snapshot> /*snapshots*/) override {}
+  absl::Status ReceiveChunk(const raft::SnapshotChunk& /*chunk*/) override {
     if (space_for_chunks == 0) return absl::ResourceExhaustedError("full");
     --space_for_chunks;
     return absl::OkStatus();
   }
   void SetSpareMemory(uint64_t /*bytes*/) override {}
-  absl::StatusOr<bool> Fits(const raft::Snapshot& /*snapshot*/) override { return fits; }
-  absl::StatusOr<std::shared_ptr<kv::StateMachine>> Install(const raft::Snapshot&) override {
+  absl::StatusOr<bool> FitsInMemory(const raft::Snapshot& /*snapshot*/) override { return fits; }
+  absl::StatusOr<std::shared_ptr<kv::StateMachine>> InstallReceived(
+      const raft::Snapshot&) override {
     if (!space_to_install) return absl::ResourceExhaustedError("full");
     return std::make_shared<kv::StateMachine>();
   }
@@ -60,7 +63,7 @@ class SnapshotPieces : public testing::Test {
   std::vector<server::Input> Receive(uint64_t offset) {
     std::vector<server::Input> news;
     const raft::SnapshotChunk chunk{SnapshotOf(30), offset, std::string(10, 'x')};
-    EXPECT_TRUE(work_.Do(chunk, &news).ok());
+    EXPECT_TRUE(work_.RunTask(chunk, &news).ok());
     return news;
   }
   static bool Refuses(const server::Input& news) {
@@ -69,7 +72,7 @@ class SnapshotPieces : public testing::Test {
   }
 
   LittleStore store_;
-  SnapshotWork work_{&store_};
+  SnapshotTaskRunner work_{&store_};
 };
 
 TEST_F(SnapshotPieces, ThatFindNoRoomAreRefusedAndSoIsEachBehindThem) {
@@ -122,7 +125,7 @@ class SnapshotThatDoesNotFitInMemory : public SnapshotPieces {
 
   std::vector<server::Input> Decide(bool load) {
     std::vector<server::Input> news;
-    EXPECT_TRUE(work_.Do(server::LoadDecision{SnapshotOf(30), load}, &news).ok());
+    EXPECT_TRUE(work_.RunTask(server::LoadDecision{SnapshotOf(30), load}, &news).ok());
     return news;
   }
   bool Loads() { return std::get<server::SnapshotReceived>(Decide(true).at(0)).machine != nullptr; }
@@ -142,7 +145,7 @@ TEST_F(SnapshotThatDoesNotFitInMemory, FailsToLoadOnAFullDisk) {
 
 TEST_F(SnapshotThatDoesNotFitInMemory, FailsToLoadAfterItsTransferWasAbandoned) {
   std::vector<server::Input> news;
-  ASSERT_TRUE(work_.Do(AbandonedTransfer{}, &news).ok());
+  ASSERT_TRUE(work_.RunTask(AbandonTransferTask{}, &news).ok());
   EXPECT_FALSE(Loads());
 }
 

@@ -12,91 +12,96 @@
 namespace tidemark::storage {
 namespace {
 
-constexpr uint64_t kBytesWorthAThread = uint64_t{1} << 20;
+constexpr uint64_t kMinBytesForThread = uint64_t{1} << 20;
 
 }  // namespace
 
-EarlyApply::EarlyApply(const LoadedSnapshot* newest, uint64_t kept_bytes, uint64_t change_bytes)
-    : newest_(*newest),
-      kept_bytes_(kept_bytes),
-      change_bytes_(change_bytes),
-      machine_(newest->machine) {
-  if (newest_.snapshot) last_ = newest_.snapshot->last_included;
+StartupApplier::StartupApplier(const LoadedSnapshot* newest_snapshot, uint64_t resident_bytes,
+                               uint64_t change_history_bytes)
+    : newest_snapshot_(*newest_snapshot),
+      resident_bytes_(resident_bytes),
+      change_history_bytes_(change_history_bytes),
+      machine_(newest_snapshot->machine) {
+  if (newest_snapshot_.snapshot) last_applied_ = newest_snapshot_.snapshot->last_included;
 }
 
 // Whether the log continues the snapshot, so that its entries may be applied. A mismatch is left
 // for the startup checks to report.
-bool EarlyApply::MayApply(const RecordReplay& replay) const {
-  const std::optional<RecordReplay::Stamped> shared = replay.Continues(newest_.snapshot);
-  return shared && (!newest_.snapshot || Contains(newest_, *shared));
+bool StartupApplier::MayApply(const RecordReplay& replay) const {
+  const std::optional<RecordReplay::StampedPosition> common_entry =
+      replay.MatchSnapshot(newest_snapshot_.snapshot);
+  return common_entry &&
+         (!newest_snapshot_.snapshot || SnapshotAgreesWith(newest_snapshot_, *common_entry));
 }
 
-void EarlyApply::Advance(RecordReplay* replay) {
-  if (kept_bytes_ == 0 || !replay->MayRelease(kept_bytes_)) return;
-  Wait();
-  const Index end = MayApply(*replay) ? replay->last().index : last_.index;
-  std::vector<raft::EntryRef> entries = replay->Release(end, kept_bytes_);
+void StartupApplier::OnSegmentRead(RecordReplay* replay) {
+  if (resident_bytes_ == 0 || !replay->MayRelease(resident_bytes_)) return;
+  WaitForApplyTask();
+  const Index last_index = MayApply(*replay) ? replay->last_position().index : last_applied_.index;
+  std::vector<raft::EntryRef> entries = replay->ReleaseCommitted(last_index, resident_bytes_);
   uint64_t bytes = 0;
   for (const raft::EntryRef& entry : entries) bytes += entry->SizeBytes();
-  if (bytes < kBytesWorthAThread) return ApplyAll(entries);
+  if (bytes < kMinBytesForThread) return ApplyEntries(entries);
   // Swap, so that this thread frees the previous batch of entries while the background thread
   // applies the new one.
-  entries_.swap(entries);
-  applying_ = RunInBackground([this] { ApplyAll(entries_); });
+  background_batch_.swap(entries);
+  apply_task_ = RunInBackground([this] { ApplyEntries(background_batch_); });
 }
 
-void EarlyApply::Wait() {
-  if (applying_.valid()) applying_.get();
+void StartupApplier::WaitForApplyTask() {
+  if (apply_task_.valid()) apply_task_.get();
 }
 
-void EarlyApply::ApplyAll(const std::vector<raft::EntryRef>& entries) {
+void StartupApplier::ApplyEntries(const std::vector<raft::EntryRef>& entries) {
   for (size_t i = 0; i < entries.size(); ++i) {
-    if (i % server::kPrefetchedEntries == 0 && machine_ != nullptr) {
+    if (i % server::kPrefetchBatchSize == 0 && machine_ != nullptr) {
       server::PrefetchKeys(*machine_, entries.size() - i,
-                           [&](size_t next) { return entries[i + next].get(); });
+                           [&](size_t offset) { return entries[i + offset].get(); });
     }
     const raft::EntryRef& entry = entries[i];
-    if (entry->at.index <= last_.index) continue;
-    if (entry->at.index != last_.index.Next()) return;  // CheckComplete reports the gap
-    Apply(*entry);
-    last_ = entry->at;
-    applied_.bytes += entry->SizeBytes();
-    if (const auto* body = ConfigurationIn(*entry)) applied_.configuration = body->configuration;
+    if (entry->position.index <= last_applied_.index) continue;
+    if (entry->position.index != last_applied_.index.Next()) return;  // CheckNoGap reports the gap
+    ApplyEntry(*entry);
+    last_applied_ = entry->position;
+    summary_.bytes += entry->SizeBytes();
+    if (const auto* body = ConfigurationIn(*entry)) summary_.configuration = body->configuration;
   }
 }
 
-void EarlyApply::Apply(const raft::Entry& entry) {
+void StartupApplier::ApplyEntry(const raft::Entry& entry) {
   if (machine_ == nullptr) {
     machine_ = std::make_shared<kv::StateMachine>();
     machine_->BeginLoad();
   }
-  if (applied_.changes == nullptr) {
-    applied_.changes = std::make_shared<server::ChangeHistory>(change_bytes_);
-    applied_.changes->BeginAfter(last_.index.value());
+  if (summary_.changes == nullptr) {
+    summary_.changes = std::make_shared<server::ChangeHistory>(change_history_bytes_);
+    summary_.changes->ResetAfter(last_applied_.index.value());
   }
-  std::optional<server::AppliedCommand> done =
-      server::ApplyEntry(entry, last_.term, machine_.get());
-  if (!done) return;
-  server::ChangeHistory& changes = *applied_.changes;
-  if (machine_->level() < kv::kLevelOfVersions) return changes.BeginAfter(entry.at.index.value());
-  changes.Add(std::move(done->command.operation), *machine_);
+  std::optional<server::AppliedCommand> applied =
+      server::ApplyEntry(entry, last_applied_.term, machine_.get());
+  if (!applied) return;
+  server::ChangeHistory& changes = *summary_.changes;
+  if (machine_->level() < kv::kKeyVersionsLevel) {
+    return changes.ResetAfter(entry.position.index.value());
+  }
+  changes.Add(std::move(applied->command.operation), *machine_);
   changes.Trim();
 }
 
-absl::Status EarlyApply::CheckComplete(const std::string& node_dir,
-                                       const server::Recovered& recovered) const {
-  if (last_.index == recovered.applied()) return absl::OkStatus();
+absl::Status StartupApplier::CheckNoGap(const std::string& node_dir,
+                                        const server::RecoveredState& recovered) const {
+  if (last_applied_.index == recovered.applied_index()) return absl::OkStatus();
   return absl::DataLossError(
-      Concat("the log in ", node_dir, " was applied up to entry ", last_.index.value(),
-             ", but continues after entry ", recovered.applied().value(),
+      Concat("the log in ", node_dir, " was applied up to entry ", last_applied_.index.value(),
+             ", but continues after entry ", recovered.applied_index().value(),
              ". The node does not start with such a gap, and has changed nothing"));
 }
 
-void EarlyApply::Finish(server::Recovered* recovered) {
-  Wait();
+void StartupApplier::Finish(server::RecoveredState* recovered) {
+  WaitForApplyTask();
   if (machine_ != nullptr) SortKeys(machine_.get());
   recovered->machine = std::move(machine_);
-  recovered->applied_early = std::move(applied_);
+  recovered->applied_during_recovery = std::move(summary_);
 }
 
 }  // namespace tidemark::storage

@@ -19,37 +19,40 @@
 
 namespace tidemark::storage {
 
-class EarlyApply {
+class StartupApplier {
  public:
-  // Entries will be applied to the state of the snapshot `newest`. Its keys must not be sorted yet,
-  // and it must outlive the calls of Advance. The last `kept_bytes` of the log stay unapplied; zero
-  // disables applying altogether. `change_bytes` limits the history of changes kept for watchers.
-  EarlyApply(const LoadedSnapshot* newest, uint64_t kept_bytes, uint64_t change_bytes);
+  // Entries will be applied to the state of the snapshot `newest_snapshot`. Its keys must not be
+  // sorted yet, and it must outlive the calls of OnSegmentRead. The last `resident_bytes` of the
+  // log stay unapplied; zero disables applying altogether. `change_history_bytes` limits the
+  // history of changes kept for watchers.
+  StartupApplier(const LoadedSnapshot* newest_snapshot, uint64_t resident_bytes,
+                 uint64_t change_history_bytes);
 
   // Call this after reading each log segment. A background thread may apply its entries while the
   // next segment is read.
-  void Advance(RecordReplay* replay);
+  void OnSegmentRead(RecordReplay* replay);
   // Waits for the background thread, after which the state may be read.
-  void Wait();
+  void WaitForApplyTask();
   // Returns an error unless the last applied entry is the one after which `recovered` resumes.
-  absl::Status CheckComplete(const std::string& node_dir, const server::Recovered& recovered) const;
+  absl::Status CheckNoGap(const std::string& node_dir,
+                          const server::RecoveredState& recovered) const;
   // Sorts the keys, and moves the state machine and the summary of the applied entries into
   // `recovered`.
-  void Finish(server::Recovered* recovered);
+  void Finish(server::RecoveredState* recovered);
 
  private:
   bool MayApply(const RecordReplay& replay) const;
-  void ApplyAll(const std::vector<raft::EntryRef>& entries);
-  void Apply(const raft::Entry& entry);
+  void ApplyEntries(const std::vector<raft::EntryRef>& entries);
+  void ApplyEntry(const raft::Entry& entry);
 
-  const LoadedSnapshot& newest_;
-  const uint64_t kept_bytes_;
-  const uint64_t change_bytes_;
+  const LoadedSnapshot& newest_snapshot_;
+  const uint64_t resident_bytes_;
+  const uint64_t change_history_bytes_;
   std::shared_ptr<kv::StateMachine> machine_;  // null until there is a snapshot or an applied entry
-  raft::LogPosition last_;                     // the last entry that machine_ includes
-  server::AppliedEarly applied_;
-  std::vector<raft::EntryRef> entries_;  // the batch for the background thread
-  std::future<void> applying_;           // declared last: the task uses the other members
+  raft::LogPosition last_applied_;             // the last entry that machine_ includes
+  server::AppliedDuringRecovery summary_;
+  std::vector<raft::EntryRef> background_batch_;  // the batch for the background thread
+  std::future<void> apply_task_;                  // declared last: the task uses the other members
 };
 
 }  // namespace tidemark::storage

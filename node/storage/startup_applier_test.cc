@@ -28,7 +28,7 @@ class LongLog : public testing::Test {
     raft::ConfigurationEntry body;
     body.configuration = {ClusterId(0xc1),
                           {Member{"n1", Incarnation(11)}, Member{second, Incarnation(22)}}};
-    if (index == 1) body.stamp = raft::Stamp(kStamp);
+    if (index == 1) body.stamp = raft::TermStamp(kStamp);
     return std::make_shared<const raft::Entry>(
         raft::Entry{{Term(term), Index(index)}, std::move(body)});
   }
@@ -37,11 +37,11 @@ class LongLog : public testing::Test {
     for (uint64_t i = 1; i <= kLast; ++i) {
       const uint64_t term = i < 100 ? 1 : 2;
       const protocol::Command write{{1, i, i}, protocol::Write{Concat(i), std::string(300, '7')}};
-      server::Record record = EntryOf(i, term, write);
+      server::Record record = EntryRecord(i, term, write);
       if (i == 1 || i == 150) record = Configuring(i, term, i == 1 ? "n2" : "n3");
-      if (i == 100) record = StartOf(i, term);
+      if (i == 100) record = TermStartRecord(i, term);
       storage_.log->Append({record});
-      if (i - 1 <= committed) storage_.log->NoteCommitted(Index(i - 1));
+      if (i - 1 <= committed) storage_.log->RecordCommitIndex(Index(i - 1));
       ASSERT_EQ(storage_.log->Sync(), absl::OkStatus());
     }
   }
@@ -60,19 +60,19 @@ class LongLog : public testing::Test {
 
   SimulatedNode node_;
   NodeStorage storage_;
-  const server::Recovered& found_ = storage_.recovered;
+  const server::RecoveredState& found_ = storage_.recovered;
 };
 
 TEST_F(LongLog, IsAppliedUpToItsLastPart) {
   Fill(kLast);
   ASSERT_EQ(Restart(), absl::OkStatus());
   EXPECT_LT(found_.log.size(), 12u);
-  EXPECT_EQ(found_.log.front()->at.index, found_.applied().Next());
-  EXPECT_EQ(found_.log.back()->at.index, Index(kLast));
+  EXPECT_EQ(found_.log.front()->position.index, found_.applied_index().Next());
+  EXPECT_EQ(found_.log.back()->position.index, Index(kLast));
   EXPECT_EQ(found_.log_base.term, Term(2));
-  EXPECT_EQ(found_.machine->last_applied(), found_.applied().value());
+  EXPECT_EQ(found_.machine->last_applied(), found_.applied_index().value());
   EXPECT_EQ(found_.machine->history().terms().size(), 2u);
-  EXPECT_GT(found_.applied_early.bytes, 280 * 300u);
+  EXPECT_GT(found_.applied_during_recovery.bytes, 280 * 300u);
   ASSERT_TRUE(LatestConfiguration(found_));
   EXPECT_NE(LatestConfiguration(found_)->Find("n3"), nullptr);
 }
@@ -80,19 +80,19 @@ TEST_F(LongLog, IsAppliedUpToItsLastPart) {
 TEST_F(LongLog, IsAppliedOnlyAsFarAsItIsCommitted) {
   Fill(120);
   ASSERT_EQ(Restart(), absl::OkStatus());
-  EXPECT_EQ(found_.applied(), Index(120));
+  EXPECT_EQ(found_.applied_index(), Index(120));
   EXPECT_EQ(found_.log.size(), kLast - 120);
-  EXPECT_NE(found_.applied_early.configuration->Find("n2"), nullptr);
+  EXPECT_NE(found_.applied_during_recovery.configuration->Find("n2"), nullptr);
 }
 
 TEST_F(LongLog, IsAppliedBehindTheSnapshotOnly) {
   Fill(kLast);
   Snapshot(2, 200, {{1, 1, kStamp}, {100, 2, kStamp}});
   ASSERT_EQ(Restart(), absl::OkStatus());
-  EXPECT_GT(found_.applied(), Index(280));
-  EXPECT_EQ(found_.machine->last_applied(), found_.applied().value());
-  EXPECT_LT(found_.applied_early.bytes, 100 * 400u);
-  EXPECT_FALSE(found_.applied_early.configuration);
+  EXPECT_GT(found_.applied_index(), Index(280));
+  EXPECT_EQ(found_.machine->last_applied(), found_.applied_index().value());
+  EXPECT_LT(found_.applied_during_recovery.bytes, 100 * 400u);
+  EXPECT_FALSE(found_.applied_during_recovery.configuration);
 }
 
 TEST_F(LongLog, IsRefusedBesideASnapshotOfAnotherHistory) {
@@ -114,27 +114,28 @@ TEST(LargeLog, LeavesTheKeysInOrderAfterWritesAndDeletes) {
   };
   Random random(1);
   std::vector<server::Record> records = {
-      StartOf(1, 1), EntryOf(kWriter, 1, {{}, protocol::OpenWriter{"n1", 11, 1, 7}})};
+      TermStartRecord(1, 1),
+      EntryRecord(kWriter, 1, {{}, protocol::RegisterWriter{"n1", 11, 1, 7}})};
   std::vector<std::pair<std::string, bool>> changes(records.size());
   for (uint64_t index = kWriter + 1; index <= kEntries; ++index) {
     const std::string key = Concat("\"a/long/common/prefix/", random.Next() % 40'000, "\"");
     const bool deletes = random.Next() % 4 == 0;
     protocol::Command command{{kWriter, index, index, 7}, protocol::Delete{key}};
     if (!deletes) command.operation = protocol::Write{key, std::string(100, '7')};
-    records.push_back(EntryOf(index, 1, command));
+    records.push_back(EntryRecord(index, 1, command));
     changes.emplace_back(key, deletes);
   }
   absl::StatusOr<NodeStorage> storage = open();
   ASSERT_TRUE(storage.ok()) << storage.status();
   storage->log->Append(records);
-  storage->log->NoteCommitted(Index(kEntries));
+  storage->log->RecordCommitIndex(Index(kEntries));
   ASSERT_EQ(storage->log->Sync(), absl::OkStatus());
   *storage = {};
   storage = open();
   ASSERT_TRUE(storage.ok()) << storage.status();
 
   std::set<std::string> expected;
-  changes.resize(storage->recovered.applied().value());
+  changes.resize(storage->recovered.applied_index().value());
   for (const auto& [key, deletes] : changes) {
     if (deletes) expected.erase(key);
     if (!deletes && !key.empty()) expected.insert(key);

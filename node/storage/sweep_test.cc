@@ -38,32 +38,32 @@ struct Node {
     absl::StatusOr<NodeStorage> opened = Open();
     ASSERT_TRUE(opened.ok()) << opened.status();
     raft::ConfigurationEntry bootstrap{
-        {ClusterId(cluster), {Member{"n1", Incarnation(11)}}}, raft::Stamp(kStamp), {}};
-    Store(&*opened, {HardStateOf(1, "n1"),
+        {ClusterId(cluster), {Member{"n1", Incarnation(11)}}}, raft::TermStamp(kStamp), {}};
+    Store(&*opened, {HardStateRecord(1, "n1"),
                      std::make_shared<raft::Entry>(raft::Entry{{Term(1), Index(1)}, bootstrap})});
     ASSERT_EQ(TakeSnapshot(opened->snapshots.get(), {Term(1), Index(1)}), absl::OkStatus());
     for (uint64_t index = 2; index <= 36; ++index) {
-      Store(&*opened, {EntryOf(index, 1, std::string(1000, '7'))});
+      Store(&*opened, {EntryRecord(index, 1, std::string(1000, '7'))});
     }
     ASSERT_EQ(TakeSnapshot(opened->snapshots.get(), {Term(1), Index(3)}), absl::OkStatus());
-    opened->log->NoteCommitted(Index(36));
-    ASSERT_EQ(opened->log->WriteHint(), absl::OkStatus());
+    opened->log->RecordCommitIndex(Index(36));
+    ASSERT_EQ(opened->log->WriteCommitHint(), absl::OkStatus());
   }
   static void Store(NodeStorage* storage, const std::vector<server::Record>& records) {
     storage->log->Append(records);
     ASSERT_EQ(storage->log->Sync(), absl::OkStatus());
-    while (*storage->log->MakeRoom()) continue;
+    while (*storage->log->PreallocateStep()) continue;
   }
 };
 
 // Everything that a start returns, as one text.
 std::string SumOfStorage(const NodeStorage& storage) {
-  const server::Recovered& recovered = storage.recovered;
-  const Remembered remembered = Remember(recovered);
-  std::string sum = remembered.hard_state + remembered.number;
+  const server::RecoveredState& recovered = storage.recovered;
+  const ComparableState remembered = ToComparableState(recovered);
+  std::string sum = remembered.hard_state + remembered.writer_registration;
   for (const std::string& entry : remembered.log) sum += entry;
   sum += std::to_string(storage.incarnation.value()) + "," +
-         std::to_string(recovered.committed.value()) + "," +
+         std::to_string(recovered.commit_index.value()) + "," +
          std::to_string(recovered.log_base.index.value());
   if (!recovered.snapshot) return sum;
   return sum + "," + std::to_string(recovered.snapshot->last_included.index.value()) + "," +
@@ -120,7 +120,7 @@ class Sweep : public testing::Test {
     Expect(wanted, files, name + " " + what);
   }
   std::string Contents(const std::string& name) const {
-    return node_.files.Contents(node_.PathOf(name));
+    return node_.files.ReadContents(node_.PathOf(name));
   }
   // Not every offset in a segment is tried here, because damage_test does that.
   static size_t Step(const std::string& name, size_t of_segments) {
@@ -130,7 +130,7 @@ class Sweep : public testing::Test {
 
   // What a flipped bit at this offset does. Zeros after the records of a segment are not in use.
   Outcome IfFlipped(const std::string& name, size_t at) const {
-    if (!SegmentNumber(name)) return IfNeeded(name);
+    if (!ParseSegmentName(name)) return IfNeeded(name);
     const std::string bytes = Contents(name);
     const size_t trailer = bytes.size() - kSegmentTrailerBytes;
     const bool announces = bytes.find_last_not_of('\0') >= trailer;
@@ -145,7 +145,7 @@ class Sweep : public testing::Test {
       if (!other.files.Exists(other.PathOf(name))) continue;
       const bool is = std::find(harmless.begin(), harmless.end(), name) != harmless.end();
       ExpectWith(is ? Outcome::kHarmless : IfNeeded(name), name,
-                 other.files.Contents(other.PathOf(name)), "is another one's");
+                 other.files.ReadContents(other.PathOf(name)), "is another one's");
     }
   }
 
@@ -220,9 +220,9 @@ TEST_F(Sweep, OfFilesOfANodeOfAnotherCluster) {
   absl::StatusOr<NodeStorage> opened = other.Open();
   ASSERT_TRUE(opened.ok()) << opened.status();
   raft::ConfigurationEntry bootstrap{
-      {ClusterId(0xc2), {Member{"n1", Incarnation(11)}}}, raft::Stamp(kStamp), {}};
+      {ClusterId(0xc2), {Member{"n1", Incarnation(11)}}}, raft::TermStamp(kStamp), {}};
   Node::Store(&*opened, {std::make_shared<raft::Entry>(raft::Entry{{Term(1), Index(1)}, bootstrap}),
-                         EntryOf(2, 1), EntryOf(3, 1)});
+                         EntryRecord(2, 1), EntryRecord(3, 1)});
   opened = absl::UnknownError("closed");
   ExpectExchanged(other, {});
   // Put this node's snapshot into the other node's directory.
@@ -236,8 +236,8 @@ TEST_F(Sweep, OfFilesOfThisNodeFromBefore) {
   Node before;
   absl::StatusOr<NodeStorage> opened = before.Open();
   ASSERT_TRUE(opened.ok()) << opened.status();
-  const std::string identity = before.files.Contents(before.PathOf("identity"));
-  const std::string segment = before.files.Contents(before.PathOf(SegmentName(1)));
+  const std::string identity = before.files.ReadContents(before.PathOf("identity"));
+  const std::string segment = before.files.ReadContents(before.PathOf(SegmentName(1)));
   ExpectWith(Outcome::kHarmless, "identity", identity, "does not know its cluster yet");
   ExpectWith(Outcome::kRefused, SegmentName(1), segment, "is as it was at first");
 }

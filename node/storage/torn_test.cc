@@ -25,18 +25,18 @@ void Store(SimulatedNode* node, const std::vector<server::Record>& records) {
 TEST(TornBatch, DoesNotComeBackBehindWhatTakesItsPlace) {
   constexpr size_t kValueBytes = 2 * kSectorBytes;
   SimulatedNode node;
-  Store(&node, {EntryOf(1, 1)});
-  Store(&node, {EntryOf(2, 1, std::string(kValueBytes, '7')), EntryOf(3, 1)});
+  Store(&node, {EntryRecord(1, 1)});
+  Store(&node, {EntryRecord(2, 1, std::string(kValueBytes, '7')), EntryRecord(3, 1)});
   const std::string path = SimulatedNode::SegmentPath(1);
-  std::string bytes = node.files.Contents(path);
+  std::string bytes = node.files.ReadContents(path);
   std::fill_n(bytes.begin() + kSectorBytes, kSectorBytes, '\0');
   node.files.SetContents(path, bytes);
 
-  const server::Record other = EntryOf(2, 1, std::string(kValueBytes, '8'));
+  const server::Record other = EntryRecord(2, 1, std::string(kValueBytes, '8'));
   Store(&node, {other});
   const absl::StatusOr<NodeStorage> storage = node.Open();
   ASSERT_TRUE(storage.ok()) << storage.status();
-  EXPECT_EQ(Remember(storage->recovered), SumOf({EntryOf(1, 1), other}));
+  EXPECT_EQ(ToComparableState(storage->recovered), StateAfterRecords({EntryRecord(1, 1), other}));
 }
 
 }  // namespace

@@ -22,7 +22,7 @@ class Command {
 
  private:
   CLI::App* command_;
-  std::string dir_;
+  std::string data_dir_;
   Options options_;
 };
 

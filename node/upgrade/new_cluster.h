@@ -18,10 +18,10 @@ namespace tidemark::upgrade {
 
 class NewCluster {
  public:
-  // All `names` (sorted) become voters. `keys` must be within `limits`. Log indexes continue after
-  // `last`, so that a client's old `last_write_index` is not ahead of the new log.
-  NewCluster(const std::vector<NodeId>& names, const Limits& limits, Keys keys, Index last,
-             Random* random);
+  // All `node_ids` (sorted) become voters. `keys` must be within `limits`. Log indexes continue
+  // after `old_last_index`, so that a client's old `last_write_index` is not ahead of the new log.
+  NewCluster(const std::vector<NodeId>& node_ids, const Limits& limits, Keys keys,
+             Index old_last_index, Random* random);
 
   const raft::Configuration& configuration() const { return snapshot_.configuration; }
 
@@ -33,7 +33,7 @@ class NewCluster {
  private:
   absl::Status WriteSnapshot(storage::FileSystem* files, const std::string& path);
 
-  std::vector<NodeId> names_;
+  std::vector<NodeId> node_ids_;
   kv::StateMachine machine_;
   raft::Snapshot snapshot_;
 };

@@ -21,17 +21,17 @@ struct Identity {
   std::vector<NodeId> node_ids;
 };
 
-struct Node {
+struct NodeData {
   std::string path;
   Identity identity;
   Configuration configuration;  // the latest one; no voters if the node has none
-  raft::LogPosition last;
-  bool quarantined = false;
-  bool torn = false;            // half-written records follow the last entry
-  uint64_t segment_bytes = 0;   // size of the largest segment
-  uint64_t longest_record = 0;  // in bytes
-  std::string snapshot;         // snapshot path; empty if there is none
-  std::vector<Entry> entries;   // the log entries after the snapshot
+  raft::LogPosition last_entry;
+  bool is_quarantined = false;
+  bool has_torn_tail = false;  // half-written records follow the last entry
+  uint64_t segment_bytes = 0;  // size of the largest segment
+  uint64_t longest_record_bytes = 0;
+  std::string snapshot_path;   // empty if there is none
+  std::vector<Entry> entries;  // the log entries after the snapshot
 };
 
 // The functions below return DataLoss, with file and offset, or a file system error.
@@ -40,10 +40,10 @@ struct Node {
 absl::StatusOr<std::optional<Identity>> ReadIdentity(storage::FileSystem* files,
                                                      const std::string& path);
 // Reads the log, and the header of the snapshot.
-absl::StatusOr<Node> ReadNode(storage::FileSystem* files, const std::string& path,
-                              Identity identity);
+absl::StatusOr<NodeData> ReadNode(storage::FileSystem* files, const std::string& path,
+                                  Identity identity);
 // Returns the keys that the node would have if its whole log were committed.
-absl::StatusOr<Keys> ReadKeys(storage::FileSystem* files, const Node& node);
+absl::StatusOr<Keys> ReadKeys(storage::FileSystem* files, const NodeData& node);
 
 }  // namespace tidemark::upgrade::old
 

@@ -7,18 +7,18 @@ namespace tidemark::upgrade::old {
 namespace {
 
 enum class RecordKind : uint8_t { kHardState = 1, kEntry, kWriterNumber, kLogBase, kQuarantine };
-enum class EntryKind : uint8_t { kTermStart = 1, kConfiguration, kCommand, kCommandWithClaims };
+enum class EntryKind : uint8_t { kTermStart = 1, kConfiguration, kCommand, kCommandWithFlags };
 enum class OperationKind : uint8_t {
   kWrite = 1,
   kCas,
   kDelete,
   kTxn,
-  kOpenWriter,
-  kOpenClient,
+  kRegisterWriter,
+  kRegisterClient,
   kFate,
 };
-constexpr uint8_t kClaimsOnce = 1;
-constexpr uint8_t kClaimsSession = 2;
+constexpr uint8_t kHasClientWriteId = 1;
+constexpr uint8_t kHasSession = 2;
 
 raft::LogPosition ReadPosition(ByteReader* in) {
   return {Term(in->U64("term")), Index(in->U64("index"))};
@@ -39,10 +39,10 @@ Operation ReadOperation(ByteReader* in) {
       return Delete{in->String("key")};
     case OperationKind::kTxn:
       return ReadTxn(in);
-    case OperationKind::kOpenWriter:
-      return ReadOpenWriter(in);
-    case OperationKind::kOpenClient:
-      return OpenClient{};
+    case OperationKind::kRegisterWriter:
+      return ReadRegisterWriter(in);
+    case OperationKind::kRegisterClient:
+      return RegisterClient{};
     case OperationKind::kFate:
       return Fate{in->U64("writer"), in->U64("seq")};
   }
@@ -50,13 +50,13 @@ Operation ReadOperation(ByteReader* in) {
   return {};
 }
 
-Command ReadCommand(uint8_t claims, ByteReader* in) {
+Command ReadCommand(uint8_t flags, ByteReader* in) {
   std::optional<Session> session;
-  if ((claims & kClaimsSession) != 0) {
+  if ((flags & kHasSession) != 0) {
     session = Session{in->U32("cluster"), in->U64("index"), in->U64("term"), in->U32("stamp")};
   }
-  return {(claims & kClaimsOnce) != 0, session,          in->U64("writer"), in->U64("seq"),
-          in->U64("first_unanswered"), ReadOperation(in)};
+  return {(flags & kHasClientWriteId) != 0, session,          in->U64("writer"), in->U64("seq"),
+          in->U64("first_unanswered"),      ReadOperation(in)};
 }
 
 Configuration ReadConfiguration(ByteReader* in) {
@@ -68,17 +68,17 @@ Configuration ReadConfiguration(ByteReader* in) {
 }
 
 Entry ReadEntry(ByteReader* in) {
-  const raft::LogPosition at = ReadPosition(in);
+  const raft::LogPosition position = ReadPosition(in);
   const auto kind = in->Tag<EntryKind>("entry");
   switch (kind) {
     case EntryKind::kTermStart:
-      return {at, TermStart{in->U32("stamp")}};
+      return {position, TermStart{in->U32("stamp")}};
     case EntryKind::kConfiguration:
-      return {at, ReadConfiguration(in)};
+      return {position, ReadConfiguration(in)};
     case EntryKind::kCommand:
-      return {at, ReadCommand(0, in)};
-    case EntryKind::kCommandWithClaims:
-      return {at, ReadCommand(in->U8("claims"), in)};
+      return {position, ReadCommand(0, in)};
+    case EntryKind::kCommandWithFlags:
+      return {position, ReadCommand(in->U8("claims"), in)};
   }
   in->RefuseTag("entry", kind);
   return {};
@@ -119,14 +119,14 @@ Txn ReadTxn(ByteReader* in) {
   return txn;
 }
 
-OpenWriter ReadOpenWriter(ByteReader* in) {
+RegisterWriter ReadRegisterWriter(ByteReader* in) {
   return {in->String("node"), in->U64("incarnation"), in->U64("number")};
 }
 
 absl::StatusOr<Record> DecodeRecord(std::string_view bytes) {
   ByteReader in(bytes);
   Record record = ReadRecord(&in);
-  if (absl::Status whole = in.Finish(); !whole.ok()) return whole;
+  if (absl::Status status = in.Finish(); !status.ok()) return status;
   return record;
 }
 

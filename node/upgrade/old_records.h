@@ -24,7 +24,7 @@ struct Cas {
   std::string key;
   std::string from;
   std::string to;
-  bool creates = false;
+  bool create_if_not_exists = false;
 };
 struct Delete {
   std::string key;
@@ -38,18 +38,18 @@ struct TxnOp {
 struct Txn {
   std::vector<TxnOp> ops;
 };
-struct OpenWriter {
+struct RegisterWriter {
   std::string node;
   uint64_t incarnation = 0;
   uint64_t number = 0;
 };
-struct OpenClient {};
+struct RegisterClient {};
 struct Fate {
   uint64_t writer = 0;
   uint64_t seq = 0;
 };
 // Do not reorder: an operation's hash begins with its index in this variant.
-using Operation = std::variant<Write, Cas, Delete, Txn, OpenWriter, OpenClient, Fate>;
+using Operation = std::variant<Write, Cas, Delete, Txn, RegisterWriter, RegisterClient, Fate>;
 
 struct Session {
   uint32_t cluster = 0;
@@ -59,7 +59,7 @@ struct Session {
 };
 
 struct Command {
-  bool of_client = false;  // the write's id belongs to a client, not to a node
+  bool has_client_write_id = false;  // the write's id belongs to a client, not to a node
   std::optional<Session> session;
   uint64_t writer = 0;
   uint64_t seq = 0;
@@ -77,14 +77,14 @@ struct Configuration {
 };
 
 struct Entry {
-  raft::LogPosition at;
+  raft::LogPosition position;
   std::variant<TermStart, Configuration, Command> body;
 };
 struct LogBase {
   raft::LogPosition position;
 };
 struct Quarantine {
-  bool holds = false;
+  bool is_active = false;
 };
 // A record that a new cluster does not need, such as a term and vote.
 struct IgnoredRecord {};
@@ -95,7 +95,7 @@ absl::StatusOr<Record> DecodeRecord(std::string_view bytes);
 
 // These two readers are public because snapshots contain their types too.
 Txn ReadTxn(ByteReader* in);
-OpenWriter ReadOpenWriter(ByteReader* in);
+RegisterWriter ReadRegisterWriter(ByteReader* in);
 
 }  // namespace tidemark::upgrade::old
 

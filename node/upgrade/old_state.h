@@ -23,11 +23,11 @@ using Keys = std::map<std::string, std::string>;
 
 namespace old {
 
-class State {
+class StateMachine {
  public:
   // Loads the complete snapshot parts at the front of `bytes`, and erases them from it. Errors:
   // DataLoss.
-  absl::Status Restore(std::string* bytes);
+  absl::Status RestoreSnapshotParts(std::string* bytes);
   // Applies one entry. Call it in log order, starting right after the snapshot.
   void Apply(const Entry& entry);
 
@@ -35,30 +35,30 @@ class State {
 
  private:
   struct TermRun {
-    uint64_t first = 0;
+    uint64_t first_index = 0;
     uint64_t term = 0;
     uint32_t stamp = 0;
   };
 
   void RestorePart(uint8_t kind, ByteReader* in);
-  void RestoreHead(ByteReader* in);
-  void BeginTerm(const raft::LogPosition& at, uint32_t stamp);
-  bool Holds(const Session& session, uint64_t index) const;
+  void RestoreHeader(ByteReader* in);
+  void BeginTerm(const raft::LogPosition& position, uint32_t stamp);
+  bool IsValidToken(const Session& session, uint64_t index) const;
   void ApplyCommand(uint64_t index, const Command& command);
-  // These three apply an operation, and return the size of its result (Outcome::text_bytes).
+  // These three apply an operation, and return the size of its result (WriteOutcome::text_bytes).
   size_t Execute(uint64_t index, const Command& command);
-  size_t Swap(const Cas& cas);
-  size_t Transact(const Txn& txn);
+  size_t ExecuteCas(const Cas& cas);
+  size_t ExecuteTxn(const Txn& txn);
 
   Keys keys_;
   uint32_t cluster_ = 0;
   std::vector<TermRun> terms_;
-  Writers nodes_{1024};
-  Writers clients_{65'536};
+  WriterTable node_writers_{1024};
+  WriterTable client_writers_{65'536};
   // While loading a snapshot, these two fields identify the client or node whose stored write
   // results are being read.
-  bool restored_is_client_ = false;
-  uint64_t restored_ = 0;
+  bool is_restoring_client_ = false;
+  uint64_t restoring_writer_ = 0;
 };
 
 }  // namespace old

@@ -17,7 +17,7 @@ class OldState : public testing::Test {
     return index_;
   }
   uint64_t Open(const std::string& node, uint64_t number) {
-    return Apply({.operation = OpenWriter{node, 7, number}});
+    return Apply({.operation = RegisterWriter{node, 7, number}});
   }
   void Do(uint64_t writer, uint64_t seq, Operation operation) {
     Apply({.writer = writer, .seq = seq, .operation = std::move(operation)});
@@ -27,7 +27,7 @@ class OldState : public testing::Test {
   }
   std::string List() { return std::move(state_).TakeKeys()["list"]; }
 
-  State state_;
+  StateMachine state_;
   uint64_t index_ = 0;
 };
 

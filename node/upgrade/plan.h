@@ -26,13 +26,13 @@ struct Options {
 // Returns the node with the most up-to-date log, preferring nodes that are not quarantined. `nodes`
 // must not be empty. Returns FailedPrecondition if the nodes are from different clusters, or if
 // missing directories could mean data loss and `accept_loss` is not set.
-absl::StatusOr<const old::Node*> ChooseSource(const std::vector<old::Node>& nodes,
-                                              const Options& options,
-                                              std::vector<std::string>* warnings);
+absl::StatusOr<const old::NodeData*> ChooseSource(const std::vector<old::NodeData>& nodes,
+                                                  const Options& options,
+                                                  std::vector<std::string>* warnings);
 
 // Returns the new cluster's limits, or FailedPrecondition if a key or value exceeds a given limit
 // or the highest possible one.
-absl::StatusOr<Limits> ChooseLimits(const old::Node& source, const Keys& keys,
+absl::StatusOr<Limits> ChooseLimits(const old::NodeData& source, const Keys& keys,
                                     const Options& options);
 
 }  // namespace tidemark::upgrade

@@ -14,10 +14,10 @@ using ::testing::Contains;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
-old::Node NodeWith(const std::string& name, uint64_t entries) {
+old::NodeData NodeWith(const std::string& name, uint64_t entries) {
   const Incarnation first(1);
-  old::Node node{.path = name, .identity = {{name, first}, {"n1", "n2", "n3"}}};
-  node.last = {Term(entries > 0 ? 1 : 0), Index(entries)};
+  old::NodeData node{.path = name, .identity = {{name, first}, {"n1", "n2", "n3"}}};
+  node.last_entry = {Term(entries > 0 ? 1 : 0), Index(entries)};
   if (entries > 0) node.configuration = {1, 0xc1, {{"n1", first}, {"n2", first}, {"n3", first}}};
   return node;
 }
@@ -25,16 +25,16 @@ old::Node NodeWith(const std::string& name, uint64_t entries) {
 class Source : public testing::Test {
  protected:
   std::string Chosen() {
-    const absl::StatusOr<const old::Node*> source = ChooseSource(nodes_, {}, &warnings_);
+    const absl::StatusOr<const old::NodeData*> source = ChooseSource(nodes_, {}, &warnings_);
     return source.ok() ? (*source)->path : std::string(source.status().message());
   }
 
-  std::vector<old::Node> nodes_ = {NodeWith("n1", 9), NodeWith("n2", 8), NodeWith("n3", 7)};
+  std::vector<old::NodeData> nodes_ = {NodeWith("n1", 9), NodeWith("n2", 8), NodeWith("n3", 7)};
   std::vector<std::string> warnings_;
 };
 
 TEST_F(Source, IsNotUnderQuarantine) {
-  nodes_[0].quarantined = true;
+  nodes_[0].is_quarantined = true;
   EXPECT_EQ(Chosen(), "n2");
   EXPECT_THAT(warnings_, testing::ElementsAre(HasSubstr("n1 is under quarantine")));
   nodes_.pop_back();
@@ -44,7 +44,7 @@ TEST_F(Source, IsNotUnderQuarantine) {
 TEST_F(Source, IsUnderQuarantineIfNobodyElseHasData) {
   nodes_ = {NodeWith("n1", 0), NodeWith("n2", 8), NodeWith("n3", 0)};
   for (const int emptied : {0, 2}) nodes_[emptied].identity.owner.incarnation = Incarnation(2);
-  nodes_[1].quarantined = true;
+  nodes_[1].is_quarantined = true;
   EXPECT_EQ(Chosen(), "n2");
   EXPECT_THAT(warnings_, Contains(HasSubstr("may be lost")));
 }
@@ -69,7 +69,7 @@ TEST(NewLimits, AreTheUsualOnesForUsualData) {
 }
 
 TEST(NewLimits, CannotHoldEveryList) {
-  const Keys keys = {{"\"list\"", std::string(kMaxLimits.value + 1, '[')}};
+  const Keys keys = {{"\"list\"", std::string(kMaxLimits.value_bytes + 1, '[')}};
   EXPECT_THAT(std::string(ChooseLimits({}, keys, {}).status().message()),
               HasSubstr("key \"list\" needs a max_value_bytes of 67108865"));
 }

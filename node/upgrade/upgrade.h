@@ -14,16 +14,16 @@ namespace tidemark::upgrade {
 
 // Messages for the operator, one line each.
 struct Report {
-  std::vector<std::string> done;
+  std::vector<std::string> progress;
   std::vector<std::string> warnings;
 };
 
-// Upgrades the node directories in `dir`, the value of --data-dir. Writes all new directories under
-// temporary names, renames the old ones aside, then renames the new ones into place. No old file is
-// changed, and the next call finishes an interrupted upgrade. If a node is running,
-// storage::IsInUse() is true of the error.
-absl::Status Upgrade(storage::FileSystem* files, const std::string& dir, const Options& options,
-                     Random* random, Report* report);
+// Upgrades the node directories in `data_dir`, the value of --data-dir. Writes all new directories
+// under temporary names, renames the old ones aside, then renames the new ones into place. No old
+// file is changed, and the next call finishes an interrupted upgrade. If a node is running,
+// storage::IsInUseError() is true of the error.
+absl::Status Upgrade(storage::FileSystem* files, const std::string& data_dir,
+                     const Options& options, Random* random, Report* report);
 
 }  // namespace tidemark::upgrade
 

@@ -19,10 +19,11 @@ using protocol::ClientRef;
 using protocol::ErrorCode;
 using namespace std::string_literals;
 
-Refused Refusal(std::string_view line, bool truncated = false, const GatewayOptions& options = {}) {
-  Incoming in = Decode(line, truncated, options);
-  const auto* refused = std::get_if<Refused>(&in.message);
-  return refused == nullptr ? Refused{std::nullopt, {}, "taken"} : *refused;
+LineRefusal Refusal(std::string_view line, bool truncated = false,
+                    const GatewayOptions& options = {}) {
+  DecodedLine in = DecodeLine(line, truncated, options);
+  const auto* refused = std::get_if<LineRefusal>(&in.message);
+  return refused == nullptr ? LineRefusal{std::nullopt, {}, "taken"} : *refused;
 }
 
 struct RefusedLine {
@@ -33,7 +34,7 @@ struct RefusedLine {
 
 void ExpectRefusals(const std::vector<RefusedLine>& cases) {
   for (const auto& [line, from, error] : cases) {
-    Refused refused = Refusal(line);
+    LineRefusal refused = Refusal(line);
     EXPECT_EQ(refused.from, from) << line;
     EXPECT_EQ(refused.error.text, error) << line;
     EXPECT_EQ(refused.error.code, ErrorCode::kMalformed) << line;
@@ -77,9 +78,9 @@ TEST(MsgId, IsAnIntegerOrThereIsNobodyToAnswer) {
   ExpectRefusals({{R"({"src":"c1","dest":"n1","body":{"type":"status"}})", std::nullopt,
                    "body.msg_id: expected an integer from -9223372036854775808 to "
                    "9223372036854775807, got nothing"}});
-  Incoming in =
-      Decode(R"({"src":"c1","dest":"n1","body":{"type":"status","msg_id":-5}})", false, {});
-  EXPECT_EQ(std::get<protocol::ClientRequest>(in.message).from.request, -5);
+  DecodedLine in =
+      DecodeLine(R"({"src":"c1","dest":"n1","body":{"type":"status","msg_id":-5}})", false, {});
+  EXPECT_EQ(std::get<protocol::ClientRequest>(in.message).from.msg_id, -5);
 }
 
 TEST(Reply, ThatNobodyAskedForIsNeverAnswered) {
@@ -149,7 +150,7 @@ TEST(BlankLine, IsRefused) {
 }
 
 TEST(Line, MayEndAsDosEndsIt) {
-  Incoming in = Decode(
+  DecodedLine in = DecodeLine(
       "{\"src\":\"c1\",\"dest\":\"n1\",\"body\":{\"type\":\"status\",\"msg_id\":1}}\r", false, {});
   EXPECT_TRUE(std::holds_alternative<protocol::ClientRequest>(in.message));
 }
@@ -173,8 +174,8 @@ TEST(LongLine, IsAnsweredWhereItsBeginningSaysWhom) {
            {"1234567890", std::nullopt, ""},
            {"", std::nullopt, ""},
        }) {
-    Incoming in = Decode(line, true, options);
-    const auto& refused = std::get<Refused>(in.message);
+    DecodedLine in = DecodeLine(line, true, options);
+    const auto& refused = std::get<LineRefusal>(in.message);
     EXPECT_EQ(in.dest, dest) << line;
     EXPECT_EQ(refused.from, from) << line;
     EXPECT_EQ(refused.error.text, kText);
@@ -191,16 +192,16 @@ TEST(LongLine, OfAClientIsRefusedEvenIfItWasReadWhole) {
   for (const std::string_view src : {"c1", "n2"}) {
     const std::string line = Concat(R"({"src":")", src, R"(","dest":"n1","body":{"type":"write",)",
                                     R"("msg_id":17,"key":1,"value":)", value, "}}");
-    const Refused refused = Refusal(line, /*truncated=*/false, options);
+    const LineRefusal refused = Refusal(line, /*truncated=*/false, options);
     EXPECT_EQ(refused.from, (ClientRef{std::string(src), 17}));
     EXPECT_EQ(refused.error.reason, protocol::Reason::kTooLarge);
     EXPECT_EQ(refused.error.limit, (protocol::TooLarge{Limit::kLine, 100}));
-    EXPECT_EQ(Refusal(line, false, {.max_line_bytes = line.size()}).log, "taken");
+    EXPECT_EQ(Refusal(line, false, {.max_line_bytes = line.size()}).log_text, "taken");
   }
   const std::string of_node =
       R"({"src":"n2","dest":"n1","body":{"type":"not_leader","incarnation":"00000000000000a1",)"
       R"("cluster":"c0ffee00","boot_id":"0123456789abcdef","number":7,"leader":null}})";
-  EXPECT_EQ(Refusal(of_node, false, options).log, "taken");
+  EXPECT_EQ(Refusal(of_node, false, options).log_text, "taken");
 }
 
 // The line is as long as only peers' lines may be, and claims to come from a peer.
@@ -209,7 +210,7 @@ TEST(LongLine, ThatIsMalformedIsNotReadTwice) {
   const std::string beginning =
       R"({"src":"c1","dest":"n1","body":{"type":"echo","msg_id":17,"echo":[)";
   const std::string line = beginning + std::string(10'000, '1') + "]]}";
-  const Refused refused = Refusal(line, /*truncated=*/false, options);
+  const LineRefusal refused = Refusal(line, /*truncated=*/false, options);
   EXPECT_EQ(refused.from, kClient);
   EXPECT_EQ(refused.error.code, ErrorCode::kMalformed);
   EXPECT_EQ(refused.error.text, Concat("malformed JSON, in a line of ", line.size(),
@@ -220,7 +221,7 @@ TEST(LongLine, ThatIsMalformedIsNotReadTwice) {
   EXPECT_EQ(Refusal(well_formed, false, options).error.reason, protocol::Reason::kTooLarge);
 }
 
-constexpr GatewayOptions kOfOneClient{.of_one_client = true};
+constexpr GatewayOptions kOfOneClient{.is_client_connection = true};
 
 TEST(ClientLineTest, NeedNotNameSenderAndReceiver) {
   const ClientLine line =
@@ -238,7 +239,7 @@ TEST(ClientLineTest, IsNoMessageOfANodeAndNoInit) {
     const std::string text =
         Concat(R"({"src":"n2","dest":"n1","body":{"type":")", type, R"(","msg_id":17}})");
     const ClientLine line = DecodeClientLine(text, false, kOfOneClient);
-    const auto& refused = std::get<Refused>(line.message);
+    const auto& refused = std::get<LineRefusal>(line.message);
     EXPECT_EQ(refused.from, (ClientRef{"n2", 17}));
     EXPECT_EQ(refused.error.code, ErrorCode::kNotSupported);
     EXPECT_EQ(refused.error.text,
@@ -251,18 +252,18 @@ TEST(ClientLineTest, IsNoMessageOfANodeAndNoInit) {
 
 TEST(ClientLineTest, IsAnsweredWithoutAnAddressIfItsMsgIdCannotBeRead) {
   const ClientLine line = DecodeClientLine("hello", false, kOfOneClient);
-  EXPECT_EQ(std::get<Refused>(line.message).from, std::nullopt);
+  EXPECT_EQ(std::get<LineRefusal>(line.message).from, std::nullopt);
 }
 
 TEST(Log, IsOnePrintableLineThatShowsHowTheMessageBegan) {
-  EXPECT_EQ(Refusal("{\"src\":\"c\n\x1b[1m\xc3\xa9\"").log,
+  EXPECT_EQ(Refusal("{\"src\":\"c\n\x1b[1m\xc3\xa9\"").log_text,
             "refused a message: malformed JSON: invalid string: control character U+000A (LF) must "
             "be escaped to \\\\u000A or \\\\n at byte 9 in src; it begins: "
             R"({"src":"c\x0a\x1b[1m\xc3\xa9")");
-  EXPECT_EQ(Refusal(std::string(200, 'x')).log,
+  EXPECT_EQ(Refusal(std::string(200, 'x')).log_text,
             Concat("refused a message: malformed JSON: invalid syntax at byte 0; it begins: ",
                    std::string(120, 'x'), "..."));
-  EXPECT_EQ(Refusal("").log, "refused a message: the line is empty; it begins: ");
+  EXPECT_EQ(Refusal("").log_text, "refused a message: the line is empty; it begins: ");
 }
 
 // As `node token` makes a secret, and as an operator might.
@@ -273,7 +274,7 @@ constexpr std::string_view kAccessSecrets[] = {
 void ExpectNoPieceInLog(std::string_view secret, const std::string& line) {
   constexpr size_t kPiece = 6;
   for (const GatewayOptions& options : {kOfOneClient, GatewayOptions()}) {
-    const std::string log = Refusal(line, /*truncated=*/false, options).log;
+    const std::string log = Refusal(line, /*truncated=*/false, options).log_text;
     for (size_t at = 0; at + kPiece <= secret.size(); ++at) {
       ASSERT_EQ(log.find(secret.substr(at, kPiece)), std::string::npos) << line << "\n" << log;
     }
@@ -310,20 +311,21 @@ TEST(Log, HasNoAccessTokenWhereverTheTextIsShortened) {
 
 TEST(Log, ShowsAllOfALineOnStdinButItsAccessToken) {
   const std::string line = Concat(R"({"type": "auth", "token": "shop.)", kAccessSecrets[0], "\"}");
-  EXPECT_EQ(Refusal(line).log, Concat("refused a message: ", Refusal(line).error.text,
-                                      R"(; it begins: {"type": "auth", "token": "****.)",
-                                      std::string(64, '*'), "\"}"));
+  EXPECT_EQ(Refusal(line).log_text, Concat("refused a message: ", Refusal(line).error.text,
+                                           R"(; it begins: {"type": "auth", "token": "****.)",
+                                           std::string(64, '*'), "\"}"));
 }
 
 TEST(Log, NamesTheWrongFieldOfAClient) {
   const std::string line = R"({"type":"write","msg_id":1,"key":"k","value":1,"ttl_ms":0})";
-  EXPECT_TRUE(Refusal(line, /*truncated=*/false, kOfOneClient)
-                  .log.starts_with("refused a message: ttl_ms: expected an integer from 1 to "));
+  EXPECT_TRUE(
+      Refusal(line, /*truncated=*/false, kOfOneClient)
+          .log_text.starts_with("refused a message: ttl_ms: expected an integer from 1 to "));
 }
 
 TEST(Log, HasNoPartOfAClientsValue) {
   const auto expect_hidden = [](const std::string& line) {
-    const std::string log = Refusal(line, /*truncated=*/false, kOfOneClient).log;
+    const std::string log = Refusal(line, /*truncated=*/false, kOfOneClient).log_text;
     ASSERT_EQ(log.find("zz"), std::string::npos) << line << "\n" << log;
   };
   const std::string value = R"({"type":"zzz","zzzz":["zzz",{"zzz":1}],"zzzzz":2})";
@@ -354,18 +356,19 @@ TEST(TypeInALine, IsEmptyUntilItIsComplete) {
   const std::string line = R"({"body":{"key":{"type":"x"},"type":"append_entries"},"src":"n2"})";
   const size_t complete = line.find(R"(},"src")");
   for (size_t size = 0; size <= line.size(); ++size) {
-    EXPECT_EQ(TypeIn(line.substr(0, size)), size < complete ? "" : "append_entries") << size;
+    EXPECT_EQ(PeekMessageType(line.substr(0, size)), size < complete ? "" : "append_entries")
+        << size;
   }
 }
 
 TEST(Envelope, IsRefusedWithAShortText) {
   const std::string name(100'000, 'n');
-  const Refused refused =
+  const LineRefusal refused =
       Refusal(Concat(R"({"src":"c1","dest":"n1","body":{"type":"init","msg_id":1,"node_id":")",
                      name, R"(","node_ids":["n1"]}})"));
   EXPECT_NE(refused.error.text.find("(node_id) to be among them"), std::string::npos);
   EXPECT_LT(refused.error.text.size(), 200u);
-  EXPECT_LT(Misdirected("n1", name).size(), 200u);
+  EXPECT_LT(WrongDestinationText("n1", name).size(), 200u);
 }
 
 }  // namespace

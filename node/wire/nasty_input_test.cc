@@ -41,12 +41,12 @@ const std::vector<std::string_view> kSamples =
 
 // Returns the text of the error, or "taken" if there was none.
 std::string LineErrorOf(std::string_view line, bool truncated = false) {
-  Incoming in = Decode(line, truncated, {.max_line_bytes = size_t{4} << 20});
-  const auto* refused = std::get_if<Refused>(&in.message);
+  DecodedLine in = DecodeLine(line, truncated, {.max_line_bytes = size_t{4} << 20});
+  const auto* refused = std::get_if<LineRefusal>(&in.message);
   if (refused == nullptr) return "taken";
-  EXPECT_TRUE(std::all_of(refused->log.begin(), refused->log.end(), [](char c) {
+  EXPECT_TRUE(std::all_of(refused->log_text.begin(), refused->log_text.end(), [](char c) {
     return c >= ' ' && c <= '~';
-  })) << refused->log;
+  })) << refused->log_text;
   EXPECT_NE(refused->error.text, "");
   return refused->error.text;
 }

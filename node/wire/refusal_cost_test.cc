@@ -32,8 +32,8 @@ namespace {
 // Returns how many bytes it takes to decode the line. Sets `refused`.
 size_t CostOf(std::string_view line, bool truncated, bool* refused) {
   const size_t before = allocated;
-  const Incoming in = Decode(line, truncated, {});
-  *refused = std::holds_alternative<Refused>(in.message);
+  const DecodedLine in = DecodeLine(line, truncated, {});
+  *refused = std::holds_alternative<LineRefusal>(in.message);
   return allocated - before;
 }
 

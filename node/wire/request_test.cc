@@ -37,9 +37,9 @@ struct SessionKey {
 
 void ExpectRequest(std::string_view body, const protocol::RequestBody& expected,
                    std::optional<SessionKey> session = std::nullopt) {
-  Incoming in = Decode(Line(body), false, kRealClock);
+  DecodedLine in = DecodeLine(Line(body), false, kRealClock);
   const auto* request = std::get_if<protocol::ClientRequest>(&in.message);
-  ASSERT_NE(request, nullptr) << body << std::get<Refused>(in.message).error.text;
+  ASSERT_NE(request, nullptr) << body << std::get<LineRefusal>(in.message).error.text;
   EXPECT_EQ(in.dest, "n1");
   EXPECT_EQ(request->from, (protocol::ClientRef{"c1", 17, session.has_value()})) << body;
   EXPECT_TRUE(request->body == expected) << body;
@@ -52,8 +52,8 @@ void ExpectChange(std::string_view body, protocol::Operation expected) {
 
 // Returns the error that the client gets.
 protocol::Error RequestRefusal(std::string_view body, const GatewayOptions& options = kRealClock) {
-  Incoming in = Decode(Line(body), false, options);
-  const auto* refused = std::get_if<Refused>(&in.message);
+  DecodedLine in = DecodeLine(Line(body), false, options);
+  const auto* refused = std::get_if<LineRefusal>(&in.message);
   if (refused == nullptr) return {ErrorCode::kMalformed, "taken", {}, {}, {}, {}, {}};
   EXPECT_EQ(in.dest, "n1");
   EXPECT_EQ(refused->from, (protocol::ClientRef{"c1", 17})) << body;
@@ -135,7 +135,7 @@ struct RefusedBody {
 };
 
 TEST(Request, OpensAClientAndAsksForAFate) {
-  ExpectChange(R"("type": "open")", protocol::OpenClient{});
+  ExpectChange(R"("type": "open")", protocol::RegisterClient{});
   ExpectChange(R"("type": "fate", "write_id": {"writer": 9, "seq": 0, "tag": "fedcba9876543210"})",
                protocol::Fate{{9, 0, 0xfedcba9876543210}});
   ExpectChange(
@@ -146,7 +146,7 @@ TEST(Request, OpensAClientAndAsksForAFate) {
 
 TEST(Fate, OfAClientsOwnMayCarryTheKeyFromWhichTheTagIsMade) {
   ExpectChange(R"("type": "fate", "write_id": {"writer": 9, "seq": 3, "key": "00000000000000ab"})",
-               protocol::Fate{protocol::WriteId{9, 3, 0, 0xab}.Tagged()});
+               protocol::Fate{protocol::WriteId{9, 3, 0, 0xab}.WithTag()});
 }
 
 TEST(Fate, NeedsATagOrAKey) {
@@ -183,7 +183,7 @@ TEST(Request, ChangesTheMembers) {
   change = {Kind::kReplace, "n3", "n4", MemberRole::kVoter, "four:1"};
   ExpectChange(R"("type": "replace_member", "node": "n3", "by": "n4", "peer": "four:1")", change);
   change = {Kind::kRemove, "n3"};
-  change.of = 12;
+  change.if_changed_at = 12;
   change.force = true;
   ExpectChange(R"("type": "remove_member", "node": "n3", "changed_at": 12, "force": true)", change);
   ExpectChange(R"("type": "promote", "node": "n3")", protocol::ChangeMember{Kind::kPromote, "n3"});
@@ -217,11 +217,11 @@ TEST(Request, IgnoresFieldsThatItDoesNotKnow) {
     ExpectRequest(Concat(R"("type": "status", )", ignored), protocol::StatusRequest{});
     ExpectRequest(Concat(R"("type": "echo", "echo": 1, )", ignored), protocol::EchoRequest{"1"});
   }
-  ExpectChange(R"("type": "open", "session": {"index": 3})", protocol::OpenClient{});
+  ExpectChange(R"("type": "open", "session": {"index": 3})", protocol::RegisterClient{});
 }
 
 TEST(Init, NamesTheNodeAndAllNodes) {
-  Incoming in = Decode(
+  DecodedLine in = DecodeLine(
       Line(R"("type": "init", "node_id": "n2", "node_ids": ["n3", "n1", "n2"], "session": 1)"),
       false, kRealClock);
   const auto* init = std::get_if<InitRequest>(&in.message);
@@ -243,7 +243,7 @@ TEST(Init, NamesAtMostAHundredNodes) {
 }
 
 TEST(Advance, IsARequestUnderAVirtualClockOnly) {
-  Incoming in = Decode(Line(R"("type": "advance", "ms": 50)"), false, kVirtualClock);
+  DecodedLine in = DecodeLine(Line(R"("type": "advance", "ms": 50)"), false, kVirtualClock);
   const auto* advance = std::get_if<AdvanceRequest>(&in.message);
   ASSERT_NE(advance, nullptr);
   EXPECT_EQ(advance->ms, 50);
@@ -331,7 +331,7 @@ TEST(Session, MayBeTheTextThatClientsPrint) {
 
 TEST(Session, KeepsWhatItHasSeenBeyondItsTokenInEveryRequest) {
   const auto seen_in = [](const std::string& body) {
-    const Incoming in = Decode(Line(body), false, kRealClock);
+    const DecodedLine in = DecodeLine(Line(body), false, kRealClock);
     return std::get<protocol::ClientRequest>(in.message).seen_index;
   };
   for (const auto& [body, expected] : TakersOfSessions()) {

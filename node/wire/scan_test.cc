@@ -57,15 +57,15 @@ int DepthOf(const Json& json) {
 
 // Returns the text of the value, or of the error.
 std::string Told(const absl::StatusOr<Json>& json, const ParseError& error) {
-  if (json.ok()) return Concat("taken: ", json->Spaced());
+  if (json.ok()) return Concat("taken: ", json->ToMessageText());
   return Concat(std::string(json.status().message()), "; ", error.what, "; ", error.path, "; ",
-                error.offset, "; ", error.partial.Spaced());
+                error.offset, "; ", error.partial.ToMessageText());
 }
 
 void ExpectSame(const JsonScan& scan, const Json& json) {
   const Json tree = scan.root().Tree();
   EXPECT_EQ(tree, json);
-  EXPECT_EQ(tree.Spaced(), json.Spaced());
+  EXPECT_EQ(tree.ToMessageText(), json.ToMessageText());
   EXPECT_EQ(scan.root().Canonical(), json.Canonical());
   EXPECT_EQ(scan.depth, DepthOf(json));
 }
@@ -349,11 +349,11 @@ TEST(Refusals, AreToldWhomTheLineNamesBeforeItsError) {
     const std::string line = texts.Broken(texts.Message());
     if (ParseWithErrorMessage(line, {}, nullptr).ok()) continue;
     const std::optional<int64_t> id = ReadableId(line);
-    const Incoming in = Decode(line, false, {});
-    const auto* refused = std::get_if<Refused>(&in.message);
+    const DecodedLine in = DecodeLine(line, false, {});
+    const auto* refused = std::get_if<LineRefusal>(&in.message);
     ASSERT_NE(refused, nullptr) << Escaped(line, 1000);
     const std::optional<int64_t> got =
-        refused->from ? std::optional(refused->from->request) : std::nullopt;
+        refused->from ? std::optional(refused->from->msg_id) : std::nullopt;
     EXPECT_EQ(got, id) << Escaped(line, 1000);
     reported += id ? 1 : 0;
     // For a long line our scanner finds the sender. It sees a key that occurs twice only at the end
@@ -361,10 +361,10 @@ TEST(Refusals, AreToldWhomTheLineNamesBeforeItsError) {
     ParseError error;
     (void)ParseWithErrorMessage(line, {}, &error);
     if (error.what.starts_with("duplicate") || line.starts_with(kByteOrderMark)) continue;
-    const Incoming cut = Decode(line, /*truncated=*/true, {});
-    const std::optional<protocol::ClientRef>& from = std::get<Refused>(cut.message).from;
+    const DecodedLine cut = DecodeLine(line, /*is_truncated=*/true, {});
+    const std::optional<protocol::ClientRef>& from = std::get<LineRefusal>(cut.message).from;
     if (from) {
-      EXPECT_EQ(from->request, id) << Escaped(line, 1000);
+      EXPECT_EQ(from->msg_id, id) << Escaped(line, 1000);
     }
     told_if_long += from ? 1 : 0;
   }
@@ -553,7 +553,7 @@ TEST(View, OfATreeIsAsTheTree) {
     if (!json.ok()) continue;
     const JsonViews views = ViewsOf(*json);
     EXPECT_EQ(views.root().Canonical(), json->Canonical());
-    EXPECT_EQ(views.root().Tree().Spaced(), json->Spaced());
+    EXPECT_EQ(views.root().Tree().ToMessageText(), json->ToMessageText());
   }
 }
 

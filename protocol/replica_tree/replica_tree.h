@@ -17,25 +17,26 @@ struct ReplicaTree {
     ReplicaReport report;
     uint64_t tier = 1;  // depth in the tree; 1 if the upstream has no row
   };
-  struct Totals {
-    uint64_t replicas = 0;
+  struct UnlistedTotals {
+    uint64_t replica_count = 0;
     uint64_t reads_per_second = 0;
     uint64_t forwarded_per_second = 0;
   };
   std::vector<Row> rows;  // depth-first: each replica precedes its downstream replicas
-  Totals unlisted;
+  UnlistedTotals unlisted;
 };
 
 // Builds the tree of replicas. `reports` may come from several nodes, and may name a replica more
 // than once.
-ReplicaTree ArrangeReplicas(std::vector<ReplicaReport> reports);
+ReplicaTree BuildReplicaTree(std::vector<ReplicaReport> reports);
 
 // Returns "ok", "loading", "stale" or "silent".
-std::string_view ReplicaState(const ReplicaReport& report);
+std::string_view ReplicaStateName(const ReplicaReport& report);
 
-// Returns the tree as JSON fields. `unanswered` lists the members whose reports are missing.
+// Returns the tree as JSON fields. `unanswered_members` lists the members whose reports are
+// missing.
 std::vector<json::Json::Member> ReplicasAsJson(const ReplicaTree& tree,
-                                               const std::vector<std::string>& unanswered);
+                                               const std::vector<std::string>& unanswered_members);
 
 }  // namespace tidemark::protocol
 

@@ -59,28 +59,28 @@ TEST(ProtocolPages, ShowTheirTranscriptsByteForByte) {
 }
 
 TEST(ProtocolPages, NameAndShowEveryRequest) {
-  const Words requests = wire::Requests();
+  const Words requests = wire::RequestTypeNames();
   ASSERT_EQ(requests.front(), "init");
   EXPECT_EQ(ReadPage("protocol.md").Unlisted(requests), Words());
   EXPECT_EQ(TypesWithoutAnExample(requests), Words());
 }
 
 TEST(ProtocolPages, NameAndShowEveryReply) {
-  const Words replies = wire::Replies();
+  const Words replies = wire::ReplyTypeNames();
   EXPECT_EQ(TypesWithoutAnExample(replies), Words());
   EXPECT_EQ(ReadPage("errors.md").Unlisted(ReadPage("protocol.md").Unlisted(replies)), Words());
 }
 
 // The reasons of a read that succeeds are in protocol.md.
 TEST(ProtocolPages, NameEveryReasonAndATranscriptHasIt) {
-  const Words reasons = wire::Reasons();
+  const Words reasons = wire::ReasonNames();
   ASSERT_EQ(reasons.back(), "overflow");
   EXPECT_EQ(ReadPage("errors.md").Unlisted(ReadPage("protocol.md").Unlisted(reasons)), Words());
   EXPECT_EQ(AllExamples().Unshown("reason", reasons), Words{"access_denied"}) << "only over TCP";
 }
 
 TEST(ProtocolPages, NameEveryMessageBetweenNodesAndATranscriptHasIt) {
-  const Words messages = wire::PeerMessages();
+  const Words messages = wire::PeerMessageTypeNames();
   ASSERT_EQ(messages.back(), "state_hash");
   EXPECT_EQ(ReadPage("internals/messages.md").Unlisted(messages), Words());
   EXPECT_EQ(AllExamples().Unshown("type", messages), Words());

@@ -25,77 +25,84 @@ namespace {
 
 using explore::Budget;
 
-constexpr int kMistaken = 2;
+constexpr int kBadArgumentsExitCode = 2;
 
 struct ExploreArguments {
-  std::string search;
+  std::string search_name;
   explore::WorldOptions world;
   explore::SearchLimits limits;
   int jobs = 0;
 };
 
-void PrintProgress(const explore::SoFar& so_far) {
-  Progress::Emit(Concat("depth ", so_far.depth, ", ", so_far.states, " states"));
+void PrintProgress(const explore::SearchProgress& progress) {
+  Progress::Emit(Concat("depth ", progress.depth, ", ", progress.states, " states"));
 }
 
 std::vector<std::string> SearchNames() {
   std::vector<std::string> names;
-  for (const explore::Search& search : explore::Searches()) names.emplace_back(search.name);
+  for (const explore::Search& search : explore::AllSearches()) names.emplace_back(search.name);
   return names;
 }
 
 // Returns what is wrong with the arguments, or an empty text.
-std::string Mistake(const explore::WorldOptions& world) {
-  if (world.start == "figure8" && world.nodes != 3) return "--start=figure8 needs three nodes";
-  const bool elected = world.start == "reelected" || world.start == "restarted_and_reelected";
-  if (elected && (world.budgets[Budget::kElections] == 0 || world.nodes < 2 || world.nodes > 3)) {
+std::string FindArgumentError(const explore::WorldOptions& world) {
+  if (world.start_name == "figure8" && world.node_count != 3) {
+    return "--start=figure8 needs three nodes";
+  }
+  const bool starts_after_election =
+      world.start_name == "reelected" || world.start_name == "restarted_and_reelected";
+  if (starts_after_election &&
+      (world.budgets[Budget::kElections] == 0 || world.node_count < 2 || world.node_count > 3)) {
     return "this start needs --elections, and two or three nodes";
   }
-  const bool members = world.start == "members" || world.start == "asked";
-  if (members && !world.members_change) return "this start needs --change";
-  if (world.budgets[explore::Budget::kChanges] > 0 && world.changes.empty()) {
+  const bool starts_with_member_change =
+      world.start_name == "members" || world.start_name == "asked";
+  if (starts_with_member_change && !world.has_member_changes) return "this start needs --change";
+  if (world.budgets[explore::Budget::kChanges] > 0 && world.member_changes.empty()) {
     return "--changes needs --change, which says what the operators may ask for";
   }
-  if (world.founders > world.nodes) return "there are more --founders than --nodes";
+  if (world.founder_count > world.node_count) return "there are more --founders than --nodes";
   const auto is_node = [&](const std::string& name) {
     return name.size() == 2 && name[0] == 'n' && name[1] > '0' &&
-           static_cast<size_t>(name[1] - '0') <= world.nodes;
+           static_cast<size_t>(name[1] - '0') <= world.node_count;
   };
-  for (const protocol::ChangeMember& change : world.changes) {
+  for (const protocol::ChangeMember& change : world.member_changes) {
     if (!is_node(change.node)) return Concat("there is no node ", change.node);
-    if (!change.by.empty() && !is_node(change.by)) return Concat("there is no node ", change.by);
+    if (!change.replacement.empty() && !is_node(change.replacement)) {
+      return Concat("there is no node ", change.replacement);
+    }
   }
   return "";
 }
 
-int Run(ExploreArguments arguments) {
-  if (!arguments.search.empty()) {
-    const explore::Search search = *explore::SearchNamed(arguments.search);
+int RunExplore(ExploreArguments arguments) {
+  if (!arguments.search_name.empty()) {
+    const explore::Search search = *explore::FindSearch(arguments.search_name);
     arguments.world = search.world;
-    arguments.limits.depth = std::min(arguments.limits.depth, search.depth);
+    arguments.limits.max_depth = std::min(arguments.limits.max_depth, search.depth);
   }
-  if (const std::string mistake = Mistake(arguments.world); !mistake.empty()) {
-    transcript::ReportError("explore", mistake);
-    return kMistaken;
+  if (const std::string error = FindArgumentError(arguments.world); !error.empty()) {
+    transcript::ReportError("explore", error);
+    return kBadArgumentsExitCode;
   }
   arguments.limits.jobs =
       arguments.jobs > 0 ? arguments.jobs : static_cast<int>(UsableProcessors());
   const explore::Report report = explore::Explore(arguments.world, arguments.limits, PrintProgress);
   Progress::Hide();
   std::fputs(TextOf(report).c_str(), stdout);
-  return report.end == explore::Report::End::kViolation ? 1 : 0;
+  return report.stop_reason == explore::Report::StopReason::kViolation ? 1 : 0;
 }
 
 void AddBudget(CLI::App* explore, ExploreArguments* arguments, const char* flag, Budget budget,
-               int standard, int max, const char* what) {
-  arguments->world.budgets.Set(budget, static_cast<uint8_t>(standard));
+               int default_value, int max, const char* help) {
+  arguments->world.budgets.Set(budget, static_cast<uint8_t>(default_value));
   explore
       ->add_option_function<int>(
           flag,
           [arguments, budget](int value) {
             arguments->world.budgets.Set(budget, static_cast<uint8_t>(value));
           },
-          what)
+          help)
       ->check(CLI::Range(0, max));
 }
 
@@ -127,12 +134,12 @@ void AddBudgets(CLI::App* explore, ExploreArguments* arguments) {
             "The most membership requests that leaders get; the same request may be repeated [0]");
 }
 
-void TakeChanges(const std::vector<std::string>& texts, ExploreArguments* arguments) {
-  arguments->world.members_change = true;
+void ParseChanges(const std::vector<std::string>& texts, ExploreArguments* arguments) {
+  arguments->world.has_member_changes = true;
   for (const std::string& text : texts) {
     const auto change = explore::ParseChange(text);
     if (!change) throw CLI::ValidationError("--change", Concat("there is no change ", text));
-    arguments->world.changes.push_back(*change);
+    arguments->world.member_changes.push_back(*change);
   }
 }
 
@@ -143,23 +150,23 @@ void AddExploreCommand(CLI::App* app, int* exit_status) {
   CLI::App* explore = app->add_subcommand(
       "explore", "Check every execution of a small cluster, with the current consensus rules");
   explore
-      ->add_option("--search", arguments->search,
+      ->add_option("--search", arguments->search_name,
                    "Run this predefined search. It replaces all flags that say where to begin and "
                    "what may happen")
       ->check(CLI::IsMember(SearchNames()));
   explore
-      ->add_option("--start", arguments->world.start,
+      ->add_option("--start", arguments->world.start_name,
                    "The state in which the search begins [bootstrapped]")
       ->check(CLI::IsMember(explore::StartNames()));
-  explore->add_option("--nodes", arguments->world.nodes, "How many nodes [3]")
+  explore->add_option("--nodes", arguments->world.node_count, "How many nodes [3]")
       ->check(CLI::Range(size_t{1}, explore::kMaxNodes));
   explore
-      ->add_option("--founders", arguments->world.founders,
+      ->add_option("--founders", arguments->world.founder_count,
                    "How many of the nodes found the cluster; the others can join it [all]")
       ->check(CLI::Range(size_t{1}, explore::kMaxNodes));
   explore->add_option_function<std::vector<std::string>>(
       "--change",
-      [arguments](const std::vector<std::string>& texts) { TakeChanges(texts, arguments.get()); },
+      [arguments](const std::vector<std::string>& texts) { ParseChanges(texts, arguments.get()); },
       "What operators may ask for, with --changes: add:n4, remove:n3, replace:n3:n4, promote:n4 "
       "or demote:n3. Can be repeated");
   AddBudgets(explore, arguments.get());
@@ -176,19 +183,20 @@ void AddExploreCommand(CLI::App* app, int* exit_status) {
       "--must-recover", arguments->world.must_recover,
       "Also check that from each state the cluster can recover: elect a leader and commit");
   explore
-      ->add_option("--depth", arguments->limits.depth, "The most steps in an execution [no limit]")
+      ->add_option("--depth", arguments->limits.max_depth,
+                   "The most steps in an execution [no limit]")
       ->check(AtLeast(0));
   explore
-      ->add_option("--max-states", arguments->limits.states,
+      ->add_option("--max-states", arguments->limits.max_states,
                    "Stop after this many states [no limit]")
       ->check(CLI::Range(uint64_t{1}, uint64_t{1} << 60));
   explore
-      ->add_option("--max-seconds", arguments->limits.seconds,
+      ->add_option("--max-seconds", arguments->limits.max_seconds,
                    "Stop after this many seconds [no limit]")
       ->check(AtLeast(1));
   explore->add_option("--jobs", arguments->jobs, "How many threads to use [one for each processor]")
       ->check(AtLeast(1));
-  explore->callback([arguments, exit_status] { *exit_status = Run(*arguments); });
+  explore->callback([arguments, exit_status] { *exit_status = RunExplore(*arguments); });
 }
 
 }  // namespace tidemark

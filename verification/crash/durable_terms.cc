@@ -20,16 +20,16 @@ bool IsDurableMessage(const cluster::Envelope& message) {
 
 }  // namespace
 
-absl::Status DurableTerms::See(const cluster::Line& message) {
+absl::Status DurableTerms::CheckMessage(const cluster::OutputLine& message) {
   const std::optional<cluster::Envelope> envelope = cluster::ParseEnvelope(message.text);
   if (!envelope || !IsDurableMessage(*envelope)) return absl::OkStatus();
-  const int64_t term = envelope->Integer("term").value_or(0);
-  int64_t& promised = durable_[message.node];
-  if (term < promised) {
-    return absl::DataLossError(absl::StrCat(message.node, " has promised term ", promised,
+  const int64_t term = envelope->IntegerField("term").value_or(0);
+  int64_t& promised_term = promised_terms_[message.node];
+  if (term < promised_term) {
+    return absl::DataLossError(absl::StrCat(message.node, " has promised term ", promised_term,
                                             " but now sends term ", term, ": ", message.text));
   }
-  promised = std::max(promised, term);
+  promised_term = std::max(promised_term, term);
   return absl::OkStatus();
 }
 

@@ -17,10 +17,10 @@ class DurableTerms {
  public:
   // Checks a message and remembers what it promises. Errors: DataLoss if its term is lower than one
   // that its node has promised.
-  absl::Status See(const cluster::Line& message);
+  absl::Status CheckMessage(const cluster::OutputLine& message);
 
  private:
-  std::map<std::string, int64_t> durable_;  // by node
+  std::map<std::string, int64_t> promised_terms_;  // by node
 };
 
 }  // namespace tidemark::crash

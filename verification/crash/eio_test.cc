@@ -39,7 +39,7 @@ std::string StraceLog(const std::string& dir) { return dir + "/strace"; }
 
 cluster::WorldOptions HowToRun(const std::string& program, const std::string& dir, int failing) {
   cluster::WorldOptions options;
-  options.names = {"n1"};
+  options.node_names = {"n1"};
   if (failing > 0) {
     options.command = {"strace", "-f",
                        "-y",     "--seccomp-bpf",
@@ -77,26 +77,26 @@ absl::StatusOr<Outcome> RunFailing(cluster::RealWorld* world, int window) {
   outcome.started = world->Init("n1").ok();
   std::map<int64_t, int> in_flight;  // operations by msg_id
   int next = 1;
-  while (outcome.started && world->Running("n1") && (next <= kOperations || !in_flight.empty())) {
+  while (outcome.started && world->IsRunning("n1") && (next <= kOperations || !in_flight.empty())) {
     while (next <= kOperations && in_flight.size() < static_cast<size_t>(window)) {
-      in_flight[dialogue.Send("n1", Write(KeyOf(next), ValueOf(next)))] = next;
+      in_flight[dialogue.Send("n1", WriteBody(KeyOf(next), ValueOf(next)))] = next;
       ++next;
     }
-    dialogue.Listen(kTimeout);
+    dialogue.PollFor(kTimeout);
     for (auto it = in_flight.begin(); it != in_flight.end();) {
-      const auto answer = dialogue.Answered(it->first);
+      const auto answer = dialogue.TakeReply(it->first);
       if (answer && TypeOf(*answer) == "write_ok") outcome.acknowledged[it->second] = true;
       it = answer ? in_flight.erase(it) : std::next(it);
     }
   }
-  if (world->Running("n1")) {
+  if (world->IsRunning("n1")) {
     if (absl::Status closed = world->CloseStdin("n1"); !closed.ok()) return closed;
   }
-  absl::StatusOr<cluster::ExitStatus> end = dialogue.AwaitEnd("n1");
+  absl::StatusOr<cluster::ExitStatus> end = dialogue.AwaitExit("n1");
   if (!end.ok()) return end.status();
   outcome.end = *end;
   for (const auto& [msg_id, operation] : in_flight) {
-    const auto answer = dialogue.Answered(msg_id);
+    const auto answer = dialogue.TakeReply(msg_id);
     if (answer && TypeOf(*answer) == "write_ok") outcome.acknowledged[operation] = true;
   }
   return outcome;
@@ -110,9 +110,9 @@ absl::Status CheckWhatIsThere(cluster::RealWorld* world, const Outcome& outcome)
   std::map<std::string, int> last;
   for (const auto& [operation, yes] : outcome.acknowledged) last[KeyOf(operation)] = operation;
   for (const auto& [key, operation] : last) {
-    absl::StatusOr<json::Json> body = dialogue.Ask("n1", Read(key));
+    absl::StatusOr<json::Json> body = dialogue.Ask("n1", ReadBody(key));
     if (!body.ok()) return body.status();
-    const int found = OperationOf(Text(*body, "value"));
+    const int found = OperationOf(StringMember(*body, "value"));
     if (found < operation || KeyOf(found) != key) {
       return absl::DataLossError(absl::StrCat("write ", operation, " of ", key,
                                               " was acknowledged, and there is ", found, " now"));

@@ -34,7 +34,7 @@ const std::vector<std::string> kNames = {"n1", "n2", "n3"};
 
 cluster::WorldOptions HowToRun(const std::string& program, const std::string& dir) {
   cluster::WorldOptions options;
-  options.names = kNames;
+  options.node_names = kNames;
   options.command = {program,
                      "--segment-bytes=65536",
                      "--max-line-bytes=16384",
@@ -44,7 +44,7 @@ cluster::WorldOptions HowToRun(const std::string& program, const std::string& di
                      "--election-timeout-ms",
                      "500",
                      "1000"};
-  options.delay = Duration::Millis(0);
+  options.message_delay = Duration::Millis(0);
   options.data_dir = dir;
   options.stderr_dir = dir;
   options.timeout = kTimeout;
@@ -52,7 +52,7 @@ cluster::WorldOptions HowToRun(const std::string& program, const std::string& di
 }
 
 absl::Status Wrong(const std::string& what, const json::Json& body) {
-  return absl::InternalError(absl::StrCat(what, ": ", body.Spaced()));
+  return absl::InternalError(absl::StrCat(what, ": ", body.ToMessageText()));
 }
 
 class FullDisks {
@@ -83,9 +83,9 @@ class FullDisks {
   std::string WhatNodesSay() {
     std::string output;
     for (const std::string& name : kNames) {
-      const absl::StatusOr<json::Json> body = dialogue_.Ask(name, Status());
+      const absl::StatusOr<json::Json> body = dialogue_.Ask(name, StatusBody());
       absl::StrAppend(&output, "\n", name, ": ",
-                      body.ok() ? body->Spaced() : std::string(body.status().message()));
+                      body.ok() ? body->ToMessageText() : std::string(body.status().message()));
       std::ifstream errors(absl::StrCat(dir_, "/", name, ".stderr"));
       for (std::string line; std::getline(errors, line);) absl::StrAppend(&output, "\n  ", line);
     }
@@ -118,22 +118,22 @@ class FullDisks {
     const int number = ++last_write_;
     const std::string key = absl::StrCat("k", number % kKeys);
     const std::string value = absl::StrCat(number, ":", std::string(kValueBytes, 'v'));
-    absl::StatusOr<json::Json> body = dialogue_.Ask(AnyNode(), Write(key, value));
+    absl::StatusOr<json::Json> body = dialogue_.Ask(AnyNode(), WriteBody(key, value));
     if (!body.ok()) return body.status();
     open_[key].push_back(value);
     if (TypeOf(*body) == "write_ok") {
       ++acknowledged_;
-      last_index_ = Integer(*body, "commit_index");
+      last_index_ = IntegerMember(*body, "commit_index");
       values_[key] = value;
       open_[key].clear();
       return true;
     }
-    if (Integer(*body, "code") == kUnavailable) {
+    if (IntegerMember(*body, "code") == kUnavailable) {
       open_[key].pop_back();
       return false;
     }
     // Error 13: the write is not committed because a follower has no room for it.
-    if (Integer(*body, "code") == 13) return false;
+    if (IntegerMember(*body, "code") == 13) return false;
     return Wrong("a write was answered with", *body);
   }
 
@@ -161,7 +161,7 @@ class FullDisks {
       const absl::StatusOr<json::Json> body = ReadSomewhere(key);
       if (!body.ok()) return body.status();
       if (IsRefusal(*body) && full_at_term_) return LedByAnother(*body);
-      const std::string found = Text(*body, "value");
+      const std::string found = StringMember(*body, "value");
       const auto& open = open_[key];
       if (found != value && std::find(open.begin(), open.end(), found) == open.end()) {
         return Wrong(absl::StrCat("a read of ", key, ", which was ", value.substr(0, 10)), *body);
@@ -171,7 +171,9 @@ class FullDisks {
     return absl::OkStatus();
   }
 
-  static bool IsRefusal(const json::Json& body) { return Integer(body, "code") == kUnavailable; }
+  static bool IsRefusal(const json::Json& body) {
+    return IntegerMember(body, "code") == kUnavailable;
+  }
 
   // Reads at any node. A node refuses if it has no room for the entries that it would have to apply
   // first; then the leader it names is asked, which is further ahead, and so on. When there is
@@ -181,9 +183,9 @@ class FullDisks {
     while (true) {
       const std::string node = next_reader_.empty() ? AnyNode() : next_reader_;
       const Time asked_at = world_.Now();
-      absl::StatusOr<json::Json> body = dialogue_.Ask(node, Read(key));
+      absl::StatusOr<json::Json> body = dialogue_.Ask(node, ReadBody(key));
       if (!body.ok() || !IsRefusal(*body) || world_.Now() >= limit) return body;
-      next_reader_ = Text(*body, "leader");
+      next_reader_ = StringMember(*body, "leader");
       if (!full_at_term_ || (!next_reader_.empty() && next_reader_ != node)) continue;
       // On a busy machine, a read can time out at a leader that is able to serve the read.
       if (world_.Now() - asked_at < kRequestTimeout || LedByAnother(*body).ok()) return body;
@@ -204,21 +206,21 @@ class FullDisks {
   }
 
   absl::StatusOr<int64_t> TermOf(const std::string& name) {
-    absl::StatusOr<json::Json> body = dialogue_.Ask(name, Status());
+    absl::StatusOr<json::Json> body = dialogue_.Ask(name, StatusBody());
     if (!body.ok()) return body.status();
-    return Integer(*body, "term");
+    return IntegerMember(*body, "term");
   }
 
   // Cuts off the leader and gives space to one of the others. The remaining node has a full disk,
   // but must vote.
   absl::Status ElectSomebody() {
-    absl::StatusOr<json::Json> body = dialogue_.Ask(AnyNode(), Status());
+    absl::StatusOr<json::Json> body = dialogue_.Ask(AnyNode(), StatusBody());
     const Time elected_by = world_.Now() + kTimeout;
-    while (body.ok() && Text(*body, "leader").empty() && world_.Now() < elected_by) {
-      body = dialogue_.Ask(AnyNode(), Status());
+    while (body.ok() && StringMember(*body, "leader").empty() && world_.Now() < elected_by) {
+      body = dialogue_.Ask(AnyNode(), StatusBody());
     }
     if (!body.ok()) return body.status();
-    const std::string leader = Text(*body, "leader");
+    const std::string leader = StringMember(*body, "leader");
     std::vector<std::string> others;
     for (const std::string& name : kNames) {
       if (name != leader) others.push_back(name);
@@ -226,7 +228,7 @@ class FullDisks {
     if (others.size() != 2) return Wrong("nobody leads", *body);
     const absl::StatusOr<int64_t> before = TermOf(others[1]);
     if (!before.ok()) return before.status();
-    if (absl::Status space = disks_.at(others[0]).Empty(); !space.ok()) return space;
+    if (absl::Status space = disks_.at(others[0]).RemoveFiller(); !space.ok()) return space;
     if (absl::Status cut = world_.Inject(cluster::Partition{{{leader}}}); !cut.ok()) return cut;
     const Time limit = world_.Now() + kTimeout;
     absl::StatusOr<int64_t> now = before;
@@ -239,7 +241,7 @@ class FullDisks {
   // Frees the disks, then waits until a write is acknowledged.
   absl::Status MakeSpace() {
     for (const auto& [name, disk] : disks_) {
-      if (absl::Status space = disk.Empty(); !space.ok()) return space;
+      if (absl::Status space = disk.RemoveFiller(); !space.ok()) return space;
     }
     full_at_term_.reset();
     const Time begin = world_.Now();
@@ -259,9 +261,9 @@ class FullDisks {
     while (min < last_index_ && world_.Now() < limit) {
       min = last_index_;
       for (const std::string& name : kNames) {
-        absl::StatusOr<json::Json> body = dialogue_.Ask(name, Status());
+        absl::StatusOr<json::Json> body = dialogue_.Ask(name, StatusBody());
         if (!body.ok()) return body.status();
-        min = std::min(min, Integer(*body, "applied_index"));
+        min = std::min(min, IntegerMember(*body, "applied_index"));
       }
     }
     if (min >= last_index_) return absl::OkStatus();
@@ -292,7 +294,7 @@ absl::Status Run(const std::string& given, int cycles) {
   if (!program.ok()) return program.status();
   const absl::StatusOr<cluster::TempDir> dir = cluster::TempDir::Create();
   if (!dir.ok()) return dir.status();
-  if (absl::Status entered = EnterOwnMounts(); !entered.ok()) return entered;
+  if (absl::Status entered = EnterPrivateMountNamespace(); !entered.ok()) return entered;
   FullDisks disks(*program, dir->path());
   absl::Status status = disks.Run(cycles);
   std::printf(

@@ -28,24 +28,26 @@ void LogCall(const char* kind) {
   syscall(SYS_close, fd);
 }
 
-bool Fails(const char* kind, int error, bool from_then_on = false) {
-  const char* const number = getenv("FAIL_NUMBER");
-  if (number == nullptr) LogCall(kind);
-  if (number == nullptr || strcmp(kind, getenv("FAIL_KIND")) != 0) return false;
-  const Word beyond = ++calls_of_kind - atol(number);
-  if (beyond < 0 || (beyond > 0 && !from_then_on)) return false;
+bool ShouldFail(const char* kind, int error, bool from_then_on = false) {
+  const char* const fail_number = getenv("FAIL_NUMBER");
+  if (fail_number == nullptr) LogCall(kind);
+  if (fail_number == nullptr || strcmp(kind, getenv("FAIL_KIND")) != 0) return false;
+  const Word calls_past_failure = ++calls_of_kind - atol(fail_number);
+  if (calls_past_failure < 0 || (calls_past_failure > 0 && !from_then_on)) return false;
   LogCall(kind);
   errno = error;
   return true;
 }
 
-bool IsFile(Word fd) {
-  struct stat about = {};
-  return fd > STDERR_FILENO && syscall(SYS_fstat, fd, &about) == 0 && S_ISREG(about.st_mode);
+bool IsRegularFile(Word fd) {
+  struct stat info = {};
+  return fd > STDERR_FILENO && syscall(SYS_fstat, fd, &info) == 0 && S_ISREG(info.st_mode);
 }
 
-bool ReadFails(Word fd) { return IsFile(fd) && Fails("read", EIO); }
-bool WriteFails(Word fd) { return IsFile(fd) && (Fails("write", EIO) || Fails("space", ENOSPC)); }
+bool ShouldFailRead(Word fd) { return IsRegularFile(fd) && ShouldFail("read", EIO); }
+bool ShouldFailWrite(Word fd) {
+  return IsRegularFile(fd) && (ShouldFail("write", EIO) || ShouldFail("space", ENOSPC));
+}
 
 }  // namespace
 
@@ -56,28 +58,28 @@ bool WriteFails(Word fd) { return IsFile(fd) && (Fails("write", EIO) || Fails("s
     return reinterpret_cast<Call>(dlsym(RTLD_NEXT, #name))(a, b, c, d, e, f);                \
   }
 
-WRAP(pthread_create, Fails("thread", EAGAIN), EAGAIN)
-WRAP(open, Fails("open", EMFILE), -1)
-WRAP(openat, Fails("open", EMFILE), -1)
-WRAP(fopen, Fails("open", EMFILE), 0)
-WRAP(fopen64, Fails("open", EMFILE), 0)
-WRAP(mkostemp, Fails("open", EMFILE), -1)
-WRAP(read, ReadFails(a), -1)
-WRAP(pread, ReadFails(a), -1)
-WRAP(write, WriteFails(a), -1)
-WRAP(pwrite, WriteFails(a), -1)
-WRAP(fallocate, Fails("fallocate", EIO) || Fails("space", ENOSPC), -1)
-WRAP(fsync, Fails("sync", EIO), -1)
-WRAP(fdatasync, Fails("sync", EIO), -1)
-WRAP(rename, Fails("rename", EIO), -1)
-WRAP(unlink, Fails("unlink", EIO), -1)
-WRAP(lstat, Fails("stat", EIO), -1)
+WRAP(pthread_create, ShouldFail("thread", EAGAIN), EAGAIN)
+WRAP(open, ShouldFail("open", EMFILE), -1)
+WRAP(openat, ShouldFail("open", EMFILE), -1)
+WRAP(fopen, ShouldFail("open", EMFILE), 0)
+WRAP(fopen64, ShouldFail("open", EMFILE), 0)
+WRAP(mkostemp, ShouldFail("open", EMFILE), -1)
+WRAP(read, ShouldFailRead(a), -1)
+WRAP(pread, ShouldFailRead(a), -1)
+WRAP(write, ShouldFailWrite(a), -1)
+WRAP(pwrite, ShouldFailWrite(a), -1)
+WRAP(fallocate, ShouldFail("fallocate", EIO) || ShouldFail("space", ENOSPC), -1)
+WRAP(fsync, ShouldFail("sync", EIO), -1)
+WRAP(fdatasync, ShouldFail("sync", EIO), -1)
+WRAP(rename, ShouldFail("rename", EIO), -1)
+WRAP(unlink, ShouldFail("unlink", EIO), -1)
+WRAP(lstat, ShouldFail("stat", EIO), -1)
 #undef WRAP
 
 // Without dlsym, which may allocate memory. An allocator gets around one failure, so with the kind
 // "memory" all later calls fail too.
 extern "C" Word FailingMap(Word a, Word b, Word c, Word d, Word e, Word f) asm("mmap");
 Word FailingMap(Word a, Word b, Word c, Word d, Word e, Word f) {
-  if (Fails("mmap", ENOMEM) || Fails("memory", ENOMEM, /*from_then_on=*/true)) return -1;
+  if (ShouldFail("mmap", ENOMEM) || ShouldFail("memory", ENOMEM, /*from_then_on=*/true)) return -1;
   return syscall(SYS_mmap, a, b, c, d, e, f);
 }

@@ -18,7 +18,7 @@
 
 namespace {
 
-std::atomic<bool> synced = false;
+std::atomic<bool> was_snapshot_synced = false;
 
 bool IsReceivedSnapshot(int fd) {
   std::array<char, 4096> path{};
@@ -29,18 +29,18 @@ bool IsReceivedSnapshot(int fd) {
 
 }  // namespace
 
-extern "C" int NotedSync(int fd) asm("fsync");
-int NotedSync(int fd) {
-  if (IsReceivedSnapshot(fd)) synced = true;
+extern "C" int InterceptFsync(int fd) asm("fsync");
+int InterceptFsync(int fd) {
+  if (IsReceivedSnapshot(fd)) was_snapshot_synced = true;
   return static_cast<int>(syscall(SYS_fsync, fd));
 }
 
-extern "C" ssize_t HeldRead(int fd, void* to, size_t bytes, off_t offset) asm("pread");
-ssize_t HeldRead(int fd, void* to, size_t bytes, off_t offset) {
-  if (synced && IsReceivedSnapshot(fd)) {
-    const int lock = open(getenv("HOLD_LOCK"), O_RDONLY | O_CLOEXEC);
-    flock(lock, LOCK_SH);
-    close(lock);
+extern "C" ssize_t InterceptPread(int fd, void* buffer, size_t bytes, off_t offset) asm("pread");
+ssize_t InterceptPread(int fd, void* buffer, size_t bytes, off_t offset) {
+  if (was_snapshot_synced && IsReceivedSnapshot(fd)) {
+    const int lock_fd = open(getenv("HOLD_LOCK"), O_RDONLY | O_CLOEXEC);
+    flock(lock_fd, LOCK_SH);
+    close(lock_fd);
   }
-  return syscall(SYS_pread64, fd, to, bytes, offset);
+  return syscall(SYS_pread64, fd, buffer, bytes, offset);
 }

@@ -20,19 +20,19 @@ namespace tidemark::crash {
 struct KillOptions {
   std::string node_program;
   std::string dir;  // for the nodes' data (in dir/data) and their stderr
-  int nodes = 3;
-  int clients = 8;
-  int64_t cycles = 50;
+  int node_count = 3;
+  int client_count = 8;
+  int64_t cycle_count = 50;
   uint64_t seed = 1;
   // If no answer comes for this long, the cluster counts as stuck.
   Duration timeout = Duration::Millis(120'000);
 };
 
 struct KillReport {
-  int64_t cycles = 0;
-  int64_t kills = 0;
-  uint64_t acknowledged = 0;  // acknowledged writes
-  Duration took;
+  int64_t completed_cycles = 0;
+  int64_t kill_count = 0;
+  uint64_t acked_writes = 0;
+  Duration duration;
 };
 
 // In each cycle clients send requests until a random number of answers has come; then one, two or
@@ -48,25 +48,25 @@ class KillRun {
   const KillReport& report() const { return report_; }
 
  private:
-  absl::Status Cycle();
-  absl::Status ServeUntil(int64_t answers);
+  absl::Status RunCycle();
+  absl::Status ServeUntil(int64_t target_reply_count);
   absl::Status ReadAllLists();
   // Runs `node check` on the nodes' directories after the run.
   absl::Status CheckDisks();
-  void AskAll();
-  absl::Status TakeSeen();
-  absl::Status Take(const cluster::Line& line);
-  absl::Status KillSome();
+  void SendIdleClientRequests();
+  absl::Status HandleOutput();
+  absl::Status HandleLine(const cluster::OutputLine& line);
+  absl::Status KillAndRestartSome();
   // One that runs, if any does.
-  const std::string& AnyNode();
+  const std::string& RandomRunningNode();
 
   const KillOptions options_;
   Random random_;
-  std::vector<std::string> names_;
+  std::vector<std::string> node_names_;
   cluster::RealWorld world_;
   std::vector<SessionClient> clients_;
-  DurableTerms terms_;
-  int64_t answers_ = 0;
+  DurableTerms durable_terms_;
+  int64_t reply_count_ = 0;
   KillReport report_;
 };
 

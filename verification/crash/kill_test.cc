@@ -15,11 +15,13 @@ namespace tidemark::crash {
 namespace {
 
 void Print(const KillReport& report, uint64_t seed) {
-  const double seconds = static_cast<double>(report.took.us) / 1e6;
+  const double seconds = static_cast<double>(report.duration.us) / 1e6;
   std::printf("seed %llu: %lld cycles (%.1f a second), %lld kills, %llu acknowledged writes\n",
-              static_cast<unsigned long long>(seed), static_cast<long long>(report.cycles),
-              static_cast<double>(report.cycles) / seconds, static_cast<long long>(report.kills),
-              static_cast<unsigned long long>(report.acknowledged));
+              static_cast<unsigned long long>(seed),
+              static_cast<long long>(report.completed_cycles),
+              static_cast<double>(report.completed_cycles) / seconds,
+              static_cast<long long>(report.kill_count),
+              static_cast<unsigned long long>(report.acked_writes));
 }
 
 absl::Status Run(KillOptions options) {
@@ -39,10 +41,10 @@ int Main(int argc, char** argv) {
   KillOptions options;
   ReadPlainFlags(
       "kills real nodes under load and looks for what they have lost",
-      {{"--cycles", &options.cycles, "how often to kill"},
+      {{"--cycles", &options.cycle_count, "how often to kill"},
        {"--seed", &options.seed, "what is drawn; the rest is the machine's"},
-       {"--nodes", &options.nodes, "how many"},
-       {"--clients", &options.clients, "how many, each in a session"},
+       {"--nodes", &options.node_count, "how many"},
+       {"--clients", &options.client_count, "how many, each in a session"},
        {"--node", &options.node_program, "the node's program"},
        {"--dir", &options.dir,
         "keep what the nodes write to disk and to stderr here (default: a temporary one)"}},

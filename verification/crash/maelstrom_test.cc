@@ -37,11 +37,11 @@ class Launches : public ::testing::Test {
  protected:
   void Begin(std::vector<std::string> args) {
     cluster::WorldOptions options;
-    options.names = {"n0", "n1", "n2"};
+    options.node_names = {"n0", "n1", "n2"};
     options.command = {*FindNodeProgram("")};
     options.command.insert(options.command.end(), args.begin(), args.end());
     options.data_dir = dir_.path();
-    options.mutes_early_words = true;
+    options.mutes_early_senders = true;
     world_ = std::make_unique<cluster::VirtualWorld>(options);
   }
   // Does not wait for init_ok.
@@ -56,13 +56,13 @@ class Launches : public ::testing::Test {
   }
   // Lets time pass. Records the types of the answers that came, and when each came first.
   void Pass(int64_t ms) {
-    ASSERT_EQ(world_->Pass(Duration::Millis(ms)), absl::OkStatus());
-    for (const cluster::Seen& seen : world_->TakeSeen()) {
-      const auto* line = std::get_if<cluster::Line>(&seen);
+    ASSERT_EQ(world_->AdvanceTime(Duration::Millis(ms)), absl::OkStatus());
+    for (const cluster::NodeOutput& seen : world_->TakeOutputs()) {
+      const auto* line = std::get_if<cluster::OutputLine>(&seen);
       ASSERT_NE(line, nullptr) << "a node ended";
       const auto envelope = cluster::ParseEnvelope(line->text);
       ASSERT_TRUE(envelope) << line->text;
-      answers_.try_emplace(Concat(line->node, " ", envelope->type()), line->at.us / 1000);
+      answers_.try_emplace(Concat(line->node, " ", envelope->type()), line->time.us / 1000);
       last_ = line->text;
     }
   }
@@ -89,11 +89,11 @@ TEST_F(Launches, TheFounderBootstrapsWhenAllAreThereAndInitIsAnsweredThen) {
   EXPECT_EQ(AnsweredAt("n1 init_ok"), -1);
   Pass(60);
   for (const char* node : {"n0", "n1", "n2"}) {
-    EXPECT_FALSE(world_->Muted(node)) << node;
+    EXPECT_FALSE(world_->IsMuted(node)) << node;
     EXPECT_GE(AnsweredAt(Concat(node, " init_ok")), 400) << node;
     EXPECT_LE(AnsweredAt(Concat(node, " init_ok")), 420) << node;
   }
-  // n2 can write at once, because its writer is already open.
+  // n2 can write at once, because its writer is already registered.
   Ask("n2", R"({"type": "write", "msg_id": 2, "key": 1, "value": 2})");
   Pass(10);
   EXPECT_EQ(AnsweredAt("n2 write_ok"), 450 + 4) << last_;
@@ -108,8 +108,8 @@ TEST_F(Launches, NobodyButTheFounderSpeaksBeforeItWasSpokenTo) {
   Launch("n2");
   Ask("n2", R"({"type": "read", "msg_id": 2, "key": 1})");
   Pass(400);
-  EXPECT_FALSE(world_->Muted("n1"));
-  EXPECT_FALSE(world_->Muted("n2"));
+  EXPECT_FALSE(world_->IsMuted("n1"));
+  EXPECT_FALSE(world_->IsMuted("n2"));
 }
 
 TEST_F(Launches, WithoutTheFlagWhoIsAskedSpeaks) {
@@ -117,7 +117,7 @@ TEST_F(Launches, WithoutTheFlagWhoIsAskedSpeaks) {
   Launch("n1");
   Ask("n1", R"({"type": "write", "msg_id": 2, "key": 1, "value": 2})");
   Pass(300);
-  EXPECT_TRUE(world_->Muted("n1"));
+  EXPECT_TRUE(world_->IsMuted("n1"));
   EXPECT_EQ(AnsweredAt("n1 init_ok"), 0);
 }
 
@@ -126,7 +126,7 @@ TEST_F(Launches, InitIsHeldBackTwoSecondsAtMostAndTheFlagsStillCount) {
   Launch("n0");
   Ask("n0", R"({"type": "write", "msg_id": 2, "key": 1, "value": 2})");
   Pass(600);
-  EXPECT_TRUE(world_->Muted("n0")) << "it was told not to wait";
+  EXPECT_TRUE(world_->IsMuted("n0")) << "it was told not to wait";
   Begin({"--maelstrom", "--request-timeout-ms", "500"});
   Launch("n1");
   Ask("n1", R"({"type": "write", "msg_id": 2, "key": 1, "value": 2})");
@@ -145,7 +145,7 @@ TEST_F(Launches, ANodeWithALogAnswersInitAtOnceAndElects) {
   for (const char* node : {"n0", "n1", "n2"}) ASSERT_EQ(world_->Kill(node), absl::OkStatus());
   answers_.clear();
   for (const char* node : {"n1", "n2"}) {
-    ASSERT_EQ(world_->Restart(node, cluster::World::Data::kKeep), absl::OkStatus());
+    ASSERT_EQ(world_->Restart(node, cluster::World::RestartData::kKeep), absl::OkStatus());
     ASSERT_EQ(world_->Send(node, InitOf(node, 9, R"("n0", "n1", "n2")")), absl::OkStatus());
   }
   Pass(0);
@@ -173,11 +173,11 @@ class AutoData : public ::testing::Test {
                R"("key": 1, "value": 2}})",
                "\n"));
     uint64_t index = 0;
-    while (index == 0 && (*process)->Await(kLaunchTimeout)) {
+    while (index == 0 && (*process)->AwaitOutput(kLaunchTimeout)) {
       while (const auto line = (*process)->NextLine()) {
         const auto envelope = cluster::ParseEnvelope(*line);
         if (!envelope || envelope->type() != "write_ok") continue;
-        index = static_cast<uint64_t>(envelope->Integer("commit_index").value_or(0));
+        index = static_cast<uint64_t>(envelope->IntegerField("commit_index").value_or(0));
       }
     }
     (void)(*process)->Kill();

@@ -31,21 +31,21 @@ class RolledBackTest : public ::testing::Test {
   std::string Data(const std::string& name) const { return dir_.path() + "/data/" + name; }
   cluster::WorldOptions Options() const {
     cluster::WorldOptions options;
-    options.names = {"n1", "n2", "n3"};
+    options.node_names = {"n1", "n2", "n3"};
     options.command = {program_};
     options.data_dir = dir_.path() + "/data";
     return options;
   }
   // Puts back an older copy of n3's directory. In the meantime n3 has acknowledged entries and
-  // opened a writer, so the rollback is detected no matter which node leads.
+  // registered a writer, so the rollback is detected no matter which node leads.
   void PutN3Back() {
     ASSERT_TRUE(world_.StartAndInit({"n1", "n2", "n3"}).ok());
-    ASSERT_EQ(TypeOf(*dialogue_.Ask("n1", Write("x", "0"))), "write_ok");
+    ASSERT_EQ(TypeOf(*dialogue_.Ask("n1", WriteBody("x", "0"))), "write_ok");
     ASSERT_TRUE(world_.Kill("n3").ok());
     fs::copy(Data("n3"), dir_.path() + "/old", fs::copy_options::recursive);
     Start({});
     for (const char* value : {"1", "2", "3"}) {
-      ASSERT_EQ(TypeOf(*dialogue_.Ask("n3", Write("x", value))), "write_ok");
+      ASSERT_EQ(TypeOf(*dialogue_.Ask("n3", WriteBody("x", value))), "write_ok");
     }
     ASSERT_TRUE(world_.Kill("n3").ok());
     fs::remove_all(Data("n3"));
@@ -57,10 +57,10 @@ class RolledBackTest : public ::testing::Test {
   }
   bool N3Learns() {
     for (int tries = 0; tries < 600; ++tries) {
-      const auto status = dialogue_.Ask("n3", Status());
+      const auto status = dialogue_.Ask("n3", StatusBody());
       const json::Json* unlisted = status.ok() ? status->Find("unlisted") : nullptr;
       if (unlisted != nullptr && unlisted->is_bool() && unlisted->bool_value()) return true;
-      dialogue_.Listen(Duration::Millis(50));
+      dialogue_.PollFor(Duration::Millis(50));
     }
     return false;
   }
@@ -74,14 +74,14 @@ class RolledBackTest : public ::testing::Test {
 TEST_F(RolledBackTest, StopsWithAStatusOfItsOwnAndStartsNoMore) {
   PutN3Back();
   Start({});
-  const auto ended = dialogue_.AwaitEnd("n3");
+  const auto ended = dialogue_.AwaitExit("n3");
   ASSERT_TRUE(ended.ok()) << ended.status();
   EXPECT_EQ(*ended, (cluster::ExitStatus{7, 0}));
-  EXPECT_EQ(TypeOf(*dialogue_.Ask("n1", Write("x", "4"))), "write_ok") << "two go on";
+  EXPECT_EQ(TypeOf(*dialogue_.Ask("n1", WriteBody("x", "4"))), "write_ok") << "two go on";
 
   ASSERT_TRUE(world_.Start("n3", {}).ok());
   EXPECT_FALSE(world_.Init("n3").ok());
-  const auto again = dialogue_.AwaitEnd("n3");
+  const auto again = dialogue_.AwaitExit("n3");
   ASSERT_TRUE(again.ok()) << again.status();
   EXPECT_EQ(*again, (cluster::ExitStatus{7, 0}));
 
@@ -96,7 +96,7 @@ TEST_F(RolledBackTest, BeginsAnewWhereItIsFoundOut) {
   Start({"--on-rollback", "rejoin"});
   EXPECT_TRUE(N3Learns());
   EXPECT_TRUE(fs::exists(Data("n3.rolled-back") + "/identity"));
-  EXPECT_EQ(TypeOf(*dialogue_.Ask("n3", Write("x", "4"))), "write_ok");
+  EXPECT_EQ(TypeOf(*dialogue_.Ask("n3", WriteBody("x", "4"))), "write_ok");
 }
 
 }  // namespace

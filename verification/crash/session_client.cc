@@ -13,18 +13,18 @@ namespace {
 
 using json::Json;
 
-constexpr size_t kListLength = 32;
-constexpr size_t kLists = 8;
+constexpr size_t kMaxListLength = 32;
+constexpr size_t kMaxLists = 8;
 // A value is its number, followed by this much padding so that logs grow.
-constexpr size_t kPadding = 160;
+constexpr size_t kPaddingBytes = 160;
 
 // Error codes, and what they say about the request.
-constexpr int64_t kUnavailable = 11;  // it did not happen
-constexpr int64_t kMissing = 20;
-constexpr int64_t kOpen = 13;  // it may have happened, or may still happen
+constexpr int64_t kUnavailableCode = 11;  // it did not happen
+constexpr int64_t kKeyMissingCode = 20;
+constexpr int64_t kIndeterminateCode = 13;  // it may have happened, or may still happen
 
 Json ValueOf(uint64_t number) {
-  return Json::String(absl::StrCat(number, ":", std::string(kPadding, 'x')));
+  return Json::String(absl::StrCat(number, ":", std::string(kPaddingBytes, 'x')));
 }
 
 uint64_t NumberOf(const Json& value) {
@@ -36,134 +36,143 @@ uint64_t NumberOf(const Json& value) {
 SessionClient::SessionClient(int number, uint64_t seed)
     : name_(absl::StrCat("c", number)), random_(seed) {}
 
-std::string SessionClient::Ask(const std::string& node) {
-  TM_ASSERT(!waiting());
-  if (lists_.size() > kLists) return Delete(node);
+std::string SessionClient::NextRequest(const std::string& node) {
+  TM_ASSERT(!is_waiting());
+  if (lists_.size() > kMaxLists) return MakeDelete(node);
   const int64_t draw = random_.Between(1, 10);
-  if (draw <= 6 || lists_.empty()) return Append(node);
-  const uint64_t list = lists_.begin()->first + static_cast<uint64_t>(random_.Between(
-                                                    0, static_cast<int64_t>(lists_.size()) - 1));
-  return Read(draw <= 9 ? Kind::kRywRead : Kind::kRead, list, node);
+  if (draw <= 6 || lists_.empty()) return MakeAppend(node);
+  const uint64_t list_number =
+      lists_.begin()->first +
+      static_cast<uint64_t>(random_.Between(0, static_cast<int64_t>(lists_.size()) - 1));
+  return MakeRead(draw <= 9 ? RequestKind::kRywRead : RequestKind::kRead, list_number, node);
 }
 
-std::string SessionClient::AskForNextList(const std::string& node) {
-  TM_ASSERT(!waiting());
-  const auto next = lists_.lower_bound(next_checked_);
-  if (next == lists_.end()) return "";
-  next_checked_ = next->first + 1;
-  return Read(Kind::kRead, next->first, node);
+std::string SessionClient::NextFinalRead(const std::string& node) {
+  TM_ASSERT(!is_waiting());
+  const auto next_list = lists_.lower_bound(next_list_to_check_);
+  if (next_list == lists_.end()) return "";
+  next_list_to_check_ = next_list->first + 1;
+  return MakeRead(RequestKind::kRead, next_list->first, node);
 }
 
-std::string SessionClient::Append(const std::string& node) {
-  if (lists_[last_list_].acknowledged.size() >= kListLength) ++last_list_;
-  lists_[last_list_].open.insert(++last_value_);
-  Json append =
-      Json::Array({Json::String("append"), Json::String(KeyOf(last_list_)), ValueOf(last_value_)});
-  return Request(Kind::kAppend, last_list_, node,
-                 {{"type", Json::String("txn")}, {"txn", Json::Array({std::move(append)})}});
+std::string SessionClient::MakeAppend(const std::string& node) {
+  if (lists_[last_list_number_].acknowledged.size() >= kMaxListLength) ++last_list_number_;
+  lists_[last_list_number_].indeterminate.insert(++last_value_);
+  Json append = Json::Array(
+      {Json::String("append"), Json::String(KeyOf(last_list_number_)), ValueOf(last_value_)});
+  return MakeRequest(RequestKind::kAppend, last_list_number_, node,
+                     {{"type", Json::String("txn")}, {"txn", Json::Array({std::move(append)})}});
 }
 
-std::string SessionClient::Read(Kind kind, uint64_t list, const std::string& node) {
+std::string SessionClient::MakeRead(RequestKind kind, uint64_t list_number,
+                                    const std::string& node) {
   std::vector<Json::Member> body = {
-      {"type", Json::String(kind == Kind::kRead ? "read" : "ryw_read")},
-      {"key", Json::String(KeyOf(list))}};
-  if (kind == Kind::kRywRead) body.emplace_back("last_write_index", Json::Number(int64_t{0}));
-  return Request(kind, list, node, std::move(body));
+      {"type", Json::String(kind == RequestKind::kRead ? "read" : "ryw_read")},
+      {"key", Json::String(KeyOf(list_number))}};
+  if (kind == RequestKind::kRywRead) {
+    body.emplace_back("last_write_index", Json::Number(int64_t{0}));
+  }
+  return MakeRequest(kind, list_number, node, std::move(body));
 }
 
-std::string SessionClient::Delete(const std::string& node) {
+std::string SessionClient::MakeDelete(const std::string& node) {
   const uint64_t oldest = lists_.begin()->first;
   lists_.erase(oldest);
-  return Request(Kind::kDelete, oldest, node,
-                 {{"type", Json::String("delete")}, {"key", Json::String(KeyOf(oldest))}});
+  return MakeRequest(RequestKind::kDelete, oldest, node,
+                     {{"type", Json::String("delete")}, {"key", Json::String(KeyOf(oldest))}});
 }
 
-std::string SessionClient::KeyOf(uint64_t list) const { return absl::StrCat(name_, "-", list); }
+std::string SessionClient::KeyOf(uint64_t list_number) const {
+  return absl::StrCat(name_, "-", list_number);
+}
 
-std::string SessionClient::Request(Kind kind, uint64_t list, const std::string& node,
-                                   std::vector<Json::Member> body) {
-  asked_ = node;
-  kind_ = kind;
-  list_ = list;
+std::string SessionClient::MakeRequest(RequestKind kind, uint64_t list_number,
+                                       const std::string& node, std::vector<Json::Member> body) {
+  pending_node_ = node;
+  pending_kind_ = kind;
+  pending_list_number_ = list_number;
   body.emplace_back("msg_id", Json::Number(++msg_id_));
   body.emplace_back("session", session_);
   return Json::Object({{"src", Json::String(name_)},
                        {"dest", Json::String(node)},
                        {"body", Json::Object(std::move(body))}})
-      .Spaced();
+      .ToMessageText();
 }
 
-absl::Status SessionClient::Take(const Json& body) {
-  const Json* answered = body.Find("in_reply_to");
+absl::Status SessionClient::HandleReply(const Json& body) {
+  const Json* in_reply_to = body.Find("in_reply_to");
   // This answers a request that was given up when its node was killed.
-  if (!waiting() || answered == nullptr || answered->AsInt64() != msg_id_) return absl::OkStatus();
-  asked_.clear();
-  if (absl::Status session = TakeSession(body); !session.ok()) return session;
-  if (TypeOf(body) == "error") return TakeError(body);
-  if (kind_ == Kind::kAppend) {
-    ++acknowledged_;
-    lists_[list_].open.erase(last_value_);
-    lists_[list_].acknowledged.push_back(last_value_);
-  } else if (kind_ != Kind::kDelete) {
+  if (!is_waiting() || in_reply_to == nullptr || in_reply_to->AsInt64() != msg_id_) {
+    return absl::OkStatus();
+  }
+  pending_node_.clear();
+  if (absl::Status status = UpdateSession(body); !status.ok()) return status;
+  if (TypeOf(body) == "error") return HandleError(body);
+  if (pending_kind_ == RequestKind::kAppend) {
+    ++acked_writes_;
+    lists_[pending_list_number_].indeterminate.erase(last_value_);
+    lists_[pending_list_number_].acknowledged.push_back(last_value_);
+  } else if (pending_kind_ != RequestKind::kDelete) {
     const Json* value = body.Find("value");
-    return value == nullptr ? Violation("the answer has no value", body) : CheckList(*value);
+    return value == nullptr ? ViolationError("the answer has no value", body) : CheckList(*value);
   }
   return absl::OkStatus();
 }
 
-absl::Status SessionClient::TakeError(const Json& body) {
+absl::Status SessionClient::HandleError(const Json& body) {
   const Json* code = body.Find("code");
-  const std::optional<int64_t> number = code == nullptr ? std::nullopt : code->AsInt64();
-  if (number == kOpen || (number == kUnavailable && kind_ != Kind::kAppend)) {
+  const std::optional<int64_t> error_code = code == nullptr ? std::nullopt : code->AsInt64();
+  if (error_code == kIndeterminateCode ||
+      (error_code == kUnavailableCode && pending_kind_ != RequestKind::kAppend)) {
     return absl::OkStatus();
   }
-  if (number == kUnavailable) {
-    lists_[list_].open.erase(last_value_);
+  if (error_code == kUnavailableCode) {
+    lists_[pending_list_number_].indeterminate.erase(last_value_);
     return absl::OkStatus();
   }
-  if (number != kMissing) return Violation("the request was refused", body);
-  if (kind_ == Kind::kDelete) return absl::OkStatus();
+  if (error_code != kKeyMissingCode) return ViolationError("the request was refused", body);
+  if (pending_kind_ == RequestKind::kDelete) return absl::OkStatus();
   return CheckList(Json::Array());
 }
 
-absl::Status SessionClient::TakeSession(const Json& body) {
+absl::Status SessionClient::UpdateSession(const Json& body) {
   const Json* session = body.Find("session");
   if (session == nullptr) return absl::OkStatus();
   const Json* index = session->Find("index");
-  const int64_t now = index == nullptr ? 0 : index->AsInt64().value_or(0);
-  if (now < session_index_) return Violation("the session's index has decreased", body);
-  session_index_ = now;
+  const int64_t new_index = index == nullptr ? 0 : index->AsInt64().value_or(0);
+  if (new_index < session_index_) return ViolationError("the session's index has decreased", body);
+  session_index_ = new_index;
   session_ = *session;
   return absl::OkStatus();
 }
 
 absl::Status SessionClient::CheckList(const Json& value) const {
-  if (!value.is_array()) return Violation("the value is not a list", value);
-  const List& list = lists_.at(list_);
-  std::set<uint64_t> seen;
-  auto expected = list.acknowledged.begin();
+  if (!value.is_array()) return ViolationError("the value is not a list", value);
+  const ExpectedList& list = lists_.at(pending_list_number_);
+  std::set<uint64_t> seen_numbers;
+  auto next_expected = list.acknowledged.begin();
   for (const Json& item : value.items()) {
     const uint64_t number = NumberOf(item);
-    if (!seen.insert(number).second) {
-      return Violation(absl::StrCat("the list contains ", number, " twice"), value);
+    if (!seen_numbers.insert(number).second) {
+      return ViolationError(absl::StrCat("the list contains ", number, " twice"), value);
     }
-    if (expected != list.acknowledged.end() && *expected == number) {
-      ++expected;
-    } else if (!list.open.contains(number)) {
-      return Violation(absl::StrCat("the list has ", number, " in the wrong place"), value);
+    if (next_expected != list.acknowledged.end() && *next_expected == number) {
+      ++next_expected;
+    } else if (!list.indeterminate.contains(number)) {
+      return ViolationError(absl::StrCat("the list has ", number, " in the wrong place"), value);
     }
   }
-  if (expected == list.acknowledged.end()) return absl::OkStatus();
-  return Violation(absl::StrCat("the list lacks ", *expected, ", whose append was acknowledged"),
-                   value);
+  if (next_expected == list.acknowledged.end()) return absl::OkStatus();
+  return ViolationError(
+      absl::StrCat("the list lacks ", *next_expected, ", whose append was acknowledged"), value);
 }
 
-absl::Status SessionClient::Violation(const std::string& what, const Json& seen) const {
-  return absl::DataLossError(absl::StrCat(name_, ", list ", list_, ", asking ",
-                                          asked_.empty() ? "a node" : asked_, ": ", what, ": ",
-                                          seen.Spaced()));
+absl::Status SessionClient::ViolationError(const std::string& problem, const Json& actual) const {
+  return absl::DataLossError(absl::StrCat(name_, ", list ", pending_list_number_, ", asking ",
+                                          pending_node_.empty() ? "a node" : pending_node_, ": ",
+                                          problem, ": ", actual.ToMessageText()));
 }
 
-void SessionClient::Lost() { asked_.clear(); }
+void SessionClient::OnNodeDied() { pending_node_.clear(); }
 
 }  // namespace tidemark::crash

@@ -24,9 +24,13 @@ absl::Status WriteProcFile(const std::string& path, const std::string& text) {
 
 // Maps root inside the namespace to the user that we are outside.
 absl::Status MapIds(uid_t user, gid_t group) {
-  if (absl::Status set = WriteProcFile("/proc/self/setgroups", "deny"); !set.ok()) return set;
-  const std::string users = absl::StrCat("0 ", user, " 1");
-  if (absl::Status set = WriteProcFile("/proc/self/uid_map", users); !set.ok()) return set;
+  if (absl::Status status = WriteProcFile("/proc/self/setgroups", "deny"); !status.ok()) {
+    return status;
+  }
+  const std::string uid_map = absl::StrCat("0 ", user, " 1");
+  if (absl::Status status = WriteProcFile("/proc/self/uid_map", uid_map); !status.ok()) {
+    return status;
+  }
   return WriteProcFile("/proc/self/gid_map", absl::StrCat("0 ", group, " 1"));
 }
 
@@ -47,12 +51,12 @@ absl::Status MakeNamespaces() {
 
 }  // namespace
 
-absl::Status EnterOwnMounts() {
-  if (absl::Status made = MakeNamespaces(); !made.ok()) return made;
+absl::Status EnterPrivateMountNamespace() {
+  if (absl::Status status = MakeNamespaces(); !status.ok()) return status;
   // A changed root is not a mount point, so mount fails with EINVAL. What is mounted below it
   // disappears with this process anyway.
-  const bool own = mount("none", "/", nullptr, MS_REC | MS_PRIVATE, nullptr) == 0;
-  if (own || errno == EINVAL) return absl::OkStatus();
+  const bool is_private = mount("none", "/", nullptr, MS_REC | MS_PRIVATE, nullptr) == 0;
+  if (is_private || errno == EINVAL) return absl::OkStatus();
   return absl::ErrnoToStatus(errno, "cannot make this process's mounts private");
 }
 
@@ -60,8 +64,8 @@ absl::StatusOr<SmallDisk> SmallDisk::Mount(const std::string& path, uint64_t byt
   if (mkdir(path.c_str(), 0700) != 0 && errno != EEXIST) {
     return absl::ErrnoToStatus(errno, absl::StrCat("cannot make ", path));
   }
-  const std::string size = absl::StrCat("size=", bytes);
-  if (mount("tmpfs", path.c_str(), "tmpfs", 0, size.c_str()) == 0) return SmallDisk(path);
+  const std::string mount_options = absl::StrCat("size=", bytes);
+  if (mount("tmpfs", path.c_str(), "tmpfs", 0, mount_options.c_str()) == 0) return SmallDisk(path);
   return absl::ErrnoToStatus(errno, absl::StrCat("cannot mount a tmpfs of ", bytes, " at ", path));
 }
 
@@ -70,19 +74,19 @@ SmallDisk::~SmallDisk() {
 }
 
 absl::Status SmallDisk::Fill() const {
-  const int fd = open(Filler().c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
-  if (fd < 0) return absl::ErrnoToStatus(errno, absl::StrCat("cannot make ", Filler()));
+  const int fd = open(FillerPath().c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+  if (fd < 0) return absl::ErrnoToStatus(errno, absl::StrCat("cannot make ", FillerPath()));
   const std::vector<char> page(4096, 'f');
   while (write(fd, page.data(), page.size()) > 0) continue;
   const int error = errno;
   close(fd);
   if (error == ENOSPC) return absl::OkStatus();
-  return absl::ErrnoToStatus(error, absl::StrCat("cannot fill ", Filler()));
+  return absl::ErrnoToStatus(error, absl::StrCat("cannot fill ", FillerPath()));
 }
 
-absl::Status SmallDisk::Empty() const {
-  if (unlink(Filler().c_str()) == 0 || errno == ENOENT) return absl::OkStatus();
-  return absl::ErrnoToStatus(errno, absl::StrCat("cannot remove ", Filler()));
+absl::Status SmallDisk::RemoveFiller() const {
+  if (unlink(FillerPath().c_str()) == 0 || errno == ENOENT) return absl::OkStatus();
+  return absl::ErrnoToStatus(errno, absl::StrCat("cannot remove ", FillerPath()));
 }
 
 }  // namespace tidemark::crash

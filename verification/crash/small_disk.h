@@ -15,7 +15,7 @@ namespace tidemark::crash {
 // After this call, what the process mounts is visible only to itself and its children. Must be
 // called before the process has threads. Errors: the message says what the system does not allow,
 // and what to do about it.
-absl::Status EnterOwnMounts();
+absl::Status EnterPrivateMountNamespace();
 
 class SmallDisk {
  public:
@@ -30,11 +30,11 @@ class SmallDisk {
 
   // Writes a file that takes all the room.
   absl::Status Fill() const;
-  absl::Status Empty() const;  // removes that file
+  absl::Status RemoveFiller() const;
 
  private:
   explicit SmallDisk(std::string path) : path_(std::move(path)) {}
-  std::string Filler() const { return path_ + "/filler"; }
+  std::string FillerPath() const { return path_ + "/filler"; }
 
   std::string path_;  // empty if moved from
 };

@@ -103,7 +103,7 @@ class StartTest : public ::testing::Test {
     process->Write(input);
     process->CloseStdin();
     Ended ended;
-    while (!process->output_ended() && process->Await(kTimeout)) {
+    while (!process->output_ended() && process->AwaitOutput(kTimeout)) {
       while (const auto line = process->NextLine()) ended.lines.emplace_back(*line);
     }
     ended.status = process->Reap(kTimeout);
@@ -117,7 +117,7 @@ class StartTest : public ::testing::Test {
   std::string NextLine(cluster::Process* process) {
     while (!process->output_ended()) {
       if (const auto line = process->NextLine()) return std::string(*line);
-      if (!process->Await(kTimeout)) break;
+      if (!process->AwaitOutput(kTimeout)) break;
     }
     return "";
   }
@@ -240,43 +240,45 @@ TEST_F(StartTest, ANodeThatKeepsNothingSaysSo) {
 // A node serves what was committed and is on its disk even before there is a leader.
 TEST_F(StartTest, ANodeServesWhatItKnewToBeCommitted) {
   cluster::WorldOptions options;
-  options.names = {"n1", "n2", "n3"};
+  options.node_names = {"n1", "n2", "n3"};
   options.command = {program_};
   options.data_dir = data_dir();
   cluster::RealWorld world(options);
-  ASSERT_TRUE(world.StartAndInit(options.names).ok());
+  ASSERT_TRUE(world.StartAndInit(options.node_names).ok());
   TestClient dialogue(&world, kTimeout);
-  const json::Json written = *dialogue.Ask("n1", Write("x", "kept"));
+  const json::Json written = *dialogue.Ask("n1", WriteBody("x", "kept"));
   ASSERT_EQ(TypeOf(written), "write_ok");
   // There are no further writes, so the nodes must note on their own how far the log is committed.
   const auto all_have_noted = [&] {
-    for (const std::string& name : options.names) {
+    for (const std::string& name : options.node_names) {
       const std::string bytes = NewestSegment(data_dir() + "/" + name);
-      if (bytes.find(HintOf(Integer(written, "commit_index"))) == std::string::npos) return false;
+      if (bytes.find(HintOf(IntegerMember(written, "commit_index"))) == std::string::npos) {
+        return false;
+      }
     }
     return true;
   };
-  while (!all_have_noted() && world.Now().us < kTimeout.us) dialogue.Listen(Duration::Millis(20));
-  for (const std::string& name : options.names) ASSERT_TRUE(world.Kill(name).ok());
+  while (!all_have_noted() && world.Now().us < kTimeout.us) dialogue.PollFor(Duration::Millis(20));
+  for (const std::string& name : options.node_names) ASSERT_TRUE(world.Kill(name).ok());
 
-  for (const std::string& name : options.names) {
+  for (const std::string& name : options.node_names) {
     ASSERT_TRUE(world.Start(name).ok());
     ASSERT_TRUE(world.Init(name).ok());
-    EXPECT_EQ(Text(*dialogue.Ask(name, RywRead("x")), "value"), "kept") << name;
+    EXPECT_EQ(StringMember(*dialogue.Ask(name, RywRead("x")), "value"), "kept") << name;
     ASSERT_TRUE(world.Kill(name).ok());
   }
 }
 
 TEST_F(StartTest, OneSurvivorBecomesANewCluster) {
   cluster::WorldOptions options;
-  options.names = {"n1", "n2", "n3"};
+  options.node_names = {"n1", "n2", "n3"};
   options.command = {program_};
   options.data_dir = data_dir();
   cluster::RealWorld world(options);
-  ASSERT_TRUE(world.StartAndInit(options.names).ok());
+  ASSERT_TRUE(world.StartAndInit(options.node_names).ok());
   TestClient dialogue(&world, kTimeout);
-  EXPECT_EQ(TypeOf(*dialogue.Ask("n1", Write("x", "kept"))), "write_ok");
-  for (const std::string& name : options.names) ASSERT_TRUE(world.Kill(name).ok());
+  EXPECT_EQ(TypeOf(*dialogue.Ask("n1", WriteBody("x", "kept"))), "write_ok");
+  for (const std::string& name : options.node_names) ASSERT_TRUE(world.Kill(name).ok());
 
   const std::string ids = R"("n1", "n2", "n3")";
   const Ended unnamed = Run(Init(ids), {"--force-new-cluster"});
@@ -289,10 +291,10 @@ TEST_F(StartTest, OneSurvivorBecomesANewCluster) {
   for (const char* value : {"new", "newer"}) {
     ASSERT_TRUE(world.Start("n1", {flag}).ok());
     ASSERT_TRUE(world.Init("n1").ok());
-    EXPECT_EQ(Text(*dialogue.Ask("n1", Read("x")), "value"),
+    EXPECT_EQ(StringMember(*dialogue.Ask("n1", ReadBody("x")), "value"),
               std::string(value) == "new" ? "kept" : "new");
-    EXPECT_EQ(TypeOf(*dialogue.Ask("n1", Write("x", value))), "write_ok");
-    const std::string cluster = Text(*dialogue.Ask("n1", Status()), "cluster");
+    EXPECT_EQ(TypeOf(*dialogue.Ask("n1", WriteBody("x", value))), "write_ok");
+    const std::string cluster = StringMember(*dialogue.Ask("n1", StatusBody()), "cluster");
     EXPECT_EQ(cluster, std::exchange(forced_, cluster).empty() ? cluster : forced_);
     ASSERT_TRUE(world.Kill("n1").ok());
   }

@@ -6,20 +6,25 @@
 namespace tidemark::crash {
 namespace {
 
-bool Has(const std::string& line, const char* part) { return line.find(part) != std::string::npos; }
+bool Contains(const std::string& line, const char* part) {
+  return line.find(part) != std::string::npos;
+}
 
 }  // namespace
 
 std::string OutputAfterFailedSync(const std::string& log) {
-  std::map<std::string, std::string> begun;  // calls that other threads have interrupted, by thread
-  bool failed = false;
+  // Calls that other threads have interrupted.
+  std::map<std::string, std::string> unfinished_call_by_thread;
+  bool has_sync_failed = false;
   std::istringstream lines(log);
   for (std::string line; std::getline(lines, line);) {
-    if (failed && Has(line, "write(1<")) return line;
+    if (has_sync_failed && Contains(line, "write(1<")) return line;
     const std::string thread = line.substr(0, line.find(' '));
-    if (Has(line, "<unfinished ...>")) begun[thread] = line;
-    const std::string call = Has(line, " resumed>") ? begun[thread] + line : line;
-    failed = failed || (Has(call, "fdatasync(") && Has(call, "/log-") && Has(call, "INJECTED"));
+    if (Contains(line, "<unfinished ...>")) unfinished_call_by_thread[thread] = line;
+    const std::string call =
+        Contains(line, " resumed>") ? unfinished_call_by_thread[thread] + line : line;
+    has_sync_failed = has_sync_failed || (Contains(call, "fdatasync(") && Contains(call, "/log-") &&
+                                          Contains(call, "INJECTED"));
   }
   return "";
 }

@@ -25,38 +25,38 @@ class TestClient {
   int64_t Send(const std::string& node, std::vector<json::Json::Member> body);
   // Waits for the answer and returns its body. Errors: Unavailable if none came in time or the node
   // has ended.
-  absl::StatusOr<json::Json> Await(int64_t msg_id);
+  absl::StatusOr<json::Json> AwaitReply(int64_t msg_id);
   absl::StatusOr<json::Json> Ask(const std::string& node, std::vector<json::Json::Member> body) {
-    return Await(Send(node, std::move(body)));
+    return AwaitReply(Send(node, std::move(body)));
   }
   // Waits until `node` has ended by itself; answers that it sent before are available from
-  // Answered. Errors: Unavailable if it does not end in time.
-  absl::StatusOr<cluster::ExitStatus> AwaitEnd(const std::string& node);
+  // TakeReply. Errors: Unavailable if it does not end in time.
+  absl::StatusOr<cluster::ExitStatus> AwaitExit(const std::string& node);
   // Returns the answer if it has come. Does not wait.
-  std::optional<json::Json> Answered(int64_t msg_id);
-  // Lets time pass until something is seen, but at most for `span`.
-  void Listen(Duration span);
+  std::optional<json::Json> TakeReply(int64_t msg_id);
+  // Lets time pass until something is seen, but at most for `duration`.
+  void PollFor(Duration duration);
 
  private:
   cluster::RealWorld* const world_;
   const Duration timeout_;
   int64_t last_msg_id_ = 0;
-  std::map<int64_t, std::string> asked_;  // the node that was asked, by msg_id
-  std::map<int64_t, json::Json> answers_;
-  std::map<std::string, cluster::ExitStatus> ended_;
+  std::map<int64_t, std::string> nodes_by_msg_id_;  // the node that was asked
+  std::map<int64_t, json::Json> replies_;
+  std::map<std::string, cluster::ExitStatus> exit_statuses_;
 };
 
 // --- Bodies ---
 
 // Return the bodies of requests.
-std::vector<json::Json::Member> Write(const std::string& key, const std::string& value);
-std::vector<json::Json::Member> Read(const std::string& key);
-std::vector<json::Json::Member> Status();
+std::vector<json::Json::Member> WriteBody(const std::string& key, const std::string& value);
+std::vector<json::Json::Member> ReadBody(const std::string& key);
+std::vector<json::Json::Member> StatusBody();
 
 std::string TypeOf(const json::Json& body);
 // Return the value of a member; -1 or "" if it is no integer or no string.
-int64_t Integer(const json::Json& body, const std::string& member);
-std::string Text(const json::Json& body, const std::string& member);
+int64_t IntegerMember(const json::Json& body, const std::string& member);
+std::string StringMember(const json::Json& body, const std::string& member);
 
 }  // namespace tidemark::crash
 

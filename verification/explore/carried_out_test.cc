@@ -33,7 +33,7 @@ constexpr int kEvents = 100;
 
 WorldOptions ExploredWorld() {
   WorldOptions options;
-  options.nodes = kNodes;
+  options.node_count = kNodes;
   options.entries_per_message = 2;
   return options;
 }
@@ -43,7 +43,7 @@ DurableState FirstDisk() {
   raft::ConfigurationEntry first;
   first.configuration.cluster = ClusterId(0xc1);
   for (size_t n = 0; n < kNodes; ++n) first.configuration.members.push_back(MemberOf(n));
-  first.stamp = raft::Stamp(7);
+  first.stamp = raft::TermStamp(7);
   DurableState disk;
   disk.hard_state = {Term(1), MemberOf(0)};
   disk.log = {
@@ -66,10 +66,10 @@ class HostedNode final : private host::Ports {
     unsynced_.clear();
     now_ = Time();
     options_.raft.max_entries_per_message = ExploredWorld().entries_per_message;
-    options_.raft.any_probe_counts = true;  // as with `serve`
+    options_.raft.accept_any_probe_reply = true;  // as with `serve`
     server::StartParameters parameters;
     parameters.identity.self = MemberOf(number_);
-    for (size_t n = 0; n < kNodes; ++n) parameters.identity.node_ids.push_back(NameOf(n));
+    for (size_t n = 0; n < kNodes; ++n) parameters.identity.node_ids.push_back(NodeNameOf(n));
     parameters.identity.boot_id = raft::BootId(++starts_);
     parameters.seed = starts_;
     host::Ports* const ports = this;
@@ -83,7 +83,7 @@ class HostedNode final : private host::Ports {
   }
   void Sync() {
     const server::Output step = StoreOldest();
-    Give(server::Persisted{step.sequence});
+    Give(server::BatchPersisted{step.batch_number});
   }
   // The first `surviving` of the steps that wait for the disk are on it.
   void Crash(size_t surviving) {
@@ -107,10 +107,10 @@ class HostedNode final : private host::Ports {
   void Submit(server::Output* out) override {
     if (out->records.empty()) return;
     server::Output& step = unsynced_.emplace_back();
-    step.sequence = out->sequence;
+    step.batch_number = out->batch_number;
     step.records = std::move(out->records);
   }
-  std::vector<server::Input> Settled() override { return {}; }
+  std::vector<server::Input> CollectInlineResults() override { return {}; }
   void Send(server::PeerMessage message) override {
     // Servers say more to each other than the core does.
     if (std::holds_alternative<raft::Body>(message.body)) sent_.push_back(std::move(message));
@@ -172,7 +172,7 @@ class NodePair {
 
   void TakeStep() {
     const auto n = static_cast<size_t>(Below(kNodes));
-    const bool leads = explored_[n]->raft().leads();
+    const bool leads = explored_[n]->raft().is_leader();
     const int64_t roll = Below(100);
     if (roll < 2) return Crash(n);
     if (roll < 4) return TimeOut(n);
@@ -188,7 +188,7 @@ class NodePair {
     const InFlight message = in_flight_[which];
     if (Below(10) > 0) in_flight_.erase(in_flight_.begin() + static_cast<ptrdiff_t>(which));
     for (size_t n = 0; n < kNodes; ++n) {
-      if (NameOf(n) != message.explored.header.to.id) continue;
+      if (NodeNameOf(n) != message.explored.header.to.id) continue;
       StepOutput out;
       explored_[n]->Deliver(message.explored, &out);
       hosted_[n]->Give(message.hosted);
@@ -207,7 +207,7 @@ class NodePair {
   void TimeOut(size_t n) {
     StepOutput out;
     // The twins draw different timeouts, but must measure the same round trips and syncs.
-    if (!hosted_[n]->raft().leads()) explored_[n]->WaitUntil(hosted_[n]->raft().deadline());
+    if (!hosted_[n]->raft().is_leader()) explored_[n]->WaitUntil(hosted_[n]->raft().deadline());
     explored_[n]->TimeOut(&out);
     hosted_[n]->PassDeadlines(explored_[n]->now());
     Compare(n, "times out", std::move(out));
@@ -215,7 +215,7 @@ class NodePair {
 
   void Heartbeat(size_t n) {
     StepOutput out;
-    explored_[n]->Heartbeat(&out);
+    explored_[n]->SendHeartbeat(&out);
     hosted_[n]->PassDeadlines(explored_[n]->now());
     Compare(n, "sends a heartbeat", std::move(out));
   }
@@ -223,11 +223,11 @@ class NodePair {
   void Propose(size_t n) {
     StepOutput out;
     explored_[n]->Propose(WriteCommand(++writes_), &out);
-    // A server takes commands from other servers. It sends them nothing more about an opening.
+    // A server takes commands from other servers. It sends them nothing more about a registration.
     const size_t other = (n + 1) % kNodes;
     const protocol::Command command{
-        {}, protocol::OpenWriter{Concat("w", writes_), 1, 1, 1}, false, {}};
-    const server::ForwardWrite write{kv::Encode(command)};
+        {}, protocol::RegisterWriter{Concat("w", writes_), 1, 1, 1}, false, {}};
+    const server::ForwardWrite write{kv::EncodeCommand(command)};
     hosted_[n]->Give(server::PeerMessage{{MemberOf(other), MemberOf(n), ClusterId(0xc1)},
                                          server::PeerRequest{1, writes_, write}});
     Compare(n, "gets a write", std::move(out));
@@ -236,7 +236,7 @@ class NodePair {
   void Crash(size_t n) {
     const Node& node = *explored_[n];
     const bool all = Below(2) == 0;
-    DurableState disk = node.AfterCrash(all ? node.pending_records() : 0);
+    DurableState disk = node.DiskAfterCrash(all ? node.pending_records() : 0);
     explored_[n] = std::make_unique<Node>(n, ExploredWorld(), std::move(disk),
                                           node.start_counts().Restarted());
     hosted_[n]->Crash(all ? hosted_[n]->pending_steps() : 0);
@@ -259,7 +259,7 @@ class NodePair {
                    ", steps that wait for the disk: ", explored_[n]->pending_steps(), "\n");
     there += Concat("    ", StateOf(hosted_[n]->raft(), now),
                     ", steps that wait for the disk: ", hosted_[n]->pending_steps(), "\n");
-    story_ += Concat(NameOf(n), " ", event, "\n");
+    story_ += Concat(NodeNameOf(n), " ", event, "\n");
     if (here != there) {
       difference_ = Concat("  explored:\n", here, "  behind its host:\n", there);
       return;

@@ -18,23 +18,23 @@ namespace {
 
 using Kind = protocol::ChangeMember::Kind;
 
-constexpr protocol::LogIndex kWriter = 2;
-constexpr uint64_t kBits = 5;
-constexpr uint64_t kFirstChange = 100;  // writes have smaller numbers
+constexpr protocol::LogIndex kWriterId = 2;
+constexpr uint64_t kWriterSecret = 5;
+constexpr uint64_t kFirstChangeSeq = 100;  // writes have smaller numbers
 
-constexpr std::pair<Kind, const char*> kKinds[] = {
+constexpr std::pair<Kind, const char*> kChangeKindNames[] = {
     {Kind::kAdd, "add"},         {Kind::kRemove, "remove"}, {Kind::kReplace, "replace"},
     {Kind::kPromote, "promote"}, {Kind::kDemote, "demote"},
 };
 
 raft::Payload CommandOf(uint64_t seq, protocol::Operation operation) {
-  return kv::Encode({{kWriter, seq, 0, kBits}, std::move(operation), false, {}});
+  return kv::EncodeCommand({{kWriterId, seq, 0, kWriterSecret}, std::move(operation), false, {}});
 }
 
 }  // namespace
 
-raft::Payload Opening() {
-  return kv::Encode({{}, protocol::OpenWriter{"w", 1, 1, kBits}, false, {}});
+raft::Payload RegistrationCommand() {
+  return kv::EncodeCommand({{}, protocol::RegisterWriter{"w", 1, 1, kWriterSecret}, false, {}});
 }
 
 raft::Payload WriteCommand(uint64_t number) {
@@ -42,45 +42,52 @@ raft::Payload WriteCommand(uint64_t number) {
 }
 
 raft::Payload ChangeCommand(size_t number, const protocol::ChangeMember& change) {
-  return CommandOf(kFirstChange + number, change);
+  return CommandOf(kFirstChangeSeq + number, change);
 }
 
 std::optional<protocol::ChangeMember> ParseChange(std::string_view text) {
   const std::vector<std::string> words = absl::StrSplit(std::string(text), ':');
-  const auto* const kind = std::find_if(std::begin(kKinds), std::end(kKinds),
-                                        [&](const auto& one) { return words[0] == one.second; });
-  if (kind == std::end(kKinds)) return std::nullopt;
+  const auto* const kind =
+      std::find_if(std::begin(kChangeKindNames), std::end(kChangeKindNames),
+                   [&](const auto& entry) { return words[0] == entry.second; });
+  if (kind == std::end(kChangeKindNames)) return std::nullopt;
   if (words.size() != (kind->first == Kind::kReplace ? 3u : 2u)) return std::nullopt;
   protocol::ChangeMember change{.kind = kind->first, .node = words[1]};
-  if (words.size() == 3) change.by = words[2];
+  if (words.size() == 3) change.replacement = words[2];
   return change;
 }
 
 std::string TextOf(const protocol::ChangeMember& change) {
-  const auto* const kind = std::find_if(std::begin(kKinds), std::end(kKinds),
-                                        [&](const auto& one) { return change.kind == one.first; });
-  return Concat(kind->second, " ", change.node, change.by.empty() ? "" : " by ", change.by);
+  const auto* const kind =
+      std::find_if(std::begin(kChangeKindNames), std::end(kChangeKindNames),
+                   [&](const auto& entry) { return change.kind == entry.first; });
+  return Concat(kind->second, " ", change.node, change.replacement.empty() ? "" : " by ",
+                change.replacement);
 }
 
-Membership MembershipIn(const raft::Log& log, Index committed) {
+Membership MembershipIn(const raft::Log& log, Index commit_index) {
   kv::StateMachine machine;
-  for (Index i(1); i <= committed; i = i.Next()) server::ApplyAt(log, i, &machine);
+  for (Index i(1); i <= commit_index; i = i.Next()) server::ApplyLogEntryAt(log, i, &machine);
   return machine.membership();
 }
 
-safety::WantedMembers WantedIn(const raft::Log& log, Index committed) {
-  safety::WantedMembers wanted;
-  std::set<protocol::WriteName> executed;
-  for (Index i(1); i <= committed; i = i.Next()) {
+safety::TargetMembership TargetMembershipIn(const raft::Log& log, Index commit_index) {
+  safety::TargetMembership target_membership;
+  std::set<protocol::WriteName> executed_writes;
+  for (Index i(1); i <= commit_index; i = i.Next()) {
     const raft::Entry& entry = *log.At(i);
-    if (const auto* one = ConfigurationIn(entry)) wanted.Configure(i.value(), *one);
+    if (const auto* configuration = ConfigurationIn(entry)) {
+      target_membership.ApplyConfiguration(i.value(), *configuration);
+    }
     const auto* payload = std::get_if<raft::Payload>(&entry.body);
-    if (payload == nullptr || !kv::ChangesMembers(*payload)) continue;
-    const protocol::Command command = kv::CommandIn(*payload);
-    const bool is_new = executed.insert(command.id.name()).second;
-    if (is_new) wanted.Change(i.value(), std::get<protocol::ChangeMember>(command.operation));
+    if (payload == nullptr || !kv::IsMemberChange(*payload)) continue;
+    const protocol::Command command = kv::DecodeTrusted(*payload);
+    const bool is_new = executed_writes.insert(command.id.name()).second;
+    if (is_new) {
+      target_membership.ApplyChange(i.value(), std::get<protocol::ChangeMember>(command.operation));
+    }
   }
-  return wanted;
+  return target_membership;
 }
 
 }  // namespace tidemark::explore

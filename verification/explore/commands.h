@@ -18,8 +18,8 @@
 
 namespace tidemark::explore {
 
-// Opens the writer. Where members change, this is the entry after the bootstrap's.
-raft::Payload Opening();
+// Registers the writer. Where members change, this is the entry after the bootstrap's.
+raft::Payload RegistrationCommand();
 raft::Payload WriteCommand(uint64_t number);
 // The request with this number, which operators may repeat.
 raft::Payload ChangeCommand(size_t number, const protocol::ChangeMember& change);
@@ -30,10 +30,10 @@ std::optional<protocol::ChangeMember> ParseChange(std::string_view text);
 // Returns, for example, "replace n3 by n4".
 std::string TextOf(const protocol::ChangeMember& change);
 
-// The membership in the state of a node that has applied `log` up to `committed`.
-Membership MembershipIn(const raft::Log& log, Index committed);
+// The membership in the state of a node that has applied `log` up to `commit_index`.
+Membership MembershipIn(const raft::Log& log, Index commit_index);
 // What operators have asked for according to the same entries, without the product's own code.
-safety::WantedMembers WantedIn(const raft::Log& log, Index committed);
+safety::TargetMembership TargetMembershipIn(const raft::Log& log, Index commit_index);
 
 }  // namespace tidemark::explore
 

@@ -16,7 +16,7 @@ namespace tidemark::explore {
 namespace {
 
 // Hashes the bytes that a message would be sent as.
-struct HashedBytes {
+struct DigestSink {
   Digest* digest;
   void push_back(char byte) const { digest->Add(uint64_t{static_cast<unsigned char>(byte)}); }
   void append(const char* bytes, size_t size) const {
@@ -28,13 +28,13 @@ struct HashedBytes {
   }
 };
 
-// Adds what `show` shows to the writer of a message's fields.
-template <typename Show>
-Digest& AddFields(Digest* digest, const Show& show) {
-  HashedBytes hashed{digest};
-  BasicByteWriter<HashedBytes> bytes(&hashed);
-  wire::MessageByteWriter<HashedBytes> fields(&bytes);
-  show(fields);
+// Adds what `describe` shows to the writer of a message's fields.
+template <typename Describer>
+Digest& AddFields(Digest* digest, const Describer& describe) {
+  DigestSink sink{digest};
+  BasicByteWriter<DigestSink> bytes(&sink);
+  wire::MessageByteWriter<DigestSink> fields(&bytes);
+  describe(fields);
   return *digest;
 }
 
@@ -42,7 +42,7 @@ Digest& AddFields(Digest* digest, const Show& show) {
 
 Digest& Digest::Add(std::string_view text) {
   Add(uint64_t{text.size()});
-  HashedBytes{this}.append(text.data(), text.size());
+  DigestSink{this}.append(text.data(), text.size());
   return *this;
 }
 

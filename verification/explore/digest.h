@@ -19,7 +19,7 @@ class Digest {
   // The digest of everything that was added, in this order.
   uint64_t value() const { return value_; }
 
-  // For a fixed past this is one-to-one in `word`.
+  // For a fixed state this is one-to-one in `word`.
   Digest& Add(uint64_t word) {
     value_ = HashFinish(value_ * 0x9e3779b97f4a7c15u + word + 1);
     return *this;

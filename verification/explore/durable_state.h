@@ -21,7 +21,7 @@ struct DurableState {
   raft::NewIncarnation new_incarnation;
   raft::HardState hard_state;
   std::vector<raft::EntryRef> log;
-  Index removed_at;  // as Raft::removed_at()
+  Index removal_index;  // as Raft::removal_index()
 
   void Write(const Record& record);
   // Removes what a disk of this kind loses in a crash. An honest one loses nothing that was

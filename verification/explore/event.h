@@ -17,18 +17,17 @@ enum class Action : uint8_t {
   kSyncAll,              // finishes all of them
   kTimeOut,
   kHeartbeat,
-  kPropose,  // argument: the number of the write
-  kChange,   // argument: the number of the operators' request
+  kPropose,        // argument: the number of the write
+  kChangeMembers,  // argument: the number of the operators' request
   kRead,
   kCrash,  // argument: how many of the records that wait for the disk survive
   kWipe,
   kCampaign,  // starts an election, with every pre-vote granted at once
-  kElect,     // the same, with the whole election; argument: the nodes that vote for it, a bit for
-              // each
+  kElect,     // the same, with the whole election; argument: its voters, a bit for each
   kBootstrap,
-  kTransfer,  // hands its leadership over; argument: the node that is to take over
-  kAsk,       // a follower sends its leader a question for a read
-  kAnswer,    // that question arrives; argument: the number of the follower as it was then
+  kTransfer,        // hands its leadership over; argument: the node that is to take over
+  kAskLeader,       // a follower sends its leader a question for a read
+  kAnswerFollower,  // that question arrives; argument: the number of the follower as it was then
 };
 
 struct Event {

@@ -1,15 +1,16 @@
 // What must be remembered about earlier steps of an execution, and the rules of Raft that need it
 // (figure 3 of the paper).
 //
-// The past is part of a world: two worlds with different pasts are different, so merging equal
-// worlds loses no execution that could still break a rule. It holds only what the rules need.
+// The history is part of a world: two worlds with different histories are different, so merging
+// equal worlds loses no execution that could still break a rule. It holds only what the rules need.
 // Mostly that follows from the nodes' logs, so it makes few worlds different.
 //
-//   Election Safety        one leader a term: `leaders` has those of all terms so far
-//   State Machine Safety   what a node takes for committed is a prefix of `committed` or extends it
+//   Election Safety        one leader a term: `leaders_by_term` has those of all terms so far
+//   State Machine Safety   what a node takes for committed is a prefix of `committed_entries` or
+//                          extends it
 //   Leader Completeness    a term's leader has all that was committed in earlier terms
 //   Log Matching           two logs with the same entry at an index are equal up to there; compares
-//                          only logs that exist at the same moment, so it needs no past
+//                          only logs that exist at the same moment, so it needs no history
 //   Durable votes          a new leader has the votes of a majority, and these are on disk
 //   Committed is durable   from the moment of its commit, an entry is on a majority's disks
 //   Read index             a confirmed read's index covers what was committed when the read began
@@ -30,34 +31,36 @@
 
 namespace tidemark::explore {
 
-struct Past {
-  struct Committed {
-    uint64_t chain = 0;
+struct ExecutionHistory {
+  struct CommittedEntry {
+    uint64_t prefix_hash = 0;
     Term term;  // the term of the node that first took it for committed
   };
-  std::vector<Committed> committed;  // from index 1 on
-  std::vector<std::pair<Term, size_t>> leaders;
-  size_t asked_at = 0;  // how much was committed when the last read began
+  std::vector<CommittedEntry> committed_entries;  // from index 1 on
+  std::vector<std::pair<Term, size_t>> leaders_by_term;
+  size_t committed_at_last_read = 0;  // how much was committed when the last read began
   // While a question is on its way: the follower as it was when it asked.
-  std::optional<uint32_t> asker;
-  uint64_t asker_fingerprint = 0;
+  std::optional<uint32_t> asking_follower;
+  uint64_t asking_follower_fingerprint = 0;
   // These point to what the model knows for ever:
-  const QuorumRule* deciders = nullptr;  // who decided that the last of `committed` is
-  std::vector<const KnownNode*> former;  // nodes that have lost their disks, as they were before
+  // The rule by which the last of `committed_entries` was committed.
+  const QuorumRule* last_commit_quorum = nullptr;
+  std::vector<const NodeSummary*> wiped_nodes;  // as they were before losing their disks
 
   uint64_t Fingerprint() const;
 };
 
 // The nodes as they are now, in order.
-using NodeStates = absl::Span<const KnownNode* const>;
+using NodeStates = absl::Span<const NodeSummary* const>;
 
-// Adds to `past` what the last step, which was one of `nodes[stepped]`, has decided. The node was
-// `before` until then. Returns the violation if it broke one of the rules that `options` check.
-std::optional<check::Violation> Settle(const WorldOptions& options, NodeStates nodes,
-                                       size_t stepped, const KnownNode& before, const Step& step,
-                                       Past* past);
+// Adds to `history` what the last step, which was one of `nodes[stepped]`, has decided. The node
+// was `before` until then. Returns the violation if it broke one of the rules that `options` check.
+std::optional<check::Violation> RecordAndCheckStep(const WorldOptions& options, NodeStates nodes,
+                                                   size_t stepped_node, const NodeSummary& before,
+                                                   const StepResult& step,
+                                                   ExecutionHistory* history);
 // Returns whether a step from `before` to `after` can decide or break anything.
-bool Matters(const KnownNode& before, const KnownNode& after, const Step& step);
+bool MayAffectRules(const NodeSummary& before, const NodeSummary& after, const StepResult& step);
 
 }  // namespace tidemark::explore
 

@@ -10,7 +10,7 @@
 
 namespace tidemark::explore {
 
-struct SoFar {
+struct SearchProgress {
   int depth = 0;  // the depth that is being explored
   uint64_t states = 0;
   double seconds = 0;
@@ -26,7 +26,7 @@ struct SoFar {
 // share a fingerprint with a probability of n²/2⁶⁵, which is three in a million for ten million
 // worlds.
 Report Explore(const WorldOptions& options, const SearchLimits& limits,
-               const std::function<void(const SoFar&)>& progress);
+               const std::function<void(const SearchProgress&)>& progress);
 
 }  // namespace tidemark::explore
 

@@ -10,12 +10,14 @@
 namespace tidemark {
 namespace {
 
-uint64_t Distance(Time now, Time moment) {
+uint64_t MicrosFromNow(Time now, Time moment) {
   return static_cast<uint64_t>(moment == Time::Never() ? moment.us : (moment - now).us);
 }
 
 // Hashes a time that matters only until it has passed.
-uint64_t DistanceAhead(Time now, Time moment) { return Distance(now, std::max(now, moment)); }
+uint64_t MicrosRemaining(Time now, Time moment) {
+  return MicrosFromNow(now, std::max(now, moment));
+}
 
 }  // namespace
 
@@ -24,9 +26,9 @@ uint64_t DistanceAhead(Time now, Time moment) { return Distance(now, std::max(no
 // or left out on purpose.
 struct raft::StateView {
   const Time now;
-  const bool members_change;
+  const bool has_member_changes;
   explore::Digest* const digest;
-  uint64_t persisted = 0;  // the last step that is on disk
+  uint64_t persisted_batch = 0;  // the number of the last batch that is on disk
 
   static Raft Copy(const Raft& raft, Random* random) {
     Raft copy(raft);
@@ -38,31 +40,31 @@ struct raft::StateView {
   static Duration LeaderTimeout(const Raft& raft, Time now) {
     Timeouts timeouts = raft.timeouts_;
     for (const Progress& peer : raft.peers()) {
-      timeouts.RoundTripTook(now, peer.pings().round_trip_before);
+      timeouts.RecordRoundTrip(now, peer.ping_state().previous_round_trip);
     }
-    return timeouts.ForSilence(now).max;
+    return timeouts.ContactTimeout(now).max;
   }
 
   void Add(const Raft& raft);
 
  private:
   void Add(const Log& log) const;
-  void Add(const FreeSpace& free_space) const;
+  void Add(const FreeSpaceTracker& free_space) const;
   void Add(Duration duration) const { digest->Add(static_cast<uint64_t>(duration.us)); }
   void Add(const Timeouts& timeouts) const;
-  void Add(const DecayingMax& measured) const;
+  void Add(const DecayingMax& decaying_max) const;
   void Add(const OwnElection& election) const;
   void Add(const IncomingSnapshot& incoming) const;
   void Add(const Follower& role) const;
   void Add(const Candidate& role) const;
   void Add(const Leader& role) const;
-  void AddChanges(const Leader& role) const;
-  void Add(const Rounds& rounds) const;
-  void Add(const DiskWatch& disk) const;
+  void AddMemberChangeState(const Leader& role) const;
+  void Add(const HeartbeatRounds& rounds) const;
+  void Add(const DiskHangDetector& disk) const;
   void Add(const Progress& progress) const;
-  void Add(const Pings& pings) const;
+  void Add(const PingState& pings) const;
   void Add(const SnapshotTransfer& transfer) const;
-  void Add(const ReceiverWatch& receiver_watch) const;
+  void Add(const CatchUpTracker& tracker) const;
 };
 
 // The omitted fields follow from the others, are empty after CollectReady, or are only for the
@@ -70,17 +72,19 @@ struct raft::StateView {
 void raft::StateView::Add(const Raft& raft) {
   const auto& [identity, options, random, hard_state, hard_state_changed, incarnation_changed, log,
                commit_index, adopted_cluster, role, incarnations, peer_infos, durable_index,
-               unpersisted, persisted_sequence, written_sequence, log_changed, snapshot, retention,
-               readable_base, log_unreadable, kept_snapshots, incoming, installing, free_space,
-               loading, backpressure, command_filter, quarantined, contradicted, lost, removed_at,
-               was_up_to_date, reported_unlisted, reported_leader, bootstrap_answers, refused_terms,
-               refused_entry, refuted_term, timeouts, own_election, yielded_in, blocks_election,
-               leader_boot_id, next_read_id, catch_up_requests, ready, last_checked] = raft;
+               unpersisted_batches, persisted_batch_number, last_batch_number, log_changed,
+               snapshot, retention, readable_base, is_log_unreadable, retained_snapshots,
+               incoming_snapshot, installing_snapshot, free_space, loading, backpressure,
+               command_filter, is_quarantined, was_contradicted, lost_entry, removed_at,
+               was_up_to_date, has_reported_unlisted, reported_leader, bootstrap_votes,
+               refused_terms, last_refused_entry, rollback_refuted_term, timeouts, own_election,
+               last_yielded_term, is_blocking_election, leader_boot_id, next_read_id,
+               catch_up_requests, ready, last_checked] = raft;
   TM_ASSERT(ready.empty() && catch_up_requests.empty() && peer_infos.empty());
-  TM_ASSERT(members_change || !removed_at);
+  TM_ASSERT(has_member_changes || !removed_at);
   TM_ASSERT(retention.resident_bytes == 0 && !options.log_on_disk);
   TM_ASSERT(!hard_state_changed && !log_changed && !incarnation_changed);
-  persisted = persisted_sequence;
+  persisted_batch = persisted_batch_number;
   digest->Add(identity.self).Add(identity.node_ids).Add(identity.boot_id).Add(hard_state);
   Add(log);
   digest->Add(commit_index)
@@ -93,201 +97,227 @@ void raft::StateView::Add(const Raft& raft) {
   for (const auto& [id, incarnation] : incarnations) {
     digest->Add(std::string_view(id)).Add(incarnation);
   }
-  digest->Add(uint64_t{unpersisted.size()});
-  for (const auto& [sequence, last_index] : unpersisted) {
-    digest->Add(sequence - persisted).Add(last_index);
+  digest->Add(uint64_t{unpersisted_batches.size()});
+  for (const auto& [batch_number, last_index] : unpersisted_batches) {
+    digest->Add(batch_number - persisted_batch).Add(last_index);
   }
-  digest->Add(std::max(written_sequence, persisted) - persisted);
-  digest->Add(uint64_t{snapshot.has_value()}).Add(uint64_t{incoming.has_value()});
+  digest->Add(std::max(last_batch_number, persisted_batch) - persisted_batch);
+  digest->Add(uint64_t{snapshot.has_value()}).Add(uint64_t{incoming_snapshot.has_value()});
   if (snapshot) digest->Add(*snapshot);
-  digest->Add(kept_snapshots);
-  if (incoming) Add(*incoming);
-  digest->Add(uint64_t{installing.has_value()});
-  if (installing) digest->Add(*installing);
+  digest->Add(retained_snapshots);
+  if (incoming_snapshot) Add(*incoming_snapshot);
+  digest->Add(uint64_t{installing_snapshot.has_value()});
+  if (installing_snapshot) digest->Add(*installing_snapshot);
   Add(free_space);
   Add(timeouts);
   Add(own_election);
-  digest->Add(yielded_in);
+  digest->Add(last_yielded_term);
   // Only a Server sets these fields. The explorer runs Raft without a Server, so it does not hash
   // them.
   TM_ASSERT(command_filter == nullptr && !loading && !backpressure);
-  digest->Add(uint64_t{quarantined}).Add(uint64_t{contradicted}).Add(uint64_t{blocks_election});
-  digest->Add(lost.value_or(LogPosition())).Add(uint64_t{role.index()});
-  std::visit([this](const auto& one) { Add(one); }, role);
+  digest->Add(uint64_t{is_quarantined})
+      .Add(uint64_t{was_contradicted})
+      .Add(uint64_t{is_blocking_election});
+  digest->Add(lost_entry.value_or(LogPosition())).Add(uint64_t{role.index()});
+  std::visit([this](const auto& role_state) { Add(role_state); }, role);
 }
 
 // The configurations of the log are among its entries, and the one at its base is in the snapshot.
 void raft::StateView::Add(const Log& log) const {
-  const auto& [base, last, base_end_bytes, base_configuration, entries, configurations,
-               latest_configuration, hashes] = log;
+  const auto& [base, last_position, base_cumulative_bytes, base_configuration, entries,
+               configuration_indexes, latest_configuration, hashes] = log;
   digest->Add(base).Add(log.last_index());
-  for (const auto& [entry, term, end_bytes] : entries) digest->Add(entry);
+  for (const auto& [entry, term, cumulative_bytes] : entries) digest->Add(entry);
 }
 
-void raft::StateView::Add(const FreeSpace& free_space) const {
-  const auto& [known, full, sequence, bytes, in_flight, used, steps] = free_space;
-  digest->Add(uint64_t{known}).Add(uint64_t{full});
-  if (!known) return;
-  digest->Add(sequence - persisted).Add(bytes).Add(uint64_t{steps.size()});
-  for (const auto& [step, used_by_step] : steps) digest->Add(step - persisted).Add(used_by_step);
+void raft::StateView::Add(const FreeSpaceTracker& free_space) const {
+  const auto& [has_report, is_disk_full, reported_batch_number, reported_free_bytes,
+               current_batch_bytes, bytes_since_report, batches] = free_space;
+  digest->Add(uint64_t{has_report}).Add(uint64_t{is_disk_full});
+  if (!has_report) return;
+  digest->Add(reported_batch_number - persisted_batch)
+      .Add(reported_free_bytes)
+      .Add(uint64_t{batches.size()});
+  for (const auto& [batch_number, bytes] : batches) {
+    digest->Add(batch_number - persisted_batch).Add(bytes);
+  }
 }
 
 void raft::StateView::Add(const Timeouts& timeouts) const {
-  const auto& [min, round_trip, sync, peers_sync, failed_elections, reported] = timeouts;
+  const auto& [configured, round_trip, own_sync, peer_sync, failed_elections, reported] = timeouts;
   Add(round_trip);
-  Add(sync);
-  Add(peers_sync);
+  Add(own_sync);
+  Add(peer_sync);
   digest->Add(uint64_t{failed_elections});
 }
 
-void raft::StateView::Add(const DecayingMax& measured) const {
-  const auto& [peak, at] = measured;
+void raft::StateView::Add(const DecayingMax& decaying_max) const {
+  const auto& [peak, peak_time] = decaying_max;
   Add(peak);
-  if (peak > Duration()) digest->Add(Distance(now, at));
+  if (peak > Duration()) digest->Add(MicrosFromNow(now, peak_time));
 }
 
 void raft::StateView::Add(const OwnElection& election) const {
-  const auto& [term, began, asked] = election;
+  const auto& [term, started_at, requests_sent_at] = election;
   digest->Add(term);
-  if (term) digest->Add(Distance(now, began)).Add(Distance(now, asked));
+  if (term) digest->Add(MicrosFromNow(now, started_at)).Add(MicrosFromNow(now, requests_sent_at));
 }
 
 void raft::StateView::Add(const IncomingSnapshot& incoming) const {
-  const auto& [snapshot, last_message, received, written, unwritten_chunks, failed] = incoming;
+  const auto& [snapshot, last_message, received_bytes, written_bytes, unwritten_chunks,
+               has_write_failed] = incoming;
   const auto& [leader, echo] = last_message;
-  digest->Add(snapshot).Add(leader).Add(echo).Add(received).Add(written).Add(unwritten_chunks);
-  digest->Add(uint64_t{failed});
+  digest->Add(snapshot)
+      .Add(leader)
+      .Add(echo)
+      .Add(received_bytes)
+      .Add(written_bytes)
+      .Add(unwritten_chunks);
+  digest->Add(uint64_t{has_write_failed});
 }
 
 void raft::StateView::Add(const Follower& role) const {
-  const auto& [leader, sticky_until, election_deadline] = role;
+  const auto& [leader, refuse_votes_until, election_deadline] = role;
   digest->Add(std::string_view(leader))
-      .Add(DistanceAhead(now, sticky_until))
-      .Add(DistanceAhead(now, election_deadline));
+      .Add(MicrosRemaining(now, refuse_votes_until))
+      .Add(MicrosRemaining(now, election_deadline));
 }
 
 void raft::StateView::Add(const Candidate& role) const {
-  const auto& [election_kind, deadline, own_vote_sequence, votes] = role;
+  const auto& [election_kind, deadline, own_vote_batch_number, votes] = role;
   digest->Add(static_cast<uint64_t>(election_kind))
-      .Add(DistanceAhead(now, deadline))
-      .Add(std::max(own_vote_sequence, persisted) - persisted)
+      .Add(MicrosRemaining(now, deadline))
+      .Add(std::max(own_vote_batch_number, persisted_batch) - persisted_batch)
       .Add(votes);
 }
 
 // No disk is ever full here, so it does not matter when the leader may leave a full one. Only a
 // server asks whether it took over.
 void raft::StateView::Add(const Leader& role) const {
-  const auto& [no_op_index, rounds, heartbeat_deadline, timeout, quorum_deadline, peers, reads,
-               own_disk, former, transfer, did_not_take_over, may_ask_again_at,
-               may_leave_full_disk_at, wanted, last_at_heartbeats, readmitted, may_overlap_at,
-               took_over] = role;
-  if (may_overlap_at > now) digest->Add(Distance(now, may_overlap_at));
-  if (members_change) AddChanges(role);
-  digest->Add(no_op_index).Add(DistanceAhead(now, heartbeat_deadline));
-  Add(timeout);
+  const auto& [no_op_index, rounds, heartbeat_deadline, quorum_timeout, quorum_deadline, peers,
+               pending_reads, disk_hang_detector, saved_progress, transfer, failed_transfer_target,
+               transfer_retry_at, next_full_disk_transfer_at, target_membership,
+               heartbeat_last_indexes, readmitted_at, next_read_round_at, won_by_transfer] = role;
+  if (next_read_round_at > now) digest->Add(MicrosFromNow(now, next_read_round_at));
+  if (has_member_changes) AddMemberChangeState(role);
+  digest->Add(no_op_index).Add(MicrosRemaining(now, heartbeat_deadline));
+  Add(quorum_timeout);
   Add(rounds);
   for (const Progress& peer : peers) Add(peer);
-  digest->Add(uint64_t{reads.size()});
-  for (const auto& [id, read_index, round] : reads) digest->Add(id).Add(read_index).Add(round);
-  Add(own_disk);
-  digest->Add(uint64_t{former.size()});
-  for (const auto& [member, known] : former) {
-    digest->Add(member)
-        .Add(known.acknowledged)
-        .Add(known.acknowledged_round)
-        .Add(known.lost_entry.value_or(LogPosition()));
+  digest->Add(uint64_t{pending_reads.size()});
+  for (const auto& [id, read_index, round] : pending_reads) {
+    digest->Add(id).Add(read_index).Add(round);
   }
-  digest->Add(did_not_take_over)
-      .Add(DistanceAhead(now, may_ask_again_at))
+  Add(disk_hang_detector);
+  digest->Add(uint64_t{saved_progress.size()});
+  for (const auto& [member, saved] : saved_progress) {
+    digest->Add(member)
+        .Add(saved.last_acked_entry)
+        .Add(saved.round_at_last_ack)
+        .Add(saved.lost_entry.value_or(LogPosition()));
+  }
+  digest->Add(failed_transfer_target)
+      .Add(MicrosRemaining(now, transfer_retry_at))
       .Add(uint64_t{transfer.has_value()});
   if (!transfer) return;
-  const auto& [to, deadline, asked] = *transfer;
-  digest->Add(to).Add(DistanceAhead(now, deadline)).Add(uint64_t{asked});
+  const auto& [target, deadline, sent_timeout_now] = *transfer;
+  digest->Add(target).Add(MicrosRemaining(now, deadline)).Add(uint64_t{sent_timeout_now});
 }
 
 // As long as it is not told a membership, a leader never changes the members, and what it notes for
 // that purpose has no effect.
-void raft::StateView::AddChanges(const Leader& role) const {
-  digest->Add(uint64_t{role.wanted.has_value()});
-  if (role.wanted) digest->Add(kv::HashMembership(*role.wanted));
-  digest->Add(uint64_t{role.last_at_heartbeats.size()});
-  for (const Index last : role.last_at_heartbeats) digest->Add(last);
+void raft::StateView::AddMemberChangeState(const Leader& role) const {
+  digest->Add(uint64_t{role.target_membership.has_value()});
+  if (role.target_membership) digest->Add(kv::HashMembership(*role.target_membership));
+  digest->Add(uint64_t{role.last_index_per_heartbeat.size()});
+  for (const Index last : role.last_index_per_heartbeat) digest->Add(last);
   // One heartbeat is enough for the explored nodes.
-  for (const Progress& peer : role.peers) digest->Add(uint64_t{peer.heartbeats_near_ > 0});
+  for (const Progress& peer : role.peers) digest->Add(uint64_t{peer.caught_up_heartbeats_ > 0});
 }
 
-void raft::StateView::Add(const Rounds& rounds) const {
-  const auto& [keep, grain, last, begun] = rounds;
-  digest->Add(last);
-  for (const auto& [first, at] : begun) digest->Add(first).Add(Distance(now, at));
+void raft::StateView::Add(const HeartbeatRounds& rounds) const {
+  const auto& [retention, granularity, last_round, starts] = rounds;
+  digest->Add(last_round);
+  for (const auto& [first_round, time] : starts) {
+    digest->Add(first_round).Add(MicrosFromNow(now, time));
+  }
 }
 
-void raft::StateView::Add(const DiskWatch& disk) const {
-  const auto& [watched, since, others_have] = disk;
-  digest->Add(watched);
-  if (watched) digest->Add(Distance(now, since)).Add(Distance(now, others_have));
+void raft::StateView::Add(const DiskHangDetector& disk) const {
+  const auto& [watched_index, watched_since, majority_stored_at] = disk;
+  digest->Add(watched_index);
+  if (watched_index) {
+    digest->Add(MicrosFromNow(now, watched_since)).Add(MicrosFromNow(now, majority_stored_at));
+  }
 }
 
-// An open probe matters only for long entries, and the cursor only for a log that has left memory.
+// A probe in flight matters only for long entries, and the cursor only for a log that has left
+// memory.
 void raft::StateView::Add(const Progress& progress) const {
-  const auto& [peer, state, probe_unanswered, round_due, notice_due, entries_sent, probed,
-               match_index, acknowledged, acknowledged_round, lost, is_sent_rollback,
-               rollback_round, next_index, sent_commit, inflight, transfer, receiver_watch,
-               acked_round, acked_at, last_followed, last_answered, heartbeats_near, probe_is_open,
-               pings, cursor] = progress;
-  digest->Add(peer)
+  const auto& [member, state, is_probe_paused, is_round_due, is_commit_notice_due,
+               sent_since_heartbeat, probe_target_index, match_index, last_acked_entry,
+               round_at_last_ack, lost_entry, needs_rollback_notice, round_at_rollback, next_index,
+               sent_commit_index, inflight, snapshot_transfer, catch_up_tracker, acked_round,
+               round_acked_at, last_confirmed_at, last_reply_at, caught_up_heartbeats,
+               is_probe_in_flight, ping_state, log_cursor] = progress;
+  digest->Add(member)
       .Add(static_cast<uint64_t>(state))
-      .Add(uint64_t{probe_unanswered})
-      .Add(uint64_t{round_due})
-      .Add(uint64_t{notice_due})
-      .Add(uint64_t{entries_sent})
-      .Add(probed)
+      .Add(uint64_t{is_probe_paused})
+      .Add(uint64_t{is_round_due})
+      .Add(uint64_t{is_commit_notice_due})
+      .Add(uint64_t{sent_since_heartbeat})
+      .Add(probe_target_index)
       .Add(match_index)
-      .Add(acknowledged)
-      .Add(acknowledged_round)
-      .Add(lost.value_or(LogPosition()))
-      .Add(uint64_t{is_sent_rollback})
-      .Add(rollback_round)
+      .Add(last_acked_entry)
+      .Add(round_at_last_ack)
+      .Add(lost_entry.value_or(LogPosition()))
+      .Add(uint64_t{needs_rollback_notice})
+      .Add(round_at_rollback)
       .Add(next_index)
-      .Add(sent_commit)
+      .Add(sent_commit_index)
       .Add(acked_round)
-      .Add(Distance(now, acked_at))
-      .Add(Distance(now, last_followed))
-      .Add(Distance(now, last_answered))
+      .Add(MicrosFromNow(now, round_acked_at))
+      .Add(MicrosFromNow(now, last_confirmed_at))
+      .Add(MicrosFromNow(now, last_reply_at))
       .Add(uint64_t{inflight.size()});
-  for (const auto& [last, bytes] : inflight) digest->Add(last);  // the log determines the bytes
-  Add(pings);
-  if (transfer) Add(*transfer);
-  digest->Add(uint64_t{receiver_watch.has_value()});
-  if (receiver_watch) Add(*receiver_watch);
+  for (const auto& [last_index, bytes] : inflight) {
+    digest->Add(last_index);  // the log determines the bytes
+  }
+  Add(ping_state);
+  if (snapshot_transfer) Add(*snapshot_transfer);
+  digest->Add(uint64_t{catch_up_tracker.has_value()});
+  if (catch_up_tracker) Add(*catch_up_tracker);
 }
 
-void raft::StateView::Add(const Pings& pings) const {
-  const auto& [awaited_round, answered_round, due, round_trip, round_trip_before, ack_timeout] =
-      pings;
+void raft::StateView::Add(const PingState& pings) const {
+  const auto& [last_sent_round, last_replied_round, due, round_trip, previous_round_trip,
+               ack_timeout] = pings;
   TM_ASSERT(!due);
-  digest->Add(awaited_round).Add(answered_round);
+  digest->Add(last_sent_round).Add(last_replied_round);
   Add(round_trip);
-  Add(round_trip_before);
+  Add(previous_round_trip);
   Add(ack_timeout);
 }
 
 void raft::StateView::Add(const SnapshotTransfer& transfer) const {
-  const auto& [snapshot, probe_due, position_known, one_at_a_time, next, written, reads, probed,
-               last_probe, sent_bytes] = transfer;
+  const auto& [snapshot, is_probe_due, is_peer_offset_known, is_window_reduced, next_read_offset,
+               written_bytes, pending_read_offsets, bytes_before_probes, last_probe_number,
+               sent_bytes] = transfer;
   digest->Add(snapshot)
-      .Add(uint64_t{probe_due})
-      .Add(uint64_t{position_known})
-      .Add(uint64_t{one_at_a_time})
-      .Add(next)
-      .Add(written);
-  digest->Add(reads).Add(last_probe).Add(uint64_t{probed.size()});
-  for (const auto& [probe, sent] : probed) digest->Add(probe).Add(sent);
+      .Add(uint64_t{is_probe_due})
+      .Add(uint64_t{is_peer_offset_known})
+      .Add(uint64_t{is_window_reduced})
+      .Add(next_read_offset)
+      .Add(written_bytes);
+  digest->Add(pending_read_offsets)
+      .Add(last_probe_number)
+      .Add(uint64_t{bytes_before_probes.size()});
+  for (const auto& [probe, sent] : bytes_before_probes) digest->Add(probe).Add(sent);
 }
 
-void raft::StateView::Add(const ReceiverWatch& receiver_watch) const {
-  const auto& [advanced_at, written, min_lacking] = receiver_watch;
-  digest->Add(Distance(now, advanced_at)).Add(written).Add(min_lacking);
+void raft::StateView::Add(const CatchUpTracker& tracker) const {
+  const auto& [last_progress_at, written_bytes, min_missing_bytes] = tracker;
+  digest->Add(MicrosFromNow(now, last_progress_at)).Add(written_bytes).Add(min_missing_bytes);
 }
 
 }  // namespace tidemark
@@ -302,9 +332,9 @@ Duration LeaderTimeoutOf(const raft::Raft& raft, Time now) {
   return raft::StateView::LeaderTimeout(raft, now);
 }
 
-uint64_t FingerprintOf(const raft::Raft& raft, Time now, bool members_change) {
+uint64_t FingerprintOf(const raft::Raft& raft, Time now, bool has_member_changes) {
   Digest digest;
-  raft::StateView{now, members_change, &digest}.Add(raft);
+  raft::StateView{now, has_member_changes, &digest}.Add(raft);
   return digest.value();
 }
 

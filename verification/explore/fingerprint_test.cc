@@ -14,11 +14,10 @@
 
 namespace tidemark::explore {
 
-using raft::Admission;
-using raft::Appended;
+using raft::AppendAccepted;
 using raft::AppendReply;
 using raft::Body;
-using raft::Bootstrap;
+using raft::BootstrapEntry;
 using raft::ElectionKind;
 using raft::HardState;
 using raft::Header;
@@ -26,6 +25,7 @@ using raft::kBootId;
 using raft::kCluster;
 using raft::kN1;
 using raft::kN2;
+using raft::MessageAdmission;
 using raft::Options;
 using raft::Payload;
 using raft::Ping;
@@ -33,7 +33,7 @@ using raft::Pong;
 using raft::Raft;
 using raft::Ready;
 using raft::RequestVote;
-using raft::Restored;
+using raft::RestoredState;
 using raft::Vote;
 
 namespace {
@@ -51,7 +51,7 @@ class Subject {
   explicit Subject(int64_t now_ms)
       : now_(Time{now_ms * 1000}),
         raft_({kN1, {"n1", "n2", "n3"}, kBootId}, WithoutChance(),
-              Restored{HardState{Term(1), {}}, {}, {}, {Bootstrap()}}, &random_, now_) {
+              RestoredState{HardState{Term(1), {}}, {}, {}, {BootstrapEntry()}}, &random_, now_) {
     Take();
   }
   Subject(const Subject& other)
@@ -65,17 +65,17 @@ class Subject {
     PassDeadlines();
   }
   void PassDeadlines() {
-    raft_.PassDeadlines(now_);
+    raft_.ProcessTimeouts(now_);
     Take();
   }
   void Hear(const Member& from, Body body) {
     const Header header{from, kN1, kCluster};
-    EXPECT_EQ(raft_.Admit(now_, header, &body), Admission::kAdmitted);
-    raft_.Receive(now_, header, std::move(body));
+    EXPECT_EQ(raft_.AdmitMessage(now_, header, &body), MessageAdmission::kAdmitted);
+    raft_.HandleMessage(now_, header, std::move(body));
     Take();
   }
   void Persist() {
-    raft_.Persisted(now_, sequence_);
+    raft_.OnPersisted(now_, sequence_);
     Take();
   }
   void Propose() {
@@ -93,7 +93,7 @@ class Subject {
     Persist();
   }
   void SyncTook(Duration took) {
-    raft_.SyncTook(now_, took);
+    raft_.RecordSyncLatency(now_, took);
     Take();
   }
   void Wait(Duration time) { now_ = now_ + time; }
@@ -126,7 +126,7 @@ TEST(Fingerprint, IsAnotherAfterEachStepOfAnElection) {
   EXPECT_TRUE(is_new());
   node.Propose();
   EXPECT_TRUE(is_new());
-  node.Hear(kN2, AppendReply{Term(2), {kBootId, Term(2), 1}, Appended{Index(2)}});
+  node.Hear(kN2, AppendReply{Term(2), {kBootId, Term(2), 1}, AppendAccepted{Index(2)}});
   EXPECT_TRUE(is_new());
   node.Persist();
   EXPECT_TRUE(is_new());

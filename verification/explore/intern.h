@@ -36,21 +36,21 @@ class InternTable {
     Shard& shard = ShardOf(fingerprint);
     MutexLock lock(shard.mutex);
     const auto [it, is_new] = shard.ids.try_emplace(fingerprint, 0);
-    if (is_new) it->second = Keep(make());
+    if (is_new) it->second = Append(make());
     return it->second;
   }
 
   // Returns the value with this number. A thread that got the number from another thread must have
   // synchronised with it.
   const T& operator[](uint32_t id) const {
-    return *chunks_[id / kChunk].load(std::memory_order_acquire)[id % kChunk];
+    return *chunks_[id / kChunkSize].load(std::memory_order_acquire)[id % kChunkSize];
   }
 
   size_t size() const { return size_.load(std::memory_order_relaxed); }
 
  private:
-  static constexpr size_t kShards = 256;
-  static constexpr size_t kChunk = 4096;
+  static constexpr size_t kShardCount = 256;
+  static constexpr size_t kChunkSize = 4096;
   static constexpr size_t kMaxChunks = 16384;
 
   struct alignas(64) Shard {
@@ -62,22 +62,23 @@ class InternTable {
   Shard& ShardOf(uint64_t fingerprint) { return shards_[fingerprint >> 56]; }
   const Shard& ShardOf(uint64_t fingerprint) const { return shards_[fingerprint >> 56]; }
 
-  uint32_t Keep(T value) {
-    MutexLock lock(growth_);
+  uint32_t Append(T value) {
+    MutexLock lock(growth_mutex_);
     const size_t id = size_.load(std::memory_order_relaxed);
-    TM_ASSERT(id < kChunk * kMaxChunks);
-    if (id % kChunk == 0) {
-      owned_[id / kChunk] = std::make_unique<Slot[]>(kChunk);
-      chunks_[id / kChunk].store(owned_[id / kChunk].get(), std::memory_order_release);
+    TM_ASSERT(id < kChunkSize * kMaxChunks);
+    if (id % kChunkSize == 0) {
+      owned_chunks_[id / kChunkSize] = std::make_unique<Slot[]>(kChunkSize);
+      chunks_[id / kChunkSize].store(owned_chunks_[id / kChunkSize].get(),
+                                     std::memory_order_release);
     }
-    owned_[id / kChunk][id % kChunk].emplace(std::move(value));
+    owned_chunks_[id / kChunkSize][id % kChunkSize].emplace(std::move(value));
     size_.store(id + 1, std::memory_order_relaxed);
     return static_cast<uint32_t>(id);
   }
 
-  std::array<Shard, kShards> shards_;
-  Mutex growth_;
-  std::array<std::unique_ptr<Slot[]>, kMaxChunks> owned_ TM_GUARDED_BY(growth_);
+  std::array<Shard, kShardCount> shards_;
+  Mutex growth_mutex_;
+  std::array<std::unique_ptr<Slot[]>, kMaxChunks> owned_chunks_ TM_GUARDED_BY(growth_mutex_);
   std::array<std::atomic<Slot*>, kMaxChunks> chunks_ = {};
   std::atomic<size_t> size_ = 0;
 };

@@ -2,24 +2,25 @@
 
 namespace tidemark::explore {
 
-// A world is stored as its nodes, its past, its budgets in two words, and its messages, which take
-// the rest.
+// A world is stored as its nodes, its history, its budgets in two words, and its messages, which
+// take the rest.
 void Layer::Add(const World& world) {
-  begins_.push_back(words_.size());
-  words_.insert(words_.end(), world.nodes.begin(), world.nodes.begin() + nodes_);
-  words_.push_back(world.past);
+  offsets_.push_back(words_.size());
+  words_.insert(words_.end(), world.node_state_ids.begin(),
+                world.node_state_ids.begin() + node_count_);
+  words_.push_back(world.history_id);
   words_.push_back(static_cast<uint32_t>(world.budgets.word()));
   words_.push_back(static_cast<uint32_t>(world.budgets.word() >> 32));
-  words_.insert(words_.end(), world.messages.begin(), world.messages.end());
+  words_.insert(words_.end(), world.message_ids.begin(), world.message_ids.end());
 }
 
 void Layer::Get(size_t i, World* world) const {
-  const uint32_t* word = words_.data() + begins_[i];
-  const uint32_t* end = words_.data() + (i + 1 < size() ? begins_[i + 1] : words_.size());
-  for (size_t n = 0; n < nodes_; ++n) world->nodes[n] = *word++;
-  world->past = *word++;
-  world->budgets = Budgets::OfWord(word[0] | uint64_t{word[1]} << 32);
-  world->messages.assign(word + 2, end);
+  const uint32_t* word = words_.data() + offsets_[i];
+  const uint32_t* end = words_.data() + (i + 1 < size() ? offsets_[i + 1] : words_.size());
+  for (size_t n = 0; n < node_count_; ++n) world->node_state_ids[n] = *word++;
+  world->history_id = *word++;
+  world->budgets = Budgets::FromWord(word[0] | uint64_t{word[1]} << 32);
+  world->message_ids.assign(word + 2, end);
 }
 
 }  // namespace tidemark::explore

@@ -20,15 +20,15 @@ struct Origin {
 // Worlds that one thread has found. Other threads may read them once it has finished.
 class Layer {
  public:
-  explicit Layer(size_t nodes) : nodes_(nodes) {}
+  explicit Layer(size_t nodes) : node_count_(nodes) {}
 
-  size_t size() const { return begins_.size(); }
+  size_t size() const { return offsets_.size(); }
   void Add(const World& world);
   void Get(size_t i, World* world) const;
 
  private:
-  size_t nodes_;
-  std::vector<uint64_t> begins_;
+  size_t node_count_;
+  std::vector<uint64_t> offsets_;
   std::vector<uint32_t> words_;
 };
 

@@ -22,37 +22,37 @@
 
 namespace tidemark::explore {
 
-// One position of a log, in the form in which logs are compared: `chain` is a hash of everything up
-// to there.
-struct Mark {
+// One position of a log, in the form in which logs are compared: `prefix_hash` is a hash of
+// everything up to there.
+struct LogPrefixHash {
   Term term;
-  uint64_t chain = 0;
-  bool operator==(const Mark&) const = default;
+  uint64_t prefix_hash = 0;
+  bool operator==(const LogPrefixHash&) const = default;
 };
-using Marks = absl::InlinedVector<Mark, 6>;
+using LogPrefixHashes = absl::InlinedVector<LogPrefixHash, 6>;
 
 // A node with everything that the rules ask about it, so that worlds need not search the node
 // itself.
-struct KnownNode {
+struct NodeSummary {
   std::unique_ptr<const Node> node;
   uint64_t fingerprint = 0;
   Term term;
-  bool leads = false;
-  bool transfers = false;  // hands its leadership over
-  bool sticky_follower = false;
+  bool is_leader = false;
+  bool is_transferring = false;  // hands its leadership over
+  bool is_sticky_follower = false;
   bool has_deadline = false;
   size_t pending_steps = 0;
   size_t pending_records = 0;
-  size_t commit = 0;
-  Marks log;                            // in memory
-  Marks disk;                           // what a crash would leave
-  std::vector<QuorumRule> quorum_rule;  // of each configuration in `log`
+  size_t commit_index = 0;
+  LogPrefixHashes log;                   // in memory
+  LogPrefixHashes durable_log;           // what a crash would leave
+  std::vector<QuorumRule> quorum_rules;  // of each configuration in `log`
   Incarnation incarnation;
   // Leads, has a vote, and has no change of the members to make. Only if members change.
-  bool settled = false;
+  bool has_target_members = false;
 };
 
-struct KnownMessage {
+struct MessageSummary {
   raft::Message message;
   uint64_t fingerprint = 0;
   size_t to = 0;
@@ -61,9 +61,9 @@ struct KnownMessage {
 };
 
 // The outcome of an event at a node.
-struct Step {
+struct StepResult {
   uint32_t node = 0;
-  absl::InlinedVector<uint32_t, 4> sent;
+  absl::InlinedVector<uint32_t, 4> sent_messages;
   absl::InlinedVector<uint64_t, 1> confirmed_reads;
   std::unique_ptr<const check::Violation> violation;  // of a node rule; null if there is none
 };
@@ -73,27 +73,27 @@ class Model {
   explicit Model(WorldOptions options) : options_(std::move(options)) {}
 
   const WorldOptions& options() const { return options_; }
-  const KnownNode& node(uint32_t id) const { return nodes_[id]; }
-  const KnownMessage& message(uint32_t id) const { return messages_[id]; }
+  const NodeSummary& node(uint32_t id) const { return nodes_[id]; }
+  const MessageSummary& message(uint32_t id) const { return messages_[id]; }
   size_t distinct_nodes() const { return nodes_.size(); }
   size_t distinct_messages() const { return messages_.size(); }
   size_t distinct_steps() const { return steps_.size(); }
 
   // Store the node or the message, if it is new, and return its number.
-  uint32_t Add(const Node& node);
-  uint32_t Add(const raft::Message& message);
+  uint32_t Intern(const Node& node);
+  uint32_t Intern(const raft::Message& message);
 
   // Returns the outcome of `event` at a node for which it is possible. The reference stays valid.
-  const Step& StepOf(uint32_t node, Event event);
+  const StepResult& StepOf(uint32_t node, Event event);
 
  private:
-  Step Run(const Node& before, Event event);
-  const raft::Message* DeliveredBy(Event event) const;
+  StepResult RunStep(const Node& before, Event event);
+  const raft::Message* MessageDeliveredBy(Event event) const;
 
   const WorldOptions options_;
-  InternTable<KnownNode> nodes_;
-  InternTable<KnownMessage> messages_;
-  InternTable<Step> steps_;
+  InternTable<NodeSummary> nodes_;
+  InternTable<MessageSummary> messages_;
+  InternTable<StepResult> steps_;
 };
 
 }  // namespace tidemark::explore

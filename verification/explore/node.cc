@@ -15,29 +15,29 @@ namespace tidemark::explore {
 namespace {
 
 raft::Options RaftOptions(size_t number, const WorldOptions& options) {
-  raft::Options out;
-  out.max_entries_per_message = options.entries_per_message;
-  out.may_bootstrap = number < options.Founders();
-  out.fast_reads = options.fast_reads;
+  raft::Options raft_options;
+  raft_options.max_entries_per_message = options.entries_per_message;
+  raft_options.may_bootstrap = number < options.FounderCount();
+  raft_options.fast_reads = options.fast_reads;
   // Waiting longer would only need more steps.
-  out.heartbeats_to_catch_up = 1;
-  out.readmit_interval = Duration();
-  out.any_probe_counts = true;  // as with `serve`
-  return out;
+  raft_options.heartbeats_to_catch_up = 1;
+  raft_options.readmit_interval = Duration();
+  raft_options.accept_any_probe_reply = true;  // as with `serve`
+  return raft_options;
 }
 
 uint64_t SeedOf(size_t number, StartCounts start_counts) {
   return number + 1 + 16 * (start_counts.restarts + 16 * start_counts.wipes);
 }
 
-raft::Identity IdentityOf(size_t number, StartCounts start_counts, size_t founders,
+raft::Identity IdentityOf(size_t number, StartCounts start_counts, size_t founder_count,
                           const raft::NewIncarnation& new_incarnation) {
   raft::Identity identity{
       MemberOf(number, start_counts.wipes), {}, raft::BootId(SeedOf(number, start_counts))};
   if (new_incarnation.incarnation) identity.self.incarnation = new_incarnation.incarnation;
-  if (number >= founders) identity.node_ids.push_back(NameOf(number));
-  for (size_t i = 0; number < founders && i < founders; ++i) {
-    identity.node_ids.push_back(NameOf(i));
+  if (number >= founder_count) identity.node_ids.push_back(NodeNameOf(number));
+  for (size_t i = 0; number < founder_count && i < founder_count; ++i) {
+    identity.node_ids.push_back(NodeNameOf(i));
   }
   return identity;
 }
@@ -51,42 +51,44 @@ void MoveAppend(std::vector<T>* from, std::vector<T>* to) {
 
 }  // namespace
 
-NodeId NameOf(size_t node) { return Concat("n", node + 1); }
-size_t NumberOf(const NodeId& name) {
+NodeId NodeNameOf(size_t node) { return Concat("n", node + 1); }
+size_t NodeNumberOf(const NodeId& name) {
   size_t node = 0;
-  while (node < kMaxNodes && NameOf(node) != name) ++node;
+  while (node < kMaxNodes && NodeNameOf(node) != name) ++node;
   TM_ASSERT(node < kMaxNodes);
   return node;
 }
 Member MemberOf(size_t node) { return MemberOf(node, 0); }
 Member MemberOf(size_t node, size_t wipes) {
-  return {NameOf(node), Incarnation(11 * (node + 1) + 100 * wipes)};
+  return {NodeNameOf(node), Incarnation(11 * (node + 1) + 100 * wipes)};
 }
 
 Node::Node(size_t number, const WorldOptions& options, DurableState disk, StartCounts start_counts)
     : number_(number),
       start_counts_(start_counts),
-      disk_kind_(options.disk),
-      members_change_(options.members_change),
+      disk_kind_(options.disk_kind),
+      has_member_changes_(options.has_member_changes),
       options_(RaftOptions(number, options)),
       random_(SeedOf(number, start_counts)),
-      raft_(IdentityOf(number, start_counts, options.Founders(), disk.new_incarnation), options_,
-            raft::Restored{disk.hard_state, {}, {}, disk.log, {}, disk.removed_at}, &random_, now_),
+      raft_(IdentityOf(number, start_counts, options.FounderCount(), disk.new_incarnation),
+            options_,
+            raft::RestoredState{disk.hard_state, {}, {}, disk.log, {}, disk.removal_index},
+            &random_, now_),
       disk_(std::move(disk)) {}
 
 Node::Node(const Node& other)
     : number_(other.number_),
       start_counts_(other.start_counts_),
       disk_kind_(other.disk_kind_),
-      members_change_(other.members_change_),
+      has_member_changes_(other.has_member_changes_),
       options_(other.options_),
       random_(other.random_),
       now_(other.now_),
       raft_(CopyOf(other.raft_, &random_)),
       disk_(other.disk_),
-      pending_(other.pending_),
-      reported_(other.reported_),
-      told_in_(other.told_in_) {}
+      pending_steps_(other.pending_steps_),
+      announced_membership_(other.announced_membership_),
+      announced_term_(other.announced_term_) {}
 
 void Node::Reseed() { random_ = Random(SeedOf(number_, start_counts_)); }
 
@@ -95,111 +97,118 @@ void Node::WaitUntil(Time moment) { now_ = std::max(now_, moment); }
 void Node::Bootstrap(StepOutput* out) {
   Reseed();
   raft_.Bootstrap(now_);
-  Finish(out);
+  ProcessReady(out);
 }
 
 void Node::Deliver(const raft::Message& message, StepOutput* out) {
   Reseed();
-  if (raft_.Admit(now_, message.header, &message.body) == raft::Admission::kAdmitted) {
-    raft_.Receive(now_, message.header, message.body);
+  if (raft_.AdmitMessage(now_, message.header, &message.body) ==
+      raft::MessageAdmission::kAdmitted) {
+    raft_.HandleMessage(now_, message.header, message.body);
   }
-  Finish(out);
+  ProcessReady(out);
 }
 
 void Node::DeliverAfterSilence(const raft::Message& message, StepOutput* out) {
   do {
     now_ = now_ + options_.election_timeout_min;
-  } while (!raft_.leads() && Sticky());
+  } while (!raft_.is_leader() && IsSticky());
   Deliver(message, out);
 }
 
 void Node::DeliverTooLate(const raft::Message& message, StepOutput* out) {
   now_ = now_ + LeaderTimeoutOf(raft_, now_);
   Deliver(message, out);
-  raft_.PassDeadlines(now_);
-  Finish(out);
+  raft_.ProcessTimeouts(now_);
+  ProcessReady(out);
 }
 
 void Node::TimeOut(StepOutput* out) {
   Reseed();
-  WaitUntil(raft_.leads() ? now_ + LeaderTimeoutOf(raft_, now_) : raft_.deadline());
-  raft_.PassDeadlines(now_);
-  Finish(out);
+  WaitUntil(raft_.is_leader() ? now_ + LeaderTimeoutOf(raft_, now_) : raft_.deadline());
+  raft_.ProcessTimeouts(now_);
+  ProcessReady(out);
 }
 
 void Node::Campaign(StepOutput* out) {
-  if (raft_.leads()) TimeOut(out);
-  StepOutput asked;
-  TimeOut(&asked);
+  if (raft_.is_leader()) TimeOut(out);
+  StepOutput pre_votes;
+  TimeOut(&pre_votes);
   // A candidate whose timeouts have grown since its election began only extends its deadline.
-  if (asked.messages.empty() && raft_.role() == raft::Raft::Role::kCandidate) TimeOut(&asked);
-  for (const raft::Message& message : asked.messages) GrantPreVote(message);
-  Finish(out);
+  if (pre_votes.messages.empty() && raft_.role() == raft::Raft::Role::kCandidate) {
+    TimeOut(&pre_votes);
+  }
+  for (const raft::Message& message : pre_votes.messages) GrantPreVote(message);
+  ProcessReady(out);
 }
 
 // Answers this node's request with a granted pre-vote, in the name of the node that was asked.
 void Node::GrantPreVote(const raft::Message& request) {
-  const auto* asked = std::get_if<raft::RequestVote>(&request.body);
-  const bool stands = raft_.role() == raft::Raft::Role::kCandidate;
-  if (!stands || asked == nullptr || asked->election_kind != raft::ElectionKind::kPreVote) return;
+  const auto* vote_request = std::get_if<raft::RequestVote>(&request.body);
+  const bool is_candidate = raft_.role() == raft::Raft::Role::kCandidate;
+  if (!is_candidate || vote_request == nullptr ||
+      vote_request->election_kind != raft::ElectionKind::kPreVote) {
+    return;
+  }
   const raft::Header header{request.header.to, request.header.from, request.header.cluster};
-  const raft::Body vote = raft::Vote{raft_.term(), asked->election_kind, asked->term, true};
-  if (raft_.Admit(now_, header, &vote) != raft::Admission::kAdmitted) return;
-  raft_.Receive(now_, header, vote);
+  const raft::Body vote =
+      raft::Vote{raft_.term(), vote_request->election_kind, vote_request->term, true};
+  if (raft_.AdmitMessage(now_, header, &vote) != raft::MessageAdmission::kAdmitted) return;
+  raft_.HandleMessage(now_, header, vote);
 }
 
-void Node::Heartbeat(StepOutput* out) {
+void Node::SendHeartbeat(StepOutput* out) {
   Reseed();
   WaitUntil(raft_.deadline());
-  raft_.PassDeadlines(now_);
-  Finish(out);
+  raft_.ProcessTimeouts(now_);
+  ProcessReady(out);
 }
 
 void Node::Propose(raft::Payload command, StepOutput* out) {
   Reseed();
   raft_.Propose(std::move(command));
-  Finish(out);
+  ProcessReady(out);
 }
 
-void Node::Read(StepOutput* out) {
+void Node::StartRead(StepOutput* out) {
   Reseed();
   raft_.StartRead(now_);
-  Finish(out);
+  ProcessReady(out);
 }
 
-void Node::ReadFor(const Node& follower, StepOutput* out) {
+void Node::StartReadFor(const Node& follower, StepOutput* out) {
   Reseed();
-  const raft::Header header = follower.raft().HeaderFor(NameOf(number_));
-  if (raft_.Admit(now_, header, nullptr) == raft::Admission::kAdmitted) {
-    raft_.StartReadFor(now_, header.from.id, *follower.raft().follower_state());
+  const raft::Header header = follower.raft().HeaderFor(NodeNameOf(number_));
+  if (raft_.AdmitMessage(now_, header, nullptr) == raft::MessageAdmission::kAdmitted) {
+    raft_.StartReadForPeer(now_, header.from.id, *follower.raft().follower_state());
   }
-  Finish(out);
+  ProcessReady(out);
 }
 
-void Node::Transfer(size_t to, StepOutput* out) {
+void Node::TransferLeadership(size_t to, StepOutput* out) {
   Reseed();
-  raft_.TransferLeadership(now_, NameOf(to));
-  Finish(out);
+  raft_.TransferLeadership(now_, NodeNameOf(to));
+  ProcessReady(out);
 }
 
 void Node::Sync(StepOutput* out) {
-  TM_ASSERT(!pending_.empty());
+  TM_ASSERT(!pending_steps_.empty());
   Reseed();
-  Pending step = std::move(pending_.front());
-  pending_.erase(pending_.begin());
+  PendingStep step = std::move(pending_steps_.front());
+  pending_steps_.erase(pending_steps_.begin());
   for (const Record& record : step.records) disk_.Write(record);
   if (disk_kind_ == DiskKind::kAnswersTooSoon) return;
-  Depart(&step.durable_messages, out);
-  if (step.began != Time::Never()) raft_.SyncTook(now_, now_ - step.began);
-  raft_.Persisted(now_, raft_.persisted_sequence() + 1);
-  Finish(out);
+  SendMessages(&step.durable_messages, out);
+  if (step.started_at != Time::Never()) raft_.RecordSyncLatency(now_, now_ - step.started_at);
+  raft_.OnPersisted(now_, raft_.persisted_batch_number() + 1);
+  ProcessReady(out);
 }
 
-DurableState Node::AfterCrash(size_t surviving) const {
+DurableState Node::DiskAfterCrash(size_t surviving_records) const {
   DurableState disk = disk_;
-  for (const Pending& step : pending_) {
+  for (const PendingStep& step : pending_steps_) {
     for (const Record& record : step.records) {
-      if (surviving-- == 0) {
+      if (surviving_records-- == 0) {
         disk.Crash(disk_kind_);
         return disk;
       }
@@ -212,85 +221,88 @@ DurableState Node::AfterCrash(size_t surviving) const {
 
 size_t Node::pending_records() const {
   size_t count = 0;
-  for (const Pending& step : pending_) count += step.records.size();
+  for (const PendingStep& step : pending_steps_) count += step.records.size();
   return count;
 }
 
 uint64_t Node::Fingerprint() const {
   Digest digest;
-  digest.Add(FingerprintOf(raft_, now_, members_change_));
+  digest.Add(FingerprintOf(raft_, now_, has_member_changes_));
   // A Pong that is under way has a time of this clock.
   digest.Add(static_cast<uint64_t>(now_.us));
   digest.Add(disk_.new_incarnation).Add(disk_.hard_state);
   digest.Add(disk_.log);
   digest.Add(uint64_t{start_counts_.restarts}).Add(uint64_t{start_counts_.wipes});
-  digest.Add(uint64_t{pending_.size()});
-  for (const Pending& step : pending_) {
+  digest.Add(uint64_t{pending_steps_.size()});
+  for (const PendingStep& step : pending_steps_) {
     digest.Add(uint64_t{step.records.size()}).Add(step.durable_messages);
-    digest.Add(static_cast<uint64_t>(step.began.us));
+    digest.Add(static_cast<uint64_t>(step.started_at.us));
     for (const Record& record : step.records) {
       digest.Add(uint64_t{record.index()});
-      std::visit([&digest](const auto& one) { digest.Add(one); }, record);
+      std::visit([&digest](const auto& body) { digest.Add(body); }, record);
     }
   }
   return digest.value();
 }
 
-void Node::Finish(StepOutput* out) {
-  for (bool more = true; more;) {
+void Node::ProcessReady(StepOutput* out) {
+  for (bool has_more_work = true; has_more_work;) {
     raft::Ready ready = std::exchange(
-        *raft_.CollectReady(raft_.persisted_sequence() + pending_.size() + 1), raft::Ready());
-    more = !ready.empty();
-    Hold(std::move(ready), out);
-    if (members_change_ && AnnounceMembership()) more = true;
+        *raft_.CollectReady(raft_.persisted_batch_number() + pending_steps_.size() + 1),
+        raft::Ready());
+    has_more_work = !ready.empty();
+    QueueForDisk(std::move(ready), out);
+    if (has_member_changes_ && AnnounceMembership()) has_more_work = true;
   }
-  disk_.removed_at = raft_.removed_at();
+  disk_.removal_index = raft_.removal_index();
 }
 
-const Membership* Node::wanted() const {
-  const bool reported = raft_.leads() && told_in_ == raft_.term();
-  return reported ? &reported_ : nullptr;
+const Membership* Node::target_membership() const {
+  const bool is_announced = raft_.is_leader() && announced_term_ == raft_.term();
+  return is_announced ? &announced_membership_ : nullptr;
 }
 
 // Does what a server does once it has applied everything that is committed. Returns whether there
 // was anything new to tell.
 bool Node::AnnounceMembership() {
-  if (!raft_.leads() || !raft_.term_has_begun()) return false;
+  if (!raft_.is_leader() || !raft_.has_committed_in_term()) return false;
   Membership membership = MembershipIn(raft_.log(), raft_.commit_index());
-  if (told_in_ == raft_.term() && membership == reported_) return false;
-  reported_ = std::move(membership);
-  told_in_ = raft_.term();
-  raft_.SetMembership(now_, reported_);
+  if (announced_term_ == raft_.term() && membership == announced_membership_) return false;
+  announced_membership_ = std::move(membership);
+  announced_term_ = raft_.term();
+  raft_.SetTargetMembership(now_, announced_membership_);
   return true;
 }
 
-void Node::Hold(raft::Ready ready, StepOutput* out) {
-  Depart(&ready.send_now, out);
+void Node::QueueForDisk(raft::Ready ready, StepOutput* out) {
+  SendMessages(&ready.immediate_messages, out);
   for (const raft::ConfirmedRead& read : ready.confirmed_reads) {
     out->confirmed_reads.push_back(read.read_index);
   }
   if (!ready.records.empty()) {
     const bool another_is_timed =
-        std::any_of(pending_.begin(), pending_.end(),
-                    [](const Pending& step) { return step.began != Time::Never(); });
-    pending_.push_back({std::move(ready.records), {}, another_is_timed ? Time::Never() : now_});
+        std::any_of(pending_steps_.begin(), pending_steps_.end(),
+                    [](const PendingStep& step) { return step.started_at != Time::Never(); });
+    pending_steps_.push_back(
+        {std::move(ready.records), {}, another_is_timed ? Time::Never() : now_});
   }
-  const bool at_once = pending_.empty() || disk_kind_ == DiskKind::kAnswersTooSoon;
-  if (at_once) {
-    Depart(&ready.send_durable, out);
+  const bool sends_at_once = pending_steps_.empty() || disk_kind_ == DiskKind::kAnswersTooSoon;
+  if (sends_at_once) {
+    SendMessages(&ready.durable_messages, out);
   } else {
-    MoveAppend(&ready.send_durable, &pending_.back().durable_messages);
+    MoveAppend(&ready.durable_messages, &pending_steps_.back().durable_messages);
   }
-  if (disk_kind_ == DiskKind::kAnswersTooSoon && !pending_.empty()) {
-    raft_.Persisted(now_, raft_.persisted_sequence() + pending_.size());
+  if (disk_kind_ == DiskKind::kAnswersTooSoon && !pending_steps_.empty()) {
+    raft_.OnPersisted(now_, raft_.persisted_batch_number() + pending_steps_.size());
   }
 }
 
-void Node::Depart(std::vector<raft::Message>* messages, StepOutput* out) {
+void Node::SendMessages(std::vector<raft::Message>* messages, StepOutput* out) {
   if (disk_kind_ == DiskKind::kHonest) {
     for (const raft::Message& message : *messages) {
-      if (!out->durability_violation)
+      if (!out->durability_violation) {
         out->durability_violation = DurabilityViolation(message, disk_);
+      }
     }
   }
   MoveAppend(messages, &out->messages);

@@ -19,9 +19,9 @@
 namespace tidemark::explore {
 
 // Returns, for example, "n1" for 0.
-NodeId NameOf(size_t node);
+NodeId NodeNameOf(size_t node);
 // Returns 0 for "n1".
-size_t NumberOf(const NodeId& name);
+size_t NodeNumberOf(const NodeId& name);
 Member MemberOf(size_t node);
 // Returns the member with the incarnation that it has after losing its disk `wipes` times.
 Member MemberOf(size_t node, size_t wipes);
@@ -55,13 +55,13 @@ class Node {
 
   // --- Events. Each is one step of the node; what it sends is added to `out` ---------------------
 
-  void Start(StepOutput* out) { Finish(out); }
+  void Start(StepOutput* out) { ProcessReady(out); }
   void Bootstrap(StepOutput* out);
   void Deliver(const raft::Message& message, StepOutput* out);
   // The same, after its leader has been silent for so long that the node would vote for another.
   void DeliverAfterSilence(const raft::Message& message, StepOutput* out);
   // Delivers an answer to a message that the leader sent an election timeout ago, just before the
-  // leader checks whether a majority has answered since then. REQUIRES: raft().leads().
+  // leader checks whether a majority has answered since then. REQUIRES: raft().is_leader().
   void DeliverTooLate(const raft::Message& message, StepOutput* out);
   // Lets the next deadline pass. A leader that hears nothing from a majority steps down. REQUIRES:
   // has_deadline().
@@ -69,17 +69,18 @@ class Node {
   // Times out, twice if the node leads, and is granted every pre-vote at once. Pre-votes promise
   // nothing, so no rule depends on who grants them.
   void Campaign(StepOutput* out);
-  // The next five require raft().leads(), and Propose that it does not hand its leadership over.
-  void Heartbeat(StepOutput* out);
+  // The next five require raft().is_leader(), and Propose that it does not hand its leadership
+  // over.
+  void SendHeartbeat(StepOutput* out);
   void Propose(raft::Payload command, StepOutput* out);
-  void Read(StepOutput* out);
-  void ReadFor(const Node& follower, StepOutput* out);
-  void Transfer(size_t to, StepOutput* out);
+  void StartRead(StepOutput* out);
+  void StartReadFor(const Node& follower, StepOutput* out);
+  void TransferLeadership(size_t to, StepOutput* out);
   // The disk finishes the oldest step that it has not stored yet. REQUIRES: pending_steps() > 0.
   void Sync(StepOutput* out);
-  // Returns the disk after a crash. Of the records that wait for the disk, the first `surviving`
-  // were stored.
-  DurableState AfterCrash(size_t surviving) const;
+  // Returns the disk after a crash. Of the records that wait for the disk, the first
+  // `surviving_records` were stored.
+  DurableState DiskAfterCrash(size_t surviving_records) const;
 
   // --- State -------------------------------------------------------------------------------------
 
@@ -88,48 +89,48 @@ class Node {
   StartCounts start_counts() const { return start_counts_; }
   const raft::Raft& raft() const { return raft_; }
   const DurableState& disk() const { return disk_; }
-  size_t pending_steps() const { return pending_.size(); }
+  size_t pending_steps() const { return pending_steps_.size(); }
   size_t pending_records() const;
   bool has_deadline() const { return raft_.deadline() != Time::Never(); }
-  bool Sticky() const { return raft_.Sticky(now_); }
+  bool IsSticky() const { return raft_.HasRecentLeaderContact(now_); }
   // The members that this leader was told to aim at; null if there are none yet.
-  const Membership* wanted() const;
+  const Membership* target_membership() const;
   // Equal for nodes that behave alike from now on.
   uint64_t Fingerprint() const;
 
  private:
   // A step that is not on disk yet, and the messages that may be sent once it is.
-  struct Pending {
+  struct PendingStep {
     std::vector<Record> records;
     std::vector<raft::Message> durable_messages;
     // Like a server, the node times one step at a time. The other steps have Time::Never().
-    Time began;
+    Time started_at;
   };
 
   // Restarts the random numbers. This is done in each step, so what a node draws depends only on
   // its name and on how often it was restarted.
   void Reseed();
   // Does what the owner of a core must do after each call.
-  void Finish(StepOutput* out);
+  void ProcessReady(StepOutput* out);
   void GrantPreVote(const raft::Message& request);
   bool AnnounceMembership();
-  void Hold(raft::Ready ready, StepOutput* out);
-  void Depart(std::vector<raft::Message>* messages, StepOutput* out);
+  void QueueForDisk(raft::Ready ready, StepOutput* out);
+  void SendMessages(std::vector<raft::Message>* messages, StepOutput* out);
 
   size_t number_;
   StartCounts start_counts_;
   DiskKind disk_kind_;
-  bool members_change_;
+  bool has_member_changes_;
   raft::Options options_;
   Random random_;
   Time now_;  // its own clock, which moves only when a step says so
   raft::Raft raft_;
   DurableState disk_;
-  std::vector<Pending> pending_;
+  std::vector<PendingStep> pending_steps_;
   // What the core was told last, and in which term. It has the same, so this makes no two nodes
   // different.
-  Membership reported_;
-  Term told_in_;
+  Membership announced_membership_;
+  Term announced_term_;
 };
 
 }  // namespace tidemark::explore

@@ -17,22 +17,25 @@ bool IsPrefix(const raft::Log& prefix, const raft::Log& log) {
   return true;
 }
 
-bool LeadsOn(const raft::Raft& before, const raft::Raft& after) {
-  return before.leads() && after.leads() && before.term() == after.term();
+bool StaysLeader(const raft::Raft& before, const raft::Raft& after) {
+  return before.is_leader() && after.is_leader() && before.term() == after.term();
 }
 
 // Figure 3 of the paper: "a leader never overwrites or deletes entries in its log".
 bool BreaksAppendOnly(const raft::Raft& before, const raft::Raft& after) {
-  return LeadsOn(before, after) && !IsPrefix(before.log(), after.log());
+  return StaysLeader(before, after) && !IsPrefix(before.log(), after.log());
 }
 
 // Figure 2 of the paper: matchIndex "increases monotonically".
 bool LowersMatchIndex(const raft::Raft& before, const raft::Raft& after) {
-  if (!LeadsOn(before, after)) return false;
+  if (!StaysLeader(before, after)) return false;
   for (size_t i = 0; i < before.peers().size(); ++i) {
-    const raft::Progress& was = before.peers()[i];
-    const raft::Progress& is = after.peers()[i];
-    if (was.peer() == is.peer() && is.match_index() < was.match_index()) return true;
+    const raft::Progress& peer_before = before.peers()[i];
+    const raft::Progress& peer_after = after.peers()[i];
+    if (peer_before.member() == peer_after.member() &&
+        peer_after.match_index() < peer_before.match_index()) {
+      return true;
+    }
   }
   return false;
 }
@@ -45,57 +48,60 @@ bool ChangesVote(const raft::HardState& before, const raft::HardState& after) {
 
 // All of the leader's rounds began before the timeout that has just passed, so it should have
 // stepped down.
-bool LeadsUnheard(const raft::Raft& before, const raft::Raft& after, const Happened& happened) {
-  return happened.action == Action::kDeliverTooLate && LeadsOn(before, after);
+bool LeadsWithoutQuorum(const raft::Raft& before, const raft::Raft& after, const StepCause& cause) {
+  return cause.action == Action::kDeliverTooLate && StaysLeader(before, after);
 }
 
-bool RaisedByStranger(const raft::Raft& before, const raft::Raft& after, const Happened& happened) {
-  if (happened.message == nullptr || after.term() == before.term()) return false;
-  const raft::Header& header = happened.message->header;
+bool AdoptsTermOfNonMember(const raft::Raft& before, const raft::Raft& after,
+                           const StepCause& cause) {
+  if (cause.message == nullptr || after.term() == before.term()) return false;
+  const raft::Header& header = cause.message->header;
   const raft::Configuration* configuration = before.log().configuration();
-  return !header.cluster && configuration != nullptr && !configuration->Names(header.from);
+  return !header.cluster && configuration != nullptr && !configuration->Contains(header.from);
 }
 
 // The membership that the leader's state machine has, against that of the log.
-bool WantsOthers(const Node& node) {
-  if (node.wanted() == nullptr) return false;
+bool HasWrongTargetMembership(const Node& node) {
+  if (node.target_membership() == nullptr) return false;
   const raft::Raft& raft = node.raft();
-  const safety::WantedMembers wanted = WantedIn(raft.log(), raft.commit_index());
-  const auto& members = node.wanted()->members;
-  return !std::equal(members.begin(), members.end(), wanted.members().begin(),
-                     wanted.members().end(), [](const WantedMember& one, const auto& other) {
-                       return one.node == other.first &&
-                              (one.role == MemberRole::kVoter) == other.second.votes &&
-                              one.replaced_by == other.second.replaced_by;
+  const safety::TargetMembership target_membership =
+      TargetMembershipIn(raft.log(), raft.commit_index());
+  const auto& members = node.target_membership()->members;
+  return !std::equal(members.begin(), members.end(), target_membership.members().begin(),
+                     target_membership.members().end(),
+                     [](const TargetMember& member, const auto& other) {
+                       return member.node == other.first &&
+                              (member.role == MemberRole::kVoter) == other.second.is_voter &&
+                              member.replaced_by == other.second.replaced_by;
                      });
 }
 
 // Stands because of what the leader of an earlier term has said.
-bool ObeysFormerLeader(const raft::Raft& before, const raft::Raft& after,
-                       const Happened& happened) {
-  if (happened.message == nullptr) return false;
-  const auto* const timeout = std::get_if<raft::TimeoutNow>(&happened.message->body);
-  return timeout != nullptr && timeout->term < before.term() && after.term() > before.term();
+bool ObeysFormerLeader(const raft::Raft& before, const raft::Raft& after, const StepCause& cause) {
+  if (cause.message == nullptr) return false;
+  const auto* const timeout_now = std::get_if<raft::TimeoutNow>(&cause.message->body);
+  return timeout_now != nullptr && timeout_now->term < before.term() &&
+         after.term() > before.term();
 }
 
 std::optional<check::Violation> CheckMessage(const std::string& name, const raft::Raft& before,
-                                             const raft::Raft& after, const Happened& happened) {
-  if (LeadsUnheard(before, after, happened)) {
+                                             const raft::Raft& after, const StepCause& cause) {
+  if (LeadsWithoutQuorum(before, after, cause)) {
     return check::Violation{
         "CheckQuorum",
         Concat(name, " continues to lead because of a late answer to an old message")};
   }
-  if (ObeysFormerLeader(before, after, happened)) {
+  if (ObeysFormerLeader(before, after, cause)) {
     return check::Violation{"Transfers end with their term",
                             Concat(name, " stands for election because a leader of term ",
-                                   std::get<raft::TimeoutNow>(happened.message->body).term.value(),
+                                   std::get<raft::TimeoutNow>(cause.message->body).term.value(),
                                    " has handed over to it")};
   }
-  if (RaisedByStranger(before, after, happened)) {
+  if (AdoptsTermOfNonMember(before, after, cause)) {
     return check::Violation{
         "Named raise terms",
         Concat(name, " adopts term ", after.term().value(), " from an incarnation of ",
-               happened.message->header.from.id, " that its configuration does not name")};
+               cause.message->header.from.id, " that its configuration does not name")};
   }
   return std::nullopt;
 }
@@ -103,10 +109,10 @@ std::optional<check::Violation> CheckMessage(const std::string& name, const raft
 }  // namespace
 
 std::optional<check::Violation> CheckStep(const Node& before, const Node& after,
-                                          const Happened& happened, const StepOutput& out) {
+                                          const StepCause& cause, const StepOutput& out) {
   // Another incarnation is not bound by what the former one has said.
   if (before.raft().self() != after.raft().self()) return std::nullopt;
-  const std::string name = NameOf(before.number());
+  const std::string name = NodeNameOf(before.number());
   if (BreaksAppendOnly(before.raft(), after.raft())) {
     return check::Violation{
         "Leader Append-Only",
@@ -115,8 +121,8 @@ std::optional<check::Violation> CheckStep(const Node& before, const Node& after,
   if (LowersMatchIndex(before.raft(), after.raft())) {
     return check::Violation{"Match index", Concat(name, " forgot what a peer had acknowledged")};
   }
-  const bool same = before.disk().new_incarnation == after.disk().new_incarnation;
-  if (same && ChangesVote(before.disk().hard_state, after.disk().hard_state)) {
+  const bool is_same_incarnation = before.disk().new_incarnation == after.disk().new_incarnation;
+  if (is_same_incarnation && ChangesVote(before.disk().hard_state, after.disk().hard_state)) {
     return check::Violation{
         "One vote a term",
         Concat("on ", name, "'s disk the vote of term ", before.disk().hard_state.term.value(),
@@ -127,11 +133,11 @@ std::optional<check::Violation> CheckStep(const Node& before, const Node& after,
   if (out.durability_violation) {
     return check::Violation{"Promises are durable", Concat(name, ": ", *out.durability_violation)};
   }
-  if (WantsOthers(after)) {
+  if (HasWrongTargetMembership(after)) {
     return check::Violation{"Wanted members",
                             Concat(name, " aims at other members than operators have asked for")};
   }
-  return CheckMessage(name, before.raft(), after.raft(), happened);
+  return CheckMessage(name, before.raft(), after.raft(), cause);
 }
 
 }  // namespace tidemark::explore

@@ -11,7 +11,7 @@
 namespace tidemark::explore {
 
 // An event and the message that it delivered; null if there was none.
-struct Happened {
+struct StepCause {
   Action action = Action::kDeliver;
   const raft::Message* message = nullptr;
 };
@@ -31,7 +31,7 @@ struct Happened {
 //   Named raise terms      a message without a cluster's id raises the term of a node with a log
 //                          only if the node's configuration names the sender's incarnation
 std::optional<check::Violation> CheckStep(const Node& before, const Node& after,
-                                          const Happened& happened, const StepOutput& out);
+                                          const StepCause& cause, const StepOutput& out);
 
 }  // namespace tidemark::explore
 

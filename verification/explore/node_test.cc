@@ -22,7 +22,7 @@ class LongerTimeouts : public ::testing::Test {
     n1().Bootstrap(&out_);
     do {
       for (const raft::Message& message : std::exchange(out_.messages, {})) {
-        nodes_[NumberOf(message.header.to.id)].Deliver(message, &out_);
+        nodes_[NodeNumberOf(message.header.to.id)].Deliver(message, &out_);
       }
       for (Node& node : nodes_) {
         while (node.pending_steps() > 0) node.Sync(&out_);
@@ -32,8 +32,8 @@ class LongerTimeouts : public ::testing::Test {
     n1().WaitUntil(sent_at + Duration::Millis(400));
     n1().Deliver(PongFor(n1().now()), &out_);
     n1().Deliver(PongFor(sent_at), &out_);
-    n1().Heartbeat(&out_);
-    ASSERT_TRUE(n1().raft().leads());
+    n1().SendHeartbeat(&out_);
+    ASSERT_TRUE(n1().raft().is_leader());
   }
 
   Node& n1() { return nodes_[0]; }
@@ -49,35 +49,35 @@ class LongerTimeouts : public ::testing::Test {
 
 TEST_F(LongerTimeouts, TheLeaderOutlastsTheConfiguredTimeout) {
   n1().WaitUntil(n1().now() + raft::Options().election_timeout_max);
-  n1().Heartbeat(&out_);
-  EXPECT_TRUE(n1().raft().leads());
+  n1().SendHeartbeat(&out_);
+  EXPECT_TRUE(n1().raft().is_leader());
 }
 
 TEST_F(LongerTimeouts, ALeaderThatTimesOutStepsDown) {
   n1().TimeOut(&out_);
-  EXPECT_FALSE(n1().raft().leads());
+  EXPECT_FALSE(n1().raft().is_leader());
 }
 
 TEST_F(LongerTimeouts, APongThatComesTooLateDoesNotKeepTheLeader) {
   n1().DeliverTooLate(PongFor(n1().now()), &out_);
-  EXPECT_FALSE(n1().raft().leads());
+  EXPECT_FALSE(n1().raft().is_leader());
 }
 
 TEST_F(LongerTimeouts, AFollowerVotesAfterASilence) {
-  n1().Heartbeat(&out_);
+  n1().SendHeartbeat(&out_);
   for (const raft::Message& message : std::exchange(out_.messages, {})) {
     if (message.header.to.id == "n2") n2().Deliver(message, &out_);
   }
   const raft::Raft& n3 = nodes_[2].raft();
   n2().DeliverAfterSilence(
       {n3.HeaderFor("n2"),
-       raft::RequestVote{raft::ElectionKind::kPreVote, n3.term().Next(), n3.log().last()}},
+       raft::RequestVote{raft::ElectionKind::kPreVote, n3.term().Next(), n3.log().last_position()}},
       &out_);
   EXPECT_TRUE(std::get<raft::Vote>(out_.messages.back().body).granted);
 }
 
 TEST_F(LongerTimeouts, ACandidateCampaignsAgainAfterALatePong) {
-  while (n1().raft().leads()) n1().TimeOut(&out_);
+  while (n1().raft().is_leader()) n1().TimeOut(&out_);
   n1().Campaign(&out_);
   n1().Sync(&out_);
   const Term first = n1().raft().term();

@@ -31,7 +31,7 @@ enum class Budget : size_t {
   kTransfers,    // a leader hands its leadership over
   kChanges,      // a leader gets one of the requests of operators, perhaps again
 };
-constexpr size_t kBudgets = 13;
+constexpr size_t kBudgetCount = 13;
 constexpr uint8_t kMaxBudget = 15;
 
 // Uses four bits for each budget, so that all of them fit into one word.
@@ -40,21 +40,21 @@ class Budgets {
   uint8_t operator[](Budget budget) const {
     return static_cast<uint8_t>((word_ >> ShiftOf(budget)) & kMaxBudget);
   }
-  void Set(Budget budget, uint8_t left) {
+  void Set(Budget budget, uint8_t remaining) {
     word_ &= ~(uint64_t{kMaxBudget} << ShiftOf(budget));
-    word_ |= uint64_t{left} << ShiftOf(budget);
+    word_ |= uint64_t{remaining} << ShiftOf(budget);
   }
   // REQUIRES: some of it is left.
   void Spend(Budget budget) { word_ -= uint64_t{1} << ShiftOf(budget); }
   uint64_t word() const { return word_; }
-  static Budgets OfWord(uint64_t word) {
+  static Budgets FromWord(uint64_t word) {
     Budgets budgets;
     budgets.word_ = word;
     return budgets;
   }
 
  private:
-  static_assert(kBudgets <= 16);
+  static_assert(kBudgetCount <= 16);
   static size_t ShiftOf(Budget budget) { return 4 * static_cast<size_t>(budget); }
 
   uint64_t word_ = 0;
@@ -71,12 +71,12 @@ enum class DiskKind {
 constexpr size_t kMaxNodes = 5;
 
 struct WorldOptions {
-  size_t nodes = 3;
+  size_t node_count = 3;
   // How many of the nodes found the cluster. The others can only join it. 0: all.
-  size_t founders = 0;
-  std::string start = "bootstrapped";  // one of StartNames()
+  size_t founder_count = 0;
+  std::string start_name = "bootstrapped";  // one of StartNames()
   Budgets budgets;
-  DiskKind disk = DiskKind::kHonest;
+  DiskKind disk_kind = DiskKind::kHonest;
   // The number of entries that one AppendEntries carries. With one there are the most
   // interleavings.
   size_t entries_per_message = 1;
@@ -88,23 +88,23 @@ struct WorldOptions {
   bool must_recover = false;
   // Leaders change the members until they are those that operators want, and take members back that
   // have lost their disks. Otherwise the members stay those of the bootstrap.
-  bool members_change = false;
-  std::vector<protocol::ChangeMember> changes = {};  // what operators may ask for
+  bool has_member_changes = false;
+  std::vector<protocol::ChangeMember> member_changes = {};  // what operators may ask for
   // The names of rules that are not checked, to see what breaking them leads to.
-  std::vector<std::string> unchecked = {};
+  std::vector<std::string> unchecked_rules = {};
   // A read may also arrive at a follower, whose question carries its raft::FollowerState.
   bool fast_reads = false;
 
-  size_t Founders() const { return founders > 0 ? founders : nodes; }
-  bool Checks(std::string_view rule) const {
-    return std::find(unchecked.begin(), unchecked.end(), rule) == unchecked.end();
+  size_t FounderCount() const { return founder_count > 0 ? founder_count : node_count; }
+  bool IsRuleChecked(std::string_view rule) const {
+    return std::find(unchecked_rules.begin(), unchecked_rules.end(), rule) == unchecked_rules.end();
   }
 };
 
 struct SearchLimits {
-  int depth = 1'000'000;  // steps from the start
-  uint64_t states = UINT64_MAX;
-  double seconds = 1e9;
+  int max_depth = 1'000'000;  // steps from the start
+  uint64_t max_states = UINT64_MAX;
+  double max_seconds = 1e9;
   int jobs = 1;
 };
 

@@ -9,51 +9,52 @@
 namespace tidemark::explore {
 namespace {
 
-struct Tally {
-  size_t counted = 0;
-  size_t voters = 0;
+struct VoterCount {
+  size_t matching = 0;
+  size_t total = 0;
 };
 
-Tally Count(const Voters& voters, Counts counts) {
-  Tally tally;
+VoterCount CountVoters(const Voters& voters, VoterPredicate predicate) {
+  VoterCount count;
   for (size_t n = 0; n < voters.size(); ++n) {
     if (!voters[n]) continue;
-    ++tally.voters;
-    if (counts(n, voters[n])) ++tally.counted;
+    ++count.total;
+    if (predicate(n, voters[n])) ++count.matching;
   }
-  return tally;
+  return count;
 }
 
-bool IsMost(const Tally& tally) { return 2 * tally.counted > tally.voters; }
+bool IsMoreThanHalf(const VoterCount& count) { return 2 * count.matching > count.total; }
 
 Voters VotersAmong(const std::vector<raft::ConfiguredMember>& members) {
   Voters voters = {};
   for (const raft::ConfiguredMember& member : members) {
-    if (member.votes()) voters[NumberOf(member.node.id)] = member.node.incarnation;
+    if (member.is_voter()) voters[NodeNumberOf(member.node.id)] = member.node.incarnation;
   }
   return voters;
 }
 
 }  // namespace
 
-QuorumRule QuorumRuleIn(Index index, const raft::Configuration& configuration) {
+QuorumRule MakeQuorumRule(Index index, const raft::Configuration& configuration) {
   QuorumRule quorum_rule{
       index.value(), Digest().Add(configuration).value(), VotersAmong(configuration.members), {}};
-  if (configuration.former) quorum_rule.former = VotersAmong(configuration.former->members);
+  if (configuration.former) quorum_rule.former_voters = VotersAmong(configuration.former->members);
   return quorum_rule;
 }
 
-bool IsMajority(const QuorumRule& quorum_rule, Counts counts) {
-  return IsMost(Count(quorum_rule.voters, counts)) &&
-         (!quorum_rule.former || IsMost(Count(*quorum_rule.former, counts)));
+bool IsMajority(const QuorumRule& quorum_rule, VoterPredicate predicate) {
+  return IsMoreThanHalf(CountVoters(quorum_rule.voters, predicate)) &&
+         (!quorum_rule.former_voters ||
+          IsMoreThanHalf(CountVoters(*quorum_rule.former_voters, predicate)));
 }
 
-std::string TallyText(const QuorumRule& quorum_rule, Counts counts) {
-  const Tally now = Count(quorum_rule.voters, counts);
-  std::string text = Concat(now.counted, " of ", now.voters, " voters");
-  if (!quorum_rule.former) return text;
-  const Tally former = Count(*quorum_rule.former, counts);
-  return Concat(text, " and ", former.counted, " of ", former.voters, " former ones");
+std::string FormatVoterCount(const QuorumRule& quorum_rule, VoterPredicate predicate) {
+  const VoterCount current = CountVoters(quorum_rule.voters, predicate);
+  std::string text = Concat(current.matching, " of ", current.total, " voters");
+  if (!quorum_rule.former_voters) return text;
+  const VoterCount former = CountVoters(*quorum_rule.former_voters, predicate);
+  return Concat(text, " and ", former.matching, " of ", former.total, " former ones");
 }
 
 }  // namespace tidemark::explore

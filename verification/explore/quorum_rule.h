@@ -22,18 +22,18 @@ struct QuorumRule {
   size_t index = 0;  // of the configuration
   uint64_t fingerprint = 0;
   Voters voters = {};
-  std::optional<Voters> former;  // while the voters are being changed
+  std::optional<Voters> former_voters;  // while the voters are being changed
 };
 
-QuorumRule QuorumRuleIn(Index index, const raft::Configuration& configuration);
+QuorumRule MakeQuorumRule(Index index, const raft::Configuration& configuration);
 
-using Counts = absl::FunctionRef<bool(size_t node, Incarnation incarnation)>;
+using VoterPredicate = absl::FunctionRef<bool(size_t node, Incarnation incarnation)>;
 
 // Whether those that count are more than half of the voters, and also of the former ones if there
 // are any.
-bool IsMajority(const QuorumRule& quorum_rule, Counts counts);
+bool IsMajority(const QuorumRule& quorum_rule, VoterPredicate predicate);
 // Returns, for example, "2 of 4 voters and 1 of 3 former ones".
-std::string TallyText(const QuorumRule& quorum_rule, Counts counts);
+std::string FormatVoterCount(const QuorumRule& quorum_rule, VoterPredicate predicate);
 
 }  // namespace tidemark::explore
 

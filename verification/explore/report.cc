@@ -7,16 +7,16 @@
 namespace tidemark::explore {
 namespace {
 
-const char* TextOf(Report::End end) {
-  switch (end) {
-    case Report::End::kComplete:
+const char* TextOf(Report::StopReason stop_reason) {
+  switch (stop_reason) {
+    case Report::StopReason::kComplete:
       return "no violation in any execution of any length";
-    case Report::End::kDepth:
+    case Report::StopReason::kDepth:
       return "no violation in any execution up to this depth";
-    case Report::End::kLimit:
+    case Report::StopReason::kLimit:
       return "no violation up to this depth; a limit ended the search before the next one was "
              "complete";
-    case Report::End::kViolation:
+    case Report::StopReason::kViolation:
       return "VIOLATION";
   }
   return "";
@@ -30,7 +30,7 @@ int64_t PeakMebibytes() {
 
 }  // namespace
 
-std::string Numbered(const std::vector<std::string>& path) {
+std::string FormatNumberedSteps(const std::vector<std::string>& path) {
   std::string text;
   for (size_t i = 0; i < path.size(); ++i) {
     ConcatTo(&text, i < 9 ? "  " : " ", i + 1, ". ", path[i], "\n");
@@ -40,17 +40,18 @@ std::string Numbered(const std::vector<std::string>& path) {
 
 std::string TextOf(const Report& report) {
   const auto milliseconds = static_cast<int64_t>(report.seconds * 1000);
-  const auto rate = static_cast<int64_t>(static_cast<double>(report.states) / report.seconds);
+  const auto states_per_second =
+      static_cast<int64_t>(static_cast<double>(report.states) / report.seconds);
   std::string text = Concat(report.states, " states, ", report.transitions, " transitions, depth ",
                             report.depth, "\n");
   ConcatTo(&text, "consisting of ", report.distinct_nodes, " node states and ",
            report.distinct_messages, " messages, found in ", report.core_steps,
            " steps of the core\n");
-  ConcatTo(&text, milliseconds, " ms, ", rate, " states/s, peak memory ", PeakMebibytes(), " MiB\n",
-           TextOf(report.end), "\n");
+  ConcatTo(&text, milliseconds, " ms, ", states_per_second, " states/s, peak memory ",
+           PeakMebibytes(), " MiB\n", TextOf(report.stop_reason), "\n");
   if (report.violation) {
     ConcatTo(&text, report.violation->check, ": ", report.violation->text, "\n",
-             Numbered(report.path));
+             FormatNumberedSteps(report.violation_path));
   }
   return text;
 }

@@ -40,9 +40,9 @@ struct Search {
   std::vector<std::string_view> rules;
 };
 
-std::vector<Search> Searches();
+std::vector<Search> AllSearches();
 // Returns nullopt if there is no search with this name.
-std::optional<Search> SearchNamed(std::string_view name);
+std::optional<Search> FindSearch(std::string_view name);
 
 }  // namespace tidemark::explore
 

@@ -15,24 +15,24 @@ namespace {
 
 void FindsNothing(const Search& search) {
   SearchLimits limits;
-  limits.depth = search.depth;
+  limits.max_depth = search.depth;
   limits.jobs = 2;
   const Report report = Explore(search.world, limits, nullptr);
-  EXPECT_NE(report.end, Report::End::kViolation) << TextOf(report);
+  EXPECT_NE(report.stop_reason, Report::StopReason::kViolation) << TextOf(report);
   std::printf("%s", TextOf(report).c_str());
 }
 
 void FindsNothing(const char* name) {
-  const auto search = SearchNamed(name);
+  const auto search = FindSearch(name);
   ASSERT_TRUE(search.has_value());
   FindsNothing(*search);
 }
 
 // Searches from before the election with which the named search begins.
 void FindsNothingFrom(const char* start, const char* name) {
-  auto search = SearchNamed(name);
+  auto search = FindSearch(name);
   ASSERT_TRUE(search.has_value());
-  search->world.start = start;
+  search->world.start_name = start;
   ++search->depth;
   FindsNothing(*search);
 }

@@ -30,8 +30,8 @@ namespace tidemark::explore {
 //                     changed nothing yet
 std::vector<std::string> StartNames();
 
-// Returns the world in which an exploration with the universe's options begins.
-World StartOf(WorldStore* world_store);
+// Returns the world in which an exploration with the options of `world_store` begins.
+World MakeStartWorld(WorldStore* world_store);
 
 }  // namespace tidemark::explore
 

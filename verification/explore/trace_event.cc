@@ -12,16 +12,16 @@ namespace tidemark::explore {
 
 namespace {
 
-const char* WhenOf(Action action) {
+const char* TimingClauseOf(Action action) {
   if (action == Action::kDeliverAfterSilence) return ", whose leader has been silent";
   if (action == Action::kDeliverTooLate) return ", just before the leader must step down";
   return "";
 }
 
-std::string NamesOf(uint32_t nodes) {
+std::string NamesOf(uint32_t node_mask) {
   std::string names;
-  for (size_t n = 0; nodes >> n != 0; ++n) {
-    if ((nodes >> n & 1) != 0) ConcatTo(&names, names.empty() ? "" : " and ", NameOf(n));
+  for (size_t n = 0; node_mask >> n != 0; ++n) {
+    if ((node_mask >> n & 1) != 0) ConcatTo(&names, names.empty() ? "" : " and ", NodeNameOf(n));
   }
   return names;
 }
@@ -29,56 +29,57 @@ std::string NamesOf(uint32_t nodes) {
 }  // namespace
 
 std::string WorldStore::TextOf(const TraceEvent& trace_event) const {
-  const std::string name = NameOf(trace_event.node);
-  const char* then = trace_event.synced ? "; its disk finishes" : "";
+  const std::string name = NodeNameOf(trace_event.node);
+  const char* sync_suffix = trace_event.was_synced ? "; its disk finishes" : "";
   switch (trace_event.event.action) {
     case Action::kDeliver:
     case Action::kDeliverAfterSilence:
     case Action::kDeliverTooLate:
-      return Concat(MessageText(trace_event), then);
+      return Concat(MessageText(trace_event), sync_suffix);
     case Action::kSync:
     case Action::kSyncAll:
       return Concat(name, "'s disk finishes a step");
     case Action::kTimeOut:
-      return Concat(name, " times out", then);
+      return Concat(name, " times out", sync_suffix);
     case Action::kHeartbeat:
-      return Concat(name, " sends a heartbeat", then);
+      return Concat(name, " sends a heartbeat", sync_suffix);
     case Action::kPropose:
-      return Concat(name, " gets a write", then);
-    case Action::kChange:
+      return Concat(name, " gets a write", sync_suffix);
+    case Action::kChangeMembers:
       return Concat(name, " is asked to ",
-                    explore::TextOf(model_.options().changes[trace_event.event.argument]), then);
+                    explore::TextOf(model_.options().member_changes[trace_event.event.argument]),
+                    sync_suffix);
     case Action::kRead:
-      return Concat(name, " is asked for a read index", then);
-    case Action::kAsk:
-      return Concat(name, " gets a read, and asks its leader", then);
-    case Action::kAnswer:
-      return Concat(name, " gets that question", then);
+      return Concat(name, " is asked for a read index", sync_suffix);
+    case Action::kAskLeader:
+      return Concat(name, " gets a read, and asks its leader", sync_suffix);
+    case Action::kAnswerFollower:
+      return Concat(name, " gets that question", sync_suffix);
     case Action::kCrash:
       return Concat(name, " crashes and restarts; of the records that its disk was storing, ",
-                    trace_event.event.argument, " survive", then);
+                    trace_event.event.argument, " survive", sync_suffix);
     case Action::kWipe:
-      return Concat(name, " crashes and comes back with an empty disk", then);
+      return Concat(name, " crashes and comes back with an empty disk", sync_suffix);
     case Action::kCampaign:
-      return Concat(name, " stands for election", then);
+      return Concat(name, " stands for election", sync_suffix);
     case Action::kElect:
       return Concat(name, " stands for election and is elected by ",
                     NamesOf(trace_event.event.argument));
     case Action::kBootstrap:
-      return Concat(name, " gets a request that needs a leader", then);
+      return Concat(name, " gets a request that needs a leader", sync_suffix);
     case Action::kTransfer:
-      return Concat(name, " hands its leadership over to ", NameOf(trace_event.event.argument),
-                    then);
+      return Concat(name, " hands its leadership over to ", NodeNameOf(trace_event.event.argument),
+                    sync_suffix);
   }
   return "";
 }
 
 std::string WorldStore::MessageText(const TraceEvent& trace_event) const {
-  const char* verb = trace_event.dropped      ? "lose "
-                     : trace_event.duplicated ? "duplicate "
-                                              : "deliver ";
+  const char* verb = trace_event.was_dropped      ? "lose "
+                     : trace_event.was_duplicated ? "duplicate "
+                                                  : "deliver ";
   return Concat(verb, explore::TextOf(model_.message(trace_event.event.argument).message),
-                WhenOf(trace_event.event.action));
+                TimingClauseOf(trace_event.event.action));
 }
 
 }  // namespace tidemark::explore

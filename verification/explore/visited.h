@@ -11,7 +11,7 @@
 
 namespace tidemark::explore {
 
-class Visited {
+class VisitedSet {
  public:
   // Returns whether `fingerprint` is new. If several threads insert the same one at once, exactly
   // one of them gets true.

@@ -9,80 +9,92 @@
 
 namespace tidemark::explore {
 
-World WorldStore::Begin(const std::vector<Node>& nodes,
-                        const std::vector<raft::Message>& in_flight) {
+World WorldStore::MakeWorld(const std::vector<Node>& nodes,
+                            const std::vector<raft::Message>& in_flight) {
   World world;
   world.budgets = model_.options().budgets;
-  for (size_t n = 0; n < nodes.size(); ++n) world.nodes[n] = model_.Add(nodes[n]);
-  for (const raft::Message& message : in_flight) Send(model_.Add(message), &world);
-  world.past = Add(Past());
-  std::optional<check::Violation> none;
+  for (size_t n = 0; n < nodes.size(); ++n) world.node_state_ids[n] = model_.Intern(nodes[n]);
+  for (const raft::Message& message : in_flight) AddMessage(model_.Intern(message), &world);
+  world.history_id = InternHistory(ExecutionHistory());
+  std::optional<check::Violation> violation;
   for (size_t n = 0; n < nodes.size(); ++n) {
-    Settle(n, model_.node(world.nodes[n]), {}, false, &world, &none);
+    UpdateHistory(n, model_.node(world.node_state_ids[n]), {}, false, &world, &violation);
   }
-  TM_ASSERT(!none);
+  TM_ASSERT(!violation);
   return world;
 }
 
-void WorldStore::TakeStep(size_t node, Event event, Successor* next) {
-  World& world = next->world;
-  const uint32_t before = world.nodes[node];
-  const Step& step = model_.StepOf(before, event);
-  world.nodes[node] = step.node;
-  for (const uint32_t message : step.sent) Send(message, &world);
+void WorldStore::TakeStep(size_t node, Event event, Successor* successor) {
+  World& world = successor->world;
+  const uint32_t previous_state_id = world.node_state_ids[node];
+  const StepResult& step = model_.StepOf(previous_state_id, event);
+  world.node_state_ids[node] = step.node;
+  for (const uint32_t message : step.sent_messages) AddMessage(message, &world);
   if (step.violation != nullptr) {
-    next->violation = *step.violation;
+    successor->violation = *step.violation;
     return;
   }
-  if (event.action == Action::kAsk || event.action == Action::kAnswer) {
-    Past past = pasts_[world.past].past;
-    past.asker = event.action == Action::kAsk ? std::optional(before) : std::nullopt;
-    past.asker_fingerprint = model_.node(before).fingerprint;
-    world.past = Add(std::move(past));
+  if (event.action == Action::kAskLeader || event.action == Action::kAnswerFollower) {
+    ExecutionHistory history = histories_[world.history_id].history;
+    history.asking_follower =
+        event.action == Action::kAskLeader ? std::optional(previous_state_id) : std::nullopt;
+    history.asking_follower_fingerprint = model_.node(previous_state_id).fingerprint;
+    world.history_id = InternHistory(std::move(history));
   }
-  const bool asks = event.action == Action::kRead || event.action == Action::kAsk;
-  if (asks || Matters(model_.node(before), model_.node(step.node), step)) {
-    Settle(node, model_.node(before), step, asks, &world, &next->violation);
+  const bool begins_read = event.action == Action::kRead || event.action == Action::kAskLeader;
+  if (begins_read || MayAffectRules(model_.node(previous_state_id), model_.node(step.node), step)) {
+    UpdateHistory(node, model_.node(previous_state_id), step, begins_read, &world,
+                  &successor->violation);
   }
 }
 
-void WorldStore::TakeStepAndSync(size_t node, Event event, Successor* next) {
-  TakeStep(node, event, next);
-  if (next->violation || model_.node(next->world.nodes[node]).pending_steps == 0) return;
-  TakeStep(node, {Action::kSyncAll}, next);
+void WorldStore::TakeStepAndSync(size_t node, Event event, Successor* successor) {
+  TakeStep(node, event, successor);
+  if (successor->violation ||
+      model_.node(successor->world.node_state_ids[node]).pending_steps == 0) {
+    return;
+  }
+  TakeStep(node, {Action::kSyncAll}, successor);
 }
 
-void WorldStore::Settle(size_t stepped, const KnownNode& before, const Step& step, bool asks,
-                        World* world, std::optional<check::Violation>* violation) {
-  std::array<const KnownNode*, kMaxNodes> nodes = {};
-  for (size_t n = 0; n < model_.options().nodes; ++n) nodes[n] = &model_.node(world->nodes[n]);
-  Past past = pasts_[world->past].past;
-  if (asks) past.asked_at = past.committed.size();
-  *violation = explore::Settle(model_.options(), {nodes.data(), model_.options().nodes}, stepped,
-                               before, step, &past);
-  world->past = Add(std::move(past));
+void WorldStore::UpdateHistory(size_t stepped_node, const NodeSummary& before,
+                               const StepResult& step, bool begins_read, World* world,
+                               std::optional<check::Violation>* violation) {
+  std::array<const NodeSummary*, kMaxNodes> nodes = {};
+  for (size_t n = 0; n < model_.options().node_count; ++n) {
+    nodes[n] = &model_.node(world->node_state_ids[n]);
+  }
+  ExecutionHistory history = histories_[world->history_id].history;
+  if (begins_read) history.committed_at_last_read = history.committed_entries.size();
+  *violation =
+      explore::RecordAndCheckStep(model_.options(), {nodes.data(), model_.options().node_count},
+                                  stepped_node, before, step, &history);
+  world->history_id = InternHistory(std::move(history));
 }
 
-uint32_t WorldStore::Add(Past past) {
-  const uint64_t fingerprint = past.Fingerprint();
-  return pasts_.Intern(fingerprint, [&] { return KnownPast{std::move(past), fingerprint}; });
+uint32_t WorldStore::InternHistory(ExecutionHistory history) {
+  const uint64_t fingerprint = history.Fingerprint();
+  return histories_.Intern(fingerprint, [&] {
+    return InternedHistory{std::move(history), fingerprint};
+  });
 }
 
-void WorldStore::Send(uint32_t message, World* world) const {
-  const auto before = [this](uint32_t a, uint32_t b) {
+void WorldStore::AddMessage(uint32_t message, World* world) const {
+  const auto by_fingerprint = [this](uint32_t a, uint32_t b) {
     return model_.message(a).fingerprint < model_.message(b).fingerprint;
   };
-  auto& messages = world->messages;
-  messages.insert(std::upper_bound(messages.begin(), messages.end(), message, before), message);
+  auto& messages = world->message_ids;
+  messages.insert(std::upper_bound(messages.begin(), messages.end(), message, by_fingerprint),
+                  message);
 }
 
 uint64_t WorldStore::Fingerprint(const World& world) const {
   Digest digest;
-  for (size_t n = 0; n < model_.options().nodes; ++n) {
-    digest.Add(model_.node(world.nodes[n]).fingerprint);
+  for (size_t n = 0; n < model_.options().node_count; ++n) {
+    digest.Add(model_.node(world.node_state_ids[n]).fingerprint);
   }
-  digest.Add(world.budgets.word()).Add(pasts_[world.past].fingerprint);
-  for (const uint32_t message : world.messages) digest.Add(model_.message(message).fingerprint);
+  digest.Add(world.budgets.word()).Add(histories_[world.history_id].fingerprint);
+  for (const uint32_t message : world.message_ids) digest.Add(model_.message(message).fingerprint);
   return digest.value();
 }
 

@@ -22,19 +22,19 @@ namespace tidemark::explore {
 
 // Consists of numbers, which refer to what the WorldStore below stores.
 struct World {
-  std::array<uint32_t, kMaxNodes> nodes = {};
-  uint32_t past = 0;
+  std::array<uint32_t, kMaxNodes> node_state_ids = {};
+  uint32_t history_id = 0;
   Budgets budgets;
-  absl::InlinedVector<uint32_t, 16> messages;  // under way, in the order of their fingerprints
+  absl::InlinedVector<uint32_t, 16> message_ids;  // under way, in the order of their fingerprints
 };
 
 // One event in a world, for describing it.
 struct TraceEvent {
   size_t node = 0;
   Event event;
-  bool dropped = false;     // the message of `event` was lost instead
-  bool duplicated = false;  // the message stays under way as well
-  bool synced = false;      // the node's disk finished within the step
+  bool was_dropped = false;     // the message of `event` was lost instead
+  bool was_duplicated = false;  // the message stays under way as well
+  bool was_synced = false;      // the node's disk finished within the step
 };
 
 struct Successor {
@@ -44,7 +44,7 @@ struct Successor {
 };
 
 // Returns whether to go on with the next successor.
-using Visit = absl::FunctionRef<bool(const Successor&)>;
+using SuccessorVisitor = absl::FunctionRef<bool(const Successor&)>;
 
 // Stores worlds and everything that they consist of. Threads may use it at the same time.
 class WorldStore {
@@ -54,13 +54,13 @@ class WorldStore {
   Model& model() { return model_; }
   const Model& model() const { return model_; }
 
-  // Returns a world with these nodes and messages. Its past contains only what the nodes themselves
-  // show.
-  World Begin(const std::vector<Node>& nodes, const std::vector<raft::Message>& in_flight);
+  // Returns a world with these nodes and messages. Its history contains only what the nodes
+  // themselves show.
+  World MakeWorld(const std::vector<Node>& nodes, const std::vector<raft::Message>& in_flight);
   // Visits everything that can happen in `world`, in an order that depends only on the world. Each
-  // successor is built in `next`, so if the core aborts the program, next->happening says what was
-  // being tried.
-  void ForEachSuccessor(const World& world, Successor* next, Visit visit);
+  // successor is built in `next`, so if the core aborts the program, next->trace_event says what
+  // was being tried.
+  void ForEachSuccessor(const World& world, Successor* next, SuccessorVisitor visit);
   // Checks that `world` can recover: from now on all messages arrive, disks finish, and as long as
   // no node leads, one after the other times out. Returns nullopt if some node then leads and has
   // committed its whole log; otherwise says what prevents it. If members change, they must also
@@ -71,32 +71,32 @@ class WorldStore {
   std::string TextOf(const TraceEvent& trace_event) const;
 
  private:
-  friend class Branching;
+  friend class SuccessorGenerator;
 
-  void TakeStep(size_t node, Event event, Successor* next);
-  void TakeStepAndSync(size_t node, Event event, Successor* next);
-  bool Elect(size_t candidate, uint32_t voters, Successor* next);
-  bool Vote(size_t candidate, size_t voter, uint32_t request, Successor* next);
+  void TakeStep(size_t node, Event event, Successor* successor);
+  void TakeStepAndSync(size_t node, Event event, Successor* successor);
+  bool Elect(size_t candidate, uint32_t voters, Successor* successor);
+  bool ExchangeVote(size_t candidate, size_t voter, uint32_t request, Successor* successor);
   template <typename Matches>
   std::vector<uint32_t> TakeMessages(World* world, Matches matches);
-  bool CanDoWithout(size_t absent, const World& world) const;
-  std::optional<check::Violation> CheckRecoveryWithout(size_t absent, const World& world);
-  bool DeliverAll(size_t absent, Successor* next);
-  bool HasRecovered(size_t absent, const World& world) const;
-  std::optional<size_t> LatestLeader(size_t absent, const World& world) const;
-  void TakeTurn(size_t node, Successor* next);
-  void Settle(size_t stepped, const KnownNode& before, const Step& step, bool asks, World* world,
-              std::optional<check::Violation>* violation);
-  void Send(uint32_t message, World* world) const;
+  bool HasQuorumWithout(size_t absent_node, const World& world) const;
+  std::optional<check::Violation> CheckRecoveryWithout(size_t absent_node, const World& world);
+  bool DeliverAll(size_t absent_node, Successor* successor);
+  bool HasRecovered(size_t absent_node, const World& world) const;
+  std::optional<size_t> LatestLeader(size_t absent_node, const World& world) const;
+  void FireTimeout(size_t node, Successor* successor);
+  void UpdateHistory(size_t stepped_node, const NodeSummary& before, const StepResult& step,
+                     bool begins_read, World* world, std::optional<check::Violation>* violation);
+  void AddMessage(uint32_t message, World* world) const;
   std::string MessageText(const TraceEvent& trace_event) const;
-  uint32_t Add(Past past);
+  uint32_t InternHistory(ExecutionHistory history);
 
   Model model_;
-  struct KnownPast {
-    Past past;
+  struct InternedHistory {
+    ExecutionHistory history;
     uint64_t fingerprint = 0;
   };
-  InternTable<KnownPast> pasts_;
+  InternTable<InternedHistory> histories_;
 };
 
 }  // namespace tidemark::explore

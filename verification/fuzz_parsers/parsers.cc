@@ -29,7 +29,7 @@ namespace {
 // Adds a length and a checksum. Otherwise almost every input would fail at these.
 std::string FrameOf(std::string_view input) {
   const std::string length(4, '\0'), checksum(8, '\0');
-  return wire::Sealed(Concat(length, input.substr(0, 2), checksum, input.substr(2)));
+  return wire::WithValidChecksum(Concat(length, input.substr(0, 2), checksum, input.substr(2)));
 }
 
 bool AcceptsFrame(std::string_view input) {
@@ -39,60 +39,62 @@ bool AcceptsFrame(std::string_view input) {
   const std::string frame = FrameOf(input);
   const absl::StatusOr<server::PeerMessage> message = wire::DecodeFrame(frame);
   if (!message.ok()) return false;
-  std::string again;
-  wire::AppendFrame(*message, /*version=*/static_cast<uint8_t>(input[1]), &again);
-  TM_ASSERT(again == frame);  // each message has one form
+  std::string reencoded;
+  wire::AppendFrame(*message, /*version=*/static_cast<uint8_t>(input[1]), &reencoded);
+  TM_ASSERT(reencoded == frame);  // each message has one form
   return true;
 }
 
 std::vector<std::string> ValidFrames() {
   Random random(1);
-  std::set<std::pair<char, size_t>> seen;
+  std::set<std::pair<char, size_t>> seen_shapes;
   std::vector<std::string> inputs;
   for (int i = 0; i < 5'000; ++i) {
     std::string frame;
     wire::AppendFrame(wire::RandomPeerMessage(&random), wire::kNewestPeerVersion, &frame);
-    if (frame.size() > 600 || !seen.emplace(frame[4], frame.size() / 32).second) continue;
-    inputs.push_back(frame.substr(4, 2) + frame.substr(wire::kFrameHeadBytes));
+    if (frame.size() > 600 || !seen_shapes.emplace(frame[4], frame.size() / 32).second) continue;
+    inputs.push_back(frame.substr(4, 2) + frame.substr(wire::kFrameHeaderBytes));
   }
   return inputs;
 }
 
 // --- Lines of clients ---
 
-constexpr wire::GatewayOptions kOptions{.of_one_client = true};
+constexpr wire::GatewayOptions kGatewayOptions{.is_client_connection = true};
 
-std::string Recorded(const server::Input& input) {
+std::string EncodeRecorded(const server::Input& input) {
   std::string part;
   recorder::AppendInputs(Time{}, absl::MakeSpan(&input, 1), &part);
   return part.substr(1);
 }
 
 // A recorded request is the same when it is read, and so is the line that `harness merge` prints.
-void CheckRecorded(protocol::ClientRequest request) {
+void CheckRecordingRoundTrip(protocol::ClientRequest request) {
   if (request.from.client.empty()) request.from.client = "c1";
-  const std::string recorded = Recorded(request);
-  const absl::StatusOr<recorder::StepInputs> read = recorder::ReadInputs(recorded);
-  TM_ASSERT(read.ok() && Recorded(read->inputs.front()) == recorded);
-  const std::string line = protocol::RequestLine("n1", request);
-  const wire::ClientLine again = wire::DecodeClientLine(line, /*truncated=*/false, kOptions);
-  const auto* const same = std::get_if<protocol::ClientRequest>(&again.message);
-  TM_ASSERT(same != nullptr && Recorded(*same) == recorded);
+  const std::string recorded = EncodeRecorded(request);
+  const absl::StatusOr<recorder::StepInputs> decoded_step = recorder::ReadInputs(recorded);
+  TM_ASSERT(decoded_step.ok() && EncodeRecorded(decoded_step->inputs.front()) == recorded);
+  const std::string line = protocol::FormatRequestLine("n1", request);
+  const wire::ClientLine decoded_line =
+      wire::DecodeClientLine(line, /*is_truncated=*/false, kGatewayOptions);
+  const auto* const decoded_request = std::get_if<protocol::ClientRequest>(&decoded_line.message);
+  TM_ASSERT(decoded_request != nullptr && EncodeRecorded(*decoded_request) == recorded);
 }
 
 bool AcceptsLine(std::string_view input) {
-  const bool truncated = input.starts_with('~');  // the beginning of a line that is too long
-  if (truncated) input.remove_prefix(1);
-  const wire::ClientLine line = wire::DecodeClientLine(input, truncated, kOptions);
+  const bool is_truncated = input.starts_with('~');  // the beginning of a line that is too long
+  if (is_truncated) input.remove_prefix(1);
+  const wire::ClientLine line = wire::DecodeClientLine(input, is_truncated, kGatewayOptions);
   const auto* const request = std::get_if<protocol::ClientRequest>(&line.message);
-  if (request != nullptr) CheckRecorded(*request);
-  const auto* refused = std::get_if<wire::Refused>(&line.message);
-  if (refused == nullptr) return true;
+  if (request != nullptr) CheckRecordingRoundTrip(*request);
+  const auto* refusal = std::get_if<wire::LineRefusal>(&line.message);
+  if (refusal == nullptr) return true;
   std::string reply;
-  if (refused->from) {
-    protocol::AppendReply("n1", 0, {*refused->from, refused->error}, /*stock=*/false, &reply);
+  if (refusal->from) {
+    protocol::AppendReply("n1", 0, {*refusal->from, refusal->error},
+                          /*maelstrom_fields_only=*/false, &reply);
   } else {
-    protocol::AppendRefusal(0, refused->error, &reply);
+    protocol::AppendConnectionError(0, refusal->error, &reply);
   }
   TM_ASSERT(reply.find('\n') == std::string::npos && json::ParseJson(reply).ok());
   return false;
@@ -155,25 +157,26 @@ std::vector<std::string> ValidLines() {
 bool AcceptsRecorded(std::string_view input) {
   const absl::StatusOr<recorder::StepInputs> step = recorder::ReadInputs(input);
   if (!step.ok()) return false;
-  for (const server::Input& one : step->inputs) {
-    TM_ASSERT(!recording::InputText("n1", one).empty());
+  for (const server::Input& recorded_input : step->inputs) {
+    TM_ASSERT(!recording::DescribeInput("n1", recorded_input).empty());
   }
   return true;
 }
 
 std::vector<std::string> ValidRecorded() {
   std::vector<std::string> steps = {
-      Recorded(server::DeadlinePassed{}),
-      Recorded(server::Persisted{7}),
-      Recorded(server::SnapshotTaken{}),
+      EncodeRecorded(server::DeadlinePassed{}),
+      EncodeRecorded(server::BatchPersisted{7}),
+      EncodeRecorded(server::SnapshotTaken{}),
   };
   for (const std::string& line : ValidLines()) {
-    wire::ClientLine decoded = wire::DecodeClientLine(line, /*truncated=*/false, kOptions);
+    wire::ClientLine decoded =
+        wire::DecodeClientLine(line, /*is_truncated=*/false, kGatewayOptions);
     auto* const request = std::get_if<protocol::ClientRequest>(&decoded.message);
-    if (request != nullptr) steps.push_back(Recorded(std::move(*request)));
+    if (request != nullptr) steps.push_back(EncodeRecorded(std::move(*request)));
   }
   Random random(1);
-  for (int i = 0; i < 100; ++i) steps.push_back(Recorded(wire::RandomPeerMessage(&random)));
+  for (int i = 0; i < 100; ++i) steps.push_back(EncodeRecorded(wire::RandomPeerMessage(&random)));
   return steps;
 }
 
@@ -191,20 +194,20 @@ net::Hello HelloOf(const NodeId& node) {
 bool AcceptsHello(std::string_view input) {
   const absl::StatusOr<std::optional<net::ParsedHello>> parsed = net::ParseHello(input);
   if (!parsed.ok() || !*parsed) return false;
-  const net::Hello& theirs = (**parsed).hello;
+  const net::Hello& peer_hello = (**parsed).hello;
   TM_ASSERT((**parsed).bytes <= input.size());
   // As a node answers it.
-  net::Hello own = HelloOf("n1");
-  own.refusal = net::ReasonToRefuse(own, theirs);
-  if (own.refusal.empty()) {
-    const uint32_t version = net::CommonVersion(own.versions, theirs.versions);
-    TM_ASSERT(version >= own.versions.oldest && version <= own.versions.newest);
+  net::Hello own_hello = HelloOf("n1");
+  own_hello.refusal = net::ReasonToRefuse(own_hello, peer_hello);
+  if (own_hello.refusal.empty()) {
+    const uint32_t version = net::CommonVersion(own_hello.versions, peer_hello.versions);
+    TM_ASSERT(version >= own_hello.versions.oldest && version <= own_hello.versions.newest);
   }
-  std::string answer;
-  net::AppendHello(own, &answer);
-  const auto parsed_answer = net::ParseHello(answer);
-  TM_ASSERT(parsed_answer.ok() && *parsed_answer && (**parsed_answer).bytes == answer.size());
-  return own.refusal.empty();
+  std::string reply;
+  net::AppendHello(own_hello, &reply);
+  const auto parsed_reply = net::ParseHello(reply);
+  TM_ASSERT(parsed_reply.ok() && *parsed_reply && (**parsed_reply).bytes == reply.size());
+  return own_hello.refusal.empty();
 }
 
 std::vector<std::string> ValidHellos() {
@@ -212,7 +215,7 @@ std::vector<std::string> ValidHellos() {
   net::Hello hello = HelloOf("n2");
   net::AppendHello(hello, &hellos[0]);
   hello.to = "n1";
-  hello.purpose = net::Purpose::kSnapshots;
+  hello.purpose = net::ConnectionPurpose::kSnapshots;
   net::AppendHello(hello, &hellos[1]);
   hello.versions = {1, 9};
   hello.cluster = {};
@@ -223,10 +226,10 @@ std::vector<std::string> ValidHellos() {
 // --- Files with tokens ---
 
 bool AcceptsTokens(std::string_view input) {
-  const net::Tokens::Contents tokens = net::Tokens::Parse(input, "tokens");
+  const net::Tokens::ParsedFile tokens = net::Tokens::Parse(input, "tokens");
   for (const auto& [id, token] : tokens.table) {
-    TM_ASSERT(!id.empty() && id.find('.') == std::string::npos && token.hash.size() == 64);
-    TM_ASSERT(!tokens.Suspends(id));
+    TM_ASSERT(!id.empty() && id.find('.') == std::string::npos && token.secret_hash.size() == 64);
+    TM_ASSERT(!tokens.IsSuspended(id));
   }
   return tokens.problem.ok() && !tokens.table.empty();
 }

@@ -24,8 +24,9 @@ void Change(const std::vector<std::string>& inputs, Random* random, std::string*
   const std::string& other = inputs[Below(inputs.size(), random)];
   switch (random->Next() % 5) {
     case 0:
-      if (at < bytes->size())
+      if (at < bytes->size()) {
         (*bytes)[at] = static_cast<char>((*bytes)[at] ^ (1 << Below(8, random)));
+      }
       break;
     case 1:
       if (at < bytes->size()) (*bytes)[at] = kOdd[Below(kOdd.size(), random)];
@@ -92,10 +93,10 @@ TEST(HelloParserTest, ALongNameIsRefusedWithAShortText) {
   }
 }
 
-// Only a node opens a writer. No line of a client has the meaning of such a request.
+// Only a node registers a writer. No line of a client has the meaning of such a request.
 TEST(RecordedParserTest, ClientsOpenNoWritersOfNodes) {
-  const server::Input input =
-      protocol::ClientRequest{{"c1", 1, false}, protocol::WriteRequest{protocol::OpenWriter{}}, {}};
+  const server::Input input = protocol::ClientRequest{
+      {"c1", 1, false}, protocol::WriteRequest{protocol::RegisterWriter{}}, {}};
   std::string part;
   recorder::AppendInputs(Time{}, absl::MakeSpan(&input, 1), &part);
   EXPECT_FALSE(recorder::ReadInputs(part.substr(1)).ok());

@@ -20,8 +20,9 @@ namespace {
 uint64_t running_seed = 0;
 uint64_t running_step = 0;
 
-constexpr unsigned kMaxSteps = 60;        // seconds for a thousand steps
-constexpr uint64_t kLongRun = 1'000'000;  // after this many steps everything must have been reached
+constexpr unsigned kWatchdogSeconds = 60;  // for a thousand steps
+// After this many steps everything must have been reached.
+constexpr uint64_t kLongRunSteps = 1'000'000;
 
 // A sanitizer keeps freed memory for a while, and notes of its own.
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
@@ -30,7 +31,7 @@ constexpr uint64_t kMaxMebibytes = 1'024;
 constexpr uint64_t kMaxMebibytes = 256;
 #endif
 
-void Died(int signal) {
+void OnFatalSignal(int signal) {
   char text[256];
   const int size = std::snprintf(
       text, sizeof text,
@@ -47,67 +48,68 @@ void Died(int signal) {
 uint64_t PeakKilobytes() {
   std::ifstream status("/proc/self/status");
   std::string word;
-  uint64_t kilobytes = 0;
+  uint64_t peak_kilobytes = 0;
   while (status >> word) {
-    if (word == "VmHWM:") status >> kilobytes;
+    if (word == "VmHWM:") status >> peak_kilobytes;
   }
-  return kilobytes;
+  return peak_kilobytes;
 }
 
 // Prints the counts. Returns false if a long run has not reached everything that it must.
-bool Print(const Counts& counts, bool complete) {
-  bool reached = true;
-  const auto print = [&](const char* name, uint64_t count, bool wanted) {
-    const bool missing = complete && wanted && count == 0;
+bool PrintCounts(const CoverageCounts& counts, bool is_long_run) {
+  bool has_full_coverage = true;
+  const auto print = [&](const char* name, uint64_t count, bool is_required) {
+    const bool is_missing = is_long_run && is_required && count == 0;
     std::printf("%-24s %llu%s\n", name, static_cast<unsigned long long>(count),
-                missing ? "   MISSING" : "");
-    reached = reached && !missing;
+                is_missing ? "   MISSING" : "");
+    has_full_coverage = has_full_coverage && !is_missing;
   };
   print("steps", counts.steps, true);
-  print("clusters", counts.clusters, true);
-  print("bootstrapped by the node", counts.bootstrapped, true);
-  print("led", counts.led, true);
-  print("deposed", counts.deposed, true);
+  print("clusters", counts.clusters_started, true);
+  print("bootstrapped by the node", counts.times_bootstrapped, true);
+  print("led", counts.times_elected, true);
+  print("deposed", counts.times_deposed, true);
   print("committed while leading", counts.committed_as_leader, true);
-  print("snapshots taken", counts.taken, true);
-  print("snapshots installed", counts.installed, true);
-  print("snapshots sent", counts.sent, true);
-  print("starts as unlisted", counts.learned, true);
-  print("doubted its state", counts.doubted, true);
-  print("quarantined", counts.quarantined, true);
-  print("disk rolled back", counts.rolled_back, false);
+  print("snapshots taken", counts.snapshots_taken, true);
+  print("snapshots installed", counts.snapshots_installed, true);
+  print("snapshots sent", counts.snapshots_sent, true);
+  print("starts as unlisted", counts.unlisted_starts, true);
+  print("doubted its state", counts.times_state_distrusted, true);
+  print("quarantined", counts.times_quarantined, true);
+  print("disk rolled back", counts.times_rolled_back, false);
   print("restarts", counts.restarts, true);
-  print("false messages", counts.lies, true);
-  print("malformed, not sent", counts.refused, false);
-  print("answered without error", counts.answered_ok, true);
-  print("answered with an error", counts.answered_error, true);
-  print("messages of the node", counts.messages, true);
-  print("longest output", counts.longest_output, true);
-  return reached;
+  print("false messages", counts.false_messages, true);
+  print("malformed, not sent", counts.malformed_messages, false);
+  print("answered without error", counts.ok_replies, true);
+  print("answered with an error", counts.error_replies, true);
+  print("messages of the node", counts.messages_sent, true);
+  print("longest output", counts.max_step_output, true);
+  return has_full_coverage;
 }
 
 int Run(uint64_t seed, uint64_t steps) {
   running_seed = seed;
-  signal(SIGABRT, Died);
-  signal(SIGSEGV, Died);
-  signal(SIGALRM, Died);
+  signal(SIGABRT, OnFatalSignal);
+  signal(SIGSEGV, OnFatalSignal);
+  signal(SIGALRM, OnFatalSignal);
   Fuzzer fuzzer(seed);
   for (uint64_t i = 0; i < steps; ++i) {
-    if (i % 1'000 == 0) alarm(kMaxSteps);
+    if (i % 1'000 == 0) alarm(kWatchdogSeconds);
     running_step = i + 1;
     fuzzer.Step();
   }
   alarm(0);
-  const bool reached = Print(fuzzer.counts(), steps >= kLongRun);
-  const uint64_t kilobytes = PeakKilobytes();
+  const bool has_full_coverage = PrintCounts(fuzzer.counts(), steps >= kLongRunSteps);
+  const uint64_t peak_kilobytes = PeakKilobytes();
   std::printf("%-24s %llu KiB\nseed %llu\n", "memory, at most",
-              static_cast<unsigned long long>(kilobytes), static_cast<unsigned long long>(seed));
-  const bool modest = kilobytes <= kMaxMebibytes << 10;
-  if (!modest) {
+              static_cast<unsigned long long>(peak_kilobytes),
+              static_cast<unsigned long long>(seed));
+  const bool is_within_memory_limit = peak_kilobytes <= kMaxMebibytes << 10;
+  if (!is_within_memory_limit) {
     std::printf("The memory exceeds the limit of %llu MiB.\n",
                 static_cast<unsigned long long>(kMaxMebibytes));
   }
-  return reached && modest ? 0 : 1;
+  return has_full_coverage && is_within_memory_limit ? 0 : 1;
 }
 
 }  // namespace
@@ -118,14 +120,15 @@ int main(int argc, char** argv) {
   uint64_t steps = 1'000'000;
   for (int i = 1; i < argc; ++i) {
     absl::string_view argument = argv[i];
-    const bool good =
+    const bool is_valid =
         absl::ConsumePrefix(&argument, "--seed=")
             ? absl::SimpleAtoi(argument, &seed) && seed > 0
             : absl::ConsumePrefix(&argument, "--steps=") && absl::SimpleAtoi(argument, &steps);
-    if (good) continue;
-    const bool asks = absl::string_view(argv[i]) == "--help";
-    std::fprintf(asks ? stdout : stderr, "usage: fuzz_peers [--seed=N] [--steps=N], N from 1 on\n");
-    return asks ? 0 : 2;
+    if (is_valid) continue;
+    const bool wants_help = absl::string_view(argv[i]) == "--help";
+    std::fprintf(wants_help ? stdout : stderr,
+                 "usage: fuzz_peers [--seed=N] [--steps=N], N from 1 on\n");
+    return wants_help ? 0 : 2;
   }
   return tidemark::fuzz_peers::Run(seed, steps);
 }

@@ -17,273 +17,296 @@ namespace {
 // Sets the body's own term, if it has one.
 void SetTerm(Term term, raft::Body* body) {
   std::visit(
-      [term](auto& one) {
-        if constexpr (requires { one.term; }) one.term = term;
+      [term](auto& message) {
+        if constexpr (requires { message.term; }) message.term = term;
       },
       *body);
 }
 
 }  // namespace
 
-void Fuzzer::Post(size_t peer, server::PeerBody body) {
+void Fuzzer::SendToNode(size_t peer, server::PeerBody body) {
   Member to = self_;
-  if (Chance(10)) to.incarnation = {};
+  if (ChancePercent(10)) to.incarnation = {};
   // A node without a log belongs to no cluster.
-  const bool bootstraps =
+  const bool is_bootstrap_request =
       std::holds_alternative<raft::Body>(body) &&
       std::holds_alternative<raft::RequestBootstrap>(std::get<raft::Body>(body));
-  Send(peer, std::move(body), std::move(to), bootstraps ? ClusterId() : cluster_);
+  SendWithHeader(peer, std::move(body), std::move(to),
+                 is_bootstrap_request ? ClusterId() : cluster_id_);
 }
 
 // Messages pass through the gateway like all others. If it refuses one, the message was malformed.
-void Fuzzer::Send(size_t peer, server::PeerBody body, Member to, ClusterId cluster) {
+void Fuzzer::SendWithHeader(size_t peer, server::PeerBody body, Member to, ClusterId cluster) {
   const server::PeerMessage message{{peers_[peer], std::move(to), cluster}, std::move(body)};
   std::string line;
   wire::AppendPeerMessage(message, &line);
-  const int64_t copies = Chance(5) ? 2 : Chance(5) ? 0 : 1;
+  const int64_t copies = ChancePercent(5) ? 2 : ChancePercent(5) ? 0 : 1;
   for (int64_t i = 0; i < copies; ++i) {
-    wire::Incoming incoming =
-        wire::Decode(line, /*truncated=*/false, {.max_line_bytes = 64u << 20});
+    wire::DecodedLine incoming =
+        wire::DecodeLine(line, /*is_truncated=*/false, {.max_line_bytes = 64u << 20});
     auto* decoded = std::get_if<server::PeerMessage>(&incoming.message);
     if (decoded == nullptr) {
-      ++counts_.refused;
+      ++counts_.malformed_messages;
       return;
     }
-    const int64_t late_us = Chance(5) ? Below(2'000'000) : Below(20'000);
-    post_.emplace(now_ + Duration{late_us}, std::move(*decoded));
+    const int64_t delay_us = ChancePercent(5) ? RandomBelow(2'000'000) : RandomBelow(20'000);
+    in_flight_.emplace(now_ + Duration{delay_us}, std::move(*decoded));
   }
 }
 
 // Returns a term that no cluster reaches by elections.
-Term Fuzzer::FarTerm() {
-  constexpr uint64_t kEnd = uint64_t{1} << 53;
-  constexpr uint64_t kJump = uint64_t{1} << 32;
-  const auto away = static_cast<uint64_t>(Below(3));
-  switch (Below(3)) {
+Term Fuzzer::DrawFarTerm() {
+  constexpr uint64_t kTermLimit = uint64_t{1} << 53;
+  constexpr uint64_t kTermJump = uint64_t{1} << 32;
+  const auto offset = static_cast<uint64_t>(RandomBelow(3));
+  switch (RandomBelow(3)) {
     case 0:
-      return Term(kEnd - 1 - away);
+      return Term(kTermLimit - 1 - offset);
     case 1:
-      return Term(kEnd - kJump - 1 + away);
+      return Term(kTermLimit - kTermJump - 1 + offset);
     default:
-      return node_->raft().term().Plus(kJump + away);
+      return node_->raft().term().Plus(kTermJump + offset);
   }
 }
 
-Term Fuzzer::NearTerm() {
-  const uint64_t term = std::max(term_.value(), node_->raft().term().value());
-  const auto away = static_cast<uint64_t>(Below(4));
-  return Chance(50) ? Term(term + away / 2) : Term(term - std::min(term, away));
+Term Fuzzer::DrawNearTerm() {
+  const uint64_t term = std::max(highest_term_.value(), node_->raft().term().value());
+  const auto offset = static_cast<uint64_t>(RandomBelow(4));
+  return ChancePercent(50) ? Term(term + offset / 2) : Term(term - std::min(term, offset));
 }
 
 // The peers bootstrap a cluster of all three nodes, as if the node had voted.
-void Fuzzer::FoundByPeer() {
-  if (cluster_ == ClusterId()) cluster_ = ClusterId(random_.NextIdentity32());
+void Fuzzer::BootstrapByPeers() {
+  if (cluster_id_ == ClusterId()) cluster_id_ = ClusterId(random_.NextIdentity32());
   std::vector<Member> members = {self_, peers_[0], peers_[1]};
   std::sort(members.begin(), members.end());
-  raft::Configuration configuration{cluster_, {members.begin(), members.end()}};
-  if (Chance(80)) configuration.level = raft::kNewestLevel;
-  raft::ConfigurationEntry entry{std::move(configuration), raft::Stamp(random_.NextIdentity32())};
-  log_->Append(
-      std::make_shared<const raft::Entry>(raft::Entry{{lead_term_, Index(1)}, std::move(entry)}));
-  writer_ = 0;
+  raft::Configuration configuration{cluster_id_, {members.begin(), members.end()}};
+  if (ChancePercent(80)) configuration.level = raft::kNewestLevel;
+  raft::ConfigurationEntry entry{std::move(configuration),
+                                 raft::TermStamp(random_.NextIdentity32())};
+  peers_log_->Append(
+      std::make_shared<const raft::Entry>(raft::Entry{{leader_term_, Index(1)}, std::move(entry)}));
+  writer_id_ = 0;
 }
 
 void Fuzzer::BecomeLeader() {
-  term_ = std::max(term_, node_->raft().term()).Next();
-  lead_term_ = term_;
-  leader_ = AnyPeer();
+  highest_term_ = std::max(highest_term_, node_->raft().term()).Next();
+  leader_term_ = highest_term_;
+  leading_peer_ = RandomPeer();
   round_ = 0;
-  transfer_.reset();
-  requesters_.clear();
-  if (log_->empty()) {
-    FoundByPeer();
+  snapshot_transfer_.reset();
+  forwarded_writes_by_index_.clear();
+  if (peers_log_->empty()) {
+    BootstrapByPeers();
   } else {
-    log_->Append(std::make_shared<const raft::Entry>(
-        raft::Entry{{lead_term_, log_->last().index.Next()},
-                    raft::NoOp{raft::Stamp(random_.NextIdentity32())}}));
+    peers_log_->Append(std::make_shared<const raft::Entry>(
+        raft::Entry{{leader_term_, peers_log_->last().index.Next()},
+                    raft::NoOp{raft::TermStamp(random_.NextIdentity32())}}));
   }
-  next_ = Chance(70) ? log_->last().index : log_->base().index.Next();
-  match_ = {};
+  next_index_ = ChancePercent(70) ? peers_log_->last().index : peers_log_->base().index.Next();
+  match_index_ = {};
 }
 
-raft::Payload Fuzzer::PeersCommand() {
-  if (writer_ == 0 || Chance(1)) {
-    writer_ = log_->last().index.value() + 1;
+raft::Payload Fuzzer::DrawCommand() {
+  if (writer_id_ == 0 || ChancePercent(1)) {
+    writer_id_ = peers_log_->last().index.value() + 1;
     next_seq_ = 1;
-    writer_key_ = random_.Next();
-    const Member& owner = Chance(95) ? peers_[leader_] : self_;
-    return kv::Encode({{},
-                       protocol::OpenWriter{owner.id, owner.incarnation.value(),
-                                            random_.Next() >> 16, writer_key_}});
+    writer_secret_ = random_.Next();
+    const Member& owner = ChancePercent(95) ? peers_[leading_peer_] : self_;
+    return kv::EncodeCommand({{},
+                              protocol::RegisterWriter{owner.id, owner.incarnation.value(),
+                                                       random_.Next() >> 16, writer_secret_}});
   }
-  if (Chance(5)) {
-    return kv::Encode(
+  if (ChancePercent(5)) {
+    return kv::EncodeCommand(
         {{},
-         protocol::Tick{Chance(2) ? protocol::kMaxTtlMs : static_cast<uint64_t>(Below(1'000))}});
+         protocol::Tick{ChancePercent(2) ? protocol::kMaxTtlMs
+                                         : static_cast<uint64_t>(RandomBelow(1'000))}});
   }
-  const uint64_t seq = Chance(95) ? next_seq_++ : std::max<uint64_t>(1, next_seq_ - 1);
-  const uint64_t first = seq - std::min<uint64_t>(seq, static_cast<uint64_t>(Below(10)));
-  return kv::Encode({{writer_, seq, first, writer_key_}, requests_.Update()});
+  const uint64_t seq = ChancePercent(95) ? next_seq_++ : std::max<uint64_t>(1, next_seq_ - 1);
+  const uint64_t first_unanswered =
+      seq - std::min<uint64_t>(seq, static_cast<uint64_t>(RandomBelow(10)));
+  return kv::EncodeCommand(
+      {{writer_id_, seq, first_unanswered, writer_secret_}, request_generator_.DrawUpdate()});
 }
 
 void Fuzzer::Propose() {
-  log_->Append(std::make_shared<const raft::Entry>(
-      raft::Entry{{lead_term_, log_->last().index.Next()}, PeersCommand()}));
+  peers_log_->Append(std::make_shared<const raft::Entry>(
+      raft::Entry{{leader_term_, peers_log_->last().index.Next()}, DrawCommand()}));
 }
 
 void Fuzzer::Commit(Index index) {
-  for (const PeersLog::Done& done : log_->Commit(index)) {
-    auto it = requesters_.find(done.index);
-    if (it == requesters_.end()) continue;
+  for (const PeersLog::CommittedEntry& committed : peers_log_->Commit(index)) {
+    auto it = forwarded_writes_by_index_.find(committed.index);
+    if (it == forwarded_writes_by_index_.end()) continue;
     const auto [peer, peer_request] = it->second;
-    requesters_.erase(it);
-    if (done.applied && Chance(90)) {
-      Post(peer, server::PeerReply{peer_request.boot_id, peer_request.number, *done.applied});
+    forwarded_writes_by_index_.erase(it);
+    if (committed.apply_result && ChancePercent(90)) {
+      SendToNode(peer, server::PeerReply{peer_request.boot_id, peer_request.number,
+                                         *committed.apply_result});
     }
   }
-  if (Chance(2)) log_->Trim(static_cast<size_t>(Below(200)));
-  if (log_->committed().value() - log_->base().index.value() > 2'000) log_->Trim(1'000);
+  if (ChancePercent(2)) peers_log_->Trim(static_cast<size_t>(RandomBelow(200)));
+  if (peers_log_->commit_index().value() - peers_log_->base().index.value() > 2'000) {
+    peers_log_->Trim(1'000);
+  }
 }
 
-void Fuzzer::LeadOn() {
+void Fuzzer::StepPeerLeader() {
   // A leader that was replaced may go on for a while, and be elected again later.
-  const bool overtaken = std::max(term_, node_->raft().term()) > lead_term_;
-  if (lead_term_ == Term() || (overtaken && Chance(20))) BecomeLeader();
-  const bool far = log_->last().index.value() > log_->committed().value() + 500;
-  if (proposes_ && !far && Chance(30)) {
-    for (int64_t i = Below(6); i > 0; --i) Propose();
+  const bool is_overtaken = std::max(highest_term_, node_->raft().term()) > leader_term_;
+  if (leader_term_ == Term() || (is_overtaken && ChancePercent(20))) BecomeLeader();
+  const bool has_long_uncommitted_tail =
+      peers_log_->last().index.value() > peers_log_->commit_index().value() + 500;
+  if (leader_proposes_ && !has_long_uncommitted_tail && ChancePercent(30)) {
+    for (int64_t i = RandomBelow(6); i > 0; --i) Propose();
   }
   // The peers alone are a majority.
-  if (Chance(60)) Commit(log_->last().index);
-  if (Chance(5)) {
-    const uint64_t hash = words_ == Words::kHonest ? log_->Hash() : random_.Next();
-    Post(leader_, server::StateHash{log_->committed(), hash});
-    if (words_ == Words::kAccuse) Post(1 - leader_, server::StateHash{log_->committed(), hash});
+  if (ChancePercent(60)) Commit(peers_log_->last().index);
+  if (ChancePercent(5)) {
+    const uint64_t hash =
+        hash_behavior_ == HashBehavior::kHonest ? peers_log_->Hash() : random_.Next();
+    SendToNode(leading_peer_, server::StateHash{peers_log_->commit_index(), hash});
+    if (hash_behavior_ == HashBehavior::kNodeDiffers) {
+      SendToNode(1 - leading_peer_, server::StateHash{peers_log_->commit_index(), hash});
+    }
   }
-  if (next_ <= log_->base().index || transfer_) return SendChunk();
-  if (Chance(20)) SendNotice();
+  if (next_index_ <= peers_log_->base().index || snapshot_transfer_) return SendSnapshotChunk();
+  if (ChancePercent(20)) SendCommitNotice();
   SendEntries();
-  if (Chance(2)) Post(leader_, raft::Body(raft::TimeoutNow{lead_term_, log_->last()}));
+  if (ChancePercent(2)) {
+    SendToNode(leading_peer_, raft::Body(raft::TimeoutNow{leader_term_, peers_log_->last()}));
+  }
 }
 
 // Entries that the node has not received yet may be committed, and it cannot know that.
-void Fuzzer::SendNotice() {
-  Index committed = log_->committed();
-  if (Chance(5)) {
-    const auto end = static_cast<int64_t>(log_->last().index.value());
-    committed = Index(static_cast<uint64_t>(Below(end + 2)));
+void Fuzzer::SendCommitNotice() {
+  Index commit_index = peers_log_->commit_index();
+  if (ChancePercent(5)) {
+    const auto last_index = static_cast<int64_t>(peers_log_->last().index.value());
+    commit_index = Index(static_cast<uint64_t>(RandomBelow(last_index + 2)));
   }
-  raft::LogPosition at{log_->TermAt(committed), committed};
-  if (at.index && !at.term) at.term = Term(1);
-  if (!at.index) at.term = Term();
-  Post(leader_, raft::Body(raft::CommitNotice{lead_term_, at}));
+  raft::LogPosition position{peers_log_->TermAt(commit_index), commit_index};
+  if (position.index && !position.term) position.term = Term(1);
+  if (!position.index) position.term = Term();
+  SendToNode(leading_peer_, raft::Body(raft::CommitNotice{leader_term_, position}));
 }
 
 void Fuzzer::SendEntries() {
-  Index prev = std::min(next_.Prev(), log_->last().index);
-  if (Chance(3)) {
-    const uint64_t span = log_->last().index.value() - log_->base().index.value() + 1;
-    prev = Index(log_->base().index.value() +
-                 static_cast<uint64_t>(Below(static_cast<int64_t>(span))));
+  Index prev = std::min(next_index_.Prev(), peers_log_->last().index);
+  if (ChancePercent(3)) {
+    const uint64_t span = peers_log_->last().index.value() - peers_log_->base().index.value() + 1;
+    prev = Index(peers_log_->base().index.value() +
+                 static_cast<uint64_t>(RandomBelow(static_cast<int64_t>(span))));
   }
-  prev = std::max(prev, log_->base().index);
+  prev = std::max(prev, peers_log_->base().index);
   raft::AppendEntries append;
-  append.term = lead_term_;
-  append.prev = {log_->TermAt(prev), prev};
-  append.entries = log_->Behind(prev, Chance(20) ? 0 : static_cast<size_t>(Below(20)));
-  append.commit_index = log_->committed();
-  if (Chance(1)) append.commit_index = append.commit_index.Plus(static_cast<uint64_t>(Below(5)));
+  append.term = leader_term_;
+  append.prev = {peers_log_->TermAt(prev), prev};
+  append.entries =
+      peers_log_->EntriesAfter(prev, ChancePercent(20) ? 0 : static_cast<size_t>(RandomBelow(20)));
+  append.commit_index = peers_log_->commit_index();
+  if (ChancePercent(1)) {
+    append.commit_index = append.commit_index.Plus(static_cast<uint64_t>(RandomBelow(5)));
+  }
   append.round = ++round_;
-  if (Chance(2)) append.round = static_cast<uint64_t>(Below(5));
-  append.boot_id = raft::BootId(boot_id_[leader_]);
-  if (!append.entries.empty()) next_ = append.entries.back()->at.index.Next();
-  Post(leader_, raft::Body(std::move(append)));
+  if (ChancePercent(2)) append.round = static_cast<uint64_t>(RandomBelow(5));
+  append.boot_id = raft::BootId(peer_boot_ids_[leading_peer_]);
+  if (!append.entries.empty()) next_index_ = append.entries.back()->position.index.Next();
+  SendToNode(leading_peer_, raft::Body(std::move(append)));
 }
 
-void Fuzzer::SendChunk() {
-  if (!transfer_) {
-    if (log_->committed() == Index()) return;
-    transfer_ = Transfer{log_->Snapshot(), 0};
+void Fuzzer::SendSnapshotChunk() {
+  if (!snapshot_transfer_) {
+    if (peers_log_->commit_index() == Index()) return;
+    snapshot_transfer_ = SnapshotTransfer{peers_log_->MakeSnapshot(), 0};
   }
-  const PeersLog::File& file = transfer_->file;
+  const PeersLog::SnapshotFile& file = snapshot_transfer_->file;
   const uint64_t offset =
-      Chance(3) ? static_cast<uint64_t>(Below(static_cast<int64_t>(file.bytes.size())))
-                : transfer_->offset;
-  const uint64_t size = Chance(10) ? 0 : static_cast<uint64_t>(random_.Between(100, 60'000));
+      ChancePercent(3) ? static_cast<uint64_t>(RandomBelow(static_cast<int64_t>(file.bytes.size())))
+                       : snapshot_transfer_->offset;
+  const uint64_t size = ChancePercent(10) ? 0 : static_cast<uint64_t>(random_.Between(100, 60'000));
   raft::InstallSnapshot install;
-  install.term = lead_term_;
-  install.probe = ++round_;
-  install.boot_id = raft::BootId(boot_id_[leader_]);
+  install.term = leader_term_;
+  install.probe_number = ++round_;
+  install.boot_id = raft::BootId(peer_boot_ids_[leading_peer_]);
   install.chunk = {file.snapshot, std::min<uint64_t>(offset, file.bytes.size()), {}};
   install.chunk.bytes = file.bytes.substr(install.chunk.offset, size);
-  if (Chance(1) && !install.chunk.bytes.empty()) install.chunk.bytes[0] ^= 1;
-  if (offset == transfer_->offset) transfer_->offset = install.chunk.end();
-  Post(leader_, raft::Body(std::move(install)));
+  if (ChancePercent(1) && !install.chunk.bytes.empty()) install.chunk.bytes[0] ^= 1;
+  if (offset == snapshot_transfer_->offset) snapshot_transfer_->offset = install.chunk.end_offset();
+  SendToNode(leading_peer_, raft::Body(std::move(install)));
 }
 
-void Fuzzer::Stand() {
-  raft::RequestVote ask;
-  ask.election_kind = Chance(50)   ? raft::ElectionKind::kPreVote
-                      : Chance(10) ? raft::ElectionKind::kTransfer
-                                   : raft::ElectionKind::kElection;
-  ask.term = NearTerm().Next();
-  ask.last = log_->last();
-  if (Chance(10)) ask.last.term = NearTerm();
-  if (ask.last.term >= ask.term) ask.last.term = ask.term.Prev();
-  if (cluster_ == ClusterId()) {
-    if (self_.id == "n1" || Chance(90)) return;  // the node bootstraps the cluster itself
-    term_ = std::max(term_, ask.term);
-    return Post(0, raft::Body(raft::RequestBootstrap{ask.term, {"n1", "n2", "n3"}}));
+void Fuzzer::SendVoteRequest() {
+  raft::RequestVote request;
+  request.election_kind = ChancePercent(50)   ? raft::ElectionKind::kPreVote
+                          : ChancePercent(10) ? raft::ElectionKind::kTransfer
+                                              : raft::ElectionKind::kElection;
+  request.term = DrawNearTerm().Next();
+  request.last_entry = peers_log_->last();
+  if (ChancePercent(10)) request.last_entry.term = DrawNearTerm();
+  if (request.last_entry.term >= request.term) request.last_entry.term = request.term.Prev();
+  if (cluster_id_ == ClusterId()) {
+    if (self_.id == "n1" || ChancePercent(90)) return;  // the node bootstraps the cluster itself
+    highest_term_ = std::max(highest_term_, request.term);
+    return SendToNode(0, raft::Body(raft::RequestBootstrap{request.term, {"n1", "n2", "n3"}}));
   }
-  term_ = std::max(term_, ask.term);
-  Post(AnyPeer(), raft::Body(ask));
+  highest_term_ = std::max(highest_term_, request.term);
+  SendToNode(RandomPeer(), raft::Body(request));
 }
 
-void Fuzzer::Ask() {
-  const size_t peer = AnyPeer();
-  server::PeerRequest peer_request{boot_id_[peer], next_number_++, server::ReadIndexRequest{}};
-  if (Chance(10)) peer_request.number -= std::min<uint64_t>(peer_request.number - 1, 5);
-  const uint64_t applied = node_->applied().value();
-  switch (Below(4)) {
+void Fuzzer::SendPeerRequest() {
+  const size_t peer = RandomPeer();
+  server::PeerRequest peer_request{peer_boot_ids_[peer], next_request_number_++,
+                                   server::ReadIndexRequest{}};
+  if (ChancePercent(10)) peer_request.number -= std::min<uint64_t>(peer_request.number - 1, 5);
+  const uint64_t applied_index = node_->applied_index().value();
+  switch (RandomBelow(4)) {
     case 0:
     case 1:
-      peer_request.ask = server::ForwardWrite{PeersCommand()};
+      peer_request.body = server::ForwardWrite{DrawCommand()};
       break;
     case 2: {
-      server::ForwardRead read{.need = Index(applied + static_cast<uint64_t>(Below(6)))};
-      if (Chance(30)) read.max_staleness = Duration::Millis(Below(500));
-      if (Chance(20)) {
-        read.scan = requests_.Scan();
-      } else if (Chance(20)) {
-        read.watch = requests_.Watch();
+      server::ForwardRead read{.min_index =
+                                   Index(applied_index + static_cast<uint64_t>(RandomBelow(6)))};
+      if (ChancePercent(30)) read.max_staleness = Duration::Millis(RandomBelow(500));
+      if (ChancePercent(20)) {
+        read.scan = request_generator_.DrawScan();
+      } else if (ChancePercent(20)) {
+        read.watch = request_generator_.DrawWatch();
       } else {
-        read.key = std::to_string(Below(20));
-        read.meta = Chance(30);
+        read.key = std::to_string(RandomBelow(20));
+        read.meta = ChancePercent(30);
       }
-      peer_request.ask = std::move(read);
+      peer_request.body = std::move(read);
       break;
     }
     default:
-      if (Chance(50)) {
-        peer_request.ask = server::CatchUpRequest{Index(applied + static_cast<uint64_t>(Below(6)))};
-      } else if (Chance(10)) {
-        peer_request.ask = server::ForwardTransfer{Chance(50) ? peers_[peer].id : ""};
+      if (ChancePercent(50)) {
+        peer_request.body =
+            server::CatchUpRequest{Index(applied_index + static_cast<uint64_t>(RandomBelow(6)))};
+      } else if (ChancePercent(10)) {
+        peer_request.body = server::ForwardTransfer{ChancePercent(50) ? peers_[peer].id : ""};
       }
   }
-  Post(peer, std::move(peer_request));
+  SendToNode(peer, std::move(peer_request));
 }
 
 // Sends any well-formed message, in a term close to the present one.
-void Fuzzer::Lie() {
-  ++counts_.lies;
-  server::PeerMessage lie = wire::RandomPeerMessage(&random_);
-  if (auto* body = std::get_if<raft::Body>(&lie.body))
-    SetTerm(Chance(1) ? FarTerm() : NearTerm(), body);
-  if (auto* peer_request = std::get_if<server::PeerRequest>(&lie.body))
-    peer_request->boot_id = boot_id_[0];
+void Fuzzer::SendFalseMessage() {
+  ++counts_.false_messages;
+  server::PeerMessage false_message = wire::RandomPeerMessage(&random_);
+  if (auto* body = std::get_if<raft::Body>(&false_message.body)) {
+    SetTerm(ChancePercent(1) ? DrawFarTerm() : DrawNearTerm(), body);
+  }
+  if (auto* peer_request = std::get_if<server::PeerRequest>(&false_message.body)) {
+    peer_request->boot_id = peer_boot_ids_[0];
+  }
   Member to = self_;
-  if (Chance(10)) to.incarnation = Incarnation(random_.NextIdentity());
-  Send(AnyPeer(), std::move(lie.body), std::move(to), Chance(90) ? cluster_ : lie.header.cluster);
+  if (ChancePercent(10)) to.incarnation = Incarnation(random_.NextIdentity());
+  SendWithHeader(RandomPeer(), std::move(false_message.body), std::move(to),
+                 ChancePercent(90) ? cluster_id_ : false_message.header.cluster);
 }
 
 }  // namespace tidemark::fuzz_peers

@@ -13,10 +13,10 @@ namespace tidemark::fuzz_peers {
 Term PeersLog::TermAt(Index index) const {
   if (index == base_.index) return base_.term;
   if (index < base_.index || index > last().index) return {};
-  return entries_[index.value() - base_.index.value() - 1]->at.term;
+  return entries_[index.value() - base_.index.value() - 1]->position.term;
 }
 
-raft::SentEntries PeersLog::Behind(Index prev, size_t count) const {
+raft::EntryBatch PeersLog::EntriesAfter(Index prev, size_t count) const {
   TM_ASSERT(prev >= base_.index && prev <= last().index);
   const size_t from = prev.value() - base_.index.value();
   const size_t to = std::min(entries_.size(), from + count);
@@ -25,51 +25,51 @@ raft::SentEntries PeersLog::Behind(Index prev, size_t count) const {
 }
 
 bool PeersLog::Append(const raft::EntryRef& entry) {
-  const Index index = entry->at.index;
+  const Index index = entry->position.index;
   if (index <= base_.index || index > last().index.Next()) return false;
-  if (TermAt(index) == entry->at.term) return true;
-  if (index <= committed_ || entry->at.term < TermAt(index.Prev())) return false;
+  if (TermAt(index) == entry->position.term) return true;
+  if (index <= commit_index_ || entry->position.term < TermAt(index.Prev())) return false;
   entries_.resize(index.value() - base_.index.value() - 1);
   entries_.push_back(entry);
   return true;
 }
 
-std::vector<PeersLog::Done> PeersLog::Commit(Index index) {
-  std::vector<Done> done;
+std::vector<PeersLog::CommittedEntry> PeersLog::Commit(Index index) {
+  std::vector<CommittedEntry> newly_committed;
   const Index end = std::min(index, last().index);
-  while (committed_ < end) {
-    committed_ = committed_.Next();
-    const raft::Entry& entry = *entries_[committed_.value() - base_.index.value() - 1];
+  while (commit_index_ < end) {
+    commit_index_ = commit_index_.Next();
+    const raft::Entry& entry = *entries_[commit_index_.value() - base_.index.value() - 1];
     std::optional<server::AppliedCommand> command =
-        server::ApplyEntry(entry, applied_.term, machine_.get());
-    done.push_back({committed_, std::nullopt});
-    if (command.has_value()) done.back().applied = std::move(command->applied);
-    if (const raft::ConfigurationEntry* one = ConfigurationIn(entry)) {
-      configuration_ = one->configuration;
+        server::ApplyEntry(entry, last_applied_.term, machine_.get());
+    newly_committed.push_back({commit_index_, std::nullopt});
+    if (command.has_value()) newly_committed.back().apply_result = std::move(command->apply_result);
+    if (const raft::ConfigurationEntry* configuration_entry = ConfigurationIn(entry)) {
+      configuration_ = configuration_entry->configuration;
     }
-    applied_ = entry.at;
+    last_applied_ = entry.position;
   }
-  return done;
+  return newly_committed;
 }
 
-void PeersLog::Trim(size_t keep) {
-  while (base_.index < committed_ && committed_.value() - base_.index.value() > keep) {
-    base_ = entries_.front()->at;
+void PeersLog::Trim(size_t keep_count) {
+  while (base_.index < commit_index_ && commit_index_.value() - base_.index.value() > keep_count) {
+    base_ = entries_.front()->position;
     entries_.pop_front();
   }
 }
 
-PeersLog::File PeersLog::Snapshot() const {
-  TM_ASSERT(committed_ != Index());
-  File file;
-  machine_->BeginCopy();
+PeersLog::SnapshotFile PeersLog::MakeSnapshot() const {
+  TM_ASSERT(commit_index_ != Index());
+  SnapshotFile file;
+  machine_->BeginSnapshot();
   std::vector<kv::StatePart> parts;
-  bool more = true;
-  while (more) {
-    more = machine_->NextParts(size_t{64} << 10, &parts);
+  bool has_more_parts = true;
+  while (has_more_parts) {
+    has_more_parts = machine_->NextSnapshotParts(size_t{64} << 10, &parts);
     for (const kv::StatePart& part : parts) wire::AppendStatePart(part, &file.bytes);
   }
-  file.snapshot = {applied_, configuration_, file.bytes.size(), machine_->Hash()};
+  file.snapshot = {last_applied_, configuration_, file.bytes.size(), machine_->Hash()};
   return file;
 }
 

@@ -18,43 +18,43 @@ namespace tidemark::fuzz_peers {
 
 class PeersLog {
  public:
-  struct File {
+  struct SnapshotFile {
     raft::Snapshot snapshot;
     std::string bytes;
   };
-  struct Done {
+  struct CommittedEntry {
     Index index;
-    std::optional<protocol::ApplyResult> applied;  // if it is a command
+    std::optional<protocol::ApplyResult> apply_result;  // if it is a command
   };
 
   PeersLog() : machine_(std::make_unique<kv::StateMachine>()) {}
 
   bool empty() const { return last().index == Index(); }
   raft::LogPosition base() const { return base_; }
-  raft::LogPosition last() const { return entries_.empty() ? base_ : entries_.back()->at; }
-  Index committed() const { return committed_; }
+  raft::LogPosition last() const { return entries_.empty() ? base_ : entries_.back()->position; }
+  Index commit_index() const { return commit_index_; }
   const raft::Configuration& configuration() const { return configuration_; }
   uint64_t Hash() const { return machine_->Hash(); }
 
   // Returns zero if nothing is known about that index.
   Term TermAt(Index index) const;
   // Returns at most `count` entries after `prev`.
-  raft::SentEntries Behind(Index prev, size_t count) const;
+  raft::EntryBatch EntriesAfter(Index prev, size_t count) const;
   // Replaces the entries from this index on. Returns false if the entry does not fit, or
   // contradicts a committed one.
   bool Append(const raft::EntryRef& entry);
   // Commits up to `index` and returns the newly committed entries with their results.
-  std::vector<Done> Commit(Index index);
-  // Drops all committed entries except the last `keep`.
-  void Trim(size_t keep);
+  std::vector<CommittedEntry> Commit(Index index);
+  // Drops all committed entries except the last `keep_count`.
+  void Trim(size_t keep_count);
   // Returns a snapshot of the committed state.
-  File Snapshot() const;
+  SnapshotFile MakeSnapshot() const;
 
  private:
   raft::LogPosition base_;
   std::deque<raft::EntryRef> entries_;  // after base_
-  Index committed_;
-  raft::LogPosition applied_;
+  Index commit_index_;
+  raft::LogPosition last_applied_;
   raft::Configuration configuration_;
   std::unique_ptr<kv::StateMachine> machine_;
 };

@@ -13,40 +13,40 @@
 
 namespace tidemark::fuzz_peers {
 
-class Requests {
+class RequestGenerator {
  public:
-  explicit Requests(Random* random) : random_(random) {}
+  explicit RequestGenerator(Random* random) : random_(random) {}
 
-  // `applied` is roughly what the node or a peer has applied.
-  protocol::ClientRequest Next(uint64_t applied);
+  // `applied_index` is roughly what the node or a peer has applied.
+  protocol::ClientRequest DrawRequest(uint64_t applied_index);
   // Remembers the sessions, write names and writers of a reply, to use them in later requests.
-  void Note(const protocol::Reply& reply);
+  void RememberReply(const protocol::Reply& reply);
   // Draws a write, cas, delete or txn.
-  protocol::Operation Update();
-  protocol::ChangeMember MemberChange();
-  protocol::Scan Scan();
-  protocol::Watch Watch();
-  // Forgets everything, because a new cluster has begun.
-  void Forget();
+  protocol::Operation DrawUpdate();
+  protocol::ChangeMember DrawMemberChange();
+  protocol::Scan DrawScan();
+  protocol::Watch DrawWatch();
+  // Forgets the writes and the writer id of the old cluster, but keeps the sessions.
+  void ResetForNewCluster();
 
  private:
-  std::string Key();
-  std::string Value();
-  protocol::Txn Transaction();
-  protocol::RequestBody Write();
-  protocol::RequestBody OwnRead(uint64_t applied);
-  protocol::Condition Condition();
-  protocol::ReadBounds Bounds();
-  std::optional<protocol::Session> Token();
-  int64_t Below(int64_t limit) { return random_->Between(0, limit - 1); }
+  std::string DrawKey();
+  std::string DrawValue();
+  protocol::Txn DrawTxn();
+  protocol::RequestBody DrawWriteRequest();
+  protocol::RequestBody DrawSessionRead(uint64_t applied_index);
+  protocol::Condition DrawCondition();
+  protocol::ReadBounds DrawBounds();
+  std::optional<protocol::Session> DrawToken();
+  int64_t RandomBelow(int64_t limit) { return random_->Between(0, limit - 1); }
 
   Random* const random_;
   int64_t next_msg_id_ = 1;
   std::deque<protocol::Session> sessions_;
-  std::deque<protocol::TaggedWriteName> open_;
-  std::deque<protocol::WriteRequest> once_;
-  protocol::LogIndex client_ = 0;
-  uint64_t key_ = 0;
+  std::deque<protocol::TaggedWriteName> indeterminate_writes_;
+  std::deque<protocol::WriteRequest> writes_with_id_;
+  protocol::LogIndex writer_id_ = 0;
+  uint64_t writer_secret_ = 0;
   uint64_t next_seq_ = 1;
 };
 

@@ -9,49 +9,51 @@
 namespace tidemark::model {
 namespace {
 
-uint64_t Mix(uint64_t hash, uint64_t word) {
+uint64_t MixHash(uint64_t hash, uint64_t word) {
   hash = (hash ^ word) * 0x9e3779b97f4a7c15u;
   return hash ^ (hash >> 29);
 }
 
 template <typename T>
 uint64_t HashOf(uint64_t hash, const T& bytes) {
-  for (size_t at = 0; at < sizeof bytes; at += 8) {
+  for (size_t offset = 0; offset < sizeof bytes; offset += 8) {
     uint64_t word = 0;
-    std::memcpy(&word, reinterpret_cast<const char*>(&bytes) + at,
-                std::min<size_t>(8, sizeof bytes - at));
-    hash = Mix(hash, word);
+    std::memcpy(&word, reinterpret_cast<const char*>(&bytes) + offset,
+                std::min<size_t>(8, sizeof bytes - offset));
+    hash = MixHash(hash, word);
   }
   return hash;
 }
 
-// Hashes the state, with n2 and n3 swapped if `swap`. The hashes of the messages are added up,
-// because messages are a set.
-uint64_t HashOf(const State& state, bool swap) {
-  const auto name = [swap](uint8_t n) -> uint8_t { return swap && n > 0 ? 3 - n : n; };
+// Hashes the state, with n2 and n3 swapped if `swaps_nodes`. The hashes of the messages are added
+// up, because messages are a set.
+uint64_t HashOf(const ModelState& state, bool swaps_nodes) {
+  const auto map_node = [swaps_nodes](uint8_t n) -> uint8_t {
+    return swaps_nodes && n > 0 ? 3 - n : n;
+  };
   uint64_t hash = 1;
-  for (uint8_t n = 0; n < kNodes; ++n) {
-    Node node = state.nodes[name(n)];
-    if (swap && node.voted_for > 0) node.voted_for = name(node.voted_for - 1) + 1;
-    if (swap) {
+  for (uint8_t n = 0; n < kNodeCount; ++n) {
+    Node node = state.nodes[map_node(n)];
+    if (swaps_nodes && node.voted_for > 0) node.voted_for = map_node(node.voted_for - 1) + 1;
+    if (swaps_nodes) {
       std::swap(node.acked_round[1], node.acked_round[2]);
-      std::swap(node.match[1], node.match[2]);
+      std::swap(node.match_index[1], node.match_index[2]);
     }
     hash = HashOf(hash, node);
   }
   Question question = state.question;
-  question.leader = name(question.leader);
-  question.from = name(question.from);
+  question.leader = map_node(question.leader);
+  question.from = map_node(question.from);
   hash = HashOf(hash, question);
-  hash = Mix(hash,
-             state.writes | state.restarts << 8 | state.acknowledged << 16 | state.committed << 24);
-  uint64_t sum = 0;
+  hash = MixHash(hash, state.write_count | state.restart_count << 8 |
+                           state.acked_write_index << 16 | state.highest_committed << 24);
+  uint64_t message_hash_sum = 0;
   for (Message message : state.in_flight) {
-    message.from = name(message.from);
-    message.to = name(message.to);
-    sum += HashOf(2, message);
+    message.from = map_node(message.from);
+    message.to = map_node(message.to);
+    message_hash_sum += HashOf(2, message);
   }
-  return Mix(hash, sum);
+  return MixHash(hash, message_hash_sum);
 }
 
 struct Origin {
@@ -61,40 +63,40 @@ struct Origin {
 
 class Checker {
  public:
-  Checker(const Bounds& bounds, Without without) : bounds_(bounds), without_(without) {}
+  Checker(const Bounds& bounds, OmittedRule omitted) : bounds_(bounds), omitted_(omitted) {}
 
-  Findings Run(const State& start) {
+  CheckResult Run(const ModelState& start) {
     start_ = start;
-    Add(start, {});
+    EnqueueIfNew(start, {});
     size_t end_of_layer = 1;
-    for (size_t i = 0; i < origins_.size() && findings_.broken.empty(); ++i) {
+    for (size_t i = 0; i < origins_.size() && result_.violation.empty(); ++i) {
       if (i == end_of_layer) {
-        ++findings_.depth;
+        ++result_.depth;
         end_of_layer = origins_.size();
       }
       Expand(static_cast<uint32_t>(i));
     }
-    findings_.states = origins_.size();
-    return findings_;
+    result_.state_count = origins_.size();
+    return result_;
   }
 
  private:
-  void Add(const State& state, const Origin& origin) {
-    if (!seen_.insert(std::min(HashOf(state, false), HashOf(state, true))).second) return;
+  void EnqueueIfNew(const ModelState& state, const Origin& origin) {
+    if (!visited_hashes_.insert(std::min(HashOf(state, false), HashOf(state, true))).second) return;
     origins_.push_back(origin);
-    waiting_.push_back(state);
+    frontier_.push_back(state);
   }
 
   void Expand(uint32_t i) {
-    const State state = std::move(waiting_.front());
-    waiting_.pop_front();
-    ForEachStep(state, bounds_, without_,
-                [&](const Step& step, const State& next, const char* broken) {
-                  if (broken != nullptr && findings_.broken.empty()) {
-                    findings_.broken = broken;
-                    findings_.path = PathTo(i, step);
+    const ModelState state = std::move(frontier_.front());
+    frontier_.pop_front();
+    ForEachStep(state, bounds_, omitted_,
+                [&](const Step& step, const ModelState& next, const char* violation) {
+                  if (violation != nullptr && result_.violation.empty()) {
+                    result_.violation = violation;
+                    result_.path = PathTo(i, step);
                   }
-                  Add(next, {i, step});
+                  EnqueueIfNew(next, {i, step});
                 });
   }
 
@@ -103,35 +105,39 @@ class Checker {
     for (; i != 0; i = origins_[i].parent) steps.push_back(origins_[i].step);
     std::reverse(steps.begin(), steps.end());
     std::vector<std::string> path;
-    State state = start_;
-    for (const Step& taken : steps) {
-      path.push_back(TextOf(state, taken));
-      state = After(state, taken);
+    ModelState state = start_;
+    for (const Step& taken_step : steps) {
+      path.push_back(TextOf(state, taken_step));
+      state = ApplyStep(state, taken_step);
     }
     return path;
   }
 
-  State After(const State& state, const Step& taken) const {
-    State after;
-    ForEachStep(state, bounds_, without_, [&](const Step& step, const State& next, const char*) {
-      if (step.kind == taken.kind && step.a == taken.a && step.b == taken.b) after = next;
-    });
+  ModelState ApplyStep(const ModelState& state, const Step& taken_step) const {
+    ModelState after;
+    ForEachStep(state, bounds_, omitted_,
+                [&](const Step& step, const ModelState& next, const char*) {
+                  if (step.kind == taken_step.kind && step.subject == taken_step.subject &&
+                      step.voter == taken_step.voter) {
+                    after = next;
+                  }
+                });
     return after;
   }
 
   const Bounds bounds_;
-  const Without without_;
-  State start_;
-  Findings findings_;
-  std::unordered_set<uint64_t> seen_;
+  const OmittedRule omitted_;
+  ModelState start_;
+  CheckResult result_;
+  std::unordered_set<uint64_t> visited_hashes_;
   std::vector<Origin> origins_;
-  std::deque<State> waiting_;  // only the states that are still to be expanded
+  std::deque<ModelState> frontier_;  // only the states that are still to be expanded
 };
 
 }  // namespace
 
-Findings Check(const State& start, const Bounds& bounds, Without without) {
-  return Checker(bounds, without).Run(start);
+CheckResult CheckModel(const ModelState& start, const Bounds& bounds, OmittedRule omitted) {
+  return Checker(bounds, omitted).Run(start);
 }
 
 }  // namespace tidemark::model

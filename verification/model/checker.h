@@ -10,12 +10,12 @@
 
 namespace tidemark::model {
 
-struct Findings {
-  uint64_t states = 0;
+struct CheckResult {
+  uint64_t state_count = 0;
   int depth = 0;
   // The part of the theorem that is broken, and a shortest way to break it, one line a step. Empty
   // if the theorem holds.
-  std::string broken;
+  std::string violation;
   std::vector<std::string> path;
 };
 
@@ -23,7 +23,7 @@ struct Findings {
 // broken. States that differ only by swapping n2 and n3 count as one. So do states with equal
 // 64-bit hashes: among n states, some two differ and have the same hash with a probability of
 // n²/2⁶⁵.
-Findings Check(const State& start, const Bounds& bounds, Without without);
+CheckResult CheckModel(const ModelState& start, const Bounds& bounds, OmittedRule omitted);
 
 }  // namespace tidemark::model
 

@@ -9,13 +9,13 @@ namespace {
 
 constexpr size_t kQuorum = 2;
 
-bool Before(const Message& a, const Message& b) { return std::memcmp(&a, &b, sizeof a) < 0; }
+bool MessageLess(const Message& a, const Message& b) { return std::memcmp(&a, &b, sizeof a) < 0; }
 
-void Send(State* state, const Message& message) {
-  auto& all = state->in_flight;
-  const auto at = std::lower_bound(all.begin(), all.end(), message, Before);
-  const bool known = at != all.end() && !Before(message, *at);
-  if (!known) all.insert(at, message);
+void Send(ModelState* state, const Message& message) {
+  auto& in_flight = state->in_flight;
+  const auto position = std::lower_bound(in_flight.begin(), in_flight.end(), message, MessageLess);
+  const bool is_in_flight = position != in_flight.end() && !MessageLess(message, *position);
+  if (!is_in_flight) in_flight.insert(position, message);
 }
 
 void Append(Log* log, Entry entry) { log->entries[log->size++] = entry; }
@@ -23,25 +23,26 @@ void Append(Log* log, Entry entry) { log->entries[log->size++] = entry; }
 // Carries out one step on `state`, by all rules except the one that is left out.
 class Rules {
  public:
-  Rules(State* state, Asks asks, Without without)
-      : state_(*state), asks_(asks), without_(without) {}
+  Rules(ModelState* state, QuestionKind question_kind, OmittedRule omitted)
+      : state_(*state), question_kind_(question_kind), omitted_(omitted) {}
 
-  const char* broken() const { return broken_; }
+  const char* violation() const { return violation_; }
 
   // Returns false if `voter` cannot elect `candidate`.
   bool Elect(size_t candidate, size_t voter) {
     Node& node = state_.nodes[candidate];
-    Node& other = state_.nodes[voter];
+    Node& voter_node = state_.nodes[voter];
     const auto term = static_cast<uint8_t>(node.term + 1);
     const auto vote = static_cast<uint8_t>(candidate + 1);
-    const bool may_vote = other.term < term ||
-                          (other.term == term && (other.voted_for == 0 || other.voted_for == vote));
-    if (!may_vote || !node.log.AtLeastAsUpToDate(other.log)) return false;
+    const bool may_vote =
+        voter_node.term < term ||
+        (voter_node.term == term && (voter_node.voted_for == 0 || voter_node.voted_for == vote));
+    if (!may_vote || !node.log.AtLeastAsUpToDate(voter_node.log)) return false;
     if (node.log.size == kMaxEntries) return false;
-    Follow(candidate, term);
-    Follow(voter, term);
-    node.voted_for = other.voted_for = vote;
-    node.leads = 1;
+    BecomeFollower(candidate, term);
+    BecomeFollower(voter, term);
+    node.voted_for = voter_node.voted_for = vote;
+    node.is_leader = 1;
     Append(&node.log, {term, 0});
     node.no_op_index = node.log.size;
     node.round = 1;
@@ -57,48 +58,50 @@ class Rules {
   void Write(size_t leader) {
     Node& node = state_.nodes[leader];
     Append(&node.log, {node.term, 1});
-    ++state_.writes;
+    ++state_.write_count;
     Broadcast(leader, Message::kEntries);
   }
 
   // A question waits until a quorum has answered a round that began after it came.
   void Ask(size_t leader) {
     Node& node = state_.nodes[leader];
-    const bool begins = without_ != Without::kNewRound;
-    if (begins) BeginRound(leader);
+    const bool begins_round = omitted_ != OmittedRule::kNewRound;
+    if (begins_round) BeginRound(leader);
     // Everything that earlier leaders committed stands before this term's first entry.
-    const uint8_t covers =
-        without_ == Without::kNoOp ? node.commit : std::max(node.commit, node.no_op_index);
-    state_.question = {Question::kWaits, static_cast<uint8_t>(leader), node.round,
-                       covers,           state_.acknowledged,          state_.committed};
-    Answer(leader);
+    const uint8_t read_index = omitted_ == OmittedRule::kNoOp
+                                   ? node.commit_index
+                                   : std::max(node.commit_index, node.no_op_index);
+    state_.question = {Question::kWaiting, static_cast<uint8_t>(leader), node.round,
+                       read_index,         state_.acked_write_index,     state_.highest_committed};
+    MaybeAnswerQuestion(leader);
   }
 
   void SendQuestion(size_t follower) {
     const Node& node = state_.nodes[follower];
-    state_.question = {.state = Question::kInFlight,
-                       .acknowledged = state_.acknowledged,
-                       .token = state_.committed,
+    state_.question = {.phase = Question::kInFlight,
+                       .acked_write_index = state_.acked_write_index,
+                       .token_index = state_.highest_committed,
                        .from = static_cast<uint8_t>(follower),
                        .term = node.term,
                        .log = node.log};
   }
 
   // The leader and the follower are a quorum. Returns false if the question needs a round.
-  bool AnswerAtOnce(size_t leader) {
+  bool AnswerWithoutRound(size_t leader) {
     const Node& node = state_.nodes[leader];
     Question question = state_.question;
     if (question.from == leader) return false;
-    const bool follows = question.term == node.term && node.log.BeginsWith(question.log);
-    if (!follows && without_ != Without::kSendersState) return false;
-    const bool lost_entries = question.log.size < node.match[question.from];
-    if (lost_entries && without_ != Without::kAcknowledged) return false;
-    if (node.commit < node.no_op_index && without_ != Without::kNoOp) return false;
-    if (without_ == Without::kNewQuestion) {
-      question.acknowledged = state_.acknowledged;
-      question.token = state_.committed;
+    const bool sender_follows_leader =
+        question.term == node.term && node.log.BeginsWith(question.log);
+    if (!sender_follows_leader && omitted_ != OmittedRule::kSendersState) return false;
+    const bool lost_entries = question.log.size < node.match_index[question.from];
+    if (lost_entries && omitted_ != OmittedRule::kAcknowledged) return false;
+    if (node.commit_index < node.no_op_index && omitted_ != OmittedRule::kNoOp) return false;
+    if (omitted_ == OmittedRule::kNewQuestion) {
+      question.acked_write_index = state_.acked_write_index;
+      question.token_index = state_.highest_committed;
     }
-    Judge(node, question);
+    AnswerAndCheck(node, question);
     return true;
   }
 
@@ -106,24 +109,25 @@ class Rules {
     Node& node = state_.nodes[n];
     StopLeading(n);
     ++node.boot_id;
-    node.commit = 0;
-    ++state_.restarts;
+    node.commit_index = 0;
+    ++state_.restart_count;
   }
 
   void Deliver(const Message& message) {
-    message.kind == Message::kAnswer ? TakeAnswer(message) : TakeAppend(message);
+    message.kind == Message::kReply ? OnReply(message) : OnAppend(message);
   }
 
  private:
   void StopLeading(size_t n) {
     Node& node = state_.nodes[n];
-    const bool lost = state_.question.state == Question::kWaits && state_.question.leader == n;
-    if (lost) state_.question = {.state = Question::kOver};
-    node.leads = node.no_op_index = node.round = 0;
-    node.acked_round = node.match = {};
+    const bool loses_question =
+        state_.question.phase == Question::kWaiting && state_.question.leader == n;
+    if (loses_question) state_.question = {.phase = Question::kFinished};
+    node.is_leader = node.no_op_index = node.round = 0;
+    node.acked_round = node.match_index = {};
   }
 
-  void Follow(size_t n, uint8_t term) {
+  void BecomeFollower(size_t n, uint8_t term) {
     Node& node = state_.nodes[n];
     if (node.term < term) node.voted_for = 0;
     node.term = std::max(node.term, term);
@@ -133,7 +137,7 @@ class Rules {
   // A leader's message carries its boot id, its term and the round.
   void Broadcast(size_t leader, Message::Kind kind) {
     const Node& node = state_.nodes[leader];
-    for (size_t to = 0; to < kNodes; ++to) {
+    for (size_t to = 0; to < kNodeCount; ++to) {
       if (to == leader) continue;
       Send(&state_, {.kind = kind,
                      .from = static_cast<uint8_t>(leader),
@@ -141,156 +145,163 @@ class Rules {
                      .boot_id = node.boot_id,
                      .term = node.term,
                      .round = node.round,
-                     .commit = node.commit,
+                     .commit_index = node.commit_index,
                      .log = node.log});
     }
   }
 
-  void TakeAppend(const Message& append) {
+  void OnAppend(const Message& append) {
     Node& node = state_.nodes[append.to];
-    const Message echo{.kind = Message::kAnswer,
+    const Message echo{.kind = Message::kReply,
                        .from = append.to,
                        .to = append.from,
                        .boot_id = append.boot_id,
                        .term = append.term,
                        .round = append.round};
     if (append.term < node.term) return SendNewerTerm(append, echo);
-    if (append.term > node.term) Follow(append.to, append.term);
-    const bool has = node.log.BeginsWith(append.log);
-    if (!has && append.kind == Message::kEntries) node.log = append.log;
-    Message answer = echo;
-    if (has || append.kind == Message::kEntries) {
-      Commit(append.to, append.commit);
-      answer.match = append.log.size;
+    if (append.term > node.term) BecomeFollower(append.to, append.term);
+    const bool has_entries = node.log.BeginsWith(append.log);
+    if (!has_entries && append.kind == Message::kEntries) node.log = append.log;
+    Message reply = echo;
+    if (has_entries || append.kind == Message::kEntries) {
+      Commit(append.to, append.commit_index);
+      reply.match_index = append.log.size;
     }
-    answer.answerer_term = node.term;
-    Send(&state_, answer);
+    reply.replier_term = node.term;
+    Send(&state_, reply);
   }
 
   // A node in a later term answers only with that term, without a round. That alone would keep the
-  // old round from counting, even with one of the rules of TakeAnswer left out. To show what those
+  // old round from counting, even with one of the rules of OnReply left out. To show what those
   // two rules prevent, the round is echoed when one of them is left out.
   void SendNewerTerm(const Message& append, const Message& echo) {
-    const bool echoes = without_ == Without::kAnswererTerm || without_ == Without::kMessageTerm;
-    Message answer{.kind = Message::kAnswer, .from = append.to, .to = append.from};
-    if (echoes) answer = echo;
-    answer.answerer_term = state_.nodes[append.to].term;
-    Send(&state_, answer);
+    const bool echoes_round =
+        omitted_ == OmittedRule::kAnswererTerm || omitted_ == OmittedRule::kMessageTerm;
+    Message reply{.kind = Message::kReply, .from = append.to, .to = append.from};
+    if (echoes_round) reply = echo;
+    reply.replier_term = state_.nodes[append.to].term;
+    Send(&state_, reply);
   }
 
   // An answer counts if it names this boot and this term of the leader, and if its sender is in
   // this term too.
-  void TakeAnswer(const Message& answer) {
-    Node& node = state_.nodes[answer.to];
-    if (node.leads == 0) return;
-    const bool same_boot = answer.boot_id == node.boot_id;
-    const bool same_term = answer.term == node.term;
-    const bool follows = answer.answerer_term == node.term;
-    if (answer.answerer_term > node.term && without_ != Without::kAnswererTerm) {
-      return Follow(answer.to, answer.answerer_term);
+  void OnReply(const Message& reply) {
+    Node& node = state_.nodes[reply.to];
+    if (node.is_leader == 0) return;
+    const bool same_boot = reply.boot_id == node.boot_id;
+    const bool same_term = reply.term == node.term;
+    const bool replier_in_same_term = reply.replier_term == node.term;
+    if (reply.replier_term > node.term && omitted_ != OmittedRule::kAnswererTerm) {
+      return BecomeFollower(reply.to, reply.replier_term);
     }
-    const bool counts = (same_boot || without_ == Without::kBootId) &&
-                        (same_term || without_ == Without::kMessageTerm) &&
-                        (follows || without_ == Without::kAnswererTerm);
-    if (!counts || answer.round > node.round) return;
-    uint8_t& acked = node.acked_round[answer.from];
-    acked = std::max(acked, answer.round);
+    const bool is_counted = (same_boot || omitted_ == OmittedRule::kBootId) &&
+                            (same_term || omitted_ == OmittedRule::kMessageTerm) &&
+                            (replier_in_same_term || omitted_ == OmittedRule::kAnswererTerm);
+    if (!is_counted || reply.round > node.round) return;
+    uint8_t& acked = node.acked_round[reply.from];
+    acked = std::max(acked, reply.round);
     // Only the counting of rounds is under test here, so acknowledgements of entries always obey
     // all rules.
-    uint8_t& match = node.match[answer.from];
-    if (same_boot && same_term && follows) match = std::max(match, answer.match);
-    AdvanceCommit(answer.to);
-    Answer(answer.to);
+    uint8_t& match = node.match_index[reply.from];
+    if (same_boot && same_term && replier_in_same_term) match = std::max(match, reply.match_index);
+    AdvanceCommit(reply.to);
+    MaybeAnswerQuestion(reply.to);
   }
 
   // Commits up to an entry of the leader's own term that a majority has (figure 2 of the paper).
   void AdvanceCommit(size_t leader) {
     const Node& node = state_.nodes[leader];
-    const uint8_t match = *std::max_element(node.match.begin(), node.match.end());
-    if (match <= node.commit || node.log.entries[match - 1u].term != node.term) return;
+    const uint8_t match = *std::max_element(node.match_index.begin(), node.match_index.end());
+    if (match <= node.commit_index || node.log.entries[match - 1u].term != node.term) return;
     Commit(leader, match);
     for (uint8_t i = 0; i < match; ++i) {
-      if (node.log.entries[i].is_write != 0) state_.acknowledged = static_cast<uint8_t>(i + 1);
+      if (node.log.entries[i].is_write != 0) state_.acked_write_index = static_cast<uint8_t>(i + 1);
     }
   }
 
   // Marks `index` as committed at node n. From then on, n may serve a read whose token names it.
   void Commit(size_t n, uint8_t index) {
     Node& node = state_.nodes[n];
-    node.commit = std::max(node.commit, index);
-    state_.committed = std::max(state_.committed, node.commit);
-    if (!Sees(node, node.commit, state_.acknowledged)) {
-      broken_ = "a read with a token was served without a write that the token covers";
+    node.commit_index = std::max(node.commit_index, index);
+    state_.highest_committed = std::max(state_.highest_committed, node.commit_index);
+    if (!SeesWrite(node, node.commit_index, state_.acked_write_index)) {
+      violation_ = "a read with a token was served without a write that the token covers";
     }
   }
 
-  static bool Sees(const Node& node, uint8_t applied, uint8_t write) {
-    return write == 0 || applied < write || node.log.entries[write - 1u].is_write != 0;
+  static bool SeesWrite(const Node& node, uint8_t applied_index, uint8_t write_index) {
+    return write_index == 0 || applied_index < write_index ||
+           node.log.entries[write_index - 1u].is_write != 0;
   }
 
-  void Answer(size_t leader) {
+  void MaybeAnswerQuestion(size_t leader) {
     const Node& node = state_.nodes[leader];
     const Question question = state_.question;
-    if (question.state != Question::kWaits || question.leader != leader) return;
-    const auto followed =
+    if (question.phase != Question::kWaiting || question.leader != leader) return;
+    const auto ack_count =
         static_cast<size_t>(std::count_if(node.acked_round.begin(), node.acked_round.end(),
                                           [&](uint8_t round) { return round >= question.round; }));
-    if (followed + 1 < kQuorum || node.commit < question.read_index) return;
-    Judge(node, question);
+    if (ack_count + 1 < kQuorum || node.commit_index < question.read_index) return;
+    AnswerAndCheck(node, question);
   }
 
   // Ends the question with an answer from the commit index of `node`.
-  void Judge(const Node& node, const Question& question) {
-    state_.question = {.state = Question::kOver};
-    const uint8_t write = question.acknowledged;
-    if (asks_ == Asks::kToken && node.commit < question.token) {
-      broken_ = "an index was called unknown although it was committed when the question arrived";
+  void AnswerAndCheck(const Node& node, const Question& question) {
+    state_.question = {.phase = Question::kFinished};
+    const uint8_t write_index = question.acked_write_index;
+    if (question_kind_ == QuestionKind::kToken && node.commit_index < question.token_index) {
+      violation_ =
+          "an index was called unknown although it was committed when the question arrived";
     }
-    if (asks_ == Asks::kRead && (node.commit < write || !Sees(node, node.commit, write))) {
-      broken_ = "a read was served without a write that was acknowledged before it was sent";
+    if (question_kind_ == QuestionKind::kRead &&
+        (node.commit_index < write_index || !SeesWrite(node, node.commit_index, write_index))) {
+      violation_ = "a read was served without a write that was acknowledged before it was sent";
     }
   }
 
-  State& state_;
-  const Asks asks_;
-  const Without without_;
-  const char* broken_ = nullptr;
+  ModelState& state_;
+  const QuestionKind question_kind_;
+  const OmittedRule omitted_;
+  const char* violation_ = nullptr;
 };
 
-bool MayLead(const State& state, size_t n, const Bounds& bounds) {
-  return state.nodes[n].term < bounds.terms;
+bool MayLead(const ModelState& state, size_t n, const Bounds& bounds) {
+  return state.nodes[n].term < bounds.max_term;
 }
 
-bool ChangesNothing(const State& state, const Message& message) {
+bool LeavesReceiverUnchanged(const ModelState& state, const Message& message) {
   const Node& node = state.nodes[message.to];
-  if (message.kind == Message::kAnswer) return node.leads == 0;
+  if (message.kind == Message::kReply) return node.is_leader == 0;
   if (message.term != node.term) return message.term < node.term;
-  const bool has = node.log.BeginsWith(message.log);
-  return has ? message.commit <= node.commit : message.kind == Message::kHeartbeat;
+  const bool has_entries = node.log.BeginsWith(message.log);
+  return has_entries ? message.commit_index <= node.commit_index
+                     : message.kind == Message::kHeartbeat;
 }
 
 // A message that changes nothing at its receiver, but is answered, is answered at once. That loses
 // no execution, because an answer that is under way may still arrive at any time or never.
-void AnswerWhatChangesNothing(State* state, Asks asks, Without without) {
+void ReplyToNoOpMessages(ModelState* state, QuestionKind question_kind, OmittedRule omitted) {
   // Answers are sorted after all other messages, and only answers are added here.
   for (size_t m = 0; m < state->in_flight.size(); ++m) {
     const Message message = state->in_flight[m];
-    if (message.kind == Message::kAnswer) return;
-    if (ChangesNothing(*state, message)) Rules(state, asks, without).Deliver(message);
+    if (message.kind == Message::kReply) return;
+    if (LeavesReceiverUnchanged(*state, message)) {
+      Rules(state, question_kind, omitted).Deliver(message);
+    }
   }
 }
 
 // Terms and boot ids only grow, so an answer that names an earlier one can never count again.
-void ForgetWhatNeverCounts(State* state, Without without) {
-  const auto never = [&](const Message& message) {
+void DropObsoleteReplies(ModelState* state, OmittedRule omitted) {
+  const auto is_obsolete = [&](const Message& message) {
     const Node& to = state->nodes[message.to];
-    if (message.kind != Message::kAnswer || message.answerer_term > to.term) return false;
-    return (message.term < to.term && without != Without::kMessageTerm) ||
-           (message.boot_id < to.boot_id && without != Without::kBootId) ||
-           (message.answerer_term < to.term && without != Without::kAnswererTerm);
+    if (message.kind != Message::kReply || message.replier_term > to.term) return false;
+    return (message.term < to.term && omitted != OmittedRule::kMessageTerm) ||
+           (message.boot_id < to.boot_id && omitted != OmittedRule::kBootId) ||
+           (message.replier_term < to.term && omitted != OmittedRule::kAnswererTerm);
   };
-  auto& all = state->in_flight;
-  all.erase(std::remove_if(all.begin(), all.end(), never), all.end());
+  auto& in_flight = state->in_flight;
+  in_flight.erase(std::remove_if(in_flight.begin(), in_flight.end(), is_obsolete), in_flight.end());
 }
 
 }  // namespace
@@ -307,101 +318,105 @@ bool Log::AtLeastAsUpToDate(const Log& other) const {
   return last(*this) >= last(other);
 }
 
-State Bootstrapped() {
-  State state;
+ModelState BootstrappedState() {
+  ModelState state;
   for (Node& node : state.nodes) {
     Append(&node.log, {1, 0});
-    node.commit = 1;
+    node.commit_index = 1;
     node.voted_for = 1;
   }
-  state.committed = 1;
+  state.highest_committed = 1;
   Node& leader = state.nodes[0];
-  leader.leads = leader.no_op_index = leader.round = 1;
-  leader.acked_round = leader.match = {0, 1, 1};
+  leader.is_leader = leader.no_op_index = leader.round = 1;
+  leader.acked_round = leader.match_index = {0, 1, 1};
   return state;
 }
 
-State PutBack() {
-  State state = Bootstrapped();
-  Rules(&state, Asks::kRead, Without::kNothing).Restart(0);
+ModelState LeaderRolledBackState() {
+  ModelState state = BootstrappedState();
+  Rules(&state, QuestionKind::kRead, OmittedRule::kNothing).Restart(0);
   Log log = state.nodes[0].log;
   Append(&log, {2, 0});
-  for (uint8_t to = 1; to < kNodes; ++to) {
+  for (uint8_t to = 1; to < kNodeCount; ++to) {
     state.nodes[to].term = 2;
     for (uint8_t round = 1; round <= 2; ++round) {
       Send(&state, {.kind = Message::kHeartbeat,
                     .to = to,
                     .term = 2,
                     .round = round,
-                    .commit = 1,
+                    .commit_index = 1,
                     .log = log});
     }
   }
   return state;
 }
 
-State FollowerRolledBack() {
-  State state = Bootstrapped();
+ModelState FollowerRolledBackState() {
+  ModelState state = BootstrappedState();
   Node& n1 = state.nodes[0];
   Append(&n1.log, {1, 0});
-  n1.commit = 2;
-  n1.match = {0, 2, 2};
+  n1.commit_index = 2;
+  n1.match_index = {0, 2, 2};
   Node& n2 = state.nodes[1];
-  n2 = {.term = 2, .voted_for = 2, .commit = 4, .log = n1.log};
+  n2 = {.term = 2, .voted_for = 2, .commit_index = 4, .log = n1.log};
   Append(&n2.log, {2, 0});
   Append(&n2.log, {2, 1});
-  state.writes = 1;
-  state.acknowledged = state.committed = 4;
+  state.write_count = 1;
+  state.acked_write_index = state.highest_committed = 4;
   return state;
 }
 
-void ForEachStep(const State& state, const Bounds& bounds, Without without, const Visit& visit) {
+void ForEachStep(const ModelState& state, const Bounds& bounds, OmittedRule omitted,
+                 const StepVisitor& visit) {
   // The search need not go on after the question is answered: whatever happens then also happens in
   // executions without the question.
-  if (state.question.state == Question::kOver) return;
-  const auto take = [&](const Step& step, auto what) {
-    State next = state;
-    Rules rules(&next, bounds.asks, without);
-    if (!what(&rules)) return;
-    AnswerWhatChangesNothing(&next, bounds.asks, without);
-    ForgetWhatNeverCounts(&next, without);
-    visit(step, next, rules.broken());
+  if (state.question.phase == Question::kFinished) return;
+  const auto try_step = [&](const Step& step, auto action) {
+    ModelState next_state = state;
+    Rules rules(&next_state, bounds.question_kind, omitted);
+    if (!action(&rules)) return;
+    ReplyToNoOpMessages(&next_state, bounds.question_kind, omitted);
+    DropObsoleteReplies(&next_state, omitted);
+    visit(step, next_state, rules.violation());
   };
-  const auto always = [](auto what) {
-    return [what](Rules* rules) {
-      what(rules);
+  const auto always_enabled = [](auto action) {
+    return [action](Rules* rules) {
+      action(rules);
       return true;
     };
   };
   for (size_t m = 0; m < state.in_flight.size(); ++m) {
-    if (ChangesNothing(state, state.in_flight[m])) continue;
-    take({Step::kDeliver, m}, always([&](Rules* r) { r->Deliver(state.in_flight[m]); }));
+    if (LeavesReceiverUnchanged(state, state.in_flight[m])) continue;
+    try_step({Step::kDeliver, m},
+             always_enabled([&](Rules* r) { r->Deliver(state.in_flight[m]); }));
   }
-  for (size_t n = 0; n < kNodes; ++n) {
+  for (size_t n = 0; n < kNodeCount; ++n) {
     const Node& node = state.nodes[n];
-    for (size_t voter = 0; voter < kNodes; ++voter) {
+    for (size_t voter = 0; voter < kNodeCount; ++voter) {
       if (voter == n || !MayLead(state, n, bounds)) continue;
-      take({Step::kElect, n, voter}, [&](Rules* r) { return r->Elect(n, voter); });
+      try_step({Step::kElect, n, voter}, [&](Rules* r) { return r->Elect(n, voter); });
     }
-    if (node.leads == 0 && bounds.at_follower && state.question.state == Question::kNotAsked) {
-      take({Step::kSendQuestion, n}, always([&](Rules* r) { r->SendQuestion(n); }));
+    if (node.is_leader == 0 && bounds.asks_at_follower &&
+        state.question.phase == Question::kNotAsked) {
+      try_step({Step::kSendQuestion, n}, always_enabled([&](Rules* r) { r->SendQuestion(n); }));
     }
-    if (node.leads == 0) continue;
-    if (state.question.state == Question::kInFlight) {
-      take({Step::kAsk, n}, [&](Rules* r) { return r->AnswerAtOnce(n); });
+    if (node.is_leader == 0) continue;
+    if (state.question.phase == Question::kInFlight) {
+      try_step({Step::kAsk, n}, [&](Rules* r) { return r->AnswerWithoutRound(n); });
     }
-    if (state.restarts < bounds.restarts) {
-      take({Step::kRestart, n}, always([&](Rules* r) { r->Restart(n); }));
+    if (state.restart_count < bounds.max_restarts) {
+      try_step({Step::kRestart, n}, always_enabled([&](Rules* r) { r->Restart(n); }));
     }
-    if (node.round < bounds.rounds) {
-      take({Step::kHeartbeat, n}, always([&](Rules* r) { r->BeginRound(n); }));
+    if (node.round < bounds.max_rounds_per_term) {
+      try_step({Step::kHeartbeat, n}, always_enabled([&](Rules* r) { r->BeginRound(n); }));
     }
-    if (state.writes < bounds.writes && node.log.size < kMaxEntries) {
-      take({Step::kWrite, n}, always([&](Rules* r) { r->Write(n); }));
+    if (state.write_count < bounds.max_writes && node.log.size < kMaxEntries) {
+      try_step({Step::kWrite, n}, always_enabled([&](Rules* r) { r->Write(n); }));
     }
-    const bool may_ask = without == Without::kNewRound || node.round < bounds.rounds;
-    if (state.question.state == Question::kNotAsked && may_ask && !bounds.at_follower) {
-      take({Step::kAsk, n}, always([&](Rules* r) { r->Ask(n); }));
+    const bool may_ask =
+        omitted == OmittedRule::kNewRound || node.round < bounds.max_rounds_per_term;
+    if (state.question.phase == Question::kNotAsked && may_ask && !bounds.asks_at_follower) {
+      try_step({Step::kAsk, n}, always_enabled([&](Rules* r) { r->Ask(n); }));
     }
   }
 }

@@ -9,9 +9,9 @@ namespace tidemark::model {
 namespace {
 
 TEST(Reads, AreTrueInThreeTermsWithAWriteAndARestart) {
-  const Findings findings = Check(Bootstrapped(), {}, Without::kNothing);
-  EXPECT_EQ(findings.broken, "");
-  std::printf("%llu states, depth %d\n", static_cast<unsigned long long>(findings.states),
+  const CheckResult findings = CheckModel(BootstrappedState(), {}, OmittedRule::kNothing);
+  EXPECT_EQ(findings.violation, "");
+  std::printf("%llu states, depth %d\n", static_cast<unsigned long long>(findings.state_count),
               findings.depth);
 }
 

@@ -7,11 +7,11 @@
 
 namespace tidemark::mutants {
 
-struct Found {
-  std::string by;                // the check or the test that caught it; empty if nothing did
-  std::string what;              // what that printed
+struct CatchResult {
+  std::string caught_by;         // the check or the test that caught it; empty if nothing did
+  std::string message;           // what that printed
   uint64_t seed = 0;             // the seed that caught it, or the last one tried; 0 if none was
-  uint64_t tried = 0;            // the number of seeds, including that one
+  uint64_t seeds_tried = 0;      // the number of seeds, including that one
   double simulated_seconds = 0;  // in all runs until then, including futures
 };
 

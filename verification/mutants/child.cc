@@ -10,35 +10,35 @@
 namespace tidemark::mutants {
 namespace {
 
-std::string ReadAll(int from) {
+std::string ReadAll(int fd) {
   std::string text;
   char buffer[4096];
-  for (ssize_t got; (got = read(from, buffer, sizeof buffer)) > 0;) {
-    text.append(buffer, static_cast<size_t>(got));
+  for (ssize_t bytes_read; (bytes_read = read(fd, buffer, sizeof buffer)) > 0;) {
+    text.append(buffer, static_cast<size_t>(bytes_read));
   }
   return text;
 }
 
 }  // namespace
 
-Ended RunInChild(unsigned seconds, absl::FunctionRef<int()> what) {
-  int output[2];
-  TM_ASSERT(pipe(output) == 0);
+ChildResult RunInChild(unsigned timeout_seconds, absl::FunctionRef<int()> body) {
+  int output_pipe[2];
+  TM_ASSERT(pipe(output_pipe) == 0);
   const pid_t pid = fork();
   TM_ASSERT(pid >= 0);
   if (pid == 0) {
-    TM_ASSERT(dup2(output[1], STDOUT_FILENO) >= 0 && dup2(output[1], STDERR_FILENO) >= 0);
-    close(output[0]);
-    close(output[1]);
-    alarm(seconds);
-    exit(what());
+    TM_ASSERT(dup2(output_pipe[1], STDOUT_FILENO) >= 0 && dup2(output_pipe[1], STDERR_FILENO) >= 0);
+    close(output_pipe[0]);
+    close(output_pipe[1]);
+    alarm(timeout_seconds);
+    exit(body());
   }
-  close(output[1]);
-  Ended ended;
-  ended.said = ReadAll(output[0]);
-  close(output[0]);
-  TM_ASSERT(waitpid(pid, &ended.status, 0) == pid);
-  return ended;
+  close(output_pipe[1]);
+  ChildResult child;
+  child.output = ReadAll(output_pipe[0]);
+  close(output_pipe[0]);
+  TM_ASSERT(waitpid(pid, &child.status, 0) == pid);
+  return child;
 }
 
 }  // namespace tidemark::mutants

@@ -8,13 +8,13 @@
 
 namespace tidemark::mutants {
 
-struct Ended {
-  int status = 0;    // as returned by waitpid
-  std::string said;  // what it wrote to stdout and stderr
+struct ChildResult {
+  int status = 0;      // as returned by waitpid
+  std::string output;  // what it wrote to stdout and stderr
 };
 
-// Runs `what`, which returns an exit status, and kills it after `seconds`.
-Ended RunInChild(unsigned seconds, absl::FunctionRef<int()> what);
+// Runs `body`, which returns an exit status, and kills it after `timeout_seconds`.
+ChildResult RunInChild(unsigned timeout_seconds, absl::FunctionRef<int()> body);
 
 }  // namespace tidemark::mutants
 

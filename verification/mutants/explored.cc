@@ -18,41 +18,41 @@
 namespace tidemark::mutants {
 namespace {
 
-constexpr unsigned kMaxSearch = 300;
-constexpr int kBroken = 1;
+constexpr unsigned kMaxSearchSeconds = 300;
+constexpr int kRuleBrokenExitCode = 1;
 
 // Prints the rule that is broken and how it was broken, each on a line.
 int Explore(const explore::Search& search) {
   explore::SearchLimits limits;
-  limits.depth = search.depth;
+  limits.max_depth = search.depth;
   const explore::Report report = explore::Explore(search.world, limits, nullptr);
   if (!report.violation) return 0;
   std::printf("%s\n%s, in %zu steps\n", report.violation->check.c_str(),
-              report.violation->text.c_str(), report.path.size());
-  return kBroken;
+              report.violation->text.c_str(), report.violation_path.size());
+  return kRuleBrokenExitCode;
 }
 
 }  // namespace
 
-bool HasSearch(const std::string& name) { return explore::SearchNamed(name).has_value(); }
+bool HasSearch(const std::string& name) { return explore::FindSearch(name).has_value(); }
 
-Found FindBySearch(const std::string& name) {
-  const auto search = explore::SearchNamed(name);
+CatchResult FindBySearch(const std::string& name) {
+  const auto search = explore::FindSearch(name);
   TM_ASSERT(search.has_value());
-  const Ended ended = RunInChild(kMaxSearch, [&] { return Explore(*search); });
-  if (WIFEXITED(ended.status) && WEXITSTATUS(ended.status) == 0) return {};
-  if (WIFSIGNALED(ended.status) && WTERMSIG(ended.status) == SIGABRT) {
-    return {"assertion", ended.said, 0, 0};
+  const ChildResult child = RunInChild(kMaxSearchSeconds, [&] { return Explore(*search); });
+  if (WIFEXITED(child.status) && WEXITSTATUS(child.status) == 0) return {};
+  if (WIFSIGNALED(child.status) && WTERMSIG(child.status) == SIGABRT) {
+    return {"assertion", child.output, 0, 0};
   }
-  if (WIFEXITED(ended.status) && WEXITSTATUS(ended.status) == kBroken) {
-    const size_t end = ended.said.find('\n');
-    const std::string rule = ended.said.substr(0, end);
+  if (WIFEXITED(child.status) && WEXITSTATUS(child.status) == kRuleBrokenExitCode) {
+    const size_t first_line_end = child.output.find('\n');
+    const std::string rule = child.output.substr(0, first_line_end);
     const auto& rules = search->rules;
-    const bool expected = std::find(rules.begin(), rules.end(), rule) != rules.end();
-    return {expected ? name : rule, ended.said.substr(end + 1), 0, 0};
+    const bool is_expected_rule = std::find(rules.begin(), rules.end(), rule) != rules.end();
+    return {is_expected_rule ? name : rule, child.output.substr(first_line_end + 1), 0, 0};
   }
-  return {"no search", absl::StrCat(name, " ended with status ", ended.status, ": ", ended.said), 0,
-          0};
+  return {"no search", absl::StrCat(name, " ended with status ", child.status, ": ", child.output),
+          0, 0};
 }
 
 }  // namespace tidemark::mutants

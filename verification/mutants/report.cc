@@ -10,73 +10,79 @@
 namespace tidemark::mutants {
 namespace {
 
-std::string By(const Found& found) {
-  if (found.by.empty()) return "nothing";
-  return found.seed > 0 ? found.by : absl::StrCat("`", found.by, "`");
+std::string CatcherText(const CatchResult& catch_result) {
+  if (catch_result.caught_by.empty()) return "nothing";
+  return catch_result.seed > 0 ? catch_result.caught_by
+                               : absl::StrCat("`", catch_result.caught_by, "`");
 }
 
-std::string Row(const Caught& caught) {
-  const std::string tried = caught.found.seed > 0 ? absl::StrCat(caught.found.tried) : "";
-  return absl::StrCat("| ", caught.mutant.name, " | ", By(caught.found), " | ", tried, " | ",
-                      caught.ms, " |\n");
+std::string FormatRow(const MutantResult& result) {
+  const std::string seeds_tried =
+      result.catch_result.seed > 0 ? absl::StrCat(result.catch_result.seeds_tried) : "";
+  return absl::StrCat("| ", result.mutant.name, " | ", CatcherText(result.catch_result), " | ",
+                      seeds_tried, " | ", result.elapsed_ms, " |\n");
 }
 
-std::string Count(const std::vector<Caught>& all) {
-  std::vector<uint64_t> tried;
-  size_t unexpected = 0;
-  size_t caught = 0;
-  for (const Caught& one : all) {
-    unexpected += one.expected ? 0 : 1;
-    if (one.found.by.empty()) continue;
-    ++caught;
-    if (one.found.seed > 0) tried.push_back(one.found.tried);
+std::string FormatSummary(const std::vector<MutantResult>& results) {
+  std::vector<uint64_t> seed_counts;
+  size_t unexpected_count = 0;
+  size_t caught_count = 0;
+  for (const MutantResult& result : results) {
+    unexpected_count += result.was_expected ? 0 : 1;
+    if (result.catch_result.caught_by.empty()) continue;
+    ++caught_count;
+    if (result.catch_result.seed > 0) seed_counts.push_back(result.catch_result.seeds_tried);
   }
-  std::sort(tried.begin(), tried.end());
-  std::string text = absl::StrCat(caught, " of ", all.size(), " caught");
-  if (!tried.empty()) {
-    absl::StrAppend(&text, ", ", tried.size(), " of them by seeds: ", tried[(tried.size() - 1) / 2],
-                    " in the median, ", tried.back(), " at most");
+  std::sort(seed_counts.begin(), seed_counts.end());
+  std::string text = absl::StrCat(caught_count, " of ", results.size(), " caught");
+  if (!seed_counts.empty()) {
+    absl::StrAppend(&text, ", ", seed_counts.size(),
+                    " of them by seeds: ", seed_counts[(seed_counts.size() - 1) / 2],
+                    " in the median, ", seed_counts.back(), " at most");
   }
-  if (unexpected > 0) absl::StrAppend(&text, "; ", unexpected, " not by what was expected");
+  if (unexpected_count > 0) {
+    absl::StrAppend(&text, "; ", unexpected_count, " not by what was expected");
+  }
   return absl::StrCat(text, "\n");
 }
 
-// Lists those of `names` that were not the first to fire for any mutant. `fired` says whether a
-// name was the first for a given one.
+// Lists those of `names` that were not the first to fire for any mutant. `fired_first` says whether
+// a name was the first for a given one.
 template <typename Fired>
-std::string Idle(const std::vector<Caught>& all, const std::vector<std::string>& names,
-                 const Fired& fired) {
+std::string ListNeverFirst(const std::vector<MutantResult>& results,
+                           const std::vector<std::string>& names, const Fired& fired_first) {
   std::string text;
   for (const std::string& name : names) {
-    const bool idle = std::none_of(all.begin(), all.end(),
-                                   [&](const Caught& caught) { return fired(caught.found, name); });
-    if (idle) absl::StrAppend(&text, "- `", name, "`\n");
+    const bool never_fired_first = std::none_of(
+        results.begin(), results.end(),
+        [&](const MutantResult& result) { return fired_first(result.catch_result, name); });
+    if (never_fired_first) absl::StrAppend(&text, "- `", name, "`\n");
   }
   return text.empty() ? "- none\n" : text;
 }
 
-std::string AllIdle(const std::vector<Caught>& all) {
-  const auto by_check = [](const Found& found, const std::string& name) {
-    return found.seed > 0 && found.by == name;
+std::string FormatNeverFirst(const std::vector<MutantResult>& results) {
+  const auto by_check = [](const CatchResult& catch_result, const std::string& name) {
+    return catch_result.seed > 0 && catch_result.caught_by == name;
   };
-  const auto by_invariant = [](const Found& found, const std::string& condition) {
-    return absl::StrContains(found.what, condition);
+  const auto by_invariant = [](const CatchResult& catch_result, const std::string& condition) {
+    return absl::StrContains(catch_result.message, condition);
   };
   return absl::StrCat("\nChecks that were the first to fire for no mutant:\n\n",
-                      Idle(all, AllChecks(), by_check),
+                      ListNeverFirst(results, AllChecks(), by_check),
                       "\nInvariants that were the first to fire for no mutant:\n\n",
-                      Idle(all, AllInvariants(), by_invariant));
+                      ListNeverFirst(results, AllInvariants(), by_invariant));
 }
 
 }  // namespace
 
-std::string Report(std::vector<Caught> all) {
-  std::sort(all.begin(), all.end(), [](const Caught& one, const Caught& other) {
-    return one.mutant.name < other.mutant.name;
+std::string FormatReport(std::vector<MutantResult> results) {
+  std::sort(results.begin(), results.end(), [](const MutantResult& a, const MutantResult& b) {
+    return a.mutant.name < b.mutant.name;
   });
-  std::string text = "| mutant | caught by | seeds tried | ms |\n|---|---|--:|--:|\n";
-  for (const Caught& caught : all) absl::StrAppend(&text, Row(caught));
-  return absl::StrCat(text, "\n", Count(all), AllIdle(all));
+  std::string table = "| mutant | caught by | seeds tried | ms |\n|---|---|--:|--:|\n";
+  for (const MutantResult& result : results) absl::StrAppend(&table, FormatRow(result));
+  return absl::StrCat(table, "\n", FormatSummary(results), FormatNeverFirst(results));
 }
 
 }  // namespace tidemark::mutants

@@ -11,16 +11,16 @@
 
 namespace tidemark::mutants {
 
-struct Caught {
+struct MutantResult {
   Mutant mutant;
-  Found found;
-  int64_t ms = 0;
-  bool expected = false;  // its row names the test or check that caught it
+  CatchResult catch_result;
+  int64_t elapsed_ms = 0;
+  bool was_expected = false;  // its row names the test or check that caught it
 };
 
 // Returns Markdown: a row for each mutant, sorted by name; a line that counts them; and the checks
 // and invariants that were not the first to fire for any mutant.
-std::string Report(std::vector<Caught> all);
+std::string FormatReport(std::vector<MutantResult> results);
 
 }  // namespace tidemark::mutants
 

@@ -17,19 +17,19 @@
 namespace tidemark::mutants {
 namespace {
 
-constexpr int kDiffers = 1;
-constexpr int kUnusable = 2;
+constexpr int kDiffersExitCode = 1;
+constexpr int kUnusableExitCode = 2;
 
 int Fail(const std::string& problem) {
   std::fprintf(stderr, "rerun: %s\n", problem.c_str());
-  return kUnusable;
+  return kUnusableExitCode;
 }
 
 int Main(const std::string& name, const std::string& recording) {
-  const auto& all = AllMutants();
-  const auto mutant =
-      std::find_if(all.begin(), all.end(), [&](const Mutant& one) { return one.name == name; });
-  if (mutant != all.end()) {
+  const auto& all_mutants = AllMutants();
+  const auto mutant = std::find_if(all_mutants.begin(), all_mutants.end(),
+                                   [&](const Mutant& candidate) { return candidate.name == name; });
+  if (mutant != all_mutants.end()) {
     active = mutant->number;
   } else if (name != "none") {
     return Fail(Concat("there is no mutant ", name));
@@ -37,7 +37,7 @@ int Main(const std::string& name, const std::string& recording) {
   const auto result = recording::Rerun(storage::PosixFileSystem(), recording, /*colour=*/false);
   if (!result.ok()) return Fail(std::string(result.status().message()));
   std::fputs(result->difference.c_str(), stdout);
-  return result->difference.empty() ? 0 : kDiffers;
+  return result->difference.empty() ? 0 : kDiffersExitCode;
 }
 
 }  // namespace

@@ -13,8 +13,8 @@ bool HasScript(const std::string& name);
 
 // Runs the test in a process of its own. It catches the mutant if one of its expectations or an
 // assertion of the product fails. The test is killed after a minute; if it ends in any other way,
-// Found::by is "no script".
-Found PlayScript(const std::string& name);
+// CatchResult::caught_by is "no script".
+CatchResult PlayScript(const std::string& name);
 
 }  // namespace tidemark::mutants
 

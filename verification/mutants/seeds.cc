@@ -9,40 +9,41 @@
 namespace tidemark::mutants {
 namespace {
 
-absl::Status WriteSmallRun(simulation::Settings settings, const simulation::SeedRun& run,
-                           const std::string& path) {
+absl::Status WriteMinimisedRun(simulation::Settings settings, const simulation::SeedRun& run,
+                               const std::string& path) {
   constexpr int kMaxRuns = 300;
   settings.seed = run.seed;
   settings.reseeds = run.result.reseeds;
-  const simulation::Minimised small =
+  const simulation::MinimisedRun minimised =
       simulation::Minimise(settings, run.result, kMaxRuns, simulation::RunIsolated);
-  return WriteTranscript(small.settings, small.result.violation->text, path);
+  return WriteTranscript(minimised.settings, minimised.result.violation->text, path);
 }
 
 }  // namespace
 
-Found SearchSeeds(const simulation::Batch& batch, const std::string& transcript) {
-  Found found;
-  simulation::SeedRun caught;
+CatchResult SearchSeeds(const simulation::SeedBatch& batch, const std::string& transcript_path) {
+  CatchResult result;
+  simulation::SeedRun failing_run;
   absl::Status status = RunBatch(batch, [&](const simulation::SeedRun& run) {
-    found.tried += run.seed == found.seed ? 0 : 1;  // futures of a seed are reported before it ends
-    found.seed = run.seed;
-    found.simulated_seconds += static_cast<double>(SimulatedUs(run)) / 1e6;
+    // Futures of a seed are reported before it ends.
+    result.seeds_tried += run.seed == result.seed ? 0 : 1;
+    result.seed = run.seed;
+    result.simulated_seconds += static_cast<double>(SimulatedUs(run)) / 1e6;
     if (run.result.violation) {
-      found.by = run.result.violation->check;
-      found.what = run.result.violation->text;
-      caught = run;
+      result.caught_by = run.result.violation->check;
+      result.message = run.result.violation->text;
+      failing_run = run;
     }
-    return found.by.empty();
+    return result.caught_by.empty();
   });
-  if (status.ok() && !found.by.empty() && !transcript.empty()) {
-    status = WriteSmallRun(batch.settings, caught, transcript);
+  if (status.ok() && !result.caught_by.empty() && !transcript_path.empty()) {
+    status = WriteMinimisedRun(batch.settings, failing_run, transcript_path);
   }
   if (!status.ok()) {
-    found.by = "no hunt";
-    found.what = std::string(status.message());
+    result.caught_by = "no hunt";
+    result.message = std::string(status.message());
   }
-  return found;
+  return result;
 }
 
 }  // namespace tidemark::mutants

@@ -10,9 +10,9 @@
 namespace tidemark::mutants {
 
 // Tries the seeds of `batch` one after the other until something is found. If the seeds cannot be
-// run, Found::by is "no hunt". If `transcript` is not empty, makes the run that found it smaller,
-// and writes what happened in it to this file (docs/transcripts.md).
-Found SearchSeeds(const simulation::Batch& batch, const std::string& transcript);
+// run, CatchResult::caught_by is "no hunt". If `transcript_path` is not empty, makes the run that
+// found it smaller, and writes what happened in it to this file (docs/transcripts.md).
+CatchResult SearchSeeds(const simulation::SeedBatch& batch, const std::string& transcript_path);
 
 }  // namespace tidemark::mutants
 

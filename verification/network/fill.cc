@@ -28,17 +28,17 @@ std::string RandomText(Random* random, size_t bytes) {
 
 }  // namespace
 
-void Fill(uint16_t port, uint64_t keys, size_t value_bytes) {
+void FillWithKeys(uint16_t port, uint64_t key_count, size_t value_bytes) {
   net::Client client(port);
   Random random(1);
-  for (uint64_t i = 0; i < keys;) {
+  for (uint64_t i = 0; i < key_count;) {
     std::string writes;
-    for (; i < keys && writes.size() < kRequestBytes; ++i) {
+    for (; i < key_count && writes.size() < kRequestBytes; ++i) {
       ConcatTo(&writes, writes.empty() ? "" : ", ", R"(["w", "filled )", i, R"(", ")",
                RandomText(&random, value_bytes), "\"]");
     }
-    const std::optional<std::string> reply =
-        client.Ask(Concat(R"({"body": {"msg_id": 1, "type": "txn", "txn": [)", writes, "]}}"));
+    const std::optional<std::string> reply = client.SendAndReadLine(
+        Concat(R"({"body": {"msg_id": 1, "type": "txn", "txn": [)", writes, "]}}"));
     TM_ASSERT(reply && reply->find("txn_ok") != std::string::npos);
   }
 }

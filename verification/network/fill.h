@@ -7,9 +7,9 @@
 
 namespace tidemark::network {
 
-// Writes `keys` keys at the node with this port for clients. Each gets a random value of the given
-// length, which compresses badly. Aborts if a write fails.
-void Fill(uint16_t port, uint64_t keys, size_t value_bytes);
+// Writes `key_count` keys at the node with this port for clients. Each gets a random value of the
+// given length, which compresses badly. Aborts if a write fails.
+void FillWithKeys(uint16_t port, uint64_t key_count, size_t value_bytes);
 
 }  // namespace tidemark::network
 

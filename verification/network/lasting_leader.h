@@ -17,7 +17,7 @@ inline absl::Status StartWithLastingLeader(cluster::ServedCluster* nodes,
                                            std::vector<std::string> args = {}) {
   args.insert(args.end(), {"--election-timeout-ms", "1h", "2h"});
   for (const char* name : {"n2", "n3"}) nodes->Start(name, args);
-  args.insert(args.end(), {"--bootstrap", "--cluster", nodes->ClusterOf({"n1"})});
+  args.insert(args.end(), {"--bootstrap", "--cluster", nodes->ClusterFlagFor({"n1"})});
   nodes->Start("n1", args);
   for (const char* name : {"n2", "n3"}) {
     const auto added = nodes->Ask("n1", Concat(R"("type": "add_member", "node": ")", name, "\""));

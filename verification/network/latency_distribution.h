@@ -14,26 +14,27 @@
 
 namespace tidemark::network {
 
-class Times {
+class LatencyDistribution {
  public:
-  explicit Times(std::vector<int64_t> us) : us_(std::move(us)) {
-    TM_ASSERT(!us_.empty());
-    std::sort(us_.begin(), us_.end());
+  explicit LatencyDistribution(std::vector<int64_t> latencies_us)
+      : sorted_us_(std::move(latencies_us)) {
+    TM_ASSERT(!sorted_us_.empty());
+    std::sort(sorted_us_.begin(), sorted_us_.end());
   }
 
   // Returns the given percentile of the times, in milliseconds.
-  double Ms(size_t percent) const {
-    return static_cast<double>(us_[(us_.size() - 1) * percent / 100]) / 1e3;
+  double PercentileMs(size_t percent) const {
+    return static_cast<double>(sorted_us_[(sorted_us_.size() - 1) * percent / 100]) / 1e3;
   }
   std::string ToString() const {
     char text[200];
     std::snprintf(text, sizeof text, "%zu, p50 %.2f ms, p99 %.2f ms, the longest %.2f ms",
-                  us_.size(), Ms(50), Ms(99), Ms(100));
+                  sorted_us_.size(), PercentileMs(50), PercentileMs(99), PercentileMs(100));
     return text;
   }
 
  private:
-  std::vector<int64_t> us_;
+  std::vector<int64_t> sorted_us_;
 };
 
 }  // namespace tidemark::network

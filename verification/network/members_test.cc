@@ -12,7 +12,7 @@
 namespace tidemark::network {
 
 using cluster::ServedCluster;
-using cluster::StringIn;
+using cluster::StringMember;
 
 namespace {
 
@@ -31,11 +31,11 @@ class MembersTest : public ::testing::Test {
   }
   // Starts a node that may create the cluster.
   void StartFirst(const std::string& name) {
-    cluster_.Start(name, {"--bootstrap", "--cluster", cluster_.ClusterOf(kFirst)});
+    cluster_.Start(name, {"--bootstrap", "--cluster", cluster_.ClusterFlagFor(kFirst)});
   }
   // Starts a node that is not in the cluster yet, or is no more, and knows one member.
   void StartNew(const std::string& name, const std::string& member) {
-    cluster_.Start(name, {"--cluster", cluster_.ClusterOf({name, member})});
+    cluster_.Start(name, {"--cluster", cluster_.ClusterFlagFor({name, member})});
   }
   void Change(ChangeMember change) {
     ASSERT_EQ(client::ErrorText(session_.Call(std::move(change))), "");
@@ -50,7 +50,7 @@ class MembersTest : public ::testing::Test {
   void AwaitRemovalKnown(const std::string& name) {
     EXPECT_EQ(cluster_.AwaitReply(
                   name, R"("type": "read", "key": "x")",
-                  [](const json::Json& read) { return StringIn(read, "reason") == "removed"; }),
+                  [](const json::Json& read) { return StringMember(read, "reason") == "removed"; }),
               absl::OkStatus());
   }
   // Waits until the configuration says that clients reach n3 at this machine.
@@ -59,7 +59,7 @@ class MembersTest : public ::testing::Test {
     const auto names_it = [&](const json::Json& reply) {
       const json::Json* const members = reply.Find("members");
       return members != nullptr && members->items().size() == 3 &&
-             StringIn(members->items()[2], "client") == address;
+             StringMember(members->items()[2], "client") == address;
     };
     ASSERT_EQ(cluster_.AwaitReply("n1", R"("type": "members")", names_it), absl::OkStatus());
     AwaitMembers(kFirst);
@@ -68,8 +68,8 @@ class MembersTest : public ::testing::Test {
   static void ExpectNoErrors(RecordedClients* clients) {
     EXPECT_TRUE(clients->recorder().AwaitWrites(20, ServedCluster::kTimeout));
     EXPECT_THAT(clients->Finish(), IsEmpty());
-    EXPECT_EQ(clients->refused(), 0u);
-    EXPECT_EQ(clients->unsettled(), 0u);
+    EXPECT_EQ(clients->refused_count(), 0u);
+    EXPECT_EQ(clients->indeterminate_count(), 0u);
   }
 
   ServedCluster cluster_{kAll};
@@ -93,7 +93,7 @@ TEST_F(MembersTest, ClientsSeeNothingOfItWhileAllNodesButOneAreReplaced) {
   // n3 loses its data and has another address. It becomes a voter again: without it, n5 alone
   // would be no majority.
   EmptyDisk("n3");
-  cluster_.Move("n3");
+  cluster_.ChangePeerPort("n3");
   StartNew("n3", "n4");
   ASSERT_EQ(cluster_.AwaitReadmission("n3"), absl::OkStatus());
   cluster_.process("n4").Kill();
@@ -120,8 +120,8 @@ TEST_F(MembersTest, ARemovedNodeSaysSoAndJoinsAgainWithoutItsData) {
   ASSERT_TRUE(status.ok()) << status.status();
   cluster_.process("n3").Kill();
   Change({.kind = Kind::kAdd, .node = "n3"});
-  cluster_.Start("n3", {"--cluster", cluster_.ClusterOf({"n2", "n3"}), "--join",
-                        StringIn(*status, "cluster")});
+  cluster_.Start("n3", {"--cluster", cluster_.ClusterFlagFor({"n2", "n3"}), "--join",
+                        StringMember(*status, "cluster")});
   AwaitMembers(kFirst);
 }
 
@@ -134,8 +134,8 @@ TEST_F(MembersTest, ANodeThatWasRemovedWhileItWasDownJoinsAgainWithoutItsData) {
   Change({.kind = Kind::kRemove, .node = "n3"});
   AwaitMembers({"n1", "n2"});
   Change({.kind = Kind::kAdd, .node = "n3"});
-  cluster_.Start("n3", {"--cluster", cluster_.ClusterOf({"n2", "n3"}), "--join",
-                        StringIn(*status, "cluster")});
+  cluster_.Start("n3", {"--cluster", cluster_.ClusterFlagFor({"n2", "n3"}), "--join",
+                        StringMember(*status, "cluster")});
   AwaitN3At("n3");  // it has said hello as the former incarnation first
 }
 
@@ -153,7 +153,7 @@ TEST_F(MembersTest, AReplacedMachineThatComesBackIsToldSoAndTakesNothingFromTheM
   cluster_.process("n2").Kill();
   EXPECT_EQ(cluster_.AwaitReply(
                 "n1", R"("type": "write", "key": "x", "value": 1)",
-                [](const json::Json& reply) { return StringIn(reply, "type") == "write_ok"; }),
+                [](const json::Json& reply) { return StringMember(reply, "type") == "write_ok"; }),
             absl::OkStatus());
 }
 

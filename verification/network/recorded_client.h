@@ -19,54 +19,54 @@
 namespace tidemark::network {
 
 // Any thread may use it.
-class Recorder {
+class HistoryRecorder {
  public:
   // Stores the operation. `key`, `value` and `from` are JSON texts; an empty one means none.
-  void Add(check::Operation operation, const std::string& key, const std::string& value,
-           const std::string& from = "");
+  void AddOperation(check::Operation operation, const std::string& key, const std::string& value,
+                    const std::string& from = "");
   // Records something that must never happen.
   void AddProblem(const std::string& problem);
 
   // Sets the name of the fault that affects the cluster from now on.
   void SetFault(const std::string& fault);
   // Waits until this many more writes are acknowledged. Returns false if that takes too long.
-  bool AwaitWrites(uint64_t writes, Duration timeout);
+  bool AwaitWrites(uint64_t write_count, Duration timeout);
 
   // The following are for the time when all clients have ended.
 
   // Returns the operations in the order of their invocations.
   const check::History& Finish();
   const std::vector<std::string>& problems() const { return problems_; }
-  uint64_t acknowledged_writes() const { return writes_; }
+  uint64_t acked_writes() const { return acked_writes_; }
   // The longest time without an acknowledged write, and the fault at its end.
   Duration longest_pause() const { return longest_pause_; }
-  const std::string& fault_of_pause() const { return fault_of_pause_; }
+  const std::string& fault_at_longest_pause() const { return fault_at_longest_pause_; }
 
  private:
   std::mutex mutex_;
-  std::condition_variable written_;
+  std::condition_variable write_acked_;
   check::History history_;
   std::vector<std::string> problems_;
-  uint64_t writes_ = 0;
-  Time last_write_ = Time::Never();
+  uint64_t acked_writes_ = 0;
+  Time last_write_at_ = Time::Never();
   Duration longest_pause_;
-  std::string fault_;
-  std::string fault_of_pause_;
+  std::string current_fault_;
+  std::string fault_at_longest_pause_;
 };
 
 // A session in a thread of its own. It makes one call after the other until it is destroyed.
 class RecordedClient {
  public:
-  static constexpr int kKeys = 10;
+  static constexpr int kKeyCount = 10;
 
   // `number` must differ among the clients of a recorder.
-  RecordedClient(uint32_t number, client::Session session, Recorder* recorder);
+  RecordedClient(uint32_t number, client::Session session, HistoryRecorder* recorder);
   ~RecordedClient();
   RecordedClient(const RecordedClient&) = delete;
   RecordedClient& operator=(const RecordedClient&) = delete;
 
   // Reads all keys, as another client than all others, and records what is there.
-  static void ReadAll(uint32_t number, client::Session session, Recorder* recorder);
+  static void ReadAll(uint32_t number, client::Session session, HistoryRecorder* recorder);
 
  private:
   void Run();
@@ -74,16 +74,16 @@ class RecordedClient {
   void Cas(const client::Json& key);
   void RecordWrite(check::Operation operation, const client::WriteRequest& request,
                    const client::WriteResult& result);
-  void Settle(const client::WriteId& write, check::Operation* operation);
+  void ResolveByFate(const client::WriteId& write, check::Operation* operation);
   client::Json NextValue();
 
-  const uint32_t number_;
+  const uint32_t session_number_;
   client::Session session_;
-  Recorder* const recorder_;
+  HistoryRecorder* const recorder_;
   Random random_;
   int64_t last_value_ = 0;
-  client::Json last_read_;  // a value that a cas may find
-  std::atomic<bool> stop_ = false;
+  client::Json last_read_value_;  // a value that a cas may find
+  std::atomic<bool> should_stop_ = false;
   std::thread thread_;
 };
 

@@ -18,9 +18,9 @@ namespace tidemark::network {
 class RecordedClients {
  public:
   // `endpoints` are the addresses of the nodes. Each node is the first choice of some clients.
-  RecordedClients(const std::vector<std::string>& endpoints, uint32_t clients);
+  RecordedClients(const std::vector<std::string>& endpoints, uint32_t client_count);
 
-  Recorder& recorder() { return recorder_; }
+  HistoryRecorder& recorder() { return recorder_; }
 
   // Ends the clients and reads all keys. Prints how much was done, and returns what must not have
   // happened: an error that is not temporary, a lost write, a stale read.
@@ -29,21 +29,21 @@ class RecordedClients {
   // The following are for the time after Finish.
 
   // Returns how long each acknowledged write took that was begun in this time, in microseconds.
-  std::vector<int64_t> WriteTimes(Time from, Time to) const;
+  std::vector<int64_t> WriteLatenciesUs(Time from, Time to) const;
   // How many operations had no effect because the cluster could not do them in time, and of how
   // many writes it is unknown whether they had one.
-  size_t refused() const { return refused_; }
-  size_t unsettled() const { return unsettled_; }
+  size_t refused_count() const { return refused_count_; }
+  size_t indeterminate_count() const { return indeterminate_count_; }
 
  private:
-  void Count();
+  void CountAndPrint();
 
-  Recorder recorder_;
+  HistoryRecorder recorder_;
   std::vector<std::unique_ptr<client::Client>> connections_;
   std::vector<std::unique_ptr<RecordedClient>> clients_;
   const check::History* history_ = nullptr;
-  size_t refused_ = 0;
-  size_t unsettled_ = 0;
+  size_t refused_count_ = 0;
+  size_t indeterminate_count_ = 0;
 };
 
 }  // namespace tidemark::network

@@ -19,7 +19,7 @@
 namespace tidemark::network {
 
 using cluster::ServedCluster;
-using cluster::StringIn;
+using cluster::StringMember;
 
 namespace {
 
@@ -28,7 +28,7 @@ using ::testing::HasSubstr;
 constexpr Duration kTimeToExit = Duration::Millis(30'000);
 
 std::string TypeOf(const absl::StatusOr<json::Json>& body) {
-  return body.ok() ? StringIn(*body, "type") : std::string(body.status().message());
+  return body.ok() ? StringMember(*body, "type") : std::string(body.status().message());
 }
 
 std::string SessionIn(const absl::StatusOr<json::Json>& body) {
@@ -78,7 +78,7 @@ TEST(ServeTest, AClusterUsesTlsBetweenNodesAndWithClients) {
       << cluster.LogOf("n1");
   const auto read = cluster.Ask("n2", R"("type": "read", "key": "x")");
   ASSERT_EQ(TypeOf(read), "read_ok");
-  EXPECT_EQ(StringIn(*read, "value"), "secret");
+  EXPECT_EQ(StringMember(*read, "value"), "secret");
 }
 
 TEST(ServeTest, WhatWasAcknowledgedIsThereAfterAllNodesWereKilled) {
@@ -90,7 +90,7 @@ TEST(ServeTest, WhatWasAcknowledgedIsThereAfterAllNodesWereKilled) {
   cluster.StartAll();
   const auto read = cluster.Ask("n3", R"("type": "read", "key": "x")");
   ASSERT_EQ(TypeOf(read), "read_ok") << cluster.LogOf("n3");
-  EXPECT_EQ(StringIn(*read, "value"), "kept");
+  EXPECT_EQ(StringMember(*read, "value"), "kept");
 }
 
 // Nobody starts an election by itself, so only the handover can give the cluster its next leader.
@@ -120,12 +120,13 @@ TEST(ServeTest, AFollowerThatIsToldToStopAnswersWhatWasAsked) {
   ASSERT_EQ(kill(cluster.process("n1").pid(), SIGSTOP), 0);
   net::Client client(cluster.client_port("n2"));
   client.Send("{\"body\": {\"type\": \"write\", \"msg_id\": 1, \"key\": \"x\", \"value\": 2}}\n");
-  EXPECT_THAT(client.Ask(R"({"body": {"type": "echo", "msg_id": 2, "echo": 1}})").value_or(""),
-              HasSubstr("echo_ok"));
+  EXPECT_THAT(
+      client.SendAndReadLine(R"({"body": {"type": "echo", "msg_id": 2, "echo": 1}})").value_or(""),
+      HasSubstr("echo_ok"));
   ASSERT_EQ(kill(cluster.process("n2").pid(), SIGTERM), 0);
   ExpectInLog(cluster, "n2", "is told to stop");
   ASSERT_EQ(kill(cluster.process("n1").pid(), SIGCONT), 0);
-  EXPECT_THAT(client.Line().value_or(""), HasSubstr("write_ok"));
+  EXPECT_THAT(client.ReadLine().value_or(""), HasSubstr("write_ok"));
   EXPECT_EQ(cluster.process("n2").Reap(kTimeToExit), cluster::ExitStatus{});
 }
 
@@ -135,10 +136,11 @@ TEST(ServeTest, ANodeWithoutALeaderThatIsToldToStopAnswersAllTheSame) {
   cluster.Start("n1");
   net::Client client(cluster.client_port("n1"));
   client.Send("{\"body\": {\"type\": \"write\", \"msg_id\": 1, \"key\": \"x\", \"value\": 2}}\n");
-  EXPECT_THAT(client.Ask(R"({"body": {"type": "echo", "msg_id": 2, "echo": 1}})").value_or(""),
-              HasSubstr("echo_ok"));
+  EXPECT_THAT(
+      client.SendAndReadLine(R"({"body": {"type": "echo", "msg_id": 2, "echo": 1}})").value_or(""),
+      HasSubstr("echo_ok"));
   ASSERT_EQ(kill(cluster.process("n1").pid(), SIGTERM), 0);
-  const std::string answer = client.Line().value_or("");
+  const std::string answer = client.ReadLine().value_or("");
   EXPECT_THAT(answer, HasSubstr(R"("in_reply_to": 1)"));
   EXPECT_THAT(answer, HasSubstr(R"("code": 11)"));
   EXPECT_EQ(cluster.process("n1").Reap(kTimeToExit), cluster::ExitStatus{});
@@ -174,12 +176,13 @@ TEST(ServeTest, ANodeThatIsToldToStopLosesNoAnswerThatIsOnItsWay) {
     ASSERT_EQ(cluster.AwaitReply("n1", R"("type": "read", "key": "l")", has_all), absl::OkStatus());
     // Once the node has closed this one, it has come to the other one too, or does so at once.
     net::Client idle(cluster.client_port("n1"), used);
-    ASSERT_NE(idle.Ask(R"({"body": {"type": "echo", "msg_id": 1, "echo": 1}})"), std::nullopt);
+    ASSERT_NE(idle.SendAndReadLine(R"({"body": {"type": "echo", "msg_id": 1, "echo": 1}})"),
+              std::nullopt);
     ASSERT_EQ(kill(cluster.process("n1").pid(), SIGTERM), 0);
-    ASSERT_EQ(idle.Line(), std::nullopt);
+    ASSERT_EQ(idle.ReadLine(), std::nullopt);
     client.Send(request);
     for (int i = 0; i < kRequests; ++i) {
-      ASSERT_THAT(client.Line().value_or("").substr(0, 100), HasSubstr("txn_ok")) << i;
+      ASSERT_THAT(client.ReadLine().value_or("").substr(0, 100), HasSubstr("txn_ok")) << i;
     }
     EXPECT_EQ(cluster.process("n1").Reap(kTimeToExit), cluster::ExitStatus{});
   }
@@ -219,7 +222,7 @@ TEST(ServeTest, NoClusterIsCreatedUnlessAllNodesHaveTheFlag) {
   cluster.Start("n2");
   const auto written = cluster.Ask("n1", R"("type": "write", "key": "x", "value": 1)");
   ASSERT_EQ(TypeOf(written), "error");
-  EXPECT_EQ(StringIn(*written, "reason"), "not_bootstrapped");
+  EXPECT_EQ(StringMember(*written, "reason"), "not_bootstrapped");
 }
 
 TEST(ServeTest, ANodeThatCannotBootstrapNamesThoseThatAreMissing) {
@@ -231,7 +234,7 @@ TEST(ServeTest, ANodeThatCannotBootstrapNamesThoseThatAreMissing) {
 
 TEST(ServeTest, NodesThatWereStartedForDifferentClustersSayWhoTheOtherIs) {
   ServedCluster cluster({"n1", "n2", "n3"});
-  cluster.Start("n1", {"--bootstrap", "--cluster", cluster.ClusterOf({"n1", "n2"})});
+  cluster.Start("n1", {"--bootstrap", "--cluster", cluster.ClusterFlagFor({"n1", "n2"})});
   cluster.Start("n2", {"--bootstrap"});
   ExpectInLog(cluster, "n1", "n2 was started with the nodes n1, n2, n3");
   ExpectInLog(cluster, "n2", "n1 was started with the nodes n1, n2, and");
@@ -248,7 +251,7 @@ TEST(ServeTest, AnEmptiedNodeJoinsItsClusterThoughItMayBootstrap) {
   cluster.StartAll({"--bootstrap"});
   const auto read = cluster.Ask("n1", R"("type": "read", "key": "x")");
   ASSERT_EQ(TypeOf(read), "read_ok") << cluster.LogOf("n1");
-  EXPECT_EQ(StringIn(*read, "value"), "kept");
+  EXPECT_EQ(StringMember(*read, "value"), "kept");
 }
 
 // Somebody has exchanged the nodes' volumes. Without the check, a new and empty cluster would take
@@ -272,7 +275,7 @@ TEST(ServeTest, ANodeBesideDataOfItsClusterBootstrapsNone) {
   cluster.Start("n2", {"--bootstrap", "--data-dir", first});
   const auto written = cluster.Ask("n1", R"("type": "write", "key": "x", "value": 2)");
   ASSERT_TRUE(written.ok()) << written.status();
-  EXPECT_EQ(StringIn(*written, "reason"), "not_bootstrapped");
+  EXPECT_EQ(StringMember(*written, "reason"), "not_bootstrapped");
   ExpectInLog(cluster, "n1", Concat("n1 does not bootstrap a cluster, because ", second, "/n2 "));
   ExpectInLog(cluster, "n2", Concat("n2 does not bootstrap a cluster, because ", first, "/n1 "));
 }
@@ -281,14 +284,14 @@ TEST(ServeTest, ANodeBesideDataOfItsClusterBootstrapsNone) {
 // aside at each start.
 TEST(ServeTest, ANodeThatIsToJoinAClusterJoinsNoOther) {
   ServedCluster cluster({"n1", "n2"});
-  cluster.Start("n1", {"--bootstrap", "--cluster", cluster.ClusterOf({"n1"})});
+  cluster.Start("n1", {"--bootstrap", "--cluster", cluster.ClusterFlagFor({"n1"})});
   ASSERT_EQ(TypeOf(cluster.Ask("n1", R"("type": "write", "key": "x", "value": 1)")), "write_ok");
   const auto status = cluster.Ask("n1", R"("type": "status")");
   ASSERT_TRUE(status.ok()) << status.status();
   cluster.Start("n2", {"--join", "deadbeef"});
   ExpectInLog(cluster, "n2",
               Concat("n2 is in cluster deadbeef or is to join it, and n1 in cluster ",
-                     StringIn(*status, "cluster")));
+                     StringMember(*status, "cluster")));
 }
 
 // A new cluster would have another id than the one in the flag.

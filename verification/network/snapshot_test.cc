@@ -19,7 +19,7 @@
 namespace tidemark::network {
 
 using cluster::ServedCluster;
-using cluster::StringIn;
+using cluster::StringMember;
 
 namespace {
 
@@ -58,7 +58,7 @@ class SnapshotTest : public ::testing::Test {
     ASSERT_EQ(StartWithLastingLeader(&cluster_, args), absl::OkStatus());
     ASSERT_TRUE(cluster_.Ask("n1", R"("type": "write", "key": "x", "value": 1)").ok());
     cluster_.process("n3").Kill();
-    Fill(cluster_.client_port("n1"), 12, 500'000);
+    FillWithKeys(cluster_.client_port("n1"), 12, 500'000);
     // A backup is answered when a snapshot of all these keys is on the disk.
     ASSERT_TRUE(cluster_.Ask("n1", R"("type": "backup")").ok());
   }
@@ -89,7 +89,7 @@ TEST_F(SnapshotTest, HeartbeatsOvertakeTheSnapshot) {
   for (int i = 0; i < 100; ++i) {
     const auto read = cluster_.Ask("n1", R"("type": "read", "key": "x")");
     ASSERT_TRUE(read.ok()) << read.status();
-    ASSERT_EQ(StringIn(*read, "type"), "read_ok") << read->Canonical();
+    ASSERT_EQ(StringMember(*read, "type"), "read_ok") << read->Canonical();
   }
   EXPECT_THAT(cluster_.LogOf("n1"), Not(HasSubstr(kSnapshotSent)));
 }

@@ -35,7 +35,7 @@ class Continuing : public testing::Test {
   void Begin(const std::vector<NodeId>& names, const std::string& backup = "") {
     Prepare(names, backup);
     for (const NodeId& name : names) EXPECT_EQ(site_->Start(name), absl::OkStatus());
-    EXPECT_TRUE(site_->Settle()) << site_->log();
+    EXPECT_TRUE(site_->AwaitConvergence()) << site_->log();
   }
   // Stops all nodes. The next start of a node forces a cluster in place of the one of `token`.
   void LoseMajority(const protocol::Session& token) {
@@ -46,13 +46,13 @@ class Continuing : public testing::Test {
     LoseMajority(token);
     ASSERT_EQ(site_->Start("n1"), absl::OkStatus());
     site_->start_options()->force_new_cluster.reset();
-    ASSERT_TRUE(site_->Settle()) << site_->log();
+    ASSERT_TRUE(site_->AwaitConvergence()) << site_->log();
   }
 
   protocol::Reply Ask(protocol::RequestBody body, std::optional<protocol::Session> token = {},
                       const NodeId& node = "n1") {
     return site_
-        ->Ask(node, {{.in_session = true}, std::move(body), token, /*accept_restored=*/true})
+        ->Ask(node, {{.has_session = true}, std::move(body), token, /*accept_restored=*/true})
         .value();
   }
   protocol::Session Write(protocol::Write write, const NodeId& node = "n1") {
@@ -79,7 +79,8 @@ TEST_F(Continuing, AForceKeepsExactlyTheSessionsAndIndexesThatTheSurvivorHas) {
   const protocol::Session kept = Write({"7", "1"});
   site_->Crash("n1");
   ASSERT_TRUE(site_->RunUntil([this] {
-    return site_->node("n2")->server().raft().leads() || site_->node("n3")->server().raft().leads();
+    return site_->node("n2")->server().raft().is_leader() ||
+           site_->node("n3")->server().raft().is_leader();
   }));
   const protocol::Session lost = Write({"8", "1"}, "n2");
   Force(kept);
@@ -96,7 +97,7 @@ TEST_F(Continuing, AForceKeepsExactlyTheSessionsAndIndexesThatTheSurvivorHas) {
 
 TEST_F(Continuing, AForceAgesNoKey) {
   const protocol::Session token = Write({.key = "7", .value = "1", .ttl_ms = 60'000});
-  ASSERT_TRUE(site_->Backup("n1").ok());  // so that the survivor has a snapshot with a time
+  ASSERT_TRUE(site_->TakeBackup("n1").ok());  // so that the survivor has a snapshot with a time
   now_us_ += 3'600 * kSecondUs;
   Force(token);
   EXPECT_EQ(Refusal(token), std::nullopt);
@@ -104,7 +105,7 @@ TEST_F(Continuing, AForceAgesNoKey) {
 
 TEST_F(Continuing, AForceSkipsIndexesAfterAFailureAtEveryOperation) {
   Write({"6", "1"});
-  ASSERT_TRUE(site_->Backup("n1").ok());  // so that the survivor has a snapshot and a log
+  ASSERT_TRUE(site_->TakeBackup("n1").ok());  // so that the survivor has a snapshot and a log
   const protocol::Session kept = Write({"7", "1"});
   LoseMajority(kept);
   const storage::SimulatedFileSystem before = *site_->disk("n1");
@@ -115,7 +116,7 @@ TEST_F(Continuing, AForceSkipsIndexesAfterAFailureAtEveryOperation) {
     LoseMajority(kept);
     *site_->disk("n1") = before;
     site_->disk("n1")->FailAt(at);
-    failed = !site_->Start("n1").ok() || !site_->Settle() || site_->node("n1") == nullptr;
+    failed = !site_->Start("n1").ok() || !site_->AwaitConvergence() || site_->node("n1") == nullptr;
     site_->Crash("n1");
     site_->disk("n1")->FailAt(uint64_t{1} << 40);
     site_->start_options()->force_new_cluster.reset();
@@ -135,7 +136,7 @@ TEST_F(Continuing, AForceSkipsIndexesAfterAFailureAtEveryOperation) {
 TEST_F(Continuing, AForceWithoutRoomForItsSnapshotLeavesTheNodeInItsCluster) {
   const protocol::Session token = Write({"7", "1"});
   LoseMajority(token);
-  site_->disk("n1")->set_capacity(site_->disk("n1")->used_bytes() + (32 << 10));
+  site_->disk("n1")->set_capacity_bytes(site_->disk("n1")->used_bytes() + (32 << 10));
   EXPECT_THAT(site_->Start("n1").ToString(), testing::HasSubstr("its first snapshot may need"));
   site_->start_options()->force_new_cluster.reset();
   ASSERT_EQ(site_->Start("n1"), absl::OkStatus());
@@ -144,7 +145,7 @@ TEST_F(Continuing, AForceWithoutRoomForItsSnapshotLeavesTheNodeInItsCluster) {
 
 TEST_F(Continuing, EachRecoveryFromTheSameDataBeginsAboveTheEarlierOnes) {
   const protocol::Session kept = Write({"7", "1"});
-  const std::string file = site_->Backup("n1").value();
+  const std::string file = site_->TakeBackup("n1").value();
   Force(kept);
   for (int restores = 0; restores < 2; ++restores) {
     const protocol::Session abandoned = Write({"8", "1"});
@@ -158,13 +159,13 @@ TEST_F(Continuing, EachRecoveryFromTheSameDataBeginsAboveTheEarlierOnes) {
 
 TEST_F(Continuing, AClockThatIsBehindOrAbsurdlyAheadStillSkipsTheLostIndexes) {
   const protocol::Session kept = Write({"7", "1"});
-  const std::string file = site_->Backup("n1").value();
+  const std::string file = site_->TakeBackup("n1").value();
   for (const uint64_t clock : {kSecondUs, (uint64_t{1} << 52) - 1, uint64_t{1} << 62}) {
     now_us_ = clock;
     Begin({"n1"}, file);
     const protocol::LogIndex index = Write({"8", "1"}).index;
-    EXPECT_GT(index, kept.index + kv::kSkippedByRestore);
-    EXPECT_LT(index, 2 * kv::kSkippedByRestore);
+    EXPECT_GT(index, kept.index + kv::kIndexesSkippedByRestore);
+    EXPECT_LT(index, 2 * kv::kIndexesSkippedByRestore);
   }
 }
 
@@ -176,9 +177,9 @@ TEST_F(Continuing, NoNodeOfARestoredClusterEverHasAKeyThatHasExpiredSinceTheBack
   Write({"6", "1"});
   Write({.key = "7", .value = "1", .ttl_ms = 3'600'000});
   Write({.key = "8", .value = "1", .ttl_ms = 600'000});
-  const std::string file = site_->Backup("n1").value();
-  ASSERT_EQ(Open(file)->state->size(), kCodes + 3u);
-  ASSERT_NE(Open(file)->state->first_without_deadline(), 0u);
+  const std::string file = site_->TakeBackup("n1").value();
+  ASSERT_EQ(ParseBackup(file)->state->size(), kCodes + 3u);
+  ASSERT_NE(ParseBackup(file)->state->first_index_without_deadline(), 0u);
   now_us_ += 1'000 * kSecondUs;
   Prepare({"a", "b"}, file);
   for (const char* name : {"a", "b"}) ASSERT_EQ(site_->Start(name), absl::OkStatus());
@@ -196,7 +197,7 @@ TEST_F(Continuing, ABackupWithoutATimeOrFromTheFutureKeepsItsLifetimes) {
     now_us_ = taken_us;
     Begin({"n1"});
     Write({.key = "7", .value = "1", .ttl_ms = 60'000});
-    const std::string file = site_->Backup("n1").value();
+    const std::string file = site_->TakeBackup("n1").value();
     now_us_ = kSomeDayUs;
     Begin({"n1"}, file);
     EXPECT_NEAR(State("n1").MetaOf("7").value().ttl_ms.value(), 60'000, 1'000) << taken_us;

@@ -19,15 +19,15 @@ class BackupDirectory : public testing::Test {
   void SetUp() override {
     TestCluster site({"n1"}, /*seed=*/1);
     ASSERT_EQ(site.Start("n1"), absl::OkStatus());
-    ASSERT_TRUE(site.Settle());
+    ASSERT_TRUE(site.AwaitConvergence());
     ASSERT_EQ(disk_.MakeDirectories("saved"), absl::OkStatus());
-    disk_.SetContents("saved/older.backup", site.Backup("n1").value());
+    disk_.SetContents("saved/older.backup", site.TakeBackup("n1").value());
     ASSERT_TRUE(site.Ask("n1", {.body = protocol::WriteRequest{protocol::Write{"7", "1"}}}));
-    newest_ = site.Backup("n1").value();
+    newest_ = site.TakeBackup("n1").value();
   }
   absl::StatusOr<std::string> Choose() {
     disk_.SetContents("saved/newest.backup", newest_);
-    return backup::NewestBackup(&disk_, "saved", &warnings_);
+    return backup::FindNewestBackup(&disk_, "saved", &warnings_);
   }
 
   storage::SimulatedFileSystem disk_;

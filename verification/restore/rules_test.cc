@@ -42,7 +42,7 @@ class Backups : public testing::Test {
   void Begin(const std::vector<NodeId>& names, const std::string& backup = "") {
     Prepare(names, backup);
     for (const NodeId& name : names) EXPECT_EQ(site_->Start(name), absl::OkStatus());
-    EXPECT_TRUE(site_->Settle()) << site_->log();
+    EXPECT_TRUE(site_->AwaitConvergence()) << site_->log();
   }
   void Prepare(const std::vector<NodeId>& names, const std::string& backup) {
     site_ = std::make_unique<TestCluster>(names, ++sites_);
@@ -52,7 +52,7 @@ class Backups : public testing::Test {
 
   static protocol::ClientRequest InSession(RequestBody body,
                                            std::optional<protocol::Session> token) {
-    return {{.in_session = true}, std::move(body), token, /*accept_restored=*/true};
+    return {{.has_session = true}, std::move(body), token, /*accept_restored=*/true};
   }
   // At the last node, which is no founder if there are several.
   protocol::Reply Ask(RequestBody body, std::optional<protocol::Session> token = {}) {
@@ -63,7 +63,7 @@ class Backups : public testing::Test {
   }
   protocol::Session Write(std::string key) { return Write({std::move(key), "1"}); }
   std::string Backup(const NodeId& name) {
-    const absl::StatusOr<std::string> file = site_->Backup(name);
+    const absl::StatusOr<std::string> file = site_->TakeBackup(name);
     EXPECT_EQ(file.status(), absl::OkStatus());
     return file.value_or("");
   }
@@ -89,49 +89,50 @@ TEST_F(Backups, AtAFollowerIncludeWhatItHasNotApplied) {
   site_->Isolate("n3");
   ASSERT_TRUE(
       site_->Ask("n1", InSession(protocol::WriteRequest{protocol::Write{"7", "1"}}, {}))->session);
-  EXPECT_FALSE(site_->Backup("n3").ok());
-  site_->set_filter(nullptr);
-  EXPECT_TRUE(Open(Backup("n3"))->state->Get("7"));
+  EXPECT_FALSE(site_->TakeBackup("n3").ok());
+  site_->set_drop_filter(nullptr);
+  EXPECT_TRUE(ParseBackup(Backup("n3"))->state->Get("7"));
 }
 
 TEST_F(Backups, AreNotGivenByALeaderThatIsCutOff) {
-  ASSERT_TRUE(site_->node("n1")->server().raft().leads());
+  ASSERT_TRUE(site_->node("n1")->server().raft().is_leader());
   site_->Isolate("n1");
-  EXPECT_FALSE(site_->Backup("n1").ok());
+  EXPECT_FALSE(site_->TakeBackup("n1").ok());
 }
 
 TEST_F(Backups, KeepTheirFileWhileNewerSnapshotsAreTaken) {
   Fill();
-  protocol::BackupPieces slow;
-  std::string file = *slow.Take(std::get<protocol::BackupOk>(Ask(slow.request()).body));
-  ASSERT_FALSE(slow.complete());
+  protocol::BackupDownload slow;
+  std::string file = *slow.AcceptChunk(std::get<protocol::BackupOk>(Ask(slow.next_request()).body));
+  ASSERT_FALSE(slow.is_complete());
   for (int i = 0; i < 3; ++i) {
     Write(Concat(1000 + i));
     Backup("n3");
   }
-  while (!slow.complete())
-    file += *slow.Take(std::get<protocol::BackupOk>(Ask(slow.request()).body));
-  EXPECT_EQ(Open(file)->state->size(), 900u);
+  while (!slow.is_complete()) {
+    file += *slow.AcceptChunk(std::get<protocol::BackupOk>(Ask(slow.next_request()).body));
+  }
+  EXPECT_EQ(ParseBackup(file)->state->size(), 900u);
 }
 
 TEST_F(Backups, GiveUpTheFileOfAReceiverThatHasGone) {
   Fill();
   const auto first = std::get<protocol::BackupOk>(Ask(protocol::BackupRequest{}).body);
-  const protocol::Reply beyond = Ask(protocol::BackupRequest{first.checksum, first.bytes});
+  const protocol::Reply beyond = Ask(protocol::BackupRequest{first.checksum, first.file_bytes});
   EXPECT_THAT(std::get<protocol::Error>(beyond.body).text, HasSubstr("offset"));
-  site_->Run(server::PendingBackups::kKeptFor);
+  site_->RunFor(server::PendingBackups::kFileIdleTimeout);
   EXPECT_EQ(ReasonIn(Ask(protocol::BackupRequest{first.checksum, 1})), Reason::kCompacted);
 }
 
 TEST_F(Backups, KeepTheirFileFromTheLatestPieceUntilTheLastOne) {
   Fill();
-  protocol::BackupPieces slow;
+  protocol::BackupDownload slow;
   uint64_t checksum = 0;
-  while (!slow.complete()) {
-    site_->Run(Duration::Millis(290'000));
-    const auto chunk = std::get<protocol::BackupOk>(Ask(slow.request()).body);
+  while (!slow.is_complete()) {
+    site_->RunFor(Duration::Millis(290'000));
+    const auto chunk = std::get<protocol::BackupOk>(Ask(slow.next_request()).body);
     checksum = chunk.checksum;
-    EXPECT_LE(slow.Take(chunk).value().size(), 192u << 10);
+    EXPECT_LE(slow.AcceptChunk(chunk).value().size(), 192u << 10);
   }
   EXPECT_EQ(ReasonIn(Ask(protocol::BackupRequest{checksum, 1})), Reason::kCompacted);
 }
@@ -159,22 +160,22 @@ TEST_F(Backups, KeepTheirFileForASecondReceiver) {
 TEST_F(Backups, NeedNoNewSnapshotIfTheLastOneHasEverything) {
   Fill();
   const std::string file = Backup("n3");
-  site_->disk("n3")->set_capacity(site_->disk("n3")->used_bytes() + (64 << 10));
+  site_->disk("n3")->set_capacity_bytes(site_->disk("n3")->used_bytes() + (64 << 10));
   EXPECT_TRUE(Backup("n3") == file);
 }
 
 TEST_F(Backups, FailOnAFullDiskUntilThereIsRoom) {
   Fill();
-  site_->disk("n3")->set_capacity(site_->disk("n3")->used_bytes() + (64 << 10));
+  site_->disk("n3")->set_capacity_bytes(site_->disk("n3")->used_bytes() + (64 << 10));
   EXPECT_EQ(ReasonIn(Ask(protocol::BackupRequest{})), Reason::kNoRoom);
-  site_->disk("n3")->set_capacity(uint64_t{1} << 30);
-  EXPECT_EQ(Open(Backup("n3"))->state->size(), 900u);
+  site_->disk("n3")->set_capacity_bytes(uint64_t{1} << 30);
+  EXPECT_EQ(ParseBackup(Backup("n3"))->state->size(), 900u);
 }
 
 TEST_F(Backups, ThatChangeOnTheNodesDiskDoNotComplete) {
   auto chunk = std::get<protocol::BackupOk>(Ask(protocol::BackupRequest{}).body);
   chunk.data[20] = chunk.data[20] == 'A' ? 'B' : 'A';
-  EXPECT_TRUE(absl::IsDataLoss(protocol::BackupPieces().Take(chunk).status()));
+  EXPECT_TRUE(absl::IsDataLoss(protocol::BackupDownload().AcceptChunk(chunk).status()));
 }
 
 using Restores = Backups;
@@ -212,7 +213,7 @@ TEST_F(Restores, NeverOverwriteData) {
   Prepare({"a"}, newer);
   EXPECT_TRUE(absl::IsAlreadyExists(site_->Restore("a", file)));
   EXPECT_EQ(site_->Restore("a", newer), absl::OkStatus());
-  EXPECT_EQ(site_->disk("a")->Contents("data/a/restored"), newer);
+  EXPECT_EQ(site_->disk("a")->ReadContents("data/a/restored"), newer);
 }
 
 TEST_F(Restores, AcceptTheDirectoriesOfNodesThatHaveOnlyWaited) {
@@ -220,14 +221,14 @@ TEST_F(Restores, AcceptTheDirectoriesOfNodesThatHaveOnlyWaited) {
   const std::string file = Backup("n1");
   Prepare({"a", "b", "c"}, "");
   for (const char* name : {"a", "b"}) ASSERT_EQ(site_->Start(name), absl::OkStatus());
-  site_->Run(Duration::Millis(5'000));
-  EXPECT_TRUE(storage::IsInUse(site_->Restore("a", file)));
+  site_->RunFor(Duration::Millis(5'000));
+  EXPECT_TRUE(storage::IsInUseError(site_->Restore("a", file)));
   for (const NodeId& name : site_->names()) {
     site_->Crash(name);
     ASSERT_EQ(site_->Restore(name, file), absl::OkStatus());
   }
   for (const NodeId& name : site_->names()) ASSERT_EQ(site_->Start(name), absl::OkStatus());
-  ASSERT_TRUE(site_->Settle()) << site_->log();
+  ASSERT_TRUE(site_->AwaitConvergence()) << site_->log();
   EXPECT_TRUE(std::holds_alternative<protocol::RywReadOk>(Ask(Get("7"), token).body));
 }
 
@@ -235,21 +236,21 @@ TEST_F(Restores, AcceptANodeThatHasVotedButNotOneWithTheFirstEntry) {
   const protocol::Session token = Write("7");
   const std::string file = Backup("n1");
   Prepare({"a", "b"}, "");
-  site_->set_filter([](const server::PeerMessage& message) {
+  site_->set_drop_filter([](const server::PeerMessage& message) {
     const auto* const body = std::get_if<raft::Body>(&message.body);
     return body != nullptr && std::holds_alternative<raft::AppendEntries>(*body);
   });
   for (const char* name : {"a", "b"}) ASSERT_EQ(site_->Start(name), absl::OkStatus());
-  ASSERT_TRUE(site_->RunUntil([this] { return site_->node("a")->server().raft().leads(); }));
+  ASSERT_TRUE(site_->RunUntil([this] { return site_->node("a")->server().raft().is_leader(); }));
   for (const char* name : {"a", "b"}) site_->Crash(name);
-  site_->set_filter(nullptr);
+  site_->set_drop_filter(nullptr);
   EXPECT_TRUE(absl::IsAlreadyExists(site_->Restore("a", file)));
   site_->Wipe("a");
   for (const char* name : {"a", "b"}) {
     ASSERT_EQ(site_->Restore(name, file), absl::OkStatus());
     ASSERT_EQ(site_->Start(name), absl::OkStatus());
   }
-  ASSERT_TRUE(site_->Settle()) << site_->log();
+  ASSERT_TRUE(site_->AwaitConvergence()) << site_->log();
   EXPECT_TRUE(std::holds_alternative<protocol::RywReadOk>(Ask(Get("7"), token).body));
 }
 
@@ -261,7 +262,8 @@ TEST_F(Restores, AcceptADirectoryExactlyIfItsLogHasNoEntry) {
   const auto crash_at = [this](uint64_t operation) {
     site_ = std::make_unique<TestCluster>(std::vector<NodeId>{"a"}, operation);
     site_->disk("a")->FailAt(operation);
-    const bool ran = site_->Start("a").ok() && site_->Settle() && site_->node("a") != nullptr;
+    const bool ran =
+        site_->Start("a").ok() && site_->AwaitConvergence() && site_->node("a") != nullptr;
     site_->Crash("a");
     site_->disk("a")->FailAt(uint64_t{1} << 40);
     return !ran;
@@ -331,7 +333,8 @@ TEST_F(Restores, SurviveAFailureAtEveryOperation) {
       const absl::Status again = site_->Restore("a", file);
       ASSERT_TRUE(again.ok() || site_->disk("a")->Exists("data/a/restored")) << again;
     }
-    failed = !site_->Start("a").ok() || !site_->Settle() || site_->node("a") == nullptr || failed;
+    failed = !site_->Start("a").ok() || !site_->AwaitConvergence() || site_->node("a") == nullptr ||
+             failed;
     site_->disk("a")->FailAt(uint64_t{1} << 40);
     if (site_->node("a") == nullptr) {
       ASSERT_EQ(site_->Start("a"), absl::OkStatus());
@@ -342,10 +345,10 @@ TEST_F(Restores, SurviveAFailureAtEveryOperation) {
 
 TEST_F(Restores, KeepVersionsLifetimesAndLimits) {
   Write({.key = "7", .value = "1", .ttl_ms = 60'000});
-  site_->Run(Duration::Millis(20'000));
+  site_->RunFor(Duration::Millis(20'000));
   const std::string file = Backup("n2");
   const Limits limits = State("n2").limits();
-  const protocol::KeyMeta before = Open(file)->state->MetaOf("7").value();
+  const protocol::KeyMeta before = ParseBackup(file)->state->MetaOf("7").value();
   ASSERT_LT(before.ttl_ms.value(), 45'000u);
   Prepare({"a", "b"}, file);
   site_->options()->raft.limits = kMinLimits;
@@ -353,9 +356,9 @@ TEST_F(Restores, KeepVersionsLifetimesAndLimits) {
   ASSERT_TRUE(site_->RunUntil([this] { return State("b").size() > 0; }));
   EXPECT_EQ(State("b").MetaOf("7"), before);
   EXPECT_EQ(State("b").limits(), limits);
-  site_->Run(Duration::Millis(static_cast<int64_t>(*before.ttl_ms) - 1'000));
+  site_->RunFor(Duration::Millis(static_cast<int64_t>(*before.ttl_ms) - 1'000));
   EXPECT_TRUE(State("b").Get("7"));
-  site_->Run(Duration::Millis(3'000));
+  site_->RunFor(Duration::Millis(3'000));
   EXPECT_FALSE(State("b").Get("7"));
 }
 
@@ -368,7 +371,7 @@ TEST_F(Restores, HonourExactlyTheTokensThatTheBackupCovers) {
   Begin({"a", "b"}, file);
   const protocol::Session next = Ask(Get("7"), kept).session.value();
   EXPECT_NE(next.cluster, kept.cluster);
-  EXPECT_GT(next.index, kept.index + kv::kSkippedByRestore);
+  EXPECT_GT(next.index, kept.index + kv::kIndexesSkippedByRestore);
   EXPECT_EQ(ReasonIn(Ask(Get("8"), lost)), Reason::kTokenLostHistory);
   EXPECT_EQ(ReasonIn(Ask(Get("7"), other_stamp)), Reason::kTokenLostHistory);
   EXPECT_EQ(ReasonIn(Ask(protocol::WriteRequest{protocol::Write{"9", "1"}}, lost)),
@@ -384,7 +387,7 @@ TEST_F(Restores, RefuseAnIndexThatWasLost) {
   const protocol::Session kept = Write("7");
   const std::string file = Backup("n2");
   const protocol::Session lost = Write("8");
-  EXPECT_EQ(Open(file)->Judge(kept, lost.index), protocol::Verdict::kLostHistory);
+  EXPECT_EQ(ParseBackup(file)->ValidateToken(kept, lost.index), protocol::Verdict::kLostHistory);
   Begin({"a", "b"}, file);
   EXPECT_EQ(ReasonIn(Ask(Get("8", lost.index), kept)), Reason::kTokenLostHistory);
   EXPECT_EQ(ReasonIn(Ask(Get("8", lost.index))), Reason::kTokenLostHistory);
@@ -445,14 +448,14 @@ TEST_F(Restores, AreNoticedByAWatcher) {
 
 TEST_F(Restores, LetNoOldWriterAndNoLostLockAct) {
   const auto client =
-      std::get<protocol::OpenOk>(Ask(protocol::WriteRequest{protocol::OpenClient{}}).body);
+      std::get<protocol::OpenOk>(Ask(protocol::WriteRequest{protocol::RegisterClient{}}).body);
   const std::string file = Backup("n2");
   const protocol::LogIndex lock = Write({"7", "1", {.index = 0}}).index;
   Begin({"a", "b"}, file);
-  const protocol::WriteId id{client.client, 1, 1, client.key};
+  const protocol::WriteId id{client.client, 1, 1, client.secret};
   EXPECT_EQ(ReasonIn(Ask(protocol::WriteRequest{protocol::Write{"8", "1"}, id})),
             Reason::kOutcomeForgotten);
-  EXPECT_GT(Write({"7", "2", {.index = 0}}).index, lock + kv::kSkippedByRestore / 2);
+  EXPECT_GT(Write({"7", "2", {.index = 0}}).index, lock + kv::kIndexesSkippedByRestore / 2);
   EXPECT_EQ(ReasonIn(Ask(protocol::WriteRequest{protocol::Delete{"7", {.index = lock}}})),
             Reason::kIndexMismatch);
 }
@@ -468,7 +471,7 @@ TEST_F(Restores, JudgeTokensThatCameBeforeTheData) {
   Prepare({"a", "b", "c"}, Backup("n2"));
   site_->options()->request_timeout = Duration::Millis(10'000);
   // c hears the leader, but gets no snapshot.
-  site_->set_filter(IsSnapshotForC);
+  site_->set_drop_filter(IsSnapshotForC);
   int served = 0;
   for (const NodeId& name : site_->names()) {
     ASSERT_EQ(site_->Start(name), absl::OkStatus());
@@ -476,10 +479,10 @@ TEST_F(Restores, JudgeTokensThatCameBeforeTheData) {
       served += std::holds_alternative<protocol::RywReadOk>(reply.body);
     });
   }
-  site_->Run(Duration::Millis(3'000));
+  site_->RunFor(Duration::Millis(3'000));
   ASSERT_EQ(site_->node("c")->server().raft().leader(), "a");
   EXPECT_EQ(served, 2);
-  site_->set_filter(nullptr);
+  site_->set_drop_filter(nullptr);
   EXPECT_TRUE(site_->RunUntil([&served] { return served == 3; }));
 }
 
@@ -487,14 +490,14 @@ TEST_F(Restores, LetNoWriteOvertakeAPollThatCameBeforeTheData) {
   const protocol::Session kept = Write("7");
   Prepare({"a", "b", "c"}, Backup("n2"));
   site_->options()->request_timeout = Duration::Millis(10'000);
-  site_->set_filter(IsSnapshotForC);
+  site_->set_drop_filter(IsSnapshotForC);
   for (const NodeId& name : site_->names()) ASSERT_EQ(site_->Start(name), absl::OkStatus());
-  site_->Run(Duration::Millis(3'000));
+  site_->RunFor(Duration::Millis(3'000));
   // Only a write with its client's id can leave a node that has no data.
   const auto client = std::get<protocol::OpenOk>(
-      site_->Ask("a", {.body = protocol::WriteRequest{protocol::OpenClient{}}}).value().body);
+      site_->Ask("a", {.body = protocol::WriteRequest{protocol::RegisterClient{}}}).value().body);
   const auto write = [&](uint64_t seq) -> protocol::ClientRequest {
-    const protocol::WriteId id{client.client, seq, seq, client.key};
+    const protocol::WriteId id{client.client, seq, seq, client.secret};
     return {.body = protocol::WriteRequest{protocol::Write{"7", Concat(seq)}, id}};
   };
   const protocol::ClientRequest poll = InSession(
@@ -507,8 +510,8 @@ TEST_F(Restores, LetNoWriteOvertakeAPollThatCameBeforeTheData) {
   std::optional<protocol::ReplyBody> polled;
   site_->Send("c", poll, [&](const protocol::Reply& reply) { polled = reply.body; });
   site_->Send("c", write(2), [](const protocol::Reply&) {});
-  site_->Run(Duration::Millis(500));
-  site_->set_filter(nullptr);
+  site_->RunFor(Duration::Millis(500));
+  site_->set_drop_filter(nullptr);
   ASSERT_TRUE(site_->RunUntil([&] { return polled.has_value(); }));
   EXPECT_THAT(std::get<protocol::ChangesOk>(*polled).page.changes,
               testing::ElementsAre(testing::Field(&protocol::Change::value, "2")));
@@ -522,7 +525,7 @@ TEST_F(Restores, ASecondTimeMakeAnotherIncarnation) {
   site_->Wipe("a");
   ASSERT_EQ(site_->Restore("a", file), absl::OkStatus());
   ASSERT_EQ(site_->Start("a"), absl::OkStatus());
-  ASSERT_TRUE(site_->Settle());
+  ASSERT_TRUE(site_->AwaitConvergence());
   EXPECT_NE(site_->node("a")->server().raft().self(), former);
   EXPECT_TRUE(site_->Ask("a", InSession(Get("7"), token))->session);
 }
@@ -533,7 +536,7 @@ TEST_F(Restores, OfOneNodeOfARunningClusterAreReported) {
   site_->Wipe("n3");
   ASSERT_EQ(site_->Restore("n3", file), absl::OkStatus());
   ASSERT_EQ(site_->Start("n3"), absl::OkStatus());
-  ASSERT_TRUE(site_->Settle());
+  ASSERT_TRUE(site_->AwaitConvergence());
   EXPECT_TRUE(State("n3").Get("7"));
   EXPECT_THAT(site_->log(), HasSubstr("n3 has joined a running cluster"));
 }

@@ -31,7 +31,7 @@ struct User {
   bool accepts_restored = true;
   std::optional<protocol::Session> token;
   std::vector<std::string> seen;  // keys
-  std::weak_ptr<int> waits;       // lives as long as its request is open
+  std::weak_ptr<int> waits;       // lives as long as its request is pending
 };
 
 struct Reached {
@@ -70,8 +70,9 @@ class Generations {
   // Mostly from the last backup, but also from any earlier one.
   void Begin() {
     std::vector<NodeId> names;
-    for (int64_t i = Draw(1, 5); i > 0; --i)
+    for (int64_t i = Draw(1, 5); i > 0; --i) {
       names.insert(names.begin(), Concat("g", generation_, "n", i));
+    }
     site_ = std::make_unique<TestCluster>(names, random_.Next());
     site_->options()->snapshot_log_bytes = static_cast<uint64_t>(Draw(0, 1) * Draw(500, 5'000));
     site_->options()->raft.keep_log_bytes = static_cast<uint64_t>(Draw(0, 2'000));
@@ -97,7 +98,7 @@ class Generations {
       if (user.waits.expired()) Request(&user);
       if (faults && Draw(0, 24) == 0) Fault();
       if (faults && Draw(0, 49) == 0) TakeBackup(/*must=*/false);
-      site_->Run(Duration::Millis(Draw(0, 40)));
+      site_->RunFor(Duration::Millis(Draw(0, 40)));
       if (Draw(0, 5) == 0) StartAll();
     }
   }
@@ -106,7 +107,7 @@ class Generations {
     const NodeId& name = OneOf(site_->names());
     if (Draw(0, 1) == 0) return site_->Crash(name);
     if (Draw(0, 1) == 0) return site_->Isolate(name);
-    site_->set_filter(nullptr);
+    site_->set_drop_filter(nullptr);
   }
 
   // Only the failure that was planted may prevent a start, and only once.
@@ -114,8 +115,9 @@ class Generations {
     for (const NodeId& name : site_->names()) {
       if (site_->node(name) != nullptr) continue;
       const bool may_fail = founder_is_to_fail_ && name == site_->names().front();
-      if (may_fail && site_->disk(name)->Exists(Concat("data/", name, "/restored")))
+      if (may_fail && site_->disk(name)->Exists(Concat("data/", name, "/restored"))) {
         ++reached_.failed_founders;
+      }
       absl::Status started = site_->Start(name);
       if (!started.ok() && may_fail) started = site_->Start(name);
       ASSERT_EQ(started, absl::OkStatus());
@@ -123,16 +125,16 @@ class Generations {
   }
 
   void Heal() {
-    site_->set_filter(nullptr);
+    site_->set_drop_filter(nullptr);
     site_->set_loss_permille(0);
     site_->disk(site_->names().front())->FailAt(uint64_t{1} << 40);
     StartAll();
-    ASSERT_TRUE(site_->Settle()) << site_->log();
+    ASSERT_TRUE(site_->AwaitConvergence()) << site_->log();
     cluster_ = site_->node(site_->names().front())->server().machine().history().cluster();
   }
 
   void Request(User* user) {
-    protocol::ClientRequest request{.from = {.in_session = true},
+    protocol::ClientRequest request{.from = {.has_session = true},
                                     .session = user->token,
                                     .accept_restored = user->accepts_restored};
     const User& other = Draw(0, 3) == 0 ? OneOf(users_) : *user;
@@ -179,8 +181,8 @@ class Generations {
       ASSERT_GE(reply.session->index, user->token->index);
       const int age = generation_ - generation_of_.at(user->token->cluster);
       reached_.honoured += age > 0;
-      reached_.grandparents +=
-          age > 0 && origin_->ancestors.size() > 1 && user->token->index < kv::kSkippedByRestore;
+      reached_.grandparents += age > 0 && origin_->ancestors.size() > 1 &&
+                               user->token->index < kv::kIndexesSkippedByRestore;
     }
     user->token = reply.session;
     if (!missing) user->seen.push_back(key);
@@ -198,36 +200,37 @@ class Generations {
 
   void TakeBackup(bool must) {
     const std::vector<std::string> before = acknowledged_;
-    const absl::StatusOr<std::string> file = site_->Backup(OneOf(site_->names()));
+    const absl::StatusOr<std::string> file = site_->TakeBackup(OneOf(site_->names()));
     if (!file.ok() && !must) return;
     ASSERT_EQ(file.status(), absl::OkStatus());
-    const absl::StatusOr<backup::Backup> backup = Open(*file);
+    const absl::StatusOr<backup::Backup> backup = ParseBackup(*file);
     ASSERT_EQ(backup.status(), absl::OkStatus());
     for (const std::string& key : before) {
       ASSERT_TRUE(backup->state->Get(key)) << "the backup lacks the acknowledged key " << key;
     }
     Taken taken{*file, origin_ ? origin_->ancestors : Ancestors()};
-    taken.ancestors[backup->covers().cluster] = backup->last();
+    taken.ancestors[backup->last_position().cluster] = backup->last_index();
     for (const User& user : users_) {
       if (!user.token) continue;
       const auto ancestor = taken.ancestors.find(user.token->cluster);
       const bool covered =
           ancestor != taken.ancestors.end() && user.token->index <= ancestor->second;
-      ASSERT_EQ(backup->Judge(*user.token) == protocol::Verdict::kHolds, covered);
+      ASSERT_EQ(backup->ValidateToken(*user.token) == protocol::Verdict::kValid, covered);
     }
     backups_.push_back(std::move(taken));
   }
 
   void ExpectEqualToBackup() {
     if (!origin_ || testing::Test::HasFailure()) return;
-    const absl::StatusOr<backup::Backup> backup = Open(origin_->file);
+    const absl::StatusOr<backup::Backup> backup = ParseBackup(origin_->file);
     for (const NodeId& name : site_->names()) {
       const kv::StateMachine& state = site_->node(name)->server().machine();
       ASSERT_EQ(state.history().cluster(), cluster_);
       ASSERT_FALSE(site_->disk(name)->Exists(Concat("data/", name, "/restored")));
       for (int number = 1; number <= keys_; ++number) {
         const std::optional<protocol::KeyMeta> meta = state.MetaOf(Concat(number));
-        const bool is_new = meta && meta->mod_index > backup->last() + kv::kSkippedByRestore;
+        const bool is_new =
+            meta && meta->mod_index > backup->last_index() + kv::kIndexesSkippedByRestore;
         ASSERT_EQ(is_new ? std::nullopt : meta, backup->state->MetaOf(Concat(number)));
       }
     }

@@ -23,11 +23,11 @@
 namespace tidemark::restore {
 
 // Reads a backup from its bytes.
-absl::StatusOr<backup::Backup> Open(const std::string& bytes);
+absl::StatusOr<backup::Backup> ParseBackup(const std::string& bytes);
 
 class TestCluster {
  public:
-  using OnReply = std::function<void(const protocol::Reply&)>;
+  using ReplyHandler = std::function<void(const protocol::Reply&)>;
 
   // No node runs yet. `names` are sorted.
   TestCluster(std::vector<NodeId> names, uint64_t seed);
@@ -50,28 +50,28 @@ class TestCluster {
 
   void set_loss_permille(int64_t permille) { loss_permille_ = permille; }
   // Messages for which it returns true are lost. May be null.
-  void set_filter(std::function<bool(const server::PeerMessage&)> drops);
+  void set_drop_filter(std::function<bool(const server::PeerMessage&)> drop_filter);
   void Isolate(const NodeId& name);
 
-  // `then` is dropped if the node does not run, or crashes before it answers.
-  void Send(const NodeId& name, protocol::ClientRequest request, OnReply then);
-  // Lets time pass until `done` returns true, or for `at_most`. Returns whether it is done.
-  bool RunUntil(const std::function<bool()>& done, Duration at_most = Duration::Millis(30'000));
-  void Run(Duration span);
+  // `on_reply` is dropped if the node does not run, or crashes before it answers.
+  void Send(const NodeId& name, protocol::ClientRequest request, ReplyHandler on_reply);
+  // Lets time pass until `is_done` returns true, or for `timeout`. Returns whether it is done.
+  bool RunUntil(const std::function<bool()>& is_done, Duration timeout = Duration::Millis(30'000));
+  void RunFor(Duration duration);
 
   // These wait. Ask returns nullopt if no answer comes.
   std::optional<protocol::Reply> Ask(const NodeId& name, protocol::ClientRequest request);
-  absl::StatusOr<std::string> Backup(const NodeId& name);
+  absl::StatusOr<std::string> TakeBackup(const NodeId& name);
   // Until all nodes that run can serve writes, and have applied the same.
-  bool Settle();
+  bool AwaitConvergence();
 
  private:
   class Machine;
 
-  void Post(server::PeerMessage message);
+  void ScheduleMessage(server::PeerMessage message);
   void Step(Machine* machine, server::Input input);
-  // Returns false if nothing happens up to `end`, which is the time then.
-  bool Advance(Time end);
+  // Returns false if nothing happens up to `deadline`, which is the time then.
+  bool RunNextEvent(Time deadline);
 
   const std::vector<NodeId> names_;
   Random random_;
@@ -79,10 +79,10 @@ class TestCluster {
   host::StartOptions start_options_;
   Time now_;
   std::map<NodeId, std::unique_ptr<Machine>> machines_;
-  std::multimap<Time, server::PeerMessage> messages_;
+  std::multimap<Time, server::PeerMessage> in_flight_;
   int64_t loss_permille_ = 0;
-  std::function<bool(const server::PeerMessage&)> drops_;
-  int64_t requests_ = 0;
+  std::function<bool(const server::PeerMessage&)> drop_filter_;
+  int64_t last_request_id_ = 0;
   std::string log_;
 };
 

@@ -24,10 +24,10 @@ namespace tidemark::safety {
 class HistoryTree {
  public:
   // An entry, which stands for the history that ends with it. By default the empty history.
-  struct Place {
+  struct Position {
     size_t branch = 0;
     uint64_t index = 0;
-    bool operator==(const Place&) const = default;
+    bool operator==(const Position&) const = default;
   };
 
   explicit HistoryTree(const kv::WriterLimits& limits = {}) : limits_(limits), branches_(1) {}
@@ -35,34 +35,34 @@ class HistoryTree {
   // A log that ended at `last` has got `entry`, in place of what it had from that index on. Returns
   // where it ends now. Returns nullopt if it is spliced: no leader has written that entry after
   // those before it.
-  std::optional<Place> Append(Place last, const raft::EntryRef& entry);
+  std::optional<Position> Append(Position last, const raft::EntryRef& entry);
 
   // Returns the entry that `session` names; nullopt if no log has had it.
-  std::optional<Place> Find(const protocol::Session& session) const;
-  // Returns whether `history` is `part` or continues it.
-  bool Continues(Place history, Place part) const;
+  std::optional<Position> Find(const protocol::Session& session) const;
+  // Returns whether `history` is `prefix` or continues it.
+  bool Extends(Position history, Position prefix) const;
   // Returns a reference executor that has executed `history`, and perhaps entries after it.
-  const ReferenceExecutor& Execute(Place history);
+  const ReferenceExecutor& ExecutorFor(Position history);
 
  private:
   // The entries that one leader has written in one term.
   struct Branch {
-    Place after;
+    Position parent;
     Term term;
     std::vector<raft::EntryRef> entries;
   };
-  struct Executed {
-    Place last;
-    ReferenceExecutor reference;
+  struct CachedExecutor {
+    Position last;
+    ReferenceExecutor executor;
   };
 
   // REQUIRES: index <= history.index.
-  Place Shortened(Place history, uint64_t index) const;
+  Position PrefixUpTo(Position history, uint64_t index) const;
 
   kv::WriterLimits limits_;
-  std::vector<Branch> branches_;                             // the first one has no entries
-  std::map<std::pair<uint64_t, uint32_t>, size_t> numbers_;  // of branches, by term and stamp
-  std::deque<Executed> executed_;
+  std::vector<Branch> branches_;  // the first one has no entries
+  std::map<std::pair<uint64_t, uint32_t>, size_t> branches_by_term_stamp_;
+  std::deque<CachedExecutor> executors_;
 };
 
 }  // namespace tidemark::safety

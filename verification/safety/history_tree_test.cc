@@ -10,18 +10,18 @@
 namespace tidemark::safety {
 namespace {
 
-using TreePlace = HistoryTree::Place;
+using TreePlace = HistoryTree::Position;
 
 // Two histories that share term 1 and each have a term 2 of their own.
 class TwoHistories : public testing::Test {
  protected:
   static raft::EntryRef Opening(uint64_t term, uint64_t index, uint32_t stamp) {
     return std::make_shared<const raft::Entry>(
-        raft::Entry{{Term(term), Index(index)}, raft::NoOp{raft::Stamp(stamp)}});
+        raft::Entry{{Term(term), Index(index)}, raft::NoOp{raft::TermStamp(stamp)}});
   }
   static raft::EntryRef Holding(uint64_t term, uint64_t index, const protocol::Command& command) {
     return std::make_shared<const raft::Entry>(
-        raft::Entry{{Term(term), Index(index)}, kv::Encode(command)});
+        raft::Entry{{Term(term), Index(index)}, kv::EncodeCommand(command)});
   }
   static raft::EntryRef Writing(uint64_t index, const std::string& value) {
     protocol::Command command;
@@ -36,7 +36,7 @@ class TwoHistories : public testing::Test {
 
   TwoHistories() {
     protocol::Command opens;
-    opens.operation = protocol::OpenWriter{.node = "n1", .incarnation = 1, .number = 1};
+    opens.operation = protocol::RegisterWriter{.node = "n1", .incarnation = 1, .number = 1};
     common_ = Add(Add({}, Opening(1, 1, 0x11)), Holding(1, 2, opens));
     lost_ = Add(Add(common_, Opening(2, 3, 0xa)), Writing(4, "7"));
     kept_ = Add(Add(Add(common_, Opening(2, 3, 0xb)), Writing(4, "8")), Writing(5, "9"));
@@ -55,23 +55,23 @@ TEST_F(TwoHistories, AreToldApartByTheirStamps) {
 }
 
 TEST_F(TwoHistories, ContinueOnlyWhatTheyShare) {
-  EXPECT_TRUE(tree_.Continues(lost_, common_));
-  EXPECT_TRUE(tree_.Continues(kept_, common_));
-  EXPECT_TRUE(tree_.Continues(kept_, kept_));
-  EXPECT_FALSE(tree_.Continues(kept_, lost_));
-  EXPECT_FALSE(tree_.Continues(common_, kept_));
+  EXPECT_TRUE(tree_.Extends(lost_, common_));
+  EXPECT_TRUE(tree_.Extends(kept_, common_));
+  EXPECT_TRUE(tree_.Extends(kept_, kept_));
+  EXPECT_FALSE(tree_.Extends(kept_, lost_));
+  EXPECT_FALSE(tree_.Extends(common_, kept_));
 }
 
 TEST_F(TwoHistories, HaveStatesOfTheirOwn) {
-  EXPECT_EQ(tree_.Execute(kept_).ValueAt("1", 5), "9");
-  EXPECT_EQ(tree_.Execute(lost_).ValueAt("1", 4), "7");
-  EXPECT_EQ(tree_.Execute(kept_).ValueAt("1", 4), "8");
-  EXPECT_EQ(tree_.Execute(common_).ValueAt("1", 2), std::nullopt);
+  EXPECT_EQ(tree_.ExecutorFor(kept_).ValueAt("1", 5), "9");
+  EXPECT_EQ(tree_.ExecutorFor(lost_).ValueAt("1", 4), "7");
+  EXPECT_EQ(tree_.ExecutorFor(kept_).ValueAt("1", 4), "8");
+  EXPECT_EQ(tree_.ExecutorFor(common_).ValueAt("1", 2), std::nullopt);
 }
 
 TEST_F(TwoHistories, MayReplaceEachOtherFromWhereTheyPart) {
   const TreePlace begun = Add(lost_, Opening(2, 3, 0xb));
-  EXPECT_TRUE(tree_.Continues(kept_, Add(begun, Writing(4, "8"))));
+  EXPECT_TRUE(tree_.Extends(kept_, Add(begun, Writing(4, "8"))));
 }
 
 TEST_F(TwoHistories, CannotBeSpliced) {

@@ -53,7 +53,7 @@ TEST(IsMajority, IsOneOfEachSetWhileTheVotersChange) {
   EXPECT_FALSE(IsMajority(joint, Among("abc")));
   EXPECT_FALSE(IsMajority(joint, Among("ade")));
   EXPECT_TRUE(IsMajority(joint, Among("abd")));
-  EXPECT_EQ(TallyText(joint, Among("bde")), "2 of 3 voters and 1 of 3 former ones");
+  EXPECT_EQ(FormatVoterCount(joint, Among("bde")), "2 of 3 voters and 1 of 3 former ones");
 }
 
 // Commits the configurations one after the other and returns what is wrong with them.
@@ -61,8 +61,8 @@ std::string Judge(const std::vector<raft::Configuration>& configurations) {
   SafetyChecker safety_checker;
   for (size_t i = 0; i < configurations.size(); ++i) {
     const raft::LogPosition at{Term(1), Index(i + 1)};
-    safety_checker.Commit("a", std::make_shared<const raft::Entry>(raft::Entry{
-                                   at, raft::ConfigurationEntry{configurations[i], {}, {}}}));
+    safety_checker.OnCommit("a", std::make_shared<const raft::Entry>(raft::Entry{
+                                     at, raft::ConfigurationEntry{configurations[i], {}, {}}}));
   }
   return safety_checker.violation() ? safety_checker.violation()->check : "";
 }
@@ -89,28 +89,28 @@ protocol::ChangeMember AnyChange(Random* random) {
   protocol::ChangeMember change;
   change.kind = static_cast<protocol::ChangeMember::Kind>(random->Between(0, 4));
   change.node = node();
-  if (change.kind == protocol::ChangeMember::Kind::kReplace) change.by = node();
+  if (change.kind == protocol::ChangeMember::Kind::kReplace) change.replacement = node();
   if (random->Between(0, 2) == 0) change.role = MemberRole::kLearner;
   return change;
 }
 
 TEST(WantedMembers, AreThoseOfTheStateMachine) {
   Random random(1);
-  raft::ConfigurationEntry bootstrap{Of({Voter("n1"), Voter("n2")}), raft::Stamp(3), {}};
-  WantedMembers members;
-  members.Configure(1, bootstrap);
+  raft::ConfigurationEntry bootstrap{Of({Voter("n1"), Voter("n2")}), raft::TermStamp(3), {}};
+  TargetMembership members;
+  members.ApplyConfiguration(1, bootstrap);
   Membership membership{1, {{"n1"}, {"n2"}}};
   for (uint64_t index = 2; index < 20'000; ++index) {
     const protocol::ChangeMember change = AnyChange(&random);
     const bool changed =
-        std::holds_alternative<protocol::Done>(kv::Execute(index, change, &membership));
-    ASSERT_EQ(members.Change(index, change), changed) << index;
+        std::holds_alternative<protocol::Done>(kv::ApplyMemberChange(index, change, &membership));
+    ASSERT_EQ(members.ApplyChange(index, change), changed) << index;
     ASSERT_EQ(members.changed_at(), membership.changed_at);
     ASSERT_EQ(members.members().size(), membership.members.size());
-    for (const WantedMember& member : membership.members) {
+    for (const TargetMember& member : membership.members) {
       const auto known = members.members().find(member.node);
       ASSERT_NE(known, members.members().end());
-      EXPECT_EQ(known->second.votes, member.role == MemberRole::kVoter);
+      EXPECT_EQ(known->second.is_voter, member.role == MemberRole::kVoter);
       EXPECT_EQ(known->second.replaced_by, member.replaced_by);
     }
   }

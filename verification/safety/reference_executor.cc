@@ -14,14 +14,14 @@
 namespace tidemark::safety {
 
 using check::IsList;
-using check::OpenList;
-using check::RankOf;
+using check::SortKeyOf;
+using check::WithoutClosingBracket;
 
 namespace {
 
 std::string WithElement(const std::optional<std::string>& list, const std::string& element) {
   if (!list || *list == "[]") return Concat("[", element, "]");
-  return Concat(OpenList(*list), ",", element, "]");
+  return Concat(WithoutClosingBracket(*list), ",", element, "]");
 }
 
 bool SetsTtl(const protocol::TxnOp& op) {
@@ -31,102 +31,110 @@ bool SetsTtl(const protocol::TxnOp& op) {
 
 }  // namespace
 
-const ReferenceExecutor::Entry& ReferenceExecutor::Commit(const raft::EntryRef& entry) {
-  past_.Add(*entry);
+const ReferenceExecutor::EntryResult& ReferenceExecutor::Commit(const raft::EntryRef& entry) {
+  term_history_.Add(*entry);
   const uint64_t clock_ms = entries_.empty() ? 0 : entries_.back().clock_ms;
   entries_.emplace_back().clock_ms = clock_ms;
   if (const auto* configuration = ConfigurationIn(*entry)) {
-    sizes_ = configuration->configuration.limits;
+    size_limits_ = configuration->configuration.limits;
     level_ = configuration->configuration.level;
     const bool has_versions = level_ > raft::kFirstLevel;
-    if (has_versions && versions_from_ == 0) versions_from_ = entries_.size();
-    wanted_members_.Configure(entries_.size(), *configuration);
+    if (has_versions && versions_start_index_ == 0) versions_start_index_ = entries_.size();
+    target_membership_.ApplyConfiguration(entries_.size(), *configuration);
   }
   const auto* body = std::get_if<raft::Payload>(&entry->body);
   if (body == nullptr) return entries_.back();
   entries_.back().is_command = true;
-  entries_.back().command = std::make_shared<const protocol::Command>(kv::CommandIn(*body));
+  entries_.back().command = std::make_shared<const protocol::Command>(kv::DecodeTrusted(*body));
   const protocol::Command& command = *entries_.back().command;
-  if (const auto* opening = std::get_if<protocol::OpenWriter>(&command.operation)) {
-    Open(entries_.size(), *opening);
+  if (const auto* registration = std::get_if<protocol::RegisterWriter>(&command.operation)) {
+    RegisterWriter(entries_.size(), *registration);
   } else if (const auto* tick = std::get_if<protocol::Tick>(&command.operation)) {
-    Pass(*tick);
-  } else if (IsFirst(command)) {
+    ApplyTick(*tick);
+  } else if (AdmitIfFirst(command)) {
     Execute(command, &entries_.back());
   }
   return entries_.back();
 }
 
-void ReferenceExecutor::Open(uint64_t index, const protocol::OpenWriter& opening) {
+void ReferenceExecutor::RegisterWriter(uint64_t index,
+                                       const protocol::RegisterWriter& registration) {
   for (auto& [name, writer] : writers_) {
-    const bool same = !writer.forgotten && writer.node == opening.node &&
-                      writer.incarnation == opening.incarnation;
-    if (same && writer.number >= opening.number) return;  // has no effect
+    const bool is_same_node = !writer.is_forgotten && writer.node == registration.node &&
+                              writer.incarnation == registration.incarnation;
+    if (is_same_node && writer.registration_number >= registration.number) return;  // has no effect
   }
   for (auto& [name, writer] : writers_) {
-    if (writer.node == opening.node && writer.incarnation == opening.incarnation) {
-      writer.closed = true;
+    if (writer.node == registration.node && writer.incarnation == registration.incarnation) {
+      writer.is_closed = true;
     }
   }
   Writer& writer = writers_[index];
-  writer.node = opening.node;
-  writer.incarnation = opening.incarnation;
-  writer.number = opening.number;
-  ForgetOldest(/*of_client=*/false);
-  writer.bits = opening.bits;
+  writer.node = registration.node;
+  writer.incarnation = registration.incarnation;
+  writer.registration_number = registration.number;
+  ForgetOldestWriter(/*is_client_writer=*/false);
+  writer.secret = registration.secret;
 }
 
-bool ReferenceExecutor::IsFirst(const protocol::Command& command) {
+bool ReferenceExecutor::AdmitIfFirst(const protocol::Command& command) {
   const protocol::WriteId& id = command.id;
-  auto at = writers_.find(id.writer);
-  if (at == writers_.end() || at->second.of_client != command.has_clients_id) return false;
-  if (at->second.forgotten) return false;
-  Writer& writer = at->second;
-  if (id.key != writer.bits) return false;
+  auto it = writers_.find(id.writer);
+  if (it == writers_.end() || it->second.is_client_writer != command.has_client_write_id) {
+    return false;
+  }
+  if (it->second.is_forgotten) return false;
+  Writer& writer = it->second;
+  if (id.secret != writer.secret) return false;
   writer.first_unanswered = std::max(writer.first_unanswered, id.first_unanswered);
-  if (writer.closed || id.seq < writer.first_unanswered) return false;
-  return Settle(&writer, id.seq, Settled{entries_.size()});
+  if (writer.is_closed || id.seq < writer.first_unanswered) return false;
+  return RecordWrite(&writer, id.seq, WriteRecord{entries_.size()});
 }
 
 // A node remembers a limited number of writers of each kind and forgets the oldest first.
-void ReferenceExecutor::ForgetOldest(bool of_client) {
-  const size_t max = of_client ? limits_.max_clients : limits_.max_writers;
-  if (writers_.size() <= max) return;
-  size_t kept = 0;
+void ReferenceExecutor::ForgetOldestWriter(bool is_client_writer) {
+  const size_t max_writers =
+      is_client_writer ? writer_limits_.max_client_writers : writer_limits_.max_node_writers;
+  if (writers_.size() <= max_writers) return;
+  size_t remembered_count = 0;
   Writer* oldest = nullptr;
   for (auto& [index, writer] : writers_) {
-    if (writer.of_client != of_client || writer.forgotten) continue;
+    if (writer.is_client_writer != is_client_writer || writer.is_forgotten) continue;
     if (oldest == nullptr) oldest = &writer;
-    ++kept;
+    ++remembered_count;
   }
-  if (kept > max) oldest->forgotten = true;
+  if (remembered_count > max_writers) oldest->is_forgotten = true;
 }
 
 // Returns false if there is an outcome already; the first one counts. A limited number of outcomes
 // is kept for each writer. The lowest seq is dropped first, and with it everything below.
-bool ReferenceExecutor::Settle(Writer* writer, uint64_t seq, const Settled& settled) {
-  if (!writer->settled.emplace(seq, settled).second) return false;
-  if (limits_.max_outcomes >= kv::WriterLimits().max_outcomes) return true;
-  writer->kept.insert(seq);
-  writer->kept.erase(writer->kept.begin(), writer->kept.lower_bound(writer->first_unanswered));
-  if (writer->kept.size() <= limits_.max_outcomes) return true;
-  writer->first_unanswered = *writer->kept.begin() + 1;
-  writer->kept.erase(writer->kept.begin());
+bool ReferenceExecutor::RecordWrite(Writer* writer, uint64_t seq, const WriteRecord& record) {
+  if (!writer->writes_by_seq.emplace(seq, record).second) return false;
+  if (writer_limits_.max_outcomes_per_writer >= kv::WriterLimits().max_outcomes_per_writer) {
+    return true;
+  }
+  writer->retained_seqs.insert(seq);
+  writer->retained_seqs.erase(writer->retained_seqs.begin(),
+                              writer->retained_seqs.lower_bound(writer->first_unanswered));
+  if (writer->retained_seqs.size() <= writer_limits_.max_outcomes_per_writer) return true;
+  writer->first_unanswered = *writer->retained_seqs.begin() + 1;
+  writer->retained_seqs.erase(writer->retained_seqs.begin());
   return true;
 }
 
-void ReferenceExecutor::Execute(const protocol::Command& command, Entry* entry) {
-  if (command.session) entry->refusal = RefusedFor(*command.session);
-  if (entry->refusal != protocol::Fated::Refusal::kNone) return;
-  entry->executed = true;
-  entry->refusal = Do(command.operation, entry);
-  entry->took_effect = entry->refusal == protocol::Fated::Refusal::kNone;
+void ReferenceExecutor::Execute(const protocol::Command& command, EntryResult* entry) {
+  if (command.session) entry->refusal = RefusalForSession(*command.session);
+  if (entry->refusal != protocol::WriteFate::Refusal::kNone) return;
+  entry->was_executed = true;
+  entry->refusal = Apply(command.operation, entry);
+  entry->took_effect = entry->refusal == protocol::WriteFate::Refusal::kNone;
 }
 
-protocol::Fated::Refusal ReferenceExecutor::RefusedFor(const protocol::Session& session) const {
-  using Refusal = protocol::Fated::Refusal;
-  switch (past_.Judge(session, entries_.size() - 1)) {
-    case protocol::Verdict::kHolds:
+protocol::WriteFate::Refusal ReferenceExecutor::RefusalForSession(
+    const protocol::Session& session) const {
+  using Refusal = protocol::WriteFate::Refusal;
+  switch (term_history_.Validate(session, entries_.size() - 1)) {
+    case protocol::Verdict::kValid:
       return Refusal::kNone;
     case protocol::Verdict::kOtherCluster:
       return Refusal::kOtherCluster;
@@ -138,71 +146,76 @@ protocol::Fated::Refusal ReferenceExecutor::RefusedFor(const protocol::Session& 
   return Refusal::kNone;
 }
 
-protocol::Fated::Refusal ReferenceExecutor::Do(const protocol::Operation& operation, Entry* entry) {
-  using Refusal = protocol::Fated::Refusal;
+protocol::WriteFate::Refusal ReferenceExecutor::Apply(const protocol::Operation& operation,
+                                                      EntryResult* entry) {
+  using Refusal = protocol::WriteFate::Refusal;
   return std::visit(
-      Overloaded{[&](const protocol::Write& write) { return Do(write); },
-                 [&](const protocol::Cas& cas) { return Do(cas); },
-                 [&](const protocol::Delete& deletion) { return Do(deletion); },
-                 [&](const protocol::Txn& txn) { return ExecuteTxn(txn, &entry->read); },
+      Overloaded{[&](const protocol::Write& write) { return Apply(write); },
+                 [&](const protocol::Cas& cas) { return Apply(cas); },
+                 [&](const protocol::Delete& deletion) { return Apply(deletion); },
+                 [&](const protocol::Txn& txn) { return ExecuteTxn(txn, &entry->txn_results); },
                  [&](const protocol::Fate& fate) {
-                   Decide(fate.of);
+                   CancelIfUnknown(fate.write_id);
                    return Refusal::kNone;
                  },
-                 [&](const protocol::OpenClient& opening) {
-                   OpenClient(opening);
+                 [&](const protocol::RegisterClient& registration) {
+                   RegisterClient(registration);
                    return Refusal::kNone;
                  },
                  [&](const protocol::ChangeMember& change) {
-                   const bool done = wanted_members_.Change(entries_.size(), change);
-                   return done ? Refusal::kNone : Refusal::kMembership;
+                   const bool is_accepted = target_membership_.ApplyChange(entries_.size(), change);
+                   return is_accepted ? Refusal::kNone : Refusal::kMembership;
                  },
                  [](const protocol::SetLimit&) {
                    TM_ASSERT(false && "no simulated client asks for one");
                    return Refusal::kNone;
                  },
                  [&](const protocol::LimitKeptReads&) {
-                   TM_ASSERT(level_.value() >= kv::LevelOf(operation));
+                   TM_ASSERT(level_.value() >= kv::RequiredLevel(operation));
                    return Refusal::kNone;
                  },
                  [](const protocol::Tick&) {
                    TM_ASSERT(false && "it has no id: Commit sees to it");
                    return Refusal::kNone;
                  },
-                 [](const protocol::OpenWriter&) {
+                 [](const protocol::RegisterWriter&) {
                    TM_ASSERT(false && "it has no id: Commit sees to it");
                    return Refusal::kNone;
                  }},
       operation);
 }
 
-void ReferenceExecutor::OpenClient(const protocol::OpenClient& opening) {
+void ReferenceExecutor::RegisterClient(const protocol::RegisterClient& registration) {
   Writer& writer = writers_[entries_.size()];
-  writer.of_client = true;
-  writer.bits = opening.bits;
-  ForgetOldest(/*of_client=*/true);
+  writer.is_client_writer = true;
+  writer.secret = registration.secret;
+  ForgetOldestWriter(/*is_client_writer=*/true);
 }
 
-protocol::Fated::Refusal ReferenceExecutor::Do(const protocol::Write& write) {
-  using Refusal = protocol::Fated::Refusal;
-  if (TooLarge(write.key, write.value)) return Refusal::kTooLarge;
-  if (!Holds(write.condition, VersionsOf(write.key).back())) return Refusal::kIndexMismatch;
+protocol::WriteFate::Refusal ReferenceExecutor::Apply(const protocol::Write& write) {
+  using Refusal = protocol::WriteFate::Refusal;
+  if (IsTooLarge(write.key, write.value)) return Refusal::kTooLarge;
+  if (!ConditionHolds(write.condition, VersionsOf(write.key).back())) {
+    return Refusal::kIndexMismatch;
+  }
   Put(write.key, write.value, write.ttl_ms.value_or(0));
   return Refusal::kNone;
 }
 
-protocol::Fated::Refusal ReferenceExecutor::Do(const protocol::Delete& deletion) {
-  using Refusal = protocol::Fated::Refusal;
-  if (!Holds(deletion.condition, VersionsOf(deletion.key).back())) return Refusal::kIndexMismatch;
-  if (!Current(deletion.key)) return Refusal::kKeyMissing;
+protocol::WriteFate::Refusal ReferenceExecutor::Apply(const protocol::Delete& deletion) {
+  using Refusal = protocol::WriteFate::Refusal;
+  if (!ConditionHolds(deletion.condition, VersionsOf(deletion.key).back())) {
+    return Refusal::kIndexMismatch;
+  }
+  if (!CurrentValue(deletion.key)) return Refusal::kKeyMissing;
   Put(deletion.key, std::nullopt);
   return Refusal::kNone;
 }
 
-protocol::Fated::Refusal ReferenceExecutor::Do(const protocol::Cas& cas) {
-  using Refusal = protocol::Fated::Refusal;
-  if (TooLarge(cas.key, cas.to)) return Refusal::kTooLarge;
-  const std::optional<std::string>& current = Current(cas.key);
+protocol::WriteFate::Refusal ReferenceExecutor::Apply(const protocol::Cas& cas) {
+  using Refusal = protocol::WriteFate::Refusal;
+  if (IsTooLarge(cas.key, cas.to)) return Refusal::kTooLarge;
+  const std::optional<std::string>& current = CurrentValue(cas.key);
   if (!current && !cas.create_if_not_exists) return Refusal::kKeyMissing;
   if (current && *current != cas.from) return Refusal::kCasMismatch;
   Put(cas.key, cas.to);
@@ -211,115 +224,117 @@ protocol::Fated::Refusal ReferenceExecutor::Do(const protocol::Cas& cas) {
 
 // If the fate of an unknown write is asked for, that write will never happen, provided that the
 // client was told its name.
-void ReferenceExecutor::Decide(const protocol::TaggedWriteName& told) {
-  auto at = writers_.find(told.writer);
-  if (at == writers_.end() || told.seq < at->second.first_unanswered) return;
-  if (told.tag != protocol::TagOf(at->second.bits, told.writer, told.seq)) return;
-  if (at->second.forgotten) return;
-  Settle(&at->second, told.seq, Settled{entries_.size(), true});
+void ReferenceExecutor::CancelIfUnknown(const protocol::TaggedWriteName& name) {
+  auto it = writers_.find(name.writer);
+  if (it == writers_.end() || name.seq < it->second.first_unanswered) return;
+  if (name.tag != protocol::ComputeWriteTag(it->second.secret, name.writer, name.seq)) return;
+  if (it->second.is_forgotten) return;
+  RecordWrite(&it->second, name.seq, WriteRecord{entries_.size(), true});
 }
 
-bool ReferenceExecutor::IsNameHere(const protocol::TaggedWriteName& told) const {
-  auto at = writers_.find(told.writer);
-  return at != writers_.end() &&
-         told.tag == protocol::TagOf(at->second.bits, told.writer, told.seq);
+bool ReferenceExecutor::HasWriterOf(const protocol::TaggedWriteName& name) const {
+  auto it = writers_.find(name.writer);
+  return it != writers_.end() &&
+         name.tag == protocol::ComputeWriteTag(it->second.secret, name.writer, name.seq);
 }
 
-const ReferenceExecutor::Settled* ReferenceExecutor::Find(
-    const protocol::TaggedWriteName& told) const {
-  if (!IsNameHere(told)) return nullptr;
-  auto at = writers_.find(told.writer);
-  auto settled = at->second.settled.find(told.seq);
-  return settled == at->second.settled.end() ? nullptr : &settled->second;
+const ReferenceExecutor::WriteRecord* ReferenceExecutor::FindWrite(
+    const protocol::TaggedWriteName& name) const {
+  if (!HasWriterOf(name)) return nullptr;
+  auto it = writers_.find(name.writer);
+  auto record = it->second.writes_by_seq.find(name.seq);
+  return record == it->second.writes_by_seq.end() ? nullptr : &record->second;
 }
 
-bool ReferenceExecutor::MayBeForgotten(const protocol::TaggedWriteName& told) const {
-  constexpr size_t kKept = 65'536;  // the most that is kept for each writer
-  if (!IsNameHere(told)) return true;
-  auto at = writers_.find(told.writer);
-  if (at->second.forgotten) return true;
-  return told.seq < at->second.first_unanswered || at->second.settled.size() >= kKept;
+bool ReferenceExecutor::MayBeForgotten(const protocol::TaggedWriteName& name) const {
+  constexpr size_t kMaxOutcomes = 65'536;  // the most that is kept for each writer
+  if (!HasWriterOf(name)) return true;
+  auto it = writers_.find(name.writer);
+  if (it->second.is_forgotten) return true;
+  return name.seq < it->second.first_unanswered || it->second.writes_by_seq.size() >= kMaxOutcomes;
 }
 
-bool ReferenceExecutor::TooLarge(const std::string& key, const std::string& value) const {
-  return key.size() > sizes_.key || value.size() > sizes_.value;
+bool ReferenceExecutor::IsTooLarge(const std::string& key, const std::string& value) const {
+  return key.size() > size_limits_.key_bytes || value.size() > size_limits_.value_bytes;
 }
 
-protocol::Fated::Refusal ReferenceExecutor::ExecuteTxn(const protocol::Txn& txn,
-                                                       std::vector<protocol::TxnOp>* read) {
-  using Refusal = protocol::Fated::Refusal;
+protocol::WriteFate::Refusal ReferenceExecutor::ExecuteTxn(const protocol::Txn& txn,
+                                                           std::vector<protocol::TxnOp>* results) {
+  using Refusal = protocol::WriteFate::Refusal;
   for (const protocol::TxnOp& op : txn.ops) {
     if (op.kind != protocol::TxnOp::Kind::kIfIndex) continue;
     if (op.value != Concat(ModIndexOf(VersionsOf(op.key).back()))) return Refusal::kIndexMismatch;
   }
-  uint64_t answer = 0;
+  uint64_t answer_bytes = 0;
   std::map<std::string, Version> versions;
   for (protocol::TxnOp op : txn.ops) {
     Version& version = versions.try_emplace(op.key, VersionsOf(op.key).back()).first->second;
-    if (const Refusal refusal = Do(&op, &version); refusal != Refusal::kNone) return refusal;
+    if (const Refusal refusal = Apply(&op, &version); refusal != Refusal::kNone) return refusal;
     constexpr size_t kTtlBytes = 12;
-    answer += AnswerBytesOf(op.key.size(), SetsTtl(op) ? kTtlBytes : op.value.size());
-    if (answer > sizes_.answer) return Refusal::kTooLarge;
-    read->push_back(std::move(op));
+    answer_bytes += TxnOpAnswerBytes(op.key.size(), SetsTtl(op) ? kTtlBytes : op.value.size());
+    if (answer_bytes > size_limits_.answer_bytes) return Refusal::kTooLarge;
+    results->push_back(std::move(op));
   }
   for (auto& [key, version] : versions) {
-    if (version.since == last_index() && (version.value || Current(key)))
+    if (version.since_index == last_index() && (version.value || CurrentValue(key))) {
       Put(key, std::move(version));
+    }
   }
   return Refusal::kNone;
 }
 
-protocol::Fated::Refusal ReferenceExecutor::Do(protocol::TxnOp* op, Version* version) const {
+protocol::WriteFate::Refusal ReferenceExecutor::Apply(protocol::TxnOp* op, Version* version) const {
   using Kind = protocol::TxnOp::Kind;
-  using Refusal = protocol::Fated::Refusal;
+  using Refusal = protocol::WriteFate::Refusal;
   const uint64_t index = last_index();
-  const std::optional<std::string> now = version->value;
+  const std::optional<std::string> old_value = version->value;
   switch (op->kind) {
     case Kind::kIfIndex:
       return Refusal::kNone;
     case Kind::kRead:
-      op->value = now.value_or("null");
+      op->value = old_value.value_or("null");
       return Refusal::kNone;
     case Kind::kDelete:
-      op->value = now.value_or("");
+      op->value = old_value.value_or("");
       *version = {index};
       return Refusal::kNone;
     case Kind::kSetTtl:
     case Kind::kSetTtlIfNone:
-      if (now && (op->kind == Kind::kSetTtl || version->ttl_ms == 0)) {
-        *version = {index, now, std::stoull(op->value), 0, index};
+      if (old_value && (op->kind == Kind::kSetTtl || version->ttl_ms == 0)) {
+        *version = {index, old_value, std::stoull(op->value), 0, index};
       }
-      op->value = now ? Concat(*MetaAt(*version, index).ttl_ms) : "";
+      op->value = old_value ? Concat(*MetaAt(*version, index).ttl_ms) : "";
       return Refusal::kNone;
     case Kind::kWrite:
       *version = {index, op->value};
       break;
     case Kind::kWriteKeepTtl:
       version->value = op->value;
-      version->since = index;
+      version->since_index = index;
       break;
     case Kind::kAppend:
-      if (op->key.size() > sizes_.key) return Refusal::kTooLarge;
-      if (now && !IsList(*now)) return Refusal::kNotAList;
-      *version = {index, WithElement(now, op->value)};
+      if (op->key.size() > size_limits_.key_bytes) return Refusal::kTooLarge;
+      if (old_value && !IsList(*old_value)) return Refusal::kNotAList;
+      *version = {index, WithElement(old_value, op->value)};
       break;
     case Kind::kAdd: {
-      if (op->key.size() > sizes_.key) return Refusal::kTooLarge;
-      const std::optional<int64_t> before = check::IntegerIn(now.value_or("0"));
-      if (!before) return Refusal::kNotAnInteger;
-      const int64_t added = std::stoll(op->value);
-      if (added > 0 ? *before > INT64_MAX - added : *before < INT64_MIN - added) {
+      if (op->key.size() > size_limits_.key_bytes) return Refusal::kTooLarge;
+      const std::optional<int64_t> old_number = check::ParseInteger(old_value.value_or("0"));
+      if (!old_number) return Refusal::kNotAnInteger;
+      const int64_t increment = std::stoll(op->value);
+      if (increment > 0 ? *old_number > INT64_MAX - increment
+                        : *old_number < INT64_MIN - increment) {
         return Refusal::kOverflow;
       }
-      version->value = op->value = Concat(*before + added);
-      version->since = index;
+      version->value = op->value = Concat(*old_number + increment);
+      version->since_index = index;
       break;
     }
   }
-  return TooLarge(op->key, *version->value) ? Refusal::kTooLarge : Refusal::kNone;
+  return IsTooLarge(op->key, *version->value) ? Refusal::kTooLarge : Refusal::kNone;
 }
 
-const std::optional<std::string>& ReferenceExecutor::Current(const std::string& key) const {
+const std::optional<std::string>& ReferenceExecutor::CurrentValue(const std::string& key) const {
   return VersionsOf(key).back().value;
 }
 
@@ -329,30 +344,30 @@ void ReferenceExecutor::Put(const std::string& key, std::optional<std::string> v
 }
 
 void ReferenceExecutor::Put(const std::string& key, Version version) {
-  std::vector<Version>& versions = versions_[key];
+  std::vector<Version>& versions = versions_by_key_[key];
   if (versions.empty()) {
     versions.emplace_back();
-    by_rank_[RankOf(key)] = key;
+    keys_by_sort_key_[SortKeyOf(key)] = key;
   }
   entries_.back().changes.push_back(
       {key, version.value ? protocol::Change::Kind::kWrite : protocol::Change::Kind::kDelete});
-  expiring_.erase(key);
-  if (version.ttl_ms != 0) expiring_.insert(key);
+  expiring_keys_.erase(key);
+  if (version.ttl_ms != 0) expiring_keys_.insert(key);
   versions.push_back(std::move(version));
 }
 
 const std::vector<ReferenceExecutor::Version>& ReferenceExecutor::VersionsOf(
     const std::string& key) const {
-  static const std::vector<Version>* const kNever = new std::vector<Version>(1);
-  auto found = versions_.find(key);
-  return found == versions_.end() ? *kNever : found->second;
+  static const std::vector<Version>* const kNeverWritten = new std::vector<Version>(1);
+  auto found = versions_by_key_.find(key);
+  return found == versions_by_key_.end() ? *kNeverWritten : found->second;
 }
 
 const ReferenceExecutor::Version& ReferenceExecutor::VersionAt(const std::string& key,
                                                                uint64_t index) const {
   const std::vector<Version>& versions = VersionsOf(key);
   auto after = std::upper_bound(versions.begin(), versions.end(), index,
-                                [](uint64_t i, const Version& v) { return i < v.since; });
+                                [](uint64_t i, const Version& v) { return i < v.since_index; });
   TM_ASSERT(after != versions.begin());
   return *std::prev(after);
 }

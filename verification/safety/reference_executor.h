@@ -29,44 +29,43 @@ namespace tidemark::safety {
 
 class ReferenceExecutor {
  public:
-  explicit ReferenceExecutor(const kv::WriterLimits& limits = {}) : limits_(limits) {}
+  explicit ReferenceExecutor(const kv::WriterLimits& limits = {}) : writer_limits_(limits) {}
 
-  struct Changed {
+  struct KeyChange {
     std::string key;
     protocol::Change::Kind kind = protocol::Change::Kind::kWrite;
   };
-  struct Entry {
+  struct EntryResult {
     bool is_command = false;
     // False for a repetition, a command of a closed writer or one that was cancelled before, and
-    // for an opening and a tick.
-    bool executed = false;
-    bool took_effect = false;           // executed, and not refused
-    std::vector<protocol::TxnOp> read;  // of a txn that took effect
+    // for a registration and a tick.
+    bool was_executed = false;
+    bool took_effect = false;                  // executed, and not refused
+    std::vector<protocol::TxnOp> txn_results;  // of a txn that took effect
     std::shared_ptr<const protocol::Command> command;
-    protocol::Fated::Refusal refusal =
-        protocol::Fated::Refusal::kNone;  // the reason, if it was refused
-    std::vector<Changed> changes;
+    protocol::WriteFate::Refusal refusal = protocol::WriteFate::Refusal::kNone;
+    std::vector<KeyChange> changes;
     uint64_t clock_ms = 0;  // the sum of the ticks up to here
   };
-  // A value and since when the key has had it: from `since` until the next version's.
+  // A value and since when the key has had it: from `since_index` until the next version's.
   struct Version {
-    uint64_t since = 0;
+    uint64_t since_index = 0;
     std::optional<std::string> value;  // nullopt: the key was missing
     uint64_t ttl_ms = 0;               // 0: it does not expire
-    uint64_t fixed_at = 0;             // the tick from which its lifetime counts; 0: none yet
-    uint64_t ttl_since = 0;            // the entry that has set its lifetime
+    uint64_t ttl_start_index = 0;      // the tick from which its lifetime counts; 0: none yet
+    uint64_t ttl_set_index = 0;        // the entry that has set its lifetime
   };
   // What became of a write's name when the log mentioned it for the first time.
-  struct Settled {
+  struct WriteRecord {
     uint64_t index = 0;
-    bool cancelled = false;  // by a fate at that index; otherwise the command is there
+    bool was_cancelled = false;  // by a fate at that index; otherwise the command is there
   };
 
   // Takes the next committed entry; the first one has index 1.
-  const Entry& Commit(const raft::EntryRef& entry);
+  const EntryResult& Commit(const raft::EntryRef& entry);
 
   uint64_t last_index() const { return entries_.size(); }
-  const Entry& at(uint64_t index) const { return entries_[index - 1]; }
+  const EntryResult& at(uint64_t index) const { return entries_[index - 1]; }
   // The versions of `key` in ascending order. The first one is "missing", since index 0.
   const std::vector<Version>& VersionsOf(const std::string& key) const;
   // Return the version and the value of `key` in the state after `index`.
@@ -80,69 +79,70 @@ class ReferenceExecutor {
   uint64_t ModIndexOf(const Version& version) const;
   // Returns what a read at `index` is told about `version`, which must have a value.
   protocol::KeyMeta MetaAt(const Version& version, uint64_t index) const;
-  bool Holds(const protocol::Condition& condition, const Version& version) const;
+  bool ConditionHolds(const protocol::Condition& condition, const Version& version) const;
   // The keys that are still to expire.
-  const std::set<std::string>& expiring() const { return expiring_; }
-  const Past& past() const { return past_; }
+  const std::set<std::string>& expiring_keys() const { return expiring_keys_; }
+  const TermHistory& term_history() const { return term_history_; }
   // Which nodes the cluster is to consist of.
-  const WantedMembers& wanted_members() const { return wanted_members_; }
+  const TargetMembership& target_membership() const { return target_membership_; }
 
   // Returns nullptr if the log does not have that name, or if the tag belongs to a writer of
   // another history.
-  const Settled* Find(const protocol::TaggedWriteName& told) const;
+  const WriteRecord* FindWrite(const protocol::TaggedWriteName& name) const;
   // Returns whether a node may have forgotten the outcome, because the writer may have dropped it
   // or belongs to another history.
-  bool MayBeForgotten(const protocol::TaggedWriteName& told) const;
+  bool MayBeForgotten(const protocol::TaggedWriteName& name) const;
   // Returns whether a writer of this log was given that name.
-  bool IsNameHere(const protocol::TaggedWriteName& told) const;
+  bool HasWriterOf(const protocol::TaggedWriteName& name) const;
 
  private:
   struct Writer {
-    bool of_client = false;
+    bool is_client_writer = false;
     std::string node;
     uint64_t incarnation = 0;
-    uint64_t number = 0;
-    uint64_t bits = 0;
-    bool closed = false;
-    bool forgotten = false;  // because there were too many
+    uint64_t registration_number = 0;
+    uint64_t secret = 0;
+    bool is_closed = false;
+    bool is_forgotten = false;  // because there were too many
     uint64_t first_unanswered = 0;
-    std::set<uint64_t> kept;                         // seqs; only used if few are kept
-    absl::flat_hash_map<uint64_t, Settled> settled;  // by seq
+    std::set<uint64_t> retained_seqs;  // only used if few are kept
+    absl::flat_hash_map<uint64_t, WriteRecord> writes_by_seq;
   };
 
-  void Open(uint64_t index, const protocol::OpenWriter& opening);
-  bool IsFirst(const protocol::Command& command);
-  void ForgetOldest(bool of_client);
-  bool Settle(Writer* writer, uint64_t seq, const Settled& settled);
-  void Execute(const protocol::Command& command, Entry* entry);
-  protocol::Fated::Refusal RefusedFor(const protocol::Session& session) const;
-  protocol::Fated::Refusal Do(const protocol::Operation& operation, Entry* entry);
-  protocol::Fated::Refusal Do(const protocol::Write& write);
-  protocol::Fated::Refusal Do(const protocol::Cas& cas);
-  protocol::Fated::Refusal Do(const protocol::Delete& deletion);
-  void Pass(const protocol::Tick& tick);
-  void OpenClient(const protocol::OpenClient& opening);
-  void Decide(const protocol::TaggedWriteName& told);
-  protocol::Fated::Refusal ExecuteTxn(const protocol::Txn& txn, std::vector<protocol::TxnOp>* read);
-  // Executes `op` on the version that its key has so far, and gives it its result. Sets `since` of
-  // a version that it changes.
-  protocol::Fated::Refusal Do(protocol::TxnOp* op, Version* version) const;
-  bool TooLarge(const std::string& key, const std::string& value) const;
-  const std::optional<std::string>& Current(const std::string& key) const;
+  void RegisterWriter(uint64_t index, const protocol::RegisterWriter& registration);
+  bool AdmitIfFirst(const protocol::Command& command);
+  void ForgetOldestWriter(bool is_client_writer);
+  bool RecordWrite(Writer* writer, uint64_t seq, const WriteRecord& record);
+  void Execute(const protocol::Command& command, EntryResult* entry);
+  protocol::WriteFate::Refusal RefusalForSession(const protocol::Session& session) const;
+  protocol::WriteFate::Refusal Apply(const protocol::Operation& operation, EntryResult* entry);
+  protocol::WriteFate::Refusal Apply(const protocol::Write& write);
+  protocol::WriteFate::Refusal Apply(const protocol::Cas& cas);
+  protocol::WriteFate::Refusal Apply(const protocol::Delete& deletion);
+  void ApplyTick(const protocol::Tick& tick);
+  void RegisterClient(const protocol::RegisterClient& registration);
+  void CancelIfUnknown(const protocol::TaggedWriteName& name);
+  protocol::WriteFate::Refusal ExecuteTxn(const protocol::Txn& txn,
+                                          std::vector<protocol::TxnOp>* results);
+  // Executes `op` on the version that its key has so far, and gives it its result. Sets
+  // `since_index` of a version that it changes.
+  protocol::WriteFate::Refusal Apply(protocol::TxnOp* op, Version* version) const;
+  bool IsTooLarge(const std::string& key, const std::string& value) const;
+  const std::optional<std::string>& CurrentValue(const std::string& key) const;
   void Put(const std::string& key, std::optional<std::string> value, uint64_t ttl_ms = 0);
   void Put(const std::string& key, Version version);
 
-  kv::WriterLimits limits_;
-  Limits sizes_;       // from the last configuration
-  raft::Level level_;  // from the last configuration
-  std::vector<Entry> entries_;
-  Past past_;
-  WantedMembers wanted_members_;
+  kv::WriterLimits writer_limits_;
+  Limits size_limits_;        // from the last configuration
+  raft::FeatureLevel level_;  // from the last configuration
+  std::vector<EntryResult> entries_;
+  TermHistory term_history_;
+  TargetMembership target_membership_;
   std::map<uint64_t, Writer> writers_;
-  absl::flat_hash_map<std::string, std::vector<Version>> versions_;
-  std::map<std::string, std::string> by_rank_;  // all keys that ever had a value
-  std::set<std::string> expiring_;
-  uint64_t versions_from_ = 0;  // the first configuration of level 2
+  absl::flat_hash_map<std::string, std::vector<Version>> versions_by_key_;
+  std::map<std::string, std::string> keys_by_sort_key_;  // all keys that ever had a value
+  std::set<std::string> expiring_keys_;
+  uint64_t versions_start_index_ = 0;  // the first configuration of level 2
 };
 
 }  // namespace tidemark::safety

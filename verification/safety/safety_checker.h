@@ -28,32 +28,32 @@ class SafetyChecker {
  public:
   // An entry was appended to `node`'s log after one of `prev_term` (zero: it is the first). Checks
   // Log Matching: entries of the same index and term are equal, and so are all those before them.
-  void Append(const NodeId& node, const raft::EntryRef& entry, Term prev_term);
+  void OnAppend(const NodeId& node, const raft::EntryRef& entry, Term prev_term);
 
-  // A leader appended at `index` when its log ended at `last`. Checks Leader Append-Only.
-  void AppendAsLeader(const NodeId& node, Index index, Index last);
+  // A leader appended at `index` when its log ended at `last_index`. Checks Leader Append-Only.
+  void OnLeaderAppend(const NodeId& node, Index index, Index last_index);
 
   // `node` leads in `term` with this log. Checks Election Safety and Leader Completeness.
-  void Lead(const Member& node, Term term, const raft::Log& log);
+  void OnElected(const Member& node, Term term, const raft::Log& log);
 
   // `node` takes `entry` for committed. Checks State Machine Safety: no node ever has another
   // committed entry at that index. Returns true if no node had committed it before. Then a
   // configuration is compared with the one before it (Joint Consensus).
-  bool Commit(const NodeId& node, const raft::EntryRef& entry);
+  bool OnCommit(const NodeId& node, const raft::EntryRef& entry);
 
-  // `node` takes everything up to `index` for committed, because its snapshot says so. Checks State
-  // Machine Safety: some node has committed it.
-  void CommitBySnapshot(const NodeId& node, Index index);
+  // `node` takes everything up to `index` for committed, because its snapshot says so. Checks
+  // State Machine Safety: some node has committed it.
+  void OnCommitBySnapshot(const NodeId& node, Index index);
 
-  // To be called after the state machine of `node` has applied everything up to `applied`. Checks
-  // that all states at one index are equal.
-  void State(const NodeId& node, Index applied, uint64_t hash);
+  // To be called after the state machine of `node` has applied everything up to `applied_index`.
+  // Checks that all states at one index are equal.
+  void OnApplied(const NodeId& node, Index applied_index, uint64_t hash);
 
   // Returns whether some log has ever had the entry that `session` names, committed or not.
-  bool EverHeld(const protocol::Session& session) const;
+  bool WasEverInLog(const protocol::Session& session) const;
   // Returns the session of the entry that some log had at `index` most recently, if `index` is not
   // committed yet; nullopt if no log has had one.
-  std::optional<protocol::Session> NotCommitted(uint64_t index) const;
+  std::optional<protocol::Session> FindUncommitted(uint64_t index) const;
 
   // All entries committed so far, without gaps: element i has index i + 1.
   const std::vector<raft::EntryRef>& committed() const { return committed_; }
@@ -61,46 +61,47 @@ class SafetyChecker {
   const raft::Configuration* configuration() const;
   // All configurations that may be in force at some node: the latest committed one, and those that
   // logs have had after it.
-  std::vector<const raft::Configuration*> PerhapsInForce() const;
+  std::vector<const raft::Configuration*> PossibleConfigurations() const;
   // Returns whether this incarnation alone was a majority in some committed configuration.
   bool WasMajorityAlone(const Member& member) const;
   // Returns whether this incarnation was a member and has left, by a committed configuration.
-  bool WasRemoved(const Member& member) const { return removed_.contains(member); }
+  bool WasRemoved(const Member& member) const { return removed_members_.contains(member); }
 
-  // The first violation, which Fail records; later ones are ignored.
+  // The first violation, which RecordViolation records; later ones are ignored.
   const std::optional<check::Violation>& violation() const { return violation_; }
-  void Fail(std::string check, std::string text);
+  void RecordViolation(std::string check, std::string text);
 
  private:
-  struct Seen {
+  struct SeenEntry {
     raft::EntryRef entry;
     Term prev_term;
   };
 
-  Seen* Find(raft::LogPosition at);
-  void CheckChange(const raft::Configuration& before, const raft::Configuration& after);
+  SeenEntry* FindSeenEntry(raft::LogPosition position);
+  void CheckConfigurationChange(const raft::Configuration& before,
+                                const raft::Configuration& after);
   protocol::Session SessionOf(const raft::Entry& entry) const;
 
   // By index: one entry for each term that was ever seen there.
-  std::vector<absl::InlinedVector<Seen, 1>> seen_;
-  std::map<Term, Member> leaders_;
-  std::map<Term, raft::Stamp> stamps_;
+  std::vector<absl::InlinedVector<SeenEntry, 1>> entries_by_index_;
+  std::map<Term, Member> leaders_by_term_;
+  std::map<Term, raft::TermStamp> stamps_by_term_;
   std::vector<raft::EntryRef> committed_;
-  std::vector<size_t> configurations_;  // their positions in committed_
-  std::set<Member> removed_;            // former members, by committed configurations
-  std::map<Index, uint64_t> states_;
+  std::vector<size_t> configuration_positions_;  // in committed_
+  std::set<Member> removed_members_;             // by committed configurations
+  std::map<Index, uint64_t> state_hashes_;
   std::optional<check::Violation> violation_;
 };
 
 // Says of each member whether it counts. Only the votes of voters do.
-using Counts = absl::FunctionRef<bool(const Member&)>;
+using MemberPredicate = absl::FunctionRef<bool(const Member&)>;
 
 // Returns whether those that count are a majority: more than half of the voters, and, while the
 // voters are being changed, also more than half of the former ones (§6). The safety checks do not
 // use the product's own count.
-bool IsMajority(const raft::Configuration& configuration, Counts counts);
+bool IsMajority(const raft::Configuration& configuration, MemberPredicate predicate);
 // Returns how many count, for example "2 of 5 voters and 2 of 3 former ones".
-std::string TallyText(const raft::Configuration& configuration, Counts counts);
+std::string FormatVoterCount(const raft::Configuration& configuration, MemberPredicate predicate);
 
 }  // namespace tidemark::safety
 

@@ -12,17 +12,17 @@
 
 namespace tidemark::safety {
 
-class WantedMembers {
+class TargetMembership {
  public:
   struct Member {
-    bool votes = true;
+    bool is_voter = true;
     std::string replaced_by;  // leaves when this one has taken its place; empty: stays
   };
 
   // Takes the configuration at `index`, which is committed.
-  void Configure(uint64_t index, const raft::ConfigurationEntry& entry);
+  void ApplyConfiguration(uint64_t index, const raft::ConfigurationEntry& entry);
   // Takes the change at `index`. Returns false if it is refused and changes nothing.
-  bool Change(uint64_t index, const protocol::ChangeMember& change);
+  bool ApplyChange(uint64_t index, const protocol::ChangeMember& change);
 
   // By name.
   const std::map<std::string, Member>& members() const { return members_; }
@@ -30,10 +30,10 @@ class WantedMembers {
   uint64_t changed_at() const { return changed_at_; }
   // Returns whether the configuration has these members with these roles, and no change is under
   // way.
-  bool AgreeWith(const raft::Configuration& configuration) const;
+  bool Matches(const raft::Configuration& configuration) const;
 
  private:
-  bool Add(const std::string& node, bool votes);
+  bool AddMember(const std::string& node, bool is_voter);
   bool HasVoter() const;
 
   std::map<std::string, Member> members_;

@@ -15,40 +15,42 @@
 namespace tidemark::safety {
 
 // Returns the stamp with which `entry` begins its term; nullopt if it begins none.
-std::optional<raft::Stamp> StampIn(const raft::Entry& entry);
+std::optional<raft::TermStamp> StampIn(const raft::Entry& entry);
 
-class Past {
+class TermHistory {
  public:
   // Takes the next committed entry; the first one has index 1.
   void Add(const raft::Entry& entry);
 
-  uint64_t last_index() const { return places_.size(); }
+  uint64_t last_index() const { return terms_.size(); }
   // REQUIRES: 1 ≤ index ≤ last_index().
-  protocol::Session At(uint64_t index) const;
-  // Judges `session` by what is known up to index `last`.
-  protocol::Verdict Judge(const protocol::Session& session, uint64_t last) const;
-  bool Holds(const protocol::Session& session) const {
-    return Judge(session, last_index()) == protocol::Verdict::kHolds;
+  protocol::Session SessionAt(uint64_t index) const;
+  // Validates `session` by what is known up to index `up_to_index`.
+  protocol::Verdict Validate(const protocol::Session& session, uint64_t up_to_index) const;
+  bool IsValid(const protocol::Session& session) const {
+    return Validate(session, last_index()) == protocol::Verdict::kValid;
   }
   // Returns whether the session was valid for a node that had applied only a part of the log. A
   // forced entry gives the log another cluster's id, and a node may not have reached that entry.
-  bool Held(const protocol::Session& session) const;
+  bool WasEverValid(const protocol::Session& session) const;
   // Returns whether a node that had applied only a part of the log could say that the session's
   // history is lost.
-  bool WasLost(const protocol::Session& session) const;
+  bool MayBeReportedLost(const protocol::Session& session) const;
   uint32_t cluster() const { return cluster_; }
-  bool was_forced() const { return !clusters_.empty() && clusters_.front().second != cluster_; }
+  bool was_forced() const {
+    return !cluster_changes_.empty() && cluster_changes_.front().second != cluster_;
+  }
 
  private:
-  struct Place {
+  struct EntryTerm {
     uint64_t term = 0;
     uint32_t stamp = 0;
   };
   // Returns whether that cluster's id was in force at `index` or later.
-  bool WasInForce(uint32_t cluster, uint64_t index) const;
+  bool WasClusterInForce(uint32_t cluster, uint64_t index) const;
 
-  std::vector<Place> places_;
-  std::vector<std::pair<uint64_t, uint32_t>> clusters_;  // from which index on, and the id
+  std::vector<EntryTerm> terms_;
+  std::vector<std::pair<uint64_t, uint32_t>> cluster_changes_;  // from which index on, and the id
   uint32_t cluster_ = 0;
 };
 

@@ -10,7 +10,7 @@ constexpr uint32_t kOld = 0xa, kNew = 0xb;
 raft::Entry Configuration(uint64_t term, uint64_t index, uint32_t cluster) {
   raft::ConfigurationEntry body;
   body.configuration.cluster = ClusterId(cluster);
-  body.stamp = raft::Stamp(static_cast<uint32_t>(term));
+  body.stamp = raft::TermStamp(static_cast<uint32_t>(term));
   return {{Term(term), Index(index)}, body};
 }
 
@@ -19,31 +19,31 @@ class ForcedPast : public testing::Test {
  protected:
   ForcedPast() {
     past_.Add(Configuration(1, 1, kOld));
-    past_.Add({{Term(2), Index(2)}, raft::NoOp{raft::Stamp(2)}});
+    past_.Add({{Term(2), Index(2)}, raft::NoOp{raft::TermStamp(2)}});
     past_.Add(Configuration(3, 3, kNew));
   }
 
-  Past past_;
+  TermHistory past_;
 };
 
 TEST_F(ForcedPast, WhatStoodInTheFormerClusterHeldAndHoldsNoMore) {
   const protocol::Session session{kOld, 2, 2, 2};
-  EXPECT_TRUE(past_.Held(session));
-  EXPECT_FALSE(past_.Holds(session));
-  EXPECT_EQ(past_.Judge(session, 3), protocol::Verdict::kOtherCluster);
+  EXPECT_TRUE(past_.WasEverValid(session));
+  EXPECT_FALSE(past_.IsValid(session));
+  EXPECT_EQ(past_.Validate(session, 3), protocol::Verdict::kOtherCluster);
 }
 
 TEST_F(ForcedPast, TheFormerClusterNeverHadTheEntryThatForcedTheOther) {
-  EXPECT_FALSE(past_.Held({kOld, 3, 3, 3}));
-  EXPECT_TRUE(past_.Held({kNew, 3, 3, 3}));
-  EXPECT_TRUE(past_.Holds({kNew, 3, 3, 3}));
+  EXPECT_FALSE(past_.WasEverValid({kOld, 3, 3, 3}));
+  EXPECT_TRUE(past_.WasEverValid({kNew, 3, 3, 3}));
+  EXPECT_TRUE(past_.IsValid({kNew, 3, 3, 3}));
 }
 
 TEST_F(ForcedPast, WhatTheFormerClusterHadElseIsLost) {
-  EXPECT_TRUE(past_.WasLost({kOld, 2, 1, 1}));
-  EXPECT_FALSE(past_.WasLost({kOld, 2, 2, 2}));
-  EXPECT_FALSE(past_.WasLost({kNew + 1, 2, 1, 1}));
-  EXPECT_FALSE(past_.Held({kOld, 2, 1, 1}));
+  EXPECT_TRUE(past_.MayBeReportedLost({kOld, 2, 1, 1}));
+  EXPECT_FALSE(past_.MayBeReportedLost({kOld, 2, 2, 2}));
+  EXPECT_FALSE(past_.MayBeReportedLost({kNew + 1, 2, 1, 1}));
+  EXPECT_FALSE(past_.WasEverValid({kOld, 2, 1, 1}));
 }
 
 }  // namespace

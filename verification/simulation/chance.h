@@ -11,14 +11,14 @@ namespace tidemark::simulation {
 // Returns an integer in [low, high], for spans below 2^32: 32 random bits as a fraction of the
 // span. This needs no division, which matters because a run makes several such draws for each
 // message.
-inline int64_t Draw(Random* random, int64_t low, int64_t high) {
+inline int64_t DrawBetween(Random* random, int64_t low, int64_t high) {
   const uint64_t span = static_cast<uint64_t>(high - low) + 1;
   return low + static_cast<int64_t>(((random->Next() >> 32) * span) >> 32);
 }
 
 // Returns true with a probability of `permille` in 1,000.
-inline bool Roll(Random* random, int permille) {
-  return permille > 0 && Draw(random, 0, 999) < permille;
+inline bool ChancePermille(Random* random, int permille) {
+  return permille > 0 && DrawBetween(random, 0, 999) < permille;
 }
 
 // The same in percent, for what is drawn only once in a run.

@@ -16,18 +16,18 @@ namespace tidemark::simulation {
 namespace {
 
 using server::testing::AsError;
-using server::testing::Client;
 using server::testing::Cluster;
+using server::testing::CommitIndexOf;
 using server::testing::FateIn;
-using server::testing::FateOf;
-using server::testing::IndexOf;
-using server::testing::PutOnce;
+using server::testing::FateRequestFor;
+using server::testing::PutWithId;
+using server::testing::RegisteredClient;
 
 constexpr const char* kNodes[] = {"n1", "n2", "n3"};
 
 // A client with a client id, and what it was told.
 struct OldClient {
-  Client writer;
+  RegisteredClient writer;
   std::optional<protocol::Session> token;
   uint64_t written_at = 0;  // the index of its write with seq 1
 };
@@ -36,17 +36,17 @@ class Forced : public testing::TestWithParam<uint64_t> {
  protected:
   Forced() : cluster_({.seed = GetParam()}), random_(GetParam()) {
     cluster_.Write("n1", "x", "0");
-    cluster_.Advance(200);
+    cluster_.AdvanceTime(200);
   }
 
   NodeId AnyNode() { return kNodes[random_.Between(0, 2)]; }
 
   OldClient Begin(const NodeId& node) {
     OldClient client;
-    client.writer = server::testing::OpenAt(&cluster_, node);
-    const protocol::Reply reply = cluster_.AskInSession(node, PutOnce("1", client.writer.Id(1)));
+    client.writer = server::testing::RegisterClientAt(&cluster_, node);
+    const protocol::Reply reply = cluster_.AskInSession(node, PutWithId("1", client.writer.Id(1)));
     client.token = reply.session;
-    client.written_at = IndexOf(reply.body);
+    client.written_at = CommitIndexOf(reply.body);
     return client;
   }
 
@@ -55,16 +55,16 @@ class Forced : public testing::TestWithParam<uint64_t> {
   // follows.
   void Force(const NodeId& survivor) {
     server::testing::MemoryDisk& disk = cluster_.disk(survivor);
-    const server::Recovered found = disk.Recover();
-    const raft::LogPosition last = found.log.empty() ? found.log_base : found.log.back()->at;
+    const server::RecoveredState found = disk.Recover();
+    const raft::LogPosition last = found.log.empty() ? found.log_base : found.log.back()->position;
     const Term term = std::max(last.term, found.hard_state.term).Next();
     const Member self{survivor, disk.incarnation()};
     raft::ConfigurationEntry body;
     body.configuration.cluster = ClusterId(random_.NextIdentity32());
     body.configuration.members = {self};
-    body.stamp = raft::Stamp(random_.NextIdentity32());
+    body.stamp = raft::TermStamp(random_.NextIdentity32());
     server::Output out;
-    out.sequence = 1;
+    out.batch_number = 1;
     out.records.emplace_back(raft::HardState{term, self});
     out.records.emplace_back(
         std::make_shared<raft::Entry>(raft::Entry{{term, last.index.Next()}, std::move(body)}));
@@ -81,7 +81,7 @@ class Forced : public testing::TestWithParam<uint64_t> {
       if (node != survivor) cluster_.Restart(node, /*wipe=*/true);
     }
     ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.leader() == survivor; }));
-    cluster_.Advance(1'000);
+    cluster_.AdvanceTime(1'000);
   }
 
   Cluster cluster_;
@@ -93,7 +93,7 @@ TEST_P(Forced, ClientsOfTheOldClusterGoOn) {
   const std::string others = survivor == "n1" ? "n2" : "n1";
   std::vector<OldClient> kept;
   for (int i = 0; i < 4; ++i) kept.push_back(Begin(AnyNode()));
-  cluster_.Advance(500);
+  cluster_.AdvanceTime(500);
   std::vector<std::vector<NodeId>> sides = {{survivor}, {}};
   for (const char* node : kNodes) {
     if (node != survivor) sides[1].push_back(node);
@@ -107,7 +107,7 @@ TEST_P(Forced, ClientsOfTheOldClusterGoOn) {
 
   // New clients come until they have been given the indexes of the lost ones.
   std::vector<OldClient> fresh;
-  while (fresh.empty() || fresh.back().writer.index < lost.back().writer.index) {
+  while (fresh.empty() || fresh.back().writer.client_id < lost.back().writer.client_id) {
     fresh.push_back(Begin(AnyNode()));
     ASSERT_NE(fresh.back().written_at, 0u);
   }
@@ -121,22 +121,22 @@ TEST_P(Forced, ClientsOfTheOldClusterGoOn) {
     }
   }
   for (const OldClient& client : kept) {
-    EXPECT_EQ(IndexOf(cluster_.Ask(AnyNode(), PutOnce("1", client.writer.Id(1)))),
+    EXPECT_EQ(CommitIndexOf(cluster_.Ask(AnyNode(), PutWithId("1", client.writer.Id(1)))),
               client.written_at);
-    EXPECT_NE(IndexOf(cluster_.Ask(AnyNode(), PutOnce("2", client.writer.Id(2)))), 0u);
+    EXPECT_NE(CommitIndexOf(cluster_.Ask(AnyNode(), PutWithId("2", client.writer.Id(2)))), 0u);
   }
   for (const OldClient& client : lost) {
     for (const uint64_t seq : {1, 2}) {
-      EXPECT_EQ(AsError(cluster_.Ask(AnyNode(), PutOnce("1", client.writer.Id(seq)))).reason,
+      EXPECT_EQ(AsError(cluster_.Ask(AnyNode(), PutWithId("1", client.writer.Id(seq)))).reason,
                 protocol::Reason::kOutcomeForgotten);
-      EXPECT_EQ(FateIn(cluster_.Ask(AnyNode(), FateOf(client.writer.Name(seq)))).kind,
-                protocol::Fated::Kind::kUnknown);
+      EXPECT_EQ(FateIn(cluster_.Ask(AnyNode(), FateRequestFor(client.writer.Name(seq)))).kind,
+                protocol::WriteFate::Kind::kUnknown);
     }
   }
   for (const OldClient& client : fresh) {
-    EXPECT_EQ(IndexOf(cluster_.Ask(AnyNode(), PutOnce("1", client.writer.Id(1)))),
+    EXPECT_EQ(CommitIndexOf(cluster_.Ask(AnyNode(), PutWithId("1", client.writer.Id(1)))),
               client.written_at);
-    EXPECT_NE(IndexOf(cluster_.Ask(AnyNode(), PutOnce("2", client.writer.Id(2)))), 0u);
+    EXPECT_NE(CommitIndexOf(cluster_.Ask(AnyNode(), PutWithId("2", client.writer.Id(2)))), 0u);
   }
 }
 
@@ -144,12 +144,12 @@ TEST_P(Forced, ClientsOfTheOldClusterGoOn) {
 TEST_P(Forced, WhoJoinsTakesTheOldLogToo) {
   for (int i = 0; i < 1'200; ++i) cluster_.Write("n1", "y", absl::StrCat(i));
   const NodeId survivor = AnyNode();
-  cluster_.Advance(500);
+  cluster_.AdvanceTime(500);
   GoOnWith(survivor);
   const Index last = cluster_.node(survivor).raft().log().last_index();
   ASSERT_GT(last, Index(1'200));
-  cluster_.Advance(5'000);
-  for (const char* node : kNodes) EXPECT_GE(cluster_.node(node).applied(), last) << node;
+  cluster_.AdvanceTime(5'000);
+  for (const char* node : kNodes) EXPECT_GE(cluster_.node(node).applied_index(), last) << node;
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, Forced, testing::Range<uint64_t>(1, 21));

@@ -15,12 +15,12 @@ namespace {
 
 std::string OutcomeOfSeed(uint64_t seed, std::optional<bool> serve_options = std::nullopt,
                           int operations_per_second = Settings().operations_per_second) {
-  const Result result = Simulate({.seed = seed,
-                                  .sim_seconds = 3,
-                                  .operations_per_second = operations_per_second,
-                                  .serve_options = serve_options});
+  const RunResult result = Simulate({.seed = seed,
+                                     .sim_seconds = 3,
+                                     .operations_per_second = operations_per_second,
+                                     .serve_options = serve_options});
   if (result.violation) return Concat(result.violation->check, ": ", result.violation->text);
-  return result.lost > 0 ? "no quorum is left" : "passes";
+  return result.runs_without_quorum > 0 ? "no quorum is left" : "passes";
 }
 
 // consensus.md, "Levels"

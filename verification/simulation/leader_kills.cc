@@ -17,201 +17,209 @@ namespace {
 
 using server::testing::Cluster;
 
-constexpr int kNodes = 5;
-constexpr int kClients = 20;
-constexpr int64_t kKillEveryMs = 2'000;
+constexpr int kNodeCount = 5;
+constexpr int kClientCount = 20;
+constexpr int64_t kKillIntervalMs = 2'000;
 
-struct Written {
-  int64_t request = 0;
-  std::optional<protocol::WriteId> once;
+struct SentWrite {
+  int64_t request_id = 0;
+  std::optional<protocol::WriteId> write_id;
   std::optional<protocol::TaggedWriteName> name;
-  std::optional<protocol::ReplyBody> answer;
-  std::optional<protocol::Fated> fate;
+  std::optional<protocol::ReplyBody> reply;
+  std::optional<protocol::WriteFate> fate;
 };
 
 Cluster::Setup SetupOf(const LeaderKillSettings& settings) {
   Cluster::Setup setup;
   setup.seed = settings.seed;
   setup.node_ids = {"n1", "n2", "n3", "n4", "n5"};
-  // Shorter than some elections, so that some writes are left open.
+  // Shorter than some elections, so that some writes are indeterminate.
   setup.options.request_timeout = Duration::Millis(300);
-  setup.fate = [](Random* random) {
+  setup.random_delays = [](Random* random) {
     return std::vector<Duration>{Duration{random->Between(0, 8'000)}};
   };
   return setup;
 }
 
-class Run {
+class LeaderKillRun {
  public:
-  explicit Run(const LeaderKillSettings& settings)
+  explicit LeaderKillRun(const LeaderKillSettings& settings)
       : settings_(settings), cluster_(SetupOf(settings)), random_(settings.seed) {}
 
-  LeaderKillResult Do() {
-    OpenClients();
-    cluster_.on_reply = [this](int64_t request, const protocol::ReplyBody& body) {
-      auto known = by_request_.find(request);
-      if (known != by_request_.end()) written_[known->second].answer = body;
+  LeaderKillResult Execute() {
+    RegisterClients();
+    cluster_.on_reply = [this](int64_t request_id, const protocol::ReplyBody& body) {
+      auto it = positions_by_request_.find(request_id);
+      if (it != positions_by_request_.end()) writes_[it->second].reply = body;
     };
-    SendAll();
-    Settle();
-    for (Written& write : written_) TakeAnswer(&write);
-    for (Written& write : written_) AskFate(&write);
-    Judge();
+    SendAllWrites();
+    RestartAndWait();
+    for (SentWrite& write : writes_) CountReply(&write);
+    for (SentWrite& write : writes_) QueryFate(&write);
+    CheckAgainstLog();
     return std::move(result_);
   }
 
  private:
-  void OpenClients() {
-    for (int i = 0; i < kClients; ++i) {
-      const auto body = cluster_.Ask("n1", protocol::WriteRequest{protocol::OpenClient{}, {}});
+  void RegisterClients() {
+    for (int i = 0; i < kClientCount; ++i) {
+      const auto body = cluster_.Ask("n1", protocol::WriteRequest{protocol::RegisterClient{}, {}});
       clients_.push_back(std::get<protocol::OpenOk>(body));
     }
   }
 
-  NodeId AnyNodeUp() {
+  NodeId RandomLiveNode() {
     for (;;) {
-      NodeId node = absl::StrCat("n", random_.Between(1, kNodes));
-      if (cluster_.alive(node)) return node;
+      NodeId node = absl::StrCat("n", random_.Between(1, kNodeCount));
+      if (cluster_.is_alive(node)) return node;
     }
   }
 
-  void SendAll() {
-    next_kill_ms_ = cluster_.now_ms() + kKillEveryMs;
+  void SendAllWrites() {
+    next_kill_ms_ = cluster_.now_ms() + kKillIntervalMs;
     const int64_t gap_us = 1'000'000 / settings_.writes_per_second;
     int64_t due_us = cluster_.now_ms() * 1'000;
-    for (int i = 0; i < settings_.writes; ++i) {
+    for (int i = 0; i < settings_.write_count; ++i) {
       due_us += random_.Between(0, 2 * gap_us);
-      if (due_us / 1'000 > cluster_.now_ms()) cluster_.Advance(due_us / 1'000 - cluster_.now_ms());
-      Kill();
-      Send(i);
+      if (due_us / 1'000 > cluster_.now_ms()) {
+        cluster_.AdvanceTime(due_us / 1'000 - cluster_.now_ms());
+      }
+      KillOrRestartIfDue();
+      SendWrite(i);
     }
   }
 
-  void Kill() {
-    if (!dead_.empty() && cluster_.now_ms() >= restart_ms_) {
-      cluster_.Restart(dead_);
-      dead_.clear();
+  void KillOrRestartIfDue() {
+    if (!killed_node_.empty() && cluster_.now_ms() >= restart_at_ms_) {
+      cluster_.Restart(killed_node_);
+      killed_node_.clear();
     }
     if (cluster_.now_ms() < next_kill_ms_) return;
     const NodeId leader = cluster_.leader();
     if (leader.empty()) return;
-    next_kill_ms_ += kKillEveryMs;
+    next_kill_ms_ += kKillIntervalMs;
     cluster_.Kill(leader);
-    dead_ = leader;
-    restart_ms_ = cluster_.now_ms() + random_.Between(100, 1'500);
-    ++result_.kills;
+    killed_node_ = leader;
+    restart_at_ms_ = cluster_.now_ms() + random_.Between(100, 1'500);
+    ++result_.kill_count;
   }
 
-  void Send(int number) {
-    Written& write = written_.emplace_back();
-    if (number % 2 == 0) {
-      const size_t client = static_cast<size_t>(random_.Between(0, kClients - 1));
-      // Many writes are open at the same time, and the fate of any of them may be asked for until
-      // the end.
-      write.once = protocol::WriteId{clients_[client].client, static_cast<uint64_t>(number) + 1, 0,
-                                     clients_[client].key};
-      write.name = write.once->Tagged();
+  void SendWrite(int write_number) {
+    SentWrite& write = writes_.emplace_back();
+    if (write_number % 2 == 0) {
+      const size_t client = static_cast<size_t>(random_.Between(0, kClientCount - 1));
+      // Many writes are pending at the same time, and the fate of any of them may be asked for
+      // until the end.
+      write.write_id =
+          protocol::WriteId{clients_[client].client, static_cast<uint64_t>(write_number) + 1, 0,
+                            clients_[client].secret};
+      write.name = write.write_id->WithTag();
     }
     const std::string key = absl::StrCat(random_.Between(1, 100));
-    protocol::Operation operation = protocol::Write{key, absl::StrCat(number)};
-    if (number % 3 == 0) {
+    protocol::Operation operation = protocol::Write{key, absl::StrCat(write_number)};
+    if (write_number % 3 == 0) {
       const auto append = protocol::TxnOp::Kind::kAppend;
-      operation = protocol::Txn{{{append, absl::StrCat("1000", key), absl::StrCat(number)}}};
+      operation = protocol::Txn{{{append, absl::StrCat("1000", key), absl::StrCat(write_number)}}};
     }
     // The answer may come before Send returns.
-    const size_t place = written_.size() - 1;
-    by_request_[next_request_] = place;
-    write.request =
-        cluster_.Send(AnyNodeUp(), protocol::WriteRequest{std::move(operation), write.once});
-    TM_ASSERT(write.request == next_request_);
-    ++next_request_;
+    const size_t position = writes_.size() - 1;
+    positions_by_request_[next_request_id_] = position;
+    write.request_id = cluster_.Send(RandomLiveNode(),
+                                     protocol::WriteRequest{std::move(operation), write.write_id});
+    TM_ASSERT(write.request_id == next_request_id_);
+    ++next_request_id_;
   }
 
-  void Settle() {
-    if (!dead_.empty()) cluster_.Restart(dead_);
-    cluster_.Advance(5'000);
+  void RestartAndWait() {
+    if (!killed_node_.empty()) cluster_.Restart(killed_node_);
+    cluster_.AdvanceTime(5'000);
   }
 
-  void Wrong(const Written& write, const std::string& what) {
-    const size_t number = static_cast<size_t>(&write - written_.data());
-    result_.wrong.push_back(absl::StrCat("write ", number, ": ", what));
+  void ReportProblem(const SentWrite& write, const std::string& problem) {
+    const size_t number = static_cast<size_t>(&write - writes_.data());
+    result_.problems.push_back(absl::StrCat("write ", number, ": ", problem));
   }
 
-  void TakeAnswer(Written* write) {
-    if (!write->answer) {
-      ++result_.unanswered;
-      if (!write->name) ++result_.nameless;
+  void CountReply(SentWrite* write) {
+    if (!write->reply) {
+      ++result_.unanswered_writes;
+      if (!write->name) ++result_.unanswered_without_id;
       return;
     }
-    const auto* error = std::get_if<protocol::Error>(&*write->answer);
+    const auto* error = std::get_if<protocol::Error>(&*write->reply);
     if (error == nullptr) {
-      ++result_.acknowledged;
+      ++result_.acknowledged_writes;
     } else if (error->code == protocol::ErrorCode::kUnavailable) {
-      ++result_.refused;
+      ++result_.refused_writes;
     } else if (error->code == protocol::ErrorCode::kIndefinite && error->write_id) {
-      ++result_.left_open;
+      ++result_.indeterminate_writes;
       if (write->name && *write->name != *error->write_id) {
-        Wrong(*write, "was left open under a name that is not its own");
+        ReportProblem(*write, "was left open under a name that is not its own");
       }
       write->name = error->write_id;
     } else {
-      Wrong(*write, absl::StrCat("got the unexpected error ", static_cast<int>(error->code)));
+      ReportProblem(*write,
+                    absl::StrCat("got the unexpected error ", static_cast<int>(error->code)));
     }
   }
 
-  bool IsOpen(const Written& write) const {
-    if (!write.answer) return true;
-    const auto* error = std::get_if<protocol::Error>(&*write.answer);
+  bool IsIndeterminate(const SentWrite& write) const {
+    if (!write.reply) return true;
+    const auto* error = std::get_if<protocol::Error>(&*write.reply);
     return error != nullptr && error->code == protocol::ErrorCode::kIndefinite;
   }
 
-  void AskFate(Written* write) {
-    if (!IsOpen(*write) || !write->name) return;
+  void QueryFate(SentWrite* write) {
+    if (!IsIndeterminate(*write) || !write->name) return;
     while (!write->fate) {
       const auto body =
-          cluster_.Ask(AnyNodeUp(), protocol::WriteRequest{protocol::Fate{*write->name}, {}});
+          cluster_.Ask(RandomLiveNode(), protocol::WriteRequest{protocol::Fate{*write->name}, {}});
       if (const auto* ok = std::get_if<protocol::FateOk>(&body)) write->fate = ok->fate;
     }
-    using Kind = protocol::Fated::Kind;
-    if (write->fate->kind == Kind::kCommitted) ++result_.committed;
-    if (write->fate->kind == Kind::kCancelled) ++result_.cancelled;
-    if (write->fate->kind == Kind::kUnknown) Wrong(*write, "has an unknown fate");
-    if (write->fate->kind == Kind::kRefused) Wrong(*write, "was refused");
+    using Kind = protocol::WriteFate::Kind;
+    if (write->fate->kind == Kind::kCommitted) ++result_.committed_fates;
+    if (write->fate->kind == Kind::kCancelled) ++result_.cancelled_fates;
+    if (write->fate->kind == Kind::kUnknown) ReportProblem(*write, "has an unknown fate");
+    if (write->fate->kind == Kind::kRefused) ReportProblem(*write, "was refused");
   }
 
   // Finds out where each write took effect, from the log of the leader, which has all of them.
-  void Judge() {
-    cluster_.Advance(5'000);
+  void CheckAgainstLog() {
+    cluster_.AdvanceTime(5'000);
     const auto& server = cluster_.node(cluster_.leader());
     safety::ReferenceExecutor reference;
     for (uint64_t i = 1; i <= server.raft().commit_index().value(); ++i) {
-      const safety::ReferenceExecutor::Entry& entry =
+      const safety::ReferenceExecutor::EntryResult& entry =
           reference.Commit(server.raft().log().At(Index(i)));
-      if (entry.took_effect) NoteEffect(i, entry.command->operation);
+      if (entry.took_effect) RecordEffect(i, entry.command->operation);
     }
-    for (size_t i = 0; i < written_.size(); ++i) JudgeOne(written_[i], effects_[i]);
+    for (size_t i = 0; i < writes_.size(); ++i) CheckWrite(writes_[i], effect_indexes_[i]);
   }
 
-  void NoteEffect(uint64_t index, const protocol::Operation& operation) {
+  void RecordEffect(uint64_t index, const protocol::Operation& operation) {
     const std::string* const value = ValueWrittenBy(operation);
     size_t number = 0;
-    if (value != nullptr && absl::SimpleAtoi(*value, &number)) effects_[number].push_back(index);
+    if (value != nullptr && absl::SimpleAtoi(*value, &number)) {
+      effect_indexes_[number].push_back(index);
+    }
   }
 
-  void JudgeOne(const Written& write, const std::vector<uint64_t>& effects) {
-    if (effects.size() > 1) Wrong(write, "took effect twice");
-    std::optional<uint64_t> reported;
-    if (write.answer) reported = CommitIndexIn(*write.answer);
-    if (write.fate && write.fate->kind == protocol::Fated::Kind::kCommitted) {
-      reported = write.fate->commit_index;
+  void CheckWrite(const SentWrite& write, const std::vector<uint64_t>& effect_indexes) {
+    if (effect_indexes.size() > 1) ReportProblem(write, "took effect twice");
+    std::optional<uint64_t> reported_index;
+    if (write.reply) reported_index = CommitIndexIn(*write.reply);
+    if (write.fate && write.fate->kind == protocol::WriteFate::Kind::kCommitted) {
+      reported_index = write.fate->commit_index;
     }
-    const bool anywhere = !effects.empty();
-    if (reported && (!anywhere || effects[0] != *reported)) {
-      Wrong(write, absl::StrCat("was reported at index ", *reported, " but is not there"));
+    const bool took_effect = !effect_indexes.empty();
+    if (reported_index && (!took_effect || effect_indexes[0] != *reported_index)) {
+      ReportProblem(write,
+                    absl::StrCat("was reported at index ", *reported_index, " but is not there"));
     }
-    const bool open = IsOpen(write) && !write.fate;
-    if (!reported && !open && anywhere) {
-      Wrong(write, absl::StrCat("was reported as not done but is at index ", effects[0]));
+    const bool is_indeterminate = IsIndeterminate(write) && !write.fate;
+    if (!reported_index && !is_indeterminate && took_effect) {
+      ReportProblem(write,
+                    absl::StrCat("was reported as not done but is at index ", effect_indexes[0]));
     }
   }
 
@@ -219,18 +227,20 @@ class Run {
   Cluster cluster_;
   Random random_;
   std::vector<protocol::OpenOk> clients_;
-  std::vector<Written> written_;
-  int64_t next_request_ = kClients + 1;
-  absl::flat_hash_map<int64_t, size_t> by_request_;
-  absl::flat_hash_map<size_t, std::vector<uint64_t>> effects_;
+  std::vector<SentWrite> writes_;
+  int64_t next_request_id_ = kClientCount + 1;
+  absl::flat_hash_map<int64_t, size_t> positions_by_request_;
+  absl::flat_hash_map<size_t, std::vector<uint64_t>> effect_indexes_;
   int64_t next_kill_ms_ = 0;
-  int64_t restart_ms_ = 0;
-  NodeId dead_;
+  int64_t restart_at_ms_ = 0;
+  NodeId killed_node_;
   LeaderKillResult result_;
 };
 
 }  // namespace
 
-LeaderKillResult KillLeaders(const LeaderKillSettings& settings) { return Run(settings).Do(); }
+LeaderKillResult RunLeaderKills(const LeaderKillSettings& settings) {
+  return LeaderKillRun(settings).Execute();
+}
 
 }  // namespace tidemark::simulation

@@ -11,28 +11,28 @@ namespace tidemark::simulation {
 
 struct LeaderKillSettings {
   uint64_t seed = 1;
-  int writes = 3'000;  // each sent once, half of them under client ids
+  int write_count = 3'000;  // each sent once, half of them under client ids
   int writes_per_second = 200;
 };
 
 struct LeaderKillResult {
-  int kills = 0;
-  int acknowledged = 0;
-  int refused = 0;     // error 11: nothing was done
-  int left_open = 0;   // error 13
-  int unanswered = 0;  // their node died
-  // The fates of those that were left open or unanswered and have a name.
-  int committed = 0;
-  int cancelled = 0;
-  int nameless = 0;  // unanswered and without a client id, so their fate cannot be asked for
+  int kill_count = 0;
+  int acknowledged_writes = 0;
+  int refused_writes = 0;        // error 11: nothing was done
+  int indeterminate_writes = 0;  // error 13
+  int unanswered_writes = 0;     // their node died
+  // The fates of those that were indeterminate or unanswered and have a name.
+  int committed_fates = 0;
+  int cancelled_fates = 0;
+  int unanswered_without_id = 0;  // their fate cannot be asked for
   // Describes everything that is wrong; empty if nothing is.
-  std::vector<std::string> wrong;
+  std::vector<std::string> problems;
 };
 
 // Runs five nodes. The leader is killed every two simulated seconds and restarts after a while.
 // Each write goes to any node that is up. When all writes were sent, the kills end, and every fate
 // that can be asked for is asked for until it is known.
-LeaderKillResult KillLeaders(const LeaderKillSettings& settings);
+LeaderKillResult RunLeaderKills(const LeaderKillSettings& settings);
 
 }  // namespace tidemark::simulation
 

@@ -10,16 +10,16 @@ namespace tidemark::simulation {
 
 // The values are bits.
 enum MessageGroup : uint32_t {
-  kAppends = 1u << 0,        // AppendEntries, CommitNotice, TimeoutNow, Ping
-  kAppendAnswers = 1u << 1,  // AppendReply, NewerTerm, Pong
-  kChunks = 1u << 2,         // InstallSnapshot
-  kChunkAnswers = 1u << 3,   // InstallReply
-  kCandidacies = 1u << 4,    // RequestVote, RequestBootstrap
+  kAppends = 1u << 0,          // AppendEntries, CommitNotice, TimeoutNow, Ping
+  kAppendReplies = 1u << 1,    // AppendReply, NewerTerm, Pong
+  kSnapshotChunks = 1u << 2,   // InstallSnapshot
+  kSnapshotReplies = 1u << 3,  // InstallReply
+  kVoteRequests = 1u << 4,     // RequestVote, RequestBootstrap
   kVotes = 1u << 5,
-  kQuestions = 1u << 6,  // on behalf of clients
-  kAnswers = 1u << 7,    // to those questions
-  kHashes = 1u << 8,     // of states
-  kRest = 1u << 9,
+  kPeerRequests = 1u << 6,  // on behalf of clients
+  kPeerReplies = 1u << 7,   // to those requests
+  kStateHashes = 1u << 8,
+  kOtherMessages = 1u << 9,
 };
 constexpr uint32_t kAllMessages = (1u << 10) - 1;
 

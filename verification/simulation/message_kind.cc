@@ -3,7 +3,7 @@
 namespace tidemark::simulation {
 namespace {
 
-struct KindOfAsk {
+struct KindOfPeerRequest {
   MessageKind operator()(const server::ForwardWrite&) const { return MessageKind::kForwardWrite; }
   MessageKind operator()(const server::ForwardRead&) const { return MessageKind::kForwardRead; }
   MessageKind operator()(const server::ReadIndexRequest&) const {
@@ -17,10 +17,10 @@ struct KindOfAsk {
   }
 };
 
-struct KindOfResult {
+struct KindOfPeerReply {
   MessageKind operator()(const protocol::ApplyResult&) const { return MessageKind::kApplied; }
-  MessageKind operator()(const server::ReadServed&) const { return MessageKind::kReadServed; }
-  MessageKind operator()(const server::ReadRefused&) const { return MessageKind::kReadRefused; }
+  MessageKind operator()(const server::ReadAnswer&) const { return MessageKind::kReadServed; }
+  MessageKind operator()(const server::ReadRefusal&) const { return MessageKind::kReadRefused; }
   MessageKind operator()(const server::ReadIndexReply&) const {
     return MessageKind::kReadIndexReply;
   }
@@ -47,8 +47,8 @@ struct KindOfRaft {
     return append.entries.empty() ? MessageKind::kHeartbeat : MessageKind::kAppendEntries;
   }
   MessageKind operator()(const raft::AppendReply& reply) const {
-    return std::holds_alternative<raft::Appended>(reply.result) ? MessageKind::kAppended
-                                                                : MessageKind::kConflict;
+    return std::holds_alternative<raft::AppendAccepted>(reply.result) ? MessageKind::kAppended
+                                                                      : MessageKind::kConflict;
   }
   MessageKind operator()(const raft::CommitNotice&) const { return MessageKind::kCommitNotice; }
   MessageKind operator()(const raft::BootstrapWanted&) const {
@@ -63,10 +63,10 @@ struct KindOfRaft {
   }
   MessageKind operator()(const raft::InstallReply&) const { return MessageKind::kInstallReply; }
   MessageKind operator()(const raft::NewerTerm&) const { return MessageKind::kNewerTerm; }
-  MessageKind operator()(const raft::Unlisted&) const { return MessageKind::kUnlisted; }
-  MessageKind operator()(const raft::Rollback&) const { return MessageKind::kRollback; }
+  MessageKind operator()(const raft::UnlistedNotice&) const { return MessageKind::kUnlisted; }
+  MessageKind operator()(const raft::RollbackNotice&) const { return MessageKind::kRollback; }
   MessageKind operator()(const raft::TimeoutNow&) const { return MessageKind::kTimeoutNow; }
-  MessageKind operator()(const raft::Removed&) const { return MessageKind::kRemoved; }
+  MessageKind operator()(const raft::RemovalNotice&) const { return MessageKind::kRemoved; }
   MessageKind operator()(const raft::Ping&) const { return MessageKind::kPing; }
   MessageKind operator()(const raft::Pong&) const { return MessageKind::kPong; }
 };
@@ -74,10 +74,10 @@ struct KindOfRaft {
 struct KindOfBody {
   MessageKind operator()(const raft::Body& body) const { return std::visit(KindOfRaft(), body); }
   MessageKind operator()(const server::PeerRequest& peer_request) const {
-    return std::visit(KindOfAsk(), peer_request.ask);
+    return std::visit(KindOfPeerRequest(), peer_request.body);
   }
-  MessageKind operator()(const server::PeerReply& answer) const {
-    return std::visit(KindOfResult(), answer.result);
+  MessageKind operator()(const server::PeerReply& reply) const {
+    return std::visit(KindOfPeerReply(), reply.result);
   }
   MessageKind operator()(const server::StateHash&) const { return MessageKind::kStateHash; }
 };
@@ -88,7 +88,7 @@ struct TermOfRaft {
   Term operator()(const raft::BootstrapWanted&) const { return std::nullopt; }
   Term operator()(const raft::WrongIncarnation&) const { return std::nullopt; }
   Term operator()(const raft::WrongCluster&) const { return std::nullopt; }
-  Term operator()(const raft::Removed&) const { return std::nullopt; }
+  Term operator()(const raft::RemovalNotice&) const { return std::nullopt; }
 };
 
 }  // namespace
@@ -142,7 +142,7 @@ const char* NameOf(MessageKind kind) {
       "transfer refused",
       "state hash",
   };
-  static_assert(std::size(kNames) == kMessageKinds);
+  static_assert(std::size(kNames) == kMessageKindCount);
   return kNames[static_cast<size_t>(kind)];
 }
 

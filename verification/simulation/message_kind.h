@@ -51,7 +51,7 @@ enum class MessageKind : uint8_t {
   kTransferRefused,
   kStateHash,
 };
-constexpr size_t kMessageKinds = static_cast<size_t>(MessageKind::kStateHash) + 1;
+constexpr size_t kMessageKindCount = static_cast<size_t>(MessageKind::kStateHash) + 1;
 
 MessageKind KindOf(const server::PeerMessage& message);
 const char* NameOf(MessageKind kind);
@@ -61,39 +61,40 @@ std::optional<Term> TermOf(const server::PeerMessage& message);
 
 // Returns the body if it is of this type; otherwise null.
 template <typename Body>
-const Body* RaftBody(const server::PeerMessage& message) {
+const Body* RaftBodyOrNull(const server::PeerMessage& message) {
   const auto* body = std::get_if<raft::Body>(&message.body);
   return body == nullptr ? nullptr : std::get_if<Body>(body);
 }
 
 // The types of bodies, numbered: first those of raft::Body, then those of PeerMessage::body.
 using AnyBody = decltype(server::PeerMessage::body);
-constexpr size_t kBodies = std::variant_size_v<raft::Body> + std::variant_size_v<AnyBody>;
+constexpr size_t kBodyTypeCount = std::variant_size_v<raft::Body> + std::variant_size_v<AnyBody>;
 
 // Returns the position of `Body` among the alternatives, or their number if it is none of them.
 template <typename Body, typename... Alternatives>
-constexpr size_t PositionIn(const std::variant<Alternatives...>* /*type*/) {
+constexpr size_t VariantIndexOf(const std::variant<Alternatives...>* /*type*/) {
   size_t position = 0;
   (void)((std::is_same_v<Body, Alternatives> || (++position, false)) || ...);
   return position;
 }
 template <typename Body>
-constexpr size_t kNumberInRaft = PositionIn<Body>(static_cast<const raft::Body*>(nullptr));
+constexpr size_t kRaftBodyIndex = VariantIndexOf<Body>(static_cast<const raft::Body*>(nullptr));
 template <typename Body>
-constexpr size_t kNumberOfBody = kNumberInRaft<Body> < std::variant_size_v<raft::Body>
-                                     ? kNumberInRaft<Body>
-                                     : std::variant_size_v<raft::Body> +
-                                           PositionIn<Body>(static_cast<const AnyBody*>(nullptr));
+constexpr size_t kBodyTypeIndex =
+    kRaftBodyIndex<Body> < std::variant_size_v<raft::Body>
+        ? kRaftBodyIndex<Body>
+        : std::variant_size_v<raft::Body> +
+              VariantIndexOf<Body>(static_cast<const AnyBody*>(nullptr));
 
-inline size_t NumberOfBody(const server::PeerMessage& message) {
+inline size_t BodyTypeIndexOf(const server::PeerMessage& message) {
   const auto* body = std::get_if<raft::Body>(&message.body);
   return body != nullptr ? body->index() : std::variant_size_v<raft::Body> + message.body.index();
 }
 
 // REQUIRES: the message has such a body.
 template <typename Body>
-const Body& BodyIn(const server::PeerMessage& message) {
-  if constexpr (kNumberOfBody<Body> < std::variant_size_v<raft::Body>) {
+const Body& GetBody(const server::PeerMessage& message) {
+  if constexpr (kBodyTypeIndex<Body> < std::variant_size_v<raft::Body>) {
     return std::get<Body>(std::get<raft::Body>(message.body));
   } else {
     return std::get<Body>(message.body);

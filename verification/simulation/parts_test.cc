@@ -21,7 +21,7 @@ raft::EntryRef EntryAt(uint64_t term, uint64_t index) {
   return std::make_shared<const raft::Entry>(raft::Entry{{Term(term), Index(index)}, raft::NoOp{}});
 }
 
-storage::Owner Me() { return {"n1", {"n1", "n2", "n3"}}; }
+storage::DirectoryOwner Me() { return {"n1", {"n1", "n2", "n3"}}; }
 
 server::PeerMessage Said(raft::Body body) { return {{}, std::move(body)}; }
 
@@ -30,47 +30,53 @@ constexpr int64_t kMegabyte = 1'000'000;
 
 TEST(Bandwidth, LetsAMessageWaitBehindThoseOfItsConnection) {
   Bandwidth link;
-  EXPECT_EQ(link.Carry({Lane::kRest, 900'000}, 0, 500, kMegabyte), 900'500);
-  EXPECT_EQ(link.Carry({Lane::kRest, 100}, 10, 500, kMegabyte), 900'600);
-  EXPECT_EQ(link.Carry({Lane::kRest, 100}, 20, 0, kMegabyte), 900'600);
+  EXPECT_EQ(link.Transmit({Channel::kGeneral, 900'000}, 0, 500, kMegabyte), 900'500);
+  EXPECT_EQ(link.Transmit({Channel::kGeneral, 100}, 10, 500, kMegabyte), 900'600);
+  EXPECT_EQ(link.Transmit({Channel::kGeneral, 100}, 20, 0, kMegabyte), 900'600);
 }
 
 TEST(Bandwidth, IsSharedByTheConnectionsThatAreBusy) {
   Bandwidth link;
-  link.Carry({Lane::kRest, 900'000}, 0, 0, kMegabyte);
-  EXPECT_EQ(link.Carry({Lane::kUrgent, 100}, 10, 0, kMegabyte), 210);
-  EXPECT_EQ(link.Carry({Lane::kSnapshots, 1'000}, 1'000, 0, kMegabyte), 3'000);
-  EXPECT_EQ(link.Carry({Lane::kRest, 0}, 5'000, 0, kMegabyte), 901'100);
+  link.Transmit({Channel::kGeneral, 900'000}, 0, 0, kMegabyte);
+  EXPECT_EQ(link.Transmit({Channel::kUrgent, 100}, 10, 0, kMegabyte), 210);
+  EXPECT_EQ(link.Transmit({Channel::kSnapshots, 1'000}, 1'000, 0, kMegabyte), 3'000);
+  EXPECT_EQ(link.Transmit({Channel::kGeneral, 0}, 5'000, 0, kMegabyte), 901'100);
 }
 
 TEST(Holds, KeepWhatTheRuleNamesAndLetTheRestPass) {
-  Holds holds;
-  holds.Hold({.target = 0, .others = {false, true}, .from_target = true, .kinds = kAppends});
+  MessageHolds holds;
+  holds.SetRule({.target = 0,
+                 .is_peer_affected = {false, true},
+                 .from_target = true,
+                 .message_groups = kAppends});
   server::PeerMessage append = Said(raft::AppendEntries{});
   server::PeerMessage vote = Said(raft::Vote{});
-  EXPECT_FALSE(holds.Pass(0, 1, &append));
-  EXPECT_TRUE(holds.Pass(0, 2, &append));
-  EXPECT_TRUE(holds.Pass(1, 0, &append));
-  EXPECT_TRUE(holds.Pass(0, 1, &vote));
-  holds.Bar(0, 2);
-  EXPECT_FALSE(holds.Pass(0, 2, &vote));
-  holds.Reconnect();
-  EXPECT_TRUE(holds.Pass(0, 2, &vote));
+  EXPECT_FALSE(holds.AdmitOrHold(0, 1, &append));
+  EXPECT_TRUE(holds.AdmitOrHold(0, 2, &append));
+  EXPECT_TRUE(holds.AdmitOrHold(1, 0, &append));
+  EXPECT_TRUE(holds.AdmitOrHold(0, 1, &vote));
+  holds.BlockLink(0, 2);
+  EXPECT_FALSE(holds.AdmitOrHold(0, 2, &vote));
+  holds.UnblockAll();
+  EXPECT_TRUE(holds.AdmitOrHold(0, 2, &vote));
   EXPECT_TRUE(holds.Release(/*from_target=*/false).empty());
   EXPECT_EQ(holds.Release(/*from_target=*/true).size(), 1u);
-  EXPECT_TRUE(holds.Pass(0, 1, &append));
+  EXPECT_TRUE(holds.AdmitOrHold(0, 1, &append));
 }
 
 TEST(Holds, CopiesPassAndCandidaciesOfOthersDoNot) {
-  Holds holds;
-  holds.Hold(
-      {.target = 2, .others = {true}, .from_target = false, .kinds = kAllMessages, .copies = true});
+  MessageHolds holds;
+  holds.SetRule({.target = 2,
+                 .is_peer_affected = {true},
+                 .from_target = false,
+                 .message_groups = kAllMessages,
+                 .also_delivers = true});
   holds.set_may_campaign({false, true, true});
   server::PeerMessage stands = Said(raft::RequestVote{});
   server::PeerMessage reply = Said(raft::AppendReply{});
-  EXPECT_FALSE(holds.Pass(0, 2, &stands));
-  EXPECT_TRUE(holds.Pass(1, 2, &stands));
-  EXPECT_TRUE(holds.Pass(0, 2, &reply));
+  EXPECT_FALSE(holds.AdmitOrHold(0, 2, &stands));
+  EXPECT_TRUE(holds.AdmitOrHold(1, 2, &stands));
+  EXPECT_TRUE(holds.AdmitOrHold(0, 2, &reply));
   EXPECT_EQ(holds.Release(/*from_target=*/false).size(), 1u);
 }
 
@@ -85,7 +91,7 @@ TEST(FaultScript, HalfOfThemMakeOneNodeLeadTwice) {
         std::count_if(script.stages.begin(), script.stages.end(),
                       [](const Stage& stage) { return stage.kind == Stage::Kind::kElectTarget; });
     if (elections >= 2) ++twice;
-    EXPECT_FALSE(script.slow[static_cast<size_t>(script.target)]);
+    EXPECT_FALSE(script.is_slow_node[static_cast<size_t>(script.target)]);
   }
   EXPECT_GT(twice, 80);
 }
@@ -96,11 +102,11 @@ TEST(SimulatedDisk, ThatIsFullHasRoomOnceItIsFreed) {
   disk.Open(Me(), 1, &problem);
   ASSERT_EQ(problem, "");
   disk.Fill(0);
-  const server::FreeSpace full = disk.CheckFreeSpace();
-  EXPECT_TRUE(full.full);
-  disk.Free();
-  const server::FreeSpace freed = disk.CheckFreeSpace();
-  EXPECT_FALSE(freed.full);
+  const server::FreeSpaceReport full = disk.CheckFreeSpace();
+  EXPECT_TRUE(full.is_full);
+  disk.Unfill();
+  const server::FreeSpaceReport freed = disk.CheckFreeSpace();
+  EXPECT_FALSE(freed.is_full);
   EXPECT_GE(freed.bytes, full.bytes);
 }
 
@@ -114,13 +120,13 @@ TEST(SimulatedDisk, KeepsWhatIsSyncedAndPerhapsTheRest) {
     disk.Write(1, {EntryAt(1, 1)}, Index(1));
     disk.BeginSync();
     disk.Write(2, {EntryAt(1, 2), EntryAt(1, 3)}, Index(1));
-    EXPECT_EQ(std::get<server::Persisted>(disk.EndSync().front()).sequence, 1u);
+    EXPECT_EQ(std::get<server::BatchPersisted>(disk.EndSync().front()).batch_number, 1u);
     disk.BeginSync();
     disk.Crash(&random);
     survived.insert(disk.Open(Me(), 1, &problem).recovered.log.size());
     EXPECT_EQ(problem, "");
-    EXPECT_TRUE(disk.Holds({Term(1), Index(1)}));
-    EXPECT_TRUE(disk.idle());
+    EXPECT_TRUE(disk.Contains({Term(1), Index(1)}));
+    EXPECT_TRUE(disk.is_idle());
   }
   // Both records are in one sector, which is written as a whole or not at all.
   EXPECT_EQ(survived, (std::set<size_t>{1, 3}));
@@ -133,8 +139,8 @@ TEST(SimulatedDisk, ASyncCoversAllThatWasWrittenBeforeIt) {
   disk.Write(1, {EntryAt(1, 1)}, Index(1));
   disk.Write(2, {EntryAt(1, 2)}, Index(1));
   disk.BeginSync();
-  EXPECT_EQ(std::get<server::Persisted>(disk.EndSync().front()).sequence, 2u);
-  EXPECT_TRUE(disk.idle());
+  EXPECT_EQ(std::get<server::BatchPersisted>(disk.EndSync().front()).batch_number, 2u);
+  EXPECT_TRUE(disk.is_idle());
 }
 
 TEST(SimulatedDisk, TellsWhatDidNotComeBack) {
@@ -145,21 +151,21 @@ TEST(SimulatedDisk, TellsWhatDidNotComeBack) {
   disk.Write(1, {EntryAt(1, 1)}, Index(1));
   disk.BeginSync();
   disk.EndSync();
-  disk.Forget();
+  disk.SwapInEmptyDisk();
   disk.Crash(&random);
   disk.Open(Me(), 1, &problem);
   EXPECT_NE(problem, "");
 }
 
 TEST(Memory, AnEntryReplacesWhatStoodAtItsIndexAndBehind) {
-  Memory memory;
+  DurableState memory;
   for (const raft::EntryRef& record :
        {EntryAt(1, 1), EntryAt(1, 2), EntryAt(1, 3), EntryAt(2, 2)}) {
-    memory.Keep(record);
+    memory.Apply(record);
   }
   EXPECT_EQ(memory.last(), (raft::LogPosition{Term(2), Index(2)}));
-  EXPECT_TRUE(memory.Holds({Term(2), Index(2)}));
-  EXPECT_FALSE(memory.Holds({Term(1), Index(2)}));
+  EXPECT_TRUE(memory.Contains({Term(2), Index(2)}));
+  EXPECT_FALSE(memory.Contains({Term(1), Index(2)}));
 }
 
 TEST(Clock, RunsAtItsRateAndNeverBack) {
@@ -182,7 +188,7 @@ TEST(Clock, KnowsWhenItShowsATime) {
     Clock clock;
     clock.SetRate(500, rate);
     for (int64_t time = 500; time < 3'000; time += 7) {
-      const int64_t at = clock.WhenItShows(Time{time});
+      const int64_t at = clock.TrueTimeOf(Time{time});
       EXPECT_GE(clock.Read(at).us, time);
       if (at > 500) {
         EXPECT_LT(clock.Read(at - 1).us, time);
@@ -198,13 +204,13 @@ TEST(EventQueue, IsOrderedByTimeThenByPlanning) {
   queue.Push(5, EventKind::kWake, 0, 3);
   queue.Push(3, EventKind::kWake, 0, 4);
   std::vector<uint32_t> order;
-  while (!queue.empty()) order.push_back(queue.Pop().what);
+  while (!queue.empty()) order.push_back(queue.Pop().argument);
   EXPECT_EQ(order, (std::vector<uint32_t>{2, 4, 1, 3}));
 }
 
 NetworkPlan Quiet() {
   NetworkPlan plan;
-  plan.delay_min = plan.delay_max = Duration{1'000};
+  plan.min_delay = plan.max_delay = Duration{1'000};
   return plan;
 }
 
@@ -213,7 +219,7 @@ TEST(EventQueue, ForgetsWhatItIsToldAndKeepsTheOrderOfTheRest) {
   for (const int64_t at : {5, 3, 9, 1, 7}) {
     events.Push(at, at % 3 == 0 ? EventKind::kMessage : EventKind::kWake, 0, 0);
   }
-  events.Drop([](const Event& event) { return event.kind == EventKind::kMessage; });
+  events.RemoveIf([](const Event& event) { return event.kind == EventKind::kMessage; });
   for (const int64_t at : {1, 5, 7}) EXPECT_EQ(events.Pop().at_us, at);
   EXPECT_TRUE(events.empty());
 }
@@ -226,7 +232,7 @@ TEST(SimulatedDisk, ACopyIsWhatACrashWouldHaveLeft) {
   disk.BeginSync();
   disk.EndSync();
   Random random(7);
-  SimulatedDisk copy = disk.Copy(&random);
+  SimulatedDisk copy = disk.CrashedCopy(&random);
   disk.Write(2, {raft::HardState{Term(3), {}}}, {});
   disk.BeginSync();
   disk.EndSync();
@@ -239,7 +245,7 @@ TEST(Network, LosesDoublesAndDelaysAsOftenAsItIsTold) {
   NetworkPlan plan = Quiet();
   plan.loss_permille = 300;
   plan.duplication_permille = 500;
-  plan.late_max = Duration::Millis(100);
+  plan.max_late_delay = Duration::Millis(100);
   Network network(plan, 3, 1);
   int lost = 0;
   int doubled = 0;

@@ -15,7 +15,7 @@ namespace tidemark::simulation {
 
 struct NodeState {
   uint64_t term = 0;
-  bool leads = false;
+  bool is_leader = false;
   uint64_t commit_index = 0;
   uint64_t applied_index = 0;
   bool operator==(const NodeState&) const = default;
@@ -25,20 +25,22 @@ class Recorder {
  public:
   virtual ~Recorder() = default;
   // In these two, `node` may also be a replica (replica_counters.h).
-  virtual void Requested(int64_t now_us, int node, const protocol::ClientRequest& request) = 0;
-  virtual void Replied(int64_t now_us, int node, const protocol::Reply& reply) = 0;
+  virtual void OnRequest(int64_t now_us, int node, const protocol::ClientRequest& request) = 0;
+  virtual void OnReply(int64_t now_us, int node, const protocol::Reply& reply) = 0;
   // A message between nodes is on its way, under a number that no other message on its way has.
-  virtual void Sent(int64_t now_us, uint32_t number) = 0;
-  virtual void Delivered(int64_t now_us, uint32_t number, const server::PeerMessage& message) = 0;
-  virtual void Lost(int64_t now_us, const server::PeerMessage& message) = 0;
+  virtual void OnMessageSent(int64_t now_us, uint32_t message_id) = 0;
+  virtual void OnMessageDelivered(int64_t now_us, uint32_t message_id,
+                                  const server::PeerMessage& message) = 0;
+  virtual void OnMessageLost(int64_t now_us, const server::PeerMessage& message) = 0;
   // A node has made a step. Its state may be the same as before.
-  virtual void Stepped(int64_t now_us, int node, const NodeState& state) = 0;
-  virtual void Noticed(int64_t now_us, int node, const server::Event& event) = 0;
+  virtual void OnStep(int64_t now_us, int node, const NodeState& state) = 0;
+  virtual void OnNodeEvent(int64_t now_us, int node, const server::Event& event) = 0;
   // A fault begins or ends. `directive` describes it in the notation of transcripts; it may be
   // empty.
-  virtual void Happened(int64_t now_us, const std::string& text, const std::string& directive) = 0;
-  // After each Happened: the links that are cut, from and to, in order.
-  virtual void LinksAreCut(const std::vector<std::pair<int, int>>& links) = 0;
+  virtual void OnFaultEvent(int64_t now_us, const std::string& text,
+                            const std::string& directive) = 0;
+  // After each OnFaultEvent: the links that are cut, from and to, in order.
+  virtual void OnCutLinks(const std::vector<std::pair<int, int>>& links) = 0;
 };
 
 }  // namespace tidemark::simulation

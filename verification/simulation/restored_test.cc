@@ -26,8 +26,9 @@ class Restored {
     for (int i = 0; i < operations; ++i) {
       const std::string key = absl::StrCat(random_.Between(1, 5));
       protocol::RequestBody body = protocol::ReadRequest{key};
-      if (i % 3 == 0)
+      if (i % 3 == 0) {
         body = protocol::WriteRequest{protocol::Write{key, absl::StrCat(what, i)}, {}};
+      }
       if (i % 3 == 1) body = protocol::RywReadRequest{key, {}, true, {}};
       const protocol::Reply reply = cluster_.AskInSession(AnyNode(), std::move(body), token);
       if (!reply.session) continue;
@@ -41,7 +42,7 @@ class Restored {
     cluster_.Kill(old);
     ASSERT_TRUE(cluster_.AdvanceUntil([&] { return !cluster_.leader().empty(); }));
     cluster_.Restart(old);
-    cluster_.Advance(1'000);
+    cluster_.AdvanceTime(1'000);
   }
 
   uint64_t Term() {
@@ -95,7 +96,7 @@ void RunOnce(uint64_t seed, int behind) {
   Restored run(seed);
   Tokens kept;
   run.Work("1", 12, &kept);
-  const Cluster::Copy copy = run.cluster().CopyDisks();
+  const Cluster::DiskCopies copy = run.cluster().CopyDisks();
 
   Tokens lost;
   run.Work("2", 12, &lost);

@@ -12,28 +12,28 @@
 namespace tidemark::simulation {
 namespace {
 
-// Selects the random number stream of DrawServe. Some tests and mutants depend on specific seeds.
-// With this value, none of those seeds gets the options of `serve`.
+// Selects the random number stream of DrawServeOptions. Some tests and mutants depend on specific
+// seeds. With this value, none of those seeds gets the options of `serve`.
 constexpr uint64_t kServeStream = 134;
 
 // Copies the small size limits from `plan` into `options`. The simulated data is tiny. With the
 // default limits of `serve`, no run would ever take a snapshot or have to throttle its replies.
-void KeepSmallSizes(const Plan& plan, server::Options* options) {
-  const server::Options& drawn = plan.options;
-  if (plan.greedy) options->answer_bytes_per_step = drawn.answer_bytes_per_step;
-  if (!drawn.snapshot_state_percent) return;
-  options->snapshot_state_percent = drawn.snapshot_state_percent;
-  options->snapshot_log_bytes = drawn.snapshot_log_bytes;
-  options->raft.keep_log_bytes = drawn.raft.keep_log_bytes;
-  options->raft.max_log_bytes = drawn.raft.max_log_bytes;
-  options->raft.snapshot_chunk_bytes = drawn.raft.snapshot_chunk_bytes;
+void CopySmallSizeLimits(const Plan& plan, server::Options* options) {
+  const server::Options& drawn_options = plan.options;
+  if (plan.greedy_reader) options->reply_bytes_per_step = drawn_options.reply_bytes_per_step;
+  if (!drawn_options.snapshot_state_percent) return;
+  options->snapshot_state_percent = drawn_options.snapshot_state_percent;
+  options->snapshot_log_bytes = drawn_options.snapshot_log_bytes;
+  options->raft.keep_log_bytes = drawn_options.raft.keep_log_bytes;
+  options->raft.max_log_bytes = drawn_options.raft.max_log_bytes;
+  options->raft.snapshot_chunk_bytes = drawn_options.raft.snapshot_chunk_bytes;
 }
 
 // Picks one or two machines at random. They need not be members of the cluster.
-std::vector<NodeId> DrawPreferredLeaders(int nodes, Random* random) {
+std::vector<NodeId> DrawPreferredLeaders(int node_count, Random* random) {
   std::vector<NodeId> names;
-  for (int64_t left = random->Between(1, 2); left > 0; --left) {
-    NodeId name = Concat("n", random->Between(1, nodes));
+  for (int64_t remaining = random->Between(1, 2); remaining > 0; --remaining) {
+    NodeId name = Concat("n", random->Between(1, node_count));
     if (std::ranges::count(names, name) == 0) names.push_back(std::move(name));
   }
   return names;
@@ -41,26 +41,26 @@ std::vector<NodeId> DrawPreferredLeaders(int nodes, Random* random) {
 
 }  // namespace
 
-void DrawServe(const Settings& settings, Plan* plan) {
-  Random random = Chance(settings.seed, kServeStream, 0);
-  plan->as_serve = settings.serve_options.value_or(random.Between(0, 2) == 0);
-  if (!plan->as_serve) return;
+void DrawServeOptions(const Settings& settings, Plan* plan) {
+  Random random = MakeRandomStream(settings.seed, kServeStream, 0);
+  plan->uses_serve_options = settings.serve_options.value_or(random.Between(0, 2) == 0);
+  if (!plan->uses_serve_options) return;
   server::Options options = flags::DefaultServeOptions();
   options.bootstrap_after = Duration();  // the same effect as the --bootstrap flag
-  KeepSmallSizes(*plan, &options);
+  CopySmallSizeLimits(*plan, &options);
   // A preferred leader causes leadership transfers. So there is none if the run simulates a slow
   // but healthy cluster, because such a run checks that the leader never changes.
-  const bool may_hand_over =
-      (settings.faults & kTransfer) != 0 && plan->nodes > 1 && !(plan->slow && plan->slow->healthy);
+  const bool may_hand_over = (settings.fault_mask & kTransfer) != 0 && plan->node_count > 1 &&
+                             !(plan->slowness && plan->slowness->has_no_other_faults);
   if (ChancePercent(&random, 50) && may_hand_over) {
-    options.raft.preferred_leaders = DrawPreferredLeaders(plan->nodes, &random);
+    options.raft.preferred_leaders = DrawPreferredLeaders(plan->node_count, &random);
   }
   plan->options = std::move(options);
-  plan->limits_kept_reads = ChancePercent(&random, 50) && (settings.faults & kLimits) != 0;
-  plan->short_of_memory = ChancePercent(&random, 50);
-  plan->writers = {};
+  plan->limits_kept_reads = ChancePercent(&random, 50) && (settings.fault_mask & kTinyLimits) != 0;
+  plan->is_short_of_memory = ChancePercent(&random, 50);
+  plan->writer_limits = {};
   // Start all nodes at once. A delayed start models only nodes that run on stdin, not `serve`.
-  plan->launch_us.clear();
+  plan->launch_times_us.clear();
 }
 
 }  // namespace tidemark::simulation

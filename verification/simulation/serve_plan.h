@@ -10,7 +10,7 @@ namespace tidemark::simulation {
 // For a third of the seeds, replaces the random options in `plan` with the options of the `serve`
 // command. Settings::serve_options, if set, overrides this choice. Some of these runs also get a
 // preferred leader or simulated memory limits.
-void DrawServe(const Settings& settings, Plan* plan);
+void DrawServeOptions(const Settings& settings, Plan* plan);
 
 }  // namespace tidemark::simulation
 

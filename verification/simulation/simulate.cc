@@ -10,46 +10,50 @@
 namespace tidemark::simulation {
 namespace {
 
-constexpr uint64_t kTwiceEvery = 100;
+constexpr uint64_t kDeterminismCheckInterval = 100;
 
 // A checker that could not finish reports a violation with this name.
-bool Unknown(const check::Violation& violation) { return violation.check == "unknown"; }
+bool IsInconclusive(const check::Violation& violation) { return violation.check == "unknown"; }
 
 }  // namespace
 
-void Judge(const check::History& history, bool search, uint64_t search_steps, Result* result) {
+void CheckClientHistory(const check::History& history, bool uses_search, uint64_t max_search_steps,
+                        RunResult* result) {
   check::CheckOptions options;
-  options.search = false;
-  std::vector<check::Violation> found = check::CheckHistory(history, options);
+  options.search_for_order = false;
+  std::vector<check::Violation> violations = check::CheckHistory(history, options);
   // The search decides if the witness could not.
-  if (search || std::any_of(found.begin(), found.end(), Unknown)) {
-    std::optional<check::Violation> order = check::SearchOrder(history, search_steps);
-    found.erase(std::remove_if(found.begin(), found.end(), Unknown), found.end());
-    if (order) found.push_back(*std::move(order));
+  if (uses_search || std::any_of(violations.begin(), violations.end(), IsInconclusive)) {
+    std::optional<check::Violation> search_violation =
+        check::SearchForOrder(history, max_search_steps);
+    violations.erase(std::remove_if(violations.begin(), violations.end(), IsInconclusive),
+                     violations.end());
+    if (search_violation) violations.push_back(*std::move(search_violation));
   }
-  const auto known = std::find_if_not(found.begin(), found.end(), Unknown);
-  if (known != found.end()) {
-    result->violation = std::move(*known);
-  } else if (!found.empty()) {
-    result->undecided = 1;
+  const auto conclusive = std::find_if_not(violations.begin(), violations.end(), IsInconclusive);
+  if (conclusive != violations.end()) {
+    result->violation = std::move(*conclusive);
+  } else if (!violations.empty()) {
+    result->undecided_runs = 1;
   }
 }
 
-Result Simulate(const Settings& settings, ForkPolicy* fork_policy) {
+RunResult Simulate(const Settings& settings, ForkPolicy* fork_policy) {
   Simulation simulation(settings, nullptr, fork_policy);
-  Result result = simulation.Run();
+  RunResult result = simulation.Run();
   if (!result.violation) {
-    Judge(simulation.history(), simulation.plan().search, check::CheckOptions().steps, &result);
+    CheckClientHistory(simulation.history(), simulation.plan().runs_order_search,
+                       check::CheckOptions().max_search_steps, &result);
   }
-  if (result.violation || settings.seed % kTwiceEvery != 0) return result;
-  Settings same = settings;
-  same.reseeds = result.reseeds;
-  const Result again = Simulation(same).Run();
-  if (again.trace_hash != result.trace_hash) {
+  if (result.violation || settings.seed % kDeterminismCheckInterval != 0) return result;
+  Settings rerun_settings = settings;
+  rerun_settings.reseeds = result.reseeds;
+  const RunResult rerun_result = Simulation(rerun_settings).Run();
+  if (rerun_result.trace_hash != result.trace_hash) {
     result.violation = check::Violation{
         "determinism",
         absl::StrCat("two runs of seed ", settings.seed, " differ: their trace hashes are ",
-                     absl::Hex(result.trace_hash), " and ", absl::Hex(again.trace_hash))};
+                     absl::Hex(result.trace_hash), " and ", absl::Hex(rerun_result.trace_hash))};
   }
   return result;
 }

@@ -41,28 +41,28 @@ namespace tidemark::simulation {
 class Connections;
 class Programs;
 class Replicas;
-struct Origin;
+struct ReplyOrigin;
 
-struct Result {
+struct RunResult {
   std::optional<check::Violation> violation;
   // Counts the runs whose history the search could neither explain nor refute within its steps.
   // They have neither failed nor passed.
-  uint64_t undecided = 0;
+  uint64_t undecided_runs = 0;
   uint64_t trace_hash = 0;  // of everything that happened, in order
-  int64_t ended_us = 0;     // in simulated time
+  int64_t ended_at_us = 0;  // in simulated time
   Clients::Counters clients;
   ProgramCounters programs;
   ReplicaCounters replicas;
-  uint64_t events = 0;
-  uint64_t messages = 0;
-  uint64_t elections = 0;
-  uint64_t committed = 0;
-  uint64_t faults = 0;
+  uint64_t event_count = 0;
+  uint64_t message_count = 0;
+  uint64_t election_count = 0;
+  uint64_t committed_entries = 0;
+  uint64_t injection_count = 0;
   uint64_t greedy_scans = 0;
-  uint64_t lost = 0;  // runs in which no quorum that could recover was left
-  std::array<uint64_t, kFaultKinds> played{};  // faults and what clients do, by their bits
-  uint32_t operations = 0;                     // how many numbers were drawn so far
-  RunCoverage reached;
+  uint64_t runs_without_quorum = 0;  // runs in which no quorum that could recover was left
+  std::array<uint64_t, kFaultKindCount> fault_counts{};  // by BitIndexOf; also those of clients
+  uint32_t operation_count = 0;                          // how many numbers were drawn so far
+  RunCoverage coverage;
   std::vector<Reseed> reseeds;  // of the settings and of the futures that it took
 };
 
@@ -73,8 +73,8 @@ class ForkPolicy {
   // To be called when the run has just reached `coverage_points`. Returns nullopt if the run
   // continues as before, or a number if this is another future, which uses different random numbers
   // from here on.
-  virtual std::optional<uint64_t> At(const Settings& settings, int64_t now_us,
-                                     const CoveragePointSet& coverage_points) = 0;
+  virtual std::optional<uint64_t> MaybeFork(const Settings& settings, int64_t now_us,
+                                            const CoveragePointSet& coverage_points) = 0;
 };
 
 class Simulation {
@@ -85,13 +85,15 @@ class Simulation {
   ~Simulation();
 
   // Must be called only once. Stops at the first violation.
-  Result Run();
+  RunResult Run();
   const Plan& plan() const { return plan_; }
   // What the clients did and saw. If another history replaced theirs, only the part before that.
-  const check::History& history() const { return former_ ? *former_ : clients_.history(); }
+  const check::History& history() const {
+    return replaced_history_ ? *replaced_history_ : clients_.history();
+  }
 
  private:
-  struct Answer {
+  struct ReplyInFlight {
     uint32_t ordinal = 0;
     int64_t sent_us = 0;
     protocol::Reply reply;
@@ -99,295 +101,297 @@ class Simulation {
   struct Injection {
     InjectionKind kind = InjectionKind::kPartition;
     int node = 0;
-    uint64_t generation = 0;
-    uint32_t nodes = 0;  // a bit for each node whose disk it filled
-    bool halfway = false;
-    int tries = 0;  // attempts at something that has to wait for the right moment
-    server::WriterNumber writer_number;  // of the copy that replaced the disk
+    uint64_t partition_generation = 0;
+    uint32_t filled_disk_mask = 0;  // a bit for each node whose disk it filled
+    bool is_second_stage = false;
+    int retry_count = 0;  // attempts at something that has to wait for the right moment
+    server::WriterRegistrationRecord writer_registration;  // of the copy that replaced the disk
   };
   // The current directed fault.
-  struct ActiveFault {
-    uint32_t injection = 0;
+  struct DirectedFault {
+    uint32_t injection_ordinal = 0;
     FaultScript script;
     Random random{0};
-    Holds holds;
-    size_t stage = 0;
-    bool begun = false;
-    int64_t until_us = 0;
-    bool works = false;
-    uint32_t asked = 0;
+    MessageHolds holds;
+    size_t stage_index = 0;
+    bool has_stage_begun = false;
+    int64_t stage_deadline_us = 0;
+    bool sends_requests = false;
+    uint32_t request_count = 0;
   };
   // The current fault that lets disks go back.
   struct Rewind {
-    enum class Stage { kGoBack, kStart, kReturn };
-    Stage next = Stage::kGoBack;
+    enum class Stage { kRewindDisks, kStartRewound, kStartAll };
+    Stage next_stage = Stage::kRewindDisks;
     Random random{0};
-    std::vector<SimulatedDisk> copies;  // by machine
-    std::array<bool, kMaxNodes> down{};
+    std::vector<SimulatedDisk> disk_copies;  // by machine
+    std::array<bool, kMaxNodes> stays_down{};
   };
   // The current fault that interrupts a change of the members.
   struct Interruption {
-    uint32_t injection = 0;
+    uint32_t injection_ordinal = 0;
     Random random{0};
-    bool only_joint = false;  // it waits for a change of the voters
-    int first = -1;           // the leaders that it has cut off
-    int second = -1;
-    int64_t until_us = 0;
+    bool waits_for_joint = false;  // it waits for a change of the voters
+    int first_leader = -1;         // the leaders that it has cut off
+    int second_leader = -1;
+    int64_t deadline_us = 0;
   };
 
   // simulation.cc
-  int64_t Launch();
+  int64_t LaunchNodes();
   int64_t FaultsEndUs() const;
-  void Dispatch(const Event& event);
-  void Deliver(int node, uint32_t place);
-  void TakeAnswer(const Answer& answer);
-  void PassWake(const Event& event);
-  void PassSync(Machine* machine, uint32_t boot_id);
-  void PassWork(Machine* machine, uint32_t boot_id);
+  void DispatchEvent(const Event& event);
+  void DeliverMessage(int node, uint32_t slot);
+  void DeliverReply(const ReplyInFlight& in_flight);
+  void OnWake(const Event& event);
+  void OnSyncDone(Machine* machine, uint32_t boot_id);
+  void OnSnapshotWorkDone(Machine* machine, uint32_t boot_id);
   void BeginRequest();
   void SendRequest(Attempt* attempt, Random* random);
-  void Arrive(Attempt* attempt);
-  void PassProgram(const Event& event);
-  void Hand(int endpoint, protocol::ClientRequest&& request);
-  bool Over() const { return safety_checker_.violation().has_value() || done_; }
+  void OnRequestArrived(Attempt* attempt);
+  void OnProgramEvent(const Event& event);
+  void DeliverRequest(int endpoint, protocol::ClientRequest&& request);
+  bool IsOver() const { return safety_checker_.violation().has_value() || is_done_; }
   void FailLivelock();
-  void EndMoment();
-  void TakeCourse(uint64_t number);
-  void Mix(uint64_t word);
+  void MaybeReseed();
+  void ApplyReseed(uint64_t number);
+  void AddToTraceHash(uint64_t word);
 
   // machines.cc: what machines do
-  storage::Owner OwnerOf(const Machine& machine) const;
-  void Start(Machine* machine);
-  void Stop(Machine* machine);
-  void Feed(Machine* machine, server::Input&& input);
-  void PlanInbox(Machine* machine, int64_t at_us);
-  void TakeInbox(Machine* machine);
+  storage::DirectoryOwner OwnerOf(const Machine& machine) const;
+  void StartNode(Machine* machine);
+  void StopNode(Machine* machine);
+  void DeliverInput(Machine* machine, server::Input&& input);
+  void ScheduleInboxDrain(Machine* machine, int64_t at_us);
+  void DrainInbox(Machine* machine);
   void UpdateBackpressure(Machine* machine);
-  void NotifyOfConnections(Machine* machine);
+  void QueueConnectionInputs(Machine* machine);
   class MachinePorts;
 
-  void Step(Machine* machine, absl::Span<server::Input> inputs);
-  // Called by the node's ports (MachinePorts): Watch looks at a step's output, and Submit carries
-  // out what concerns the disk.
-  void Watch(Machine* machine, const server::Output& out);
-  void Submit(Machine* machine, server::Output* out);
+  void StepNode(Machine* machine, absl::Span<server::Input> inputs);
+  // Called by the node's ports (MachinePorts): InspectOutput looks at a step's output, and
+  // SubmitToDisk carries out what concerns the disk.
+  void InspectOutput(Machine* machine, const server::Output& out);
+  void SubmitToDisk(Machine* machine, server::Output* out);
   void BeginSync(Machine* machine);
-  void Send(Machine* from, server::PeerMessage&& message);
-  bool Launched(const Machine& machine) const;
-  void Post(int64_t arrives_us, int to, server::PeerMessage&& message);
-  void Reply(Machine* machine, protocol::Reply&& reply);
-  void PostAnswer(protocol::Reply&& reply, int64_t sent_us);
-  void PlanWake(Machine* machine);
-  bool ThroughCodec(server::PeerMessage* message);
+  void SendMessage(Machine* from, server::PeerMessage&& message);
+  bool IsLaunched(const Machine& machine) const;
+  void ScheduleMessage(int64_t arrives_us, int to, server::PeerMessage&& message);
+  void RouteReply(Machine* machine, protocol::Reply&& reply);
+  void ScheduleReply(protocol::Reply&& reply, int64_t sent_us);
+  void ScheduleWake(Machine* machine);
+  bool RoundTripThroughCodec(server::PeerMessage* message);
 
   // replica_clients.cc: requests at read replicas
   void AddReplicas();
-  void ChooseReplica(Attempt* attempt);
-  void ReplyOfReplica(int endpoint, protocol::Reply&& reply, const Origin& origin);
-  std::array<bool, kMaxNodes> NodesThatFeed() const;
+  void MaybeChooseReplica(Attempt* attempt);
+  void OnReplicaReply(int endpoint, protocol::Reply&& reply, const ReplyOrigin& origin);
+  std::array<bool, kMaxNodes> HealthyUpstreamNodes() const;
 
-  // observe.cc: judges what a machine did
-  void Observe(Machine* machine, const server::Output& out);
+  // observe.cc: checks what a machine did
+  void ObserveStep(Machine* machine, const server::Output& out);
   void RecordStep(const Machine& machine);
   void ObserveVote(const Machine& machine, const raft::HardState& state);
   void ObserveAppend(Machine* machine, const raft::EntryRef& entry);
   void ObserveLeader(const Machine& machine);
-  // `last_before`: the end of the log before this step.
-  void ObserveCommits(Machine* machine, Index last_before);
-  void CheckDurableCommit(const Machine& machine, raft::LogPosition at, Index last_before);
-  void CheckCommitOfOwnTerm(const Machine& machine, raft::LogPosition at);
-  void PlanHint(Machine* machine);
-  void WriteHint(Machine* machine, uint32_t boot_id);
-  void PlanWork(Machine* machine);
-  void FeedAll(Machine* machine, std::vector<server::Input> inputs);
-  bool OnDisk(const Member& member, raft::LogPosition at) const;
-  bool VoteOnDisk(const Member& voter, const Member& leader, Term term) const;
+  // `previous_last_index`: the end of the log before this step.
+  void ObserveCommits(Machine* machine, Index previous_last_index);
+  void CheckDurableCommit(const Machine& machine, raft::LogPosition position,
+                          Index previous_last_index);
+  void CheckCommitOfOwnTerm(const Machine& machine, raft::LogPosition position);
+  void ScheduleCommitHint(Machine* machine);
+  void WriteCommitHint(Machine* machine, uint32_t boot_id);
+  void ScheduleSnapshotWork(Machine* machine);
+  void DeliverInputs(Machine* machine, std::vector<server::Input> inputs);
+  bool IsEntryOnDisk(const Member& member, raft::LogPosition position) const;
+  bool IsVoteOnDisk(const Member& voter, const Member& leader, Term term) const;
 
   // histories.cc: where each log is in the tree of all histories
-  void TraceStart(Machine* machine, const server::Recovered& recovered);
-  void TraceStep(Machine* machine, const server::Output& out);
-  void TraceBase(Machine* machine, Index base, const kv::StateMachine& state);
-  void TraceEntry(Machine* machine, const raft::EntryRef& entry);
+  void TrackRecoveredLog(Machine* machine, const server::RecoveredState& recovered);
+  void TrackLogChanges(Machine* machine, const server::Output& out);
+  void TrackLogBase(Machine* machine, Index base, const kv::StateMachine& state);
+  void TrackLogEntry(Machine* machine, const raft::EntryRef& entry);
 
   // statuses.cc: the answers to `status`
-  static Machine::Figures FiguresOf(const Machine& machine);
+  static Machine::LogProgress LogProgressOf(const Machine& machine);
   void CheckStatus(const Machine& machine, const server::Output& out,
                    const protocol::StatusOk& status);
 
   // faults.cc: faults of machines and links
   void BeginInjection();
-  void Do(uint32_t ordinal, InjectionKind kind, Random* random);
-  void Undo(uint32_t ordinal);
-  int64_t DrawInjectionSpan(Random* random, int64_t max_ms) const;
-  void UndoAfter(int64_t span_us, uint32_t ordinal);
+  void Inject(uint32_t ordinal, InjectionKind kind, Random* random);
+  void OnFaultTimer(uint32_t ordinal);
+  int64_t DrawFaultDurationUs(Random* random, int64_t max_ms) const;
+  void ScheduleFaultTimer(int64_t delay_us, uint32_t ordinal);
   void Crash(Machine* machine);
-  void StartAgain(Machine* machine);
-  void Restart(Machine* machine);
-  void LaunchAfter(int64_t span_us, const Machine& machine);
-  void DoCrash(Machine* machine, uint32_t ordinal, int64_t span_us);
-  void DoWipe(Machine* machine, uint32_t ordinal, int64_t span_us);
-  void DoClog(Machine* machine, Random* random);
-  void DoPause(Machine* machine, int64_t span_us);
-  void DoClock(Machine* machine, InjectionKind kind, Random* random);
-  void DoSlowDisk(Machine* machine, int64_t span_us);
-  void DoCatchUp(Machine* machine, uint32_t ordinal, int64_t span_us);
-  void DoTransfer(Machine* successor, int leader, Random* random);
-  void CountPlayed(Fault fault) { ++result_.played[Place(fault)]; }
-  int Leader() const;
-  void Emit(const std::string& text, const std::string& directive = "");
+  void StartIfDown(Machine* machine);
+  void CrashAndRestart(Machine* machine);
+  void ScheduleRestart(int64_t delay_us, const Machine& machine);
+  void InjectCrash(Machine* machine, uint32_t ordinal, int64_t duration_us);
+  void InjectWipe(Machine* machine, uint32_t ordinal, int64_t duration_us);
+  void InjectClog(Machine* machine, Random* random);
+  void InjectPause(Machine* machine, int64_t duration_us);
+  void InjectClockFault(Machine* machine, InjectionKind kind, Random* random);
+  void InjectSlowDisk(Machine* machine, int64_t duration_us);
+  void InjectCatchUp(Machine* machine, uint32_t ordinal, int64_t duration_us);
+  void InjectTransfer(Machine* successor, int leader, Random* random);
+  void CountFault(Fault fault) { ++result_.fault_counts[BitIndexOf(fault)]; }
+  int FindLeader() const;
+  void RecordFaultEvent(const std::string& text, const std::string& directive = "");
 
   // directed.cc: faults that know the protocol
-  void DoDirect(uint32_t ordinal, Random* random);
-  void PlayOn(uint32_t ordinal);
+  void InjectDirectedFault(uint32_t ordinal, Random* random);
+  void ContinueFaultScript(uint32_t ordinal);
   void BeginStage();
-  bool StageIsOver() const;
+  bool IsStageOver() const;
   void EndStage();
   void EndFaultScript();
-  void Depose(Stage::How how);
-  void LetCampaign(bool target_only);
-  void BlockTarget(Stage::How how);
-  void ReleaseHeld(bool from_target, bool in_order, int64_t span_us);
-  void AskDirected();
-  bool Leads(int node) const;
+  void DeposeTarget(Stage::DisruptionMethod method);
+  void RestrictCampaigns(bool target_only);
+  void BlockTarget(Stage::DisruptionMethod method);
+  void ReleaseHeldMessages(bool from_target, bool in_order, int64_t duration_us);
+  void SendDirectedRequests();
+  bool IsLeader(int node) const;
 
   // disk_faults.cc: disks that are full, hang, or are slow at the same time
-  void DoFullDisk(int node, uint32_t ordinal, int64_t span_us, Random* random);
-  void Fill(Machine* machine, uint32_t ordinal, uint64_t left);
-  void FreeDisks(uint32_t nodes);
-  void Look(Machine* machine);
-  void DoHungDisk(int node, uint32_t ordinal, Random* random);
-  void EndHang(Machine* machine);
-  void DoSlowSyncs(int64_t span_us, Random* random);
-  void DoFullTail(uint32_t ordinal, int64_t span_us, Random* random);
+  void InjectFullDisk(int node, uint32_t ordinal, int64_t duration_us, Random* random);
+  void FillDisk(Machine* machine, uint32_t ordinal, uint64_t free_bytes);
+  void FreeDisks(uint32_t machine_mask);
+  void PollFreeSpace(Machine* machine);
+  void InjectHungDisk(int node, uint32_t ordinal, Random* random);
+  void EndDiskHang(Machine* machine);
+  void InjectSlowSyncs(int64_t duration_us, Random* random);
+  void InjectFullTail(uint32_t ordinal, int64_t duration_us, Random* random);
   void DeposeBehindFullDisks(uint32_t ordinal);
   void EndFullTail(const Injection& injection);
 
   // members.cc: changes of the members, and what the cluster can bear
-  bool IsAble(const Member& member) const;
+  bool IsIntact(const Member& member) const;
   bool IsMember(const Machine& machine) const;
-  bool IsPerhapsMember(const Machine& machine) const;
-  bool IsWanted(const Machine& machine) const;
-  bool CanLose(const Machine& machine) const;
-  void LoseDisk(Machine* machine);
-  bool StartEmpty(Machine* machine);
-  bool MayTakeVoteOf(const NodeId& id) const;
-  protocol::RequestBody DrawOrder(Random* random) const;
-  void DoMembers(int node, uint32_t ordinal, int64_t span_us, Random* random);
-  // A machine that is added starts after `starts_us`.
-  void Order(protocol::RequestBody order, int node, uint32_t ordinal, int64_t starts_us,
-             Random* random);
+  bool MayBeMember(const Machine& machine) const;
+  bool IsTargetMember(const Machine& machine) const;
+  bool CanTolerateLossOf(const Machine& machine) const;
+  void WipeDisk(Machine* machine);
+  bool StartEmptyIfNewOrRemoved(Machine* machine);
+  bool MayRemoveVoter(const NodeId& id) const;
+  protocol::RequestBody DrawOperatorRequest(Random* random) const;
+  void InjectMemberChange(int node, uint32_t ordinal, int64_t duration_us, Random* random);
+  // A machine that is added starts after `start_delay_us`.
+  void SendOperatorRequest(protocol::RequestBody operator_request, int node, uint32_t ordinal,
+                           int64_t start_delay_us, Random* random);
   bool MembersMustChange() const;
   bool MembersMayChange() const;
-  void EmptyRolledBack();
+  void WipeRolledBackDisks();
   void ReconcileMembers();
 
   // interruptions.cc: a change of the members loses two leaders
-  void DoInterruption(uint32_t ordinal, Random* random);
-  void AwaitInInterruption(int64_t span_us);
-  void WatchInterruption(const Machine& machine, const server::Output& out);
+  void InjectInterruption(uint32_t ordinal, Random* random);
+  void SetInterruptionTimeout(int64_t duration_us);
+  void AdvanceInterruption(const Machine& machine, const server::Output& out);
   void CutFromMajority(const Machine& leader, int voters_percent, int learners_percent);
   void EndInterruption(uint32_t ordinal);
 
   // rewinds.cc: any disks go back
-  void DoRewind(uint32_t ordinal, Random* random);
+  void InjectRewind(uint32_t ordinal, Random* random);
   void ContinueRewind(uint32_t ordinal);
-  void GoBack();
+  void RewindDisks();
   SimulatedDisk DrawPastDisk(const Machine& machine, Random* random);
-  void Rejoin(Machine* machine);
+  void WipeAndRejoin(Machine* machine);
 
   // moves.cc: processes at other addresses, and two under one name
-  void DoMove(Machine* machine, Random* random);
-  void ReplaceMachine(Machine* machine, int64_t span_us, Random* random);
+  void InjectMove(Machine* machine, Random* random);
+  void ReplaceMachine(Machine* machine, int64_t duration_us, Random* random);
   void StartDuplicate(const Machine& machine, Random* random);
-  Machine* KeepFormer(Machine* machine, Random* random);
+  Machine* MoveDiskToSpare(Machine* machine, Random* random);
   Machine* TakeSpare(Random* random);
-  void Retire(Machine* spare);
-  void GiveHost(Machine* machine, bool knows_all, Random* random);
-  void NotifyHosts(Machine* machine) const;
+  void RetireSpare(Machine* spare);
+  void AssignAddress(Machine* machine, bool knows_all_addresses, Random* random);
+  void RefreshKnownAddresses(Machine* machine) const;
   void ReconcileSpares();
-  void JudgeSpares();
+  void CheckSpares();
 
   // upgrade.cc: a cluster that begins at level 1
-  void Upgrade();
+  void ContinueUpgrade();
 
   // slowness.cc: links and disks that stay slow
   void SlowDown();
   bool MustKeepLeader() const;
-  void FailSteadyLeader(const std::string& what);
+  void FailUnstableLeader(const std::string& description);
 
   // greedy_readers.cc: scans that never let up
-  void PlanGreedyReaders();
+  void ScheduleGreedyReaders();
   void SendGreedyScans(uint32_t count);
-  void TakeGreedyAnswer(Machine* machine);
-  void CheckProgress(const Machine& machine);
+  void OnGreedyReply(Machine* machine);
+  void CheckProgressUnderScans(const Machine& machine);
 
   // kept_reads.cc: limits the memory for the read results that nodes keep to answer retries
   void LimitKeptReads(uint32_t ordinal);
-  void CheckGuardsAnswer(const Machine& machine, const protocol::Reply& reply);
+  void CheckMemoryGuardReply(const Machine& machine, const protocol::Reply& reply);
 
   // second_cluster.cc: a new cluster is forced on one disk, and the other members live
-  bool MayForceSecond(const Machine& machine) const;
-  void ForceSecond(Machine* machine, uint32_t ordinal, int64_t span_us);
-  void EndSecond(Machine* machine);
-  void JudgeSecond(const Machine& machine, const Attempt& attempt, const protocol::Reply& reply);
+  bool MayForceSecondCluster(const Machine& machine) const;
+  void InjectSecondCluster(Machine* machine, uint32_t ordinal, int64_t duration_us);
+  void EndSecondCluster(Machine* machine);
+  void CheckSecondClusterReply(const Machine& machine, const Attempt& attempt,
+                               const protocol::Reply& reply);
 
   // rolled_back.cc: a disk that is rolled back
-  void DoRollBack(Machine* machine, uint32_t ordinal, int64_t span_us);
+  void InjectRollback(Machine* machine, uint32_t ordinal, int64_t duration_us);
   void ContinueRollback(uint32_t ordinal);
-  void TryAgain(Machine* machine, uint32_t ordinal);
-  void PutCopyInPlace(Machine* machine, uint32_t ordinal);
-  void PutRightDiskBack(Machine* machine, uint32_t ordinal);
-  bool MayRollBack(const Machine& machine, const SimulatedDisk& copy) const;
-  bool MayForget(const Machine& machine) const;
-  static bool HasNoPart(const Machine& machine);
-  static bool IsWhole(const Machine& machine, const SimulatedDisk& replaced,
-                      server::WriterNumber copied);
-  void AskAt(const Machine& machine, uint32_t ordinal);
-  void GaveUp(Machine* machine);
-  void BeginEmpty(Machine* machine);
+  void RetryRollbackLater(Machine* machine, uint32_t ordinal);
+  void StartOnOlderCopy(Machine* machine, uint32_t ordinal);
+  void StartOnOriginalDisk(Machine* machine, uint32_t ordinal);
+  bool MayRollBack(const Machine& machine, const SimulatedDisk& disk_copy) const;
+  bool IsSafeToForget(const Machine& machine) const;
+  static bool CannotVote(const Machine& machine);
+  static bool KeepsPromisesOf(const Machine& machine, const SimulatedDisk& older_disk,
+                              server::WriterRegistrationRecord copied_registration);
+  void SendWriteTo(const Machine& machine, uint32_t ordinal);
+  void OnRollbackDetected(Machine* machine);
+  void WipeAndStart(Machine* machine);
 
   // diverged_state.cc: corrupted memory
-  bool IsOdd(const Machine& machine) const;
-  void DoOddState(Machine* machine, uint32_t ordinal, Random* random);
-  void CutOffThird(const Machine& odd, uint32_t ordinal, Random* random);
+  bool IsDiverged(const Machine& machine) const;
+  void InjectDivergedState(Machine* machine, uint32_t ordinal, Random* random);
+  void CutOffThirdNode(const Machine& diverged, uint32_t ordinal, Random* random);
   void ObserveQuarantine(Machine* machine);
   void CheckQuarantine(const Machine& machine, const protocol::Reply& reply);
 
   // replaced.cc: the history that clients have seen is replaced by another
-  void CopyDisks(uint32_t ordinal, int64_t span_us);
+  void CopyDisks(uint32_t ordinal, int64_t duration_us);
   void RestoreDisks();
-  void DoForce(Machine* survivor);
+  void InjectForcedCluster(Machine* survivor);
   bool MayReplaceHistory() const;
-  void StopAll();
+  void StopAllNodes();
   void ReplaceHistory(safety::SafetyChecker&& safety_checker, safety::ReferenceExecutor&& reference,
-                      uint64_t common);
+                      uint64_t common_index);
 
   // healing.cc: who recovers after the faults
   // With `heals_last`, the majority is as small as possible, and does without that machine if it
   // can.
   void EndFaults(const Machine* heals_last = nullptr);
-  void Recover(Machine* machine);
-  void HealToo(Machine* machine);
+  void RecoverMachine(Machine* machine);
+  void AddToHealed(Machine* machine);
   void KeepQuorumHealed();
-  void ReplaceCorruptNodes();
+  void ReplaceDivergedNodes();
   void HealAll();
-  bool ToBeFoundOut(const Machine& machine) const;
-  bool QuorumIsAble() const;
-  void GiveUpAsLost();
+  bool MustDetectDivergence(const Machine& machine) const;
+  bool HasIntactQuorum() const;
+  void EndWithoutQuorum();
   bool IsQuorum(const std::vector<int>& nodes) const;
-  bool MayBeNeeded(const Machine& machine) const;
-  std::vector<int> ChooseMajority(const Machine* last, Random* random) const;
-  void BreakRest(const std::array<bool, kMaxNodes>& healed, Random* random);
+  bool MayCountInQuorum(const Machine& machine) const;
+  std::vector<int> ChooseMajority(const Machine* least_preferred, Random* random) const;
+  void BreakUnhealedNodes(const std::array<bool, kMaxNodes>& is_healed, Random* random);
 
   // recovery.cc: what is required of them
-  int64_t Stretched(int64_t span_us, int64_t hops) const;
+  int64_t WithSlowHops(int64_t duration_us, int64_t hops) const;
   void SendProbes();
-  void JudgeProbes();
-  void JudgeEnd();
-  void JudgeMembers();
-  bool Served(int node) const;
-  bool StillCatchingUp();
-  std::string WhatIsMissing(int node) const;
+  void CheckProbes();
+  void CheckFinalState();
+  void CheckMembers();
+  bool IsProbeSatisfied(int node) const;
+  bool IsStillCatchingUp();
+  std::string DescribeStall(int node) const;
 
   Settings settings_;
   const Plan plan_;
@@ -395,9 +399,9 @@ class Simulation {
   ForkPolicy* const fork_policy_;
   int64_t now_us_ = 0;
   TrueTime true_time_{now_us_};
-  bool done_ = false;
+  bool is_done_ = false;
   EventQueue events_;
-  Random chance_;  // for identities, disks and the choices of clients
+  Random random_;  // for identities, disks and the choices of clients
   Network network_;
   std::vector<Machine> machines_;
   std::unique_ptr<Connections> connections_;  // null if nodes have no addresses
@@ -405,64 +409,65 @@ class Simulation {
   std::vector<std::pair<Member, SimulatedDisk>> lost_disks_;
   // For disks that are rolled back, by fault: the copy that will replace the disk, and after that
   // the disk itself.
-  std::map<uint32_t, SimulatedDisk> copies_;
+  std::map<uint32_t, SimulatedDisk> rollback_disks_;
 
-  Slots<server::PeerMessage> post_;
-  Slots<Answer> answers_;
+  Slots<server::PeerMessage> messages_in_flight_;
+  Slots<ReplyInFlight> replies_in_flight_;
 
   safety::SafetyChecker safety_checker_;
-  safety::ReferenceExecutor reference_;
+  safety::ReferenceExecutor reference_executor_;
   Clients clients_;
   CoverageObserver coverage_observer_;
-  safety::HistoryTree histories_;
+  safety::HistoryTree history_tree_;
   std::unique_ptr<Programs> programs_;  // null if the run has none
   std::unique_ptr<Replicas> replicas_;  // likewise
-  size_t next_reseed_ = 0;
+  size_t next_reseed_index_ = 0;
   uint32_t next_operation_ = 1;
   uint32_t next_injection_ = 0;
   std::vector<Injection> injections_;
   uint64_t partition_generation_ = 0;
-  std::unique_ptr<ActiveFault> active_fault_;
+  std::unique_ptr<DirectedFault> directed_fault_;
   std::unique_ptr<Interruption> interruption_;
   std::unique_ptr<Rewind> rewind_;
-  bool rewound_ = false;  // disks have gone back, so Raft's safety properties do not hold
+  bool was_rewound_ = false;  // disks have gone back, so Raft's safety properties do not hold
   // A copy of all disks, and of what was known about the log at that moment.
-  struct Copy {
+  struct ClusterCopy {
     std::vector<SimulatedDisk> disks;
-    std::vector<bool> was_odd;
-    size_t lost_disks = 0;
+    std::vector<bool> has_diverged;
+    size_t lost_disk_count = 0;
     safety::SafetyChecker safety_checker;
     safety::ReferenceExecutor reference;
   };
-  std::unique_ptr<Copy> copy_;
-  std::optional<check::History> former_;
+  std::unique_ptr<ClusterCopy> cluster_copy_;
+  std::optional<check::History> replaced_history_;
   int64_t replaced_at_us_ = 0;
-  bool odd_states_ = false;     // whether there was one
+  bool has_diverged_states_ = false;
   int64_t burst_until_us_ = 0;  // until then clients send many times as many requests
 
   enum class Phase { kFaults, kHealing, kSettling };
   Phase phase_ = Phase::kFaults;
   int64_t phase_began_us_ = 0;
-  int64_t settles_since_us_ = 0;
-  std::array<bool, kMaxNodes> healed_{};
-  bool rest_heals_later_ = false;  // once the majority serves, so that the members can change
-  std::array<bool, kMaxNodes> found_out_{};  // their states differ, and they must notice it
-  std::array<bool, kMaxNodes> served_{};
-  uint64_t progress_ = 0;  // the number of entries committed and applied by all healed nodes
-  int64_t progress_at_us_ = 0;
-  std::vector<uint32_t> probes_;
+  int64_t settling_since_us_ = 0;
+  std::array<bool, kMaxNodes> is_healed_{};
+  bool defers_full_healing_ = false;  // once the majority serves, so that the members can change
+  std::array<bool, kMaxNodes> must_detect_divergence_{};  // their states differ
+  std::array<bool, kMaxNodes> served_probe_{};
+  uint64_t progress_sum_ = 0;  // the number of entries committed and applied by all healed nodes
+  int64_t last_progress_us_ = 0;
+  std::vector<uint32_t> probe_ordinals_;
 
-  Result result_;
+  RunResult result_;
 };
 
-// Judges what the clients saw and sets the violation, or `undecided`. With `search`, uses the
-// search too, which tries at most `search_steps` operations.
-void Judge(const check::History& history, bool search, uint64_t search_steps, Result* result);
+// Checks what the clients saw and sets the violation, or `undecided_runs`. With `uses_search`, uses
+// the search too, which tries at most `max_search_steps` operations.
+void CheckClientHistory(const check::History& history, bool uses_search, uint64_t max_search_steps,
+                        RunResult* result);
 
-// Runs `settings` once and judges the history too. Every hundredth seed is run twice, because it is
+// Runs `settings` once and checks the history too. Every hundredth seed is run twice, because it is
 // a violation if the two runs differ. With `fork_policy`, the returned result may be that of
 // another future, which its reseeds identify.
-Result Simulate(const Settings& settings, ForkPolicy* fork_policy = nullptr);
+RunResult Simulate(const Settings& settings, ForkPolicy* fork_policy = nullptr);
 
 }  // namespace tidemark::simulation
 

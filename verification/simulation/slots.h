@@ -12,29 +12,29 @@ namespace tidemark::simulation {
 template <typename T>
 class Slots {
  public:
-  // Stores `thing` and returns its slot's number.
-  uint32_t Put(T&& thing) {
-    if (free_.empty()) {
-      things_.push_back(std::move(thing));
-      return static_cast<uint32_t>(things_.size() - 1);
+  // Stores `value` and returns its slot's number.
+  uint32_t Put(T&& value) {
+    if (free_slots_.empty()) {
+      values_.push_back(std::move(value));
+      return static_cast<uint32_t>(values_.size() - 1);
     }
-    const uint32_t place = free_.back();
-    free_.pop_back();
-    things_[place] = std::move(thing);
-    return place;
+    const uint32_t slot = free_slots_.back();
+    free_slots_.pop_back();
+    values_[slot] = std::move(value);
+    return slot;
   }
   // Empties the slot. The reference is valid until the next Put.
-  T& Take(uint32_t place) {
-    free_.push_back(place);
-    return things_[place];
+  T& Take(uint32_t slot) {
+    free_slots_.push_back(slot);
+    return values_[slot];
   }
 
   // REQUIRES: the slot is not empty.
-  const T& at(uint32_t place) const { return things_[place]; }
+  const T& at(uint32_t slot) const { return values_[slot]; }
 
  private:
-  std::vector<T> things_;
-  std::vector<uint32_t> free_;
+  std::vector<T> values_;
+  std::vector<uint32_t> free_slots_;
 };
 
 }  // namespace tidemark::simulation

@@ -27,31 +27,32 @@ class TranscriptRecorder final : public Recorder {
   explicit TranscriptRecorder(std::FILE* out) : out_(out) {}
 
   // Writes a note, or the line that starts the nodes.
-  void Note(const std::string& text);
-  void Started(int nodes, size_t replicas);
-  void Requested(int64_t now_us, int node, const protocol::ClientRequest& request) override;
-  void Replied(int64_t now_us, int node, const protocol::Reply& reply) override;
-  void Sent(int64_t now_us, uint32_t number) override;
-  void Delivered(int64_t now_us, uint32_t number, const server::PeerMessage& message) override;
-  void Lost(int64_t now_us, const server::PeerMessage& message) override;
-  void Stepped(int64_t now_us, int node, const NodeState& state) override;
-  void Noticed(int64_t now_us, int node, const server::Event& event) override;
-  void Happened(int64_t now_us, const std::string& text, const std::string& directive) override;
-  void LinksAreCut(const std::vector<std::pair<int, int>>& links) override;
-  void Violated(const check::Violation& violation);
+  void WriteNote(const std::string& text);
+  void WriteStart(int node_count, size_t replica_count);
+  void OnRequest(int64_t now_us, int node, const protocol::ClientRequest& request) override;
+  void OnReply(int64_t now_us, int node, const protocol::Reply& reply) override;
+  void OnMessageSent(int64_t now_us, uint32_t message_id) override;
+  void OnMessageDelivered(int64_t now_us, uint32_t message_id,
+                          const server::PeerMessage& message) override;
+  void OnMessageLost(int64_t now_us, const server::PeerMessage& message) override;
+  void OnStep(int64_t now_us, int node, const NodeState& state) override;
+  void OnNodeEvent(int64_t now_us, int node, const server::Event& event) override;
+  void OnFaultEvent(int64_t now_us, const std::string& text, const std::string& directive) override;
+  void OnCutLinks(const std::vector<std::pair<int, int>>& links) override;
+  void WriteViolation(const check::Violation& violation);
 
  private:
-  void Advance(int64_t now_us);
+  void WriteTimeAdvance(int64_t now_us);
   // Prints a message with its times, which harness/report/read_transcript.h describes.
-  void PrintMessage(std::string line, const std::string& us);
+  void PrintMessage(std::string line, const std::string& times_json);
   void Print(const std::string& line);
 
   std::FILE* const out_;
   int64_t now_ms_ = 0;
-  std::map<int, int64_t> replies_;       // by node
-  std::map<uint32_t, int64_t> sent_us_;  // of the messages on their way
-  std::map<int, NodeState> states_;
-  std::vector<std::pair<int, int>> cut_;
+  std::map<int, int64_t> reply_counts_by_node_;
+  std::map<uint32_t, int64_t> send_times_us_;  // of the messages on their way
+  std::map<int, NodeState> states_by_node_;
+  std::vector<std::pair<int, int>> cut_links_;
 };
 
 // Runs `settings` in a process of its own and writes what happens to `path`, after `title` as a

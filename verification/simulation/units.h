@@ -6,8 +6,8 @@
 
 namespace tidemark::simulation {
 
-inline constexpr int64_t kMs = 1'000;
-inline constexpr int64_t kSecondUs = 1'000 * kMs;
+inline constexpr int64_t kMillisecondUs = 1'000;
+inline constexpr int64_t kSecondUs = 1'000 * kMillisecondUs;
 
 }  // namespace tidemark::simulation
 

@@ -14,7 +14,7 @@ namespace {
 
 using server::testing::Cluster;
 
-constexpr int kNodes = 5;
+constexpr int kNodeCount = 5;
 
 Cluster::Setup SetupOf(const WaitSettings& settings) {
   Cluster::Setup setup;
@@ -28,64 +28,65 @@ Cluster::Setup SetupOf(const WaitSettings& settings) {
   return setup;
 }
 
-NodeId AnyNode(Random* random) { return absl::StrCat("n", random->Between(1, kNodes)); }
+NodeId RandomNode(Random* random) { return absl::StrCat("n", random->Between(1, kNodeCount)); }
 
-NodeId AnyFollower(const Cluster& cluster, Random* random) {
+NodeId RandomFollower(const Cluster& cluster, Random* random) {
   NodeId node = cluster.leader();
-  while (node == cluster.leader()) node = AnyNode(random);
+  while (node == cluster.leader()) node = RandomNode(random);
   return node;
 }
 
-void Count(const protocol::Reply& reply, int64_t took_ms, Waits* waits) {
+void CountRead(const protocol::Reply& reply, int64_t duration_ms, WaitStats* stats) {
   const auto& ok = std::get<protocol::RywReadOk>(reply.body);
-  waits->waited_ms.push_back(took_ms);
+  stats->waited_ms.push_back(duration_ms);
   const auto* follower = std::get_if<protocol::ServedByFollower>(&ok.served);
   if (follower == nullptr) {
-    ++waits->redirected;
+    ++stats->served_by_leader;
   } else if (follower->waited_ms > 0) {
-    ++waits->waited;
+    ++stats->served_after_wait;
   } else if (follower->proved_index) {
-    ++waits->proved;
+    ++stats->served_by_proof;
   } else {
-    ++waits->applied;
+    ++stats->served_from_applied;
   }
 }
 
 // Writes once and then reads once.
-void ReadAfterWrite(const WaitSettings& settings, int number, Cluster* cluster, Random* random,
-                    Waits* waits) {
-  const protocol::Reply write = cluster->AskInSession(
-      AnyNode(random), protocol::WriteRequest{protocol::Write{"1", absl::StrCat(number)}, {}});
-  const NodeId follower = AnyFollower(*cluster, random);
-  const int64_t asked_ms = cluster->now_ms();
-  const Index index = std::get<protocol::WriteOk>(write.body).commit_index;
-  protocol::RywReadRequest read{"1", settings.tokens ? Index() : index, true, {}};
-  const int64_t request = settings.tokens ? cluster->Send(follower, std::move(read), write.session)
-                                          : cluster->Send(follower, std::move(read));
-  TM_ASSERT(cluster->AdvanceUntil([&] { return cluster->Answer(request) != nullptr; }));
-  Count(*cluster->WholeAnswer(request), cluster->now_ms() - asked_ms, waits);
+void ReadAfterWrite(const WaitSettings& settings, int round, Cluster* cluster, Random* random,
+                    WaitStats* stats) {
+  const protocol::Reply write_reply = cluster->AskInSession(
+      RandomNode(random), protocol::WriteRequest{protocol::Write{"1", absl::StrCat(round)}, {}});
+  const NodeId follower = RandomFollower(*cluster, random);
+  const int64_t sent_at_ms = cluster->now_ms();
+  const Index index = std::get<protocol::WriteOk>(write_reply.body).commit_index;
+  protocol::RywReadRequest read{"1", settings.uses_tokens ? Index() : index, true, {}};
+  const int64_t request_id = settings.uses_tokens
+                                 ? cluster->Send(follower, std::move(read), write_reply.session)
+                                 : cluster->Send(follower, std::move(read));
+  TM_ASSERT(cluster->AdvanceUntil([&] { return cluster->FindReplyBody(request_id) != nullptr; }));
+  CountRead(*cluster->FindReply(request_id), cluster->now_ms() - sent_at_ms, stats);
 }
 
 }  // namespace
 
-int64_t Waits::Quantile(int permille) const {
+int64_t WaitStats::Quantile(int permille) const {
   TM_ASSERT(!waited_ms.empty());
   const size_t last = waited_ms.size() - 1;
   return waited_ms[last * static_cast<size_t>(permille) / 1000];
 }
 
-Waits MeasureWaits(const WaitSettings& settings) {
+WaitStats MeasureWaits(const WaitSettings& settings) {
   Cluster cluster(SetupOf(settings));
   Random random(settings.seed);
   cluster.Write("n1", "1", "0");
-  Waits waits;
-  for (int i = 1; i <= settings.reads; ++i) {
+  WaitStats stats;
+  for (int i = 1; i <= settings.read_count; ++i) {
     // The cluster is idle, and the write comes at any moment between two heartbeats.
-    cluster.Advance(random.Between(300, 600));
-    ReadAfterWrite(settings, i, &cluster, &random, &waits);
+    cluster.AdvanceTime(random.Between(300, 600));
+    ReadAfterWrite(settings, i, &cluster, &random, &stats);
   }
-  std::sort(waits.waited_ms.begin(), waits.waited_ms.end());
-  return waits;
+  std::sort(stats.waited_ms.begin(), stats.waited_ms.end());
+  return stats;
 }
 
 }  // namespace tidemark::simulation

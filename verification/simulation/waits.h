@@ -9,19 +9,19 @@ namespace tidemark::simulation {
 
 struct WaitSettings {
   uint64_t seed = 1;
-  int reads = 5'000;
+  int read_count = 5'000;
   bool proved_reads = true;
   bool request_catch_up = true;
-  bool tokens = true;  // false: the reader only carries the write's index
+  bool uses_tokens = true;  // false: the reader only carries the write's index
 };
 
 // The waiting times of all reads, and how many were served in each way.
-struct Waits {
+struct WaitStats {
   std::vector<int64_t> waited_ms;  // as clients see it, whether redirected or not; sorted
-  int applied = 0;                 // at once, because the follower had applied the write
-  int proved = 0;                  // at once, because the follower could prove it from its log
-  int waited = 0;                  // by the follower, later
-  int redirected = 0;              // by the leader
+  int served_from_applied = 0;     // at once, because the follower had applied the write
+  int served_by_proof = 0;         // at once, because the follower could prove it from its log
+  int served_after_wait = 0;       // by the follower, later
+  int served_by_leader = 0;
 
   // REQUIRES: there was a read. A `permille` of 500 gives the median.
   int64_t Quantile(int permille) const;
@@ -30,7 +30,7 @@ struct Waits {
 // Runs five nodes that are a millisecond apart and send heartbeats every 150 ms, without faults or
 // other clients. Each round writes at any node and, as soon as the answer is there, sends a
 // ryw_read to any follower.
-Waits MeasureWaits(const WaitSettings& settings);
+WaitStats MeasureWaits(const WaitSettings& settings);
 
 }  // namespace tidemark::simulation
 

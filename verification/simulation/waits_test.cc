@@ -8,22 +8,22 @@ namespace tidemark::simulation {
 namespace {
 
 TEST(Waits, WithATokenHardlyAnybodyWaits) {
-  const Waits waits = MeasureWaits({.reads = 1'000});
+  const WaitStats waits = MeasureWaits({.read_count = 1'000});
   EXPECT_EQ(waits.Quantile(500), 0);
   EXPECT_LE(waits.Quantile(990), 3);
-  EXPECT_GT(waits.proved, 100);
+  EXPECT_GT(waits.served_by_proof, 100);
 }
 
 TEST(Waits, WhatIsSwitchedOffIsNotUsed) {
-  const Waits waits =
-      MeasureWaits({.reads = 300, .proved_reads = false, .request_catch_up = false});
-  EXPECT_EQ(waits.proved, 0);
-  EXPECT_GT(waits.waited + waits.redirected, 30);
+  const WaitStats waits =
+      MeasureWaits({.read_count = 300, .proved_reads = false, .request_catch_up = false});
+  EXPECT_EQ(waits.served_by_proof, 0);
+  EXPECT_GT(waits.served_after_wait + waits.served_by_leader, 30);
 }
 
 TEST(Waits, ABareIndexIsPulledInARoundTrip) {
-  const Waits waits = MeasureWaits({.reads = 300, .tokens = false});
-  EXPECT_EQ(waits.proved, 0);
+  const WaitStats waits = MeasureWaits({.read_count = 300, .uses_tokens = false});
+  EXPECT_EQ(waits.served_by_proof, 0);
   EXPECT_LE(waits.Quantile(1000), 3);
 }
 

@@ -8,15 +8,15 @@
 namespace tidemark {
 namespace {
 
-constexpr std::string_view kMark = "\xEF\xBB\xBF";
+constexpr std::string_view kUtf8Bom = "\xEF\xBB\xBF";
 
-std::string WithEnds(std::string_view text, std::string_view end) {
+std::string ReplaceLineEnds(std::string_view text, std::string_view end) {
   std::string out;
   for (const char c : text) out += c == '\n' ? end : std::string_view(&c, 1);
   return out;
 }
 
-std::string Wide(std::string_view text, int bits, bool big_endian) {
+std::string EncodeWide(std::string_view text, int bits, bool big_endian) {
   std::string out;
   const auto put = [&](uint32_t unit) {
     for (int shift = 0; shift < bits; shift += 8) {
@@ -25,38 +25,39 @@ std::string Wide(std::string_view text, int bits, bool big_endian) {
   };
   while (!text.empty()) {
     const uint32_t code = TakeCharacter(&text).code;
-    const bool pair = bits == 16 && code > 0xFFFF;
-    if (pair) put(0xD800 + ((code - 0x10000) >> 10));
-    put(pair ? 0xDC00 + (code & 0x3FF) : code);
+    const bool needs_surrogates = bits == 16 && code > 0xFFFF;
+    if (needs_surrogates) put(0xD800 + ((code - 0x10000) >> 10));
+    put(needs_surrogates ? 0xDC00 + (code & 0x3FF) : code);
   }
   return out;
 }
 
 }  // namespace
 
-std::vector<SavedForm> SavedForms(std::string_view clean) {
-  const std::string_view unended = clean.substr(0, clean.find_last_not_of('\n') + 1);
+std::vector<SavedForm> EquivalentSavedForms(std::string_view clean) {
+  const std::string_view without_last_newline = clean.substr(0, clean.find_last_not_of('\n') + 1);
   return {
-      {"mark", Concat(kMark, clean)},
-      {"CR LF", WithEnds(clean, "\r\n")},
-      {"CR", WithEnds(clean, "\r")},
-      {"trailing blanks", WithEnds(clean, " \t \n")},
-      {"empty lines", Concat("\n", WithEnds(clean, "\n\n \n"))},
-      {"no last newline", std::string(unended)},
-      {"joined files with marks", Concat(kMark, WithEnds(clean, Concat("\n", kMark)))},
+      {"mark", Concat(kUtf8Bom, clean)},
+      {"CR LF", ReplaceLineEnds(clean, "\r\n")},
+      {"CR", ReplaceLineEnds(clean, "\r")},
+      {"trailing blanks", ReplaceLineEnds(clean, " \t \n")},
+      {"empty lines", Concat("\n", ReplaceLineEnds(clean, "\n\n \n"))},
+      {"no last newline", std::string(without_last_newline)},
+      {"joined files with marks", Concat(kUtf8Bom, ReplaceLineEnds(clean, Concat("\n", kUtf8Bom)))},
       {"mark, CR LF, blanks, empty lines, no last newline",
-       Concat(kMark, "\r\n", WithEnds(unended, " \r\n\r\n"), " ")},
+       Concat(kUtf8Bom, "\r\n", ReplaceLineEnds(without_last_newline, " \r\n\r\n"), " ")},
   };
 }
 
-std::vector<SavedForm> WideForms(std::string_view clean) {
+std::vector<SavedForm> WideEncodedForms(std::string_view clean) {
   std::vector<SavedForm> forms;
   for (const int bits : {16, 32}) {
     for (const bool big_endian : {false, true}) {
       const std::string name = Concat("UTF-", bits, big_endian ? "BE" : "LE");
-      forms.push_back({name, Wide(clean, bits, big_endian)});
+      forms.push_back({name, EncodeWide(clean, bits, big_endian)});
       forms.push_back(
-          {name + " with a mark", Wide(Concat(kMark, WithEnds(clean, "\r\n")), bits, big_endian)});
+          {name + " with a mark",
+           EncodeWide(Concat(kUtf8Bom, ReplaceLineEnds(clean, "\r\n")), bits, big_endian)});
     }
   }
   return forms;

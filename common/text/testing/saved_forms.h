@@ -15,11 +15,11 @@ struct SavedForm {
 
 // Returns the forms that must give the same result as `clean`, whose lines end in LF. Those with
 // "empty lines" in their name have other line numbers.
-std::vector<SavedForm> SavedForms(std::string_view clean);
+std::vector<SavedForm> EquivalentSavedForms(std::string_view clean);
 
 // Returns the forms that must be refused. The message has to contain the first six characters of
 // the name: "UTF-16" or "UTF-32".
-std::vector<SavedForm> WideForms(std::string_view clean);
+std::vector<SavedForm> WideEncodedForms(std::string_view clean);
 
 }  // namespace tidemark
 

@@ -12,7 +12,7 @@ namespace tidemark::check {
 
 // Parses the optional fields that apply to the function and outcome of `op`.
 // REQUIRES: the other fields of `op` are already parsed.
-void ParseDetails(JsonFields* fields, History* history, Operation* op, Details* details);
+void ParseDetails(JsonFields* fields, History* history, Operation* op, OperationDetails* details);
 
 // Appends the details of `op` as JSON fields, except a transaction's conditions, which are written
 // with its steps.

@@ -46,7 +46,7 @@ std::string Writes() {
 
 void ExpectKept(const std::string& more) {
   EXPECT_EQ(Verdict(Writes() + more), "") << more;
-  EXPECT_EQ(Verdict(Writes() + more, {.witness = false}), "") << "by the search: " << more;
+  EXPECT_EQ(Verdict(Writes() + more, {.check_witness = false}), "") << "by the search: " << more;
 }
 
 void ExpectBroken(const std::string& more, std::string_view check, const std::string& words) {
@@ -323,8 +323,9 @@ TEST(Counters, CountEachIncrementOnce) {
 TEST(Counters, AnOpenIncrementCountsAtMostOnce) {
   std::string open;
   for (int i = 0; i < 64; ++i) open += TxnAt(40 + i, 0, R"(["add", "a", 1])");
-  for (const int sum : {4, 40, 68})
+  for (const int sum : {4, 40, 68}) {
     ExpectKept(open + TxnAt(200, 99, Concat(R"(["add", "a", 1, )", sum, "]")));
+  }
   ExpectBroken(open + TxnAt(200, 99, R"(["add", "a", 1, 69])"), "linearizability", "none of the");
 }
 

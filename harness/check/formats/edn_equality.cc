@@ -24,14 +24,15 @@ bool IsDigits(std::string_view text) { return text.find_first_not_of("0123456789
 
 // Returns an exact decimal as its significant digits and an exponent, for example "15e-1M".
 std::string DecimalText(std::string_view number) {
-  const size_t e = std::min(number.find_first_of("eE"), number.size());
-  std::string digits(number.substr(0, e));
-  std::optional<int> written = 0;
-  if (e < number.size()) {
-    written = ParseNumber<int>(number.substr(number.substr(e + 1, 1) == "+" ? e + 2 : e + 1));
+  const size_t exponent_offset = std::min(number.find_first_of("eE"), number.size());
+  std::string digits(number.substr(0, exponent_offset));
+  std::optional<int> written_exponent = 0;
+  if (exponent_offset < number.size()) {
+    written_exponent = ParseNumber<int>(number.substr(
+        number.substr(exponent_offset + 1, 1) == "+" ? exponent_offset + 2 : exponent_offset + 1));
   }
-  if (!written) return Concat(number, "M");
-  int64_t exponent = *written;
+  if (!written_exponent) return Concat(number, "M");
+  int64_t exponent = *written_exponent;
   if (const size_t point = digits.find('.'); point != digits.npos) {
     exponent -= static_cast<int64_t>(digits.erase(point, 1).size() - point);
   }
@@ -56,16 +57,16 @@ std::string MagnitudeText(std::string_view number) {
 std::string NumberText(std::string_view number) {
   const std::string magnitude =
       MagnitudeText(number.substr(absl::ascii_isdigit(number[0]) ? 0 : 1));
-  const bool zero = magnitude == "0" || magnitude == "0.0" || magnitude == "0M";
-  return number[0] == '-' && !zero ? "-" + magnitude : magnitude;
+  const bool is_zero = magnitude == "0" || magnitude == "0.0" || magnitude == "0M";
+  return number[0] == '-' && !is_zero ? "-" + magnitude : magnitude;
 }
 
 // Normalizes an EDN character literal. `name` is the text after the backslash.
 std::string CharacterText(std::string_view name) {
-  constexpr std::pair<std::string_view, std::string_view> kNamed[] = {
+  constexpr std::pair<std::string_view, std::string_view> kNamedCharacters[] = {
       {"newline", "\n"}, {"return", "\r"},   {"space", " "},
       {"tab", "\t"},     {"formfeed", "\f"}, {"backspace", "\b"}};
-  for (const auto& [word, character] : kNamed) name = name == word ? character : name;
+  for (const auto& [word, character] : kNamedCharacters) name = name == word ? character : name;
   const std::optional<uint32_t> escaped =
       name.size() == 5 && name[0] == 'u' ? ParseNumber<uint32_t>(name.substr(1), 16) : std::nullopt;
   uint32_t code = escaped.value_or(0);
@@ -81,29 +82,29 @@ std::string CharacterText(std::string_view name) {
 }
 
 // Normalizes #uuid and #inst strings, which have several spellings for one value.
-std::string TaggedString(std::string_view tag, const std::string& text) {
+std::string NormalizeTaggedString(std::string_view tag, const std::string& text) {
   if (tag == "uuid") return absl::AsciiStrToLower(text);
   absl::Time time;
   if (tag != "inst" || !absl::ParseTime(absl::RFC3339_full, text, &time, nullptr)) return text;
   return absl::FormatTime(time, absl::UTCTimeZone());
 }
 
-// Returns `key` with the namespace that it gets inside the map #:space{...}.
-Edn Qualified(Edn key, std::string_view space) {
+// Returns `key` with the namespace that it gets inside the map #:map_namespace{...}.
+Edn QualifyKey(Edn key, std::string_view map_namespace) {
   const bool is_name = key.kind == Edn::Kind::kKeyword || key.kind == Edn::Kind::kSymbol;
   if (!is_name || key.text.starts_with('\\')) return key;
-  if (key.text.find('/') == key.text.npos) key.text = Concat(space, "/", key.text);
+  if (key.text.find('/') == key.text.npos) key.text = Concat(map_namespace, "/", key.text);
   if (key.text.starts_with("_/")) key.text.erase(0, 2);
   return key;
 }
 
-std::string ItemsText(const Edn& edn, std::string_view space) {
+std::string ItemsText(const Edn& edn, std::string_view map_namespace) {
   const bool is_map = edn.kind == Edn::Kind::kMap;
   std::vector<std::string> items;
   for (size_t i = 0; i < edn.items.size(); ++i) {
-    items.push_back(space.empty() ? Canonical(edn.items[i])
-                                  : Canonical(Qualified(edn.items[i], space)));
-    if (is_map) ConcatTo(&items.back(), " ", Canonical(edn.items[++i]));
+    items.push_back(map_namespace.empty() ? CanonicalText(edn.items[i])
+                                          : CanonicalText(QualifyKey(edn.items[i], map_namespace)));
+    if (is_map) ConcatTo(&items.back(), " ", CanonicalText(edn.items[++i]));
   }
   if (!edn.is_list()) {
     std::sort(items.begin(), items.end());
@@ -112,7 +113,7 @@ std::string ItemsText(const Edn& edn, std::string_view space) {
   return absl::StrJoin(items, ",");
 }
 
-std::string Untagged(const Edn& edn, std::string_view tag, std::string_view space) {
+std::string UntaggedText(const Edn& edn, std::string_view tag, std::string_view map_namespace) {
   switch (edn.kind) {
     case Edn::Kind::kNil:
       return "null";
@@ -121,7 +122,7 @@ std::string Untagged(const Edn& edn, std::string_view tag, std::string_view spac
     case Edn::Kind::kNumber:
       return edn.from_json ? edn.text : NumberText(edn.text);
     case Edn::Kind::kString:
-      return StringText(TaggedString(tag, edn.text));
+      return StringText(NormalizeTaggedString(tag, edn.text));
     case Edn::Kind::kKeyword:
       return ":" + edn.text;
     case Edn::Kind::kSymbol:
@@ -132,25 +133,25 @@ std::string Untagged(const Edn& edn, std::string_view tag, std::string_view spac
     case Edn::Kind::kSet:
       return Concat("#{", ItemsText(edn, ""), "}");
     case Edn::Kind::kMap:
-      return Concat("{", ItemsText(edn, space), "}");
+      return Concat("{", ItemsText(edn, map_namespace), "}");
   }
   return "";
 }
 
 }  // namespace
 
-std::string Canonical(const Edn& edn) {
+std::string CanonicalText(const Edn& edn) {
   std::string text;
-  std::string_view last, space;
+  std::string_view last_tag, map_namespace;
   for (const std::string_view tag : edn.tags) {
     if (tag.starts_with(':') && edn.kind == Edn::Kind::kMap) {
-      space = tag.substr(1);
+      map_namespace = tag.substr(1);
     } else {
       ConcatTo(&text, "#", tag, " ");
-      last = tag;
+      last_tag = tag;
     }
   }
-  return text + Untagged(edn, last, space);
+  return text + UntaggedText(edn, last_tag, map_namespace);
 }
 
 }  // namespace tidemark::check

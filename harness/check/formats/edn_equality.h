@@ -13,7 +13,7 @@ namespace tidemark::check {
 // nil, booleans, integers, strings and lists, and EDN-like text for the rest. Brackets and quotes
 // are balanced, as list_text.h requires. Numbers from JSON keep their spelling, because a node
 // compares them by spelling too.
-std::string Canonical(const Edn& edn);
+std::string CanonicalText(const Edn& edn);
 
 }  // namespace tidemark::check
 

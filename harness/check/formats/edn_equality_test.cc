@@ -37,10 +37,13 @@ TEST(EdnEquality, ValuesShareATextOnlyIfTheyAreEqual) {
   ASSERT_TRUE(rows.ok()) << rows.status();
   std::map<std::string, std::string> seen;
   for (const Edn& row : (*rows)->items) {
-    const std::string first = Canonical(row.items.at(0));
-    EXPECT_TRUE(seen.emplace(first, row.Place()).second) << first << " is also at " << seen[first];
-    for (const Edn& value : row.items) EXPECT_EQ(Canonical(value), first) << value.Place();
-    EXPECT_EQ(Elements(Canonical(row)).size(), row.items.size()) << Canonical(row);
+    const std::string first = CanonicalText(row.items.at(0));
+    EXPECT_TRUE(seen.emplace(first, row.LocationText()).second)
+        << first << " is also at " << seen[first];
+    for (const Edn& value : row.items) {
+      EXPECT_EQ(CanonicalText(value), first) << value.LocationText();
+    }
+    EXPECT_EQ(SplitList(CanonicalText(row)).size(), row.items.size()) << CanonicalText(row);
   }
 }
 

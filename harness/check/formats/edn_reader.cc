@@ -21,24 +21,24 @@ bool EndsAtom(char c) {
 }
 
 // Returns the UTF-16 code unit if `text` begins with \uNNNN.
-std::optional<uint32_t> CodeUnit(std::string_view text) {
+std::optional<uint32_t> ParseCodeUnit(std::string_view text) {
   if (text.size() < 6 || !text.starts_with("\\u")) return std::nullopt;
   return ParseNumber<uint32_t>(text.substr(2, 4), 16);
 }
 
-Edn::Kind KindOf(std::string_view atom) {
+Edn::Kind KindOfAtom(std::string_view atom) {
   if (atom == "nil") return Edn::Kind::kNil;
   if (atom == "true" || atom == "false") return Edn::Kind::kBool;
   if (atom.front() == ':') return Edn::Kind::kKeyword;
-  const bool sign = atom.size() > 1 && (atom.front() == '-' || atom.front() == '+');
-  const char first = atom[sign ? 1 : 0];
-  const bool digit = std::isdigit(static_cast<unsigned char>(first)) != 0;
-  return digit ? Edn::Kind::kNumber : Edn::Kind::kSymbol;
+  const bool has_sign = atom.size() > 1 && (atom.front() == '-' || atom.front() == '+');
+  const char first = atom[has_sign ? 1 : 0];
+  const bool is_digit = std::isdigit(static_cast<unsigned char>(first)) != 0;
+  return is_digit ? Edn::Kind::kNumber : Edn::Kind::kSymbol;
 }
 
 std::string ListAsJson(const std::vector<Edn>& items) {
   std::string json = "[";
-  for (const Edn& item : items) ConcatTo(&json, json.size() == 1 ? "" : ",", item.AsJson());
+  for (const Edn& item : items) ConcatTo(&json, json.size() == 1 ? "" : ",", item.ToJsonText());
   return json + "]";
 }
 
@@ -47,9 +47,9 @@ std::string MapAsJson(const std::vector<Edn>& items) {
   std::map<std::string, std::string> members;
   for (size_t i = 0; i + 1 < items.size(); i += 2) {
     // Quoting a key that has keys itself would double its backslashes at each level.
-    const std::string key = items[i].AsJson();
+    const std::string key = items[i].ToJsonText();
     members.emplace(key, Concat(items[i].items.empty() ? json::Json::String(key).Canonical() : key,
-                                ":", items[i + 1].AsJson()));
+                                ":", items[i + 1].ToJsonText()));
   }
   std::string json = "{";
   for (const auto& [key, member] : members) {
@@ -68,7 +68,7 @@ const Edn* Edn::Find(std::string_view keyword) const {
   return nullptr;
 }
 
-std::string Edn::AsJson() const {
+std::string Edn::ToJsonText() const {
   switch (kind) {
     case Kind::kNil:
       return "null";
@@ -89,46 +89,48 @@ std::string Edn::AsJson() const {
   return "null";
 }
 
-std::string Edn::Place() const { return Concat("line ", line, ", column ", column); }
+std::string Edn::LocationText() const { return Concat("line ", line, ", column ", column); }
 
 absl::StatusOr<std::optional<Edn>> EdnReader::Next() {
   for (;;) {
-    if (absl::Status status = Skip(0); !status.ok()) return status;
+    if (absl::Status status = SkipToForm(0); !status.ok()) return status;
     if (AtEnd()) {
-      if (close_ != 0) return Error(Concat("expected '", std::string(1, close_), "', got the end"));
+      if (closing_bracket_ != 0) {
+        return Error(Concat("expected '", std::string(1, closing_bracket_), "', got the end"));
+      }
       return std::optional<Edn>();
     }
     const char c = Peek();
-    if (close_ == 0 && (c == '(' || c == '[')) {
-      close_ = c == '(' ? ')' : ']';
-    } else if (close_ != 0 && c == close_) {
-      close_ = 0;
+    if (closing_bracket_ == 0 && (c == '(' || c == '[')) {
+      closing_bracket_ = c == '(' ? ')' : ']';
+    } else if (closing_bracket_ != 0 && c == closing_bracket_) {
+      closing_bracket_ = 0;
     } else {
-      absl::StatusOr<Edn> form = Form(0);
+      absl::StatusOr<Edn> form = ReadForm(0);
       if (!form.ok()) return form.status();
       return std::optional<Edn>(*std::move(form));
     }
-    tags_.clear();
-    Advance();
+    pending_tags_.clear();
+    SkipChar();
   }
 }
 
-// Skips white space, comments and discarded forms, and notes tags.
-absl::Status EdnReader::Skip(int depth) {
+// Skips white space, comments and discarded forms, and records tags.
+absl::Status EdnReader::SkipToForm(int depth) {
   while (!AtEnd()) {
-    const std::string_view rest = text_.substr(at_);
+    const std::string_view rest = text_.substr(offset_);
     if (IsSpace(rest[0])) {
-      Advance();
+      SkipChar();
     } else if (rest[0] == ';') {
-      while (!AtEnd() && Peek() != '\n') Advance();
+      while (!AtEnd() && Peek() != '\n') SkipChar();
     } else if (rest.substr(0, 2) == "#_") {
-      Advance();
-      Advance();
-      std::vector<std::string> tags = std::exchange(tags_, {});
-      if (absl::Status status = Form(depth + 1).status(); !status.ok()) return status;
-      tags_ = std::move(tags);
+      SkipChar();
+      SkipChar();
+      std::vector<std::string> tags = std::exchange(pending_tags_, {});
+      if (absl::Status status = ReadForm(depth + 1).status(); !status.ok()) return status;
+      pending_tags_ = std::move(tags);
     } else if (rest[0] == '#' && rest.substr(1, 1) != "{" && rest.substr(1, 1) != "#") {
-      if (absl::Status status = Tag(); !status.ok()) return status;
+      if (absl::Status status = ReadTag(); !status.ok()) return status;
     } else {
       break;
     }
@@ -136,110 +138,115 @@ absl::Status EdnReader::Skip(int depth) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<Edn> EdnReader::Form(int depth) {
-  if (depth > kDeepest) return Error(Concat("more than ", kDeepest, " levels"));
-  if (absl::Status status = Skip(depth); !status.ok()) return status;
+absl::StatusOr<Edn> EdnReader::ReadForm(int depth) {
+  if (depth > kMaxDepth) return Error(Concat("more than ", kMaxDepth, " levels"));
+  if (absl::Status status = SkipToForm(depth); !status.ok()) return status;
   if (AtEnd()) return Error("expected a form, got the end");
   Edn edn;
   edn.line = line_;
   edn.column = column_;
-  edn.tags = std::exchange(tags_, {});
+  edn.tags = std::exchange(pending_tags_, {});
   absl::Status status;
-  const bool set = Peek() == '#' && text_.substr(at_, 2) == "#{";
-  if (set) Advance();
+  const bool is_set = Peek() == '#' && text_.substr(offset_, 2) == "#{";
+  if (is_set) SkipChar();
   const char c = Peek();
   if (c == '(' || c == '[' || c == '{') {
-    edn.kind = set ? Edn::Kind::kSet : c == '{' ? Edn::Kind::kMap : Edn::Kind::kList;
-    status = Items(c == '(' ? ')' : c == '[' ? ']' : '}', depth, &edn);
+    edn.kind = is_set ? Edn::Kind::kSet : c == '{' ? Edn::Kind::kMap : Edn::Kind::kList;
+    status = ReadItems(c == '(' ? ')' : c == '[' ? ']' : '}', depth, &edn);
   } else if (c == '"') {
-    status = String(&edn);
+    status = ReadString(&edn);
   } else if (c == ')' || c == ']' || c == '}') {
     return Error(Concat("expected a form, got '", std::string(1, c), "'"));
   } else {
-    Atom(&edn);
+    ReadAtom(&edn);
   }
   if (!status.ok()) return status;
   return edn;
 }
 
-absl::Status EdnReader::Items(char close, int depth, Edn* edn) {
-  for (Advance();;) {
-    if (absl::Status status = Skip(depth); !status.ok()) return status;
-    if (AtEnd()) return Error(Concat("expected '", std::string(1, close), "', got the end"));
-    if (Peek() == close) break;
-    absl::StatusOr<Edn> item = Form(depth + 1);
+absl::Status EdnReader::ReadItems(char closer, int depth, Edn* edn) {
+  for (SkipChar();;) {
+    if (absl::Status status = SkipToForm(depth); !status.ok()) return status;
+    if (AtEnd()) return Error(Concat("expected '", std::string(1, closer), "', got the end"));
+    if (Peek() == closer) break;
+    absl::StatusOr<Edn> item = ReadForm(depth + 1);
     if (!item.ok()) return item.status();
     edn->items.push_back(*std::move(item));
   }
   if (edn->kind == Edn::Kind::kMap && edn->items.size() % 2 != 0) {
     return Error("the map's last key has no value");
   }
-  tags_.clear();
-  Advance();
+  pending_tags_.clear();
+  SkipChar();
   return absl::OkStatus();
 }
 
-absl::Status EdnReader::Tag() {
-  Advance();
+absl::Status EdnReader::ReadTag() {
+  SkipChar();
   if (AtEnd() || EndsAtom(Peek())) return Error("expected a tag's name after '#'");
-  for (tags_.emplace_back(); !AtEnd() && !EndsAtom(Peek()); Advance()) tags_.back() += Peek();
+  for (pending_tags_.emplace_back(); !AtEnd() && !EndsAtom(Peek()); SkipChar()) {
+    pending_tags_.back() += Peek();
+  }
   return absl::OkStatus();
 }
 
-absl::Status EdnReader::String(Edn* edn) {
+absl::Status EdnReader::ReadString(Edn* edn) {
   edn->kind = Edn::Kind::kString;
-  for (Advance(); !AtEnd() && Peek() != '"'; Advance()) {
-    Peek() == '\\' ? Escape(&edn->text) : edn->text.push_back(Peek());
+  for (SkipChar(); !AtEnd() && Peek() != '"'; SkipChar()) {
+    Peek() == '\\' ? ReadEscape(&edn->text) : edn->text.push_back(Peek());
   }
   if (AtEnd()) return Error("expected '\"', got the end");
-  Advance();
+  SkipChar();
   return absl::OkStatus();
 }
 
 // Decodes one backslash escape, and stops on its last character. A backslash that starts no valid
 // escape is kept.
-void EdnReader::Escape(std::string* out) {
-  const std::string_view rest = text_.substr(at_);
-  const size_t letter = rest.size() > 1 ? std::string_view("ntrbf\"\\/").find(rest[1]) : rest.npos;
+void EdnReader::ReadEscape(std::string* out) {
+  const std::string_view rest = text_.substr(offset_);
+  const size_t escape_index =
+      rest.size() > 1 ? std::string_view("ntrbf\"\\/").find(rest[1]) : rest.npos;
   size_t length = 1;
-  if (const std::optional<uint32_t> unit = CodeUnit(rest)) {
-    const uint32_t low = CodeUnit(rest.substr(6)).value_or(0);
-    const bool pair = *unit >> 10 == 0xD800 >> 10 && low >> 10 == 0xDC00 >> 10;
-    const uint32_t code = pair ? 0x10000 + ((*unit & 0x3FF) << 10 | (low & 0x3FF)) : *unit;
+  if (const std::optional<uint32_t> unit = ParseCodeUnit(rest)) {
+    const uint32_t low_surrogate = ParseCodeUnit(rest.substr(6)).value_or(0);
+    const bool is_surrogate_pair =
+        *unit >> 10 == 0xD800 >> 10 && low_surrogate >> 10 == 0xDC00 >> 10;
+    const uint32_t code =
+        is_surrogate_pair ? 0x10000 + ((*unit & 0x3FF) << 10 | (low_surrogate & 0x3FF)) : *unit;
     char bytes[4];
     out->append(bytes, WriteUtf8(code, bytes));
-    length = pair ? 12 : 6;
-  } else if (letter != rest.npos) {
-    out->push_back("\n\t\r\b\f\"\\/"[letter]);
+    length = is_surrogate_pair ? 12 : 6;
+  } else if (escape_index != rest.npos) {
+    out->push_back("\n\t\r\b\f\"\\/"[escape_index]);
     length = 2;
   } else {
     out->push_back('\\');
   }
-  while (--length > 0) Advance();
+  while (--length > 0) SkipChar();
 }
 
 // Reads one unquoted token: nil, a boolean, a number, a keyword, or else a symbol. Character
 // literals and ##Inf count as symbols.
-void EdnReader::Atom(Edn* edn) {
+void EdnReader::ReadAtom(Edn* edn) {
   // In a character literal such as `\(`, the character after the backslash may be a delimiter.
-  const size_t begin = at_;
-  const bool character = Peek() == '\\';
-  Advance();
-  if (character && !AtEnd()) Advance();
-  while (!AtEnd() && !EndsAtom(Peek())) Advance();
-  edn->text = std::string(text_.substr(begin, at_ - begin));
-  edn->kind = KindOf(edn->text);
+  const size_t begin = offset_;
+  const bool is_character = Peek() == '\\';
+  SkipChar();
+  if (is_character && !AtEnd()) SkipChar();
+  while (!AtEnd() && !EndsAtom(Peek())) SkipChar();
+  edn->text = std::string(text_.substr(begin, offset_ - begin));
+  edn->kind = KindOfAtom(edn->text);
   if (edn->kind == Edn::Kind::kKeyword) edn->text.erase(0, 1);
 }
 
-void EdnReader::Advance() {
-  const bool newline = text_[at_++] == '\n';
-  line_ += newline ? 1 : 0;
-  column_ = newline ? 1 : column_ + 1;
+void EdnReader::SkipChar() {
+  const bool is_newline = text_[offset_++] == '\n';
+  line_ += is_newline ? 1 : 0;
+  column_ = is_newline ? 1 : column_ + 1;
 }
 
-absl::Status EdnReader::Error(std::string_view what) const {
-  return absl::InvalidArgumentError(Concat("line ", line_, ", column ", column_, ": ", what));
+absl::Status EdnReader::Error(std::string_view message) const {
+  return absl::InvalidArgumentError(Concat("line ", line_, ", column ", column_, ": ", message));
 }
 
 }  // namespace tidemark::check

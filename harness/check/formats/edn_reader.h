@@ -36,9 +36,9 @@ struct Edn {
   // Returns the value as JSON, for messages. Keywords become strings with their colon, symbols and
   // characters become strings as they are spelled, and the keys of maps become the text of their
   // JSON. A key that has elements is not quoted, although JSON would require that.
-  std::string AsJson() const;
+  std::string ToJsonText() const;
   // Returns, for example, "line 3, column 7".
-  std::string Place() const;
+  std::string LocationText() const;
 };
 
 // Reads one form after another. Comments and `#_` forms are skipped.
@@ -52,27 +52,27 @@ class EdnReader {
   absl::StatusOr<std::optional<Edn>> Next();
 
  private:
-  static constexpr int kDeepest = 100;
+  static constexpr int kMaxDepth = 100;
 
-  absl::Status Skip(int depth);
-  absl::StatusOr<Edn> Form(int depth);
-  absl::Status Items(char close, int depth, Edn* edn);
-  absl::Status Tag();
-  absl::Status String(Edn* edn);
-  void Escape(std::string* out);
-  void Atom(Edn* edn);
+  absl::Status SkipToForm(int depth);
+  absl::StatusOr<Edn> ReadForm(int depth);
+  absl::Status ReadItems(char closer, int depth, Edn* edn);
+  absl::Status ReadTag();
+  absl::Status ReadString(Edn* edn);
+  void ReadEscape(std::string* out);
+  void ReadAtom(Edn* edn);
 
-  bool AtEnd() const { return at_ == text_.size(); }
-  char Peek() const { return text_[at_]; }
-  void Advance();
-  absl::Status Error(std::string_view what) const;
+  bool AtEnd() const { return offset_ == text_.size(); }
+  char Peek() const { return text_[offset_]; }
+  void SkipChar();
+  absl::Status Error(std::string_view message) const;
 
   const std::string_view text_;
-  size_t at_ = 0;
+  size_t offset_ = 0;
   size_t line_ = 1;
   size_t column_ = 1;
-  std::vector<std::string> tags_;  // the tags read so far for the next form
-  char close_ = 0;                 // the bracket that closes the current top-level list; 0: none
+  std::vector<std::string> pending_tags_;  // the tags read so far for the next form
+  char closing_bracket_ = 0;  // the bracket that closes the current top-level list; 0: none
 };
 
 }  // namespace tidemark::check

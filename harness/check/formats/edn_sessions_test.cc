@@ -30,7 +30,7 @@ std::vector<std::string> BrokenBy(const std::string& events) {
       ParseEdn(Events(0, "write", "1", ":commit-index 3") +
                Events(0, "write", "2", ":commit-index 4") + events);
   if (!history.ok()) return {std::string(history.status().message())};
-  return Names(CheckHistory(*history, {}));
+  return ViolatedGuarantees(CheckHistory(*history, {}));
 }
 
 TEST(EdnSessions, OnlyTheWriterMustSeeAWrite) {

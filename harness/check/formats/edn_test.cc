@@ -21,7 +21,7 @@ std::vector<std::string> Read(std::string_view text) {
     absl::StatusOr<std::optional<Edn>> form = reader.Next();
     if (!form.ok()) forms.emplace_back(form.status().message());
     if (!form.ok() || !form->has_value()) return forms;
-    forms.push_back((*form)->AsJson());
+    forms.push_back((*form)->ToJsonText());
   }
 }
 
@@ -116,7 +116,7 @@ TEST(Edn, EventsMayBeJson) {
     EXPECT_EQ(history->operations()[0].outcome, Outcome::kOk);
     EXPECT_EQ(history->Text(history->operations()[0].value), "\"é\"");
     EXPECT_EQ(history->txn(0)[0].kind, TxnStep::Kind::kAppend);
-    EXPECT_EQ(history->left_out().at("\"nemesis\""), 1);
+    EXPECT_EQ(history->skipped_event_counts().at("\"nemesis\""), 1);
   }
   EXPECT_FALSE(HasJsonEvents(R"({"session": 1, "f": "read", "outcome": "ok"})"));
   EXPECT_EQ(ParseJsonEvents("\n" + events[1]).status().message(),
@@ -145,7 +145,7 @@ TEST(Edn, WhoIsNoSessionIsCounted) {
       {:type :invoke, :f :start, :value nil, :process -1})");
   ASSERT_TRUE(history.ok()) << history.status();
   EXPECT_TRUE(history->operations().empty());
-  EXPECT_EQ(history->left_out(),
+  EXPECT_EQ(history->skipped_event_counts(),
             (std::map<std::string, size_t>{{":nemesis", 2}, {"\"worker 1\"", 1}, {"-1", 1}}));
 }
 

@@ -18,12 +18,14 @@ namespace {
 // Detects EDN from the first key alone, so that a later syntax error is reported for the right
 // format. Falls back on the file extension.
 bool IsEdn(const std::string& path, std::string_view text) {
-  const auto from = [&](size_t at) { return text.substr(std::min(at, text.size())); };
-  text = from(text.find_first_not_of(" \t\n[{,"));
+  const auto suffix_from = [&](size_t offset) {
+    return text.substr(std::min(offset, text.size()));
+  };
+  text = suffix_from(text.find_first_not_of(" \t\n[{,"));
   if (text.starts_with('"')) {
-    text = from(text.find('"', 1) + 1);
+    text = suffix_from(text.find('"', 1) + 1);
     if (text.starts_with(':')) return false;
-    text = from(text.find_first_not_of(" \t\n"));
+    text = suffix_from(text.find_first_not_of(" \t\n"));
     if (text.starts_with(':')) return text.size() > 1 && absl::ascii_isalpha(text[1]);
   } else if (text.substr(0, 1).find_first_of(":(;#") == 0 && !text.starts_with("# ")) {
     return true;
@@ -34,8 +36,9 @@ bool IsEdn(const std::string& path, std::string_view text) {
 }  // namespace
 
 bool IsHistory(const std::string& path, std::string_view text) {
-  const json::Json first = FirstRecord(text);
-  return IsEdn(path, text) || first.Find("f") != nullptr || first.Find("process") != nullptr;
+  const json::Json first_record = FirstRecord(text);
+  return IsEdn(path, text) || first_record.Find("f") != nullptr ||
+         first_record.Find("process") != nullptr;
 }
 
 absl::StatusOr<History> ReadHistory(const std::string& path, bool* has_times) {
@@ -46,12 +49,12 @@ absl::StatusOr<History> ReadHistory(const std::string& path, bool* has_times) {
 
 absl::StatusOr<History> ParseHistory(const std::string& path, std::string_view text,
                                      bool* has_times) {
-  const bool edn = IsEdn(path, text);
-  const bool events = edn || HasJsonEvents(text);
-  if (has_times != nullptr) *has_times = !events;
-  absl::StatusOr<History> history = edn      ? ParseEdn(text)
-                                    : events ? ParseJsonEvents(text)
-                                             : ParseJsonl(text);
+  const bool is_edn = IsEdn(path, text);
+  const bool has_events = is_edn || HasJsonEvents(text);
+  if (has_times != nullptr) *has_times = !has_events;
+  absl::StatusOr<History> history = is_edn       ? ParseEdn(text)
+                                    : has_events ? ParseJsonEvents(text)
+                                                 : ParseJsonl(text);
   if (history.ok() && history->operations().empty()) {
     return absl::InvalidArgumentError(Concat(path, ": it contains no operation"));
   }

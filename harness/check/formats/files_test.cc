@@ -48,12 +48,12 @@ TEST(HistoryFile, EveryFormGivesTheSameOperationsUnderAnyName) {
         Sample("list_append.edn"), std::string(kJsonEvents), InAnArray(kJsonEvents, "\n")}) {
     const std::string expected = OperationsOf(clean);
     ASSERT_THAT(expected, StartsWith(R"({"session")"));
-    for (const SavedForm& form : SavedForms(clean)) {
+    for (const SavedForm& form : EquivalentSavedForms(clean)) {
       for (const char* name : {"h.edn", "h.jsonl"}) {
         EXPECT_EQ(OperationsOf(form.bytes, name), expected) << form.name;
       }
     }
-    for (const SavedForm& form : WideForms(clean)) {
+    for (const SavedForm& form : WideEncodedForms(clean)) {
       EXPECT_THAT(OperationsOf(form.bytes), HasSubstr(form.name.substr(0, 6))) << form.name;
     }
   }

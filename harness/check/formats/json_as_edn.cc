@@ -5,28 +5,28 @@ namespace {
 
 using json::Json;
 
-Edn Atom(Edn::Kind kind, std::string text) { return {kind, std::move(text), {}}; }
+Edn MakeAtom(Edn::Kind kind, std::string text) { return {kind, std::move(text), {}}; }
 
-Edn Unplaced(const Json& json, size_t line) {
+Edn ConvertValue(const Json& json, size_t line) {
   switch (json.type()) {
     case Json::Type::kNull:
       return {};
     case Json::Type::kBool:
-      return Atom(Edn::Kind::kBool, json.Canonical());
+      return MakeAtom(Edn::Kind::kBool, json.Canonical());
     case Json::Type::kNumber:
-      return Atom(Edn::Kind::kNumber, json.number_text());
+      return MakeAtom(Edn::Kind::kNumber, json.number_text());
     case Json::Type::kString:
-      return Atom(Edn::Kind::kString, json.string_value());
+      return MakeAtom(Edn::Kind::kString, json.string_value());
     case Json::Type::kArray: {
       Edn list{Edn::Kind::kList, "", {}};
-      for (const Json& item : json.items()) list.items.push_back(AsEdn(item, line));
+      for (const Json& item : json.items()) list.items.push_back(JsonToEdn(item, line));
       return list;
     }
     case Json::Type::kObject: {
       Edn map{Edn::Kind::kMap, "", {}};
       for (const auto& [key, value] : json.members()) {
-        map.items.push_back(Atom(Edn::Kind::kString, key));
-        map.items.push_back(AsEdn(value, line));
+        map.items.push_back(MakeAtom(Edn::Kind::kString, key));
+        map.items.push_back(JsonToEdn(value, line));
       }
       return map;
     }
@@ -36,8 +36,8 @@ Edn Unplaced(const Json& json, size_t line) {
 
 }  // namespace
 
-Edn AsEdn(const Json& json, size_t line) {
-  Edn edn = Unplaced(json, line);
+Edn JsonToEdn(const Json& json, size_t line) {
+  Edn edn = ConvertValue(json, line);
   edn.line = line;
   edn.from_json = true;
   return edn;

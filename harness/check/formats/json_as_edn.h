@@ -10,7 +10,7 @@
 namespace tidemark::check {
 
 // Converts `json` to Edn. `line` is the value's line number in its file.
-Edn AsEdn(const json::Json& json, size_t line);
+Edn JsonToEdn(const json::Json& json, size_t line);
 
 }  // namespace tidemark::check
 

@@ -26,23 +26,24 @@ class JsonFields : public json::ObjectReader {
   JsonFields(const json::Json& object, History* history)
       : ObjectReader(object), history_(history) {}
 
-  // Returns `otherwise` if the member is missing.
-  int64_t IntegerOr(std::string_view name, int64_t min, int64_t max, int64_t otherwise);
-  bool BoolOr(std::string_view name, bool otherwise);
+  // Returns `default_value` if the member is missing.
+  int64_t IntegerOr(std::string_view name, int64_t min, int64_t max, int64_t default_value);
+  bool BoolOr(std::string_view name, bool default_value);
   // Returns the index in `names` of the field's string value.
   size_t OneOf(std::string_view name, const std::vector<std::string_view>& names);
   // Interns the field's value as canonical JSON, and returns its id; kMissing if the field is
   // absent.
-  TextId Text(std::string_view name);
+  TextId InternField(std::string_view name);
   // Parses a transaction. Appends its conditions to `conditions`, and returns the other steps.
-  // `answered` says whether the steps may include results.
-  Transaction Steps(std::string_view name, bool answered, std::vector<KeyIndex>* conditions);
+  // `has_reply` says whether the steps may include results.
+  Transaction ParseSteps(std::string_view name, bool has_reply,
+                         std::vector<KeyVersion>* conditions);
   // Calls `read` for each object in a list.
-  void Objects(std::string_view name, absl::FunctionRef<void(JsonFields*)> read);
+  void ForEachObject(std::string_view name, absl::FunctionRef<void(JsonFields*)> read);
 
  private:
-  std::optional<TxnStep> Step(const json::Json& json, bool answered);
-  std::optional<KeyIndex> Condition(const json::Json& json);
+  std::optional<TxnStep> ParseStep(const json::Json& json, bool has_reply);
+  std::optional<KeyVersion> ParseCondition(const json::Json& json);
 
   History* const history_;
 };

@@ -12,7 +12,7 @@ namespace {
 
 // Returns the JSON record at the beginning of `text`. Outside an array, a truncated record ends
 // before the next line that begins with "{", so that the parse error names the truncated line.
-std::string_view RecordAt(std::string_view text, bool in_array) {
+std::string_view LeadingRecord(std::string_view text, bool in_array) {
   int depth = 0;
   size_t end = 0;
   for (; end < text.size(); ++end) {
@@ -30,41 +30,41 @@ std::string_view RecordAt(std::string_view text, bool in_array) {
   return Trimmed(text.substr(0, end));
 }
 
-absl::Status ErrorAtByte(std::string_view text, size_t at, std::string_view what) {
-  const std::string_view before = text.substr(0, at);
+absl::Status ErrorAtByte(std::string_view text, size_t offset, std::string_view message) {
+  const std::string_view before = text.substr(0, offset);
   return absl::InvalidArgumentError(Concat("line ",
                                            std::count(before.begin(), before.end(), '\n') + 1,
-                                           ": byte ", at - before.rfind('\n'), ": ", what));
+                                           ": byte ", offset - before.rfind('\n'), ": ", message));
 }
 
 }  // namespace
 
-absl::Status ForEachRecord(std::string_view text, const RecordHandler& take) {
-  size_t at = 0, line = 1;
+absl::Status ForEachRecord(std::string_view text, const RecordHandler& handler) {
+  size_t offset = 0, line = 1;
   const auto skip_to = [&](size_t from) {
     const size_t to = std::min(text.find_first_not_of(" \t\r\n", from), text.size());
-    line += static_cast<size_t>(std::count(text.begin() + at, text.begin() + to, '\n'));
-    at = to;
+    line += static_cast<size_t>(std::count(text.begin() + offset, text.begin() + to, '\n'));
+    offset = to;
   };
-  const auto skip = [&](char c) {
-    const bool found = text.substr(at).starts_with(c);
-    if (found) skip_to(at + 1);
+  const auto consume = [&](char c) {
+    const bool found = text.substr(offset).starts_with(c);
+    if (found) skip_to(offset + 1);
     return found;
   };
   skip_to(0);
-  const bool arrays = text.substr(at).starts_with('[');
-  while (at < text.size()) {
-    const bool in_array = arrays && skip('[');
-    if (in_array && skip(']')) continue;
+  const bool has_arrays = text.substr(offset).starts_with('[');
+  while (offset < text.size()) {
+    const bool in_array = has_arrays && consume('[');
+    if (in_array && consume(']')) continue;
     do {
-      const std::string_view record = RecordAt(text.substr(at), in_array);
+      const std::string_view record = LeadingRecord(text.substr(offset), in_array);
       json::ParseError error;
       const absl::StatusOr<json::Json> json = json::ParseJson(record, {}, &error);
-      if (!json.ok()) return ErrorAtByte(text, at + error.offset, error.what);
-      if (absl::Status status = take(*json, line); !status.ok()) return status;
-      skip_to(at + record.size());
-    } while (in_array && skip(','));
-    if (in_array && !skip(']')) return ErrorAtByte(text, at, "expected ',' or ']'");
+      if (!json.ok()) return ErrorAtByte(text, offset + error.offset, error.what);
+      if (absl::Status status = handler(*json, line); !status.ok()) return status;
+      skip_to(offset + record.size());
+    } while (in_array && consume(','));
+    if (in_array && !consume(']')) return ErrorAtByte(text, offset, "expected ',' or ']'");
   }
   return absl::OkStatus();
 }

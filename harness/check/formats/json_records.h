@@ -14,9 +14,9 @@ namespace tidemark::check {
 
 using RecordHandler = std::function<absl::Status(const json::Json& record, size_t line)>;
 
-// Calls `take` for each record, up to the first error. Errors: those of `take`; InvalidArgument,
-// with the line and the byte in it.
-absl::Status ForEachRecord(std::string_view text, const RecordHandler& take);
+// Calls `handler` for each record, up to the first error. Errors: those of `handler`;
+// InvalidArgument, with the line and the byte in it.
+absl::Status ForEachRecord(std::string_view text, const RecordHandler& handler);
 
 // Returns the first JSON record of `text`, or JSON null if there is no valid one.
 json::Json FirstRecord(std::string_view text);

@@ -23,8 +23,9 @@ using json::Json;
 const std::vector<std::string_view>& FunctionNames() {
   static const auto* const kNames = [] {
     auto* const names = new std::vector<std::string_view>;
-    for (size_t f = 0; f < kFunctions; ++f)
+    for (size_t f = 0; f < kFunctionCount; ++f) {
       names->push_back(FunctionName(static_cast<Function>(f)));
+    }
     return names;
   }();
   return *kNames;
@@ -38,48 +39,49 @@ const std::vector<std::string_view>& OutcomeNames() {
 
 Transaction ParseBatch(JsonFields* fields, const Operation& op) {
   Transaction steps;
-  if (!Ok(op) && !fields->Has("items")) return steps;
-  fields->Objects("items", [&](JsonFields* item) {
-    steps.push_back({TxnStep::Kind::kGet, item->Text("key"), item->Text("value")});
+  if (!Succeeded(op) && !fields->Has("items")) return steps;
+  fields->ForEachObject("items", [&](JsonFields* item) {
+    steps.push_back({TxnStep::Kind::kGet, item->InternField("key"), item->InternField("value")});
     if (steps.back().key == kMissing) item->Wrong("key", "a key", nullptr);
     if (steps.back().value != kMissing) {
-      steps.back().number = item->IntegerOr("mod_index", 1, INT64_MAX, 0);
+      steps.back().operand = item->IntegerOr("mod_index", 1, INT64_MAX, 0);
     }
   });
   return steps;
 }
 
 // Reads the members that depend on the operation's function.
-void ParseSubject(JsonFields* fields, History* history, Operation* op, Details* details) {
+void ParseArguments(JsonFields* fields, History* history, Operation* op,
+                    OperationDetails* details) {
   if (op->function == Function::kScan) return;
   if (op->function == Function::kTxn) {
-    op->txn = history->AddTxn(fields->Steps("txn", Ok(*op), &details->conditions));
+    op->txn_id = history->AddTxn(fields->ParseSteps("txn", Succeeded(*op), &details->conditions));
     return;
   }
-  if (IsBatch(*op)) {
-    op->txn = history->AddTxn(ParseBatch(fields, *op));
+  if (IsBatchRead(*op)) {
+    op->txn_id = history->AddTxn(ParseBatch(fields, *op));
     return;
   }
-  op->key = fields->Text("key");
+  op->key = fields->InternField("key");
   if (op->function == Function::kDelete || op->function == Function::kChanges) return;
-  op->value = fields->Text("value");
+  op->value = fields->InternField("value");
   if (op->function == Function::kWrite && op->value == kMissing) {
     fields->Wrong("value", "a value", nullptr);
   }
   if (op->function != Function::kCas) return;
-  op->from = fields->Text("from");
+  op->from = fields->InternField("from");
   if (op->from == kMissing) fields->Wrong("from", "a value", nullptr);
   op->create_if_not_exists = fields->BoolOr("create_if_not_exists", false);
 }
 
 // Parses the fields `carried`, `observed` and `found_nothing`.
-void ParseView(JsonFields* fields, Operation* op) {
+void ParseObservationFlags(JsonFields* fields, Operation* op) {
   op->carried = fields->BoolOr("carried", true);
-  op->observed = !IsListing(*op) && !IsBatch(*op) && fields->BoolOr("observed", false);
+  op->observed = !IsListing(*op) && !IsBatchRead(*op) && fields->BoolOr("observed", false);
   op->found_nothing = fields->BoolOr("found_nothing", false);
-  const bool possible = ObservedFailure(*op) && op->function == Function::kCas;
+  const bool is_observed_cas_failure = IsObservedFailure(*op) && op->function == Function::kCas;
   const Json received = Json::Bool(true);
-  if (op->found_nothing && !possible) {
+  if (op->found_nothing && !is_observed_cas_failure) {
     fields->Wrong("found_nothing", "left out, except of a failed cas with \"observed\"", &received);
   } else if (op->found_nothing && op->value != kMissing) {
     fields->Wrong("found_nothing", "left out of an operation that found a value", &received);
@@ -103,19 +105,19 @@ absl::Status ParseOperation(const Json& object, History* history) {
   JsonFields fields(object, history);
   Operation op;
   op.session = static_cast<uint64_t>(fields.Integer("session", 0, INT64_MAX));
-  op.node = fields.Text("node");
+  op.node = fields.InternField("node");
   op.function = static_cast<Function>(fields.OneOf("f", FunctionNames()));
   op.outcome = static_cast<Outcome>(fields.OneOf("outcome", OutcomeNames()));
-  Details details;
-  ParseSubject(&fields, history, &op, &details);
+  OperationDetails details;
+  ParseArguments(&fields, history, &op, &details);
   if (const int64_t index = fields.IntegerOr("index", 0, kMaxIndex, -1); index >= 0) {
     SetIndex(static_cast<uint64_t>(index), &op);
   }
-  op.need = fields.IntegerOr("need", 0, kMaxIndex, 0);
-  ParseView(&fields, &op);
+  op.min_index = fields.IntegerOr("need", 0, kMaxIndex, 0);
+  ParseObservationFlags(&fields, &op);
   ParseTimes(&fields, &op);
   ParseDetails(&fields, history, &op, &details);
-  if (details != Details()) *history->MutableDetails(&op) = std::move(details);
+  if (details != OperationDetails()) *history->MutableDetails(&op) = std::move(details);
   history->Add(op);
   return fields.Finish();
 }
@@ -128,9 +130,9 @@ void AppendText(const History& history, std::string_view name, TextId id, std::s
 }
 
 void AppendSteps(const History& history, const Transaction& txn,
-                 const std::vector<KeyIndex>& conditions, std::string* out) {
+                 const std::vector<KeyVersion>& conditions, std::string* out) {
   out->append(", \"txn\": [");
-  for (const KeyIndex& condition : conditions) {
+  for (const KeyVersion& condition : conditions) {
     ConcatTo(out, out->back() == '[' ? "" : ", ", "[\"if_index\", ", history.Text(condition.key),
              ", ", condition.index, "]");
   }
@@ -138,9 +140,9 @@ void AppendSteps(const History& history, const Transaction& txn,
     ConcatTo(out, out->back() == '[' ? "" : ", ", "[\"",
              step.keeps_ttl ? kWriteKeepTtlName : kStepNames[static_cast<size_t>(step.kind)],
              "\", ", history.Text(step.key));
-    if (step.kind == TxnStep::Kind::kAdd || SetsTtl(step)) ConcatTo(out, ", ", step.number);
+    if (step.kind == TxnStep::Kind::kAdd || SetsTtl(step)) ConcatTo(out, ", ", step.operand);
     if (step.value != kMissing) ConcatTo(out, ", ", history.Text(step.value));
-    out->append(step.value == kMissing && !IsExact(step) ? ", null]" : "]");
+    out->append(step.value == kMissing && !HasExactResult(step) ? ", null]" : "]");
   }
   out->push_back(']');
 }
@@ -150,7 +152,7 @@ void AppendBatch(const History& history, const Operation& op, std::string* out) 
   for (const TxnStep& step : StepsOf(history, op)) {
     ConcatTo(out, out->back() == '[' ? "" : ", ", "{\"key\": ", history.Text(step.key));
     AppendText(history, "value", step.value, out);
-    if (step.number != 0) AppendMember("mod_index", Concat(step.number), out);
+    if (step.operand != 0) AppendMember("mod_index", Concat(step.operand), out);
     out->push_back('}');
   }
   out->push_back(']');
@@ -165,14 +167,14 @@ void AppendOperation(const History& history, const Operation& op, std::string* o
   AppendText(history, "from", op.from, out);
   if (op.create_if_not_exists) AppendMember("create_if_not_exists", "true", out);
   if (op.function == Function::kTxn) {
-    AppendSteps(history, op.txn == 0 ? Transaction() : history.txn(op.txn - 1),
+    AppendSteps(history, op.txn_id == 0 ? Transaction() : history.txn(op.txn_id - 1),
                 history.details(op).conditions, out);
   }
-  if (IsBatch(op)) AppendBatch(history, op, out);
+  if (IsBatchRead(op)) AppendBatch(history, op, out);
   AppendDetails(history, op, out);
   ConcatTo(out, ", \"outcome\": \"", OutcomeName(op.outcome), "\"");
   if (HasIndex(op)) AppendMember("index", Concat(op.index), out);
-  if (op.need != 0) AppendMember("need", Concat(op.need), out);
+  if (op.min_index != 0) AppendMember("need", Concat(op.min_index), out);
   AppendMember("invoked", Concat(op.invoked), out);
   if (op.returned != kNever) AppendMember("returned", Concat(op.returned), out);
   if (!op.carried) AppendMember("carried", "false", out);
@@ -182,18 +184,18 @@ void AppendOperation(const History& history, const Operation& op, std::string* o
 }
 
 // Fails if two operations of one session overlap in time, because the checks rely on their order.
-absl::Status CheckSessions(const History& history) {
-  absl::flat_hash_map<uint64_t, const Operation*> latest;  // each session's last returned operation
+absl::Status CheckSessionsDoNotOverlap(const History& history) {
+  absl::flat_hash_map<uint64_t, const Operation*> last_returned_by_session;
   for (const Operation& op : history.operations()) {
-    const Operation*& before = latest[op.session];
-    if (before != nullptr && before->returned > op.invoked) {
+    const Operation*& previous = last_returned_by_session[op.session];
+    if (previous != nullptr && previous->returned > op.invoked) {
       return absl::InvalidArgumentError(
           Concat("session ", op.session, " begins an operation at ", op.invoked,
-                 ", but the one of ", before->invoked, " ends only at ", before->returned,
+                 ", but the one of ", previous->invoked, " ends only at ", previous->returned,
                  ". A session has one operation at a time: give each client, and each of its "
                  "threads, a session of its own"));
     }
-    if (!Indeterminate(op)) before = &op;
+    if (!IsIndeterminate(op)) previous = &op;
   }
   return absl::OkStatus();
 }
@@ -202,14 +204,14 @@ absl::Status CheckSessions(const History& history) {
 
 absl::StatusOr<History> ParseJsonl(std::string_view text) {
   History history;
-  absl::Status read = ForEachRecord(text, [&](const Json& record, size_t line) {
+  absl::Status parse_status = ForEachRecord(text, [&](const Json& record, size_t line) {
     const absl::Status status = ParseOperation(record, &history);
     return status.ok() ? status
                        : absl::InvalidArgumentError(Concat("line ", line, ": ", MessageOf(status)));
   });
-  if (!read.ok()) return read;
+  if (!parse_status.ok()) return parse_status;
   SortByInvocation(&history);
-  if (absl::Status status = CheckSessions(history); !status.ok()) return status;
+  if (absl::Status status = CheckSessionsDoNotOverlap(history); !status.ok()) return status;
   return history;
 }
 

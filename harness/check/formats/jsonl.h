@@ -23,7 +23,7 @@
 //   observed  true for a failure that did evaluate the state; false if missing
 //   found_nothing   with "observed": true if a cas found no such key; false if missing
 //
-// docs/histories.md has the members about versions, expiry, staleness, scans and changes.
+// docs/internals/harness.md has the members about versions, expiry, staleness, scans and changes.
 #ifndef TIDEMARK_HARNESS_CHECK_FORMATS_JSONL_H_
 #define TIDEMARK_HARNESS_CHECK_FORMATS_JSONL_H_
 

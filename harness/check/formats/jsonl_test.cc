@@ -41,7 +41,7 @@ TEST(Jsonl, TheIndexZeroOfAReadIsNotAnAbsentIndex) {
   };
   const auto broken_by = [](const std::string& text) {
     const absl::StatusOr<History> history = ParseJsonl(text);
-    return history.ok() ? Names(CheckHistory(*history, {}))
+    return history.ok() ? ViolatedGuarantees(CheckHistory(*history, {}))
                         : std::vector{history.status().ToString()};
   };
   const std::string read = R"("f": "ryw_read", "key": 1)", zero = R"("index": 0, )";
@@ -63,7 +63,7 @@ TEST(Jsonl, AReadAtIndexZeroComesBeforeEveryWrite) {
         "\n"
         R"({"session": 2, "outcome": "ok", "invoked": 10, "returned": 11, )" +
         read + "}");
-    return history.ok() ? Names(CheckHistory(*history, {}))
+    return history.ok() ? ViolatedGuarantees(CheckHistory(*history, {}))
                         : std::vector{history.status().ToString()};
   };
   for (const auto& [read, guarantee] : std::vector<std::pair<std::string, std::string>>{
@@ -119,7 +119,7 @@ TEST(Jsonl, AnyOrderOfLinesAndBlankOnes) {
 TEST(Jsonl, RandomHistoriesComeBack) {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     std::string text;
-    History history = RandomHistory({.seed = seed, .txns = true, .appends = true});
+    History history = RandomHistory({.seed = seed, .with_txns = true, .with_appends = true});
     SortByInvocation(&history);
     AppendJsonl(history, &text);
     EXPECT_EQ(RoundTrip(text), text) << seed;
@@ -202,7 +202,10 @@ TEST(Jsonl, ASessionHasOneOperationAtATime) {
 TEST(Jsonl, CoarseClocksMakeNoHistoryWrong) {
   for (uint64_t seed = 1; seed <= 200; ++seed) {
     std::string text;
-    AppendJsonl(RandomHistory({.seed = seed, .txns = true, .appends = true, .moment = 40}), &text);
+    AppendJsonl(
+        RandomHistory(
+            {.seed = seed, .with_txns = true, .with_appends = true, .clock_resolution = 40}),
+        &text);
     const absl::StatusOr<History> history = ParseJsonl(text);
     ASSERT_TRUE(history.ok()) << history.status();
     const std::vector<Violation> violations = CheckHistory(*history, {});

@@ -19,65 +19,65 @@ inline void PrintTo(const Violation& violation, std::ostream* out) {
 }
 
 // When an operation was invoked and when it returned.
-struct During {
+struct Interval {
   int64_t invoked = 0;
   int64_t returned = kNever;
 };
 
 // Each call adds a successful operation and returns it, so that a test can change it. The key is
 // "x" unless it is changed. The value "" stands for kMissing.
-class BuildHistory {
+class HistoryBuilder {
  public:
-  Operation& Add(Function function, uint32_t session, std::string_view value, During during) {
+  Operation& Add(Function function, uint32_t session, std::string_view value, Interval interval) {
     Operation op;
     op.session = session;
     op.function = function;
-    op.outcome = during.returned == kNever ? Outcome::kIndeterminate : Outcome::kOk;
-    op.key = Text("x");
-    op.value = Text(value);
-    op.invoked = during.invoked;
-    op.returned = during.returned;
+    op.outcome = interval.returned == kNever ? Outcome::kIndeterminate : Outcome::kOk;
+    op.key = Intern("x");
+    op.value = Intern(value);
+    op.invoked = interval.invoked;
+    op.returned = interval.returned;
     history_.Add(op);
     return history_.operations().back();
   }
-  Operation& Write(uint32_t session, std::string_view value, During during) {
-    return Add(Function::kWrite, session, value, during);
+  Operation& Write(uint32_t session, std::string_view value, Interval interval) {
+    return Add(Function::kWrite, session, value, interval);
   }
-  Operation& Read(uint32_t session, std::string_view value, During during) {
-    return Add(Function::kRead, session, value, during);
+  Operation& Read(uint32_t session, std::string_view value, Interval interval) {
+    return Add(Function::kRead, session, value, interval);
   }
-  Operation& RywRead(uint32_t session, std::string_view value, During during) {
-    return Add(Function::kRywRead, session, value, during);
+  Operation& RywRead(uint32_t session, std::string_view value, Interval interval) {
+    return Add(Function::kRywRead, session, value, interval);
   }
-  Operation& Delete(uint32_t session, During during) {
-    return Add(Function::kDelete, session, "", during);
+  Operation& Delete(uint32_t session, Interval interval) {
+    return Add(Function::kDelete, session, "", interval);
   }
-  Operation& Cas(uint32_t session, std::string_view from, std::string_view to, During during) {
-    Operation& op = Add(Function::kCas, session, to, during);
-    op.from = Text(from);
+  Operation& Cas(uint32_t session, std::string_view from, std::string_view to, Interval interval) {
+    Operation& op = Add(Function::kCas, session, to, interval);
+    op.from = Intern(from);
     return op;
   }
-  Operation& Txn(uint32_t session, std::vector<TxnStep> steps, During during) {
+  Operation& Txn(uint32_t session, std::vector<TxnStep> steps, Interval interval) {
     const uint32_t txn = history_.AddTxn(std::move(steps));
-    Operation& op = Add(Function::kTxn, session, "", during);
+    Operation& op = Add(Function::kTxn, session, "", interval);
     op.key = kMissing;
-    op.txn = txn;
+    op.txn_id = txn;
     return op;
   }
 
   TxnStep ReadStep(std::string_view key, std::string_view value) {
-    return {TxnStep::Kind::kRead, Text(key), Text(value)};
+    return {TxnStep::Kind::kRead, Intern(key), Intern(value)};
   }
   TxnStep WriteStep(std::string_view key, std::string_view value) {
-    return {TxnStep::Kind::kWrite, Text(key), Text(value)};
+    return {TxnStep::Kind::kWrite, Intern(key), Intern(value)};
   }
   TxnStep AppendStep(std::string_view key, std::string_view value) {
-    return {TxnStep::Kind::kAppend, Text(key), Text(value)};
+    return {TxnStep::Kind::kAppend, Intern(key), Intern(value)};
   }
 
-  TextId Text(std::string_view text) { return text.empty() ? kMissing : history_.Intern(text); }
+  TextId Intern(std::string_view text) { return text.empty() ? kMissing : history_.Intern(text); }
   // Sorts by invocation, so tests may add the operations of one session after those of another.
-  History& Done() {
+  History& Build() {
     std::stable_sort(history_.operations().begin(), history_.operations().end(),
                      [](const Operation& a, const Operation& b) { return a.invoked < b.invoked; });
     return history_;
@@ -88,7 +88,7 @@ class BuildHistory {
 };
 
 // Returns the names of the broken guarantees, each once, sorted by name.
-inline std::vector<std::string> Names(const std::vector<Violation>& violations) {
+inline std::vector<std::string> ViolatedGuarantees(const std::vector<Violation>& violations) {
   std::vector<std::string> names;
   for (const Violation& violation : violations) names.push_back(violation.check);
   std::sort(names.begin(), names.end());

@@ -10,20 +10,20 @@ namespace tidemark::check {
 
 struct RandomHistoryOptions {
   uint64_t seed = 1;
-  int sessions = 4;
-  int keys = 3;
-  int operations = 100;
-  int values = 0;  // how many different values are written; 0: each write has a new one
+  int session_count = 4;
+  int key_count = 3;
+  int operation_count = 100;
+  int distinct_values = 0;  // how many different values are written; 0: each write has a new one
   int indeterminate_percent = 10;  // of updates; half of them take effect, some of those late
-  bool ryw_reads = true;
-  bool deletes = true;
-  bool cas_from_nothing = false;   // some expect that there is no such key
-  bool txns = false;               // with reads and writes
-  bool appends = false;            // txns append too, to separate keys
-  bool counters = false;           // txns add and delete too, and some reads are batch reads
-  bool tell_read_index = false;    // of linearizable reads
-  bool tell_indeterminate = true;  // the index of indeterminate updates that took effect
-  int64_t moment = 1;              // the clock's resolution, in the unit of the times
+  bool with_ryw_reads = true;
+  bool with_deletes = true;
+  bool with_cas_from_nothing = false;  // some expect that there is no such key
+  bool with_txns = false;              // with reads and writes
+  bool with_appends = false;           // txns append too, to separate keys
+  bool with_counters = false;          // txns add and delete too, and some reads are batch reads
+  bool report_read_index = false;      // of linearizable reads
+  bool report_indeterminate_index = true;  // the index of indeterminate updates that took effect
+  int64_t clock_resolution = 1;            // in the unit of the times
 };
 
 // All values are numbers. Updates and ryw_reads name their log index.

@@ -12,17 +12,18 @@
 namespace tidemark::check {
 namespace {
 
-bool IsPlaced(const Operation& op) { return Ok(op) && op.index != 0; }
+bool IsPlaced(const Operation& op) { return Succeeded(op) && op.index != 0; }
 
 bool MayBeEqual(TextId a, TextId b) { return a == kMissing || b == kMissing || a == b; }
 
 // Returns whether `reader` may see `observation` after `update`, allowing for the value's expiry.
-bool Leaves(const KeyUpdate& update, const Observation& observation, const Operation& reader) {
-  if (!observation.present) {
-    return update.kind == Item::Kind::kDelete ||
+bool MayResultIn(const KeyUpdate& update, const KeyObservation& observation,
+                 const Operation& reader) {
+  if (!observation.is_present) {
+    return update.kind == ListingItem::Kind::kDelete ||
            (update.earliest_expiry != kNever && reader.returned >= update.earliest_expiry);
   }
-  return update.kind == Item::Kind::kWrite && MayBeEqual(update.value, observation.value) &&
+  return update.kind == ListingItem::Kind::kWrite && MayBeEqual(update.value, observation.value) &&
          (observation.mod_index == 0 || update.index == 0 || observation.mod_index == update.index);
 }
 
@@ -51,82 +52,85 @@ void KeyLog::AddUpdates(uint32_t operation, const Operation& op) {
     }
     return;
   }
-  const Item::Kind kind =
-      op.function == Function::kDelete ? Item::Kind::kDelete : Item::Kind::kWrite;
-  const KeyUpdate update{kind, op.index, operation, op.value, LivesUntil(history_, op)};
+  const ListingItem::Kind kind =
+      op.function == Function::kDelete ? ListingItem::Kind::kDelete : ListingItem::Kind::kWrite;
+  const KeyUpdate update{kind, op.index, operation, op.value, EarliestExpiry(history_, op)};
   if (IsPlaced(op)) {
-    Of(op.key).placed[op.index] = update;
+    UpdatesOf(op.key).placed[op.index] = update;
   } else {
-    Of(op.key).open.push_back(update);
+    UpdatesOf(op.key).uncertain.push_back(update);
   }
 }
 
 void KeyLog::AddSteps(uint32_t operation, const Operation& op, TextId key) {
-  KeyUpdates& updates = Of(key);
-  KeyUpdate update{Item::Kind::kWrite, op.index, operation};
+  KeyUpdates& updates = UpdatesOf(key);
+  KeyUpdate update{ListingItem::Kind::kWrite, op.index, operation};
   update.keeps_ttl = true;
   // Whether the key existed before the transaction, as far as the first step shows.
   bool existed = false;
-  bool is_first = true;
-  bool changes = false;
+  bool is_first_step = true;
+  bool does_change = false;
   bool may_change = false;
   for (const TxnStep& step : StepsOf(history_, op)) {
     if (step.key != key || OnlyReads(step)) continue;
-    const bool adds = step.kind == TxnStep::Kind::kAdd;
-    const bool found_none = Ok(op) && step.value == kMissing;
-    if (is_first && IsPlaced(op) && step.keeps_ttl)
-      update.earliest_expiry = FoundAt(updates, op.index, op).earliest_expiry;
-    if (std::exchange(is_first, false) && IsPlaced(op) && IsExact(step) && !found_none) {
-      const KeyUpdate found = FoundAt(updates, op.index, op);
-      existed = !adds || IntegerIn(history_.Text(step.value)) != step.number;
-      const bool has_expired =
-          !existed && found.value != kMissing && IntegerIn(history_.Text(found.value)) != 0;
-      update.value = found.value;
-      if (!has_expired) update.earliest_expiry = found.earliest_expiry;
+    const bool is_add = step.kind == TxnStep::Kind::kAdd;
+    const bool found_none = Succeeded(op) && step.value == kMissing;
+    if (is_first_step && IsPlaced(op) && step.keeps_ttl) {
+      update.earliest_expiry = StateBefore(updates, op.index, op).earliest_expiry;
+    }
+    if (std::exchange(is_first_step, false) && IsPlaced(op) && HasExactResult(step) &&
+        !found_none) {
+      const KeyUpdate prior_state = StateBefore(updates, op.index, op);
+      existed = !is_add || ParseInteger(history_.Text(step.value)) != step.operand;
+      const bool has_expired = !existed && prior_state.value != kMissing &&
+                               ParseInteger(history_.Text(prior_state.value)) != 0;
+      update.value = prior_state.value;
+      if (!has_expired) update.earliest_expiry = prior_state.earliest_expiry;
     }
     if (SetsTtl(step)) {
-      if (found_none || update.kind == Item::Kind::kDelete) continue;
-      const bool replaces = step.kind == TxnStep::Kind::kSetTtl;
-      changes = changes || replaces || update.earliest_expiry == kNever;
+      if (found_none || update.kind == ListingItem::Kind::kDelete) continue;
+      const bool replaces_ttl = step.kind == TxnStep::Kind::kSetTtl;
+      does_change = does_change || replaces_ttl || update.earliest_expiry == kNever;
       may_change = true;
-      update.earliest_expiry =
-          std::min(LivesUntil(op, step.number), replaces ? kNever : update.earliest_expiry);
-      update.keeps_ttl = update.keeps_ttl && !replaces;
+      update.earliest_expiry = std::min(EarliestExpiry(op, step.operand),
+                                        replaces_ttl ? kNever : update.earliest_expiry);
+      update.keeps_ttl = update.keeps_ttl && !replaces_ttl;
       continue;
     }
-    const bool deletes = step.kind == TxnStep::Kind::kDelete;
-    update.kind = deletes ? Item::Kind::kDelete : Item::Kind::kWrite;
-    update.value = adds || step.kind == TxnStep::Kind::kWrite ? step.value : kMissing;
-    if (!adds && !step.keeps_ttl) {
+    const bool is_delete = step.kind == TxnStep::Kind::kDelete;
+    update.kind = is_delete ? ListingItem::Kind::kDelete : ListingItem::Kind::kWrite;
+    update.value = is_add || step.kind == TxnStep::Kind::kWrite ? step.value : kMissing;
+    if (!is_add && !step.keeps_ttl) {
       update.earliest_expiry = kNever;
       update.keeps_ttl = false;
     }
     // A key that is created and deleted again has not changed.
-    changes = !deletes || existed;
-    may_change = may_change || !found_none || !deletes;
+    does_change = !is_delete || existed;
+    may_change = may_change || !found_none || !is_delete;
   }
-  if (IsPlaced(op) && changes) {
+  if (IsPlaced(op) && does_change) {
     updates.placed[op.index] = update;
   } else if (may_change) {
-    updates.open.push_back(update);
+    updates.uncertain.push_back(update);
   }
 }
 
-KeyUpdate KeyLog::FoundAt(const KeyUpdates& updates, uint64_t index, const Operation& op) const {
-  KeyUpdate found = std::prev(updates.placed.upper_bound(index - 1))->second;
-  if (found.kind != Item::Kind::kWrite) found = {.index = found.index};
-  for (const KeyUpdate& open : updates.open) {
-    if (!MayLie(open, found.index, index - 1, op)) continue;
-    found.value = kMissing;
-    found.earliest_expiry = std::min(found.earliest_expiry, open.earliest_expiry);
+KeyUpdate KeyLog::StateBefore(const KeyUpdates& updates, uint64_t index,
+                              const Operation& op) const {
+  KeyUpdate prior_state = std::prev(updates.placed.upper_bound(index - 1))->second;
+  if (prior_state.kind != ListingItem::Kind::kWrite) prior_state = {.index = prior_state.index};
+  for (const KeyUpdate& uncertain : updates.uncertain) {
+    if (!MayFallInRange(uncertain, prior_state.index, index - 1, op)) continue;
+    prior_state.value = kMissing;
+    prior_state.earliest_expiry = std::min(prior_state.earliest_expiry, uncertain.earliest_expiry);
   }
-  return found;
+  return prior_state;
 }
 
-KeyUpdates& KeyLog::Of(TextId key) {
-  KeyUpdates*& updates = by_key_[key];
+KeyUpdates& KeyLog::UpdatesOf(TextId key) {
+  KeyUpdates*& updates = updates_by_key_[key];
   if (updates == nullptr) {
-    updates = &by_rank_[RankOf(history_.Text(key))];
+    updates = &updates_by_sort_key_[SortKeyOf(history_.Text(key))];
     updates->key = key;
   }
   return *updates;
@@ -136,70 +140,85 @@ bool KeyLog::BeganAfter(const KeyUpdate& update, const Operation& reader) const 
   return history_.operations()[update.operation].invoked > reader.returned;
 }
 
-bool KeyLog::MayLie(const KeyUpdate& open, uint64_t after, uint64_t high,
-                    const Operation& reader) const {
-  return !BeganAfter(open, reader) &&
-         (open.index == 0 || (open.index > after && open.index <= high));
+bool KeyLog::MayFallInRange(const KeyUpdate& uncertain, uint64_t after, uint64_t max_index,
+                            const Operation& reader) const {
+  return !BeganAfter(uncertain, reader) &&
+         (uncertain.index == 0 || (uncertain.index > after && uncertain.index <= max_index));
 }
 
-MatchResult KeyLog::Learn(uint32_t operation, const Item& change) {
+MatchResult KeyLog::AddReportedChange(uint32_t operation, const ListingItem& change) {
   const Operation& watcher = history_.operations()[operation];
-  KeyUpdates& updates = Of(change.key);
-  const KeyUpdate& last = std::prev(updates.placed.upper_bound(change.index))->second;
-  const auto is_it = [&](const KeyUpdate& update) {
+  KeyUpdates& updates = UpdatesOf(change.key);
+  const KeyUpdate& last_update = std::prev(updates.placed.upper_bound(change.index))->second;
+  const auto matches_change = [&](const KeyUpdate& update) {
     return update.kind == change.kind && MayBeEqual(update.value, change.value);
   };
-  if (last.index == change.index) {
-    if (!is_it(last)) return {MatchResult::Kind::kWrong, &last};
-    if (change.kind == Item::Kind::kExpire && watcher.returned < last.earliest_expiry)
-      return {MatchResult::Kind::kExpiredEarly, &last};
-    if (BeganAfter(last, watcher)) return {MatchResult::Kind::kFromFuture, &last};
+  if (last_update.index == change.index) {
+    if (!matches_change(last_update)) return {MatchResult::Kind::kMismatch, &last_update};
+    if (change.kind == ListingItem::Kind::kExpire &&
+        watcher.returned < last_update.earliest_expiry) {
+      return {MatchResult::Kind::kExpiredEarly, &last_update};
+    }
+    if (BeganAfter(last_update, watcher)) return {MatchResult::Kind::kFromFuture, &last_update};
     return {};
   }
-  if (change.kind == Item::Kind::kExpire) return LearnExpiry(watcher, change.index, &updates);
-  const auto may_be_it = [&](const KeyUpdate& open) {
-    return is_it(open) && MayLie(open, change.index - 1, change.index, watcher);
+  if (change.kind == ListingItem::Kind::kExpire) {
+    return AddReportedExpiry(watcher, change.index, &updates);
+  }
+  const auto may_be_change = [&](const KeyUpdate& uncertain) {
+    return matches_change(uncertain) &&
+           MayFallInRange(uncertain, change.index - 1, change.index, watcher);
   };
-  const auto first = std::find_if(updates.open.begin(), updates.open.end(), may_be_it);
-  if (first == updates.open.end()) return {MatchResult::Kind::kWrong, &last};
-  KeyUpdate& learned = updates.placed[change.index] = *first;
-  learned.index = change.index;
-  if (change.value != kMissing) learned.value = change.value;
+  const auto first_candidate =
+      std::find_if(updates.uncertain.begin(), updates.uncertain.end(), may_be_change);
+  if (first_candidate == updates.uncertain.end()) {
+    return {MatchResult::Kind::kMismatch, &last_update};
+  }
+  KeyUpdate& learned_update = updates.placed[change.index] = *first_candidate;
+  learned_update.index = change.index;
+  if (change.value != kMissing) learned_update.value = change.value;
   // If several indeterminate updates could have caused the change, record only what they have in
-  // common, and keep them all in `updates.open`.
-  bool only = true;
-  for (auto other = std::next(first); other != updates.open.end(); ++other) {
-    if (!may_be_it(*other)) continue;
-    only = false;
-    learned.value = change.value;
+  // common, and keep them all in `updates.uncertain`.
+  bool is_sole_candidate = true;
+  for (auto candidate = std::next(first_candidate); candidate != updates.uncertain.end();
+       ++candidate) {
+    if (!may_be_change(*candidate)) continue;
+    is_sole_candidate = false;
+    learned_update.value = change.value;
     const std::vector<Operation>& operations = history_.operations();
-    if (operations[other->operation].invoked < operations[learned.operation].invoked)
-      learned.operation = other->operation;
-    learned.earliest_expiry = std::min(learned.earliest_expiry, other->earliest_expiry);
-    learned.keeps_ttl = learned.keeps_ttl || other->keeps_ttl;
+    if (operations[candidate->operation].invoked < operations[learned_update.operation].invoked) {
+      learned_update.operation = candidate->operation;
+    }
+    learned_update.earliest_expiry =
+        std::min(learned_update.earliest_expiry, candidate->earliest_expiry);
+    learned_update.keeps_ttl = learned_update.keeps_ttl || candidate->keeps_ttl;
   }
-  if (learned.keeps_ttl) {
-    const int64_t kept = FoundAt(updates, change.index, watcher).earliest_expiry;
-    learned.earliest_expiry = std::min(learned.earliest_expiry, kept);
+  if (learned_update.keeps_ttl) {
+    const int64_t inherited_expiry = StateBefore(updates, change.index, watcher).earliest_expiry;
+    learned_update.earliest_expiry = std::min(learned_update.earliest_expiry, inherited_expiry);
   }
-  if (only) updates.open.erase(first);
+  if (is_sole_candidate) updates.uncertain.erase(first_candidate);
   return {};
 }
 
-MatchResult KeyLog::LearnExpiry(const Operation& watcher, uint64_t index, KeyUpdates* updates) {
-  const KeyUpdate& last = std::prev(updates->placed.upper_bound(index))->second;
+MatchResult KeyLog::AddReportedExpiry(const Operation& watcher, uint64_t index,
+                                      KeyUpdates* updates) {
+  const KeyUpdate& last_update = std::prev(updates->placed.upper_bound(index))->second;
   KeyUpdate expiry;
   const auto consider = [&](const KeyUpdate& write) {
-    if (write.kind != Item::Kind::kWrite || write.earliest_expiry >= expiry.earliest_expiry) return;
+    if (write.kind != ListingItem::Kind::kWrite ||
+        write.earliest_expiry >= expiry.earliest_expiry) {
+      return;
+    }
     expiry.earliest_expiry = write.earliest_expiry;
     expiry.operation = write.operation;
   };
-  consider(last);
-  for (const KeyUpdate& open : updates->open) {
-    if (MayLie(open, last.index, index, watcher)) consider(open);
+  consider(last_update);
+  for (const KeyUpdate& uncertain : updates->uncertain) {
+    if (MayFallInRange(uncertain, last_update.index, index, watcher)) consider(uncertain);
   }
-  if (expiry.earliest_expiry == kNever) return {MatchResult::Kind::kWrong, &last};
-  expiry.kind = Item::Kind::kExpire;
+  if (expiry.earliest_expiry == kNever) return {MatchResult::Kind::kMismatch, &last_update};
+  expiry.kind = ListingItem::Kind::kExpire;
   expiry.index = index;
   const KeyUpdate& placed = updates->placed[index] = expiry;
   return watcher.returned < placed.earliest_expiry
@@ -207,69 +226,78 @@ MatchResult KeyLog::LearnExpiry(const Operation& watcher, uint64_t index, KeyUpd
              : MatchResult();
 }
 
-MatchResult KeyLog::Judge(uint32_t operation, TextId key, const Observation& observation,
-                          uint64_t low, uint64_t high) const {
+MatchResult KeyLog::Match(uint32_t operation, TextId key, const KeyObservation& observation,
+                          uint64_t min_index, uint64_t max_index) const {
   const Operation& reader = history_.operations()[operation];
-  const auto found = by_key_.find(key);
-  const KeyUpdates& updates = found == by_key_.end() ? unwritten_ : *found->second;
-  const auto first = std::prev(updates.placed.upper_bound(low));
-  if (first->first != 0 && BeganAfter(first->second, reader))
-    return {MatchResult::Kind::kFromFuture, &first->second};
-  MatchResult inconsistency = {MatchResult::Kind::kWrong, &first->second};
-  for (auto at = first; at != updates.placed.end() && at->first <= high; ++at) {
-    const KeyUpdate& update = at->second;
-    if (at != first && Before(history_, operation, update.operation)) break;
-    if (Leaves(update, observation, reader) && observation.mod_index <= update.index) return {};
-    if (!observation.present && update.earliest_expiry != kNever) {
+  const auto key_entry = updates_by_key_.find(key);
+  const KeyUpdates& updates = key_entry == updates_by_key_.end() ? no_updates_ : *key_entry->second;
+  const auto first_update = std::prev(updates.placed.upper_bound(min_index));
+  if (first_update->first != 0 && BeganAfter(first_update->second, reader)) {
+    return {MatchResult::Kind::kFromFuture, &first_update->second};
+  }
+  MatchResult inconsistency = {MatchResult::Kind::kMismatch, &first_update->second};
+  for (auto it = first_update; it != updates.placed.end() && it->first <= max_index; ++it) {
+    const KeyUpdate& update = it->second;
+    if (it != first_update && HappensBefore(history_, operation, update.operation)) break;
+    if (MayResultIn(update, observation, reader) && observation.mod_index <= update.index) {
+      return {};
+    }
+    if (!observation.is_present && update.earliest_expiry != kNever) {
       inconsistency = {MatchResult::Kind::kExpiredEarly, &update};
     }
   }
   if (observation.mod_index != 0 &&
-      (observation.mod_index <= first->first || observation.mod_index > high)) {
+      (observation.mod_index <= first_update->first || observation.mod_index > max_index)) {
     return inconsistency;
   }
-  const bool explained =
-      std::any_of(updates.open.begin(), updates.open.end(), [&](const KeyUpdate& open) {
-        return MayLie(open, first->first, high, reader) && Leaves(open, observation, reader);
+  const bool is_explained = std::any_of(
+      updates.uncertain.begin(), updates.uncertain.end(), [&](const KeyUpdate& uncertain) {
+        return MayFallInRange(uncertain, first_update->first, max_index, reader) &&
+               MayResultIn(uncertain, observation, reader);
       });
-  return explained ? MatchResult() : inconsistency;
+  return is_explained ? MatchResult() : inconsistency;
 }
 
-MatchResult KeyLog::See(uint32_t operation, TextId key, const Observation& observation,
-                        uint64_t index) {
-  const MatchResult fit = Judge(operation, key, observation, index, index);
-  const auto found = by_key_.find(key);
-  if (!fit.fits() || found == by_key_.end() || !found->second->open.empty()) return fit;
-  KeyUpdate& update = std::prev(found->second->placed.upper_bound(index))->second;
-  if (update.kind != Item::Kind::kWrite) return fit;
-  if (observation.present) {
-    if (index > update.last_seen.index) update.last_seen = {index, operation};
-  } else if (!update.first_missed || index < update.first_missed->index) {
-    update.first_missed = {index, operation};
+MatchResult KeyLog::MatchAndRecord(uint32_t operation, TextId key,
+                                   const KeyObservation& observation, uint64_t index) {
+  const MatchResult match = Match(operation, key, observation, index, index);
+  const auto key_entry = updates_by_key_.find(key);
+  if (!match.matches() || key_entry == updates_by_key_.end() ||
+      !key_entry->second->uncertain.empty()) {
+    return match;
   }
-  return fit;
+  KeyUpdate& update = std::prev(key_entry->second->placed.upper_bound(index))->second;
+  if (update.kind != ListingItem::Kind::kWrite) return match;
+  if (observation.is_present) {
+    if (index > update.last_seen.index) update.last_seen = {index, operation};
+  } else if (!update.first_seen_missing || index < update.first_seen_missing->index) {
+    update.first_seen_missing = {index, operation};
+  }
+  return match;
 }
 
-std::vector<const KeyUpdates*> KeyLog::In(const KeyRange& range) const {
+std::vector<const KeyUpdates*> KeyLog::UpdatesInRange(const KeyRange& range) const {
   std::vector<const KeyUpdates*> keys;
-  for (auto at = by_rank_.lower_bound(range.low()); at != by_rank_.end(); ++at) {
-    if (!range.HasRank(at->first)) break;
-    keys.push_back(&at->second);
+  for (auto it = updates_by_sort_key_.lower_bound(range.begin_sort_key());
+       it != updates_by_sort_key_.end(); ++it) {
+    if (!range.ContainsSortKey(it->first)) break;
+    keys.push_back(&it->second);
   }
   return keys;
 }
 
-Description KeyLog::UpdateText(const MatchResult& mismatch) const {
+Description KeyLog::DescribeMismatch(const MatchResult& mismatch) const {
   const KeyUpdate& update = *mismatch.update;
   if (update.index == 0) return Compose("nobody had written it");
   const Description write = Describe(history_, update.operation);
-  if (mismatch.kind == MatchResult::Kind::kFromFuture)
+  if (mismatch.kind == MatchResult::Kind::kFromFuture) {
     return Compose("the reply came before the beginning of ", write);
-  if (update.kind != Item::Kind::kExpire) return Compose("its last change was ", write);
+  }
+  if (update.kind != ListingItem::Kind::kExpire) return Compose("its last change was ", write);
   return Compose("what ", write, " wrote had expired at index ", update.index);
 }
 
-Description KeyLog::EarlyText(const KeyUpdate& update) const {
+Description KeyLog::DescribeEarlyExpiry(const KeyUpdate& update) const {
   return Compose(", although ", Describe(history_, update.operation),
                  " may not expire before time ", update.earliest_expiry);
 }

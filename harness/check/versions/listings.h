@@ -11,15 +11,15 @@
 namespace tidemark::check {
 
 // Returns the key range that the reply to a scan or to `changes` covers.
-KeyRange RangeOf(const History& history, const Operation& op);
+KeyRange KeyRangeOf(const History& history, const Operation& op);
 
 // Adds the changes reported to watchers to `log`. These changes reveal expiries, and the log
 // indexes of unanswered updates.
-void LearnChanges(const History& history, KeyLog* log, Findings* findings);
+void AddReportedChanges(const History& history, KeyLog* log, Findings* findings);
 
 // Checks that a scan's page matches the state at its log index, in key order and with no key left
 // out.
-void CheckPage(const History& history, uint32_t operation, KeyLog* log, Findings* findings);
+void CheckScanPage(const History& history, uint32_t operation, KeyLog* log, Findings* findings);
 
 // Checks that each reply to `changes` lists every change in its index range exactly once, in log
 // order. Call it last, because it needs the expiries that reads have revealed to `log`.

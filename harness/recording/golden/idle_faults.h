@@ -11,7 +11,8 @@ namespace tidemark::recording {
 
 // Removes the faults that a replay's `warnings` refer to. They had no effect, so the transcript
 // still passes.
-Golden WithoutIdleFaults(Golden golden, const std::vector<transcript::Warning>& warnings);
+GoldenTranscript WithoutIdleFaults(GoldenTranscript golden,
+                                   const std::vector<transcript::Warning>& warnings);
 
 }  // namespace tidemark::recording
 

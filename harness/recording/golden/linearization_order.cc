@@ -10,241 +10,270 @@
 namespace tidemark::recording {
 namespace {
 
-constexpr int64_t kNoSuchKey = 20, kOtherValue = 22;
-// The search keeps at most kMaxWorlds candidate orders, and kMaxUnknown writes with an unknown
-// outcome, which would otherwise stay candidates forever.
-constexpr size_t kMaxWorlds = 256;
-constexpr size_t kMaxUnknown = 6;
+constexpr int64_t kErrorNoSuchKey = 20, kErrorCasMismatch = 22;
+// The search keeps at most kMaxCandidates candidate orders, and kMaxIndeterminateWrites writes with
+// an unknown outcome, which would otherwise stay candidates forever.
+constexpr size_t kMaxCandidates = 256;
+constexpr size_t kMaxIndeterminateWrites = 6;
 
 // What one request read from and wrote to a key. Values are canonical JSON; empty means a missing
 // key.
-struct Access {
-  size_t request = 0;
-  size_t asked = 0;                // the request's index in Schedule::actions
-  std::optional<size_t> answered;  // the reply's action index, if the outcome is known
-  std::optional<std::string> saw;  // the value observed; nullopt: any
-  bool saw_another = false;        // the request saw some value other than `saw`
-  bool or_nothing = false;         // the request also succeeds if the key is missing
-  std::optional<std::string> wrote;
+struct KeyAccess {
+  size_t request_index = 0;
+  size_t request_action = 0;                  // the request's index in Schedule::actions
+  std::optional<size_t> reply_action;         // the reply's action index, if the outcome is known
+  std::optional<std::string> observed_value;  // the value observed; nullopt: any
+  bool observed_other_value = false;  // the request saw some value other than `observed_value`
+  bool accepts_missing_key = false;   // the request also succeeds if the key is missing
+  std::optional<std::string> written_value;
 
-  bool Fits(const std::string& value) const {
-    if (!saw || (or_nothing && value.empty())) return true;
-    return saw_another ? !value.empty() && value != *saw : value == *saw;
+  bool IsConsistentWith(const std::string& value) const {
+    if (!observed_value || (accepts_missing_key && value.empty())) return true;
+    return observed_other_value ? !value.empty() && value != *observed_value
+                                : value == *observed_value;
   }
 };
 
-std::string ValueAt(const json::Json& body, std::string_view name) {
+std::string CanonicalField(const json::Json& body, std::string_view name) {
   const json::Json* const value = body.Find(name);
   return value == nullptr || value->is_null() ? "" : value->Canonical();
 }
 
 // Returns the request's effect on its key; nullopt for other request types, or if it neither
 // reveals nor changes anything.
-std::optional<Access> AccessOf(const Asked& request) {
-  const std::string type = TextAt(request.body, "type");
+std::optional<KeyAccess> AccessOf(const RecordedRequest& request) {
+  const std::string type = StringField(request.body, "type");
   const std::optional<int64_t> code =
-      request.answer ? IntegerAt(*request.answer, "code") : std::nullopt;
-  const bool ok = request.answer && !code;
-  const bool reads = type == "read" || type == "ryw_read";
-  Access access;
-  if (ok || code == kNoSuchKey || code == kOtherValue) access.answered = 0;
-  if (code == kNoSuchKey || (reads && ok)) {
-    access.saw = ValueAt(*request.answer, "value");
+      request.reply ? IntegerField(*request.reply, "code") : std::nullopt;
+  const bool succeeded = request.reply && !code;
+  const bool is_read = type == "read" || type == "ryw_read";
+  KeyAccess access;
+  if (succeeded || code == kErrorNoSuchKey || code == kErrorCasMismatch) access.reply_action = 0;
+  if (code == kErrorNoSuchKey || (is_read && succeeded)) {
+    access.observed_value = CanonicalField(*request.reply, "value");
     return access;
   }
-  if (type == "cas") access.saw = ValueAt(request.body, "from");
-  access.saw_another = code == kOtherValue;
-  if (access.saw_another) return access;
+  if (type == "cas") access.observed_value = CanonicalField(request.body, "from");
+  access.observed_other_value = code == kErrorCasMismatch;
+  if (access.observed_other_value) return access;
   if (type != "write" && type != "cas" && type != "delete") return std::nullopt;
-  access.or_nothing = ValueAt(request.body, "create_if_not_exists") == "true";
-  access.wrote = ValueAt(request.body, type == "cas" ? "to" : "value");
+  access.accepts_missing_key = CanonicalField(request.body, "create_if_not_exists") == "true";
+  access.written_value = CanonicalField(request.body, type == "cas" ? "to" : "value");
   return access;
 }
 
 // A read or write of a key, and the index in Schedule::actions before which it takes effect.
-struct Change {
-  const Access* access = nullptr;
-  size_t at = 0;
+struct Effect {
+  const KeyAccess* access = nullptr;
+  size_t action_index = 0;
 };
 
 // Tracks the orders of writes that fit the replies so far. Each write takes effect as late as
 // possible.
-class ChangeSearch {
+class WriteOrderSearch {
  public:
-  void Ask(const Access* access) {
-    open_.push_back(access);
-    const auto unknown = [](const Access* one) { return !one->answered; };
-    if (static_cast<size_t>(std::ranges::count_if(open_, unknown)) > kMaxUnknown) {
-      Close(*std::ranges::find_if(open_, unknown));
+  void OnRequest(const KeyAccess* access) {
+    pending_accesses_.push_back(access);
+    const auto is_indeterminate = [](const KeyAccess* pending_access) {
+      return !pending_access->reply_action;
+    };
+    if (static_cast<size_t>(std::ranges::count_if(pending_accesses_, is_indeterminate)) >
+        kMaxIndeterminateWrites) {
+      RemovePending(*std::ranges::find_if(pending_accesses_, is_indeterminate));
     }
-    for (World& world : worlds_) Look(&world);
+    for (Candidate& candidate : candidates_) ApplyPendingReads(&candidate);
   }
 
-  void Answer(const Access* access) {
-    std::vector<World> queue = worlds_, fitting;
-    std::set<std::pair<std::string, std::set<size_t>>> known;
-    for (const World& world : queue) known.emplace(world.value, world.done);
-    for (size_t i = 0; i < queue.size() && fitting.size() < kMaxWorlds; ++i) {
-      const World world = queue[i];
-      if (world.done.contains(access->request)) {
-        fitting.push_back(world);
+  void OnReply(const KeyAccess* access) {
+    std::vector<Candidate> queue = candidates_, consistent_candidates;
+    std::set<std::pair<std::string, std::set<size_t>>> seen_states;
+    for (const Candidate& candidate : queue) {
+      seen_states.emplace(candidate.value, candidate.applied_requests);
+    }
+    for (size_t i = 0; i < queue.size() && consistent_candidates.size() < kMaxCandidates; ++i) {
+      const Candidate candidate = queue[i];
+      if (candidate.applied_requests.contains(access->request_index)) {
+        consistent_candidates.push_back(candidate);
         continue;
       }
-      for (const Access* const change : open_) {
-        if (!change->wrote || world.done.contains(change->request)) continue;
-        if (!change->Fits(world.value) || queue.size() >= 4 * kMaxWorlds) continue;
-        World next{*change->wrote, world.done, steps_.size()};
-        next.done.insert(change->request);
-        Look(&next);
-        if (!known.emplace(next.value, next.done).second) continue;
-        steps_.push_back({{change, *access->answered}, world.last});
-        queue.push_back(std::move(next));
+      for (const KeyAccess* const write : pending_accesses_) {
+        if (!write->written_value || candidate.applied_requests.contains(write->request_index)) {
+          continue;
+        }
+        if (!write->IsConsistentWith(candidate.value) || queue.size() >= 4 * kMaxCandidates) {
+          continue;
+        }
+        Candidate extended_candidate{*write->written_value, candidate.applied_requests,
+                                     steps_.size()};
+        extended_candidate.applied_requests.insert(write->request_index);
+        ApplyPendingReads(&extended_candidate);
+        if (!seen_states.emplace(extended_candidate.value, extended_candidate.applied_requests)
+                 .second) {
+          continue;
+        }
+        steps_.push_back({{write, *access->reply_action}, candidate.last_step});
+        queue.push_back(std::move(extended_candidate));
       }
     }
-    if (!fitting.empty()) worlds_ = std::move(fitting);
-    Close(access);
+    if (!consistent_candidates.empty()) candidates_ = std::move(consistent_candidates);
+    RemovePending(access);
   }
 
-  std::vector<Change> Changes() const {
-    std::vector<Change> changes;
-    for (auto step = worlds_.front().last; step; step = steps_[*step].second) {
-      changes.push_back(steps_[*step].first);
+  std::vector<Effect> OrderedWrites() const {
+    std::vector<Effect> writes;
+    for (auto step = candidates_.front().last_step; step; step = steps_[*step].second) {
+      writes.push_back(steps_[*step].first);
     }
-    std::ranges::reverse(changes);
-    return changes;
+    std::ranges::reverse(writes);
+    return writes;
   }
 
  private:
-  struct World {
+  struct Candidate {
     std::string value;
-    std::set<size_t> done;       // the open requests that have taken effect
-    std::optional<size_t> last;  // the index in `steps_` of the last write applied
+    std::set<size_t> applied_requests;  // the pending requests that have taken effect
+    std::optional<size_t> last_step;    // the index in `steps_` of the last write applied
   };
 
-  void Look(World* world) const {
-    for (const Access* const one : open_) {
-      if (!one->wrote && one->Fits(world->value)) world->done.insert(one->request);
+  void ApplyPendingReads(Candidate* candidate) const {
+    for (const KeyAccess* const pending_access : pending_accesses_) {
+      if (!pending_access->written_value && pending_access->IsConsistentWith(candidate->value)) {
+        candidate->applied_requests.insert(pending_access->request_index);
+      }
     }
   }
 
-  void Close(const Access* access) {
-    std::erase(open_, access);
-    std::set<std::pair<std::string, std::set<size_t>>> known;
-    for (World& world : std::exchange(worlds_, {})) {
-      world.done.erase(access->request);
-      if (known.emplace(world.value, world.done).second) worlds_.push_back(std::move(world));
+  void RemovePending(const KeyAccess* access) {
+    std::erase(pending_accesses_, access);
+    std::set<std::pair<std::string, std::set<size_t>>> seen_states;
+    for (Candidate& candidate : std::exchange(candidates_, {})) {
+      candidate.applied_requests.erase(access->request_index);
+      if (seen_states.emplace(candidate.value, candidate.applied_requests).second) {
+        candidates_.push_back(std::move(candidate));
+      }
     }
   }
 
-  std::vector<const Access*> open_;
-  std::vector<World> worlds_ = {World{}};
+  std::vector<const KeyAccess*> pending_accesses_;
+  std::vector<Candidate> candidates_ = {Candidate{}};
   // Each write of a candidate order, with the index of the write before it.
-  std::vector<std::pair<Change, std::optional<size_t>>> steps_;
+  std::vector<std::pair<Effect, std::optional<size_t>>> steps_;
 };
 
 // Returns one key's reads and writes in linearization order, each with its position in
 // Schedule::actions.
-std::vector<Change> EffectsOf(const std::vector<Access>& accesses) {
-  std::map<size_t, const Access*> by_action;
-  for (const Access& access : accesses) {
-    by_action[access.asked] = &access;
-    if (access.answered) by_action[*access.answered] = &access;
+std::vector<Effect> Linearize(const std::vector<KeyAccess>& accesses) {
+  std::map<size_t, const KeyAccess*> access_by_action;
+  for (const KeyAccess& access : accesses) {
+    access_by_action[access.request_action] = &access;
+    if (access.reply_action) access_by_action[*access.reply_action] = &access;
   }
-  ChangeSearch search;
-  for (const auto& [at, access] : by_action) {
-    at == access->asked ? search.Ask(access) : search.Answer(access);
+  WriteOrderSearch search;
+  for (const auto& [action_index, access] : access_by_action) {
+    action_index == access->request_action ? search.OnRequest(access) : search.OnReply(access);
   }
-  const std::vector<Change> changes = search.Changes();
+  const std::vector<Effect> writes = search.OrderedWrites();
   // Sort the reads and writes by the number of writes that precede them. Each write goes after the
   // reads of the value that it replaces.
-  std::multimap<std::pair<size_t, size_t>, Change> ordered;
-  for (size_t i = 0; i < changes.size(); ++i) ordered.insert({{i, SIZE_MAX}, changes[i]});
-  for (const Access& access : accesses) {
-    if (access.wrote) continue;
+  std::multimap<std::pair<size_t, size_t>, Effect> ordered_effects;
+  for (size_t i = 0; i < writes.size(); ++i) ordered_effects.insert({{i, SIZE_MAX}, writes[i]});
+  for (const KeyAccess& access : accesses) {
+    if (access.written_value) continue;
     // Linearize a read as late as possible, since its node may have been partitioned away earlier.
-    size_t at = *access.answered;
-    auto next = std::ranges::upper_bound(changes, at, {}, &Change::at);
-    const auto value = [&] {
-      return next == changes.begin() ? "" : *std::prev(next)->access->wrote;
+    size_t action_index = *access.reply_action;
+    auto next_write = std::ranges::upper_bound(writes, action_index, {}, &Effect::action_index);
+    const auto value_before_next_write = [&] {
+      return next_write == writes.begin() ? "" : *std::prev(next_write)->access->written_value;
     };
-    while (at > access.asked && !access.Fits(value())) {
-      at = next == changes.begin() ? 0 : (--next)->at;
+    while (action_index > access.request_action &&
+           !access.IsConsistentWith(value_before_next_write())) {
+      action_index = next_write == writes.begin() ? 0 : (--next_write)->action_index;
     }
-    const auto before = static_cast<size_t>(next - changes.begin());
-    if (at > access.asked) ordered.insert({{before, at}, {&access, at}});
+    const auto writes_before = static_cast<size_t>(next_write - writes.begin());
+    if (action_index > access.request_action) {
+      ordered_effects.insert({{writes_before, action_index}, {&access, action_index}});
+    }
   }
-  std::vector<Change> effects;
-  for (const auto& [place, effect] : ordered) effects.push_back(effect);
+  std::vector<Effect> effects;
+  for (const auto& [order, effect] : ordered_effects) effects.push_back(effect);
   return effects;
 }
 
 // Returns the schedule's accesses grouped by key, in request order.
-std::map<std::string, std::vector<Access>> AccessesIn(const Schedule& schedule) {
-  std::map<size_t, size_t> answers;
+std::map<std::string, std::vector<KeyAccess>> AccessesByKey(const Schedule& schedule) {
+  std::map<size_t, size_t> reply_action_by_request;
   for (size_t i = 0; i < schedule.actions.size(); ++i) {
     const Action& action = schedule.actions[i];
-    if (action.kind == Action::Kind::kAnswer) answers[action.request] = i;
+    if (action.kind == Action::Kind::kReply) reply_action_by_request[action.request_index] = i;
   }
-  std::map<std::string, std::vector<Access>> keys;
+  std::map<std::string, std::vector<KeyAccess>> accesses_by_key;
   for (size_t i = 0; i < schedule.actions.size(); ++i) {
     const Action& action = schedule.actions[i];
     if (action.kind != Action::Kind::kRequest) continue;
-    const Asked& request = schedule.requests[action.request];
-    std::optional<Access> access = AccessOf(request);
+    const RecordedRequest& request = schedule.requests[action.request_index];
+    std::optional<KeyAccess> access = AccessOf(request);
     if (!access || request.body.Find("key") == nullptr) continue;
-    access->request = action.request;
-    access->asked = i;
-    if (access->answered) access->answered = answers[action.request];
-    keys[ValueAt(request.body, "key")].push_back(*std::move(access));
+    access->request_index = action.request_index;
+    access->request_action = i;
+    if (access->reply_action) access->reply_action = reply_action_by_request[action.request_index];
+    accesses_by_key[CanonicalField(request.body, "key")].push_back(*std::move(access));
   }
-  return keys;
+  return accesses_by_key;
 }
 
 }  // namespace
 
-EffectOrder::EffectOrder(const Schedule& schedule) : schedule_(schedule) {
-  for (const auto& [key, accesses] : AccessesIn(schedule)) {
-    for (const Change& effect : EffectsOf(accesses)) {
-      if (!effect.access->answered) continue;
-      effects_.emplace(effect.at, effect.access->request);
-      placed_.insert(effect.access->request);
+LinearizationOrder::LinearizationOrder(const Schedule& schedule) : schedule_(schedule) {
+  for (const auto& [key, accesses] : AccessesByKey(schedule)) {
+    for (const Effect& effect : Linearize(accesses)) {
+      if (!effect.access->reply_action) continue;
+      requests_by_action_.emplace(effect.action_index, effect.access->request_index);
+      ordered_requests_.insert(effect.access->request_index);
     }
     Race* race = nullptr;
-    const Race* last_change = nullptr;
-    size_t until = 0;
-    for (const Access& access : accesses) {
-      if (!access.answered) continue;
-      if (race == nullptr || access.asked > until) {
-        race = &(races_[access.request] = {{}, last_change});
+    const Race* last_writing_race = nullptr;
+    size_t race_end = 0;
+    for (const KeyAccess& access : accesses) {
+      if (!access.reply_action) continue;
+      if (race == nullptr || access.request_action > race_end) {
+        race = &(races_[access.request_index] = {{}, last_writing_race});
       }
-      until = std::max(until, *access.answered);
-      if (access.wrote) last_change = race;
-      if (placed_.contains(access.request)) race->requests.push_back(access.request);
-      race_of_[access.request] = race;
+      race_end = std::max(race_end, *access.reply_action);
+      if (access.written_value) last_writing_race = race;
+      if (ordered_requests_.contains(access.request_index)) {
+        race->requests.push_back(access.request_index);
+      }
+      race_by_request_[access.request_index] = race;
     }
   }
 }
 
-void EffectOrder::AddRivalsOf(size_t request, std::set<size_t>* rivals) const {
-  const auto found = race_of_.find(request);
-  if (found == race_of_.end()) return;
-  for (const Race* const race : {found->second, found->second->last_change}) {
-    if (race != nullptr) rivals->insert(race->requests.begin(), race->requests.end());
+void LinearizationOrder::AddRacingRequests(size_t request,
+                                           std::set<size_t>* racing_requests) const {
+  const auto found = race_by_request_.find(request);
+  if (found == race_by_request_.end()) return;
+  for (const Race* const race : {found->second, found->second->last_writing_race}) {
+    if (race != nullptr) racing_requests->insert(race->requests.begin(), race->requests.end());
   }
 }
 
-std::vector<Action> EffectOrder::Actions(const std::set<size_t>& moved) const {
-  const auto moves = [&](size_t one) { return moved.contains(one) && placed_.contains(one); };
+std::vector<Action> LinearizationOrder::ReorderedActions(
+    const std::set<size_t>& moved_requests) const {
+  const auto is_moved = [&](size_t request) {
+    return moved_requests.contains(request) && ordered_requests_.contains(request);
+  };
   std::vector<Action> actions;
-  auto effect = effects_.begin();
+  auto next_request = requests_by_action_.begin();
   for (size_t i = 0; i < schedule_.actions.size(); ++i) {
     const Action& action = schedule_.actions[i];
-    for (; effect != effects_.end() && effect->first == i; ++effect) {
-      if (!moves(effect->second)) continue;
-      actions.push_back({Action::Kind::kRequest, action.us, effect->second});
-      actions.push_back({Action::Kind::kAnswer, action.us, effect->second});
+    for (; next_request != requests_by_action_.end() && next_request->first == i; ++next_request) {
+      if (!is_moved(next_request->second)) continue;
+      actions.push_back({Action::Kind::kRequest, action.time_us, next_request->second});
+      actions.push_back({Action::Kind::kReply, action.time_us, next_request->second});
     }
-    if (action.kind == Action::Kind::kFault || !moves(action.request)) actions.push_back(action);
+    if (action.kind == Action::Kind::kFault || !is_moved(action.request_index)) {
+      actions.push_back(action);
+    }
   }
   return actions;
 }

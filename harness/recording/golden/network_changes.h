@@ -11,16 +11,16 @@
 namespace tidemark::recording {
 
 struct NetworkChange {
-  int64_t us = 0;
-  std::vector<std::string> lines;  // `partition`, `drop` and `heal` directives
+  int64_t time_us = 0;
+  std::vector<std::string> fault_lines;  // `partition`, `drop` and `heal` directives
 };
 
 // Returns the fewest network changes that explain the lost messages, in order. A paused node counts
 // as cut off.
-std::vector<NetworkChange> InferCuts(const Timeline& timeline);
+std::vector<NetworkChange> InferNetworkChanges(const Timeline& timeline);
 
 // Returns the median of the times that messages between nodes took; -1 if there were none.
-int64_t UsualDelayUs(const Timeline& timeline);
+int64_t MedianDelayUs(const Timeline& timeline);
 
 }  // namespace tidemark::recording
 

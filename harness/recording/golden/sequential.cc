@@ -27,365 +27,398 @@ namespace {
 using json::Json;
 
 // Maelstrom's codes for "timeout", "temporarily unavailable" and "crash".
-constexpr int64_t kTimedOut = 0, kNotReady = 11, kCrashed = 13;
-constexpr Duration kAskAgainAfter = Duration::Millis(50);
-constexpr Duration kRetryFor = Duration::Millis(10'000);
+constexpr int64_t kErrorTimeout = 0, kErrorUnavailable = 11, kErrorCrash = 13;
+constexpr Duration kRetryInterval = Duration::Millis(50);
+constexpr Duration kRetryDuration = Duration::Millis(10'000);
 // The minimum time that a cluster gets to recover from a fault other than a kill, because many node
 // implementations resend unacknowledged messages after one second.
-constexpr Duration kMinRecovery = Duration::Millis(1'200);
-constexpr int kRehearsals = 2;
+constexpr Duration kMinRecoveryTime = Duration::Millis(1'200);
+constexpr int kLearningRunCount = 2;
 constexpr int kMaxBacktracks = 5;
 
 std::optional<int64_t> ErrorCodeOf(const Json& body) {
-  return TextAt(body, "type") == "error" ? IntegerAt(body, "code") : std::nullopt;
+  return StringField(body, "type") == "error" ? IntegerField(body, "code") : std::nullopt;
 }
 
-bool SaysWhenNotWhat(const Json& body) {
+bool IsTransientError(const Json& body) {
   const std::optional<int64_t> code = ErrorCodeOf(body);
-  return code == kTimedOut || code == kNotReady || code == kCrashed;
+  return code == kErrorTimeout || code == kErrorUnavailable || code == kErrorCrash;
 }
 
-bool OnlyReads(const Asked& request) {
-  const std::string type = TextAt(request.body, "type");
+bool IsReadOnly(const RecordedRequest& request) {
+  const std::string type = StringField(request.body, "type");
   return type == "read" || type == "ryw_read";
 }
 
 // Returns how long gossip may take to reach all nodes.
-Duration QuietFor(const Schedule& schedule) {
-  if (schedule.lone) return {};
-  const int64_t hop_ms = schedule.usual_silence_us / 1000 + schedule.delay_ms.value_or(0);
+Duration PropagationTimeOf(const Schedule& schedule) {
+  if (schedule.is_single_node) return {};
+  const int64_t hop_ms = schedule.gossip_interval_us / 1000 + schedule.delay_ms.value_or(0);
   return Duration::Millis(std::clamp<int64_t>(3 * hop_ms, 100, 1'500));
 }
 
-// What the trial runs have shown about one request.
-struct Learned {
-  bool left_out = false;
-  bool unanswered = false;
-  Detour detour = Detour::kNone;  // the longest in any run, because the leader may vary
-  std::optional<Json> answer;     // the expected reply, with wildcards where runs differ
+// What the learning runs have shown about one request.
+struct LearnedRequest {
+  bool is_omitted = false;
+  bool was_unanswered = false;
+  ReadDetour detour = ReadDetour::kNone;  // the longest in any run, because the leader may vary
+  std::optional<Json> expected_reply;     // the expected reply, with wildcards where runs differ
   // By request field: the transcript variable that fills it.
-  std::map<std::string, std::string> brings;
+  std::map<std::string, std::string> captures_by_request_field;
   // By reply field: the transcript variable that captures it.
-  std::map<std::string, std::string> gives;
+  std::map<std::string, std::string> captures_by_reply_field;
 };
 
-class Serializer {
+class SequentialGoldenBuilder {
  public:
-  Serializer(const Schedule& schedule, const transcript::PlayOptions& options)
+  SequentialGoldenBuilder(const Schedule& schedule, const transcript::PlayOptions& options)
       : schedule_(schedule),
         options_(options),
-        quiet_(QuietFor(schedule)),
-        learned_(schedule.requests.size()) {
+        propagation_time_(PropagationTimeOf(schedule)),
+        learned_requests_(schedule.requests.size()) {
     // Replies in Maelstrom's broadcast and g-set workloads hold sets. Mark those fields as
     // unordered in advance, since their order may vary in only one run of a hundred.
-    for (const Asked& request : schedule.requests) {
-      if (TextAt(request.body, "type") == "broadcast") sets_.insert("messages");
-      if (request.body.Find("element") != nullptr) sets_.insert("value");
+    for (const RecordedRequest& request : schedule.requests) {
+      if (StringField(request.body, "type") == "broadcast") unordered_fields_.insert("messages");
+      if (request.body.Find("element") != nullptr) unordered_fields_.insert("value");
     }
-    std::set<size_t> all;
-    for (size_t i = 0; i < learned_.size(); ++i) all.insert(i);
+    std::set<size_t> all_requests;
+    for (size_t i = 0; i < learned_requests_.size(); ++i) all_requests.insert(i);
     // Order the requests by when they took effect, or else by when they were answered.
-    for (const Action& action : EffectOrder(schedule).Actions(all)) {
+    for (const Action& action : LinearizationOrder(schedule).ReorderedActions(all_requests)) {
       if (action.kind != Action::Kind::kFault) {
-        const std::optional<Json>& answer = schedule.requests[action.request].answer;
-        if (answer && action.kind == Action::Kind::kRequest) continue;
-        learned_[action.request].left_out = answer && SaysWhenNotWhat(*answer);
-        may_refuse_ |= answer && ErrorCodeOf(*answer) == kNotReady;
+        const std::optional<Json>& reply = schedule.requests[action.request_index].reply;
+        if (reply && action.kind == Action::Kind::kRequest) continue;
+        learned_requests_[action.request_index].is_omitted = reply && IsTransientError(*reply);
+        saw_unavailable_ |= reply && ErrorCodeOf(*reply) == kErrorUnavailable;
       }
-      order_.push_back(action);
+      ordered_actions_.push_back(action);
     }
   }
 
-  absl::StatusOr<Golden> Run(int confirmations) {
-    if (absl::Status status = LearnAnswers(kRehearsals); !status.ok()) return status;
-    for (int passed = 0; passed < confirmations; ++passed) {
-      Progress::Emit(Concat("run ", ++runs_, ", ", passed, " of ", confirmations, " have passed"));
-      const absl::StatusOr<bool> passes = Confirm();
-      if (!passes.ok()) return passes.status();
-      if (*passes) continue;
-      passed = -1;
-      // A replay ends at its first difference. A rehearsal shows all that vary with the leader.
-      if (absl::Status status = LearnAnswers(1); !status.ok()) return status;
+  absl::StatusOr<GoldenTranscript> Run(int required_passes) {
+    if (absl::Status status = LearnReplies(kLearningRunCount); !status.ok()) return status;
+    for (int pass_count = 0; pass_count < required_passes; ++pass_count) {
+      Progress::Emit(
+          Concat("run ", ++run_count_, ", ", pass_count, " of ", required_passes, " have passed"));
+      const absl::StatusOr<bool> has_passed = ReplayToConfirm();
+      if (!has_passed.ok()) return has_passed.status();
+      if (*has_passed) continue;
+      pass_count = -1;
+      // A replay ends at its first difference. A learning run shows all that vary with the leader.
+      if (absl::Status status = LearnReplies(1); !status.ok()) return status;
     }
-    return WithoutIdleFaults(Result(), warnings_);
+    return WithoutIdleFaults(BuildGolden(), warnings_);
   }
 
  private:
-  absl::Status LearnAnswers(int rehearsals) {
-    while (rehearsals-- > 0) {
-      Progress::Emit(Concat("run ", ++runs_, ", to learn the answers"));
-      const absl::StatusOr<bool> fits = Rehearse();
-      if (!fits.ok()) return fits.status();
-      if (*fits) continue;
-      if (++backtracks_ > kMaxBacktracks) return Unstable("other requests were answered each time");
-      for (Learned& one : learned_) one = {.left_out = one.left_out};
-      optional_.clear();
-      rehearsals = kRehearsals;
+  absl::Status LearnReplies(int runs_left) {
+    while (runs_left-- > 0) {
+      Progress::Emit(Concat("run ", ++run_count_, ", to learn the answers"));
+      const absl::StatusOr<bool> is_stable = PlayLearningRun();
+      if (!is_stable.ok()) return is_stable.status();
+      if (*is_stable) continue;
+      if (++backtrack_count_ > kMaxBacktracks) {
+        return UnstableRepliesError("other requests were answered each time");
+      }
+      for (LearnedRequest& learned : learned_requests_) {
+        learned = {.is_omitted = learned.is_omitted};
+      }
+      optional_fields_by_type_.clear();
+      runs_left = kLearningRunCount;
     }
     ChooseCaptures();
     return absl::OkStatus();
   }
 
   // Returns how long to let the nodes recover after a fault.
-  Duration RecoveryFrom(const Action& fault) const {
-    const bool kills = fault.lines.back().starts_with(R"({"kill")");
-    return schedule_.lone || kills ? Duration() : std::max(quiet_ * 2, kMinRecovery);
+  Duration RecoveryTimeAfter(const Action& fault) const {
+    const bool is_kill = fault.fault_lines.back().starts_with(R"({"kill")");
+    return schedule_.is_single_node || is_kill ? Duration()
+                                               : std::max(propagation_time_ * 2, kMinRecoveryTime);
   }
 
   // Plays all requests once to learn the replies. Returns false if it removed requests with
   // unpredictable replies, since that changes the replies to later ones.
-  absl::StatusOr<bool> Rehearse() {
-    Stage stage(schedule_, options_, 1);
-    std::set<size_t> open, unfit;
-    bool spreads = false;  // the last write may not have reached all nodes yet
-    Duration timeout = options_.wait;
-    for (const Action& action : order_) {
-      const bool fault = action.kind == Action::Kind::kFault;
-      const size_t index = action.request;
-      if (!fault && learned_[index].left_out) continue;
-      const bool reads = !fault && OnlyReads(schedule_.requests[index]);
-      if (spreads && (fault || reads)) stage.Pass(quiet_);
-      spreads = !fault && !reads;
-      if (fault) {
-        for (const std::string& line : action.lines) stage.Do(line);
-        stage.Pass(RecoveryFrom(action));
-      } else if (!Ask(index, timeout, &stage)) {
-        open.insert(index);
-        if (schedule_.requests[index].answer) timeout = options_.wait / 10;
-      } else if (SaysWhenNotWhat(*stage.answer(index)->Find("body"))) {
-        unfit.insert(index);
+  absl::StatusOr<bool> PlayLearningRun() {
+    ReplayCluster replay_cluster(schedule_, options_, 1);
+    std::set<size_t> unanswered_requests, unpredictable_requests;
+    bool is_propagating = false;  // the last write may not have reached all nodes yet
+    Duration timeout = options_.line_timeout;
+    for (const Action& action : ordered_actions_) {
+      const bool is_fault = action.kind == Action::Kind::kFault;
+      const size_t index = action.request_index;
+      if (!is_fault && learned_requests_[index].is_omitted) continue;
+      const bool is_read = !is_fault && IsReadOnly(schedule_.requests[index]);
+      if (is_propagating && (is_fault || is_read)) replay_cluster.AdvanceTime(propagation_time_);
+      is_propagating = !is_fault && !is_read;
+      if (is_fault) {
+        for (const std::string& line : action.fault_lines) replay_cluster.ExecuteDirective(line);
+        replay_cluster.AdvanceTime(RecoveryTimeAfter(action));
+      } else if (!SendAndAwait(index, timeout, &replay_cluster)) {
+        unanswered_requests.insert(index);
+        if (schedule_.requests[index].reply) timeout = options_.line_timeout / 10;
+      } else if (IsTransientError(*replay_cluster.reply(index)->Find("body"))) {
+        unpredictable_requests.insert(index);
       } else {
-        if (learned_[index].unanswered) unfit.insert(index);
-        Learn(index, *stage.answer(index));
+        if (learned_requests_[index].was_unanswered) unpredictable_requests.insert(index);
+        LearnReply(index, *replay_cluster.reply(index));
       }
     }
-    stage.Pass(quiet_);
-    if (!stage.status().ok()) return stage.status();
+    replay_cluster.AdvanceTime(propagation_time_);
+    if (!replay_cluster.status().ok()) return replay_cluster.status();
     // Drop requests that were answered late or only in some runs: their replies have no predictable
     // position in a transcript.
-    for (const size_t index : open) {
-      if (stage.answer(index) != nullptr || learned_[index].answer) unfit.insert(index);
-      learned_[index].unanswered = true;
+    for (const size_t index : unanswered_requests) {
+      if (replay_cluster.reply(index) != nullptr || learned_requests_[index].expected_reply) {
+        unpredictable_requests.insert(index);
+      }
+      learned_requests_[index].was_unanswered = true;
     }
-    for (const size_t index : unfit) learned_[index].left_out = true;
-    return unfit.empty();
+    for (const size_t index : unpredictable_requests) learned_requests_[index].is_omitted = true;
+    return unpredictable_requests.empty();
   }
 
   // Sends the request, and returns whether a reply came. If the recording has a reply, retries for
   // up to `timeout` while the node says that it is not ready.
-  bool Ask(size_t index, Duration timeout, Stage* stage) {
-    Progress::ReportPart(Concat("request ", index + 1, " of ", learned_.size()));
-    const Asked& request = schedule_.requests[index];
-    const Time limit = stage->Now() + timeout;
+  bool SendAndAwait(size_t index, Duration timeout, ReplayCluster* replay_cluster) {
+    Progress::ReportPart(Concat("request ", index + 1, " of ", learned_requests_.size()));
+    const RecordedRequest& request = schedule_.requests[index];
+    const Time deadline = replay_cluster->Now() + timeout;
     while (true) {
-      stage->Send(index, request, stage->BodyOf(index));
-      if (!stage->Await(index, request.answer ? timeout : kAskAgainAfter * 4)) return false;
-      const bool refused = ErrorCodeOf(*stage->answer(index)->Find("body")) == kNotReady;
-      may_refuse_ |= refused;
-      if (!refused || !request.answer || stage->Now() >= limit) return true;
-      stage->Pass(kAskAgainAfter);
+      replay_cluster->Send(index, request, replay_cluster->FilledBodyOf(index));
+      if (!replay_cluster->AwaitReply(index, request.reply ? timeout : kRetryInterval * 4)) {
+        return false;
+      }
+      const bool is_unavailable =
+          ErrorCodeOf(*replay_cluster->reply(index)->Find("body")) == kErrorUnavailable;
+      saw_unavailable_ |= is_unavailable;
+      if (!is_unavailable || !request.reply || replay_cluster->Now() >= deadline) return true;
+      replay_cluster->AdvanceTime(kRetryInterval);
     }
   }
 
-  void Learn(size_t index, const Json& message) {
-    const Asked& request = schedule_.requests[index];
-    passes_on_ |= TextAt(message, "src") != request.node;
-    Detour& detour = learned_[index].detour;
+  void LearnReply(size_t index, const Json& message) {
+    const RecordedRequest& request = schedule_.requests[index];
+    saw_forwarded_reply_ |= StringField(message, "src") != request.node;
+    ReadDetour& detour = learned_requests_[index].detour;
     detour = std::max(detour, DetourOf(schedule_, request, *message.Find("body")));
-    std::optional<Json>& known = learned_[index].answer;
+    std::optional<Json>& expected = learned_requests_[index].expected_reply;
     const Json actual = transcript::EscapeLiteral(message);
-    if (known) NoteOptionalFields(*known->Find("body"), *actual.Find("body"));
-    known = known ? transcript::CommonValue(*known, actual) : actual;
+    if (expected) RecordOptionalFields(*expected->Find("body"), *actual.Find("body"));
+    expected = expected ? transcript::CommonPattern(*expected, actual) : actual;
     // Once a field's list has appeared in a different order, treat that field as a set in all
     // replies.
-    const Json& body = *known->Find("body");
-    const Json common = request.answer ? transcript::CommonValue(body, *request.answer) : body;
-    if (!common.is_object()) return;
-    for (const auto& [name, value] : common.members()) {
-      if (transcript::IsInAnyOrder(value)) sets_.insert(name);
+    const Json& body = *expected->Find("body");
+    const Json common_pattern =
+        request.reply ? transcript::CommonPattern(body, *request.reply) : body;
+    if (!common_pattern.is_object()) return;
+    for (const auto& [name, value] : common_pattern.members()) {
+      if (transcript::IsAnyOrderList(value)) unordered_fields_.insert(name);
     }
   }
 
-  // Notes the fields that only one of two replies to the same request has. Such fields often depend
-  // on which node leads, so they may come and go in any reply of that type.
-  void NoteOptionalFields(const Json& known, const Json& actual) {
-    const std::string type = TextAt(actual, "type");
-    if (type != TextAt(known, "type")) return;
-    for (const auto& [one, other] : {std::pair(&known, &actual), std::pair(&actual, &known)}) {
-      for (const auto& [name, value] : one->members()) {
-        if (name != "..." && name != "value" && other->Find(name) == nullptr)
-          optional_[type].insert(name);
+  // Records the fields that only one of two replies to the same request has. Such fields often
+  // depend on which node leads, so they may come and go in any reply of that type.
+  void RecordOptionalFields(const Json& expected, const Json& actual) {
+    const std::string type = StringField(actual, "type");
+    if (type != StringField(expected, "type")) return;
+    for (const auto& [reply, other] :
+         {std::pair(&expected, &actual), std::pair(&actual, &expected)}) {
+      for (const auto& [name, value] : reply->members()) {
+        if (name != "..." && name != "value" && other->Find(name) == nullptr) {
+          optional_fields_by_type_[type].insert(name);
+        }
       }
     }
   }
 
   // Lets the expected `body` match with or without each optional field that it does not capture.
-  void OpenOptionalFields(const Learned& learned, Json* body) const {
-    const auto optional = optional_.find(TextAt(*body, "type"));
-    if (optional == optional_.end()) return;
-    for (const std::string& name : optional->second) {
-      if (learned.gives.contains(name)) continue;
-      std::erase_if(body->mutable_members(), [&](const auto& one) { return one.first == name; });
-      if (!transcript::IsOpen(*body))
+  void WildcardOptionalFields(const LearnedRequest& learned, Json* body) const {
+    const auto optional_fields = optional_fields_by_type_.find(StringField(*body, "type"));
+    if (optional_fields == optional_fields_by_type_.end()) return;
+    for (const std::string& name : optional_fields->second) {
+      if (learned.captures_by_reply_field.contains(name)) continue;
+      std::erase_if(body->mutable_members(),
+                    [&](const auto& member) { return member.first == name; });
+      if (!transcript::AllowsExtraMembers(*body)) {
         body->mutable_members().emplace_back("...", Json::String("<any>"));
+      }
     }
   }
 
   // Chooses the earlier reply from which each request copies its fields. Only a field present in
   // every run can be captured, so each new run may change the choice.
   void ChooseCaptures() {
-    for (Learned& one : learned_) one.gives.clear();
-    std::set<size_t> earlier;
-    for (const Action& action : order_) {
-      if (action.kind == Action::Kind::kFault || learned_[action.request].left_out) continue;
-      const size_t index = action.request;
-      for (const Copied& copied : schedule_.requests[index].copied) {
-        const std::optional<size_t> source = SourceOf(schedule_, index, copied, [&](size_t one) {
-          const std::optional<Json>& answer = learned_[one].answer;
-          return earlier.contains(one) && answer ? &*answer : nullptr;
-        });
-        std::string& name = learned_[index].brings[copied.field];
-        name = source ? Concat("$", copied.source_field, "_", *source + 1) : "";
-        if (source) learned_[*source].gives[copied.source_field] = name;
+    for (LearnedRequest& learned : learned_requests_) learned.captures_by_reply_field.clear();
+    std::set<size_t> earlier_requests;
+    for (const Action& action : ordered_actions_) {
+      if (action.kind == Action::Kind::kFault ||
+          learned_requests_[action.request_index].is_omitted) {
+        continue;
       }
-      earlier.insert(index);
+      const size_t index = action.request_index;
+      for (const CopiedField& copied_field : schedule_.requests[index].copied_fields) {
+        const std::optional<size_t> source =
+            FindSourceRequest(schedule_, index, copied_field, [&](size_t request) {
+              const std::optional<Json>& reply = learned_requests_[request].expected_reply;
+              return earlier_requests.contains(request) && reply ? &*reply : nullptr;
+            });
+        std::string& name = learned_requests_[index].captures_by_request_field[copied_field.field];
+        name = source ? Concat("$", copied_field.source_field, "_", *source + 1) : "";
+        if (source) {
+          learned_requests_[*source].captures_by_reply_field[copied_field.source_field] = name;
+        }
+      }
+      earlier_requests.insert(index);
     }
   }
 
-  Json Expected(size_t index) const {
-    Json message = *learned_[index].answer;
+  Json ExpectedReplyOf(size_t index) const {
+    Json message = *learned_requests_[index].expected_reply;
     Json body = *message.Find("body");
-    OpenOptionalFields(learned_[index], &body);
+    WildcardOptionalFields(learned_requests_[index], &body);
     for (auto& [name, value] : body.mutable_members()) {
-      if (!sets_.contains(name) || !value.is_array() || transcript::IsInAnyOrder(value)) continue;
+      if (!unordered_fields_.contains(name) || !value.is_array() ||
+          transcript::IsAnyOrderList(value)) {
+        continue;
+      }
       value.mutable_items().insert(value.mutable_items().begin(), Json::String("<any_order>"));
     }
     // Accept any msg_id, because the node's counter may include gossip and retried requests.
-    Replace(&body, "msg_id", Json::String("<any>"));
-    for (const auto& [name, capture] : learned_[index].gives) {
-      Replace(&body, name, Json::String(capture));
+    ReplaceField(&body, "msg_id", Json::String("<any>"));
+    for (const auto& [name, capture] : learned_requests_[index].captures_by_reply_field) {
+      ReplaceField(&body, name, Json::String(capture));
     }
-    Replace(&message, "body", std::move(body));
-    if (passes_on_) Replace(&message, "src", Json::String("<any>"));
+    ReplaceField(&message, "body", std::move(body));
+    if (saw_forwarded_reply_) ReplaceField(&message, "src", Json::String("<any>"));
     return message;
   }
 
-  std::string Input(size_t index) const {
-    const Asked& request = schedule_.requests[index];
-    Json body =
-        json::ParseJson(transcript::KeepFromFilling(request.body.Spaced()), json::kNestedLimits)
-            .value_or(request.body);
-    for (const auto& [field, name] : learned_[index].brings) {
-      const Json nothing = field == "session" ? Json::Object() : Json::Number(int64_t{0});
-      Replace(&body, field, name.empty() ? nothing : Json::String(name));
+  std::string RequestLineOf(size_t index) const {
+    const RecordedRequest& request = schedule_.requests[index];
+    Json body = json::ParseJson(transcript::EscapeCaptures(request.body.ToMessageText()),
+                                json::kNestedLimits)
+                    .value_or(request.body);
+    for (const auto& [field, name] : learned_requests_[index].captures_by_request_field) {
+      const Json empty_value = field == "session" ? Json::Object() : Json::Number(int64_t{0});
+      ReplaceField(&body, field, name.empty() ? empty_value : Json::String(name));
     }
     return InputLine(request, body);
   }
 
-  // Returns the transcript. Fills `expecting` with the request that each expected line answers, by
-  // line index.
-  std::string Text(std::map<size_t, size_t>* expecting) const {
-    std::vector<std::string> lines = Opening(schedule_), unanswered;
-    const auto wait = [&](Duration span) {
-      if (span > Duration()) lines.push_back(AdvanceLine(span.ToMillis()));
+  // Returns the transcript. Fills `request_by_line` with the request that each expected line
+  // answers, by line index.
+  std::string FormatTranscript(std::map<size_t, size_t>* request_by_line) const {
+    std::vector<std::string> lines = HeaderLines(schedule_), unanswered_lines;
+    const auto append_wait = [&](Duration duration) {
+      if (duration > Duration()) lines.push_back(AdvanceLine(duration.ToMillis()));
     };
-    bool changed = false;
-    for (const Action& action : order_) {
+    bool has_recent_write = false;
+    for (const Action& action : ordered_actions_) {
       if (action.kind == Action::Kind::kFault) {
-        // Before a fault, give writes twice as long to replicate as in the trial runs. Those runs
-        // showed only that the nodes that were read had caught up.
-        if (std::exchange(changed, false)) wait(quiet_ * 2);
-        lines.insert(lines.end(), action.lines.begin(), action.lines.end());
-        wait(RecoveryFrom(action));
+        // Before a fault, give writes twice as long to replicate as in the learning runs. Those
+        // runs showed only that the nodes that were read had caught up.
+        if (std::exchange(has_recent_write, false)) append_wait(propagation_time_ * 2);
+        lines.insert(lines.end(), action.fault_lines.begin(), action.fault_lines.end());
+        append_wait(RecoveryTimeAfter(action));
         continue;
       }
-      const size_t index = action.request;
-      if (learned_[index].left_out) continue;
-      const Asked& request = schedule_.requests[index];
-      const bool answered = learned_[index].answer.has_value();
-      changed |= !OnlyReads(request);
-      if (answered && (may_refuse_ || (!schedule_.lone && OnlyReads(request)))) {
-        lines.push_back(Concat(R"({"retry_ms": )", kRetryFor.ToMillis(), "}"));
+      const size_t index = action.request_index;
+      if (learned_requests_[index].is_omitted) continue;
+      const RecordedRequest& request = schedule_.requests[index];
+      const bool has_reply = learned_requests_[index].expected_reply.has_value();
+      has_recent_write |= !IsReadOnly(request);
+      if (has_reply && (saw_unavailable_ || (!schedule_.is_single_node && IsReadOnly(request)))) {
+        lines.push_back(Concat(R"({"retry_ms": )", kRetryDuration.ToMillis(), "}"));
       }
-      lines.push_back(Input(index));
-      if (answered) {
-        (*expecting)[lines.size()] = index;
-        lines.push_back(WithOpenStatus(Expected(index)).Spaced());
+      lines.push_back(RequestLineOf(index));
+      if (has_reply) {
+        (*request_by_line)[lines.size()] = index;
+        lines.push_back(WithStatusWildcards(ExpectedReplyOf(index)).ToMessageText());
       } else {
-        wait(std::max(quiet_, kAskAgainAfter));
-        if (request.msg_id) unanswered.push_back(UnansweredLine(request));
+        append_wait(std::max(propagation_time_, kRetryInterval));
+        if (request.msg_id) unanswered_lines.push_back(UnansweredLine(request));
       }
     }
-    lines.insert(lines.end(), unanswered.begin(), unanswered.end());
+    lines.insert(lines.end(), unanswered_lines.begin(), unanswered_lines.end());
     return absl::StrJoin(lines, "\n") + "\n";
   }
 
   // Replays the transcript, and returns whether it passed. If a reply differs, makes the expected
   // reply less specific, so that it matches both.
-  absl::StatusOr<bool> Confirm() {
-    std::map<size_t, size_t> expecting;
-    const absl::StatusOr<transcript::Script> script = transcript::ParseScript(Text(&expecting));
+  absl::StatusOr<bool> ReplayToConfirm() {
+    std::map<size_t, size_t> request_by_line;
+    const absl::StatusOr<transcript::Script> script =
+        transcript::ParseScript(FormatTranscript(&request_by_line));
     if (!script.ok()) return script.status();
-    const transcript::PlaybackResult played = transcript::Play(*script, options_);
-    if (!played.run.ok()) return played.run;
-    if (!played.mismatch) {
-      warnings_ = played.warnings;
+    const transcript::PlaybackResult playback = transcript::Play(*script, options_);
+    if (!playback.run_status.ok()) return playback.run_status;
+    if (!playback.mismatch) {
+      warnings_ = playback.warnings;
       return true;
     }
-    const transcript::Mismatch& mismatch = *played.mismatch;
-    const auto index = expecting.find(mismatch.line);
+    const transcript::Mismatch& mismatch = *playback.mismatch;
+    const auto mismatched_request = request_by_line.find(mismatch.line_index);
     const absl::StatusOr<Json> actual = json::ParseJson(mismatch.actual, json::kNestedLimits);
-    const bool replaces = index != expecting.end() && actual.ok() &&
-                          actual->Find("body") != nullptr && actual->Find("body")->is_object() &&
-                          transcript::SameExchange(Expected(index->second), *actual);
-    if (!replaces || ++backtracks_ > kMaxBacktracks) {
-      const std::string what = mismatch.actual.empty() ? "an answer did not come" : mismatch.actual;
-      return Unstable(Concat("the last time: ", transcript::Shortened(what, 300)));
+    const bool can_learn_reply =
+        mismatched_request != request_by_line.end() && actual.ok() &&
+        actual->Find("body") != nullptr && actual->Find("body")->is_object() &&
+        transcript::HasSameEnvelope(ExpectedReplyOf(mismatched_request->second), *actual);
+    if (!can_learn_reply || ++backtrack_count_ > kMaxBacktracks) {
+      const std::string last_difference =
+          mismatch.actual.empty() ? "an answer did not come" : mismatch.actual;
+      return UnstableRepliesError(
+          Concat("the last time: ", transcript::Shortened(last_difference, 300)));
     }
-    Learn(index->second, *actual);
+    LearnReply(mismatched_request->second, *actual);
     return false;
   }
 
-  static absl::Status Unstable(std::string_view how) {
+  static absl::Status UnstableRepliesError(std::string_view detail) {
     return absl::UnavailableError(
-        Concat("the nodes answer differently in each run, even to one request at a time (", how,
+        Concat("the nodes answer differently in each run, even to one request at a time (", detail,
                "). Record a run with fewer faults, or begin with --requests and edit that"));
   }
 
-  Golden Result() const {
-    std::map<size_t, size_t> expecting;
-    Golden golden{Text(&expecting)};
-    std::map<std::string, int> open;
-    for (const auto& [line, index] : expecting) {
-      const std::optional<Json>& recorded = schedule_.requests[index].answer;
-      const Json body = *Expected(index).Find("body");
+  GoldenTranscript BuildGolden() const {
+    std::map<size_t, size_t> request_by_line;
+    GoldenTranscript golden{FormatTranscript(&request_by_line)};
+    std::map<std::string, int> wildcard_counts;
+    for (const auto& [line, index] : request_by_line) {
+      const std::optional<Json>& recorded_reply = schedule_.requests[index].reply;
+      const Json body = *ExpectedReplyOf(index).Find("body");
       for (const auto& [name, value] : body.members()) {
-        const bool varied = learned_[index].answer->Find("body")->Find(name) != nullptr;
-        if (name != "msg_id" && varied && transcript::IsAny(value)) ++open[name];
+        const bool was_in_reply =
+            learned_requests_[index].expected_reply->Find("body")->Find(name) != nullptr;
+        if (name != "msg_id" && was_in_reply && transcript::IsAny(value)) ++wildcard_counts[name];
       }
-      golden.reproduced += recorded && Reproduces(body, *recorded) ? 1 : 0;
+      golden.reproduced_count += recorded_reply && ReproducesReply(body, *recorded_reply) ? 1 : 0;
     }
-    for (size_t index = 0; index < learned_.size(); ++index) {
-      const Asked& request = schedule_.requests[index];
-      if (request.answer && learned_[index].detour < DetourOf(schedule_, request, *request.answer))
-        ++golden.lost_detours;
+    for (size_t index = 0; index < learned_requests_.size(); ++index) {
+      const RecordedRequest& request = schedule_.requests[index];
+      if (request.reply &&
+          learned_requests_[index].detour < DetourOf(schedule_, request, *request.reply)) {
+        ++golden.lost_detour_count;
+      }
     }
     golden.remarks.emplace_back("It sends one request at a time, so that none of them race.");
-    if (const auto further = open.extract("...")) {
+    if (const auto extra_fields = wildcard_counts.extract("...")) {
       golden.remarks.push_back(
-          Concat("Answers whose fields are not the same in each run: ", further.mapped(),
+          Concat("Answers whose fields are not the same in each run: ", extra_fields.mapped(),
                  ". No request copies an index or a token that is sometimes missing."));
     }
-    for (const auto& [type, names] : optional_) {
+    for (const auto& [type, names] : optional_fields_by_type_) {
       golden.remarks.push_back(Concat("Fields that come and go, and so are open in every ",
-                                      JsonText(type), " unless they are captured: ", names.size(),
+                                      QuoteJson(type), " unless they are captured: ", names.size(),
                                       "."));
     }
-    for (const auto& [name, count] : open) {
-      golden.remarks.push_back(Concat("Answers that leave ", JsonText(name),
+    for (const auto& [name, count] : wildcard_counts) {
+      golden.remarks.push_back(Concat("Answers that leave ", QuoteJson(name),
                                       " open, because it differs from run to run: ", count, "."));
     }
-    if (const auto count = std::ranges::count(learned_, true, &Learned::left_out); count > 0) {
+    if (const auto count = std::ranges::count(learned_requests_, true, &LearnedRequest::is_omitted);
+        count > 0) {
       golden.remarks.push_back(Concat(
           "Requests left out, because they were refused, timed out or answered late: ", count,
           "."));
@@ -395,24 +428,25 @@ class Serializer {
 
   const Schedule& schedule_;
   const transcript::PlayOptions& options_;
-  const Duration quiet_;  // how long changes take to reach all nodes
-  std::vector<Action> order_;
-  std::vector<Learned> learned_;  // by request
-  std::set<std::string> sets_;    // fields whose lists come in any order
-  bool may_refuse_ = false;       // some node has said that it is not ready
-  bool passes_on_ = false;        // some reply came from a node other than the one asked
+  const Duration propagation_time_;  // how long changes take to reach all nodes
+  std::vector<Action> ordered_actions_;
+  std::vector<LearnedRequest> learned_requests_;  // by request
+  std::set<std::string> unordered_fields_;        // fields whose lists come in any order
+  bool saw_unavailable_ = false;                  // some node has said that it is not ready
+  bool saw_forwarded_reply_ = false;  // some reply came from a node other than the one asked
   // By type of reply: the fields that a reply had only in some runs.
-  std::map<std::string, std::set<std::string>> optional_;
+  std::map<std::string, std::set<std::string>> optional_fields_by_type_;
   std::vector<transcript::Warning> warnings_;  // the warnings of the last replay that passed
-  int runs_ = 0;
-  int backtracks_ = 0;
+  int run_count_ = 0;
+  int backtrack_count_ = 0;
 };
 
 }  // namespace
 
-absl::StatusOr<Golden> OneAtATime(const Schedule& schedule, const transcript::PlayOptions& options,
-                                  int confirmations) {
-  return Serializer(schedule, options).Run(confirmations);
+absl::StatusOr<GoldenTranscript> MakeSequentialGolden(const Schedule& schedule,
+                                                      const transcript::PlayOptions& options,
+                                                      int required_passes) {
+  return SequentialGoldenBuilder(schedule, options).Run(required_passes);
 }
 
 }  // namespace tidemark::recording

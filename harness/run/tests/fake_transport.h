@@ -18,55 +18,55 @@ namespace tidemark::run {
 
 class FakeTransport final : public workload::Transport {
  public:
-  struct Sent {
+  struct SentRequest {
     std::string client;
     std::string node;
     json::Json body;
-    Time at;
+    Time sent_at;
   };
 
   // Returns the fields of the reply. After an empty text, it is asked again when time has passed.
-  std::function<std::string(const Sent&)> answer = [](const Sent&) { return ""; };
-  bool stopped = false;
+  std::function<std::string(const SentRequest&)> make_reply = [](const SentRequest&) { return ""; };
+  bool is_stopped = false;
 
   cluster::World& world() override { return world_; }
-  const std::vector<std::string>& names() const override { return names_; }
+  const std::vector<std::string>& node_names() const override { return node_names_; }
   const workload::Trace& trace() const override { return trace_; }
   Time Now() const override { return now_; }
-  bool Stopped() const override { return stopped; }
-  std::string NewClient() override { return Concat("c", ++clients_); }
+  bool IsStopped() const override { return is_stopped; }
+  std::string NewClientName() override { return Concat("c", ++client_count_); }
 
   Time Send(const std::string& client, const std::string& node, const json::Json& body) override {
-    open_.push_back({client, node, body, now_});
+    pending_requests_.push_back({client, node, body, now_});
     return now_;
   }
 
-  void Pass(Time until) override {
+  void AdvanceTime(Time until) override {
     now_ = std::min(until, now_ + Duration::Millis(10));
-    for (Sent& sent : std::exchange(open_, {})) {
-      const std::string fields = answer(sent);
+    for (SentRequest& sent_request : std::exchange(pending_requests_, {})) {
+      const std::string fields = make_reply(sent_request);
       if (fields.empty()) {
-        open_.push_back(std::move(sent));
+        pending_requests_.push_back(std::move(sent_request));
       } else {
-        Reply(sent.client, sent.node, sent.body, fields);
+        DeliverReply(sent_request.client, sent_request.node, sent_request.body, fields);
       }
     }
   }
 
-  void Reply(const std::string& client, const std::string& node, const json::Json& request,
-             const std::string& fields) {
-    const std::string id = request.Find("msg_id")->Spaced();
+  void DeliverReply(const std::string& client, const std::string& node, const json::Json& request,
+                    const std::string& fields) {
+    const std::string id = request.Find("msg_id")->ToMessageText();
     now_ = now_ + Duration{1};
-    on_reply({client, node, ObjectWith(Concat(fields, R"(, "in_reply_to": )", id)), now_});
+    on_reply({client, node, ParseFields(Concat(fields, R"(, "in_reply_to": )", id)), now_});
   }
 
  private:
-  const std::vector<std::string> names_ = {"n1", "n2", "n3"};
-  cluster::VirtualWorld world_{{.names = names_, .command = {cluster::FakeNodePath()}}};
+  const std::vector<std::string> node_names_ = {"n1", "n2", "n3"};
+  cluster::VirtualWorld world_{{.node_names = node_names_, .command = {cluster::FakeNodePath()}}};
   workload::Trace trace_;
-  std::vector<Sent> open_;
+  std::vector<SentRequest> pending_requests_;
   Time now_;
-  int clients_ = 0;
+  int client_count_ = 0;
 };
 
 }  // namespace tidemark::run

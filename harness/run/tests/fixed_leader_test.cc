@@ -8,13 +8,13 @@
 namespace tidemark::run {
 namespace {
 
-bool ShowFixedLeader(const std::vector<Outcome>& outcomes) {
-  FixedLeader fixed(Duration::Millis(150));
-  for (const Outcome& outcome : outcomes) fixed.Add(outcome);
-  return fixed.IsEvident();
+bool ShowFixedLeader(const std::vector<ClusterOutcome>& outcomes) {
+  FixedLeaderDetector fixed(Duration::Millis(150));
+  for (const ClusterOutcome& outcome : outcomes) fixed.AddOutcome(outcome);
+  return fixed.SeemsFixed();
 }
 
-Outcome LeaderPaused(int64_t from_ms = 50) {
+ClusterOutcome LeaderPaused(int64_t from_ms = 50) {
   return WithFault(ReadsAtFollower("", 2), cluster::Pause{"n1"}, from_ms);
 }
 
@@ -27,10 +27,10 @@ TEST(FixedLeader, TheLeaderMustBeAwayForAsLongAsAnElectionMayTake) {
 }
 
 TEST(FixedLeader, ASignOfAnElectionInAnyClusterCounts) {
-  Outcome new_leader = LeaderPaused(), write_without_leader = LeaderPaused();
-  new_leader.result.calls[1].leader = "n3";
-  write_without_leader.result.calls[1].function = check::Function::kWrite;
-  for (const Outcome& sign :
+  ClusterOutcome new_leader = LeaderPaused(), write_without_leader = LeaderPaused();
+  new_leader.trial_result.calls[1].leader = "n3";
+  write_without_leader.trial_result.calls[1].function = check::Function::kWrite;
+  for (const ClusterOutcome& sign :
        {new_leader, write_without_leader, WithMessage(LeaderPaused(), {"n2", "n3"}),
         WithMessage(LeaderPaused(), {"n2", "lin-kv"})}) {
     EXPECT_FALSE(ShowFixedLeader({sign, LeaderPaused()}));
@@ -46,10 +46,10 @@ TEST(FixedLeader, AFollowerMayTalkToTheLeaderToClientsAndToItself) {
 }
 
 TEST(FixedLeader, TwoNodesOrAnIncompleteTraceProveNothing) {
-  Outcome two = LeaderPaused();
-  two.result.names.pop_back();
+  ClusterOutcome two = LeaderPaused();
+  two.trial_result.node_names.pop_back();
   EXPECT_FALSE(ShowFixedLeader({two}));
-  EXPECT_FALSE(ShowFixedLeader({WithMessage(LeaderPaused(), {"n2", "n1"}, kMoreThanATraceKeeps)}));
+  EXPECT_FALSE(ShowFixedLeader({WithMessage(LeaderPaused(), {"n2", "n1"}, kTraceOverflowCount)}));
 }
 
 TEST(FixedLeader, AClusterWhoseLeaderIsUnknownIsIgnored) {

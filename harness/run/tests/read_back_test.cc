@@ -13,26 +13,27 @@ namespace {
 // Each write is of a new key, and its value is that key. n1 is the only node.
 class ReadBackBatchesTest : public ::testing::Test {
  protected:
-  using Sent = FakeTransport::Sent;
+  using Sent = FakeTransport::SentRequest;
   static constexpr size_t kBatch = 32;
 
   void SetUp() override {
     ASSERT_TRUE(transport_.world().Start("n1").ok());
-    transport_.answer = [this](const Sent& sent) -> std::string {
-      if (sent.body.Find("value") != nullptr)
+    transport_.make_reply = [this](const Sent& sent) -> std::string {
+      if (sent.body.Find("value") != nullptr) {
         return Concat(R"("type": "write_ok", "commit_index": )", ++index_);
-      transport_.stopped = stops_at_read_;
+      }
+      transport_.is_stopped = stops_at_read_;
       if (ignores_reads_) return "";
-      return Concat(R"("type": "ryw_read_ok", "value": )", sent.body.Find("key")->Spaced());
+      return Concat(R"("type": "ryw_read_ok", "value": )", sent.body.Find("key")->ToMessageText());
     };
   }
 
   void WriteKeys(size_t clients, int keys_of_each) {
     for (size_t i = 0; i < clients; ++i) {
-      workload::Client* const client = trial_.clients().Add();
+      workload::Client* const client = trial_.clients().AddClient();
       for (int k = 0; k < keys_of_each; ++k) {
         const json::Json key = json::Json::Number(index_);
-        ASSERT_TRUE(trial_.Await(trial_.clients().Ask(
+        ASSERT_TRUE(trial_.AwaitCall(trial_.clients().SendRequest(
             client, "n1", {check::Function::kWrite, key, key}, workload::kNoTimeout)));
       }
     }

@@ -48,8 +48,8 @@ class ScenarioRunnerTest : public ::testing::Test {
 
   ScenarioRunnerTest() { ShowFixedLeader(&fixed_); }
 
-  static void ShowFixedLeader(FixedLeader* fixed) {
-    fixed->Add(WithFault(ReadsAtFollower(""), cluster::Kill{"n1"}, 0));
+  static void ShowFixedLeader(FixedLeaderDetector* fixed) {
+    fixed->AddOutcome(WithFault(ReadsAtFollower(""), cluster::Kill{"n1"}, 0));
   }
   static std::string Write(int value, const std::string& key = "1") {
     return Concat(R"({"src": "c1", "dest": "n1", "wait_ms": 600000, )",
@@ -60,9 +60,9 @@ class ScenarioRunnerTest : public ::testing::Test {
                            Write(1), steps)};
   }
   std::vector<PlayedScenario> Play(const std::vector<Scenario>& scenarios) {
-    return runner_.Play(scenarios, ScenarioRunner::Until::kAllHaveEnded);
+    return runner_.Play(scenarios, ScenarioRunner::StopWhen::kAllHaveEnded);
   }
-  void ShowElection() { fixed_.Add(WithMessage(ReadsAtFollower(""), {"n2", "n3"})); }
+  void ShowElection() { fixed_.AddOutcome(WithMessage(ReadsAtFollower(""), {"n2", "n3"})); }
   std::string NewFolder() {
     if (const std::function<void()>& change = before_cluster_[++clusters_]) change();
     std::string folder = Concat(dir_.path(), "/", clusters_);
@@ -73,13 +73,14 @@ class ScenarioRunnerTest : public ::testing::Test {
   int clusters_ = 0;
   std::map<int, std::function<void()>> before_cluster_;
   const cluster::TempDir dir_ = *cluster::TempDir::Create();
-  Options options_ = {.command = {"/usr/bin/env", "python3", "-S", "-c", kNodeWithoutElections},
-                      .hold = Duration::Millis(8),
-                      .init_limit = Duration::Millis(120'000),
-                      .jobs = 1};
-  const Dialect dialect_;
-  const Conditions conditions_;
-  FixedLeader fixed_{options_.ElectionLimit()};
+  RunOptions options_ = {
+      .node_command = {"/usr/bin/env", "python3", "-S", "-c", kNodeWithoutElections},
+      .hold_duration = Duration::Millis(8),
+      .init_timeout = Duration::Millis(120'000),
+      .jobs = 1};
+  const NodeFeatures dialect_;
+  const ClusterConstraints conditions_;
+  FixedLeaderDetector fixed_{options_.ElectionTimeout()};
   StatusLine status_{"ryw"};
   ScenarioRunner runner_{options_,    Workload::kRyw, dialect_,
                          conditions_, &fixed_,        [this] { return NewFolder(); },
@@ -87,22 +88,22 @@ class ScenarioRunnerTest : public ::testing::Test {
 };
 
 TEST_F(ScenarioRunnerTest, WaitsAreShortUntilAnElectionIsSeen) {
-  options_.hold = Duration::Millis(6000);
-  EXPECT_EQ(runner_.NewPlayOptions().election_wait, Duration::Millis(3000));
+  options_.hold_duration = Duration::Millis(6000);
+  EXPECT_EQ(runner_.NewPlayOptions().election_timeout, Duration::Millis(3000));
   ShowElection();
-  EXPECT_EQ(runner_.NewPlayOptions().election_wait, options_.ElectionLimit());
+  EXPECT_EQ(runner_.NewPlayOptions().election_timeout, options_.ElectionTimeout());
 }
 
 TEST_F(ScenarioRunnerTest, TheSearchForARegressionTestHasTheFullWaits) {
-  options_.hold = Duration::Millis(6000);
-  runner_.LimitTo(options_.hold);
-  EXPECT_EQ(runner_.NewPlayOptions().election_wait, options_.ElectionLimit());
+  options_.hold_duration = Duration::Millis(6000);
+  runner_.SetTimeLimit(options_.hold_duration);
+  EXPECT_EQ(runner_.NewPlayOptions().election_timeout, options_.ElectionTimeout());
 }
 
 TEST_F(ScenarioRunnerTest, AShortWaitIsNotRepeatedWhileTheLeaderStaysFixed) {
   const std::vector<PlayedScenario> played = Play({With(kAwaitsCandidate), With("")});
   ASSERT_EQ(played.size(), 2u);
-  EXPECT_TRUE(played[1].outcome.awaited_election);
+  EXPECT_TRUE(played[1].outcome.timed_out_on_election);
   EXPECT_EQ(clusters_, 2);
 }
 
@@ -114,33 +115,34 @@ TEST_F(ScenarioRunnerTest, ALaterElectionRepeatsOnlyTheScenariosWhoseShortWaitRa
 
 TEST_F(ScenarioRunnerTest, AShortWaitIsRepeatedIfAnElectionWasSeenDuringTheScenario) {
   options_.jobs = 2;
-  const Duration short_hold = options_.hold;
+  const Duration short_hold = options_.hold_duration;
   before_cluster_[2] = [this] {
     ShowElection();
-    options_.hold = Duration::Millis(600'000);  // so the first try counts as quick
+    options_.hold_duration = Duration::Millis(600'000);  // so the first try counts as quick
   };
-  before_cluster_[3] = [&] { options_.hold = short_hold; };
+  before_cluster_[3] = [&] { options_.hold_duration = short_hold; };
   EXPECT_EQ(Play({With(kAwaitsCandidate), With("")}).size(), 2u);
   EXPECT_EQ(clusters_, 3);
 }
 
 TEST_F(ScenarioRunnerTest, ALaterElectionDoesNotRepeatAFullWait) {
-  FixedLeader fixed(options_.ElectionLimit());
+  FixedLeaderDetector fixed(options_.ElectionTimeout());
   options_.jobs = 2;
   before_cluster_[2] = [&] {
     ShowFixedLeader(&fixed);
     options_.jobs = 1;  // so the third scenario begins after the first has ended
   };
-  before_cluster_[3] = [&] { fixed.Add(WithMessage(ReadsAtFollower(""), {"n2", "n3"})); };
+  before_cluster_[3] = [&] { fixed.AddOutcome(WithMessage(ReadsAtFollower(""), {"n2", "n3"})); };
   ScenarioRunner runner(
       options_, Workload::kRyw, dialect_, conditions_, &fixed, [this] { return NewFolder(); },
       &status_);
-  runner.Play({With(kAwaitsCandidate), With(""), With("")}, ScenarioRunner::Until::kAllHaveEnded);
+  runner.Play({With(kAwaitsCandidate), With(""), With("")},
+              ScenarioRunner::StopWhen::kAllHaveEnded);
   EXPECT_EQ(clusters_, 3);
 }
 
 TEST_F(ScenarioRunnerTest, AStepThatNeedsNoElectionIsRetriedAlthoughTheLeaderIsFixed) {
-  options_.hold = Duration::Millis(600'000);  // so each try counts as quick
+  options_.hold_duration = Duration::Millis(600'000);  // so each try counts as quick
   Play({With(Write(2) + R"({"if_served": "c1", "else": "refused"})")});
   EXPECT_EQ(clusters_, 4);
 }
@@ -149,16 +151,16 @@ TEST_F(ScenarioRunnerTest, AWrongAnswerAfterAShortWaitEndsTheRun) {
   const Scenario loses_a_write =
       With(Concat(Write(1, R"("lost")"), kAwaitsCandidate, "\n", R"({"read_back": true})"));
   const std::vector<PlayedScenario> played =
-      runner_.Play({loses_a_write, With("")}, ScenarioRunner::Until::kViolation);
+      runner_.Play({loses_a_write, With("")}, ScenarioRunner::StopWhen::kViolation);
   ASSERT_EQ(played.size(), 1u);
-  EXPECT_TRUE(played[0].outcome.awaited_election);
-  EXPECT_FALSE(played[0].outcome.result.violations.empty());
+  EXPECT_TRUE(played[0].outcome.timed_out_on_election);
+  EXPECT_FALSE(played[0].outcome.trial_result.violations.empty());
 }
 
 TEST_F(ScenarioRunnerTest, OnlyAUsersScenarioThatWasCarriedOutGetsWarnings) {
   Scenario scenario = With(kIdleFault);
   EXPECT_EQ(Play({scenario}).at(0).outcome.warnings.size(), 1u);
-  scenario.built_in = true;
+  scenario.is_built_in = true;
   EXPECT_EQ(Play({scenario}).at(0).outcome.warnings.size(), 0u);
   scenario = With(Concat(kIdleFault, "\n", kAwaitsCandidate));
   EXPECT_EQ(Play({scenario}).at(0).outcome.warnings.size(), 0u);
@@ -188,18 +190,18 @@ TEST_F(ScenarioRunnerTest, AWarningNamesASkippedLineByItsPlaceInTheFile) {
 }
 
 TEST_F(ScenarioRunnerTest, ANodeThatEndsDuringTheScenarioHasCrashed) {
-  EXPECT_FALSE(Play({With("")}).at(0).outcome.crashed);
-  EXPECT_TRUE(Play({With(Write(0))}).at(0).outcome.crashed);
+  EXPECT_FALSE(Play({With("")}).at(0).outcome.node_crashed);
+  EXPECT_TRUE(Play({With(Write(0))}).at(0).outcome.node_crashed);
 }
 
 TEST_F(ScenarioRunnerTest, OnlyAWaitForANewLeaderCountsAsAMissingElection) {
-  runner_.LimitTo(Duration::Millis(600'000));  // so no scenario is repeated
+  runner_.SetTimeLimit(Duration::Millis(600'000));  // so no scenario is repeated
   const auto awaited_election = [this](const std::string& steps) {
     // After a lost message, a design need not recover.
-    const Outcome outcome =
+    const ClusterOutcome outcome =
         Play({With(Concat(R"({"drop": ["n1", "n2"]})", "\n", steps))}).at(0).outcome;
-    EXPECT_NE(outcome.not_carried_out, "") << steps << outcome.trouble;
-    return outcome.awaited_election;
+    EXPECT_NE(outcome.skipped_step_reason, "") << steps << outcome.setup_error;
+    return outcome.timed_out_on_election;
   };
   const std::string read_back = R"({"read_back": true})";
   EXPECT_FALSE(awaited_election(Write(2) + R"({"if_served": "c1", "else": "refused"})"));

@@ -18,29 +18,30 @@ using ::testing::IsEmpty;
 // n1 leads, so the check keeps n3 behind. All nodes answer at once, unless `ignores_` is true.
 class SilenceTest : public ::testing::Test {
  protected:
-  using Sent = FakeTransport::Sent;
+  using Sent = FakeTransport::SentRequest;
 
   void SetUp() override {
     // The processes get no request, but the search for a leader asks only nodes that run.
-    for (const std::string& name : transport_.names())
+    for (const std::string& name : transport_.node_names()) {
       ASSERT_TRUE(transport_.world().Start(name).ok());
-    transport_.answer = [this](const Sent& sent) -> std::string {
+    }
+    transport_.make_reply = [this](const Sent& sent) -> std::string {
       if (ignores_(sent)) return "";
       if (IsRead(sent)) {
         return Concat(R"("type": "ryw_read_ok", "value": )",
                       values_.try_emplace(KeyOf(sent), "null").first->second);
       }
-      values_[KeyOf(sent)] = sent.body.Find("value")->Spaced();
-      for (const char* follower : {"n2", "n3"}) Tell("n1", follower, sent.body.Spaced());
+      values_[KeyOf(sent)] = sent.body.Find("value")->ToMessageText();
+      for (const char* follower : {"n2", "n3"}) Tell("n1", follower, sent.body.ToMessageText());
       return R"("type": "write_ok", "commit_index": 1)";
     };
-    ASSERT_TRUE(pool_.WriteSomewhere(0, options_.hold).ok);
+    ASSERT_TRUE(pool_.WriteAtAnyNode(0, options_.hold_duration).succeeded);
   }
 
   // The random faults that follow the check must begin with a healthy network.
   void TearDown() override { EXPECT_FALSE(IsHeld()); }
 
-  static std::string KeyOf(const Sent& sent) { return sent.body.Find("key")->Spaced(); }
+  static std::string KeyOf(const Sent& sent) { return sent.body.Find("key")->ToMessageText(); }
   static bool IsRead(const Sent& sent) { return sent.body.Find("value") == nullptr; }
   static bool NeedsWrite(const Sent& sent) {
     return IsRead(sent) && sent.body.Find("last_write_index")->AsInt64() > 0;
@@ -49,17 +50,17 @@ class SilenceTest : public ::testing::Test {
     return transport_.world().faults().state().HoldStateOf({"n1", "n3"}) !=
            cluster::FaultState::HoldState::kNone;
   }
-  int64_t AgeMs(const Sent& sent) const { return (transport_.Now() - sent.at).ToMillis(); }
+  int64_t AgeMs(const Sent& sent) const { return (transport_.Now() - sent.sent_at).ToMillis(); }
   void Tell(const std::string& from, const std::string& to, const std::string& line = "{}") {
     transport_.world().network().Send(from, to, line, transport_.Now());
   }
-  SilenceCheck Check() { return {options_, &trial_, &pool_, &probes_}; }
+  DroppedRequestFinder Check() { return {options_, &trial_, &pool_, &probes_}; }
 
-  const Options options_ = {.hold = Duration::Millis(3000)};
+  const RunOptions options_ = {.hold_duration = Duration::Millis(3000)};
   FakeTransport transport_;
   Trial trial_{Workload::kRyw, &transport_};
-  ClientPool pool_{&trial_, options_, Dialect()};
-  workload::Probes probes_{&trial_, pool_.ModelWrite()};
+  ClientPool pool_{&trial_, options_, NodeFeatures()};
+  workload::Probes probes_{&trial_, pool_.MakeWriteTemplate()};
   std::map<std::string, std::string> values_;
   std::function<bool(const Sent&)> ignores_ = [](const Sent&) { return false; };
 };
@@ -99,7 +100,7 @@ TEST_F(SilenceTest, AnAnswerAfterTheHoldEndsTheWaitForALaterRead) {
     return NeedsWrite(sent) ? IsHeld() : IsRead(sent);
   };
   EXPECT_EQ(Check().FindDroppedRead(), "");
-  EXPECT_LT(transport_.Now(), Time() + options_.hold);
+  EXPECT_LT(transport_.Now(), Time() + options_.hold_duration);
 }
 
 TEST_F(SilenceTest, AMessageWithTheKeyAfterTheHoldDoesNotPassTheReadOn) {
@@ -181,7 +182,7 @@ TEST_F(SilenceTest, WithoutALeaderNoNodeIsBlamed) {
   ignores_ = [](const Sent&) { return true; };
   EXPECT_EQ(Check().FindDroppedRead(), "");
   EXPECT_THAT(Check().FindIgnoredRequests(), IsEmpty());
-  EXPECT_TRUE(transport_.world().faults().applied().empty());
+  EXPECT_TRUE(transport_.world().faults().applied_faults().empty());
 }
 
 TEST_F(SilenceTest, FollowersThatServeNoReadGetOneWarning) {
@@ -200,20 +201,20 @@ TEST_F(SilenceTest, EachIgnoredKindOfRequestGetsAWarning) {
 }
 
 TEST_F(SilenceTest, AnIgnoredCasGetsAWarningBesideTheOneForReads) {
-  transport_.answer = [serve = transport_.answer](const Sent& sent) -> std::string {
+  transport_.make_reply = [serve = transport_.make_reply](const Sent& sent) -> std::string {
     return sent.body.Find("value") != nullptr ? serve(sent) : "";
   };
   Trial trial(Workload::kLinKv, &transport_);
-  ClientPool pool(&trial, options_, Dialect());
-  workload::Probes probes(&trial, pool.ModelWrite());
-  ASSERT_TRUE(pool.WriteSomewhere(0, options_.hold).ok);
-  EXPECT_THAT(SilenceCheck(options_, &trial, &pool, &probes).FindIgnoredRequests(),
+  ClientPool pool(&trial, options_, NodeFeatures());
+  workload::Probes probes(&trial, pool.MakeWriteTemplate());
+  ASSERT_TRUE(pool.WriteAtAnyNode(0, options_.hold_duration).succeeded);
+  EXPECT_THAT(DroppedRequestFinder(options_, &trial, &pool, &probes).FindIgnoredRequests(),
               ElementsAre(HasSubstr("a read unanswered"), HasSubstr("a cas unanswered")));
 }
 
 TEST_F(SilenceTest, ReadsCarryATokenIfAWriteWithoutOneGetsNoIndex) {
   std::set<bool> has_token;
-  transport_.answer = [&, serve = transport_.answer](const Sent& sent) {
+  transport_.make_reply = [&, serve = transport_.make_reply](const Sent& sent) {
     const std::string fields = serve(sent);
     if (IsRead(sent)) has_token.insert(sent.body.Find("session") != nullptr);
     return IsRead(sent) ? fields : R"("type": "write_ok")";
@@ -224,7 +225,7 @@ TEST_F(SilenceTest, ReadsCarryATokenIfAWriteWithoutOneGetsNoIndex) {
 
 TEST_F(SilenceTest, ARequestThatIsIgnoredOnceGetsNoWarning) {
   ignores_ = [](const Sent& sent) {
-    return IsRead(sent) && (sent.at < AtMs(1000)) == (sent.node == "n2");
+    return IsRead(sent) && (sent.sent_at < AtMs(1000)) == (sent.node == "n2");
   };
   EXPECT_THAT(Check().FindIgnoredRequests(), IsEmpty());
 }
@@ -239,7 +240,7 @@ TEST_F(SilenceTest, AnElectionExcusesAnIgnoredRequest) {
 
 TEST_F(SilenceTest, ARunThatStopsDuringTheRepeatReportsNoDroppedRead) {
   ignores_ = [this](const Sent& sent) {
-    transport_.stopped = transport_.Now() > AtMs(5000);
+    transport_.is_stopped = transport_.Now() > AtMs(5000);
     return NeedsWrite(sent);
   };
   EXPECT_EQ(Check().FindDroppedRead(), "");
@@ -247,7 +248,7 @@ TEST_F(SilenceTest, ARunThatStopsDuringTheRepeatReportsNoDroppedRead) {
 
 TEST_F(SilenceTest, ARunThatStopsDuringTheRepeatReportsNoIgnoredRequest) {
   ignores_ = [this](const Sent& sent) {
-    transport_.stopped = transport_.Now() > AtMs(5000);
+    transport_.is_stopped = transport_.Now() > AtMs(5000);
     return IsRead(sent);
   };
   EXPECT_THAT(Check().FindIgnoredRequests(), IsEmpty());
@@ -257,7 +258,7 @@ TEST_F(SilenceTest, TheCheckLeavesNoTapOnTheNetwork) {
   EXPECT_THAT(Check().FindIgnoredRequests(), IsEmpty());
   // A tap that was left would now use an object that no longer exists.
   Tell("n2", "n3");
-  EXPECT_EQ(transport_.world().network().Traffic({"n2", "n3"}), 1u);
+  EXPECT_EQ(transport_.world().network().TrafficCount({"n2", "n3"}), 1u);
 }
 
 }  // namespace

@@ -9,20 +9,21 @@ namespace tidemark::run {
 namespace {
 
 // Returns what the messages say about a redirect of the first read.
-std::string RedirectIs(Outcome outcome, const std::vector<PeerMessage>& messages) {
+std::string RedirectIs(ClusterOutcome outcome, const std::vector<PeerMessage>& messages) {
   for (const PeerMessage& message : messages) outcome = WithMessage(outcome, message);
-  const workload::Traffic traffic(outcome.result);
-  const workload::Call& read = outcome.result.calls[0];
+  const workload::PeerTraffic traffic(outcome.trial_result);
+  const workload::Call& read = outcome.trial_result.calls[0];
   const std::string words = Concat(traffic.ShowsRedirect(read) ? "shown" : "",
                                    traffic.RulesOutRedirect(read) ? "ruled out" : "");
   return words.empty() ? "possible" : words;
 }
 
-Outcome ClaimedRedirect() { return ReadsAtFollower(R"("served_by": "n1")"); }
+ClusterOutcome ClaimedRedirect() { return ReadsAtFollower(R"("served_by": "n1")"); }
 
 TEST(Traffic, ARedirectNeedsAMessageToAndFromAnotherNodeOrAService) {
-  for (const char* peer : {"n1", "lin-kv"})
+  for (const char* peer : {"n1", "lin-kv"}) {
     EXPECT_EQ(RedirectIs(ClaimedRedirect(), {{"n2", peer}, {peer, "n2"}}), "shown");
+  }
   for (const char* other : {"n2", "c1"}) {
     EXPECT_EQ(RedirectIs(ClaimedRedirect(), {{"n2", other}, {"n1", "n2"}}), "ruled out");
     EXPECT_EQ(RedirectIs(ClaimedRedirect(), {{"n2", "n1"}, {other, "n2"}}), "ruled out");
@@ -51,19 +52,19 @@ TEST(Traffic, TheReplyMustClaimTheRedirectOrComeFromAnotherNode) {
   const std::vector<PeerMessage> both = {{"n2", "n1"}, {"n1", "n2"}};
   EXPECT_EQ(RedirectIs(ReadsAtFollower(R"("reason": "redirected")"), both), "shown");
   EXPECT_EQ(RedirectIs(ReadsAtFollower(R"("served_by": "n2")"), both), "possible");
-  Outcome outcome = ReadsAtFollower(R"("served_by": 1)");
+  ClusterOutcome outcome = ReadsAtFollower(R"("served_by": 1)");
   EXPECT_EQ(RedirectIs(outcome, both), "possible");
-  outcome.result.calls[0].replier = "n1";
+  outcome.trial_result.calls[0].replying_node = "n1";
   EXPECT_EQ(RedirectIs(outcome, {}), "shown");
-  outcome.result.calls[0].replier.clear();
-  outcome.result.calls[0].reply.reset();
+  outcome.trial_result.calls[0].replying_node.clear();
+  outcome.trial_result.calls[0].reply.reset();
   EXPECT_EQ(RedirectIs(outcome, {}), "possible");
 }
 
 TEST(Traffic, ATraceRulesOutNothingBeforeItsOldestMessage) {
-  Outcome outcome = WithMessage(ClaimedRedirect(), {"n1", "n3"}, kMoreThanATraceKeeps);
+  ClusterOutcome outcome = WithMessage(ClaimedRedirect(), {"n1", "n3"}, kTraceOverflowCount);
   EXPECT_EQ(RedirectIs(outcome, {}), "possible");
-  outcome.result.calls[0].invoked = AtMs(160);
+  outcome.trial_result.calls[0].invoked_at = AtMs(160);
   EXPECT_EQ(RedirectIs(outcome, {{"n1", "n3", AtMs(170), AtMs(180)}}), "ruled out");
 }
 

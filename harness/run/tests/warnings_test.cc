@@ -15,40 +15,40 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::Not;
 
-std::vector<std::string> TextsOf(const std::vector<Outcome>& outcomes) {
+std::vector<std::string> TextsOf(const std::vector<ClusterOutcome>& outcomes) {
   std::vector<std::string> texts;
   for (const Warning& warning : WarningsOf(outcomes)) texts.push_back(warning.text);
   return texts;
 }
 
 TEST(RunWarnings, ASecondReplyIsWrongOnlyIfItDiffers) {
-  Outcome twice = ReadsAtFollower("");
-  twice.result.calls[0].second_reply = {"c1", "n2", ObjectWith(""), AtMs(400)};
+  ClusterOutcome twice = ReadsAtFollower("");
+  twice.trial_result.calls[0].second_reply = {"c1", "n2", ParseFields(""), AtMs(400)};
   EXPECT_EQ(SeverityOf(WarningsOf({twice}).at(0).kind), transcript::Severity::kAdvice);
-  twice.result.calls[0].second_reply_differs = true;
-  EXPECT_EQ(SeverityOf(WarningsOf({twice}).at(0).kind), transcript::Severity::kWrong);
+  twice.trial_result.calls[0].second_reply_differs = true;
+  EXPECT_EQ(SeverityOf(WarningsOf({twice}).at(0).kind), transcript::Severity::kNodeBug);
 }
 
 TEST(RunWarnings, ASecondReplyIsExcusedOnlyByARestartSinceTheRequest) {
-  Outcome twice = ReadsAtFollower("");
-  twice.result.calls[0].second_reply = {"c1", "n2", ObjectWith(""), AtMs(400)};
+  ClusterOutcome twice = ReadsAtFollower("");
+  twice.trial_result.calls[0].second_reply = {"c1", "n2", ParseFields(""), AtMs(400)};
   EXPECT_THAT(TextsOf({WithFault(twice, cluster::Restart{"n2"}, 300)}), IsEmpty());
-  for (const Outcome& outcome : {twice, WithFault(twice, cluster::Restart{"n2"}, 99),
-                                 WithFault(twice, cluster::Restart{"n2"}, 401),
-                                 WithFault(twice, cluster::Pause{"n2"}, 300)}) {
+  for (const ClusterOutcome& outcome : {twice, WithFault(twice, cluster::Restart{"n2"}, 99),
+                                        WithFault(twice, cluster::Restart{"n2"}, 401),
+                                        WithFault(twice, cluster::Pause{"n2"}, 300)}) {
     EXPECT_THAT(TextsOf({outcome}), ElementsAre(HasSubstr("1 request got a second reply")));
   }
 }
 
 TEST(RunWarnings, AFieldMustBeUntrueInThreeServedRywReads) {
-  const Outcome two = ReadsAtFollower(R"("served_by": "n1")", 2);
-  Outcome third = ReadsAtFollower(R"("served_by": "n1")");
-  third.scenario = "later";
+  const ClusterOutcome two = ReadsAtFollower(R"("served_by": "n1")", 2);
+  ClusterOutcome third = ReadsAtFollower(R"("served_by": "n1")");
+  third.scenario_name = "later";
   EXPECT_THAT(TextsOf({two, third}), ElementsAre(HasSubstr("3 replies have a served_by")));
   EXPECT_THAT(TextsOf({two, third}), ElementsAre(Not(HasSubstr("in later"))));
-  Outcome refused = third, plain_read = third;
-  refused.result.calls[0].ok = false;
-  plain_read.result.calls[0].function = check::Function::kRead;
+  ClusterOutcome refused = third, plain_read = third;
+  refused.trial_result.calls[0].succeeded = false;
+  plain_read.trial_result.calls[0].function = check::Function::kRead;
   EXPECT_THAT(TextsOf({two, refused, plain_read}), IsEmpty());
 }
 
@@ -60,15 +60,15 @@ TEST(RunWarnings, ServedByMayNameTheReplierANodeThatSpokeOrNoNode) {
 }
 
 TEST(RunWarnings, ARedirectNeedsAMessageOrAReplyFromAnotherNode) {
-  Outcome outcome = ReadsAtFollower(R"("reason": "redirected")", 3);
+  ClusterOutcome outcome = ReadsAtFollower(R"("reason": "redirected")", 3);
   EXPECT_THAT(TextsOf({outcome}), ElementsAre(HasSubstr("n2 heard from no other node")));
   EXPECT_THAT(TextsOf({WithMessage(outcome, {"n1", "n2"})}), IsEmpty());
-  outcome.result.calls[0].replier = "n1";
+  outcome.trial_result.calls[0].replying_node = "n1";
   EXPECT_THAT(TextsOf({outcome}), IsEmpty());
 }
 
 TEST(RunWarnings, ANodeMayServeItsOwnRedirectOnlyAfterAFault) {
-  const Outcome outcome =
+  const ClusterOutcome outcome =
       WithMessage(ReadsAtFollower(R"("reason": "redirected", "served_by": "n2")", 3), {"n1", "n2"});
   EXPECT_THAT(TextsOf({WithFault(outcome, cluster::Restart{"n1"}, 201)}),
               ElementsAre(HasSubstr("names the node that was asked")));
@@ -76,17 +76,18 @@ TEST(RunWarnings, ANodeMayServeItsOwnRedirectOnlyAfterAFault) {
 }
 
 TEST(RunWarnings, WaitedMsMustFitTheTimeOfTheRequestUnlessANodeWasPaused) {
-  for (const char* fits : {"-20", "0", "120", "null"})
+  for (const char* fits : {"-20", "0", "120", "null"}) {
     EXPECT_THAT(TextsOf({ReadsAtFollower(Concat(R"("waited_ms": )", fits), 3)}), IsEmpty());
+  }
   for (const char* untrue : {"-21", "121"}) {
-    const Outcome outcome = ReadsAtFollower(Concat(R"("waited_ms": )", untrue), 3);
+    const ClusterOutcome outcome = ReadsAtFollower(Concat(R"("waited_ms": )", untrue), 3);
     EXPECT_THAT(TextsOf({outcome}), ElementsAre(HasSubstr("have a waited_ms")));
     EXPECT_THAT(TextsOf({WithFault(outcome, cluster::Pause{"n2"}, 150)}), IsEmpty());
   }
 }
 
 TEST(RunWarnings, AQuarterOfTheLongWaitsMustBeUntrue) {
-  const Outcome untrue = ReadsAtFollower(R"("waited_ms": 500)", 3);
+  const ClusterOutcome untrue = ReadsAtFollower(R"("waited_ms": 500)", 3);
   EXPECT_EQ(TextsOf({untrue, ReadsAtFollower(R"("waited_ms": 50)", 9)}).size(), 1u);
   EXPECT_EQ(TextsOf({untrue, ReadsAtFollower(R"("waited_ms": 50)", 10)}).size(), 0u);
   EXPECT_EQ(TextsOf({untrue, ReadsAtFollower(R"("waited_ms": 20)", 10)}).size(), 1u);

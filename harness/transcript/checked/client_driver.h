@@ -21,25 +21,25 @@ namespace tidemark::transcript {
 // The methods return DeadlineExceeded if a step cannot be carried out, which does not mean that the
 // nodes have a bug. They return Unavailable if the nodes cannot be tested at all, or fail to
 // recover after the faults.
-class Checker final : private workload::Transport {
+class ClientDriver final : private workload::Transport {
  public:
   // `playback` must have created its cluster (has_world), and must outlive this object.
-  explicit Checker(Playback* playback);
-  ~Checker() override;
+  explicit ClientDriver(Playback* playback);
+  ~ClientDriver() override;
 
-  absl::Status Ask(const CheckedRequest& step, const std::string& node);
-  void Burst(int64_t count, const std::string& node);
+  absl::Status SendCheckedRequest(const CheckedRequest& step, const std::string& node);
+  void SendBurst(int64_t count, const std::string& node);
   // Waits until each client's last request for the history checker has been answered or has timed
   // out.
   void AwaitReplies();
-  bool LastWasServed(const std::string& client) const;
-  absl::Status ReadBack(const std::vector<std::string>& group);
+  bool WasLastRequestServed(const std::string& client) const;
+  absl::Status ReadBack(const std::vector<std::string>& nodes);
   // Returns an error if no request was served, because the checker then had nothing to judge. The
   // writes that the harness adds to the transcript do not count.
-  absl::Status CheckServed();
+  absl::Status CheckAnyServed();
 
   workload::Trial& trial() { return trial_; }
-  Elections& elections() { return elections_; }
+  ElectionController& elections() { return elections_; }
 
  private:
   struct LastRequest {
@@ -47,44 +47,45 @@ class Checker final : private workload::Transport {
     Time wait_until;
   };
 
-  struct Asked {
-    int line = 0;               // the number of the line that sent the request
-    size_t earlier_faults = 0;  // how many faults had been injected by then
-    std::string result = {};    // of the first reply; empty until that reply has come
+  struct HarnessRequest {
+    int line_number = 0;                   // the number of the line that sent the request
+    size_t earlier_fault_count = 0;        // how many faults had been injected by then
+    std::string first_reply_summary = {};  // of the first reply; empty until that reply has come
   };
 
   cluster::World& world() override { return world_; }
-  const std::vector<std::string>& names() const override { return names_; }
+  const std::vector<std::string>& node_names() const override { return node_names_; }
   const workload::Trace& trace() const override { return trace_; }
   Time Now() const override { return world_.Now(); }
-  bool Stopped() const override { return play_.stopped(); }
-  std::string NewClient() override;
+  bool IsStopped() const override { return playback_.is_stopped(); }
+  std::string NewClientName() override;
   Time Send(const std::string& client, const std::string& node, const json::Json& body) override;
-  void Pass(Time until) override { play_.TakeStep(until); }
+  void AdvanceTime(Time until) override { playback_.StepWorld(until); }
 
   // Handles a message from a node. Returns true if the transcript need not list the message as an
   // expected line.
-  bool Hear(const cluster::Line& line);
-  void WarnOfSecondResult(const json::Json& reply, Asked* asked);
-  void AwaitReply(const LastRequest& last);
+  bool OnNodeMessage(const cluster::OutputLine& line);
+  void WarnOfConflictingReply(const json::Json& reply, HarnessRequest* sent_request);
+  void AwaitReply(const LastRequest& last_request);
   void AwaitHeldCommit(const std::string& node);
-  bool MustRecover() const;
+  bool IsRecoveryRequired() const;
 
-  Playback& play_;
+  Playback& playback_;
   const Script& script_;
   const PlayOptions& options_;
   cluster::World& world_;
   workload::Trace& trace_;
-  const std::vector<std::string> names_;
+  const std::vector<std::string> node_names_;
   workload::Trial trial_;
   workload::Probes probes_;
-  Elections elections_;
+  ElectionController elections_;
   std::set<std::string> script_clients_;
-  int64_t last_client_ = 100;
+  int64_t last_client_number_ = 100;
   // The requests whose replies need no expected line, by client and msg_id.
-  std::map<std::pair<std::string, int64_t>, Asked> needs_no_line_;
-  std::map<std::string, LastRequest> last_;  // by client
-  std::set<std::string> awaited_;  // clients that have sent a request since the last AwaitReplies
+  std::map<std::pair<std::string, int64_t>, HarnessRequest> harness_requests_;
+  std::map<std::string, LastRequest> last_request_by_client_;
+  // Clients that have sent a request since the last AwaitReplies.
+  std::set<std::string> awaited_clients_;
 };
 
 }  // namespace tidemark::transcript

@@ -25,21 +25,21 @@ namespace tidemark::transcript {
 // Carries out the transcript steps that concern elections (docs/transcripts.md). The methods return
 // DeadlineExceeded if a step cannot be carried out, which does not mean that the nodes have a bug.
 // They return Unavailable if the nodes cannot be tested at all.
-class Elections {
+class ElectionController {
  public:
   // The arguments must outlive this object.
-  Elections(Playback* playback, workload::Trial* trial, workload::Probes* probes);
-  ~Elections();
+  ElectionController(Playback* playback, workload::Trial* trial, workload::Probes* probes);
+  ~ElectionController();
 
-  // Waits for a leader among the nodes in `group`, and returns these nodes with the leader first.
-  // An empty `group` means all nodes.
-  absl::StatusOr<std::vector<std::string>> FindRoles(std::vector<std::string> group);
+  // Waits for a leader among the nodes in `candidates`, and returns these nodes with the leader
+  // first. An empty `candidates` means all nodes.
+  absl::StatusOr<std::vector<std::string>> FindRoles(std::vector<std::string> candidates);
   // Returns an error if an initial follower seems to have started an election since FindRoles first
   // identified the leader.
   absl::Status CheckFirstRoles() const;
-  void NoteLeader(const std::string& node) { leaders_.insert(node); }
-  bool LeaderHasChanged() const { return leaders_.size() > 1; }
-  void NoteBurst(const std::string& node, std::vector<std::string> marks);
+  void RecordLeader(const std::string& node) { seen_leaders_.insert(node); }
+  bool LeaderHasChanged() const { return seen_leaders_.size() > 1; }
+  void RecordBurst(const std::string& node, std::vector<std::string> probe_values);
 
   absl::Status AwaitMessage(const cluster::Link& link, bool only_new);
   // Waits until `node` sends heartbeats as the leader. The first call must name the current leader,
@@ -48,8 +48,8 @@ class Elections {
   // Waits until `node` has stopped sending heartbeats.
   // REQUIRES: an earlier call of AwaitLeader has succeeded.
   absl::Status AwaitStepDown(const std::string& node);
-  absl::Status SplitVote(const std::string& one, const std::string& other);
-  // Returns an error unless the last SplitVote, if any, really produced a split vote.
+  absl::Status StageSplitVote(const std::string& first, const std::string& second);
+  // Returns an error unless the last StageSplitVote, if any, really produced a split vote.
   // REQUIRES: all held messages have been released or dropped.
   absl::Status CheckSplitVote() const;
   absl::Status Elect(const std::string& node);
@@ -66,45 +66,47 @@ class Elections {
   absl::Status DropOnceElected(const cluster::Link& link, int64_t count);
 
  private:
-  class Watch;
+  class SendObserver;
 
-  void Arrived(const Tracer::Delivery& message);
+  void OnMessageArrived(const NetworkTracer::Delivery& message);
   // Returns another node that is sending heartbeats to `node`, or an empty string if there is none.
-  std::string Rival(const Heartbeats& heartbeats, const std::string& node) const;
-  // Waits until `done` returns true. `done` must be a condition that holds only after `node` has
-  // won an election. Fails early if another node wins. On a timeout, the error message is "<node>
-  // <what> within <limit>".
-  absl::Status AwaitWin(const Heartbeats& heartbeats, const std::string& node,
-                        const std::function<bool()>& done, const std::string& what);
-  void AwaitHeld(const std::vector<cluster::Link>& links);
+  std::string FindRivalLeader(const HeartbeatObserver& heartbeats, const std::string& node) const;
+  // Waits until `has_won` returns true. `has_won` must be a condition that holds only after `node`
+  // has won an election. Fails early if another node wins. On a timeout, the error message is
+  // "<node> <failure_text> within <limit>".
+  absl::Status AwaitWin(const HeartbeatObserver& heartbeats, const std::string& node,
+                        const std::function<bool()>& has_won, const std::string& failure_text);
+  void AwaitInFlightHeld(const std::vector<cluster::Link>& links);
   // Delivers the messages that are held on these links, and keeps holding later messages.
-  void LetThrough(const std::vector<cluster::Link>& links);
-  std::vector<std::string> Favour(const std::string& node, const std::string& leader);
-  void Cut(const cluster::Link& link);
+  void DeliverHeldMessages(const std::vector<cluster::Link>& links);
+  std::vector<std::string> PrepareElectionFor(const std::string& node, const std::string& leader);
+  void CutLink(const cluster::Link& link);
   // Schedules a cut of the link. The cut happens once the link has delivered, in order, the writes
-  // whose values are listed in `marks`. If `marks` is empty, the cut follows the next message.
-  void CutAfter(const cluster::Link& link, std::vector<std::string> marks, bool in_new_term);
+  // whose values are listed in `probe_values`. If `probe_values` is empty, the cut follows the next
+  // message.
+  void ScheduleCut(const cluster::Link& link, std::vector<std::string> probe_values,
+                   bool in_new_term);
   bool IsCut(const cluster::Link& link) const { return world_.faults().state().IsCut(link); }
-  bool IsOpen(const cluster::Link& link) const;
+  bool IsDelivering(const cluster::Link& link) const;
 
-  Playback& play_;
+  Playback& playback_;
   cluster::World& world_;
   workload::Trial& trial_;
   workload::Probes& probes_;
-  const std::vector<std::string> names_;
-  const Duration limit_;           // the longest wait for an election, except the first
-  std::set<std::string> leaders_;  // the nodes that have been seen to lead
-  Duration interval_;              // the heartbeat interval; 0 until measured
-  WriteMarks marks_;
-  std::map<cluster::Link, Time> last_arrival_;
-  std::optional<Split> split_;  // the result of the last SplitVote
+  const std::vector<std::string> node_names_;
+  const Duration election_timeout_;  // the longest wait for an election, except the first
+  std::set<std::string> seen_leaders_;
+  Duration heartbeat_interval_;  // 0 until measured
+  ProbeValueTracker probe_tracker_;
+  std::map<cluster::Link, Time> last_arrival_by_link_;
+  std::optional<StagedSplitVote> split_vote_;  // the result of the last StageSplitVote
   Time first_roles_at_;
   // The links between followers that were idle just after the first leader was elected. A later
   // message on such a link suggests that another election has begun.
-  std::vector<cluster::Link> unused_links_;
-  // Set by CutAfter. Called with each message that arrives, and returns true if the message's link
-  // is to be cut now. Reset to null after the cut.
-  std::function<bool(const Tracer::Delivery&)> cuts_after_;
+  std::vector<cluster::Link> idle_follower_links_;
+  // Set by ScheduleCut. Called with each message that arrives, and returns true if the message's
+  // link is to be cut now. Reset to null after the cut.
+  std::function<bool(const NetworkTracer::Delivery&)> should_cut_after_;
 };
 
 }  // namespace tidemark::transcript

@@ -15,32 +15,32 @@
 
 namespace tidemark::transcript {
 
-class Heartbeats {
+class HeartbeatObserver {
  public:
-  // `begin` is the time at which the observation starts.
-  Heartbeats(std::vector<std::string> nodes, Time begin)
-      : nodes_(std::move(nodes)), begin_(begin) {}
+  // `start_time` is the time at which the observation starts.
+  HeartbeatObserver(std::vector<std::string> nodes, Time start_time)
+      : nodes_(std::move(nodes)), start_time_(start_time) {}
 
   // Call for each message when it is sent, even if it is later dropped or held.
-  void Add(const cluster::Link& link, Time now) { sent_[link].push_back(now); }
+  void OnMessageSent(const cluster::Link& link, Time now) { send_times_[link].push_back(now); }
 
-  size_t Count(const cluster::Link& link) const { return TimesOf(link).size(); }
+  size_t SentCount(const cluster::Link& link) const { return SendTimesOf(link).size(); }
   // Returns how long the node has sent nothing to the other nodes.
-  Duration Silence(const std::string& node, Time now) const;
+  Duration TimeSinceLastSend(const std::string& node, Time now) const;
   // Returns the heartbeat interval of `node`, or nullopt if too little has been observed so far.
   // Assumes that the node is idle, and sends mostly heartbeats.
-  std::optional<Duration> Interval(const std::string& node, Time now) const;
+  std::optional<Duration> EstimateInterval(const std::string& node, Time now) const;
   // Returns whether the node's latest messages look like a leader's heartbeats, sent every
   // `interval`.
-  bool Leads(const std::string& node, Duration interval) const;
+  bool LooksLikeLeader(const std::string& node, Duration interval) const;
 
  private:
-  const std::vector<Time>& TimesOf(const cluster::Link& link) const;
+  const std::vector<Time>& SendTimesOf(const cluster::Link& link) const;
   bool SentToAllSince(const std::string& node, Time since) const;
 
   const std::vector<std::string> nodes_;
-  const Time begin_;
-  std::map<cluster::Link, std::vector<Time>> sent_;
+  const Time start_time_;
+  std::map<cluster::Link, std::vector<Time>> send_times_;
 };
 
 }  // namespace tidemark::transcript

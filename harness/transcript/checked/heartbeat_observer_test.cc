@@ -11,29 +11,29 @@ class HeartbeatsTest : public testing::Test {
  protected:
   static Time At(int ms) { return Time() + Duration::Millis(ms); }
   void SendTo(const char* peer, std::initializer_list<int> times) {
-    for (const int ms : times) heartbeats_.Add({"n1", peer}, At(ms));
+    for (const int ms : times) heartbeats_.OnMessageSent({"n1", peer}, At(ms));
   }
   void SendToAll(std::initializer_list<int> times) {
     SendTo("n2", times);
     SendTo("n3", times);
   }
-  bool Leads() const { return heartbeats_.Leads("n1", Duration::Millis(60)); }
+  bool Leads() const { return heartbeats_.LooksLikeLeader("n1", Duration::Millis(60)); }
 
-  Heartbeats heartbeats_{{"n1", "n2", "n3"}, Time()};
+  HeartbeatObserver heartbeats_{{"n1", "n2", "n3"}, Time()};
 };
 
 TEST_F(HeartbeatsTest, TheEstimatedIntervalIgnoresShortGapsWithinOneWrite) {
   SendToAll({1, 2, 3});
-  EXPECT_EQ(heartbeats_.Interval("n1", At(500)), std::nullopt);
+  EXPECT_EQ(heartbeats_.EstimateInterval("n1", At(500)), std::nullopt);
   SendToAll({1003});
-  EXPECT_EQ(heartbeats_.Interval("n1", At(1003)), std::nullopt);
+  EXPECT_EQ(heartbeats_.EstimateInterval("n1", At(1003)), std::nullopt);
   SendToAll({2003});
-  EXPECT_EQ(heartbeats_.Interval("n1", At(2003)), Duration::Millis(1000));
+  EXPECT_EQ(heartbeats_.EstimateInterval("n1", At(2003)), Duration::Millis(1000));
 }
 
 TEST_F(HeartbeatsTest, OneStallDoesNotLengthenTheEstimatedInterval) {
   SendToAll({10, 70, 220, 280, 340, 400, 460, 520, 580, 640});
-  EXPECT_EQ(heartbeats_.Interval("n1", At(640)), Duration::Millis(60));
+  EXPECT_EQ(heartbeats_.EstimateInterval("n1", At(640)), Duration::Millis(60));
 }
 
 TEST_F(HeartbeatsTest, ACandidateCountsAsLeaderOnceItSendsAtRegularIntervals) {

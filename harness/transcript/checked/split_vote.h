@@ -12,20 +12,21 @@
 
 namespace tidemark::transcript {
 
-// Describes a split vote between the candidates `one` and `other`. At the time `at`, both have sent
-// their vote requests, and the network is holding those requests back.
-struct Split {
-  std::string one;
-  std::string other;
-  Time at;
-  Duration reaction;  // the estimated time that a node needs to act on a message
+// Describes a split vote between two candidates. At `requests_held_at`, both have sent their vote
+// requests, and the network is holding those requests back.
+struct StagedSplitVote {
+  std::string first_candidate;
+  std::string second_candidate;
+  Time requests_held_at;
+  Duration reaction_time;  // the estimated time that a node needs to act on a message
   // True if the two candidates are still in the same state. False if only one of them has won or
   // has started another election.
-  bool even = false;
+  bool is_tied = false;
 
   // Returns DeadlineExceeded unless both candidates stayed in the same term until the voters
   // decided.
-  absl::Status Check(const workload::Trace& trace, const std::vector<std::string>& nodes) const;
+  absl::Status CheckHappened(const workload::Trace& trace,
+                             const std::vector<std::string>& nodes) const;
 };
 
 }  // namespace tidemark::transcript

@@ -13,17 +13,18 @@ namespace tidemark::transcript {
 
 inline constexpr size_t kNoPartner = static_cast<size_t>(-1);
 
-using MayPair = std::function<bool(size_t line, size_t message)>;
+using MayPairFn = std::function<bool(size_t line, size_t message)>;
 
 // Returns a maximum matching: for each expected line, the index of its message, or kNoPartner.
-std::vector<size_t> Assign(const Candidates& candidates, const MayPair& may_pair);
+std::vector<size_t> FindMaxMatching(const MatchCandidates& candidates, const MayPairFn& may_pair);
 
-// Like Assign, but returns nullopt unless every line gets a message.
-std::optional<std::vector<size_t>> AssignAll(const Candidates& candidates, const MayPair& may_pair);
+// Like FindMaxMatching, but returns nullopt unless every line gets a message.
+std::optional<std::vector<size_t>> FindCompleteMatching(const MatchCandidates& candidates,
+                                                        const MayPairFn& may_pair);
 
 // Greedily pairs each unpaired line with the first unused message that `may_pair` allows.
-void AssignRest(const Candidates& candidates, const MayPair& may_pair,
-                std::vector<size_t>* partners);
+void MatchRestGreedily(const MatchCandidates& candidates, const MayPairFn& may_pair,
+                       std::vector<size_t>* partners);
 
 }  // namespace tidemark::transcript
 

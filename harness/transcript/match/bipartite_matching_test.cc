@@ -15,7 +15,7 @@ namespace tidemark::transcript {
 namespace {
 
 // Every line has every message as a candidate.
-Candidates AllCandidates(size_t lines, size_t messages) {
+MatchCandidates AllCandidates(size_t lines, size_t messages) {
   std::vector<size_t> all(messages);
   std::iota(all.begin(), all.end(), 0);
   return {messages, {all}, std::vector<size_t>(lines)};
@@ -23,8 +23,8 @@ Candidates AllCandidates(size_t lines, size_t messages) {
 
 // table[line][message] is 'x' if the two may be paired.
 std::vector<size_t> Assigned(const std::vector<std::string>& table) {
-  return Assign(AllCandidates(table.size(), table[0].size()),
-                [&](size_t line, size_t message) { return table[line][message] == 'x'; });
+  return FindMaxMatching(AllCandidates(table.size(), table[0].size()),
+                         [&](size_t line, size_t message) { return table[line][message] == 'x'; });
 }
 
 TEST(Assign, FindsAPartnerForEachLineIfThatIsPossible) {
@@ -36,7 +36,7 @@ TEST(Assign, FindsAPartnerForEachLineIfThatIsPossible) {
 TEST(Assign, LeavesOutWhatFitsNothing) {
   EXPECT_EQ(Assigned({"...", "x..", "x.."}), (std::vector<size_t>{kNoPartner, 0, kNoPartner}));
   std::vector<size_t> partners = {kNoPartner, 0, kNoPartner};
-  AssignRest(
+  MatchRestGreedily(
       AllCandidates(3, 3), [](size_t, size_t message) { return message != 1; }, &partners);
   EXPECT_EQ(partners, (std::vector<size_t>{2, 0, kNoPartner}));
 }
@@ -52,13 +52,13 @@ TEST(Assign, EndsIfTwoLinesFitOnlyTheSameMessage) {
   const auto fits = [&](size_t, size_t message) {
     return ++comparisons < kEndless && message == 1;
   };
-  EXPECT_EQ(Assign(AllCandidates(2, 2), fits), (std::vector<size_t>{1, kNoPartner}));
+  EXPECT_EQ(FindMaxMatching(AllCandidates(2, 2), fits), (std::vector<size_t>{1, kNoPartner}));
   EXPECT_LT(comparisons, kEndless);
 }
 
 TEST(AssignAll, GivesUpAtTheFirstLineThatFitsNothing) {
   size_t last_compared = 0;
-  EXPECT_FALSE(AssignAll(AllCandidates(3, 3), [&](size_t line, size_t) {
+  EXPECT_FALSE(FindCompleteMatching(AllCandidates(3, 3), [&](size_t line, size_t) {
     last_compared = line;
     return line != 0;
   }));
@@ -68,16 +68,16 @@ TEST(AssignAll, GivesUpAtTheFirstLineThatFitsNothing) {
 TEST(FindCandidates, AStringNarrowsTheCandidatesButAPatternDoesNot) {
   const std::vector<json::Json> lines = {json::Json::String("b"), json::Json::String("<any>")};
   const std::vector<json::Json> messages = {json::Json::String("a"), json::Json::String("b")};
-  const Candidates candidates = FindCandidates(lines, messages);
-  EXPECT_EQ(candidates.lists[candidates.list_of[0]], std::vector<size_t>{1});
-  EXPECT_EQ(candidates.lists[candidates.list_of[1]], (std::vector<size_t>{0, 1}));
+  const MatchCandidates candidates = FindCandidates(lines, messages);
+  EXPECT_EQ(candidates.lists[candidates.list_by_line[0]], std::vector<size_t>{1});
+  EXPECT_EQ(candidates.lists[candidates.list_by_line[1]], (std::vector<size_t>{0, 1}));
 }
 
 TEST(Assign, MovesLinesOfALongListToMakeRoom) {
   constexpr size_t kSize = 300;
   // The last line fits only the first message, and every other line its own and the next.
   const std::vector<size_t> partners =
-      Assign(AllCandidates(kSize, kSize), [](size_t line, size_t message) {
+      FindMaxMatching(AllCandidates(kSize, kSize), [](size_t line, size_t message) {
         return line == kSize - 1 ? message == 0 : message == line || message == line + 1;
       });
   for (size_t line = 0; line < kSize; ++line) EXPECT_EQ(partners[line], (line + 1) % kSize);
@@ -95,9 +95,9 @@ TEST(Assign, ComparesEachLineOfALongListWithFewMessages) {
   }
   int64_t comparisons = 0;
   const std::vector<size_t> partners =
-      Assign(FindCandidates(lines, messages), [&](size_t line, size_t message) {
+      FindMaxMatching(FindCandidates(lines, messages), [&](size_t line, size_t message) {
         ++comparisons;
-        return SameJson(lines[line], messages[message], nullptr);
+        return MatchesJson(lines[line], messages[message], nullptr);
       });
   EXPECT_EQ(std::ranges::count(partners, kNoPartner), 0);
   EXPECT_LE(comparisons, 2 * kSize);
@@ -115,8 +115,8 @@ TEST(LongCommon, FindsWhatStaysOfLongSequencesWithFewComparisons) {
     ++comparisons;
     return before[i] == after[j];
   };
-  const Pairs pairs =
-      LongCommon(before.size(), after.size(), same, [&] { return FindCandidates(before, after); });
+  const IndexPairs pairs = ApproximateLcs(before.size(), after.size(), same,
+                                          [&] { return FindCandidates(before, after); });
   ASSERT_EQ(pairs.size(), kSize / 2);
   for (size_t i = 0; i < pairs.size(); ++i) EXPECT_EQ(pairs[i], std::pair(2 * i, i + 1));
   EXPECT_LE(comparisons, 2 * kSize);
@@ -125,7 +125,7 @@ TEST(LongCommon, FindsWhatStaysOfLongSequencesWithFewComparisons) {
 TEST(LongCommon, FindsTheLongestOfShortSequencesWithEqualElements) {
   const std::string before = "aab", after = "bab";
   const auto same = [&](size_t i, size_t j) { return before[i] == after[j]; };
-  EXPECT_EQ(LongCommon(3, 3, same, [] { return AllCandidates(3, 3); }).size(), 2u);
+  EXPECT_EQ(ApproximateLcs(3, 3, same, [] { return AllCandidates(3, 3); }).size(), 2u);
 }
 
 }  // namespace

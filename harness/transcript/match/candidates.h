@@ -12,21 +12,22 @@
 namespace tidemark::transcript {
 
 // For each expected line, a superset of the messages that match it. Lines may share a list.
-struct Candidates {
-  size_t messages = 0;                     // total number of messages
+struct MatchCandidates {
+  size_t message_count = 0;
   std::vector<std::vector<size_t>> lists;  // message indexes, ascending
-  std::vector<size_t> list_of;             // each line's index into `lists`
+  std::vector<size_t> list_by_line;        // each line's index into `lists`
 };
 
 // Lists the `actual` values that may match each `expected` value. It picks the expected value's
 // scalar that occurs in the fewest actual values, and lists those values. Scalars are compared with
 // their key paths. Patterns such as "<any>" are ignored.
-Candidates FindCandidates(std::span<const json::Json> expected, std::span<const json::Json> actual);
+MatchCandidates FindCandidates(std::span<const json::Json> expected,
+                               std::span<const json::Json> actual);
 
 // Like FindCandidates, but compares only src, dest and in_reply_to, as a prefilter for
-// SameExchange.
-Candidates FindExchangeCandidates(std::span<const json::Json> expected,
-                                  std::span<const json::Json> actual);
+// HasSameEnvelope.
+MatchCandidates FindEnvelopeCandidates(std::span<const json::Json> expected,
+                                       std::span<const json::Json> actual);
 
 }  // namespace tidemark::transcript
 

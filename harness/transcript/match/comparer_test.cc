@@ -16,8 +16,9 @@ TEST(Comparer, OnlyALineWithoutAPartnerGetsAMessageThatIsLeftOver) {
   };
   const Script script =
       ParseScript(Concat(R"({"start": ["n1"]})", "\n", reply(1), "\n", reply(2))).value();
-  EXPECT_EQ(Comparer(script, MatchMode::kJson).PairUp({1, 2}, {reply(3), reply(1)}),
-            (std::vector<size_t>{1, 0}));
+  EXPECT_EQ(
+      LineComparer(script, MatchMode::kJson).MatchLinesToMessages({1, 2}, {reply(3), reply(1)}),
+      (std::vector<size_t>{1, 0}));
 }
 
 }  // namespace

@@ -13,75 +13,81 @@ namespace {
 
 using json::Json;
 
-constexpr size_t kMaxValue = 60;
+constexpr size_t kMaxValueBytes = 60;
 
-std::string Described(const Json* value) {
-  return value == nullptr ? "nothing" : json::Shortened(value->Spaced(), kMaxValue);
+std::string DescribeValue(const Json* value) {
+  return value == nullptr ? "nothing" : json::Shortened(value->ToMessageText(), kMaxValueBytes);
 }
 
 // Compares JSON values, with or without interpreting patterns.
-class Comparison {
+class JsonComparator {
  public:
-  explicit Comparison(bool with_patterns) : with_patterns_(with_patterns) {}
+  explicit JsonComparator(bool uses_patterns) : uses_patterns_(uses_patterns) {}
 
-  bool Same(const Json& expected, const Json& actual) const {
-    return with_patterns_ ? SameJson(expected, actual, nullptr) : expected == actual;
+  bool IsMatch(const Json& expected, const Json& actual) const {
+    return uses_patterns_ ? MatchesJson(expected, actual, nullptr) : expected == actual;
   }
   // Returns whether `key` is the "..." wildcard, which allows extra members.
-  bool IsFurther(const Json& expected, std::string_view key) const {
-    return key == "..." && with_patterns_ && IsOpen(expected);
+  bool IsWildcardKey(const Json& expected, std::string_view key) const {
+    return key == "..." && uses_patterns_ && AllowsExtraMembers(expected);
   }
   // Returns whether both values are arrays to be compared index by index.
-  bool ByItem(const Json& expected, const Json& actual) const {
-    return expected.is_array() && actual.is_array() && !(with_patterns_ && IsInAnyOrder(expected));
+  bool ComparesByIndex(const Json& expected, const Json& actual) const {
+    return expected.is_array() && actual.is_array() &&
+           !(uses_patterns_ && IsAnyOrderList(expected));
   }
   // Returns whether `actual` may have members that `expected` does not have.
-  bool MayHaveMore(const Json& expected) const { return with_patterns_ && IsOpen(expected); }
+  bool AllowsExtras(const Json& expected) const {
+    return uses_patterns_ && AllowsExtraMembers(expected);
+  }
 
  private:
-  const bool with_patterns_;
+  const bool uses_patterns_;
 };
 
-// Serializes one of two JSON values like Spaced(), and marks the parts that differ from the other
-// value.
-class Marker {
+// Serializes one of two JSON values like ToMessageText(), and highlights the parts that differ from
+// the other value.
+class Highlighter {
  public:
-  Marker(const Comparison& comparison, bool mine_is_expected)
-      : comparison_(comparison), mine_is_expected_(mine_is_expected) {}
+  Highlighter(const JsonComparator& comparator, bool is_expected_side)
+      : comparator_(comparator), is_expected_side_(is_expected_side) {}
 
-  Marked Mark(const Json& mine, const Json& other) {
-    Value(mine, &other);
+  HighlightedText Highlight(const Json& shown_value, const Json& other_value) {
+    AppendValue(shown_value, &other_value);
     return std::move(out_);
   }
 
  private:
-  bool Same(const Json& mine, const Json& other) const {
-    return mine_is_expected_ ? comparison_.Same(mine, other) : comparison_.Same(other, mine);
+  bool IsMatch(const Json& shown_value, const Json& other_value) const {
+    return is_expected_side_ ? comparator_.IsMatch(shown_value, other_value)
+                             : comparator_.IsMatch(other_value, shown_value);
   }
 
-  bool ByItem(const Json& mine, const Json& other) const {
-    return mine_is_expected_ ? comparison_.ByItem(mine, other) : comparison_.ByItem(other, mine);
+  bool ComparesByIndex(const Json& shown_value, const Json& other_value) const {
+    return is_expected_side_ ? comparator_.ComparesByIndex(shown_value, other_value)
+                             : comparator_.ComparesByIndex(other_value, shown_value);
   }
 
-  void Value(const Json& mine, const Json* other) {
-    const bool both_objects = other != nullptr && mine.is_object() && other->is_object();
-    if (both_objects) {
-      Members(mine, *other);
-    } else if (other != nullptr && ByItem(mine, *other)) {
-      Items(mine, *other);
+  void AppendValue(const Json& shown_value, const Json* other_value) {
+    const bool are_both_objects =
+        other_value != nullptr && shown_value.is_object() && other_value->is_object();
+    if (are_both_objects) {
+      AppendMembers(shown_value, *other_value);
+    } else if (other_value != nullptr && ComparesByIndex(shown_value, *other_value)) {
+      AppendItems(shown_value, *other_value);
     } else {
       const size_t begin = out_.text.size();
-      mine.AppendSpaced(&out_.text);
-      if (other == nullptr || !Same(mine, *other)) AddMark(begin);
+      shown_value.AppendMessageText(&out_.text);
+      if (other_value == nullptr || !IsMatch(shown_value, *other_value)) HighlightSince(begin);
     }
   }
 
-  void Members(const Json& mine, const Json& other) {
+  void AppendMembers(const Json& shown_value, const Json& other_value) {
     out_.text += '{';
     const char* separator = "";
-    const MemberIndex counterparts(other);
-    const bool other_is_open = !mine_is_expected_ && comparison_.MayHaveMore(other);
-    for (const auto& [key, value] : mine.members()) {
+    const MemberIndex counterparts(other_value);
+    const bool other_allows_extras = !is_expected_side_ && comparator_.AllowsExtras(other_value);
+    for (const auto& [key, value] : shown_value.members()) {
       out_.text += separator;
       separator = ", ";
       const Json* counterpart = counterparts.Find(key);
@@ -89,105 +95,117 @@ class Marker {
       json::AppendQuoted(key, &out_.text);
       out_.text += ": ";
       if (counterpart != nullptr) {
-        Value(value, counterpart);
+        AppendValue(value, counterpart);
       } else {
-        value.AppendSpaced(&out_.text);
-        const bool is_further = mine_is_expected_ && comparison_.IsFurther(mine, key);
-        if (!other_is_open && !is_further) AddMark(begin);
+        value.AppendMessageText(&out_.text);
+        const bool is_wildcard_key =
+            is_expected_side_ && comparator_.IsWildcardKey(shown_value, key);
+        if (!other_allows_extras && !is_wildcard_key) HighlightSince(begin);
       }
     }
     out_.text += '}';
   }
 
-  void Items(const Json& mine, const Json& other) {
+  void AppendItems(const Json& shown_value, const Json& other_value) {
     out_.text += '[';
-    for (size_t i = 0; i < mine.items().size(); ++i) {
+    for (size_t i = 0; i < shown_value.items().size(); ++i) {
       if (i > 0) out_.text += ", ";
-      Value(mine.items()[i], i < other.items().size() ? &other.items()[i] : nullptr);
+      AppendValue(shown_value.items()[i],
+                  i < other_value.items().size() ? &other_value.items()[i] : nullptr);
     }
     out_.text += ']';
   }
 
-  void AddMark(size_t begin) { out_.marks.emplace_back(begin, out_.text.size()); }
+  void HighlightSince(size_t begin) { out_.ranges.emplace_back(begin, out_.text.size()); }
 
-  const Comparison& comparison_;
-  const bool mine_is_expected_;
-  Marked out_;
+  const JsonComparator& comparator_;
+  const bool is_expected_side_;
+  HighlightedText out_;
 };
 
 // Describes each field that differs.
-class Lister {
+class FieldDiffLister {
  public:
-  explicit Lister(const Comparison& comparison) : comparison_(comparison) {}
+  explicit FieldDiffLister(const JsonComparator& comparator) : comparator_(comparator) {}
 
-  std::vector<std::string> List(const Json& expected, const Json& actual) {
-    Value("", &expected, &actual);
-    return std::move(fields_);
+  std::vector<std::string> ListDifferences(const Json& expected, const Json& actual) {
+    CompareValues("", &expected, &actual);
+    return std::move(descriptions_);
   }
 
  private:
-  void Value(const std::string& path, const Json* expected, const Json* actual) {
+  void CompareValues(const std::string& path, const Json* expected, const Json* actual) {
     if (expected != nullptr && actual != nullptr) {
-      if (comparison_.Same(*expected, *actual)) return;
-      if (expected->is_object() && actual->is_object()) return Members(path, *expected, *actual);
-      if (comparison_.ByItem(*expected, *actual)) return Items(path, *expected, *actual);
+      if (comparator_.IsMatch(*expected, *actual)) return;
+      if (expected->is_object() && actual->is_object()) {
+        return CompareMembers(path, *expected, *actual);
+      }
+      if (comparator_.ComparesByIndex(*expected, *actual)) {
+        return CompareItems(path, *expected, *actual);
+      }
     }
-    fields_.push_back(
-        Concat(path, ": expected ", Described(expected), ", got ", Described(actual)));
+    descriptions_.push_back(
+        Concat(path, ": expected ", DescribeValue(expected), ", got ", DescribeValue(actual)));
   }
 
-  void Members(const std::string& path, const Json& expected, const Json& actual) {
-    auto inner = [&path](const std::string& key) { return path.empty() ? key : path + "." + key; };
-    const MemberIndex named(expected), came(actual);
+  void CompareMembers(const std::string& path, const Json& expected, const Json& actual) {
+    auto member_path = [&path](const std::string& key) {
+      return path.empty() ? key : path + "." + key;
+    };
+    const MemberIndex expected_members(expected), actual_members(actual);
     for (const auto& [key, value] : expected.members()) {
-      if (!comparison_.IsFurther(expected, key)) Value(inner(key), &value, came.Find(key));
+      if (!comparator_.IsWildcardKey(expected, key)) {
+        CompareValues(member_path(key), &value, actual_members.Find(key));
+      }
     }
-    if (comparison_.MayHaveMore(expected)) return;
+    if (comparator_.AllowsExtras(expected)) return;
     for (const auto& [key, value] : actual.members()) {
-      if (named.Find(key) == nullptr) Value(inner(key), nullptr, &value);
+      if (expected_members.Find(key) == nullptr) CompareValues(member_path(key), nullptr, &value);
     }
   }
 
-  void Items(const std::string& path, const Json& expected, const Json& actual) {
-    const auto& left = expected.items();
-    const auto& right = actual.items();
-    for (size_t i = 0; i < std::max(left.size(), right.size()); ++i) {
-      Value(Concat(path, "[", i, "]"), i < left.size() ? &left[i] : nullptr,
-            i < right.size() ? &right[i] : nullptr);
+  void CompareItems(const std::string& path, const Json& expected, const Json& actual) {
+    const auto& expected_items = expected.items();
+    const auto& actual_items = actual.items();
+    for (size_t i = 0; i < std::max(expected_items.size(), actual_items.size()); ++i) {
+      CompareValues(Concat(path, "[", i, "]"),
+                    i < expected_items.size() ? &expected_items[i] : nullptr,
+                    i < actual_items.size() ? &actual_items[i] : nullptr);
     }
   }
 
-  const Comparison& comparison_;
-  std::vector<std::string> fields_;
+  const JsonComparator& comparator_;
+  std::vector<std::string> descriptions_;
 };
 
-Difference Diff(const Comparison& comparison, const Json& expected, const Json& actual) {
-  return {Marker(comparison, true).Mark(expected, actual),
-          Marker(comparison, false).Mark(actual, expected),
-          Lister(comparison).List(expected, actual)};
+Difference Diff(const JsonComparator& comparator, const Json& expected, const Json& actual) {
+  return {Highlighter(comparator, true).Highlight(expected, actual),
+          Highlighter(comparator, false).Highlight(actual, expected),
+          FieldDiffLister(comparator).ListDifferences(expected, actual)};
 }
 
-Marked MarkedFrom(std::string_view text, size_t begin) {
-  Marked marked{std::string(text), {}};
-  if (begin < text.size()) marked.marks.emplace_back(begin, text.size());
-  return marked;
+HighlightedText HighlightFrom(std::string_view text, size_t begin) {
+  HighlightedText highlighted{std::string(text), {}};
+  if (begin < text.size()) highlighted.ranges.emplace_back(begin, text.size());
+  return highlighted;
 }
 
 }  // namespace
 
 Difference DiffJson(const Json& expected, const Json& actual) {
-  return Diff(Comparison(true), expected, actual);
+  return Diff(JsonComparator(true), expected, actual);
 }
 
-Difference DiffPlain(const Json& before, const Json& after) {
-  return Diff(Comparison(false), before, after);
+Difference DiffJsonLiterally(const Json& before, const Json& after) {
+  return Diff(JsonComparator(false), before, after);
 }
 
 Difference DiffBytes(std::string_view expected, std::string_view actual) {
-  const auto first = std::mismatch(expected.begin(), expected.end(), actual.begin(), actual.end());
-  const size_t begin = static_cast<size_t>(first.first - expected.begin());
-  return {MarkedFrom(expected, begin),
-          MarkedFrom(actual, begin),
+  const auto first_difference =
+      std::mismatch(expected.begin(), expected.end(), actual.begin(), actual.end());
+  const size_t begin = static_cast<size_t>(first_difference.first - expected.begin());
+  return {HighlightFrom(expected, begin),
+          HighlightFrom(actual, begin),
           {Concat("the texts differ from byte ", begin + 1, " on")}};
 }
 

@@ -11,17 +11,17 @@
 
 namespace tidemark::transcript {
 
-using Pairs = std::vector<std::pair<size_t, size_t>>;
+using IndexPairs = std::vector<std::pair<size_t, size_t>>;
 
 // Returns the positions of the longest common subsequence of two sequences with `rows` and
-// `columns` elements, in order. same_at(i, j) says whether element i of the first equals element j
+// `columns` elements, in order. is_equal(i, j) says whether element i of the first equals element j
 // of the second; it is called once for each pair.
-Pairs LongestCommon(size_t rows, size_t columns, const MayPair& same_at);
+IndexPairs ExactLcs(size_t rows, size_t columns, const MayPairFn& is_equal);
 
-// Like LongestCommon, but fast for long sequences, where it mainly compares the pairs from
+// Like ExactLcs, but fast for long sequences, where it mainly compares the pairs from
 // `find_candidates`. The result may then not be the longest.
-Pairs LongCommon(size_t rows, size_t columns, const MayPair& same_at,
-                 const std::function<Candidates()>& find_candidates);
+IndexPairs ApproximateLcs(size_t rows, size_t columns, const MayPairFn& is_equal,
+                          const std::function<MatchCandidates()>& find_candidates);
 
 }  // namespace tidemark::transcript
 

@@ -22,202 +22,226 @@ using json::Json;
 
 namespace {
 
-constexpr std::string_view kFurther = "...";
+constexpr std::string_view kWildcardKey = "...";
 
 // Returns whether `actual` has, in any order, the items that follow "<any_order>" in `expected`.
-bool SameItemsInAnyOrder(const Json& expected, const Json& actual, Captures* captures) {
+bool MatchesItemsInAnyOrder(const Json& expected, const Json& actual, Captures* captures) {
   const std::span items = std::span(expected.items()).subspan(1);
   if (items.size() != actual.items().size()) return false;
-  std::vector<Json> known(items.begin(), items.end());
+  std::vector<Json> substituted_items(items.begin(), items.end());
   if (captures != nullptr) {
-    for (Json& item : known) item = WithValues(std::move(item), *captures);
+    for (Json& item : substituted_items) item = SubstituteCaptures(std::move(item), *captures);
   }
-  const std::optional<std::vector<size_t>> partners =
-      AssignAll(FindCandidates(known, actual.items()), [&](size_t item, size_t other) {
-        Captures tried = captures == nullptr ? Captures() : CapturesIn(items[item], *captures);
-        return SameJson(items[item], actual.items()[other], captures == nullptr ? nullptr : &tried);
+  const std::optional<std::vector<size_t>> partners = FindCompleteMatching(
+      FindCandidates(substituted_items, actual.items()), [&](size_t item, size_t actual_index) {
+        Captures trial_captures =
+            captures == nullptr ? Captures() : CapturesUsedBy(items[item], *captures);
+        return MatchesJson(items[item], actual.items()[actual_index],
+                           captures == nullptr ? nullptr : &trial_captures);
       });
   if (!partners) return false;
   for (size_t i = 0; i < items.size(); ++i) {
-    if (!SameJson(items[i], actual.items()[(*partners)[i]], captures)) return false;
+    if (!MatchesJson(items[i], actual.items()[(*partners)[i]], captures)) return false;
   }
   return true;
 }
 
-// Returns the list `actual`, escaped, with the "<any_order>" marker `mark` prepended.
-Json InAnyOrder(const Json& mark, Json actual) {
+// Returns the list `actual`, escaped, with `marker` ("<any_order>") prepended.
+Json MakeAnyOrderList(const Json& marker, Json actual) {
   actual = EscapeLiteral(std::move(actual));
-  actual.mutable_items().insert(actual.mutable_items().begin(), mark);
+  actual.mutable_items().insert(actual.mutable_items().begin(), marker);
   return actual;
 }
 
-bool SameMembers(const Json& expected, const Json& actual, Captures* captures) {
-  const bool open = IsOpen(expected);
-  const size_t named = expected.members().size() - (open ? 1 : 0);
-  if (open ? actual.members().size() < named : actual.members().size() != named) return false;
+bool MatchesMembers(const Json& expected, const Json& actual, Captures* captures) {
+  const bool has_wildcard = AllowsExtraMembers(expected);
+  const size_t required_count = expected.members().size() - (has_wildcard ? 1 : 0);
+  if (has_wildcard ? actual.members().size() < required_count
+                   : actual.members().size() != required_count) {
+    return false;
+  }
   const MemberIndex members(actual);
   for (const auto& [key, value] : expected.members()) {
-    if (open && key == kFurther) continue;
-    const Json* other = members.Find(key);
-    if (other == nullptr || !SameJson(value, *other, captures)) return false;
+    if (has_wildcard && key == kWildcardKey) continue;
+    const Json* actual_value = members.Find(key);
+    if (actual_value == nullptr || !MatchesJson(value, *actual_value, captures)) return false;
   }
   return true;
 }
 
 // Returns true if the two values of `member` match, or neither object has it. With the "..."
 // wildcard, `expected` may omit the member.
-bool SameMember(const Json* expected, const Json* actual, std::string_view member) {
-  const Json* one = expected == nullptr ? nullptr : expected->Find(member);
-  const Json* other = actual == nullptr ? nullptr : actual->Find(member);
-  if (one == nullptr && expected != nullptr && IsOpen(*expected)) return true;
-  if (one == nullptr || other == nullptr) return one == other;
-  return SameJson(*one, *other, nullptr);
+bool MatchesMember(const Json* expected, const Json* actual, std::string_view member) {
+  const Json* expected_value = expected == nullptr ? nullptr : expected->Find(member);
+  const Json* actual_value = actual == nullptr ? nullptr : actual->Find(member);
+  if (expected_value == nullptr && expected != nullptr && AllowsExtraMembers(*expected)) {
+    return true;
+  }
+  if (expected_value == nullptr || actual_value == nullptr) return expected_value == actual_value;
+  return MatchesJson(*expected_value, *actual_value, nullptr);
 }
 
-bool MatchesBytes(std::string_view expected, const Json& json, std::string_view actual,
+bool MatchesBytes(std::string_view expected, const Json& expected_json, std::string_view actual,
                   MatchMode mode, Captures* captures) {
   const bool may_have_patterns = expected.find("\"<") != std::string_view::npos ||
                                  expected.find("\"$") != std::string_view::npos;
-  if (!may_have_patterns || !HasPattern(json)) return expected == actual;
+  if (!may_have_patterns || !HasPattern(expected_json)) return expected == actual;
   absl::StatusOr<Json> parsed = json::ParseJson(actual, json::kNestedLimits);
-  if (!parsed.ok() || !SameJson(json, *parsed, captures)) return false;
-  if (!IsSpaced(actual)) return mode == MatchMode::kBytesIfPossible;
+  if (!parsed.ok() || !MatchesJson(expected_json, *parsed, captures)) return false;
+  if (!HasMessageSpacing(actual)) return mode == MatchMode::kBytesIfPossible;
   // Escapes such as \u00e9 do not count, because an update writes a line with patterns without
   // them.
-  return IsSpaced(expected) &&
-         WithPatterns(json, *std::move(parsed), captures).Spaced() == json.Spaced();
+  return HasMessageSpacing(expected) &&
+         KeepMatchingPatterns(expected_json, *std::move(parsed), captures).ToMessageText() ==
+             expected_json.ToMessageText();
 }
 
-// Implements WithPatterns for an `expected` object with the "..." wildcard. Keeps the wildcard, and
-// only those members of `actual` that `expected` names.
-Json OpenWithPatterns(const Json& expected, Json actual, Captures* captures) {
-  const MemberIndex named(expected);
+// Implements KeepMatchingPatterns for an `expected` object with the "..." wildcard. Keeps the
+// wildcard, and only those members of `actual` that `expected` names.
+Json KeepPatternsAndWildcard(const Json& expected, Json actual, Captures* captures) {
+  const MemberIndex expected_members(expected);
   std::vector<Json::Member> members;
   for (auto& [key, value] : actual.mutable_members()) {
-    const Json* other = key == kFurther ? nullptr : named.Find(key);
-    if (other == nullptr) continue;
-    members.emplace_back(key, WithPatterns(*other, std::move(value), captures));
+    const Json* expected_value = key == kWildcardKey ? nullptr : expected_members.Find(key);
+    if (expected_value == nullptr) continue;
+    members.emplace_back(key, KeepMatchingPatterns(*expected_value, std::move(value), captures));
   }
-  const auto further = std::find_if(expected.members().begin(), expected.members().end(),
-                                    [](const auto& member) { return member.first == kFurther; });
-  const ptrdiff_t place =
-      std::min(further - expected.members().begin(), static_cast<ptrdiff_t>(members.size()));
-  members.insert(members.begin() + place, *further);
+  const auto wildcard =
+      std::find_if(expected.members().begin(), expected.members().end(),
+                   [](const auto& member) { return member.first == kWildcardKey; });
+  const ptrdiff_t index =
+      std::min(wildcard - expected.members().begin(), static_cast<ptrdiff_t>(members.size()));
+  members.insert(members.begin() + index, *wildcard);
   return Json::Object(std::move(members));
 }
 
 // Returns the release number of a status_ok, in quotation marks; otherwise an empty text.
-std::string ReleaseIn(const Json& message) {
+std::string StatusVersionOf(const Json& message) {
   const Json* const body = message.Find("body");
   const Json* const version = body == nullptr ? nullptr : body->Find("version");
-  static const Regex* const kRelease = new Regex(R"("[0-9]+\.[0-9]+\.[0-9]+")");
+  static const Regex* const kVersionRegex = new Regex(R"("[0-9]+\.[0-9]+\.[0-9]+")");
   if (version == nullptr || body->Find("type") == nullptr) return "";
   const bool is_status = *body->Find("type") == Json::String("status_ok");
-  return is_status && kRelease->Matches(version->Spaced()) ? version->Spaced() : "";
+  return is_status && kVersionRegex->Matches(version->ToMessageText()) ? version->ToMessageText()
+                                                                       : "";
 }
 
 }  // namespace
 
-std::string WithReleaseOf(const Json& other, std::string line) {
-  const std::string release = ReleaseIn(other);
-  if (release.empty()) return line;
-  const std::string own = ReleaseIn(json::ParseJson(line, json::kNestedLimits).value_or(Json()));
-  const size_t at = line.find(own, line.find("\"version\""));
-  return own.empty() || at == line.npos ? line : line.replace(at, own.size(), release);
+std::string WithVersionOf(const Json& version_source, std::string line) {
+  const std::string version_text = StatusVersionOf(version_source);
+  if (version_text.empty()) return line;
+  const std::string line_version =
+      StatusVersionOf(json::ParseJson(line, json::kNestedLimits).value_or(Json()));
+  const size_t offset = line.find(line_version, line.find("\"version\""));
+  return line_version.empty() || offset == line.npos
+             ? line
+             : line.replace(offset, line_version.size(), version_text);
 }
 
-bool IsOpen(const Json& expected) {
-  const Json* further = expected.Find(kFurther);
-  return further != nullptr && IsAny(*further);
+bool AllowsExtraMembers(const Json& expected) {
+  const Json* wildcard = expected.Find(kWildcardKey);
+  return wildcard != nullptr && IsAny(*wildcard);
 }
 
-bool SameJson(const Json& expected, const Json& actual, Captures* captures) {
+bool MatchesJson(const Json& expected, const Json& actual, Captures* captures) {
   if (expected.is_string() && IsPattern(expected.string_value())) {
-    return Fits(expected.string_value(), actual, captures);
+    return MatchesPattern(expected.string_value(), actual, captures);
   }
   if (expected.type() != actual.type()) return false;
-  if (expected.is_object()) return SameMembers(expected, actual, captures);
+  if (expected.is_object()) return MatchesMembers(expected, actual, captures);
   if (!expected.is_array()) return expected == actual;
-  if (IsInAnyOrder(expected)) return SameItemsInAnyOrder(expected, actual, captures);
+  if (IsAnyOrderList(expected)) return MatchesItemsInAnyOrder(expected, actual, captures);
   return std::equal(expected.items().begin(), expected.items().end(), actual.items().begin(),
-                    actual.items().end(), [captures](const Json& one, const Json& other) {
-                      return SameJson(one, other, captures);
+                    actual.items().end(),
+                    [captures](const Json& expected_item, const Json& actual_item) {
+                      return MatchesJson(expected_item, actual_item, captures);
                     });
 }
 
-bool Matches(std::string_view expected, const Json& json, std::string_view actual, MatchMode mode,
-             Captures* captures) {
+bool MatchesLine(std::string_view expected, const Json& expected_json, std::string_view actual,
+                 MatchMode mode, Captures* captures) {
   actual = WithoutLastBlanks(actual);  // transcript lines have no trailing blanks
-  const std::string came = WithReleaseOf(json, std::string(actual));
-  if (mode != MatchMode::kJson) return MatchesBytes(expected, json, came, mode, captures);
-  absl::StatusOr<Json> parsed = json::ParseJson(came, json::kNestedLimits);
-  return parsed.ok() && SameJson(json, *parsed, captures);
+  const std::string actual_text = WithVersionOf(expected_json, std::string(actual));
+  if (mode != MatchMode::kJson) {
+    return MatchesBytes(expected, expected_json, actual_text, mode, captures);
+  }
+  absl::StatusOr<Json> parsed = json::ParseJson(actual_text, json::kNestedLimits);
+  return parsed.ok() && MatchesJson(expected_json, *parsed, captures);
 }
 
-bool SameExchange(const Json& expected, const Json& actual) {
-  if (!SameMember(&expected, &actual, "src") || !SameMember(&expected, &actual, "dest"))
+bool HasSameEnvelope(const Json& expected, const Json& actual) {
+  if (!MatchesMember(&expected, &actual, "src") || !MatchesMember(&expected, &actual, "dest")) {
     return false;
-  const Json* body = expected.Find("body");
-  const Json* other = actual.Find("body");
-  if (body == nullptr && other == nullptr) {
-    return SameMember(expected.Find("exit"), actual.Find("exit"), "node");
   }
-  if (body == nullptr || other == nullptr) return false;
-  if (IsAny(*body)) return true;
-  if (!SameMember(body, other, "in_reply_to")) return false;
-  return body->Find("in_reply_to") != nullptr || SameMember(body, other, "type");
+  const Json* expected_body = expected.Find("body");
+  const Json* actual_body = actual.Find("body");
+  if (expected_body == nullptr && actual_body == nullptr) {
+    return MatchesMember(expected.Find("exit"), actual.Find("exit"), "node");
+  }
+  if (expected_body == nullptr || actual_body == nullptr) return false;
+  if (IsAny(*expected_body)) return true;
+  if (!MatchesMember(expected_body, actual_body, "in_reply_to")) return false;
+  return expected_body->Find("in_reply_to") != nullptr ||
+         MatchesMember(expected_body, actual_body, "type");
 }
 
 bool IsOfExpectedType(const Json& expected, const Json& actual) {
-  if (const Json* const type = expected.Find("type"))
-    return actual.Find("type") != nullptr && SameJson(*type, *actual.Find("type"), nullptr);
-  return !IsOpen(expected) ||
+  if (const Json* const type = expected.Find("type")) {
+    return actual.Find("type") != nullptr && MatchesJson(*type, *actual.Find("type"), nullptr);
+  }
+  return !AllowsExtraMembers(expected) ||
          std::ranges::all_of(expected.members(), [&](const Json::Member& member) {
            return member.first == "..." || actual.Find(member.first) != nullptr;
          });
 }
 
-Json WithPatterns(const Json& expected, Json actual, Captures* captures) {
+Json KeepMatchingPatterns(const Json& expected, Json actual, Captures* captures) {
   if (expected.is_string() && IsPattern(expected.string_value()) &&
-      Fits(expected.string_value(), actual, captures)) {
+      MatchesPattern(expected.string_value(), actual, captures)) {
     return expected;
   }
   if (expected.is_object() && actual.is_object()) {
-    if (IsOpen(expected)) return OpenWithPatterns(expected, std::move(actual), captures);
-    const MemberIndex named(expected);
+    if (AllowsExtraMembers(expected)) {
+      return KeepPatternsAndWildcard(expected, std::move(actual), captures);
+    }
+    const MemberIndex expected_members(expected);
     for (auto& [key, value] : actual.mutable_members()) {
-      const Json* other = named.Find(key);
-      value = other == nullptr ? EscapeLiteral(std::move(value))
-                               : WithPatterns(*other, std::move(value), captures);
+      const Json* expected_value = expected_members.Find(key);
+      value = expected_value == nullptr
+                  ? EscapeLiteral(std::move(value))
+                  : KeepMatchingPatterns(*expected_value, std::move(value), captures);
     }
     return actual;
   }
   if (!expected.is_array() || !actual.is_array()) return EscapeLiteral(std::move(actual));
-  if (IsInAnyOrder(expected)) {
-    return SameItemsInAnyOrder(expected, actual, captures)
+  if (IsAnyOrderList(expected)) {
+    return MatchesItemsInAnyOrder(expected, actual, captures)
                ? expected
-               : InAnyOrder(expected.items()[0], std::move(actual));
+               : MakeAnyOrderList(expected.items()[0], std::move(actual));
   }
   for (size_t i = 0; i < actual.items().size(); ++i) {
     Json& item = actual.mutable_items()[i];
     item = i < expected.items().size()
-               ? WithPatterns(expected.items()[i], std::move(item), captures)
+               ? KeepMatchingPatterns(expected.items()[i], std::move(item), captures)
                : EscapeLiteral(std::move(item));
   }
   return actual;
 }
 
-Json WithValues(Json expected, const Captures& captures) {
+Json SubstituteCaptures(Json expected, const Captures& captures) {
   if (expected.is_string()) {
     if (CaptureName(expected.string_value()).empty()) return expected;
-    const std::optional<Json> value = ValueOf(expected.string_value(), captures);
+    const std::optional<Json> value = EvaluateCapture(expected.string_value(), captures);
     return value ? EscapeLiteral(*value) : expected;
   }
   if (expected.is_array()) {
-    for (Json& item : expected.mutable_items()) item = WithValues(std::move(item), captures);
+    for (Json& item : expected.mutable_items()) {
+      item = SubstituteCaptures(std::move(item), captures);
+    }
   } else if (expected.is_object()) {
     for (auto& [key, value] : expected.mutable_members()) {
-      value = WithValues(std::move(value), captures);
+      value = SubstituteCaptures(std::move(value), captures);
     }
   }
   return expected;

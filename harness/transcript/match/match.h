@@ -19,27 +19,28 @@ namespace tidemark::transcript {
 // has other spacing.
 enum class MatchMode { kJson, kBytes, kBytesIfPossible };
 
-// If `line` and `other` are both status_ok messages with a version such as "1.2.3", returns `line`
-// with the version of `other`. Otherwise returns `line`. This lets Matches accept any release.
-std::string WithReleaseOf(const json::Json& other, std::string line);
+// If `line` and `version_source` are both status_ok messages with a version such as "1.2.3",
+// returns `line` with the version of `version_source`. Otherwise returns `line`. This lets
+// MatchesLine accept any release.
+std::string WithVersionOf(const json::Json& version_source, std::string line);
 
 // Returns whether the expected object has the member "...": "<any>", which stands for any further
 // members.
-bool IsOpen(const json::Json& expected);
+bool AllowsExtraMembers(const json::Json& expected);
 
 // Returns whether `actual` matches `expected` as JSON. May add to `captures` even if the match
 // fails.
-bool SameJson(const json::Json& expected, const json::Json& actual, Captures* captures);
+bool MatchesJson(const json::Json& expected, const json::Json& actual, Captures* captures);
 
-// Returns whether `actual` matches the line `expected`, whose parsed form is `json`. Invalid JSON
-// never matches.
-bool Matches(std::string_view expected, const json::Json& json, std::string_view actual,
-             MatchMode mode, Captures* captures);
+// Returns whether `actual` matches the line `expected`, whose parsed form is `expected_json`.
+// Invalid JSON never matches.
+bool MatchesLine(std::string_view expected, const json::Json& expected_json,
+                 std::string_view actual, MatchMode mode, Captures* captures);
 
 // Returns true if `actual` may replace `expected` in a transcript. Two messages need the same
 // sender, receiver and in_reply_to, and the same type if they are not replies. Two exits need the
 // same node.
-bool SameExchange(const json::Json& expected, const json::Json& actual);
+bool HasSameEnvelope(const json::Json& expected, const json::Json& actual);
 
 // Returns whether the message body `actual` has the `type` that `expected` names, if any. If
 // `expected` names no type but has the "..." wildcard, returns whether `actual` has all other
@@ -47,10 +48,10 @@ bool SameExchange(const json::Json& expected, const json::Json& actual);
 bool IsOfExpectedType(const json::Json& expected, const json::Json& actual);
 
 // Converts `actual` into an expected line, keeping each pattern of `expected` that still matches.
-json::Json WithPatterns(const json::Json& expected, json::Json actual, Captures* captures);
+json::Json KeepMatchingPatterns(const json::Json& expected, json::Json actual, Captures* captures);
 
 // Returns `expected` with each known $capture replaced by its value.
-json::Json WithValues(json::Json expected, const Captures& captures);
+json::Json SubstituteCaptures(json::Json expected, const Captures& captures);
 
 }  // namespace tidemark::transcript
 

@@ -16,11 +16,11 @@ json::Json Parsed(std::string_view text) {
 
 bool AsJson(std::string_view expected, std::string_view actual) {
   Captures captures;
-  return Matches(expected, Parsed(expected), actual, MatchMode::kJson, &captures);
+  return MatchesLine(expected, Parsed(expected), actual, MatchMode::kJson, &captures);
 }
 bool AsBytes(std::string_view expected, std::string_view actual) {
   Captures captures;
-  return Matches(expected, Parsed(expected), actual, MatchMode::kBytes, &captures);
+  return MatchesLine(expected, Parsed(expected), actual, MatchMode::kBytes, &captures);
 }
 
 TEST(Match, InJsonOrderAndSpaceDoNotCount) {
@@ -120,7 +120,7 @@ TEST(Match, AListMayBeInAnyOrder) {
 TEST(Match, WhatReplacesALineKeepsThePatternsThatFit) {
   const auto kept = [](std::string_view expected, std::string_view actual) {
     Captures captures = {{"t", Parsed("7")}};
-    return WithPatterns(Parsed(expected), Parsed(actual), &captures).Spaced();
+    return KeepMatchingPatterns(Parsed(expected), Parsed(actual), &captures).ToMessageText();
   };
   EXPECT_EQ(kept(R"({"a": "<1..5>", "b": "$t", "c": 1})", R"({"a": 4, "b": 7, "c": 2})"),
             R"({"a": "<1..5>", "b": "$t", "c": 2})");
@@ -136,12 +136,13 @@ TEST(Match, WhatReplacesALineKeepsThePatternsThatFit) {
 
 TEST(Match, AReportShowsTheValuesOfCaptures) {
   EXPECT_EQ(
-      WithValues(Parsed(R"({"a": ["$t", "$u", "$$t"]})"), {{"t", Parsed("\"<any>\"")}}).Spaced(),
+      SubstituteCaptures(Parsed(R"({"a": ["$t", "$u", "$$t"]})"), {{"t", Parsed("\"<any>\"")}})
+          .ToMessageText(),
       R"({"a": ["<<any>", "$u", "$$t"]})");
 }
 
 bool Occasion(std::string_view expected, std::string_view actual) {
-  return SameExchange(*json::ParseJson(expected), *json::ParseJson(actual));
+  return HasSameEnvelope(*json::ParseJson(expected), *json::ParseJson(actual));
 }
 
 TEST(Match, OnlyTheSameRequestOfTheSameClientToTheSameNodeIsTheSameOccasion) {
@@ -174,8 +175,8 @@ TEST(Match, MessagesThatAnswerNothingAreToldApartByType) {
 TEST(AnyOrderList, ACaptureHasOneValueInAllItems) {
   const json::Json expected = *json::ParseJson(R"(["<any_order>", "$v", "$v"])");
   Captures same, different;
-  EXPECT_TRUE(SameJson(expected, *json::ParseJson("[1, 1]"), &same));
-  EXPECT_FALSE(SameJson(expected, *json::ParseJson("[1, 2]"), &different));
+  EXPECT_TRUE(MatchesJson(expected, *json::ParseJson("[1, 1]"), &same));
+  EXPECT_FALSE(MatchesJson(expected, *json::ParseJson("[1, 2]"), &different));
 }
 
 }  // namespace

@@ -14,8 +14,8 @@ class MemberIndex {
  public:
   // `object` must outlive this index, and stay as it is.
   explicit MemberIndex(const json::Json& object) : object_(object) {
-    constexpr size_t kFewMembers = 32;
-    if (object.members().size() <= kFewMembers) return;
+    constexpr size_t kMaxUnindexedMembers = 32;
+    if (object.members().size() <= kMaxUnindexedMembers) return;
     for (const auto& [key, value] : object.members()) members_.emplace(key, &value);
   }
 

@@ -17,21 +17,21 @@ namespace tidemark::transcript {
 std::optional<cluster::Envelope> EnvelopeOfLine(const ScriptLine& line);
 
 // Links expected replies to their requests. All numbers are indexes into the script's lines.
-struct Pairing {
-  std::map<size_t, size_t> requests;  // maps each expected reply's line to its request's line
+struct ReplyPairing {
+  std::map<size_t, size_t> request_by_reply;
   // The expected lines whose in_reply_to names a request that the script does not send.
-  std::set<size_t> orphans;
+  std::set<size_t> orphan_replies;
 };
 
 // Pairs each request with at most one expected line. Lines with an in_reply_to are paired first.
-Pairing PairReplies(const Script& script);
+ReplyPairing PairReplies(const Script& script);
 
 // A request, and its expected line in two versions of a transcript. Either line may be null.
 struct ChangedReply {
   const ScriptLine* request = nullptr;  // points into the old transcript version
-  const ScriptLine* before = nullptr;
-  const ScriptLine* after = nullptr;
-  size_t position = 0;  // the request's index in RequestLines, equal in both versions
+  const ScriptLine* old_reply = nullptr;
+  const ScriptLine* new_reply = nullptr;
+  size_t request_index = 0;  // the request's index in RequestLines, equal in both versions
 };
 
 // Returns the lines that send a request.

@@ -102,23 +102,23 @@ class PatternTable : public ::testing::Test {
   }
 
   // Returns a comparer for a transcript that ends with `lines`.
-  Comparer& Read(const std::string& lines, MatchMode mode) {
+  LineComparer& Read(const std::string& lines, MatchMode mode) {
     comparer_.reset();
     script_ =
         ParseScript(Concat(R"({"start": ["n1"]})", "\n", Body(R"("$index")"), "\n", lines)).value();
-    Comparer& comparer = comparer_.emplace(script_, mode);
-    EXPECT_TRUE(comparer.Same(kLine - 1, Body("7")));
+    LineComparer& comparer = comparer_.emplace(script_, mode);
+    EXPECT_TRUE(comparer.MatchAndBind(kLine - 1, Body("7")));
     return comparer;
   }
 
   Script script_;
-  std::optional<Comparer> comparer_;
+  std::optional<LineComparer> comparer_;
 };
 
 TEST_F(PatternTable, AnExpectedLineMatchesExactlyTheValuesThatFit) {
   for (const Cell& cell : Cells()) {
     for (const MatchMode mode : kModes) {
-      EXPECT_EQ(Read(cell.line, mode).Same(kLine, cell.message), cell.fits)
+      EXPECT_EQ(Read(cell.line, mode).MatchAndBind(kLine, cell.message), cell.fits)
           << cell.line << cell.message << static_cast<int>(mode);
     }
   }
@@ -129,7 +129,7 @@ TEST_F(PatternTable, OnlyTheModeForBytesRejectsOtherSpacing) {
     for (const MatchMode mode : kModes) {
       for (const char* spacing : {R"("body":)", R"("body":  )", R"("body" : )"}) {
         const std::string message = absl::StrReplaceAll(cell.message, {{R"("body": )", spacing}});
-        EXPECT_EQ(Read(cell.line, mode).Same(kLine, message),
+        EXPECT_EQ(Read(cell.line, mode).MatchAndBind(kLine, message),
                   cell.fits && mode != MatchMode::kBytes)
             << cell.line << message << static_cast<int>(mode);
       }
@@ -143,7 +143,7 @@ TEST_F(PatternTable, ALineOfAGroupInAnyOrderFindsItsMessage) {
     if (!cell.fits) continue;
     for (const MatchMode mode : kModes) {
       EXPECT_EQ(Read(Concat(cell.line, "\n", other), mode)
-                    .PairUp({kLine, kLine + 1}, {other, cell.message}),
+                    .MatchLinesToMessages({kLine, kLine + 1}, {other, cell.message}),
                 (std::vector<size_t>{1, 0}))
           << cell.line << cell.message << static_cast<int>(mode);
     }
@@ -152,10 +152,11 @@ TEST_F(PatternTable, ALineOfAGroupInAnyOrderFindsItsMessage) {
 
 TEST_F(PatternTable, ANeverForbidsExactlyTheValuesThatFit) {
   for (const Cell& cell : Cells()) {
-    const Comparer& comparer = Read(Concat(R"({"never": )", cell.line, "}"), MatchMode::kJson);
+    const LineComparer& comparer = Read(Concat(R"({"never": )", cell.line, "}"), MatchMode::kJson);
     Prohibitions prohibitions(script_, comparer.captures());
-    prohibitions.Add(kLine);
-    EXPECT_EQ(prohibitions.Check(cell.message).has_value(), cell.fits) << cell.line << cell.message;
+    prohibitions.Activate(kLine);
+    EXPECT_EQ(prohibitions.FindViolatedLine(cell.message).has_value(), cell.fits)
+        << cell.line << cell.message;
   }
 }
 
@@ -166,7 +167,7 @@ TEST_F(PatternTable, ARedactionMatchesExactlyTheValuesThatFit) {
                                      "\": ", cell.pattern, "}}");
     for (const MatchMode mode : kModes) {
       script_ = ParseScript(Concat(R"({"start": ["n1"]})", "\n", lines)).value();
-      EXPECT_EQ(Comparer(script_, mode).Same(1, cell.message), cell.fits)
+      EXPECT_EQ(LineComparer(script_, mode).MatchAndBind(1, cell.message), cell.fits)
           << lines << cell.message << static_cast<int>(mode);
     }
   }

@@ -16,25 +16,25 @@ namespace tidemark::transcript {
 class CheckedSteps {
  public:
   // `playback` must outlive this object.
-  explicit CheckedSteps(Playback* playback) : play_(*playback) {}
+  explicit CheckedSteps(Playback* playback) : playback_(*playback) {}
 
   // REQUIRES, for each of these: the cluster has been created (Playback::has_world).
-  void Do(const CheckedRequest& request);
-  void Do(const Burst& burst);
-  void Do(const DropAfterWrites& step);
-  void Do(const Await& await);
-  void Do(const AwaitLeader& await);
-  void Do(const AwaitStepDown& await);
-  void Do(const SplitVote& split);
-  void Do(const Elect& elect);
-  void Do(const IfServed& condition);
-  void Do(const Roles& roles);
-  void Do(const ReadBack& read_back);
-  void Pass(Duration span) { checker().trial().Pass(span); }
+  void PlayStep(const CheckedRequest& request);
+  void PlayStep(const BurstDirective& burst);
+  void PlayStep(const DropAfterWritesDirective& step);
+  void PlayStep(const AwaitDirective& await);
+  void PlayStep(const AwaitLeaderDirective& await);
+  void PlayStep(const AwaitStepDownDirective& await);
+  void PlayStep(const SplitVoteDirective& split);
+  void PlayStep(const ElectDirective& elect);
+  void PlayStep(const IfServedDirective& condition);
+  void PlayStep(const RolesDirective& roles);
+  void PlayStep(const ReadBackDirective& read_back);
+  void AdvanceTime(Duration duration) { client_driver().trial().AdvanceTime(duration); }
 
   // Returns whether to skip the line, because an earlier step could not be carried out or an
   // `if_served` condition was false. {"read_back": true} is never skipped.
-  bool Skips(const ScriptLine& line) const;
+  bool ShouldSkip(const ScriptLine& line) const;
   // Call before each fault. Before the first one, may check that the leader has not changed.
   void BeforeFault();
   void AwaitReplies();
@@ -42,28 +42,28 @@ class CheckedSteps {
   // checker has something to judge. Call after the last line.
   void ReadBackIfNoReadWasServed();
   // Stops the playback if a reply is wrong. The mismatch is recorded later, by Finish.
-  void Judge();
+  void StopIfViolated();
   // Runs the history checker and records its result. Call last, even if the replay stopped early.
   void Finish();
   // Adds warnings if the history checker could not have found a stale read. Call after Finish, if
   // the script has passed.
-  void Warn();
-  // Whether later lines are being skipped (see Skips).
-  bool skips() const { return skips_; }
+  void AddWarnings();
+  // Whether later lines are being skipped (see ShouldSkip).
+  bool is_skipping() const { return is_skipping_; }
 
  private:
-  Checker& checker();
+  ClientDriver& client_driver();
   void EndFaults();
-  void NoteSilence(const std::deque<workload::Call>& calls);
-  void WarnOfSkippedChecks(const IfServed& condition);
-  // If `status` is an error, reports the failed step (see CarriedOut), and skips all later steps
-  // except {"read_back": true}.
-  void Require(const absl::Status& status) { skips_ |= !CarriedOut(status); }
-  bool CarriedOut(const absl::Status& status);
+  void RecordUnansweredCalls(const std::deque<workload::Call>& calls);
+  void WarnOfSkippedChecks(const IfServedDirective& condition);
+  // If `status` is an error, reports the failed step (see CheckStepResult), and skips all later
+  // steps except {"read_back": true}.
+  void SkipRestOnError(const absl::Status& status) { is_skipping_ |= !CheckStepResult(status); }
+  bool CheckStepResult(const absl::Status& status);
 
-  Playback& play_;
-  std::optional<Checker> checker_;  // created when a step first needs it
-  bool skips_ = false;
+  Playback& playback_;
+  std::optional<ClientDriver> client_driver_;  // created when a step first needs it
+  bool is_skipping_ = false;
   bool had_fault_ = false;
 };
 

@@ -30,21 +30,23 @@ class FaultEffectsTest : public ReplayTest {
         Concat(R"({"src": "n1", "dest": ")", node, R"(", "body": {)", body, "}}");
     const std::string say =
         Concat(R"({"src": "c1", "dest": "n1", "body": {"type": "say", "line": )",
-               json::Json::String(line).Spaced(), "}}");
-    return Concat(R"({"raw": )", json::Json::String(say).Spaced(), R"(, "to": "n1"})");
+               json::Json::String(line).ToMessageText(), "}}");
+    return Concat(R"({"raw": )", json::Json::String(say).ToMessageText(), R"(, "to": "n1"})");
   }
 
   PlaybackResult PlayAfter(const std::string& start, const Lines& lines) const {
     const std::string text = Concat(start, "\n", absl::StrJoin(lines, "\n"));
-    return transcript::Play(ParseScript(text).value(), options_.play);
+    return transcript::Play(ParseScript(text).value(), options_.play_options);
   }
 
   // The transcript must pass. Returns the lines that get a warning.
-  Lines Warned(const Lines& lines, const std::string& start = kThree) const {
+  Lines Warned(const Lines& lines, const std::string& start = kStartThreeNodes) const {
     const PlaybackResult played = PlayAfter(start, lines);
-    EXPECT_TRUE(played.run.ok() && !played.mismatch);
+    EXPECT_TRUE(played.run_status.ok() && !played.mismatch);
     Lines warned;
-    for (const Warning& warning : played.warnings) warned.push_back(lines.at(warning.line - 2));
+    for (const Warning& warning : played.warnings) {
+      warned.push_back(lines.at(warning.line_number - 2));
+    }
     return warned;
   }
 };
@@ -56,8 +58,9 @@ TEST_F(FaultEffectsTest, ADelayIsReplacedOnlyByADelayOfItsLinkOrOfAllLinks) {
 }
 
 TEST_F(FaultEffectsTest, ACutOutlastsAFaultOfAnotherKind) {
-  for (const char* cut : {kDrop, kHold, R"({"partition": [["n2"]]})"})
+  for (const char* cut : {kDrop, kHold, R"({"partition": [["n2"]]})"}) {
     EXPECT_EQ(Warned({cut, kDelay, To("n2")}), Lines{});
+  }
 }
 
 TEST_F(FaultEffectsTest, OnlyMessagesDuringTheFaultCount) {
@@ -119,22 +122,24 @@ TEST_F(FaultEffectsTest, ACutNeedsNoMessageIfTheTranscriptAwaitsACandidate) {
 }
 
 TEST_F(FaultEffectsTest, ATranscriptThatFailsAtItsEndGetsAllWarnings) {
-  const PlaybackResult played = PlayAfter(kThree, {kOtherDrop, kRemind, kAsk, kRemindUnanswered});
+  const PlaybackResult played =
+      PlayAfter(kStartThreeNodes, {kOtherDrop, kRemind, kAsk, kRemindUnanswered});
   EXPECT_TRUE(played.mismatch);
   EXPECT_EQ(played.warnings.size(), 1u);
 }
 
 TEST_F(FaultEffectsTest, ATranscriptThatFailsEarlyGetsWarningsOnlyForFaultsThatHaveEnded) {
   const PlaybackResult played =
-      PlayAfter(kThree, {kOtherDrop, kHeal, kDrop, kEcho, kAskOk, To("n2")});
+      PlayAfter(kStartThreeNodes, {kOtherDrop, kHeal, kDrop, kEcho, kAskOk, To("n2")});
   ASSERT_EQ(played.warnings.size(), 1u);
-  EXPECT_EQ(played.warnings[0].line, 2);
+  EXPECT_EQ(played.warnings[0].line_number, 2);
 }
 
 TEST_F(FaultEffectsTest, ACancelledTranscriptGetsNoSuchWarning) {
-  options_.play.cancelled = [] { return true; };
-  const PlaybackResult played = PlayAfter(kThree, {kDrop, R"({"in_turn": true})", kRemind, kEcho});
-  EXPECT_EQ(played.run.code(), absl::StatusCode::kCancelled);
+  options_.play_options.is_cancelled = [] { return true; };
+  const PlaybackResult played =
+      PlayAfter(kStartThreeNodes, {kDrop, R"({"in_turn": true})", kRemind, kEcho});
+  EXPECT_EQ(played.run_status.code(), absl::StatusCode::kCancelled);
   EXPECT_TRUE(played.warnings.empty());
 }
 
@@ -149,20 +154,21 @@ TEST_F(FaultEffectsTest, AViolationThatOnlyTheLastCheckFindsGetsNoSuchWarning) {
       kAdvance50,
       To("c1", R"("type": "error", "in_reply_to": 1, "code": 11)"),
       kAdvance50};
-  const PlaybackResult played = PlayAfter(kThree, lines);
-  EXPECT_EQ(played.stopped_at, 1 + lines.size());
+  const PlaybackResult played = PlayAfter(kStartThreeNodes, lines);
+  EXPECT_EQ(played.stop_line, 1 + lines.size());
   EXPECT_TRUE(played.mismatch && played.mismatch->kind == Mismatch::Kind::kViolation);
   EXPECT_TRUE(played.warnings.empty());
 }
 
 TEST_F(FaultEffectsTest, ARequestIsOvertakenOnlyByTheFirstFaultWithinASecond) {
-  options_.play.tolerant = true;
+  options_.play_options.continues_after_mismatch = true;
   const auto overtakers = [this](Lines lines) {
     lines.insert(lines.begin(),
                  R"({"src": "c1", "dest": "n1", "body": {"type": "unknown", "msg_id": 1}})");
     Lines faults;
-    for (const Overtaken& one : PlayAfter(kThree, lines).overtaken)
+    for (const InterruptedRequest& one : PlayAfter(kStartThreeNodes, lines).interrupted_requests) {
       faults.push_back(lines.at(one.fault_line - 1));
+    }
     return faults;
   };
   EXPECT_EQ(overtakers({kHeal, kDelay, R"({"advance_ms": 999})", kDrop, kPause}), Lines{kDrop});

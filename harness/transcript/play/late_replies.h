@@ -8,9 +8,9 @@
 
 namespace tidemark::transcript {
 
-// Waits for the replies to all open requests, except requests that the transcript declares
-// `unanswered`. The wait may end earlier; see PlayOptions::tolerant.
-void AwaitLateAnswers(Playback* playback, GoldenSteps* golden);
+// Waits for the replies to all pending requests, except requests that the transcript declares
+// `unanswered`. The wait may end earlier; see PlayOptions::continues_after_mismatch.
+void AwaitLateReplies(Playback* playback, GoldenSteps* golden_steps);
 
 }  // namespace tidemark::transcript
 

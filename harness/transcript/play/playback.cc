@@ -17,111 +17,117 @@ namespace tidemark::transcript {
 Playback::Playback(const Script& script, const PlayOptions& options)
     : script_(script),
       options_(options),
-      comparer_(script, options.match),
+      comparer_(script, options.match_mode),
       prohibitions_(script, comparer_.captures()),
-      conversation_(options.trace, options.recording),
-      stops_at_crash_((!options.tolerant || options.stops_at_crash) && options.real_clock &&
-                      !ExpectsExit(script)) {
-  played_.blocks.emplace_back();
+      message_log_(options.records_trace, options.recording),
+      stops_at_crash_((!options.continues_after_mismatch || options.stops_at_crash) &&
+                      options.uses_real_clock && !ExpectsExit(script)) {
+  result_.blocks.emplace_back();
 }
 
 Playback::~Playback() = default;
 
 // --- The cluster ---
 
-void Playback::Begin(const Start& start) {
+void Playback::CreateWorld(const StartDirective& start) {
   // Remove old stderr files of the nodes. Updating a transcript plays it several times, so an
   // earlier replay may have left such files.
   std::error_code error;
-  for (const std::string& node : script_.run) {
-    std::filesystem::remove(StderrFile(options_, node), error);
+  for (const std::string& node : script_.started_nodes) {
+    std::filesystem::remove(StderrPath(options_, node), error);
   }
-  world_ = MakeWorld(options_, start, script_.restarts_with_data, script_.check.has_value());
-  faults_ = std::make_unique<FaultEffects>(script_, world_.get(), options_.real_clock);
-  tracer_ = std::make_unique<Tracer>(*world_, options_.recording);
+  world_ =
+      MakeWorld(options_, start, script_.restarts_with_data, script_.checked_workload.has_value());
+  fault_effects_ = std::make_unique<FaultEffects>(script_, world_.get(), options_.uses_real_clock);
+  tracer_ = std::make_unique<NetworkTracer>(*world_, options_.recording);
   cluster::Network::Observer* const recording = options_.recording;
-  world_->network().set_observer(script_.check ? tracer_.get() : recording);
-  world_->on_unseen = [this](std::string_view line) {
-    if (forbids_) prohibitions_.NoteUnseen(line);
+  world_->network().set_observer(script_.checked_workload ? tracer_.get() : recording);
+  world_->on_hidden_message = [this](std::string_view line) {
+    if (are_prohibitions_active_) prohibitions_.OnHiddenMessage(line);
   };
 }
 
-bool Playback::NeedWorld() {
-  return has_world() || Check(absl::FailedPreconditionError("no node has been started yet"));
+bool Playback::RequireWorld() {
+  return has_world() || StopOnError(absl::FailedPreconditionError("no node has been started yet"));
 }
 
-void Playback::Inject(const cluster::Fault& fault) {
-  conversation_.RecordDirective(world_->Now(), cluster::FaultLine(fault));
-  Check(faults_->Inject(fault, nullptr));
+void Playback::InjectFault(const cluster::Fault& fault) {
+  message_log_.RecordDirective(world_->Now(), cluster::FormatFault(fault));
+  StopOnError(fault_effects_->Inject(fault, nullptr));
 }
 
-void Playback::TakeStep(Time limit) {
-  constexpr Duration kCancelInterval = Duration::Millis(50);
-  if (options_.cancelled()) {
-    Check(absl::CancelledError("the replay was cancelled"));
-  } else if (Check(world_->Step(std::min(limit, world_->Now() + kCancelInterval)).status())) {
-    Listen();
+void Playback::StepWorld(Time deadline) {
+  constexpr Duration kCancelPollInterval = Duration::Millis(50);
+  if (options_.is_cancelled()) {
+    StopOnError(absl::CancelledError("the replay was cancelled"));
+  } else if (StopOnError(
+                 world_->Step(std::min(deadline, world_->Now() + kCancelPollInterval)).status())) {
+    CollectOutput();
   }
 }
 
-void Playback::Listen() {
+void Playback::CollectOutput() {
   if (!has_world()) return;
-  const size_t first_new = conversation_.Hear(
-      world_.get(), line_, [this](const cluster::Line& line, const Arrival& arrival) {
-        return on_message && on_message(line, arrival);
+  const size_t first_new_index = message_log_.ReceiveOutput(
+      world_.get(), line_index_,
+      [this](const cluster::OutputLine& line, const ReceivedOutput& output) {
+        return intercept_message && intercept_message(line, output);
       });
-  for (size_t i = first_new; i < conversation_.waiting().size(); ++i) {
-    CheckNever(conversation_.waiting()[i]);
-    unnumbered_.Hear(conversation_.waiting()[i]);
-    if (script_.check && IsFinalCrash(conversation_.waiting()[i]))
-      Note(Mismatch::Kind::kUnexpected, line_, conversation_.waiting()[i]);
+  for (size_t i = first_new_index; i < message_log_.unmatched_output().size(); ++i) {
+    CheckProhibitions(message_log_.unmatched_output()[i]);
+    unnumbered_requests_.OnOutput(message_log_.unmatched_output()[i]);
+    if (script_.checked_workload && IsFatalCrash(message_log_.unmatched_output()[i])) {
+      RecordMismatch(Mismatch::Kind::kUnexpected, line_index_, message_log_.unmatched_output()[i]);
+    }
   }
   // If the transcript expects no output and the history checker judges all requests, any other
   // output is a mismatch. Report it at once: it may be a node's exit, and waiting for that node's
   // replies would waste time.
-  if (script_.check && !script_.expects && !has_unchecked_request_ &&
-      !conversation_.waiting().empty()) {
-    Note(Mismatch::Kind::kUnexpected, line_, conversation_.waiting().front());
+  if (script_.checked_workload && !script_.has_expectations && !has_unchecked_request_ &&
+      !message_log_.unmatched_output().empty()) {
+    RecordMismatch(Mismatch::Kind::kUnexpected, line_index_,
+                   message_log_.unmatched_output().front());
   }
 }
 
-bool Playback::IsFinalCrash(const Arrival& arrival) const {
-  return stops_at_crash_ && arrival.text.starts_with(R"({"exit")") &&
-         !HowItCrashed(ParseLines({arrival.text})[0]).empty();
+bool Playback::IsFatalCrash(const ReceivedOutput& output) const {
+  return stops_at_crash_ && output.text.starts_with(R"({"exit")") &&
+         !DescribeCrash(ParseLinesAsJson({output.text})[0]).empty();
 }
 
-void Playback::CheckNever(const Arrival& arrival) {
-  if (!forbids_) return;
-  if (const std::optional<size_t> line = prohibitions_.Check(arrival.text))
-    Note(Mismatch::Kind::kForbidden, *line, arrival);
+void Playback::CheckProhibitions(const ReceivedOutput& output) {
+  if (!are_prohibitions_active_) return;
+  if (const std::optional<size_t> line = prohibitions_.FindViolatedLine(output.text)) {
+    RecordMismatch(Mismatch::Kind::kForbidden, *line, output);
+  }
 }
 
 // --- Captures ---
 
-std::string Playback::ValueOf(const std::string& name) {
-  absl::StatusOr<std::string> node = comparer_.NodeNamed(name);
-  if (!node.ok() && options_.tolerant) {
+std::string Playback::ResolveNode(const std::string& name) {
+  absl::StatusOr<std::string> node = comparer_.ResolveNodeName(name);
+  if (!node.ok() && options_.continues_after_mismatch) {
     LearnCaptures();
-    node = comparer_.NodeNamed(name);
+    node = comparer_.ResolveNodeName(name);
   }
   if (node.ok()) return *std::move(node);
-  Cannot(MessageOf(node.status()));
+  FailStep(MessageOf(node.status()));
   return name;
 }
 
-std::vector<std::string> Playback::ValuesOf(std::vector<std::string> names) {
-  for (std::string& name : names) name = ValueOf(name);
+std::vector<std::string> Playback::ResolveNodes(std::vector<std::string> names) {
+  for (std::string& name : names) name = ResolveNode(name);
   return names;
 }
 
-std::string Playback::Filled(const std::string& bytes) {
-  absl::StatusOr<std::string> filled = FillIn(bytes, comparer_.captures());
-  if (!filled.ok() && options_.tolerant) {
+std::string Playback::WithCapturesFilled(const std::string& bytes) {
+  absl::StatusOr<std::string> filled = FillInCaptures(bytes, comparer_.captures());
+  if (!filled.ok() && options_.continues_after_mismatch) {
     LearnCaptures();
-    filled = FillIn(bytes, comparer_.captures());
+    filled = FillInCaptures(bytes, comparer_.captures());
   }
   if (filled.ok()) return *std::move(filled);
-  Cannot(Concat(MessageOf(filled.status()), ", because the line that captures it did not match"));
+  FailStep(Concat(MessageOf(filled.status()), ", because the line that captures it did not match"));
   return "";
 }
 
@@ -130,55 +136,58 @@ std::string Playback::Filled(const std::string& bytes) {
 // tries each expected line against the reply to its request, and then against every message that
 // was received for the same input line.
 void Playback::LearnCaptures() {
-  for (size_t i = learned_blocks_; i < played_.blocks.size(); ++i) {
-    const Block& block = played_.blocks[i];
+  for (size_t i = scanned_block_count_; i < result_.blocks.size(); ++i) {
+    const OutputBlock& block = result_.blocks[i];
     std::vector<std::string> texts;
-    texts.reserve(block.actual.size());
-    for (const Actual& actual : block.actual) texts.push_back(actual.text);
-    for (const Actual& actual : block.actual) {
-      if (actual.expected) comparer_.LearnFromReply(*actual.expected, actual.text);
+    texts.reserve(block.actual_lines.size());
+    for (const ActualLine& actual : block.actual_lines) texts.push_back(actual.text);
+    for (const ActualLine& actual : block.actual_lines) {
+      if (actual.expected_line) {
+        comparer_.LearnCapturesFromReply(*actual.expected_line, actual.text);
+      }
     }
-    comparer_.Learn(block.expected, texts);
+    comparer_.LearnCaptures(block.expected_lines, texts);
   }
-  learned_blocks_ = played_.blocks.size() - 1;
+  scanned_block_count_ = result_.blocks.size() - 1;
 }
 
 // --- Blocks ---
 
-void Playback::Anchor() {
-  if (block().expected.empty() && block().actual.empty()) {
-    block().anchor = line_;
+void Playback::BeginBlock() {
+  if (current_block().expected_lines.empty() && current_block().actual_lines.empty()) {
+    current_block().trigger_line = line_index_;
   } else {
-    played_.blocks.push_back({line_, {}, {}});
+    result_.blocks.push_back({line_index_, {}, {}});
   }
 }
 
 // --- Stopping ---
 
-bool Playback::Check(const absl::Status& status) {
+bool Playback::StopOnError(const absl::Status& status) {
   if (status.ok()) return true;
   Stop();
-  const int number = line_ < script_.lines.size() ? current().number : 0;
-  played_.run_error = MessageOf(status);
-  played_.run = absl::Status(status.code(), Concat(number, ": ", played_.run_error));
+  const int line_number = line_index_ < script_.lines.size() ? current_line().number : 0;
+  result_.run_error = MessageOf(status);
+  result_.run_status = absl::Status(status.code(), Concat(line_number, ": ", result_.run_error));
   return false;
 }
 
-void Playback::Note(Mismatch mismatch, size_t number) {
+void Playback::RecordMismatch(Mismatch mismatch, size_t position) {
   Stop();
-  if (played_.mismatch) return;
-  mismatch.before = conversation_.exchanges().Before(number);
+  if (result_.mismatch) return;
+  mismatch.preceding_messages = message_log_.recent_messages().MessagesBefore(position);
   mismatch.captures = comparer_.captures();
-  played_.mismatch = std::move(mismatch);
+  result_.mismatch = std::move(mismatch);
 }
 
-void Playback::Note(Mismatch::Kind kind, size_t line, const Arrival& arrival) {
-  Note({kind, line, arrival.text, arrival.node, arrival.at, {}}, arrival.number);
+void Playback::RecordMismatch(Mismatch::Kind kind, size_t line, const ReceivedOutput& output) {
+  RecordMismatch({kind, line, output.text, output.node, output.time, {}}, output.position);
 }
 
-void Playback::Cannot(std::string why, const std::string& node) {
-  Note({Mismatch::Kind::kCannot, line_, std::move(why), node, world_->Now(), {}},
-       conversation_.exchanges().count());
+void Playback::FailStep(std::string reason, const std::string& node) {
+  RecordMismatch(
+      {Mismatch::Kind::kStepFailed, line_index_, std::move(reason), node, world_->Now(), {}},
+      message_log_.recent_messages().total_count());
 }
 
 }  // namespace tidemark::transcript

@@ -37,10 +37,12 @@ class ProhibitionsTest : public ::testing::Test {
     const Captures captures;
     Prohibitions prohibitions(script, captures);
     for (size_t i = 0; i < script.lines.size(); ++i) {
-      if (std::holds_alternative<Never>(script.lines[i].step)) prohibitions.Add(i);
+      if (std::holds_alternative<NeverDirective>(script.lines[i].step)) prohibitions.Activate(i);
     }
-    for (const std::string& message : came_) EXPECT_FALSE(prohibitions.Check(message)) << message;
-    for (const RequestName& request : unanswered_) prohibitions.NoteSilence(request, "read");
+    for (const std::string& message : came_) {
+      EXPECT_FALSE(prohibitions.FindViolatedLine(message)) << message;
+    }
+    for (const RequestId& request : unanswered_) prohibitions.OnRequestUnanswered(request, "read");
     const auto warnings = prohibitions.Warnings();
     return warnings.empty() ? "" : warnings[0].text;
   }
@@ -48,7 +50,7 @@ class ProhibitionsTest : public ::testing::Test {
   std::string above_;
   std::string below_ = Message(R"("type": "read", "msg_id": 1)", "n1", "c1");
   std::vector<std::string> came_ = {Message(R"("type": "read_ok", "in_reply_to": 1, "value": 1)")};
-  std::vector<RequestName> unanswered_;
+  std::vector<RequestId> unanswered_;
 };
 
 TEST_F(ProhibitionsTest, AClosedBodyNeedsTheFieldsThatAllRepliesHave) {
@@ -101,8 +103,9 @@ TEST_F(ProhibitionsTest, AMistypedTypeIsCorrectedEvenIfNoReplyCame) {
 
 TEST_F(ProhibitionsTest, APatternOrANumberIsNoTypingError) {
   for (const char* fields :
-       {R"("type": "$error", "code": 11)", R"("type": 5)", R"("value": "<<any>")"})
+       {R"("type": "$error", "code": 11)", R"("type": 5)", R"("value": "<<any>")"}) {
     EXPECT_EQ(Warning(Open(fields)), "") << fields;
+  }
 }
 
 TEST_F(ProhibitionsTest, DotsWithoutAWildcardDoNotOpenTheBody) {
@@ -236,9 +239,9 @@ TEST_F(ProhibitionsTest, APatternForbidsEachValueThatFits) {
           .value();
   const Captures captures;
   Prohibitions prohibitions(script, captures);
-  prohibitions.Add(1);
-  EXPECT_EQ(prohibitions.Check(came_[0]), 1u);
-  EXPECT_FALSE(prohibitions.Check(Message(R"("value": 0)")));
+  prohibitions.Activate(1);
+  EXPECT_EQ(prohibitions.FindViolatedLine(came_[0]), 1u);
+  EXPECT_FALSE(prohibitions.FindViolatedLine(Message(R"("value": 0)")));
 }
 
 TEST_F(ProhibitionsTest, TheFirstOfSeveralDirectivesThatForbidAMessageIsReported) {
@@ -252,8 +255,8 @@ TEST_F(ProhibitionsTest, TheFirstOfSeveralDirectivesThatForbidAMessageIsReported
     const Script script = ParseScript(text).value();
     const Captures captures;
     Prohibitions prohibitions(script, captures);
-    for (size_t line = 1; line < script.lines.size(); ++line) prohibitions.Add(line);
-    EXPECT_EQ(prohibitions.Check(came_[0]), 1u) << text;
+    for (size_t line = 1; line < script.lines.size(); ++line) prohibitions.Activate(line);
+    EXPECT_EQ(prohibitions.FindViolatedLine(came_[0]), 1u) << text;
   } while (std::ranges::next_permutation(forbidden).found);
 }
 

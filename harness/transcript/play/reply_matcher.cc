@@ -17,67 +17,75 @@ std::optional<int64_t> InReplyToOf(const Json& message) {
 }
 
 // Returns whether the message differs from the line at most in the values of its fields.
-bool Resembles(const Json& expected, const Json& message) {
-  if (SameJson(expected, message, nullptr)) return true;
+bool ResemblesExpected(const Json& expected, const Json& message) {
+  if (MatchesJson(expected, message, nullptr)) return true;
   const Json* const body = expected.Find("body");
-  return body != nullptr && SameExchange(expected, message) &&
+  return body != nullptr && HasSameEnvelope(expected, message) &&
          IsOfExpectedType(*body, *message.Find("body"));
 }
 
 }  // namespace
 
-OwnReplies::OwnReplies(const Script& script) : script_(script), pairing_(PairReplies(script)) {
-  for (const auto& [line, request] : pairing_.requests) expected_[request] = line;
-}
-
-const std::string* OwnReplies::EarlyReply(size_t line) const {
-  const auto request = pairing_.requests.find(line);
-  if (request == pairing_.requests.end()) return nullptr;
-  const auto reply = passed_over_.find(request->second);
-  return reply == passed_over_.end() ? nullptr : &reply->second;
-}
-
-void OwnReplies::Await(const std::vector<size_t>& lines) {
-  awaited_.clear();
-  waiting_.clear();
-  awaits_any_ = false;
-  for (const size_t line : lines) {
-    waiting_.emplace(InReplyToOf(std::get<Expected>(script_.lines[line].step).json), line);
-    const auto request = pairing_.requests.find(line);
-    if (request == pairing_.requests.end()) continue;
-    awaited_.insert(request->second);
-    awaits_any_ |= taken_.contains(request->second);
+ReplyMatcher::ReplyMatcher(const Script& script) : script_(script), pairing_(PairReplies(script)) {
+  for (const auto& [line, request] : pairing_.request_by_reply) {
+    expected_line_by_request_[request] = line;
   }
 }
 
-bool OwnReplies::EndsWait(const Arrival& arrival) const {
-  if (awaits_any_ || !arrival.request || awaited_.contains(*arrival.request)) return true;
+const std::string* ReplyMatcher::EarlyReply(size_t line) const {
+  const auto request = pairing_.request_by_reply.find(line);
+  if (request == pairing_.request_by_reply.end()) return nullptr;
+  const auto reply = skipped_replies_.find(request->second);
+  return reply == skipped_replies_.end() ? nullptr : &reply->second;
+}
+
+void ReplyMatcher::SetWaitingLines(const std::vector<size_t>& lines) {
+  awaited_requests_.clear();
+  waiting_lines_.clear();
+  accepts_any_message_ = false;
+  for (const size_t line : lines) {
+    waiting_lines_.emplace(InReplyToOf(std::get<ExpectedLine>(script_.lines[line].step).json),
+                           line);
+    const auto request = pairing_.request_by_reply.find(line);
+    if (request == pairing_.request_by_reply.end()) continue;
+    awaited_requests_.insert(request->second);
+    accepts_any_message_ |= consumed_requests_.contains(request->second);
+  }
+}
+
+bool ReplyMatcher::EndsWait(const ReceivedOutput& output) const {
+  if (accepts_any_message_ || !output.request_line ||
+      awaited_requests_.contains(*output.request_line)) {
+    return true;
+  }
   // Also accept a message that resembles a waiting line, because the pairing of lines and requests
   // is a guess if a msg_id is reused or in_reply_to is missing.
-  const Json message = ParseLines({arrival.text})[0];
+  const Json message = ParseLinesAsJson({output.text})[0];
   const auto resembles_line_with = [&](std::optional<int64_t> id) {
-    const auto [begin, end] = waiting_.equal_range(id);
+    const auto [begin, end] = waiting_lines_.equal_range(id);
     return std::any_of(begin, end, [&](const auto& line) {
-      return Resembles(std::get<Expected>(script_.lines[line.second].step).json, message);
+      return ResemblesExpected(std::get<ExpectedLine>(script_.lines[line.second].step).json,
+                               message);
     });
   };
   return resembles_line_with(InReplyToOf(message)) || resembles_line_with(std::nullopt);
 }
 
-Actual OwnReplies::Take(const Arrival& arrival) {
-  if (arrival.request) taken_.insert(*arrival.request);
-  return ActualOf(arrival);
+ActualLine ReplyMatcher::OnConsumed(const ReceivedOutput& output) {
+  if (output.request_line) consumed_requests_.insert(*output.request_line);
+  return ToActualLine(output);
 }
 
-Actual OwnReplies::PassOver(const Arrival& arrival) {
-  if (arrival.request) passed_over_[*arrival.request] = arrival.text;
-  return ActualOf(arrival);
+ActualLine ReplyMatcher::OnSkipped(const ReceivedOutput& output) {
+  if (output.request_line) skipped_replies_[*output.request_line] = output.text;
+  return ToActualLine(output);
 }
 
-Actual OwnReplies::ActualOf(const Arrival& arrival) const {
-  const auto line = arrival.request ? expected_.find(*arrival.request) : expected_.end();
-  return {arrival.text, arrival.line,
-          line == expected_.end() ? std::nullopt : std::optional(line->second)};
+ActualLine ReplyMatcher::ToActualLine(const ReceivedOutput& output) const {
+  const auto line = output.request_line ? expected_line_by_request_.find(*output.request_line)
+                                        : expected_line_by_request_.end();
+  return {output.text, output.script_line,
+          line == expected_line_by_request_.end() ? std::nullopt : std::optional(line->second)};
 }
 
 }  // namespace tidemark::transcript

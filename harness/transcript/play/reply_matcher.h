@@ -18,39 +18,41 @@
 
 namespace tidemark::transcript {
 
-class OwnReplies {
+class ReplyMatcher {
  public:
   // `script` must outlive this object.
-  explicit OwnReplies(const Script& script);
+  explicit ReplyMatcher(const Script& script);
 
-  bool IsOrphan(size_t line) const { return pairing_.orphans.contains(line); }
+  bool IsOrphan(size_t line) const { return pairing_.orphan_replies.contains(line); }
   // Returns the reply to the expected line's request if that reply arrived before the line was
   // reached. Otherwise returns null.
   const std::string* EarlyReply(size_t line) const;
 
   // Sets the expected lines that are now waiting for their messages.
-  void Await(const std::vector<size_t>& lines);
+  void SetWaitingLines(const std::vector<size_t>& lines);
   // Returns whether a waiting expected line should consume this message. Returns false for a reply
   // to an unrelated request.
-  bool EndsWait(const Arrival& arrival) const;
+  bool EndsWait(const ReceivedOutput& output) const;
 
-  // Call Take for a message that an expected line consumed, and PassOver for any other message.
-  Actual Take(const Arrival& arrival);
-  Actual PassOver(const Arrival& arrival);
+  // Call OnConsumed for a message that an expected line consumed, and OnSkipped for any other
+  // message.
+  ActualLine OnConsumed(const ReceivedOutput& output);
+  ActualLine OnSkipped(const ReceivedOutput& output);
 
  private:
-  Actual ActualOf(const Arrival& arrival) const;
+  ActualLine ToActualLine(const ReceivedOutput& output) const;
 
   const Script& script_;
-  const Pairing pairing_;
+  const ReplyPairing pairing_;
   // The containers below identify a request by its script line index.
-  std::map<size_t, size_t> expected_;  // request line -> expected line
-  std::map<size_t, std::string> passed_over_;
-  std::set<size_t> taken_;
-  std::set<size_t> awaited_;
-  std::multimap<std::optional<int64_t>, size_t> waiting_;  // the waiting lines, by in_reply_to
+  std::map<size_t, size_t> expected_line_by_request_;
+  std::map<size_t, std::string> skipped_replies_;
+  std::set<size_t> consumed_requests_;
+  std::set<size_t> awaited_requests_;
+  // Keyed by in_reply_to.
+  std::multimap<std::optional<int64_t>, size_t> waiting_lines_;
   // True if another line has consumed a waiting line's reply, so any message ends the wait.
-  bool awaits_any_ = false;
+  bool accepts_any_message_ = false;
 };
 
 }  // namespace tidemark::transcript

@@ -17,19 +17,19 @@ using ::testing::HasSubstr;
 class TolerantPlayTest : public ReplayTest {
  protected:
   TolerantPlayTest() {
-    options_.play.tolerant = true;
-    options_.play.trace = true;
+    options_.play_options.continues_after_mismatch = true;
+    options_.play_options.records_trace = true;
   }
 
   PlaybackResult Playing(const Lines& lines) const {
-    return transcript::Play(ParseScript(absl::StrJoin(lines, "\n")).value(), options_.play);
+    return transcript::Play(ParseScript(absl::StrJoin(lines, "\n")).value(), options_.play_options);
   }
 
   // Returns all that the nodes have said.
   Lines Heard(const Lines& lines) const {
     Lines heard;
-    for (const Exchange& exchange : Playing(lines).trace) {
-      if (exchange.kind == Exchange::Kind::kFromNode) heard.push_back(exchange.text);
+    for (const TranscriptMessage& exchange : Playing(lines).trace) {
+      if (exchange.kind == TranscriptMessage::Kind::kFromNode) heard.push_back(exchange.text);
     }
     return heard;
   }
@@ -38,21 +38,22 @@ class TolerantPlayTest : public ReplayTest {
 TEST_F(TolerantPlayTest, AMissingLineIsSkippedOnlyWithBothOptions) {
   for (const bool tolerant : {false, true}) {
     for (const bool skips : {false, true}) {
-      options_.play.tolerant = tolerant;
-      options_.play.skips_missing_lines = skips;
-      EXPECT_EQ(!Playing({kThree, kEchoOk}).mismatch, tolerant && skips) << tolerant << skips;
+      options_.play_options.continues_after_mismatch = tolerant;
+      options_.play_options.skips_missing_lines = skips;
+      EXPECT_EQ(!Playing({kStartThreeNodes, kEchoOk}).mismatch, tolerant && skips)
+          << tolerant << skips;
     }
   }
 }
 
 TEST_F(TolerantPlayTest, ARequestThatIsRepeatedAfterARestartIsAwaited) {
-  EXPECT_THAT(Heard({kThree, kRemind, R"({"restart": "n1"})", kRemind}),
+  EXPECT_THAT(Heard({kStartThreeNodes, kRemind, R"({"restart": "n1"})", kRemind}),
               ElementsAre(HasSubstr("remind_ok")));
 }
 
 TEST_F(TolerantPlayTest, AForbiddenMessageEndsTheWaitForLateAnswers) {
   EXPECT_THAT(
-      Heard({kThree, R"({"never": {"src": "n1", "...": "<any>"}})", kRemind,
+      Heard({kStartThreeNodes, R"({"never": {"src": "n1", "...": "<any>"}})", kRemind,
              R"({"src": "c1", "dest": "n1", "body": {"type": "remind", "msg_id": 4, "ms": 100}})"}),
       ElementsAre(kRemindOk));
 }

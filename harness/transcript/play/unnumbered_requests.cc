@@ -18,10 +18,10 @@ std::string_view WithoutLastDigits(std::string_view name) {
 }
 
 // Returns whether the next step expects a node's exit, which is then the answer to `line`.
-bool EndsNode(const Script& script, const ScriptLine& line) {
+bool IsFollowedByExit(const Script& script, const ScriptLine& line) {
   for (const ScriptLine& next : std::span(script.lines).subspan(&line - script.lines.data() + 1)) {
-    if (std::holds_alternative<Silent>(next.step)) continue;
-    const auto* const expected = std::get_if<Expected>(&next.step);
+    if (std::holds_alternative<NoOp>(next.step)) continue;
+    const auto* const expected = std::get_if<ExpectedLine>(&next.step);
     return expected != nullptr && expected->json.Find("exit") != nullptr;
   }
   return false;
@@ -29,32 +29,35 @@ bool EndsNode(const Script& script, const ScriptLine& line) {
 
 }  // namespace
 
-void UnnumberedRequests::Hear(const Arrival& arrival) {
-  if (arrival.request) return;
-  if (const auto message = cluster::ParseEnvelope(arrival.text)) addressed_.insert(message->dest);
+void UnnumberedRequests::OnOutput(const ReceivedOutput& output) {
+  if (output.request_line) return;
+  if (const auto message = cluster::ParseEnvelope(output.text)) {
+    non_reply_receivers_.insert(message->dest);
+  }
 }
 
 std::vector<Warning> UnnumberedRequests::Warnings(const Script& script) const {
   std::vector<Warning> warnings;
   std::optional<std::set<std::string>> peers;
   for (const ScriptLine& line : script.lines) {
-    const auto* const input = std::get_if<Input>(&line.step);
-    if (input == nullptr || input->request) continue;
-    const json::Json message = ParseLines({line.text})[0];
+    const auto* const input = std::get_if<NodeInput>(&line.step);
+    if (input == nullptr || input->request_id) continue;
+    const json::Json message = ParseLinesAsJson({line.text})[0];
     if (message.Find("src") == nullptr) continue;  // a `raw` directive
     const std::string& src = message.Find("src")->string_value();
-    if (!peers) peers = PlayedPeers(script);
+    if (!peers) peers = SimulatedPeers(script);
     // A name such as n4 is that of a peer, even if the cluster does not list that name.
     const bool is_peer = peers->contains(src) || cluster::IsServiceName(src) ||
-                         WithoutLastDigits(src) == WithoutLastDigits(*script.run.begin());
-    if (is_peer || addressed_.contains(src) || EndsNode(script, line)) continue;
+                         WithoutLastDigits(src) == WithoutLastDigits(*script.started_nodes.begin());
+    if (is_peer || non_reply_receivers_.contains(src) || IsFollowedByExit(script, line)) continue;
     const json::Json* const body = message.Find("body");
-    const bool replies = body != nullptr && body->Find("in_reply_to") != nullptr;
-    warnings.push_back({WarningKind::kLooseLine, line.number,
-                        Concat("this request got no reply, and needs none because ",
-                               replies ? R"(it has an "in_reply_to". Remove that field)"
-                                       : R"(its body has no integer as "msg_id". Write one)",
-                               R"(, or send the line with "raw" if you expect no reply)")});
+    const bool has_in_reply_to = body != nullptr && body->Find("in_reply_to") != nullptr;
+    warnings.push_back(
+        {WarningKind::kLooseLine, line.number,
+         Concat("this request got no reply, and needs none because ",
+                has_in_reply_to ? R"(it has an "in_reply_to". Remove that field)"
+                                : R"(its body has no integer as "msg_id". Write one)",
+                R"(, or send the line with "raw" if you expect no reply)")});
   }
   return warnings;
 }

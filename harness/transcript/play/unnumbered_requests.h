@@ -15,14 +15,14 @@ namespace tidemark::transcript {
 class UnnumberedRequests {
  public:
   // Call for each message that the transcript must expect.
-  void Hear(const Arrival& arrival);
+  void OnOutput(const ReceivedOutput& output);
   // Call after the last line.
   std::vector<Warning> Warnings(const Script& script) const;
 
  private:
   // The receivers of messages that answer no request. Their own messages get no warning: either the
   // node answers without a msg_id, or the receiver is no client.
-  std::set<std::string> addressed_;
+  std::set<std::string> non_reply_receivers_;
 };
 
 }  // namespace tidemark::transcript

@@ -13,26 +13,27 @@
 
 namespace tidemark::transcript {
 
-class KeptData {
+class UnwipedDataFinder {
  public:
   // Create this object before any node starts. `script` and `world` must outlive it.
-  KeptData(const Script& script, const cluster::World& world, bool is_real_time);
+  UnwipedDataFinder(const Script& script, const cluster::World& world, bool uses_real_clock);
 
   // Returns where the node seems to keep such data, or "". Call before the node is wiped.
-  std::string PlaceOf(const std::string& node) const;
+  std::string FindLocation(const std::string& node) const;
 
  private:
-  using Files = std::map<std::string, std::filesystem::file_time_type>;  // by relative path
+  // Keyed by relative path.
+  using ModificationTimes = std::map<std::string, std::filesystem::file_time_type>;
 
-  static Files FilesIn(const std::string& folder);
+  static ModificationTimes ListFiles(const std::string& folder);
   bool HasFlag(const std::string& node, std::string_view flag) const;
 
   const Script& script_;
   const cluster::World& world_;
   // The nodes' working folder. It is empty with the virtual clock, whose nodes store data only if
   // they are given a --data-dir.
-  const std::string folder_;
-  Files before_;  // the files in `folder_` before the replay
+  const std::string working_folder_;
+  ModificationTimes files_before_replay_;  // the files in `working_folder_` before the replay
 };
 
 }  // namespace tidemark::transcript

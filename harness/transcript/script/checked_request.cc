@@ -18,29 +18,31 @@ namespace {
 using Fields = json::ObjectReader;
 using json::Json;
 
-Json TakeMember(Fields& body, std::string_view key) {
+Json ReadMember(Fields& body, std::string_view key) {
   body.Anything(key);
   return body.Has(key) ? *body.object().Find(key) : Json();
 }
 
 absl::Status ParseOperation(Fields& body, workload::Workload workload, workload::Request* request) {
-  const bool ryw = workload == workload::Workload::kRyw;
+  const bool is_ryw = workload == workload::Workload::kRyw;
   const std::string type = body.String("type");
-  if (type == (ryw ? "ryw_read" : "read")) {
-    request->function = ReadOf(workload);
-    if (ryw && body.Has("prefer_follower")) request->prefer_follower = body.Bool("prefer_follower");
+  if (type == (is_ryw ? "ryw_read" : "read")) {
+    request->function = ReadFunctionOf(workload);
+    if (is_ryw && body.Has("prefer_follower")) {
+      request->prefer_follower = body.Bool("prefer_follower");
+    }
     // Accept last_write_index, but ignore it: the harness sends its own value.
-    if (ryw && body.Has("last_write_index")) body.Anything("last_write_index");
+    if (is_ryw && body.Has("last_write_index")) body.Anything("last_write_index");
     return absl::OkStatus();
   }
-  if (type != "write" && (ryw || type != "cas")) {
-    return absl::InvalidArgumentError(Concat("the check \"", NameOf(workload),
-                                             "\" knows only the requests ",
-                                             ryw ? "write and ryw_read" : "write, read and cas"));
+  if (type != "write" && (is_ryw || type != "cas")) {
+    return absl::InvalidArgumentError(
+        Concat("the check \"", NameOf(workload), "\" knows only the requests ",
+               is_ryw ? "write and ryw_read" : "write, read and cas"));
   }
   request->function = type == "cas" ? check::Function::kCas : check::Function::kWrite;
-  request->value = TakeMember(body, type == "cas" ? "to" : "value");
-  if (type == "cas") request->from = TakeMember(body, "from");
+  request->value = ReadMember(body, type == "cas" ? "to" : "value");
+  if (type == "cas") request->from = ReadMember(body, "from");
   if (!request->value.is_null() && request->value != Json::String("")) return absl::OkStatus();
   return absl::InvalidArgumentError(
       R"(write a value other than null and "", which the checker takes for a missing key)");
@@ -48,7 +50,7 @@ absl::Status ParseOperation(Fields& body, workload::Workload workload, workload:
 
 }  // namespace
 
-bool IsAboutKeys(const Json& message) {
+bool IsKeyValueRequest(const Json& message) {
   const Json* const body = message.Find("body");
   if (body == nullptr) return false;
   for (const char* type : {"write", "read", "ryw_read", "cas", "delete", "txn"}) {
@@ -64,9 +66,9 @@ absl::StatusOr<Step> ParseCheckedRequest(const Json& message, workload::Workload
   Fields body(fields.Object("body"));
   workload::Request& request = step.request;
   if (absl::Status status = ParseOperation(body, workload, &request); !status.ok()) return status;
-  request.key = TakeMember(body, "key");
+  request.key = ReadMember(body, "key");
   if (body.Has("msg_id")) request.msg_id = body.Natural("msg_id");
-  step.has_index = body.Has("last_write_index");
+  step.has_last_write_index = body.Has("last_write_index");
   step.has_session = body.Has("session");
   const Json session = step.has_session ? body.Object("session") : Json::Object();
   absl::Status status = fields.Finish();
@@ -76,42 +78,46 @@ absl::StatusOr<Step> ParseCheckedRequest(const Json& message, workload::Workload
     return absl::InvalidArgumentError(
         R"(write "session": {}, because the harness carries each client's token)");
   }
-  if (MayHaveCaptures(Json::Array({request.key, request.value, request.from}).Spaced())) {
+  if (MayHaveCaptures(Json::Array({request.key, request.value, request.from}).ToMessageText())) {
     return absl::InvalidArgumentError(R"(with "check", keys and values cannot begin with $)");
   }
   return step;
 }
 
 // An expected line belongs to the nearest request above it that it can answer.
-void FindExpectedLines(std::vector<ScriptLine>* lines) {
+void FlagRequestsWithExpectedLine(std::vector<ScriptLine>* lines) {
   // A client's most recent request, both overall and for each msg_id (nullopt: no msg_id).
-  struct Last {
-    ScriptLine* of_all = nullptr;
-    std::map<std::optional<int64_t>, ScriptLine*> by_id;
+  struct LatestRequests {
+    ScriptLine* most_recent = nullptr;
+    std::map<std::optional<int64_t>, ScriptLine*> by_msg_id;
   };
-  std::map<std::string, Last> clients;
+  std::map<std::string, LatestRequests> latest_by_client;
   for (ScriptLine& line : *lines) {
-    const auto note = [&](const std::string& client, std::optional<int64_t> msg_id) {
-      Last& last = clients[client];
-      last.of_all = last.by_id[msg_id] = &line;
+    const auto record_request = [&](const std::string& client, std::optional<int64_t> msg_id) {
+      LatestRequests& latest = latest_by_client[client];
+      latest.most_recent = latest.by_msg_id[msg_id] = &line;
     };
-    if (const auto* input = std::get_if<Input>(&line.step); input != nullptr && input->request)
-      note(input->request->src, input->request->msg_id);
-    if (const auto* checked = std::get_if<CheckedRequest>(&line.step))
-      note(checked->client, checked->request.msg_id);
-    const auto* const expected = std::get_if<Expected>(&line.step);
+    if (const auto* input = std::get_if<NodeInput>(&line.step);
+        input != nullptr && input->request_id) {
+      record_request(input->request_id->src, input->request_id->msg_id);
+    }
+    if (const auto* checked_request = std::get_if<CheckedRequest>(&line.step)) {
+      record_request(checked_request->client, checked_request->request.msg_id);
+    }
+    const auto* const expected = std::get_if<ExpectedLine>(&line.step);
     const Json* const dest = expected == nullptr ? nullptr : expected->json.Find("dest");
     if (dest == nullptr || !dest->is_string()) continue;
     const Json* const body = expected->json.Find("body");
     const Json* const id = body == nullptr ? nullptr : body->Find("in_reply_to");
-    Last& last = clients[dest->string_value()];
-    ScriptLine* const request =
-        id == nullptr || !id->is_number()
-            ? last.of_all
-            : std::max(last.by_id[id->AsInt64()], last.by_id[std::nullopt], std::less<>());
+    LatestRequests& latest = latest_by_client[dest->string_value()];
+    ScriptLine* const request = id == nullptr || !id->is_number()
+                                    ? latest.most_recent
+                                    : std::max(latest.by_msg_id[id->AsInt64()],
+                                               latest.by_msg_id[std::nullopt], std::less<>());
     if (request == nullptr) continue;
-    if (auto* checked = std::get_if<CheckedRequest>(&request->step))
-      checked->has_expected_line = true;
+    if (auto* checked_request = std::get_if<CheckedRequest>(&request->step)) {
+      checked_request->has_expected_line = true;
+    }
   }
 }
 

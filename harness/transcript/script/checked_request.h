@@ -11,14 +11,14 @@
 namespace tidemark::transcript {
 
 // Returns whether the message reads or changes keys, so that the checker must know of it.
-bool IsAboutKeys(const json::Json& message);
+bool IsKeyValueRequest(const json::Json& message);
 
 // Parses a request for the history checker. Rejects requests that the checker does not understand,
 // because it would misjudge correct replies.
 absl::StatusOr<Step> ParseCheckedRequest(const json::Json& message, workload::Workload workload);
 
 // Sets `has_expected_line` on each CheckedRequest whose reply the transcript lists.
-void FindExpectedLines(std::vector<ScriptLine>* lines);
+void FlagRequestsWithExpectedLine(std::vector<ScriptLine>* lines);
 
 }  // namespace tidemark::transcript
 

@@ -12,7 +12,7 @@ namespace tidemark::transcript {
 
 // Returns the key that says which directive this is, as in {"restart": "n1", "wipe": true}; empty
 // if it is none.
-std::string_view DirectiveIn(const json::Json& object);
+std::string_view DirectiveNameOf(const json::Json& object);
 
 // Parses a directive into a Step. Returns InvalidArgument, with the reason, if it is malformed.
 absl::StatusOr<Step> ParseDirective(const json::Json& object);

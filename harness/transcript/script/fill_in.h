@@ -10,16 +10,17 @@
 
 namespace tidemark::transcript {
 
-// Returns whether `text` may contain a $capture for FillIn to replace.
+// Returns whether `text` may contain a $capture for FillInCaptures to replace.
 bool MayHaveCaptures(std::string_view text);
 
 // Replaces each "$name" that is a value in the JSON text `text` by the value of that capture, and
 // "$$name" by "$name". All other bytes stay as they are. Errors: NotFound if a capture has no
 // value.
-absl::StatusOr<std::string> FillIn(std::string_view text, const Captures& captures);
+absl::StatusOr<std::string> FillInCaptures(std::string_view text, const Captures& captures);
 
-// Escapes `text` so that FillIn returns the original text, whatever the $captures' values are.
-std::string KeepFromFilling(std::string_view text);
+// Escapes `text` so that FillInCaptures returns the original text, whatever the $captures' values
+// are.
+std::string EscapeCaptures(std::string_view text);
 
 }  // namespace tidemark::transcript
 

@@ -12,7 +12,7 @@ const Captures kCaptures = {{"term", json::Json::Number(int64_t{3})},
 
 std::string FilledIn(std::string_view text) {
   EXPECT_TRUE(MayHaveCaptures(text)) << text;
-  return *FillIn(text, kCaptures);
+  return *FillInCaptures(text, kCaptures);
 }
 
 TEST(FillIn, ReplacesValuesAndNothingElse) {
@@ -29,7 +29,7 @@ TEST(FillIn, ADoubledDollarStandsForOne) {
 }
 
 TEST(FillIn, NamesTheCaptureThatHasNoValue) {
-  EXPECT_EQ(FillIn(R"({"a": "$trem"})", kCaptures).status(),
+  EXPECT_EQ(FillInCaptures(R"({"a": "$trem"})", kCaptures).status(),
             absl::NotFoundError("$trem has no value"));
 }
 
@@ -37,9 +37,9 @@ TEST(FillIn, LeavesWhatWasKeptFromIt) {
   for (const std::string_view text :
        {R"({"a": "$term", "$b": ["$$term", "$5", "<any>", "x$term"]})",
         R"( {"a" :"\"$term" }  )"}) {
-    EXPECT_EQ(*FillIn(KeepFromFilling(text), kCaptures), text);
+    EXPECT_EQ(*FillInCaptures(EscapeCaptures(text), kCaptures), text);
   }
-  EXPECT_EQ(KeepFromFilling(R"({"a": "$x"})"), R"({"a": "$$x"})");
+  EXPECT_EQ(EscapeCaptures(R"({"a": "$x"})"), R"({"a": "$$x"})");
 }
 
 }  // namespace

@@ -26,31 +26,31 @@ std::string Echoed(const std::string& id, const std::string& echo) {
 class LanguageTest : public ::testing::Test {
  protected:
   LanguageTest() {
-    options_.play.command = {cluster::FakeNodePath()};
-    options_.play.dir = dir_.path();
-    options_.play.match = MatchMode::kBytes;
+    options_.play_options.node_command = {cluster::FakeNodePath()};
+    options_.play_options.scratch_dir = dir_.path();
+    options_.play_options.match_mode = MatchMode::kBytes;
   }
 
   // Replays these lines after the one that starts three nodes.
-  Verdict Play(const std::string& lines) {
+  ReplayVerdict Play(const std::string& lines) {
     EXPECT_EQ(WriteFileAtomically(path_, "{\"start\": [\"n1\", \"n2\", \"n3\"]}\n" + lines),
               absl::OkStatus());
     replayed_ = ReplayFile(path_, options_);
     return replayed_.verdict;
   }
   void ExpectPass(const std::string& lines) {
-    EXPECT_EQ(Play(lines), Verdict::kPassed) << lines << replayed_.text;
+    EXPECT_EQ(Play(lines), ReplayVerdict::kPassed) << lines << replayed_.report_text;
   }
   void ExpectFailure(const std::string& lines, const std::string& reported) {
-    EXPECT_EQ(Play(lines), Verdict::kMismatch) << lines << replayed_.text;
-    EXPECT_NE(replayed_.text.find(reported), std::string::npos) << reported << "\n"
-                                                                << replayed_.text;
+    EXPECT_EQ(Play(lines), ReplayVerdict::kMismatch) << lines << replayed_.report_text;
+    EXPECT_NE(replayed_.report_text.find(reported), std::string::npos) << reported << "\n"
+                                                                       << replayed_.report_text;
   }
   // Updates the lines and returns the new ones, which must pass.
   std::string Updated(const std::string& lines) {
-    options_.update = true;
-    EXPECT_EQ(Play(lines), Verdict::kPassed) << replayed_.text;
-    options_.update = false;
+    options_.is_update = true;
+    EXPECT_EQ(Play(lines), ReplayVerdict::kPassed) << replayed_.report_text;
+    options_.is_update = false;
     const std::string text = *ReadWholeFile(path_);
     std::string updated = text.substr(text.find('\n') + 1);
     ExpectPass(updated);
@@ -60,7 +60,7 @@ class LanguageTest : public ::testing::Test {
   cluster::TempDir dir_ = *cluster::TempDir::Create();
   const std::string path_ = dir_.path() + "/t.jsonl";
   ReplayOptions options_;
-  Replayed replayed_;
+  ReplayResult replayed_;
 };
 
 TEST_F(LanguageTest, ACaptureIsUsedInLaterLines) {
@@ -129,7 +129,7 @@ TEST_F(LanguageTest, WhatMustNeverComeFails) {
       never + AskedToEcho("1", "5") + Echoed("1", "5") + AskedToEcho("2", "1") + Echoed("2", "1");
   ExpectFailure(wrong, ":2: a message came that must never come");
   ExpectFailure(wrong, "The replay ended at line 3, so the expected lines 4, 6 were not compared");
-  options_.update = true;
+  options_.is_update = true;
   ExpectFailure(never + AskedToEcho("1", "5"), "must never come");
   EXPECT_EQ(ReadWholeFile(path_)->find("echo_ok\", \"in_reply_to"), std::string::npos)
       << "not written";
@@ -152,7 +152,7 @@ TEST_F(LanguageTest, AllMismatchesAreReported) {
   ExpectFailure(lines, ":7: a different message came\n");
   ExpectFailure(lines, "body.echo: expected 8, got 3");
   ExpectFailure(lines, ":10: no message came\n");
-  EXPECT_EQ(replayed_.text.find(":5:"), std::string::npos) << replayed_.text;
+  EXPECT_EQ(replayed_.report_text.find(":5:"), std::string::npos) << replayed_.report_text;
 }
 
 TEST_F(LanguageTest, NoMismatchIsReportedTwice) {
@@ -160,22 +160,22 @@ TEST_F(LanguageTest, NoMismatchIsReportedTwice) {
       R"({"src": "n1", "dest": "c1", "body": {"in_reply_to": 1, "echo": [2, "<any>"], "...": "<any>"}})"
       "\n";
   ExpectFailure(AskedToEcho("1", "[1, 1]") + patterned, ":3: a different message came (at 0 ms)");
-  EXPECT_EQ(replayed_.text.find(":3: a different message came\n"), std::string::npos)
-      << replayed_.text;
+  EXPECT_EQ(replayed_.report_text.find(":3: a different message came\n"), std::string::npos)
+      << replayed_.report_text;
 }
 
 TEST_F(LanguageTest, ATraceHasTheWholeConversation) {
-  options_.play.trace = true;
+  options_.play_options.records_trace = true;
   ExpectPass(AskedToEcho("1", "1") + Echoed("1", "1") + "{\"advance_ms\": 5}\n" +
              AskedToEcho("2", "2") + Echoed("2", "2"));
-  EXPECT_EQ(replayed_.text, "     0 ms → " + AskedToEcho("1", "1") + "     0 ms ← " +
-                                Echoed("1", "1") + "     0 ms · {\"advance_ms\": 5}\n" +
-                                "     5 ms → " + AskedToEcho("2", "2") + "     5 ms ← " +
-                                Echoed("2", "2"));
+  EXPECT_EQ(replayed_.report_text, "     0 ms → " + AskedToEcho("1", "1") + "     0 ms ← " +
+                                       Echoed("1", "1") + "     0 ms · {\"advance_ms\": 5}\n" +
+                                       "     5 ms → " + AskedToEcho("2", "2") + "     5 ms ← " +
+                                       Echoed("2", "2"));
 }
 
 TEST_F(LanguageTest, ChangesArePendingUntilTheTranscriptPasses) {
-  options_.keep_pending = true;
+  options_.saves_pending_update = true;
   ExpectFailure(AskedToEcho("1", "1") + Echoed("1", "9"), "accept it with");
   EXPECT_TRUE(ReadWholeFile(path_ + ".pending").ok());
   ExpectPass(AskedToEcho("1", "1") + Echoed("1", "1"));

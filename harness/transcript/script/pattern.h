@@ -35,33 +35,33 @@ bool IsAny(const json::Json& expected);
 // match anything: "<50..1>", "</[/>".
 absl::Status CheckPattern(std::string_view text);
 // Returns whether `expected` is a list that begins with "<any_order>".
-bool IsInAnyOrder(const json::Json& expected);
+bool IsAnyOrderList(const json::Json& expected);
 // Returns "term" for a capture such as "$term" or "$term+1", and "" for any other text.
 std::string_view CaptureName(std::string_view text);
 // Evaluates a capture such as "$term" or "$term+1". Returns nullopt if the capture is unset, or
 // if the addition overflows or meets a non-integer.
-std::optional<json::Json> ValueOf(std::string_view capture, const Captures& captures);
+std::optional<json::Json> EvaluateCapture(std::string_view capture, const Captures& captures);
 
-// Calls `take` with each string in `value`, at any depth. Keys do not count.
-void ForEachString(const json::Json& value, const std::function<void(const std::string&)>& take);
+// Calls `visit` with each string in `value`, at any depth. Keys do not count.
+void ForEachString(const json::Json& value, const std::function<void(const std::string&)>& visit);
 // Returns whether any string in `value`, at any depth, is a pattern.
 bool HasPattern(const json::Json& value);
 // Returns a copy of only the captures that `expected` uses. Tentative comparisons work on this
 // copy, which stays small even with thousands of captures.
-Captures CapturesIn(const json::Json& expected, const Captures& captures);
+Captures CapturesUsedBy(const json::Json& expected, const Captures& captures);
 // Returns whether `text` is a regular expression that seems to match every text.
 bool MatchesEveryText(std::string_view text);
 
 // Returns whether `actual` matches the pattern. An unset $capture without an offset is bound to
 // `actual`. If `captures` is null, captures match any value.
-bool Fits(std::string_view pattern, const json::Json& actual, Captures* captures);
+bool MatchesPattern(std::string_view pattern, const json::Json& actual, Captures* captures);
 
 // Doubles the first character of `text` if it would otherwise be read as a pattern.
 std::string EscapeLiteral(std::string text);
 // Escapes each string in `value` that would otherwise be read as a pattern.
 json::Json EscapeLiteral(json::Json value);
 // Removes the escaping that EscapeLiteral added.
-std::string_view TextOf(std::string_view literal);
+std::string_view UnescapeLiteral(std::string_view literal);
 
 }  // namespace tidemark::transcript
 

@@ -13,7 +13,7 @@ json::Json JsonOf(std::string_view text) { return *json::ParseJson(text); }
 
 bool FitsText(std::string_view pattern, std::string_view actual) {
   Captures captures;
-  return Fits(pattern, JsonOf(actual), &captures);
+  return MatchesPattern(pattern, JsonOf(actual), &captures);
 }
 
 TEST(Pattern, ARangeContainsItsLimits) {
@@ -37,23 +37,23 @@ TEST(Pattern, ARegularExpressionMatchesTheWholeText) {
 
 TEST(Pattern, ACaptureKeepsItsFirstValue) {
   Captures captures;
-  EXPECT_TRUE(Fits("$term", JsonOf("3"), &captures));
-  EXPECT_TRUE(Fits("$term", JsonOf("3"), &captures));
-  EXPECT_FALSE(Fits("$term", JsonOf("4"), &captures));
-  EXPECT_TRUE(Fits("$other", JsonOf(R"({"a": 4})"), &captures));
-  EXPECT_TRUE(Fits("$term", JsonOf("4"), nullptr));
+  EXPECT_TRUE(MatchesPattern("$term", JsonOf("3"), &captures));
+  EXPECT_TRUE(MatchesPattern("$term", JsonOf("3"), &captures));
+  EXPECT_FALSE(MatchesPattern("$term", JsonOf("4"), &captures));
+  EXPECT_TRUE(MatchesPattern("$other", JsonOf(R"({"a": 4})"), &captures));
+  EXPECT_TRUE(MatchesPattern("$term", JsonOf("4"), nullptr));
   EXPECT_EQ(CaptureName("$term"), "term");
   EXPECT_EQ(CaptureName("$$term"), "");
 }
 
 TEST(Pattern, SomethingMayBeAddedToACapturedInteger) {
   Captures captures = {{"i", JsonOf("3")}, {"name", JsonOf("\"n1\"")}};
-  EXPECT_TRUE(Fits("$i+1", JsonOf("4"), &captures));
-  EXPECT_TRUE(Fits("$i-10", JsonOf("-7"), &captures));
+  EXPECT_TRUE(MatchesPattern("$i+1", JsonOf("4"), &captures));
+  EXPECT_TRUE(MatchesPattern("$i-10", JsonOf("-7"), &captures));
   for (const char* other : {"3", "5", "4.0", "\"4\""}) {
-    EXPECT_FALSE(Fits("$i+1", JsonOf(other), &captures)) << other;
+    EXPECT_FALSE(MatchesPattern("$i+1", JsonOf(other), &captures)) << other;
   }
-  EXPECT_FALSE(Fits("$name+1", JsonOf("\"n2\""), &captures));
+  EXPECT_FALSE(MatchesPattern("$name+1", JsonOf("\"n2\""), &captures));
   EXPECT_EQ(CaptureName("$i+1"), "i");
   for (const char* text : {"$i+", "$i+x", "$+1", "$i+1+1"}) EXPECT_FALSE(IsPattern(text)) << text;
 }
@@ -72,11 +72,11 @@ TEST(Pattern, ADoubledFirstCharacterMakesItAnOrdinaryString) {
                            "$term+1", "<any_order>"}) {
     const std::string literal = EscapeLiteral(std::string(text));
     EXPECT_EQ(literal, text[0] + std::string(text));
-    EXPECT_EQ(TextOf(literal), text);
-    EXPECT_TRUE(Fits(literal, json::Json::String(text), nullptr)) << literal;
-    EXPECT_FALSE(Fits(literal, json::Json::String("x"), nullptr)) << literal;
+    EXPECT_EQ(UnescapeLiteral(literal), text);
+    EXPECT_TRUE(MatchesPattern(literal, json::Json::String(text), nullptr)) << literal;
+    EXPECT_FALSE(MatchesPattern(literal, json::Json::String("x"), nullptr)) << literal;
   }
-  EXPECT_EQ(EscapeLiteral(JsonOf(R"({"a": ["<any>", 1, "b"]})")).Spaced(),
+  EXPECT_EQ(EscapeLiteral(JsonOf(R"({"a": ["<any>", 1, "b"]})")).ToMessageText(),
             R"({"a": ["<<any>", 1, "b"]})");
 }
 
@@ -88,7 +88,7 @@ void ExpectWrong(std::string_view pattern, std::string_view part) {
 
 TEST(Pattern, RegularExpressionsMayReferToTheirGroups) {
   const auto fits = [](std::string_view pattern, std::string text) {
-    return Fits(pattern, json::Json::String(std::move(text)), nullptr);
+    return MatchesPattern(pattern, json::Json::String(std::move(text)), nullptr);
   };
   EXPECT_TRUE(fits(R"(</(ab)\1/>)", "abab"));
   EXPECT_FALSE(fits(R"(</(ab)\1/>)", "ababab"));

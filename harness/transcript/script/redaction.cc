@@ -29,49 +29,50 @@ absl::StatusOr<Redaction> ParseRedaction(std::string_view path, std::string_view
   return redaction;
 }
 
-Redactor::Redactor(const std::vector<Redaction>& redactions) : branches_(1) {
+Redactor::Redactor(const std::vector<Redaction>& redactions) : trie_(1) {
   for (const Redaction& redaction : redactions) {
-    size_t branch = 0;
+    size_t trie_node = 0;
     for (const std::string& part : redaction.path) {
-      branch = branches_[branch].next.try_emplace(part, branches_.size()).first->second;
-      if (branch == branches_.size()) branches_.emplace_back();
+      trie_node = trie_[trie_node].children.try_emplace(part, trie_.size()).first->second;
+      if (trie_node == trie_.size()) trie_.emplace_back();
     }
-    branches_[branch].redaction = &redaction;
+    trie_[trie_node].redaction = &redaction;
   }
 }
 
-Json Redactor::Apply(Json message, Paths* used) const {
-  Descend(&message, {0}, used);
+Json Redactor::Apply(Json message, Paths* matched_paths) const {
+  RedactRecursively(&message, {0}, matched_paths);
   return message;
 }
 
-// Redacts `value` recursively. `branches` are the trie nodes that match the path to `value`.
-void Redactor::Descend(Json* value, const std::vector<size_t>& branches, Paths* used) const {
-  const auto enter = [&](const std::string& key, Json* inner) {
-    std::vector<size_t> further;
-    for (const size_t branch : branches) {
-      const std::map<std::string, size_t>& next = branches_[branch].next;
-      if (next.contains("*")) further.push_back(next.at("*"));
-      if (key != "*" && next.contains(key)) further.push_back(next.at(key));
+// Redacts `value` recursively. `trie_nodes` are the trie nodes that match the path to `value`.
+void Redactor::RedactRecursively(Json* value, const std::vector<size_t>& trie_nodes,
+                                 Paths* matched_paths) const {
+  const auto visit_child = [&](const std::string& key, Json* child) {
+    std::vector<size_t> matching_children;
+    for (const size_t trie_node : trie_nodes) {
+      const std::map<std::string, size_t>& children = trie_[trie_node].children;
+      if (children.contains("*")) matching_children.push_back(children.at("*"));
+      if (key != "*" && children.contains(key)) matching_children.push_back(children.at(key));
     }
-    if (!further.empty()) Descend(inner, further, used);
+    if (!matching_children.empty()) RedactRecursively(child, matching_children, matched_paths);
   };
   if (value->is_object()) {
-    for (auto& [key, member] : value->mutable_members()) enter(key, &member);
+    for (auto& [key, member] : value->mutable_members()) visit_child(key, &member);
   } else if (value->is_array()) {
-    for (Json& item : value->mutable_items()) enter("*", &item);
+    for (Json& item : value->mutable_items()) visit_child("*", &item);
   }
-  const Redaction* last = nullptr;
-  for (const size_t branch : branches) {
-    const Redaction* const redaction = branches_[branch].redaction;
+  const Redaction* last_redaction = nullptr;
+  for (const size_t trie_node : trie_nodes) {
+    const Redaction* const redaction = trie_[trie_node].redaction;
     if (redaction == nullptr) continue;
-    if (used != nullptr) used->insert(redaction->path);
-    if (last == nullptr || redaction > last) last = redaction;
+    if (matched_paths != nullptr) matched_paths->insert(redaction->path);
+    if (last_redaction == nullptr || redaction > last_redaction) last_redaction = redaction;
   }
-  if (last != nullptr) *value = Json::String(last->pattern);
+  if (last_redaction != nullptr) *value = Json::String(last_redaction->pattern);
 }
 
-Json Redacted(Json message, const std::vector<Redaction>& redactions) {
+Json RedactMessage(Json message, const std::vector<Redaction>& redactions) {
   return Redactor(redactions).Apply(std::move(message));
 }
 

@@ -35,23 +35,24 @@ class Redactor {
   explicit Redactor(const std::vector<Redaction>& redactions);
 
   // Returns `message` with each redacted field replaced by its pattern. Adds the paths that matched
-  // to `used`, which may be null.
-  json::Json Apply(json::Json message, Paths* used = nullptr) const;
+  // to `matched_paths`, which may be null.
+  json::Json Apply(json::Json message, Paths* matched_paths = nullptr) const;
 
  private:
-  // A node in the trie of redaction paths. The root is `branches_[0]`.
-  struct Branch {
-    std::map<std::string, size_t> next;
+  // A node in the trie of redaction paths. The root is `trie_[0]`.
+  struct TrieNode {
+    std::map<std::string, size_t> children;
     const Redaction* redaction = nullptr;  // the last redaction whose path ends here
   };
 
-  void Descend(json::Json* value, const std::vector<size_t>& branches, Paths* used) const;
+  void RedactRecursively(json::Json* value, const std::vector<size_t>& trie_nodes,
+                         Paths* matched_paths) const;
 
-  std::vector<Branch> branches_;
+  std::vector<TrieNode> trie_;
 };
 
 // Applies the redactions to a single message.
-json::Json Redacted(json::Json message, const std::vector<Redaction>& redactions);
+json::Json RedactMessage(json::Json message, const std::vector<Redaction>& redactions);
 
 }  // namespace tidemark::transcript
 

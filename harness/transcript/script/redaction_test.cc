@@ -9,7 +9,7 @@ namespace tidemark::transcript {
 namespace {
 
 std::string AfterRedaction(std::string_view path, std::string_view message) {
-  return Redacted(*json::ParseJson(message), {*ParseRedaction(path, "<any>")}).Spaced();
+  return RedactMessage(*json::ParseJson(message), {*ParseRedaction(path, "<any>")}).ToMessageText();
 }
 
 TEST(Redaction, ReplacesTheFieldsThatAreThere) {
@@ -35,8 +35,8 @@ TEST(Redaction, SaysWhatIsWrong) {
 TEST(Redactor, TheLastRedactionOfAFieldWins) {
   const json::Json message = *json::ParseJson(R"({"a": 1})");
   const Redaction all = {{"*"}, "<any>"}, one = {{"a"}, "<1..>"};
-  EXPECT_EQ(Redacted(message, {all, one}).Spaced(), R"({"a": "<1..>"})");
-  EXPECT_EQ(Redacted(message, {one, all}).Spaced(), R"({"a": "<any>"})");
+  EXPECT_EQ(RedactMessage(message, {all, one}).ToMessageText(), R"({"a": "<1..>"})");
+  EXPECT_EQ(RedactMessage(message, {one, all}).ToMessageText(), R"({"a": "<any>"})");
 }
 
 }  // namespace

@@ -7,8 +7,9 @@ namespace {
 
 // Returns whether the pattern refers to one of its groups by number.
 bool HasBackReference(std::string_view pattern) {
-  for (size_t at = pattern.find('\\'); at < pattern.size(); at = pattern.find('\\', at + 2)) {
-    const char escaped = at + 1 < pattern.size() ? pattern[at + 1] : '\0';
+  for (size_t offset = pattern.find('\\'); offset < pattern.size();
+       offset = pattern.find('\\', offset + 2)) {
+    const char escaped = offset + 1 < pattern.size() ? pattern[offset + 1] : '\0';
     if (escaped >= '1' && escaped <= '9') return true;
   }
   return false;
@@ -18,9 +19,9 @@ bool HasBackReference(std::string_view pattern) {
 
 // Wraps the pattern in "^(...)$", so that a failed match is not retried at every offset. A pattern
 // with back-references is not wrapped, because the extra group would renumber its groups.
-Regex::Regex(std::string_view pattern) : in_group_(!HasBackReference(pattern)) {
-  const std::string whole = in_group_ ? Concat("^(", pattern, ")$") : std::string(pattern);
-  const int code = regcomp(&compiled_, whole.c_str(), REG_EXTENDED);
+Regex::Regex(std::string_view pattern) : is_anchored_(!HasBackReference(pattern)) {
+  const std::string source = is_anchored_ ? Concat("^(", pattern, ")$") : std::string(pattern);
+  const int code = regcomp(&compiled_, source.c_str(), REG_EXTENDED);
   if (code == 0) return;
   char text[200];
   regerror(code, &compiled_, text, sizeof text);

@@ -24,7 +24,7 @@ class Regex {
 
  private:
   regex_t compiled_ = {};
-  bool in_group_ = false;  // whether the pattern is wrapped in "^(...)$"
+  bool is_anchored_ = false;  // whether the pattern is wrapped in "^(...)$"
   std::string error_;
 };
 

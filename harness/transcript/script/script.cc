@@ -33,7 +33,7 @@ const std::string* StringMember(const Json& object, std::string_view key) {
 }
 
 // Returns the message's (src, dest, msg_id) if it is a request: it has a msg_id and no in_reply_to.
-std::optional<RequestName> RequestOf(const std::string& src, const std::string& dest,
+std::optional<RequestId> RequestIdOf(const std::string& src, const std::string& dest,
                                      const Json& message) {
   const Json* body = message.Find("body");
   const Json* msg_id = body == nullptr ? nullptr : body->Find("msg_id");
@@ -41,22 +41,24 @@ std::optional<RequestName> RequestOf(const std::string& src, const std::string& 
     return std::nullopt;
   }
   const std::optional<int64_t> number = msg_id->AsInt64();
-  return number ? std::optional(RequestName{src, dest, *number}) : std::nullopt;
+  return number ? std::optional(RequestId{src, dest, *number}) : std::nullopt;
 }
 
-absl::StatusOr<Step> ParseMessage(std::string_view text, Json json,
-                                  const std::set<std::string>& run) {
-  const std::string* src = StringMember(json, "src");
-  const std::string* dest = StringMember(json, "dest");
+absl::StatusOr<Step> ParseMessage(std::string_view text, Json message,
+                                  const std::set<std::string>& started_nodes) {
+  const std::string* src = StringMember(message, "src");
+  const std::string* dest = StringMember(message, "dest");
   if (src == nullptr || dest == nullptr) {
     return absl::InvalidArgumentError(R"("src" and "dest" of a message must be strings)");
   }
-  if (run.contains(*src) || IsPattern(*src)) return Expected{std::move(json)};
-  if (run.contains(*dest) || !CaptureName(*dest).empty()) {
-    return Input{*dest, std::string(text), RequestOf(*src, *dest, json), MayHaveCaptures(text)};
+  if (started_nodes.contains(*src) || IsPattern(*src)) return ExpectedLine{std::move(message)};
+  if (started_nodes.contains(*dest) || !CaptureName(*dest).empty()) {
+    return NodeInput{*dest, std::string(text), RequestIdOf(*src, *dest, message),
+                     MayHaveCaptures(text)};
   }
-  return absl::InvalidArgumentError(Concat("neither \"", *src, "\" nor \"", *dest,
-                                           "\" is a node of this run: ", absl::StrJoin(run, ", ")));
+  return absl::InvalidArgumentError(
+      Concat("neither \"", *src, "\" nor \"", *dest,
+             "\" is a node of this run: ", absl::StrJoin(started_nodes, ", ")));
 }
 
 // Parses a line as a JSON object. Appends `hint` to the error if the line does not even begin like
@@ -71,208 +73,237 @@ absl::StatusOr<Json> ParseObject(std::string_view text, std::string_view hint = 
     return absl::InvalidArgumentError(
         Concat("the line is not JSON: ", MessageOf(json.status()), needs_no_hint ? "" : hint));
   }
-  if (!json.ok() || !json->is_object())
+  if (!json.ok() || !json->is_object()) {
     return absl::InvalidArgumentError("a line must be a JSON object");
+  }
   return json;
 }
 
-absl::StatusOr<Step> StepOf(std::string_view text, Json object, const std::set<std::string>& run) {
+absl::StatusOr<Step> ParseStepFromJson(std::string_view text, Json object,
+                                       const std::set<std::string>& started_nodes) {
   if (object.Find("src") == nullptr) return ParseDirective(object);
-  return ParseMessage(text, std::move(object), run);
+  return ParseMessage(text, std::move(object), started_nodes);
 }
 
-absl::Status At(const ScriptLine& line, std::string_view what) {
-  return absl::InvalidArgumentError(Concat(line.number, ": ", what));
+absl::Status ErrorAtLine(const ScriptLine& line, std::string_view problem) {
+  return absl::InvalidArgumentError(Concat(line.number, ": ", problem));
 }
 
 // Parses the lines in order. The first `start` or message determines which nodes the run has.
-class Parser {
+class ScriptParser {
  public:
-  explicit Parser(Script* script) : script_(*script) {}
+  explicit ScriptParser(Script* script) : script_(*script) {}
 
-  absl::Status Parse(ScriptLine* line) {
+  absl::Status ParseLine(ScriptLine* line) {
     line_ = line;
     if (line->text.empty()) return absl::OkStatus();
     // Suggest a template only for an error in the first non-empty line.
     const std::string hint = std::exchange(has_lines_, true) ? "" : Concat(". ", TemplateHint());
     absl::StatusOr<Json> json = ParseObject(line->text, hint);
-    if (!json.ok()) return At(*line, MessageOf(json.status()));
-    if (absl::Status named = NameTheRun(*json); !named.ok()) return At(*line, MessageOf(named));
-    const std::optional<Json> about_keys =
-        script_.check && IsAboutKeys(*json) ? std::optional(*json) : std::nullopt;
-    const bool is_bare_body = json->Find("src") == nullptr && json->Find("type") != nullptr;
-    absl::StatusOr<Step> step = StepOf(line->text, *std::move(json), script_.run);
-    if (step.ok() && about_keys && script_.check && std::holds_alternative<Input>(*step)) {
-      step = ParseCheckedRequest(*about_keys, *script_.check);
+    if (!json.ok()) return ErrorAtLine(*line, MessageOf(json.status()));
+    if (absl::Status infer_status = InferSingleNode(*json); !infer_status.ok()) {
+      return ErrorAtLine(*line, MessageOf(infer_status));
     }
-    if (!step.ok()) return At(*line, Concat(MessageOf(step.status()), is_bare_body ? hint : ""));
+    const std::optional<Json> key_value_request =
+        script_.checked_workload && IsKeyValueRequest(*json) ? std::optional(*json) : std::nullopt;
+    const bool is_bare_body = json->Find("src") == nullptr && json->Find("type") != nullptr;
+    absl::StatusOr<Step> step =
+        ParseStepFromJson(line->text, *std::move(json), script_.started_nodes);
+    if (step.ok() && key_value_request && script_.checked_workload &&
+        std::holds_alternative<NodeInput>(*step)) {
+      step = ParseCheckedRequest(*key_value_request, *script_.checked_workload);
+    }
+    if (!step.ok()) {
+      return ErrorAtLine(*line, Concat(MessageOf(step.status()), is_bare_body ? hint : ""));
+    }
     line->step = *std::move(step);
-    const auto* const unanswered = std::get_if<Unanswered>(&line->step);
-    script_.expects |= std::holds_alternative<Expected>(line->step) ||
-                       (unanswered != nullptr && !unanswered->requests.empty()) ||
-                       std::holds_alternative<Never>(line->step);
+    const auto* const unanswered = std::get_if<UnansweredDirective>(&line->step);
+    script_.has_expectations |= std::holds_alternative<ExpectedLine>(line->step) ||
+                                (unanswered != nullptr && !unanswered->requests.empty()) ||
+                                std::holds_alternative<NeverDirective>(line->step);
     const absl::Status status =
-        std::visit([this](const auto& one) { return Check(one); }, line->step);
-    if (!status.ok()) return At(*line, MessageOf(status));
+        std::visit([this](const auto& parsed_step) { return CheckStep(parsed_step); }, line->step);
+    if (!status.ok()) return ErrorAtLine(*line, MessageOf(status));
     return absl::OkStatus();
   }
 
   // Checks that all mentioned nodes exist. Call after the last line, because a fault may name a
   // node that a later line starts.
-  absl::Status CheckMentioned() const {
-    for (const auto& [line, name] : mentioned_) {
+  absl::Status CheckDeferredNodes() const {
+    for (const auto& [line, name] : deferred_nodes_) {
       if (services_.contains(name)) continue;
-      if (absl::Status status = CheckNode(name); !status.ok()) return At(*line, MessageOf(status));
+      if (absl::Status status = CheckNode(name); !status.ok()) {
+        return ErrorAtLine(*line, MessageOf(status));
+      }
     }
     return absl::OkStatus();
   }
 
  private:
   // Without a `start`, the run has one node, the receiver of the first message.
-  absl::Status NameTheRun(const Json& json) {
-    if (!script_.run.empty()) return absl::OkStatus();
+  absl::Status InferSingleNode(const Json& json) {
+    if (!script_.started_nodes.empty()) return absl::OkStatus();
     const std::string* dest = json.Find("src") != nullptr ? StringMember(json, "dest") : nullptr;
     if (dest == nullptr) dest = StringMember(json, "to");
     if (dest == nullptr) return absl::OkStatus();
-    script_.run.insert(*dest);
+    script_.started_nodes.insert(*dest);
     return cluster::CheckNodeName(*dest);
   }
 
-  // Each Check overload validates one kind of step, including its node names. A misspelled name
+  // Each CheckStep overload validates one kind of step, including its node names. A misspelled name
   // would otherwise silently disable a fault or an assertion.
-  absl::Status Check(const Input& input) {
+  absl::Status CheckStep(const NodeInput& input) {
     has_requests_ = true;
-    if (script_.check && input.request) {
-      if (absl::Status status = CheckId(input.request->src, input.request->msg_id); !status.ok())
+    if (script_.checked_workload && input.request_id) {
+      if (absl::Status status = CheckMsgIdUnused(input.request_id->src, input.request_id->msg_id);
+          !status.ok()) {
         return status;
+      }
     }
     if (absl::Status status = CheckNode(input.node); !status.ok() || !input.has_captures) {
       return status;
     }
-    const absl::StatusOr<std::string> filled = FillIn(input.bytes, captures_);
-    return filled.ok() ? absl::OkStatus() : NoValue(filled.status());
+    const absl::StatusOr<std::string> filled = FillInCaptures(input.bytes, captures_);
+    return filled.ok() ? absl::OkStatus() : UnboundCaptureError(filled.status());
   }
-  absl::Status Check(const CloseStdin& close) { return CheckNode(close.node); }
-  absl::Status Check(const Unanswered& unanswered) {
+  absl::Status CheckStep(const CloseStdinDirective& close) { return CheckNode(close.node); }
+  absl::Status CheckStep(const UnansweredDirective& unanswered) {
     if (unanswered.requests.empty()) return absl::OkStatus();
     return CheckNode(unanswered.requests.front().dest);
   }
-  absl::Status Check(cluster::Fault fault) {
+  absl::Status CheckStep(cluster::Fault fault) {
     const auto* const restart = std::get_if<cluster::Restart>(&fault);
     script_.restarts_with_data |= restart != nullptr && !restart->wipe;
     if (const std::string* const node = cluster::NodeOf(fault)) return CheckNode(*node);
     absl::Status status;
-    for (const std::string* name : cluster::NamesIn(&fault)) status.Update(Mention({*name}));
+    for (const std::string* name : cluster::NodeNamesIn(&fault)) {
+      status.Update(DeferNodeCheck({*name}));
+    }
     return status;
   }
-  absl::Status Check(const Silent&) { return absl::OkStatus(); }
-  absl::Status Check(const Expected& expected) {
+  absl::Status CheckStep(const NoOp&) { return absl::OkStatus(); }
+  absl::Status CheckStep(const ExpectedLine& expected) {
     const Json* exit = expected.json.Find("exit");
-    const absl::Status status = exit == nullptr ? absl::OkStatus() : CheckSpeaker(*exit, "node");
+    const absl::Status status = exit == nullptr ? absl::OkStatus() : CheckNodeField(*exit, "node");
     return status.ok() ? CheckPatterns(expected.json, &captures_) : status;
   }
-  absl::Status Check(const Never& never) {
-    const std::string* src = StringMember(never.json, "src");
+  absl::Status CheckStep(const NeverDirective& never) {
+    const std::string* src = StringMember(never.forbidden_pattern, "src");
     if (src != nullptr && !IsPattern(*src)) {
-      if (absl::Status status = Mention({*src}); !status.ok()) return status;
+      if (absl::Status status = DeferNodeCheck({*src}); !status.ok()) return status;
     }
-    Captures own = CapturesIn(never.json, captures_);  // a `never` defines none for later lines
-    return CheckPatterns(never.json, &own);
+    // A `never` defines no captures for later lines.
+    Captures local_captures = CapturesUsedBy(never.forbidden_pattern, captures_);
+    return CheckPatterns(never.forbidden_pattern, &local_captures);
   }
-  absl::Status Check(const AnyOrder&) { return absl::OkStatus(); }
-  absl::Status Check(const Redact& redact) {
+  absl::Status CheckStep(const AnyOrderDirective&) { return absl::OkStatus(); }
+  absl::Status CheckStep(const RedactDirective& redact) {
     script_.redactions.insert(script_.redactions.end(), redact.redactions.begin(),
                               redact.redactions.end());
     return absl::OkStatus();
   }
-  absl::Status Check(const AdvanceMs&) { return absl::OkStatus(); }
-  absl::Status Check(const RetryMs&) { return absl::OkStatus(); }
-  absl::Status Check(const Show&) { return absl::OkStatus(); }
-  absl::Status Check(const InTurn&) { return absl::OkStatus(); }
-  absl::Status Check(const Await& await) { return Mention({await.from, await.to}); }
-  absl::Status Check(const Roles& roles) {
+  absl::Status CheckStep(const AdvanceDirective&) { return absl::OkStatus(); }
+  absl::Status CheckStep(const RetryDirective&) { return absl::OkStatus(); }
+  absl::Status CheckStep(const ShowDirective&) { return absl::OkStatus(); }
+  absl::Status CheckStep(const InTurnDirective&) { return absl::OkStatus(); }
+  absl::Status CheckStep(const AwaitDirective& await) {
+    return DeferNodeCheck({await.from, await.to});
+  }
+  absl::Status CheckStep(const RolesDirective& roles) {
     has_requests_ = true;
-    if (!script_.starts_itself || roles.captures.size() > script_.run.size()) {
+    if (!script_.has_start_directive || roles.captures.size() > script_.started_nodes.size()) {
       return absl::InvalidArgumentError(
           R"("roles" needs a "start" above it, with a node for each role)");
     }
-    absl::Status status = Mention(roles.among);
+    absl::Status status = DeferNodeCheck(roles.candidate_nodes);
     for (const std::string& role : roles.captures) captures_.emplace(CaptureName(role), Json());
     return status;
   }
-  absl::Status Check(const CheckReplies& check) {
-    if (!std::exchange(script_.check, check.workload) && !has_requests_) return absl::OkStatus();
+  absl::Status CheckStep(const CheckDirective& check) {
+    if (!std::exchange(script_.checked_workload, check.workload) && !has_requests_) {
+      return absl::OkStatus();
+    }
     return absl::InvalidArgumentError(R"(write "check" once, above all requests and "roles")");
   }
-  absl::Status Check(const CheckedRequest& step) {
-    if (!script_.starts_itself)
+  absl::Status CheckStep(const CheckedRequest& step) {
+    if (!script_.has_start_directive) {
       return absl::InvalidArgumentError(R"("check" needs a "start" above the first request)");
+    }
     checked_clients_.insert(step.client);
     absl::Status status = CheckNode(step.node);
-    if (step.request.msg_id) status.Update(CheckId(step.client, *step.request.msg_id));
+    if (step.request.msg_id) status.Update(CheckMsgIdUnused(step.client, *step.request.msg_id));
     return status;
   }
-  absl::Status Check(const Burst& burst) {
-    last_bursts_[burst.node] = burst.count;
-    return NeedsCheck({burst.node});
+  absl::Status CheckStep(const BurstDirective& burst) {
+    last_burst_sizes_[burst.node] = burst.write_count;
+    return RequireCheckDirective({burst.node});
   }
-  absl::Status Check(const DropAfterWrites& step) {
+  absl::Status CheckStep(const DropAfterWritesDirective& step) {
     const auto& [from, to] = step.drop;
-    if (step.writes <= last_bursts_[from])
-      return step.once_elected ? NeedsHeartbeats({from, to}) : NeedsCheck({from, to});
+    if (step.write_count <= last_burst_sizes_[from]) {
+      return step.once_elected ? RequireAwaitLeader({from, to}) : RequireCheckDirective({from, to});
+    }
     return absl::InvalidArgumentError(Concat(R"("after_writes" needs a "burst" of at least )",
-                                             step.writes, " to ", from, " above it"));
+                                             step.write_count, " to ", from, " above it"));
   }
-  absl::Status Check(const AwaitLeader& await) {
-    knows_heartbeats_ = true;
-    return NeedsCheck({await.node});
+  absl::Status CheckStep(const AwaitLeaderDirective& await) {
+    has_await_leader_ = true;
+    return RequireCheckDirective({await.node});
   }
-  absl::Status Check(const AwaitStepDown& await) { return NeedsHeartbeats({await.node}); }
-  absl::Status Check(const SplitVote& split) { return NeedsCheck({split.one, split.other}); }
-  absl::Status Check(const Elect& elect) {
-    if (script_.run.size() >= 3) return NeedsCheck({elect.node});
+  absl::Status CheckStep(const AwaitStepDownDirective& await) {
+    return RequireAwaitLeader({await.node});
+  }
+  absl::Status CheckStep(const SplitVoteDirective& split) {
+    return RequireCheckDirective({split.first, split.second});
+  }
+  absl::Status CheckStep(const ElectDirective& elect) {
+    if (script_.started_nodes.size() >= 3) return RequireCheckDirective({elect.node});
     return absl::InvalidArgumentError(
         R"("elect" needs a "start" of at least three nodes above it)");
   }
-  absl::Status Check(const ReadBack& read_back) { return NeedsCheck(read_back.nodes); }
-  absl::Status Check(const IfServed& condition) {
-    if (!script_.check || checked_clients_.contains(condition.client)) return NeedsCheck({});
+  absl::Status CheckStep(const ReadBackDirective& read_back) {
+    return RequireCheckDirective(read_back.nodes);
+  }
+  absl::Status CheckStep(const IfServedDirective& condition) {
+    if (!script_.checked_workload || checked_clients_.contains(condition.client)) {
+      return RequireCheckDirective({});
+    }
     return absl::InvalidArgumentError(Concat("\"", condition.client, "\" has sent no request yet"));
   }
-  absl::Status Check(const Start& start) {
-    if (!script_.starts_itself && !script_.run.empty()) {
+  absl::Status CheckStep(const StartDirective& start) {
+    if (!script_.has_start_directive && !script_.started_nodes.empty()) {
       return absl::InvalidArgumentError("the first \"start\" must come before all messages");
     }
-    if (start.start.empty()) return absl::InvalidArgumentError("\"start\" names no node");
-    script_.starts_itself = true;
+    if (start.started_nodes.empty()) return absl::InvalidArgumentError("\"start\" names no node");
+    script_.has_start_directive = true;
     services_.insert(start.services.begin(), start.services.end());
-    for (const std::string& name : start.start) {
+    for (const std::string& name : start.started_nodes) {
       if (!cluster::CheckNodeName(name).ok() || name[0] == '.') {
         return absl::InvalidArgumentError(Concat("\"", name, "\" is not a valid name for a node"));
       }
-      if (!script_.run.insert(name).second) {
+      if (!script_.started_nodes.insert(name).second) {
         return absl::InvalidArgumentError(Concat(name, " is started twice (use \"restart\")"));
       }
     }
     return absl::OkStatus();
   }
 
-  absl::Status NeedsCheck(const std::vector<std::string>& nodes) {
-    if (script_.check) return Mention(nodes);
+  absl::Status RequireCheckDirective(const std::vector<std::string>& nodes) {
+    if (script_.checked_workload) return DeferNodeCheck(nodes);
     return absl::InvalidArgumentError(
         R"(this needs {"check": "ryw"} or {"check": "lin-kv"} above it)");
   }
 
-  absl::Status NeedsHeartbeats(const std::vector<std::string>& nodes) {
-    if (knows_heartbeats_) return NeedsCheck(nodes);
+  absl::Status RequireAwaitLeader(const std::vector<std::string>& nodes) {
+    if (has_await_leader_) return RequireCheckDirective(nodes);
     return absl::InvalidArgumentError(
         R"(this needs an "await_leader" above it, which measures the leader's heartbeats)");
   }
 
   // Rejects a reused msg_id, because the history checker could attribute a late reply to the wrong
   // request.
-  absl::Status CheckId(const std::string& client, int64_t msg_id) {
-    if (ids_.emplace(client, msg_id).second) return absl::OkStatus();
+  absl::Status CheckMsgIdUnused(const std::string& client, int64_t msg_id) {
+    if (used_msg_ids_.emplace(client, msg_id).second) return absl::OkStatus();
     return absl::InvalidArgumentError(Concat(client, " has used the msg_id ", msg_id, " already"));
   }
 
@@ -283,16 +314,16 @@ class Parser {
       const std::string& text = expected.string_value();
       const std::string_view name = CaptureName(text);
       if (name.empty()) return CheckPattern(text);
-      const bool is_sum = name.size() + 1 < text.size();
-      if (is_sum && !captures->contains(name)) {
-        return NoValue(absl::NotFoundError(Concat("$", name, " has no value")));
+      const bool has_offset = name.size() + 1 < text.size();
+      if (has_offset && !captures->contains(name)) {
+        return UnboundCaptureError(absl::NotFoundError(Concat("$", name, " has no value")));
       }
       captures->emplace(name, Json::Number(int64_t{0}));
       return absl::OkStatus();
     }
     if (expected.is_array()) {
       const std::span items(expected.items());
-      for (const Json& item : items.subspan(IsInAnyOrder(expected) ? 1 : 0)) {
+      for (const Json& item : items.subspan(IsAnyOrderList(expected) ? 1 : 0)) {
         status.Update(CheckPatterns(item, captures));
       }
     } else if (expected.is_object()) {
@@ -303,29 +334,29 @@ class Parser {
     return status;
   }
 
-  static absl::Status NoValue(const absl::Status& status) {
+  static absl::Status UnboundCaptureError(const absl::Status& status) {
     return absl::InvalidArgumentError(Concat(
         MessageOf(status), ", because no expected line above has it. Write it there as the ",
         "value of a field, or in \"roles\"; if the text itself is meant, write its $ twice"));
   }
 
   absl::Status CheckNode(const std::string& name) const {
-    if (script_.run.contains(name)) return absl::OkStatus();
+    if (script_.started_nodes.contains(name)) return absl::OkStatus();
     if (const std::string_view capture = CaptureName(name); !capture.empty()) {
       if (captures_.contains(capture)) return absl::OkStatus();
-      return NoValue(absl::NotFoundError(Concat(name, " has no value")));
+      return UnboundCaptureError(absl::NotFoundError(Concat(name, " has no value")));
     }
-    return absl::InvalidArgumentError(
-        Concat("\"", name, "\" is not a node of this run: ", absl::StrJoin(script_.run, ", ")));
+    return absl::InvalidArgumentError(Concat(
+        "\"", name, "\" is not a node of this run: ", absl::StrJoin(script_.started_nodes, ", ")));
   }
 
-  // Saves node names for CheckMentioned to validate later. A $capture is checked at once, and must
-  // already be defined.
-  absl::Status Mention(const std::vector<std::string>& names) {
+  // Saves node names for CheckDeferredNodes to validate later. A $capture is checked at once, and
+  // must already be defined.
+  absl::Status DeferNodeCheck(const std::vector<std::string>& names) {
     absl::Status status;
     for (const std::string& name : names) {
       if (CaptureName(name).empty()) {
-        mentioned_.emplace_back(line_, name);
+        deferred_nodes_.emplace_back(line_, name);
       } else {
         status.Update(CheckNode(name));
       }
@@ -334,7 +365,7 @@ class Parser {
   }
 
   // Checks that the field `member` names a known node, unless it is a pattern.
-  absl::Status CheckSpeaker(const Json& line, std::string_view member) const {
+  absl::Status CheckNodeField(const Json& line, std::string_view member) const {
     const std::string* name = StringMember(line, member);
     return name == nullptr || IsPattern(*name) ? absl::OkStatus() : CheckNode(*name);
   }
@@ -344,56 +375,59 @@ class Parser {
   std::set<std::string> services_;
   bool has_lines_ = false;
   bool has_requests_ = false;
-  bool knows_heartbeats_ = false;
+  bool has_await_leader_ = false;
   std::set<std::string> checked_clients_;
-  std::map<std::string, int64_t> last_bursts_;  // size of each node's last `burst`
-  std::set<std::pair<std::string, int64_t>> ids_;
-  // The node and service names that CheckMentioned will validate, with their lines.
-  std::vector<std::pair<const ScriptLine*, std::string>> mentioned_;
+  std::map<std::string, int64_t> last_burst_sizes_;  // size of each node's last `burst`
+  std::set<std::pair<std::string, int64_t>> used_msg_ids_;
+  // The node and service names that CheckDeferredNodes will validate, with their lines.
+  std::vector<std::pair<const ScriptLine*, std::string>> deferred_nodes_;
   Captures captures_;  // the $captures defined so far; their values are dummies
 };
 
-// Links the expected lines of each `any_order` group by setting Expected::continues.
-absl::Status FindGroups(std::vector<ScriptLine>* lines) {
-  const ScriptLine* begin = nullptr;  // the line that began the group
-  Expected* last = nullptr;           // the last line of the group so far
+// Links the expected lines of each `any_order` group by setting ExpectedLine::group_continues.
+absl::Status LinkAnyOrderGroups(std::vector<ScriptLine>* lines) {
+  const ScriptLine* group_start = nullptr;  // the line that began the group
+  ExpectedLine* last_in_group = nullptr;    // the last line of the group so far
   for (ScriptLine& line : *lines) {
-    if (std::holds_alternative<Silent>(line.step)) continue;
-    auto* expected = std::get_if<Expected>(&line.step);
-    if (expected != nullptr && begin != nullptr) {
-      if (last != nullptr) last->continues = true;
-      last = expected;
+    if (std::holds_alternative<NoOp>(line.step)) continue;
+    auto* expected = std::get_if<ExpectedLine>(&line.step);
+    if (expected != nullptr && group_start != nullptr) {
+      if (last_in_group != nullptr) last_in_group->group_continues = true;
+      last_in_group = expected;
     }
     if (expected != nullptr) continue;
-    if (begin != nullptr && last == nullptr) break;
-    const auto* any_order = std::get_if<AnyOrder>(&line.step);
-    begin = any_order != nullptr && any_order->on ? &line : nullptr;
-    last = nullptr;
+    if (group_start != nullptr && last_in_group == nullptr) break;
+    const auto* any_order = std::get_if<AnyOrderDirective>(&line.step);
+    group_start = any_order != nullptr && any_order->is_enabled ? &line : nullptr;
+    last_in_group = nullptr;
   }
-  if (begin == nullptr || last != nullptr) return absl::OkStatus();
-  return At(*begin,
-            "no expected line follows; write this directly above the lines that may come in any "
-            "order");
+  if (group_start == nullptr || last_in_group != nullptr) return absl::OkStatus();
+  return ErrorAtLine(
+      *group_start,
+      "no expected line follows; write this directly above the lines that may come in any "
+      "order");
 }
 
 // Checks that each `retry_ms` directive is followed by a request and its expected reply.
 absl::Status CheckRetries(const std::vector<ScriptLine>& lines) {
   std::vector<const ScriptLine*> steps;
   for (const ScriptLine& line : lines) {
-    if (!std::holds_alternative<Silent>(line.step)) steps.push_back(&line);
+    if (!std::holds_alternative<NoOp>(line.step)) steps.push_back(&line);
   }
   for (size_t i = 0; i < steps.size(); ++i) {
-    if (!std::holds_alternative<RetryMs>(steps[i]->step)) continue;
-    const auto* input = i + 2 < steps.size() ? std::get_if<Input>(&steps[i + 1]->step) : nullptr;
-    const bool answered = input != nullptr && input->request.has_value() &&
-                          std::holds_alternative<Expected>(steps[i + 2]->step);
-    if (answered) continue;
+    if (!std::holds_alternative<RetryDirective>(steps[i]->step)) continue;
+    const auto* input =
+        i + 2 < steps.size() ? std::get_if<NodeInput>(&steps[i + 1]->step) : nullptr;
+    const bool has_expected_reply = input != nullptr && input->request_id.has_value() &&
+                                    std::holds_alternative<ExpectedLine>(steps[i + 2]->step);
+    if (has_expected_reply) continue;
     if (i + 1 < steps.size() && std::holds_alternative<CheckedRequest>(steps[i + 1]->step)) {
-      return At(*steps[i],
-                R"(a checked request is never repeated; "roles" waits until the nodes serve)");
+      return ErrorAtLine(
+          *steps[i], R"(a checked request is never repeated; "roles" waits until the nodes serve)");
     }
-    return At(*steps[i],
-              "write \"retry_ms\" directly above a request, and the expected answer below that");
+    return ErrorAtLine(
+        *steps[i],
+        "write \"retry_ms\" directly above a request, and the expected answer below that");
   }
   return absl::OkStatus();
 }
@@ -409,9 +443,9 @@ std::set<std::string> CaptureNamesIn(const Json& json) {
 // Returns the number of the first `redact` line that removes the capture `name` from `expected`.
 int LineThatRedacts(const Script& script, Json expected, const std::string& name) {
   for (const ScriptLine& line : script.lines) {
-    const auto* const redact = std::get_if<Redact>(&line.step);
+    const auto* const redact = std::get_if<RedactDirective>(&line.step);
     if (redact == nullptr) continue;
-    expected = Redacted(std::move(expected), redact->redactions);
+    expected = RedactMessage(std::move(expected), redact->redactions);
     if (!CaptureNamesIn(expected).contains(name)) return line.number;
   }
   return 0;
@@ -422,28 +456,32 @@ int LineThatRedacts(const Script& script, Json expected, const std::string& name
 absl::Status CheckRedactedCaptures(const Script& script) {
   if (script.redactions.empty()) return absl::OkStatus();
   const Redactor redactor(script.redactions);
-  std::set<std::string> defined;
-  std::map<std::string, const ScriptLine*> written;  // the first expected line with each capture
+  std::set<std::string> defined_captures;
+  // The first expected line with each capture.
+  std::map<std::string, const ScriptLine*> defining_lines;
   for (const ScriptLine& line : script.lines) {
-    if (std::holds_alternative<Silent>(line.step) || std::holds_alternative<Never>(line.step) ||
-        !MayHaveCaptures(line.text))
-      continue;
-    const std::set<std::string> names = CaptureNamesIn(ParseLines({line.text})[0]);
-    if (const auto* const expected = std::get_if<Expected>(&line.step)) {
-      for (const std::string& name : names) written.emplace(name, &line);
-      defined.merge(CaptureNamesIn(redactor.Apply(expected->json)));
+    if (std::holds_alternative<NoOp>(line.step) ||
+        std::holds_alternative<NeverDirective>(line.step) || !MayHaveCaptures(line.text)) {
       continue;
     }
-    if (const auto* const roles = std::get_if<Roles>(&line.step)) {
-      for (const std::string& role : roles->captures) defined.emplace(CaptureName(role));
+    const std::set<std::string> names = CaptureNamesIn(ParseLinesAsJson({line.text})[0]);
+    if (const auto* const expected = std::get_if<ExpectedLine>(&line.step)) {
+      for (const std::string& name : names) defining_lines.emplace(name, &line);
+      defined_captures.merge(CaptureNamesIn(redactor.Apply(expected->json)));
+      continue;
+    }
+    if (const auto* const roles = std::get_if<RolesDirective>(&line.step)) {
+      for (const std::string& role : roles->captures) defined_captures.emplace(CaptureName(role));
     }
     for (const std::string& name : names) {
-      if (defined.contains(name) || !written.contains(name)) continue;
-      const ScriptLine& source = *written.at(name);
-      return At(line, Concat("$", name, R"( has no value, because the "redact" in line )",
-                             LineThatRedacts(script, std::get<Expected>(source.step).json, name),
-                             " hides the field of line ", source.number,
-                             " that captures it. Do not redact that field"));
+      if (defined_captures.contains(name) || !defining_lines.contains(name)) continue;
+      const ScriptLine& defining_line = *defining_lines.at(name);
+      return ErrorAtLine(
+          line,
+          Concat("$", name, R"( has no value, because the "redact" in line )",
+                 LineThatRedacts(script, std::get<ExpectedLine>(defining_line.step).json, name),
+                 " hides the field of line ", defining_line.number,
+                 " that captures it. Do not redact that field"));
     }
   }
   return absl::OkStatus();
@@ -453,13 +491,13 @@ void ApplyRedactions(Script* script) {
   if (script->redactions.empty()) return;
   const Redactor redactor(script->redactions);
   for (ScriptLine& line : script->lines) {
-    auto* expected = std::get_if<Expected>(&line.step);
+    auto* expected = std::get_if<ExpectedLine>(&line.step);
     if (expected == nullptr) continue;
     Json redacted = redactor.Apply(expected->json);
     if (redacted == expected->json) continue;
     // If the line has non-standard spacing, keep its original text. Serializing it again would fix
     // the spacing, and hide a byte-for-byte mismatch.
-    expected->redacted = IsSpaced(line.text) ? redacted.Spaced() : line.text;
+    expected->redacted_text = HasMessageSpacing(line.text) ? redacted.ToMessageText() : line.text;
     expected->json = std::move(redacted);
   }
 }
@@ -467,37 +505,38 @@ void ApplyRedactions(Script* script) {
 }  // namespace
 
 const std::string& ExpectedText(const ScriptLine& line) {
-  const std::string& redacted = std::get<Expected>(line.step).redacted;
+  const std::string& redacted = std::get<ExpectedLine>(line.step).redacted_text;
   return redacted.empty() ? line.text : redacted;
 }
 
-std::set<std::string> PlayedPeers(const Script& script) {
+std::set<std::string> SimulatedPeers(const Script& script) {
   std::set<std::string> peers;
-  const auto add = [&](const std::string& node) {
-    if (!script.run.contains(node)) peers.insert(node);
+  const auto add_if_simulated = [&](const std::string& node) {
+    if (!script.started_nodes.contains(node)) peers.insert(node);
   };
   for (const ScriptLine& line : script.lines) {
-    if (const auto* start = std::get_if<Start>(&line.step))
-      std::ranges::for_each(start->nodes, add);
-    if (!std::holds_alternative<Input>(line.step)) continue;
-    const std::vector<Json> message = ParseLines({line.text});
+    if (const auto* start = std::get_if<StartDirective>(&line.step)) {
+      std::ranges::for_each(start->cluster_nodes, add_if_simulated);
+    }
+    if (!std::holds_alternative<NodeInput>(line.step)) continue;
+    const std::vector<Json> message = ParseLinesAsJson({line.text});
     const Json* const body = message[0].Find("body");
     const Json* const nodes = body == nullptr ? nullptr : body->Find("node_ids");
-    if (nodes != nullptr) ForEachString(*nodes, add);
+    if (nodes != nullptr) ForEachString(*nodes, add_if_simulated);
   }
   return peers;
 }
 
 bool ExpectsExit(const Script& script) {
   return std::ranges::any_of(script.lines, [](const ScriptLine& line) {
-    const auto* const expected = std::get_if<Expected>(&line.step);
+    const auto* const expected = std::get_if<ExpectedLine>(&line.step);
     return expected != nullptr && expected->json.Find("exit") != nullptr;
   });
 }
 
-absl::Status RefuseMergedRun(const Script& script) {
+absl::Status CheckNotMergedRun(const Script& script) {
   for (const ScriptLine& line : script.lines) {
-    const auto* const expected = std::get_if<Expected>(&line.step);
+    const auto* const expected = std::get_if<ExpectedLine>(&line.step);
     if (expected == nullptr || expected->json.Find("us") == nullptr) continue;
     return absl::InvalidArgumentError(
         Concat(line.number,
@@ -512,35 +551,35 @@ absl::StatusOr<Script> ParseScript(std::string_view text) {
   Script script;
   const std::vector<TextLine> lines = AllTextLines(text);
   for (const TextLine& line : lines) {
-    script.lines.push_back({static_cast<int>(line.number), std::string(line.text), Silent{}});
-    if (!line.problem.empty()) return At(script.lines.back(), line.problem);
+    script.lines.push_back({static_cast<int>(line.number), std::string(line.text), NoOp{}});
+    if (!line.problem.empty()) return ErrorAtLine(script.lines.back(), line.problem);
   }
-  script.bytes = text;
+  script.source = text;
   script.ends_with_newline = EndsWithNewline(text);
-  Parser parser(&script);
+  ScriptParser parser(&script);
   for (ScriptLine& line : script.lines) {
-    if (absl::Status status = parser.Parse(&line); !status.ok()) return status;
+    if (absl::Status status = parser.ParseLine(&line); !status.ok()) return status;
     // Restore a message's trailing blanks, so that the node receives the line byte for byte.
-    auto* const input = std::get_if<Input>(&line.step);
+    auto* const input = std::get_if<NodeInput>(&line.step);
     if (input == nullptr || input->bytes != line.text) continue;
-    const std::string_view behind =
+    const std::string_view rest =
         text.substr(lines[line.number - 1].text.data() - text.data() + line.text.size());
-    input->bytes += behind.substr(0, behind.find_first_not_of(" \t"));
+    input->bytes += rest.substr(0, rest.find_first_not_of(" \t"));
   }
-  if (absl::Status status = parser.CheckMentioned(); !status.ok()) return status;
-  if (absl::Status status = FindGroups(&script.lines); !status.ok()) return status;
+  if (absl::Status status = parser.CheckDeferredNodes(); !status.ok()) return status;
+  if (absl::Status status = LinkAnyOrderGroups(&script.lines); !status.ok()) return status;
   if (absl::Status status = CheckRetries(script.lines); !status.ok()) return status;
-  if (script.check) FindExpectedLines(&script.lines);
+  if (script.checked_workload) FlagRequestsWithExpectedLine(&script.lines);
   if (absl::Status status = CheckRedactedCaptures(script); !status.ok()) return status;
   ApplyRedactions(&script);
   script.warnings = FindWarnings(script);
   return script;
 }
 
-absl::StatusOr<Step> ParseStep(std::string_view text, const std::set<std::string>& run) {
+absl::StatusOr<Step> ParseStep(std::string_view text, const std::set<std::string>& started_nodes) {
   absl::StatusOr<Json> json = ParseObject(text);
   if (!json.ok()) return json.status();
-  return StepOf(text, *std::move(json), run);
+  return ParseStepFromJson(text, *std::move(json), started_nodes);
 }
 
 }  // namespace tidemark::transcript

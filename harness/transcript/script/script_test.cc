@@ -50,29 +50,29 @@ TEST(Script, WithoutAStartTheFirstMessageNamesTheNode) {
                                R"({"src": "n1", "dest": "n2", "body": {}})"
                                "\n"
                                R"({"src": "n2", "dest": "n1", "body": {}})");
-  EXPECT_EQ(script.run, std::set<std::string>{"n1"});
-  EXPECT_TRUE(std::holds_alternative<Input>(script.lines[0].step));
-  EXPECT_TRUE(std::holds_alternative<Expected>(script.lines[1].step));
-  EXPECT_TRUE(std::holds_alternative<Input>(script.lines[2].step)) << "a played peer's message";
+  EXPECT_EQ(script.started_nodes, std::set<std::string>{"n1"});
+  EXPECT_TRUE(std::holds_alternative<NodeInput>(script.lines[0].step));
+  EXPECT_TRUE(std::holds_alternative<ExpectedLine>(script.lines[1].step));
+  EXPECT_TRUE(std::holds_alternative<NodeInput>(script.lines[2].step)) << "a played peer's message";
   EXPECT_FALSE(script.ends_with_newline);
 }
 
 TEST(Script, AnInputKeepsItsOwnText) {
   const std::string line = R"(  {"dest":"n1", "src" : "c1","body":{"x":1.0}} )";
-  Input input = StepOf<Input>(line);
+  NodeInput input = StepOf<NodeInput>(line);
   EXPECT_EQ(input.node, "n1");
   EXPECT_EQ(input.bytes, line);
 }
 
 TEST(Script, BetweenNodesOfTheRunAMessageIsExpected) {
-  StepOf<Expected>(R"({"src": "n1", "dest": "n2", "body": {}})");
+  StepOf<ExpectedLine>(R"({"src": "n1", "dest": "n2", "body": {}})");
 }
 
 TEST(Script, BlankLinesAndNotesAreSilent) {
   Script script = ParsedScript("\n" + std::string(kStart) + "  \n{\"note\": [\"a\", 1]}\n");
   ASSERT_EQ(script.lines.size(), 4u);
   for (size_t line : {0, 2, 3}) {
-    EXPECT_TRUE(std::holds_alternative<Silent>(script.lines[line].step)) << line;
+    EXPECT_TRUE(std::holds_alternative<NoOp>(script.lines[line].step)) << line;
   }
   EXPECT_EQ(script.lines[3].number, 4);
 }
@@ -80,13 +80,13 @@ TEST(Script, BlankLinesAndNotesAreSilent) {
 TEST(Script, ReadsDirectives) {
   Script script = ParsedScript(
       R"({"start": ["n1"], "nodes": ["n1", "n2"], "args": ["--x"], "seed": 7, "init": false})");
-  const Start& start = std::get<Start>(script.lines[0].step);
-  EXPECT_EQ(start.nodes.size(), 2u);
+  const StartDirective& start = std::get<StartDirective>(script.lines[0].step);
+  EXPECT_EQ(start.cluster_nodes.size(), 2u);
   EXPECT_EQ(start.args.at(0), "--x");
   EXPECT_EQ(start.seed, 7);
-  EXPECT_FALSE(start.init);
+  EXPECT_FALSE(start.sends_init);
 
-  EXPECT_EQ(StepOf<AdvanceMs>(R"({"advance_ms": 50})").ms, 50);
+  EXPECT_EQ(StepOf<AdvanceDirective>(R"({"advance_ms": 50})").ms, 50);
   EXPECT_TRUE(FaultOf<cluster::Delay>(R"({"delay_ms": 5})").link.empty());
   EXPECT_EQ(FaultOf<cluster::Delay>(R"({"delay_ms": 5, "link": ["n1", "n2"]})").link.at(1), "n2");
   EXPECT_EQ(FaultOf<cluster::Partition>(R"({"partition": [["n1"], ["n2"]]})").groups.size(), 2u);
@@ -95,13 +95,13 @@ TEST(Script, ReadsDirectives) {
   EXPECT_EQ(FaultOf<cluster::Kill>(R"({"kill": "n2"})").node, "n2");
   EXPECT_FALSE(FaultOf<cluster::Restart>(R"({"restart": "n2"})").wipe);
   EXPECT_TRUE(FaultOf<cluster::Restart>(R"({"restart": "n2", "wipe": true})").wipe);
-  EXPECT_TRUE(StepOf<Show>(R"({"show": "raft"})").raft);
-  EXPECT_FALSE(StepOf<Show>(R"({"show": "clients"})").raft);
-  EXPECT_EQ(StepOf<CloseStdin>(R"({"close_stdin": "n1"})").node, "n1");
-  StepOf<Expected>(R"({"exit": {"node": "n1", "status": 0}})");
-  StepOf<Expected>(R"({"exit": {"node": "n1", "signal": 6}})");
-  EXPECT_EQ(StepOf<Input>(R"({"raw": "{no json", "to": "n1"})").bytes, "{no json");
-  EXPECT_EQ(StepOf<Input>(R"({"raw_repeat": {"text": "[a", "count": 3}, "to": "n1"})").bytes,
+  EXPECT_TRUE(StepOf<ShowDirective>(R"({"show": "raft"})").shows_peers);
+  EXPECT_FALSE(StepOf<ShowDirective>(R"({"show": "clients"})").shows_peers);
+  EXPECT_EQ(StepOf<CloseStdinDirective>(R"({"close_stdin": "n1"})").node, "n1");
+  StepOf<ExpectedLine>(R"({"exit": {"node": "n1", "status": 0}})");
+  StepOf<ExpectedLine>(R"({"exit": {"node": "n1", "signal": 6}})");
+  EXPECT_EQ(StepOf<NodeInput>(R"({"raw": "{no json", "to": "n1"})").bytes, "{no json");
+  EXPECT_EQ(StepOf<NodeInput>(R"({"raw_repeat": {"text": "[a", "count": 3}, "to": "n1"})").bytes,
             "[a[a[a");
 }
 
@@ -127,7 +127,7 @@ TEST(Script, ARetryStandsAboveARequestWithItsAnswer) {
   const std::string request = "{\"src\": \"c1\", \"dest\": \"n1\", \"body\": {\"msg_id\": 1}}\n";
   const std::string answer = "{\"src\": \"n1\", \"dest\": \"c1\", \"body\": \"<any>\"}\n";
   const Script script = ParsedScript(std::string(kStart) + retry + "\n" + request + "\n" + answer);
-  EXPECT_EQ(std::get<RetryMs>(script.lines.at(1).step).ms, 50);
+  EXPECT_EQ(std::get<RetryDirective>(script.lines.at(1).step).ms, 50);
   for (const std::string& lines : {retry, retry + answer, retry + request + request + answer}) {
     ExpectError(lines, "directly above a request, and the expected answer below");
   }
@@ -135,26 +135,27 @@ TEST(Script, ARetryStandsAboveARequestWithItsAnswer) {
 
 TEST(Script, KnowsWhatWantsAnAnswer) {
   const auto request = [](const std::string& body) {
-    return StepOf<Input>(R"({"src": "c1", "dest": "n1", "body": )" + body + "}").request;
+    return StepOf<NodeInput>(R"({"src": "c1", "dest": "n1", "body": )" + body + "}").request_id;
   };
-  EXPECT_EQ(request(R"({"type": "echo", "msg_id": 7})"), (RequestName{"c1", "n1", 7}));
+  EXPECT_EQ(request(R"({"type": "echo", "msg_id": 7})"), (RequestId{"c1", "n1", 7}));
   EXPECT_EQ(request(R"({"type": "echo"})"), std::nullopt);
   EXPECT_EQ(request(R"({"type": "echo", "msg_id": 7.5})"), std::nullopt);
   EXPECT_EQ(request(R"({"type": "echo_ok", "msg_id": 7, "in_reply_to": 1})"), std::nullopt);
-  EXPECT_EQ(StepOf<Input>(R"({"raw": "x", "to": "n1"})").request, std::nullopt);
-  EXPECT_EQ(StepOf<Unanswered>(R"({"unanswered": {"src": "c1", "dest": "n2", "msg_ids": [7, 8]}})")
+  EXPECT_EQ(StepOf<NodeInput>(R"({"raw": "x", "to": "n1"})").request_id, std::nullopt);
+  EXPECT_EQ(StepOf<UnansweredDirective>(
+                R"({"unanswered": {"src": "c1", "dest": "n2", "msg_ids": [7, 8]}})")
                 .requests,
-            (std::vector<RequestName>{{"c1", "n2", 7}, {"c1", "n2", 8}}));
+            (std::vector<RequestId>{{"c1", "n2", 7}, {"c1", "n2", 8}}));
 }
 
 TEST(Script, KnowsWhetherAnythingIsExpected) {
   const std::string start(kStart);
-  EXPECT_FALSE(ParsedScript("").expects);
-  EXPECT_FALSE(ParsedScript(start + R"({"src": "c1", "dest": "n1", "body": {}})").expects);
-  EXPECT_TRUE(ParsedScript(start + R"({"src": "n1", "dest": "c1", "body": {}})").expects);
-  EXPECT_TRUE(ParsedScript(start + R"({"exit": {"node": "n1", "status": 0}})").expects);
+  EXPECT_FALSE(ParsedScript("").has_expectations);
+  EXPECT_FALSE(ParsedScript(start + R"({"src": "c1", "dest": "n1", "body": {}})").has_expectations);
+  EXPECT_TRUE(ParsedScript(start + R"({"src": "n1", "dest": "c1", "body": {}})").has_expectations);
+  EXPECT_TRUE(ParsedScript(start + R"({"exit": {"node": "n1", "status": 0}})").has_expectations);
   EXPECT_TRUE(ParsedScript(start + R"({"unanswered": {"src": "c1", "dest": "n2", "msg_ids": [7]}})")
-                  .expects);
+                  .has_expectations);
 }
 
 TEST(Script, KnowsWhetherDataIsNeeded) {
@@ -173,7 +174,9 @@ TEST(Script, JoinsTheLinesOfAGroup) {
   const auto joined = [](const std::string& text) {
     std::string found;
     for (const ScriptLine& line : ParsedScript(std::string(kStart) + text).lines) {
-      if (const auto* one = std::get_if<Expected>(&line.step)) found += one->continues ? '+' : '.';
+      if (const auto* one = std::get_if<ExpectedLine>(&line.step)) {
+        found += one->group_continues ? '+' : '.';
+      }
     }
     return found;
   };
@@ -195,7 +198,7 @@ TEST(Script, RedactionsHoldForTheWholeFile) {
   EXPECT_EQ(ExpectedText(script.lines[1]),
             R"({"src": "n1", "dest": "c1", "body": {"ms": "<1..9>"}})");
   EXPECT_EQ(ExpectedText(script.lines[2]), script.lines[2].text) << "it is spelled in another way";
-  EXPECT_EQ(std::get<Expected>(script.lines[2].step).json.Find("body")->Spaced(),
+  EXPECT_EQ(std::get<ExpectedLine>(script.lines[2].step).json.Find("body")->ToMessageText(),
             R"({"ms": "<1..9>"})");
 }
 
@@ -208,8 +211,8 @@ TEST(Script, ACaptureMayNameANodeAfterwards) {
                                      R"({"src": "c1", "dest": "$leader", "body": {}})"
                                      "\n"
                                      R"({"src": "$leader", "dest": "c1", "body": {}})");
-  EXPECT_EQ(std::get<Input>(script.lines[3].step).node, "$leader");
-  EXPECT_TRUE(std::holds_alternative<Expected>(script.lines[4].step));
+  EXPECT_EQ(std::get<NodeInput>(script.lines[3].step).node, "$leader");
+  EXPECT_TRUE(std::holds_alternative<ExpectedLine>(script.lines[4].step));
   ExpectError(R"({"kill": "$leader"})", "$leader has no value, because no expected line above");
   ExpectError(R"({"src": "c1", "dest": "n1", "body": {"x": "$trem"}})", "$trem has no value");
 }
@@ -220,7 +223,7 @@ TEST(Script, OnlyACaptureAboveCanBeAddedTo) {
   const Script script =
       ParsedScript(std::string(kStart) + expected + "$i\"}}\n" + expected + "$i+1\"}}\n" +
                    R"({"src": "c1", "dest": "n1", "body": {"index": "$i+2"}})");
-  EXPECT_TRUE(std::get<Input>(script.lines[3].step).has_captures);
+  EXPECT_TRUE(std::get<NodeInput>(script.lines[3].step).has_captures);
 }
 
 TEST(Script, SaysWhatIsWrongAndWhere) {

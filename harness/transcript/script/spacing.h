@@ -10,8 +10,9 @@
 namespace tidemark::transcript {
 
 // Returns whether the JSON `text` has a space after each colon and comma, and no other white space,
-// as Json::Spaced writes it. The contents of strings do not count, and neither do their escapes.
-inline bool IsSpaced(std::string_view text) {
+// as Json::ToMessageText writes it. The contents of strings do not count, and neither do their
+// escapes.
+inline bool HasMessageSpacing(std::string_view text) {
   for (size_t i = 0; i < text.size();) {
     const char c = text[i];
     i = c == '"' ? json::SkipString(text, i) : i + 1;

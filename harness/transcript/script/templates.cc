@@ -8,7 +8,7 @@
 namespace tidemark::transcript {
 namespace {
 
-constexpr std::string_view kOneNode =
+constexpr std::string_view kOneNodeTemplate =
     R"({"note": "Say here what this transcript shows."}
 {"start": ["n1"]}
 {"in_turn": true}
@@ -18,7 +18,7 @@ constexpr std::string_view kOneNode =
 {"src": "n1", "dest": "c1", "body": {"type": "echo_ok", "in_reply_to": 1, "echo": "hello", "...": "<any>"}}
 )";
 
-constexpr std::string_view kPartition =
+constexpr std::string_view kPartitionTemplate =
     R"({"note": "Say here what this transcript shows."}
 {"start": ["n1", "n2", "n3"]}
 {"in_turn": true}
@@ -43,7 +43,7 @@ constexpr std::string_view kPartition =
 {"src": "n1", "dest": "c1", "body": {"type": "read_ok", "in_reply_to": 3, "msg_id": 3, "value": "new"}}
 )";
 
-constexpr std::string_view kPeers =
+constexpr std::string_view kPeersTemplate =
     R"({"note": "Say here what this transcript shows."}
 {"note": "Only n1 runs. This transcript plays n2 and n3: a line from them is sent to n1, a line to them must come."}
 {"start": ["n1"], "nodes": ["n1", "n2", "n3"]}
@@ -53,7 +53,7 @@ constexpr std::string_view kPeers =
 {"src": "n1", "dest": "n2", "body": {"type": "echo_ok", "in_reply_to": 1, "echo": "hello", "...": "<any>"}}
 )";
 
-constexpr std::string_view kChecked =
+constexpr std::string_view kCheckedTemplate =
     R"({"note": "Say here what this transcript shows."}
 {"start": ["n1", "n2", "n3"]}
 {"check": "ryw"}
@@ -67,7 +67,7 @@ constexpr std::string_view kChecked =
 {"read_back": true}
 )";
 
-constexpr std::string_view kRyw =
+constexpr std::string_view kRywTemplate =
     R"({"note": "A client reads its own write at a follower that is behind."}
 {"start": ["n1", "n2", "n3"]}
 {"in_turn": true}
@@ -86,7 +86,7 @@ constexpr std::string_view kRyw =
 {"src": "n2", "dest": "c1", "body": {"type": "ryw_read_ok", "in_reply_to": 3, "msg_id": 1, "value": "new", "served_by": "n2", "follower_applied_index": "$index", "waited_ms": 51}}
 )";
 
-constexpr std::string_view kExchanges =
+constexpr std::string_view kExchangesTemplate =
     R"({"note": "A client reads its own write at a follower that waits, and then at one that redirects."}
 {"start": ["n1", "n2", "n3"]}
 {"note": "The harness fills in msg_id and last_write_index, and fails a read that misses the client's write."}
@@ -111,16 +111,16 @@ constexpr std::string_view kExchanges =
 )";
 
 constexpr std::array<Template, 6> kTemplates = {{
-    {"one-node", "a node, a request and its answer", kOneNode},
-    {"exchanges", "a write, a follower that waits and one that redirects, for any node", kExchanges,
-     Template::Replies::kChecked},
-    {"ryw", "a read that waits at a follower, with Tidemark's exact replies", kRyw,
-     Template::Replies::kOfTidemark},
-    {"partition", "three nodes, one of which is cut off for a while", kPartition,
-     Template::Replies::kOfTidemark},
-    {"peers", "one node, whose peers the transcript plays", kPeers},
-    {"checked", "a read at a follower that is behind, for any correct key-value node", kChecked,
-     Template::Replies::kChecked},
+    {"one-node", "a node, a request and its answer", kOneNodeTemplate},
+    {"exchanges", "a write, a follower that waits and one that redirects, for any node",
+     kExchangesTemplate, Template::Replies::kChecked},
+    {"ryw", "a read that waits at a follower, with Tidemark's exact replies", kRywTemplate,
+     Template::Replies::kTidemarkOnly},
+    {"partition", "three nodes, one of which is cut off for a while", kPartitionTemplate,
+     Template::Replies::kTidemarkOnly},
+    {"peers", "one node, whose peers the transcript plays", kPeersTemplate},
+    {"checked", "a read at a follower that is behind, for any correct key-value node",
+     kCheckedTemplate, Template::Replies::kChecked},
 }};
 
 }  // namespace

@@ -10,15 +10,15 @@ namespace tidemark::transcript {
 
 struct Template {
   enum class Replies {
-    kOfAnyNode,   // any node that supports echo passes
-    kOfTidemark,  // replies have Tidemark's own fields and timing
-    kChecked,     // the history checker judges the replies
+    kAnyNode,       // any node that supports echo passes
+    kTidemarkOnly,  // replies have Tidemark's own fields and timing
+    kChecked,       // the history checker judges the replies
   };
 
   std::string_view name;
-  std::string_view about;
+  std::string_view description;
   std::string_view text;
-  Replies replies = Replies::kOfAnyNode;
+  Replies replies = Replies::kAnyNode;
 };
 
 // Returns all templates. The first is the default.

@@ -23,43 +23,48 @@ using Warnings = std::vector<Warning>;
 // --- Patterns ---
 
 // Maps each $capture's name to the lines where it occurs.
-using Occurrences = std::map<std::string, std::vector<const ScriptLine*>>;
+using LinesByCapture = std::map<std::string, std::vector<const ScriptLine*>>;
 
 // Removes the number or single letter that tells names apart, as in index_1, index_x, indexX and
 // x_index.
 std::string_view StemOf(std::string_view name) {
   if (name.size() > 2 && name[1] == '_') name.remove_prefix(2);
-  if (name.size() > 2 && (name.rbegin()[1] == '_' || absl::ascii_isupper(name.back())))
+  if (name.size() > 2 && (name.rbegin()[1] == '_' || absl::ascii_isupper(name.back()))) {
     name.remove_suffix(1);
+  }
   return name.substr(0, name.find_last_not_of("_0123456789") + 1);
 }
 
 // Returns the JSON key under which the capture `name` occurs in `line`, followed by the name's
 // stem. So $index_1 and $index_2 under the same key get the same result.
-std::string SeriesOf(const std::string& name, const std::string& line) {
+std::string CaptureFamilyKey(const std::string& name, const std::string& line) {
   const size_t key_end = line.rfind('"', line.find(Concat("\"$", name, "\"")) - 1);
-  const size_t key = line.rfind('"', key_end - 1) + 1;
-  return Concat(line.substr(key, key_end - key), " ", StemOf(name));
+  const size_t key_begin = line.rfind('"', key_end - 1) + 1;
+  return Concat(line.substr(key_begin, key_end - key_begin), " ", StemOf(name));
 }
 
 // Suggests a capture with a similar name, or returns "". Tolerates more typos than DidYouMean, to
 // catch abbreviations such as $idx for $index.
-std::string SuggestCapture(const std::string& name, const Occurrences& captures) {
-  constexpr size_t kMaxName = 32;
-  if (name.size() > kMaxName) return "";
+std::string SuggestCapture(const std::string& name, const LinesByCapture& captures) {
+  constexpr size_t kMaxNameLength = 32;
+  if (name.size() > kMaxNameLength) return "";
   std::string suggestion;
-  size_t fewest = kMaxName;
-  for (const auto& [other, lines] : captures) {
-    if (other.size() > 2 * kMaxName) continue;
-    const size_t errors = TypingErrors(name, other);
-    if (errors == 0 || errors >= fewest || 2 * errors > std::max(name.size(), other.size()))
+  size_t fewest_typos = kMaxNameLength;
+  for (const auto& [other_name, lines] : captures) {
+    if (other_name.size() > 2 * kMaxNameLength) continue;
+    const size_t typo_count = TypingErrors(name, other_name);
+    if (typo_count == 0 || typo_count >= fewest_typos ||
+        2 * typo_count > std::max(name.size(), other_name.size())) {
       continue;
-    const ScriptLine& own = *captures.at(name)[0];
+    }
+    const ScriptLine& capture_line = *captures.at(name)[0];
     // One reply may define several related names, such as $client_1 and $client_key_1.
-    if (lines[0] == &own && errors > 2) continue;
-    if (SeriesOf(other, lines[0]->text) == SeriesOf(name, own.text)) continue;
-    fewest = errors;
-    suggestion = Concat(" (did you mean \"$", other, "\"?)");
+    if (lines[0] == &capture_line && typo_count > 2) continue;
+    if (CaptureFamilyKey(other_name, lines[0]->text) == CaptureFamilyKey(name, capture_line.text)) {
+      continue;
+    }
+    fewest_typos = typo_count;
+    suggestion = Concat(" (did you mean \"$", other_name, "\"?)");
   }
   return suggestion;
 }
@@ -67,21 +72,21 @@ std::string SuggestCapture(const std::string& name, const Occurrences& captures)
 // Warns about $captures that occur only once. Such a capture matches any value, and may be a
 // typo.
 void WarnOfUnusedCaptures(const Script& script, Warnings* warnings) {
-  Occurrences captures;
+  LinesByCapture captures;
   for (const ScriptLine& line : script.lines) {
-    if (std::holds_alternative<Silent>(line.step) || !MayHaveCaptures(line.text)) continue;
-    const auto* const expected = std::get_if<Expected>(&line.step);
-    ForEachString(expected != nullptr ? expected->json : ParseLines({line.text})[0],
+    if (std::holds_alternative<NoOp>(line.step) || !MayHaveCaptures(line.text)) continue;
+    const auto* const expected = std::get_if<ExpectedLine>(&line.step);
+    ForEachString(expected != nullptr ? expected->json : ParseLinesAsJson({line.text})[0],
                   [&](const std::string& text) {
                     const std::string name(CaptureName(text));
                     if (!name.empty()) captures[name].push_back(&line);
                   });
   }
-  size_t comparisons = 0;  // Caps the work, because each suggestion scans all capture names.
+  size_t comparison_count = 0;  // Caps the work, because each suggestion scans all capture names.
   for (const auto& [name, lines] : captures) {
-    if (lines.size() > 1 || !std::holds_alternative<Expected>(lines[0]->step)) continue;
-    comparisons += captures.size();
-    const std::string suggestion = comparisons <= 10'000 ? SuggestCapture(name, captures) : "";
+    if (lines.size() > 1 || !std::holds_alternative<ExpectedLine>(lines[0]->step)) continue;
+    comparison_count += captures.size();
+    const std::string suggestion = comparison_count <= 10'000 ? SuggestCapture(name, captures) : "";
     warnings->push_back({WarningKind::kLooseLine, lines[0]->number,
                          Concat("\"$", name, "\" is used nowhere else, so it matches any value",
                                 suggestion, R"(. If you mean any value, write "<any>")"),
@@ -90,10 +95,10 @@ void WarnOfUnusedCaptures(const Script& script, Warnings* warnings) {
 }
 
 void WarnOfLooseRegexes(const ScriptLine& line, const Json& expected, Warnings* warnings) {
-  bool warned = false;
+  bool has_warned = false;
   ForEachString(expected, [&](const std::string& text) {
-    if (warned || !MatchesEveryText(text)) return;
-    warned = true;
+    if (has_warned || !MatchesEveryText(text)) return;
+    has_warned = true;
     warnings->push_back({WarningKind::kLooseLine, line.number,
                          Concat("\"", text, "\" matches any value. Write a stricter ",
                                 R"(pattern, or "<any>" if you mean any value)")});
@@ -129,52 +134,54 @@ void WarnOfRedactions(const Script& script, Warnings* warnings) {
   if (script.redactions.empty()) return;
   Lines texts;
   for (const ScriptLine& line : script.lines) {
-    if (std::holds_alternative<Expected>(line.step)) texts.push_back(line.text);
+    if (std::holds_alternative<ExpectedLine>(line.step)) texts.push_back(line.text);
   }
   const Redactor redactor(script.redactions);
-  Redactor::Paths used;
-  for (Json& message : ParseLines(texts)) redactor.Apply(std::move(message), &used);
+  Redactor::Paths matched_paths;
+  for (Json& message : ParseLinesAsJson(texts)) redactor.Apply(std::move(message), &matched_paths);
   for (const ScriptLine& line : script.lines) {
-    const auto* const redact = std::get_if<Redact>(&line.step);
+    const auto* const redact = std::get_if<RedactDirective>(&line.step);
     if (redact == nullptr) continue;
-    for (const Redaction& one : redact->redactions)
-      WarnOfRedaction(line, one, !texts.empty() && !used.contains(one.path), warnings);
+    for (const Redaction& redaction : redact->redactions) {
+      WarnOfRedaction(line, redaction, !texts.empty() && !matched_paths.contains(redaction.path),
+                      warnings);
+    }
   }
 }
 
 // --- The history checker ---
 
 void WarnOfCheckedRequests(const Script& script, Warnings* warnings) {
-  struct Written {
+  struct LastWrite {
     Json value;
     int line = 0;
   };
-  std::map<std::string, Written> last_writes;  // by key
+  std::map<std::string, LastWrite> last_write_by_key;  // by key
   for (const ScriptLine& line : script.lines) {
-    if (std::holds_alternative<CheckReplies>(line.step) && !HasCheckedRead(script)) {
+    if (std::holds_alternative<CheckDirective>(line.step) && !HasCheckedRead(script)) {
       warnings->push_back({WarningKind::kLooseLine, line.number,
                            "nothing is read, so the checker cannot find a stale read or a "
                            "lost write. Add a read"});
     }
-    const auto* const asked = std::get_if<CheckedRequest>(&line.step);
-    if (asked == nullptr) continue;
-    if (asked->has_index) {
+    const auto* const checked_request = std::get_if<CheckedRequest>(&line.step);
+    if (checked_request == nullptr) continue;
+    if (checked_request->has_last_write_index) {
       warnings->push_back({WarningKind::kLooseLine, line.number,
                            R"(with "check", this last_write_index is not sent. )"
                            "The harness sends the index of the client's last write instead"});
     }
-    const workload::Request& request = asked->request;
-    if (request.function == check::Function::kCas) last_writes.erase(request.key.Canonical());
+    const workload::Request& request = checked_request->request;
+    if (request.function == check::Function::kCas) last_write_by_key.erase(request.key.Canonical());
     if (request.function != check::Function::kWrite) continue;
-    Written& last = last_writes[request.key.Canonical()];
-    if (last.value == request.value) {
+    LastWrite& last_write = last_write_by_key[request.key.Canonical()];
+    if (last_write.value == request.value) {
       warnings->push_back(
           {WarningKind::kLooseLine, line.number,
            "line $0 writes the same value, so no read can show that this write is missing. "
            "Write a different value",
-           last.line});
+           last_write.line});
     }
-    last = {request.value, line.number};
+    last_write = {request.value, line.number};
   }
 }
 
@@ -182,9 +189,10 @@ void WarnOfCheckedRequests(const Script& script, Warnings* warnings) {
 
 bool HasCheckedRead(const Script& script) {
   return std::ranges::any_of(script.lines, [](const ScriptLine& line) {
-    const auto* const asked = std::get_if<CheckedRequest>(&line.step);
-    return (asked != nullptr && asked->request.function != check::Function::kWrite) ||
-           std::holds_alternative<ReadBack>(line.step);
+    const auto* const checked_request = std::get_if<CheckedRequest>(&line.step);
+    return (checked_request != nullptr &&
+            checked_request->request.function != check::Function::kWrite) ||
+           std::holds_alternative<ReadBackDirective>(line.step);
   });
 }
 
@@ -192,9 +200,10 @@ std::vector<Warning> FindWarnings(const Script& script) {
   Warnings warnings;
   WarnOfUnusedCaptures(script, &warnings);
   for (const ScriptLine& line : script.lines) {
-    const auto* const expected = std::get_if<Expected>(&line.step);
-    if (expected != nullptr && line.text.find("\"</") != std::string::npos)
+    const auto* const expected = std::get_if<ExpectedLine>(&line.step);
+    if (expected != nullptr && line.text.find("\"</") != std::string::npos) {
       WarnOfLooseRegexes(line, expected->json, &warnings);
+    }
   }
   WarnOfRedactions(script, &warnings);
   WarnOfCheckedRequests(script, &warnings);

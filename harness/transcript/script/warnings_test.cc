@@ -24,7 +24,7 @@ class ScriptWarningsTest : public ::testing::Test {
         ParseScript(Concat(R"({"start": ["n1"]})", "\n", absl::StrJoin(lines, "\n"))).value();
     std::vector<std::string> texts;
     texts.reserve(script.warnings.size());
-    for (const Warning& warning : script.warnings) texts.push_back(Formatted(warning));
+    for (const Warning& warning : script.warnings) texts.push_back(FormatWarning(warning));
     return texts;
   }
   static std::string Ask(const std::string& fields) {
@@ -70,10 +70,12 @@ TEST_F(ScriptWarningsTest, OnlyARedactionOfAllFieldsByAnyValueHidesTheWholeBody)
   const auto of = [](const char* redaction) {
     return Of({Concat(R"({"redact": {)", redaction, "}}"), Reply(R"({"a": 1})")});
   };
-  for (const char* whole : {R"("*": "<any>")", R"("*.*": "<any>")", R"("body.*": "</.*/>")"})
+  for (const char* whole : {R"("*": "<any>")", R"("*.*": "<any>")", R"("body.*": "</.*/>")"}) {
     EXPECT_THAT(of(whole), ElementsAre(HasSubstr("whole body"))) << whole;
-  for (const char* part : {R"("src": "<any>")", R"("body.*": "<1..>")", R"("body.*.a": "<any>")"})
+  }
+  for (const char* part : {R"("src": "<any>")", R"("body.*": "<1..>")", R"("body.*.a": "<any>")"}) {
     EXPECT_THAT(of(part), IsEmpty()) << part;
+  }
 }
 
 TEST_F(ScriptWarningsTest, ARedactionMayBeWrittenBeforeTheFirstUpdate) {
@@ -95,8 +97,9 @@ TEST_F(ScriptWarningsTest, AValueMayBeWrittenAgainAfterTheKeyHasChanged) {
   EXPECT_THAT(around(R"("type": "cas", "key": 1, "from": 1, "to": 2)"), IsEmpty());
   EXPECT_THAT(around(R"("type": "write", "key": 1, "value": 2)"), IsEmpty());
   for (const char* other :
-       {R"("type": "read", "key": 1)", R"("type": "write", "key": 2, "value": 1)"})
+       {R"("type": "read", "key": 1)", R"("type": "write", "key": 2, "value": 1)"}) {
     EXPECT_THAT(around(other), ElementsAre(HasSubstr("5: warning: line 3 writes the same value")));
+  }
 }
 
 }  // namespace

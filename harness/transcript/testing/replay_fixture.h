@@ -14,7 +14,7 @@
 
 namespace tidemark::transcript {
 
-inline constexpr char kThree[] = R"({"start": ["n1", "n2", "n3"]})";
+inline constexpr char kStartThreeNodes[] = R"({"start": ["n1", "n2", "n3"]})";
 inline constexpr char kEcho[] =
     R"({"src": "c1", "dest": "n1", "body": {"type": "echo", "msg_id": 1, "echo": 5}})";
 inline constexpr char kEchoOk[] =
@@ -37,42 +37,42 @@ inline constexpr char kAdvance49[] = R"({"advance_ms": 49})";
 class ReplayTest : public ::testing::Test {
  protected:
   ReplayTest() {
-    options_.play.command = {cluster::FakeNodePath()};
-    options_.play.dir = dir_.path();
-    options_.play.match = MatchMode::kBytes;
+    options_.play_options.node_command = {cluster::FakeNodePath()};
+    options_.play_options.scratch_dir = dir_.path();
+    options_.play_options.match_mode = MatchMode::kBytes;
     options_.update_command = [](const std::string& path) { return "UPDATE " + path; };
   }
 
   using Lines = std::vector<std::string>;
 
-  Verdict Play(const Lines& lines) {
-    Write(lines);
-    replayed_ = ReplayFile(path_, options_);
-    return replayed_.verdict;
+  ReplayVerdict Play(const Lines& lines) {
+    WriteTranscript(lines);
+    result_ = ReplayFile(path_, options_);
+    return result_.verdict;
   }
-  bool Printed(const std::string& part) const {
-    return replayed_.text.find(part) != std::string::npos;
+  bool OutputContains(const std::string& part) const {
+    return result_.report_text.find(part) != std::string::npos;
   }
 
   // Updates the transcript and returns its new lines, which must pass as they are.
-  Lines Updated(const Lines& lines) {
-    options_.update = true;
-    EXPECT_EQ(Play(lines), Verdict::kPassed) << replayed_.text;
-    options_.update = false;
+  Lines UpdateAndReplay(const Lines& lines) {
+    options_.is_update = true;
+    EXPECT_EQ(Play(lines), ReplayVerdict::kPassed) << result_.report_text;
+    options_.is_update = false;
     const std::string text = *ReadWholeFile(path_);
-    EXPECT_EQ(ReplayFile(path_, options_).verdict, Verdict::kPassed) << text;
+    EXPECT_EQ(ReplayFile(path_, options_).verdict, ReplayVerdict::kPassed) << text;
     return Split(text);
   }
 
-  void Write(const Lines& lines) {
+  void WriteTranscript(const Lines& lines) {
     std::string text;
     for (const std::string& line : lines) text += line + "\n";
     ASSERT_EQ(WriteFileAtomically(path_, text), absl::OkStatus());
   }
   static Lines Split(const std::string& text) {
     Lines lines;
-    for (size_t at = 0; at < text.size(); at = text.find('\n', at) + 1) {
-      lines.push_back(text.substr(at, text.find('\n', at) - at));
+    for (size_t offset = 0; offset < text.size(); offset = text.find('\n', offset) + 1) {
+      lines.push_back(text.substr(offset, text.find('\n', offset) - offset));
     }
     return lines;
   }
@@ -80,7 +80,7 @@ class ReplayTest : public ::testing::Test {
   cluster::TempDir dir_ = *cluster::TempDir::Create();
   std::string path_ = dir_.path() + "/t.jsonl";
   ReplayOptions options_;
-  Replayed replayed_;
+  ReplayResult result_;
 };
 
 }  // namespace tidemark::transcript

@@ -15,8 +15,8 @@ namespace {
 
 using json::Json;
 
-std::vector<Json> Parsed(const Lines& lines, size_t begin, size_t end) {
-  return ParseLines(Lines(lines.data() + begin, lines.data() + end));
+std::vector<Json> ParseLineRange(const Lines& lines, size_t begin, size_t end) {
+  return ParseLinesAsJson(Lines(lines.data() + begin, lines.data() + end));
 }
 
 // Returns the msg_id in the message's body, and sets that field to null. Returns null if there is
@@ -26,126 +26,134 @@ Json TakeMsgId(Json* message) {
   return id == nullptr ? Json() : std::exchange(*id, Json());
 }
 
-bool ChangesOnlyMsgId(const Change& change) {
-  if (!change.before || !change.after) return false;
-  std::vector<Json> both = Parsed({*change.before, *change.after}, 0, 2);
-  const Json before = TakeMsgId(&both[0]), after = TakeMsgId(&both[1]);
-  return before != after && both[0].Canonical() == both[1].Canonical();
+bool ChangesOnlyMsgId(const LineChange& change) {
+  if (!change.old_text || !change.new_text) return false;
+  std::vector<Json> jsons = ParseLineRange({*change.old_text, *change.new_text}, 0, 2);
+  const Json before = TakeMsgId(&jsons[0]), after = TakeMsgId(&jsons[1]);
+  return before != after && jsons[0].Canonical() == jsons[1].Canonical();
 }
 
-class Finder {
+class ChangeFinder {
  public:
-  Finder(std::string_view before, std::string_view after)
-      : before_(SplitLines(before)), after_(SplitLines(after)) {}
+  ChangeFinder(std::string_view before, std::string_view after)
+      : old_lines_(SplitLines(before)), new_lines_(SplitLines(after)) {}
 
-  std::vector<Change> Find() {
-    size_t i = 0, j = 0;
-    for (const auto& [same_before, same_after] : CommonLines(before_, after_)) {
-      Gap(i, same_before, j, same_after);
-      i = same_before + 1;
-      j = same_after + 1;
+  std::vector<LineChange> Find() {
+    size_t next_old = 0, next_new = 0;
+    for (const auto& [old_index, new_index] : CommonLines(old_lines_, new_lines_)) {
+      DiffRange(next_old, old_index, next_new, new_index);
+      next_old = old_index + 1;
+      next_new = new_index + 1;
     }
-    Gap(i, before_.size(), j, after_.size());
+    DiffRange(next_old, old_lines_.size(), next_new, new_lines_.size());
     return std::move(changes_);
   }
 
  private:
-  // Records the changes that turn the old lines [i, i_end) into the new lines [j, j_end).
-  void Gap(size_t i, size_t i_end, size_t j, size_t j_end) {
-    if (i == i_end && j == j_end) return;
-    const std::vector<Json> olds = Parsed(before_, i, i_end), news = Parsed(after_, j, j_end);
-    const auto replaces = [&](size_t one, size_t other) {
-      const Json& old = olds[one];
+  // Records the changes that turn the old lines [i, old_end) into the new lines [j, new_end).
+  void DiffRange(size_t old_begin, size_t old_end, size_t new_begin, size_t new_end) {
+    if (old_begin == old_end && new_begin == new_end) return;
+    const std::vector<Json> old_jsons = ParseLineRange(old_lines_, old_begin, old_end),
+                            new_jsons = ParseLineRange(new_lines_, new_begin, new_end);
+    const auto can_replace = [&](size_t old_offset, size_t new_offset) {
+      const Json& old = old_jsons[old_offset];
       const bool is_message_or_exit = old.Find("src") != nullptr || old.Find("exit") != nullptr;
-      return is_message_or_exit && SameExchange(old, news[other]);
+      return is_message_or_exit && HasSameEnvelope(old, new_jsons[new_offset]);
     };
-    const Pairs replaced = LongCommon(olds.size(), news.size(), replaces,
-                                      [&] { return FindExchangeCandidates(olds, news); });
-    size_t from = i, from_after = j;
-    for (const auto& [one, other] : replaced) {
-      RemoveAndInsert(from, i + one, from_after, j + other);
-      from = i + one + 1;
-      from_after = j + other + 1;
-      changes_.push_back(
-          {from, std::string(before_[from - 1]), std::string(after_[from_after - 1]), from_after});
+    const IndexPairs replaced_pairs =
+        ApproximateLcs(old_jsons.size(), new_jsons.size(), can_replace,
+                       [&] { return FindEnvelopeCandidates(old_jsons, new_jsons); });
+    size_t next_old = old_begin, next_new = new_begin;
+    for (const auto& [old_offset, new_offset] : replaced_pairs) {
+      RemoveAndInsert(next_old, old_begin + old_offset, next_new, new_begin + new_offset);
+      next_old = old_begin + old_offset + 1;
+      next_new = new_begin + new_offset + 1;
+      changes_.push_back({next_old, std::string(old_lines_[next_old - 1]),
+                          std::string(new_lines_[next_new - 1]), next_new});
     }
-    RemoveAndInsert(from, i_end, from_after, j_end);
+    RemoveAndInsert(next_old, old_end, next_new, new_end);
   }
 
-  void RemoveAndInsert(size_t i, size_t i_end, size_t j, size_t j_end) {
-    for (; i < i_end; ++i) changes_.push_back({i + 1, std::string(before_[i]), std::nullopt});
-    for (; j < j_end; ++j) changes_.push_back({i_end, std::nullopt, std::string(after_[j]), j + 1});
+  void RemoveAndInsert(size_t old_index, size_t old_end, size_t new_index, size_t new_end) {
+    for (; old_index < old_end; ++old_index) {
+      changes_.push_back({old_index + 1, std::string(old_lines_[old_index]), std::nullopt});
+    }
+    for (; new_index < new_end; ++new_index) {
+      changes_.push_back(
+          {old_end, std::nullopt, std::string(new_lines_[new_index]), new_index + 1});
+    }
   }
 
-  const Lines before_;
-  const Lines after_;
-  std::vector<Change> changes_;
+  const Lines old_lines_;
+  const Lines new_lines_;
+  std::vector<LineChange> changes_;
 };
 
 }  // namespace
 
-std::vector<Change> FindChanges(std::string_view before, std::string_view after) {
-  return Finder(before, after).Find();
+std::vector<LineChange> FindChanges(std::string_view before, std::string_view after) {
+  return ChangeFinder(before, after).Find();
 }
 
-LineMap::LineMap(std::string_view from, std::string_view to) {
-  for (const auto& [old, now] : CommonLines(SplitLines(from), SplitLines(to)))
-    numbers_[old + 1] = now + 1;
-  for (const Change& change : FindChanges(from, to)) {
-    if (change.before && change.after) numbers_[change.line] = change.new_line;
+LineNumberMap::LineNumberMap(std::string_view from, std::string_view to) {
+  for (const auto& [old_index, new_index] : CommonLines(SplitLines(from), SplitLines(to))) {
+    new_line_by_old_[old_index + 1] = new_index + 1;
+  }
+  for (const LineChange& change : FindChanges(from, to)) {
+    if (change.old_text && change.new_text) new_line_by_old_[change.old_line] = change.new_line;
   }
 }
 
-int LineMap::operator()(int line) const {
-  return static_cast<int>(std::prev(numbers_.upper_bound(std::max(line, 0)))->second);
+int LineNumberMap::operator()(int line) const {
+  return static_cast<int>(std::prev(new_line_by_old_.upper_bound(std::max(line, 0)))->second);
 }
 
-std::vector<size_t> Renumberings(const std::vector<Change>& changes) {
-  std::vector<size_t> found;
+std::vector<size_t> FindMsgIdOnlyChanges(const std::vector<LineChange>& changes) {
+  std::vector<size_t> change_indexes;
   for (size_t i = 0; i < changes.size(); ++i) {
-    if (ChangesOnlyMsgId(changes[i])) found.push_back(i);
+    if (ChangesOnlyMsgId(changes[i])) change_indexes.push_back(i);
   }
-  if (found.size() == 1) found.clear();
-  return found;
+  if (change_indexes.size() == 1) change_indexes.clear();
+  return change_indexes;
 }
 
-std::vector<std::vector<size_t>> GroupChanges(const std::vector<Change>& changes) {
-  std::vector<size_t> renumberings = Renumberings(changes);
+std::vector<std::vector<size_t>> GroupChanges(const std::vector<LineChange>& changes) {
+  std::vector<size_t> msg_id_changes = FindMsgIdOnlyChanges(changes);
   std::vector<std::vector<size_t>> groups;
   for (size_t i = 0; i < changes.size(); ++i) {
-    if (!std::ranges::binary_search(renumberings, i)) groups.push_back({i});
+    if (!std::ranges::binary_search(msg_id_changes, i)) groups.push_back({i});
   }
-  if (!renumberings.empty()) groups.push_back(std::move(renumberings));
+  if (!msg_id_changes.empty()) groups.push_back(std::move(msg_id_changes));
   return groups;
 }
 
-bool IsError(const std::optional<std::string>& line) {
+bool IsErrorReply(const std::optional<std::string>& line) {
   const auto message = line ? cluster::ParseEnvelope(*line) : std::nullopt;
   if (!message) return false;
-  return message->type() == "error" || (message->type().empty() && message->Integer("code"));
+  return message->type() == "error" || (message->type().empty() && message->IntegerField("code"));
 }
 
-bool AddsError(const std::vector<Change>& changes) {
-  return std::ranges::count_if(changes, IsError, &Change::after) >
-         std::ranges::count_if(changes, IsError, &Change::before);
+bool AddsError(const std::vector<LineChange>& changes) {
+  return std::ranges::count_if(changes, IsErrorReply, &LineChange::new_text) >
+         std::ranges::count_if(changes, IsErrorReply, &LineChange::old_text);
 }
 
-std::string ApplyChanges(std::string_view before, const std::vector<Change>& changes) {
-  const size_t lines = SplitLines(before).size();
+std::string ApplyChanges(std::string_view before, const std::vector<LineChange>& changes) {
+  const size_t line_count = SplitLines(before).size();
   LineWriter writer(before);
   auto change = changes.begin();
   const auto insert_at = [&](size_t line) {
-    for (; change != changes.end() && change->line == line && !change->before; ++change) {
-      writer.Add(*change->after);
+    for (; change != changes.end() && change->old_line == line && !change->old_text; ++change) {
+      writer.AddLine(*change->new_text);
     }
   };
   insert_at(0);
-  for (size_t line = 1; line <= lines; ++line) {
-    if (change != changes.end() && change->line == line && change->before) {
-      if (change->after) writer.Add(*change->after);
+  for (size_t line = 1; line <= line_count; ++line) {
+    if (change != changes.end() && change->old_line == line && change->old_text) {
+      if (change->new_text) writer.AddLine(*change->new_text);
       ++change;
     } else {
-      writer.Keep(line - 1);
+      writer.CopyOldLine(line - 1);
     }
     insert_at(line);
   }

@@ -14,11 +14,11 @@ std::string AnswerTo(int request, int value) {
 }
 
 // Returns the changes as "LINE before after", without the newlines.
-std::vector<std::string> Listed(const std::vector<Change>& changes) {
+std::vector<std::string> ChangesAsText(const std::vector<LineChange>& changes) {
   std::vector<std::string> listed;
-  for (const Change& change : changes) {
-    listed.push_back(std::to_string(change.line) + " " + change.before.value_or("") + "|" +
-                     change.after.value_or(""));
+  for (const LineChange& change : changes) {
+    listed.push_back(std::to_string(change.old_line) + " " + change.old_text.value_or("") + "|" +
+                     change.new_text.value_or(""));
   }
   return listed;
 }
@@ -30,7 +30,7 @@ TEST(Changes, AnAnswerReplacesTheAnswerToTheSameRequest) {
   const std::string before = note + AnswerTo(1, 1) + AnswerTo(2, 2) + note + AnswerTo(3, 3);
   const std::string after = note + AnswerTo(7, 7) + AnswerTo(2, 9) + note + AnswerTo(3, 3);
   EXPECT_EQ(
-      Listed(FindChanges(before, after)),
+      ChangesAsText(FindChanges(before, after)),
       (std::vector<std::string>{"2 " + Line(AnswerTo(1, 1)) + "|", "2 |" + Line(AnswerTo(7, 7)),
                                 "3 " + Line(AnswerTo(2, 2)) + "|" + Line(AnswerTo(2, 9))}));
   EXPECT_TRUE(FindChanges(before, before).empty());
@@ -40,10 +40,10 @@ TEST(Changes, AnExitReplacesOnlyAnExitOfTheSameNode) {
   using Texts = std::vector<std::string>;
   const std::string clean = R"({"exit": {"node": "n1", "status": 0}})";
   const std::string crash = R"({"exit": {"node": "n1", "signal": 6}})";
-  EXPECT_EQ(Listed(FindChanges(clean, crash)), Texts{"1 " + clean + "|" + crash});
+  EXPECT_EQ(ChangesAsText(FindChanges(clean, crash)), Texts{"1 " + clean + "|" + crash});
   for (const std::string other :
        {R"({"exit": {"node": "n2", "status": 0}})", R"({"any_order": true})"}) {
-    EXPECT_EQ(Listed(FindChanges(clean, other)), (Texts{"1 " + clean + "|", "1 |" + other}));
+    EXPECT_EQ(ChangesAsText(FindChanges(clean, other)), (Texts{"1 " + clean + "|", "1 |" + other}));
   }
 }
 
@@ -63,7 +63,7 @@ TEST(Changes, AllOfThemMakeTheNewVersion) {
 TEST(Changes, EachCanBeMadeAlone) {
   const std::string before = AnswerTo(1, 1) + AnswerTo(2, 2),
                     after = AnswerTo(1, 5) + AnswerTo(2, 6);
-  const std::vector<Change> changes = FindChanges(before, after);
+  const std::vector<LineChange> changes = FindChanges(before, after);
   ASSERT_EQ(changes.size(), 2u);
   EXPECT_EQ(ApplyChanges(before, {changes[0]}), AnswerTo(1, 5) + AnswerTo(2, 2));
   EXPECT_EQ(ApplyChanges(before, {changes[1]}), AnswerTo(1, 1) + AnswerTo(2, 6));
@@ -72,19 +72,19 @@ TEST(Changes, EachCanBeMadeAlone) {
 
 TEST(Changes, OnlySeveralChangesOfNothingButTheMsgIdAreGrouped) {
   const std::string old = R"({"body": {"msg_id": 1, "value": 1}})";
-  const Change id = {1, old, R"({"body": {"msg_id": 2, "value": 1}})"};
-  const Change both = {2, old, R"({"body": {"msg_id": 2, "value": 2}})"};
-  const Change spelling = {3, old, R"({"body":{"msg_id":1,"value":1}})"};
+  const LineChange id = {1, old, R"({"body": {"msg_id": 2, "value": 1}})"};
+  const LineChange both = {2, old, R"({"body": {"msg_id": 2, "value": 2}})"};
+  const LineChange spelling = {3, old, R"({"body":{"msg_id":1,"value":1}})"};
   using Groups = std::vector<std::vector<size_t>>;
   EXPECT_EQ(GroupChanges({id, both, spelling}), (Groups{{0}, {1}, {2}}));
   EXPECT_EQ(GroupChanges({id, both, spelling, id}), (Groups{{1}, {2}, {0, 3}}));
 }
 
 TEST(Changes, OnlyTheMsgIdOfTheBodyIsRenumbered) {
-  const Change other = {1, R"({"via": {"msg_id": 1}, "body": {}})",
-                        R"({"via": {"msg_id": 2}, "body": {}})"};
-  const Change open = {2, R"({"body": "<any>", "hops": 1})", R"({"body": "<any>", "hops": 2})"};
-  EXPECT_TRUE(Renumberings({other, other, open, open}).empty());
+  const LineChange other = {1, R"({"via": {"msg_id": 1}, "body": {}})",
+                            R"({"via": {"msg_id": 2}, "body": {}})"};
+  const LineChange open = {2, R"({"body": "<any>", "hops": 1})", R"({"body": "<any>", "hops": 2})"};
+  EXPECT_TRUE(FindMsgIdOnlyChanges({other, other, open, open}).empty());
 }
 
 }  // namespace

@@ -12,7 +12,7 @@ namespace tidemark::transcript {
 // Returns a signature of the failure, or "" if the replay passed. Signatures are equal if the same
 // fields differ with the same values, the same line times out, or the same message is unexpected.
 // Line numbers, times and the nodes' msg_ids are ignored.
-std::string FailureOf(const Script& script, const PlaybackResult& played);
+std::string FailureSignature(const Script& script, const PlaybackResult& playback_result);
 
 }  // namespace tidemark::transcript
 

@@ -15,15 +15,17 @@ namespace {
 
 // A line without in_reply_to has no known partner. If one message takes its place, this function
 // joins the two changes, so that the fields can be compared.
-std::vector<Change> WithReplacements(const std::vector<Change>& changes) {
-  std::vector<Change> joined;
-  for (const Change& change : changes) {
-    Change* const last = joined.empty() ? nullptr : &joined.back();
+std::vector<LineChange> JoinIntoReplacements(const std::vector<LineChange>& changes) {
+  std::vector<LineChange> joined;
+  for (const LineChange& change : changes) {
+    LineChange* const last = joined.empty() ? nullptr : &joined.back();
     const bool follows_removal =
-        last != nullptr && !last->after && !change.before && last->line == change.line;
-    const auto old = follows_removal ? cluster::ParseEnvelope(*last->before) : std::nullopt;
-    if (old && !old->Integer("in_reply_to") && cluster::ParseEnvelope(*change.after)) {
-      last->after = change.after;
+        last != nullptr && !last->new_text && !change.old_text && last->old_line == change.old_line;
+    const auto old_message =
+        follows_removal ? cluster::ParseEnvelope(*last->old_text) : std::nullopt;
+    if (old_message && !old_message->IntegerField("in_reply_to") &&
+        cluster::ParseEnvelope(*change.new_text)) {
+      last->new_text = change.new_text;
       last->new_line = change.new_line;
     } else {
       joined.push_back(change);
@@ -34,32 +36,36 @@ std::vector<Change> WithReplacements(const std::vector<Change>& changes) {
 
 }  // namespace
 
-std::string ListChanges(std::string_view path, std::vector<Change> changes, bool is_written,
-                        bool colour) {
-  constexpr size_t kMaxLine = 300;
-  changes = WithReplacements(changes);
-  const std::vector<size_t> renumbered = Renumberings(changes);
+std::string FormatChanges(std::string_view path, std::vector<LineChange> changes, bool is_written,
+                          bool uses_colour) {
+  constexpr size_t kMaxShownBytes = 300;
+  changes = JoinIntoReplacements(changes);
+  const std::vector<size_t> msg_id_changes = FindMsgIdOnlyChanges(changes);
   std::string text;
   for (size_t i = 0; i < changes.size(); ++i) {
-    Change& change = changes[i];
-    if (std::ranges::binary_search(renumbered, i)) continue;
-    if (change.before && change.after) {
-      if (is_written) change.line = change.new_line;
-      text += DescribeChange(path, changes, {i}, colour);
-    } else if (change.before) {
+    LineChange& change = changes[i];
+    if (std::ranges::binary_search(msg_id_changes, i)) continue;
+    if (change.old_text && change.new_text) {
+      if (is_written) change.old_line = change.new_line;
+      text += DescribeChange(path, changes, {i}, uses_colour);
+    } else if (change.old_text) {
       ConcatTo(&text, "  ",
-               Coloured(colour, "31",
-                        Concat("-", change.line, "  ", Shortened(*change.before, kMaxLine))),
+               Colourize(
+                   uses_colour, "31",
+                   Concat("-", change.old_line, "  ", Shortened(*change.old_text, kMaxShownBytes))),
                "\n");
-    } else if (change.after) {
+    } else if (change.new_text) {
       ConcatTo(&text, "  ",
-               Coloured(colour, "32",
-                        Concat("+", change.new_line, "  ", Shortened(*change.after, kMaxLine))),
+               Colourize(
+                   uses_colour, "32",
+                   Concat("+", change.new_line, "  ", Shortened(*change.new_text, kMaxShownBytes))),
                "\n");
     }
   }
-  if (!renumbered.empty())
-    ConcatTo(&text, "  ", renumbered.size(), " lines have only a new msg_id, and are not shown.\n");
+  if (!msg_id_changes.empty()) {
+    ConcatTo(&text, "  ", msg_id_changes.size(),
+             " lines have only a new msg_id, and are not shown.\n");
+  }
   return text;
 }
 

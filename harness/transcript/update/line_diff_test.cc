@@ -9,7 +9,7 @@ namespace {
 
 std::string Listed(std::string_view before, std::string_view after, bool is_written = true,
                    bool colour = false) {
-  return ListChanges("t", FindChanges(before, after), is_written, colour);
+  return FormatChanges("t", FindChanges(before, after), is_written, colour);
 }
 
 TEST(LineDiff, ShowsRemovedAndNewLinesWithTheirNumbers) {

@@ -30,10 +30,10 @@ namespace {
 namespace fs = std::filesystem;
 using json::Json;
 
-constexpr std::string_view kExtension = ".pending";
+constexpr std::string_view kPendingExtension = ".pending";
 
 // Resolves `path` if it is a symbolic link.
-std::string Target(const std::string& path) {
+std::string ResolveSymlink(const std::string& path) {
   std::error_code error;
   if (!fs::is_symlink(path, error)) return path;
   const fs::path target = fs::canonical(path, error);
@@ -41,19 +41,21 @@ std::string Target(const std::string& path) {
 }
 
 // Returns the canonical absolute path. The file need not exist.
-fs::path WholePath(const std::string& path) {
+fs::path CanonicalPath(const std::string& path) {
   std::error_code error;
   return fs::weakly_canonical(fs::absolute(path, error), error);
 }
 
-std::string Beside(const std::string& transcript) { return Concat(Target(transcript), kExtension); }
+std::string AdjacentPendingPath(const std::string& transcript_path) {
+  return Concat(ResolveSymlink(transcript_path), kPendingExtension);
+}
 
 // Returns the transcript's file in PendingFolder(). The name encodes the full path, because
 // transcripts of all folders share that folder.
-std::string Outside(const std::string& transcript) {
-  std::string name = WholePath(transcript);
+std::string FallbackPendingPath(const std::string& transcript_path) {
+  std::string name = CanonicalPath(transcript_path);
   std::replace(name.begin(), name.end(), '/', '%');
-  return Concat(PendingFolder(), "/", name, kExtension);
+  return Concat(PendingFolder(), "/", name, kPendingExtension);
 }
 
 // Creates PendingFolder(). Fails unless this user owns it, so that other users cannot plant changes
@@ -61,8 +63,8 @@ std::string Outside(const std::string& transcript) {
 absl::Status MakePendingFolder() {
   const std::string folder = PendingFolder();
   mkdir(folder.c_str(), 0700);
-  struct stat found = {};
-  if (lstat(folder.c_str(), &found) == 0 && S_ISDIR(found.st_mode) && found.st_uid == getuid()) {
+  struct stat info = {};
+  if (lstat(folder.c_str(), &info) == 0 && S_ISDIR(info.st_mode) && info.st_uid == getuid()) {
     return absl::OkStatus();
   }
   return absl::PermissionDeniedError(
@@ -84,278 +86,319 @@ constexpr std::array<std::pair<std::string_view, WarningKind>, 3> kStoredKinds =
 }};
 
 // Returns "LINE: LABEL: TEXT".
-std::string Stored(const Warning& warning) {
-  const auto* const stored =
-      std::ranges::find(kStoredKinds, SeverityOf(warning.kind),
-                        [](const auto& one) { return SeverityOf(one.second); });
-  return Concat(warning.line, stored->first, FullText(warning));
+std::string SerializeWarning(const Warning& warning) {
+  const auto* const stored_kind = std::ranges::find(
+      kStoredKinds, SeverityOf(warning.kind),
+      [](const auto& label_and_kind) { return SeverityOf(label_and_kind.second); });
+  return Concat(warning.line_number, stored_kind->first, ExpandWarningText(warning));
 }
 
-Warning ParseWarning(const std::string& stored) {
-  const auto line = static_cast<int>(std::strtol(stored.c_str(), nullptr, 10));
-  const std::string rest = stored.substr(std::min(stored.find(':'), stored.size()));
+Warning ParseWarning(const std::string& serialized) {
+  const auto line = static_cast<int>(std::strtol(serialized.c_str(), nullptr, 10));
+  const std::string rest = serialized.substr(std::min(serialized.find(':'), serialized.size()));
   for (const auto& [label, kind] : kStoredKinds) {
     if (rest.starts_with(label)) return {kind, line, rest.substr(label.size())};
   }
-  return {WarningKind::kWeakerLine, line, stored};
+  return {WarningKind::kWeakerLine, line, serialized};
 }
 
-std::optional<Pending> ReadPending(const std::string& file) {
+std::optional<PendingUpdate> ReadPendingFile(const std::string& file) {
   const absl::StatusOr<std::string> text = ReadTextFile(file);
   if (!text.ok()) return std::nullopt;
   const absl::StatusOr<Json> json = json::ParseJson(*text);
   if (!json.ok()) return std::nullopt;
-  Pending pending{file, "", "", ""};
+  PendingUpdate pending{file, "", "", ""};
   for (const auto& [key, value] :
-       {std::pair("transcript", &pending.transcript), std::pair("before", &pending.before),
-        std::pair("after", &pending.after)}) {
+       {std::pair("transcript", &pending.transcript_path), std::pair("before", &pending.old_text),
+        std::pair("after", &pending.new_text)}) {
     const Json* member = json->Find(key);
     if (member == nullptr || !member->is_string()) return std::nullopt;
     *value = member->string_value();
   }
   if (const Json* const warnings = json->Find("warnings")) {
-    ForEachString(*warnings,
-                  [&](const std::string& one) { pending.warnings.push_back(ParseWarning(one)); });
+    ForEachString(*warnings, [&](const std::string& warning_text) {
+      pending.warnings.push_back(ParseWarning(warning_text));
+    });
   }
   // If the file is stored next to its transcript, derive the transcript's path from it, since both
   // may have been moved.
   if (!IsInPendingFolder(file)) {
-    pending.transcript = file.substr(0, file.size() - kExtension.size());
+    pending.transcript_path = file.substr(0, file.size() - kPendingExtension.size());
   }
   return pending;
 }
 
 // Lists the files with this extension recursively, without following linked folders such as
 // Bazel's.
-std::vector<std::string> FilesBelow(const std::string& folder, std::string_view extension) {
+std::vector<std::string> ListFilesRecursively(const std::string& folder,
+                                              std::string_view extension) {
   std::vector<std::string> files;
   std::error_code error, ignored;
-  fs::recursive_directory_iterator it(folder, fs::directory_options::skip_permission_denied, error);
-  for (; !error && it != fs::recursive_directory_iterator(); it.increment(error)) {
-    if (it->path().filename() == ".git") it.disable_recursion_pending();
-    if (it->path().extension() == extension && it->is_regular_file(ignored))
-      files.push_back(it->path().lexically_normal());
+  fs::recursive_directory_iterator entry(folder, fs::directory_options::skip_permission_denied,
+                                         error);
+  for (; !error && entry != fs::recursive_directory_iterator(); entry.increment(error)) {
+    if (entry->path().filename() == ".git") entry.disable_recursion_pending();
+    if (entry->path().extension() == extension && entry->is_regular_file(ignored)) {
+      files.push_back(entry->path().lexically_normal());
+    }
   }
   return files;
 }
 
-void AddBelow(const std::string& folder, std::vector<Pending>* found) {
-  for (const std::string& file : FilesBelow(folder, kExtension)) {
-    if (std::optional<Pending> pending = ReadPending(file)) found->push_back(*std::move(pending));
+void CollectPendingUpdates(const std::string& folder, std::vector<PendingUpdate>* updates) {
+  for (const std::string& file : ListFilesRecursively(folder, kPendingExtension)) {
+    if (std::optional<PendingUpdate> pending = ReadPendingFile(file)) {
+      updates->push_back(*std::move(pending));
+    }
   }
 }
 
-bool IsBelow(const std::string& transcript, const std::vector<std::string>& folders) {
+bool IsInAnyFolder(const std::string& transcript_path, const std::vector<std::string>& folders) {
   return std::any_of(folders.begin(), folders.end(), [&](const std::string& folder) {
     std::error_code error;
-    const std::string top = fs::canonical(folder, error).string() + "/";
-    return !error && transcript.substr(0, top.size()) == top;
+    const std::string folder_prefix = fs::canonical(folder, error).string() + "/";
+    return !error && transcript_path.substr(0, folder_prefix.size()) == folder_prefix;
   });
 }
 
-bool IsNewer(const Pending& one, const Pending& other) {
+bool IsNewer(const PendingUpdate& first, const PendingUpdate& second) {
   std::error_code error;
-  return fs::last_write_time(one.file, error) > fs::last_write_time(other.file, error);
+  return fs::last_write_time(first.pending_path, error) >
+         fs::last_write_time(second.pending_path, error);
 }
 
-absl::Status WritePending(const std::string& file, const std::string& transcript,
-                          std::string_view before, std::string_view after,
-                          const std::vector<Warning>& warnings) {
-  Json list = Json::Array();
-  for (const Warning& warning : warnings)
-    list.mutable_items().push_back(Json::String(Stored(warning)));
+absl::Status WritePendingFile(const std::string& file, const std::string& transcript_path,
+                              std::string_view old_text, std::string_view new_text,
+                              const std::vector<Warning>& warnings) {
+  Json warning_list = Json::Array();
+  for (const Warning& warning : warnings) {
+    warning_list.mutable_items().push_back(Json::String(SerializeWarning(warning)));
+  }
   // JSON cannot hold a non-UTF-8 path, so omit such a path. A file stored next to its transcript
   // does not need it.
-  const bool fits = json::ParseJson(Json::String(transcript).Spaced()).ok();
-  std::string text = Json::Object({{"transcript", Json::String(fits ? transcript : "")},
-                                   {"before", Json::String(std::string(before))},
-                                   {"after", Json::String(std::string(after))},
-                                   {"warnings", std::move(list)}})
-                         .Spaced();
+  const bool is_utf8_path = json::ParseJson(Json::String(transcript_path).ToMessageText()).ok();
+  std::string text =
+      Json::Object({{"transcript", Json::String(is_utf8_path ? transcript_path : "")},
+                    {"before", Json::String(std::string(old_text))},
+                    {"after", Json::String(std::string(new_text))},
+                    {"warnings", std::move(warning_list)}})
+          .ToMessageText();
   return WriteFileAtomically(file, text + "\n");
 }
 
-absl::Status Discard(const Pending& pending) {
-  if (unlink(pending.file.c_str()) != 0 && errno != ENOENT) {
-    return absl::ErrnoToStatus(errno, Concat("cannot remove ", pending.file));
+absl::Status DiscardPendingUpdate(const PendingUpdate& pending) {
+  if (unlink(pending.pending_path.c_str()) != 0 && errno != ENOENT) {
+    return absl::ErrnoToStatus(errno, Concat("cannot remove ", pending.pending_path));
   }
   // Also delete any older copy, either next to the transcript or in PendingFolder().
-  ForgetPending(pending.transcript);
+  DeletePendingUpdate(pending.transcript_path);
   return absl::OkStatus();
 }
 
-// Returns `found` plus the pending changes of `files` (which may be symbolic links), without
+// Returns `updates` plus the pending changes of `files` (which may be symbolic links), without
 // duplicates.
-std::vector<Pending> WithPendingOf(const std::vector<std::string>& files,
-                                   std::vector<Pending> found) {
-  std::set<fs::path> known;
-  for (const Pending& pending : found) known.insert(WholePath(pending.transcript));
-  for (const std::string& file : files) {
-    if (!known.insert(WholePath(file)).second) continue;
-    if (std::optional<Pending> pending = PendingOf(file)) found.push_back(*std::move(pending));
+std::vector<PendingUpdate> AddPendingUpdatesOf(const std::vector<std::string>& files,
+                                               std::vector<PendingUpdate> updates) {
+  std::set<fs::path> known_paths;
+  for (const PendingUpdate& pending : updates) {
+    known_paths.insert(CanonicalPath(pending.transcript_path));
   }
-  return found;
+  for (const std::string& file : files) {
+    if (!known_paths.insert(CanonicalPath(file)).second) continue;
+    if (std::optional<PendingUpdate> pending = LoadPendingUpdate(file)) {
+      updates.push_back(*std::move(pending));
+    }
+  }
+  return updates;
 }
 
 // Returns the pending changes of the transcript or folder at `path`. Returns nullopt if there is no
 // transcript there, for example if `path` is a node's program that has a transcript's name.
-std::optional<std::vector<Pending>> PendingAt(const std::string& path) {
-  if (std::optional<Pending> pending = PendingOf(path)) return std::vector{*std::move(pending)};
+std::optional<std::vector<PendingUpdate>> FindPendingUpdatesAtPath(const std::string& path) {
+  if (std::optional<PendingUpdate> pending = LoadPendingUpdate(path)) {
+    return std::vector{*std::move(pending)};
+  }
   std::error_code error;
   std::vector<std::string> files = FindTranscripts({path}).value_or(std::vector<std::string>());
   std::erase_if(files, [&](const std::string& file) {
     return !file.ends_with(".jsonl") &&
            !(fs::is_regular_file(file, error) && BeginsLikeTranscript(file));
   });
-  std::vector<Pending> found = WithPendingOf(files, FindPending({path}));
-  if (files.empty() && found.empty()) return std::nullopt;
-  return found;
+  std::vector<PendingUpdate> updates = AddPendingUpdatesOf(files, FindPendingUpdates({path}));
+  if (files.empty() && updates.empty()) return std::nullopt;
+  return updates;
 }
 
 // Returns the warnings, except those about requests whose changes were accepted or refused.
-// `skipped` is `pending.before` with only the undecided changes applied.
-std::vector<Warning> UndecidedWarnings(const Pending& pending, const std::string& skipped) {
+// `text_with_skipped` is `pending.old_text` with only the undecided changes applied.
+std::vector<Warning> UndecidedWarnings(const PendingUpdate& pending,
+                                       const std::string& text_with_skipped) {
   std::vector<Warning> warnings = pending.warnings;
-  const absl::StatusOr<Script> before = ParseScript(pending.before),
-                               after = ParseScript(pending.after), left = ParseScript(skipped);
-  if (!before.ok() || !after.ok() || !left.ok()) return warnings;
-  std::set<int> decided;
-  for (const ChangedReply& reply : ChangedReplies(*before, *after))
-    decided.insert(reply.request->number);
-  for (const ChangedReply& reply : ChangedReplies(*before, *left))
-    decided.erase(reply.request->number);
-  std::erase_if(warnings, [&](const Warning& one) { return decided.contains(one.line); });
+  const absl::StatusOr<Script> before = ParseScript(pending.old_text),
+                               after = ParseScript(pending.new_text),
+                               undecided = ParseScript(text_with_skipped);
+  if (!before.ok() || !after.ok() || !undecided.ok()) return warnings;
+  std::set<int> decided_lines;
+  for (const ChangedReply& reply : ChangedReplies(*before, *after)) {
+    decided_lines.insert(reply.request->number);
+  }
+  for (const ChangedReply& reply : ChangedReplies(*before, *undecided)) {
+    decided_lines.erase(reply.request->number);
+  }
+  std::erase_if(warnings, [&](const Warning& warning) {
+    return decided_lines.contains(warning.line_number);
+  });
   return warnings;
 }
 
 }  // namespace
 
 std::string PendingFolder() {
-  const char* named = std::getenv("HARNESS_PENDING_DIR");
-  return named != nullptr && *named != '\0' ? named : Concat("/tmp/harness-pending-", getuid());
+  const char* from_environment = std::getenv("HARNESS_PENDING_DIR");
+  return from_environment != nullptr && *from_environment != '\0'
+             ? from_environment
+             : Concat("/tmp/harness-pending-", getuid());
 }
 
-absl::StatusOr<std::string> KeepPending(const std::string& transcript, std::string_view before,
-                                        std::string_view after,
-                                        const std::vector<Warning>& warnings) {
+absl::StatusOr<std::string> SavePendingUpdate(const std::string& transcript_path,
+                                              std::string_view old_text, std::string_view new_text,
+                                              const std::vector<Warning>& warnings) {
   std::error_code error;
-  const std::string absolute = fs::canonical(transcript, error);
-  std::string beside = Beside(transcript);
-  const bool is_foreign = fs::exists(fs::symlink_status(beside, error)) && !ReadPending(beside);
-  if (!is_foreign && WritePending(beside, absolute, before, after, warnings).ok()) return beside;
+  const std::string absolute_path = fs::canonical(transcript_path, error);
+  std::string adjacent_path = AdjacentPendingPath(transcript_path);
+  const bool is_unrelated_file =
+      fs::exists(fs::symlink_status(adjacent_path, error)) && !ReadPendingFile(adjacent_path);
+  if (!is_unrelated_file &&
+      WritePendingFile(adjacent_path, absolute_path, old_text, new_text, warnings).ok()) {
+    return adjacent_path;
+  }
   if (absl::Status status = MakePendingFolder(); !status.ok()) return status;
-  std::string outside = Outside(transcript);
-  if (absl::Status status = WritePending(outside, absolute, before, after, warnings);
+  std::string fallback_path = FallbackPendingPath(transcript_path);
+  if (absl::Status status =
+          WritePendingFile(fallback_path, absolute_path, old_text, new_text, warnings);
       !status.ok()) {
     return status;
   }
-  return outside;
+  return fallback_path;
 }
 
-void ForgetPending(const std::string& transcript) {
-  for (const std::string& file : {Beside(transcript), Outside(transcript)}) {
-    if (ReadPending(file)) unlink(file.c_str());
+void DeletePendingUpdate(const std::string& transcript_path) {
+  for (const std::string& file :
+       {AdjacentPendingPath(transcript_path), FallbackPendingPath(transcript_path)}) {
+    if (ReadPendingFile(file)) unlink(file.c_str());
   }
 }
 
-std::vector<Pending> FindPending(const std::vector<std::string>& folders) {
-  std::vector<Pending> all;
-  for (const std::string& folder : folders) AddBelow(folder, &all);
-  AddBelow(PendingFolder(), &all);
-  std::map<std::string, Pending> newest;  // by the whole path of the transcript
-  for (Pending& pending : all) {
-    const std::string path = WholePath(pending.transcript);
-    if (!IsBelow(path, folders)) continue;
-    const auto [known, is_new] = newest.try_emplace(path, pending);
+std::vector<PendingUpdate> FindPendingUpdates(const std::vector<std::string>& folders) {
+  std::vector<PendingUpdate> candidates;
+  for (const std::string& folder : folders) CollectPendingUpdates(folder, &candidates);
+  CollectPendingUpdates(PendingFolder(), &candidates);
+  std::map<std::string, PendingUpdate> newest_by_path;  // by the whole path of the transcript
+  for (PendingUpdate& pending : candidates) {
+    const std::string path = CanonicalPath(pending.transcript_path);
+    if (!IsInAnyFolder(path, folders)) continue;
+    const auto [known, is_new] = newest_by_path.try_emplace(path, pending);
     if (!is_new && IsNewer(pending, known->second)) known->second = std::move(pending);
   }
-  std::vector<Pending> found;
-  for (auto& [path, pending] : newest) found.push_back(std::move(pending));
-  return found;
+  std::vector<PendingUpdate> updates;
+  for (auto& [path, pending] : newest_by_path) updates.push_back(std::move(pending));
+  return updates;
 }
 
-std::optional<Pending> PendingOf(const std::string& transcript) {
-  std::optional<Pending> newest;
-  for (const std::string& file : {Beside(transcript), Outside(transcript)}) {
-    std::optional<Pending> one = ReadPending(file);
-    if (one && (!newest || IsNewer(*one, *newest))) newest = std::move(one);
+std::optional<PendingUpdate> LoadPendingUpdate(const std::string& transcript_path) {
+  std::optional<PendingUpdate> newest;
+  for (const std::string& file :
+       {AdjacentPendingPath(transcript_path), FallbackPendingPath(transcript_path)}) {
+    std::optional<PendingUpdate> candidate = ReadPendingFile(file);
+    if (candidate && (!newest || IsNewer(*candidate, *newest))) newest = std::move(candidate);
   }
   return newest;
 }
 
-std::vector<Pending> PendingNamed(const std::string& name, const std::string& top) {
-  if (name.empty()) return FindPending({top});
+std::vector<PendingUpdate> FindPendingUpdatesByName(const std::string& name,
+                                                    const std::string& root) {
+  if (name.empty()) return FindPendingUpdates({root});
   const std::string file = name.ends_with(".jsonl") ? name : name + ".jsonl";
-  for (const std::string& path : {PathNamed(name), TranscriptPath(file)}) {
-    if (std::optional<std::vector<Pending>> found = PendingAt(path)) return *std::move(found);
+  for (const std::string& path : {ResolveTranscriptPath(name), TranscriptPath(file)}) {
+    if (std::optional<std::vector<PendingUpdate>> updates = FindPendingUpdatesAtPath(path)) {
+      return *std::move(updates);
+    }
   }
   // A name of only dots and slashes would match nearly every path.
   if (name.find_first_not_of("./") == name.npos) return {};
-  const auto has_name = [&](const std::string& below) {
-    return ("/" + below).ends_with("/" + file);
+  const auto has_name = [&](const std::string& relative_path) {
+    return ("/" + relative_path).ends_with("/" + file);
   };
-  std::vector<std::string> named = FilesBelow(top, ".jsonl");
-  std::erase_if(named, [&](const std::string& path) {
-    return !has_name(fs::path(path).lexically_relative(top));
+  std::vector<std::string> matching_files = ListFilesRecursively(root, ".jsonl");
+  std::erase_if(matching_files, [&](const std::string& path) {
+    return !has_name(fs::path(path).lexically_relative(root));
   });
-  std::vector<Pending> exact, partial;
-  for (Pending& pending : FindPending({top})) {
-    const fs::path whole = WholePath(pending.transcript);
-    const std::string below = whole.lexically_relative(WholePath(top));
-    if (has_name(below) || whole == WholePath(file)) {
-      exact.push_back(std::move(pending));
-    } else if (below.find(name) != std::string::npos) {
-      partial.push_back(std::move(pending));
+  std::vector<PendingUpdate> exact_matches, partial_matches;
+  for (PendingUpdate& pending : FindPendingUpdates({root})) {
+    const fs::path full_path = CanonicalPath(pending.transcript_path);
+    const std::string relative_path = full_path.lexically_relative(CanonicalPath(root));
+    if (has_name(relative_path) || full_path == CanonicalPath(file)) {
+      exact_matches.push_back(std::move(pending));
+    } else if (relative_path.find(name) != std::string::npos) {
+      partial_matches.push_back(std::move(pending));
     }
   }
-  return exact.empty() && named.empty() ? partial : WithPendingOf(named, std::move(exact));
+  return exact_matches.empty() && matching_files.empty()
+             ? partial_matches
+             : AddPendingUpdatesOf(matching_files, std::move(exact_matches));
 }
 
-absl::StatusOr<std::string> ReadUnchanged(const Pending& pending) {
+absl::StatusOr<std::string> ReadTranscriptIfUnchanged(const PendingUpdate& pending) {
   std::error_code error;
-  const fs::file_status file = fs::status(pending.transcript, error);
+  const fs::file_status file = fs::status(pending.transcript_path, error);
   if (fs::status_known(file) && !fs::is_regular_file(file)) {
     return absl::FailedPreconditionError(
-        Concat(pending.transcript,
+        Concat(pending.transcript_path,
                " has been moved or deleted: discard its changes with review --refuse"));
   }
-  absl::StatusOr<std::string> now = ReadWholeFile(pending.transcript);
-  if (!now.ok() || SplitLines(*now) == SplitLines(pending.before)) return now;
-  return absl::FailedPreconditionError(
-      Concat(pending.transcript, " has been changed since these changes came: replay it again"));
+  absl::StatusOr<std::string> current_text = ReadWholeFile(pending.transcript_path);
+  if (!current_text.ok() || SplitLines(*current_text) == SplitLines(pending.old_text)) {
+    return current_text;
+  }
+  return absl::FailedPreconditionError(Concat(
+      pending.transcript_path, " has been changed since these changes came: replay it again"));
 }
 
-absl::Status Decide(const Pending& pending, const std::vector<Decision>& decisions) {
-  if (std::ranges::count(decisions, Decision::kRefuse) == std::ssize(decisions))
-    return Discard(pending);
-  const absl::StatusOr<std::string> now = ReadUnchanged(pending);
-  if (!now.ok()) return now.status();
-  const std::vector<Change> changes = FindChanges(pending.before, pending.after);
-  std::vector<Change> accepted, skipped, kept;
+absl::Status ApplyDecisions(const PendingUpdate& pending, const std::vector<Decision>& decisions) {
+  if (std::ranges::count(decisions, Decision::kRefuse) == std::ssize(decisions)) {
+    return DiscardPendingUpdate(pending);
+  }
+  const absl::StatusOr<std::string> current_text = ReadTranscriptIfUnchanged(pending);
+  if (!current_text.ok()) return current_text.status();
+  const std::vector<LineChange> changes = FindChanges(pending.old_text, pending.new_text);
+  std::vector<LineChange> accepted_changes, skipped_changes, unrefused_changes;
   for (size_t i = 0; i < changes.size() && i < decisions.size(); ++i) {
-    if (decisions[i] == Decision::kAccept) accepted.push_back(changes[i]);
-    if (decisions[i] == Decision::kSkip) skipped.push_back(changes[i]);
-    if (decisions[i] != Decision::kRefuse) kept.push_back(changes[i]);
+    if (decisions[i] == Decision::kAccept) accepted_changes.push_back(changes[i]);
+    if (decisions[i] == Decision::kSkip) skipped_changes.push_back(changes[i]);
+    if (decisions[i] != Decision::kRefuse) unrefused_changes.push_back(changes[i]);
   }
-  const std::string text = ApplyChanges(*now, accepted);
-  for (const std::string& version : {text, ApplyChanges(*now, kept)}) {
-    const absl::Status invalid = ParseScript(version).status();
-    if (invalid.ok() || !ParseScript(*now).ok()) continue;
+  const std::string accepted_text = ApplyChanges(*current_text, accepted_changes);
+  for (const std::string& version :
+       {accepted_text, ApplyChanges(*current_text, unrefused_changes)}) {
+    const absl::Status parse_status = ParseScript(version).status();
+    if (parse_status.ok() || !ParseScript(*current_text).ok()) continue;
     return absl::FailedPreconditionError(
-        Concat(pending.transcript,
+        Concat(pending.transcript_path,
                " was not updated, because these changes would make it invalid at line ",
-               MessageOf(invalid)));
+               MessageOf(parse_status)));
   }
-  if (text != *now) {
-    absl::Status status = WriteFileAtomically(pending.transcript, text);
+  if (accepted_text != *current_text) {
+    absl::Status status = WriteFileAtomically(pending.transcript_path, accepted_text);
     if (!status.ok()) return status;
   }
-  if (!skipped.empty()) {
-    return WritePending(
-        pending.file, pending.transcript, text, ApplyChanges(*now, kept),
-        Renumbered(UndecidedWarnings(pending, ApplyChanges(*now, skipped)), *now, text));
+  if (!skipped_changes.empty()) {
+    return WritePendingFile(
+        pending.pending_path, pending.transcript_path, accepted_text,
+        ApplyChanges(*current_text, unrefused_changes),
+        RenumberWarnings(UndecidedWarnings(pending, ApplyChanges(*current_text, skipped_changes)),
+                         *current_text, accepted_text));
   }
-  return Discard(pending);
+  return DiscardPendingUpdate(pending);
 }
 
 }  // namespace tidemark::transcript

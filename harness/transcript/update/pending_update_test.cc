@@ -26,42 +26,42 @@ class PendingTest : public ::testing::Test {
  protected:
   PendingTest() {
     mkdir(folder_.c_str(), 0700);
-    setenv("HARNESS_PENDING_DIR", outside_.c_str(), 1);
+    setenv("HARNESS_PENDING_DIR", fallback_folder_.c_str(), 1);
     EXPECT_EQ(WriteFileAtomically(path_, kOldText), absl::OkStatus());
   }
   ~PendingTest() override { unsetenv("HARNESS_PENDING_DIR"); }
 
-  Pending Only() const {
-    const std::vector<Pending> found = FindPending({folder_});
+  PendingUpdate OnlyPendingUpdate() const {
+    const std::vector<PendingUpdate> found = FindPendingUpdates({folder_});
     EXPECT_EQ(found.size(), 1u);
-    return found.empty() ? Pending() : found[0];
+    return found.empty() ? PendingUpdate() : found[0];
   }
-  std::string Text() const { return *ReadWholeFile(path_); }
+  std::string TranscriptText() const { return *ReadWholeFile(path_); }
 
   cluster::TempDir dir_ = *cluster::TempDir::Create();
   const std::string folder_ = dir_.path() + "/tree";
-  const std::string outside_ = dir_.path() + "/outside";
+  const std::string fallback_folder_ = dir_.path() + "/outside";
   const std::string path_ = folder_ + "/t.jsonl";
 };
 
 TEST_F(PendingTest, AreKeptBesideTheTranscriptUntilTheyAreForgotten) {
-  EXPECT_EQ(*KeepPending(path_, kOldText, kNewText), path_ + ".pending");
-  const Pending pending = Only();
-  EXPECT_EQ(pending.transcript, path_);
-  EXPECT_EQ(pending.before, kOldText);
-  EXPECT_EQ(pending.after, kNewText);
-  ForgetPending(path_);
-  EXPECT_TRUE(FindPending({folder_}).empty());
+  EXPECT_EQ(*SavePendingUpdate(path_, kOldText, kNewText), path_ + ".pending");
+  const PendingUpdate pending = OnlyPendingUpdate();
+  EXPECT_EQ(pending.transcript_path, path_);
+  EXPECT_EQ(pending.old_text, kOldText);
+  EXPECT_EQ(pending.new_text, kNewText);
+  DeletePendingUpdate(path_);
+  EXPECT_TRUE(FindPendingUpdates({folder_}).empty());
 }
 
 TEST_F(PendingTest, WarningsAreStoredAsEarlierReleasesStoreThem) {
-  const std::string file =
-      *KeepPending(path_, kOldText, kNewText, {{WarningKind::kWeakerLine, 2, "a: warning: b"}});
+  const std::string file = *SavePendingUpdate(path_, kOldText, kNewText,
+                                              {{WarningKind::kWeakerLine, 2, "a: warning: b"}});
   EXPECT_TRUE(ReadWholeFile(file)->ends_with(R"("warnings": ["2: warning: a: warning: b"]})"
                                              "\n"));
-  const Pending pending = Only();
+  const PendingUpdate pending = OnlyPendingUpdate();
   ASSERT_EQ(pending.warnings.size(), 1u);
-  EXPECT_EQ(pending.warnings[0].line, 2);
+  EXPECT_EQ(pending.warnings[0].line_number, 2);
   EXPECT_EQ(pending.warnings[0].text, "a: warning: b");
 }
 
@@ -69,60 +69,63 @@ TEST_F(PendingTest, WarningsAreStoredAsEarlierReleasesStoreThem) {
 TEST_F(PendingTest, AreKeptOutsideIfTheTreeCannotBeWritten) {
   const std::string read_only = folder_ + "/linked.jsonl";
   ASSERT_EQ(symlink("/proc/version", read_only.c_str()), 0);
-  const std::string file = *KeepPending(read_only, kOldText, kNewText);
-  EXPECT_EQ(file, outside_ + "/%proc%version.pending");
-  EXPECT_TRUE(FindPending({folder_}).empty()) << "it belongs to another tree";
+  const std::string file = *SavePendingUpdate(read_only, kOldText, kNewText);
+  EXPECT_EQ(file, fallback_folder_ + "/%proc%version.pending");
+  EXPECT_TRUE(FindPendingUpdates({folder_}).empty()) << "it belongs to another tree";
   EXPECT_TRUE(ReadWholeFile(file).ok());
-  ForgetPending(read_only);
+  DeletePendingUpdate(read_only);
   EXPECT_FALSE(ReadWholeFile(file).ok());
 }
 
 TEST_F(PendingTest, WhatIsKeptOutsideIsFoundAndDecided) {
-  const std::string kept = *KeepPending(path_, kOldText, kNewText);
-  mkdir(outside_.c_str(), 0700);
-  ASSERT_EQ(rename(kept.c_str(), (outside_ + "/x.pending").c_str()), 0);
-  EXPECT_EQ(Only().transcript, path_);
-  EXPECT_EQ(Decide(Only(), std::vector(3, Decision::kAccept)), absl::OkStatus());
-  EXPECT_EQ(Text(), kNewText);
-  EXPECT_TRUE(FindPending({folder_}).empty());
+  const std::string kept = *SavePendingUpdate(path_, kOldText, kNewText);
+  mkdir(fallback_folder_.c_str(), 0700);
+  ASSERT_EQ(rename(kept.c_str(), (fallback_folder_ + "/x.pending").c_str()), 0);
+  EXPECT_EQ(OnlyPendingUpdate().transcript_path, path_);
+  EXPECT_EQ(ApplyDecisions(OnlyPendingUpdate(), std::vector(3, Decision::kAccept)),
+            absl::OkStatus());
+  EXPECT_EQ(TranscriptText(), kNewText);
+  EXPECT_TRUE(FindPendingUpdates({folder_}).empty());
 }
 
 TEST_F(PendingTest, TheFolderOutsideMayLieBelowTheTree) {
   const std::string inside = folder_ + "/kept/";
   setenv("HARNESS_PENDING_DIR", inside.c_str(), 1);
-  const std::string kept = *KeepPending(path_, kOldText, kNewText);
+  const std::string kept = *SavePendingUpdate(path_, kOldText, kNewText);
   mkdir(inside.c_str(), 0700);
   ASSERT_EQ(rename(kept.c_str(), (inside + "x.pending").c_str()), 0);
-  EXPECT_EQ(Only().transcript, path_);
+  EXPECT_EQ(OnlyPendingUpdate().transcript_path, path_);
 }
 
 // As when Bazel runs a transcript that was replayed by hand before, or the other way round.
 TEST_F(PendingTest, OfTwoKeptForATranscriptTheNewerOneCounts) {
-  const std::string beside = *KeepPending(path_, kOldText, kNewText);
+  const std::string beside = *SavePendingUpdate(path_, kOldText, kNewText);
   std::string outside = std::filesystem::canonical(path_);
   std::replace(outside.begin(), outside.end(), '/', '%');
-  outside = outside_ + "/" + outside + ".pending";
-  mkdir(outside_.c_str(), 0700);
+  outside = fallback_folder_ + "/" + outside + ".pending";
+  mkdir(fallback_folder_.c_str(), 0700);
   std::filesystem::copy_file(beside, outside);
   const auto now = std::filesystem::last_write_time(beside);
   for (const int seconds : {1, -1}) {
     std::filesystem::last_write_time(outside, now + std::chrono::seconds(seconds));
-    EXPECT_EQ(Only().file, seconds > 0 ? outside : beside);
+    EXPECT_EQ(OnlyPendingUpdate().pending_path, seconds > 0 ? outside : beside);
   }
-  EXPECT_EQ(Decide(Only(), std::vector(3, Decision::kAccept)), absl::OkStatus());
-  EXPECT_TRUE(FindPending({folder_}).empty()) << "the older one is of no use any more";
+  EXPECT_EQ(ApplyDecisions(OnlyPendingUpdate(), std::vector(3, Decision::kAccept)),
+            absl::OkStatus());
+  EXPECT_TRUE(FindPendingUpdates({folder_}).empty()) << "the older one is of no use any more";
 }
 
 TEST_F(PendingTest, EachChangeIsDecidedAlone) {
-  ASSERT_TRUE(KeepPending(path_, kOldText, kNewText).ok());
+  ASSERT_TRUE(SavePendingUpdate(path_, kOldText, kNewText).ok());
   // The changes: b goes, B comes, d comes.
-  EXPECT_EQ(Decide(Only(), {Decision::kRefuse, Decision::kSkip, Decision::kAccept}),
-            absl::OkStatus());
-  EXPECT_EQ(Text(), "a\nb\nc\nd\n");
-  EXPECT_EQ(Only().after, "a\nb\nB\nc\nd\n") << "what was skipped is still pending";
-  EXPECT_EQ(Decide(Only(), {Decision::kAccept}), absl::OkStatus());
-  EXPECT_EQ(Text(), "a\nb\nB\nc\nd\n");
-  EXPECT_TRUE(FindPending({folder_}).empty());
+  EXPECT_EQ(
+      ApplyDecisions(OnlyPendingUpdate(), {Decision::kRefuse, Decision::kSkip, Decision::kAccept}),
+      absl::OkStatus());
+  EXPECT_EQ(TranscriptText(), "a\nb\nc\nd\n");
+  EXPECT_EQ(OnlyPendingUpdate().new_text, "a\nb\nB\nc\nd\n") << "what was skipped is still pending";
+  EXPECT_EQ(ApplyDecisions(OnlyPendingUpdate(), {Decision::kAccept}), absl::OkStatus());
+  EXPECT_EQ(TranscriptText(), "a\nb\nB\nc\nd\n");
+  EXPECT_TRUE(FindPendingUpdates({folder_}).empty());
 }
 
 TEST_F(PendingTest, TheTranscriptMustBeValidWithAndWithoutTheSkippedChanges) {
@@ -140,36 +143,37 @@ TEST_F(PendingTest, TheTranscriptMustBeValidWithAndWithoutTheSkippedChanges) {
   // The first change removes the capture that the last request needs, and the second restores it.
   const std::string before = echoing("$moved", "x"), after = echoing("x", "$moved");
   ASSERT_EQ(WriteFileAtomically(path_, before), absl::OkStatus());
-  ASSERT_TRUE(KeepPending(path_, before, after).ok());
+  ASSERT_TRUE(SavePendingUpdate(path_, before, after).ok());
   for (const std::vector<Decision>& decisions :
        {std::vector{Decision::kAccept, Decision::kSkip}, {Decision::kSkip, Decision::kRefuse}}) {
-    EXPECT_TRUE(absl::IsFailedPrecondition(Decide(Only(), decisions)));
-    EXPECT_EQ(Text(), before);
-    EXPECT_EQ(Only().after, after);
+    EXPECT_TRUE(absl::IsFailedPrecondition(ApplyDecisions(OnlyPendingUpdate(), decisions)));
+    EXPECT_EQ(TranscriptText(), before);
+    EXPECT_EQ(OnlyPendingUpdate().new_text, after);
   }
-  EXPECT_EQ(Decide(Only(), {Decision::kSkip, Decision::kAccept}), absl::OkStatus());
-  EXPECT_EQ(Text(), echoing("$moved", "$moved"));
+  EXPECT_EQ(ApplyDecisions(OnlyPendingUpdate(), {Decision::kSkip, Decision::kAccept}),
+            absl::OkStatus());
+  EXPECT_EQ(TranscriptText(), echoing("$moved", "$moved"));
 }
 
 TEST_F(PendingTest, ChangesOfAnOlderVersionAreNotApplied) {
-  ASSERT_TRUE(KeepPending(path_, kOldText, kNewText).ok());
+  ASSERT_TRUE(SavePendingUpdate(path_, kOldText, kNewText).ok());
   ASSERT_EQ(WriteFileAtomically(path_, "edited\n"), absl::OkStatus());
-  EXPECT_TRUE(absl::IsFailedPrecondition(Decide(Only(), {Decision::kAccept})));
-  EXPECT_EQ(Text(), "edited\n");
+  EXPECT_TRUE(absl::IsFailedPrecondition(ApplyDecisions(OnlyPendingUpdate(), {Decision::kAccept})));
+  EXPECT_EQ(TranscriptText(), "edited\n");
 }
 
 TEST_F(PendingTest, AnotherFileOfThatNameIsNeitherReplacedNorRemoved) {
   ASSERT_EQ(WriteFileAtomically(path_ + ".pending", "my notes"), absl::OkStatus());
-  ASSERT_TRUE(KeepPending(path_, kOldText, kNewText).ok());
-  EXPECT_EQ(Only().after, kNewText);
-  ForgetPending(path_);
-  EXPECT_TRUE(FindPending({folder_}).empty());
+  ASSERT_TRUE(SavePendingUpdate(path_, kOldText, kNewText).ok());
+  EXPECT_EQ(OnlyPendingUpdate().new_text, kNewText);
+  DeletePendingUpdate(path_);
+  EXPECT_TRUE(FindPendingUpdates({folder_}).empty());
   EXPECT_EQ(ReadWholeFile(path_ + ".pending").value_or("gone"), "my notes");
 }
 
 TEST_F(PendingTest, OtherFilesAreLeftAlone) {
   ASSERT_EQ(WriteFileAtomically(folder_ + "/x.pending", "something else"), absl::OkStatus());
-  EXPECT_TRUE(FindPending({folder_}).empty());
+  EXPECT_TRUE(FindPendingUpdates({folder_}).empty());
 }
 
 }  // namespace

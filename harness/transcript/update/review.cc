@@ -24,157 +24,170 @@ namespace {
 
 using json::Json;
 
-constexpr size_t kIndent = 12;  // the width of DifferenceText's labels
-constexpr std::string_view kKeys =
+constexpr size_t kIndent = 12;  // the width of FormatDifference's labels
+constexpr std::string_view kKeyHelp =
     "a accept  r refuse  s skip  b back  A/R accept/refuse rest of file  q quit\n";
 
 // Returns a key (client, node, msg_id) that is equal for a request and its reply, or "" if a field
 // is missing.
-std::string ExchangeKey(const Json& message, bool is_answer) {
-  const Json* const id = cluster::BodyField(message, is_answer ? "in_reply_to" : "msg_id");
-  const Json* const client = message.Find(is_answer ? "dest" : "src");
-  const Json* const node = message.Find(is_answer ? "src" : "dest");
+std::string RequestReplyKey(const Json& message, bool is_reply) {
+  const Json* const id = cluster::BodyField(message, is_reply ? "in_reply_to" : "msg_id");
+  const Json* const client = message.Find(is_reply ? "dest" : "src");
+  const Json* const node = message.Find(is_reply ? "src" : "dest");
   if (id == nullptr || client == nullptr || node == nullptr) return "";
   return Json::Array({*client, *node, *id}).Canonical();
 }
 
 // One transcript's pending changes, in groups that the user accepts or refuses together.
 struct GroupedChanges {
-  explicit GroupedChanges(const Pending& pending)
-      : changes(FindChanges(pending.before, pending.after)), groups(GroupChanges(changes)) {
-    const Lines lines = SplitLines(pending.before);
-    const std::vector<Json> jsons = ParseLines(lines);
-    std::map<std::string, std::string_view> sent;  // by ExchangeKey
+  explicit GroupedChanges(const PendingUpdate& pending)
+      : changes(FindChanges(pending.old_text, pending.new_text)), groups(GroupChanges(changes)) {
+    const Lines lines = SplitLines(pending.old_text);
+    const std::vector<Json> jsons = ParseLinesAsJson(lines);
+    std::map<std::string, std::string_view> request_by_key;  // by RequestReplyKey
     size_t line = 0;
-    for (const Change& change : changes) {
-      for (; line < change.line; ++line) sent[ExchangeKey(jsons[line], false)] = lines[line];
-      const std::string answer = change.after.value_or(change.before.value_or(""));
-      const std::string key = ExchangeKey(ParseLines({answer})[0], true);
-      requests.push_back(key.empty() ? "" : sent[key]);
+    for (const LineChange& change : changes) {
+      for (; line < change.old_line; ++line) {
+        request_by_key[RequestReplyKey(jsons[line], false)] = lines[line];
+      }
+      const std::string changed_line = change.new_text.value_or(change.old_text.value_or(""));
+      const std::string key = RequestReplyKey(ParseLinesAsJson({changed_line})[0], true);
+      answered_requests.push_back(key.empty() ? "" : request_by_key[key]);
     }
   }
 
-  std::vector<Change> changes;
+  std::vector<LineChange> changes;
   std::vector<std::vector<size_t>> groups;
   // For each change, the text of the request that the changed line answers; empty if there is none.
-  std::vector<std::string_view> requests;
+  std::vector<std::string_view> answered_requests;
 };
 
-std::string Described(const Pending& pending, const GroupedChanges& all, size_t group,
-                      const View& view) {
-  std::string text =
-      DescribeChange(pending.transcript, all.changes, all.groups[group], view.colour);
-  const std::string_view request = all.requests[all.groups[group].front()];
+std::string DescribeChangeGroup(const PendingUpdate& pending, const GroupedChanges& grouped,
+                                size_t group, const DisplayOptions& display) {
+  std::string text = DescribeChange(pending.transcript_path, grouped.changes, grouped.groups[group],
+                                    display.uses_colour);
+  const std::string_view request = grouped.answered_requests[grouped.groups[group].front()];
   if (!request.empty()) ConcatTo(&text, "  request   ", Shortened(request), "\n");
-  return Wrapped(text, view.columns, kIndent);
+  return WrapLines(text, display.columns, kIndent);
 }
 
-void Count(const std::vector<Decision>& decisions, Reviewed* reviewed) {
+void CountDecisions(const std::vector<Decision>& decisions, ReviewSummary* summary) {
   for (const Decision decision : decisions) {
     switch (decision) {
       case Decision::kAccept:
-        ++reviewed->accepted;
+        ++summary->accepted_count;
         break;
       case Decision::kRefuse:
-        ++reviewed->refused;
+        ++summary->refused_count;
         break;
       case Decision::kSkip:
-        ++reviewed->left;
+        ++summary->pending_count;
         break;
     }
   }
 }
 
-void LeavePending(const absl::Status& why, size_t count, const Print& print, Reviewed* reviewed) {
-  reviewed->failed = true;
-  reviewed->left += count;
-  print(Concat(OneLine(MessageOf(why)), "\n"));
+void ReportApplyFailure(const absl::Status& status, size_t group_count, const PrintFn& print,
+                        ReviewSummary* summary) {
+  summary->has_failed = true;
+  summary->pending_count += group_count;
+  print(Concat(OneLine(MessageOf(status)), "\n"));
 }
 
-// Returns the numbers of the lines of `pending.after` that record a wrong reply.
-std::set<size_t> WrongLines(const Pending& pending) {
-  std::set<int> requests;
+// Returns the numbers of the lines of `pending.new_text` that record a wrong reply.
+std::set<size_t> LinesWithWrongReply(const PendingUpdate& pending) {
+  std::set<int> request_lines;
   for (const Warning& warning : pending.warnings) {
-    if (SeverityOf(warning.kind) == Severity::kWrong) requests.insert(warning.line);
+    if (SeverityOf(warning.kind) == Severity::kNodeBug) request_lines.insert(warning.line_number);
   }
-  if (requests.empty()) return {};
-  const absl::StatusOr<Script> before = ParseScript(pending.before),
-                               after = ParseScript(pending.after);
+  if (request_lines.empty()) return {};
+  const absl::StatusOr<Script> before = ParseScript(pending.old_text),
+                               after = ParseScript(pending.new_text);
   if (!before.ok() || !after.ok()) return {};
   std::set<size_t> lines;
   for (const ChangedReply& reply : ChangedReplies(*before, *after)) {
-    if (reply.after != nullptr && requests.contains(reply.request->number))
-      lines.insert(reply.after->number);
+    if (reply.new_reply != nullptr && request_lines.contains(reply.request->number)) {
+      lines.insert(reply.new_reply->number);
+    }
   }
   return lines;
 }
 
 // Applies the decisions, one per group of changes, and prints the outcome.
-void CarryOut(const Pending& pending, std::vector<Decision> decisions, const Print& print,
-              Reviewed* reviewed) {
-  const GroupedChanges all(pending);
-  const std::set<size_t> wrong = WrongLines(pending);
-  for (size_t group = 0; group < all.groups.size(); ++group) {
+void ApplyGroupDecisions(const PendingUpdate& pending, std::vector<Decision> decisions,
+                         const PrintFn& print, ReviewSummary* summary) {
+  const GroupedChanges grouped(pending);
+  const std::set<size_t> wrong_lines = LinesWithWrongReply(pending);
+  for (size_t group = 0; group < grouped.groups.size(); ++group) {
     const auto is_wrong = [&](size_t change) {
-      return wrong.contains(all.changes[change].new_line);
+      return wrong_lines.contains(grouped.changes[change].new_line);
     };
-    if (decisions[group] != Decision::kAccept || std::ranges::none_of(all.groups[group], is_wrong))
+    if (decisions[group] != Decision::kAccept ||
+        std::ranges::none_of(grouped.groups[group], is_wrong)) {
       continue;
+    }
     decisions[group] = Decision::kSkip;
-    reviewed->failed = true;
-    print(Concat("Change ", group + 1, " stays pending. ", kFixTheNode));
+    summary->has_failed = true;
+    print(Concat("Change ", group + 1, " stays pending. ", kFixTheNodeAdvice));
   }
-  std::vector<Decision> of_changes(all.changes.size());
-  for (size_t group = 0; group < all.groups.size(); ++group) {
-    for (const size_t change : all.groups[group]) of_changes[change] = decisions[group];
+  std::vector<Decision> decision_per_change(grouped.changes.size());
+  for (size_t group = 0; group < grouped.groups.size(); ++group) {
+    for (const size_t change : grouped.groups[group]) {
+      decision_per_change[change] = decisions[group];
+    }
   }
-  const absl::Status status = Decide(pending, of_changes);
-  if (!status.ok()) return LeavePending(status, decisions.size(), print, reviewed);
-  Count(decisions, reviewed);
-  const auto has = [&](Decision decision) { return std::ranges::count(decisions, decision) > 0; };
-  const char* const outcome = has(Decision::kAccept) ? "updated "
-                              : has(Decision::kSkip) ? "kept only the undecided changes of "
-                                                     : "discarded changes of ";
-  print(Concat(outcome, OneLine(pending.transcript), "\n"));
+  const absl::Status status = ApplyDecisions(pending, decision_per_change);
+  if (!status.ok()) return ReportApplyFailure(status, decisions.size(), print, summary);
+  CountDecisions(decisions, summary);
+  const auto has_decision = [&](Decision decision) {
+    return std::ranges::count(decisions, decision) > 0;
+  };
+  const char* const outcome_text = has_decision(Decision::kAccept) ? "updated "
+                                   : has_decision(Decision::kSkip)
+                                       ? "kept only the undecided changes of "
+                                       : "discarded changes of ";
+  print(Concat(outcome_text, OneLine(pending.transcript_path), "\n"));
 }
 
 // The review of one transcript.
-class OneReview {
+class TranscriptReview {
  public:
-  OneReview(const Pending& pending, const View& view, const NextKey& next_key, const Print& print)
+  TranscriptReview(const PendingUpdate& pending, const DisplayOptions& display,
+                   const ReadKeyFn& read_key, const PrintFn& print)
       : pending_(pending),
-        view_(view),
-        next_key_(next_key),
+        display_(display),
+        read_key_(read_key),
         print_(print),
-        changes_(pending),
-        decisions_(changes_.groups.size(), Decision::kSkip) {}
+        grouped_changes_(pending),
+        decisions_(grouped_changes_.groups.size(), Decision::kSkip) {}
 
   // Returns false if the user ends the review.
-  bool Ask() {
-    print_(WarningsText(pending_.transcript, pending_.warnings));
-    for (at_ = 0; at_ < decisions_.size();) {
-      print_(Concat("\nchange ", at_ + 1, " of ", decisions_.size(), "\n",
-                    Described(pending_, changes_, at_, view_), kKeys));
-      if (!Obey(next_key_())) return false;
+  bool PromptForDecisions() {
+    print_(FormatWarnings(pending_.transcript_path, pending_.warnings));
+    for (current_group_ = 0; current_group_ < decisions_.size();) {
+      print_(Concat("\nchange ", current_group_ + 1, " of ", decisions_.size(), "\n",
+                    DescribeChangeGroup(pending_, grouped_changes_, current_group_, display_),
+                    kKeyHelp));
+      if (!HandleKey(read_key_())) return false;
     }
     return true;
   }
   const std::vector<Decision>& decisions() const { return decisions_; }
 
  private:
-  bool Obey(char key) {
+  bool HandleKey(char key) {
     switch (key) {
       case 'a':
-        decisions_[at_++] = Decision::kAccept;
+        decisions_[current_group_++] = Decision::kAccept;
         return true;
       case 'r':
-        decisions_[at_++] = Decision::kRefuse;
+        decisions_[current_group_++] = Decision::kRefuse;
         return true;
       case 's':
-        decisions_[at_++] = Decision::kSkip;
+        decisions_[current_group_++] = Decision::kSkip;
         return true;
       case 'b':
-        at_ -= at_ > 0 ? 1 : 0;
+        current_group_ -= current_group_ > 0 ? 1 : 0;
         return true;
       case 'A':
         return DecideRest(Decision::kAccept);
@@ -188,79 +201,83 @@ class OneReview {
   }
 
   bool DecideRest(Decision decision) {
-    while (at_ < decisions_.size()) decisions_[at_++] = decision;
+    while (current_group_ < decisions_.size()) decisions_[current_group_++] = decision;
     return true;
   }
 
-  const Pending& pending_;
-  const View& view_;
-  const NextKey& next_key_;
-  const Print& print_;
-  const GroupedChanges changes_;
+  const PendingUpdate& pending_;
+  const DisplayOptions& display_;
+  const ReadKeyFn& read_key_;
+  const PrintFn& print_;
+  const GroupedChanges grouped_changes_;
   std::vector<Decision> decisions_;
-  size_t at_ = 0;
+  size_t current_group_ = 0;
 };
 
 }  // namespace
 
-std::string DescribePending(const Pending& pending, const View& view) {
-  if (const absl::Status status = ReadUnchanged(pending).status(); !status.ok())
+std::string DescribePendingUpdate(const PendingUpdate& pending, const DisplayOptions& display) {
+  if (const absl::Status status = ReadTranscriptIfUnchanged(pending).status(); !status.ok()) {
     return Concat(OneLine(MessageOf(status)), "\n");
-  std::string text;
-  const GroupedChanges all(pending);
-  for (size_t group = 0; group < all.groups.size(); ++group) {
-    ConcatTo(&text, text.empty() ? "" : "\n", Described(pending, all, group, view));
   }
-  return text + WarningsText(pending.transcript, pending.warnings);
+  std::string text;
+  const GroupedChanges grouped(pending);
+  for (size_t group = 0; group < grouped.groups.size(); ++group) {
+    ConcatTo(&text, text.empty() ? "" : "\n",
+             DescribeChangeGroup(pending, grouped, group, display));
+  }
+  return text + FormatWarnings(pending.transcript_path, pending.warnings);
 }
 
-Reviewed Review(const std::vector<Pending>& all, const View& view, const NextKey& next_key,
-                const Print& print) {
-  Reviewed reviewed;
-  bool continues = true;
-  for (const Pending& pending : all) {
-    OneReview review(pending, view, next_key, print);
-    if (const absl::Status status = ReadUnchanged(pending).status(); continues && !status.ok()) {
-      LeavePending(status, review.decisions().size(), print, &reviewed);
+ReviewSummary ReviewInteractively(const std::vector<PendingUpdate>& updates,
+                                  const DisplayOptions& display, const ReadKeyFn& read_key,
+                                  const PrintFn& print) {
+  ReviewSummary summary;
+  bool should_continue = true;
+  for (const PendingUpdate& pending : updates) {
+    TranscriptReview review(pending, display, read_key, print);
+    if (const absl::Status status = ReadTranscriptIfUnchanged(pending).status();
+        should_continue && !status.ok()) {
+      ReportApplyFailure(status, review.decisions().size(), print, &summary);
       continue;
     }
-    if (continues) continues = review.Ask();
+    if (should_continue) should_continue = review.PromptForDecisions();
     const std::vector<Decision>& decisions = review.decisions();
-    const auto skipped = std::count(decisions.begin(), decisions.end(), Decision::kSkip);
-    if (static_cast<size_t>(skipped) == decisions.size()) {
-      Count(decisions, &reviewed);
+    const auto skipped_count = std::count(decisions.begin(), decisions.end(), Decision::kSkip);
+    if (static_cast<size_t>(skipped_count) == decisions.size()) {
+      CountDecisions(decisions, &summary);
     } else {
-      CarryOut(pending, decisions, print, &reviewed);
+      ApplyGroupDecisions(pending, decisions, print, &summary);
     }
   }
-  return reviewed;
+  return summary;
 }
 
-Reviewed DecideAll(const std::vector<Pending>& all, Decision decision, const Print& print,
-                   bool accept_weaker) {
-  Reviewed reviewed;
-  for (const Pending& pending : all) {
-    const size_t count = GroupedChanges(pending).groups.size();
-    const Severity gravest = GravestOf(pending.warnings);
-    if (decision == Decision::kAccept && ReadUnchanged(pending).ok() &&
-        gravest > (accept_weaker ? Severity::kUnchecked : Severity::kAdvice)) {
-      reviewed.failed = true;
-      reviewed.left += count;
-      print(Concat(WarningsText(pending.transcript, pending.warnings), OneLine(pending.transcript),
-                   " was not updated. ",
-                   gravest == Severity::kWrong
-                       ? kFixTheNode
+ReviewSummary DecideAll(const std::vector<PendingUpdate>& updates, Decision decision,
+                        const PrintFn& print, bool accept_weaker) {
+  ReviewSummary summary;
+  for (const PendingUpdate& pending : updates) {
+    const size_t group_count = GroupedChanges(pending).groups.size();
+    const Severity max_severity = MaxSeverity(pending.warnings);
+    if (decision == Decision::kAccept && ReadTranscriptIfUnchanged(pending).ok() &&
+        max_severity > (accept_weaker ? Severity::kWeakTest : Severity::kAdvice)) {
+      summary.has_failed = true;
+      summary.pending_count += group_count;
+      print(Concat(FormatWarnings(pending.transcript_path, pending.warnings),
+                   OneLine(pending.transcript_path), " was not updated. ",
+                   max_severity == Severity::kNodeBug
+                       ? kFixTheNodeAdvice
                        : "If you mean these changes, add --accept-weaker.\n"));
       continue;
     }
-    const size_t accepted = reviewed.accepted;
-    CarryOut(pending, std::vector<Decision>(count, decision), print, &reviewed);
-    if (reviewed.accepted > accepted) {
-      print(WarningsText(pending.transcript,
-                         Renumbered(pending.warnings, pending.before, pending.after)));
+    const size_t accepted_before = summary.accepted_count;
+    ApplyGroupDecisions(pending, std::vector<Decision>(group_count, decision), print, &summary);
+    if (summary.accepted_count > accepted_before) {
+      print(FormatWarnings(pending.transcript_path,
+                           RenumberWarnings(pending.warnings, pending.old_text, pending.new_text)));
     }
   }
-  return reviewed;
+  return summary;
 }
 
 }  // namespace tidemark::transcript

@@ -24,19 +24,21 @@ class ReviewTest : public ::testing::Test {
  protected:
   ReviewTest() {
     setenv("HARNESS_PENDING_DIR", (dir_.path() + "/outside").c_str(), 1);
-    for (const std::string& path : {one_, two_}) {
+    for (const std::string& path : {first_path_, second_path_}) {
       const std::string before = kFirstRequest + ReplyTo(1, 1) + ReplyTo(2, 2);
       EXPECT_EQ(WriteFileAtomically(path, before), absl::OkStatus());
-      EXPECT_TRUE(KeepPending(path, before, kFirstRequest + ReplyTo(1, 3) + ReplyTo(2, 4)).ok());
+      EXPECT_TRUE(
+          SavePendingUpdate(path, before, kFirstRequest + ReplyTo(1, 3) + ReplyTo(2, 4)).ok());
     }
   }
   ~ReviewTest() override { unsetenv("HARNESS_PENDING_DIR"); }
 
-  std::vector<Pending> All() const { return FindPending({dir_.path()}); }
-  Reviewed Press(const std::string& keys) {
+  std::vector<PendingUpdate> AllPendingUpdates() const { return FindPendingUpdates({dir_.path()}); }
+  ReviewSummary ReviewWithKeys(const std::string& keys) {
     size_t pressed = 0;
-    return Review(
-        All(), {false, 80}, [&] { return pressed < keys.size() ? keys[pressed++] : 'q'; },
+    return ReviewInteractively(
+        AllPendingUpdates(), {false, 80},
+        [&] { return pressed < keys.size() ? keys[pressed++] : 'q'; },
         [this](const std::string& text) { printed_ += text; });
   }
   // Returns the values in the answers of a transcript.
@@ -50,27 +52,27 @@ class ReviewTest : public ::testing::Test {
   }
 
   cluster::TempDir dir_ = *cluster::TempDir::Create();
-  const std::string one_ = dir_.path() + "/one.jsonl";
-  const std::string two_ = dir_.path() + "/two.jsonl";
+  const std::string first_path_ = dir_.path() + "/one.jsonl";
+  const std::string second_path_ = dir_.path() + "/two.jsonl";
   std::string printed_;
 };
 
 TEST_F(ReviewTest, AcceptsAndRefusesOneByOne) {
-  const Reviewed reviewed = Press("arra");
-  EXPECT_EQ(reviewed.accepted, 2u);
-  EXPECT_EQ(reviewed.refused, 2u);
-  EXPECT_EQ(Values(one_), "32");
-  EXPECT_EQ(Values(two_), "14");
-  EXPECT_TRUE(All().empty());
+  const ReviewSummary reviewed = ReviewWithKeys("arra");
+  EXPECT_EQ(reviewed.accepted_count, 2u);
+  EXPECT_EQ(reviewed.refused_count, 2u);
+  EXPECT_EQ(Values(first_path_), "32");
+  EXPECT_EQ(Values(second_path_), "14");
+  EXPECT_TRUE(AllPendingUpdates().empty());
 }
 
 TEST_F(ReviewTest, WhatIsSkippedStaysPending) {
-  EXPECT_EQ(Press("saq").left, 3u);
-  EXPECT_EQ(Values(one_), "14");
-  EXPECT_EQ(Values(two_), "12");
-  EXPECT_EQ(All().size(), 2u);
-  Press("A");
-  EXPECT_EQ(Values(one_), "34");
+  EXPECT_EQ(ReviewWithKeys("saq").pending_count, 3u);
+  EXPECT_EQ(Values(first_path_), "14");
+  EXPECT_EQ(Values(second_path_), "12");
+  EXPECT_EQ(AllPendingUpdates().size(), 2u);
+  ReviewWithKeys("A");
+  EXPECT_EQ(Values(first_path_), "34");
 }
 
 TEST_F(ReviewTest, OneKeyDecidesAllChangesOfOnlyTheMsgId) {
@@ -79,20 +81,21 @@ TEST_F(ReviewTest, OneKeyDecidesAllChangesOfOnlyTheMsgId) {
     return line.replace(line.find("value"), 5, "msg_id");
   };
   const std::string before = numbered(1, 1) + ReplyTo(2, 2) + numbered(3, 3);
-  ASSERT_EQ(WriteFileAtomically(one_, before), absl::OkStatus());
-  ASSERT_TRUE(KeepPending(one_, before, numbered(1, 2) + ReplyTo(2, 9) + numbered(3, 4)).ok());
-  EXPECT_EQ(Press("ra").accepted, 1u);
-  EXPECT_EQ(*ReadWholeFile(one_), numbered(1, 2) + ReplyTo(2, 2) + numbered(3, 4));
+  ASSERT_EQ(WriteFileAtomically(first_path_, before), absl::OkStatus());
+  ASSERT_TRUE(
+      SavePendingUpdate(first_path_, before, numbered(1, 2) + ReplyTo(2, 9) + numbered(3, 4)).ok());
+  EXPECT_EQ(ReviewWithKeys("ra").accepted_count, 1u);
+  EXPECT_EQ(*ReadWholeFile(first_path_), numbered(1, 2) + ReplyTo(2, 2) + numbered(3, 4));
 }
 
 TEST_F(ReviewTest, OneCanGoBack) {
-  Press("?rbaaR");
-  EXPECT_EQ(Values(one_), "34");
-  EXPECT_EQ(Values(two_), "12");
+  ReviewWithKeys("?rbaaR");
+  EXPECT_EQ(Values(first_path_), "34");
+  EXPECT_EQ(Values(second_path_), "12");
 }
 
 TEST_F(ReviewTest, ShowsTheRequestAndFitsIntoEightyColumns) {
-  Press("");
+  ReviewWithKeys("");
   EXPECT_NE(printed_.find("one.jsonl:2: a different message came"), std::string::npos) << printed_;
   EXPECT_NE(printed_.find("differs   body.value: expected 1, got 3"), std::string::npos)
       << printed_;
@@ -105,28 +108,28 @@ TEST_F(ReviewTest, ShowsTheRequestAndFitsIntoEightyColumns) {
 }
 
 TEST_F(ReviewTest, ALineWithoutASenderOrAReceiverHasNoRequest) {
-  ASSERT_EQ(WriteFileAtomically(one_, kFirstRequest), absl::OkStatus());
+  ASSERT_EQ(WriteFileAtomically(first_path_, kFirstRequest), absl::OkStatus());
   for (const char* end : {"src", "dest"}) {
     const std::string line = Concat("{\"", end, R"(": "c1", "body": {"in_reply_to": 1}})");
-    ASSERT_TRUE(KeepPending(one_, kFirstRequest, kFirstRequest + line).ok());
-    const std::string text = DescribePending(All().at(0), {false, 80});
+    ASSERT_TRUE(SavePendingUpdate(first_path_, kFirstRequest, kFirstRequest + line).ok());
+    const std::string text = DescribePendingUpdate(AllPendingUpdates().at(0), {false, 80});
     EXPECT_NE(text.find(line), std::string::npos) << text;
     EXPECT_EQ(text.find("  request "), std::string::npos) << text;
   }
 }
 
 TEST_F(ReviewTest, AllOfOneNameAreDecidedAtOnce) {
-  const std::vector<Pending> named = PendingNamed("two", dir_.path());
+  const std::vector<PendingUpdate> named = FindPendingUpdatesByName("two", dir_.path());
   ASSERT_EQ(named.size(), 1u);
-  EXPECT_EQ(DecideAll(named, Decision::kAccept, [](const std::string&) {}).accepted, 2u);
-  EXPECT_EQ(Values(one_) + Values(two_), "1234");
+  EXPECT_EQ(DecideAll(named, Decision::kAccept, [](const std::string&) {}).accepted_count, 2u);
+  EXPECT_EQ(Values(first_path_) + Values(second_path_), "1234");
 }
 
 TEST_F(ReviewTest, AnEditedTranscriptIsLeftAlone) {
-  ASSERT_EQ(WriteFileAtomically(one_, "{}\n"), absl::OkStatus());
-  EXPECT_TRUE(Press("A").failed) << "the key is for the second transcript";
+  ASSERT_EQ(WriteFileAtomically(first_path_, "{}\n"), absl::OkStatus());
+  EXPECT_TRUE(ReviewWithKeys("A").has_failed) << "the key is for the second transcript";
   EXPECT_NE(printed_.find("replay it again"), std::string::npos) << printed_;
-  EXPECT_EQ(Values(two_), "34");
+  EXPECT_EQ(Values(second_path_), "34");
 }
 
 }  // namespace

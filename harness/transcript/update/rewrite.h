@@ -11,21 +11,21 @@
 
 namespace tidemark::transcript {
 
-struct Rewritten {
+struct RewriteResult {
   std::string text;
-  int added = 0;
-  int removed = 0;
+  int lines_added = 0;
+  int lines_removed = 0;
 };
 
 // Rewrites the script to expect the output in `blocks`. Expected lines that match in order are
-// kept. Any other expected line is replaced by another reply to the same request (SameExchange), or
-// else removed. Remaining output is inserted after the line that caused it.
+// kept. Any other expected line is replaced by another reply to the same request (HasSameEnvelope),
+// or else removed. Remaining output is inserted after the line that caused it.
 //
 // A replaced or moved line keeps the patterns that still match, but a reply of another type
 // inherits no wildcards. New lines use the file's redactions and role captures. `captures` holds
 // the capture values used in the comparison.
-Rewritten Rewrite(const Script& script, const std::vector<Block>& blocks, MatchMode mode,
-                  const KnownCaptures& captures = {});
+RewriteResult RewriteExpectedLines(const Script& script, const std::vector<OutputBlock>& blocks,
+                                   MatchMode mode, const CapturesByLine& captures = {});
 
 }  // namespace tidemark::transcript
 

@@ -8,7 +8,7 @@
 namespace tidemark::transcript {
 namespace {
 
-std::string Said(const std::string& what) {
+std::string MessageLine(const std::string& what) {
   return R"({"src": "n1", "dest": "c1", "body": {"say": )" + what + "}}";
 }
 
@@ -18,23 +18,25 @@ class RewriteTest : public ::testing::Test {
  protected:
   static constexpr char kInput[] = R"({"src": "c1", "dest": "n1", "body": {}})";
 
-  Rewritten Rewriting(const std::vector<std::string>& expected,
-                      const std::vector<std::string>& actual) {
+  RewriteResult RunRewrite(const std::vector<std::string>& expected,
+                           const std::vector<std::string>& actual) {
     std::string text = std::string(kInput) + "\n";
     for (const std::string& line : expected) text += line + "\n";
     auto script = ParseScript(text);
     EXPECT_TRUE(script.ok()) << script.status();
-    Block block{0, {}, {}};
-    for (const std::string& line : actual) block.actual.push_back({line, 0});
+    OutputBlock block{0, {}, {}};
+    for (const std::string& line : actual) block.actual_lines.push_back({line, 0});
     for (size_t i = 1; i < script->lines.size(); ++i) {
-      if (std::holds_alternative<Expected>(script->lines[i].step)) block.expected.push_back(i);
+      if (std::holds_alternative<ExpectedLine>(script->lines[i].step)) {
+        block.expected_lines.push_back(i);
+      }
     }
-    return Rewrite(*script, {block}, MatchMode::kJson);
+    return RewriteExpectedLines(*script, {block}, MatchMode::kJson);
   }
   // Returns the new text without the input.
-  std::string Text(const std::vector<std::string>& expected,
-                   const std::vector<std::string>& actual) {
-    const std::string text = Rewriting(expected, actual).text;
+  std::string RewrittenText(const std::vector<std::string>& expected,
+                            const std::vector<std::string>& actual) {
+    const std::string text = RunRewrite(expected, actual).text;
     EXPECT_EQ(text.substr(0, sizeof kInput), std::string(kInput) + "\n");
     return text.substr(sizeof kInput);
   }
@@ -42,40 +44,45 @@ class RewriteTest : public ::testing::Test {
 
 TEST_F(RewriteTest, WhatMatchesStaysByteForByte) {
   const std::string oddly = R"( {"dest":"c1","src":"n1","body":{"say":1}})";
-  Rewritten rewritten = Rewriting({oddly, "", R"({"note":"x"})"}, {Said("1")});
+  RewriteResult rewritten = RunRewrite({oddly, "", R"({"note":"x"})"}, {MessageLine("1")});
   EXPECT_EQ(rewritten.text, std::string(kInput) + "\n" + oddly + "\n\n{\"note\":\"x\"}\n");
-  EXPECT_EQ(rewritten.added + rewritten.removed, 0);
+  EXPECT_EQ(rewritten.lines_added + rewritten.lines_removed, 0);
 }
 
 TEST_F(RewriteTest, ReplacesWhatDiffers) {
-  EXPECT_EQ(Text({Said("1"), Said("2"), Said("3")}, {Said("1"), Said("9"), Said("3")}),
-            Said("1") + "\n" + Said("9") + "\n" + Said("3") + "\n");
+  EXPECT_EQ(RewrittenText({MessageLine("1"), MessageLine("2"), MessageLine("3")},
+                          {MessageLine("1"), MessageLine("9"), MessageLine("3")}),
+            MessageLine("1") + "\n" + MessageLine("9") + "\n" + MessageLine("3") + "\n");
 }
 
 TEST_F(RewriteTest, RemovesWhatDidNotComeAndKeepsTheRest) {
   const std::string third = R"({"src":"n1","dest":"c1","body":{"say":3}})";
-  EXPECT_EQ(Text({Said("1"), Said("2"), "", third}, {Said("1"), Said("3")}),
-            Said("1") + "\n\n" + third + "\n");
+  EXPECT_EQ(RewrittenText({MessageLine("1"), MessageLine("2"), "", third},
+                          {MessageLine("1"), MessageLine("3")}),
+            MessageLine("1") + "\n\n" + third + "\n");
 }
 
 TEST_F(RewriteTest, InsertsBehindTheLastLineThatDidSomething) {
-  EXPECT_EQ(Text({Said("1"), "", R"({"note": "next"})"}, {Said("1"), Said("2")}),
-            Said("1") + "\n" + Said("2") + "\n\n{\"note\": \"next\"}\n");
-  EXPECT_EQ(Text({"", R"({"note": "next"})"}, {Said("2")}),
-            Said("2") + "\n\n{\"note\": \"next\"}\n");
+  EXPECT_EQ(RewrittenText({MessageLine("1"), "", R"({"note": "next"})"},
+                          {MessageLine("1"), MessageLine("2")}),
+            MessageLine("1") + "\n" + MessageLine("2") + "\n\n{\"note\": \"next\"}\n");
+  EXPECT_EQ(RewrittenText({"", R"({"note": "next"})"}, {MessageLine("2")}),
+            MessageLine("2") + "\n\n{\"note\": \"next\"}\n");
 }
 
 TEST_F(RewriteTest, InsertsInTheMiddle) {
-  EXPECT_EQ(Text({Said("1"), Said("3")}, {Said("1"), Said("2"), Said("3")}),
-            Said("1") + "\n" + Said("2") + "\n" + Said("3") + "\n");
+  EXPECT_EQ(RewrittenText({MessageLine("1"), MessageLine("3")},
+                          {MessageLine("1"), MessageLine("2"), MessageLine("3")}),
+            MessageLine("1") + "\n" + MessageLine("2") + "\n" + MessageLine("3") + "\n");
 }
 
 TEST_F(RewriteTest, AnAnySurvives) {
-  EXPECT_EQ(Text({Said(R"({"time": "<any>", "x": 1})")}, {Said(R"({"time": 7, "x": 2})")}),
-            Said(R"({"time": "<any>", "x": 2})") + "\n");
+  EXPECT_EQ(RewrittenText({MessageLine(R"({"time": "<any>", "x": 1})")},
+                          {MessageLine(R"({"time": 7, "x": 2})")}),
+            MessageLine(R"({"time": "<any>", "x": 2})") + "\n");
 }
 
-std::string Answered(int request, const std::string& what) {
+std::string ReplyLine(int request, const std::string& what) {
   return R"({"src": "n1", "dest": "c1", "body": {"in_reply_to": )" + std::to_string(request) +
          R"(, "say": )" + what + "}}";
 }
@@ -83,23 +90,23 @@ std::string Answered(int request, const std::string& what) {
 // A line's place and its "<any>" are kept for an answer to the same request, not for the first
 // answer that comes.
 TEST_F(RewriteTest, NoLineIsReplacedByTheAnswerToAnotherRequest) {
-  EXPECT_EQ(Text({Answered(1, "\"<any>\""), Answered(2, "5")}, {Answered(2, "6")}),
-            Answered(2, "6") + "\n");
-  EXPECT_EQ(Text({Answered(1, "\"<any>\"")}, {Answered(2, "6"), Answered(1, "7")}),
-            Answered(2, "6") + "\n" + Answered(1, "\"<any>\"") + "\n");
+  EXPECT_EQ(RewrittenText({ReplyLine(1, "\"<any>\""), ReplyLine(2, "5")}, {ReplyLine(2, "6")}),
+            ReplyLine(2, "6") + "\n");
+  EXPECT_EQ(RewrittenText({ReplyLine(1, "\"<any>\"")}, {ReplyLine(2, "6"), ReplyLine(1, "7")}),
+            ReplyLine(2, "6") + "\n" + ReplyLine(1, "\"<any>\"") + "\n");
   const std::string elsewhere = R"({"src": "n2", "dest": "c1", "body": {"in_reply_to": 1}})";
-  EXPECT_EQ(Rewriting({Answered(1, "\"<any>\"")}, {elsewhere}).text,
+  EXPECT_EQ(RunRewrite({ReplyLine(1, "\"<any>\"")}, {elsewhere}).text,
             std::string(kInput) + "\n" + elsewhere + "\n");
 }
 
 TEST_F(RewriteTest, AReplyThatHasLostItsTypeInheritsNoWildcards) {
-  EXPECT_EQ(Text({Answered(1, R"("<any>", "type": "said")")}, {Answered(1, "6")}),
-            Answered(1, "6") + "\n");
+  EXPECT_EQ(RewrittenText({ReplyLine(1, R"("<any>", "type": "said")")}, {ReplyLine(1, "6")}),
+            ReplyLine(1, "6") + "\n");
 }
 
 TEST_F(RewriteTest, ABodyThatListsAllFieldsAndNoTypeKeepsItsWildcards) {
-  EXPECT_EQ(Text({Answered(1, R"("<any>", "gone": 1)")}, {Answered(1, "6")}),
-            Answered(1, R"("<any>")") + "\n");
+  EXPECT_EQ(RewrittenText({ReplyLine(1, R"("<any>", "gone": 1)")}, {ReplyLine(1, "6")}),
+            ReplyLine(1, R"("<any>")") + "\n");
 }
 
 TEST_F(RewriteTest, WildcardsOutsideTheBodySurviveAnotherType) {
@@ -108,21 +115,23 @@ TEST_F(RewriteTest, WildcardsOutsideTheBodySurviveAnotherType) {
            R"("}, "via": )" + via + "}";
   };
   const std::string open = R"({"us": "<any>", "...": "<any>"})";
-  EXPECT_EQ(Text({line("old", open)}, {line("new", R"({"us": 5})")}), line("new", open) + "\n");
+  EXPECT_EQ(RewrittenText({line("old", open)}, {line("new", R"({"us": 5})")}),
+            line("new", open) + "\n");
 }
 
 TEST_F(RewriteTest, AGroupInAnyOrderStaysOneOrGoes) {
   const std::string any_order = R"({"any_order": true})";
-  EXPECT_EQ(Text({any_order, Answered(1, "1"), Answered(2, "2")}, {Answered(3, "3")}),
-            any_order + "\n" + Answered(3, "3") + "\n");
-  EXPECT_EQ(Text({any_order, Answered(1, "1"), ""}, {}), "\n");
+  EXPECT_EQ(RewrittenText({any_order, ReplyLine(1, "1"), ReplyLine(2, "2")}, {ReplyLine(3, "3")}),
+            any_order + "\n" + ReplyLine(3, "3") + "\n");
+  EXPECT_EQ(RewrittenText({any_order, ReplyLine(1, "1"), ""}, {}), "\n");
 }
 
 TEST_F(RewriteTest, AMissingLastNewlineStaysMissing) {
-  auto script = ParseScript(std::string(kInput) + "\n" + Said("1"));
+  auto script = ParseScript(std::string(kInput) + "\n" + MessageLine("1"));
   ASSERT_TRUE(script.ok());
-  EXPECT_EQ(Rewrite(*script, {{0, {1}, {{Said("2"), 0}}}}, MatchMode::kJson).text,
-            std::string(kInput) + "\n" + Said("2"));
+  EXPECT_EQ(
+      RewriteExpectedLines(*script, {{0, {1}, {{MessageLine("2"), 0}}}}, MatchMode::kJson).text,
+      std::string(kInput) + "\n" + MessageLine("2"));
 }
 
 }  // namespace

@@ -18,11 +18,11 @@
 
 namespace tidemark::transcript {
 
-class RoleWriter {
+class RoleSubstituter {
  public:
   // `script` must outlive this object. `captures` holds the capture values of the run being
   // recorded.
-  RoleWriter(const Script& script, const KnownCaptures& captures);
+  RoleSubstituter(const Script& script, const CapturesByLine& captures);
 
   // Returns `expected`, the new line for the message `actual`, with node names replaced by the role
   // captures in effect at `line`. Any other string that contains a node name becomes "<any>".
@@ -30,22 +30,26 @@ class RoleWriter {
   json::Json Apply(json::Json expected, const std::string& actual, size_t line) const;
 
  private:
-  struct Scope {
-    Captures nodes;                            // role capture -> node name
-    std::map<std::string, std::string> roles;  // node -> its latest role capture, such as "$L"
-    std::string asked;                         // the `dest` of the request: a role or a name
+  struct RoleBindings {
+    Captures node_by_role;
+    // Each node has its latest role capture, such as "$L".
+    std::map<std::string, std::string> role_by_node;
+    std::string request_dest;  // the `dest` of the request: a role or a name
   };
 
-  std::string AskedFor(const std::string& reply, size_t line) const;
-  json::Json WithRoles(json::Json value, std::string_view field, const Scope& scope) const;
-  std::string TextWithRole(const std::string& text, std::string_view field,
-                           const Scope& scope) const;
+  std::string FindRequestDest(const std::string& reply, size_t line) const;
+  json::Json SubstituteInJson(json::Json value, std::string_view field,
+                              const RoleBindings& bindings) const;
+  std::string SubstituteInString(const std::string& text, std::string_view field,
+                                 const RoleBindings& bindings) const;
 
   const Script& script_;
-  std::map<size_t, Scope> scopes_;  // keyed by the line of each `roles` directive
+  // Keyed by the line of each `roles` directive.
+  std::map<size_t, RoleBindings> bindings_by_line_;
   // The `dest` of each request, by its client and msg_id, and then by its line.
-  std::map<std::pair<std::string, std::optional<int64_t>>, std::map<size_t, std::string>> asked_;
-  std::set<std::string> data_;  // the strings that clients have sent, and may get back
+  std::map<std::pair<std::string, std::optional<int64_t>>, std::map<size_t, std::string>>
+      request_dests_;
+  std::set<std::string> client_strings_;  // the strings that clients have sent, and may get back
 };
 
 }  // namespace tidemark::transcript

@@ -12,14 +12,15 @@ namespace {
 class RoleWriterTest : public ::testing::Test {
  protected:
   // Returns what is written for these fields of a reply, if it comes at the line with this index.
-  std::string Written(const std::string& fields, int in_reply_to = 1, size_t line = 3) const {
+  std::string SubstitutedLine(const std::string& fields, int in_reply_to = 1,
+                              size_t line = 3) const {
     const auto node = [](const char* name) { return json::Json::String(name); };
-    const RoleWriter writer(script_, {{1, {{"L", node("n2")}, {"A", node("n1")}}},
-                                      {4, {{"M", node("n1")}}},
-                                      {6, {{"L", node("n3")}}}});
+    const RoleSubstituter writer(script_, {{1, {{"L", node("n2")}, {"A", node("n1")}}},
+                                           {4, {{"M", node("n1")}}},
+                                           {6, {{"L", node("n3")}}}});
     const std::string reply =
         Concat(R"({"src": "n1", "dest": "c1", "body": {"in_reply_to": )", in_reply_to, "}}");
-    return writer.Apply(json::ParseJson(fields).value(), reply, line).Spaced();
+    return writer.Apply(json::ParseJson(fields).value(), reply, line).ToMessageText();
   }
 
   const Script script_ = ParseScript(R"({"start": ["n1", "n2", "n3"]}
@@ -34,33 +35,36 @@ class RoleWriterTest : public ::testing::Test {
 };
 
 TEST_F(RoleWriterTest, AReplyComesFromTheRoleThatSentItAndNotFromTheOneThatWasAsked) {
-  EXPECT_EQ(Written(R"({"src": "n2", "via": {"node": "n1"}})"),
+  EXPECT_EQ(SubstitutedLine(R"({"src": "n2", "via": {"node": "n1"}})"),
             R"({"src": "$L", "via": {"node": "$A"}})");
 }
 
 TEST_F(RoleWriterTest, NamesStayAboveTheRolesAndForANodeThatWasAskedByName) {
-  EXPECT_EQ(Written(R"({"src": "n1"})", 1, 0), R"({"src": "n1"})");
-  EXPECT_EQ(Written(R"({"src": "n1", "served_by": "n2"})", 2),
+  EXPECT_EQ(SubstitutedLine(R"({"src": "n1"})", 1, 0), R"({"src": "n1"})");
+  EXPECT_EQ(SubstitutedLine(R"({"src": "n1", "served_by": "n2"})", 2),
             R"({"src": "n1", "served_by": "$L"})");
-  EXPECT_EQ(Written(R"({"src": "n1"})", 2, 2), R"({"src": "$A"})") << "that request comes later";
+  EXPECT_EQ(SubstitutedLine(R"({"src": "n1"})", 2, 2), R"({"src": "$A"})")
+      << "that request comes later";
 }
 
 TEST_F(RoleWriterTest, WhatAClientHasStoredIsNotTakenForANode) {
   for (const char* stored :
-       {R"({"value": "n2"})", R"({"value": {"leader": "n2", "n1": "ask n1"}})"})
-    EXPECT_EQ(Written(stored), stored);
+       {R"({"value": "n2"})", R"({"value": {"leader": "n2", "n1": "ask n1"}})"}) {
+    EXPECT_EQ(SubstitutedLine(stored), stored);
+  }
 }
 
 TEST_F(RoleWriterTest, AfterASecondElectionTheAskedRoleComesBeforeTheNewestOne) {
-  EXPECT_EQ(Written(R"({"src": "n1", "leader": "n1"})", 2, 5), R"({"src": "$A", "leader": "$M"})");
-  EXPECT_EQ(Written(R"({"src": "n2", "leader": "n3"})", 2, 6),
+  EXPECT_EQ(SubstitutedLine(R"({"src": "n1", "leader": "n1"})", 2, 5),
+            R"({"src": "$A", "leader": "$M"})");
+  EXPECT_EQ(SubstitutedLine(R"({"src": "n2", "leader": "n3"})", 2, 6),
             R"({"src": "<any>", "leader": "$L"})");
 }
 
 TEST_F(RoleWriterTest, WhatNoRoleCanExpressIsLeftOpen) {
-  EXPECT_EQ(Written(R"({"text": "try n2.", "other": "n22 in2", "pattern": "</n1|n2/>"})"),
+  EXPECT_EQ(SubstitutedLine(R"({"text": "try n2.", "other": "n22 in2", "pattern": "</n1|n2/>"})"),
             R"({"text": "<any>", "other": "n22 in2", "pattern": "</n1|n2/>"})");
-  EXPECT_EQ(Written(R"({"peers": ["n1", "n3"], "match": {"n1": 4}})"),
+  EXPECT_EQ(SubstitutedLine(R"({"peers": ["n1", "n3"], "match": {"n1": 4}})"),
             R"({"peers": ["<any_order>", "$A", "<any>"], "match": {"...": "<any>"}})");
 }
 

@@ -10,18 +10,18 @@
 
 namespace tidemark::transcript {
 
-struct Shrunk {
+struct ShrinkResult {
   std::string text;
   size_t lines_before = 0;
-  size_t lines = 0;
-  int replays = 0;
+  size_t lines_after = 0;
+  int replay_count = 0;
 };
 
-// Removes lines and nodes while the transcript still fails in the same way (FailureOf). Replies
-// that are irrelevant to the failure are reduced to their in_reply_to and $captures. Errors:
-// FailedPrecondition if the transcript passes, InvalidArgument if it cannot be parsed, Unavailable
-// if the nodes do not start.
-absl::StatusOr<Shrunk> Shrink(const std::string& text, const PlayOptions& options);
+// Removes lines and nodes while the transcript still fails in the same way (FailureSignature).
+// Replies that are irrelevant to the failure are reduced to their in_reply_to and $captures.
+// Errors: FailedPrecondition if the transcript passes, InvalidArgument if it cannot be parsed,
+// Unavailable if the nodes do not start.
+absl::StatusOr<ShrinkResult> Shrink(const std::string& text, const PlayOptions& options);
 
 }  // namespace tidemark::transcript
 

@@ -26,11 +26,11 @@ std::string EchoAnswer(int id, const std::string& what) {
 class ShrinkTest : public ::testing::Test {
  protected:
   ShrinkTest() {
-    options_.command = {cluster::FakeNodePath()};
-    options_.dir = dir_.path();
+    options_.node_command = {cluster::FakeNodePath()};
+    options_.scratch_dir = dir_.path();
   }
-  std::string Shrunken(const std::string& text) const {
-    const absl::StatusOr<Shrunk> shrunk = Shrink(text, options_);
+  std::string ShrunkText(const std::string& text) const {
+    const absl::StatusOr<ShrinkResult> shrunk = Shrink(text, options_);
     EXPECT_TRUE(shrunk.ok()) << shrunk.status();
     return shrunk.ok() ? shrunk->text : "";
   }
@@ -45,7 +45,7 @@ TEST_F(ShrinkTest, KeepsTheWrongFieldAndItsRequest) {
     text += EchoRequest(id, "5") + EchoAnswer(id, id == 13 ? "6" : "5") + "{\"advance_ms\": 1}\n";
   }
   EXPECT_EQ(
-      Shrunken(text),
+      ShrunkText(text),
       std::string(kStartOne) + "\n" + EchoRequest(13, "5") +
           R"({"src": "n1", "dest": "c1", "body": {"in_reply_to": 13, "echo": 6, "...": "<any>"}})"
           "\n");
@@ -53,8 +53,8 @@ TEST_F(ShrinkTest, KeepsTheWrongFieldAndItsRequest) {
 
 TEST_F(ShrinkTest, KeepsWhatCausesTheFailure) {
   const std::string kill = "{\"kill\": \"n1\"}\n";
-  EXPECT_EQ(Shrunken(std::string(kStartThree) + "\n" + EchoRequest(1, "5") + EchoAnswer(1, "5") +
-                     "{\"kill\": \"n2\"}\n" + kill + "{\"heal\": true}\n" + EchoRequest(2, "5")),
+  EXPECT_EQ(ShrunkText(std::string(kStartThree) + "\n" + EchoRequest(1, "5") + EchoAnswer(1, "5") +
+                       "{\"kill\": \"n2\"}\n" + kill + "{\"heal\": true}\n" + EchoRequest(2, "5")),
             std::string(kStartOne) + "\n" + kill + EchoRequest(2, "5"));
 }
 

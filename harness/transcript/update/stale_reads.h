@@ -18,7 +18,7 @@ namespace tidemark::transcript {
 
 // Returns the log index that a read must see: the larger of its last_write_index and its session
 // token's index.
-std::optional<int64_t> NeededIndex(const json::Json& request);
+std::optional<int64_t> MinIndexOf(const json::Json& request);
 
 // Maps the script line index of each stale read to an explanation.
 std::map<size_t, std::string> FindStaleReads(const Script& script,

@@ -18,32 +18,32 @@ namespace tidemark::transcript {
 namespace {
 
 using json::Json;
-using ClientAndId = std::pair<std::string, int64_t>;
+using ClientAndMsgId = std::pair<std::string, int64_t>;
 
 // Returns the request that the line answers.
-std::optional<ClientAndId> AnsweredBy(const std::string& line) {
+std::optional<ClientAndMsgId> RequestAnsweredBy(const std::string& line) {
   const std::optional<cluster::Envelope> message = cluster::ParseEnvelope(line);
-  const std::optional<int64_t> id = message ? message->Integer("in_reply_to") : std::nullopt;
+  const std::optional<int64_t> id = message ? message->IntegerField("in_reply_to") : std::nullopt;
   if (!message || !id) return std::nullopt;
-  return ClientAndId(message->dest, *id);
+  return ClientAndMsgId(message->dest, *id);
 }
 
 // Returns an error reply's code, or nullopt. Tolerates two quirks of nodes in typed languages: a
 // `code` field in an "_ok" reply, and 11.0 for 11.
-std::optional<int64_t> CodeOfError(const cluster::Envelope& message) {
+std::optional<int64_t> ErrorCodeOf(const cluster::Envelope& message) {
   if (message.type().ends_with("_ok")) return std::nullopt;
-  const Json body = cluster::NormalizeReply(ParseLines({message.body})[0]);
+  const Json body = cluster::NormalizeReply(ParseLinesAsJson({message.body})[0]);
   const Json* const code = body.Find("code");
   return code != nullptr && code->is_number() ? code->AsInt64() : std::nullopt;
 }
 
 // Returns whether the line is an error that a fault may have caused.
-bool IsRefusal(const std::optional<std::string>& line) {
+bool IsFaultInducedError(const std::optional<std::string>& line) {
   const auto message = line ? cluster::ParseEnvelope(*line) : std::nullopt;
   if (!message || message->type() != "error") return false;
-  const std::optional<int64_t> code = CodeOfError(*message);
-  return code != workload::kNotSupported && code != workload::kMalformed &&
-         code != workload::kKeyDoesNotExist && code != workload::kPreconditionFailed;
+  const std::optional<int64_t> code = ErrorCodeOf(*message);
+  return code != workload::kErrorNotSupported && code != workload::kErrorMalformed &&
+         code != workload::kErrorKeyDoesNotExist && code != workload::kErrorPreconditionFailed;
 }
 
 std::string TypeOfMessage(const std::string& line) {
@@ -52,149 +52,174 @@ std::string TypeOfMessage(const std::string& line) {
 }
 
 // Returns the request that the line answers with Maelstrom's error "temporarily unavailable".
-std::optional<ClientAndId> UnavailableFor(const std::optional<std::string>& line) {
-  constexpr int64_t kUnavailable = 11;
+std::optional<ClientAndMsgId> RequestAnsweredUnavailable(const std::optional<std::string>& line) {
+  constexpr int64_t kErrorUnavailable = 11;
   const auto message = line ? cluster::ParseEnvelope(*line) : std::nullopt;
-  return message && CodeOfError(*message) == kUnavailable ? AnsweredBy(*line) : std::nullopt;
+  return message && ErrorCodeOf(*message) == kErrorUnavailable ? RequestAnsweredBy(*line)
+                                                               : std::nullopt;
 }
 
 // Tells apart messages with the same client and msg_id by counting their occurrences.
-class Repeats {
+class OccurrenceCounter {
  public:
-  std::tuple<std::string, int64_t, size_t> Next(const ClientAndId& name) {
-    return {name.first, name.second, counts_[name]++};
+  std::tuple<std::string, int64_t, size_t> NextId(const ClientAndMsgId& request) {
+    return {request.first, request.second, counts_[request]++};
   }
 
  private:
-  std::map<ClientAndId, size_t> counts_;
+  std::map<ClientAndMsgId, size_t> counts_;
 };
 
 }  // namespace
 
-void VaryingReads::Add(const Script& script, const PlaybackResult& played, bool changed) {
+void VaryingReadDetector::AddRun(const Script& script, const PlaybackResult& playback_result,
+                                 bool differs_from_script) {
   if (!std::exchange(has_runs_, true)) {
-    Repeats lines;
+    OccurrenceCounter expected_reply_counter;
     for (const ScriptLine& line : script.lines) {
-      const auto* const expected = std::get_if<Expected>(&line.step);
+      const auto* const expected = std::get_if<ExpectedLine>(&line.step);
       const Json* const body = expected == nullptr ? nullptr : expected->json.Find("body");
-      const std::optional<ClientAndId> request = AnsweredBy(line.text);
-      if (body != nullptr && request) written_[lines.Next(*request)] = *body;
+      const std::optional<ClientAndMsgId> request = RequestAnsweredBy(line.text);
+      if (body != nullptr && request) {
+        expected_bodies_[expected_reply_counter.NextId(*request)] = *body;
+      }
     }
   }
-  Repeats replies;
-  for (const Block& block : played.blocks) {
-    for (const Actual& actual : block.actual) {
-      const std::optional<ClientAndId> request = AnsweredBy(actual.text);
+  OccurrenceCounter reply_counter;
+  for (const OutputBlock& block : playback_result.blocks) {
+    for (const ActualLine& actual : block.actual_lines) {
+      const std::optional<ClientAndMsgId> request = RequestAnsweredBy(actual.text);
       const std::optional<cluster::Envelope> reply = cluster::ParseEnvelope(actual.text);
       if (!request || !reply) continue;
-      const Id id = replies.Next(*request);
-      if (reply->type() != "ryw_read_ok" && CodeOfError(*reply) != workload::kKeyDoesNotExist)
+      const ReadId id = reply_counter.NextId(*request);
+      if (reply->type() != "ryw_read_ok" &&
+          ErrorCodeOf(*reply) != workload::kErrorKeyDoesNotExist) {
         continue;
-      const std::vector<Json> body = ParseLines({reply->body});
-      const Json* const found = body[0].Find("value");
-      const Value value = found != nullptr ? Value(*found) : std::nullopt;
-      const Value& first = first_.try_emplace(id, value).first->second;
-      if (changed && value != first && !(IsLeftOpen(id, value) && IsLeftOpen(id, first)))
-        other_.try_emplace(id, value);
+      }
+      const std::vector<Json> body = ParseLinesAsJson({reply->body});
+      const Json* const value_field = body[0].Find("value");
+      const ReadValue value = value_field != nullptr ? ReadValue(*value_field) : std::nullopt;
+      const ReadValue& first_value = first_values_.try_emplace(id, value).first->second;
+      if (differs_from_script && value != first_value &&
+          !(IsAllowedByScript(id, value) && IsAllowedByScript(id, first_value))) {
+        differing_values_.try_emplace(id, value);
+      }
     }
   }
 }
 
 // Returns whether the user's original expected line allows this value.
-bool VaryingReads::IsLeftOpen(const Id& id, const Value& value) const {
-  const auto body = written_.find(id);
-  if (body == written_.end()) return false;
+bool VaryingReadDetector::IsAllowedByScript(const ReadId& id, const ReadValue& value) const {
+  const auto body = expected_bodies_.find(id);
+  if (body == expected_bodies_.end()) return false;
   const Json* const expected = body->second.Find("value");
-  if (expected == nullptr) return IsOpen(body->second) && value.has_value();
+  if (expected == nullptr) return AllowsExtraMembers(body->second) && value.has_value();
   const bool is_capture = expected->is_string() && !CaptureName(expected->string_value()).empty();
-  return value && !is_capture && SameJson(*expected, *value, nullptr);
+  return value && !is_capture && MatchesJson(*expected, *value, nullptr);
 }
 
-std::vector<Warning> VaryingReads::Warnings(const Script& script) const {
-  const auto shown = [](const Value& value) {
+std::vector<Warning> VaryingReadDetector::Warnings(const Script& script) const {
+  const auto format_value = [](const ReadValue& value) {
     constexpr size_t kMaxBytes = 200;
-    return value ? json::Shortened(value->Spaced(), kMaxBytes) : std::string("no value");
+    return value ? json::Shortened(value->ToMessageText(), kMaxBytes) : std::string("no value");
   };
   std::vector<Warning> warnings;
-  Repeats requests;
+  OccurrenceCounter request_counter;
   for (const ScriptLine& line : script.lines) {
-    const auto* const input = std::get_if<Input>(&line.step);
-    if (input == nullptr || !input->request) continue;
-    const auto other = other_.find(requests.Next({input->request->src, input->request->msg_id}));
-    if (other == other_.end() || TypeOfMessage(line.text) != "ryw_read") continue;
+    const auto* const input = std::get_if<NodeInput>(&line.step);
+    if (input == nullptr || !input->request_id) continue;
+    const auto differing_read = differing_values_.find(
+        request_counter.NextId({input->request_id->src, input->request_id->msg_id}));
+    if (differing_read == differing_values_.end() || TypeOfMessage(line.text) != "ryw_read") {
+      continue;
+    }
     warnings.push_back(
-        {WarningKind::kDoubtfulLine, line.number,
-         Concat("this ryw_read returned ", shown(first_.at(other->first)), " in one run and ",
-                shown(other->second), " in another. If one of them is stale, fix the node, ",
+        {WarningKind::kSuspiciousLine, line.number,
+         Concat("this ryw_read returned ", format_value(first_values_.at(differing_read->first)),
+                " in one run and ", format_value(differing_read->second),
+                " in another. If one of them is stale, fix the node, ",
                 R"(and expect the right value instead of "<any>")")});
   }
   return warnings;
 }
 
-std::vector<Warning> OvertakenRequests(const Script& script, const PlaybackResult& played,
-                                       const std::vector<Change>& changes) {
-  std::set<ClientAndId> failed;
-  for (const Change& change : changes) {
-    if (!IsRefusal(change.after) || IsRefusal(change.before)) continue;
-    if (const auto request = AnsweredBy(change.after.value_or(""))) failed.insert(*request);
+std::vector<Warning> WarnOfInterruptedRequests(const Script& script,
+                                               const PlaybackResult& playback_result,
+                                               const std::vector<LineChange>& changes) {
+  std::set<ClientAndMsgId> failed_requests;
+  for (const LineChange& change : changes) {
+    if (!IsFaultInducedError(change.new_text) || IsFaultInducedError(change.old_text)) continue;
+    if (const auto request = RequestAnsweredBy(change.new_text.value_or(""))) {
+      failed_requests.insert(*request);
+    }
   }
-  if (played.mismatch) {
-    for (const Request& request : played.mismatch->unanswered)
-      failed.emplace(request.name.src, request.name.msg_id);
+  if (playback_result.mismatch) {
+    for (const SentRequest& request : playback_result.mismatch->unanswered_requests) {
+      failed_requests.emplace(request.id.src, request.id.msg_id);
+    }
   }
   std::vector<Warning> warnings;
-  std::set<size_t> faults;
-  for (const auto& [request, fault_line] : played.overtaken) {
-    const RequestName& name = request.name;
-    if (!failed.contains({name.src, name.msg_id}) || !faults.insert(fault_line).second) continue;
+  std::set<size_t> reported_fault_lines;
+  for (const auto& [request, fault_line] : playback_result.interrupted_requests) {
+    const RequestId& request_id = request.id;
+    if (!failed_requests.contains({request_id.src, request_id.msg_id}) ||
+        !reported_fault_lines.insert(fault_line).second) {
+      continue;
+    }
     warnings.push_back(
-        {WarningKind::kDoubtfulLine, script.lines[fault_line].number,
-         Concat("this fault overtook the ", TypeOfMessage(script.lines[request.line].text), " of ",
-                name.src, " with the msg_id ", name.msg_id, ", which then did not succeed. ",
+        {WarningKind::kSuspiciousLine, script.lines[fault_line].number,
+         Concat("this fault overtook the ", TypeOfMessage(script.lines[request.line_index].text),
+                " of ", request_id.src, " with the msg_id ", request_id.msg_id,
+                ", which then did not succeed. ",
                 R"(To let that request finish first, write {"advance_ms": 1000} above this line, )",
                 "and update again")});
   }
   return warnings;
 }
 
-std::vector<Change> NewCrashes(const std::vector<Change>& changes) {
-  const auto crash_in = [](const std::optional<std::string>& line) {
-    return line ? HowItCrashed(ParseLines({*line})[0]) : "";
+std::vector<LineChange> FindNewCrashes(const std::vector<LineChange>& changes) {
+  const auto describe_crash = [](const std::optional<std::string>& line) {
+    return line ? DescribeCrash(ParseLinesAsJson({*line})[0]) : "";
   };
-  std::map<std::string, int> removed;
-  for (const Change& change : changes) ++removed[crash_in(change.before)];
-  std::vector<Change> crashes;
-  for (const Change& change : changes) {
-    const std::string crash = crash_in(change.after);
-    if (!crash.empty() && --removed[crash] < 0) crashes.push_back(change);
+  std::map<std::string, int> removed_counts;
+  for (const LineChange& change : changes) ++removed_counts[describe_crash(change.old_text)];
+  std::vector<LineChange> crashes;
+  for (const LineChange& change : changes) {
+    const std::string crash = describe_crash(change.new_text);
+    if (!crash.empty() && --removed_counts[crash] < 0) crashes.push_back(change);
   }
   return crashes;
 }
 
-std::vector<Warning> WritesBeforeElection(const Script& script, const PlaybackResult& played,
-                                          const std::vector<Change>& changes) {
+std::vector<Warning> WarnOfWritesBeforeElection(const Script& script,
+                                                const PlaybackResult& playback_result,
+                                                const std::vector<LineChange>& changes) {
   const auto is_fault = [](const ScriptLine& line) {
     return std::holds_alternative<cluster::Fault>(line.step) ||
-           std::holds_alternative<CloseStdin>(line.step);
+           std::holds_alternative<CloseStdinDirective>(line.step);
   };
-  if (std::ranges::any_of(script.lines, is_fault) || !PlayedPeers(script).empty()) return {};
-  for (const Block& block : played.blocks) {
-    for (const Actual& actual : block.actual) {
+  if (std::ranges::any_of(script.lines, is_fault) || !SimulatedPeers(script).empty()) return {};
+  for (const OutputBlock& block : playback_result.blocks) {
+    for (const ActualLine& actual : block.actual_lines) {
       if (TypeOfMessage(actual.text) == "write_ok") return {};
     }
   }
-  std::map<ClientAndId, int> new_errors;
-  for (const Change& change : changes) {
-    if (const auto request = UnavailableFor(change.after)) ++new_errors[*request];
-    if (const auto request = UnavailableFor(change.before)) --new_errors[*request];
+  std::map<ClientAndMsgId, int> new_error_counts;
+  for (const LineChange& change : changes) {
+    if (const auto request = RequestAnsweredUnavailable(change.new_text)) {
+      ++new_error_counts[*request];
+    }
+    if (const auto request = RequestAnsweredUnavailable(change.old_text)) {
+      --new_error_counts[*request];
+    }
   }
   for (const ScriptLine& line : script.lines) {
     // The `roles` step waits for a leader, so later writes cannot be too early.
-    if (std::holds_alternative<Roles>(line.step)) break;
-    const auto* const input = std::get_if<Input>(&line.step);
-    if (input == nullptr || !input->request || TypeOfMessage(line.text) != "write") continue;
-    if (new_errors[{input->request->src, input->request->msg_id}] <= 0) continue;
-    return {Warning{WarningKind::kDoubtfulLine, line.number,
+    if (std::holds_alternative<RolesDirective>(line.step)) break;
+    const auto* const input = std::get_if<NodeInput>(&line.step);
+    if (input == nullptr || !input->request_id || TypeOfMessage(line.text) != "write") continue;
+    if (new_error_counts[{input->request_id->src, input->request_id->msg_id}] <= 0) continue;
+    return {Warning{WarningKind::kSuspiciousLine, line.number,
                     "this write got error 11, and no write was served. To wait for the election, "
                     R"(write {"roles": ["$L"]} below "start", and send the write to "$L")"}};
   }

@@ -13,28 +13,29 @@ namespace tidemark::transcript {
 
 struct UpdatedTranscript {
   std::string text;  // the updated transcript, which is always valid
-  Script script;     // the last script played; `played` is its result
-  PlaybackResult played;
+  Script script;     // the last script played; `playback_result` is its result
+  PlaybackResult playback_result;
   // False if the update had to stop, for example at a line that could not be executed or changed.
   // `text` may then be only partly updated.
-  bool finished = false;
+  bool is_complete = false;
   // The messages received in the last run, one for each expected line of `text`.
-  std::vector<std::string> messages = {};
+  std::vector<std::string> received_messages = {};
   // Warnings about reads whose value varied between runs, with the line numbers of `script`.
-  std::vector<Warning> warnings = {};
+  std::vector<Warning> varying_read_warnings = {};
   // If not 0, the number of a line that cannot change, because `text` would then be invalid.
-  int needed_line = 0;
+  int unchangeable_line = 0;
 };
 
 // Replays and rewrites the transcript until it stops changing. One pass is not enough, because an
 // expected line that times out delays all later events. With the real clock, values that vary
-// between runs become patterns (varying.h). `confirmations` runs in a row must pass. If it is 0,
+// between runs become patterns (varying.h). `required_passes` runs in a row must pass. If it is 0,
 // stops once a run adds no line, or two runs have been compared. Errors: those of ParseScript;
 // Unavailable if the replies differed in every run, or flooded the clients.
-absl::StatusOr<UpdatedTranscript> Settle(std::string text, PlayOptions options, int confirmations);
+absl::StatusOr<UpdatedTranscript> UpdateUntilStable(std::string text, PlayOptions options,
+                                                    int required_passes);
 
-// Renumbers the lines in `settled` to match the user's file `text`, for a report.
-void NumberAsIn(const std::string& text, UpdatedTranscript* settled);
+// Renumbers the lines in `updated` to match the user's file `text`, for a report.
+void RenumberToMatch(const std::string& text, UpdatedTranscript* updated);
 
 }  // namespace tidemark::transcript
 

@@ -8,9 +8,9 @@
 
 namespace tidemark::transcript {
 
-// Updates the transcript at `path`, whose current text is `before`.
-Replayed UpdateFile(const std::string& path, const ReplayOptions& options,
-                    const std::string& before);
+// Updates the transcript at `path`, whose current text is `old_text`.
+ReplayResult UpdateTranscriptFile(const std::string& path, const ReplayOptions& options,
+                                  const std::string& old_text);
 
 }  // namespace tidemark::transcript
 

@@ -17,30 +17,31 @@ namespace {
 
 TEST_F(ReplayTest, ATranscriptThatExpectsNothingFails) {
   const std::string start = R"({"note": "to be written"})";
-  for (const Lines& lines : {Lines{}, Lines{start}, Lines{kThree}, Lines{kThree, kAdvance50}}) {
-    EXPECT_EQ(Play(lines), Verdict::kMismatch) << lines.size();
-    EXPECT_TRUE(Printed("the transcript expects no message")) << replayed_.text;
-    options_.update = true;
-    EXPECT_EQ(Play(lines), Verdict::kMismatch) << lines.size();
-    options_.update = false;
+  for (const Lines& lines :
+       {Lines{}, Lines{start}, Lines{kStartThreeNodes}, Lines{kStartThreeNodes, kAdvance50}}) {
+    EXPECT_EQ(Play(lines), ReplayVerdict::kMismatch) << lines.size();
+    EXPECT_TRUE(OutputContains("the transcript expects no message")) << result_.report_text;
+    options_.is_update = true;
+    EXPECT_EQ(Play(lines), ReplayVerdict::kMismatch) << lines.size();
+    options_.is_update = false;
   }
 }
 
 // The versions of a node that uses the time of day, and the order in which nodes answer, are
 // different in each run.
 TEST_F(ReplayTest, AnUpdateInRealTimeExpectsOnlyWhatEachRunHas) {
-  options_.play.real_clock = true;
-  options_.play.match = MatchMode::kJson;
+  options_.play_options.uses_real_clock = true;
+  options_.play_options.match_mode = MatchMode::kJson;
   const char kNode[] =
       R"(read -r l; echo '{"src":"n1","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}'; )"
       R"(read -r l; read -r l; )"
       R"(echo '{"src":"n1","dest":"c1","body":{"type":"id","in_reply_to":1,"id":'$$'}}'; )"
       R"(echo '{"src":"n1","dest":"c1","body":{"type":"id","in_reply_to":2}}'; read -r l)";
-  options_.play.command = {"sh", "-c", kNode};
+  options_.play_options.node_command = {"sh", "-c", kNode};
   const char kFirst[] = R"({"src": "c1", "dest": "n1", "body": {"type": "new", "msg_id": 1}})";
   const char kSecond[] = R"({"src": "c1", "dest": "n1", "body": {"type": "new", "msg_id": 2}})";
   const Lines lines = {R"({"start": ["n1"]})", kFirst, kSecond};
-  const Lines updated = Updated(lines);
+  const Lines updated = UpdateAndReplay(lines);
   ASSERT_EQ(updated.size(), 6);
   EXPECT_EQ(updated[3], R"({"any_order": true})");
   EXPECT_EQ(
@@ -51,59 +52,62 @@ TEST_F(ReplayTest, AnUpdateInRealTimeExpectsOnlyWhatEachRunHas) {
 
 // What a failing replay keeps for a review must pass in the next run as well.
 TEST_F(ReplayTest, PendingChangesInRealTimeExpectOnlyWhatEachRunHas) {
-  options_.play.real_clock = true;
-  options_.play.match = MatchMode::kJson;
-  options_.keep_pending = true;
-  options_.play.command = {
+  options_.play_options.uses_real_clock = true;
+  options_.play_options.match_mode = MatchMode::kJson;
+  options_.saves_pending_update = true;
+  options_.play_options.node_command = {
       "sh", "-c",
       R"(read -r l; echo '{"src":"n1","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}'; )"
       R"(read -r l; echo '{"src":"n1","dest":"c1","body":{"in_reply_to":1,"id":'$$'}}'; read -r l)"};
-  EXPECT_EQ(Play({R"({"start": ["n1"]})", kEcho}), Verdict::kMismatch);
-  EXPECT_EQ(replayed_.text.find("\"id\":"), replayed_.text.rfind("\"id\":")) << replayed_.text;
-  const std::optional<Pending> pending = PendingOf(path_);
+  EXPECT_EQ(Play({R"({"start": ["n1"]})", kEcho}), ReplayVerdict::kMismatch);
+  EXPECT_EQ(result_.report_text.find("\"id\":"), result_.report_text.rfind("\"id\":"))
+      << result_.report_text;
+  const std::optional<PendingUpdate> pending = LoadPendingUpdate(path_);
   ASSERT_TRUE(pending);
-  ASSERT_EQ(Decide(*pending, {Decision::kAccept}), absl::OkStatus());
-  EXPECT_EQ(ReplayFile(path_, options_).verdict, Verdict::kPassed) << *ReadWholeFile(path_);
+  ASSERT_EQ(ApplyDecisions(*pending, {Decision::kAccept}), absl::OkStatus());
+  EXPECT_EQ(ReplayFile(path_, options_).verdict, ReplayVerdict::kPassed) << *ReadWholeFile(path_);
 }
 
 TEST_F(ReplayTest, AFloodIsNotWrittenDown) {
-  options_.update = true;
+  options_.is_update = true;
   const std::string flood =
       R"({"src": "c1", "dest": "n1", "body": {"type": "flood", "msg_id": 1, "lines": 5000, "bytes": 1}})";
   for (const bool real : {false, true}) {
-    options_.play.real_clock = real;
-    EXPECT_EQ(Play({kThree, flood}), Verdict::kMismatch);
-    EXPECT_TRUE(Printed("messages that no line expects came after line 2")) << replayed_.text;
+    options_.play_options.uses_real_clock = real;
+    EXPECT_EQ(Play({kStartThreeNodes, flood}), ReplayVerdict::kMismatch);
+    EXPECT_TRUE(OutputContains("messages that no line expects came after line 2"))
+        << result_.report_text;
     EXPECT_EQ(Split(*ReadWholeFile(path_)).size(), 2u);
   }
 }
 
 // This node answers in another way from its third start on.
 TEST_F(ReplayTest, AnUpdateGoesOnUntilSoManyRunsAgree) {
-  options_.play.real_clock = true;
-  options_.play.match = MatchMode::kJson;
-  options_.confirmations = 3;
+  options_.play_options.uses_real_clock = true;
+  options_.play_options.match_mode = MatchMode::kJson;
+  options_.required_passes = 3;
   const std::string starts = dir_.path() + "/starts";
-  options_.play.command = {
+  options_.play_options.node_command = {
       "sh", "-c",
       Concat(
           R"(echo >>)", starts, R"(; n=$(wc -l <)", starts, R"(); read -r l; )",
           R"(echo '{"src":"n1","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}'; )",
           R"(read -r l; echo '{"src":"n1","dest":"c1","body":{"in_reply_to":1,"n":'$((n / 3))'}}')",
           "; read -r l")};
-  const Lines updated = Updated({R"({"start": ["n1"]})", kEcho});
+  const Lines updated = UpdateAndReplay({R"({"start": ["n1"]})", kEcho});
   ASSERT_EQ(updated.size(), 3);
   EXPECT_EQ(updated[2], R"({"src": "n1", "dest": "c1", "body": {"in_reply_to": 1, "n": "<any>"}})");
 }
 
 TEST_F(ReplayTest, AnUpdateThatNeverSettlesShowsTheLineThatChanged) {
-  options_.update = true;
-  options_.play.command = {"sh", "-c", R"(exec "$0" "$@" --pid=$$)", cluster::FakeNodePath()};
+  options_.is_update = true;
+  options_.play_options.node_command = {"sh", "-c", R"(exec "$0" "$@" --pid=$$)",
+                                        cluster::FakeNodePath()};
   EXPECT_EQ(Play({R"({"start": ["n1"]})",
                   R"({"src": "c1", "dest": "n1", "body": {"type": "start", "msg_id": 1}})"}),
-            Verdict::kMismatch);
-  EXPECT_TRUE(Printed(R"(different answers in each run, the last time {"src": "n1")"))
-      << replayed_.text;
+            ReplayVerdict::kMismatch);
+  EXPECT_TRUE(OutputContains(R"(different answers in each run, the last time {"src": "n1")"))
+      << result_.report_text;
 }
 
 TEST_F(ReplayTest, ARequestIsSentAgainUntilItsAnswerIsTheExpectedOne) {
@@ -113,22 +117,24 @@ TEST_F(ReplayTest, ARequestIsSentAgainUntilItsAnswerIsTheExpectedOne) {
   const char kHeard[] = R"({"src": "c1", "dest": "n1", "body": {"type": "heard", "msg_id": 2}})";
   const char kHeardTwo[] =
       R"({"src": "n1", "dest": "c1", "body": {"type": "heard_ok", "in_reply_to": 2, "msg_id": "<2..>", "gossip": 2}})";
-  const Lines lines = {kThree, kGossip, kGossipOk, R"({"retry_ms": 500})", kHeard, "", kHeardTwo};
-  EXPECT_EQ(Play(lines), Verdict::kPassed) << replayed_.text;
-  EXPECT_EQ(Updated(lines), lines);
+  const Lines lines = {kStartThreeNodes, kGossip, kGossipOk, R"({"retry_ms": 500})",
+                       kHeard,           "",      kHeardTwo};
+  EXPECT_EQ(Play(lines), ReplayVerdict::kPassed) << result_.report_text;
+  EXPECT_EQ(UpdateAndReplay(lines), lines);
   Lines impatient = lines;
   impatient[3] = R"({"retry_ms": 100})";
-  EXPECT_EQ(Play(impatient), Verdict::kMismatch);
-  EXPECT_TRUE(Printed(":7: a different message came (at 1") &&
-              Printed("body.gossip: expected 2, got 0"))
-      << replayed_.text;
+  EXPECT_EQ(Play(impatient), ReplayVerdict::kMismatch);
+  EXPECT_TRUE(OutputContains(":7: a different message came (at 1") &&
+              OutputContains("body.gossip: expected 2, got 0"))
+      << result_.report_text;
 }
 
 TEST_F(ReplayTest, AnUpdateWritesWhatCame) {
   EXPECT_EQ(
-      Updated({kThree, "", kEcho, R"({"note": "n"})", kRemind, kAdvance50, "", kEcho}),
+      UpdateAndReplay(
+          {kStartThreeNodes, "", kEcho, R"({"note": "n"})", kRemind, kAdvance50, "", kEcho}),
       (Lines{
-          kThree, "", kEcho, kEchoOk, R"({"note": "n"})", kRemind, kAdvance50,
+          kStartThreeNodes, "", kEcho, kEchoOk, R"({"note": "n"})", kRemind, kAdvance50,
           R"({"src": "n1", "dest": "c1", "body": {"type": "remind_ok", "in_reply_to": 3, "msg_id": 2, "echo": 1, "at_ms": 50}})",
           "", kEcho,
           R"({"src": "n1", "dest": "c1", "body": {"type": "echo_ok", "in_reply_to": 1, "msg_id": 3, "echo": 5}})"}));
@@ -136,60 +142,65 @@ TEST_F(ReplayTest, AnUpdateWritesWhatCame) {
 
 TEST_F(ReplayTest, AnUpdateReplacesAndRemoves) {
   EXPECT_EQ(
-      Updated({kThree, kRemindOk, kEcho, kAskOk, "", kRemindOk, kAsk}),
+      UpdateAndReplay({kStartThreeNodes, kRemindOk, kEcho, kAskOk, "", kRemindOk, kAsk}),
       (Lines{
-          kThree, kEcho, kEchoOk, "", kAsk,
+          kStartThreeNodes, kEcho, kEchoOk, "", kAsk,
           R"({"src": "n1", "dest": "c1", "body": {"type": "ask_ok", "in_reply_to": 2, "msg_id": 2, "echo": "q", "answered_by": "n2", "at_ms": 2}})"}));
 }
 
 // Follows the recipe, with inputs only. Every request gets its answer.
 TEST_F(ReplayTest, AnUpdateLetsTimeRunOnUntilAllIsAnswered) {
   EXPECT_EQ(
-      Updated({kThree, kRemind, kAsk}),
+      UpdateAndReplay({kStartThreeNodes, kRemind, kAsk}),
       (Lines{
-          kThree, kRemind, kAsk, kAskOk,
+          kStartThreeNodes, kRemind, kAsk, kAskOk,
           R"({"src": "n1", "dest": "c1", "body": {"type": "remind_ok", "in_reply_to": 3, "msg_id": 2, "echo": 1, "at_ms": 50}})"}));
 }
 
 TEST_F(ReplayTest, AnUpdateSaysWhatIsNotAnsweredAndWritesNothing) {
-  options_.update = true;
+  options_.is_update = true;
   const std::string nobody =
       R"({"src": "c1", "dest": "n1", "body": {"type": "ask", "msg_id": 2, "peer": "n9", "echo": "q"}})";
-  EXPECT_EQ(Play({kThree, nobody, kEcho}), Verdict::kMismatch);
-  EXPECT_TRUE(Printed(":2: this request is not answered") && Printed("was not updated"))
-      << replayed_.text;
-  EXPECT_EQ(Split(*ReadWholeFile(path_)), (Lines{kThree, nobody, kEcho}));
-  EXPECT_FALSE(Printed("To let time pass")) << "an update has done that: " << replayed_.text;
-  options_.update = false;
+  EXPECT_EQ(Play({kStartThreeNodes, nobody, kEcho}), ReplayVerdict::kMismatch);
+  EXPECT_TRUE(OutputContains(":2: this request is not answered") &&
+              OutputContains("was not updated"))
+      << result_.report_text;
+  EXPECT_EQ(Split(*ReadWholeFile(path_)), (Lines{kStartThreeNodes, nobody, kEcho}));
+  EXPECT_FALSE(OutputContains("To let time pass"))
+      << "an update has done that: " << result_.report_text;
+  options_.is_update = false;
   EXPECT_EQ(
       Play(
-          {kThree, nobody, kEcho,
+          {kStartThreeNodes, nobody, kEcho,
            R"({"src": "n1", "dest": "n9", "body": {"type": "question", "echo": "q", "client": "c1", "client_msg_id": 2}})",
            kEchoOk, kAskUnanswered}),
-      Verdict::kPassed)
-      << replayed_.text;
+      ReplayVerdict::kPassed)
+      << result_.report_text;
 }
 
 // Otherwise the update would wait for a minute and write down everything that nodes say to each
 // other in that time.
 TEST_F(ReplayTest, WhatTheDeadWereAskedIsNotWaitedFor) {
-  options_.update = true;
-  EXPECT_EQ(Play({kThree, kEcho, kEchoOk, kRemind, R"({"kill": "n1"})"}), Verdict::kMismatch);
-  EXPECT_TRUE(Printed(":4: this request is not answered by the end of the transcript (at 0 ms)"))
-      << replayed_.text;
+  options_.is_update = true;
+  EXPECT_EQ(Play({kStartThreeNodes, kEcho, kEchoOk, kRemind, R"({"kill": "n1"})"}),
+            ReplayVerdict::kMismatch);
+  EXPECT_TRUE(
+      OutputContains(":4: this request is not answered by the end of the transcript (at 0 ms)"))
+      << result_.report_text;
 }
 
 // Only the author knows what that peer would answer.
 TEST_F(ReplayTest, TimeDoesNotRunOnWhereAPeerThatIsPlayedWasSpokenTo) {
-  options_.update = true;
+  options_.is_update = true;
   const std::string one = R"({"start": ["n1"], "nodes": ["n1", "n2"]})";
-  EXPECT_EQ(Play({one, kAsk, kRemind}), Verdict::kMismatch);
-  EXPECT_TRUE(Printed("This transcript plays n2.")) << replayed_.text;
-  options_.update = false;
-  options_.keep_pending = true;
-  EXPECT_EQ(Play({one, kAsk, kRemind}), Verdict::kMismatch);
-  EXPECT_TRUE(Printed("To accept or refuse the changes")) << replayed_.text;
-  ASSERT_EQ(Decide(PendingOf(path_).value_or(Pending()), {Decision::kAccept}), absl::OkStatus());
+  EXPECT_EQ(Play({one, kAsk, kRemind}), ReplayVerdict::kMismatch);
+  EXPECT_TRUE(OutputContains("This transcript plays n2.")) << result_.report_text;
+  options_.is_update = false;
+  options_.saves_pending_update = true;
+  EXPECT_EQ(Play({one, kAsk, kRemind}), ReplayVerdict::kMismatch);
+  EXPECT_TRUE(OutputContains("To accept or refuse the changes")) << result_.report_text;
+  ASSERT_EQ(ApplyDecisions(LoadPendingUpdate(path_).value_or(PendingUpdate()), {Decision::kAccept}),
+            absl::OkStatus());
   EXPECT_EQ(
       Split(*ReadWholeFile(path_)),
       (Lines{
@@ -199,43 +210,46 @@ TEST_F(ReplayTest, TimeDoesNotRunOnWhereAPeerThatIsPlayedWasSpokenTo) {
 }
 
 TEST_F(ReplayTest, WhatIsMeantToBeUnansweredIsNotWaitedFor) {
-  const Lines lines = {kThree, kRemind, kEcho, kEchoOk, kAdvance49, kRemindUnanswered};
-  EXPECT_EQ(Updated(lines), lines);
+  const Lines lines = {kStartThreeNodes, kRemind, kEcho, kEchoOk, kAdvance49, kRemindUnanswered};
+  EXPECT_EQ(UpdateAndReplay(lines), lines);
 }
 
 TEST_F(ReplayTest, AnUpdatePrintsItsDiff) {
-  options_.update = true;
-  EXPECT_EQ(Play({kThree, kEcho, kRemindOk}), Verdict::kPassed) << replayed_.text;
-  EXPECT_EQ(replayed_.text, "updated " + path_ +
-                                ". Check each changed line, because the test now expects it:\n"
-                                "  -3  " +
-                                kRemindOk + "\n  +3  " + kEchoOk + "\n");
+  options_.is_update = true;
+  EXPECT_EQ(Play({kStartThreeNodes, kEcho, kRemindOk}), ReplayVerdict::kPassed)
+      << result_.report_text;
+  EXPECT_EQ(result_.report_text, "updated " + path_ +
+                                     ". Check each changed line, because the test now expects it:\n"
+                                     "  -3  " +
+                                     kRemindOk + "\n  +3  " + kEchoOk + "\n");
 }
 
 TEST_F(ReplayTest, AnUpdateOfWhatPassesChangesNothing) {
-  const Lines lines = {kThree, kEcho, kEchoOk};
-  EXPECT_EQ(Updated(lines), lines);
+  const Lines lines = {kStartThreeNodes, kEcho, kEchoOk};
+  EXPECT_EQ(UpdateAndReplay(lines), lines);
 }
 
 TEST_F(ReplayTest, WhatNoTranscriptCanExpectIsNotWritten) {
-  const Lines lines = {kThree,
+  const Lines lines = {kStartThreeNodes,
                        R"({"src": "c1", "dest": "n1", "body": {"type": "say", "line": "oops"}})"};
-  options_.update = true;
-  EXPECT_EQ(Play(lines), Verdict::kMismatch);
-  EXPECT_TRUE(Printed("oops")) << replayed_.text;
+  options_.is_update = true;
+  EXPECT_EQ(Play(lines), ReplayVerdict::kMismatch);
+  EXPECT_TRUE(OutputContains("oops")) << result_.report_text;
   EXPECT_EQ(Split(*ReadWholeFile(path_)), lines);
 }
 
 TEST_F(ReplayTest, AnUpdateAwaitsTheRepeatOfARequestThatARestartHasLost) {
-  const Lines lines =
-      Updated({kThree, kRemind, R"({"restart": "n1"})", kRemind, kRemindUnanswered});
+  const Lines lines = UpdateAndReplay(
+      {kStartThreeNodes, kRemind, R"({"restart": "n1"})", kRemind, kRemindUnanswered});
   EXPECT_EQ(std::ranges::count(lines, std::string(kRemindOk)), 1);
 }
 
 TEST_F(ReplayTest, ARestartExcusesNoRequestThatIsSentAfterIt) {
   const std::string restart = R"({"restart": "n1"})", excuse = R"({"unanswered": "killed"})";
-  EXPECT_EQ(Play({kThree, kEcho, kEchoOk, kRemind, restart, excuse}), Verdict::kPassed);
-  EXPECT_EQ(Play({kThree, kEcho, kEchoOk, restart, kRemind, excuse}), Verdict::kMismatch);
+  EXPECT_EQ(Play({kStartThreeNodes, kEcho, kEchoOk, kRemind, restart, excuse}),
+            ReplayVerdict::kPassed);
+  EXPECT_EQ(Play({kStartThreeNodes, kEcho, kEchoOk, restart, kRemind, excuse}),
+            ReplayVerdict::kMismatch);
 }
 
 }  // namespace

@@ -21,7 +21,7 @@ std::string Answer(std::string_view node, int request, std::string_view more) {
 }
 
 std::string Common(const std::string& before, const std::string& after) {
-  return InCommon(*ParseScript(kRequests + before), *ParseScript(kRequests + after))
+  return MergeRuns(*ParseScript(kRequests + before), *ParseScript(kRequests + after))
       .substr(sizeof kRequests - 1);
 }
 
@@ -47,10 +47,12 @@ TEST(Varying, MembersThatSomeRunsLackMayBeMissing) {
 
 TEST(Varying, AnObjectThatAllowsFurtherMembersKeepsAllowingThem) {
   const json::Json open = *json::ParseJson(R"({"a": 1, "...": "<any>"})");
-  for (const char* later : {R"({"a": 1})", R"({"a": 1, "b": 2})"})
-    EXPECT_EQ(CommonValue(open, *json::ParseJson(later)).Spaced(), open.Spaced()) << later;
+  for (const char* later : {R"({"a": 1})", R"({"a": 1, "b": 2})"}) {
+    EXPECT_EQ(CommonPattern(open, *json::ParseJson(later)).ToMessageText(), open.ToMessageText())
+        << later;
+  }
   const json::Json wider = *json::ParseJson(R"({"a": 1, "b": 2, "...": "<any>"})");
-  EXPECT_EQ(CommonValue(open, wider).Spaced(), open.Spaced());
+  EXPECT_EQ(CommonPattern(open, wider).ToMessageText(), open.ToMessageText());
 }
 
 TEST(Varying, TheOrderOfItemsAndMessagesIsLeftOpen) {
@@ -71,7 +73,7 @@ TEST(Varying, AnotherCourseOfEventsIsNotHidden) {
 TEST(Varying, NewAnswersMayComeInAnyOrder) {
   const std::string two = Answer("n1", 1, "5") + Answer("n1", 2, "6");
   const auto leave_open = [](const std::string& before, const std::string& after) {
-    return LeaveOrderOpen(*ParseScript(before), *ParseScript(after));
+    return AllowAnyOrderInNewGroups(*ParseScript(before), *ParseScript(after));
   };
   EXPECT_EQ(leave_open(kRequests, kRequests + two), kRequests + (kAnyOrder + two));
   const std::string one = kRequests + Answer("n1", 1, "5");

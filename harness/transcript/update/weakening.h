@@ -13,15 +13,15 @@ namespace tidemark::transcript {
 // Returns the script line index of each write whose client later reads the same key with an index
 // below the write's commit_index. A read of another client counts too, if that read sends the index
 // of an earlier write of the same writer, and misses the writer's last value.
-std::set<size_t> WritesAheadOfReads(const PlaybackResult& played);
+std::set<size_t> FindWritesAheadOfReads(const PlaybackResult& playback_result);
 
 // Returns whether a reply that both versions expect has another `value` in `after`.
 bool ChangesReadValue(const Script& before, const Script& after);
 
 // Warns if a changed expected reply records a stale read, if a read no longer sends the index of
 // its client's write, or if a line demands less than before (weaker_lines.h). Uses the line numbers
-// of `settled.script`.
-std::vector<Warning> WeakenedReplies(const Script& before, const UpdatedTranscript& settled);
+// of `updated.script`.
+std::vector<Warning> WarnOfWeakenedReplies(const Script& before, const UpdatedTranscript& updated);
 
 }  // namespace tidemark::transcript
 

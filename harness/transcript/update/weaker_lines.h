@@ -12,8 +12,9 @@ namespace tidemark::transcript {
 
 // Says of each expected line of `before` whether it is gone in `after`, has become an error, checks
 // fewer fields, may come later, or may come in any order. A warning is at the line's request, or
-// else at the step above the line, with the line numbers of `numbered`.
-std::vector<Warning> WeakerLines(const Script& before, const Script& after, const Script& numbered);
+// else at the step above the line, with the line numbers of `numbering_script`.
+std::vector<Warning> WarnOfWeakenedLines(const Script& before, const Script& after,
+                                         const Script& numbering_script);
 
 }  // namespace tidemark::transcript
 

@@ -10,7 +10,7 @@
 namespace tidemark::kv {
 
 // Returns `text`, or its beginning and "…" if it has more than 64 bytes.
-inline std::string Quote(std::string_view text) { return Truncated(text, 64, "…"); }
+inline std::string Abbreviate(std::string_view text) { return Truncated(text, 64, "…"); }
 
 }  // namespace tidemark::kv
 

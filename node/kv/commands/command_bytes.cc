@@ -20,23 +20,23 @@ namespace tidemark::kv {
 using protocol::ChangeMember;
 using protocol::Command;
 using protocol::kOperations;
-using protocol::LevelOf;
-using protocol::OpenWriter;
 using protocol::Operation;
+using protocol::RegisterWriter;
+using protocol::RequiredLevel;
 using protocol::Tick;
 using protocol::TxnOp;
 using protocol::WriteId;
 
 namespace {
 
-enum Flags : uint8_t { kHasClientsId = 1, kHasSession = 2 };
+enum Flags : uint8_t { kHasClientWriteId = 1, kHasSession = 2 };
 
-constexpr size_t kFlagsAt = 1;
-constexpr size_t kIdAt = 2;
+constexpr size_t kFlagsOffset = 1;
+constexpr size_t kIdOffset = 2;
 constexpr size_t kIdBytes = 32;
 
 // Computes the encoded size of fields, and asserts every condition that the decoder checks.
-class FieldCounter : public ByteFieldWriter<ByteCount> {
+class FieldSizer : public ByteFieldWriter<ByteCount> {
  public:
   using Base = ByteFieldWriter<ByteCount>;
   using Base::Base;
@@ -70,7 +70,8 @@ void AppendCommand(const Command& command, Sink* sink) {
   BasicByteWriter<Sink> out(sink);
   Fields fields(&out);
   fields.Choice("kind", command.operation.index(), kOperations.words());
-  out.Tag((command.has_clients_id ? kHasClientsId : 0) | (command.session ? kHasSession : 0));
+  out.Tag((command.has_client_write_id ? kHasClientWriteId : 0) |
+          (command.session ? kHasSession : 0));
   Describe(fields, command.id);
   if (command.session) Describe(fields, *command.session);
   std::visit([&](const auto& operation) { Describe(fields, operation); }, command.operation);
@@ -88,7 +89,7 @@ class FieldReader : public ByteFieldReader {
 };
 
 // Validates all fields, but stores only those that need no allocation.
-class FieldChecker : public FieldReader {
+class FieldValidator : public FieldReader {
  public:
   using FieldReader::FieldReader;
 
@@ -107,9 +108,9 @@ class FieldChecker : public FieldReader {
 
 uint8_t ReadFlags(const Operation& operation, ByteReader* in) {
   const uint8_t flags = in->U8("flags");
-  if (flags > (kHasClientsId | kHasSession)) {
+  if (flags > (kHasClientWriteId | kHasSession)) {
     in->Refuse("flags", Concat("expected 0 to 3, got ", flags));
-  } else if ((flags & kHasClientsId) != 0 && !MayHaveClientsId(operation)) {
+  } else if ((flags & kHasClientWriteId) != 0 && !MayHaveClientWriteId(operation)) {
     in->Refuse("flags", "only writes have a client's id");
   } else if ((flags & kHasSession) != 0 && !MayHaveSession(operation)) {
     in->Refuse("flags", "no opening of a writer has a session");
@@ -126,9 +127,9 @@ void ReadCommand(ByteReader* in, Command* result) {
   fields.Choice("kind", kind, kOperations.words());
   kOperations.Emplace(kind, &command.operation);
   const uint8_t flags = ReadFlags(command.operation, in);
-  command.has_clients_id = (flags & kHasClientsId) != 0;
+  command.has_client_write_id = (flags & kHasClientWriteId) != 0;
   Describe(fields, command.id);
-  if (HasNoWriter(command.operation) != (command.id.writer == 0)) {
+  if (LacksWriteId(command.operation) != (command.id.writer == 0)) {
     in->Refuse("writer", "zero is the writer where a node opens one, and nowhere else");
   }
   if ((flags & kHasSession) != 0) fields.Object("session", command.session.emplace());
@@ -138,27 +139,27 @@ void ReadCommand(ByteReader* in, Command* result) {
 template <typename Kind>
 bool IsOfKind(const SharedBytes& bytes) {
   TM_ASSERT(!bytes.empty());
-  const CaseLabel word = LabelOf(static_cast<const Kind*>(nullptr));
-  return static_cast<uint8_t>(bytes.view().front()) == word.number;
+  const CaseLabel label = LabelOf(static_cast<const Kind*>(nullptr));
+  return static_cast<uint8_t>(bytes.view().front()) == label.number;
 }
 
 }  // namespace
 
-SharedBytes Encode(const Command& command) {
+SharedBytes EncodeCommand(const Command& command) {
   const Operation& operation = command.operation;
-  TM_ASSERT(HasNoWriter(operation) == (command.id.writer == 0));
-  TM_ASSERT(!command.has_clients_id || MayHaveClientsId(operation));
+  TM_ASSERT(LacksWriteId(operation) == (command.id.writer == 0));
+  TM_ASSERT(!command.has_client_write_id || MayHaveClientWriteId(operation));
   TM_ASSERT(!command.session || MayHaveSession(operation));
-  ByteCount count;
-  AppendCommand<FieldCounter>(command, &count);
-  return SharedBytes(count.size, [&](char* to) {
+  ByteCount byte_count;
+  AppendCommand<FieldSizer>(command, &byte_count);
+  return SharedBytes(byte_count.size, [&](char* to) {
     ByteFill fill{to};
     AppendCommand<ByteFieldWriter<ByteFill>>(command, &fill);
-    TM_ASSERT(fill.to == to + count.size);
+    TM_ASSERT(fill.to == to + byte_count.size);
   });
 }
 
-absl::StatusOr<Command> Decode(std::string_view bytes) {
+absl::StatusOr<Command> DecodeCommand(std::string_view bytes) {
   ByteReader in(bytes);
   Command command;
   ReadCommand<FieldReader>(&in, &command);
@@ -167,25 +168,25 @@ absl::StatusOr<Command> Decode(std::string_view bytes) {
   return command;
 }
 
-std::string_view TakeCommand(ByteReader* in) {
+std::string_view ConsumeCommandBytes(ByteReader* in) {
   const size_t begin = in->taken();
-  Command outline;
-  ReadCommand<FieldChecker>(in, &outline);
+  Command command;
+  ReadCommand<FieldValidator>(in, &command);
   return in->TakenSince(begin);
 }
 
-void DecodeOwn(const SharedBytes& bytes, Command* command) {
+void DecodeTrustedInto(const SharedBytes& bytes, Command* command) {
   ByteReader in(bytes.view());
   ReadCommand<FieldReader>(&in, command);
   TM_ASSERT(in.ok() && in.taken() == bytes.size());
 }
 
-Command OutlineOf(const SharedBytes& bytes) {
+Command DecodeScalarFields(const SharedBytes& bytes) {
   ByteReader in(bytes.view());
-  Command outline;
-  ReadCommand<FieldChecker>(&in, &outline);
+  Command command;
+  ReadCommand<FieldValidator>(&in, &command);
   TM_ASSERT(in.ok());
-  return outline;
+  return command;
 }
 
 // The key is the first field of a write, cas or delete, so the rest is not decoded.
@@ -193,40 +194,40 @@ std::string_view KeyOf(const SharedBytes& bytes) {
   const bool has_key = IsOfKind<protocol::Write>(bytes) || IsOfKind<protocol::Cas>(bytes) ||
                        IsOfKind<protocol::Delete>(bytes);
   if (!has_key) return {};
-  ByteReader in(bytes.view().substr(kIdAt + kIdBytes));
-  if ((static_cast<uint8_t>(bytes.view()[kFlagsAt]) & kHasSession) != 0) {
+  ByteReader in(bytes.view().substr(kIdOffset + kIdBytes));
+  if ((static_cast<uint8_t>(bytes.view()[kFlagsOffset]) & kHasSession) != 0) {
     protocol::Session session;
     ByteFieldReader(&in).Object("session", session);
   }
   return in.View("key");
 }
 
-WriteId IdOf(const SharedBytes& bytes) {
-  TM_ASSERT(bytes.size() >= kIdAt + kIdBytes);
-  ByteReader in(bytes.view().substr(kIdAt, kIdBytes));
+WriteId WriteIdOf(const SharedBytes& bytes) {
+  TM_ASSERT(bytes.size() >= kIdOffset + kIdBytes);
+  ByteReader in(bytes.view().substr(kIdOffset, kIdBytes));
   ByteFieldReader fields(&in);
   WriteId id;
   Describe(fields, id);
   return id;
 }
 
-uint32_t LevelOf(const Operation& operation) {
-  return std::visit([](const auto& one) { return LevelOf(&one); }, operation);
+uint32_t RequiredLevel(const Operation& operation) {
+  return std::visit([](const auto& alternative) { return RequiredLevel(&alternative); }, operation);
 }
 
-uint32_t LevelOf(const SharedBytes& bytes) {
-  const absl::StatusOr<Command> command = Decode(bytes.view());
+uint32_t RequiredLevel(const SharedBytes& bytes) {
+  const absl::StatusOr<Command> command = DecodeCommand(bytes.view());
   TM_ASSERT(command.ok());
-  return LevelOf(command->operation);
+  return RequiredLevel(command->operation);
 }
 
-bool ChangesMembers(const SharedBytes& bytes) { return IsOfKind<ChangeMember>(bytes); }
-bool OpensWriter(const SharedBytes& bytes) { return IsOfKind<OpenWriter>(bytes); }
+bool IsMemberChange(const SharedBytes& bytes) { return IsOfKind<ChangeMember>(bytes); }
+bool IsWriterRegistration(const SharedBytes& bytes) { return IsOfKind<RegisterWriter>(bytes); }
 bool IsTick(const SharedBytes& bytes) { return IsOfKind<Tick>(bytes); }
 
-bool HasClientsId(const SharedBytes& bytes) {
-  TM_ASSERT(bytes.size() > kFlagsAt);
-  return (static_cast<uint8_t>(bytes.view()[kFlagsAt]) & kHasClientsId) != 0;
+bool HasClientWriteId(const SharedBytes& bytes) {
+  TM_ASSERT(bytes.size() > kFlagsOffset);
+  return (static_cast<uint8_t>(bytes.view()[kFlagsOffset]) & kHasClientWriteId) != 0;
 }
 
 }  // namespace tidemark::kv

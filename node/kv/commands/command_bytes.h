@@ -21,42 +21,42 @@
 
 namespace tidemark::kv {
 
-// Serializes `command`. REQUIRES: Decode would accept the result (asserted), so that an invalid
-// command never reaches other nodes' logs.
-SharedBytes Encode(const protocol::Command& command);
+// Serializes `command`. REQUIRES: DecodeCommand would accept the result (asserted), so that an
+// invalid command never reaches other nodes' logs.
+SharedBytes EncodeCommand(const protocol::Command& command);
 
 // Decodes a command. Returns DataLoss if `bytes` are not exactly one command; the message names the
 // invalid field and its offset.
-absl::StatusOr<protocol::Command> Decode(std::string_view bytes);
+absl::StatusOr<protocol::Command> DecodeCommand(std::string_view bytes);
 
-// Reads one command from `in` and returns its bytes. Validates it like Decode, but does not build
-// the command.
-std::string_view TakeCommand(ByteReader* in);
+// Reads one command from `in` and returns its bytes. Validates it like DecodeCommand, but does not
+// build the command.
+std::string_view ConsumeCommandBytes(ByteReader* in);
 
-// The functions below require bytes that Encode or TakeCommand has returned.
+// The functions below require bytes that EncodeCommand or ConsumeCommandBytes has returned.
 
 // Decodes the command into `*command`, which must be freshly constructed.
-void DecodeOwn(const SharedBytes& bytes, protocol::Command* command);
-inline protocol::Command CommandIn(const SharedBytes& bytes) {
+void DecodeTrustedInto(const SharedBytes& bytes, protocol::Command* command);
+inline protocol::Command DecodeTrusted(const SharedBytes& bytes) {
   protocol::Command command;
-  DecodeOwn(bytes, &command);
+  DecodeTrustedInto(bytes, &command);
   return command;
 }
 // Decodes the command, but leaves its strings and lists empty. Allocates nothing.
-protocol::Command OutlineOf(const SharedBytes& bytes);
+protocol::Command DecodeScalarFields(const SharedBytes& bytes);
 // The key of a write, cas or delete, as a part of `bytes`. Empty for other commands.
 std::string_view KeyOf(const SharedBytes& bytes);
 // Return the command's write id, and whether the client chose that id, without decoding the whole
 // command.
-protocol::WriteId IdOf(const SharedBytes& bytes);
-bool HasClientsId(const SharedBytes& bytes);
+protocol::WriteId WriteIdOf(const SharedBytes& bytes);
+bool HasClientWriteId(const SharedBytes& bytes);
 // Returns the feature level that a cluster needs before the command may enter its log. Decodes
 // `bytes`.
-uint32_t LevelOf(const SharedBytes& bytes);
-uint32_t LevelOf(const protocol::Operation& operation);
+uint32_t RequiredLevel(const SharedBytes& bytes);
+uint32_t RequiredLevel(const protocol::Operation& operation);
 // These check the kind of operation without decoding the command.
-bool ChangesMembers(const SharedBytes& bytes);
-bool OpensWriter(const SharedBytes& bytes);
+bool IsMemberChange(const SharedBytes& bytes);
+bool IsWriterRegistration(const SharedBytes& bytes);
 bool IsTick(const SharedBytes& bytes);
 
 }  // namespace tidemark::kv

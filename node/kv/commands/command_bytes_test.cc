@@ -16,8 +16,8 @@ using protocol::ChangeMember;
 using protocol::Command;
 using protocol::Delete;
 using protocol::Fate;
-using protocol::OpenClient;
-using protocol::OpenWriter;
+using protocol::RegisterClient;
+using protocol::RegisterWriter;
 using protocol::Session;
 using protocol::Txn;
 using protocol::TxnOp;
@@ -28,13 +28,13 @@ namespace {
 
 using namespace std::string_literals;
 
-std::string BytesOf(const Command& command) { return std::string(Encode(command).view()); }
+std::string BytesOf(const Command& command) { return std::string(EncodeCommand(command).view()); }
 
-// Decode and TakeCommand must agree; returns what they say.
+// Decode and ConsumeCommandBytes must agree; returns what they say.
 std::string CommandErrorOf(std::string_view bytes) {
-  const absl::StatusOr<Command> decoded = Decode(bytes);
+  const absl::StatusOr<Command> decoded = DecodeCommand(bytes);
   ByteReader in(bytes);
-  TakeCommand(&in);
+  ConsumeCommandBytes(&in);
   const absl::Status taken = in.Finish();
   EXPECT_EQ(decoded.status(), taken);
   if (decoded.ok()) {
@@ -62,9 +62,9 @@ TEST(CommandBytes, EncodingIsStable) {
            {{id, Delete{"1"}, true, seen}, "\3\3"s + kId + kSession + "\1\0\0\0001"s},
            {{id, Txn{{{Kind::kRead, "1", ""}, {Kind::kAppend, "2", "3"}}}},
             "\4\0"s + kId + "\2\0\0\0\1\1\0\0\0001\0\0\0\0\3\1\0\0\0002\1\0\0\0003"s},
-           {{{}, OpenWriter{"n1", 0xa1, 5, 6}},
+           {{{}, RegisterWriter{"n1", 0xa1, 5, 6}},
             "\5\0"s + kNoId + "\2\0\0\0n1\xa1\0\0\0\0\0\0\0\5\0\0\0\0\0\0\0\6\0\0\0\0\0\0\0"s},
-           {{id, OpenClient{8}}, "\6\0"s + kId + "\x8\0\0\0\0\0\0\0"s},
+           {{id, RegisterClient{8}}, "\6\0"s + kId + "\x8\0\0\0\0\0\0\0"s},
            {{id, Fate{{9, 6, 3}}},
             "\7\0"s + kId + "\x9\0\0\0\0\0\0\0\6\0\0\0\0\0\0\0\3\0\0\0\0\0\0\0"s},
            {{id, ChangeMember{ChangeMember::Kind::kReplace, "n1", "n4", MemberRole::kLearner, "p",
@@ -72,24 +72,26 @@ TEST(CommandBytes, EncodingIsStable) {
             "\10\0"s + kId + "\3\2\0\0\0n1\2\0\0\0n4\2\1\0\0\0p\1\0\0\0c\7\0\0\0\0\0\0\0\1"s},
        }) {
     EXPECT_EQ(BytesOf(command), bytes);
-    EXPECT_EQ(CommandIn(Encode(command)), command);
+    EXPECT_EQ(DecodeTrusted(EncodeCommand(command)), command);
   }
 }
 
 TEST(CommandBytes, IdIsReadableWithoutDecoding) {
-  const SharedBytes write = Encode({{4, 3, 1, 2}, Write{"1", "2"}, true});
-  EXPECT_EQ(IdOf(write), (WriteId{4, 3, 1, 2}));
-  EXPECT_TRUE(HasClientsId(write));
-  EXPECT_FALSE(OpensWriter(write));
-  const SharedBytes opening = Encode({{}, OpenWriter{"n1", 0xa1, 5, 6}});
-  EXPECT_FALSE(HasClientsId(opening));
-  EXPECT_TRUE(OpensWriter(opening));
+  const SharedBytes write = EncodeCommand({{4, 3, 1, 2}, Write{"1", "2"}, true});
+  EXPECT_EQ(WriteIdOf(write), (WriteId{4, 3, 1, 2}));
+  EXPECT_TRUE(HasClientWriteId(write));
+  EXPECT_FALSE(IsWriterRegistration(write));
+  const SharedBytes opening = EncodeCommand({{}, RegisterWriter{"n1", 0xa1, 5, 6}});
+  EXPECT_FALSE(HasClientWriteId(opening));
+  EXPECT_TRUE(IsWriterRegistration(opening));
 }
 
 TEST(CommandBytes, HaveAnOutlineWithoutTexts) {
   const WriteId id{4, 3, 1, 2};
-  EXPECT_EQ(OutlineOf(Encode({id, Write{"1", "2"}, true})), (Command{id, Write{}, true}));
-  EXPECT_EQ(OutlineOf(Encode({id, OpenClient{8}})), (Command{id, OpenClient{8}}));
+  EXPECT_EQ(DecodeScalarFields(EncodeCommand({id, Write{"1", "2"}, true})),
+            (Command{id, Write{}, true}));
+  EXPECT_EQ(DecodeScalarFields(EncodeCommand({id, RegisterClient{8}})),
+            (Command{id, RegisterClient{8}}));
 }
 
 TEST(CommandBytes, DecodeFromALongerBuffer) {
@@ -98,7 +100,7 @@ TEST(CommandBytes, DecodeFromALongerBuffer) {
   ByteReader in(bytes);
   in.U8("a");
   in.U8("b");
-  EXPECT_EQ(TakeCommand(&in), command);
+  EXPECT_EQ(ConsumeCommandBytes(&in), command);
   EXPECT_EQ(in.U8("c"), 'c');
   EXPECT_TRUE(in.ok());
 }
@@ -165,8 +167,8 @@ TEST(CommandBytes, AreJudgedAlikeByDecodeAndTakeCommand) {
            {id, Cas{"1", "2", "3", true}},
            {id, Delete{"1"}},
            {id, Txn{{{TxnOp::Kind::kRead, "1", ""}, {TxnOp::Kind::kAppend, "2", "3"}}}},
-           {{}, OpenWriter{"n1", 0xa1, 5, 6}},
-           {id, OpenClient{8}},
+           {{}, RegisterWriter{"n1", 0xa1, 5, 6}},
+           {id, RegisterClient{8}},
            {id, Fate{{9, 6, 3}}, false, seen}}) {
     const std::string bytes = BytesOf(command);
     EXPECT_EQ(CommandErrorOf(bytes), "taken");
@@ -186,16 +188,16 @@ TEST(CommandBytesDeathTest, EncodingAnInvalidCommandAborts) {
   const Session nowhere{0, 12, 2, 0x5be1c09a};
   for (const Command& wrong : std::vector<Command>{
            {{}, Write{"1", "2"}},
-           {id, OpenWriter{"n1", 0xa1, 5, 6}},
-           {{}, OpenWriter{"", 0xa1, 5, 6}},
-           {{}, OpenWriter{"n1", 0, 5, 6}},
-           {id, OpenClient{8}, true},
-           {id, OpenClient{8}, false, Session{1, 12, 2, 3}},
+           {id, RegisterWriter{"n1", 0xa1, 5, 6}},
+           {{}, RegisterWriter{"", 0xa1, 5, 6}},
+           {{}, RegisterWriter{"n1", 0, 5, 6}},
+           {id, RegisterClient{8}, true},
+           {id, RegisterClient{8}, false, Session{1, 12, 2, 3}},
            {id, Write{"1", "2"}, false, nowhere},
            {id, Fate{{0, 6, 3}}},
            {id, ChangeMember{.kind = ChangeMember::Kind::kReplace, .node = "n1"}},
        }) {
-    EXPECT_DEATH(Encode(wrong), "");
+    EXPECT_DEATH(EncodeCommand(wrong), "");
   }
 }
 

@@ -11,19 +11,19 @@
 namespace tidemark::kv {
 
 // Whether `operation` is of a kind that carries no write id.
-inline bool HasNoWriter(const protocol::Operation& operation) {
-  return std::holds_alternative<protocol::OpenWriter>(operation) ||
+inline bool LacksWriteId(const protocol::Operation& operation) {
+  return std::holds_alternative<protocol::RegisterWriter>(operation) ||
          std::holds_alternative<protocol::Tick>(operation);
 }
 
 // Whether `operation` may carry a write id that the client chose itself.
-inline bool MayHaveClientsId(const protocol::Operation& operation) {
+inline bool MayHaveClientWriteId(const protocol::Operation& operation) {
   return std::visit(Overloaded{[](const protocol::Write&) { return true; },
                                [](const protocol::Cas&) { return true; },
                                [](const protocol::Delete&) { return true; },
                                [](const protocol::Txn&) { return true; },
-                               [](const protocol::OpenWriter&) { return false; },
-                               [](const protocol::OpenClient&) { return false; },
+                               [](const protocol::RegisterWriter&) { return false; },
+                               [](const protocol::RegisterClient&) { return false; },
                                [](const protocol::Fate&) { return false; },
                                [](const protocol::ChangeMember&) { return true; },
                                [](const protocol::Tick&) { return false; },
@@ -38,8 +38,8 @@ inline bool MayHaveSession(const protocol::Operation& operation) {
                                [](const protocol::Cas&) { return true; },
                                [](const protocol::Delete&) { return true; },
                                [](const protocol::Txn&) { return true; },
-                               [](const protocol::OpenWriter&) { return false; },
-                               [](const protocol::OpenClient&) { return false; },
+                               [](const protocol::RegisterWriter&) { return false; },
+                               [](const protocol::RegisterClient&) { return false; },
                                [](const protocol::Fate&) { return true; },
                                [](const protocol::ChangeMember&) { return true; },
                                [](const protocol::Tick&) { return false; },

@@ -14,15 +14,16 @@
 namespace tidemark::kv {
 
 // Parses canonical JSON as a 64-bit integer. Returns nullopt if it is not one.
-std::optional<int64_t> IntegerIn(std::string_view text);
+std::optional<int64_t> ParseInteger(std::string_view json);
 
 // Returns the error (NotAList, AddRefused or TooLarge) of the first operation of `txn` that would
-// fail, or nullopt. `get` returns a key's value before `txn`. Copies no values, so it is
-// O(operations) however much the transaction reads. Adds the change in data size to `*growth`. If
-// `growth` is null, plain writes do not call `get`.
-std::optional<protocol::Result> WhyImpossible(
+// fail, or nullopt. `get_value` returns a key's value before `txn`. Copies no values, so it is
+// O(operations) however much the transaction reads. Adds the change in data size to
+// `*growth_bytes`. If `growth_bytes` is null, plain writes do not call `get_value`.
+std::optional<protocol::CommandResult> FindTxnError(
     const protocol::Txn& txn, const Limits& limits,
-    const std::function<std::optional<std::string_view>(std::string_view)>& get, int64_t* growth);
+    const std::function<std::optional<std::string_view>(std::string_view)>& get_value,
+    int64_t* growth_bytes);
 
 }  // namespace tidemark::kv
 

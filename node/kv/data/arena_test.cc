@@ -52,7 +52,7 @@ class MovingItems : public testing::Test {
   // Returns the number of slices.
   size_t DefragmentAll() {
     size_t slices = 0;
-    for (; data_.untidy(); ++slices) data_.Defragment();
+    for (; data_.is_fragmented(); ++slices) data_.Defragment();
     return slices;
   }
 
@@ -84,13 +84,13 @@ class MovingItems : public testing::Test {
       const KeyCount counted = data_.CountKeys(scan, max);
       ASSERT_EQ(counted.count, max);
       ASSERT_EQ(counted.last, items[max - 1]);
-      ASSERT_EQ(counted.more, max < keys.size());
+      ASSERT_EQ(counted.has_more, max < keys.size());
     }
     ASSERT_EQ(data_.Select(scan, keys.size() / 2).size(), keys.size() / 2);
   }
 
   void ExpectAsTheModel() {
-    Data direct;
+    ItemStore direct;
     for (const auto& [key, stored] : model_) {
       ASSERT_EQ(data_.Get(key), stored.text);
       direct.Put(key, stored.text, stored.version);
@@ -98,23 +98,23 @@ class MovingItems : public testing::Test {
     ASSERT_EQ(data_.hash(), direct.hash());
     ExpectOrder(/*reverse=*/false);
     ExpectOrder(/*reverse=*/true);
-    Data fork(&data_);
+    ItemStore fork(&data_);
     for (const std::string& key : Due()) {
-      ASSERT_EQ(fork.FirstIn(ExpiryQueue::kFixed)->key(), key);
+      ASSERT_EQ(fork.FirstExpiring(ExpiryQueue::kHasDeadline)->key(), key);
       fork.Erase(key);
     }
-    ASSERT_EQ(fork.FirstIn(ExpiryQueue::kFixed), nullptr);
+    ASSERT_EQ(fork.FirstExpiring(ExpiryQueue::kHasDeadline), nullptr);
   }
 
   Random random_{1};
   LogIndex index_ = 0;
-  Data data_;
+  ItemStore data_;
   std::map<std::string, Stored> model_;
 };
 
 TEST_F(MovingItems, DefragmentationFreesMemoryIncrementally) {
   Fill(1'500);
-  EXPECT_FALSE(data_.untidy());
+  EXPECT_FALSE(data_.is_fragmented());
   const size_t held = data_.pooled_bytes();
   KeepEveryTenth();
   EXPECT_GT(DefragmentAll(), 3u);
@@ -126,7 +126,7 @@ TEST_F(MovingItems, DefragmentationNeedsLittleFurtherMemory) {
   Fill(1'000);
   for (size_t number = 0; number < kKeys; number += 4) Erase(number);
   const size_t held = data_.pooled_bytes();
-  while (data_.untidy()) {
+  while (data_.is_fragmented()) {
     data_.Defragment();
     ASSERT_LT(data_.pooled_bytes(), held + held / 8);
   }
@@ -138,7 +138,7 @@ TEST_F(MovingItems, GrowingValuesCloseTheirOwnGapsDuringALoad) {
   data_.BeginLoad();
   for (size_t bytes = 900; bytes <= 1'500; bytes += 200) {
     Fill(bytes);
-    EXPECT_LT(data_.pooled_bytes(), data_.memory().present * 7 / 5) << bytes;
+    EXPECT_LT(data_.pooled_bytes(), data_.memory_use().live_bytes * 7 / 5) << bytes;
   }
   data_.EndLoad();
   KeepEveryTenth();
@@ -147,25 +147,25 @@ TEST_F(MovingItems, GrowingValuesCloseTheirOwnGapsDuringALoad) {
 
 TEST_F(MovingItems, MemoryUseCountsOldValuesUntilTheyAreFreed) {
   data_.Put("\"a\"", std::string(1'000, '1'));
-  data_.BeginCopy();
+  data_.BeginSnapshot();
   data_.Put("\"a\"", "2");
   data_.Put("\"a\"", std::string(5'000, '3'));
-  EXPECT_NEAR(data_.memory().aside, 1'100, 100);
-  data_.EndCopy();
-  while (data_.untidy()) data_.Defragment();
-  EXPECT_EQ(data_.memory().aside, 0u);
+  EXPECT_NEAR(data_.memory_use().pinned_bytes, 1'100, 100);
+  data_.EndSnapshot();
+  while (data_.is_fragmented()) data_.Defragment();
+  EXPECT_EQ(data_.memory_use().pinned_bytes, 0u);
 }
 
 TEST_F(MovingItems, PresentMemoryLeavesOutWhatACopyRetains) {
   Put(1, 1'200);
-  const MemoryUse small = data_.memory();
-  EXPECT_GT(small.present, data_.bytes());
-  data_.BeginCopy();
+  const MemoryUse small = data_.memory_use();
+  EXPECT_GT(small.live_bytes, data_.bytes());
+  data_.BeginSnapshot();
   Put(1, 2'000);
   Put(1, 1'200);
-  EXPECT_EQ(data_.memory().present, small.present);
+  EXPECT_EQ(data_.memory_use().live_bytes, small.live_bytes);
   Erase(1);
-  EXPECT_EQ(data_.memory().present, 0u);
+  EXPECT_EQ(data_.memory_use().live_bytes, 0u);
 }
 
 // Otherwise a restarted leader would admit more than its followers hold.
@@ -178,27 +178,27 @@ TEST_F(MovingItems, EqualDataTakesEqualMemoryWhateverItsHistory) {
     if (kind == 0) {
       data_.Put(key, Concat("[", digits, "]"), {++index_, random_.Next() % 2, 0});
     } else if (kind == 1) {
-      data_.SetExpiring(*data_.ItemOf(key), {++index_, 5, 0});
+      data_.SetExpiry(*data_.FindItem(key), {++index_, 5, 0});
     } else {
       data_.Append(key, digits, ++index_);
     }
-    Data loaded;
-    loaded.Put(key, data_.ItemOf(key)->text(), data_.ItemOf(key)->version());
-    ASSERT_EQ(data_.memory().present, loaded.memory().present) << i;
+    ItemStore loaded;
+    loaded.Put(key, data_.FindItem(key)->value(), data_.FindItem(key)->version());
+    ASSERT_EQ(data_.memory_use().live_bytes, loaded.memory_use().live_bytes) << i;
     ASSERT_EQ(data_.hash(), loaded.hash()) << i;
   }
 }
 
 TEST_F(MovingItems, ACopyKeepsTheFormerLifetimeOfAMovedItem) {
-  Fill(Item::kLongText);
+  Fill(Item::kLongValueBytes);
   KeepEveryTenth();
-  data_.BeginCopy();
-  for (const auto& [key, stored] : model_) data_.SetExpiring(*data_.ItemOf(key), {++index_, 5, 0});
+  data_.BeginSnapshot();
+  for (const auto& [key, stored] : model_) data_.SetExpiry(*data_.FindItem(key), {++index_, 5, 0});
   EXPECT_GT(DefragmentAll(), 0u);
   std::vector<StatePart> parts;
   for (bool all = false; !all;) {
-    Slice slice(20'000, &parts);
-    all = data_.NextParts(&slice);
+    SnapshotSlice slice(20'000, &parts);
+    all = data_.NextSnapshotParts(&slice);
     for (const StatePart& part : std::exchange(parts, {})) {
       ASSERT_EQ(std::get<KeyPart>(part).version.ttl_ms, 0u);
     }
@@ -209,8 +209,8 @@ TEST_F(MovingItems, StayReadableAndWritableDuringDefragmentation) {
   Fill();
   Put(10, 50'000);
   KeepEveryTenth();
-  ASSERT_TRUE(data_.untidy());
-  while (data_.untidy()) {
+  ASSERT_TRUE(data_.is_fragmented());
+  while (data_.is_fragmented()) {
     data_.Defragment();
     for (int i = 0; i < 200; ++i) {
       Put(random_.Next() % kKeys / 5 * 5, random_.Next() % 400);
@@ -225,7 +225,7 @@ TEST_F(MovingItems, DefragmentationDoesNotDisturbACopy) {
   KeepEveryTenth();
   const size_t held = data_.pooled_bytes();
   const std::map<std::string, Stored> copied = model_;
-  data_.BeginCopy();
+  data_.BeginSnapshot();
   size_t parts_seen = 0;
   for (bool all = false; !all;) {
     if (parts_seen > 0) DefragmentAll();
@@ -233,15 +233,15 @@ TEST_F(MovingItems, DefragmentationDoesNotDisturbACopy) {
     const std::vector<std::string> others(20, std::string(250'000, '\x7f'));
     for (int i = 0; i < 100; ++i) Put(random_.Next() % kKeys / 10 * 10, 300);
     std::vector<StatePart> parts;
-    Slice slice(20'000, &parts);
-    all = data_.NextParts(&slice);
+    SnapshotSlice slice(20'000, &parts);
+    all = data_.NextSnapshotParts(&slice);
     for (const StatePart& part : parts) {
       const auto& key = std::get<KeyPart>(part);
       ASSERT_EQ(key.value, copied.at(std::string(key.key)).text);
     }
     parts_seen += parts.size();
   }
-  data_.EndCopy();
+  data_.EndSnapshot();
   EXPECT_EQ(parts_seen, copied.size());
   EXPECT_LT(data_.pooled_bytes(), held / 2);
   ExpectAsTheModel();
@@ -249,9 +249,9 @@ TEST_F(MovingItems, DefragmentationDoesNotDisturbACopy) {
 
 TEST_F(MovingItems, MemoryRetainedForACopyIsFreed) {
   Fill();
-  data_.BeginCopy();
+  data_.BeginSnapshot();
   for (size_t number = 0; number < kKeys; ++number) Erase(number);
-  data_.EndCopy();
+  data_.EndSnapshot();
   EXPECT_GT(DefragmentAll(), 0u);
   EXPECT_EQ(data_.pooled_bytes(), 0u);
 }
@@ -259,16 +259,16 @@ TEST_F(MovingItems, MemoryRetainedForACopyIsFreed) {
 TEST_F(MovingItems, DoNotDisturbAFork) {
   Fill();
   KeepEveryTenth();
-  Data fork(&data_);
+  ItemStore fork(&data_);
   size_t passed = 0;
   for (const std::string& key : Due()) {
-    ASSERT_EQ(fork.FirstIn(ExpiryQueue::kFixed)->key(), key);
+    ASSERT_EQ(fork.FirstExpiring(ExpiryQueue::kHasDeadline)->key(), key);
     fork.Erase(key);
     if (++passed != 100) continue;
     EXPECT_GT(DefragmentAll(), 0u);
     // Something else takes the memory that the items had.
     const std::vector<std::string> others(100, std::string(200'000, '\x7f'));
-    ASSERT_NE(fork.FirstIn(ExpiryQueue::kFixed), nullptr) << others.size();
+    ASSERT_NE(fork.FirstExpiring(ExpiryQueue::kHasDeadline), nullptr) << others.size();
   }
 }
 

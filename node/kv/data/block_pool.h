@@ -27,57 +27,60 @@ class BlockPool {
   // Returns the memory used by a block of `bytes` bytes, including overhead.
   static size_t Footprint(size_t bytes);
   // Returns a block aligned to 8 bytes. `bytes` must be a result of RoundUp.
-  void* Take(size_t bytes);
-  // Frees a block that came from Take(bytes).
-  void Give(void* block, size_t bytes);
-  // Moves `block` and its contents from `other` to this pool. Returns its new address.
-  void* TakeOver(BlockPool* other, void* block, size_t bytes);
+  void* Allocate(size_t bytes);
+  // Frees a block that came from Allocate(bytes).
+  void Deallocate(void* block, size_t bytes);
+  // Moves `block` and its contents from `source_pool` to this pool. Returns its new address.
+  void* MoveBlockFrom(BlockPool* source_pool, void* block, size_t bytes);
 
-  // held() is the total size of the chunks for blocks of up to kMaxPooled bytes. used() is the part
-  // in allocated blocks. Only the destructor frees a chunk.
-  size_t held() const { return held_; }
-  size_t used() const { return used_; }
+  // allocated_bytes() is the total size of the chunks for blocks of up to kMaxPooledBytes bytes.
+  // used_bytes() is the part in allocated blocks. Only the destructor frees a chunk.
+  size_t allocated_bytes() const { return allocated_bytes_; }
+  size_t used_bytes() const { return used_bytes_; }
   // The bytes lost to fragmentation: the unused space between the allocated blocks.
-  size_t gaps() const { return held_ - used_ - fresh_bytes_; }
-  size_t chunks() const { return chunks_.size(); }
+  size_t gap_bytes() const { return allocated_bytes_ - used_bytes_ - uncarved_bytes_; }
+  size_t chunk_count() const { return chunks_.size(); }
 
  private:
-  struct Free {
-    Free* next;
+  struct FreeBlock {
+    FreeBlock* next;
   };
-  struct Large {  // the header of each large block
-    Large* previous;
-    Large* next;
+  struct LargeBlockHeader {
+    LargeBlockHeader* previous;
+    LargeBlockHeader* next;
   };
-  static constexpr size_t kFine = 256;  // up to this size, size classes are kFineStep apart
-  static constexpr size_t kFineStep = 8;
-  static constexpr size_t kCoarse = 4096;
-  static constexpr size_t kCoarseStep = 64;
+  // Up to this size, size classes are kFineStepBytes apart.
+  static constexpr size_t kMaxFineBytes = 256;
+  static constexpr size_t kFineStepBytes = 8;
+  static constexpr size_t kMaxCoarseBytes = 4096;
+  static constexpr size_t kCoarseStepBytes = 64;
   // Larger blocks come from the general allocator, which can return their pages to the system
   // individually.
-  static constexpr size_t kMaxPooled = 16 << 10;
-  static constexpr size_t kWideStep = 256;
-  static constexpr size_t kUpToCoarse = kFine / kFineStep + (kCoarse - kFine) / kCoarseStep;
-  static constexpr size_t kSizes = kUpToCoarse + (kMaxPooled - kCoarse) / kWideStep + 1;
+  static constexpr size_t kMaxPooledBytes = 16 << 10;
+  static constexpr size_t kWideStepBytes = 256;
+  static constexpr size_t kClassesUpToCoarse =
+      kMaxFineBytes / kFineStepBytes + (kMaxCoarseBytes - kMaxFineBytes) / kCoarseStepBytes;
+  static constexpr size_t kNumSizeClasses =
+      kClassesUpToCoarse + (kMaxPooledBytes - kMaxCoarseBytes) / kWideStepBytes + 1;
 
   // The distance between the size classes around `bytes`.
-  static size_t StepAt(size_t bytes);
+  static size_t SizeClassStep(size_t bytes);
   static size_t SizeClass(size_t bytes);
-  void* PopFree(size_t bytes);
-  void PushFree(void* block, size_t bytes);
-  void* TakeFresh(size_t bytes);
+  void* PopFreeBlock(size_t bytes);
+  void PushFreeBlock(void* block, size_t bytes);
+  void* SplitOrCarveBlock(size_t bytes);
   size_t NextChunkBytes() const;
-  void* Link(Large* large);
-  Large* Unlink(void* block);
+  void* LinkLargeBlock(LargeBlockHeader* header);
+  LargeBlockHeader* UnlinkLargeBlock(void* block);
 
-  std::array<Free*, kSizes> free_{};  // free blocks by size class
+  std::array<FreeBlock*, kNumSizeClasses> free_lists_{};  // free blocks by size class
   // The part of the newest chunk that has not been divided into blocks yet.
-  char* fresh_ = nullptr;
-  size_t fresh_bytes_ = 0;
+  char* uncarved_ = nullptr;
+  size_t uncarved_bytes_ = 0;
   std::vector<std::span<char>> chunks_;
-  Large* large_ = nullptr;
-  size_t held_ = 0;
-  size_t used_ = 0;
+  LargeBlockHeader* large_blocks_ = nullptr;
+  size_t allocated_bytes_ = 0;
+  size_t used_bytes_ = 0;
   size_t expected_bytes_ = 0;
 };
 

@@ -15,27 +15,27 @@
 
 namespace tidemark::kv {
 
-class Deadlines {
+class ExpiryQueues {
  public:
-  // An item's position in an expiry queue. Places are ordered by `number`, which is the item's
+  // An item's position in an expiry queue. Positions are ordered by `rank`, which is the item's
   // deadline, or its mod_index if it has no deadline yet. Ties are ordered by key.
   //
   // Searching a queue is slow: a thousand items can share a deadline, and each comparison of their
   // keys is likely to miss the cache. So this class avoids searches where it can.
   struct QueuePosition {
-    uint64_t number;
+    uint64_t rank;
     // Mutable, so that the item can be moved in memory without being reinserted into the queue.
     mutable const Item* item;
     bool operator<(const QueuePosition& other) const {
-      if (number != other.number) return number < other.number;
-      return item != other.item && KeyBefore(item->key(), other.item->key());
+      if (rank != other.rank) return rank < other.rank;
+      return item != other.item && StrictKeyLess(item->key(), other.item->key());
     }
   };
 
-  // `nodes` must outlive this object.
-  explicit Deadlines(BlockPool* nodes)
-      : queues_{NewPooledSet<QueuePosition>(nodes, std::less<>()),
-                NewPooledSet<QueuePosition>(nodes, std::less<>())} {}
+  // `node_pool` must outlive this object.
+  explicit ExpiryQueues(BlockPool* node_pool)
+      : queues_{NewPooledSet<QueuePosition>(node_pool, std::less<>()),
+                NewPooledSet<QueuePosition>(node_pool, std::less<>())} {}
 
   // Adds `item` to its expiry queue. The item must not change until it is removed. REQUIRES:
   // item.expires().
@@ -43,33 +43,34 @@ class Deadlines {
   void Remove(const Item& item);
   // Returns the address of the queue's pointer to `item`, or null if `item` is not queued. The
   // result is valid until the queue changes.
-  const Item** AddressOf(const Item& item);
-  // Replaces the contents of a queue with `places`, and sorts `places` as a side effect. Several
-  // times faster than calling Add for each item.
-  void Assign(ExpiryQueue which, std::span<QueuePosition> places, RunBoth run_both);
+  const Item** FindItemSlot(const Item& item);
+  // Replaces the contents of a queue with `positions`, and sorts `positions` as a side effect.
+  // Several times faster than calling Add for each item.
+  void Assign(ExpiryQueue queue_id, std::span<QueuePosition> positions, RunBoth run_both);
 
-  // Returns the item after `passed` in the queue (the first item if `passed` is null), or null at
-  // the end.
-  const Item* After(ExpiryQueue which, const Item* passed) const {
-    const Queue& queue = *queues_[static_cast<size_t>(which)];
-    const auto at = passed == nullptr ? queue.begin() : queue.upper_bound(PlaceOf(*passed));
-    return at == queue.end() ? nullptr : at->item;
+  // Returns the item after `previous` in the queue (the first item if `previous` is null), or null
+  // at the end.
+  const Item* NextAfter(ExpiryQueue queue_id, const Item* previous) const {
+    const Queue& queue = *queues_[static_cast<size_t>(queue_id)];
+    const auto it = previous == nullptr ? queue.begin() : queue.upper_bound(PositionOf(*previous));
+    return it == queue.end() ? nullptr : it->item;
   }
   // Whether `a` comes before `b` in their expiry queue. Both must belong to the same queue.
-  static bool Before(const Item& a, const Item& b) { return PlaceOf(a) < PlaceOf(b); }
+  static bool ComesBefore(const Item& a, const Item& b) { return PositionOf(a) < PositionOf(b); }
 
-  static QueuePosition PlaceOf(const Item& item) {
+  static QueuePosition PositionOf(const Item& item) {
     const KeyVersion version = item.version();
     return {version.deadline_ms != 0 ? version.deadline_ms : version.mod_index, &item};
   }
-  static ExpiryQueue QueueFor(const Item& item) {
-    return item.version().deadline_ms != 0 ? ExpiryQueue::kFixed : ExpiryQueue::kNew;
+  static ExpiryQueue QueueIdFor(const Item& item) {
+    return item.version().deadline_ms != 0 ? ExpiryQueue::kHasDeadline
+                                           : ExpiryQueue::kAwaitingDeadline;
   }
 
  private:
   using Queue = PooledSet<QueuePosition, std::less<>>;
 
-  Queue& QueueOf(const Item& item) { return *queues_[static_cast<size_t>(QueueFor(item))]; }
+  Queue& QueueOf(const Item& item) { return *queues_[static_cast<size_t>(QueueIdFor(item))]; }
 
   std::array<Queue*, 2> queues_;
 };

@@ -32,21 +32,21 @@ std::string KeyOfFamily(uint64_t family, uint64_t number) {
 }
 
 // Copies `original` the way a starting node loads its snapshot. Most keys go through
-// StateBuilder::Queue. Every hundredth goes through StateBuilder::Add, which a real node uses for a
-// key that spans two blocks of the snapshot file.
+// StateBuilder::QueueKey. Every hundredth goes through StateBuilder::Add, which a real node uses
+// for a key that spans two blocks of the snapshot file.
 std::shared_ptr<StateMachine> LoadedUnsorted(StateMachine* original) {
   std::vector<StatePart> parts;
-  original->BeginCopy();
-  original->NextParts(SIZE_MAX, &parts);
+  original->BeginSnapshot();
+  original->NextSnapshotParts(SIZE_MAX, &parts);
   StateBuilder builder;
   for (size_t i = 0; i < parts.size(); ++i) {
     const auto* const key = std::get_if<KeyPart>(&parts[i]);
     EXPECT_TRUE(
-        (key != nullptr && i % 100 != 0 ? builder.Queue(*key) : builder.Add(parts[i])).ok());
-    EXPECT_TRUE(i % 1'000 != 0 || builder.AddQueued(RunInTurn).ok());
+        (key != nullptr && i % 100 != 0 ? builder.QueueKey(*key) : builder.Add(parts[i])).ok());
+    EXPECT_TRUE(i % 1'000 != 0 || builder.AddQueuedKeys(RunSequentially).ok());
   }
-  EXPECT_TRUE(builder.AddQueued(RunInTurn).ok());
-  return builder.FinishUnsorted(RunInTurn).value();
+  EXPECT_TRUE(builder.AddQueuedKeys(RunSequentially).ok());
+  return builder.FinishUnsorted(RunSequentially).value();
 }
 
 TEST(LoadedDeadlines, KeysExpireInTheSameOrderAfterLoadingASnapshot) {
@@ -62,17 +62,18 @@ TEST(LoadedDeadlines, KeysExpireInTheSameOrderAfterLoadingASnapshot) {
         const uint64_t ttl_ms = 1'000 + random.Next() % (seed <= 4 ? 2 : 500);
         if (left % 10 != 0) txn.ops.push_back({Kind::kSetTtl, key, Concat(ttl_ms)});
       }
-      store.Do(txn);
-      if (entry < 9) store.Pass(random.Next() % 2);
+      store.Execute(txn);
+      if (entry < 9) store.AdvanceTime(random.Next() % 2);
     }
     const std::shared_ptr<StateMachine> loaded = LoadedUnsorted(store.get());
-    ASSERT_EQ(loaded->expiring(), store->expiring());
+    ASSERT_EQ(loaded->expiring_count(), store->expiring_count());
     // The test skips EndLoad on purpose. A starting node also replays the Tick entries of its log,
     // which expire keys, before it calls EndLoad.
-    while (store->expiring() > 0) {
-      store.Pass(300);
+    while (store->expiring_count() > 0) {
+      store.AdvanceTime(300);
       loaded->Apply(store->last_applied(), {{}, protocol::Tick{300}});
-      ASSERT_TRUE(std::ranges::equal(loaded->changed(), store->changed())) << "seed " << seed;
+      ASSERT_TRUE(std::ranges::equal(loaded->changed_keys(), store->changed_keys()))
+          << "seed " << seed;
       ASSERT_EQ(loaded->Hash(), store->Hash()) << "seed " << seed;
     }
   }

@@ -11,11 +11,11 @@ TEST(ItemPools, MoveALargePoolOnlyIfItsGapsExceedATwelfthOfItsItems) {
   constexpr size_t kBlock = 1'024;
   ItemPools pools;
   std::vector<void*> blocks(13'000);
-  for (void*& block : blocks) block = pools.Of(0)->Take(kBlock);
-  for (size_t i = 0; i < 900; ++i) pools.Of(0)->Give(blocks[i], kBlock);
-  EXPECT_FALSE(pools.WantsToMove());
-  for (size_t i = 900; i < 1'100; ++i) pools.Of(0)->Give(blocks[i], kBlock);
-  EXPECT_TRUE(pools.WantsToMove());
+  for (void*& block : blocks) block = pools.PoolFor(0)->Allocate(kBlock);
+  for (size_t i = 0; i < 900; ++i) pools.PoolFor(0)->Deallocate(blocks[i], kBlock);
+  EXPECT_FALSE(pools.ShouldDefragment());
+  for (size_t i = 900; i < 1'100; ++i) pools.PoolFor(0)->Deallocate(blocks[i], kBlock);
+  EXPECT_TRUE(pools.ShouldDefragment());
 }
 
 }  // namespace

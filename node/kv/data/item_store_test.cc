@@ -1,4 +1,4 @@
-// Tests Data with many keys: spreading them over tables, and copying them while they change.
+// Tests ItemStore with many keys: spreading them over tables, and copying them while they change.
 #include "node/kv/data/item_store.h"
 
 #include <cstdint>
@@ -19,7 +19,7 @@ namespace {
 
 using Map = std::map<std::string, std::string>;
 
-// Makes the same changes to a Data and to a map.
+// Makes the same changes to a ItemStore and to a map.
 class Changer {
  public:
   explicit Changer(uint64_t seed) : random_(seed), keys_(Below(5) < 2 ? 40 : 4000) {}
@@ -35,7 +35,7 @@ class Changer {
     Append(key, std::to_string(Below(1000)));
   }
 
-  Data& data() { return data_; }
+  ItemStore& data() { return data_; }
   const Map& map() const { return map_; }
 
  private:
@@ -53,13 +53,13 @@ class Changer {
 
   Random random_;
   uint64_t keys_;
-  Data data_;
+  ItemStore data_;
   Map map_;
 };
 
-void ExpectSame(const Data& data, const Map& map) {
+void ExpectSame(const ItemStore& data, const Map& map) {
   ASSERT_EQ(data.size(), map.size());
-  Data fresh;
+  ItemStore fresh;
   for (const auto& [key, text] : map) {
     ASSERT_EQ(data.Get(key), text) << key;
     fresh.Put(key, text);
@@ -71,10 +71,10 @@ void ExpectSame(const Data& data, const Map& map) {
 class Given {
  public:
   // Returns true when there is no more.
-  bool Take(size_t bytes, Data* data) {
+  bool Take(size_t bytes, ItemStore* data) {
     std::vector<StatePart> parts;
-    Slice slice(bytes, &parts);
-    const bool all = data->NextParts(&slice);
+    SnapshotSlice slice(bytes, &parts);
+    const bool all = data->NextSnapshotParts(&slice);
     for (const StatePart& part : parts) {
       const auto& one = std::get<KeyPart>(part);
       keys_.emplace_back(one.key, one.value);
@@ -106,7 +106,7 @@ int CopyAgainAndAgain(uint64_t seed) {
   for (uint64_t copies = 0; copies < 6; ++copies) {
     const Map frozen = changer.map();
     Given given;
-    changer.data().BeginCopy();
+    changer.data().BeginSnapshot();
     const uint64_t changes = changer.Below(60);
     const size_t bytes = changer.Below(6000) + 1;
     bool all = false;
@@ -114,7 +114,7 @@ int CopyAgainAndAgain(uint64_t seed) {
       all = given.Take(bytes, &changer.data());
       for (uint64_t n = 0; n < changes; ++n) changer.Change();
     }
-    changer.data().EndCopy();
+    changer.data().EndSnapshot();
     if (all) given.Expect(frozen);
     whole += all ? 1 : 0;
     ExpectSame(changer.data(), changer.map());
@@ -153,23 +153,23 @@ class Renewer {
     const Versions frozen = model_;
     Versions copied;
     int steps = 0;
-    data_.BeginCopy();
+    data_.BeginSnapshot();
     const uint64_t changes = Below(60);
     for (bool all = false; !all;) {
       std::vector<StatePart> parts;
-      Slice slice(Below(8'000), &parts);
-      all = data_.NextParts(&slice);
+      SnapshotSlice slice(Below(8'000), &parts);
+      all = data_.NextSnapshotParts(&slice);
       for (const StatePart& part : parts) {
         const auto& one = std::get<KeyPart>(part);
         copied[std::string(one.key)] = {std::string(one.value), one.version};
       }
       for (uint64_t n = 0; n < changes; ++n) Change(keys_[Below(keys_.size())]);
-      if (Below(3) > 0 || !data_.untidy()) continue;
+      if (Below(3) > 0 || !data_.is_fragmented()) continue;
       const size_t pooled = data_.pooled_bytes();
       data_.Defragment();
       steps += data_.pooled_bytes() != pooled ? 1 : 0;
     }
-    data_.EndCopy();
+    data_.EndSnapshot();
     EXPECT_TRUE(copied == frozen);
     return steps;
   }
@@ -178,7 +178,7 @@ class Renewer {
   uint64_t Below(uint64_t n) { return random_.Next() % n; }
 
   void Put(const std::string& key) {
-    const uint64_t bytes = Below(4) == 0 ? Item::kLongText - 2 + Below(4) : 1 + Below(6'000);
+    const uint64_t bytes = Below(4) == 0 ? Item::kLongValueBytes - 2 + Below(4) : 1 + Below(6'000);
     const KeyVersion version{++index_, Below(2), 0};
     model_[key] = {std::string(bytes, static_cast<char>('1' + Below(9))), version};
     data_.Put(key, model_[key].first, version);
@@ -193,13 +193,13 @@ class Renewer {
       return;
     }
     model_[key].second = {++index_, 1 + Below(1'000), 0};
-    data_.SetExpiring(*data_.ItemOf(key), model_[key].second);
+    data_.SetExpiry(*data_.FindItem(key), model_[key].second);
   }
 
   Random random_;
   std::vector<std::string> keys_;
   uint64_t index_ = 0;
-  Data data_;
+  ItemStore data_;
   Versions model_;
 };
 
@@ -214,13 +214,13 @@ TEST(DataTest, CopyKeepsTheVersionsOfValuesThatAreRenewedMeanwhile) {
 }
 
 TEST(DataTest, ASliceIsOfAboutTheSizeThatIsAskedFor) {
-  Data data;
+  ItemStore data;
   for (int i = 0; i < 5000; ++i) data.Put("key" + std::to_string(i), std::string(100, '1'));
-  data.BeginCopy();
+  data.BeginSnapshot();
   for (bool all = false; !all;) {
     std::vector<StatePart> parts;
-    Slice slice(10'000, &parts);
-    all = data.NextParts(&slice);
+    SnapshotSlice slice(10'000, &parts);
+    all = data.NextSnapshotParts(&slice);
     EXPECT_GE(parts.size(), all ? 0u : 90u);
     EXPECT_LE(parts.size(), 100u);
   }
@@ -230,15 +230,15 @@ TEST(DataTest, ASliceIsOfAboutTheSizeThatIsAskedFor) {
 TEST(DataTest, TheMemoryOfFormerValuesIsUsedAgain) {
   for (const bool copies : {false, true}) {
     SCOPED_TRACE(copies ? "replaced during copies" : "replaced at other times");
-    Data data;
+    ItemStore data;
     size_t held = 0;
     for (size_t round = 0; round < 100; ++round) {
-      if (copies) data.BeginCopy();
+      if (copies) data.BeginSnapshot();
       for (size_t key = 0; key < 100; ++key) {
         data.Put(std::to_string(key), std::string((round * 97 + key) % 900 + 1, '1'));
         if (key % 4 == 0) data.Erase(std::to_string(key));
       }
-      if (copies) data.EndCopy();
+      if (copies) data.EndSnapshot();
       if (round == 10) held = data.pooled_bytes();
     }
     EXPECT_LE(data.pooled_bytes(), held + 16 * (32 << 10)) << "32 KiB for each pool";
@@ -249,21 +249,21 @@ TEST(DataTest, TheMemoryOfFormerValuesIsUsedAgain) {
 TEST(DataTest, LargeValuesComeOneByOne) {
   Changer changer(1);
   for (int i = 0; i < 20; ++i) changer.data().Put("k" + std::to_string(i), std::string(5000, '1'));
-  changer.data().BeginCopy();
+  changer.data().BeginSnapshot();
   int slices = 0;
   for (bool all = false; !all; ++slices) {
     std::vector<StatePart> parts;
-    Slice slice(1000, &parts);
-    all = changer.data().NextParts(&slice);
+    SnapshotSlice slice(1000, &parts);
+    all = changer.data().NextSnapshotParts(&slice);
     EXPECT_LE(parts.size(), 1u);
   }
   EXPECT_GE(slices, 20);
 }
 
 TEST(DataTest, ForkGrowsWithoutChangingItsBase) {
-  Data base;
+  ItemStore base;
   for (int i = 0; i < 100; ++i) base.Put(std::to_string(i), "1");
-  Data fork(&base);
+  ItemStore fork(&base);
   for (int i = 50; i < 3000; ++i) fork.Put(std::to_string(i), "2");
   for (int i = 0; i < 10; ++i) EXPECT_TRUE(fork.Erase(std::to_string(i)));
   EXPECT_EQ(fork.size(), 2990u);
@@ -275,32 +275,32 @@ TEST(DataTest, ForkGrowsWithoutChangingItsBase) {
 }
 
 TEST(DataDeathTest, CopyingAForkOrCopyingTwiceAborts) {
-  Data base;
-  Data fork(&base);
-  EXPECT_DEATH(fork.BeginCopy(), "base_ == nullptr");
-  base.BeginCopy();
-  EXPECT_DEATH(base.BeginCopy(), "copy_");
+  ItemStore base;
+  ItemStore fork(&base);
+  EXPECT_DEATH(fork.BeginSnapshot(), "base_ == nullptr");
+  base.BeginSnapshot();
+  EXPECT_DEATH(base.BeginSnapshot(), "snapshot_");
 }
 
 TEST(ForkOfData, SizesItsItemsAsItsBaseDoes) {
-  for (const Sizing sizing : {Sizing::kExact, Sizing::kLoose}) {
-    Data base;
+  for (const BlockSizing sizing : {BlockSizing::kExact, BlockSizing::kWithSpare}) {
+    ItemStore base;
     base.set_sizing(sizing);
-    Data fork(&base);
+    ItemStore fork(&base);
     fork.Append("1", std::string(3'000, '1'));
-    EXPECT_EQ(fork.AppendsInPlace(*fork.ItemOf("1"), std::string(1'400, '1')),
-              sizing == Sizing::kLoose);
+    EXPECT_EQ(fork.CanAppendInPlace(*fork.FindItem("1"), std::string(1'400, '1')),
+              sizing == BlockSizing::kWithSpare);
   }
 }
 
 TEST(AppendInPlace, IsNotForAListThatABaseOrASnapshotStillNeeds) {
-  Data data;
+  ItemStore data;
   data.Append("1", std::string(3'000, '1'));
-  const Item& list = *data.ItemOf("1");
-  EXPECT_TRUE(data.AppendsInPlace(list, "2"));
-  EXPECT_FALSE(Data(&data).AppendsInPlace(list, "2"));
-  data.BeginCopy();
-  EXPECT_FALSE(data.AppendsInPlace(list, "2"));
+  const Item& list = *data.FindItem("1");
+  EXPECT_TRUE(data.CanAppendInPlace(list, "2"));
+  EXPECT_FALSE(ItemStore(&data).CanAppendInPlace(list, "2"));
+  data.BeginSnapshot();
+  EXPECT_FALSE(data.CanAppendInPlace(list, "2"));
 }
 
 }  // namespace

@@ -22,41 +22,41 @@ class ItemTest : public testing::Test {
   }
   // Appends in place if `element` fits, otherwise in a new item. Returns whether it was in place.
   bool Append(std::string_view element, Item** list) {
-    if ((*list)->FitsWith(element, sizing_)) {
+    if ((*list)->CanAppend(element, sizing_)) {
       (*list)->Append(element);
       return true;
     }
-    Item* former = std::exchange(*list, Item::Longer(&blocks_, **list, element, 7, sizing_));
+    Item* former = std::exchange(*list, Item::CopyAndAppend(&blocks_, **list, element, 7, sizing_));
     former->Delete(&blocks_);
     return false;
   }
 
   BlockPool blocks_;
-  Sizing sizing_ = Sizing::kExact;
+  BlockSizing sizing_ = BlockSizing::kExact;
 };
 
 TEST_F(ItemTest, AppendingGivesTheTextAndTheHashOfWritingItWhole) {
-  Item* grown = Item::List(&blocks_, "\"k\"", "0", 7, sizing_);
+  Item* grown = Item::NewList(&blocks_, "\"k\"", "0", 7, sizing_);
   std::string whole = "[0";
   for (int i = 0; i < 300; ++i) {
     const std::string element = std::string(static_cast<size_t>(i % 11), '9') + "1";
     Append(element, &grown);
     whole += "," + element;
-    ASSERT_EQ(grown->text(), whole + "]");
-    ASSERT_EQ(grown->Hash(), New("\"k\"", whole + "]")->Hash()) << grown->text();
+    ASSERT_EQ(grown->value(), whole + "]");
+    ASSERT_EQ(grown->Hash(), New("\"k\"", whole + "]")->Hash()) << grown->value();
   }
 }
 
 TEST_F(ItemTest, ListGrowthIsAmortized) {
-  Item* list = Item::List(&blocks_, "1", "1", 7, sizing_);
+  Item* list = Item::NewList(&blocks_, "1", "1", 7, sizing_);
   size_t copied = 0;
-  for (int i = 0; i < 500'000; ++i) copied += Append("1", &list) ? 0 : list->text().size();
-  EXPECT_LT(copied, 8 * list->text().size());
+  for (int i = 0; i < 500'000; ++i) copied += Append("1", &list) ? 0 : list->value().size();
+  EXPECT_LT(copied, 8 * list->value().size());
 }
 
 TEST_F(ItemTest, ALooseListGrowsByHalf) {
-  sizing_ = Sizing::kLoose;
-  Item* list = Item::List(&blocks_, "1", "1", 7, sizing_);
+  sizing_ = BlockSizing::kWithSpare;
+  Item* list = Item::NewList(&blocks_, "1", "1", 7, sizing_);
   size_t moves = 0;
   for (int i = 0; i < 100'000; ++i) moves += Append("1", &list) ? 0 : 1;
   EXPECT_LT(moves, 30u);
@@ -64,21 +64,21 @@ TEST_F(ItemTest, ALooseListGrowsByHalf) {
 
 TEST_F(ItemTest, AssignReplacesTextAndHash) {
   Item* item = New("1", "[1,2,3,4,5,6,7,8,9]");
-  ASSERT_TRUE(item->Fits(3, false, Sizing::kLoose));
+  ASSERT_TRUE(item->CanHold(3, false, BlockSizing::kWithSpare));
   item->Assign(HashText(0, "1"), "[7]");
   item->Append("8");
   EXPECT_EQ(item->key(), "1");
-  EXPECT_EQ(item->text(), "[7,8]");
+  EXPECT_EQ(item->value(), "[7,8]");
   EXPECT_EQ(item->epoch(), 7u);
   EXPECT_EQ(item->Hash(), New("1", "[7,8]")->Hash());
 }
 
 TEST_F(ItemTest, ALooseBlockIsReusedOnlyForAValueOfSimilarSize) {
   const Item* item = New("1", std::string(1000, '1'));
-  EXPECT_TRUE(item->Fits(1000, false, Sizing::kLoose));
-  EXPECT_TRUE(item->Fits(500, false, Sizing::kLoose));
-  EXPECT_FALSE(item->Fits(100, false, Sizing::kLoose));
-  EXPECT_FALSE(item->Fits(1200, false, Sizing::kLoose));
+  EXPECT_TRUE(item->CanHold(1000, false, BlockSizing::kWithSpare));
+  EXPECT_TRUE(item->CanHold(500, false, BlockSizing::kWithSpare));
+  EXPECT_FALSE(item->CanHold(100, false, BlockSizing::kWithSpare));
+  EXPECT_FALSE(item->CanHold(1200, false, BlockSizing::kWithSpare));
 }
 
 TEST_F(ItemTest, TheHashTellsKeysAndTextsApart) {
@@ -107,7 +107,7 @@ TEST_F(ItemTest, BlocksAreReusedAndDoNotOverlap) {
   for (int i = 0; i < 20'000; ++i) {
     if (taken.empty() || random.Between(0, 2) > 0) {
       const size_t bytes = BlockPool::RoundUp(static_cast<size_t>(random.Between(8, 1500)));
-      char* block = static_cast<char*>(blocks_.Take(bytes));
+      char* block = static_cast<char*>(blocks_.Allocate(bytes));
       const auto [at, is_new] = taken.emplace(block, bytes);
       ASSERT_TRUE(is_new);
       ASSERT_EQ(reinterpret_cast<uintptr_t>(block) % 8, 0u);
@@ -116,7 +116,7 @@ TEST_F(ItemTest, BlocksAreReusedAndDoNotOverlap) {
     } else {
       const auto any = taken.lower_bound(taken.begin()->first + random.Between(0, 100'000));
       const auto at = any == taken.end() ? taken.begin() : any;
-      blocks_.Give(at->first, at->second);
+      blocks_.Deallocate(at->first, at->second);
       taken.erase(at);
     }
   }

@@ -32,28 +32,28 @@ class OrderedKeys {
 
   // Inserts `item` and assigns its handle. REQUIRES: its key is not in the index.
   void Add(Item* item);
-  // Replaces `former` by `item`, which has the same key.
-  void Move(const Item& former, Item* item);
+  // Replaces `old_item` by `item`, which has the same key.
+  void Replace(const Item& old_item, Item* item);
   void Remove(const Item& item);
 
   // Begins a bulk load. EndLoad sorts all items at once, which is several times as fast. Until
   // then, searches are not allowed. REQUIRES: nothing was added before.
-  void BeginLoad() { loading_ = true; }
+  void BeginLoad() { is_loading_ = true; }
   // Allocates a handle for an item that will be constructed at `item`. The caller must store the
   // handle in it.
-  uint32_t Reserve(Item* item);
+  uint32_t AllocateHandle(Item* item);
   void EndLoad(RunBoth run_both);
 
   // The peak number of items. The memory for their handles is never released.
-  size_t max_size() const { return cells_.size(); }
+  size_t peak_size() const { return handle_slots_.size(); }
   // Returns the item with the lowest key, or nullptr if the index is empty.
   Item* First() const;
-  // Appends the items that `scan` selects to `items`, in scan order, until `items` has `max`
+  // Appends the items that `scan` selects to `items`, in scan order, until `items` has `max_items`
   // elements.
-  void Select(const protocol::Scan& scan, size_t max, std::vector<const Item*>* items) const;
-  // Adds the number of items that `scan` selects to `counted`, up to a total of `max`, without
-  // reading the items.
-  void Count(const protocol::Scan& scan, size_t max, KeyCount* counted) const;
+  void Select(const protocol::Scan& scan, size_t max_items, std::vector<const Item*>* items) const;
+  // Adds the number of items that `scan` selects to `key_count`, up to a total of `max_items`,
+  // without reading the items.
+  void CountKeys(const protocol::Scan& scan, size_t max_items, KeyCount* key_count) const;
 
  private:
   struct Leaf {
@@ -64,63 +64,63 @@ class OrderedKeys {
   // prefix.
   struct Bound {
     enum class Kind { kBefore, kAfter, kAfterPrefix };
-    bool Follows(std::string_view other) const;
+    bool ComesAfter(std::string_view other_key) const;
 
     std::string_view key;
     Kind kind = Kind::kBefore;
   };
   struct Less {
     using is_transparent = void;
-    bool operator()(std::string_view a, std::string_view b) const { return KeyBefore(a, b); }
-    bool operator()(std::string_view a, const Bound& b) const { return b.Follows(a); }
+    bool operator()(std::string_view a, std::string_view b) const { return StrictKeyLess(a, b); }
+    bool operator()(std::string_view a, const Bound& b) const { return b.ComesAfter(a); }
   };
   // Maps a separator key to each leaf. The separator is at most the leaf's first key, and above all
   // keys of earlier leaves.
   using Leaves = std::map<std::string, Leaf, Less>;
   struct Position {
     Leaves::const_iterator leaf;
-    size_t at = 0;  // an index into `leaf`; 0 if `leaf` is the end iterator
+    size_t index = 0;  // an index into `leaf`; 0 if `leaf` is the end iterator
     bool operator==(const Position&) const = default;
   };
 
-  union Cell {
+  union HandleSlot {
     Item* item;
     uint32_t next_free;
   };
   static constexpr uint32_t kNoHandle = UINT32_MAX;
 
-  Item* ItemOf(const SortKey& entry) const { return cells_[entry.handle].item; }
+  Item* ItemOf(const SortKey& entry) const { return handle_slots_[entry.handle].item; }
   std::string_view KeyOf(const SortKey& entry) const { return ItemOf(entry)->key(); }
-  // Prefetches the items that a loop now at `entries[at]` will soon read. Cache misses would
+  // Prefetches the items that a loop now at `entries[index]` will soon read. Cache misses would
   // otherwise take half of the startup time.
-  void Prefetch(absl::Span<const SortKey> entries, size_t at) const;
+  void Prefetch(absl::Span<const SortKey> entries, size_t index) const;
 
-  void Insert(const Item& item);
-  void Erase(const Item& item);
+  void InsertIntoLeaf(const Item& item);
+  void EraseFromLeaf(const Item& item);
   void MergeWithNextIfSmall(Leaves::iterator leaf);
   // Moves the upper half of `leaf` into a new leaf, and returns the new leaf.
-  Leaves::iterator Split(Leaves::iterator leaf);
+  Leaves::iterator SplitLeaf(Leaves::iterator leaf);
   // Recomputes the common key prefix of `leaf`. Rebuilds the entries' cached key bytes if the
-  // prefix has changed or the leaf was `merged`.
-  void UpdatePrefix(Leaf* leaf, bool merged = false) const;
+  // prefix has changed or if `was_merged`.
+  void UpdatePrefix(Leaf* leaf, bool was_merged = false) const;
   // Returns a prefix that all or nearly all keys share.
-  std::string_view LikelyPrefix(const std::vector<bool>& is_free) const;
-  // Sorts entries whose keys are equal before byte `from`. Each entry must hold its key's bytes
-  // from that offset on.
-  void Sort(absl::Span<SortKey> entries, size_t from, RunBoth run_both) const;
+  std::string_view EstimateCommonPrefix(const std::vector<bool>& is_free) const;
+  // Sorts entries whose keys are equal before byte `key_offset`. Each entry must hold its key's
+  // bytes from that offset on.
+  void SortEntries(absl::Span<SortKey> entries, size_t key_offset, RunBoth run_both) const;
 
   // How many entries of `leaf` come before `bound`.
-  size_t Search(const Leaf& leaf, const Bound& bound) const;
+  size_t LowerBoundInLeaf(const Leaf& leaf, const Bound& bound) const;
   Position Seek(const Bound& bound) const;
   std::pair<Position, Position> RangeOf(const protocol::Scan& scan) const;
-  // Calls `visit` for at most `max` entries that `scan` selects. Returns whether more follow.
+  // Calls `visit` for at most `max_items` entries that `scan` selects. Returns whether more follow.
   template <typename Visit>
-  bool Walk(const protocol::Scan& scan, size_t max, const Visit& visit) const;
+  bool ForEachSelected(const protocol::Scan& scan, size_t max_items, const Visit& visit) const;
 
-  std::deque<Cell> cells_;  // indexed by handle
-  uint32_t free_ = kNoHandle;
+  std::deque<HandleSlot> handle_slots_;  // indexed by handle
+  uint32_t first_free_handle_ = kNoHandle;
   Leaves leaves_;
-  bool loading_ = false;
+  bool is_loading_ = false;
 };
 
 }  // namespace tidemark::kv

@@ -19,7 +19,7 @@ class OrderedFamilies {
  public:
   explicit OrderedFamilies(uint64_t seed) : random_(seed) {}
 
-  Data& data() { return data_; }
+  ItemStore& data() { return data_; }
 
   void Add(int count) {
     while (count-- > 0) data_.Put(*keys_.insert(Key()).first, "1");
@@ -61,7 +61,7 @@ class OrderedFamilies {
   }
 
   Random random_;
-  Data data_;
+  ItemStore data_;
   std::set<std::string, decltype(&protocol::KeyLess)> keys_{&protocol::KeyLess};
 };
 
@@ -92,7 +92,7 @@ TEST(OrderedKeys, ALoadSortsTheFewKeysThatLackThePrefixOfTheOthers) {
   keys[2] = "\"z\"";
   keys[3] = "\"session:\"";
   keys[4] = "7";
-  Data data;
+  ItemStore data;
   data.BeginLoad();
   for (const std::string& key : keys) data.Put(key, "1");
   data.EndLoad();

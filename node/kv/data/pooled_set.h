@@ -16,30 +16,30 @@ template <typename T>
 struct BlockAllocator {
   using value_type = T;
 
-  explicit BlockAllocator(BlockPool* pool) : blocks(pool) {}
+  explicit BlockAllocator(BlockPool* pool) : block_pool(pool) {}
   template <typename Other>
-  explicit BlockAllocator(const BlockAllocator<Other>& other) : blocks(other.blocks) {}
+  explicit BlockAllocator(const BlockAllocator<Other>& other) : block_pool(other.block_pool) {}
 
   T* allocate(size_t count) {
     static_assert(alignof(T) <= 8);
-    return static_cast<T*>(blocks->Take(BlockPool::RoundUp(count * sizeof(T))));
+    return static_cast<T*>(block_pool->Allocate(BlockPool::RoundUp(count * sizeof(T))));
   }
   void deallocate(T* block, size_t count) {
-    blocks->Give(block, BlockPool::RoundUp(count * sizeof(T)));
+    block_pool->Deallocate(block, BlockPool::RoundUp(count * sizeof(T)));
   }
   bool operator==(const BlockAllocator&) const = default;
 
-  BlockPool* blocks;
+  BlockPool* block_pool;
 };
 
 template <typename Key, typename Less>
 using PooledSet = absl::btree_set<Key, Less, BlockAllocator<Key>>;
 
 template <typename Key, typename Less>
-PooledSet<Key, Less>* NewPooledSet(BlockPool* blocks, const Less& less) {
+PooledSet<Key, Less>* NewPooledSet(BlockPool* pool, const Less& less) {
   static_assert(std::is_trivially_destructible_v<Key>);
   using Set = PooledSet<Key, Less>;
-  return new (BlockAllocator<Set>(blocks).allocate(1)) Set(less, BlockAllocator<Key>(blocks));
+  return new (BlockAllocator<Set>(pool).allocate(1)) Set(less, BlockAllocator<Key>(pool));
 }
 
 }  // namespace tidemark::kv

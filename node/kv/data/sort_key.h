@@ -11,30 +11,30 @@ namespace tidemark::kv {
 
 // Compares keys like KeyLess, but breaks ties by raw bytes. Ties occur only for non-canonical JSON
 // from a faulty peer.
-bool KeyBefore(std::string_view a, std::string_view b);
+bool StrictKeyLess(std::string_view a, std::string_view b);
 
 // Returns the common prefix of two JSON string keys, without the quote. Empty unless both keys are
 // strings.
 std::string_view CommonPrefix(std::string_view a, std::string_view b);
 
 struct SortKey {
-  static constexpr size_t kBytes = 12;
+  static constexpr size_t kCachedBytes = 12;
 
-  // Builds a SortKey from the bytes of `key` that start at offset `from`.
-  static SortKey Of(std::string_view key, uint32_t handle, size_t from = 0);
+  // Builds a SortKey from the bytes of `key` that start at `offset`.
+  static SortKey FromKey(std::string_view key, uint32_t handle, size_t offset = 0);
   // Builds a SortKey from the bytes of `key` after `prefix`, a result of CommonPrefix. If `key`
   // lacks that prefix, the result holds no bytes.
-  static SortKey After(std::string_view prefix, std::string_view key, uint32_t handle);
+  static SortKey FromKeySuffix(std::string_view prefix, std::string_view key, uint32_t handle);
 
-  bool has_bytes() const { return high != 0; }
-  bool SameBytes(const SortKey& other) const { return high == other.high && low == other.low; }
-  bool BytesBefore(const SortKey& other) const {
+  bool has_cached_bytes() const { return high != 0; }
+  bool HasSameBytes(const SortKey& other) const { return high == other.high && low == other.low; }
+  bool BytesLess(const SortKey& other) const {
     return high != other.high ? high < other.high : low < other.low;
   }
   // Whether the cached bytes suffice to order the two keys. REQUIRES: the keys are equal before
   // those bytes.
-  bool Decides(const SortKey& other) const {
-    return has_bytes() && other.has_bytes() && !SameBytes(other);
+  bool CanOrderAgainst(const SortKey& other) const {
+    return has_cached_bytes() && other.has_cached_bytes() && !HasSameBytes(other);
   }
 
   uint64_t high = 0;

@@ -6,41 +6,41 @@ namespace tidemark::kv {
 namespace {
 
 // The memory of one ValueRef, including its reference count and map node.
-constexpr size_t kBytesOfRef = 192;
+constexpr size_t kRefOverheadBytes = 192;
 
 }  // namespace
 
-std::shared_ptr<const ValueRef> ValueRefs::Take(std::string_view key, protocol::LogIndex index) {
+std::shared_ptr<const ValueRef> ValueRefs::Acquire(std::string_view key, protocol::LogIndex index) {
   std::shared_ptr<ValueRef> ref;
-  if (const auto known = in_state_.find(key); known != in_state_.end()) {
-    ref = known->second.lock();
+  if (const auto it = live_refs_by_key_.find(key); it != live_refs_by_key_.end()) {
+    ref = it->second.lock();
   } else {
     ref.reset(new ValueRef{std::string(key)},
-              [self = shared_from_this()](ValueRef* unused) { self->Release(unused); });
-    in_state_.emplace(ref->key, ref);
-    bytes_ += kBytesOfRef + key.size();
+              [self = shared_from_this()](ValueRef* released_ref) { self->Release(released_ref); });
+    live_refs_by_key_.emplace(ref->key, ref);
+    bytes_ += kRefOverheadBytes + key.size();
   }
   ref->index = index;
   return ref;
 }
 
-void ValueRefs::Detach(std::string_view key, std::string_view text) {
-  const auto found = in_state_.extract(key);
-  if (!found) return;
-  const std::shared_ptr<ValueRef> ref = found.mapped().lock();
-  ref->is_in_state = false;
+void ValueRefs::Detach(std::string_view key, std::string_view value) {
+  const auto map_node = live_refs_by_key_.extract(key);
+  if (!map_node) return;
+  const std::shared_ptr<ValueRef> ref = map_node.mapped().lock();
+  ref->is_live = false;
   if (bytes_ > max_bytes_) {
-    lost_ = std::max(lost_, ref->index);
+    lost_up_to_index_ = std::max(lost_up_to_index_, ref->index);
     return;
   }
-  ref->text = text;
-  bytes_ += text.size();
-  copied_ += text.size();
+  ref->detached_value = value;
+  bytes_ += value.size();
+  copied_bytes_ += value.size();
 }
 
 void ValueRefs::Release(ValueRef* ref) {
-  if (ref->is_in_state) in_state_.erase(ref->key);
-  bytes_ -= kBytesOfRef + ref->key.size() + ref->text.size();
+  if (ref->is_live) live_refs_by_key_.erase(ref->key);
+  bytes_ -= kRefOverheadBytes + ref->key.size() + ref->detached_value.size();
   delete ref;
 }
 

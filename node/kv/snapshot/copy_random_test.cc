@@ -36,22 +36,23 @@ struct CopyCounts {
 void Count(const StatePart& part, CopyCounts* counts) {
   if (const auto* writer = std::get_if<WriterPart>(&part)) {
     ++counts->writers;
-    counts->dropped += writer->last_dropped.has_value() ? 1 : 0;
-    counts->closed += writer->closed ? 1 : 0;
+    counts->dropped += writer->last_dropped_seq.has_value() ? 1 : 0;
+    counts->closed += writer->is_closed ? 1 : 0;
   }
   counts->outcomes += std::holds_alternative<OutcomePart>(part) ? 1 : 0;
   counts->keys += std::holds_alternative<KeyPart>(part) ? 1 : 0;
-  if (const auto* key = std::get_if<KeyPart>(&part))
+  if (const auto* key = std::get_if<KeyPart>(&part)) {
     counts->expiring += key->version.expires() ? 1 : 0;
+  }
 }
 
 void ExpectEqualParts(StateMachine* a, StateMachine* b) {
   std::vector<StatePart> of_a;
   std::vector<StatePart> of_b;
-  a->BeginCopy();
-  b->BeginCopy();
-  ASSERT_FALSE(a->NextParts(SIZE_MAX, &of_a));
-  ASSERT_FALSE(b->NextParts(SIZE_MAX, &of_b));
+  a->BeginSnapshot();
+  b->BeginSnapshot();
+  ASSERT_FALSE(a->NextSnapshotParts(SIZE_MAX, &of_a));
+  ASSERT_FALSE(b->NextSnapshotParts(SIZE_MAX, &of_b));
   ASSERT_EQ(of_a.size(), of_b.size());
   for (size_t i = 0; i < of_a.size(); ++i) ASSERT_EQ(of_a[i], of_b[i]) << "part " << i;
 }
@@ -60,28 +61,28 @@ class Copied {
  public:
   Copied(uint64_t seed, CopyCounts* counts)
       : generator_(seed),
-        limits_(generator_.SmallLimits()),
+        limits_(generator_.RandomWriterLimits()),
         machine_(std::make_shared<StateMachine>(limits_)),
         counts_(counts) {}
 
   void Go() {
     while (steps_.size() < 400 && !testing::Test::HasFatalFailure()) {
-      for (uint64_t n = generator_.Below(30); n > 0; --n) Draw();
+      for (uint64_t n = generator_.Uniform(30); n > 0; --n) Draw();
       CopyOnce();
     }
   }
 
  private:
   void Draw() {
-    steps_.push_back(generator_.Draw(steps_.size() + 1));
-    answers_.push_back(Take(steps_.size(), steps_.back(), machine_.get()));
+    steps_.push_back(generator_.RandomStep(steps_.size() + 1));
+    answers_.push_back(ApplyStep(steps_.size(), steps_.back(), machine_.get()));
     hashes_.push_back(machine_->Hash());
   }
 
   // Applies all steps but the first `from` to `machine`. The results must be the same as before.
   void GoOn(size_t from, StateMachine* machine) const {
     for (size_t i = from; i < steps_.size(); ++i) {
-      ASSERT_EQ(Take(i + 1, steps_[i], machine), answers_[i]) << "at " << i + 1;
+      ASSERT_EQ(ApplyStep(i + 1, steps_[i], machine), answers_[i]) << "at " << i + 1;
       ASSERT_EQ(machine->Hash(), hashes_[i]) << "at " << i + 1;
     }
   }
@@ -89,7 +90,7 @@ class Copied {
   // Returns a machine to which the first `end` steps have been applied.
   std::shared_ptr<StateMachine> At(size_t end) const {
     auto machine = std::make_shared<StateMachine>(limits_);
-    for (size_t i = 0; i < end; ++i) Take(i + 1, steps_[i], machine.get());
+    for (size_t i = 0; i < end; ++i) ApplyStep(i + 1, steps_[i], machine.get());
     return machine;
   }
 
@@ -97,20 +98,20 @@ class Copied {
     const size_t frozen = steps_.size();
     StateBuilder builder(limits_);
     std::vector<StatePart> parts;
-    machine_->BeginCopy();
-    const uint64_t steps_between = generator_.Below(8);
-    const size_t bytes = generator_.Below(2000);
+    machine_->BeginSnapshot();
+    const uint64_t steps_between = generator_.Uniform(8);
+    const size_t bytes = generator_.Uniform(2000);
     for (bool more = true; more;) {
-      for (uint64_t n = generator_.Below(steps_between + 1); n > 0; --n) Draw();
+      for (uint64_t n = generator_.Uniform(steps_between + 1); n > 0; --n) Draw();
       if (generator_.OneIn(100)) return Abandon();
-      more = machine_->NextParts(bytes, &parts);
+      more = machine_->NextSnapshotParts(bytes, &parts);
       ASSERT_FALSE(parts.empty() && more);
       for (const StatePart& part : parts) {
         Count(part, counts_);
         ASSERT_EQ(builder.Add(part), absl::OkStatus());
       }
     }
-    ASSERT_FALSE(machine_->copying());
+    ASSERT_FALSE(machine_->is_snapshotting());
     auto restored = builder.Finish();
     ASSERT_TRUE(restored.ok()) << restored.status();
     Compare(frozen, *std::move(restored));
@@ -118,7 +119,7 @@ class Copied {
 
   void Abandon() {
     ++counts_->abandoned;
-    machine_->AbandonCopy();
+    machine_->AbandonSnapshot();
   }
 
   void Compare(size_t frozen, std::shared_ptr<StateMachine> restored) {

@@ -1,4 +1,4 @@
-// A copy contains the state as it was at BeginCopy, whatever happens until it is complete.
+// A copy contains the state as it was at BeginSnapshot, whatever happens until it is complete.
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -16,14 +16,14 @@
 namespace tidemark::kv {
 
 using protocol::Command;
+using protocol::CommandResult;
 using protocol::Delete;
 using protocol::Done;
-using protocol::OpenClient;
-using protocol::OpenWriter;
 using protocol::Operation;
 using protocol::Outcome;
 using protocol::OutcomeForgotten;
-using protocol::Result;
+using protocol::RegisterClient;
+using protocol::RegisterWriter;
 using protocol::Txn;
 using protocol::TxnOp;
 using protocol::Write;
@@ -34,24 +34,25 @@ namespace {
 // from seq 11 on.
 class CopyTest : public testing::Test {
  protected:
-  static constexpr WriterLimits kSmall{.max_writers = 2, .max_clients = 2, .max_outcomes = 4};
+  static constexpr WriterLimits kSmall{
+      .max_node_writers = 2, .max_client_writers = 2, .max_outcomes_per_writer = 4};
 
   CopyTest() {
-    machine_.Apply(1, Command{{}, OpenWriter{"n1", 7, 1}});
+    machine_.Apply(1, Command{{}, RegisterWriter{"n1", 7, 1}});
     machine_.Configure(1, 9, Limits());
     machine_.BeginTerm(1, 1, 11);
-    machine_.Apply(2, Command{{}, OpenWriter{"n1", 7, 2}});
-    machine_.Apply(3, Command{{2, 10, 0}, OpenClient{}});
+    machine_.Apply(2, Command{{}, RegisterWriter{"n1", 7, 2}});
+    machine_.Apply(3, Command{{2, 10, 0}, RegisterClient{}});
     Do(Write{"a", "1"});
     Do(Write{"b", "[1]"}, 11);
   }
 
-  Result Do(Operation operation, uint64_t first_unanswered = 0) {
+  CommandResult Do(Operation operation, uint64_t first_unanswered = 0) {
     const Command command{{2, ++seq_, first_unanswered}, std::move(operation)};
     return machine_.Apply(machine_.last_applied() + 1, command).outcome.result;
   }
   void Open(uint64_t number) {
-    machine_.Apply(machine_.last_applied() + 1, Command{{}, OpenWriter{"n2", 8, number}});
+    machine_.Apply(machine_.last_applied() + 1, Command{{}, RegisterWriter{"n2", 8, number}});
   }
 
   // Completes the copy, and builds a machine from it.
@@ -59,7 +60,7 @@ class CopyTest : public testing::Test {
     StateBuilder builder(kSmall);
     std::vector<StatePart> parts;
     for (bool more = true; more;) {
-      more = machine_.NextParts(bytes, &parts);
+      more = machine_.NextSnapshotParts(bytes, &parts);
       for (const StatePart& part : parts) {
         const absl::Status status = builder.Add(part);
         EXPECT_TRUE(status.ok()) << status;
@@ -70,10 +71,12 @@ class CopyTest : public testing::Test {
     return restored.ok() ? *restored : nullptr;
   }
 
-  // Copies the head, the writers and their outcomes: 1 + 3 + 2 parts. Only keys are left.
+  // Copies the header, the writers and their outcomes: 1 + 3 + 2 parts. Only keys are left.
   void TakeAllButKeys() {
     std::vector<StatePart> parts;
-    for (uint64_t left = 1 + 3 + 2; left > 0; left -= parts.size()) machine_.NextParts(1, &parts);
+    for (uint64_t left = 1 + 3 + 2; left > 0; left -= parts.size()) {
+      machine_.NextSnapshotParts(1, &parts);
+    }
   }
 
   StateMachine machine_{kSmall};
@@ -82,19 +85,20 @@ class CopyTest : public testing::Test {
 
 TEST_F(CopyTest, RestoresTheSameState) {
   const uint64_t hash = machine_.Hash();
-  machine_.BeginCopy();
+  machine_.BeginSnapshot();
   const auto restored = Finish();
   ASSERT_NE(restored, nullptr);
   EXPECT_EQ(restored->Hash(), hash);
   EXPECT_EQ(restored->last_applied(), 5u);
   EXPECT_EQ(restored->Get("b"), "[1]");
-  EXPECT_EQ(restored->history().At(5), machine_.history().At(5));
-  EXPECT_FALSE(machine_.copying());
+  EXPECT_EQ(restored->history().TokenAt(5), machine_.history().TokenAt(5));
+  EXPECT_FALSE(machine_.is_snapshotting());
 }
 
 TEST_F(CopyTest, IncludesTheLimits) {
-  machine_.Configure(machine_.last_applied() + 1, 9, {.key = 20, .value = 30, .answer = 70});
-  machine_.BeginCopy();
+  machine_.Configure(machine_.last_applied() + 1, 9,
+                     {.key_bytes = 20, .value_bytes = 30, .answer_bytes = 70});
+  machine_.BeginSnapshot();
   EXPECT_EQ(Finish()->limits(), machine_.limits());
 }
 
@@ -102,7 +106,7 @@ TEST_F(CopyTest, KeepsOldValuesOfKeysChangedMeanwhile) {
   // Its item has room for further elements.
   for (int i = 0; i < 9; ++i) Do(Txn{{{TxnOp::Kind::kAppend, "list", "1"}}});
   const uint64_t hash = machine_.Hash();
-  machine_.BeginCopy();
+  machine_.BeginSnapshot();
   Do(Write{"a", "2"});
   Do(Txn{{{TxnOp::Kind::kAppend, "b", "2"}}});
   Do(Txn{{{TxnOp::Kind::kAppend, "list", "2"}}});
@@ -117,7 +121,7 @@ TEST_F(CopyTest, KeepsOldValuesOfKeysChangedMeanwhile) {
 }
 
 TEST_F(CopyTest, IncludesKeysDeletedMeanwhile) {
-  machine_.BeginCopy();
+  machine_.BeginSnapshot();
   Do(Delete{"a"});
   const auto restored = Finish();
   ASSERT_NE(restored, nullptr);
@@ -125,7 +129,7 @@ TEST_F(CopyTest, IncludesKeysDeletedMeanwhile) {
 }
 
 TEST_F(CopyTest, KeepsOldValuesOfKeysRecreatedMeanwhile) {
-  machine_.BeginCopy();
+  machine_.BeginSnapshot();
   Do(Delete{"a"});
   Do(Write{"a", "2"});
   Do(Delete{"a"});
@@ -135,7 +139,7 @@ TEST_F(CopyTest, KeepsOldValuesOfKeysRecreatedMeanwhile) {
 }
 
 TEST_F(CopyTest, OmitsKeysCreatedMeanwhile) {
-  machine_.BeginCopy();
+  machine_.BeginSnapshot();
   for (int i = 0; i < 100; ++i) Do(Write{std::to_string(i), "1"});
   const auto restored = Finish();
   ASSERT_NE(restored, nullptr);
@@ -143,11 +147,11 @@ TEST_F(CopyTest, OmitsKeysCreatedMeanwhile) {
 }
 
 TEST_F(CopyTest, LaterCopyHasTheLaterState) {
-  machine_.BeginCopy();
+  machine_.BeginSnapshot();
   Do(Write{"a", "2"});
   ASSERT_NE(Finish(), nullptr);
   Do(Write{"b", "3"});
-  machine_.BeginCopy();
+  machine_.BeginSnapshot();
   Do(Write{"a", "4"});
   Do(Delete{"b"});
   const auto restored = Finish();
@@ -157,7 +161,7 @@ TEST_F(CopyTest, LaterCopyHasTheLaterState) {
 }
 
 TEST_F(CopyTest, IncludesOutcomesDroppedMeanwhile) {
-  machine_.BeginCopy();
+  machine_.BeginSnapshot();
   for (int i = 0; i < 20; ++i) Do(Delete{"x"});
   const auto restored = Finish();
   ASSERT_NE(restored, nullptr);
@@ -166,7 +170,7 @@ TEST_F(CopyTest, IncludesOutcomesDroppedMeanwhile) {
 }
 
 TEST_F(CopyTest, IncludesWritersEvictedMeanwhile) {
-  machine_.BeginCopy();
+  machine_.BeginSnapshot();
   for (uint64_t number = 1; number < 4; ++number) Open(number);
   EXPECT_EQ(machine_.writers().nodes().Find(2), nullptr);
   const auto restored = Finish();
@@ -177,33 +181,33 @@ TEST_F(CopyTest, IncludesWritersEvictedMeanwhile) {
 }
 
 TEST_F(CopyTest, WriterClosedMeanwhileIsCopiedAsOpen) {
-  machine_.BeginCopy();
-  machine_.Apply(6, Command{{}, OpenWriter{"n1", 7, 3}});
+  machine_.BeginSnapshot();
+  machine_.Apply(6, Command{{}, RegisterWriter{"n1", 7, 3}});
   const auto restored = Finish();
   ASSERT_NE(restored, nullptr);
-  EXPECT_TRUE(restored->writers().nodes().Find(1)->closed);
-  EXPECT_FALSE(restored->writers().nodes().Find(2)->closed);
+  EXPECT_TRUE(restored->writers().nodes().Find(1)->is_closed);
+  EXPECT_FALSE(restored->writers().nodes().Find(2)->is_closed);
 }
 
 TEST_F(CopyTest, DroppedOutcomesStayDroppedAfterRestore) {
-  machine_.BeginCopy();
+  machine_.BeginSnapshot();
   const auto restored = Finish();
   ASSERT_NE(restored, nullptr);
-  const Command late{{2, 10, 0}, OpenClient{}};
+  const Command late{{2, 10, 0}, RegisterClient{}};
   EXPECT_EQ(restored->Apply(6, late).outcome, (Outcome{6, OutcomeForgotten{}}));
 }
 
 // Writes to each key just after it has been copied, while other keys of its table have not been.
 TEST_F(CopyTest, EmitsNoPartTwice) {
   for (int i = 0; i < 3000; ++i) Do(Write{std::to_string(i), "1"});
-  machine_.BeginCopy();
+  machine_.BeginSnapshot();
   std::map<std::string, std::string> given;
   std::vector<StatePart> parts;
   uint64_t promised = 0;
   for (bool more = true; more;) {
-    more = machine_.NextParts(1, &parts);
+    more = machine_.NextSnapshotParts(1, &parts);
     ASSERT_EQ(parts.size(), 1u);
-    if (const auto* head = std::get_if<StateHead>(&parts[0])) promised = head->keys;
+    if (const auto* head = std::get_if<StateHeader>(&parts[0])) promised = head->key_count;
     if (const auto* key = std::get_if<KeyPart>(&parts[0])) {
       EXPECT_TRUE(given.emplace(key->key, key->value).second) << key->key;
       Do(Write{std::string(key->key), "2"});
@@ -214,24 +218,24 @@ TEST_F(CopyTest, EmitsNoPartTwice) {
 }
 
 TEST_F(CopyTest, AbandonedCopyDoesNotAffectTheNext) {
-  machine_.BeginCopy();
+  machine_.BeginSnapshot();
   TakeAllButKeys();
   Do(Write{"a", "2"});
   Do(Delete{"b"});
-  machine_.AbandonCopy();
-  EXPECT_FALSE(machine_.copying());
+  machine_.AbandonSnapshot();
+  EXPECT_FALSE(machine_.is_snapshotting());
   Do(Write{"c", "5"});
   const uint64_t hash = machine_.Hash();
-  machine_.BeginCopy();
+  machine_.BeginSnapshot();
   const auto restored = Finish(SIZE_MAX);
   ASSERT_NE(restored, nullptr);
   EXPECT_EQ(restored->Hash(), hash);
   EXPECT_EQ(restored->Get("a"), "2");
 }
 
-// A fork must not see what is kept aside for a copy.
+// A fork must not see what is pinned by a snapshot.
 TEST_F(CopyTest, AForkOfAMachineThatIsCopiedIsLikeAnyOther) {
-  machine_.BeginCopy();
+  machine_.BeginSnapshot();
   Do(Delete{"a"});
   StateMachine fork(&machine_);
   EXPECT_EQ(fork.Get("a"), std::nullopt);
@@ -241,8 +245,8 @@ TEST_F(CopyTest, AForkOfAMachineThatIsCopiedIsLikeAnyOther) {
 TEST_F(CopyTest, AnEmptyMachineIsCopiedToo) {
   StateMachine empty(kSmall);
   std::vector<StatePart> parts;
-  empty.BeginCopy();
-  EXPECT_FALSE(empty.NextParts(1, &parts));
+  empty.BeginSnapshot();
+  EXPECT_FALSE(empty.NextSnapshotParts(1, &parts));
   StateBuilder builder(kSmall);
   ASSERT_EQ(parts.size(), 1u);
   ASSERT_TRUE(builder.Add(parts[0]).ok());
@@ -252,9 +256,9 @@ TEST_F(CopyTest, AnEmptyMachineIsCopiedToo) {
 TEST_F(CopyTest, IncludesTransactionReadsDroppedMeanwhile) {
   const uint64_t seq = seq_ + 1;
   const Txn txn{{{TxnOp::Kind::kRead, "a", ""}}};
-  const Result answer = Do(txn);
+  const CommandResult answer = Do(txn);
   const uint64_t hash = machine_.Hash();
-  machine_.BeginCopy();
+  machine_.BeginSnapshot();
   Do(Write{"c", "1"}, seq + 1);
   const auto restored = Finish();
   ASSERT_NE(restored, nullptr);
@@ -262,7 +266,7 @@ TEST_F(CopyTest, IncludesTransactionReadsDroppedMeanwhile) {
   const Command again{{2, seq, 0}, txn};
   EXPECT_EQ(restored->Apply(restored->last_applied() + 1, again).outcome.result, answer);
   EXPECT_EQ(machine_.Apply(machine_.last_applied() + 1, again).outcome.result,
-            Result(OutcomeForgotten{}));
+            CommandResult(OutcomeForgotten{}));
 }
 
 using CopyDeathTest = CopyTest;
@@ -272,22 +276,22 @@ TEST_F(CopyDeathTest, AbortsOnMemoryCorruption) {
   const std::string value(1'000, '1');
   Do(Write{"c", value});
   const_cast<char&>(machine_.Get("c")->front()) = '2';
-  machine_.BeginCopy();
+  machine_.BeginSnapshot();
   EXPECT_DEATH(Finish(), "data has changed in memory");
 }
 
 TEST_F(CopyDeathTest, AbortsOnCorruptionOfAValueOverwrittenMeanwhile) {
   const_cast<char&>(machine_.Get("a")->front()) = '2';
-  machine_.BeginCopy();
+  machine_.BeginSnapshot();
   Do(Write{"a", "3"});
   EXPECT_DEATH(Finish(), "data has changed in memory");
 }
 
 TEST_F(CopyDeathTest, CopyingAForkOrCopyingTwiceAborts) {
   StateMachine fork(&machine_);
-  EXPECT_DEATH(fork.BeginCopy(), "base_ == nullptr");
-  machine_.BeginCopy();
-  EXPECT_DEATH(machine_.BeginCopy(), "copying_");
+  EXPECT_DEATH(fork.BeginSnapshot(), "base_ == nullptr");
+  machine_.BeginSnapshot();
+  EXPECT_DEATH(machine_.BeginSnapshot(), "is_snapshotting_");
 }
 
 }  // namespace

@@ -11,19 +11,19 @@ namespace tidemark::kv {
 // Calls two functions, possibly in parallel, and waits for both. Calls may be nested.
 using RunBoth = void (*)(absl::FunctionRef<void()>, absl::FunctionRef<void()>);
 
-inline void RunInTurn(absl::FunctionRef<void()> first, absl::FunctionRef<void()> second) {
+inline void RunSequentially(absl::FunctionRef<void()> first, absl::FunctionRef<void()> second) {
   first();
   second();
 }
 
 // Calls `work` for each number in [begin, end), possibly in parallel.
-inline void RunEach(RunBoth run_both, size_t begin, size_t end,
-                    absl::FunctionRef<void(size_t)> work) {
+inline void ParallelFor(RunBoth run_both, size_t begin, size_t end,
+                        absl::FunctionRef<void(size_t)> work) {
   if (begin == end) return;
   if (begin + 1 == end) return work(begin);
   const size_t middle = (begin + end) / 2;
-  run_both([&] { RunEach(run_both, begin, middle, work); },
-           [&] { RunEach(run_both, middle, end, work); });
+  run_both([&] { ParallelFor(run_both, begin, middle, work); },
+           [&] { ParallelFor(run_both, middle, end, work); });
 }
 
 }  // namespace tidemark::kv

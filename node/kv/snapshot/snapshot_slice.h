@@ -11,22 +11,22 @@
 
 namespace tidemark::kv {
 
-class Slice {
+class SnapshotSlice {
  public:
   // Collects snapshot parts in `parts` until they total `bytes` bytes. One part is always accepted,
   // even if `bytes` is 0.
-  Slice(size_t bytes, std::vector<StatePart>* parts)
-      : left_(bytes > 0 ? bytes : 1), parts_(parts) {}
+  SnapshotSlice(size_t bytes, std::vector<StatePart>* parts)
+      : remaining_bytes_(bytes > 0 ? bytes : 1), parts_(parts) {}
 
-  bool full() const { return left_ == 0; }
+  bool is_full() const { return remaining_bytes_ == 0; }
   // `bytes` is the approximate size of `part`. The last part may exceed the space that is left.
-  void Add(StatePart part, size_t bytes) {
-    left_ -= std::min(bytes, left_);
+  void AddPart(StatePart part, size_t bytes) {
+    remaining_bytes_ -= std::min(bytes, remaining_bytes_);
     parts_->push_back(std::move(part));
   }
 
  private:
-  size_t left_;
+  size_t remaining_bytes_;
   std::vector<StatePart>* parts_;
 };
 

@@ -1,5 +1,5 @@
-// Rebuilds a state machine from the snapshot parts that StateMachine::NextParts produced. The parts
-// come from a file or another node, so they are validated.
+// Rebuilds a state machine from the snapshot parts that StateMachine::NextSnapshotParts produced.
+// The parts come from a file or another node, so they are validated.
 #ifndef TIDEMARK_NODE_KV_SNAPSHOT_STATE_BUILDER_H_
 #define TIDEMARK_NODE_KV_SNAPSHOT_STATE_BUILDER_H_
 
@@ -26,9 +26,9 @@ class StateBuilder {
   // `part` is invalid here; the builder must not be used after that.
   absl::Status Add(const StatePart& part);
   // Like Add, but batches keys, which is much faster. The strings of `key` must stay valid until
-  // AddQueued.
-  absl::Status Queue(const KeyPart& key);
-  absl::Status AddQueued(RunBoth run_both);
+  // AddQueuedKeys.
+  absl::Status QueueKey(const KeyPart& key);
+  absl::Status AddQueuedKeys(RunBoth run_both);
 
   // Returns the state machine, after all snapshot parts have been added. Equal commands give the
   // same results and hashes as in the original. Returns InvalidArgument if parts are missing, or if
@@ -39,30 +39,30 @@ class StateBuilder {
   absl::StatusOr<std::shared_ptr<StateMachine>> FinishUnsorted(RunBoth run_both);
 
   // Estimates the peak memory needed to build a state machine from the parts added so far.
-  uint64_t PeakMemory() const;
+  uint64_t PeakMemoryBytes() const;
 
  private:
-  absl::Status Take(const StateHead& head);
-  absl::Status Take(const WriterPart& writer);
-  absl::Status Take(const OutcomePart& outcome);
-  absl::Status Take(const KeyPart& key);
-  absl::Status Check(const KeyPart& key);
-  absl::Status TakeTerms(const StateHead& head);
+  absl::Status AddPart(const StateHeader& header);
+  absl::Status AddPart(const WriterPart& writer);
+  absl::Status AddPart(const OutcomePart& outcome);
+  absl::Status AddPart(const KeyPart& key);
+  absl::Status ValidateKey(const KeyPart& key);
+  absl::Status AddTerms(const StateHeader& header);
   // Returns why the argument is invalid as the next snapshot part, or nullptr if it is valid.
-  const char* Problem(const WriterPart& writer) const;
-  const char* Problem(const OutcomePart& part) const;
-  const char* Problem(const KeyVersion& version) const;
+  const char* FindProblem(const WriterPart& writer) const;
+  const char* FindProblem(const OutcomePart& part) const;
+  const char* FindProblem(const KeyVersion& version) const;
 
   std::shared_ptr<StateMachine> machine_;
-  std::optional<StateHead> head_;
-  std::vector<KeyPart> queued_;
-  uint64_t writers_ = 0;
-  uint64_t outcomes_ = 0;
-  bool keys_begun_ = false;
-  std::optional<WriterPart> writer_;
+  std::optional<StateHeader> header_;
+  std::vector<KeyPart> queued_keys_;
+  uint64_t writer_count_ = 0;
+  uint64_t outcome_count_ = 0;
+  bool has_seen_key_ = false;
+  std::optional<WriterPart> current_writer_;
   // The last sequence number seen in the snapshot for the current WriterPart, initially its
-  // `last_dropped`. The next OutcomePart must have a higher one.
-  std::optional<uint64_t> seq_;
+  // `last_dropped_seq`. The next OutcomePart must have a higher one.
+  std::optional<uint64_t> last_seq_;
 };
 
 }  // namespace tidemark::kv

@@ -19,8 +19,8 @@ using protocol::Cancelled;
 using protocol::Cas;
 using protocol::CasMismatch;
 using protocol::Command;
-using protocol::OpenClient;
-using protocol::OpenWriter;
+using protocol::RegisterClient;
+using protocol::RegisterWriter;
 using protocol::SessionRefused;
 using protocol::TxnDone;
 using protocol::TxnOp;
@@ -30,29 +30,31 @@ using protocol::WriterClosed;
 
 namespace {
 
-constexpr WriterLimits kSmall{
-    .max_writers = 2, .max_clients = 2, .max_outcomes = 3, .max_outcome_bytes = 1000};
+constexpr WriterLimits kSmall{.max_node_writers = 2,
+                              .max_client_writers = 2,
+                              .max_outcomes_per_writer = 3,
+                              .max_outcome_bytes = 1000};
 
 using Parts = std::vector<StatePart>;
 
-// Part 0 is the head, 1 the closed writer 1, 2 the writer 2 with its outcomes 3 (seq 4) and 4 (seq
-// 5), 5 the client's writer 6 with its outcome 6 (seq 0). Parts 7 and 8 are keys.
+// Part 0 is the header, 1 the closed writer 1, 2 the writer 2 with its outcomes 3 (seq 4) and 4
+// (seq 5), 5 the client's writer 6 with its outcome 6 (seq 0). Parts 7 and 8 are keys.
 Parts SampleParts() {
   StateMachine machine(kSmall);
-  machine.Apply(1, Command{{}, OpenWriter{"n1", 7, 1, 0xa1}});
+  machine.Apply(1, Command{{}, RegisterWriter{"n1", 7, 1, 0xa1}});
   machine.Configure(1, 9, Limits());
   machine.BeginTerm(1, 1, 11);
-  machine.Apply(2, Command{{}, OpenWriter{"n1", 7, 2, 0xa2}});
+  machine.Apply(2, Command{{}, RegisterWriter{"n1", 7, 2, 0xa2}});
   machine.Apply(3, Command{{2, 3, 0, 0xa2}, Write{"a", "1"}});
   machine.Apply(4, Command{{2, 4, 4, 0xa2}, Write{"b", "[]"}});
   machine.BeginTerm(5, 3, 12);
-  machine.Apply(6, Command{{2, 5, 4, 0xa2}, OpenClient{0xc6}});
+  machine.Apply(6, Command{{2, 5, 4, 0xa2}, RegisterClient{0xc6}});
   Command of_client{{6, 0, 0, 0xc6}, Cas{"a", "2", "3"}};
-  of_client.has_clients_id = true;
+  of_client.has_client_write_id = true;
   machine.Apply(7, of_client);
   Parts parts;
-  machine.BeginCopy();
-  machine.NextParts(SIZE_MAX, &parts);
+  machine.BeginSnapshot();
+  machine.NextSnapshotParts(SIZE_MAX, &parts);
   // These two refer to the machine, which will be gone when this returns.
   std::get<KeyPart>(parts[7]) = KeyPart{"a", "1"};
   std::get<KeyPart>(parts[8]) = KeyPart{"b", "[]"};
@@ -71,7 +73,7 @@ std::string ErrorOf(const Parts& parts) {
   return std::string(finished.status().message());
 }
 
-StateHead& Head(Parts* parts) { return std::get<StateHead>((*parts)[0]); }
+StateHeader& Head(Parts* parts) { return std::get<StateHeader>((*parts)[0]); }
 WriterPart& Writer(Parts* parts, size_t at) { return std::get<WriterPart>((*parts)[at]); }
 OutcomePart& OutcomeAt(Parts* parts, size_t at) { return std::get<OutcomePart>((*parts)[at]); }
 
@@ -94,10 +96,11 @@ TEST(StateBuilderTest, RejectsInconsistentParts) {
       {"term 1 begins at 5, after term 1 at 1: both must rise",
        [](Parts* p) { Head(p).terms[1].term = 1; }},
       {"term 3 begins at 1, after term 1 at 1: both must rise",
-       [](Parts* p) { Head(p).terms[1].first = 1; }},
+       [](Parts* p) { Head(p).terms[1].first_index = 1; }},
       {"term 0 begins at 1, after term 0 at 0: both must rise",
        [](Parts* p) { Head(p).terms[0].term = 0; }},
-      {"term 3 begins at 8, but the state ends at 7", [](Parts* p) { Head(p).terms[1].first = 8; }},
+      {"term 3 begins at 8, but the state ends at 7",
+       [](Parts* p) { Head(p).terms[1].first_index = 8; }},
       {"writer 2: the indexes of writers must rise", [](Parts* p) { Writer(p, 1).index = 2; }},
       {"writer 0: the indexes of writers must rise", [](Parts* p) { Writer(p, 1).index = 0; }},
       {"writer 8: it was opened behind the end of the state",
@@ -106,11 +109,11 @@ TEST(StateBuilderTest, RejectsInconsistentParts) {
       {"writer 1: it comes behind clients'",
        [](Parts* p) { p->insert(p->begin() + 7, Writer(p, 1)); }},
       {"writer 6: a client's has no name and is never closed",
-       [](Parts* p) { Writer(p, 5).closed = true; }},
+       [](Parts* p) { Writer(p, 5).is_closed = true; }},
       {"writer 6: a client's has no name and is never closed",
-       [](Parts* p) { Writer(p, 5).opened_as.node = "n1"; }},
+       [](Parts* p) { Writer(p, 5).registration.node = "n1"; }},
       {"writer 6: there are more than this node remembers",
-       [](Parts* p) { Writer(p, 5).client = false; }},
+       [](Parts* p) { Writer(p, 5).is_client = false; }},
       {"writer 1: it comes behind keys", [](Parts* p) { p->insert(p->begin() + 1, p->back()); }},
       {"outcome 4 of writer 0: it has no writer",
        [](Parts* p) { p->erase(p->begin() + 1, p->begin() + 3); }},
@@ -125,7 +128,7 @@ TEST(StateBuilderTest, RejectsInconsistentParts) {
       {"outcome 4 of writer 2: no writer keeps such a result",
        [](Parts* p) { OutcomeAt(p, 3).outcome.result = WriterClosed{}; }},
       {"outcome 4 of writer 2: no writer keeps such a result",
-       [](Parts* p) { OutcomeAt(p, 3).outcome.result = SessionRefused{Verdict::kHolds}; }},
+       [](Parts* p) { OutcomeAt(p, 3).outcome.result = SessionRefused{Verdict::kValid}; }},
       {"outcome 4 of writer 2: what was cancelled is no operation's, and everything else is one's",
        [](Parts* p) { OutcomeAt(p, 3).operation_hash.reset(); }},
       {"outcome 4 of writer 2: what was cancelled is no operation's, and everything else is one's",
@@ -158,9 +161,9 @@ TEST(StateBuilderTest, RejectsInconsistentParts) {
       {"the state is not the one that its head promises: its hash is another one",
        [](Parts* p) { Head(p).cluster ^= 1; }},
       {"the state is not the one that its head promises: its hash is another one",
-       [](Parts* p) { Writer(p, 1).closed = false; }},
+       [](Parts* p) { Writer(p, 1).is_closed = false; }},
       {"the state is not the one that its head promises: its hash is another one",
-       [](Parts* p) { Writer(p, 1).last_dropped = 0; }},
+       [](Parts* p) { Writer(p, 1).last_dropped_seq = 0; }},
       {"the state is not the one that its head promises: its hash is another one",
        [](Parts* p) { OutcomeAt(p, 3).operation_hash = 5; }},
       {"the state is not the one that its head promises: its hash is another one",

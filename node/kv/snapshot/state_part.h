@@ -1,6 +1,6 @@
 // The parts of a snapshot of the state machine. Their order is fixed, so equal states give equal
 // parts:
-// - the StateHead
+// - the StateHeader
 // - the writer ids of nodes and then of clients, by log index, each followed by its stored write
 //   results by sequence number
 // - the keys, by hash
@@ -19,7 +19,7 @@
 namespace tidemark::kv {
 
 struct TermRun {  // consecutive entries of one term
-  protocol::LogIndex first = 0;
+  protocol::LogIndex first_index = 0;
   uint64_t term = 0;
   uint32_t stamp = 0;
   bool operator==(const TermRun&) const = default;
@@ -27,51 +27,51 @@ struct TermRun {  // consecutive entries of one term
 
 // The cluster feature level from which keys have versions and can expire
 // (docs/internals/consensus.md, levels).
-inline constexpr uint32_t kLevelOfVersions = 2;
+inline constexpr uint32_t kKeyVersionsLevel = 2;
 // The replicated clock stops at this value, to prevent overflow. No correct leader reaches it.
 inline constexpr uint64_t kMaxClockMs = uint64_t{1} << 60;
 
-// The state that exists only once the cluster has enabled key versions (kLevelOfVersions).
-struct Versions {
-  protocol::LogIndex from = 0;       // the log entry that enabled versions
-  uint64_t clock_ms = 0;             // replicated time, advanced by tick entries
-  uint64_t max_data_bytes = 0;       // set by SetLimit; 0 means no limit
-  uint64_t max_kept_read_bytes = 0;  // set by LimitKeptReads; 0 means no limit
-  bool operator==(const Versions&) const = default;
+// The state that exists only once the cluster has enabled key versions (kKeyVersionsLevel).
+struct VersioningState {
+  protocol::LogIndex enabled_at_index = 0;  // the log entry that enabled versions
+  uint64_t clock_ms = 0;                    // replicated time, advanced by tick entries
+  uint64_t max_data_bytes = 0;              // set by SetLimit; 0 means no limit
+  uint64_t max_kept_read_bytes = 0;         // set by LimitKeptReads; 0 means no limit
+  bool operator==(const VersioningState&) const = default;
 };
 
 // A cluster from whose backup this cluster was restored, directly or indirectly. The backup ended
-// at log index `last`.
-struct Parent {
+// at log index `last_index`.
+struct ParentCluster {
   uint32_t cluster = 0;
-  protocol::LogIndex last = 0;
-  bool operator==(const Parent&) const = default;
+  protocol::LogIndex last_index = 0;
+  bool operator==(const ParentCluster&) const = default;
 };
 
-struct StateHead {
+struct StateHeader {
   protocol::LogIndex last_applied = 0;
   uint32_t cluster = 0;
   Limits limits;
   Membership membership;
   std::vector<TermRun> terms;
-  uint64_t writers = 0;  // the counts of writer, outcome and key parts that follow
-  uint64_t outcomes = 0;
-  uint64_t keys = 0;
+  uint64_t writer_count = 0;  // the counts of writer, outcome and key parts that follow
+  uint64_t outcome_count = 0;
+  uint64_t key_count = 0;
   // The StateMachine::Hash of the whole state, checked after loading.
   uint64_t hash = 0;
-  std::optional<Versions> versions;
-  std::vector<Parent> parents;
-  bool operator==(const StateHead&) const = default;
+  std::optional<VersioningState> versioning;
+  std::vector<ParentCluster> parents;
+  bool operator==(const StateHeader&) const = default;
 };
 
 struct WriterPart {
-  bool client = false;  // whether a client, not a node, registered this writer id
+  bool is_client = false;  // whether a client, not a node, registered this writer id
   protocol::LogIndex index = 0;
-  // The command that registered this node or client for deduplicated writes. For a client, only the
-  // secret (`bits`) is set.
-  protocol::OpenWriter opened_as;
-  bool closed = false;
-  std::optional<uint64_t> last_dropped;  // results up to this sequence number were discarded
+  // The command that registered this node or client for deduplicated writes. For a client, only
+  // `secret` is set.
+  protocol::RegisterWriter registration;
+  bool is_closed = false;
+  std::optional<uint64_t> last_dropped_seq;  // results up to this sequence number were discarded
   bool operator==(const WriterPart&) const = default;
 };
 
@@ -100,7 +100,7 @@ struct KeyPart {
   bool operator==(const KeyPart&) const = default;
 };
 
-using StatePart = std::variant<StateHead, WriterPart, OutcomePart, KeyPart>;
+using StatePart = std::variant<StateHeader, WriterPart, OutcomePart, KeyPart>;
 
 }  // namespace tidemark::kv
 

@@ -10,64 +10,64 @@ namespace tidemark::kv {
 namespace {
 
 // Returns the approximate size of the snapshot's header, which grows with the number of terms.
-size_t HeadBytes(const StateHead& head) {
-  return 64 + head.terms.size() * sizeof(TermRun) +
-         head.membership.members.size() * sizeof(WantedMember);
+size_t EstimateHeaderBytes(const StateHeader& header) {
+  return 64 + header.terms.size() * sizeof(TermRun) +
+         header.membership.members.size() * sizeof(TargetMember);
 }
 
 }  // namespace
 
-void StateMachine::BeginCopy() {
+void StateMachine::BeginSnapshot() {
   TM_ASSERT(base_ == nullptr);
-  TM_ASSERT(!copying_);
-  copying_ = true;
-  head_to_copy_ = Head();
-  writers_.BeginCopy(last_applied_);
-  data_.BeginCopy();
+  TM_ASSERT(!is_snapshotting_);
+  is_snapshotting_ = true;
+  pending_snapshot_header_ = MakeHeader();
+  writers_.BeginSnapshot(last_applied_);
+  data_.BeginSnapshot();
 }
 
-bool StateMachine::NextParts(size_t bytes, std::vector<StatePart>* parts) {
-  TM_ASSERT(copying_);
+bool StateMachine::NextSnapshotParts(size_t max_bytes, std::vector<StatePart>* parts) {
+  TM_ASSERT(is_snapshotting_);
   parts->clear();
-  Slice slice(bytes, parts);
-  if (head_to_copy_.has_value()) {
-    const size_t head_bytes = HeadBytes(*head_to_copy_);
-    slice.Add(*std::exchange(head_to_copy_, std::nullopt), head_bytes);
+  SnapshotSlice slice(max_bytes, parts);
+  if (pending_snapshot_header_.has_value()) {
+    const size_t header_bytes = EstimateHeaderBytes(*pending_snapshot_header_);
+    slice.AddPart(*std::exchange(pending_snapshot_header_, std::nullopt), header_bytes);
   }
-  if (!writers_.NextParts(&slice) || !data_.NextParts(&slice)) return true;
-  AbandonCopy();
+  if (!writers_.NextSnapshotParts(&slice) || !data_.NextSnapshotParts(&slice)) return true;
+  AbandonSnapshot();
   return false;
 }
 
-void StateMachine::AbandonCopy() {
-  TM_ASSERT(copying_);
-  copying_ = false;
-  head_to_copy_.reset();
-  writers_.EndCopy();
-  data_.EndCopy();
+void StateMachine::AbandonSnapshot() {
+  TM_ASSERT(is_snapshotting_);
+  is_snapshotting_ = false;
+  pending_snapshot_header_.reset();
+  writers_.EndSnapshot();
+  data_.EndSnapshot();
 }
 
 std::shared_ptr<StateMachine> StateMachine::TakeKeys() {
-  TM_ASSERT(base_ == nullptr && !copying_);
-  auto keys = std::make_shared<StateMachine>();
-  std::swap(keys->data_, data_);
-  return keys;
+  TM_ASSERT(base_ == nullptr && !is_snapshotting_);
+  auto key_holder = std::make_shared<StateMachine>();
+  std::swap(key_holder->data_, data_);
+  return key_holder;
 }
 
-StateHead StateMachine::Head() const {
-  StateHead head;
-  head.last_applied = last_applied_;
-  head.cluster = history_.cluster();
-  head.limits = limits_;
-  head.membership = membership_;
-  head.terms = history_.terms();
-  head.parents = history_.parents();
-  head.writers = writers_.nodes().size() + writers_.clients().size();
-  head.outcomes = writers_.nodes().outcomes() + writers_.clients().outcomes();
-  head.keys = data_.size();
-  head.hash = Hash();
-  head.versions = versions_;
-  return head;
+StateHeader StateMachine::MakeHeader() const {
+  StateHeader header;
+  header.last_applied = last_applied_;
+  header.cluster = history_.cluster();
+  header.limits = limits_;
+  header.membership = membership_;
+  header.terms = history_.terms();
+  header.parents = history_.parents();
+  header.writer_count = writers_.nodes().size() + writers_.clients().size();
+  header.outcome_count = writers_.nodes().outcome_count() + writers_.clients().outcome_count();
+  header.key_count = data_.size();
+  header.hash = Hash();
+  header.versioning = versioning_;
+  return header;
 }
 
 }  // namespace tidemark::kv

@@ -11,9 +11,9 @@ using protocol::Condition;
 using protocol::Delete;
 using protocol::Fate;
 using protocol::LogIndex;
-using protocol::OpenClient;
-using protocol::OpenWriter;
 using protocol::Operation;
+using protocol::RegisterClient;
+using protocol::RegisterWriter;
 using protocol::Session;
 using protocol::SetLimit;
 using protocol::TaggedWriteName;
@@ -26,7 +26,7 @@ using protocol::WriteName;
 
 namespace {
 
-bool Adds(const Command& command) {
+bool HasAddOp(const Command& command) {
   const auto* txn = std::get_if<Txn>(&command.operation);
   return txn != nullptr && std::ranges::count(txn->ops, TxnOp::Kind::kAdd, &TxnOp::kind) > 0;
 }
@@ -34,158 +34,174 @@ bool Adds(const Command& command) {
 }  // namespace
 
 CommandGenerator::CommandGenerator(uint64_t seed) : random_(seed) {
-  keys_ = Below(6) + 1;
-  spread_ = Below(30) + 2;
+  key_count_ = Uniform(6) + 1;
+  seq_range_ = Uniform(30) + 2;
 }
 
-WriterLimits CommandGenerator::SmallLimits() {
+WriterLimits CommandGenerator::RandomWriterLimits() {
   WriterLimits limits;
-  limits.max_writers = Below(8) + 1;
-  limits.max_clients = Below(8) + 1;
-  limits.max_outcomes = OneIn(2) ? Below(8) + 1 : 30;
-  if (OneIn(3)) limits.max_outcome_bytes = Below(3000) + 100;
+  limits.max_node_writers = Uniform(8) + 1;
+  limits.max_client_writers = Uniform(8) + 1;
+  limits.max_outcomes_per_writer = OneIn(2) ? Uniform(8) + 1 : 30;
+  if (OneIn(3)) limits.max_outcome_bytes = Uniform(3000) + 100;
   return limits;
 }
 
-Step CommandGenerator::Draw(LogIndex index) {
-  terms_.push_back(terms_.back());
+Step CommandGenerator::RandomStep(LogIndex index) {
+  terms_by_index_.push_back(terms_by_index_.back());
   if (OneIn(25)) {
-    terms_.back() = {terms_.back().term + 1 + Below(2), static_cast<uint32_t>(Below(4))};
-    return terms_.back();
+    terms_by_index_.back() = {terms_by_index_.back().term + 1 + Uniform(2),
+                              static_cast<uint32_t>(Uniform(4))};
+    return terms_by_index_.back();
   }
   if (OneIn(80)) {
-    cluster_ = static_cast<uint32_t>(Below(3));
+    cluster_ = static_cast<uint32_t>(Uniform(3));
     if (!OneIn(4)) level_ = 3;
-    return Configured{cluster_, SomeLimits(), SomeMembers(), OneIn(3), level_};
+    return ConfigurationStep{cluster_, RandomLimits(), RandomMembers(), OneIn(3), level_};
   }
-  if (level_ > 1 && OneIn(8)) return Command{{}, Tick{Below(12)}};
-  if (!sent_.empty() && OneIn(5)) return Again(index);
-  sent_.push_back(ACommand(index));
-  return sent_.back();
+  if (level_ > 1 && OneIn(8)) return Command{{}, Tick{Uniform(12)}};
+  if (!drawn_commands_.empty() && OneIn(5)) return RandomRetry(index);
+  drawn_commands_.push_back(RandomCommand(index));
+  return drawn_commands_.back();
 }
 
 std::vector<std::string> CommandGenerator::keys() const {
   std::vector<std::string> keys;
-  for (uint64_t key = 0; key < keys_; ++key) keys.push_back(std::to_string(key));
+  for (uint64_t key = 0; key < key_count_; ++key) keys.push_back(std::to_string(key));
   return keys;
 }
 
-Command CommandGenerator::ACommand(LogIndex index) {
+Command CommandGenerator::RandomCommand(LogIndex index) {
   Command command;
   if (OneIn(15)) {
     // Numbers usually rise.
-    const uint64_t number = OneIn(4) ? Below(spread_) : index;
-    command.operation = OpenWriter{OneIn(2) ? "n1" : "n2", Below(2), number, Bits(index)};
-    nodes_.push_back(index);
+    const uint64_t number = OneIn(4) ? Uniform(seq_range_) : index;
+    command.operation =
+        RegisterWriter{OneIn(2) ? "n1" : "n2", Uniform(2), number, RandomWriterSecret(index)};
+    node_writers_.push_back(index);
   } else {
-    command.has_clients_id = OneIn(3);
-    const bool swapped = OneIn(20);
-    command.id = Id(index, command.has_clients_id != swapped ? clients_ : nodes_);
-    command.operation = AnOperation(index, command.id);
-    if (std::holds_alternative<OpenClient>(command.operation)) clients_.push_back(index);
+    command.has_client_write_id = OneIn(3);
+    const bool uses_wrong_writer_set = OneIn(20);
+    command.id =
+        RandomWriteId(index, command.has_client_write_id != uses_wrong_writer_set ? client_writers_
+                                                                                  : node_writers_);
+    command.operation = RandomOperation(index, command.id);
+    if (std::holds_alternative<RegisterClient>(command.operation)) client_writers_.push_back(index);
   }
-  if (OneIn(3)) command.session = ASession(index);
+  if (OneIn(3)) command.session = RandomSession(index);
   return command;
 }
 
-Command CommandGenerator::Again(LogIndex index) {
-  Command command = sent_[sent_.size() - 1 - Below(sent_.size()) % (OneIn(2) ? 8 : sent_.size())];
-  if (OneIn(4)) command.session = ASession(index);
-  if (OneIn(8)) command.operation = OnData();
-  if (OneIn(8)) command.id.first_unanswered += Below(3);
-  if (OneIn(8)) command.id.key ^= Below(3);
+Command CommandGenerator::RandomRetry(LogIndex index) {
+  Command command =
+      drawn_commands_[drawn_commands_.size() - 1 -
+                      Uniform(drawn_commands_.size()) % (OneIn(2) ? 8 : drawn_commands_.size())];
+  if (OneIn(4)) command.session = RandomSession(index);
+  if (OneIn(8)) command.operation = RandomDataOperation();
+  if (OneIn(8)) command.id.first_unanswered += Uniform(3);
+  if (OneIn(8)) command.id.secret ^= Uniform(3);
   return command;
 }
 
-Operation CommandGenerator::AnOperation(LogIndex index, const WriteId& own) {
+Operation CommandGenerator::RandomOperation(LogIndex index, const WriteId& own_id) {
   // Otherwise few fates would be those of a refused `add`.
-  if (!sent_.empty() && Adds(sent_.back()) && OneIn(2)) return Fate{sent_.back().id.Tagged()};
-  if (OneIn(10)) return OpenClient{Bits(index)};
-  if (OneIn(4)) return Fate{AName(own)};
-  if (OneIn(12)) return AMemberChange(index);
-  if (level_ > 1 && OneIn(7))
-    return SetLimit{OneIn(5) ? 0 : Below(keys_) / 2 * (kDataBytesPerKey + 4) + 1};
-  if (level_ > 1 && OneIn(25)) return protocol::LimitKeptReads{OneIn(3) ? 0 : Below(600) + 1};
-  return level_ > 1 && OneIn(2) ? OnVersions(index) : OnData();
+  if (!drawn_commands_.empty() && HasAddOp(drawn_commands_.back()) && OneIn(2)) {
+    return Fate{drawn_commands_.back().id.WithTag()};
+  }
+  if (OneIn(10)) return RegisterClient{RandomWriterSecret(index)};
+  if (OneIn(4)) return Fate{RandomTaggedWriteName(own_id)};
+  if (OneIn(12)) return RandomMemberChange(index);
+  if (level_ > 1 && OneIn(7)) {
+    return SetLimit{OneIn(5) ? 0 : Uniform(key_count_) / 2 * (kKeyOverheadBytes + 4) + 1};
+  }
+  if (level_ > 1 && OneIn(25)) return protocol::LimitKeptReads{OneIn(3) ? 0 : Uniform(600) + 1};
+  return level_ > 1 && OneIn(2) ? RandomVersionedOperation(index) : RandomDataOperation();
 }
 
-Operation CommandGenerator::OnVersions(LogIndex index) {
-  const std::string key = Key();
-  if (OneIn(6)) return Delete{key, ACondition(key)};
-  if (OneIn(3)) return ATxnOfLevel3();
+Operation CommandGenerator::RandomVersionedOperation(LogIndex index) {
+  const std::string key = RandomKey();
+  if (OneIn(6)) return Delete{key, RandomCondition(key)};
+  if (OneIn(3)) return RandomLevel3Txn();
   if (OneIn(5)) {
-    Txn txn = OneIn(2) ? ATxn() : ATxnOfLevel3();
-    const auto at = static_cast<std::ptrdiff_t>(Below(txn.ops.size() + 1));
-    txn.ops.insert(txn.ops.begin() + at,
-                   {TxnOp::Kind::kIfIndex, key, std::to_string(OneIn(3) ? 0 : written_[key])});
+    Txn txn = OneIn(2) ? RandomTxn() : RandomLevel3Txn();
+    const auto offset = static_cast<std::ptrdiff_t>(Uniform(txn.ops.size() + 1));
+    txn.ops.insert(
+        txn.ops.begin() + offset,
+        {TxnOp::Kind::kIfIndex, key, std::to_string(OneIn(3) ? 0 : last_write_by_key_[key])});
     return txn;
   }
-  Write write{key, AValue(), OneIn(3) ? ACondition(key) : Condition(), std::nullopt};
-  if (!OneIn(4)) write.ttl_ms = Below(10) + 1;
-  written_[key] = index;
+  Write write{key, RandomValue(), OneIn(3) ? RandomCondition(key) : Condition(), std::nullopt};
+  if (!OneIn(4)) write.ttl_ms = Uniform(10) + 1;
+  last_write_by_key_[key] = index;
   return write;
 }
 
-Condition CommandGenerator::ACondition(const std::string& key) {
-  if (OneIn(4)) return {.exists = true};
-  Condition condition{.index = OneIn(3) ? 0 : written_[key]};
-  if (condition.index != 0 && OneIn(2))
-    condition.stamp = terms_[*condition.index].stamp ^ (OneIn(3) ? 1 : 0);
+Condition CommandGenerator::RandomCondition(const std::string& key) {
+  if (OneIn(4)) return {.must_exist = true};
+  Condition condition{.index = OneIn(3) ? 0 : last_write_by_key_[key]};
+  if (condition.index != 0 && OneIn(2)) {
+    condition.stamp = terms_by_index_[*condition.index].stamp ^ (OneIn(3) ? 1 : 0);
+  }
   return condition;
 }
 
-Operation CommandGenerator::OnData() {
-  switch (Below(8)) {
+Operation CommandGenerator::RandomDataOperation() {
+  switch (Uniform(8)) {
     case 0:
-      return Delete{Key()};
+      return Delete{RandomKey()};
     case 1:
     case 2:
-      return Cas{Key(), AValue(), AValue(), OneIn(2)};
+      return Cas{RandomKey(), RandomValue(), RandomValue(), OneIn(2)};
     case 3:
     case 4:
-      return Write{Key(), AValue()};
+      return Write{RandomKey(), RandomValue()};
     default:
-      return ATxn();
+      return RandomTxn();
   }
 }
 
-WriteId CommandGenerator::Id(LogIndex index, const std::vector<LogIndex>& writers) {
+WriteId CommandGenerator::RandomWriteId(LogIndex index, const std::vector<LogIndex>& writers) {
   const LogIndex writer = writers.empty() || OneIn(20)
-                              ? Below(index + 3)
-                              : writers[writers.size() - 1 - Below(writers.size()) % 3];
-  const uint64_t base = index / 8;
-  const uint64_t seq = OneIn(100) ? UINT64_MAX : base + Below(spread_);
-  return WriteId{writer, seq, OneIn(10) ? base + Below(spread_) / 2 : base / 2, Bits(writer)};
+                              ? Uniform(index + 3)
+                              : writers[writers.size() - 1 - Uniform(writers.size()) % 3];
+  const uint64_t base_seq = index / 8;
+  const uint64_t seq = OneIn(100) ? UINT64_MAX : base_seq + Uniform(seq_range_);
+  return WriteId{writer, seq, OneIn(10) ? base_seq + Uniform(seq_range_) / 2 : base_seq / 2,
+                 RandomWriterSecret(writer)};
 }
 
-uint64_t CommandGenerator::Bits(LogIndex writer) { return OneIn(20) ? Below(9) : writer % 8; }
-
-TaggedWriteName CommandGenerator::AName(const WriteId& own) {
-  const WriteName name = APlainName(own);
-  return WriteId{name.writer, name.seq, 0, Bits(name.writer)}.Tagged();
+uint64_t CommandGenerator::RandomWriterSecret(LogIndex writer) {
+  return OneIn(20) ? Uniform(9) : writer % 8;
 }
 
-WriteName CommandGenerator::APlainName(const WriteId& own) {
-  if (OneIn(8)) return own.name();
-  if (!sent_.empty() && !OneIn(3)) {
-    const WriteName sent = sent_[sent_.size() - 1 - Below(sent_.size()) % 8].id.name();
-    return {sent.writer, sent.seq + (OneIn(4) ? Below(3) : 0)};
+TaggedWriteName CommandGenerator::RandomTaggedWriteName(const WriteId& own_id) {
+  const WriteName name = RandomWriteName(own_id);
+  return WriteId{name.writer, name.seq, 0, RandomWriterSecret(name.writer)}.WithTag();
+}
+
+WriteName CommandGenerator::RandomWriteName(const WriteId& own_id) {
+  if (OneIn(8)) return own_id.name();
+  if (!drawn_commands_.empty() && !OneIn(3)) {
+    const WriteName earlier_write =
+        drawn_commands_[drawn_commands_.size() - 1 - Uniform(drawn_commands_.size()) % 8].id.name();
+    return {earlier_write.writer, earlier_write.seq + (OneIn(4) ? Uniform(3) : 0)};
   }
-  const std::vector<LogIndex>& writers = OneIn(2) ? nodes_ : clients_;
-  if (writers.empty()) return {Below(10), Below(spread_)};
-  return {writers[writers.size() - 1 - Below(writers.size()) % 4], own.seq + Below(spread_)};
+  const std::vector<LogIndex>& writers = OneIn(2) ? node_writers_ : client_writers_;
+  if (writers.empty()) return {Uniform(10), Uniform(seq_range_)};
+  return {writers[writers.size() - 1 - Uniform(writers.size()) % 4],
+          own_id.seq + Uniform(seq_range_)};
 }
 
-Limits CommandGenerator::SomeLimits() {
+Limits CommandGenerator::RandomLimits() {
   Limits limits;
-  if (OneIn(8)) limits.key = Below(2);
-  if (OneIn(2)) limits.value = 2 + Below(12);
-  if (OneIn(2)) limits.answer = Below(100);
+  if (OneIn(8)) limits.key_bytes = Uniform(2);
+  if (OneIn(2)) limits.value_bytes = 2 + Uniform(12);
+  if (OneIn(2)) limits.answer_bytes = Uniform(100);
   return limits;
 }
 
-std::vector<WantedMember> CommandGenerator::SomeMembers() {
-  std::vector<WantedMember> members;
+std::vector<TargetMember> CommandGenerator::RandomMembers() {
+  std::vector<TargetMember> members;
   for (const char* const node : {"n0", "n1", "n2", "n3", "n4"}) {
     const MemberRole role = OneIn(4) ? MemberRole::kLearner : MemberRole::kVoter;
     if (members.empty() || OneIn(2)) members.push_back({node, role, "", "", ""});
@@ -193,22 +209,22 @@ std::vector<WantedMember> CommandGenerator::SomeMembers() {
   return members;
 }
 
-ChangeMember CommandGenerator::AMemberChange(LogIndex index) {
+ChangeMember CommandGenerator::RandomMemberChange(LogIndex index) {
   ChangeMember change;
-  change.kind = static_cast<ChangeMember::Kind>(Below(5));
-  change.node = ANode();
-  if (change.kind == ChangeMember::Kind::kReplace) change.by = ANode();
+  change.kind = static_cast<ChangeMember::Kind>(Uniform(5));
+  change.node = RandomNodeName();
+  if (change.kind == ChangeMember::Kind::kReplace) change.replacement = RandomNodeName();
   change.role = OneIn(2) ? MemberRole::kLearner : MemberRole::kVoter;
-  if (OneIn(3)) change.peer_address = "host:" + std::to_string(Below(9));
-  if (OneIn(4)) change.of = Below(index) + 1;
+  if (OneIn(3)) change.peer_address = "host:" + std::to_string(Uniform(9));
+  if (OneIn(4)) change.if_changed_at = Uniform(index) + 1;
   return change;
 }
 
-Session CommandGenerator::ASession(LogIndex index) {
-  Session session{cluster_, Below(index), 0, 0};
-  session.term = terms_[session.index].term;
-  session.stamp = terms_[session.index].stamp;
-  switch (Below(12)) {
+Session CommandGenerator::RandomSession(LogIndex index) {
+  Session session{cluster_, Uniform(index), 0, 0};
+  session.term = terms_by_index_[session.index].term;
+  session.stamp = terms_by_index_[session.index].stamp;
+  switch (Uniform(12)) {
     case 0:
       session.cluster ^= 1;
       break;
@@ -219,7 +235,7 @@ Session CommandGenerator::ASession(LogIndex index) {
       ++session.term;
       break;
     case 3:
-      session.index = index + Below(3);
+      session.index = index + Uniform(3);
       break;
     default:
       break;
@@ -227,47 +243,47 @@ Session CommandGenerator::ASession(LogIndex index) {
   return session;
 }
 
-std::string CommandGenerator::AValue() {
+std::string CommandGenerator::RandomValue() {
   static const char* const kValues[] = {"null", "1", "\"1\"", "[]", "[1]", "[1,2]", "{}"};
-  return kValues[Below(7)];
+  return kValues[Uniform(7)];
 }
 
-Txn CommandGenerator::ATxn() {
+Txn CommandGenerator::RandomTxn() {
   Txn txn;
-  for (uint64_t n = Below(6); n > 0; --n) {
+  for (uint64_t n = Uniform(6); n > 0; --n) {
     TxnOp op;
-    op.kind = static_cast<TxnOp::Kind>(Below(3));
+    op.kind = static_cast<TxnOp::Kind>(Uniform(3));
     if (op.kind == TxnOp::Kind::kWrite && OneIn(2)) op.kind = TxnOp::Kind::kAppend;
-    op.key = Key();
-    if (op.kind != TxnOp::Kind::kRead) op.value = AValue();
+    op.key = RandomKey();
+    if (op.kind != TxnOp::Kind::kRead) op.value = RandomValue();
     txn.ops.push_back(op);
   }
   return txn;
 }
 
 // Its operations often have the same key, because each must see what the earlier ones have done.
-Txn CommandGenerator::ATxnOfLevel3() {
-  static const char* const kAdded[] = {
+Txn CommandGenerator::RandomLevel3Txn() {
+  static const char* const kAddends[] = {
       "1", "-1", "0", "99", "9223372036854775807", "-9223372036854775808"};
-  Txn txn = OneIn(2) ? ATxn() : Txn();
-  const std::string usual = Key();
+  Txn txn = OneIn(2) ? RandomTxn() : Txn();
+  const std::string main_key = RandomKey();
   if (OneIn(3)) {
-    txn.ops = {{TxnOp::Kind::kWrite, usual, OneIn(5) ? AValue() : "1"},
-               {TxnOp::Kind::kAdd, usual, kAdded[4]}};
+    txn.ops = {{TxnOp::Kind::kWrite, main_key, OneIn(5) ? RandomValue() : "1"},
+               {TxnOp::Kind::kAdd, main_key, kAddends[4]}};
   }
-  for (uint64_t n = Below(4) + 1; n > 0; --n) {
-    const std::string key = OneIn(3) ? Key() : usual;
+  for (uint64_t n = Uniform(4) + 1; n > 0; --n) {
+    const std::string key = OneIn(3) ? RandomKey() : main_key;
     const TxnOp ops[] = {
-        {TxnOp::Kind::kAdd, key, kAdded[Below(6)]},
-        {TxnOp::Kind::kAdd, key, kAdded[Below(6)]},
+        {TxnOp::Kind::kAdd, key, kAddends[Uniform(6)]},
+        {TxnOp::Kind::kAdd, key, kAddends[Uniform(6)]},
         {TxnOp::Kind::kDelete, key, ""},
-        {TxnOp::Kind::kSetTtl, key, std::to_string(Below(10) + 1)},
-        {TxnOp::Kind::kSetTtlIfNone, key, std::to_string(Below(10) + 1)},
-        {TxnOp::Kind::kWrite, key, kAdded[Below(6)]},
-        {TxnOp::Kind::kWriteKeepTtl, key, OneIn(3) ? AValue() : kAdded[Below(6)]},
+        {TxnOp::Kind::kSetTtl, key, std::to_string(Uniform(10) + 1)},
+        {TxnOp::Kind::kSetTtlIfNone, key, std::to_string(Uniform(10) + 1)},
+        {TxnOp::Kind::kWrite, key, kAddends[Uniform(6)]},
+        {TxnOp::Kind::kWriteKeepTtl, key, OneIn(3) ? RandomValue() : kAddends[Uniform(6)]},
     };
-    const auto at = static_cast<std::ptrdiff_t>(Below(txn.ops.size() + 1));
-    txn.ops.insert(txn.ops.begin() + at, ops[Below(std::size(ops))]);
+    const auto offset = static_cast<std::ptrdiff_t>(Uniform(txn.ops.size() + 1));
+    txn.ops.insert(txn.ops.begin() + offset, ops[Uniform(std::size(ops))]);
   }
   return txn;
 }

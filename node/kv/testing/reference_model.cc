@@ -17,123 +17,128 @@ using protocol::Cancelled;
 using protocol::CasMismatch;
 using protocol::ChangeMember;
 using protocol::Command;
+using protocol::CommandResult;
+using protocol::ComputeWriteTag;
 using protocol::DataFull;
 using protocol::Done;
 using protocol::Fate;
-using protocol::Fated;
 using protocol::IndexMismatch;
 using protocol::KeyMissing;
 using protocol::LogIndex;
 using protocol::MemberRefused;
 using protocol::NotAList;
-using protocol::OpenClient;
-using protocol::Opened;
-using protocol::OpeningVoid;
-using protocol::OpenWriter;
 using protocol::Outcome;
 using protocol::OutcomeForgotten;
 using protocol::ReadsForgotten;
-using protocol::Result;
+using protocol::RegisterClient;
+using protocol::Registered;
+using protocol::RegisterWriter;
+using protocol::RegistrationOutdated;
 using protocol::SeqReused;
 using protocol::Session;
 using protocol::SessionRefused;
 using protocol::SetLimit;
 using protocol::TaggedWriteName;
-using protocol::TagOf;
 using protocol::Tick;
 using protocol::TooLarge;
 using protocol::TxnDone;
 using protocol::TxnOp;
 using protocol::Verdict;
+using protocol::WriteFate;
 using protocol::WriteId;
 using protocol::WriteName;
 using protocol::WriterClosed;
 
 namespace {
 
-Fated::Refusal WhyRefused(Verdict verdict) {
+WriteFate::Refusal RefusalFor(Verdict verdict) {
   switch (verdict) {
     case Verdict::kOtherCluster:
-      return Fated::Refusal::kOtherCluster;
+      return WriteFate::Refusal::kOtherCluster;
     case Verdict::kFromFuture:
-      return Fated::Refusal::kFromFuture;
+      return WriteFate::Refusal::kFromFuture;
     case Verdict::kLostHistory:
-      return Fated::Refusal::kLostHistory;
-    case Verdict::kHolds:
+      return WriteFate::Refusal::kLostHistory;
+    case Verdict::kValid:
       break;
   }
   TM_ASSERT(false && "a session that holds is not refused");
-  return Fated::Refusal::kNone;
+  return WriteFate::Refusal::kNone;
 }
 
-Fated Emit(const Outcome& outcome) {
-  const Fated committed{Fated::Kind::kCommitted, outcome.index};
-  const auto refused = [](Fated::Refusal why) { return Fated{Fated::Kind::kRefused, 0, why}; };
-  const auto never = [&] {
+WriteFate ExpectedFate(const Outcome& outcome) {
+  const WriteFate committed_fate{WriteFate::Kind::kCommitted, outcome.index};
+  const auto refused_fate = [](WriteFate::Refusal reason) {
+    return WriteFate{WriteFate::Kind::kRefused, 0, reason};
+  };
+  const auto unreachable = [&] {
     TM_ASSERT(false && "that is not kept");
-    return committed;
+    return committed_fate;
   };
   return std::visit(
-      Overloaded{[&](const Done&) { return committed; }, [&](const TxnDone&) { return committed; },
-                 [&](const Opened&) { return committed; }, [&](const Fated&) { return committed; },
-                 [&](const ReadsForgotten&) { return committed; },
-                 [](const Cancelled&) { return Fated{Fated::Kind::kCancelled}; },
-                 [&](const KeyMissing&) { return refused(Fated::Refusal::kKeyMissing); },
-                 [&](const CasMismatch&) { return refused(Fated::Refusal::kCasMismatch); },
-                 [&](const IndexMismatch&) { return refused(Fated::Refusal::kIndexMismatch); },
-                 [&](const NotAList&) { return refused(Fated::Refusal::kNotAList); },
-                 [&](const AddRefused& one) {
-                   return refused(one.overflows ? Fated::Refusal::kOverflow
-                                                : Fated::Refusal::kNotAnInteger);
-                 },
-                 [&](const TooLarge&) { return refused(Fated::Refusal::kTooLarge); },
-                 [&](const DataFull&) { return refused(Fated::Refusal::kDataFull); },
-                 [&](const MemberRefused&) { return refused(Fated::Refusal::kMembership); },
-                 [&](const SessionRefused& one) { return refused(WhyRefused(one.verdict)); },
-                 [&](const OpeningVoid&) { return never(); },
-                 [&](const WriterClosed&) { return never(); },
-                 [&](const OutcomeForgotten&) { return never(); },
-                 [&](const SeqReused&) { return never(); }},
+      Overloaded{
+          [&](const Done&) { return committed_fate; },
+          [&](const TxnDone&) { return committed_fate; },
+          [&](const Registered&) { return committed_fate; },
+          [&](const WriteFate&) { return committed_fate; },
+          [&](const ReadsForgotten&) { return committed_fate; },
+          [](const Cancelled&) { return WriteFate{WriteFate::Kind::kCancelled}; },
+          [&](const KeyMissing&) { return refused_fate(WriteFate::Refusal::kKeyMissing); },
+          [&](const CasMismatch&) { return refused_fate(WriteFate::Refusal::kCasMismatch); },
+          [&](const IndexMismatch&) { return refused_fate(WriteFate::Refusal::kIndexMismatch); },
+          [&](const NotAList&) { return refused_fate(WriteFate::Refusal::kNotAList); },
+          [&](const AddRefused& result) {
+            return refused_fate(result.overflows ? WriteFate::Refusal::kOverflow
+                                                 : WriteFate::Refusal::kNotAnInteger);
+          },
+          [&](const TooLarge&) { return refused_fate(WriteFate::Refusal::kTooLarge); },
+          [&](const DataFull&) { return refused_fate(WriteFate::Refusal::kDataFull); },
+          [&](const MemberRefused&) { return refused_fate(WriteFate::Refusal::kMembership); },
+          [&](const SessionRefused& result) { return refused_fate(RefusalFor(result.verdict)); },
+          [&](const RegistrationOutdated&) { return unreachable(); },
+          [&](const WriterClosed&) { return unreachable(); },
+          [&](const OutcomeForgotten&) { return unreachable(); },
+          [&](const SeqReused&) { return unreachable(); }},
       outcome.result);
 }
 
 }  // namespace
 
 ApplyResult ReferenceModel::Apply(LogIndex index, const Command& command) {
-  Reach(index);
+  BeginEntry(index);
   const Verdict verdict =
-      command.session.has_value() ? Judge(*command.session, index - 1) : Verdict::kHolds;
-  ApplyResult applied{Answer(index, command, verdict), std::nullopt};
-  const Place& here = places_[index];
-  if (verdict == Verdict::kHolds && here.term != 0) {
-    applied.session = Session{cluster_, index, here.term, here.stamp};
+      command.session.has_value() ? ValidateToken(*command.session, index - 1) : Verdict::kValid;
+  ApplyResult apply_result{DeduplicateAndExecute(index, command, verdict), std::nullopt};
+  const TermAndStamp& entry_term = terms_by_index_[index];
+  if (verdict == Verdict::kValid && entry_term.term != 0) {
+    apply_result.session = Session{cluster_, index, entry_term.term, entry_term.stamp};
   }
-  return applied;
+  return apply_result;
 }
 
 void ReferenceModel::BeginTerm(LogIndex index, uint64_t term, uint32_t stamp) {
-  Reach(index);
-  places_[index] = Place{term, stamp};
+  BeginEntry(index);
+  terms_by_index_[index] = TermAndStamp{term, stamp};
 }
 
 void ReferenceModel::Configure(LogIndex index, uint32_t cluster, const Limits& limits) {
-  Reach(index);
+  BeginEntry(index);
   cluster_ = cluster;
   cluster_limits_ = limits;
 }
 
-void ReferenceModel::ConfigureMembers(LogIndex index, const std::vector<WantedMember>& members,
-                                      bool founds) {
-  std::map<std::string, WantedMember> configured;
-  for (const WantedMember& member : members) configured[member.node] = member;
-  if (founds) {
-    members_ = configured;
+void ReferenceModel::ConfigureMembers(LogIndex index, const std::vector<TargetMember>& members,
+                                      bool is_bootstrap) {
+  std::map<std::string, TargetMember> raft_members;
+  for (const TargetMember& member : members) raft_members[member.node] = member;
+  if (is_bootstrap) {
+    members_ = raft_members;
     membership_changed_at_ = index;
     return;
   }
-  const std::map<std::string, WantedMember> before = members_;
-  for (const auto& [node, member] : before) {
-    if (configured.count(node) == 0 && configured.count(member.replaced_by) > 0) {
+  const std::map<std::string, TargetMember> old_members = members_;
+  for (const auto& [node, member] : old_members) {
+    if (raft_members.count(node) == 0 && raft_members.count(member.replaced_by) > 0) {
       members_.erase(node);
     }
   }
@@ -146,26 +151,29 @@ Membership ReferenceModel::membership() const {
 }
 
 // Makes the change, and takes it back if that has led to something impossible.
-Result ReferenceModel::ChangeMembers(LogIndex index, const ChangeMember& change) {
+CommandResult ReferenceModel::ChangeMembers(LogIndex index, const ChangeMember& change) {
   using Kind = ChangeMember::Kind;
-  using Why = MemberRefused::Why;
-  if (change.of != 0 && change.of != membership_changed_at_) {
-    return MemberRefused{Why::kChangedSince};
+  using Cause = MemberRefused::Cause;
+  if (change.if_changed_at != 0 && change.if_changed_at != membership_changed_at_) {
+    return MemberRefused{Cause::kChangedSince};
   }
-  const bool known = members_.count(change.node) > 0;
-  if (change.kind != Kind::kAdd && !known) return MemberRefused{Why::kNoMember};
-  std::map<std::string, WantedMember> members = members_;
+  const bool is_member = members_.count(change.node) > 0;
+  if (change.kind != Kind::kAdd && !is_member) return MemberRefused{Cause::kNotMember};
+  std::map<std::string, TargetMember> members = members_;
   if (change.kind == Kind::kAdd || change.kind == Kind::kReplace) {
-    const bool replaces = change.kind == Kind::kReplace;
-    const std::string& added = replaces ? change.by : change.node;
-    if (members.count(added) > 0) return MemberRefused{Why::kIsMember};
-    if (members.size() == kMaxMembers) return MemberRefused{Why::kTooMany};
-    const MemberRole role = replaces ? members[change.node].role : change.role;
-    members[added] = WantedMember{added, role, change.peer_address, change.client_address, ""};
+    const bool is_replacement = change.kind == Kind::kReplace;
+    const std::string& new_node = is_replacement ? change.replacement : change.node;
+    if (members.count(new_node) > 0) return MemberRefused{Cause::kAlreadyMember};
+    if (members.size() == kMaxMembers) return MemberRefused{Cause::kTooManyMembers};
+    const MemberRole role = is_replacement ? members[change.node].role : change.role;
+    members[new_node] =
+        TargetMember{new_node, role, change.peer_address, change.client_address, ""};
     for (auto& [node, member] : members) {
-      if (replaces && member.replaced_by == change.node) member.replaced_by = change.by;
+      if (is_replacement && member.replaced_by == change.node) {
+        member.replaced_by = change.replacement;
+      }
     }
-    if (replaces) members[change.node].replaced_by = change.by;
+    if (is_replacement) members[change.node].replaced_by = change.replacement;
   }
   if (change.kind == Kind::kPromote) members[change.node].role = MemberRole::kVoter;
   if (change.kind == Kind::kDemote) members[change.node].role = MemberRole::kLearner;
@@ -175,103 +183,111 @@ Result ReferenceModel::ChangeMembers(LogIndex index, const ChangeMember& change)
       if (member.replaced_by == change.node) member.replaced_by = "";
     }
   }
-  const bool takes = change.kind == Kind::kRemove || change.kind == Kind::kDemote;
-  size_t voters = 0;
+  const bool removes_voter = change.kind == Kind::kRemove || change.kind == Kind::kDemote;
+  size_t voter_count = 0;
   for (const auto& [node, member] : members) {
-    voters += member.role == MemberRole::kVoter && member.replaced_by.empty() ? 1 : 0;
+    voter_count += member.role == MemberRole::kVoter && member.replaced_by.empty() ? 1 : 0;
   }
-  if (takes && voters == 0) return MemberRefused{Why::kLastVoter};
+  if (removes_voter && voter_count == 0) return MemberRefused{Cause::kLastVoter};
   members_ = members;
   membership_changed_at_ = index;
   return Done{};
 }
 
-void ReferenceModel::Reach(LogIndex index) {
-  changed_.clear();
-  if (places_.empty()) places_.emplace_back();
-  while (places_.size() <= index) places_.push_back(places_.back());
+void ReferenceModel::BeginEntry(LogIndex index) {
+  changed_keys_.clear();
+  if (terms_by_index_.empty()) terms_by_index_.emplace_back();
+  while (terms_by_index_.size() <= index) terms_by_index_.push_back(terms_by_index_.back());
 }
 
-Verdict ReferenceModel::Judge(const Session& session, LogIndex end) const {
+Verdict ReferenceModel::ValidateToken(const Session& session, LogIndex last_applied) const {
   if (session.cluster != cluster_) return Verdict::kOtherCluster;
-  if (session.index > end) return Verdict::kFromFuture;
-  const Place& place = places_[session.index];
-  if (session.index == 0 || place.term == 0) return Verdict::kLostHistory;
-  if (place.term != session.term || place.stamp != session.stamp) return Verdict::kLostHistory;
-  return Verdict::kHolds;
+  if (session.index > last_applied) return Verdict::kFromFuture;
+  const TermAndStamp& token_term = terms_by_index_[session.index];
+  if (session.index == 0 || token_term.term == 0) return Verdict::kLostHistory;
+  if (token_term.term != session.term || token_term.stamp != session.stamp) {
+    return Verdict::kLostHistory;
+  }
+  return Verdict::kValid;
 }
 
-Outcome ReferenceModel::Answer(LogIndex index, const Command& command, Verdict verdict) {
-  if (const auto* opening = std::get_if<OpenWriter>(&command.operation)) {
-    return Outcome{index, Open(index, *opening)};
+Outcome ReferenceModel::DeduplicateAndExecute(LogIndex index, const Command& command,
+                                              Verdict verdict) {
+  if (const auto* registration = std::get_if<RegisterWriter>(&command.operation)) {
+    return Outcome{index, RegisterNodeWriter(index, *registration)};
   }
   if (const auto* tick = std::get_if<Tick>(&command.operation)) {
-    Pass(tick->elapsed_ms);
+    AdvanceTime(tick->elapsed_ms);
     return Outcome{index, Done{}};
   }
-  const std::optional<Outcome> known = Known(index, command);
-  if (known.has_value()) return *known;
+  const std::optional<Outcome> stored_outcome = Deduplicate(index, command);
+  if (stored_outcome.has_value()) return *stored_outcome;
   Outcome outcome{index, SessionRefused{verdict}};
-  if (verdict == Verdict::kHolds) outcome.result = Execute(index, command);
-  Keep(command.id.name(), Kept{command.operation, outcome});
-  while (max_kept_read_bytes_ != 0 && BytesOfClientsReads() > max_kept_read_bytes_) {
-    OldestReader(/*is_client=*/true)->outcome.result = ReadsForgotten{};
+  if (verdict == Verdict::kValid) outcome.result = Execute(index, command);
+  StoreOutcome(command.id.name(), StoredOutcome{command.operation, outcome});
+  while (max_kept_read_bytes_ != 0 && ClientTxnReadBytes() > max_kept_read_bytes_) {
+    OldestOutcomeWithReads(/*is_client=*/true)->outcome.result = ReadsForgotten{};
   }
   return outcome;
 }
 
-Result ReferenceModel::Open(LogIndex index, const OpenWriter& opening) {
+CommandResult ReferenceModel::RegisterNodeWriter(LogIndex index,
+                                                 const RegisterWriter& registration) {
   for (ModelWriter& writer : writers_) {
-    const bool same = !writer.is_client && writer.opened_as.node == opening.node &&
-                      writer.opened_as.incarnation == opening.incarnation;
-    if (same && writer.opened_as.number >= opening.number) return OpeningVoid{};
-    if (!same) continue;
-    writer.closed = true;
-    for (auto& [seq, kept] : writer.kept) {
-      if (HasRead(kept)) kept.outcome.result = ReadsForgotten{};
+    const bool is_same_incarnation = !writer.is_client &&
+                                     writer.registration.node == registration.node &&
+                                     writer.registration.incarnation == registration.incarnation;
+    if (is_same_incarnation && writer.registration.number >= registration.number) {
+      return RegistrationOutdated{};
+    }
+    if (!is_same_incarnation) continue;
+    writer.is_closed = true;
+    for (auto& [seq, stored] : writer.outcomes) {
+      if (HasReadResults(stored)) stored.outcome.result = ReadsForgotten{};
     }
   }
-  Add(index, false, opening);
-  return Opened{};
+  AddWriter(index, false, registration);
+  return Registered{};
 }
 
-void ReferenceModel::Add(LogIndex index, bool is_client, const OpenWriter& opened_as) {
+void ReferenceModel::AddWriter(LogIndex index, bool is_client, const RegisterWriter& registration) {
   ModelWriter writer;
   writer.index = index;
   writer.is_client = is_client;
-  writer.opened_as = opened_as;
+  writer.registration = registration;
   writers_.push_back(writer);
-  const size_t max = is_client ? limits_.max_clients : limits_.max_writers;
-  if (Count(is_client) > max) Forget(Oldest(is_client)->index);
+  const size_t max_writers = is_client ? limits_.max_client_writers : limits_.max_node_writers;
+  if (WriterCount(is_client) > max_writers) EvictWriter(OldestWriter(is_client)->index);
 }
 
-std::optional<Outcome> ReferenceModel::Known(LogIndex index, const Command& command) {
+std::optional<Outcome> ReferenceModel::Deduplicate(LogIndex index, const Command& command) {
   const WriteId& id = command.id;
-  ModelWriter* writer = Find(id.writer);
-  if (writer == nullptr || writer->is_client != command.has_clients_id ||
-      writer->opened_as.bits != id.key) {
+  ModelWriter* writer = FindWriter(id.writer);
+  if (writer == nullptr || writer->is_client != command.has_client_write_id ||
+      writer->registration.secret != id.secret) {
     return Outcome{index, OutcomeForgotten{}};
   }
-  const auto kept = writer->kept.find(id.seq);
-  if (kept != writer->kept.end() && kept->second.operation.has_value() &&
-      *kept->second.operation != command.operation) {
+  const auto stored = writer->outcomes.find(id.seq);
+  if (stored != writer->outcomes.end() && stored->second.operation.has_value() &&
+      *stored->second.operation != command.operation) {
     return Outcome{index, SeqReused{}};
   }
-  writer->claims.push_back(id.first_unanswered);
-  std::erase_if(writer->kept, [&](const auto& one) { return writer->Gone(one.first); });
-  if (writer->Gone(id.seq)) return Outcome{index, OutcomeForgotten{}};
-  if (writer->kept.count(id.seq) > 0) return writer->kept.at(id.seq).outcome;
-  if (writer->closed) return Outcome{index, WriterClosed{}};
+  writer->first_unanswered_seqs.push_back(id.first_unanswered);
+  std::erase_if(writer->outcomes,
+                [&](const auto& entry) { return writer->IsDropped(entry.first); });
+  if (writer->IsDropped(id.seq)) return Outcome{index, OutcomeForgotten{}};
+  if (writer->outcomes.count(id.seq) > 0) return writer->outcomes.at(id.seq).outcome;
+  if (writer->is_closed) return Outcome{index, WriterClosed{}};
   return std::nullopt;
 }
 
-Result ReferenceModel::Execute(LogIndex index, const Command& command) {
-  if (const auto* opening = std::get_if<OpenClient>(&command.operation)) {
-    Add(index, true, OpenWriter{.bits = opening->bits});
-    return Opened{};
+CommandResult ReferenceModel::Execute(LogIndex index, const Command& command) {
+  if (const auto* registration = std::get_if<RegisterClient>(&command.operation)) {
+    AddWriter(index, true, RegisterWriter{.secret = registration->secret});
+    return Registered{};
   }
   if (const auto* fate = std::get_if<Fate>(&command.operation)) {
-    return Decide(index, command.id.name(), fate->of);
+    return ResolveFate(index, command.id.name(), fate->write_id);
   }
   if (const auto* change = std::get_if<ChangeMember>(&command.operation)) {
     return ChangeMembers(index, *change);
@@ -287,49 +303,56 @@ Result ReferenceModel::Execute(LogIndex index, const Command& command) {
   return ChangeKeys(command.operation);
 }
 
-Fated ReferenceModel::Decide(LogIndex index, const WriteName& own, const TaggedWriteName& told) {
-  const WriteName of = told.name();
-  ModelWriter* writer = Find(of.writer);
-  if (writer == nullptr) return {Fated::Kind::kUnknown};
-  if (told.tag != TagOf(writer->opened_as.bits, of.writer, of.seq)) return {Fated::Kind::kUnknown};
-  if (writer->Gone(of.seq) || own == of) return {Fated::Kind::kUnknown};
-  if (writer->kept.count(of.seq) > 0) return Emit(writer->kept.at(of.seq).outcome);
-  if (!writer->closed) Keep(of, Kept{std::nullopt, Outcome{index, Cancelled{}}});
-  return {Fated::Kind::kCancelled};
+WriteFate ReferenceModel::ResolveFate(LogIndex index, const WriteName& asking_id,
+                                      const TaggedWriteName& tagged_id) {
+  const WriteName target = tagged_id.name();
+  ModelWriter* writer = FindWriter(target.writer);
+  if (writer == nullptr) return {WriteFate::Kind::kUnknown};
+  if (tagged_id.tag != ComputeWriteTag(writer->registration.secret, target.writer, target.seq)) {
+    return {WriteFate::Kind::kUnknown};
+  }
+  if (writer->IsDropped(target.seq) || asking_id == target) return {WriteFate::Kind::kUnknown};
+  if (writer->outcomes.count(target.seq) > 0) {
+    return ExpectedFate(writer->outcomes.at(target.seq).outcome);
+  }
+  if (!writer->is_closed) {
+    StoreOutcome(target, StoredOutcome{std::nullopt, Outcome{index, Cancelled{}}});
+  }
+  return {WriteFate::Kind::kCancelled};
 }
 
-void ReferenceModel::Keep(const WriteName& name, const Kept& kept) {
-  ModelWriter* writer = Find(name.writer);
-  if (writer == nullptr || writer->Gone(name.seq)) return;
-  writer->kept[name.seq] = kept;
-  if (writer->kept.size() > limits_.max_outcomes) writer->DropLowest();
-  MakeRoom(name);
+void ReferenceModel::StoreOutcome(const WriteName& name, const StoredOutcome& stored) {
+  ModelWriter* writer = FindWriter(name.writer);
+  if (writer == nullptr || writer->IsDropped(name.seq)) return;
+  writer->outcomes[name.seq] = stored;
+  if (writer->outcomes.size() > limits_.max_outcomes_per_writer) writer->DropLowest();
+  EvictToByteLimit(name);
 }
 
-void ReferenceModel::MakeRoom(const WriteName& name) {
-  const bool is_client = Find(name.writer)->is_client;
-  while (Bytes(is_client) > limits_.max_outcome_bytes) {
-    if (Kept* reader = OldestReader(is_client)) {
-      reader->outcome.result = ReadsForgotten{};
+void ReferenceModel::EvictToByteLimit(const WriteName& name) {
+  const bool is_client = FindWriter(name.writer)->is_client;
+  while (TotalOutcomeBytes(is_client) > limits_.max_outcome_bytes) {
+    if (StoredOutcome* with_reads = OldestOutcomeWithReads(is_client)) {
+      with_reads->outcome.result = ReadsForgotten{};
       continue;
     }
-    ModelWriter* oldest = Oldest(is_client);
+    ModelWriter* oldest = OldestWriter(is_client);
     if (oldest->index == name.writer) {
       oldest->DropLowest();
     } else {
-      Forget(oldest->index);
+      EvictWriter(oldest->index);
     }
   }
 }
 
-ReferenceModel::ModelWriter* ReferenceModel::Find(LogIndex index) {
+ReferenceModel::ModelWriter* ReferenceModel::FindWriter(LogIndex index) {
   for (ModelWriter& writer : writers_) {
     if (writer.index == index) return &writer;
   }
   return nullptr;
 }
 
-ReferenceModel::ModelWriter* ReferenceModel::Oldest(bool is_client) {
+ReferenceModel::ModelWriter* ReferenceModel::OldestWriter(bool is_client) {
   for (ModelWriter& writer : writers_) {
     if (writer.is_client == is_client) return &writer;
   }
@@ -337,54 +360,55 @@ ReferenceModel::ModelWriter* ReferenceModel::Oldest(bool is_client) {
   return nullptr;
 }
 
-ReferenceModel::Kept* ReferenceModel::OldestReader(bool is_client) {
-  Kept* oldest = nullptr;
+ReferenceModel::StoredOutcome* ReferenceModel::OldestOutcomeWithReads(bool is_client) {
+  StoredOutcome* oldest = nullptr;
   for (ModelWriter& writer : writers_) {
     if (writer.is_client != is_client) continue;
-    for (auto& [seq, kept] : writer.kept) {
-      if (!HasRead(kept)) continue;
-      if (oldest == nullptr || kept.outcome.index < oldest->outcome.index) oldest = &kept;
+    for (auto& [seq, stored] : writer.outcomes) {
+      if (!HasReadResults(stored)) continue;
+      if (oldest == nullptr || stored.outcome.index < oldest->outcome.index) oldest = &stored;
     }
   }
   return oldest;
 }
 
-size_t ReferenceModel::BytesOfClientsReads() const {
+size_t ReferenceModel::ClientTxnReadBytes() const {
   size_t bytes = 0;
   for (const ModelWriter& writer : writers_) {
-    for (const auto& [seq, kept] : writer.kept) {
-      if (!writer.is_client || !HasRead(kept)) continue;
-      bytes += OutcomeBytes(kept.outcome) - OutcomeBytes({kept.outcome.index, ReadsForgotten{}});
+    for (const auto& [seq, stored] : writer.outcomes) {
+      if (!writer.is_client || !HasReadResults(stored)) continue;
+      bytes +=
+          OutcomeBytes(stored.outcome) - OutcomeBytes({stored.outcome.index, ReadsForgotten{}});
     }
   }
   return bytes;
 }
 
-size_t ReferenceModel::Count(bool is_client) const {
+size_t ReferenceModel::WriterCount(bool is_client) const {
   size_t count = 0;
   for (const ModelWriter& writer : writers_) count += writer.is_client == is_client ? 1 : 0;
   return count;
 }
 
-size_t ReferenceModel::Bytes(bool is_client) const {
+size_t ReferenceModel::TotalOutcomeBytes(bool is_client) const {
   size_t sum = 0;
   for (const ModelWriter& writer : writers_) {
     if (writer.is_client != is_client) continue;
-    for (const auto& [seq, kept] : writer.kept) {
+    for (const auto& [seq, stored] : writer.outcomes) {
       // What a transaction has done is in the command. Only what it has read needs room.
-      const bool is_txn = std::holds_alternative<TxnDone>(kept.outcome.result);
-      sum += OutcomeBytes(is_txn && !HasRead(kept) ? Outcome{} : kept.outcome);
+      const bool is_txn = std::holds_alternative<TxnDone>(stored.outcome.result);
+      sum += OutcomeBytes(is_txn && !HasReadResults(stored) ? Outcome{} : stored.outcome);
     }
   }
   return sum;
 }
 
-void ReferenceModel::Forget(LogIndex index) {
+void ReferenceModel::EvictWriter(LogIndex index) {
   std::erase_if(writers_, [index](const ModelWriter& writer) { return writer.index == index; });
 }
 
-bool ReferenceModel::HasRead(const Kept& kept) {
-  const auto* txn = std::get_if<TxnDone>(&kept.outcome.result);
+bool ReferenceModel::HasReadResults(const StoredOutcome& stored) {
+  const auto* txn = std::get_if<TxnDone>(&stored.outcome.result);
   if (txn == nullptr) return false;
   return std::any_of(txn->ops.begin(), txn->ops.end(), [](const TxnOp& op) {
     using Kind = TxnOp::Kind;
@@ -393,14 +417,16 @@ bool ReferenceModel::HasRead(const Kept& kept) {
   });
 }
 
-bool ReferenceModel::ModelWriter::Gone(uint64_t seq) const {
-  return std::any_of(claims.begin(), claims.end(), [seq](uint64_t c) { return seq < c; }) ||
-         std::any_of(dropped.begin(), dropped.end(), [seq](uint64_t d) { return seq <= d; });
+bool ReferenceModel::ModelWriter::IsDropped(uint64_t seq) const {
+  return std::any_of(first_unanswered_seqs.begin(), first_unanswered_seqs.end(),
+                     [seq](uint64_t first_unanswered) { return seq < first_unanswered; }) ||
+         std::any_of(dropped_seqs.begin(), dropped_seqs.end(),
+                     [seq](uint64_t dropped_seq) { return seq <= dropped_seq; });
 }
 
 void ReferenceModel::ModelWriter::DropLowest() {
-  dropped.push_back(kept.begin()->first);
-  kept.erase(kept.begin());
+  dropped_seqs.push_back(outcomes.begin()->first);
+  outcomes.erase(outcomes.begin());
 }
 
 }  // namespace tidemark::kv

@@ -18,40 +18,42 @@ class Store {
  public:
   static constexpr uint32_t kStamp = 0x57;
 
-  // Entry 1 founds the cluster, and entry 2 opens a writer.
-  explicit Store(uint32_t level = kLevelOfVersions, const Limits& limits = {}) {
+  // Entry 1 founds the cluster, and entry 2 registers a writer.
+  explicit Store(uint32_t level = kKeyVersionsLevel, const Limits& limits = {}) {
     machine_->BeginTerm(1, 1, kStamp);
     machine_->Configure(1, 9, limits);
-    machine_->ReachLevel(level);
-    machine_->Apply(2, {{}, protocol::OpenWriter{"n1", 7, 1}});
+    machine_->RaiseLevel(level);
+    machine_->Apply(2, {{}, protocol::RegisterWriter{"n1", 7, 1}});
   }
 
   StateMachine* operator->() { return machine_.get(); }
   StateMachine* get() { return machine_.get(); }
 
   // The command with which `operation` would be the next entry.
-  protocol::Command Next(protocol::Operation operation) const {
+  protocol::Command MakeNextCommand(protocol::Operation operation) const {
     const protocol::LogIndex index = machine_->last_applied() + 1;
     return {{2, index, index}, std::move(operation)};
   }
-  protocol::Result Apply(const protocol::Command& command) {
+  protocol::CommandResult Apply(const protocol::Command& command) {
     return machine_->Apply(machine_->last_applied() + 1, command).outcome.result;
   }
-  protocol::Result Do(protocol::Operation operation) { return Apply(Next(std::move(operation))); }
-  void Pass(uint64_t ms) { Apply({{}, protocol::Tick{ms}}); }
-  void Raise() {
+  protocol::CommandResult Execute(protocol::Operation operation) {
+    return Apply(MakeNextCommand(std::move(operation)));
+  }
+  void AdvanceTime(uint64_t ms) { Apply({{}, protocol::Tick{ms}}); }
+  void EnableKeyVersions() {
     machine_->Configure(machine_->last_applied() + 1, 9, machine_->limits());
-    machine_->ReachLevel(kLevelOfVersions);
+    machine_->RaiseLevel(kKeyVersionsLevel);
   }
 
   // Goes on with the state that a snapshot of this one gives.
-  void Reload() {
-    machine_->BeginCopy();
-    machine_ = FinishCopy();
+  void ReloadFromSnapshot() {
+    machine_->BeginSnapshot();
+    machine_ = FinishSnapshot();
   }
-  std::shared_ptr<StateMachine> FinishCopy() {
+  std::shared_ptr<StateMachine> FinishSnapshot() {
     std::vector<StatePart> parts;
-    machine_->NextParts(SIZE_MAX, &parts);
+    machine_->NextSnapshotParts(SIZE_MAX, &parts);
     StateBuilder builder;
     for (const StatePart& part : parts) TM_ASSERT(builder.Add(part).ok());
     return builder.Finish().value();

@@ -9,29 +9,29 @@
 
 namespace tidemark::kv {
 
-inline protocol::TxnOp R(std::string key) {
+inline protocol::TxnOp ReadOp(std::string key) {
   return {protocol::TxnOp::Kind::kRead, std::move(key), ""};
 }
-inline protocol::TxnOp W(std::string key, std::string v) {
-  return {protocol::TxnOp::Kind::kWrite, std::move(key), std::move(v)};
+inline protocol::TxnOp WriteOp(std::string key, std::string value) {
+  return {protocol::TxnOp::Kind::kWrite, std::move(key), std::move(value)};
 }
-inline protocol::TxnOp WKeepTtl(std::string key, std::string v) {
-  return {protocol::TxnOp::Kind::kWriteKeepTtl, std::move(key), std::move(v)};
+inline protocol::TxnOp WriteKeepTtlOp(std::string key, std::string value) {
+  return {protocol::TxnOp::Kind::kWriteKeepTtl, std::move(key), std::move(value)};
 }
-inline protocol::TxnOp A(std::string key, std::string v) {
-  return {protocol::TxnOp::Kind::kAppend, std::move(key), std::move(v)};
+inline protocol::TxnOp AppendOp(std::string key, std::string value) {
+  return {protocol::TxnOp::Kind::kAppend, std::move(key), std::move(value)};
 }
-inline protocol::TxnOp Add(std::string key, std::string n) {
-  return {protocol::TxnOp::Kind::kAdd, std::move(key), std::move(n)};
+inline protocol::TxnOp AddOp(std::string key, std::string addend) {
+  return {protocol::TxnOp::Kind::kAdd, std::move(key), std::move(addend)};
 }
-inline protocol::TxnOp Del(std::string key) {
+inline protocol::TxnOp DeleteOp(std::string key) {
   return {protocol::TxnOp::Kind::kDelete, std::move(key), ""};
 }
-inline protocol::TxnOp Ttl(std::string key, std::string ms) {
-  return {protocol::TxnOp::Kind::kSetTtl, std::move(key), std::move(ms)};
+inline protocol::TxnOp SetTtlOp(std::string key, std::string ttl_ms) {
+  return {protocol::TxnOp::Kind::kSetTtl, std::move(key), std::move(ttl_ms)};
 }
-inline protocol::TxnOp TtlIfNone(std::string key, std::string ms) {
-  return {protocol::TxnOp::Kind::kSetTtlIfNone, std::move(key), std::move(ms)};
+inline protocol::TxnOp SetTtlIfNoneOp(std::string key, std::string ttl_ms) {
+  return {protocol::TxnOp::Kind::kSetTtlIfNone, std::move(key), std::move(ttl_ms)};
 }
 
 }  // namespace tidemark::kv

@@ -14,17 +14,16 @@ namespace tidemark::kv {
 using protocol::Cancelled;
 using protocol::Cas;
 using protocol::Command;
+using protocol::CommandResult;
 using protocol::Delete;
 using protocol::Done;
 using protocol::Fate;
-using protocol::Fated;
 using protocol::LogIndex;
-using protocol::OpenClient;
-using protocol::OpenWriter;
 using protocol::Operation;
 using protocol::Outcome;
 using protocol::OutcomeForgotten;
-using protocol::Result;
+using protocol::RegisterClient;
+using protocol::RegisterWriter;
 using protocol::Session;
 using protocol::SessionRefused;
 using protocol::TaggedWriteName;
@@ -32,21 +31,22 @@ using protocol::Txn;
 using protocol::TxnOp;
 using protocol::Verdict;
 using protocol::Write;
+using protocol::WriteFate;
 using protocol::WriteId;
 using protocol::WriteName;
 using protocol::WriterClosed;
 
 namespace {
 
-using Kind = Fated::Kind;
-using Refusal = Fated::Refusal;
+using Kind = WriteFate::Kind;
+using Refusal = WriteFate::Refusal;
 
 constexpr uint64_t kNodeBits = 0xabcd;
 constexpr uint64_t kClientBits = 0x1234;
 
 TaggedWriteName Tagged(const WriteName& name) {
   const uint64_t bits = name.writer == 3 ? kClientBits : kNodeBits;
-  return WriteId{name.writer, name.seq, 0, bits}.Tagged();
+  return WriteId{name.writer, name.seq, 0, bits}.WithTag();
 }
 Fate AskFor(const WriteName& name) { return Fate{Tagged(name)}; }
 
@@ -57,22 +57,22 @@ class FateTest : public testing::Test {
   explicit FateTest(const WriterLimits& limits = {}) : machine_(limits) {
     machine_.Configure(1, kCluster, Limits());
     machine_.BeginTerm(1, 1, 11);
-    machine_.Apply(2, Command{{}, OpenWriter{"n1", 7, 1, kNodeBits}});
-    machine_.Apply(3, Command{{2, 0, 0, kNodeBits}, OpenClient{kClientBits}});
+    machine_.Apply(2, Command{{}, RegisterWriter{"n1", 7, 1, kNodeBits}});
+    machine_.Apply(3, Command{{2, 0, 0, kNodeBits}, RegisterClient{kClientBits}});
   }
 
   Outcome Apply(Command command) { return machine_.Apply(++last_, command).outcome; }
   // A command of a client, under writer 3.
   Command Once(uint64_t seq, Operation operation) {
     Command command{{3, seq, 0, kClientBits}, std::move(operation)};
-    command.has_clients_id = true;
+    command.has_client_write_id = true;
     return command;
   }
   // Asks for the fate of `of`, with a new seq each time.
-  Fated FateOf(WriteName of) {
+  WriteFate FateOf(WriteName of) {
     const Outcome outcome = Apply(Command{{2, ++asked_, 0, kNodeBits}, AskFor(of)});
     EXPECT_EQ(outcome.index, last_);
-    return std::get<Fated>(outcome.result);
+    return std::get<WriteFate>(outcome.result);
   }
 
   StateMachine machine_;
@@ -84,9 +84,9 @@ TEST_F(FateTest, ReportsTheIndexOfTheFirstExecution) {
   Apply(Once(5, Write{"1", "2"}));
   Apply(Once(5, Write{"1", "2"}));
   Apply(Once(6, Txn{}));
-  EXPECT_EQ(FateOf({3, 5}), (Fated{Kind::kCommitted, 4}));
-  EXPECT_EQ(FateOf({3, 6}), (Fated{Kind::kCommitted, 6}));
-  EXPECT_EQ(FateOf({2, 0}), (Fated{Kind::kCommitted, 3})) << "that of an opening";
+  EXPECT_EQ(FateOf({3, 5}), (WriteFate{Kind::kCommitted, 4}));
+  EXPECT_EQ(FateOf({3, 6}), (WriteFate{Kind::kCommitted, 6}));
+  EXPECT_EQ(FateOf({2, 0}), (WriteFate{Kind::kCommitted, 3})) << "that of an opening";
 }
 
 TEST_F(FateTest, ReportsTheReasonOfARefusal) {
@@ -106,22 +106,22 @@ TEST_F(FateTest, ReportsTheReasonOfARefusal) {
                          Refusal::kTooLarge};
   const uint64_t seqs[] = {1, 3, 4, 5, 6, 7, 8};
   for (int i = 0; i < 7; ++i) {
-    EXPECT_EQ(FateOf({3, seqs[i]}), (Fated{Kind::kRefused, 0, why[i]})) << seqs[i];
+    EXPECT_EQ(FateOf({3, seqs[i]}), (WriteFate{Kind::kRefused, 0, why[i]})) << seqs[i];
   }
 }
 
 TEST_F(FateTest, CancelsAWriteThatHasNotArrived) {
-  EXPECT_EQ(FateOf({3, 5}), Fated{Kind::kCancelled});
+  EXPECT_EQ(FateOf({3, 5}), WriteFate{Kind::kCancelled});
   const LogIndex cancelled_at = last_;
   EXPECT_EQ(Apply(Once(5, Write{"1", "2"})), (Outcome{cancelled_at, Cancelled{}}));
   EXPECT_EQ(Apply(Once(5, Write{"1", "3"})), (Outcome{cancelled_at, Cancelled{}}))
       << "whatever it would have been";
   EXPECT_EQ(machine_.size(), 0u);
-  EXPECT_EQ(FateOf({3, 5}), Fated{Kind::kCancelled});
+  EXPECT_EQ(FateOf({3, 5}), WriteFate{Kind::kCancelled});
 }
 
 TEST_F(FateTest, ANodesWriteHasAFateToo) {
-  EXPECT_EQ(FateOf({2, 5}), Fated{Kind::kCancelled});
+  EXPECT_EQ(FateOf({2, 5}), WriteFate{Kind::kCancelled});
   EXPECT_EQ(Apply(Command{{2, 5, 0, kNodeBits}, Write{"1", "2"}}), (Outcome{4, Cancelled{}}));
 }
 
@@ -130,47 +130,49 @@ TEST_F(FateTest, IsUnknownForAForgottenWrite) {
   Apply(command);
   command.id = {3, 9, 8, kClientBits};
   Apply(command);
-  EXPECT_EQ(FateOf({3, 5}), Fated{Kind::kUnknown});
-  EXPECT_EQ(FateOf({3, 7}), Fated{Kind::kUnknown}) << "it may have been executed";
-  EXPECT_EQ(FateOf({3, 8}), Fated{Kind::kCancelled});
-  EXPECT_EQ(FateOf({4, 5}), Fated{Kind::kUnknown}) << "nobody opened that writer";
-  EXPECT_EQ(FateOf({0, 0}), Fated{Kind::kUnknown});
+  EXPECT_EQ(FateOf({3, 5}), WriteFate{Kind::kUnknown});
+  EXPECT_EQ(FateOf({3, 7}), WriteFate{Kind::kUnknown}) << "it may have been executed";
+  EXPECT_EQ(FateOf({3, 8}), WriteFate{Kind::kCancelled});
+  EXPECT_EQ(FateOf({4, 5}), WriteFate{Kind::kUnknown}) << "nobody opened that writer";
+  EXPECT_EQ(FateOf({0, 0}), WriteFate{Kind::kUnknown});
 }
 
 TEST_F(FateTest, AClosedWriterExecutesNothingMoreSoNothingNeedBeKept) {
   Apply(Command{{2, 4, 0, kNodeBits}, Write{"1", "2"}});
-  Apply(Command{{}, OpenWriter{"n1", 7, 2, kNodeBits}});
+  Apply(Command{{}, RegisterWriter{"n1", 7, 2, kNodeBits}});
   const LogIndex writer = last_;
-  const size_t kept = machine_.writers().nodes().outcomes();
+  const size_t kept = machine_.writers().nodes().outcome_count();
   const auto ask = [&](uint64_t seq) {
     return Apply(Command{{writer, ++asked_, asked_, kNodeBits}, AskFor({2, seq})}).result;
   };
-  EXPECT_EQ(ask(4), Result(Fated{Kind::kCommitted, 4}));
-  EXPECT_EQ(ask(5), Result(Fated{Kind::kCancelled}));
-  EXPECT_EQ(machine_.writers().nodes().outcomes(), kept + 1) << "the last answer, and no more";
-  EXPECT_EQ(Apply(Command{{2, 5, 0, kNodeBits}, Write{"1", "3"}}).result, Result(WriterClosed{}));
+  EXPECT_EQ(ask(4), CommandResult(WriteFate{Kind::kCommitted, 4}));
+  EXPECT_EQ(ask(5), CommandResult(WriteFate{Kind::kCancelled}));
+  EXPECT_EQ(machine_.writers().nodes().outcome_count(), kept + 1) << "the last answer, and no more";
+  EXPECT_EQ(Apply(Command{{2, 5, 0, kNodeBits}, Write{"1", "3"}}).result,
+            CommandResult(WriterClosed{}));
 }
 
 TEST_F(FateTest, RepeatedQueryGetsTheFirstResult) {
   const Command ask{{2, 50, 0, kNodeBits}, AskFor({3, 5})};
   const Outcome first = Apply(ask);
-  EXPECT_EQ(first.result, Result(Fated{Kind::kCancelled}));
+  EXPECT_EQ(first.result, CommandResult(WriteFate{Kind::kCancelled}));
   EXPECT_EQ(Apply(ask), first);
-  EXPECT_EQ(FateOf({2, 50}), (Fated{Kind::kCommitted, 4})) << "the fate of a fate";
+  EXPECT_EQ(FateOf({2, 50}), (WriteFate{Kind::kCommitted, 4})) << "the fate of a fate";
 }
 
 TEST_F(FateTest, QueryAboutItselfIsUnknownAndRemembered) {
   const Command ask{{2, 50, 0, kNodeBits}, AskFor({2, 50})};
   const Outcome first = Apply(ask);
-  EXPECT_EQ(first, (Outcome{4, Fated{Kind::kUnknown}}));
+  EXPECT_EQ(first, (Outcome{4, WriteFate{Kind::kUnknown}}));
   EXPECT_EQ(Apply(ask), first);
 }
 
 TEST_F(FateTest, QueryWithAnInvalidTokenCancelsNothing) {
   Command ask{{2, 50, 0, kNodeBits}, AskFor({3, 5})};
   ask.session = Session{kCluster, 1, 1, 12};
-  EXPECT_EQ(Apply(ask).result, Result(SessionRefused{Verdict::kLostHistory}));
-  EXPECT_EQ(Apply(Once(5, Write{"1", "2"})).result, Result(Done{})) << "nothing was cancelled";
+  EXPECT_EQ(Apply(ask).result, CommandResult(SessionRefused{Verdict::kLostHistory}));
+  EXPECT_EQ(Apply(Once(5, Write{"1", "2"})).result, CommandResult(Done{}))
+      << "nothing was cancelled";
 }
 
 TEST_F(FateTest, WrongTagCancelsNothing) {
@@ -181,52 +183,57 @@ TEST_F(FateTest, WrongTagCancelsNothing) {
                                 Tagged(name).tag ^ 1};
     for (const uint64_t tag : guesses) {
       const Fate guessed{{name.writer, name.seq, tag}};
-      EXPECT_EQ(Apply(Command{{2, ++asked_, 0, kNodeBits}, guessed}).result, Result(Fated{}));
+      EXPECT_EQ(Apply(Command{{2, ++asked_, 0, kNodeBits}, guessed}).result,
+                CommandResult(WriteFate{}));
     }
   }
-  EXPECT_EQ(Apply(Command{{2, 8, 0, kNodeBits}, Write{"1", "2"}}).result, Result(Done{}));
-  EXPECT_EQ(Apply(Once(8, Write{"1", "3"})).result, Result(Done{}));
+  EXPECT_EQ(Apply(Command{{2, 8, 0, kNodeBits}, Write{"1", "2"}}).result, CommandResult(Done{}));
+  EXPECT_EQ(Apply(Once(8, Write{"1", "3"})).result, CommandResult(Done{}));
 }
 
 TEST_F(FateTest, WrongTagRevealsNothing) {
   Apply(Once(5, Write{"1", "2"}));
   const Fate guessed{{3, 5, Tagged({3, 5}).tag + 1}};
-  EXPECT_EQ(Apply(Command{{2, ++asked_, 0, kNodeBits}, guessed}).result, Result(Fated{}));
-  EXPECT_EQ(FateOf({3, 5}), (Fated{Kind::kCommitted, 4}));
+  EXPECT_EQ(Apply(Command{{2, ++asked_, 0, kNodeBits}, guessed}).result,
+            CommandResult(WriteFate{}));
+  EXPECT_EQ(FateOf({3, 5}), (WriteFate{Kind::kCommitted, 4}));
 }
 
 class CrampedFateTest : public FateTest {
  protected:
-  CrampedFateTest() : FateTest({.max_writers = 2, .max_outcomes = 1, .max_outcome_bytes = 330}) {}
+  CrampedFateTest()
+      : FateTest({.max_node_writers = 2, .max_outcomes_per_writer = 1, .max_outcome_bytes = 330}) {}
 };
 
 TEST_F(CrampedFateTest, WriteIsNotExecutedAfterItsCancellationIsEvicted) {
   Apply(Once(9, Write{"1", "2"}));
-  EXPECT_EQ(FateOf({3, 5}), Fated{Kind::kCancelled});
-  EXPECT_EQ(Apply(Once(5, Write{"1", "3"})).result, Result(OutcomeForgotten{}));
-  EXPECT_EQ(FateOf({3, 5}), Fated{Kind::kUnknown});
-  EXPECT_EQ(Apply(Once(9, Write{"1", "2"})).result, Result(Done{})) << "9 has stayed";
+  EXPECT_EQ(FateOf({3, 5}), WriteFate{Kind::kCancelled});
+  EXPECT_EQ(Apply(Once(5, Write{"1", "3"})).result, CommandResult(OutcomeForgotten{}));
+  EXPECT_EQ(FateOf({3, 5}), WriteFate{Kind::kUnknown});
+  EXPECT_EQ(Apply(Once(9, Write{"1", "2"})).result, CommandResult(Done{})) << "9 has stayed";
 }
 
 TEST_F(CrampedFateTest, CancellationMayEvictTheQuerysOutcome) {
   // The outcome of 70 takes the place of the outcome of 60. Then 50 is below the last dropped seq.
   Apply(Command{{2, 60, 0, kNodeBits}, Write{"1", "2"}});
   const Command ask{{2, 50, 0, kNodeBits}, AskFor({2, 70})};
-  EXPECT_EQ(Apply(ask).result, Result(Fated{Kind::kCancelled}));
-  EXPECT_EQ(Apply(ask).result, Result(OutcomeForgotten{}));
-  EXPECT_EQ(Apply(Command{{2, 70, 0, kNodeBits}, Write{"1", "3"}}).result, Result(Cancelled{}));
+  EXPECT_EQ(Apply(ask).result, CommandResult(WriteFate{Kind::kCancelled}));
+  EXPECT_EQ(Apply(ask).result, CommandResult(OutcomeForgotten{}));
+  EXPECT_EQ(Apply(Command{{2, 70, 0, kNodeBits}, Write{"1", "3"}}).result,
+            CommandResult(Cancelled{}));
 }
 
 TEST_F(CrampedFateTest, CancellationMayEvictTheQuerysWriter) {
-  Apply(Command{{}, OpenWriter{"n2", 7, 1, kNodeBits}});
+  Apply(Command{{}, RegisterWriter{"n2", 7, 1, kNodeBits}});
   const LogIndex other = last_;
   Apply(Once(9, Write{"1", std::string(100, '1')}));
   Apply(Command{{2, 60, 0, kNodeBits}, Cas{"1", "2", "3"}});  // 2 takes 160 + 67: 64 digits and "…"
   const Command ask{{2, 61, 0, kNodeBits}, AskFor({other, 5})};
-  EXPECT_EQ(Apply(ask).result, Result(Fated{Kind::kCancelled}));
+  EXPECT_EQ(Apply(ask).result, CommandResult(WriteFate{Kind::kCancelled}));
   EXPECT_EQ(machine_.writers().nodes().Find(2), nullptr);
-  EXPECT_EQ(Apply(ask).result, Result(OutcomeForgotten{}));
-  EXPECT_EQ(Apply(Command{{other, 5, 0, kNodeBits}, Write{"1", "3"}}).result, Result(Cancelled{}));
+  EXPECT_EQ(Apply(ask).result, CommandResult(OutcomeForgotten{}));
+  EXPECT_EQ(Apply(Command{{other, 5, 0, kNodeBits}, Write{"1", "3"}}).result,
+            CommandResult(Cancelled{}));
 }
 
 }  // namespace

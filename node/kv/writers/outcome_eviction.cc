@@ -12,27 +12,27 @@ namespace {
 // The sequence number of the empty transaction that frees a client's stored results when memory is
 // short. It is higher than any that a client can send, because a collision with a client's write
 // would fail with seq_reused.
-constexpr uint64_t kSeqOfGuard = kMaxCount + 1;
+constexpr uint64_t kEvictionSeq = kMaxCount + 1;
 
 }  // namespace
 
-std::vector<protocol::WriteId> IdsThatDropSurplus(const WriterSet& clients, size_t count) {
-  std::vector<std::pair<protocol::LogIndex, const Writer*>> largest;
+std::vector<protocol::WriteId> ChooseEvictionWriteIds(const WriterSet& clients, size_t count) {
+  std::vector<std::pair<protocol::LogIndex, const Writer*>> candidates;
   clients.ForEach([&](protocol::LogIndex index, const Writer& writer) {
-    if (writer.surplus() > 0) largest.emplace_back(index, &writer);
+    if (writer.evictable_outcomes() > 0) candidates.emplace_back(index, &writer);
   });
-  std::stable_sort(largest.begin(), largest.end(), [](const auto& a, const auto& b) {
-    return a.second->surplus() > b.second->surplus();
+  std::stable_sort(candidates.begin(), candidates.end(), [](const auto& a, const auto& b) {
+    return a.second->evictable_outcomes() > b.second->evictable_outcomes();
   });
   std::vector<protocol::WriteId> ids;
-  for (const auto& [index, writer] : largest) {
+  for (const auto& [index, writer] : candidates) {
     if (count == 0) break;
-    const size_t dropped = std::min(count, writer->surplus());
-    count -= dropped;
+    const size_t drop_count = std::min(count, writer->evictable_outcomes());
+    count -= drop_count;
     ids.push_back({.writer = index,
-                   .seq = kSeqOfGuard,
-                   .first_unanswered = writer->outcomes.LowestSeqAfter(dropped),
-                   .key = writer->opened_as.bits});
+                   .seq = kEvictionSeq,
+                   .first_unanswered = writer->outcomes.LowestSeqAfterDropping(drop_count),
+                   .secret = writer->registration.secret});
   }
   return ids;
 }

@@ -13,13 +13,13 @@
 
 namespace tidemark::kv {
 
-// Chooses `count` stored write outcomes to drop, or all that may be dropped (see Writer::surplus)
-// if there are fewer. Returns one write id for each affected client. Applying an empty transaction
-// with that id drops the client's chosen outcomes.
+// Chooses `count` stored write outcomes to drop, or all that may be dropped (see
+// Writer::evictable_outcomes) if there are fewer. Returns one write id for each affected client.
+// Applying an empty transaction with that id drops the client's chosen outcomes.
 //
 // The clients with the most outcomes are chosen first, and they lose their lowest sequence numbers.
 // Takes O(clients + count) time. REQUIRES: `clients` is not a copy-on-write fork.
-std::vector<protocol::WriteId> IdsThatDropSurplus(const WriterSet& clients, size_t count);
+std::vector<protocol::WriteId> ChooseEvictionWriteIds(const WriterSet& clients, size_t count);
 
 }  // namespace tidemark::kv
 

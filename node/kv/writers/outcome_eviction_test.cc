@@ -17,21 +17,21 @@ class WriteResultEviction : public testing::Test {
   // Opens a client and makes `count` writes with it. Each write increments the key "count". Returns
   // the client's id.
   protocol::LogIndex ClientWith(uint64_t count, uint64_t first_seq = 1, uint64_t stride = 1) {
-    store_.Do(protocol::OpenClient{kBits});
+    store_.Execute(protocol::RegisterClient{kBits});
     const protocol::LogIndex client = store_->last_applied();
     for (uint64_t i = 0; i < count; ++i) AddOne(client, first_seq + i * stride);
     return client;
   }
-  protocol::Result AddOne(protocol::LogIndex client, uint64_t seq) {
+  protocol::CommandResult AddOne(protocol::LogIndex client, uint64_t seq) {
     const protocol::Txn add{{{protocol::TxnOp::Kind::kAdd, "count", "1"}}};
-    return store_.Apply({{client, seq, 0, kBits}, add, /*has_clients_id=*/true});
+    return store_.Apply({{client, seq, 0, kBits}, add, /*has_client_write_id=*/true});
   }
   bool IsForgotten(protocol::LogIndex client, uint64_t seq) {
     return std::holds_alternative<protocol::OutcomeForgotten>(AddOne(client, seq));
   }
   void Drop(size_t count) {
-    for (const protocol::WriteId& id : IdsThatDropSurplus(clients(), count)) {
-      store_.Apply({id, protocol::Txn(), /*has_clients_id=*/true});
+    for (const protocol::WriteId& id : ChooseEvictionWriteIds(clients(), count)) {
+      store_.Apply({id, protocol::Txn(), /*has_client_write_id=*/true});
     }
   }
   const WriterSet& clients() { return store_->writers().clients(); }
@@ -58,10 +58,10 @@ TEST_F(WriteResultEviction, EachClientKeepsItsNewestResultsRegardlessOfSequenceN
     for (const uint64_t first : {uint64_t{0}, uint64_t{1}, kMaxCount - kCount * stride}) {
       const protocol::LogIndex client = ClientWith(kCount, first, stride);
       for (int round = 0; round < 3; ++round) Drop(SIZE_MAX);
-      EXPECT_EQ(clients().surplus(), 0u);
+      EXPECT_EQ(clients().evictable_outcomes(), 0u);
       EXPECT_TRUE(IsForgotten(client, first + (kCount - 1'025) * stride));
       EXPECT_FALSE(IsForgotten(client, first + (kCount - 1'024) * stride));
-      const protocol::Result next = AddOne(client, first + kCount * stride);
+      const protocol::CommandResult next = AddOne(client, first + kCount * stride);
       EXPECT_TRUE(std::holds_alternative<protocol::TxnDone>(next));
     }
   }
@@ -73,9 +73,9 @@ TEST_F(WriteResultEviction, TheCountOfEvictableResultsIsRestoredFromASnapshot) {
   ClientWith(1'000);
   Drop(500);
   const uint64_t hash = store_->Hash();
-  store_.Reload();
+  store_.ReloadFromSnapshot();
   EXPECT_EQ(store_->Hash(), hash);
-  EXPECT_EQ(clients().surplus(), 476u);
+  EXPECT_EQ(clients().evictable_outcomes(), 476u);
 }
 
 }  // namespace

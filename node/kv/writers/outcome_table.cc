@@ -16,171 +16,174 @@ using protocol::Cancelled;
 using protocol::CasMismatch;
 using protocol::DataFull;
 using protocol::Done;
-using protocol::Fated;
 using protocol::IndexMismatch;
 using protocol::KeyMissing;
 using protocol::LogIndex;
 using protocol::MemberRefused;
 using protocol::NotAList;
-using protocol::Opened;
-using protocol::OpeningVoid;
 using protocol::Outcome;
 using protocol::OutcomeForgotten;
 using protocol::ReadsForgotten;
+using protocol::Registered;
+using protocol::RegistrationOutdated;
 using protocol::SeqReused;
 using protocol::SessionRefused;
 using protocol::TooLarge;
 using protocol::TxnDone;
 using protocol::TxnOp;
+using protocol::WriteFate;
 using protocol::WriterClosed;
 
 namespace {
 
 // The bytes counted per transaction operation. Not a sizeof, which would differ between builds.
-constexpr size_t kOpBytes = 72;
+constexpr size_t kTxnOpOverheadBytes = 72;
 
-size_t TextBytes(const Done&) { return 0; }
-size_t TextBytes(const KeyMissing&) { return 0; }
-size_t TextBytes(const Opened&) { return 0; }
-size_t TextBytes(const OpeningVoid&) { return 0; }
-size_t TextBytes(const WriterClosed&) { return 0; }
-size_t TextBytes(const OutcomeForgotten&) { return 0; }
-size_t TextBytes(const SeqReused&) { return 0; }
-size_t TextBytes(const Cancelled&) { return 0; }
-size_t TextBytes(const SessionRefused&) { return 0; }
-size_t TextBytes(const Fated&) { return 0; }
-size_t TextBytes(const TooLarge&) { return 0; }
-size_t TextBytes(const MemberRefused&) { return 0; }
-size_t TextBytes(const ReadsForgotten&) { return 0; }
-size_t TextBytes(const IndexMismatch&) { return 0; }
-size_t TextBytes(const DataFull&) { return 0; }
+size_t PayloadBytes(const Done&) { return 0; }
+size_t PayloadBytes(const KeyMissing&) { return 0; }
+size_t PayloadBytes(const Registered&) { return 0; }
+size_t PayloadBytes(const RegistrationOutdated&) { return 0; }
+size_t PayloadBytes(const WriterClosed&) { return 0; }
+size_t PayloadBytes(const OutcomeForgotten&) { return 0; }
+size_t PayloadBytes(const SeqReused&) { return 0; }
+size_t PayloadBytes(const Cancelled&) { return 0; }
+size_t PayloadBytes(const SessionRefused&) { return 0; }
+size_t PayloadBytes(const WriteFate&) { return 0; }
+size_t PayloadBytes(const TooLarge&) { return 0; }
+size_t PayloadBytes(const MemberRefused&) { return 0; }
+size_t PayloadBytes(const ReadsForgotten&) { return 0; }
+size_t PayloadBytes(const IndexMismatch&) { return 0; }
+size_t PayloadBytes(const DataFull&) { return 0; }
 
-size_t TextBytes(const CasMismatch& result) { return result.current.size(); }
+size_t PayloadBytes(const CasMismatch& result) { return result.current_value.size(); }
 
-size_t TextBytes(const NotAList& result) { return result.key.size(); }
+size_t PayloadBytes(const NotAList& result) { return result.key.size(); }
 
-size_t TextBytes(const protocol::AddRefused& result) { return result.key.size(); }
+size_t PayloadBytes(const protocol::AddRefused& result) { return result.key.size(); }
 
-size_t TextBytes(const TxnDone& result) {
+size_t PayloadBytes(const TxnDone& result) {
   size_t sum = 0;
-  for (const TxnOp& op : result.ops) sum += kOpBytes + op.key.size() + op.value.size();
+  for (const TxnOp& op : result.ops) sum += kTxnOpOverheadBytes + op.key.size() + op.value.size();
   return sum;
 }
 
 }  // namespace
 
 size_t OutcomeBytes(const Outcome& outcome) {
-  return kOutcomeBytes +
-         std::visit([](const auto& result) { return TextBytes(result); }, outcome.result);
+  return kOutcomeOverheadBytes +
+         std::visit([](const auto& result) { return PayloadBytes(result); }, outcome.result);
 }
 
-Outcomes::Outcomes(const Outcomes* base)
+OutcomeTable::OutcomeTable(const OutcomeTable* base)
     : base_(base),
-      last_dropped_(base->last_dropped_),
+      last_dropped_seq_(base->last_dropped_seq_),
       size_(base->size_),
       bytes_(base->bytes_),
-      sum_(base->sum_) {}
+      hash_sum_(base->hash_sum_) {}
 
-const Outcomes::Kept* Outcomes::Find(uint64_t seq) const {
+const OutcomeTable::StoredOutcome* OutcomeTable::Find(uint64_t seq) const {
   // Skip the search for a new command with the highest sequence number, which is the common case.
-  const bool is_higher = own_.empty() || seq > own_.rbegin()->first;
-  const auto own = is_higher ? own_.end() : own_.find(seq);
-  if (own != own_.end()) return &own->second;
-  if (base_ == nullptr || Dropped(seq)) return nullptr;
-  const auto below = base_->own_.find(seq);
-  return below == base_->own_.end() ? nullptr : &below->second;
+  const bool is_above_all = entries_.empty() || seq > entries_.rbegin()->first;
+  const auto it = is_above_all ? entries_.end() : entries_.find(seq);
+  if (it != entries_.end()) return &it->second;
+  if (base_ == nullptr || IsDropped(seq)) return nullptr;
+  const auto base_it = base_->entries_.find(seq);
+  return base_it == base_->entries_.end() ? nullptr : &base_it->second;
 }
 
-uint64_t Outcomes::LowestSeqAfter(size_t count) const {
+uint64_t OutcomeTable::LowestSeqAfterDropping(size_t count) const {
   TM_ASSERT(base_ == nullptr && count < size_);
-  return std::next(own_.begin(), static_cast<ptrdiff_t>(count))->first;
+  return std::next(entries_.begin(), static_cast<ptrdiff_t>(count))->first;
 }
 
-void Outcomes::Add(uint64_t seq, std::optional<uint64_t> operation_hash, const Outcome& outcome) {
-  TM_ASSERT(!Dropped(seq));
-  const size_t before = own_.size();
+void OutcomeTable::Add(uint64_t seq, std::optional<uint64_t> operation_hash,
+                       const Outcome& outcome) {
+  TM_ASSERT(!IsDropped(seq));
+  const size_t old_size = entries_.size();
   const uint64_t hash = HashOutcome(seq, operation_hash, outcome);
   bytes_ += OutcomeBytes(outcome);
-  own_.emplace_hint(own_.end(), seq, Kept{outcome, operation_hash, hash});
-  TM_ASSERT(own_.size() == before + 1);
+  entries_.emplace_hint(entries_.end(), seq, StoredOutcome{outcome, operation_hash, hash});
+  TM_ASSERT(entries_.size() == old_size + 1);
   ++size_;
-  sum_ += hash;
+  hash_sum_ += hash;
 }
 
-void Outcomes::DropLowest() {
+void OutcomeTable::DropLowest() {
   TM_ASSERT(size_ > 0);
   const auto lowest = Lowest();
-  Uncount(lowest->second);
-  last_dropped_ = lowest->first;
-  if (!own_.empty() && own_.begin()->first == *last_dropped_) EraseLowestOwn();
+  SubtractFromTotals(lowest->second);
+  last_dropped_seq_ = lowest->first;
+  if (!entries_.empty() && entries_.begin()->first == *last_dropped_seq_) EraseLowestOwnEntry();
 }
 
-void Outcomes::DropUpTo(uint64_t seq) {
+void OutcomeTable::DropUpTo(uint64_t seq) {
   while (size_ > 0 && Lowest()->first <= seq) DropLowest();
-  if (!Dropped(seq)) last_dropped_ = seq;
+  if (!IsDropped(seq)) last_dropped_seq_ = seq;
 }
 
-void Outcomes::KeepDropped(LogIndex frozen) {
+void OutcomeTable::PinForSnapshot(LogIndex snapshot_index) {
   TM_ASSERT(base_ == nullptr);
-  frozen_ = frozen;
-  aside_.clear();
+  snapshot_index_ = snapshot_index;
+  pinned_by_snapshot_.clear();
 }
 
-bool Outcomes::NextParts(LogIndex frozen, Progress* progress, KeptReads* reads, Slice* slice) {
-  std::optional<uint64_t>& last = progress->last;
-  const auto give = [&](uint64_t seq, const Kept& kept) {
-    AssertIntact(HashOutcome(seq, kept.operation_hash, kept.outcome) == kept.hash);
-    Outcome outcome = reads->InCopy(kept.outcome);
+bool OutcomeTable::NextSnapshotParts(LogIndex snapshot_index, SnapshotCursor* cursor,
+                                     TxnReadResults* reads, SnapshotSlice* slice) {
+  std::optional<uint64_t>& last_copied_seq = cursor->last_copied_seq;
+  const auto add_part = [&](uint64_t seq, const StoredOutcome& entry) {
+    AssertIntact(HashOutcome(seq, entry.operation_hash, entry.outcome) == entry.hash);
+    Outcome outcome = reads->TakeForSnapshot(entry.outcome);
     const size_t bytes = OutcomeBytes(outcome);
-    slice->Add(OutcomePart{seq, kept.operation_hash, std::move(outcome)}, bytes);
-    last = seq;
-    --progress->left;
+    slice->AddPart(OutcomePart{seq, entry.operation_hash, std::move(outcome)}, bytes);
+    last_copied_seq = seq;
+    --cursor->remaining_count;
   };
-  // Copy the dropped outcomes in aside_ first, since they have the lowest sequence numbers. Skip
-  // those that were copied before they were dropped.
-  while (!aside_.empty() && !slice->full()) {
-    const auto& [seq, kept] = *aside_.begin();
-    if (!last.has_value() || seq > *last) give(seq, kept);
-    aside_.erase(aside_.begin());
+  // Copy the dropped outcomes in pinned_by_snapshot_ first, since they have the lowest sequence
+  // numbers. Skip those that were copied before they were dropped.
+  while (!pinned_by_snapshot_.empty() && !slice->is_full()) {
+    const auto& [seq, entry] = *pinned_by_snapshot_.begin();
+    if (!last_copied_seq.has_value() || seq > *last_copied_seq) add_part(seq, entry);
+    pinned_by_snapshot_.erase(pinned_by_snapshot_.begin());
   }
-  auto own = last.has_value() ? own_.upper_bound(*last) : own_.begin();
-  for (; progress->left > 0 && !slice->full(); ++own) {
-    TM_ASSERT(own != own_.end());
-    if (own->second.outcome.index <= frozen) give(own->first, own->second);
+  auto it = last_copied_seq.has_value() ? entries_.upper_bound(*last_copied_seq) : entries_.begin();
+  for (; cursor->remaining_count > 0 && !slice->is_full(); ++it) {
+    TM_ASSERT(it != entries_.end());
+    if (it->second.outcome.index <= snapshot_index) add_part(it->first, it->second);
   }
-  return progress->left == 0;
+  return cursor->remaining_count == 0;
 }
 
-uint64_t Outcomes::Hash(uint64_t seed) const {
-  const uint64_t state = HashStep(seed, last_dropped_.has_value() ? 1 : 0);
-  return HashStep(HashStep(state, last_dropped_.value_or(0)), sum_);
+uint64_t OutcomeTable::Hash(uint64_t seed) const {
+  const uint64_t state = HashStep(seed, last_dropped_seq_.has_value() ? 1 : 0);
+  return HashStep(HashStep(state, last_dropped_seq_.value_or(0)), hash_sum_);
 }
 
-Outcomes::Map::const_iterator Outcomes::LowestOfBase() const {
-  return last_dropped_.has_value() ? base_->own_.upper_bound(*last_dropped_) : base_->own_.begin();
+OutcomeTable::OutcomesBySeq::const_iterator OutcomeTable::LowestOfBase() const {
+  return last_dropped_seq_.has_value() ? base_->entries_.upper_bound(*last_dropped_seq_)
+                                       : base_->entries_.begin();
 }
 
-Outcomes::Map::const_iterator Outcomes::Lowest() const {
-  if (base_ == nullptr) return own_.begin();
-  const auto below = LowestOfBase();
-  const bool is_below =
-      own_.empty() || (below != base_->own_.end() && below->first < own_.begin()->first);
-  return is_below ? below : own_.begin();
+OutcomeTable::OutcomesBySeq::const_iterator OutcomeTable::Lowest() const {
+  if (base_ == nullptr) return entries_.begin();
+  const auto base_it = LowestOfBase();
+  const bool base_is_lower = entries_.empty() || (base_it != base_->entries_.end() &&
+                                                  base_it->first < entries_.begin()->first);
+  return base_is_lower ? base_it : entries_.begin();
 }
 
-void Outcomes::EraseLowestOwn() {
-  const auto lowest = own_.begin();
-  if (lowest->second.outcome.index <= frozen_) {
-    aside_.insert(aside_.end(), own_.extract(lowest));
+void OutcomeTable::EraseLowestOwnEntry() {
+  const auto lowest = entries_.begin();
+  if (lowest->second.outcome.index <= snapshot_index_) {
+    pinned_by_snapshot_.insert(pinned_by_snapshot_.end(), entries_.extract(lowest));
   } else {
-    own_.erase(lowest);
+    entries_.erase(lowest);
   }
 }
 
-void Outcomes::Uncount(const Kept& kept) {
+void OutcomeTable::SubtractFromTotals(const StoredOutcome& entry) {
   --size_;
-  bytes_ -= OutcomeBytes(kept.outcome);
-  sum_ -= kept.hash;
+  bytes_ -= OutcomeBytes(entry.outcome);
+  hash_sum_ -= entry.hash;
 }
 
 }  // namespace tidemark::kv

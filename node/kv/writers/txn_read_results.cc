@@ -21,107 +21,109 @@ using protocol::TxnOp;
 
 namespace {
 
-uint64_t HashOf(const Outcome& txn) { return HashOutcome(0, std::nullopt, txn); }
+uint64_t HashTxnOutcome(const Outcome& txn) { return HashOutcome(0, std::nullopt, txn); }
 
 }  // namespace
 
-bool HasRead(const std::vector<TxnOp>& ops) {
+bool HasReadOp(const std::vector<TxnOp>& ops) {
   return std::any_of(ops.begin(), ops.end(),
                      [](const TxnOp& op) { return protocol::HasResult(op.kind); });
 }
 
-KeptReads::KeptReads(const KeptReads* base)
-    : base_(base), size_(base->size_), bytes_(base->bytes_), sum_(base->sum_) {
+TxnReadResults::TxnReadResults(const TxnReadResults* base)
+    : base_(base), size_(base->size_), bytes_(base->bytes_), hash_sum_(base->hash_sum_) {
   TM_ASSERT(base->base_ == nullptr);
 }
 
-Outcome KeptReads::Keep(const Outcome& outcome) {
-  const auto* done = std::get_if<TxnDone>(&outcome.result);
-  if (done == nullptr) return outcome;
-  Outcome kept{outcome.index, ReadsForgotten{}};
-  if (!HasRead(done->ops)) return kept;
-  const size_t bytes = OutcomeBytes(outcome) - OutcomeBytes(kept);
-  const uint64_t hash = HashOf(outcome);
-  const bool is_new = own_.emplace(outcome.index, Entry{outcome, bytes, hash}).second;
+Outcome TxnReadResults::StoreReads(const Outcome& outcome) {
+  const auto* txn_result = std::get_if<TxnDone>(&outcome.result);
+  if (txn_result == nullptr) return outcome;
+  Outcome placeholder{outcome.index, ReadsForgotten{}};
+  if (!HasReadOp(txn_result->ops)) return placeholder;
+  const size_t bytes = OutcomeBytes(outcome) - OutcomeBytes(placeholder);
+  const uint64_t hash = HashTxnOutcome(outcome);
+  const bool is_new = entries_.emplace(outcome.index, StoredReads{outcome, bytes, hash}).second;
   TM_ASSERT(is_new);
   ++size_;
   bytes_ += bytes;
-  sum_ += hash;
-  return kept;
+  hash_sum_ += hash;
+  return placeholder;
 }
 
-const Outcome* KeptReads::Find(LogIndex index) const {
-  const auto own = own_.find(index);
-  if (own != own_.end()) return &own->second.outcome;
-  const Entry* below = Below(index);
-  return below == nullptr ? nullptr : &below->outcome;
+const Outcome* TxnReadResults::Find(LogIndex index) const {
+  const auto it = entries_.find(index);
+  if (it != entries_.end()) return &it->second.outcome;
+  const StoredReads* base_entry = FindInBase(index);
+  return base_entry == nullptr ? nullptr : &base_entry->outcome;
 }
 
-const KeptReads::Entry* KeptReads::Below(LogIndex index) const {
-  if (base_ == nullptr || index <= dropped_up_to_ || dropped_.contains(index)) return nullptr;
-  const auto below = base_->own_.find(index);
-  return below == base_->own_.end() ? nullptr : &below->second;
+const TxnReadResults::StoredReads* TxnReadResults::FindInBase(LogIndex index) const {
+  if (base_ == nullptr || index <= base_dropped_up_to_ || base_dropped_indexes_.contains(index)) {
+    return nullptr;
+  }
+  const auto it = base_->entries_.find(index);
+  return it == base_->entries_.end() ? nullptr : &it->second;
 }
 
-void KeptReads::Drop(LogIndex index) {
-  const auto own = own_.find(index);
-  if (own != own_.end()) return Remove(own);
-  const Entry* below = Below(index);
-  if (below == nullptr) return;
-  Uncount(*below);
-  dropped_.insert(index);
+void TxnReadResults::Drop(LogIndex index) {
+  const auto it = entries_.find(index);
+  if (it != entries_.end()) return RemoveOwnEntry(it);
+  const StoredReads* base_entry = FindInBase(index);
+  if (base_entry == nullptr) return;
+  SubtractFromTotals(*base_entry);
+  base_dropped_indexes_.insert(index);
 }
 
-void KeptReads::DropOldest() {
+void TxnReadResults::DropOldest() {
   TM_ASSERT(!empty());
   if (base_ != nullptr) {
-    for (auto below = base_->own_.upper_bound(dropped_up_to_); below != base_->own_.end();
-         ++below) {
-      dropped_up_to_ = below->first;
-      if (dropped_.erase(below->first) == 0) return Uncount(below->second);
+    for (auto it = base_->entries_.upper_bound(base_dropped_up_to_); it != base_->entries_.end();
+         ++it) {
+      base_dropped_up_to_ = it->first;
+      if (base_dropped_indexes_.erase(it->first) == 0) return SubtractFromTotals(it->second);
     }
   }
-  Remove(own_.begin());
+  RemoveOwnEntry(entries_.begin());
 }
 
-void KeptReads::Remove(Map::iterator own) {
-  Uncount(own->second);
-  if (own->first <= frozen_ && own->second.copied_in != copies_) {
-    aside_.insert(own_.extract(own));
+void TxnReadResults::RemoveOwnEntry(ReadsByIndex::iterator it) {
+  SubtractFromTotals(it->second);
+  if (it->first <= snapshot_index_ && it->second.last_snapshot_number != snapshot_number_) {
+    pinned_by_snapshot_.insert(entries_.extract(it));
   } else {
-    own_.erase(own);
+    entries_.erase(it);
   }
 }
 
-void KeptReads::Uncount(const Entry& entry) {
+void TxnReadResults::SubtractFromTotals(const StoredReads& entry) {
   --size_;
-  bytes_ -= entry.bytes;
-  sum_ -= entry.hash;
+  bytes_ -= entry.read_bytes;
+  hash_sum_ -= entry.hash;
 }
 
-void KeptReads::BeginCopy(LogIndex frozen) {
+void TxnReadResults::BeginSnapshot(LogIndex snapshot_index) {
   TM_ASSERT(base_ == nullptr);
-  TM_ASSERT(aside_.empty());
-  frozen_ = frozen;
-  ++copies_;
+  TM_ASSERT(pinned_by_snapshot_.empty());
+  snapshot_index_ = snapshot_index;
+  ++snapshot_number_;
 }
 
-void KeptReads::EndCopy() {
-  frozen_ = 0;
-  aside_.clear();
+void TxnReadResults::EndSnapshot() {
+  snapshot_index_ = 0;
+  pinned_by_snapshot_.clear();
 }
 
-Outcome KeptReads::InCopy(const Outcome& kept) {
-  if (!std::holds_alternative<ReadsForgotten>(kept.result)) return kept;
-  if (auto aside = aside_.extract(kept.index)) {
-    AssertIntact(HashOf(aside.mapped().outcome) == aside.mapped().hash);
-    return std::move(aside.mapped().outcome);
+Outcome TxnReadResults::TakeForSnapshot(const Outcome& stored) {
+  if (!std::holds_alternative<ReadsForgotten>(stored.result)) return stored;
+  if (auto pinned = pinned_by_snapshot_.extract(stored.index)) {
+    AssertIntact(HashTxnOutcome(pinned.mapped().outcome) == pinned.mapped().hash);
+    return std::move(pinned.mapped().outcome);
   }
-  const auto own = own_.find(kept.index);
-  if (own == own_.end()) return kept;
-  AssertIntact(HashOf(own->second.outcome) == own->second.hash);
-  own->second.copied_in = copies_;
-  return own->second.outcome;
+  const auto it = entries_.find(stored.index);
+  if (it == entries_.end()) return stored;
+  AssertIntact(HashTxnOutcome(it->second.outcome) == it->second.hash);
+  it->second.last_snapshot_number = snapshot_number_;
+  return it->second.outcome;
 }
 
 }  // namespace tidemark::kv

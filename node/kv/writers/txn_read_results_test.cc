@@ -16,15 +16,15 @@ namespace {
 class KeptReadsLimit : public testing::Test {
  protected:
   KeptReadsLimit() {
-    store_.Do(protocol::Write{"large", std::string(1'000, '1')});
+    store_.Execute(protocol::Write{"large", std::string(1'000, '1')});
     for (int i = 0; i < 3; ++i) AddClient();
   }
 
   void AddClient() {
-    store_.Do(protocol::OpenClient{});
+    store_.Execute(protocol::RegisterClient{});
     const protocol::Txn txn{
         {{protocol::TxnOp::Kind::kRead, "large", ""}, {protocol::TxnOp::Kind::kAdd, "count", "1"}}};
-    sent_.push_back({{store_->last_applied(), 1, 1}, txn, /*has_clients_id=*/true});
+    sent_.push_back({{store_->last_applied(), 1, 1}, txn, /*has_client_write_id=*/true});
     store_.Apply(sent_.back());
   }
 
@@ -32,7 +32,7 @@ class KeptReadsLimit : public testing::Test {
   std::string Retry() {
     std::string answers;
     for (const protocol::Command& command : sent_) {
-      const protocol::Result result = store_.Apply(command);
+      const protocol::CommandResult result = store_.Apply(command);
       answers += std::holds_alternative<protocol::TxnDone>(result)          ? 'k'
                  : std::holds_alternative<protocol::ReadsForgotten>(result) ? 'f'
                                                                             : '?';
@@ -46,7 +46,7 @@ class KeptReadsLimit : public testing::Test {
 
 TEST_F(KeptReadsLimit, DropsTheOldestValuesAndExecutesNothingTwice) {
   EXPECT_EQ(Retry(), "kkk");
-  store_.Do(protocol::LimitKeptReads{2'500});
+  store_.Execute(protocol::LimitKeptReads{2'500});
   EXPECT_EQ(Retry(), "fkk");
   AddClient();
   EXPECT_EQ(Retry(), "ffkk");
@@ -54,11 +54,11 @@ TEST_F(KeptReadsLimit, DropsTheOldestValuesAndExecutesNothingTwice) {
 }
 
 TEST_F(KeptReadsLimit, HoldsAfterASnapshotUntilItIsRemoved) {
-  store_.Do(protocol::LimitKeptReads{1'500});
-  store_.Reload();
+  store_.Execute(protocol::LimitKeptReads{1'500});
+  store_.ReloadFromSnapshot();
   AddClient();
   EXPECT_EQ(Retry(), "fffk");
-  store_.Do(protocol::LimitKeptReads{0});
+  store_.Execute(protocol::LimitKeptReads{0});
   AddClient();
   EXPECT_EQ(Retry(), "fffkk");
 }
@@ -67,8 +67,8 @@ TEST_F(KeptReadsLimit, IsInTheHash) {
   // The second command takes the place of the first one's outcome.
   const auto hash_with = [](uint64_t limit) {
     Store store;
-    store.Do(protocol::LimitKeptReads{limit});
-    store.Do(protocol::Write{"a", "1"});
+    store.Execute(protocol::LimitKeptReads{limit});
+    store.Execute(protocol::Write{"a", "1"});
     return store->Hash();
   };
   EXPECT_NE(hash_with(0), hash_with(1));

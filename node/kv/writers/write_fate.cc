@@ -10,76 +10,88 @@ using protocol::Cancelled;
 using protocol::CasMismatch;
 using protocol::DataFull;
 using protocol::Done;
-using protocol::Fated;
 using protocol::IndexMismatch;
 using protocol::KeyMissing;
 using protocol::LogIndex;
 using protocol::MemberRefused;
 using protocol::NotAList;
-using protocol::Opened;
 using protocol::Outcome;
 using protocol::ReadsForgotten;
+using protocol::Registered;
 using protocol::SessionRefused;
 using protocol::TooLarge;
 using protocol::TxnDone;
 using protocol::Verdict;
+using protocol::WriteFate;
 
 namespace {
 
-using Kind = Fated::Kind;
-using Refusal = Fated::Refusal;
+using Kind = WriteFate::Kind;
+using Refusal = WriteFate::Refusal;
 
-Fated Refused(Refusal why) { return Fated{Kind::kRefused, 0, why}; }
+WriteFate RefusedFate(Refusal reason) { return WriteFate{Kind::kRefused, 0, reason}; }
 
 struct FateVisitor {
   LogIndex index;
 
-  Fated operator()(const Done& /*result*/) const { return Fated{Kind::kCommitted, index}; }
-  Fated operator()(const TxnDone& /*result*/) const { return Fated{Kind::kCommitted, index}; }
-  Fated operator()(const ReadsForgotten& /*result*/) const {
-    return Fated{Kind::kCommitted, index};
+  WriteFate operator()(const Done& /*result*/) const { return WriteFate{Kind::kCommitted, index}; }
+  WriteFate operator()(const TxnDone& /*result*/) const {
+    return WriteFate{Kind::kCommitted, index};
   }
-  Fated operator()(const Opened& /*result*/) const { return Fated{Kind::kCommitted, index}; }
+  WriteFate operator()(const ReadsForgotten& /*result*/) const {
+    return WriteFate{Kind::kCommitted, index};
+  }
+  WriteFate operator()(const Registered& /*result*/) const {
+    return WriteFate{Kind::kCommitted, index};
+  }
   // A `fate` request asks whether an earlier command took effect. If that command was itself a
   // `fate` request, it counts as committed.
-  Fated operator()(const Fated& /*result*/) const { return Fated{Kind::kCommitted, index}; }
-  Fated operator()(const KeyMissing& /*result*/) const { return Refused(Refusal::kKeyMissing); }
-  Fated operator()(const CasMismatch& /*result*/) const { return Refused(Refusal::kCasMismatch); }
-  Fated operator()(const IndexMismatch& /*result*/) const {
-    return Refused(Refusal::kIndexMismatch);
+  WriteFate operator()(const WriteFate& /*result*/) const {
+    return WriteFate{Kind::kCommitted, index};
   }
-  Fated operator()(const NotAList& /*result*/) const { return Refused(Refusal::kNotAList); }
-  Fated operator()(const protocol::AddRefused& result) const {
-    return Refused(result.overflows ? Refusal::kOverflow : Refusal::kNotAnInteger);
+  WriteFate operator()(const KeyMissing& /*result*/) const {
+    return RefusedFate(Refusal::kKeyMissing);
   }
-  Fated operator()(const TooLarge& /*result*/) const { return Refused(Refusal::kTooLarge); }
-  Fated operator()(const DataFull& /*result*/) const { return Refused(Refusal::kDataFull); }
-  Fated operator()(const MemberRefused& /*result*/) const { return Refused(Refusal::kMembership); }
-  Fated operator()(const Cancelled& /*result*/) const { return Fated{Kind::kCancelled}; }
-  Fated operator()(const SessionRefused& result) const {
+  WriteFate operator()(const CasMismatch& /*result*/) const {
+    return RefusedFate(Refusal::kCasMismatch);
+  }
+  WriteFate operator()(const IndexMismatch& /*result*/) const {
+    return RefusedFate(Refusal::kIndexMismatch);
+  }
+  WriteFate operator()(const NotAList& /*result*/) const { return RefusedFate(Refusal::kNotAList); }
+  WriteFate operator()(const protocol::AddRefused& result) const {
+    return RefusedFate(result.overflows ? Refusal::kOverflow : Refusal::kNotAnInteger);
+  }
+  WriteFate operator()(const TooLarge& /*result*/) const { return RefusedFate(Refusal::kTooLarge); }
+  WriteFate operator()(const DataFull& /*result*/) const { return RefusedFate(Refusal::kDataFull); }
+  WriteFate operator()(const MemberRefused& /*result*/) const {
+    return RefusedFate(Refusal::kMembership);
+  }
+  WriteFate operator()(const Cancelled& /*result*/) const { return WriteFate{Kind::kCancelled}; }
+  WriteFate operator()(const SessionRefused& result) const {
     switch (result.verdict) {
-      case Verdict::kHolds:
+      case Verdict::kValid:
         break;
       case Verdict::kOtherCluster:
-        return Refused(Refusal::kOtherCluster);
+        return RefusedFate(Refusal::kOtherCluster);
       case Verdict::kLostHistory:
-        return Refused(Refusal::kLostHistory);
+        return RefusedFate(Refusal::kLostHistory);
       case Verdict::kFromFuture:
-        return Refused(Refusal::kFromFuture);
+        return RefusedFate(Refusal::kFromFuture);
     }
     TM_ASSERT(false && "a session that holds is not refused");
-    return Fated{};
+    return WriteFate{};
   }
-  template <typename NeverKept>
-  Fated operator()(const NeverKept& /*result*/) const {
+  template <typename NeverStored>
+  WriteFate operator()(const NeverStored& /*result*/) const {
     TM_ASSERT(false && "nothing was executed, so nothing is kept");
-    return Fated{};
+    return WriteFate{};
   }
 };
 
 }  // namespace
 
-Fated FateOf(const Outcome& outcome) {
+WriteFate FateFromOutcome(const Outcome& outcome) {
   return std::visit(FateVisitor{outcome.index}, outcome.result);
 }
 

@@ -8,8 +8,8 @@
 namespace tidemark::kv {
 
 // Returns whether the write with this `outcome` took effect. REQUIRES: `outcome` is not
-// WriterClosed, OutcomeForgotten, SeqReused or OpeningVoid, which are never stored.
-protocol::Fated FateOf(const protocol::Outcome& outcome);
+// WriterClosed, OutcomeForgotten, SeqReused or RegistrationOutdated, which are never stored.
+protocol::WriteFate FateFromOutcome(const protocol::Outcome& outcome);
 
 }  // namespace tidemark::kv
 

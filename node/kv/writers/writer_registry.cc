@@ -7,92 +7,112 @@ namespace tidemark::kv {
 
 using protocol::Cancelled;
 using protocol::Command;
+using protocol::CommandResult;
+using protocol::ComputeWriteTag;
 using protocol::Fate;
-using protocol::Fated;
 using protocol::LogIndex;
-using protocol::Opened;
-using protocol::OpeningVoid;
-using protocol::OpenWriter;
 using protocol::Outcome;
-using protocol::Result;
+using protocol::Registered;
+using protocol::RegisterWriter;
+using protocol::RegistrationOutdated;
 using protocol::TaggedWriteName;
-using protocol::TagOf;
+using protocol::WriteFate;
 using protocol::WriteName;
 
 namespace {
 
 // Returns the write id `name` with its tag, the keyed hash that proves that a client was given this
 // id.
-TaggedWriteName Tagged(const WriteName& name, const Writer& writer) {
-  return {name.writer, name.seq, TagOf(writer.opened_as.bits, name.writer, name.seq)};
+TaggedWriteName WithTag(const WriteName& name, const Writer& writer) {
+  return {name.writer, name.seq,
+          ComputeWriteTag(writer.registration.secret, name.writer, name.seq)};
 }
 
 }  // namespace
 
-Writers::Writers(const WriterLimits& limits)
-    : nodes_({limits.max_writers, limits.max_outcomes, limits.max_outcome_bytes}),
-      clients_({limits.max_clients, limits.max_outcomes, limits.max_outcome_bytes}) {}
+WriterRegistry::WriterRegistry(const WriterLimits& limits)
+    : nodes_({limits.max_node_writers, limits.max_outcomes_per_writer, limits.max_outcome_bytes}),
+      clients_(
+          {limits.max_client_writers, limits.max_outcomes_per_writer, limits.max_outcome_bytes}) {}
 
-Writers::Writers(const Writers* base) : nodes_(&base->nodes_), clients_(&base->clients_) {}
+WriterRegistry::WriterRegistry(const WriterRegistry* base)
+    : nodes_(&base->nodes_), clients_(&base->clients_) {}
 
-Result Writers::Open(LogIndex index, const OpenWriter& opening) {
+CommandResult WriterRegistry::RegisterNodeWriter(LogIndex index,
+                                                 const RegisterWriter& registration) {
   // Find the latest writer id that this incarnation of the node has registered. It has the highest
   // `number`, so the earlier ones need no check.
-  std::optional<LogIndex> latest;
-  nodes_.ForEach([&](LogIndex at, const Writer& writer) {
-    const OpenWriter& other = writer.opened_as;
-    if (other.incarnation == opening.incarnation && other.node == opening.node) latest = at;
+  std::optional<LogIndex> latest_writer_index;
+  nodes_.ForEach([&](LogIndex writer_index, const Writer& writer) {
+    const RegisterWriter& existing_registration = writer.registration;
+    if (existing_registration.incarnation == registration.incarnation &&
+        existing_registration.node == registration.node) {
+      latest_writer_index = writer_index;
+    }
   });
-  if (latest.has_value()) {
-    if (nodes_.Find(*latest)->opened_as.number >= opening.number) return OpeningVoid{};
+  if (latest_writer_index.has_value()) {
+    if (nodes_.Find(*latest_writer_index)->registration.number >= registration.number) {
+      return RegistrationOutdated{};
+    }
     // Close the node's previous writer id. The ids before that were closed when it was registered.
-    nodes_.Close(*latest);
+    nodes_.Close(*latest_writer_index);
   }
-  nodes_.Open(index, opening);
-  return Opened{};
+  nodes_.Register(index, registration);
+  return Registered{};
 }
 
-Result Writers::OpenClient(LogIndex index, const protocol::OpenClient& opening) {
-  clients_.Open(index, OpenWriter{.bits = opening.bits});
-  return Opened{};
+CommandResult WriterRegistry::RegisterClientWriter(LogIndex index,
+                                                   const protocol::RegisterClient& registration) {
+  clients_.Register(index, RegisterWriter{.secret = registration.secret});
+  return Registered{};
 }
 
-std::optional<Outcome> Writers::Lookup(LogIndex index, const Command& command,
-                                       uint64_t operation_hash) {
-  return Set(command.has_clients_id).Lookup(index, command, operation_hash);
+std::optional<Outcome> WriterRegistry::Deduplicate(LogIndex index, const Command& command,
+                                                   uint64_t operation_hash) {
+  return MutableWriterSetFor(command.has_client_write_id)
+      .Deduplicate(index, command, operation_hash);
 }
 
-void Writers::Remember(const Command& command, uint64_t operation_hash, const Outcome& outcome) {
-  Set(command.has_clients_id).Remember(command.id.name(), operation_hash, outcome);
+void WriterRegistry::StoreOutcome(const Command& command, uint64_t operation_hash,
+                                  const Outcome& outcome) {
+  MutableWriterSetFor(command.has_client_write_id)
+      .StoreOutcome(command.id.name(), operation_hash, outcome);
 }
 
-Fated Writers::Decide(LogIndex index, const WriteName& own, const Fate& fate) {
+WriteFate WriterRegistry::ResolveFate(LogIndex index, const WriteName& asking_id,
+                                      const Fate& fate) {
   // Pick the set that has the writer. A writer id is a log index, so it is in at most one of the
   // two sets.
-  WriterSet& set = nodes_.Find(fate.of.writer) != nullptr ? nodes_ : clients_;
-  const Writer* writer = set.Find(fate.of.writer);
-  if (writer == nullptr || fate.of != Tagged(fate.of.name(), *writer)) return Fated{};
-  if (writer->outcomes.Dropped(fate.of.seq) || fate.of.name() == own) return Fated{};
-  const Outcomes::Kept* kept = writer->outcomes.Find(fate.of.seq);
-  if (kept != nullptr) return FateOf(kept->outcome);
+  WriterSet& writers = nodes_.Find(fate.write_id.writer) != nullptr ? nodes_ : clients_;
+  const Writer* writer = writers.Find(fate.write_id.writer);
+  if (writer == nullptr || fate.write_id != WithTag(fate.write_id.name(), *writer)) {
+    return WriteFate{};
+  }
+  if (writer->outcomes.IsDropped(fate.write_id.seq) || fate.write_id.name() == asking_id) {
+    return WriteFate{};
+  }
+  const OutcomeTable::StoredOutcome* stored = writer->outcomes.Find(fate.write_id.seq);
+  if (stored != nullptr) return FateFromOutcome(stored->outcome);
   // Store the cancellation, so that the write is refused if it arrives later. A closed writer id
   // refuses new writes anyway.
-  if (!writer->closed) set.Remember(fate.of.name(), std::nullopt, Outcome{index, Cancelled{}});
-  return Fated{Fated::Kind::kCancelled};
+  if (!writer->is_closed) {
+    writers.StoreOutcome(fate.write_id.name(), std::nullopt, Outcome{index, Cancelled{}});
+  }
+  return WriteFate{WriteFate::Kind::kCancelled};
 }
 
-void Writers::BeginCopy(LogIndex frozen) {
-  nodes_.BeginCopy(frozen);
-  clients_.BeginCopy(frozen);
+void WriterRegistry::BeginSnapshot(LogIndex snapshot_index) {
+  nodes_.BeginSnapshot(snapshot_index);
+  clients_.BeginSnapshot(snapshot_index);
 }
 
-bool Writers::NextParts(Slice* slice) {
-  return nodes_.NextParts(false, slice) && clients_.NextParts(true, slice);
+bool WriterRegistry::NextSnapshotParts(SnapshotSlice* slice) {
+  return nodes_.NextSnapshotParts(false, slice) && clients_.NextSnapshotParts(true, slice);
 }
 
-void Writers::EndCopy() {
-  nodes_.EndCopy();
-  clients_.EndCopy();
+void WriterRegistry::EndSnapshot() {
+  nodes_.EndSnapshot();
+  clients_.EndSnapshot();
 }
 
 }  // namespace tidemark::kv

@@ -9,11 +9,11 @@ namespace tidemark::kv {
 
 using protocol::Command;
 using protocol::LogIndex;
-using protocol::OpenWriter;
 using protocol::Operation;
 using protocol::Outcome;
 using protocol::OutcomeForgotten;
 using protocol::ReadsForgotten;
+using protocol::RegisterWriter;
 using protocol::SeqReused;
 using protocol::Txn;
 using protocol::TxnDone;
@@ -25,222 +25,227 @@ namespace {
 
 // Hashes a writer's immutable fields. The result is cached, because the writer is rehashed whenever
 // it stores a result.
-uint64_t HashOpened(LogIndex index, const OpenWriter& opened_as) {
-  uint64_t state = HashText(HashStep(0, index), opened_as.node);
-  state = HashStep(state, opened_as.incarnation);
-  state = HashStep(state, opened_as.number);
-  return HashStep(state, opened_as.bits);
+uint64_t HashRegistration(LogIndex index, const RegisterWriter& registration) {
+  uint64_t state = HashText(HashStep(0, index), registration.node);
+  state = HashStep(state, registration.incarnation);
+  state = HashStep(state, registration.number);
+  return HashStep(state, registration.secret);
 }
 
-uint64_t HashOf(const Writer& writer) {
-  return HashFinish(writer.outcomes.Hash(HashStep(writer.opened_hash, writer.closed ? 1 : 0)));
+uint64_t HashWriter(const Writer& writer) {
+  return HashFinish(
+      writer.outcomes.Hash(HashStep(writer.registration_hash, writer.is_closed ? 1 : 0)));
 }
 
 }  // namespace
 
 WriterSet::WriterSet(const Limits& limits) : limits_(limits) {
   TM_ASSERT(limits.max_writers > 0);
-  TM_ASSERT(limits.max_outcomes > 0);
+  TM_ASSERT(limits.max_outcomes_per_writer > 0);
   TM_ASSERT(limits.max_bytes > 0);
 }
 
 WriterSet::WriterSet(const WriterSet* base)
     : base_(base),
-      last_forgotten_(base->last_forgotten_),
+      last_evicted_index_(base->last_evicted_index_),
       size_(base->size_),
-      outcomes_(base->outcomes_),
-      surplus_(base->surplus_),
-      bytes_(base->bytes_),
-      sum_(base->sum_),
-      reads_(&base->reads_),
+      outcome_count_(base->outcome_count_),
+      evictable_outcomes_(base->evictable_outcomes_),
+      outcome_bytes_(base->outcome_bytes_),
+      hash_sum_(base->hash_sum_),
+      txn_reads_(&base->txn_reads_),
       limits_(base->limits_) {}
 
-void WriterSet::Open(LogIndex index, const OpenWriter& opened_as) {
-  TM_ASSERT(index > last_forgotten_);
-  TM_ASSERT(own_.empty() || own_.rbegin()->first < index);
-  TM_ASSERT(base_ == nullptr || base_->own_.empty() || base_->own_.rbegin()->first < index);
-  Writer& writer = own_[index];
-  writer.opened_as = opened_as;
-  writer.opened_hash = HashOpened(index, opened_as);
-  Count(writer);
-  if (size_ > limits_.max_writers) ForgetOldest();
+void WriterSet::Register(LogIndex index, const RegisterWriter& registration) {
+  TM_ASSERT(index > last_evicted_index_);
+  TM_ASSERT(writers_.empty() || writers_.rbegin()->first < index);
+  TM_ASSERT(base_ == nullptr || base_->writers_.empty() || base_->writers_.rbegin()->first < index);
+  Writer& writer = writers_[index];
+  writer.registration = registration;
+  writer.registration_hash = HashRegistration(index, registration);
+  AddToTotals(writer);
+  if (size_ > limits_.max_writers) EvictOldestWriter();
 }
 
 // Closes a writer id that its node has replaced, as after a restart. Drops the values that its
 // transactions read, since nobody awaits those replies. Keeps the other results, since clients may
 // still ask whether a write took effect.
 void WriterSet::Close(LogIndex index) {
-  Writer* writer = Change(index);
-  DropReads(*writer, UINT64_MAX);
-  Uncount(*writer);
-  writer->closed = true;
-  Count(*writer);
+  Writer* writer = FindMutable(index);
+  DropTxnReadsUpTo(*writer, UINT64_MAX);
+  SubtractFromTotals(*writer);
+  writer->is_closed = true;
+  AddToTotals(*writer);
 }
 
 const Writer* WriterSet::Find(LogIndex index) const {
-  const auto own = own_.find(index);
-  if (own != own_.end()) return &own->second;
-  if (base_ == nullptr || index <= last_forgotten_) return nullptr;
-  const auto below = base_->own_.find(index);
-  return below == base_->own_.end() ? nullptr : &below->second;
+  const auto it = writers_.find(index);
+  if (it != writers_.end()) return &it->second;
+  if (base_ == nullptr || index <= last_evicted_index_) return nullptr;
+  const auto base_it = base_->writers_.find(index);
+  return base_it == base_->writers_.end() ? nullptr : &base_it->second;
 }
 
-Outcome WriterSet::OutcomeFor(const Outcomes::Kept& kept, const Operation& operation) const {
-  if (!std::holds_alternative<ReadsForgotten>(kept.outcome.result)) return kept.outcome;
-  const LogIndex index = kept.outcome.index;
+Outcome WriterSet::OutcomeForRetry(const OutcomeTable::StoredOutcome& stored,
+                                   const Operation& operation) const {
+  if (!std::holds_alternative<ReadsForgotten>(stored.outcome.result)) return stored.outcome;
+  const LogIndex index = stored.outcome.index;
   const auto* txn = std::get_if<Txn>(&operation);
   // A transaction without reads just echoes its operations, so rebuild the reply from the command.
-  if (txn != nullptr && !HasRead(txn->ops)) return Outcome{index, TxnDone{txn->ops}};
-  const Outcome* whole = reads_.Find(index);
-  return whole == nullptr ? kept.outcome : *whole;
+  if (txn != nullptr && !HasReadOp(txn->ops)) return Outcome{index, TxnDone{txn->ops}};
+  const Outcome* with_reads = txn_reads_.Find(index);
+  return with_reads == nullptr ? stored.outcome : *with_reads;
 }
 
-size_t WriterSet::ResultBytes(const Outcomes::Kept& kept, size_t command_bytes) const {
-  if (!std::holds_alternative<ReadsForgotten>(kept.outcome.result)) {
-    return OutcomeBytes(kept.outcome);
+size_t WriterSet::EstimateResultBytes(const OutcomeTable::StoredOutcome& stored,
+                                      size_t command_bytes) const {
+  if (!std::holds_alternative<ReadsForgotten>(stored.outcome.result)) {
+    return OutcomeBytes(stored.outcome);
   }
-  const Outcome* whole = reads_.Find(kept.outcome.index);
-  return whole == nullptr ? command_bytes : OutcomeBytes(*whole);
+  const Outcome* with_reads = txn_reads_.Find(stored.outcome.index);
+  return with_reads == nullptr ? command_bytes : OutcomeBytes(*with_reads);
 }
 
-std::optional<Outcome> WriterSet::Lookup(LogIndex index, const Command& command,
-                                         uint64_t operation_hash) {
+std::optional<Outcome> WriterSet::Deduplicate(LogIndex index, const Command& command,
+                                              uint64_t operation_hash) {
   const WriteId& id = command.id;
-  Writer* writer = Change(id.writer);
-  // If the writer id is unknown or its secret (`id.key`) is wrong, reply as if the stored result
-  // had been evicted.
-  if (writer == nullptr || writer->opened_as.bits != id.key) {
+  Writer* writer = FindMutable(id.writer);
+  // If the writer id is unknown or its secret is wrong, reply as if the stored result had been
+  // evicted.
+  if (writer == nullptr || writer->registration.secret != id.secret) {
     return Outcome{index, OutcomeForgotten{}};
   }
-  const Outcomes::Kept* kept = writer->outcomes.Find(id.seq);
-  if (kept != nullptr && kept->operation_hash.value_or(operation_hash) != operation_hash) {
+  const OutcomeTable::StoredOutcome* stored = writer->outcomes.Find(id.seq);
+  if (stored != nullptr && stored->operation_hash.value_or(operation_hash) != operation_hash) {
     return Outcome{index, SeqReused{}};
   }
-  DropBelow(id.first_unanswered, writer);
-  if (writer->outcomes.Dropped(id.seq)) return Outcome{index, OutcomeForgotten{}};
-  if (kept != nullptr) return OutcomeFor(*kept, command.operation);
-  if (writer->closed) return Outcome{index, WriterClosed{}};
+  DropOutcomesBelow(id.first_unanswered, writer);
+  if (writer->outcomes.IsDropped(id.seq)) return Outcome{index, OutcomeForgotten{}};
+  if (stored != nullptr) return OutcomeForRetry(*stored, command.operation);
+  if (writer->is_closed) return Outcome{index, WriterClosed{}};
   return std::nullopt;
 }
 
-void WriterSet::Remember(const WriteName& name, std::optional<uint64_t> operation_hash,
-                         const Outcome& outcome) {
-  Writer* writer = Change(name.writer);
-  if (writer == nullptr || writer->outcomes.Dropped(name.seq)) return;
-  TM_ASSERT(!writer->closed);
-  Uncount(*writer);
-  writer->outcomes.Add(name.seq, operation_hash, reads_.Keep(outcome));
-  if (writer->outcomes.size() > limits_.max_outcomes) DropLowest(writer);
-  Count(*writer);
-  if (bytes() > limits_.max_bytes) MakeRoom(name.writer);
+void WriterSet::StoreOutcome(const WriteName& name, std::optional<uint64_t> operation_hash,
+                             const Outcome& outcome) {
+  Writer* writer = FindMutable(name.writer);
+  if (writer == nullptr || writer->outcomes.IsDropped(name.seq)) return;
+  TM_ASSERT(!writer->is_closed);
+  SubtractFromTotals(*writer);
+  writer->outcomes.Add(name.seq, operation_hash, txn_reads_.StoreReads(outcome));
+  if (writer->outcomes.size() > limits_.max_outcomes_per_writer) DropLowestOutcome(writer);
+  AddToTotals(*writer);
+  if (bytes() > limits_.max_bytes) EvictToByteLimit(name.writer);
 }
 
 void WriterSet::Restore(const WriterPart& part) {
   TM_ASSERT(size_ < limits_.max_writers);
-  Open(part.index, part.opened_as);
-  Writer& writer = own_[part.index];
-  Uncount(writer);
-  writer.closed = part.closed;
-  if (part.last_dropped.has_value()) writer.outcomes.DropUpTo(*part.last_dropped);
-  Count(writer);
+  Register(part.index, part.registration);
+  Writer& writer = writers_[part.index];
+  SubtractFromTotals(writer);
+  writer.is_closed = part.is_closed;
+  if (part.last_dropped_seq.has_value()) writer.outcomes.DropUpTo(*part.last_dropped_seq);
+  AddToTotals(writer);
 }
 
 void WriterSet::Restore(LogIndex index, const OutcomePart& part) {
-  Writer& writer = own_.at(index);
-  Uncount(writer);
-  writer.outcomes.Add(part.seq, part.operation_hash, reads_.Keep(part.outcome));
-  Count(writer);
+  Writer& writer = writers_.at(index);
+  SubtractFromTotals(writer);
+  writer.outcomes.Add(part.seq, part.operation_hash, txn_reads_.StoreReads(part.outcome));
+  AddToTotals(writer);
 }
 
 uint64_t WriterSet::Hash(uint64_t seed) const {
-  return HashFinish(HashStep(HashStep(HashStep(seed, size_), sum_), reads_.hash()));
+  return HashFinish(HashStep(HashStep(HashStep(seed, size_), hash_sum_), txn_reads_.hash()));
 }
 
-void WriterSet::Count(const Writer& writer) {
+void WriterSet::AddToTotals(const Writer& writer) {
   ++size_;
-  outcomes_ += writer.outcomes.size();
-  surplus_ += writer.surplus();
-  bytes_ += writer.outcomes.bytes();
-  sum_ += HashOf(writer);
+  outcome_count_ += writer.outcomes.size();
+  evictable_outcomes_ += writer.evictable_outcomes();
+  outcome_bytes_ += writer.outcomes.bytes();
+  hash_sum_ += HashWriter(writer);
 }
 
-void WriterSet::Uncount(const Writer& writer) {
+void WriterSet::SubtractFromTotals(const Writer& writer) {
   --size_;
-  outcomes_ -= writer.outcomes.size();
-  surplus_ -= writer.surplus();
-  bytes_ -= writer.outcomes.bytes();
-  sum_ -= HashOf(writer);
+  outcome_count_ -= writer.outcomes.size();
+  evictable_outcomes_ -= writer.evictable_outcomes();
+  outcome_bytes_ -= writer.outcomes.bytes();
+  hash_sum_ -= HashWriter(writer);
 }
 
-void WriterSet::DropReads(const Writer& writer, uint64_t seq) {
-  if (reads_.empty()) return;
-  writer.outcomes.ForEachUpTo(seq, [this](const Outcomes::Kept& kept) {
-    if (std::holds_alternative<ReadsForgotten>(kept.outcome.result))
-      reads_.Drop(kept.outcome.index);
+void WriterSet::DropTxnReadsUpTo(const Writer& writer, uint64_t seq) {
+  if (txn_reads_.empty()) return;
+  writer.outcomes.ForEachUpTo(seq, [this](const OutcomeTable::StoredOutcome& stored) {
+    if (std::holds_alternative<ReadsForgotten>(stored.outcome.result)) {
+      txn_reads_.Drop(stored.outcome.index);
+    }
   });
 }
 
-void WriterSet::DropLowest(Writer* writer) {
-  DropReads(*writer, writer->outcomes.lowest_seq());
+void WriterSet::DropLowestOutcome(Writer* writer) {
+  DropTxnReadsUpTo(*writer, writer->outcomes.lowest_seq());
   writer->outcomes.DropLowest();
 }
 
-void WriterSet::DropBelow(uint64_t seq, Writer* writer) {
+void WriterSet::DropOutcomesBelow(uint64_t seq, Writer* writer) {
   if (writer->outcomes.AllDroppedBelow(seq)) return;
-  DropReads(*writer, seq - 1);
-  Uncount(*writer);
+  DropTxnReadsUpTo(*writer, seq - 1);
+  SubtractFromTotals(*writer);
   writer->outcomes.DropBelow(seq);
-  Count(*writer);
+  AddToTotals(*writer);
 }
 
-Writer* WriterSet::Change(LogIndex index) {
-  const auto own = own_.find(index);
-  if (own == own_.end()) return base_ == nullptr ? nullptr : Overlay(index);
-  Freeze(index, &own->second);
-  return &own->second;
+Writer* WriterSet::FindMutable(LogIndex index) {
+  const auto it = writers_.find(index);
+  if (it == writers_.end()) return base_ == nullptr ? nullptr : CopyFromBase(index);
+  SaveForSnapshot(index, &it->second);
+  return &it->second;
 }
 
-Writer* WriterSet::Overlay(LogIndex index) {
-  const Writer* below = Find(index);
-  if (below == nullptr) return nullptr;
-  Writer& overlay = own_[index];
-  overlay.opened_as = below->opened_as;
-  overlay.opened_hash = below->opened_hash;
-  overlay.closed = below->closed;
-  overlay.outcomes = Outcomes(&below->outcomes);
+Writer* WriterSet::CopyFromBase(LogIndex index) {
+  const Writer* base_writer = Find(index);
+  if (base_writer == nullptr) return nullptr;
+  Writer& overlay = writers_[index];
+  overlay.registration = base_writer->registration;
+  overlay.registration_hash = base_writer->registration_hash;
+  overlay.is_closed = base_writer->is_closed;
+  overlay.outcomes = OutcomeTable(&base_writer->outcomes);
   return &overlay;
 }
 
-LogIndex WriterSet::Oldest() const {
+LogIndex WriterSet::OldestIndex() const {
   // In a copy-on-write fork, the oldest writer is the base's if any is left, because the fork's new
   // writers have higher indexes.
-  if (base_ != nullptr && OldestOfBase() != base_->own_.end()) return OldestOfBase()->first;
-  return own_.begin()->first;
+  if (base_ != nullptr && OldestOfBase() != base_->writers_.end()) return OldestOfBase()->first;
+  return writers_.begin()->first;
 }
 
-void WriterSet::ForgetOldest() {
-  const LogIndex oldest = Oldest();
-  const Writer& writer = *Find(oldest);
-  DropReads(writer, UINT64_MAX);
-  Uncount(writer);
-  if (ToBeCopied(oldest)) {
-    copy_->forgotten.insert(copy_->forgotten.end(), own_.extract(oldest));
+void WriterSet::EvictOldestWriter() {
+  const LogIndex oldest_index = OldestIndex();
+  const Writer& writer = *Find(oldest_index);
+  DropTxnReadsUpTo(writer, UINT64_MAX);
+  SubtractFromTotals(writer);
+  if (IsNeededBySnapshot(oldest_index)) {
+    snapshot_->evicted_writers.insert(snapshot_->evicted_writers.end(),
+                                      writers_.extract(oldest_index));
   } else {
-    own_.erase(oldest);
+    writers_.erase(oldest_index);
   }
-  last_forgotten_ = oldest;
+  last_evicted_index_ = oldest_index;
 }
 
-void WriterSet::MakeRoom(LogIndex used) {
+void WriterSet::EvictToByteLimit(LogIndex active_writer) {
   // Drop transactions' stored read values first, so that a few large reads cannot evict all the
   // stored results of a node or client.
-  while (bytes() > limits_.max_bytes && !reads_.empty()) reads_.DropOldest();
-  while (bytes_ > limits_.max_bytes && Oldest() != used) ForgetOldest();
-  if (bytes_ <= limits_.max_bytes) return;
-  Writer* writer = Change(used);
-  Uncount(*writer);
-  while (bytes_ + writer->outcomes.bytes() > limits_.max_bytes) DropLowest(writer);
-  Count(*writer);
+  while (bytes() > limits_.max_bytes && !txn_reads_.empty()) txn_reads_.DropOldest();
+  while (outcome_bytes_ > limits_.max_bytes && OldestIndex() != active_writer) EvictOldestWriter();
+  if (outcome_bytes_ <= limits_.max_bytes) return;
+  Writer* writer = FindMutable(active_writer);
+  SubtractFromTotals(*writer);
+  while (outcome_bytes_ + writer->outcomes.bytes() > limits_.max_bytes) DropLowestOutcome(writer);
+  AddToTotals(*writer);
 }
 
 }  // namespace tidemark::kv

@@ -10,72 +10,75 @@ using protocol::LogIndex;
 namespace {
 
 // The approximate size in a snapshot of one WriterPart, without its stored results.
-constexpr size_t kWriterBytes = 64;
+constexpr size_t kWriterPartBytes = 64;
 
 }  // namespace
 
-void WriterSet::BeginCopy(LogIndex frozen) {
+void WriterSet::BeginSnapshot(LogIndex snapshot_index) {
   TM_ASSERT(base_ == nullptr);
-  TM_ASSERT(!copy_.has_value());
-  copy_.emplace(Copy{});
-  copy_->frozen = frozen;
-  reads_.BeginCopy(frozen);
+  TM_ASSERT(!snapshot_.has_value());
+  snapshot_.emplace(SnapshotProgress{});
+  snapshot_->index = snapshot_index;
+  txn_reads_.BeginSnapshot(snapshot_index);
 }
 
-bool WriterSet::NextParts(bool client, Slice* slice) {
-  while (Map::value_type* next = NextToCopy()) {
-    if (slice->full()) return false;
-    auto& [index, writer] = *next;
-    if (copy_->begun != index) {
-      const Writer::Frozen then = writer.Then();
-      slice->Add(WriterPart{client, index, writer.opened_as, then.closed, then.last_dropped},
-                 kWriterBytes + writer.opened_as.node.size());
-      copy_->begun = index;
-      copy_->progress = {then.outcomes, std::nullopt};
+bool WriterSet::NextSnapshotParts(bool is_client, SnapshotSlice* slice) {
+  while (WritersByIndex::value_type* next_writer = NextWriterToSnapshot()) {
+    if (slice->is_full()) return false;
+    auto& [index, writer] = *next_writer;
+    if (snapshot_->current_writer != index) {
+      const Writer::SnapshotState state = writer.StateAtSnapshot();
+      slice->AddPart(WriterPart{is_client, index, writer.registration, state.is_closed,
+                                state.last_dropped_seq},
+                     kWriterPartBytes + writer.registration.node.size());
+      snapshot_->current_writer = index;
+      snapshot_->outcome_cursor = {state.outcome_count, std::nullopt};
     }
-    if (!writer.outcomes.NextParts(copy_->frozen, &copy_->progress, &reads_, slice)) {
+    if (!writer.outcomes.NextSnapshotParts(snapshot_->index, &snapshot_->outcome_cursor,
+                                           &txn_reads_, slice)) {
       return false;
     }
-    Copied(index);
+    MarkSnapshotted(index);
   }
   return true;
 }
 
-void WriterSet::EndCopy() {
-  for (const LogIndex index : copy_->changed) {
-    const auto own = index > copy_->done ? own_.find(index) : own_.end();
-    if (own == own_.end()) continue;
-    own->second.frozen.reset();
-    own->second.outcomes.KeepDropped(0);
+void WriterSet::EndSnapshot() {
+  for (const LogIndex index : snapshot_->modified_writers) {
+    const auto it = index > snapshot_->last_copied_writer ? writers_.find(index) : writers_.end();
+    if (it == writers_.end()) continue;
+    it->second.saved_for_snapshot.reset();
+    it->second.outcomes.PinForSnapshot(0);
   }
-  copy_.reset();
-  reads_.EndCopy();
+  snapshot_.reset();
+  txn_reads_.EndSnapshot();
 }
 
-bool WriterSet::ToBeCopied(LogIndex index) const {
-  return copy_.has_value() && index > copy_->done && index <= copy_->frozen;
+bool WriterSet::IsNeededBySnapshot(LogIndex index) const {
+  return snapshot_.has_value() && index > snapshot_->last_copied_writer &&
+         index <= snapshot_->index;
 }
 
-void WriterSet::Freeze(LogIndex index, Writer* writer) {
-  if (writer->frozen.has_value() || !ToBeCopied(index)) return;
-  writer->frozen = writer->Then();
-  writer->outcomes.KeepDropped(copy_->frozen);
-  copy_->changed.push_back(index);
+void WriterSet::SaveForSnapshot(LogIndex index, Writer* writer) {
+  if (writer->saved_for_snapshot.has_value() || !IsNeededBySnapshot(index)) return;
+  writer->saved_for_snapshot = writer->StateAtSnapshot();
+  writer->outcomes.PinForSnapshot(snapshot_->index);
+  snapshot_->modified_writers.push_back(index);
 }
 
-WriterSet::Map::value_type* WriterSet::NextToCopy() {
-  if (!copy_->forgotten.empty()) return &*copy_->forgotten.begin();
-  const auto own = own_.upper_bound(copy_->done);
-  if (own == own_.end() || own->first > copy_->frozen) return nullptr;
-  return &*own;
+WriterSet::WritersByIndex::value_type* WriterSet::NextWriterToSnapshot() {
+  if (!snapshot_->evicted_writers.empty()) return &*snapshot_->evicted_writers.begin();
+  const auto it = writers_.upper_bound(snapshot_->last_copied_writer);
+  if (it == writers_.end() || it->first > snapshot_->index) return nullptr;
+  return &*it;
 }
 
-void WriterSet::Copied(LogIndex index) {
-  copy_->done = index;
-  if (copy_->forgotten.erase(index) > 0) return;
-  Writer& writer = own_.at(index);
-  writer.frozen.reset();
-  writer.outcomes.KeepDropped(0);
+void WriterSet::MarkSnapshotted(LogIndex index) {
+  snapshot_->last_copied_writer = index;
+  if (snapshot_->evicted_writers.erase(index) > 0) return;
+  Writer& writer = writers_.at(index);
+  writer.saved_for_snapshot.reset();
+  writer.outcomes.PinForSnapshot(0);
 }
 
 }  // namespace tidemark::kv

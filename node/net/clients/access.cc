@@ -9,7 +9,7 @@ namespace tidemark::net {
 namespace {
 
 constexpr std::string_view kUriPrefix = "tidemark:access/";
-constexpr Access kAll[] = {Access::kNone, Access::kRead, Access::kWrite, Access::kAdmin};
+constexpr Access kAccessLevels[] = {Access::kNone, Access::kRead, Access::kWrite, Access::kAdmin};
 
 }  // namespace
 
@@ -27,14 +27,14 @@ std::string_view NameOf(Access access) {
   return "";
 }
 
-std::optional<Access> AccessNamed(std::string_view name) {
-  for (const Access access : kAll) {
+std::optional<Access> ParseAccess(std::string_view name) {
+  for (const Access access : kAccessLevels) {
     if (NameOf(access) == name) return access;
   }
   return std::nullopt;
 }
 
-Access RequiredFor(const protocol::RequestBody& request) {
+Access RequiredAccess(const protocol::RequestBody& request) {
   return std::visit(
       Overloaded{[](const protocol::ReadRequest&) { return Access::kRead; },
                  [](const protocol::WriteRequest& write) {
@@ -60,7 +60,7 @@ Access AccessOfCertificate(const std::vector<std::string>& uris) {
   for (const std::string& uri : uris) {
     if (!uri.starts_with(kUriPrefix)) continue;
     const std::optional<Access> access =
-        AccessNamed(std::string_view(uri).substr(kUriPrefix.size()));
+        ParseAccess(std::string_view(uri).substr(kUriPrefix.size()));
     highest = std::max(highest, access.value_or(Access::kNone));
   }
   return highest;

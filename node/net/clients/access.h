@@ -22,10 +22,10 @@ enum class Access {
 // Returns "none", "read", "write" or "admin".
 std::string_view NameOf(Access access);
 // The inverse of NameOf(). Returns nullopt for an unknown name.
-std::optional<Access> AccessNamed(std::string_view name);
+std::optional<Access> ParseAccess(std::string_view name);
 
 // Returns the access level that a request needs.
-Access RequiredFor(const protocol::RequestBody& request);
+Access RequiredAccess(const protocol::RequestBody& request);
 
 // Returns the highest access level that a certificate's URIs grant. Only URIs of the form
 // tidemark:access/NAME count.

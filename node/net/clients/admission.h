@@ -4,7 +4,8 @@
 
 namespace tidemark::net {
 
-// ClientConnections::Admit decides by this class whether to serve a connection beyond the limit.
+// ClientConnections::AdmitRequest decides by this class whether to serve a connection beyond the
+// limit.
 enum class AdmissionClass {
   kOrdinary,
   kWatch,  // a watch, or a read replica's subscription

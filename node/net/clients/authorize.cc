@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::string_view kEmptyKey = R"("")";
 
-Access AccessFor(protocol::TxnOp::Kind kind) {
+Access RequiredAccessForOp(protocol::TxnOp::Kind kind) {
   using Kind = protocol::TxnOp::Kind;
   switch (kind) {
     case Kind::kRead:
@@ -35,26 +35,27 @@ Access AccessFor(protocol::TxnOp::Kind kind) {
 
 // Checks a request's keys against rights that are limited to prefixes. The access level has already
 // been checked.
-class KeyCheck {
+class KeyAuthorizer {
  public:
-  explicit KeyCheck(const Rights* rights) : rights_(*rights) {}
+  explicit KeyAuthorizer(const Rights* rights) : rights_(*rights) {}
 
-  Permission operator()(const protocol::ReadRequest& read) const { return Read(read.key); }
-  Permission operator()(const protocol::RywReadRequest& read) const { return Read(read.key); }
+  Permission operator()(const protocol::ReadRequest& read) const { return CheckRead(read.key); }
+  Permission operator()(const protocol::RywReadRequest& read) const { return CheckRead(read.key); }
   Permission operator()(const protocol::ScanRequest& request) const {
-    return std::visit(Overloaded{[&](const protocol::Scan& scan) { return Range(scan); },
-                                 [&](const protocol::BatchRead& batch) { return Batch(batch); }},
-                      request.scan);
+    return std::visit(
+        Overloaded{[&](const protocol::Scan& scan) { return CheckRange(scan); },
+                   [&](const protocol::BatchRead& batch) { return CheckBatch(batch); }},
+        request.selection);
   }
   Permission operator()(const protocol::ChangesRequest& request) const {
     const protocol::Watch& watch = request.watch;
-    return watch.key.empty() ? Prefix(watch.prefix) : Key(Access::kRead, watch.key);
+    return watch.key.empty() ? CheckPrefix(watch.prefix) : CheckKey(Access::kRead, watch.key);
   }
   // Checks that a read replica may read the key prefix of its change feed. This covers flow-control
   // requests too: the server requires their prefix to match the subscription's.
   Permission operator()(const protocol::FeedRequest& feed) const {
-    Permission permission = Prefix(feed.prefix);
-    if (!permission.allowed()) permission.refusal += ". A replica needs a --prefix within these";
+    Permission permission = CheckPrefix(feed.prefix);
+    if (!permission.is_allowed()) permission.refusal += ". A replica needs a --prefix within these";
     return permission;
   }
   Permission operator()(const protocol::WriteRequest& write) const {
@@ -64,74 +65,86 @@ class KeyCheck {
   Permission operator()(const protocol::StatusRequest&) const { return {}; }
   Permission operator()(const protocol::EchoRequest&) const { return {}; }
   Permission operator()(const protocol::MembersRequest&) const { return {}; }
-  Permission operator()(const protocol::TransferRequest&) const { return AllKeys(); }
-  Permission operator()(const protocol::BackupRequest&) const { return AllKeys(); }
+  Permission operator()(const protocol::TransferRequest&) const { return RefuseAsRestricted(); }
+  Permission operator()(const protocol::BackupRequest&) const { return RefuseAsRestricted(); }
 
   // A retried write needs no extra check, because its stored result is returned only for the same
   // operation on the same keys.
-  Permission operator()(const protocol::Write& one) const { return Key(Access::kWrite, one.key); }
-  Permission operator()(const protocol::Cas& one) const { return Key(Access::kWrite, one.key); }
-  Permission operator()(const protocol::Delete& one) const { return Key(Access::kWrite, one.key); }
+  Permission operator()(const protocol::Write& operation) const {
+    return CheckKey(Access::kWrite, operation.key);
+  }
+  Permission operator()(const protocol::Cas& operation) const {
+    return CheckKey(Access::kWrite, operation.key);
+  }
+  Permission operator()(const protocol::Delete& operation) const {
+    return CheckKey(Access::kWrite, operation.key);
+  }
   Permission operator()(const protocol::Txn& txn) const {
     for (size_t i = 0; i < txn.ops.size(); ++i) {
       const protocol::TxnOp& op = txn.ops[i];
-      const Access access = AccessFor(op.kind);
-      if (!rights_.Allows(access, op.key)) return Key(access, op.key, Concat("txn[", i, "]: "));
+      const Access access = RequiredAccessForOp(op.kind);
+      if (!rights_.Allows(access, op.key)) {
+        return CheckKey(access, op.key, Concat("txn[", i, "]: "));
+      }
     }
     return {};
   }
-  Permission operator()(const protocol::OpenClient&) const { return {}; }
+  Permission operator()(const protocol::RegisterClient&) const { return {}; }
   // A fate request (did a write take effect?) needs a secret that only the write's sender has, and
   // reveals no key or value.
   Permission operator()(const protocol::Fate&) const { return {}; }
-  Permission operator()(const protocol::ChangeMember&) const { return AllKeys(); }
-  Permission operator()(const protocol::SetLimit&) const { return AllKeys(); }
-  Permission operator()(const protocol::OpenWriter&) const { return AllKeys(); }
-  Permission operator()(const protocol::Tick&) const { return AllKeys(); }
-  Permission operator()(const protocol::LimitKeptReads&) const { return AllKeys(); }
+  Permission operator()(const protocol::ChangeMember&) const { return RefuseAsRestricted(); }
+  Permission operator()(const protocol::SetLimit&) const { return RefuseAsRestricted(); }
+  Permission operator()(const protocol::RegisterWriter&) const { return RefuseAsRestricted(); }
+  Permission operator()(const protocol::Tick&) const { return RefuseAsRestricted(); }
+  Permission operator()(const protocol::LimitKeptReads&) const { return RefuseAsRestricted(); }
 
  private:
-  Permission Read(const std::string& key) const {
-    if (key == kEmptyKey) return {.hides_value = !rights_.Allows(Access::kRead, key)};
-    return Key(Access::kRead, key);
+  Permission CheckRead(const std::string& key) const {
+    if (key == kEmptyKey) return {.should_hide_value = !rights_.Allows(Access::kRead, key)};
+    return CheckKey(Access::kRead, key);
   }
 
-  Permission Range(const protocol::Scan& scan) const {
+  Permission CheckRange(const protocol::Scan& scan) const {
     // `scan.after` needs no check, because it only narrows the range.
-    if (scan.start.empty() && scan.end.empty()) return Prefix(scan.prefix);
+    if (scan.start.empty() && scan.end.empty()) return CheckPrefix(scan.prefix);
     if (rights_.AllowsRange(scan.start, scan.end)) return {};
-    return Outside(Access::kRead, rights_.Allows(Access::kRead, scan.start)
-                                      ? "end: the range reaches"
-                                      : "start: the range begins");
+    return RefuseAsOutsidePrefixes(Access::kRead, rights_.Allows(Access::kRead, scan.start)
+                                                      ? "end: the range reaches"
+                                                      : "start: the range begins");
   }
 
-  Permission Batch(const protocol::BatchRead& batch) const {
+  Permission CheckBatch(const protocol::BatchRead& batch) const {
     for (const std::string& key : batch.keys) {
-      if (!rights_.Allows(Access::kRead, key)) return Key(Access::kRead, key, "keys: ");
+      if (!rights_.Allows(Access::kRead, key)) return CheckKey(Access::kRead, key, "keys: ");
     }
     return {};
   }
 
-  Permission Key(Access access, const std::string& key, std::string_view field = "") const {
+  Permission CheckKey(Access access, const std::string& key, std::string_view field = "") const {
     if (rights_.Allows(access, key)) return {};
-    Permission refused = Outside(access, Concat(field, "key ", json::Shortened(key, 64), " is"));
-    refused.key = key;
+    Permission refused =
+        RefuseAsOutsidePrefixes(access, Concat(field, "key ", json::Shortened(key, 64), " is"));
+    refused.denied_key = key;
     return refused;
   }
 
-  Permission Prefix(const std::string& prefix) const {
+  Permission CheckPrefix(const std::string& prefix) const {
     if (rights_.Allows(Access::kRead, prefix)) return {};
-    return Outside(Access::kRead,
-                   prefix.empty() ? "prefix: a request without one reaches"
-                                  : Concat("prefix: ", json::Shortened(prefix, 64), " reaches"));
+    return RefuseAsOutsidePrefixes(
+        Access::kRead, prefix.empty()
+                           ? "prefix: a request without one reaches"
+                           : Concat("prefix: ", json::Shortened(prefix, 64), " reaches"));
   }
 
-  static Permission AllKeys() { return {"this request needs an access token without prefixes"}; }
+  static Permission RefuseAsRestricted() {
+    return {"this request needs an access token without prefixes"};
+  }
 
-  Permission Outside(Access access, std::string_view what) const {
-    return {Concat(what, " ", protocol::phrases::kOutsidePrefixes, " that the access token may ",
+  Permission RefuseAsOutsidePrefixes(Access access, std::string_view subject) const {
+    return {Concat(subject, " ", protocol::phrases::kOutsidePrefixes, " that the access token may ",
                    NameOf(access), ": ",
-                   json::Shortened(absl::StrJoin(rights_.Prefixes(access), ", "), 200))};
+                   json::Shortened(absl::StrJoin(rights_.GrantedPrefixes(access), ", "), 200))};
   }
 
   const Rights& rights_;
@@ -143,16 +156,16 @@ protocol::Error Permission::error() const {
   return {.code = protocol::ErrorCode::kNotSupported,
           .text = refusal,
           .reason = protocol::Reason::kAccessDenied,
-          .key = key};
+          .key = denied_key};
 }
 
 Permission Authorize(const Rights& rights, const protocol::RequestBody* request) {
-  if (const Access required = RequiredFor(*request); rights.access() < required) {
+  if (const Access required = RequiredAccess(*request); rights.access() < required) {
     return {Concat("this request needs the access \"", NameOf(required),
                    "\", and this connection has \"", NameOf(rights.access()),
                    "\": authenticate with a token or a certificate that has it")};
   }
-  return rights.is_restricted() ? std::visit(KeyCheck(&rights), *request) : Permission();
+  return rights.is_restricted() ? std::visit(KeyAuthorizer(&rights), *request) : Permission();
 }
 
 void HideValue(protocol::ReplyBody* reply) {

@@ -11,13 +11,13 @@
 namespace tidemark::net {
 
 struct Permission {
-  bool allowed() const { return refusal.empty(); }
-  // REQUIRES: !allowed().
+  bool is_allowed() const { return refusal.empty(); }
+  // REQUIRES: !is_allowed().
   protocol::Error error() const;
 
   std::string refusal;
-  std::string key;           // the key that was denied, if any
-  bool hides_value = false;  // if true, the caller must apply HideValue() to the reply
+  std::string denied_key;          // the key that was denied, if any
+  bool should_hide_value = false;  // if true, the caller must apply HideValue() to the reply
 };
 
 // Checks `request` against `rights`. A read of the key "" is allowed even outside the permitted

@@ -64,7 +64,7 @@ class ClientBuffers : public ::testing::Test {
   }
   void Answer(protocol::Reply reply) {
     reply.to = std::get<protocol::ClientRequest>(core_.TakeAll().inputs.at(0)).from;
-    reply.to.in_session = reply.session.has_value();
+    reply.to.has_session = reply.session.has_value();
     connections_->SendReplies({std::move(reply)});
   }
   static protocol::Reply ValueOfSize(size_t bytes) {
@@ -80,14 +80,14 @@ class ClientBuffers : public ::testing::Test {
 
   const std::string unfinished_line_ = std::string(10'000, ' ');
   const StoppedClock clock_;
-  const http::Site site_{.node = "n1"};
-  const Protocol http_ = http::ProtocolOf(&site_);
+  const http::HttpConfig site_{.node = "n1"};
+  const Protocol http_ = http::MakeProtocol(&site_);
   ClientOptions options_;
-  ThreadNumber thread_;
+  IoThreadIndex thread_;
   std::array<char, 16'384> buffer_{};
   SharedLimits limits_{Limits()};
   Mailbox core_;
-  ClientCounts counts_;
+  ClientCounters counts_;
   std::vector<int> clients_;
   EventLoop loop_;
   std::optional<ClientConnections> connections_;
@@ -98,7 +98,7 @@ TEST_F(ClientBuffers, HoldAFewMegabytesOfAnswersBeforeTheirClientHasToWait) {
   Answer(ValueOfSize(300'000));
   Send(client, kRequest);
   ASSERT_FALSE(core_.empty());
-  Answer(ValueOfSize(kUnsentInPlaceOfKernel));
+  Answer(ValueOfSize(kKernelDefaultBufferBytes));
   Send(client, kRequest);
   EXPECT_EQ(TakeRequests(), 0u);
 }
@@ -123,7 +123,7 @@ TEST_F(ClientBuffers, DoNotTakeAllThatAnHttpClientSendsBehindAnOpenRequest) {
 class BuffersInTurns : public ClientBuffers {
  protected:
   BuffersInTurns() {
-    options_.buffered_bytes_for_turns = 4'000;
+    options_.read_turns_threshold_bytes = 4'000;
     Connect(unfinished_line_);
     holder_ = Connect(unfinished_line_);
   }
@@ -198,13 +198,13 @@ TEST_F(BuffersInTurns, PauseAStreamOfEventsSoonerThanOtherResponses) {
   Answer({.body = ChangeOfSize(50'000)});
   EXPECT_EQ(TakeRequests(), 1u);
   Connect(Concat("GET /v1/backup", kHost, "\r\n"), http_);
-  Answer({.body = protocol::BackupOk{.bytes = 1'000'000, .data = std::string(80'000, 'A')}});
+  Answer({.body = protocol::BackupOk{.file_bytes = 1'000'000, .data = std::string(80'000, 'A')}});
   EXPECT_EQ(TakeRequests(), 1u);
 }
 
 class RefusedReads : public ClientBuffers {
  protected:
-  RefusedReads() { options_.buffered_bytes_for_refusals = 9'000; }
+  RefusedReads() { options_.refusal_threshold_bytes = 9'000; }
 
   std::string LineFor(protocol::Reply reply) {
     const int client = Connect(kRequest);
@@ -233,7 +233,7 @@ TEST_F(RefusedReads, AreOfEveryKindAndKeepNothingOfTheirAnswers) {
 TEST_F(RefusedReads, DoNotCountAsRefusalsOfTheDataLimit) {
   Connect(unfinished_line_);
   ASSERT_TRUE(RefusesLongRead());
-  EXPECT_EQ(connections_->answered().data_full(), 0u);
+  EXPECT_EQ(connections_->request_counts().data_full_count(), 0u);
 }
 
 TEST_F(RefusedReads, EndAfterFiveSecondsEvenIfTheSlowClientSendsMore) {
@@ -249,7 +249,7 @@ TEST_F(RefusedReads, EndAfterFiveSecondsEvenIfTheSlowClientSendsMore) {
 TEST_F(RefusedReads, AreTheOnlyReasonToDisconnectAClientBelowTheLastLimit) {
   Connect(unfinished_line_);
   PassSeconds(10);
-  EXPECT_EQ(counts_.disconnected, 0u);
+  EXPECT_EQ(counts_.disconnected_clients, 0u);
 }
 
 TEST_F(RefusedReads, AreNotHeldAgainstTheSuccessorOfASlowClientThatHasLeft) {
@@ -259,7 +259,7 @@ TEST_F(RefusedReads, AreNotHeldAgainstTheSuccessorOfASlowClientThatHasLeft) {
   Settle();
   Connect(unfinished_line_);
   PassSeconds(10);
-  EXPECT_EQ(counts_.disconnected, 0u);
+  EXPECT_EQ(counts_.disconnected_clients, 0u);
 }
 
 TEST_F(RefusedReads, AreForgottenOnceMemoryWasFree) {
@@ -269,7 +269,7 @@ TEST_F(RefusedReads, AreForgottenOnceMemoryWasFree) {
   PassSeconds(1);
   limits_.set_free_memory(0);
   PassSeconds(10);
-  EXPECT_EQ(counts_.disconnected, 0u);
+  EXPECT_EQ(counts_.disconnected_clients, 0u);
 }
 
 TEST_F(RefusedReads, NeedBothTheThreadAndTheWholeNodeToBeOverTheLimit) {

@@ -38,7 +38,7 @@ class TimeoutTest : public ::testing::Test {
   ~TimeoutTest() override { thread_.Stop(); }
 
   void Begin() {
-    connections_.emplace(thread_.io(), ThreadNumber{}, options_, &limits_, &core_, &counts_);
+    connections_.emplace(thread_.io(), IoThreadIndex{}, options_, &limits_, &core_, &counts_);
   }
   void Connect() {
     if (!connections_) Begin();
@@ -77,7 +77,7 @@ class TimeoutTest : public ::testing::Test {
   ClientOptions options_;
   SharedLimits limits_{Limits()};
   Mailbox core_{size_t{32} << 20, [] {}};
-  ClientCounts counts_;
+  ClientCounters counts_;
   IoThread thread_;
   std::optional<ClientConnections> connections_;
   std::unique_ptr<Client> client_;
@@ -92,7 +92,7 @@ TEST_F(TimeoutTest, ALongLineMayTakeLonger) {
   CheckTimeouts();
   client_->Send(kEnd);
   AnswerWith("read");
-  EXPECT_THAT(client_->Line(), Optional(HasSubstr("read")));
+  EXPECT_THAT(client_->ReadLine(), Optional(HasSubstr("read")));
 }
 
 TEST_F(TimeoutTest, ALongAnswerMayStillBeOnItsWayOnce) {
@@ -100,7 +100,7 @@ TEST_F(TimeoutTest, ALongAnswerMayStillBeOnItsWayOnce) {
   client_->Send(Concat(kBegin, kEnd));
   AnswerWith(std::string(30'000'000, 'x'));
   CheckTimeouts();
-  EXPECT_THAT(client_->Line(), Optional(HasSubstr("echo_ok")));
+  EXPECT_THAT(client_->ReadLine(), Optional(HasSubstr("echo_ok")));
 }
 
 TEST_F(TimeoutTest, AClientWithMuchToReadStaysAsLongAsItReads) {
@@ -108,16 +108,16 @@ TEST_F(TimeoutTest, AClientWithMuchToReadStaysAsLongAsItReads) {
   client_->Send(Concat(kBegin, kEnd));
   AnswerWith(std::string(30'000'000, 'x'));
   for (size_t bytes = 1'000'000; bytes < 4'000'000; bytes += 1'000'000) {
-    client_->Rest([bytes](std::string_view received) { return received.size() >= bytes; });
+    client_->ReadUntil([bytes](std::string_view received) { return received.size() >= bytes; });
     CheckTimeouts();
   }
-  EXPECT_EQ(counts_.disconnected, 0u);
+  EXPECT_EQ(counts_.disconnected_clients, 0u);
 }
 
 // One thread accepts a connection, and another one may get it after it was told to finish.
 TEST_F(TimeoutTest, ANodeThatStopsDoesNotWaitForAClientThatWasJustAccepted) {
   Begin();
-  Run([this] { connections_->Finish(); });
+  Run([this] { connections_->BeginShutdown(); });
   Connect();
   EXPECT_EQ(counts_.connections, 0u);
 }
@@ -126,7 +126,7 @@ class FullBuffers : public TimeoutTest {
  protected:
   // Returns a client that has the only turn, and does not finish its line.
   std::unique_ptr<Client> HangWithTheTurn() {
-    options_.buffered_bytes_for_turns = 4'000;
+    options_.read_turns_threshold_bytes = 4'000;
     Connect();
     for (const size_t bytes : {5'000, 10'000}) {
       client_->Send(std::string(5'000, ' '));
@@ -154,7 +154,7 @@ class FullBuffers : public TimeoutTest {
   std::optional<std::string> LineFor(const protocol::ReplyBody& answer) {
     client_->Send(Concat(kBegin, kEnd));
     Answer(answer);
-    return client_->Line();
+    return client_->ReadLine();
   }
   static protocol::ReadOk ValueOfSize(size_t bytes) { return {.value = std::string(bytes, '1')}; }
 };
@@ -172,8 +172,8 @@ TEST_F(FullBuffers, ALongRequestGetsTheTurnOfAClientThatHangs) {
   ExpectBuffersToStayAt(11'024);
   CheckTimeouts();
   AnswerWith("read");
-  EXPECT_THAT(client_->Line(), Optional(HasSubstr("read")));
-  EXPECT_EQ(counts_.disconnected, 0u);
+  EXPECT_THAT(client_->ReadLine(), Optional(HasSubstr("read")));
+  EXPECT_EQ(counts_.disconnected_clients, 0u);
 }
 
 TEST_F(FullBuffers, LongRequestsOvertakeACrowdOfClientsThatHang) {
@@ -194,9 +194,9 @@ TEST_F(FullBuffers, LongRequestsOvertakeACrowdOfClientsThatHang) {
       client_->Send(Concat(kBegin, std::string(5'000, 'x'), kEnd));
     }
     AnswerWith("read");
-    EXPECT_THAT(client_->Line(), Optional(HasSubstr("read")));
+    EXPECT_THAT(client_->ReadLine(), Optional(HasSubstr("read")));
   }
-  EXPECT_EQ(counts_.disconnected, 0u);
+  EXPECT_EQ(counts_.disconnected_clients, 0u);
 }
 
 TEST_F(FullBuffers, ALongRequestGetsTheTurnOfAClientThatLeaves) {
@@ -204,7 +204,7 @@ TEST_F(FullBuffers, ALongRequestGetsTheTurnOfAClientThatLeaves) {
   SendLongRequestThatWaits();
   hanging.reset();
   AnswerWith("read");
-  EXPECT_THAT(client_->Line(), Optional(HasSubstr("read")));
+  EXPECT_THAT(client_->ReadLine(), Optional(HasSubstr("read")));
 }
 
 TEST_F(FullBuffers, ATurnEndsWithTheRequestEvenIfTheNextRequestHasBegun) {
@@ -239,13 +239,13 @@ TEST_F(FullBuffers, AClientThatIsDisconnectedWhileWaitingGetsNoTurn) {
   const auto disconnected = std::move(client_);
   SendLongRequestThatWaits();
   AnswerWith(std::string(30'000'000, 'x'));
-  EXPECT_EQ(counts_.disconnected, 1u);
+  EXPECT_EQ(counts_.disconnected_clients, 1u);
   hanging.reset();
   ExpectBuffersToStayAt(0);
 }
 
 TEST_F(FullBuffers, LongReadsAreRefusedUntilTheClientThatHangsIsDisconnected) {
-  options_.buffered_bytes_for_refusals = 9'000;
+  options_.refusal_threshold_bytes = 9'000;
   const auto hanging = HangWithTheTurn();
   Connect();
   EXPECT_THAT(LineFor(ValueOfSize(2'000)), Optional(HasSubstr("overloaded")));
@@ -253,26 +253,26 @@ TEST_F(FullBuffers, LongReadsAreRefusedUntilTheClientThatHangsIsDisconnected) {
   const protocol::TxnOk executed{.ops = {{.key = "1", .value = std::string(2'000, '1')}}};
   EXPECT_THAT(LineFor(executed), Optional(HasSubstr("txn_ok")));
   for (int second = 0; second < 5; ++second) {
-    EXPECT_EQ(counts_.disconnected, 0u);
+    EXPECT_EQ(counts_.disconnected_clients, 0u);
     CheckTimeouts();
   }
   EXPECT_THAT(LineFor(ValueOfSize(2'000)), Optional(HasSubstr("read_ok")));
 }
 
 TEST_F(FullBuffers, FreeMemoryRaisesTheLimitsUntilTheMemoryIsNeeded) {
-  options_.buffered_bytes_for_refusals = options_.max_buffered_bytes = 9'000;
+  options_.refusal_threshold_bytes = options_.max_buffered_bytes = 9'000;
   limits_.set_free_memory(100'000);
   const auto hanging = HangWithTheTurn();
   Connect();
   EXPECT_THAT(LineFor(ValueOfSize(2'000)), Optional(HasSubstr("read_ok")));
-  EXPECT_EQ(counts_.disconnected, 0u);
+  EXPECT_EQ(counts_.disconnected_clients, 0u);
   limits_.set_free_memory(0);
-  Run([this] { connections_->FitBuffersIntoMemory(); });
-  EXPECT_THAT(hanging->Line(), Optional(HasSubstr("this one the most")));
+  Run([this] { connections_->DisconnectOverMemoryLimit(); });
+  EXPECT_THAT(hanging->ReadLine(), Optional(HasSubstr("this one the most")));
 }
 
 TEST_F(FullBuffers, ConnectionsBeyondTheReserveTakeTheirMemoryFromTheBuffers) {
-  options_.buffered_bytes_for_refusals = 9'000;
+  options_.refusal_threshold_bytes = 9'000;
   options_.bytes_per_connection = 50'000;
   limits_.set_free_memory(100'000);
   const auto hanging = HangWithTheTurn();
@@ -282,18 +282,18 @@ TEST_F(FullBuffers, ConnectionsBeyondTheReserveTakeTheirMemoryFromTheBuffers) {
 
 TEST_F(FullBuffers, TheLongestListOfTheClusterCanBeRead) {
   options_.LimitBuffers(size_t{4} << 20);
-  limits_.Set({.value = 16 << 20});
+  limits_.Set({.value_bytes = 16 << 20});
   Connect();
   EXPECT_GT(LineFor(ValueOfSize(16'000'000)).value_or("").size(), 16'000'000u);
 }
 
 TEST_F(FullBuffers, TheLongestRequestAndAnswerOfTheClusterPass) {
   options_.LimitBuffers(size_t{4} << 20);
-  limits_.Set({.line = 8 << 20, .answer = 16 << 20});
+  limits_.Set({.line_bytes = 8 << 20, .answer_bytes = 16 << 20});
   Connect();
   client_->Send(Concat(kBegin, std::string(8'000'000, 'x'), kEnd));
   Answer(ValueOfSize(16'000'000));
-  EXPECT_GT(client_->Line().value_or("").size(), 16'000'000u);
+  EXPECT_GT(client_->ReadLine().value_or("").size(), 16'000'000u);
 }
 
 }  // namespace

@@ -16,22 +16,22 @@
 namespace tidemark::net {
 
 // Beyond the connection limit, a port serves up to max_admitted_spares() extra connections. It
-// keeps this many more open while they wait for their first request. See Slot.
-inline constexpr size_t kPendingSpares = 16;
+// keeps this many more open while they wait for their first request. See ConnectionSlot.
+inline constexpr size_t kMaxPendingSpares = 16;
 // By default the kernel buffers up to 4 MiB for each client that stops reading. A container counts
 // that memory, and the node cannot reclaim it. So the kernel gets only a small buffer, and the node
 // buffers the rest.
-inline constexpr size_t kUnsentInKernel = size_t{128} << 10;
-inline constexpr size_t kUnsentInPlaceOfKernel = size_t{4} << 20;
+inline constexpr size_t kMaxKernelUnsentBytes = size_t{128} << 10;
+inline constexpr size_t kKernelDefaultBufferBytes = size_t{4} << 20;
 
 struct ClientOptions {
   NodeId node;  // this node's name
   OwnPorts ports;
   // How clients authenticate. If there are neither tokens nor certificates, every client may do
   // everything.
-  const Tokens* tokens = nullptr;  // may be null
-  bool certificates = false;       // clients may show certificates
-  bool authenticates() const { return tokens != nullptr || certificates; }
+  const Tokens* tokens = nullptr;     // may be null
+  bool accepts_certificates = false;  // clients may show certificates
+  bool requires_authentication() const { return tokens != nullptr || accepts_certificates; }
   size_t max_connections = 10'000;
   // The first `reserved_connections` connections use reserved memory. Each further one needs
   // `bytes_per_connection` of SharedLimits::free_memory.
@@ -49,7 +49,7 @@ struct ClientOptions {
   size_t max_replaced_sockets() const { return std::clamp<size_t>(max_connections / 2, 8, 128); }
   // Per-connection limits on the number and total size of unanswered requests. Reading pauses while
   // one is reached.
-  size_t first_requests = 16;  // replaces max_requests until the first reply
+  size_t initial_max_requests = 16;  // replaces max_requests until the first reply
   size_t max_requests = 1'024;
   size_t max_request_bytes = size_t{4} << 20;
   // How many lines of one connection are handled before the thread serves others, which include the
@@ -59,13 +59,13 @@ struct ClientOptions {
   // the first, large requests take turns being read. Above the second, reads with large replies are
   // refused. Above the third, the client with the largest buffers is disconnected. Unused free
   // memory raises all three.
-  size_t buffered_bytes_for_turns = size_t{64} << 20;
-  size_t buffered_bytes_for_refusals = size_t{160} << 20;
+  size_t read_turns_threshold_bytes = size_t{64} << 20;
+  size_t refusal_threshold_bytes = size_t{160} << 20;
   size_t max_buffered_bytes = size_t{256} << 20;
   void LimitBuffers(size_t bytes) {
     max_buffered_bytes = std::min(max_buffered_bytes, bytes);
-    buffered_bytes_for_turns = max_buffered_bytes / 4;
-    buffered_bytes_for_refusals = max_buffered_bytes / 8 * 5;
+    read_turns_threshold_bytes = max_buffered_bytes / 4;
+    refusal_threshold_bytes = max_buffered_bytes / 8 * 5;
   }
   Duration handshake_timeout = Duration::Millis(10'000);
   // How long a line may take from its first byte to its newline. Long lines get one second more per
@@ -79,9 +79,9 @@ class SharedLimits {
   explicit SharedLimits(const Limits& limits) { Set(limits); }
 
   void Set(const Limits& limits) {
-    max_line_bytes_ = limits.line;
+    max_line_bytes_ = limits.line_bytes;
     // A read may return the largest value.
-    max_answer_bytes_ = std::max(limits.answer, limits.value);
+    max_answer_bytes_ = std::max(limits.answer_bytes, limits.value_bytes);
     max_frame_bytes_ = MaxPeerLineBytes(limits);
   }
   uint64_t max_line_bytes() const { return max_line_bytes_.load(std::memory_order_relaxed); }
@@ -91,16 +91,17 @@ class SharedLimits {
   // MiB, plus what the kernel would normally buffer.
   uint64_t max_unread_bytes() const {
     return std::max(2 * max_answer_bytes_.load(std::memory_order_relaxed), uint64_t{8} << 20) +
-           kUnsentInPlaceOfKernel;
+           kKernelDefaultBufferBytes;
   }
   // How much memory the clients may use beyond their fixed reserve. It shrinks as the data grows.
   uint64_t free_memory() const { return free_memory_.load(std::memory_order_relaxed); }
   void set_free_memory(uint64_t bytes) { free_memory_ = bytes; }
   // By how many bytes the limits for a request line and a reply together exceed their defaults.
-  uint64_t extra_bytes() const {
-    constexpr uint64_t kUsual = Limits().line + Limits().answer;
-    return std::max(max_line_bytes() + max_answer_bytes_.load(std::memory_order_relaxed), kUsual) -
-           kUsual;
+  uint64_t extra_message_bytes() const {
+    constexpr uint64_t kDefaultBytes = Limits().line_bytes + Limits().answer_bytes;
+    return std::max(max_line_bytes() + max_answer_bytes_.load(std::memory_order_relaxed),
+                    kDefaultBytes) -
+           kDefaultBytes;
   }
 
  private:

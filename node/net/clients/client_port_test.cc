@@ -39,75 +39,75 @@ std::string RefusedLines(int count) {
 
 TEST_F(ClientPortTest, RepliesGoToTheConnectionOfTheRequestInTheOrderOfCompletion) {
   Listen();
-  Client one(at_);
-  Client other(at_);
-  one.Send(Echo(1, "\"a\"") + Echo(2, "\"b\""));
-  std::vector<protocol::ClientRequest> asked = Asked(2);
-  other.Send(Echo(1, "\"c\""));
-  asked.push_back(Asked(1)[0]);
+  Client one(port_number_);
+  Client other(port_number_);
+  one.Send(EchoLine(1, "\"a\"") + EchoLine(2, "\"b\""));
+  std::vector<protocol::ClientRequest> asked = AwaitRequests(2);
+  other.Send(EchoLine(1, "\"c\""));
+  asked.push_back(AwaitRequests(1)[0]);
   for (const int i : {2, 1, 0}) AnswerEcho(asked[i]);
-  EXPECT_EQ(one.Line(),
+  EXPECT_EQ(one.ReadLine(),
             R"({"body": {"type": "echo_ok", "in_reply_to": 2, "msg_id": 0, "echo": "b"}})");
-  EXPECT_EQ(one.Line(),
+  EXPECT_EQ(one.ReadLine(),
             R"({"body": {"type": "echo_ok", "in_reply_to": 1, "msg_id": 1, "echo": "a"}})");
-  EXPECT_EQ(other.Line(),
+  EXPECT_EQ(other.ReadLine(),
             R"({"body": {"type": "echo_ok", "in_reply_to": 1, "msg_id": 0, "echo": "c"}})");
 }
 
 TEST_F(ClientPortTest, AReplyToAClientThatIsGoneReachesNobodyElse) {
   Listen();
-  const Client staying(at_);
+  const Client staying(port_number_);
   std::vector<protocol::ClientRequest> asked;
   {
-    Client leaving(at_);
-    for (int i = 0; i < 60; ++i) leaving.Send(Echo(i, "\"for nobody\""));
-    asked = Asked(60);
+    Client leaving(port_number_);
+    for (int i = 0; i < 60; ++i) leaving.Send(EchoLine(i, "\"for nobody\""));
+    asked = AwaitRequests(60);
   }
   // Only writing to the connection shows that nobody reads the answers, and not the first time.
-  const auto is_gone = [this] { return port_->counts().connections == 1; };
+  const auto is_gone = [this] { return port_->counters().connections == 1; };
   for (size_t last = 59; !Await(is_gone, Duration::Millis(100)); --last) {
     ASSERT_GT(last, 0u);
     AnswerEcho(asked[last]);
   }
   // Each I/O thread gets one of these.
-  Client one(at_);
-  Client other(at_);
-  one.Send(Echo(1, "\"one\""));
-  const protocol::ClientRequest of_one = Asked(1)[0];
-  other.Send(Echo(1, "\"other\""));
-  const protocol::ClientRequest of_other = Asked(1)[0];
+  Client one(port_number_);
+  Client other(port_number_);
+  one.Send(EchoLine(1, "\"one\""));
+  const protocol::ClientRequest of_one = AwaitRequests(1)[0];
+  other.Send(EchoLine(1, "\"other\""));
+  const protocol::ClientRequest of_other = AwaitRequests(1)[0];
   AnswerEcho(asked[0]);
   AnswerEcho(of_one);
   AnswerEcho(of_other);
-  EXPECT_THAT(one.Line(), Optional(HasSubstr("one")));
-  EXPECT_THAT(other.Line(), Optional(HasSubstr("other")));
+  EXPECT_THAT(one.ReadLine(), Optional(HasSubstr("one")));
+  EXPECT_THAT(other.ReadLine(), Optional(HasSubstr("other")));
 }
 
 TEST_F(ClientPortTest, TheErrorAboutAWrongReceiverIsShort) {
   Listen();
-  Client client(at_);
+  Client client(port_number_);
   client.Send(Concat(R"({"dest": ")", std::string(100'000, 'n'),
                      R"(", "body": {"type": "echo", "msg_id": 1, "echo": 1}})", "\n"));
-  const std::optional<std::string> answer = client.Line();
+  const std::optional<std::string> answer = client.ReadLine();
   ASSERT_THAT(answer, Optional(HasSubstr("dest: this is n1, and the message is for")));
   EXPECT_LT(answer->size(), 300u);
 }
 
 TEST_F(ClientPortTest, AReplyNamesSenderAndReceiverIfTheRequestDoes) {
   Listen();
-  Client client(at_);
+  Client client(port_number_);
   client.Send(R"({"src": "c1", "dest": "n1", "body": {"type": "echo", "msg_id": 7, "echo": 1}})"
               "\n");
-  AnswerEcho(Asked(1)[0]);
-  EXPECT_THAT(client.Line(), Optional(StartsWith(R"({"src": "n1", "dest": "c1", "body": {)")));
+  AnswerEcho(AwaitRequests(1)[0]);
+  EXPECT_THAT(client.ReadLine(), Optional(StartsWith(R"({"src": "n1", "dest": "c1", "body": {)")));
 }
 
 TEST_F(ClientPortTest, MessagesOfNodesAndInitAreRefused) {
   Listen();
-  Client client(at_);
+  Client client(port_number_);
   const auto refused = [&client](const std::string& line) {
     client.Send(line + "\n");
-    return client.Line();
+    return client.ReadLine();
   };
   EXPECT_THAT(
       refused(R"({"src": "n2", "dest": "n1", "body": {"type": "request_vote", "msg_id": 1}})"),
@@ -123,7 +123,7 @@ TEST_F(ClientPortTest, MessagesOfNodesAndInitAreRefused) {
   EXPECT_THAT(refused("hello"),
               Optional(AllOf(StartsWith(R"({"body": {"type": "error", "msg_id": 4, "code": 12)"),
                              HasSubstr("malformed JSON"))));
-  EXPECT_EQ(port_->counts().refused_lines, 5u);
+  EXPECT_EQ(port_->counters().refused_requests, 5u);
 }
 
 // Their answers do not fit into what a client may leave unread, and no answer of the node follows
@@ -131,13 +131,13 @@ TEST_F(ClientPortTest, MessagesOfNodesAndInitAreRefused) {
 TEST_F(ClientPortTest, ManyRefusedLinesAreAllAnswered) {
   constexpr int kLines = 10'000;
   Listen();
-  Client client(at_);
-  client.Send(RefusedLines(kLines) + Echo(1, "1"));
+  Client client(port_number_);
+  client.Send(RefusedLines(kLines) + EchoLine(1, "1"));
   for (int i = 0; i < kLines; ++i) {
-    ASSERT_THAT(client.Line(), Optional(HasSubstr("expected an object"))) << i;
+    ASSERT_THAT(client.ReadLine(), Optional(HasSubstr("expected an object"))) << i;
   }
-  AnswerEcho(Asked(1)[0]);
-  EXPECT_THAT(client.Line(), Optional(HasSubstr("echo_ok")));
+  AnswerEcho(AwaitRequests(1)[0]);
+  EXPECT_THAT(client.ReadLine(), Optional(HasSubstr("echo_ok")));
 }
 
 // The connections between nodes have the same threads, so their heartbeats would come too late.
@@ -147,90 +147,90 @@ TEST_F(ClientPortTest, BetweenTheLinesOfOneClientTheThreadServesOthers) {
   Listen();
   std::promise<uint64_t> first_seen;
   std::function<void()> look = [&] {
-    const uint64_t refused = port_->counts().refused_lines;
+    const uint64_t refused = port_->counters().refused_requests;
     if (refused == 0) return threads_[0]->loop()->Post(look);
     first_seen.set_value(refused);
   };
   threads_[0]->loop()->Post(look);
-  Client client(at_);
+  Client client(port_number_);
   client.Send(RefusedLines(kLines));
   EXPECT_LE(first_seen.get_future().get(), 10u);
   for (int i = 0; i < kLines; ++i) {
-    ASSERT_THAT(client.Line(), Optional(HasSubstr("expected an object"))) << i;
+    ASSERT_THAT(client.ReadLine(), Optional(HasSubstr("expected an object"))) << i;
   }
 }
 
 TEST_F(ClientPortTest, NothingIsReadWhileTooManyRequestsAreOpen) {
   options_.max_requests = 2;
   Listen();
-  Client client(at_);
-  client.Send(Echo(1, "1") + Echo(2, "2") + Echo(3, "3") + Echo(4, "4"));
-  std::vector<protocol::ClientRequest> asked = Asked(2);
-  EXPECT_TRUE(NothingElseAsked());
+  Client client(port_number_);
+  client.Send(EchoLine(1, "1") + EchoLine(2, "2") + EchoLine(3, "3") + EchoLine(4, "4"));
+  std::vector<protocol::ClientRequest> asked = AwaitRequests(2);
+  EXPECT_TRUE(HasNoMoreRequests());
   AnswerEcho(asked[1]);
-  EXPECT_THAT(client.Line(), Optional(HasSubstr(R"("in_reply_to": 2)")));
-  asked.push_back(Asked(1)[0]);
+  EXPECT_THAT(client.ReadLine(), Optional(HasSubstr(R"("in_reply_to": 2)")));
+  asked.push_back(AwaitRequests(1)[0]);
   AnswerEcho(asked[0]);
   AnswerEcho(asked[2]);
-  AnswerEcho(Asked(1)[0]);
+  AnswerEcho(AwaitRequests(1)[0]);
   for (const char* id : {"1", "3", "4"}) {
-    EXPECT_THAT(client.Line(), Optional(HasSubstr(Concat(R"("in_reply_to": )", id))));
+    EXPECT_THAT(client.ReadLine(), Optional(HasSubstr(Concat(R"("in_reply_to": )", id))));
   }
 }
 
 TEST_F(ClientPortTest, NothingIsReadWhileOpenRequestsAreTooLong) {
-  const std::string line = Echo(1, "1");
+  const std::string line = EchoLine(1, "1");
   options_.max_request_bytes = line.size() + 1;
   Listen();
-  Client client(at_);
+  Client client(port_number_);
   client.Send(Concat(line, line, line));
-  const std::vector<protocol::ClientRequest> asked = Asked(2);
-  EXPECT_TRUE(NothingElseAsked());
+  const std::vector<protocol::ClientRequest> asked = AwaitRequests(2);
+  EXPECT_TRUE(HasNoMoreRequests());
   AnswerEcho(asked[0]);
-  Asked(1);
+  AwaitRequests(1);
 }
 
 // Its last line needs no newline, and the answer may take longer than a line.
 TEST_F(ClientPortTest, AClientThatHasClosedItsOutputStillGetsItsAnswers) {
   options_.line_timeout = Duration::Millis(50);
   Listen();
-  Client client(at_);
-  const Client of_other_thread(at_);
-  Client of_same_thread(at_);
-  std::string last = Echo(1, "1");
+  Client client(port_number_);
+  const Client of_other_thread(port_number_);
+  Client of_same_thread(port_number_);
+  std::string last = EchoLine(1, "1");
   last.pop_back();
   StoppedClock clock;
   client.Send(last);
   client.CloseOutput();
-  const protocol::ClientRequest request = Asked(1)[0];
+  const protocol::ClientRequest request = AwaitRequests(1)[0];
   clock.Resume();
   of_same_thread.Send("{");
-  ASSERT_THAT(of_same_thread.Line(), Optional(HasSubstr("a line had no end after")));
+  ASSERT_THAT(of_same_thread.ReadLine(), Optional(HasSubstr("a line had no end after")));
   AnswerEcho(request);
-  EXPECT_THAT(client.Line(), Optional(HasSubstr(R"("in_reply_to": 1)")));
-  EXPECT_EQ(client.Line(), std::nullopt);
+  EXPECT_THAT(client.ReadLine(), Optional(HasSubstr(R"("in_reply_to": 1)")));
+  EXPECT_EQ(client.ReadLine(), std::nullopt);
 }
 
 TEST_F(ClientPortTest, AConnectionBeyondTheLimitGetsAnError) {
   options_.max_connections = 1;
   Listen();
-  Client first(at_);
-  first.Send(Echo(1, "1"));
-  AnswerEcho(Asked(1)[0]);
-  Client second(at_);
-  second.Send(Echo(2, "2"));
-  EXPECT_THAT(second.Line(),
+  Client first(port_number_);
+  first.Send(EchoLine(1, "1"));
+  AnswerEcho(AwaitRequests(1)[0]);
+  Client second(port_number_);
+  second.Send(EchoLine(2, "2"));
+  EXPECT_THAT(second.ReadLine(),
               Optional(AllOf(HasSubstr(R"("code": 11)"), HasSubstr(R"("retry_after_ms": 1000)"))));
-  EXPECT_EQ(second.Line(), std::nullopt);
-  EXPECT_THAT(first.Line(), Optional(HasSubstr(R"("in_reply_to": 1)")));
+  EXPECT_EQ(second.ReadLine(), std::nullopt);
+  EXPECT_THAT(first.ReadLine(), Optional(HasSubstr(R"("in_reply_to": 1)")));
 }
 
 // Otherwise the dead connections would in the end leave no room for others.
 TEST_F(ClientPortTest, AClientWhoseMachineIsGoneIsNoticedAfterHalfAMinute) {
   Listen();
-  Client client(at_);
-  client.Send(Echo(1, "1"));
-  Asked(1);
+  Client client(port_number_);
+  client.Send(EchoLine(1, "1"));
+  AwaitRequests(1);
   const auto option = [fd = AcceptedSocket()](int name) {
     int value = 0;
     socklen_t size = sizeof value;
@@ -244,10 +244,10 @@ TEST_F(ClientPortTest, AClientWhoseMachineIsGoneIsNoticedAfterHalfAMinute) {
 TEST_F(ClientPortTest, AClientThatDoesNotFinishALineIsDisconnected) {
   options_.line_timeout = Duration::Millis(50);
   Listen();
-  Client client(at_);
+  Client client(port_number_);
   client.Send(R"({"body": )");
-  EXPECT_THAT(client.Line(), Optional(HasSubstr("a line had no end after")));
-  EXPECT_EQ(client.Line(), std::nullopt);
+  EXPECT_THAT(client.ReadLine(), Optional(HasSubstr("a line had no end after")));
+  EXPECT_EQ(client.ReadLine(), std::nullopt);
 }
 
 // Neither does a line count that has ended, nor the time since a line before the present one.
@@ -255,16 +255,16 @@ TEST_F(ClientPortTest, ALineMayTakeItsTimeAgainAfterTheOneBefore) {
   options_.line_timeout = Duration::Millis(1'000);
   const StoppedClock clock;
   Listen();
-  Client idle(at_);
-  const Client of_other_thread(at_);
-  Client busy(at_);
-  const Client also_of_other_thread(at_);
-  Client stuck(at_);
-  const std::string line = Echo(1, "1");
+  Client idle(port_number_);
+  const Client of_other_thread(port_number_);
+  Client busy(port_number_);
+  const Client also_of_other_thread(port_number_);
+  Client stuck(port_number_);
+  const std::string line = EchoLine(1, "1");
   const auto ask = [&](Client* client, const std::string& bytes) {
     client->Send(bytes);
-    AnswerEcho(Asked(1)[0]);
-    EXPECT_THAT(client->Line(), Optional(HasSubstr("echo_ok")));
+    AnswerEcho(AwaitRequests(1)[0]);
+    EXPECT_THAT(client->ReadLine(), Optional(HasSubstr("echo_ok")));
   };
   const std::string begin = line.substr(0, 9);
   const std::string rest = line.substr(9);
@@ -272,69 +272,69 @@ TEST_F(ClientPortTest, ALineMayTakeItsTimeAgainAfterTheOneBefore) {
   ask(&idle, rest);
   ask(&busy, line + begin);
   stuck.Send(begin);
-  const auto is_disconnected = [this] { return port_->counts().disconnected > 0; };
+  const auto is_disconnected = [this] { return port_->counters().disconnected_clients > 0; };
   while (!Await(is_disconnected, Duration::Millis(20))) {
     clock.Advance(options_.line_timeout / 4);
     ask(&busy, rest + begin);
   }
-  EXPECT_THAT(stuck.Line(), Optional(HasSubstr("a line had no end after")));
+  EXPECT_THAT(stuck.ReadLine(), Optional(HasSubstr("a line had no end after")));
   ask(&busy, rest);
   ask(&idle, line);
 }
 
 TEST_F(ClientPortTest, ALineMayBeAsLongAsTheClusterAllows) {
   Limits limits;
-  limits.line = 1'000;
+  limits.line_bytes = 1'000;
   limits_.Set(limits);
   Listen();
-  Client client(at_);
-  const std::string line = Echo(1, Concat("\"", std::string(2'000, 'x'), "\""));
+  Client client(port_number_);
+  const std::string line = EchoLine(1, Concat("\"", std::string(2'000, 'x'), "\""));
   client.Send(line);
-  EXPECT_THAT(client.Line(), Optional(HasSubstr("1000 bytes")));
-  limits.line = 10'000;
+  EXPECT_THAT(client.ReadLine(), Optional(HasSubstr("1000 bytes")));
+  limits.line_bytes = 10'000;
   limits_.Set(limits);
   client.Send(line);
-  AnswerEcho(Asked(1)[0]);
-  EXPECT_THAT(client.Line(), Optional(HasSubstr("echo_ok")));
+  AnswerEcho(AwaitRequests(1)[0]);
+  EXPECT_THAT(client.ReadLine(), Optional(HasSubstr("echo_ok")));
 }
 
 TEST_F(ClientPortTest, IfAllClientsCostTooMuchTheOneThatCostsMostIsDisconnected) {
   options_.max_buffered_bytes = 90'000;  // of two threads
   Listen();
-  Client small(at_);
-  const Client of_other_thread(at_);
-  const std::string line = Echo(1, Concat("\"", std::string(70'000, 'x'), "\""));
+  Client small(port_number_);
+  const Client of_other_thread(port_number_);
+  const std::string line = EchoLine(1, Concat("\"", std::string(70'000, 'x'), "\""));
   small.Send(line.substr(0, 40'000));
   // What the former ones have cost is forgotten.
   for (int i = 0; i < 3; ++i) {
-    Client large(at_);
-    const Client also_of_other_thread(at_);
+    Client large(port_number_);
+    const Client also_of_other_thread(port_number_);
     large.Send(line.substr(0, 60'000));
-    EXPECT_THAT(large.Line(), Optional(HasSubstr("this one the most")));
+    EXPECT_THAT(large.ReadLine(), Optional(HasSubstr("this one the most")));
   }
   small.Send(line.substr(40'000));
-  AnswerEcho(Asked(1)[0]);
-  EXPECT_THAT(small.Line(), Optional(HasSubstr("echo_ok")));
+  AnswerEcho(AwaitRequests(1)[0]);
+  EXPECT_THAT(small.ReadLine(), Optional(HasSubstr("echo_ok")));
 }
 
 TEST_F(ClientPortTest, OneClientMayUseWhatTheOthersLeave) {
   options_.max_buffered_bytes = 20'000'000;  // of two threads
   Listen();
-  Client client(at_);
-  client.Send(Echo(1, "1"));
-  protocol::ClientRequest request = Asked(1)[0];
+  Client client(port_number_);
+  client.Send(EchoLine(1, "1"));
+  protocol::ClientRequest request = AwaitRequests(1)[0];
   std::get<protocol::EchoRequest>(request.body).echo =
       Concat("\"", std::string(18'000'000, 'x'), "\"");
   AnswerEcho(request);
-  EXPECT_THAT(client.Line(), Optional(HasSubstr("echo_ok")));
+  EXPECT_THAT(client.ReadLine(), Optional(HasSubstr("echo_ok")));
 }
 
 // Otherwise the answers of many steps could wait for a slow I/O thread, and take any memory.
 TEST_F(ClientPortTest, TheCoreThreadWaitsIfTooManyAnswersAreNotEncoded) {
   Listen();
-  Client client(at_);
-  client.Send(Echo(1, "1"));
-  protocol::ClientRequest request = Asked(1)[0];
+  Client client(port_number_);
+  client.Send(EchoLine(1, "1"));
+  protocol::ClientRequest request = AwaitRequests(1)[0];
   std::get<protocol::EchoRequest>(request.body).echo =
       Concat("\"", std::string(5'000'000, 'x'), "\"");
   std::promise<void> continues;
@@ -344,92 +344,92 @@ TEST_F(ClientPortTest, TheCoreThreadWaitsIfTooManyAnswersAreNotEncoded) {
   EXPECT_EQ(flushed.wait_for(std::chrono::milliseconds(50)), std::future_status::timeout);
   continues.set_value();
   flushed.get();
-  EXPECT_THAT(client.Line(), Optional(HasSubstr("echo_ok")));
+  EXPECT_THAT(client.ReadLine(), Optional(HasSubstr("echo_ok")));
 }
 
 // While the client has too much to read, nothing is read from it.
 TEST_F(ClientPortTest, ALineThatTheNodeDoesNotReadMayTakeLonger) {
   options_.line_timeout = Duration::Millis(50);
   Listen();
-  Client client(at_);
-  const Client of_other_thread(at_);
-  Client of_same_thread(at_);
+  Client client(port_number_);
+  const Client of_other_thread(port_number_);
+  Client of_same_thread(port_number_);
   protocol::EchoOk answer{Concat("\"", std::string(8'000'000, 'x'), "\"")};
   const StoppedClock clock;
-  client.Send(Echo(1, "1") + R"({"body": )");
-  port_->Send({Asked(1)[0].from, std::move(answer)});
+  client.Send(EchoLine(1, "1") + R"({"body": )");
+  port_->Send({AwaitRequests(1)[0].from, std::move(answer)});
   port_->Flush();
   // The thread gives its answers in order, so the long answer now waits for its reader.
-  of_same_thread.Send(Echo(1, "1") + R"({"body": )");
-  AnswerEcho(Asked(1)[0]);
-  ASSERT_THAT(of_same_thread.Line(), Optional(HasSubstr("echo_ok")));
+  of_same_thread.Send(EchoLine(1, "1") + R"({"body": )");
+  AnswerEcho(AwaitRequests(1)[0]);
+  ASSERT_THAT(of_same_thread.ReadLine(), Optional(HasSubstr("echo_ok")));
   clock.Advance(Duration::Millis(1'000));  // to the port's next check of its timeouts
-  ASSERT_THAT(of_same_thread.Line(), Optional(HasSubstr("a line had no end after")));
+  ASSERT_THAT(of_same_thread.ReadLine(), Optional(HasSubstr("a line had no end after")));
   client.Send("{\"type\": \"echo\", \"msg_id\": 2, \"echo\": 2}}\n");
-  ASSERT_THAT(client.Line(), Optional(HasSubstr(R"("in_reply_to": 1)")));
-  AnswerEcho(Asked(1)[0]);
-  EXPECT_THAT(client.Line(), Optional(HasSubstr(R"("in_reply_to": 2)")));
+  ASSERT_THAT(client.ReadLine(), Optional(HasSubstr(R"("in_reply_to": 1)")));
+  AnswerEcho(AwaitRequests(1)[0]);
+  EXPECT_THAT(client.ReadLine(), Optional(HasSubstr(R"("in_reply_to": 2)")));
 }
 
 TEST_F(ClientPortTest, AClientThatReadsNoAnswersIsDisconnected) {
   Listen();
-  Client client(at_);
-  Client other(at_);
+  Client client(port_number_);
+  Client other(port_number_);
   const std::string long_text = Concat("\"", std::string(500'000, 'x'), "\"");
-  client.Send(Echo(1, "1"));
-  protocol::ClientRequest request = Asked(1)[0];
-  for (int i = 2; i <= 64; ++i) client.Send(Echo(i, Concat(i)));
-  std::vector<protocol::ClientRequest> asked = Asked(63);
+  client.Send(EchoLine(1, "1"));
+  protocol::ClientRequest request = AwaitRequests(1)[0];
+  for (int i = 2; i <= 64; ++i) client.Send(EchoLine(i, Concat(i)));
+  std::vector<protocol::ClientRequest> asked = AwaitRequests(63);
   asked.push_back(request);
   for (protocol::ClientRequest& one : asked) {
     std::get<protocol::EchoRequest>(one.body).echo = long_text;
     AnswerEcho(one);
   }
-  while (port_->counts().disconnected == 0) {
-    other.Send(Echo(1, "1"));
-    AnswerEcho(Asked(1)[0]);
-    ASSERT_THAT(other.Line(), Optional(HasSubstr("echo_ok")));
+  while (port_->counters().disconnected_clients == 0) {
+    other.Send(EchoLine(1, "1"));
+    AnswerEcho(AwaitRequests(1)[0]);
+    ASSERT_THAT(other.ReadLine(), Optional(HasSubstr("echo_ok")));
   }
-  EXPECT_EQ(port_->counts().connections, 1u);
+  EXPECT_EQ(port_->counters().connections, 1u);
 }
 
 // The second request arrives while the client has too much to read.
 TEST_F(ClientPortTest, AClientThatHasReadALongAnswerIsHeardAgain) {
   Listen();
-  Client client(at_);
-  Client of_other_thread(at_);
-  Client of_same_thread(at_);
-  client.Send(Echo(1, "1"));
-  protocol::ClientRequest request = Asked(1)[0];
+  Client client(port_number_);
+  Client of_other_thread(port_number_);
+  Client of_same_thread(port_number_);
+  client.Send(EchoLine(1, "1"));
+  protocol::ClientRequest request = AwaitRequests(1)[0];
   std::get<protocol::EchoRequest>(request.body).echo =
       Concat("\"", std::string(8'000'000, 'x'), "\"");
   AnswerEcho(request);
-  client.Send(Echo(2, "2"));
-  of_same_thread.Send(Echo(3, "3"));
-  AnswerEcho(Asked(1)[0]);
-  ASSERT_THAT(of_same_thread.Line(), Optional(HasSubstr(R"("in_reply_to": 3)")));
-  ASSERT_THAT(client.Line(), Optional(HasSubstr(R"("in_reply_to": 1)")));
-  AnswerEcho(Asked(1)[0]);
-  EXPECT_THAT(client.Line(), Optional(HasSubstr(R"("in_reply_to": 2)")));
+  client.Send(EchoLine(2, "2"));
+  of_same_thread.Send(EchoLine(3, "3"));
+  AnswerEcho(AwaitRequests(1)[0]);
+  ASSERT_THAT(of_same_thread.ReadLine(), Optional(HasSubstr(R"("in_reply_to": 3)")));
+  ASSERT_THAT(client.ReadLine(), Optional(HasSubstr(R"("in_reply_to": 1)")));
+  AnswerEcho(AwaitRequests(1)[0]);
+  EXPECT_THAT(client.ReadLine(), Optional(HasSubstr(R"("in_reply_to": 2)")));
 }
 
 TEST_F(ClientPortTest, FewRequestsAreOpenBeforeTheFirstAnswerAndIfAnswersAreLong) {
   Listen();
-  Client client(at_);
+  Client client(port_number_);
   std::string lines;
-  for (int i = 0; i < 200; ++i) lines += Echo(i, Concat(i));
+  for (int i = 0; i < 200; ++i) lines += EchoLine(i, Concat(i));
   client.Send(lines);
-  std::vector<protocol::ClientRequest> asked = Asked(64);
-  EXPECT_TRUE(NothingElseAsked());
+  std::vector<protocol::ClientRequest> asked = AwaitRequests(64);
+  EXPECT_TRUE(HasNoMoreRequests());
   for (const protocol::ClientRequest& one : asked) AnswerEcho(one);
-  asked = Asked(136);
+  asked = AwaitRequests(136);
   std::get<protocol::EchoRequest>(asked.back().body).echo =
       Concat("\"", std::string(200'000, 'x'), "\"");
   for (const protocol::ClientRequest& one : asked) AnswerEcho(one);
-  for (int i = 0; i < 200; ++i) ASSERT_THAT(client.Line(), Optional(HasSubstr("echo_ok")));
+  for (int i = 0; i < 200; ++i) ASSERT_THAT(client.ReadLine(), Optional(HasSubstr("echo_ok")));
   client.Send(lines);
-  EXPECT_EQ(Asked(5).size(), 5u);
-  EXPECT_TRUE(NothingElseAsked());
+  EXPECT_EQ(AwaitRequests(5).size(), 5u);
+  EXPECT_TRUE(HasNoMoreRequests());
 }
 
 }  // namespace

@@ -35,7 +35,7 @@ class PortAtItsLimit : public ::testing::Test {
     const ListeningSocket listening = *Listen({"127.0.0.1", 0});
     at_ = listening.endpoint.port();
     Protocol protocol = LineProtocol();
-    protocol.port = ClientPortKind::kHttp;
+    protocol.port_kind = ClientPortKind::kHttp;
     port_->ListenOn(listening.fd, NewPlainTransport, protocol);
   }
   void RunInEachThread(const std::function<void()>& task) {
@@ -58,15 +58,15 @@ class PortAtItsLimit : public ::testing::Test {
   Client* Connect() { return &clients_.emplace_back(at_); }
   // The connection itself answers a malformed line, so no core is needed.
   static Client* ExpectServed(Client* client) {
-    EXPECT_THAT(client->Ask("[]"), Optional(HasSubstr(R"("code": 12)")));
+    EXPECT_THAT(client->SendAndReadLine("[]"), Optional(HasSubstr(R"("code": 12)")));
     return client;
   }
   static void ExpectTurnedAway(Client* client) {
-    EXPECT_THAT(client->Line(), Optional(HasSubstr("as many connections as it accepts")));
+    EXPECT_THAT(client->ReadLine(), Optional(HasSubstr("as many connections as it accepts")));
   }
   void ExpectSpare(Client* client) {
     ExpectServed(client);
-    EXPECT_EQ(port_->counts().spare, 1u);
+    EXPECT_EQ(port_->counters().spare_connections, 1u);
   }
 
   const StoppedClock clock_;
@@ -87,7 +87,7 @@ TEST_F(PortAtItsLimit, ReplacesAnIdleConnectionOfAnyThread) {
   PassSeconds(1);
   ExpectServed(Connect());
   ExpectTurnedAway(idle);
-  EXPECT_EQ(port_->counts().connections, 2u);
+  EXPECT_EQ(port_->counters().connections, 2u);
 }
 
 TEST_F(PortAtItsLimit, GivesASpareIfTheIdleConnectionHasBecomeActive) {
@@ -96,7 +96,7 @@ TEST_F(PortAtItsLimit, GivesASpareIfTheIdleConnectionHasBecomeActive) {
   PassSeconds(2);
   ExpectServed(first);
   ExpectSpare(Connect());
-  EXPECT_EQ(port_->counts().connections, 1u);
+  EXPECT_EQ(port_->counters().connections, 1u);
 }
 
 TEST_F(PortAtItsLimit, ClosesTheWatchersOfAllThreadsBeforeAnyRequest) {
@@ -110,8 +110,8 @@ TEST_F(PortAtItsLimit, ClosesTheWatchersOfAllThreadsBeforeAnyRequest) {
     ExpectServed(&clients_.back());
   }
   limits_.set_free_memory(2);
-  port_->FitIntoMemory();
-  ASSERT_TRUE(Await([this] { return port_->counts().connections == 2; }));
+  port_->EnforceMemoryLimit();
+  ASSERT_TRUE(Await([this] { return port_->counters().connections == 2; }));
   for (const int client : {0, 2}) ExpectServed(&clients_[client]);
 }
 
@@ -120,7 +120,7 @@ TEST_F(PortAtItsLimit, CountsALingeringSocket) {
   ExpectServed(Connect());
   PassSeconds(2);
   ExpectServed(Connect())->CloseOutput();
-  ASSERT_TRUE(Await([this] { return port_->counts().connections == 0; }));
+  ASSERT_TRUE(Await([this] { return port_->counters().connections == 0; }));
   ExpectSpare(Connect());
 }
 
@@ -139,11 +139,11 @@ TEST_F(PortAtItsLimit, ReplacesOnlyAFewConnectionsAtOnce) {
 TEST_F(PortAtItsLimit, GivesASpareAtBothKindsOfLimit) {
   Open({.max_connections = 2, .reserved_connections = 1, .bytes_per_connection = 1});
   for (int i = 0; i < 2; ++i) ExpectServed(Connect());
-  EXPECT_EQ(port_->counts().spare, 1u);
+  EXPECT_EQ(port_->counters().spare_connections, 1u);
   limits_.set_free_memory(1);
   ExpectServed(Connect());
   ExpectServed(Connect());
-  EXPECT_EQ(port_->counts().spare, 2u);
+  EXPECT_EQ(port_->counters().spare_connections, 2u);
 }
 
 TEST_F(PortAtItsLimit, ClosesAConnectionAsSoonAsItsMemoryIsNeeded) {
@@ -151,18 +151,18 @@ TEST_F(PortAtItsLimit, ClosesAConnectionAsSoonAsItsMemoryIsNeeded) {
   Open({.bytes_per_connection = 1});
   ExpectServed(Connect());
   limits_.set_free_memory(0);
-  port_->FitIntoMemory();
-  EXPECT_TRUE(Await([this] { return port_->counts().connections == 0; }));
+  port_->EnforceMemoryLimit();
+  EXPECT_TRUE(Await([this] { return port_->counters().connections == 0; }));
 }
 
 TEST_F(PortAtItsLimit, FreesABufferAsSoonAsItsMemoryIsNeeded) {
   limits_.set_free_memory(100'000);
   Open({.max_buffered_bytes = 1'000});
   Connect()->Send(std::string(2'000, ' '));
-  ASSERT_TRUE(Await([this] { return port_->counts().buffered_bytes == 2'000; }));
+  ASSERT_TRUE(Await([this] { return port_->counters().buffered_bytes == 2'000; }));
   RunInEachThread([this] { limits_.set_free_memory(0); });
-  port_->FitIntoMemory();
-  RunInEachThread([this] { EXPECT_EQ(port_->counts().buffered_bytes, 0u); });
+  port_->EnforceMemoryLimit();
+  RunInEachThread([this] { EXPECT_EQ(port_->counters().buffered_bytes, 0u); });
 }
 
 }  // namespace

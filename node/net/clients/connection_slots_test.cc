@@ -60,11 +60,11 @@ class ConnectionSlots : public ::testing::Test {
   static constexpr std::string_view kPoll =
       "{\"type\": \"changes\", \"msg_id\": 1, \"max_wait_ms\": 0}\n";
   static constexpr std::string_view kHalfAHandshake = "?";
-  static constexpr Slot kSpare = Slot::kPendingSpare;
+  static constexpr ConnectionSlot kSpare = ConnectionSlot::kPendingSpare;
   static constexpr int kAdmitted = 64;
   static constexpr int kSpares = 80;
 
-  explicit ConnectionSlots(ThreadNumber thread = {}, size_t max_connections = 10'000)
+  explicit ConnectionSlots(IoThreadIndex thread = {}, size_t max_connections = 10'000)
       : connections_({&loop_, absl::MakeSpan(buffer_)}, thread,
                      {.max_connections = max_connections,
                       .reserved_connections = 2,
@@ -78,7 +78,7 @@ class ConnectionSlots : public ::testing::Test {
 
   // Clients are numbered from zero. All ports speak `protocol_`.
   void Connect(std::string_view first_bytes, ClientPortKind port = ClientPortKind::kLines,
-               Slot slot = Slot::kRegular) {
+               ConnectionSlot slot = ConnectionSlot::kRegular) {
     int ends[2];
     TM_ASSERT(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends) == 0);
     auto transport = std::make_unique<SlowHandshake>(ends[0], std::ssize(clients_), &handshakes_,
@@ -86,8 +86,8 @@ class ConnectionSlots : public ::testing::Test {
     clients_.push_back(ends[1]);
     Send(clients_.size() - 1, first_bytes);
     Protocol protocol = protocol_;
-    protocol.port = port;
-    if (slot == Slot::kRegular) {
+    protocol.port_kind = port;
+    if (slot == ConnectionSlot::kRegular) {
       ++counts_.connections;
       connections_.Add(ends[0], std::move(transport), protocol);
     } else {
@@ -102,8 +102,9 @@ class ConnectionSlots : public ::testing::Test {
   }
   void AnswerAll(const protocol::ReplyBody& body) {
     Settle();
-    for (const server::Input& input : core_.TakeAll().inputs)
+    for (const server::Input& input : core_.TakeAll().inputs) {
       connections_.SendReplies({{std::get<protocol::ClientRequest>(input).from, body}});
+    }
   }
   void Send(size_t client, std::string_view bytes) const {
     TM_ASSERT(write(clients_[client], bytes.data(), bytes.size()) == std::ssize(bytes));
@@ -128,24 +129,24 @@ class ConnectionSlots : public ::testing::Test {
   }
   void ShrinkTo(uint64_t free_connections) {
     limits_.set_free_memory(free_connections);
-    connections_.CloseSurplus(2 + free_connections, EvictionRank::kOpenRequest);
+    connections_.CloseOverLimit(2 + free_connections, EvictionRank::kPendingRequest);
   }
   // How many closed sockets still accept input after their clients have read everything.
   size_t Lingering() {
     Closed();
     clock_.Advance(Duration::Millis(100));
     Settle();
-    return counts_.lingering;
+    return counts_.lingering_sockets;
   }
 
   const StoppedClock clock_;
   const protocol::Error error_{.code = protocol::ErrorCode::kUnavailable, .text = "later"};
-  http::Site site_{.node = "n1"};
+  http::HttpConfig site_{.node = "n1"};
   Protocol protocol_ = LineProtocol();
   std::array<char, 4'096> buffer_{};
   SharedLimits limits_{Limits()};
   Mailbox core_{size_t{32} << 20, [] {}};
-  ClientCounts counts_;
+  ClientCounters counts_;
   std::vector<int> clients_;
   std::vector<int> handshakes_;
   EventLoop loop_;
@@ -158,13 +159,13 @@ TEST_F(ConnectionSlots, TheHttpConnectionThatHasBeenIdleLongestGivesWay) {
   Connect(kPause, ClientPortKind::kHttp);
   Connect(kPause, ClientPortKind::kHttp);
   PassSeconds(1);
-  EXPECT_FALSE(connections_.ClaimIdle() || connections_.CloseIdlest());
+  EXPECT_FALSE(connections_.ClaimIdleConnection() || connections_.CloseLongestIdle());
   Send(2, kPause);
   PassSeconds(2);
-  EXPECT_TRUE(connections_.ClaimIdle() && connections_.CloseIdlest());
+  EXPECT_TRUE(connections_.ClaimIdleConnection() && connections_.CloseLongestIdle());
   EXPECT_THAT(Closed(), ElementsAre(3));
-  EXPECT_TRUE(connections_.ClaimIdle() && connections_.CloseIdlest());
-  EXPECT_FALSE(connections_.ClaimIdle() || connections_.CloseIdlest());
+  EXPECT_TRUE(connections_.ClaimIdleConnection() && connections_.CloseLongestIdle());
+  EXPECT_FALSE(connections_.ClaimIdleConnection() || connections_.CloseLongestIdle());
   EXPECT_THAT(Closed(), ElementsAre(2, 3));
 }
 
@@ -173,7 +174,7 @@ TEST_F(ConnectionSlots, NoConnectionGivesWayThatIsSpareOrWithinAHandshakeOrALine
   Connect(kHalfAHandshake, ClientPortKind::kHttp);
   Connect("{", ClientPortKind::kHttp);
   PassSeconds(2);
-  EXPECT_FALSE(connections_.ClaimIdle() || connections_.CloseIdlest());
+  EXPECT_FALSE(connections_.ClaimIdleConnection() || connections_.CloseLongestIdle());
 }
 
 TEST_F(ConnectionSlots, AConnectionIsNotIdleRightAfterALateAnswer) {
@@ -181,9 +182,9 @@ TEST_F(ConnectionSlots, AConnectionIsNotIdleRightAfterALateAnswer) {
   PassSeconds(2);
   const auto request = std::get<protocol::ClientRequest>(core_.TakeAll().inputs.at(0));
   connections_.SendReplies({{request.from, protocol::EchoOk{"1"}}});
-  EXPECT_FALSE(connections_.CloseIdlest());
+  EXPECT_FALSE(connections_.CloseLongestIdle());
   PassSeconds(2);
-  EXPECT_TRUE(connections_.CloseIdlest());
+  EXPECT_TRUE(connections_.CloseLongestIdle());
 }
 
 TEST_F(ConnectionSlots, ANewConnectionIsNotIdle) {
@@ -205,8 +206,8 @@ TEST_F(ConnectionSlots, OnlyTheSocketOfAnIdleConnectionWaitsForALateRequest) {
 TEST_F(ConnectionSlots, NoSocketWaitsForALateRequestWhileDescriptorsAreScarce) {
   Connect(kPause, ClientPortKind::kHttp);
   PassSeconds(2);
-  counts_.lingering = 20'000;
-  ASSERT_TRUE(connections_.CloseIdlest());
+  counts_.lingering_sockets = 20'000;
+  ASSERT_TRUE(connections_.CloseLongestIdle());
   EXPECT_EQ(Lingering(), 20'000u);
 }
 
@@ -217,7 +218,7 @@ TEST_F(ConnectionSlots, TheCoreLearnsOfAClosedConnectionOnlyIfItsClientHasWaited
   ShrinkTo(0);
   const std::vector<server::Input> inputs = core_.TakeAll().inputs;
   ASSERT_EQ(inputs.size(), 1u);
-  EXPECT_FALSE(std::get<server::ClientLeft>(inputs[0]).may_read);
+  EXPECT_FALSE(std::get<server::ClientLeft>(inputs[0]).can_read_replies);
 }
 
 TEST_F(ConnectionSlots, ShrinkingMemoryClosesIdleHttpThenWatchersThenIdleLinesThenRequests) {
@@ -265,7 +266,7 @@ TEST_F(ConnectionSlots, ASpareConnectionMayWatchOnlyOnceARegularSlotIsFree) {
   EXPECT_THAT(Closed(), ElementsAre(2));
   EXPECT_EQ(core_.TakeAll().inputs.size(), 2u);
   Lingering();
-  EXPECT_TRUE(counts_.connections == 3 && counts_.spare == 0);
+  EXPECT_TRUE(counts_.connections == 3 && counts_.spare_connections == 0);
 }
 
 TEST_F(ConnectionSlots, OnlyWatchesAndSubscriptionsNeedARegularSlot) {
@@ -281,7 +282,7 @@ TEST_F(ConnectionSlots, OnlyWatchesAndSubscriptionsNeedARegularSlot) {
 }
 
 TEST_F(ConnectionSlots, LingeringSocketsKeepASpareConnectionFromARegularSlot) {
-  counts_.lingering = 10'000;
+  counts_.lingering_sockets = 10'000;
   Connect(kWatch, ClientPortKind::kLines, kSpare);
   EXPECT_THAT(Closed(), ElementsAre(0));
 }
@@ -291,7 +292,7 @@ TEST_F(ConnectionSlots, ASpareConnectionThatHasBecomeRegularIsClosedAsARegularOn
   Settle();
   ShrinkTo(0);
   EXPECT_THAT(Closed(), ElementsAre(2));
-  EXPECT_TRUE(counts_.connections == 2 && counts_.spare == 0);
+  EXPECT_TRUE(counts_.connections == 2 && counts_.spare_connections == 0);
 }
 
 TEST_F(ConnectionSlots, AClientThatLeavesFreesItsSpareSlot) {
@@ -306,8 +307,9 @@ TEST_F(ConnectionSlots, PendingSparesGiveWayIfIdleAndThenInTheOrderOfTheWorkThat
   for (int i = 0; i < 2; ++i) Connect(kPause, ClientPortKind::kHttp, kSpare);
   PassSeconds(2);
   Send(0, kPause);
-  for (const std::string_view bytes : {kHalfAHandshake, {}})
+  for (const std::string_view bytes : {kHalfAHandshake, {}}) {
     Connect(bytes, ClientPortKind::kHttp, kSpare);
+  }
   for (int i = 4; i < kSpares; ++i) Connect(kPause, ClientPortKind::kHttp, kSpare);
   Settle();
   std::vector<int> closed;
@@ -330,8 +332,8 @@ TEST_F(ConnectionSlots, FewSpareSocketsLingerAndNoneTakesARegularSlot) {
   FillLimit();
   for (int i = 0; i < kSpares; ++i) Connect(kWatch, ClientPortKind::kLines, kSpare);
   Settle();  // the clients do not read their refusals
-  EXPECT_EQ(counts_.spare, 32u);
-  EXPECT_EQ(counts_.lingering, 0u);
+  EXPECT_EQ(counts_.spare_connections, 32u);
+  EXPECT_EQ(counts_.lingering_sockets, 0u);
 }
 
 TEST_F(ConnectionSlots, NeitherANewClientNorAStopCutsOffTheRequestOfASpareConnection) {
@@ -340,7 +342,7 @@ TEST_F(ConnectionSlots, NeitherANewClientNorAStopCutsOffTheRequestOfASpareConnec
   PassSeconds(2);
   Connect(kRequest, ClientPortKind::kHttp, kSpare);
   EXPECT_EQ(TakeRequests(), size_t{kAdmitted});
-  connections_.Finish();
+  connections_.BeginShutdown();
   EXPECT_THAT(Closed(), ElementsAre(kAdmitted));
   counts_.connections = 0;
   EXPECT_FALSE(counts_.all_closed());
@@ -421,21 +423,21 @@ TEST_F(SlotsOfTwoThreads, AtMostHalfAsManySparesAreAdmittedAsTheLimitAllows) {
 }
 
 TEST_F(SlotsOfTwoThreads, ARefusalNamesTheMemoryOnlyIfThatSetsTheLimit) {
-  EXPECT_THAT(connections_.TooManyConnections().text, HasSubstr("(6)"));
+  EXPECT_THAT(connections_.TooManyConnectionsError().text, HasSubstr("(6)"));
   ShrinkTo(3);
-  EXPECT_THAT(connections_.TooManyConnections().text, HasSubstr("(5, for lack of memory)"));
+  EXPECT_THAT(connections_.TooManyConnectionsError().text, HasSubstr("(5, for lack of memory)"));
 }
 
 class SlotsOfHttp : public ConnectionSlots {
  protected:
-  SlotsOfHttp() { protocol_ = http::ProtocolOf(&site_); }
+  SlotsOfHttp() { protocol_ = http::MakeProtocol(&site_); }
 
   void ClassifyMembersAs(AdmissionClass admission) {
     for (http::Route& route : site_.routes) {
       if (route.path == "/v1/members") route.traits.admission = admission;
     }
   }
-  void Get(const std::string& path, Slot slot = Slot::kRegular) {
+  void Get(const std::string& path, ConnectionSlot slot = ConnectionSlot::kRegular) {
     Connect("GET " + path + " HTTP/1.1\r\nHost: localhost\r\n\r\n", ClientPortKind::kHttp, slot);
   }
 };
@@ -445,32 +447,32 @@ TEST_F(SlotsOfHttp, AConnectionIsNotIdleFromTheFirstHeaderUntilALongResponseIsRe
   Get("/v1/status");
   Get("/v1/openapi.json");
   PassSeconds(2);
-  EXPECT_FALSE(connections_.CloseIdlest());
+  EXPECT_FALSE(connections_.CloseLongestIdle());
   EXPECT_THAT(Closed(), IsEmpty());  // reads the response
   PassSeconds(1);
-  EXPECT_TRUE(connections_.CloseIdlest());
+  EXPECT_TRUE(connections_.CloseLongestIdle());
   EXPECT_THAT(Closed(), ElementsAre(2));
 }
 
 TEST_F(SlotsOfHttp, AConnectionThatHasTimedOutIsNotOfferedAsIdle) {
   Connect("\r\n", ClientPortKind::kHttp);
   PassSeconds(2);
-  ASSERT_TRUE(connections_.ClaimIdle());
+  ASSERT_TRUE(connections_.ClaimIdleConnection());
   clock_.Advance(Duration::Millis(200'000));
   PassSeconds(1);
   EXPECT_THAT(Closed(), ElementsAre(0));
-  EXPECT_FALSE(connections_.ClaimIdle());
+  EXPECT_FALSE(connections_.ClaimIdleConnection());
 }
 
 TEST_F(SlotsOfHttp, APollerKeepsItsPlaceUntilItSendsAnotherRequest) {
   Get("/v1/changes");
   AnswerAll(error_);
   PassSeconds(2);
-  EXPECT_FALSE(connections_.ClaimIdle() || connections_.CloseIdlest());
+  EXPECT_FALSE(connections_.ClaimIdleConnection() || connections_.CloseLongestIdle());
   Send(0, "GET /v1/status HTTP/1.1\r\nHost: localhost\r\n\r\n");
   AnswerAll(error_);
   PassSeconds(2);
-  EXPECT_TRUE(connections_.CloseIdlest());
+  EXPECT_TRUE(connections_.CloseLongestIdle());
 }
 
 TEST_F(SlotsOfHttp, SparesServeNoWatchAndOnlyMonitoringOnceAllAreBusy) {

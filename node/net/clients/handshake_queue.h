@@ -23,14 +23,14 @@ class HandshakeQueue {
   void Remove(ServedConnection* connection);
 
  private:
-  void PostNext();
-  void StartNext();
+  void ScheduleNextHandshake();
+  void StartNextHandshake();
 
   EventLoop* const loop_;
   // One queue per kind of port, oldest first.
-  std::array<std::deque<ServedConnection*>, kClientPortKinds> waiting_;
-  size_t last_port_ = 0;
-  bool is_posted_ = false;
+  std::array<std::deque<ServedConnection*>, kNumClientPortKinds> queues_by_port_;
+  size_t last_port_index_ = 0;
+  bool is_scheduled_ = false;
 };
 
 }  // namespace tidemark::net

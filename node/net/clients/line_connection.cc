@@ -21,241 +21,259 @@
 namespace tidemark::net {
 namespace {
 
-// A client may have as many open requests as would produce this many bytes of replies, from one up
-// to `max_requests`.
-constexpr size_t kOpenAnswerBytes = size_t{1} << 20;
+// A client may have as many pending requests as would produce this many bytes of replies, from one
+// up to `max_requests`.
+constexpr size_t kMaxPendingReplyBytes = size_t{1} << 20;
 constexpr int kMaxFailedAuthentications = 3;
 
-protocol::Error ErrorOf(protocol::ErrorCode code, std::string text) {
+protocol::Error MakeError(protocol::ErrorCode code, std::string text) {
   protocol::Error error;
   error.code = code;
   error.text = std::move(text);
   return error;
 }
 
-std::string Seconds(Duration span) { return Concat(span.ToMillis() / 1'000, " s"); }
+std::string FormatSeconds(Duration span) { return Concat(span.ToMillis() / 1'000, " s"); }
 
 }  // namespace
 
 Protocol LineProtocol() {
-  return {.serve = [](NewConnection accepted) {
-    return std::make_shared<ClientConnection>(std::move(accepted));
+  return {.make_connection = [](NewConnection accepted) {
+    return std::make_shared<LineConnection>(std::move(accepted));
   }};
 }
 
-ClientConnection::ClientConnection(NewConnection accepted)
-    : ServedConnection(std::move(accepted)), lines_(owner()->limits().max_line_bytes()) {}
+LineConnection::LineConnection(NewConnection accepted)
+    : ServedConnection(std::move(accepted)), line_splitter_(owner()->limits().max_line_bytes()) {}
 
-void ClientConnection::OnOpen() { rights_ = Rights(AccessWithoutToken()); }
+void LineConnection::OnOpen() { rights_ = Rights(AccessWithoutToken()); }
 
-// Long polls do not count towards MaxRequests(), or they would block all other requests. The server
-// limits them separately.
-bool ClientConnection::MustWait() const {
-  return waits_after_failure_ || requests_.count() - requests_.waiting() >= MaxRequests() ||
-         requests_.bytes() >= owner()->options().max_request_bytes || HasTooMuchToRead() ||
+// Long polls do not count towards MaxPendingRequests(), or they would block all other requests. The
+// server limits them separately.
+bool LineConnection::ShouldPause() const {
+  return is_paused_after_auth_failure_ ||
+         requests_.count() - requests_.long_poll_count() >= MaxPendingRequests() ||
+         requests_.bytes() >= owner()->options().max_request_bytes || IsOutputCongested() ||
          owner()->core_is_busy();
 }
 
-size_t ClientConnection::MaxRequests() const {
+size_t LineConnection::MaxPendingRequests() const {
   const ClientOptions& options = owner()->options();
-  if (answer_bytes_ == 0) return std::min(options.first_requests, options.max_requests);
-  return std::clamp(kOpenAnswerBytes / answer_bytes_, size_t{1}, options.max_requests);
+  if (estimated_reply_bytes_ == 0) {
+    return std::min(options.initial_max_requests, options.max_requests);
+  }
+  return std::clamp(kMaxPendingReplyBytes / estimated_reply_bytes_, size_t{1},
+                    options.max_requests);
 }
 
-bool ClientConnection::MayRead() const {
-  return !awaits_turn() && (disconnects() || (!MustWait() && waiting_lines_.empty()));
+bool LineConnection::MayRead() const {
+  return !is_awaiting_read_turn() &&
+         (is_disconnecting() || (!ShouldPause() && buffered_lines_.empty()));
 }
 
-void ClientConnection::OnBytes(std::string_view bytes) {
-  if (disconnects()) return;
-  TM_ASSERT(waiting_lines_.empty());
-  if (!std::exchange(has_sent_, true)) {
+void LineConnection::OnBytes(std::string_view bytes) {
+  if (is_disconnecting()) return;
+  TM_ASSERT(buffered_lines_.empty());
+  if (!std::exchange(has_received_bytes_, true)) {
     const ClientOptions& options = owner()->options();
-    if (const auto wrong = WrongAtClientPort(bytes, options.node, options.ports)) {
-      return TurnAway(*wrong);
+    if (const auto wrong_protocol =
+            DetectWrongProtocolAtClientPort(bytes, options.node, options.ports)) {
+      return RefuseWrongProtocol(*wrong_protocol);
     }
   }
   HandleLines(bytes);
-  if (waiting_lines_.empty()) return;
+  if (buffered_lines_.empty()) return;
   Flush();
-  ContinueLater();
+  ScheduleBufferedLines();
 }
 
-void ClientConnection::HandleLines(std::string_view bytes) {
-  lines_.set_max_bytes(owner()->limits().max_line_bytes());
+void LineConnection::HandleLines(std::string_view bytes) {
+  line_splitter_.set_max_bytes(owner()->limits().max_line_bytes());
   lines_read_at_ = Now();
-  bool line_ended = false;
-  size_t left = owner()->options().max_lines_per_turn;
-  while (open() && !disconnects() && !bytes.empty() && !MustWait() && left > 0) {
-    const std::optional<LineSplitter::Line> line = lines_.Next(&bytes);
+  bool has_handled_line = false;
+  size_t lines_left = owner()->options().max_lines_per_turn;
+  while (open() && !is_disconnecting() && !bytes.empty() && !ShouldPause() && lines_left > 0) {
+    const std::optional<LineSplitter::Line> line = line_splitter_.Next(&bytes);
     if (!line) break;
     HandleLine(*line);
-    line_ended = true;
-    --left;
+    has_handled_line = true;
+    --lines_left;
   }
-  if (!disconnects()) waiting_lines_.assign(bytes);
+  if (!is_disconnecting()) buffered_lines_.assign(bytes);
   // Free the last line's buffer, which an idle connection would otherwise keep.
   std::string_view nothing;
-  lines_.Next(&nothing);
+  line_splitter_.Next(&nothing);
   owner()->SubmitRequests();
-  if (!lines_.within_line()) {
-    line_begun_at_ = Time::Never();
-  } else if (line_ended || line_begun_at_ == Time::Never()) {
-    line_begun_at_ = Now();
+  if (!line_splitter_.within_line()) {
+    line_started_at_ = Time::Never();
+  } else if (has_handled_line || line_started_at_ == Time::Never()) {
+    line_started_at_ = Now();
   }
   owner()->UpdateBufferedBytes(this);
 }
 
-void ClientConnection::HandleLine(const LineSplitter::Line& line) {
+void LineConnection::HandleLine(const LineSplitter::Line& line) {
   std::string_view text = line.text;
   if (text.starts_with(json::kByteOrderMark)) text.remove_prefix(json::kByteOrderMark.size());
   if (!line.truncated && wire::IsBlank(text)) return;
   wire::ClientLine decoded =
       wire::DecodeClientLine(text, line.truncated, owner()->gateway_options());
-  const auto* const bad = std::get_if<wire::Refused>(&decoded.message);
-  if (decoded.bare || bad == nullptr || bad->from) bare_ = decoded.bare;
+  const auto* const refused_line = std::get_if<wire::LineRefusal>(&decoded.message);
+  if (decoded.is_bare_body || refused_line == nullptr || refused_line->from) {
+    last_line_was_bare_ = decoded.is_bare_body;
+  }
   std::visit(Overloaded{[&](protocol::AuthRequest& auth) { Authenticate(auth); },
                         [&](protocol::ClientRequest& request) {
                           HandleRequest(line.text, decoded.dest, &request);
                         },
-                        [&](wire::Refused& refused) { Refuse(refused); }},
+                        [&](wire::LineRefusal& refusal) { Refuse(refusal); }},
              decoded.message);
 }
 
-void ClientConnection::HandleRequest(std::string_view line, const std::string& dest,
-                                     protocol::ClientRequest* request) {
+void LineConnection::HandleRequest(std::string_view line, const std::string& dest,
+                                   protocol::ClientRequest* request) {
   const NodeId& node = owner()->options().node;
-  if (owner()->finishing()) return Refuse({request->from, ShuttingDown(), ""});
+  if (owner()->is_shutting_down()) return Refuse({request->from, ShuttingDownError(), ""});
   if (!dest.empty() && dest != node) {
-    std::string text = wire::Misdirected(node, dest);
-    return Refuse({request->from, ErrorOf(protocol::ErrorCode::kMalformed, text), text});
+    std::string text = wire::WrongDestinationText(node, dest);
+    return Refuse({request->from, MakeError(protocol::ErrorCode::kMalformed, text), text});
   }
-  if (holder_) holder_->CountRequest();
+  if (token_holder_) token_holder_->CountRequest();
   const Permission permission = Authorize(rights_, &request->body);
-  if (!permission.allowed()) {
+  if (!permission.is_allowed()) {
     Refuse({request->from, permission.error(), permission.refusal});
-    if (!rights_.Allows(Access::kRead, "") && rights_.is_restricted()) AddPrefixes();
+    if (!rights_.Allows(Access::kRead, "") && rights_.is_restricted()) AppendAllowedPrefixes();
     return;
   }
   const auto* const changes = std::get_if<protocol::ChangesRequest>(&request->body);
   const auto* const feed = std::get_if<protocol::FeedRequest>(&request->body);
-  const bool watches = changes != nullptr && changes->max_wait > Duration();
-  const bool subscribes = feed != nullptr && feed->kind == protocol::FeedRequest::Kind::kSubscribe;
-  const auto admission = watches || subscribes ? AdmissionClass::kWatch : AdmissionClass::kOrdinary;
+  const bool is_long_poll = changes != nullptr && changes->max_wait > Duration();
+  const bool is_subscription =
+      feed != nullptr && feed->kind == protocol::FeedRequest::Kind::kSubscribe;
+  const auto admission_class =
+      is_long_poll || is_subscription ? AdmissionClass::kWatch : AdmissionClass::kOrdinary;
   // At the connection limit, disconnect instead of replying to the request. If a connection replies
   // and then closes, a read replica of an earlier release also drops its subscription.
-  if (!owner()->Admit(this, admission)) return Disconnect(owner()->TooManyConnections());
-  watches_ = watches || (watches_ && feed == nullptr && requests_.waiting() > 0);
-  if (subscribes) compresses_keys_ = feed->zstd;
-  const bool waits = watches || feed != nullptr;
-  const size_t place =
-      requests_.Add({std::move(request->from.client), request->from.request, line.size(), bare_,
-                     waits, CountedTypeOf(request->body), permission.hides_value, lines_read_at_});
-  owner()->AddRequest(this, place, line.size(), std::move(*request));
+  if (!owner()->AdmitRequest(this, admission_class)) {
+    return Disconnect(owner()->TooManyConnectionsError());
+  }
+  is_watching_ =
+      is_long_poll || (is_watching_ && feed == nullptr && requests_.long_poll_count() > 0);
+  if (is_subscription) should_compress_keys_ = feed->accepts_zstd;
+  const bool is_long_running = is_long_poll || feed != nullptr;
+  const size_t request_id =
+      requests_.Add({std::move(request->from.client), request->from.msg_id, line.size(),
+                     last_line_was_bare_, is_long_running, RequestTypeOf(request->body),
+                     permission.should_hide_value, lines_read_at_});
+  owner()->AddRequest(this, request_id, line.size(), std::move(*request));
 }
 
-void ClientConnection::Authenticate(const protocol::AuthRequest& auth) {
+void LineConnection::Authenticate(const protocol::AuthRequest& auth) {
   const ClientOptions& options = owner()->options();
   if (options.tokens == nullptr) {
     const std::string text =
         Concat(options.node, " was started ", protocol::phrases::kWithoutTokens);
-    return Refuse({auth.from, Denied(text), ""});
+    return Refuse({auth.from, AccessDeniedError(text), ""});
   }
-  absl::StatusOr<Tokens::Holder> holder = options.tokens->Check(auth.token);
+  absl::StatusOr<Tokens::Holder> holder = options.tokens->Authenticate(auth.token);
   if (holder.ok()) {
-    holder_ = *std::move(holder);
-    SetRights(holder_->rights);
-    protocol::AppendAuthOk(options.node, TakeMsgId(bare_), auth.from, NameOf(rights_.access()),
-                           out());
+    token_holder_ = *std::move(holder);
+    SetRights(token_holder_->rights);
+    protocol::AppendAuthOk(options.node, NextReplyMsgId(last_line_was_bare_), auth.from,
+                           NameOf(rights_.access()), out());
     return out()->push_back('\n');
   }
   // Disconnect instead of replying, because clients take any error in reply to `auth` as a denial.
   if (absl::IsUnavailable(holder.status())) return Disconnect(TokenError(holder.status()));
-  const protocol::Error error = Denied(std::string(holder.status().message()));
+  const protocol::Error error = AccessDeniedError(std::string(holder.status().message()));
   if (++failed_authentications_ == kMaxFailedAuthentications) return Disconnect(error);
-  waits_after_failure_ = true;
+  is_paused_after_auth_failure_ = true;
   Refuse({auth.from, error, error.text});
 }
 
-void ClientConnection::RecheckAccess() {
-  if (!open() || !handshake_done() || !owner()->options().authenticates()) return;
-  if (!transport().CertificateStillValid()) return ShutOut(Revoked());
-  if (!holder_) return;
-  absl::StatusOr<Rights> rights = owner()->options().tokens->RightsOf(*holder_);
-  if (!rights.ok()) return ShutOut(TokenError(rights.status()));
-  if (rights->access() == Access::kNone) return ShutOut(Revoked());
+void LineConnection::RecheckAccess() {
+  if (!open() || !handshake_done() || !owner()->options().requires_authentication()) return;
+  if (!transport().CertificateStillValid()) return RevokeAndDisconnect(RevokedError());
+  if (!token_holder_) return;
+  absl::StatusOr<Rights> rights = owner()->options().tokens->RightsOf(*token_holder_);
+  if (!rights.ok()) return RevokeAndDisconnect(TokenError(rights.status()));
+  if (rights->access() == Access::kNone) return RevokeAndDisconnect(RevokedError());
   SetRights(*std::move(rights));
   Flush();
 }
 
-void ClientConnection::ShutOut(const protocol::Error& error) {
+void LineConnection::RevokeAndDisconnect(const protocol::Error& error) {
   rights_ = Rights();
-  EndWaitingRequests(error);
+  FailLongPolls(error);
   Disconnect(error);
 }
 
-void ClientConnection::SetRights(Rights rights) {
-  const Rights former = std::exchange(rights_, std::move(rights));
-  if (rights_.ReadsAllOf(former)) return;
-  EndWaitingRequests(
-      Denied("the rights of this connection were narrowed while the request waited"));
+void LineConnection::SetRights(Rights rights) {
+  const Rights old_rights = std::exchange(rights_, std::move(rights));
+  if (rights_.CanReadAllOf(old_rights)) return;
+  FailLongPolls(
+      AccessDeniedError("the rights of this connection were narrowed while the request waited"));
 }
 
-void ClientConnection::EndWaitingRequests(const protocol::Error& error) {
-  for (const RequestTable::Request& request : requests_.EndWaiting()) {
-    protocol::AppendReply(owner()->options().node, TakeMsgId(request.bare),
-                          {{request.src, request.msg_id}, error}, /*stock=*/false, out());
+void LineConnection::FailLongPolls(const protocol::Error& error) {
+  for (const RequestTable::Request& request : requests_.MarkLongPollsFailed()) {
+    protocol::AppendReply(owner()->options().node, NextReplyMsgId(request.is_bare),
+                          {{request.src, request.msg_id}, error}, /*maelstrom_fields_only=*/false,
+                          out());
     out()->push_back('\n');
   }
 }
 
-void ClientConnection::Refuse(const wire::Refused& refused) {
-  if (!refused.log.empty()) LogRefused(refused.log);
-  if (refused.from) {
-    protocol::AppendReply(owner()->options().node, TakeMsgId(bare_), {*refused.from, refused.error},
-                          /*stock=*/false, out());
+void LineConnection::Refuse(const wire::LineRefusal& refusal) {
+  if (!refusal.log_text.empty()) RecordRefusal(refusal.log_text);
+  if (refusal.from) {
+    protocol::AppendReply(owner()->options().node, NextReplyMsgId(last_line_was_bare_),
+                          {*refusal.from, refusal.error},
+                          /*maelstrom_fields_only=*/false, out());
   } else {
-    protocol::AppendRefusal(TakeMsgId(bare_), refused.error, out());
+    protocol::AppendConnectionError(NextReplyMsgId(last_line_was_bare_), refusal.error, out());
   }
   out()->push_back('\n');
 }
 
 // Inserts the allowed key prefixes into the error that was just encoded. Only the connection knows
 // them, so they are not a field of protocol::Error.
-void ClientConnection::AddPrefixes() {
+void LineConnection::AppendAllowedPrefixes() {
   using std::string_view_literals::operator""sv;
-  const size_t end_of_body = out()->size() - (bare_ ? "}\n"sv : "}}\n"sv).size();
-  out()->insert(end_of_body, Concat(R"(, "prefixes": [)",
-                                    absl::StrJoin(rights_.Prefixes(Access::kRead), ", "), "]"));
+  const size_t end_of_body = out()->size() - (last_line_was_bare_ ? "}\n"sv : "}}\n"sv).size();
+  out()->insert(end_of_body,
+                Concat(R"(, "prefixes": [)",
+                       absl::StrJoin(rights_.GrantedPrefixes(Access::kRead), ", "), "]"));
 }
 
-std::optional<int64_t> ClientConnection::TakeMsgId(bool bare) {
-  return bare ? std::nullopt : std::optional(next_msg_id_++);
+std::optional<int64_t> LineConnection::NextReplyMsgId(bool is_bare) {
+  return is_bare ? std::nullopt : std::optional(next_msg_id_++);
 }
 
-void ClientConnection::AddReply(protocol::Reply&& reply) {
-  RequestTable::Request request = requests_.Remove(static_cast<size_t>(reply.to.request));
-  if (request.ended) return;
-  if (request.hides_value) HideValue(&reply.body);
+void LineConnection::AddReply(protocol::Reply&& reply) {
+  RequestTable::Request request = requests_.Remove(static_cast<size_t>(reply.to.msg_id));
+  if (request.has_failed) return;
+  if (request.should_hide_value) HideValue(&reply.body);
   owner()->CountReply(request.type, reply.body, request.read_at);
   reply.to.client = std::move(request.src);
-  reply.to.request = request.msg_id;
-  const size_t before = unsent_bytes();
-  const size_t begin = out()->size();
-  protocol::AppendReply(owner()->options().node, TakeMsgId(request.bare), reply, /*stock=*/false,
-                        out());
+  reply.to.msg_id = request.msg_id;
+  const size_t unsent_before = unsent_bytes();
+  const size_t reply_offset = out()->size();
+  protocol::AppendReply(owner()->options().node, NextReplyMsgId(request.is_bare), reply,
+                        /*maelstrom_fields_only=*/false, out());
   const auto* const page = std::get_if<protocol::FeedOk>(&reply.body);
-  if (compresses_keys_ && page != nullptr && !page->keys.empty()) {
-    CompressReply(request.msg_id, begin, out());
+  if (should_compress_keys_ && page != nullptr && !page->keys.empty()) {
+    CompressReply(request.msg_id, reply_offset, out());
   }
   out()->push_back('\n');
-  answer_bytes_ = std::max(unsent_bytes() - before, answer_bytes_ - answer_bytes_ / 8);
+  estimated_reply_bytes_ =
+      std::max(unsent_bytes() - unsent_before, estimated_reply_bytes_ - estimated_reply_bytes_ / 8);
 }
 
-void ClientConnection::Continue() {
+void LineConnection::Continue() {
   Flush();
-  if (open() && !waiting_lines_.empty() && !MustWait()) {
-    const std::string lines = std::exchange(waiting_lines_, {});
+  if (open() && !buffered_lines_.empty() && !ShouldPause()) {
+    const std::string lines = std::exchange(buffered_lines_, {});
     HandleLines(lines);
     Flush();
   }
@@ -263,74 +281,77 @@ void ClientConnection::Continue() {
   CloseIfDone();
   if (!open()) return;
   owner()->UpdateBufferedBytes(this);
-  ContinueLater();
+  ScheduleBufferedLines();
   ResumeReading();
 }
 
 // Schedules the handling of the buffered lines. Nothing else may trigger it: if all earlier lines
 // were refused, no reply from the server will arrive.
-void ClientConnection::ContinueLater() {
-  if (!open() || waiting_lines_.empty() || MustWait()) return;
+void LineConnection::ScheduleBufferedLines() {
+  if (!open() || buffered_lines_.empty() || ShouldPause()) return;
   PostContinue();
 }
 
-void ClientConnection::OnEndOfInput() {
+void LineConnection::OnEndOfInput() {
   input_ended_ = true;
   lines_read_at_ = Now();
   // The last line may lack its newline.
-  const std::optional<LineSplitter::Line> last = lines_.Last();
-  if (last && !disconnects()) HandleLine(*last);
-  line_begun_at_ = Time::Never();
+  const std::optional<LineSplitter::Line> last_line = line_splitter_.Last();
+  if (last_line && !is_disconnecting()) HandleLine(*last_line);
+  line_started_at_ = Time::Never();
   owner()->SubmitRequests();
-  owner()->ClientLeft(number(), /*may_read=*/true);
+  owner()->NotifyClientLeft(connection_id(), /*can_read_replies=*/true);
   CloseIfDone();
 }
 
-void ClientConnection::CloseIfDone() {
-  const bool answered = requests_.unanswered() == 0 && waiting_lines_.empty();
-  if (!answered || !(input_ended_ || disconnects() || owner()->finishing())) return;
-  if (const auto last = std::exchange(fatal_message_, std::nullopt)) AppendFatalMessage(*last);
+void LineConnection::CloseIfDone() {
+  const bool is_all_answered = requests_.unanswered_count() == 0 && buffered_lines_.empty();
+  if (!is_all_answered || !(input_ended_ || is_disconnecting() || owner()->is_shutting_down())) {
+    return;
+  }
+  if (const auto error = std::exchange(fatal_error_, std::nullopt)) SendFatalError(*error);
   CloseWhenSent();
 }
 
-void ClientConnection::CheckTimeouts(Time now) {
+void LineConnection::CheckTimeouts(Time now) {
   const ClientOptions& options = owner()->options();
-  if (AwaitsHandshake(now)) return;
+  if (CheckHandshakePending(now)) return;
   // Restart the line timeout while reading is paused: the rest of the line may already be in the
   // socket.
-  if (line_begun_at_ != Time::Never() && !MayRead()) line_begun_at_ = now;
-  const int64_t extra_seconds = static_cast<int64_t>(lines_.buffered_bytes() >> 16);
-  const Duration for_line{options.line_timeout.us + extra_seconds * 1'000'000};
-  if (!disconnects() && line_begun_at_ != Time::Never() && now >= line_begun_at_ + for_line) {
-    return Disconnect(ErrorOf(protocol::ErrorCode::kMalformed,
-                              Concat("a line had no end after ", Seconds(for_line),
-                                     ": it was ignored. A message must end with a newline")));
+  if (line_started_at_ != Time::Never() && !MayRead()) line_started_at_ = now;
+  const int64_t extra_seconds = static_cast<int64_t>(line_splitter_.buffered_bytes() >> 16);
+  const Duration line_timeout{options.line_timeout.us + extra_seconds * 1'000'000};
+  if (!is_disconnecting() && line_started_at_ != Time::Never() &&
+      now >= line_started_at_ + line_timeout) {
+    return Disconnect(MakeError(protocol::ErrorCode::kMalformed,
+                                Concat("a line had no end after ", FormatSeconds(line_timeout),
+                                       ": it was ignored. A message must end with a newline")));
   }
-  if (CloseIfItStaysSlow()) return;
+  if (CloseIfNotReading()) return;
   // Also call Continue() if replies are unsent: whether they block further requests depends on the
   // free memory, which may have changed.
-  if (std::exchange(waits_after_failure_, false) || unsent_bytes() > 0) return Continue();
+  if (std::exchange(is_paused_after_auth_failure_, false) || unsent_bytes() > 0) return Continue();
   owner()->UpdateBufferedBytes(this);
 }
 
-void ClientConnection::Disconnect(const protocol::Error& error) {
-  if (!open() || disconnects()) return;
-  NoteDisconnecting(error.text);
-  fatal_message_ = error;
-  waiting_lines_.clear();
+void LineConnection::Disconnect(const protocol::Error& error) {
+  if (!open() || is_disconnecting()) return;
+  MarkDisconnecting(error.text);
+  fatal_error_ = error;
+  buffered_lines_.clear();
   CloseIfDone();
   ResumeReading();
 }
 
-void ClientConnection::Drop(const protocol::Error& error) {
+void LineConnection::Drop(const protocol::Error& error) {
   if (!open()) return;
-  if (handshake_done() && unsent_bytes() == 0) AppendFatalMessage(error);
+  if (handshake_done() && unsent_bytes() == 0) SendFatalError(error);
   Close(error.text);
-  if (!disconnects()) owner()->CountDisconnected();
+  if (!is_disconnecting()) owner()->CountDisconnected();
 }
 
-void ClientConnection::AppendFatalMessage(const protocol::Error& error) {
-  protocol::AppendRefusal(TakeMsgId(bare_), error, out());
+void LineConnection::SendFatalError(const protocol::Error& error) {
+  protocol::AppendConnectionError(NextReplyMsgId(last_line_was_bare_), error, out());
   out()->push_back('\n');
   Flush();
 }

@@ -22,9 +22,9 @@
 
 namespace tidemark::net {
 
-class ClientConnection final : public ServedConnection {
+class LineConnection final : public ServedConnection {
  public:
-  explicit ClientConnection(NewConnection accepted);
+  explicit LineConnection(NewConnection accepted);
 
   void AddReply(protocol::Reply&& reply) override;
   void Continue() override;
@@ -32,14 +32,14 @@ class ClientConnection final : public ServedConnection {
   void RecheckAccess() override;
   void Drop(const protocol::Error& error) override;
   size_t buffered_bytes() const override {
-    return lines_.buffered_bytes() + waiting_lines_.size() + unsent_bytes();
+    return line_splitter_.buffered_bytes() + buffered_lines_.size() + unsent_bytes();
   }
-  bool has_open_request() const override { return requests_.unanswered() > 0; }
+  bool has_pending_request() const override { return requests_.unanswered_count() > 0; }
   bool is_watcher() const override {
-    return watches_ && requests_.count() == requests_.waiting() &&
+    return is_watching_ && requests_.count() == requests_.long_poll_count() &&
            buffered_bytes() == unsent_bytes();
   }
-  // Handles no more lines. Once the open requests are answered, sends `error` and closes the
+  // Handles no more lines. Once the pending requests are answered, sends `error` and closes the
   // connection.
   void Disconnect(const protocol::Error& error);
 
@@ -55,48 +55,48 @@ class ClientConnection final : public ServedConnection {
   void HandleRequest(std::string_view line, const std::string& dest,
                      protocol::ClientRequest* request);
   void Authenticate(const protocol::AuthRequest& auth);
-  // Replaces the rights. If the client may now read less, fails its requests that are waiting for
-  // changes.
+  // Replaces the rights. If the client may now read less, fails its long polls.
   void SetRights(Rights rights);
   // Takes all rights away, and disconnects.
-  void ShutOut(const protocol::Error& error);
-  void EndWaitingRequests(const protocol::Error& error);
-  void Refuse(const wire::Refused& refused);
+  void RevokeAndDisconnect(const protocol::Error& error);
+  void FailLongPolls(const protocol::Error& error);
+  void Refuse(const wire::LineRefusal& refusal);
   // Adds the field `prefixes` to the error that was appended last.
-  void AddPrefixes();
-  // Returns the msg_id for the next reply, or nullopt if the reply is `bare` (has no envelope).
-  std::optional<int64_t> TakeMsgId(bool bare);
+  void AppendAllowedPrefixes();
+  // Returns the msg_id for the next reply, or nullopt if the reply is `is_bare` (has no envelope).
+  std::optional<int64_t> NextReplyMsgId(bool is_bare);
   // Returns whether the connection must pause handling request lines, for example because of
   // backpressure.
-  bool MustWait() const;
-  // Returns how many requests may be open, based on recent reply sizes. A client that requests a
+  bool ShouldPause() const;
+  // Returns how many requests may be pending, based on recent reply sizes. A client that requests a
   // large value 1,000 times without reading must not get 1,000 replies buffered.
-  size_t MaxRequests() const;
+  size_t MaxPendingRequests() const;
   void CloseIfDone();
-  void AppendFatalMessage(const protocol::Error& error);
+  void SendFatalError(const protocol::Error& error);
   // Schedules the buffered lines to be handled after the thread has served other connections. Does
-  // nothing if MustWait() is true.
-  void ContinueLater();
+  // nothing if ShouldPause() is true.
+  void ScheduleBufferedLines();
 
-  LineSplitter lines_;
-  Time lines_read_at_;                  // when the current batch of lines was read
-  Time line_begun_at_ = Time::Never();  // when the unfinished line began
-  std::string waiting_lines_;
+  LineSplitter line_splitter_;
+  Time lines_read_at_;                    // when the current batch of lines was read
+  Time line_started_at_ = Time::Never();  // when the unfinished line began
+  std::string buffered_lines_;
   RequestTable requests_;
-  size_t answer_bytes_ = 0;  // estimated reply size; 0 before the first reply
-  int64_t next_msg_id_ = 0;  // the msg_id of the next reply
-  bool has_sent_ = false;    // the client has sent something
-  bool bare_ = false;        // the last parsable line had no envelope
+  size_t estimated_reply_bytes_ = 0;  // 0 before the first reply
+  int64_t next_msg_id_ = 0;
+  bool has_received_bytes_ = false;
+  bool last_line_was_bare_ = false;  // the last parsable line had no envelope
   bool input_ended_ = false;
-  bool watches_ = false;  // the last request was a watch, or came while one was open
+  bool is_watching_ = false;  // the last request was a watch, or came while one was pending
   // Whether the client's last subscribe request asked for compressed pages of keys.
-  bool compresses_keys_ = false;
+  bool should_compress_keys_ = false;
   Rights rights_;
-  std::optional<Tokens::Holder> holder_;  // empty unless the client authenticated with a token
+  // Empty unless the client authenticated with a token.
+  std::optional<Tokens::Holder> token_holder_;
   int failed_authentications_ = 0;
   // True if requests are paused after a failed authentication, until the next CheckTimeouts().
-  bool waits_after_failure_ = false;
-  std::optional<protocol::Error> fatal_message_;  // sent just before closing
+  bool is_paused_after_auth_failure_ = false;
+  std::optional<protocol::Error> fatal_error_;  // sent just before closing
 };
 
 Protocol LineProtocol();

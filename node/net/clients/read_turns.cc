@@ -9,78 +9,84 @@
 namespace tidemark::net {
 namespace {
 
-constexpr int64_t kLongestTurnSeconds = 2;
+constexpr int64_t kMaxTurnSeconds = 2;
 
 }  // namespace
 
-bool ReadTurns::Take(ServedConnection* connection, size_t max_turns) {
-  if (std::ranges::find(turns_, connection, &Turn::connection) != turns_.end()) return true;
-  if (turns_.size() >= max_turns + (extra_ != nullptr ? 1 : 0)) {
-    const bool is_new = !slow_.contains(connection);
-    if (!is_new || !ExtraTurnIsFree()) {
-      waiting_.push_back({connection, is_new ? second_ + kLongestTurnSeconds : 0});
-      connection->AwaitTurn();
+bool ReadTurns::TryTakeTurn(ServedConnection* connection, size_t max_turns) {
+  if (std::ranges::find(active_turns_, connection, &Turn::connection) != active_turns_.end()) {
+    return true;
+  }
+  if (active_turns_.size() >= max_turns + (extra_turn_holder_ != nullptr ? 1 : 0)) {
+    const bool is_new = !slow_connections_.contains(connection);
+    if (!is_new || !IsExtraTurnFree()) {
+      waiters_.push_back({connection, is_new ? elapsed_seconds_ + kMaxTurnSeconds : 0});
+      connection->AwaitReadTurn();
       return false;
     }
-    extra_ = connection;
+    extra_turn_holder_ = connection;
   }
-  turns_.push_back({connection});
+  active_turns_.push_back({connection});
   return true;
 }
 
-void ReadTurns::End(ServedConnection* connection) {
-  if (!slow_.empty()) slow_.erase(connection);
-  PassOn(connection);
+void ReadTurns::EndTurn(ServedConnection* connection) {
+  if (!slow_connections_.empty()) slow_connections_.erase(connection);
+  PassTurnOn(connection);
 }
 
-void ReadTurns::PassOn(ServedConnection* connection) {
-  const auto turn = std::ranges::find(turns_, connection, &Turn::connection);
-  if (turn == turns_.end()) return;
-  turns_.erase(turn);
-  if (connection == extra_) {
-    extra_ = nullptr;
-  } else if (!waiting_.empty()) {
-    GiveTurn(waiting_.begin());
+void ReadTurns::PassTurnOn(ServedConnection* connection) {
+  const auto turn = std::ranges::find(active_turns_, connection, &Turn::connection);
+  if (turn == active_turns_.end()) return;
+  active_turns_.erase(turn);
+  if (connection == extra_turn_holder_) {
+    extra_turn_holder_ = nullptr;
+  } else if (!waiters_.empty()) {
+    GiveTurn(waiters_.begin());
   }
   GiveExtraTurn();
 }
 
 void ReadTurns::GiveExtraTurn() {
-  if (!ExtraTurnIsFree()) return;
-  const auto newest = std::find_if(waiting_.rbegin(), waiting_.rend(),
-                                   [this](const Waiter& one) { return second_ <= one.new_until; });
-  if (newest == waiting_.rend()) return;
-  extra_ = newest->connection;
+  if (!IsExtraTurnFree()) return;
+  const auto newest = std::find_if(
+      waiters_.rbegin(), waiters_.rend(),
+      [this](const Waiter& waiter) { return elapsed_seconds_ <= waiter.counts_as_new_until; });
+  if (newest == waiters_.rend()) return;
+  extra_turn_holder_ = newest->connection;
   GiveTurn(std::prev(newest.base()));
 }
 
 void ReadTurns::GiveTurn(const std::deque<Waiter>::iterator& waiter) {
-  turns_.push_back({waiter->connection});
-  waiting_.erase(waiter);
-  turns_.back().connection->StopAwaitingTurn();
+  active_turns_.push_back({waiter->connection});
+  waiters_.erase(waiter);
+  active_turns_.back().connection->StopAwaitingReadTurn();
 }
 
 void ReadTurns::Remove(ServedConnection* connection) {
-  if (connection->awaits_turn())
-    std::erase_if(waiting_, [&](const Waiter& one) { return one.connection == connection; });
-  End(connection);
+  if (connection->is_awaiting_read_turn()) {
+    std::erase_if(waiters_, [&](const Waiter& waiter) { return waiter.connection == connection; });
+  }
+  EndTurn(connection);
 }
 
-bool ReadTurns::EndOldTurns() {
-  ++second_;
+bool ReadTurns::EndExpiredTurns() {
+  ++elapsed_seconds_;
   bool made_others_wait = false;
-  while (!turns_.empty() && turns_.front().is_old) {
-    made_others_wait |= !waiting_.empty();
-    has_extra_until_ = second_ + kLongestTurnSeconds;
-    slow_.insert(turns_.front().connection);
-    PassOn(turns_.front().connection);
+  while (!active_turns_.empty() && active_turns_.front().has_expired) {
+    made_others_wait |= !waiters_.empty();
+    extra_turn_until_ = elapsed_seconds_ + kMaxTurnSeconds;
+    slow_connections_.insert(active_turns_.front().connection);
+    PassTurnOn(active_turns_.front().connection);
   }
-  for (Turn& turn : turns_) turn.is_old = true;
+  for (Turn& turn : active_turns_) turn.has_expired = true;
   return made_others_wait;
 }
 
 void ReadTurns::ResumeAll() {
-  for (const Waiter& waiter : std::exchange(waiting_, {})) waiter.connection->StopAwaitingTurn();
+  for (const Waiter& waiter : std::exchange(waiters_, {})) {
+    waiter.connection->StopAwaitingReadTurn();
+  }
 }
 
 }  // namespace tidemark::net

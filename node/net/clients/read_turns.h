@@ -21,39 +21,43 @@ class ReadTurns {
  public:
   // Returns whether `connection` may read now. If `max_turns` other connections have a turn and it
   // cannot get the extra one, queues it, and resumes it when its turn comes.
-  bool Take(ServedConnection* connection, size_t max_turns);
+  bool TryTakeTurn(ServedConnection* connection, size_t max_turns);
   // Call when a request of `connection` ends. If the connection has a read turn, passes it to the
   // next one.
-  void End(ServedConnection* connection);
+  void EndTurn(ServedConnection* connection);
   void Remove(ServedConnection* connection);
   // To be called once a second. Ends the read turns that began before the previous call, so that a
   // slow or hanging client does not block the others. Returns whether such a client has made others
   // wait.
-  bool EndOldTurns();
+  bool EndExpiredTurns();
   // Resumes all queued connections. Call it when the buffers have space again.
   void ResumeAll();
 
  private:
   struct Turn {
     ServedConnection* connection;
-    bool is_old = false;
+    bool has_expired = false;
   };
   struct Waiter {
     ServedConnection* connection;
-    int64_t new_until;
+    int64_t counts_as_new_until;
   };
 
-  bool ExtraTurnIsFree() const { return extra_ == nullptr && second_ <= has_extra_until_; }
-  void PassOn(ServedConnection* connection);
+  bool IsExtraTurnFree() const {
+    return extra_turn_holder_ == nullptr && elapsed_seconds_ <= extra_turn_until_;
+  }
+  void PassTurnOn(ServedConnection* connection);
   void GiveExtraTurn();
   void GiveTurn(const std::deque<Waiter>::iterator& waiter);
 
-  std::vector<Turn> turns_;
-  ServedConnection* extra_ = nullptr;  // the holder of the turn reserved for new requests
-  std::deque<Waiter> waiting_;
-  std::set<const ServedConnection*> slow_;  // connections whose current request outlasted a turn
-  int64_t second_ = 1;
-  int64_t has_extra_until_ = 0;
+  std::vector<Turn> active_turns_;
+  // The holder of the turn reserved for new requests.
+  ServedConnection* extra_turn_holder_ = nullptr;
+  std::deque<Waiter> waiters_;
+  // Connections whose current request outlasted a turn.
+  std::set<const ServedConnection*> slow_connections_;
+  int64_t elapsed_seconds_ = 1;
+  int64_t extra_turn_until_ = 0;
 };
 
 }  // namespace tidemark::net

@@ -22,21 +22,21 @@ class TurnsToRead : public ::testing::Test {
   TurnsToRead() {
     for (auto& connection : all_) {
       const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0);
-      connection =
-          LineProtocol().serve({.owner = &owner_, .fd = fd, .transport = NewPlainTransport(fd)});
+      connection = LineProtocol().make_connection(
+          {.owner = &owner_, .fd = fd, .transport = NewPlainTransport(fd)});
     }
   }
 
-  bool Take(size_t client) { return turns_.Take(all_.at(client).get(), /*max_turns=*/1); }
-  void End(size_t client) { turns_.End(all_.at(client).get()); }
+  bool Take(size_t client) { return turns_.TryTakeTurn(all_.at(client).get(), /*max_turns=*/1); }
+  void End(size_t client) { turns_.EndTurn(all_.at(client).get()); }
   void Leave(size_t client) { turns_.Remove(all_.at(client).get()); }
   void PassSeconds(int seconds) {
-    while (seconds-- > 0) turns_.EndOldTurns();
+    while (seconds-- > 0) turns_.EndExpiredTurns();
   }
   std::vector<int> Waiting() const {
     std::vector<int> waiting;
     for (int client = 0; client < std::ssize(all_); ++client) {
-      if (all_[client]->awaits_turn()) waiting.push_back(client);
+      if (all_[client]->is_awaiting_read_turn()) waiting.push_back(client);
     }
     return waiting;
   }
@@ -44,7 +44,7 @@ class TurnsToRead : public ::testing::Test {
   std::array<char, 1> buffer_{};
   SharedLimits limits_{Limits()};
   Mailbox core_{1, [] {}};
-  ClientCounts counts_;
+  ClientCounters counts_;
   EventLoop loop_;
   ClientConnections owner_{{&loop_, absl::MakeSpan(buffer_)}, {}, {}, &limits_, &core_, &counts_};
   std::array<std::shared_ptr<ServedConnection>, 6> all_;
@@ -82,8 +82,8 @@ TEST_F(TurnsToRead, ReportAnExpiryOnlyIfOthersHadToWait) {
     if (other_waits) {
       for (const size_t client : {1, 2}) Take(client);
     }
-    EXPECT_FALSE(turns_.EndOldTurns());
-    EXPECT_EQ(turns_.EndOldTurns(), other_waits);
+    EXPECT_FALSE(turns_.EndExpiredTurns());
+    EXPECT_EQ(turns_.EndExpiredTurns(), other_waits);
   }
 }
 

@@ -25,10 +25,13 @@ struct WrongProtocol {
 //
 // A connection that sends HTTP to the client port must be closed. Otherwise a malicious web page
 // could POST to a node on loopback, and the lines of the body would run as writes.
-std::optional<WrongProtocol> WrongAtClientPort(std::string_view bytes, std::string_view node,
-                                               const OwnPorts& ports);
-std::optional<WrongProtocol> WrongAtHttpPort(std::string_view bytes, const OwnPorts& ports);
-std::optional<WrongProtocol> WrongAtPeerPort(std::string_view bytes, const OwnPorts& ports);
+std::optional<WrongProtocol> DetectWrongProtocolAtClientPort(std::string_view bytes,
+                                                             std::string_view node,
+                                                             const OwnPorts& ports);
+std::optional<WrongProtocol> DetectWrongProtocolAtHttpPort(std::string_view bytes,
+                                                           const OwnPorts& ports);
+std::optional<WrongProtocol> DetectWrongProtocolAtPeerPort(std::string_view bytes,
+                                                           const OwnPorts& ports);
 
 }  // namespace tidemark::net
 

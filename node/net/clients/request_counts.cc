@@ -10,7 +10,7 @@ namespace {
 static_assert(kRequestTypeNames.size() == static_cast<size_t>(RequestType::kProbe) + 1);
 static_assert(kRequestOutcomeNames.size() == static_cast<size_t>(RequestOutcome::kIndefinite) + 1);
 
-struct TypeOfPart {
+struct RequestTypeVisitor {
   using enum RequestType;
 
   RequestType operator()(const protocol::ReadRequest& read) const {
@@ -22,7 +22,7 @@ struct TypeOfPart {
   RequestType operator()(const protocol::ScanRequest& request) const {
     return std::visit(Overloaded{[](const protocol::Scan&) { return kScan; },
                                  [](const protocol::BatchRead&) { return kBatchRead; }},
-                      request.scan);
+                      request.selection);
   }
   RequestType operator()(const protocol::ChangesRequest&) const { return kChanges; }
   RequestType operator()(const protocol::TransferRequest&) const { return kTransfer; }
@@ -38,17 +38,17 @@ struct TypeOfPart {
   RequestType operator()(const protocol::Cas&) const { return kCas; }
   RequestType operator()(const protocol::Delete&) const { return kDelete; }
   RequestType operator()(const protocol::Txn&) const { return kTxn; }
-  RequestType operator()(const protocol::OpenClient&) const { return kOpen; }
+  RequestType operator()(const protocol::RegisterClient&) const { return kOpen; }
   RequestType operator()(const protocol::Fate&) const { return kFate; }
   RequestType operator()(const protocol::ChangeMember&) const { return kChangeMember; }
   RequestType operator()(const protocol::SetLimit&) const { return kSetLimit; }
   // Clients cannot send these three internal operations.
-  RequestType operator()(const protocol::OpenWriter&) const { return kOpen; }
+  RequestType operator()(const protocol::RegisterWriter&) const { return kOpen; }
   RequestType operator()(const protocol::Tick&) const { return kWrite; }
   RequestType operator()(const protocol::LimitKeptReads&) const { return kSetLimit; }
 };
 
-RequestOutcome CountedOutcomeOf(const protocol::ReplyBody& reply) {
+RequestOutcome RequestOutcomeOf(const protocol::ReplyBody& reply) {
   const auto* const error = std::get_if<protocol::Error>(&reply);
   if (error == nullptr) return RequestOutcome::kOk;
   switch (error->code) {
@@ -70,16 +70,16 @@ RequestOutcome CountedOutcomeOf(const protocol::ReplyBody& reply) {
 
 }  // namespace
 
-RequestType CountedTypeOf(const protocol::RequestBody& request) {
-  return std::visit(TypeOfPart(), request);
+RequestType RequestTypeOf(const protocol::RequestBody& request) {
+  return std::visit(RequestTypeVisitor(), request);
 }
 
 void RequestCounts::Add(RequestType type, const protocol::ReplyBody& reply) {
   std::atomic<uint64_t>& count =
-      counts_[static_cast<size_t>(type)][static_cast<size_t>(CountedOutcomeOf(reply))];
+      counts_[static_cast<size_t>(type)][static_cast<size_t>(RequestOutcomeOf(reply))];
   count.store(count.load(std::memory_order_relaxed) + 1, std::memory_order_relaxed);
   const auto* const error = std::get_if<protocol::Error>(&reply);
-  if (error != nullptr && error->reason == protocol::Reason::kDataFull) ++data_full_;
+  if (error != nullptr && error->reason == protocol::Reason::kDataFull) ++data_full_count_;
 }
 
 }  // namespace tidemark::net

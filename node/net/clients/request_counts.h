@@ -54,7 +54,7 @@ inline constexpr auto kRequestOutcomeNames = std::to_array<std::string_view>(
 // The key that /readyz reads.
 inline constexpr std::string_view kProbedKey = R"("")";
 
-RequestType CountedTypeOf(const protocol::RequestBody& request);
+RequestType RequestTypeOf(const protocol::RequestBody& request);
 
 class RequestCounts {
  public:
@@ -65,12 +65,12 @@ class RequestCounts {
     return counts_[static_cast<size_t>(type)][static_cast<size_t>(outcome)].load(
         std::memory_order_relaxed);
   }
-  uint64_t data_full() const { return data_full_.load(std::memory_order_relaxed); }
+  uint64_t data_full_count() const { return data_full_count_.load(std::memory_order_relaxed); }
 
  private:
-  using OfType = std::array<std::atomic<uint64_t>, kRequestOutcomeNames.size()>;
-  std::array<OfType, kRequestTypeNames.size()> counts_ = {};
-  std::atomic<uint64_t> data_full_ = 0;
+  using CountsByOutcome = std::array<std::atomic<uint64_t>, kRequestOutcomeNames.size()>;
+  std::array<CountsByOutcome, kRequestTypeNames.size()> counts_ = {};
+  std::atomic<uint64_t> data_full_count_ = 0;
 };
 
 }  // namespace tidemark::net

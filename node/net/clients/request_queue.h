@@ -21,49 +21,50 @@ namespace tidemark::net {
 
 class RequestQueue {
  public:
-  bool empty() const { return next_ == requests_.size(); }
+  bool empty() const { return next_index_ == requests_.size(); }
 
   // REQUIRES: empty().
   void Fill(std::vector<server::Input> requests) {
     TM_ASSERT(empty());
     requests_ = std::move(requests);
-    next_ = 0;
+    next_index_ = 0;
   }
 
   // Appends the requests for the next step to `*inputs`.
-  void TakeNext(std::vector<server::Input>* inputs) {
-    if (inputs->empty()) inputs->reserve(std::min(limit_, requests_.size() - next_));
+  void TakeBatch(std::vector<server::Input>* inputs) {
+    if (inputs->empty()) inputs->reserve(std::min(batch_size_, requests_.size() - next_index_));
     size_t bytes = 0;
-    for (taken_ = 0; taken_ < limit_ && bytes < kMaxBytes && !empty(); ++taken_) {
-      server::Input& input = requests_[next_++];
+    for (last_batch_size_ = 0; last_batch_size_ < batch_size_ && bytes < kMaxBatchBytes && !empty();
+         ++last_batch_size_) {
+      server::Input& input = requests_[next_index_++];
       const auto* request = std::get_if<protocol::ClientRequest>(&input);
-      if (request != nullptr) bytes += server::HeldBytes(*request);
+      if (request != nullptr) bytes += server::MemoryBytes(*request);
       inputs->push_back(std::move(input));
     }
     if (empty()) Fill({});
   }
 
-  // Adapts the batch size. Call it after each step with that step's duration.
-  void StepTook(Duration time) {
-    constexpr Duration kLong = Duration::Millis(10);
-    if (time > kLong) {
-      limit_ = std::max(limit_ / 2, kFewest);
-    } else if (time * 2 < kLong && taken_ == limit_) {
-      limit_ = std::min(limit_ * 2, kMax);
+  // Call this after each step with that step's duration.
+  void AdaptBatchSize(Duration step_duration) {
+    constexpr Duration kSlowStep = Duration::Millis(10);
+    if (step_duration > kSlowStep) {
+      batch_size_ = std::max(batch_size_ / 2, kMinBatchSize);
+    } else if (step_duration * 2 < kSlowStep && last_batch_size_ == batch_size_) {
+      batch_size_ = std::min(batch_size_ * 2, kMaxBatchSize);
     }
   }
 
  private:
-  static constexpr size_t kFewest = 16;
-  static constexpr size_t kMax = 1'024;
+  static constexpr size_t kMinBatchSize = 16;
+  static constexpr size_t kMaxBatchSize = 1'024;
   // No more requests are added to a step once it has this many bytes, because the step copies and
   // hashes them.
-  static constexpr size_t kMaxBytes = size_t{512} << 10;
+  static constexpr size_t kMaxBatchBytes = size_t{512} << 10;
 
   std::vector<server::Input> requests_;
-  size_t next_ = 0;  // the number of requests that were taken from `requests_`
-  size_t limit_ = kFewest;
-  size_t taken_ = 0;  // requests taken by the last TakeNext()
+  size_t next_index_ = 0;  // the number of requests that were taken from `requests_`
+  size_t batch_size_ = kMinBatchSize;
+  size_t last_batch_size_ = 0;  // requests taken by the last TakeBatch()
 };
 
 }  // namespace tidemark::net

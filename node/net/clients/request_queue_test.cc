@@ -15,8 +15,8 @@ constexpr Duration kLong = Duration::Millis(100);
 size_t Next(RequestQueue* queue, Duration time) {
   if (queue->empty()) queue->Fill(std::vector<server::Input>(100'000, server::DeadlinePassed{}));
   std::vector<server::Input> inputs;
-  queue->TakeNext(&inputs);
-  queue->StepTook(time);
+  queue->TakeBatch(&inputs);
+  queue->AdaptBatchSize(time);
   return inputs.size();
 }
 
@@ -46,7 +46,7 @@ TEST(RequestQueueTest, GivesAllRequestsOnce) {
   EXPECT_TRUE(queue.empty());
   queue.Fill(std::vector<server::Input>(50, server::DeadlinePassed{}));
   std::vector<server::Input> inputs;
-  while (!queue.empty()) queue.TakeNext(&inputs);
+  while (!queue.empty()) queue.TakeBatch(&inputs);
   EXPECT_EQ(inputs.size(), 50u);
 }
 

@@ -15,83 +15,87 @@
 
 namespace tidemark::net {
 
-// Assigns each request a number that identifies it to the server. The client's msg_id is
-// unsuitable, because a client may use one twice, and both requests must be answered.
+// Assigns each request an id that identifies it to the server. The client's msg_id is unsuitable,
+// because a client may use one twice, and both requests must be answered.
 class RequestTable {
  public:
   struct Request {
     std::string src;  // the `src` of the client's line; may be empty
     int64_t msg_id = 0;
     size_t bytes = 0;  // length of the request line
-    bool bare = false;
-    bool waits = false;  // a long poll or subscription, which may take a minute
+    bool is_bare = false;
+    bool is_long_poll = false;  // a long poll or subscription, which may take a minute
     RequestType type = RequestType::kEcho;
-    bool hides_value = false;  // see Permission::hides_value
+    bool should_hide_value = false;  // see Permission::should_hide_value
     Time read_at = {};
-    bool ended = false;  // already failed; drop the server's reply
+    bool has_failed = false;  // already failed; drop the server's reply
   };
 
-  // Adds a request and returns its number. Numbers are reused after Remove().
+  // Adds a request and returns its id. Ids are reused after Remove().
   size_t Add(Request request) {
     bytes_ += request.bytes;
-    const size_t kind = request.waits ? kWaiting : kPrompt;
-    Slots& slots = slots_[kind];
-    if (slots.free.empty()) {
-      slots.requests.push_back(std::move(request));
-      return (slots.requests.size() - 1) * kKinds + kind;
+    const size_t pool_index = request.is_long_poll ? kLongPollPool : kOrdinaryPool;
+    SlotPool& pool = pools_[pool_index];
+    if (pool.free_slots.empty()) {
+      pool.requests.push_back(std::move(request));
+      return (pool.requests.size() - 1) * kNumPools + pool_index;
     }
-    const size_t slot = slots.free.back();
-    slots.free.pop_back();
-    slots.requests[slot] = std::move(request);
-    return slot * kKinds + kind;
+    const size_t slot = pool.free_slots.back();
+    pool.free_slots.pop_back();
+    pool.requests[slot] = std::move(request);
+    return slot * kNumPools + pool_index;
   }
 
-  // REQUIRES: Add has returned `number`, and it was not removed since.
-  Request Remove(size_t number) {
-    Slots& slots = slots_[number % kKinds];
-    const size_t slot = number / kKinds;
-    TM_ASSERT(slot < slots.requests.size());
-    Request request = std::move(slots.requests[slot]);
-    slots.requests[slot].waits = false;
-    ended_ -= request.ended ? 1 : 0;
+  // REQUIRES: Add has returned `request_id`, and it was not removed since.
+  Request Remove(size_t request_id) {
+    SlotPool& pool = pools_[request_id % kNumPools];
+    const size_t slot = request_id / kNumPools;
+    TM_ASSERT(slot < pool.requests.size());
+    Request request = std::move(pool.requests[slot]);
+    pool.requests[slot].is_long_poll = false;
+    failed_count_ -= request.has_failed ? 1 : 0;
     bytes_ -= request.bytes;
-    slots.free.push_back(slot);
-    if (slots.used() == 0) slots = Slots();  // free the memory: there may be many idle connections
+    pool.free_slots.push_back(slot);
+    if (pool.used_count() == 0) {
+      pool = SlotPool();  // free the memory: there may be many idle connections
+    }
     return request;
   }
 
-  // Marks the requests that wait for changes as ended, and returns them. They keep their numbers
-  // until Remove(), because the server will still reply to them.
-  std::vector<Request> EndWaiting() {
-    std::vector<Request> ended;
-    for (Request& request : slots_[kWaiting].requests) {
-      if (request.waits && !std::exchange(request.ended, true)) ended.push_back(request);
+  // Marks the long polls as ended, and returns them. They keep their ids until Remove(), because
+  // the server will still reply to them.
+  std::vector<Request> MarkLongPollsFailed() {
+    std::vector<Request> failed_polls;
+    for (Request& request : pools_[kLongPollPool].requests) {
+      if (request.is_long_poll && !std::exchange(request.has_failed, true)) {
+        failed_polls.push_back(request);
+      }
     }
-    ended_ += ended.size();
-    return ended;
+    failed_count_ += failed_polls.size();
+    return failed_polls;
   }
 
-  size_t count() const { return slots_[kPrompt].used() + waiting(); }
-  size_t unanswered() const { return count() - ended_; }
-  size_t waiting() const { return slots_[kWaiting].used(); }
+  size_t count() const { return pools_[kOrdinaryPool].used_count() + long_poll_count(); }
+  size_t unanswered_count() const { return count() - failed_count_; }
+  size_t long_poll_count() const { return pools_[kLongPollPool].used_count(); }
   size_t bytes() const { return bytes_; }  // total length of the request lines
 
  private:
-  struct Slots {
-    size_t used() const { return requests.size() - free.size(); }
+  struct SlotPool {
+    size_t used_count() const { return requests.size() - free_slots.size(); }
 
     std::vector<Request> requests;
-    std::vector<size_t> free;
+    std::vector<size_t> free_slots;
   };
 
-  // Ordinary requests (kPrompt) and long polls (kWaiting) have separate pools of slots. A pool is
-  // freed only when empty, and one long poll would prevent that.
-  static constexpr size_t kPrompt = 0;
-  static constexpr size_t kWaiting = 1;
-  static constexpr size_t kKinds = 2;
+  // Ordinary requests and long polls have separate pools of slots.
+  // A pool is freed only when empty, and one long poll would prevent that.
+  static constexpr size_t kOrdinaryPool = 0;
+  static constexpr size_t kLongPollPool = 1;
+  static constexpr size_t kNumPools = 2;
 
-  std::array<Slots, kKinds> slots_;
-  size_t ended_ = 0;
+  std::array<SlotPool, kNumPools> pools_;
+  size_t failed_count_ = 0;
   size_t bytes_ = 0;
 };
 

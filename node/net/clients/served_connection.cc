@@ -15,17 +15,18 @@ ServedConnection::ServedConnection(NewConnection accepted)
     : Connection(accepted.owner->io(), accepted.fd, std::move(accepted.transport),
                  RemoteEndpoint(accepted.fd).ToString()),
       owner_(accepted.owner),
-      number_(accepted.number),
+      connection_id_(accepted.connection_id),
       opened_at_(Now()),
       slot_(accepted.slot),
-      port_(accepted.port) {}
+      port_kind_(accepted.port_kind) {}
 
 Access ServedConnection::AccessWithoutToken() const {
-  return owner_->options().authenticates() ? AccessOfCertificate(transport().CertificateUris())
-                                           : Access::kAdmin;
+  return owner_->options().requires_authentication()
+             ? AccessOfCertificate(transport().CertificateUris())
+             : Access::kAdmin;
 }
 
-protocol::Error ServedConnection::ShuttingDown() const {
+protocol::Error ServedConnection::ShuttingDownError() const {
   return {.code = protocol::ErrorCode::kUnavailable,
           .text = Concat(owner_->options().node,
                          " is shutting down: nothing was done; ask another node"),
@@ -33,22 +34,22 @@ protocol::Error ServedConnection::ShuttingDown() const {
           .retry_after_ms = 0};
 }
 
-protocol::Error ServedConnection::Denied(std::string text) {
+protocol::Error ServedConnection::AccessDeniedError(std::string text) {
   return {.code = protocol::ErrorCode::kNotSupported,
           .text = std::move(text),
           .reason = protocol::Reason::kAccessDenied};
 }
 
-protocol::Error ServedConnection::Revoked() {
-  return Denied("the token or certificate of this client is not accepted any more");
+protocol::Error ServedConnection::RevokedError() {
+  return AccessDeniedError("the token or certificate of this client is not accepted any more");
 }
 
 protocol::Error ServedConnection::TokenError(const absl::Status& status) {
-  if (!absl::IsUnavailable(status)) return Revoked();
+  if (!absl::IsUnavailable(status)) return RevokedError();
   return {.code = protocol::ErrorCode::kUnavailable, .text = std::string(status.message())};
 }
 
-bool ServedConnection::AwaitsHandshake(Time now) {
+bool ServedConnection::CheckHandshakePending(Time now) {
   if (handshake_done()) return false;
   const Duration limit = owner_->options().handshake_timeout;
   if (now >= opened_at_ + limit) {
@@ -59,26 +60,29 @@ bool ServedConnection::AwaitsHandshake(Time now) {
 
 // A client needs time to read large replies, especially on a slow link. So a client with too much
 // unread output is kept as long as it reads at least 64 KiB per second.
-bool ServedConnection::CloseIfItStaysSlow() {
+bool ServedConnection::CloseIfNotReading() {
   constexpr size_t kMinBytesPerSecond = size_t{64} << 10;
-  const bool too_much = unsent_bytes() > owner_->limits().max_unread_bytes();
-  const size_t unread = too_much ? unsent_bytes() + UndeliveredBytes(fd()) : 0;
-  const size_t before = std::exchange(too_much_unread_, unread);
-  if (!too_much || before == 0 || unread + kMinBytesPerSecond <= before) return false;
+  const bool is_over_limit = unsent_bytes() > owner_->limits().max_unread_bytes();
+  const size_t unread_bytes = is_over_limit ? unsent_bytes() + UndeliveredBytes(fd()) : 0;
+  const size_t previous_unread_bytes = std::exchange(last_unread_bytes_, unread_bytes);
+  if (!is_over_limit || previous_unread_bytes == 0 ||
+      unread_bytes + kMinBytesPerSecond <= previous_unread_bytes) {
+    return false;
+  }
   Close(Concat("it does not read its answers, and ", unsent_bytes(), " bytes wait for it"));
-  if (!disconnects_) owner_->CountDisconnected();
+  if (!is_disconnecting_) owner_->CountDisconnected();
   return true;
 }
 
 // Buffers as much output as the kernel normally would, unless memory is short: a client may send
 // all its requests before reading, and a watcher may pause. Event streams may use only free memory,
 // so that stalled watchers cannot use up the reserved buffers.
-bool ServedConnection::HasTooMuchToRead(bool is_stream) const {
-  constexpr size_t kUnsentAnswers = size_t{256} << 10;
-  constexpr size_t kUnsentEvents = size_t{16} << 10;
-  if (unsent_bytes() < (is_stream ? kUnsentEvents : kUnsentAnswers)) return false;
-  return unsent_bytes() >= kUnsentAnswers + kUnsentInPlaceOfKernel ||
-         !owner_->MayBufferAhead(/*uses_reserve=*/!is_stream);
+bool ServedConnection::IsOutputCongested(bool is_stream) const {
+  constexpr size_t kMaxUnsentReplyBytes = size_t{256} << 10;
+  constexpr size_t kMaxUnsentEventBytes = size_t{16} << 10;
+  if (unsent_bytes() < (is_stream ? kMaxUnsentEventBytes : kMaxUnsentReplyBytes)) return false;
+  return unsent_bytes() >= kMaxUnsentReplyBytes + kKernelDefaultBufferBytes ||
+         !owner_->CanBufferMoreOutput(/*uses_reserve=*/!is_stream);
 }
 
 void ServedConnection::DropIdle(const protocol::Error& error) {
@@ -86,35 +90,35 @@ void ServedConnection::DropIdle(const protocol::Error& error) {
   Drop(error);
 }
 
-void ServedConnection::LetKernelBuffer() {
-  if (open()) LimitUnsentBytes(fd(), kUnsentInPlaceOfKernel);
+void ServedConnection::EnlargeSendBuffer() {
+  if (open()) LimitUnsentBytes(fd(), kKernelDefaultBufferBytes);
 }
 
 void ServedConnection::OnFirstInput() { owner_->QueueHandshake(this); }
 
 size_t ServedConnection::BeginRead() { return owner_->BytesToRead(this); }
 
-void ServedConnection::StopAwaitingTurn() {
-  awaits_turn_ = false;
+void ServedConnection::StopAwaitingReadTurn() {
+  is_awaiting_read_turn_ = false;
   ResumeReading();
 }
 
 void ServedConnection::PostContinue() {
-  if (std::exchange(continues_later_, true)) return;
+  if (std::exchange(is_continue_posted_, true)) return;
   io().loop->Post([self = shared_from_this(), this] {
-    continues_later_ = false;
+    is_continue_posted_ = false;
     if (open()) Continue();
   });
 }
 
-void ServedConnection::LogRefused(const std::string& problem) {
-  owner_->CountRefusedLine();
-  owner_->Log(logging::Level::kWarning,
-              Concat(remote_address(), ": ", wire::WithoutSecrets(problem)), "refused");
+void ServedConnection::RecordRefusal(const std::string& problem) {
+  owner_->CountRefusedRequest();
+  owner_->Log(logging::Level::kWarning, Concat(remote_address(), ": ", wire::MaskSecrets(problem)),
+              "refused");
 }
 
-void ServedConnection::NoteDisconnecting(const std::string& reason) {
-  disconnects_ = true;
+void ServedConnection::MarkDisconnecting(const std::string& reason) {
+  is_disconnecting_ = true;
   LogDisconnected(reason);
   owner_->CountDisconnected();
 }
@@ -125,19 +129,21 @@ void ServedConnection::LogDisconnected(const std::string& reason) {
               was_lost() ? "lost" : "disconnected");
 }
 
-void ServedConnection::TurnAway(const WrongProtocol& wrong) {
-  NoteDisconnecting(wrong.text);
-  out()->append(wrong.response);
+void ServedConnection::RefuseWrongProtocol(const WrongProtocol& wrong_protocol) {
+  MarkDisconnecting(wrong_protocol.text);
+  out()->append(wrong_protocol.response);
   Flush();
   if (open()) Close("");
 }
 
 void ServedConnection::CloseSocket(int fd) {
-  if (!owner_->Linger(fd, is_spare(), was_idle_ || StillWrites())) Connection::CloseSocket(fd);
+  if (!owner_->CloseAfterDelivery(fd, is_spare(), was_idle_ || ClientMayBeSending())) {
+    Connection::CloseSocket(fd);
+  }
 }
 
 void ServedConnection::OnClosed(const std::string& reason) {
-  if (!reason.empty() && !disconnects_) LogDisconnected(reason);
+  if (!reason.empty() && !is_disconnecting_) LogDisconnected(reason);
   owner_->Remove(this);
 }
 

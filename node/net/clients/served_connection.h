@@ -21,11 +21,11 @@ struct WrongProtocol;
 
 // The kinds of client port. Overload at one kind does not block the others.
 enum class ClientPortKind { kLines, kHttp, kMonitor };
-inline constexpr size_t kClientPortKinds = 3;
+inline constexpr size_t kNumClientPortKinds = 3;
 
 // Whether a connection is within the connection limit (kRegular), or was accepted beyond it as a
 // "spare". Spares do not count towards the limit.
-enum class Slot {
+enum class ConnectionSlot {
   kRegular,
   kPendingSpare,  // beyond the limit, and not being served yet
   kAdmittedSpare,
@@ -33,22 +33,22 @@ enum class Slot {
 
 struct NewConnection {
   ClientConnections* owner = nullptr;  // must outlive the open connection
-  uint64_t number = 0;                 // unique within the process's lifetime
+  uint64_t connection_id = 0;          // unique within the process's lifetime
   int fd = -1;
   std::unique_ptr<Transport> transport;
-  Slot slot = Slot::kRegular;
-  ClientPortKind port = ClientPortKind::kLines;
+  ConnectionSlot slot = ConnectionSlot::kRegular;
+  ClientPortKind port_kind = ClientPortKind::kLines;
 };
 
 class ServedConnection : public Connection {
  public:
   explicit ServedConnection(NewConnection accepted);
 
-  uint64_t number() const { return number_; }
-  Slot slot() const { return slot_; }
-  bool is_spare() const { return slot_ != Slot::kRegular; }
-  void set_slot(Slot slot) { slot_ = slot; }
-  ClientPortKind port() const { return port_; }
+  uint64_t connection_id() const { return connection_id_; }
+  ConnectionSlot slot() const { return slot_; }
+  bool is_spare() const { return slot_ != ConnectionSlot::kRegular; }
+  void set_slot(ConnectionSlot slot) { slot_ = slot; }
+  ClientPortKind port_kind() const { return port_kind_; }
 
   // Appends the reply to the output buffer. Call Continue() after a batch of these calls.
   virtual void AddReply(protocol::Reply&& reply) = 0;
@@ -64,60 +64,60 @@ class ServedConnection : public Connection {
   // lingers, so the client reads `error` instead of getting a write error.
   void DropIdle(const protocol::Error& error);
   // Closes the connection once the buffered replies are sent, without waiting for further ones.
-  void Abandon() { CloseWhenSent(); }
+  void AbandonRequests() { CloseWhenSent(); }
   // Enlarges the socket's send buffer at shutdown. The kernel keeps delivering buffered data after
   // the process exits.
-  void LetKernelBuffer();
+  void EnlargeSendBuffer();
 
   // Returns the bytes buffered for this client: a partial request, requests not yet handled, and
   // unsent replies.
   virtual size_t buffered_bytes() const = 0;
-  virtual bool has_open_request() const = 0;
+  virtual bool has_pending_request() const = 0;
   // Whether the client only waits for changes, or is between two polls for changes.
   virtual bool is_watcher() const = 0;
   // The time of the last input or reply, on the clock of ClientConnections, which counts seconds.
   // That class updates the value.
-  int64_t* active_at() { return &active_at_; }
+  int64_t* mutable_last_active_s() { return &last_active_s_; }
   // The value of buffered_bytes() that ClientConnections last added to its total. That class
   // updates the value.
-  size_t* counted_bytes() { return &counted_bytes_; }
+  size_t* mutable_counted_bytes() { return &counted_bytes_; }
   // Called by ReadTurns to pause and resume reading.
-  void AwaitTurn() { awaits_turn_ = true; }
-  void StopAwaitingTurn();
-  bool awaits_turn() const { return awaits_turn_; }
+  void AwaitReadTurn() { is_awaiting_read_turn_ = true; }
+  void StopAwaitingReadTurn();
+  bool is_awaiting_read_turn() const { return is_awaiting_read_turn_; }
 
  protected:
   // Returns whether so much output is unsent that no more should be produced for this client.
-  bool HasTooMuchToRead(bool is_stream = false) const;
+  bool IsOutputCongested(bool is_stream = false) const;
 
   ClientConnections* owner() const { return owner_; }
   Time opened_at() const { return opened_at_; }
   Access AccessWithoutToken() const;
-  protocol::Error ShuttingDown() const;
-  static protocol::Error Denied(std::string text);
-  static protocol::Error Revoked();
+  protocol::Error ShuttingDownError() const;
+  static protocol::Error AccessDeniedError(std::string text);
+  static protocol::Error RevokedError();
   // Returns the error for a connection whose token Tokens::RightsOf has answered with `status`.
   static protocol::Error TokenError(const absl::Status& status);
 
   // Returns whether the handshake is still pending. Closes the connection if the handshake has
   // timed out.
-  bool AwaitsHandshake(Time now);
+  bool CheckHandshakePending(Time now);
   // Closes the connection, and returns true, if the client has too much unread output and has read
   // almost none since the last call.
-  bool CloseIfItStaysSlow();
+  bool CloseIfNotReading();
   // Schedules Continue() to run after the thread has served other connections.
   void PostContinue();
   // Counts and logs a refused request.
-  void LogRefused(const std::string& problem);
+  void RecordRefusal(const std::string& problem);
   // Counts and logs that the node is closing this connection. The close itself may come later.
-  void NoteDisconnecting(const std::string& reason);
+  void MarkDisconnecting(const std::string& reason);
   // Sends the wrong-protocol response, and closes the connection. REQUIRES: no request has been
   // handled on it.
-  void TurnAway(const WrongProtocol& wrong);
-  bool disconnects() const { return disconnects_; }
+  void RefuseWrongProtocol(const WrongProtocol& wrong_protocol);
+  bool is_disconnecting() const { return is_disconnecting_; }
   // Returns whether the client may be in the middle of sending, and so will not read until it has
   // finished.
-  virtual bool StillWrites() const { return false; }
+  virtual bool ClientMayBeSending() const { return false; }
 
  private:
   void OnFirstInput() final;
@@ -127,24 +127,25 @@ class ServedConnection : public Connection {
   void LogDisconnected(const std::string& reason);
 
   ClientConnections* const owner_;
-  const uint64_t number_;
+  const uint64_t connection_id_;
   const Time opened_at_;
-  Slot slot_;
-  const ClientPortKind port_;
+  ConnectionSlot slot_;
+  const ClientPortKind port_kind_;
   bool was_idle_ = false;
-  bool continues_later_ = false;
-  bool disconnects_ = false;
-  bool awaits_turn_ = false;
-  // The unread bytes at the last CloseIfItStaysSlow(), or zero if they were within the limit.
-  size_t too_much_unread_ = 0;
+  bool is_continue_posted_ = false;
+  bool is_disconnecting_ = false;
+  bool is_awaiting_read_turn_ = false;
+  // The unread bytes at the last CloseIfNotReading(), or zero if they were within the limit.
+  size_t last_unread_bytes_ = 0;
   size_t counted_bytes_ = 0;
-  int64_t active_at_ = 0;
+  int64_t last_active_s_ = 0;
 };
 
-// The protocol of a port. `serve` creates a connection, and is called from several threads.
+// The protocol of a port. `make_connection` creates a connection, and is called from several
+// threads.
 struct Protocol {
-  std::function<std::shared_ptr<ServedConnection>(NewConnection)> serve;
-  ClientPortKind port = ClientPortKind::kLines;
+  std::function<std::shared_ptr<ServedConnection>(NewConnection)> make_connection;
+  ClientPortKind port_kind = ClientPortKind::kLines;
 };
 
 }  // namespace tidemark::net

@@ -17,9 +17,9 @@ namespace tidemark::net {
 namespace {
 
 // How long a file that may be half written must stay the same before it counts.
-constexpr Duration kSettleTime = Duration::Millis(2'000);
+constexpr Duration kFileStableTime = Duration::Millis(2'000);
 
-bool IsHash(std::string_view text) {
+bool IsSha256Hex(std::string_view text) {
   return text.size() == 64 && text.find_first_not_of("0123456789abcdef") == std::string_view::npos;
 }
 
@@ -42,7 +42,7 @@ std::optional<std::string> FindStrayPrefix(const std::vector<std::string>& words
   return std::nullopt;
 }
 
-std::vector<std::string> WordsOf(const TextLine& line) {
+std::vector<std::string> SplitTokenLine(const TextLine& line) {
   // Treat no-break spaces, as pasted from a web page, as spaces. Otherwise they would become part
   // of the id.
   std::string text = absl::StrReplaceAll(std::string(line.text), {{"\u00A0", " "}});
@@ -55,7 +55,7 @@ std::vector<std::string> WordsOf(const TextLine& line) {
 }
 
 absl::StatusOr<Tokens::Token> ParseToken(const std::vector<std::string>& words) {
-  if (words.size() < 3 || !IsHash(words[2]) || words[0].find('.') != std::string::npos) {
+  if (words.size() < 3 || !IsSha256Hex(words[2]) || words[0].find('.') != std::string::npos) {
     return absl::InvalidArgumentError(
         "expected ID read|write|admin HASH, where HASH is the SHA-256 of the secret in "
         "lower-case hexadecimal digits. In place of the access there may be a list without "
@@ -72,14 +72,14 @@ absl::StatusOr<Tokens::Token> ParseToken(const std::vector<std::string>& words) 
   return Tokens::Token{*std::move(rights), words[2]};
 }
 
-absl::StatusOr<const Tokens::Token*> FindToken(const Tokens::Contents& contents,
+absl::StatusOr<const Tokens::Token*> FindToken(const Tokens::ParsedFile& contents,
                                                std::string_view id, std::string_view hash) {
-  if (contents.Suspends(id)) {
+  if (contents.IsSuspended(id)) {
     return absl::UnavailableError(
         "the access token cannot be checked until this server's tokens file is repaired");
   }
   const auto found = contents.table.find(id);
-  if (found == contents.table.end() || found->second.hash != hash) {
+  if (found == contents.table.end() || found->second.secret_hash != hash) {
     return absl::UnauthenticatedError("the token is not valid");
   }
   return &found->second;
@@ -87,20 +87,20 @@ absl::StatusOr<const Tokens::Token*> FindToken(const Tokens::Contents& contents,
 
 }  // namespace
 
-Tokens::Contents Tokens::Parse(std::string_view bytes, const std::string& path) {
-  Contents contents;
-  std::map<std::string, size_t> first_lines;  // by id
+Tokens::ParsedFile Tokens::Parse(std::string_view bytes, const std::string& path) {
+  ParsedFile contents;
+  std::map<std::string, size_t> first_line_by_id;  // by id
   for (const TextLine& line : TextLines(bytes)) {
-    const std::vector<std::string> words = WordsOf(line);
+    const std::vector<std::string> words = SplitTokenLine(line);
     if (words.empty() || words[0].starts_with('#')) continue;
     const std::string& id = words[0];
     absl::StatusOr<Token> token = ParseToken(words);
-    const size_t first = first_lines.emplace(id, line.number).first->second;
+    const size_t first_line = first_line_by_id.emplace(id, line.number).first->second;
     if (!line.problem.empty()) {
       token = absl::InvalidArgumentError(std::string(line.problem));
-    } else if (token.ok() && first != line.number) {
+    } else if (token.ok() && first_line != line.number) {
       token = absl::InvalidArgumentError(Concat("the id \"", OneLine(id, 100),
-                                                "\" is repeated. Remove line ", first,
+                                                "\" is repeated. Remove line ", first_line,
                                                 " to keep only the later token"));
     }
     if (token.ok()) {
@@ -118,93 +118,103 @@ Tokens::Contents Tokens::Parse(std::string_view bytes, const std::string& path) 
 absl::StatusOr<std::unique_ptr<Tokens>> Tokens::Load(const std::string& path) {
   KeepIfPiped(path);
   std::unique_ptr<Tokens> tokens(new Tokens(path));
-  Reading reading = tokens->Read(Time());
-  Contents first = tokens->ContentsOf(reading);
-  if (!first.problem.ok()) return first.problem;
-  tokens->Use(std::move(reading), std::move(first));
+  FileSnapshot file = tokens->ReadFile(Time());
+  ParsedFile contents = tokens->ParseSnapshot(file);
+  if (!contents.problem.ok()) return contents.problem;
+  tokens->Activate(std::move(file), std::move(contents));
   return tokens;
 }
 
-Reloaded Tokens::Reload(bool always, Time now) {
-  // Even `always` cannot read a pipe again. A pipe has no version.
+Reloaded Tokens::Reload(bool force, Time now) {
+  // Even `force` cannot read a pipe again. A pipe has no version.
   const std::string version = VersionOfFile(path_);
-  if (!had_problem_ && version == in_use_.version && (!always || version.empty())) return {};
-  Reading reading = Read(now);
-  Contents next = ContentsOf(reading);
-  const auto report = [this](bool taken, const std::string& what, std::string_view effect) {
-    had_problem_ = true;
-    return Reloaded{taken, {absl::InvalidArgumentError(Concat(what, ". ", effect))}};
+  if (!last_reload_failed_ && version == active_file_.version && (!force || version.empty())) {
+    return {};
+  }
+  FileSnapshot file = ReadFile(now);
+  ParsedFile new_contents = ParseSnapshot(file);
+  const auto report_problem = [this](bool taken, const std::string& problem_text,
+                                     std::string_view effect) {
+    last_reload_failed_ = true;
+    return Reloaded{taken, {absl::InvalidArgumentError(Concat(problem_text, ". ", effect))}};
   };
-  const std::string problem = MessageOf(next.problem);
-  const std::optional<Reading> earlier = std::exchange(waiting_, std::nullopt);
+  const std::string problem = MessageOf(new_contents.problem);
+  const std::optional<FileSnapshot> previous_file = std::exchange(pending_file_, std::nullopt);
   // If an unchanged file cannot be read, the fault is this process's, such as a lack of
   // descriptors.
-  if (next.is_unreadable && in_use_.bytes.ok() && reading.version == in_use_.version) {
-    return report(/*taken=*/false, problem, "The former tokens stay in use");
+  if (new_contents.is_unreadable && active_file_.bytes.ok() &&
+      file.version == active_file_.version) {
+    return report_problem(/*taken=*/false, problem, "The former tokens stay in use");
   }
-  const bool is_new = !reading.Continues(in_use_);
-  if (is_new && (!next.problem.ok() || next.table.empty())) {
-    if (earlier && reading.Continues(*earlier)) reading.since = earlier->since;
-    if (now < reading.since + kSettleTime) {
-      waiting_ = std::move(reading);
-      return report(/*taken=*/false, problem.empty() ? Concat(path_, " has no token") : problem,
-                    "The former tokens stay in use until the file has not changed for two seconds");
+  const bool is_new = !file.IsUnchangedSince(active_file_);
+  if (is_new && (!new_contents.problem.ok() || new_contents.table.empty())) {
+    if (previous_file && file.IsUnchangedSince(*previous_file)) {
+      file.unchanged_since = previous_file->unchanged_since;
+    }
+    if (now < file.unchanged_since + kFileStableTime) {
+      pending_file_ = std::move(file);
+      return report_problem(
+          /*taken=*/false, problem.empty() ? Concat(path_, " has no token") : problem,
+          "The former tokens stay in use until the file has not changed for two seconds");
     }
   }
   const std::string_view effect =
-      next.is_unreadable ? "No token works until the file can be read"
-                         : "Only the tokens on the file's good lines work until it is repaired";
-  Use(std::move(reading), std::move(next));
-  if (!problem.empty()) return report(/*taken=*/is_new, problem, effect);
-  had_problem_ = false;
+      new_contents.is_unreadable
+          ? "No token works until the file can be read"
+          : "Only the tokens on the file's good lines work until it is repaired";
+  Activate(std::move(file), std::move(new_contents));
+  if (!problem.empty()) return report_problem(/*taken=*/is_new, problem, effect);
+  last_reload_failed_ = false;
   return {.taken = true};
 }
 
 // A file that is written again and again may be caught at the same unfinished line each time. So
 // only complete lines are compared by their bytes alone.
-bool Tokens::Reading::Continues(const Reading& earlier) const {
+bool Tokens::FileSnapshot::IsUnchangedSince(const FileSnapshot& earlier) const {
   if (!bytes.ok() || !earlier.bytes.ok()) {
     return bytes.ok() == earlier.bytes.ok() && version == earlier.version;
   }
   return *bytes == *earlier.bytes && (bytes->ends_with('\n') || version == earlier.version);
 }
 
-Tokens::Reading Tokens::Read(Time now) const {
+Tokens::FileSnapshot Tokens::ReadFile(Time now) const {
   // Take the version first, or a change during the read would be missed.
   return {VersionOfFile(path_), ReadFileOrKept(path_), now};
 }
 
-Tokens::Contents Tokens::ContentsOf(const Reading& reading) const {
-  if (reading.bytes.ok()) return Parse(*reading.bytes, path_);
-  return {.is_unreadable = true, .problem = reading.bytes.status()};
+Tokens::ParsedFile Tokens::ParseSnapshot(const FileSnapshot& file) const {
+  if (file.bytes.ok()) return Parse(*file.bytes, path_);
+  return {.is_unreadable = true, .problem = file.bytes.status()};
 }
 
-void Tokens::Use(Reading reading, Contents next) {
-  in_use_ = std::move(reading);
-  const std::shared_ptr<const Table> former = table();
-  for (auto& [id, token] : next.table) {
-    if (const auto old = former->find(id); old != former->end())
-      token.requests = old->second.requests;
+void Tokens::Activate(FileSnapshot file, ParsedFile new_contents) {
+  active_file_ = std::move(file);
+  const std::shared_ptr<const Table> old_table = table();
+  for (auto& [id, token] : new_contents.table) {
+    if (const auto old = old_table->find(id); old != old_table->end()) {
+      token.request_count = old->second.request_count;
+    }
   }
-  auto shared = std::make_shared<const Contents>(std::move(next));
+  auto shared = std::make_shared<const ParsedFile>(std::move(new_contents));
   const MutexLock lock(mutex_);
   contents_.swap(shared);
 }
 
-absl::StatusOr<Tokens::Holder> Tokens::Check(std::string_view token) const {
+absl::StatusOr<Tokens::Holder> Tokens::Authenticate(std::string_view token) const {
   const std::string_view id = token.substr(0, token.find('.'));
   const std::string hash = id == token ? "" : Sha256(token.substr(id.size() + 1));
   const MutexLock lock(mutex_);
-  const absl::StatusOr<const Token*> found = FindToken(*contents_, id, hash);
-  if (!found.ok()) return found.status();
-  return Holder{std::string(id), hash, (*found)->rights, (*found)->requests};
+  const absl::StatusOr<const Token*> known_token = FindToken(*contents_, id, hash);
+  if (!known_token.ok()) return known_token.status();
+  return Holder{std::string(id), hash, (*known_token)->rights, (*known_token)->request_count};
 }
 
 absl::StatusOr<Rights> Tokens::RightsOf(const Holder& holder) const {
   const MutexLock lock(mutex_);
-  const absl::StatusOr<const Token*> found = FindToken(*contents_, holder.id, holder.hash);
-  if (!found.ok()) return found.status();
-  return (*found)->rights;
+  const absl::StatusOr<const Token*> known_token =
+      FindToken(*contents_, holder.id, holder.secret_hash);
+  if (!known_token.ok()) return known_token.status();
+  return (*known_token)->rights;
 }
 
 std::shared_ptr<const Tokens::Table> Tokens::table() const {

@@ -28,29 +28,29 @@ namespace tidemark::net {
 class Tokens {
  public:
   // Counts the requests of one token id. It survives reloads as long as the id stays in the file.
-  using Counter = std::shared_ptr<std::atomic<uint64_t>>;
+  using RequestCounter = std::shared_ptr<std::atomic<uint64_t>>;
 
   // A client that has presented a valid token.
   struct Holder {
-    std::string id;    // the token's id
-    std::string hash;  // SHA-256 of the token's secret
+    std::string id;           // the token's id
+    std::string secret_hash;  // SHA-256 of the token's secret
     Rights rights;
-    Counter requests;
+    RequestCounter request_count;
 
-    void CountRequest() const { requests->fetch_add(1, std::memory_order_relaxed); }
+    void CountRequest() const { request_count->fetch_add(1, std::memory_order_relaxed); }
   };
 
   struct Token {
     Rights rights;
-    std::string hash;  // SHA-256 of the secret, in hexadecimal
-    Counter requests = std::make_shared<std::atomic<uint64_t>>(0);
+    std::string secret_hash;  // SHA-256 of the secret, in hexadecimal
+    RequestCounter request_count = std::make_shared<std::atomic<uint64_t>>(0);
   };
   using Table = std::map<std::string, Token, std::less<>>;  // keyed by token id
 
   // What a tokens file says.
-  struct Contents {
+  struct ParsedFile {
     // Returns whether it is unclear if the tokens with this id should be valid.
-    bool Suspends(std::string_view id) const { return is_unreadable || bad_ids.contains(id); }
+    bool IsSuspended(std::string_view id) const { return is_unreadable || bad_ids.contains(id); }
 
     Table table;                                 // has none of `bad_ids`
     std::set<std::string, std::less<>> bad_ids;  // the ids on bad lines, and repeated ids
@@ -59,51 +59,51 @@ class Tokens {
   };
 
   // Parses the bytes of the file at `path`.
-  static Contents Parse(std::string_view bytes, const std::string& path);
+  static ParsedFile Parse(std::string_view bytes, const std::string& path);
 
   // Reads the file at `path`. Returns InvalidArgument, with the number of the line, if it has a bad
   // line, and the system's error if it cannot be read.
   static absl::StatusOr<std::unique_ptr<Tokens>> Load(const std::string& path);
 
-  // Reads the file again, if it has changed, if the last call had a problem, or if `always`. A
-  // clean file counts at once. One that has a bad line, has no token or is unreadable may be half
+  // Reads the file again, if it has changed, if the last call had a problem, or if `force`. A clean
+  // file counts at once. One that has a bad line, has no token or is unreadable may be half
   // written, so it counts once it has stayed the same for two seconds. A problem says which tokens
   // are valid meanwhile. Call this from one thread only.
-  Reloaded Reload(bool always, Time now);
+  Reloaded Reload(bool force, Time now);
 
   // The following functions may be called by any thread.
 
   // Returns Unauthenticated if `token` is not valid. Returns Unavailable if its id is suspended
   // until the file is repaired, so that a replica keeps its copy, and a client tries another node.
-  absl::StatusOr<Holder> Check(std::string_view token) const;
-  // Returns the holder's current rights, or an error as Check does.
+  absl::StatusOr<Holder> Authenticate(std::string_view token) const;
+  // Returns the holder's current rights, or an error as Authenticate does.
   absl::StatusOr<Rights> RightsOf(const Holder& holder) const;
   std::shared_ptr<const Table> table() const;
 
  private:
   // What one read of the file has found.
-  struct Reading {
+  struct FileSnapshot {
     // Whether the file has stayed the same since `earlier`.
-    bool Continues(const Reading& earlier) const;
+    bool IsUnchangedSince(const FileSnapshot& earlier) const;
 
     std::string version;
     absl::StatusOr<std::string> bytes;
-    Time since;
+    Time unchanged_since;
   };
 
   explicit Tokens(std::string path) : path_(std::move(path)) {}
 
-  Reading Read(Time now) const;
-  Contents ContentsOf(const Reading& reading) const;
-  void Use(Reading reading, Contents next);
+  FileSnapshot ReadFile(Time now) const;
+  ParsedFile ParseSnapshot(const FileSnapshot& file) const;
+  void Activate(FileSnapshot file, ParsedFile new_contents);
 
   const std::string path_;
-  Reading in_use_;
-  std::optional<Reading> waiting_;  // a file that does not count yet
-  bool had_problem_ = false;
+  FileSnapshot active_file_;
+  std::optional<FileSnapshot> pending_file_;  // a file that does not count yet
+  bool last_reload_failed_ = false;
   mutable Mutex mutex_;
-  std::shared_ptr<const Contents> contents_ TM_GUARDED_BY(mutex_) =
-      std::make_shared<const Contents>();
+  std::shared_ptr<const ParsedFile> contents_ TM_GUARDED_BY(mutex_) =
+      std::make_shared<const ParsedFile>();
 };
 
 }  // namespace tidemark::net

@@ -54,7 +54,7 @@ class TokensFileTest : public ::testing::Test {
   std::string States() const {
     std::string states;
     for (const char* token : {"a.secret", "b.secret", "c.secret"}) {
-      const absl::Status status = tokens_->Check(token).status();
+      const absl::Status status = tokens_->Authenticate(token).status();
       states += status.ok() ? '+' : absl::IsUnavailable(status) ? '?' : '-';
     }
     return states;
@@ -120,7 +120,7 @@ TEST_F(TokensFileTest, AFileThatIsWrittenSlowlyRevokesNothing) {
     if (size > 0 && size < all_.size() && (all_[size] == '\n' || all_[size - 1] == '\n')) continue;
     Write(all_.substr(0, size));
     ReloadAfter(1);
-    ReloadAfter(1'999, /*always=*/true);
+    ReloadAfter(1'999, /*force=*/true);
     ASSERT_EQ(States(), "+++") << size;
   }
 }
@@ -146,7 +146,7 @@ TEST_F(TokensFileTest, AFaultyFileThatIsInstalledAgainAndAgainStillCounts) {
 }
 
 TEST_F(TokensFileTest, AMissingFileSuspendsAllTokensUntilItIsBack) {
-  const Tokens::Holder holder = *tokens_->Check("a.secret");
+  const Tokens::Holder holder = *tokens_->Authenticate("a.secret");
   std::filesystem::remove(path_);
   ReloadAfter(0);
   EXPECT_TRUE(tokens_->RightsOf(holder).ok());
@@ -164,7 +164,7 @@ TEST_F(TokensFileTest, AFailedReadOfAnUnchangedFileRevokesNothing) {
   ASSERT_EQ(getrlimit(RLIMIT_NOFILE, &descriptors), 0);
   const rlimit none{0, descriptors.rlim_max};
   ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &none), 0);
-  ReloadAfter(0, /*always=*/true);
+  ReloadAfter(0, /*force=*/true);
   const Reloaded failed = ReloadAfter(60'000);
   ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &descriptors), 0);
   EXPECT_EQ(failed.problems.size(), 1u);

@@ -26,7 +26,7 @@ Problem ProblemWithClientSecurity(const SecurityOptions& security) {
     return "--client-ca needs --client-cert and --client-key: clients show certificates with TLS "
            "only";
   }
-  if (!security.tokens.empty() && !uses_tls && !security.insecure_network) {
+  if (!security.tokens_file.empty() && !uses_tls && !security.insecure_network) {
     return "clients cannot authenticate without TLS: --tokens needs --client-cert and --client-key";
   }
   if (!uses_tls && !security.clients.key_password.empty()) {
@@ -48,29 +48,30 @@ Problem ParseStaleIfError(const std::string& text, std::optional<Duration>* age)
   return "";
 }
 
-// REQUIRES: `side->client_listen` and `side->http.stale_if_error` are set.
-Problem ParseHttp(const ClientFlags& flags, ClientSide* side) {
-  if (flags.http_listen.empty() && side->http.stale_if_error) {
+// REQUIRES: `options->client_listen` and `options->http.stale_if_error` are set.
+Problem ParseHttpFlags(const ClientFlags& flags, ClientServingOptions* options) {
+  if (flags.http_listen.empty() && options->http.stale_if_error) {
     return "--stale-if-error-ms applies to reads over HTTP, and needs --http-listen. On the line "
            "protocol, give a request stale_if_error_ms";
   }
   if (flags.http_listen.empty()) return "";
-  Problem problem =
-      ParseListen("--http-listen", flags.http_listen, kHttpPort, &side->http_listen.emplace());
+  Problem problem = ParseAddressFlag("--http-listen", flags.http_listen, kDefaultHttpPort,
+                                     &options->http_listen.emplace());
   if (!problem.empty()) return problem;
-  http::Site& site = side->http;
-  site.checks_host = flags.security.clients.certificate.empty();
-  site.hosts.push_back(side->http_listen->host);
-  site.hosts.push_back(side->client_listen.host);
+  http::HttpConfig& http_config = options->http;
+  http_config.should_check_host = flags.security.clients.certificate.empty();
+  http_config.allowed_hosts.push_back(options->http_listen->host);
+  http_config.allowed_hosts.push_back(options->client_listen.host);
   for (const std::string& text : flags.http_hosts) {
     const std::string name(Trimmed(text));
     Address address;
     if (name == "*") {
-      site.checks_host = false;
+      http_config.should_check_host = false;
     } else if (name.find_first_of("*/") != std::string::npos) {
       return Concat("--http-hosts: \"", OneLine(name, 100), "\" is neither a host's name nor *");
-    } else if (problem = ParseListen("--http-hosts", name, kHttpPort, &address); problem.empty()) {
-      site.hosts.push_back(address.host);
+    } else if (problem = ParseAddressFlag("--http-hosts", name, kDefaultHttpPort, &address);
+               problem.empty()) {
+      http_config.allowed_hosts.push_back(address.host);
     } else {
       return problem;
     }
@@ -80,7 +81,7 @@ Problem ParseHttp(const ClientFlags& flags, ClientSide* side) {
 
 }  // namespace
 
-void DescribeClientPorts(CLI::App* app, ClientFlags* flags) {
+void AddClientPortFlags(CLI::App* app, ClientFlags* flags) {
   app->add_option("--client-listen", flags->client_listen,
                   Concat("where to listen for clients; the port is ", kClientPort, " unless named"))
       ->type_name("HOST:PORT")
@@ -88,16 +89,16 @@ void DescribeClientPorts(CLI::App* app, ClientFlags* flags) {
   app->add_option("--http-listen", flags->http_listen,
                   Concat("where to listen for HTTP, with the same TLS and access rules as "
                          "--client-listen; the port is ",
-                         kHttpPort, " unless named. Without this the node speaks no HTTP"))
+                         kDefaultHttpPort, " unless named. Without this the node speaks no HTTP"))
       ->type_name("HOST:PORT");
   app->add_option("--monitor-listen", flags->monitor_listen,
                   Concat("where to serve only /livez, /readyz and /metrics, without TLS or access "
                          "tokens; the port is ",
-                         kMonitorPort, " unless named"))
+                         kDefaultMonitorPort, " unless named"))
       ->type_name("HOST:PORT");
 }
 
-void DescribeClientConnections(CLI::App* app, ClientFlags* flags) {
+void AddClientConnectionFlags(CLI::App* app, ClientFlags* flags) {
   app->add_option("--http-hosts", flags->http_hosts,
                   "further names by which clients may call this node over HTTP without TLS, such "
                   "as that of a load balancer; * allows all. Other names are refused, to protect "
@@ -134,111 +135,125 @@ void DescribeClientConnections(CLI::App* app, ClientFlags* flags) {
       ->check(CLI::Range(size_t{1}, size_t{1'000'000}));
 }
 
-void DescribeClientSecurity(CLI::App* app, ClientFlags* flags) {
+void AddClientSecurityFlags(CLI::App* app, ClientFlags* flags) {
   SecurityOptions* const security = &flags->security;
-  const auto file = [app](const char* name, std::string* path, const char* description) {
+  const auto add_file_option = [app](const char* name, std::string* path, const char* description) {
     app->add_option(name, *path, description)->type_name("FILE");
   };
-  file("--client-cert", &security->clients.certificate,
-       "this node's certificate for clients, which must then use TLS. All these files are in PEM "
-       "format, and are read again when they change and on SIGHUP");
-  file("--client-key", &security->clients.key, "the key of --client-cert");
-  file("--client-key-password-file", &security->clients.key_password,
-       "a file whose first line is the password of an encrypted --client-key");
-  file("--client-ca", &security->clients.ca,
-       "the CA of the clients' certificates. Each certificate states its client's access: "
-       "URI:tidemark:access/read, write or admin");
-  file("--tokens", &security->tokens,
-       "tokens with which clients can authenticate (the command `token` creates them)");
+  add_file_option(
+      "--client-cert", &security->clients.certificate,
+      "this node's certificate for clients, which must then use TLS. All these files are in PEM "
+      "format, and are read again when they change and on SIGHUP");
+  add_file_option("--client-key", &security->clients.key, "the key of --client-cert");
+  add_file_option("--client-key-password-file", &security->clients.key_password,
+                  "a file whose first line is the password of an encrypted --client-key");
+  add_file_option(
+      "--client-ca", &security->clients.ca,
+      "the CA of the clients' certificates. Each certificate states its client's access: "
+      "URI:tidemark:access/read, write or admin");
+  add_file_option("--tokens", &security->tokens_file,
+                  "tokens with which clients can authenticate (the command `token` creates them)");
   app->add_flag("--insecure-network", security->insecure_network,
                 "allow connections from other machines without TLS or without authentication, and "
                 "access tokens without TLS");
 }
 
-Problem ToClientSide(const ClientFlags& flags, const NodeId& name,
-                     const std::vector<std::string>& own_hosts, ClientSide* side) {
-  side->id = name;
-  side->http.node = name;
-  side->http.hosts = own_hosts;
-  side->http.max_staleness = Duration::Millis(flags.http_max_staleness_ms);
-  side->http.max_connection_age = Duration::Millis(flags.http_max_connection_age_ms);
-  side->io_threads = flags.io_threads;
-  side->clients.node = name;
-  if (flags.max_connections != 0) side->clients.max_connections = flags.max_connections;
-  side->security = flags.security;
+Problem ToClientServingOptions(const ClientFlags& flags, const NodeId& name,
+                               const std::vector<std::string>& own_hosts,
+                               ClientServingOptions* options) {
+  options->id = name;
+  options->http.node = name;
+  options->http.allowed_hosts = own_hosts;
+  options->http.max_staleness = Duration::Millis(flags.http_max_staleness_ms);
+  options->http.max_connection_age = Duration::Millis(flags.http_max_connection_age_ms);
+  options->io_threads = flags.io_threads;
+  options->clients.node = name;
+  if (flags.max_connections != 0) options->clients.max_connections = flags.max_connections;
+  options->security = flags.security;
   Problem problem = ProblemWithClientSecurity(flags.security);
   if (problem.empty()) {
-    problem =
-        ParseListen("--client-listen", flags.client_listen, kClientPort, &side->client_listen);
+    problem = ParseAddressFlag("--client-listen", flags.client_listen, kClientPort,
+                               &options->client_listen);
   }
   if (problem.empty()) {
-    problem = ParseStaleIfError(flags.stale_if_error_ms, &side->http.stale_if_error);
+    problem = ParseStaleIfError(flags.stale_if_error_ms, &options->http.stale_if_error);
   }
-  if (problem.empty()) problem = ParseHttp(flags, side);
+  if (problem.empty()) problem = ParseHttpFlags(flags, options);
   if (problem.empty() && !flags.monitor_listen.empty()) {
-    problem = ParseListen("--monitor-listen", flags.monitor_listen, kMonitorPort,
-                          &side->monitor_listen.emplace());
+    problem = ParseAddressFlag("--monitor-listen", flags.monitor_listen, kDefaultMonitorPort,
+                               &options->monitor_listen.emplace());
   }
-  side->clients.ports.clients = side->client_listen.port;
-  if (side->http_listen) side->clients.ports.http = side->http_listen->port;
+  options->clients.ports.clients = options->client_listen.port;
+  if (options->http_listen) options->clients.ports.http = options->http_listen->port;
   return problem;
 }
 
-Problem CheckSecurity(const ClientSide& side, const Address* peer_listen) {
-  const auto security = Security::Load(side.id, side.security);
+Problem CheckSecurity(const ClientServingOptions& options, const Address* peer_listen) {
+  const auto security = Security::Load(options.id, options.security);
   if (!security.ok()) return MessageOf(security.status());
   Problem problem;
-  std::vector<std::pair<Endpoint, bool>> taken;  // endpoint, and whether it is a wildcard
+  std::vector<std::pair<Endpoint, bool>> used_endpoints;  // endpoint, and whether it is a wildcard
   const auto look_up = [&](const Address& address) {
-    const absl::StatusOr<std::vector<Endpoint>> found = LookUp(address);
-    if (!found.ok()) {
-      problem = Concat("cannot listen on ", ToString(address), ": ", MessageOf(found.status()));
+    const absl::StatusOr<std::vector<Endpoint>> endpoints = LookUp(address);
+    if (!endpoints.ok()) {
+      problem = Concat("cannot listen on ", ToString(address), ": ", MessageOf(endpoints.status()));
       return Endpoint();
     }
-    const Endpoint& own = found->front();
-    for (const auto& [other, is_wildcard] : taken) {
-      if (own.port() == 0 || own.port() != other.port() || own.family() != other.family()) continue;
-      if (own == other || is_wildcard || IsWildcard(address.host)) {
-        problem = Concat("two of the flags that end in -listen name port ", own.port());
+    const Endpoint& endpoint = endpoints->front();
+    for (const auto& [used_endpoint, is_wildcard] : used_endpoints) {
+      if (endpoint.port() == 0 || endpoint.port() != used_endpoint.port() ||
+          endpoint.family() != used_endpoint.family()) {
+        continue;
+      }
+      if (endpoint == used_endpoint || is_wildcard || IsWildcard(address.host)) {
+        problem = Concat("two of the flags that end in -listen name port ", endpoint.port());
       }
     }
-    taken.emplace_back(own, IsWildcard(address.host));
-    return own;
+    used_endpoints.emplace_back(endpoint, IsWildcard(address.host));
+    return endpoint;
   };
-  const Endpoint clients = look_up(side.client_listen);
-  const Endpoint http = side.http_listen ? look_up(*side.http_listen) : clients;
-  const Endpoint peers = peer_listen != nullptr ? look_up(*peer_listen) : Endpoint();
-  if (side.monitor_listen) look_up(*side.monitor_listen);
-  if (problem.empty()) problem = MessageOf((*security)->CheckExposure(clients, peers));
-  if (problem.empty()) problem = MessageOf((*security)->CheckExposure(http, peers));
+  const Endpoint client_endpoint = look_up(options.client_listen);
+  const Endpoint http_endpoint =
+      options.http_listen ? look_up(*options.http_listen) : client_endpoint;
+  const Endpoint peer_endpoint = peer_listen != nullptr ? look_up(*peer_listen) : Endpoint();
+  if (options.monitor_listen) look_up(*options.monitor_listen);
+  if (problem.empty()) {
+    problem = MessageOf((*security)->CheckExposure(client_endpoint, peer_endpoint));
+  }
+  if (problem.empty()) {
+    problem = MessageOf((*security)->CheckExposure(http_endpoint, peer_endpoint));
+  }
   return problem;
 }
 
-Problem SetMemory(const std::string& text, const ClientFlags& flags, uint64_t threads_beside_io,
-                  size_t processes, ClientSide* side) {
-  constexpr uint64_t kLeastGuardedMemory = uint64_t{16} << 20;
+Problem ApplyMemoryGuardFlag(const std::string& text, const ClientFlags& flags,
+                             uint64_t non_io_threads, size_t process_count,
+                             ClientServingOptions* options) {
+  constexpr uint64_t kMinGuardedMemoryBytes = uint64_t{16} << 20;
   if (text == "off") return "";
-  const uint64_t named = ParseQuantity(text, BaseUnit::kBytes).value_or(0);
-  if (text != "auto" && named < kLeastGuardedMemory) {
+  const uint64_t explicit_bytes = ParseQuantity(text, BaseUnit::kBytes).value_or(0);
+  if (text != "auto" && explicit_bytes < kMinGuardedMemoryBytes) {
     return Concat("--memory-guard is \"", OneLine(text, 100),
                   "\": give auto, off, or this node's memory, such as 2GiB, and at least ",
-                  kLeastGuardedMemory >> 20, "MiB");
+                  kMinGuardedMemoryBytes >> 20, "MiB");
   }
-  side->memory = [named, threads = side->io_threads + threads_beside_io, processes] {
-    return named != 0 ? named : UsableMemory(threads) / processes;
+  options->memory_limit = [explicit_bytes, threads = options->io_threads + non_io_threads,
+                           process_count] {
+    return explicit_bytes != 0 ? explicit_bytes : UsableMemory(threads) / process_count;
   };
-  const ReserveBounds bounds = ReserveBoundsOf(side->memory());
-  side->mailbox_bytes = std::min(side->mailbox_bytes, bounds.mailbox_bytes);
-  side->clients.LimitBuffers(bounds.client_buffer_bytes);
-  if (flags.max_connections == 0 && !side->security.clients.certificate.empty()) {
-    side->clients.reserved_connections = bounds.tls_connections;
-    side->clients.bytes_per_connection = kBusyTlsConnectionBytes;
+  const BufferLimits buffer_limits = BufferLimitsFor(options->memory_limit());
+  options->mailbox_bytes = std::min(options->mailbox_bytes, buffer_limits.mailbox_bytes);
+  options->clients.LimitBuffers(buffer_limits.client_buffer_bytes);
+  if (flags.max_connections == 0 && !options->security.clients.certificate.empty()) {
+    options->clients.reserved_connections = buffer_limits.tls_connections;
+    options->clients.bytes_per_connection = kBusyTlsConnectionBytes;
   }
   return "";
 }
 
-Problem ParseListen(const char* flag, const std::string& text, uint16_t port, Address* address) {
-  absl::StatusOr<Address> parsed = ParseAddress(text, port);
+Problem ParseAddressFlag(const char* flag, const std::string& text, uint16_t default_port,
+                         Address* address) {
+  absl::StatusOr<Address> parsed = ParseAddress(text, default_port);
   if (!parsed.ok()) return Concat(flag, ": ", std::string(parsed.status().message()));
   *address = *std::move(parsed);
   return "";

@@ -19,8 +19,8 @@
 
 namespace tidemark::net {
 
-inline constexpr uint16_t kHttpPort = 7410;
-inline constexpr uint16_t kMonitorPort = 7413;
+inline constexpr uint16_t kDefaultHttpPort = 7410;
+inline constexpr uint16_t kDefaultMonitorPort = 7413;
 
 struct ClientFlags {
   std::string client_listen = "127.0.0.1";
@@ -38,26 +38,30 @@ struct ClientFlags {
 };
 
 // Each function adds flags to `app`'s current group. `flags` must outlive `app`.
-void DescribeClientPorts(CLI::App* app, ClientFlags* flags);
-void DescribeClientConnections(CLI::App* app, ClientFlags* flags);
-void DescribeClientSecurity(CLI::App* app, ClientFlags* flags);
+void AddClientPortFlags(CLI::App* app, ClientFlags* flags);
+void AddClientConnectionFlags(CLI::App* app, ClientFlags* flags);
+void AddClientSecurityFlags(CLI::App* app, ClientFlags* flags);
 
-// Converts `flags` into `side`. `name` is this process's name in replies. `own_hosts` are
+// Converts `flags` into `options`. `name` is this process's name in replies. `own_hosts` are
 // additional host names that HTTP clients may use.
-Problem ToClientSide(const ClientFlags& flags, const NodeId& name,
-                     const std::vector<std::string>& own_hosts, ClientSide* side);
+Problem ToClientServingOptions(const ClientFlags& flags, const NodeId& name,
+                               const std::vector<std::string>& own_hosts,
+                               ClientServingOptions* options);
 
 // Checks the certificates, access tokens and addresses as a start would, without opening a port.
 // `peer_listen` is null for a read replica.
-Problem CheckSecurity(const ClientSide& side, const Address* peer_listen);
+Problem CheckSecurity(const ClientServingOptions& options, const Address* peer_listen);
 
-// Parses the value of --memory-guard. Unless that is "off", sets `side->memory`, and fits the
-// clients' limits to the memory. For "auto", `processes` is how many processes share the machine.
-Problem SetMemory(const std::string& text, const ClientFlags& flags, uint64_t threads_beside_io,
-                  size_t processes, ClientSide* side);
+// Parses the value of --memory-guard. Unless that is "off", sets `options->memory_limit`, and fits
+// the clients' limits to the memory. For "auto", `process_count` is how many processes share the
+// machine.
+Problem ApplyMemoryGuardFlag(const std::string& text, const ClientFlags& flags,
+                             uint64_t non_io_threads, size_t process_count,
+                             ClientServingOptions* options);
 
-// Parses `text`, the HOST:PORT value of `flag`. `port` is the default port.
-Problem ParseListen(const char* flag, const std::string& text, uint16_t port, Address* address);
+// Parses `text`, the HOST:PORT value of `flag`.
+Problem ParseAddressFlag(const char* flag, const std::string& text, uint16_t default_port,
+                         Address* address);
 
 }  // namespace tidemark::net
 

@@ -33,25 +33,25 @@ namespace tidemark::net {
 namespace {
 
 constexpr int kExitUnhealthy = 1;
-constexpr size_t kMaxProbeResponse = size_t{1} << 20;
+constexpr size_t kMaxProbeResponseBytes = size_t{1} << 20;
 
 struct ProbeTarget {
   Address address;
   std::string path;
   std::string ca;
   bool uses_tls = false;
-  bool may_upgrade = false;  // retry with TLS if the port requires it
+  bool may_upgrade_to_tls = false;  // retry with TLS if the port requires it
 };
 
 // Finds the node's HTTP port in the environment, which a container's health check shares with the
 // node.
-Problem FindOwnPort(ProbeTarget* target) {
-  target->address = {"127.0.0.1", kHttpPort};
-  for (const auto& [variable, port] : {std::pair("TIDEMARK_MONITOR_LISTEN", kMonitorPort),
-                                       std::pair("TIDEMARK_HTTP_LISTEN", kHttpPort)}) {
+Problem FindPortInEnvironment(ProbeTarget* target) {
+  target->address = {"127.0.0.1", kDefaultHttpPort};
+  for (const auto& [variable, port] : {std::pair("TIDEMARK_MONITOR_LISTEN", kDefaultMonitorPort),
+                                       std::pair("TIDEMARK_HTTP_LISTEN", kDefaultHttpPort)}) {
     const char* const value = std::getenv(variable);
     if (value == nullptr || *value == 0) continue;
-    Problem problem = ParseListen(variable, value, port, &target->address);
+    Problem problem = ParseAddressFlag(variable, value, port, &target->address);
     target->address = ReachableAddress(target->address, "127.0.0.1");
     return problem;
   }
@@ -59,22 +59,22 @@ Problem FindOwnPort(ProbeTarget* target) {
 }
 
 Problem ParseProbeUrl(std::string url, ProbeTarget* target) {
-  const bool is_plain = url.starts_with("http://");
-  const bool has_scheme = is_plain || url.starts_with("https://");
+  const bool is_http = url.starts_with("http://");
+  const bool has_scheme = is_http || url.starts_with("https://");
   if (std::ranges::any_of(url, [](char c) { return c <= ' ' || c > '~'; }) ||
       (!has_scheme && url.find("://") != std::string::npos)) {
     return Concat("\"", OneLine(url, 100), "\" is not a URL such as http://127.0.0.1:7410/readyz");
   }
-  if (is_plain && !target->ca.empty()) return "--ca needs a URL with https";
-  target->uses_tls = has_scheme ? !is_plain : !target->ca.empty();
-  target->may_upgrade = !has_scheme && !target->uses_tls;
+  if (is_http && !target->ca.empty()) return "--ca needs a URL with https";
+  target->uses_tls = has_scheme ? !is_http : !target->ca.empty();
+  target->may_upgrade_to_tls = !has_scheme && !target->uses_tls;
   if (has_scheme) url.erase(0, url.find("//") + 2);
-  const size_t path = url.find('/');
-  target->path = path == std::string::npos ? "/" : url.substr(path);
+  const size_t path_offset = url.find('/');
+  target->path = path_offset == std::string::npos ? "/" : url.substr(path_offset);
   // Probe /readyz instead of "/", a web page that returns 200 even if the node is not ready.
   if (target->path == "/") target->path = "/readyz";
-  if (path == 0 && !has_scheme) return FindOwnPort(target);
-  return ParseListen("URL", url.substr(0, path), kHttpPort, &target->address);
+  if (path_offset == 0 && !has_scheme) return FindPortInEnvironment(target);
+  return ParseAddressFlag("URL", url.substr(0, path_offset), kDefaultHttpPort, &target->address);
 }
 
 // Retries `call`, polling `fd` in between, until it transfers bytes, reaches the end of the input,
@@ -103,26 +103,27 @@ absl::StatusOr<std::string> FetchFrom(const Endpoint& endpoint, const ProbeTarge
                                       const Tls* tls) {
   const absl::StatusOr<int> fd = StartConnecting(endpoint);
   if (!fd.ok()) return fd.status();
-  const absl::Cleanup closes = [&fd] { close(*fd); };
+  const absl::Cleanup close_fd = [&fd] { close(*fd); };
   const std::unique_ptr<Transport> transport = NewConnectingTransport(
       *fd, tls != nullptr ? tls->Connect(*fd, target.address.host) : NewPlainTransport(*fd));
-  absl::StatusOr<size_t> moved = AwaitIo(*fd, *transport, [&] { return transport->Handshake(); });
+  absl::StatusOr<size_t> transferred =
+      AwaitIo(*fd, *transport, [&] { return transport->Handshake(); });
   // With HTTP/1.0, the body has no chunks and ends with the connection.
   std::string request =
       Concat("GET ", target.path, " HTTP/1.0\r\nHost: ", ToString(target.address), "\r\n\r\n");
-  while (moved.ok() && !request.empty()) {
-    moved = AwaitIo(*fd, *transport, [&] { return transport->Write(request); });
-    if (moved.value_or(0) == 0) break;
-    request.erase(0, *moved);
+  while (transferred.ok() && !request.empty()) {
+    transferred = AwaitIo(*fd, *transport, [&] { return transport->Write(request); });
+    if (transferred.value_or(0) == 0) break;
+    request.erase(0, *transferred);
   }
   std::string response;
-  while (moved.ok() && response.size() < kMaxProbeResponse) {
+  while (transferred.ok() && response.size() < kMaxProbeResponseBytes) {
     char bytes[4'096];
-    moved = AwaitIo(*fd, *transport, [&] { return transport->Read(absl::MakeSpan(bytes)); });
-    if (moved.value_or(0) == 0) break;
-    response.append(bytes, *moved);
+    transferred = AwaitIo(*fd, *transport, [&] { return transport->Read(absl::MakeSpan(bytes)); });
+    if (transferred.value_or(0) == 0) break;
+    response.append(bytes, *transferred);
   }
-  if (response.empty() && !moved.ok()) return moved.status();
+  if (response.empty() && !transferred.ok()) return transferred.status();
   return response;
 }
 
@@ -143,29 +144,30 @@ absl::StatusOr<std::string> Fetch(const ProbeTarget& target) {
   return response;
 }
 
-absl::StatusOr<std::string> FetchWithUpgrade(ProbeTarget target) {
+absl::StatusOr<std::string> FetchWithTlsUpgrade(ProbeTarget target) {
   absl::StatusOr<std::string> response = Fetch(target);
-  if (!target.may_upgrade || !response.ok() || response->find("use https") == std::string::npos) {
+  if (!target.may_upgrade_to_tls || !response.ok() ||
+      response->find("use https") == std::string::npos) {
     return response;
   }
   target.uses_tls = true;
   return Fetch(target);
 }
 
-int FailProbe(const ProbeTarget& target, const std::string& why) {
-  FailToStart(Concat(ToString(target.address), target.path, ": ", why));
+int FailProbe(const ProbeTarget& target, const std::string& reason) {
+  FailToStart(Concat(ToString(target.address), target.path, ": ", reason));
   return kExitUnhealthy;
 }
 
 int ReportProbe(const ProbeTarget& target, const std::string& response) {
-  constexpr size_t kStatusAt = std::string_view("HTTP/1.1 ").size();
-  const size_t end_of_head = response.find("\r\n\r\n", kStatusAt);
+  constexpr size_t kStatusOffset = std::string_view("HTTP/1.1 ").size();
+  const size_t end_of_head = response.find("\r\n\r\n", kStatusOffset);
   if (!response.starts_with("HTTP/1.") || end_of_head == std::string::npos) {
     return FailProbe(target,
                      "the answer is not HTTP: name the port of --http-listen or --monitor-listen");
   }
   std::fputs(ManyLines(response.substr(end_of_head + 4)).c_str(), stdout);
-  const std::string status = response.substr(kStatusAt, 3);
+  const std::string status = response.substr(kStatusOffset, 3);
   return status == "200" ? host::kExitOk : FailProbe(target, Concat("status ", status));
 }
 
@@ -201,14 +203,16 @@ int RunProbe(std::vector<std::string> arguments) {
   } catch (const CLI::ParseError& error) {
     return FinishStdout(NodePrefix(), app.exit(error) == 0 ? host::kExitOk : host::kExitUsage);
   }
-  if (const Problem problem = ParseProbeUrl(url, &target); !problem.empty())
+  if (const Problem problem = ParseProbeUrl(url, &target); !problem.empty()) {
     return FailToStart(problem);
+  }
   // Fetch in a separate thread, because a DNS lookup has no timeout and cannot be cancelled.
-  auto pending = std::async(std::launch::async, FetchWithUpgrade, target);
-  if (pending.wait_for(std::chrono::milliseconds(timeout_ms)) != std::future_status::ready) {
+  auto future_response = std::async(std::launch::async, FetchWithTlsUpgrade, target);
+  if (future_response.wait_for(std::chrono::milliseconds(timeout_ms)) !=
+      std::future_status::ready) {
     _exit(FailProbe(target, Concat("no answer within ", timeout_ms, " ms")));
   }
-  const absl::StatusOr<std::string> response = pending.get();
+  const absl::StatusOr<std::string> response = future_response.get();
   if (!response.ok()) return FailProbe(target, std::string(response.status().message()));
   return FinishStdout(NodePrefix(), ReportProbe(target, *response));
 }

@@ -25,21 +25,25 @@ namespace {
 
 int RunNode(const ServeFlags& flags) {
   NetworkOptions options;
-  if (const Problem problem = ToOptions(flags, &options); !problem.empty())
+  if (const Problem problem = ToOptions(flags, &options); !problem.empty()) {
     return FailToStart(problem);
+  }
   std::signal(SIGPIPE, SIG_IGN);
   Signals signals;
   logging::Log log(STDERR_FILENO, flags.node.log);
-  if (std::string warning = Advertise(flags, &options); !warning.empty()) {
+  if (std::string warning = SetAdvertisedAddresses(flags, &options); !warning.empty()) {
     log.Emit(Now(), {logging::Level::kWarning, std::move(warning)});
   }
   Signals::ExitOnStop();  // the checks may read the logs of other nodes
   // Skip the bootstrap checks with --dev. They would take another node's data as a sign of a
   // missing volume, but these nodes share a directory.
-  const absl::Status checked = flags.dev ? absl::OkStatus() : CheckBootstrap(&options, &log);
+  const absl::Status bootstrap_status =
+      flags.dev ? absl::OkStatus() : CheckBootstrap(&options, &log);
   Signals::Block();
-  if (!checked.ok()) return FailToStart(std::string(checked.message()), host::kExitStorage);
-  options.peers.max_incoming =
+  if (!bootstrap_status.ok()) {
+    return FailToStart(std::string(bootstrap_status.message()), host::kExitStorage);
+  }
+  options.peers.max_incoming_connections =
       FitConnectionsToOpenFiles(options.io_threads, options.serves_http(), &options.clients, &log);
   return NetworkDriver(std::move(options), &signals, &log).Run();
 }
@@ -65,13 +69,14 @@ int RunServe(std::vector<std::string> arguments) {
   CLI::App app("Serves clients and the other nodes of its cluster over TCP.",
                Concat(NameOf(Program::kNode), " serve"));
   ServeFlags flags;
-  DescribeServe(&app, &flags);
+  AddServeFlags(&app, &flags);
   flags::Settings settings(&app, &flags.node.log);
-  if (const std::optional<int> status = ParseFlags(&app, &settings, std::move(arguments)))
+  if (const std::optional<int> status = ParseFlags(&app, &settings, std::move(arguments))) {
     return *status;
-  if (!settings.prints()) Signals::ExitOnStop();
+  }
+  if (!settings.should_print_config()) Signals::ExitOnStop();
   if (flags.dev) return RunDevCluster(flags, settings, RunNode);
-  return settings.prints() ? PrintNodeConfig(flags, settings) : RunNode(flags);
+  return settings.should_print_config() ? PrintNodeConfig(flags, settings) : RunNode(flags);
 }
 
 }  // namespace tidemark::net

@@ -20,9 +20,9 @@ struct ServeFlags {
   flags::NodeFlags node = flags::DefaultServeFlags();
   ClientFlags clients;
   bool dev = false;
-  size_t nodes = 0;  // --nodes for --dev; zero if not given
-  size_t replicas = 0;
-  size_t lazy_replicas = 0;
+  size_t node_count = 0;  // --nodes for --dev; zero if not given
+  size_t replica_count = 0;
+  size_t lazy_replica_count = 0;
   std::string id;
   std::string peer_listen = "127.0.0.1";
   std::string advertise_client;
@@ -32,13 +32,13 @@ struct ServeFlags {
   bool bootstrap = false;
   std::string bootstrap_until;
   std::string memory_guard = "auto";
-  // The --max-open-bytes option, kept to tell whether it was given. Set by DescribeServe().
-  const CLI::Option* max_open_bytes = nullptr;
+  // The --max-open-bytes option, kept to tell whether it was given. Set by AddServeFlags().
+  const CLI::Option* max_open_bytes_option = nullptr;
   uint64_t snapshot_send_bytes_per_s = PeerOptions().snapshot_bytes_per_s;
 };
 
 // `flags` must outlive `app`.
-void DescribeServe(CLI::App* app, ServeFlags* flags);
+void AddServeFlags(CLI::App* app, ServeFlags* flags);
 
 Problem ToOptions(const ServeFlags& flags, NetworkOptions* options);
 // Validates the flags without touching the ports or the data, because the node may be running.
@@ -46,7 +46,7 @@ Problem CheckWithoutStarting(const ServeFlags& flags);
 
 // Sets the peer and client addresses that this node advertises to the cluster: for each, the first
 // candidate that is not a wildcard. Returns a warning, or an empty string.
-std::string Advertise(const ServeFlags& flags, NetworkOptions* options);
+std::string SetAdvertisedAddresses(const ServeFlags& flags, NetworkOptions* options);
 
 }  // namespace tidemark::net
 

@@ -17,11 +17,11 @@ NetworkOptions OptionsOfServe(const std::string& more,
                               const std::string& storage = "--data-dir d") {
   ServeFlags flags;
   CLI::App app;
-  DescribeServe(&app, &flags);
+  AddServeFlags(&app, &flags);
   app.parse("--id n1 --cluster n1=db1,n2=db2,n3=db3 " + storage + " " + more);
   NetworkOptions options;
   EXPECT_EQ(ToOptions(flags, &options), "");
-  EXPECT_EQ(Advertise(flags, &options), "");
+  EXPECT_EQ(SetAdvertisedAddresses(flags, &options), "");
   return options;
 }
 
@@ -33,7 +33,7 @@ TEST(ServeFlags, DefaultsMatchTheOptionsUsedInSimulations) {
     EXPECT_EQ(options.raft.election_timeout_min, Duration::Millis(150));
     EXPECT_EQ(options.raft.election_timeout_max, Duration::Millis(300));
     EXPECT_TRUE(options.raft.fast_reads);
-    EXPECT_TRUE(options.raft.any_probe_counts);
+    EXPECT_TRUE(options.raft.accept_any_probe_reply);
     EXPECT_TRUE(options.raft.log_on_disk);
     EXPECT_TRUE(options.raft.readmit);
     EXPECT_EQ(options.raft.newest_level, raft::kNewestLevel);
@@ -82,7 +82,8 @@ TEST(ServeFlags, LimitFlagsSetTheServerOptions) {
   EXPECT_EQ(options.max_waiting_reads, 2u);
   EXPECT_EQ(options.max_waiting_changes, 3u);
   EXPECT_EQ(options.change_history_bytes, 4'004u);
-  EXPECT_EQ(options.raft.limits, (Limits{.line = 5'005, .key = 66, .value = 77, .answer = 88}));
+  EXPECT_EQ(options.raft.limits,
+            (Limits{.line_bytes = 5'005, .key_bytes = 66, .value_bytes = 77, .answer_bytes = 88}));
 }
 
 TEST(ServeFlags, MemberRoleFlagsSetTheRaftOptions) {
@@ -122,15 +123,15 @@ TEST(ServeFlags, StorageFlagsSetTheServerAndStartupOptions) {
   EXPECT_EQ(options.server.raft.max_log_bytes, 200'000u);
   EXPECT_EQ(options.start.storage.segment_bytes, 32u << 20);
   EXPECT_TRUE(options.start.rejoin_on_rollback);
-  EXPECT_EQ(options.start.join, ClusterId(0xabcd));
+  EXPECT_EQ(options.start.cluster_to_join, ClusterId(0xabcd));
   EXPECT_TRUE(options.start.compares_backups);
   EXPECT_EQ(options.peers.snapshot_bytes_per_s, 200'000u);
   EXPECT_FALSE(OptionsOfServe("", "--in-memory").server.raft.log_on_disk);
 }
 
 TEST(ServeFlags, TheHistoryGrowsUnlessItsSizeIsGiven) {
-  EXPECT_TRUE(OptionsOfServe("").history_grows);
-  EXPECT_FALSE(OptionsOfServe("--change-history-bytes 16777216").history_grows);
+  EXPECT_TRUE(OptionsOfServe("").history_may_grow);
+  EXPECT_FALSE(OptionsOfServe("--change-history-bytes 16777216").history_may_grow);
 }
 
 TEST(ServeFlags, LittleMemoryLowersTheDefaultBoundsButNoGivenOne) {
@@ -140,7 +141,7 @@ TEST(ServeFlags, LittleMemoryLowersTheDefaultBoundsButNoGivenOne) {
                 small.peers.max_unsent_bytes,
             70u << 20);
   EXPECT_LT(small.server.raft.max_inflight_bytes.value(), small.peers.max_unsent_bytes);
-  EXPECT_LT(small.server.max_feed_bytes.value(), small.clients.buffered_bytes_for_refusals);
+  EXPECT_LT(small.server.max_feed_bytes.value(), small.clients.refusal_threshold_bytes);
   EXPECT_EQ(small.start.storage.resident_log_bytes, small.server.snapshot_log_bytes);
   for (const char* flags :
        {"--memory-guard 256MiB --max-open-bytes 67108864 --snapshot-log-bytes 16777216",
@@ -178,10 +179,10 @@ TEST(ServeFlags, DataCapacityIsLowerInMemoryOnlyModeOrOnASharedMachine) {
 
 TEST(ServeFlags, TheMemoryGuardTakesNoOtherWordAndNoTinySize) {
   for (const char* text : {"on", "15MiB"}) {
-    ClientSide side;
-    EXPECT_THAT(SetMemory(text, {}, /*threads_beside_io=*/0, /*processes=*/1, &side),
+    ClientServingOptions side;
+    EXPECT_THAT(ApplyMemoryGuardFlag(text, {}, /*non_io_threads=*/0, /*process_count=*/1, &side),
                 ::testing::HasSubstr("at least 16MiB"));
-    EXPECT_FALSE(side.memory);
+    EXPECT_FALSE(side.memory_limit);
   }
 }
 

@@ -31,19 +31,21 @@ std::optional<int> ParseFlags(CLI::App* app, flags::Settings* settings,
     settings->Parse(std::move(arguments));
   } catch (const CLI::ParseError& error) {
     // True for --help, which CLI11 reports as an error.
-    const bool asked = error.get_exit_code() == 0;
+    const bool asked_for_help = error.get_exit_code() == 0;
     std::ostringstream message;
     app->exit(error, std::cout, message);
     PrintError(message.str());
-    return FinishStdout(NodePrefix(), asked ? host::kExitOk : host::kExitUsage);
+    return FinishStdout(NodePrefix(), asked_for_help ? host::kExitOk : host::kExitUsage);
   }
   return std::nullopt;
 }
 
 int PrintConfig(const flags::Settings& settings, const Problem& problem,
-                const std::string& missing) {
-  std::fputs(settings.Text().c_str(), stdout);
-  if (!missing.empty()) std::puts(Concat("# A start also needs ", missing, ".").c_str());
+                const std::string& missing_flags) {
+  std::fputs(settings.FormatAsConfig().c_str(), stdout);
+  if (!missing_flags.empty()) {
+    std::puts(Concat("# A start also needs ", missing_flags, ".").c_str());
+  }
   const int status = FinishStdout(NodePrefix(), host::kExitOk);
   return problem.empty() ? status : FailToStart(problem);
 }

@@ -20,10 +20,10 @@ std::optional<int> ParseFlags(CLI::App* app, flags::Settings* settings,
                               std::vector<std::string> arguments);
 
 // Implements --print-config, and returns the exit status. Prints the options even if there is a
-// `problem`, because they show where a wrong value comes from. `missing` names required flags for
-// which the check used placeholders.
+// `problem`, because they show where a wrong value comes from. `missing_flags` names required flags
+// for which the check used placeholders.
 int PrintConfig(const flags::Settings& settings, const Problem& problem,
-                const std::string& missing = "");
+                const std::string& missing_flags = "");
 
 // Prints `problem` on stderr, and returns `status`.
 int FailToStart(const Problem& problem, host::ExitStatus status = host::kExitUsage);

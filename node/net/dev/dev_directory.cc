@@ -42,11 +42,11 @@ bool HoldsNodeData(const std::string& path) {
 }
 
 absl::Status CheckMayCreate(const std::string& path) {
-  std::filesystem::path above = path;
-  while (!storage::PosixFileSystem()->Exists(above)) above = above.parent_path();
-  if (!HoldsNodeData(above)) return absl::OkStatus();
+  std::filesystem::path ancestor = path;
+  while (!storage::PosixFileSystem()->Exists(ancestor)) ancestor = ancestor.parent_path();
+  if (!HoldsNodeData(ancestor)) return absl::OkStatus();
   return absl::FailedPreconditionError(Concat("--dev does not create ", path, ", because ",
-                                              above.string(),
+                                              ancestor.string(),
                                               " has the data of another cluster: name another "
                                               "--data-dir"));
 }
@@ -55,7 +55,8 @@ absl::Status CheckEmpty(const std::string& path) {
   absl::StatusOr<std::vector<std::string>> names = storage::PosixFileSystem()->List(path);
   if (!names.ok()) return names.status();
   std::erase(*names, "lost+found");
-  std::erase(*names, ".gitignore");  // UseFor() writes this file, and `rm -r DIR/*` leaves it
+  // PrepareForCluster() writes this file, and `rm -r DIR/*` leaves it.
+  std::erase(*names, ".gitignore");
   // Accept a marker that a concurrent --dev has just created. Taking the lock will report the
   // conflict.
   if (names->empty() || IsDevDirectory(path)) return absl::OkStatus();
@@ -74,27 +75,28 @@ DevDirectory::~DevDirectory() {
 }
 
 absl::Status DevDirectory::Open() {
-  const absl::StatusOr<bool> marked = storage::PosixFileSystem()->Lookup(MarkerPath(path_));
-  if (!marked.ok()) return marked.status();
-  if (*marked) return Lock(0);
+  const absl::StatusOr<bool> has_marker =
+      storage::PosixFileSystem()->CheckedExists(MarkerPath(path_));
+  if (!has_marker.ok()) return has_marker.status();
+  if (*has_marker) return Lock(0);
   return storage::PosixFileSystem()->Exists(path_) ? CheckEmpty(path_) : CheckMayCreate(path_);
 }
 
-absl::Status DevDirectory::UseFor(size_t nodes) {
+absl::Status DevDirectory::PrepareForCluster(size_t num_nodes) {
   if (marker_fd_ < 0) {
     absl::Status status = storage::PosixFileSystem()->MakeDirectories(path_);
     if (status.ok()) status = Lock(O_CREAT);
     if (!status.ok()) return status;
   }
   // Add a .gitignore, because the directory is usually inside a project. Errors are ignored.
-  const auto ignore = storage::PosixFileSystem()->Open(path_ + "/.gitignore",
-                                                       storage::FileSystem::Mode::kCreateNew);
-  if (ignore.ok()) (*ignore)->WriteAt(0, "*\n").IgnoreError();
-  if (nodes_ == 0) return WriteMarker(nodes);
-  if (nodes_ == nodes) return absl::OkStatus();
+  const auto gitignore = storage::PosixFileSystem()->Open(
+      path_ + "/.gitignore", storage::FileSystem::OpenMode::kCreateNew);
+  if (gitignore.ok()) (*gitignore)->WriteAt(0, "*\n").IgnoreError();
+  if (node_count_ == 0) return WriteMarker(num_nodes);
+  if (node_count_ == num_nodes) return absl::OkStatus();
   return absl::FailedPreconditionError(
-      Concat(path_, " has a cluster that was created with --nodes ", nodes_, ": for --nodes ",
-             nodes, ", name another --data-dir"));
+      Concat(path_, " has a cluster that was created with --nodes ", node_count_, ": for --nodes ",
+             num_nodes, ", name another --data-dir"));
 }
 
 // Uses an fcntl lock because, unlike flock, it reports its holder and is not inherited by the child
@@ -110,38 +112,40 @@ absl::Status DevDirectory::Lock(int open_flags) {
     return absl::FailedPreconditionError(
         Concat(path_, " is in use by ", DescribeProcess(lock.l_pid), ": stop that process first"));
   }
-  AwaitFormerNodes();
+  AwaitPreviousRunExit();
   char bytes[64];
   const ssize_t size = pread(marker_fd_, bytes, sizeof bytes, 0);
   if (size < 0) return storage::SystemError(errno, "read", marker);
   // An empty marker file means that the first run exited before it started a node.
   if (size == 0 && !HoldsNodeData(path_)) return absl::OkStatus();
-  for (size_t nodes = 1; nodes <= kMaxDevNodes; ++nodes) {
-    if (std::string_view(bytes, static_cast<size_t>(size)) == MarkerText(nodes)) nodes_ = nodes;
+  for (size_t num_nodes = 1; num_nodes <= kMaxDevNodes; ++num_nodes) {
+    if (std::string_view(bytes, static_cast<size_t>(size)) == MarkerText(num_nodes)) {
+      node_count_ = num_nodes;
+    }
   }
-  if (nodes_ > 0) return absl::OkStatus();
+  if (node_count_ > 0) return absl::OkStatus();
   return absl::DataLossError(Concat(marker, " is damaged: name another --data-dir"));
 }
 
 // Waits up to 5 s for the nodes of a previous run to exit. After a `kill -9` of their parent, they
 // keep their ports and files briefly. The directory's flock is released when the last one exits.
-void DevDirectory::AwaitFormerNodes() {
+void DevDirectory::AwaitPreviousRunExit() {
   constexpr int kTimeoutMs = 5'000;
   constexpr int kPollMs = 10;
   directory_fd_ = open(path_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  for (int waited = 0; waited < kTimeoutMs; waited += kPollMs) {
+  for (int waited_ms = 0; waited_ms < kTimeoutMs; waited_ms += kPollMs) {
     if (flock(directory_fd_, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK) return;
     poll(nullptr, 0, kPollMs);
   }
 }
 
-absl::Status DevDirectory::WriteMarker(size_t nodes) {
-  const std::string text = MarkerText(nodes);
+absl::Status DevDirectory::WriteMarker(size_t num_nodes) {
+  const std::string text = MarkerText(num_nodes);
   const ssize_t written = pwrite(marker_fd_, text.data(), text.size(), 0);
   if (written != static_cast<ssize_t>(text.size()) || fsync(marker_fd_) != 0) {
     return storage::SystemError(errno, "write", MarkerPath(path_));
   }
-  nodes_ = nodes;
+  node_count_ = num_nodes;
   return storage::PosixFileSystem()->SyncDirectory(path_);
 }
 

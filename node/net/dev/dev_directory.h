@@ -27,20 +27,20 @@ class DevDirectory {
   // it. Changes no files. Errors include advice.
   absl::Status Open();
   // Returns the number of nodes in the directory's cluster, or zero if it has none yet.
-  size_t nodes() const { return nodes_; }
+  size_t node_count() const { return node_count_; }
   // Creates and locks the directory if necessary. Fails if its cluster has another size.
   // REQUIRES: Open has succeeded.
-  absl::Status UseFor(size_t nodes);
+  absl::Status PrepareForCluster(size_t num_nodes);
 
  private:
   absl::Status Lock(int open_flags);
-  absl::Status WriteMarker(size_t nodes);
-  void AwaitFormerNodes();
+  absl::Status WriteMarker(size_t num_nodes);
+  void AwaitPreviousRunExit();
 
   const std::string path_;
   int marker_fd_ = -1;
   int directory_fd_ = -1;
-  size_t nodes_ = 0;
+  size_t node_count_ = 0;
 };
 
 }  // namespace tidemark::net

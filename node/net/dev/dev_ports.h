@@ -23,7 +23,7 @@ bool IsLoopbackOnly(const Address& address);
 // Returns each node's addresses. Each node's ports are 10 above the previous node's; port 0 picks a
 // free port. Errors carry an exit status, and name the process that holds a busy port.
 absl::StatusOr<std::vector<DevAddresses>> ChooseDevAddresses(const DevAddresses& first,
-                                                             size_t nodes);
+                                                             size_t node_count);
 
 }  // namespace tidemark::net
 

@@ -63,24 +63,24 @@ class Supervisor {
       setenv("NOTIFY_SOCKET", notify_name_.c_str(), /*replace=*/1);
       _exit(node.run());
     }
-    running_[pid] = node.name;
-    ++starting_;
+    running_nodes_[pid] = node.name;
+    ++starting_count_;
     return pid;
   }
 
   int Supervise(logging::Log* log, const std::function<void()>& on_ready) {
-    while (!running_.empty()) {
+    while (!running_nodes_.empty()) {
       pollfd events[] = {{signal_fd_, POLLIN, 0}, {notify_fd_, POLLIN, 0}};
       poll(events, 2, -1);
-      PassOnSignals();
-      Reap(log);
+      ForwardSignals();
+      ReapChildren(log);
       char report[32];
       for (ssize_t size = 0; (size = recv(notify_fd_, report, sizeof report, 0)) >= 0;) {
         const bool is_ready = std::string_view(report, static_cast<size_t>(size)) == "READY=1";
-        if (is_ready && starting_ > 0 && !stopping_ && --starting_ == 0) on_ready();
+        if (is_ready && starting_count_ > 0 && !is_stopping_ && --starting_count_ == 0) on_ready();
       }
     }
-    return status_;
+    return exit_status_;
   }
 
  private:
@@ -89,51 +89,57 @@ class Supervisor {
     close(notify_fd_);
   }
 
-  void SendToAll(int signal) const {
-    for (const auto& [pid, name] : running_) kill(pid, signal);
+  void SignalAllNodes(int signal) const {
+    for (const auto& [pid, name] : running_nodes_) kill(pid, signal);
   }
 
   void Stop() {
-    stopping_ = true;
-    SendToAll(SIGTERM);
-    SendToAll(SIGCONT);  // the user may have suspended a node
+    is_stopping_ = true;
+    SignalAllNodes(SIGTERM);
+    SignalAllNodes(SIGCONT);  // the user may have suspended a node
   }
 
-  void PassOnSignals() {
+  void ForwardSignals() {
     for (signalfd_siginfo signal; read(signal_fd_, &signal, sizeof signal) == sizeof signal;) {
-      if (signal.ssi_signo == SIGHUP) SendToAll(SIGHUP);
+      if (signal.ssi_signo == SIGHUP) SignalAllNodes(SIGHUP);
       if (signal.ssi_signo == SIGINT || signal.ssi_signo == SIGTERM) Stop();
     }
   }
 
-  void Reap(logging::Log* log) {
-    constexpr int kBySignal = 128;  // shells report 128 + the signal number
-    int how = 0;
-    for (pid_t pid = 0; (pid = waitpid(-1, &how, WNOHANG)) > 0;) {
-      const auto ended = running_.extract(pid);
-      if (ended.empty()) continue;  // a child inherited from a shell that exec'd this program
-      const bool exited = WIFEXITED(how);
-      const int status = exited ? WEXITSTATUS(how) : kBySignal + WTERMSIG(how);
-      const bool continues = !stopping_ && starting_ == 0 && !running_.empty();
-      if (!continues && status_ == host::kExitOk) status_ = status;
-      if (!continues && !stopping_) Stop();
-      if (!continues && exited) continue;  // the node has logged the reason itself
+  void ReapChildren(logging::Log* log) {
+    constexpr int kSignalExitBase = 128;  // shells report 128 + the signal number
+    int wait_status = 0;
+    for (pid_t pid = 0; (pid = waitpid(-1, &wait_status, WNOHANG)) > 0;) {
+      const auto ended_node = running_nodes_.extract(pid);
+      if (ended_node.empty()) continue;  // a child inherited from a shell that exec'd this program
+      const bool exited_normally = WIFEXITED(wait_status);
+      const int status =
+          exited_normally ? WEXITSTATUS(wait_status) : kSignalExitBase + WTERMSIG(wait_status);
+      const bool others_keep_running =
+          !is_stopping_ && starting_count_ == 0 && !running_nodes_.empty();
+      if (!others_keep_running && exit_status_ == host::kExitOk) exit_status_ = status;
+      if (!others_keep_running && !is_stopping_) Stop();
+      if (!others_keep_running && exited_normally) {
+        continue;  // the node has logged the reason itself
+      }
       log->Emit(
           Now(),
           {logging::Level::kWarning,
-           Concat(ended.mapped(), exited ? " has ended with status " : " was killed by signal ",
-                  exited ? status : WTERMSIG(how),
-                  continues ? ". The other nodes go on: to bring it back, restart --dev" : "")});
+           Concat(ended_node.mapped(),
+                  exited_normally ? " has ended with status " : " was killed by signal ",
+                  exited_normally ? status : WTERMSIG(wait_status),
+                  others_keep_running ? ". The other nodes go on: to bring it back, restart --dev"
+                                      : "")});
     }
   }
 
   std::string notify_name_;
   const int signal_fd_;
   const int notify_fd_;
-  std::map<pid_t, std::string> running_;
-  size_t starting_ = 0;
-  bool stopping_ = false;
-  int status_ = host::kExitOk;
+  std::map<pid_t, std::string> running_nodes_;
+  size_t starting_count_ = 0;
+  bool is_stopping_ = false;
+  int exit_status_ = host::kExitOk;
 };
 
 }  // namespace
@@ -149,8 +155,10 @@ int RunNodeProcesses(const std::vector<NodeProcess>& nodes, const logging::Optio
   logging::Log log(STDERR_FILENO, log_options);
   const int status = supervisor.Supervise(&log, [&] {
     on_ready(pids);
-    const absl::Status sent = monitoring::NotifyServiceManager("READY=1");
-    if (!sent.ok()) log.Emit(Now(), {logging::Level::kWarning, std::string(sent.message())});
+    const absl::Status notify_status = monitoring::NotifyServiceManager("READY=1");
+    if (!notify_status.ok()) {
+      log.Emit(Now(), {logging::Level::kWarning, std::string(notify_status.message())});
+    }
   });
   log.Finish(Now());
   return status;

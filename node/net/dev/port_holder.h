@@ -12,7 +12,7 @@ namespace tidemark::net {
 
 // Returns the process that is listening on `endpoint`'s port, or its parent if it is a forked
 // worker. Returns zero if there is none, or if it belongs to another user.
-pid_t PortHolder(const Endpoint& endpoint);
+pid_t FindPortHolder(const Endpoint& endpoint);
 
 // Returns "process 12 (nginx)", or "another process" for zero.
 std::string DescribeProcess(pid_t pid);

@@ -26,7 +26,7 @@ genrule(
     outs = ["openapi.cc"],
     cmd = """{
         echo '#include "node/net/http/openapi.h"'
-        printf 'const std::string_view tidemark::http::kOpenApi = R"json('; cat $<; echo ')json";'
+        printf 'const std::string_view tidemark::http::kOpenApiJson = R"json('; cat $<; echo ')json";'
     } >$@""",
     visibility = ["//visibility:private"],
 )

@@ -17,45 +17,46 @@
 namespace tidemark::http {
 namespace {
 
-using Pieces = std::shared_ptr<protocol::BackupPieces>;
+using Chunks = std::shared_ptr<protocol::BackupDownload>;
 
-void AskForPiece(const Pieces& pieces, protocol::ClientRequest&& request, Exchange* exchange);
+void RequestChunk(const Chunks& chunks, protocol::ClientRequest&& request, Exchange* exchange);
 
-void SendPiece(const Pieces& pieces, const protocol::BackupOk& piece, Exchange* exchange) {
-  const absl::StatusOr<std::string> bytes = pieces->Take(piece);
+void SendChunk(const Chunks& chunks, const protocol::BackupOk& chunk, Exchange* exchange) {
+  const absl::StatusOr<std::string> bytes = chunks->AcceptChunk(chunk);
   if (!bytes.ok()) {
     return exchange->Fail(ProblemOf({.code = protocol::ErrorCode::kUnavailable,
                                      .text = std::string(bytes.status().message())}));
   }
-  if (!exchange->in_body()) {
-    std::string covers;
-    protocol::AppendSessionText(piece.covers, &covers);
-    ConcatTo(exchange->headers(), "Tidemark-Index: ", piece.covers.index,
-             "\r\nTidemark-Session: ", covers, "\r\n");
-    if (!exchange->BeginBody("application/octet-stream", piece.bytes)) return;
+  if (!exchange->is_streaming_body()) {
+    std::string last_position;
+    protocol::AppendSessionText(chunk.last_position, &last_position);
+    ConcatTo(exchange->headers(), "Tidemark-Index: ", chunk.last_position.index,
+             "\r\nTidemark-Session: ", last_position, "\r\n");
+    if (!exchange->BeginBody("application/octet-stream", chunk.file_bytes)) return;
   }
   exchange->Write(*bytes);
-  if (pieces->complete()) return exchange->EndBody();
-  exchange->WhenSent(
-      [pieces](Exchange* again) { AskForPiece(pieces, {.body = pieces->request()}, again); });
+  if (chunks->is_complete()) return exchange->EndBody();
+  exchange->WhenWritable([chunks](Exchange* resumed) {
+    RequestChunk(chunks, {.body = chunks->next_request()}, resumed);
+  });
 }
 
-void AskForPiece(const Pieces& pieces, protocol::ClientRequest&& request, Exchange* exchange) {
-  exchange->Ask(std::move(request), [pieces](protocol::Reply&& reply, Exchange* again) {
+void RequestChunk(const Chunks& chunks, protocol::ClientRequest&& request, Exchange* exchange) {
+  exchange->Submit(std::move(request), [chunks](protocol::Reply&& reply, Exchange* resumed) {
     if (auto* const error = std::get_if<protocol::Error>(&reply.body)) {
-      return again->Fail(ProblemOf(std::move(*error)));
+      return resumed->Fail(ProblemOf(std::move(*error)));
     }
-    SendPiece(pieces, std::get<protocol::BackupOk>(reply.body), again);
+    SendChunk(chunks, std::get<protocol::BackupOk>(reply.body), resumed);
   });
 }
 
 }  // namespace
 
 void GetBackup(Exchange* exchange) {
-  std::optional<protocol::ClientRequest> first = Translate(exchange, "backup", {});
-  if (!first) return;
-  exchange->MayWaitLong();
-  AskForPiece(std::make_shared<protocol::BackupPieces>(), *std::move(first), exchange);
+  std::optional<protocol::ClientRequest> first_request = TranslateRequest(exchange, "backup", {});
+  if (!first_request) return;
+  exchange->MarkLongRunning();
+  RequestChunk(std::make_shared<protocol::BackupDownload>(), *std::move(first_request), exchange);
 }
 
 }  // namespace tidemark::http

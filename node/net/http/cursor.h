@@ -14,12 +14,12 @@ namespace tidemark::http {
 
 // Returns the cursor for `key` (canonical JSON), or nullopt if it would not be much shorter than
 // the key. `prefix` is the scan's prefix, without quotes.
-std::optional<std::string> CursorFor(std::string_view key, std::string_view prefix);
+std::optional<std::string> MakeCursor(std::string_view key, std::string_view prefix);
 
 // Requests the page of the scan `request` that follows `cursor`. If the cursor's key was deleted,
 // the page starts at the first key with the same beginning, so keys may repeat but none is skipped.
-void AskAfterCursor(std::string_view cursor, protocol::ClientRequest request,
-                    Exchange::OnReply then, Exchange* exchange);
+void ScanAfterCursor(std::string_view cursor, protocol::ClientRequest request,
+                     Exchange::ReplyCallback on_reply, Exchange* exchange);
 
 }  // namespace tidemark::http
 

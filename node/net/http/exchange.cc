@@ -20,14 +20,14 @@ namespace {
 // Returns an SSE "id:" line with the position from which `request` resumes, or an empty string.
 // Parses the URL itself, because a stopping or overloaded node refuses a request before parsing its
 // parameters.
-std::string IdLineOf(const Request& request) {
-  std::string position(request.Find(Header::kLastEventId).value_or(""));
+std::string EventIdLine(const Request& request) {
+  std::string position(request.FindHeader(Header::kLastEventId).value_or(""));
   std::string_view query = request.target;
   TakeUntil('?', &query);
   while (position.empty() && !query.empty()) {
     std::string_view value = TakeUntil('&', &query);
     if (TakeUntil('=', &value) != "since") continue;
-    if (!Unescape(value, Plus::kIsSpace, &position).empty()) return "";
+    if (!PercentDecode(value, PlusSign::kMeansSpace, &position).empty()) return "";
   }
   if (!IsPrintable(position) || !protocol::ParseSessionText(position).ok()) return "";
   return Concat("id: ", position, "\n");
@@ -35,31 +35,31 @@ std::string IdLineOf(const Request& request) {
 
 }  // namespace
 
-Exchange::Exchange(const Site* site, const Request* request, Channel* channel)
-    : site_(site), request_(request), channel_(channel) {}
+Exchange::Exchange(const HttpConfig* http_config, const Request* request, Channel* channel)
+    : http_config_(http_config), request_(request), channel_(channel) {}
 Exchange::~Exchange() = default;
 
 void Exchange::Begin() {
   TM_ASSERT(state_ == State::kIdle);
-  state_ = State::kInStep;
-  body_ = Body::kNotBegun;
-  wants_events_ = waits_long_ = waits_silently_ = false;
-  closes_ |= !request_->keep_alive;
+  state_ = State::kInHandler;
+  body_state_ = BodyState::kNotBegun;
+  wants_events_ = is_long_running_ = is_long_poll_ = false;
+  should_close_ |= !request_->keep_alive;
 }
 
-void Exchange::Leave(State next) {
-  TM_ASSERT(state_ == State::kInStep);
-  state_ = next;
+void Exchange::LeaveHandler(State next_state) {
+  TM_ASSERT(state_ == State::kInHandler);
+  state_ = next_state;
 }
 
-const std::string* Exchange::Find(std::string_view parameter) const {
+const std::string* Exchange::FindParameter(std::string_view parameter) const {
   for (const Parameter& given : parameters_) {
     if (given.name == parameter) return &given.value;
   }
   return nullptr;
 }
 
-bool Exchange::TakeKeyFrom(std::string_view parameter) {
+bool Exchange::TakeKeyFromParameter(std::string_view parameter) {
   const auto given = std::ranges::find(parameters_, parameter, &Parameter::name);
   if (given == parameters_.end()) return false;
   key_ = std::move(given->value);
@@ -68,20 +68,20 @@ bool Exchange::TakeKeyFrom(std::string_view parameter) {
 }
 
 void Exchange::WriteHead(int status, std::string_view content_type) {
-  TM_ASSERT(state_ == State::kInStep && !in_body());
+  TM_ASSERT(state_ == State::kInHandler && !is_streaming_body());
   std::string* const out = channel_->Output();
   // Tell proxies not to compress or buffer an event stream, which would delay the events.
-  const std::string_view for_proxies =
-      content_type == kEventStream ? ", no-transform\r\nX-Accel-Buffering: no" : "";
+  const std::string_view proxy_directives =
+      content_type == kEventStreamContentType ? ", no-transform\r\nX-Accel-Buffering: no" : "";
   // Without nosniff, a web page could load a stored value as a script.
-  AppendAtOnce(out, "HTTP/1.1 ", status, " ", TitleOf(status), "\r\nDate: ", channel_->Date(),
-               "\r\nCache-Control: no-store", for_proxies,
-               "\r\nX-Content-Type-Options: nosniff\r\n", headers_);
+  AppendAtOnce(out, "HTTP/1.1 ", status, " ", ReasonPhrase(status),
+               "\r\nDate: ", channel_->DateHeader(), "\r\nCache-Control: no-store",
+               proxy_directives, "\r\nX-Content-Type-Options: nosniff\r\n", headers_);
   headers_.clear();
   if (!content_type.empty()) AppendAtOnce(out, "Content-Type: ", content_type, "\r\n");
-  if (closes_) {
+  if (should_close_) {
     out->append("Connection: close\r\n");
-  } else if (request_->is_1_0) {
+  } else if (request_->is_http_1_0) {
     out->append("Connection: keep-alive\r\n");
   }
 }
@@ -94,85 +94,85 @@ void Exchange::Respond(int status, std::string_view content_type, std::string_vi
   const bool has_body = status != 204 && status != 304;
   has_body ? AppendAtOnce(out, "Content-Length: ", body.size(), "\r\n\r\n") : ConcatTo(out, "\r\n");
   if (has_body && request_->method != "HEAD") out->append(body);
-  Leave(State::kEnded);
+  LeaveHandler(State::kEnded);
 }
 
 void Exchange::Fail(const Problem& problem) {
   // Send a temporary error as an event with status 200: an EventSource reconnects when a stream
   // ends, but never after another status.
   const bool is_temporary = problem.status == 503 && request_->method == "GET";
-  if (wants_events_ && !in_body() && is_temporary && BeginEvents()) {
+  if (wants_events_ && !is_streaming_body() && is_temporary && BeginEvents()) {
     // Repeat the client's resume position as the event id: by the HTML standard, a first event
     // without an id would make the client forget that position.
-    WriteEvents(IdLineOf(*request_));
+    WriteEvents(EventIdLine(*request_));
   }
-  if (wants_events_ && in_body()) {
-    WriteEvents(Concat("event: problem\ndata: ", JsonOf(problem), "\n\n"));
+  if (wants_events_ && is_streaming_body()) {
+    WriteEvents(Concat("event: problem\ndata: ", ProblemToJson(problem), "\n\n"));
     return EndBody();
   }
-  if (in_body()) return Abort();
+  if (is_streaming_body()) return Abort();
   if (problem.status == 401 || !problem.token_error.empty()) {
     headers_.append(R"(WWW-Authenticate: Bearer realm="tidemark")");
     if (!problem.token_error.empty()) ConcatTo(&headers_, ", error=\"", problem.token_error, "\"");
     headers_.append("\r\n");
   }
   if (problem.status == 503) {
-    const int64_t ms = problem.error.retry_after_ms.value_or(1'000);
-    ConcatTo(&headers_, "Retry-After: ", (ms + 999) / 1'000, "\r\n");
+    const int64_t retry_after_ms = problem.error.retry_after_ms.value_or(1'000);
+    ConcatTo(&headers_, "Retry-After: ", (retry_after_ms + 999) / 1'000, "\r\n");
   }
-  Respond(problem.status, kProblemJson, JsonOf(problem) + "\n");
+  Respond(problem.status, kProblemContentType, ProblemToJson(problem) + "\n");
 }
 
-void Exchange::Ask(protocol::ClientRequest request, OnReply then) {
+void Exchange::Submit(protocol::ClientRequest request, ReplyCallback on_reply) {
   const net::Permission permission = net::Authorize(rights_, &request.body);
-  if (!permission.allowed()) {
-    channel_->Report(permission.refusal);
+  if (!permission.is_allowed()) {
+    channel_->LogRefusal(permission.refusal);
     return Fail({403, permission.error(), "insufficient_scope"});
   }
-  hides_value_ = permission.hides_value;
-  Leave(State::kAsked);
-  on_reply_ = std::move(then);
+  should_hide_value_ = permission.should_hide_value;
+  LeaveHandler(State::kAwaitingReply);
+  on_reply_ = std::move(on_reply);
   channel_->Submit(std::move(request), request_->target.size() + request_->body.size());
 }
 
-void Exchange::WhenSent(Step then) {
-  Leave(State::kAwaitsSpace);
-  on_space_ = std::move(then);
+void Exchange::WhenWritable(Continuation continuation) {
+  LeaveHandler(State::kAwaitingWritable);
+  on_writable_ = std::move(continuation);
 }
 
-Resume Exchange::Suspend() {
-  Leave(State::kSuspended);
-  return channel_->NewResume();
+ResumeCallback Exchange::Suspend() {
+  LeaveHandler(State::kSuspended);
+  return channel_->MakeResumeCallback();
 }
 
 bool Exchange::BeginBody(std::string_view content_type, std::optional<uint64_t> length) {
-  const bool chunked = !length && !request_->is_1_0;
-  closes_ |= !length && !chunked;
+  const bool is_chunked = !length && !request_->is_http_1_0;
+  should_close_ |= !length && !is_chunked;
   WriteHead(200, content_type);
   std::string* const out = channel_->Output();
   if (length) ConcatTo(out, "Content-Length: ", *length, "\r\n");
-  out->append(chunked ? "Transfer-Encoding: chunked\r\n\r\n" : "\r\n");
+  out->append(is_chunked ? "Transfer-Encoding: chunked\r\n\r\n" : "\r\n");
   if (request_->method == "HEAD") {
-    Leave(State::kEnded);
+    LeaveHandler(State::kEnded);
     return false;
   }
-  body_ = chunked ? Body::kChunked : Body::kPlain;
+  body_state_ = is_chunked ? BodyState::kChunked : BodyState::kUnchunked;
   return true;
 }
 
-void Exchange::Write(std::string_view piece) {
-  TM_ASSERT(state_ == State::kInStep && in_body());
-  if (piece.empty()) return;  // an empty chunk would end the body
+void Exchange::Write(std::string_view bytes) {
+  TM_ASSERT(state_ == State::kInHandler && is_streaming_body());
+  if (bytes.empty()) return;  // an empty chunk would end the body
   std::string* const out = channel_->Output();
-  if (body_ == Body::kPlain) return ConcatTo(out, piece);
+  if (body_state_ == BodyState::kUnchunked) return ConcatTo(out, bytes);
   char digits[16];
-  out->append(digits, std::to_chars(digits, digits + sizeof digits, piece.size(), 16).ptr);
-  ConcatTo(out, "\r\n", piece, "\r\n");
+  out->append(digits, std::to_chars(digits, digits + sizeof digits, bytes.size(), 16).ptr);
+  ConcatTo(out, "\r\n", bytes, "\r\n");
 }
 
 bool Exchange::BeginEvents() {
   TM_ASSERT(wants_events_);
-  return BeginBody(kEventStream);
+  return BeginBody(kEventStreamContentType);
 }
 
 // Escapes U+0085, U+2028 and U+2029, which some readers treat as line ends. They can occur only
@@ -184,14 +184,14 @@ void Exchange::WriteEvents(std::string_view events) {
 }
 
 void Exchange::EndBody() {
-  TM_ASSERT(in_body());
-  if (body_ == Body::kChunked) channel_->Output()->append("0\r\n\r\n");
-  Leave(State::kEnded);
+  TM_ASSERT(is_streaming_body());
+  if (body_state_ == BodyState::kChunked) channel_->Output()->append("0\r\n\r\n");
+  LeaveHandler(State::kEnded);
 }
 
 void Exchange::Abort() {
-  closes_ = true;
-  Leave(State::kEnded);
+  should_close_ = true;
+  LeaveHandler(State::kEnded);
 }
 
 }  // namespace tidemark::http

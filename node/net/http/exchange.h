@@ -19,14 +19,14 @@
 
 namespace tidemark::http {
 
-inline constexpr std::string_view kJson = "application/json";
-inline constexpr std::string_view kEventStream = "text/event-stream; charset=utf-8";
+inline constexpr std::string_view kJsonContentType = "application/json";
+inline constexpr std::string_view kEventStreamContentType = "text/event-stream; charset=utf-8";
 
 // A continuation of a route's handler. It is dropped if the connection has closed meanwhile.
-using Step = std::function<void(Exchange*)>;
+using Continuation = std::function<void(Exchange*)>;
 // Resumes a suspended request by running the given continuation in the connection's thread. Any
 // thread may call it, once.
-using Resume = std::function<void(Step)>;
+using ResumeCallback = std::function<void(Continuation)>;
 
 // The connection as the HTTP layer sees it: its output buffer, access checks, and the way to the
 // server. Tests implement it too.
@@ -36,21 +36,24 @@ class Channel {
   // Returns the output buffer. Bytes appended to it are sent to the client.
   virtual std::string* Output() = 0;
   // Returns whether so much output is unsent that no more should be produced.
-  virtual bool Congested() const = 0;
+  virtual bool IsCongested() const = 0;
   virtual uint64_t MaxBodyBytes() const = 0;
   // Returns the current time, formatted for the Date header.
-  virtual std::string_view Date() const = 0;
+  virtual std::string_view DateHeader() const = 0;
   // Returns an error if the node has too many connections to serve this class of request.
-  virtual std::optional<Problem> CheckAdmission(net::AdmissionClass request) = 0;
-  // Returns the rights that this Authorization header grants, or an error as Tokens::Check does.
-  virtual absl::StatusOr<net::Rights> RightsWith(std::optional<std::string_view> authorization) = 0;
+  virtual std::optional<Problem> CheckAdmission(net::AdmissionClass admission_class) = 0;
+  // Returns the rights that this Authorization header grants, or an error as Tokens::Authenticate
+  // does.
+  virtual absl::StatusOr<net::Rights> Authenticate(
+      std::optional<std::string_view> authorization) = 0;
   // Passes `request`, of roughly `bytes` bytes, to the server. The reply goes to
-  // Conversation::Answer.
+  // HttpSession::OnReply.
   virtual void Submit(protocol::ClientRequest&& request, size_t bytes) = 0;
-  // Returns a thread-safe callback that resumes a suspended request, through Conversation::Run.
-  virtual Resume NewResume() = 0;
+  // Returns a thread-safe callback that resumes a suspended request, through
+  // HttpSession::RunContinuation.
+  virtual ResumeCallback MakeResumeCallback() = 0;
   // Logs why a client was refused.
-  virtual void Report(const std::string& problem) = 0;
+  virtual void LogRefusal(const std::string& problem) = 0;
 };
 
 struct Parameter {
@@ -59,14 +62,15 @@ struct Parameter {
   bool has_value = true;  // false for a name without "="
 };
 
-// Each step of a route must end with exactly one of these calls: Respond, Fail, EndBody or Abort to
-// finish the exchange, or Ask, WhenSent or Suspend to continue it later. A BeginBody or BeginEvents
-// that returns false also finishes it. A step must not keep the Exchange pointer.
+// A route's handler, and each continuation, must end with exactly one of these calls: Respond,
+// Fail, EndBody or Abort to finish the exchange, or Submit, WhenWritable or Suspend to continue it
+// later. A BeginBody or BeginEvents that returns false also finishes it. The Exchange pointer must
+// not be kept.
 class Exchange {
  public:
-  using OnReply = std::function<void(protocol::Reply&&, Exchange*)>;
+  using ReplyCallback = std::function<void(protocol::Reply&&, Exchange*)>;
 
-  const Site& site() const { return *site_; }
+  const HttpConfig& http_config() const { return *http_config_; }
   // These accessors stay valid until the exchange ends, but the request's body is available only
   // during the route's first call.
   const Request& request() const { return *request_; }
@@ -74,9 +78,9 @@ class Exchange {
   const std::vector<Parameter>& parameters() const { return parameters_; }
   const net::Rights& rights() const { return rights_; }
   // Returns null if the request has no such parameter.
-  const std::string* Find(std::string_view parameter) const;
+  const std::string* FindParameter(std::string_view parameter) const;
   // Removes this parameter and makes its value the key. Returns false if the request has none.
-  [[nodiscard]] bool TakeKeyFrom(std::string_view parameter);
+  [[nodiscard]] bool TakeKeyFromParameter(std::string_view parameter);
   // Whether the route has server-sent events, and the client prefers them.
   bool wants_events() const { return wants_events_; }
   uint64_t max_line_bytes() const { return channel_->MaxBodyBytes(); }
@@ -89,26 +93,26 @@ class Exchange {
   // is cut off. A GET that asks for events gets a 503 as an event even before the stream has begun.
   void Fail(const Problem& problem);
 
-  // Submits `request` to the server and calls `then` with the reply. Fails if the client lacks the
-  // rights, unless the route is open to everyone.
-  void Ask(protocol::ClientRequest request, OnReply then);
-  // Runs `then` once Channel::Congested() is false. Some output may still be unsent.
-  void WhenSent(Step then);
+  // Submits `request` to the server and calls `on_reply` with the reply. Fails if the client lacks
+  // the rights, unless the route is open to everyone.
+  void Submit(protocol::ClientRequest request, ReplyCallback on_reply);
+  // Runs `continuation` once Channel::IsCongested() is false. Some output may still be unsent.
+  void WhenWritable(Continuation continuation);
   // Suspends the exchange while another thread works. Call the returned function to continue.
-  Resume Suspend();
+  ResumeCallback Suspend();
   // Marks the exchange as long-running, so that a shutdown ends it. Use this only for requests
   // without side effects.
-  void MayWaitLong() { waits_long_ = true; }
-  // Like MayWaitLong(), and also ends the exchange if the client closes its side of the connection.
-  // While nothing is being sent, that is the only sign that the client has gone.
-  void MayWaitSilently() { waits_long_ = waits_silently_ = true; }
+  void MarkLongRunning() { is_long_running_ = true; }
+  // Like MarkLongRunning(), and also ends the exchange if the client closes its side of the
+  // connection. While nothing is being sent, that is the only sign that the client has gone.
+  void MarkLongPoll() { is_long_running_ = is_long_poll_ = true; }
 
   // Begins a response with status 200 whose body follows in pieces. Returns false for a HEAD
   // request: the exchange has ended then.
   [[nodiscard]] bool BeginBody(std::string_view content_type,
                                std::optional<uint64_t> length = std::nullopt);
-  bool in_body() const { return body_ != Body::kNotBegun; }
-  void Write(std::string_view piece);
+  bool is_streaming_body() const { return body_state_ != BodyState::kNotBegun; }
+  void Write(std::string_view bytes);
   // Like BeginBody() and Write(), for server-sent events.
   [[nodiscard]] bool BeginEvents();
   void WriteEvents(std::string_view events);
@@ -117,34 +121,34 @@ class Exchange {
   void Abort();
 
  private:
-  friend class Conversation;
-  enum class State { kIdle, kInStep, kAsked, kAwaitsSpace, kSuspended, kEnded };
-  enum class Body { kNotBegun, kPlain, kChunked };
+  friend class HttpSession;
+  enum class State { kIdle, kInHandler, kAwaitingReply, kAwaitingWritable, kSuspended, kEnded };
+  enum class BodyState { kNotBegun, kUnchunked, kChunked };
 
-  Exchange(const Site* site, const Request* request, Channel* channel);
+  Exchange(const HttpConfig* http_config, const Request* request, Channel* channel);
   ~Exchange();
 
   void Begin();
-  void Leave(State next);
+  void LeaveHandler(State next_state);
   // Writes the status and the headers, but not the length and the empty line.
   void WriteHead(int status, std::string_view content_type);
 
-  const Site* const site_;
+  const HttpConfig* const http_config_;
   const Request* const request_;
   Channel* const channel_;
   State state_ = State::kIdle;
   net::Rights rights_;
-  bool hides_value_ = false;  // apply HideValue() to the awaited reply
+  bool should_hide_value_ = false;  // apply HideValue() to the awaited reply
   std::string key_;
   std::vector<Parameter> parameters_;
   std::string headers_;
-  OnReply on_reply_;
-  Step on_space_;
-  Body body_ = Body::kNotBegun;
+  ReplyCallback on_reply_;
+  Continuation on_writable_;
+  BodyState body_state_ = BodyState::kNotBegun;
   bool wants_events_ = false;
-  bool waits_long_ = false;
-  bool waits_silently_ = false;
-  bool closes_ = false;  // the connection ends with this exchange
+  bool is_long_running_ = false;
+  bool is_long_poll_ = false;
+  bool should_close_ = false;  // the connection ends with this exchange
 };
 
 }  // namespace tidemark::http

@@ -25,10 +25,11 @@ void AppendAtOnce(std::string* out, const Pieces&... pieces) {
       return std::size(piece) - (std::is_array_v<Piece> ? 1 : 0);
     }
   };
-  const size_t free_space = (max_bytes(pieces) + ...);
-  char usual[512];
-  const std::unique_ptr<char[]> large(free_space > sizeof usual ? new char[free_space] : nullptr);
-  char* const begin = large != nullptr ? large.get() : usual;
+  const size_t capacity = (max_bytes(pieces) + ...);
+  char stack_buffer[512];
+  const std::unique_ptr<char[]> heap_buffer(capacity > sizeof stack_buffer ? new char[capacity]
+                                                                           : nullptr);
+  char* const begin = heap_buffer != nullptr ? heap_buffer.get() : stack_buffer;
   char* end = begin;
   const auto put = [&]<typename Piece>(const Piece& piece) {
     if constexpr (std::integral<Piece>) {

@@ -10,8 +10,8 @@
 namespace tidemark::http {
 
 // Compares two strings, ignoring ASCII case.
-inline bool SameWord(std::string_view one, std::string_view other) {
-  return absl::EqualsIgnoreCase({one.data(), one.size()}, {other.data(), other.size()});
+inline bool EqualsIgnoreCase(std::string_view a, std::string_view b) {
+  return absl::EqualsIgnoreCase({a.data(), a.size()}, {b.data(), b.size()});
 }
 
 // Returns the part of `*text` before the first `separator`, and removes that part and the separator
@@ -22,14 +22,14 @@ inline std::string_view TakeUntil(char separator, std::string_view* text) {
   return first;
 }
 
-inline std::string_view WithoutSpaces(std::string_view text) {
+inline std::string_view TrimSpaces(std::string_view text) {
   text.remove_prefix(std::min(text.find_first_not_of(" \t"), text.size()));
   return text.substr(0, text.find_last_not_of(" \t") + 1);
 }
 
 // Returns "application/json" for "application/json; charset=utf-8".
 inline std::string_view MediaType(std::string_view value) {
-  return WithoutSpaces(TakeUntil(';', &value));
+  return TrimSpaces(TakeUntil(';', &value));
 }
 
 }  // namespace tidemark::http

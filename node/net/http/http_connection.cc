@@ -20,25 +20,26 @@ namespace {
 
 // Compares in constant time. A proxy sends many clients' tokens over one connection, so timing
 // could leak one client's token to another.
-bool SameSecret(std::string_view one, std::string_view other) {
-  if (one.size() != other.size()) return false;
+bool ConstantTimeEquals(std::string_view a, std::string_view b) {
+  if (a.size() != b.size()) return false;
   int difference = 0;
-  for (size_t i = 0; i < one.size(); ++i) difference |= one[i] ^ other[i];
+  for (size_t i = 0; i < a.size(); ++i) difference |= a[i] ^ b[i];
   return difference == 0;
 }
 
 // Output of this size or more is tracked until it is delivered. Smaller output fits into the
 // receiver's socket buffer, even if the client does not read.
-constexpr size_t kLongOutputBytes = size_t{32} << 10;
+constexpr size_t kLargeOutputBytes = size_t{32} << 10;
 
 std::string_view CurrentDate() {
-  thread_local time_t formatted = 0;
-  thread_local std::string text;
-  if (const time_t now = time(nullptr); now != formatted) {
-    text = absl::FormatTime("%a, %d %b %Y %H:%M:%S GMT", absl::FromTimeT(now), absl::UTCTimeZone());
-    formatted = now;
+  thread_local time_t cached_time = 0;
+  thread_local std::string cached_date;
+  if (const time_t now = time(nullptr); now != cached_time) {
+    cached_date =
+        absl::FormatTime("%a, %d %b %Y %H:%M:%S GMT", absl::FromTimeT(now), absl::UTCTimeZone());
+    cached_time = now;
   }
-  return text;
+  return cached_date;
 }
 
 // Returns when to ask the client to reconnect. Jitter keeps connections that were opened together
@@ -51,66 +52,69 @@ Time RetirementTime(Time opened_at, Duration max_age) {
 
 class HttpConnection final : public net::ServedConnection, private Channel {
  public:
-  HttpConnection(net::NewConnection accepted, const Site* site)
+  HttpConnection(net::NewConnection accepted, const HttpConfig* http_config)
       : ServedConnection(std::move(accepted)),
-        conversation_(site, this),
-        retires_at_(RetirementTime(opened_at(), site->max_connection_age)) {}
+        http_session_(http_config, this),
+        retires_at_(RetirementTime(opened_at(), http_config->max_connection_age)) {}
 
   void AddReply(protocol::Reply&& reply) override {
-    owner()->CountReply(asked_type_, reply.body, asked_at_);
-    conversation_.Answer(std::move(reply));
+    owner()->CountReply(request_type_, reply.body, submitted_at_);
+    http_session_.OnReply(std::move(reply));
   }
 
   void Continue() override {
     if (!open()) return;
-    if (owner()->finishing()) conversation_.Finish(ProblemOf(ShuttingDown()));
-    const bool has_more = conversation_.Advance();
-    if (std::exchange(has_asked_, false)) owner()->SubmitRequests();
-    has_long_output_ |= unsent_bytes() >= kLongOutputBytes;
+    if (owner()->is_shutting_down()) http_session_.BeginShutdown(ProblemOf(ShuttingDownError()));
+    const bool stopped_for_congestion = http_session_.Process();
+    if (std::exchange(has_unsubmitted_request_, false)) owner()->SubmitRequests();
+    has_large_output_ |= unsent_bytes() >= kLargeOutputBytes;
     Flush();
-    if (conversation_.over() && !AwaitsDelivery()) CloseWhenSent();
+    if (http_session_.is_finished() && !ShouldDelayClose()) CloseWhenSent();
     if (!open()) return;
     owner()->UpdateBufferedBytes(this);
-    if (has_more && !Congested()) PostContinue();
+    if (stopped_for_congestion && !IsCongested()) PostContinue();
     ResumeReading();
   }
 
   void CheckTimeouts(Time now) override {
-    if (AwaitsHandshake(now) || CloseIfItStaysSlow()) return;
-    NoteSlowReading();
-    if (conversation_.CheckTime(now, MayRead())) return Continue();
+    if (CheckHandshakePending(now) || CloseIfNotReading()) return;
+    CheckDeliveryProgress();
+    if (http_session_.CheckTimeouts(now, MayRead())) return Continue();
     Close(unsent_bytes() == 0 ? "" : "it does not read its answers");
   }
 
   void RecheckAccess() override {
-    if (!open() || !handshake_done() || !owner()->options().authenticates()) return;
-    bool narrowed = false;
-    absl::Status token;
-    if (holder_) {
-      const absl::StatusOr<net::Rights> rights = owner()->options().tokens->RightsOf(*holder_);
-      token = rights.status();
-      const net::Rights now = rights.value_or(net::Rights());
-      const net::Rights former = std::exchange(holder_->rights, now);
-      narrowed = !rights.ok() || now.access() < former.access() || !now.ReadsAllOf(former);
+    if (!open() || !handshake_done() || !owner()->options().requires_authentication()) return;
+    bool were_rights_narrowed = false;
+    absl::Status token_status;
+    if (token_holder_) {
+      const absl::StatusOr<net::Rights> rights =
+          owner()->options().tokens->RightsOf(*token_holder_);
+      token_status = rights.status();
+      const net::Rights new_rights = rights.value_or(net::Rights());
+      const net::Rights old_rights = std::exchange(token_holder_->rights, new_rights);
+      were_rights_narrowed = !rights.ok() || new_rights.access() < old_rights.access() ||
+                             !new_rights.CanReadAllOf(old_rights);
     }
-    if (narrowed) holder_.reset();
-    const bool is_valid = transport().CertificateStillValid();
+    if (were_rights_narrowed) token_holder_.reset();
+    const bool is_certificate_valid = transport().CertificateStillValid();
     // Narrowed rights matter only for a response in progress: the next request's token is checked
     // anyway.
-    if (is_valid && !(narrowed && conversation_.is_answering())) return;
-    conversation_.Revoke(is_valid && absl::IsUnavailable(token)
-                             ? ProblemOf(TokenError(token))
-                             : Problem{401, Revoked(), narrowed ? "invalid_token" : ""});
+    if (is_certificate_valid && !(were_rights_narrowed && http_session_.is_answering())) return;
+    http_session_.RevokeAccess(
+        is_certificate_valid && absl::IsUnavailable(token_status)
+            ? ProblemOf(TokenError(token_status))
+            : Problem{401, RevokedError(), were_rights_narrowed ? "invalid_token" : ""});
     Continue();
   }
 
   void Drop(const protocol::Error& error) override {
     if (!open()) return;
-    // Do not send the error while a request is open: the error would say that the request had no
+    // Do not send the error while a request is pending: the error would say that the request had no
     // effect, but the request may still take effect.
-    if (handshake_done() && unsent_bytes() == 0 && !conversation_.is_answering() &&
-        !conversation_.over()) {
-      out()->append(LastResponse(ProblemOf(error)));
+    if (handshake_done() && unsent_bytes() == 0 && !http_session_.is_answering() &&
+        !http_session_.is_finished()) {
+      out()->append(ClosingResponse(ProblemOf(error)));
       Flush();
     }
     // This connection is beyond the limit, which was already logged when it was accepted.
@@ -119,140 +123,146 @@ class HttpConnection final : public net::ServedConnection, private Channel {
     owner()->CountDisconnected();
   }
 
-  size_t buffered_bytes() const override { return conversation_.buffered_bytes() + unsent_bytes(); }
-  bool has_open_request() const override {
-    return conversation_.is_answering() || conversation_.is_receiving() || has_long_output_;
+  size_t buffered_bytes() const override { return http_session_.buffered_bytes() + unsent_bytes(); }
+  bool has_pending_request() const override {
+    return http_session_.is_answering() || http_session_.is_receiving() || has_large_output_;
   }
-  bool is_watcher() const override { return watches_ && !conversation_.is_receiving(); }
+  bool is_watcher() const override { return is_watching_ && !http_session_.is_receiving(); }
 
  private:
   // Resets the idle timer if the kernel's send queue has changed. Waiting for the socket to become
   // writable is not enough: that needs a third of its buffer free, which can take a slow reader
   // minutes.
-  void NoteSlowReading() {
-    if (unsent_bytes() == 0 && !has_long_output_) return;
-    const size_t now = net::UndeliveredBytes(fd());
-    if (now != std::exchange(undelivered_bytes_, now)) conversation_.NoteSent();
-    has_long_output_ = unsent_bytes() + now > 0;
+  void CheckDeliveryProgress() {
+    if (unsent_bytes() == 0 && !has_large_output_) return;
+    const size_t undelivered = net::UndeliveredBytes(fd());
+    if (undelivered != std::exchange(undelivered_bytes_, undelivered)) http_session_.OnOutputSent();
+    has_large_output_ = unsent_bytes() + undelivered > 0;
   }
 
   // Returns whether to delay the close until the output is delivered. The kernel soon abandons a
   // closed socket with a slow reader, and drops its data.
-  bool AwaitsDelivery() const {
-    return open() && has_long_output_ && !owner()->finishing() &&
+  bool ShouldDelayClose() const {
+    return open() && has_large_output_ && !owner()->is_shutting_down() &&
            unsent_bytes() + net::UndeliveredBytes(fd()) > 0;
   }
 
   // Overrides of Connection.
-  void OnOpen() override { own_access_ = AccessWithoutToken(); }
+  void OnOpen() override { access_without_token_ = AccessWithoutToken(); }
   void OnBytes(std::string_view bytes) override {
-    if (!std::exchange(has_sent_, true)) {
-      const auto wrong = net::WrongAtHttpPort(bytes, owner()->options().ports);
-      if (wrong) return TurnAway(*wrong);
+    if (!std::exchange(has_received_bytes_, true)) {
+      const auto wrong_protocol =
+          net::DetectWrongProtocolAtHttpPort(bytes, owner()->options().ports);
+      if (wrong_protocol) return RefuseWrongProtocol(*wrong_protocol);
     }
-    if (retires_at_ != Time::Never() && net::Now() >= retires_at_) conversation_.Retire();
-    conversation_.Receive(bytes);
+    if (retires_at_ != Time::Never() && net::Now() >= retires_at_) http_session_.RetireConnection();
+    http_session_.OnBytesReceived(bytes);
     Continue();
   }
   void OnEndOfInput() override {
-    conversation_.EndInput();
+    http_session_.OnEndOfInput();
     Continue();
-    owner()->ClientLeft(number(), /*may_read=*/true);
+    owner()->NotifyClientLeft(connection_id(), /*can_read_replies=*/true);
   }
   void OnSent() override {
-    conversation_.NoteSent();
+    http_session_.OnOutputSent();
     Continue();
   }
   // Keeps reading during a request too, to notice if the client disconnects.
   bool MayRead() const override {
-    return conversation_.wants_input() && !awaits_turn() && !owner()->core_is_busy();
+    return http_session_.wants_input() && !is_awaiting_read_turn() && !owner()->core_is_busy();
   }
 
-  bool StillWrites() const override { return conversation_.ended_within_request(); }
+  bool ClientMayBeSending() const override { return http_session_.ended_mid_request(); }
 
   // Overrides of Channel.
   std::string* Output() override { return out(); }
-  bool Congested() const override { return HasTooMuchToRead(conversation_.watches()); }
+  bool IsCongested() const override {
+    return IsOutputCongested(http_session_.is_streaming_events());
+  }
   uint64_t MaxBodyBytes() const override { return owner()->limits().max_line_bytes(); }
-  std::string_view Date() const override { return CurrentDate(); }
+  std::string_view DateHeader() const override { return CurrentDate(); }
 
-  std::optional<Problem> CheckAdmission(net::AdmissionClass request) override {
-    watches_ = request == net::AdmissionClass::kWatch;
-    const bool is_admitted = owner()->Admit(this, request);
-    if (is_spare()) conversation_.CloseAfterResponse();
+  std::optional<Problem> CheckAdmission(net::AdmissionClass admission_class) override {
+    is_watching_ = admission_class == net::AdmissionClass::kWatch;
+    const bool is_admitted = owner()->AdmitRequest(this, admission_class);
+    if (is_spare()) http_session_.CloseAfterResponse();
     if (is_admitted) return std::nullopt;
-    return ProblemOf(owner()->TooManyConnections());
+    return ProblemOf(owner()->TooManyConnectionsError());
   }
 
-  absl::StatusOr<net::Rights> RightsWith(std::optional<std::string_view> authorization) override {
+  absl::StatusOr<net::Rights> Authenticate(std::optional<std::string_view> authorization) override {
     const net::Tokens* const tokens = owner()->options().tokens;
     if (tokens == nullptr || !authorization) {
-      holder_.reset();
-      return net::Rights(own_access_);
+      token_holder_.reset();
+      return net::Rights(access_without_token_);
     }
-    if (!holder_ || !SameSecret(*authorization, authorization_)) {
+    if (!token_holder_ || !ConstantTimeEquals(*authorization, authorization_)) {
       std::string_view token = *authorization;
-      holder_.reset();
-      if (!SameWord(TakeUntil(' ', &token), "Bearer")) return absl::UnauthenticatedError("");
-      absl::StatusOr<net::Tokens::Holder> holder = tokens->Check(WithoutSpaces(token));
+      token_holder_.reset();
+      if (!EqualsIgnoreCase(TakeUntil(' ', &token), "Bearer")) {
+        return absl::UnauthenticatedError("");
+      }
+      absl::StatusOr<net::Tokens::Holder> holder = tokens->Authenticate(TrimSpaces(token));
       if (!holder.ok()) return holder.status();
-      holder_ = *std::move(holder);
+      token_holder_ = *std::move(holder);
       authorization_ = *authorization;
     }
-    holder_->CountRequest();
-    is_counted_ = true;
-    return holder_->rights;
+    token_holder_->CountRequest();
+    is_counted_for_token_ = true;
+    return token_holder_->rights;
   }
 
   void Submit(protocol::ClientRequest&& request, size_t bytes) override {
-    asked_type_ = net::CountedTypeOf(request.body);
-    asked_at_ = net::Now();
+    request_type_ = net::RequestTypeOf(request.body);
+    submitted_at_ = net::Now();
     // Count each poll of an event stream as a use of the access token. Otherwise a token with one
     // long-lived stream would look unused.
     const bool continues_stream =
-        !std::exchange(is_counted_, false) && asked_type_ == net::RequestType::kChanges;
-    if (continues_stream && holder_) holder_->CountRequest();
-    owner()->AddRequest(this, /*number=*/0, bytes, std::move(request));
-    has_asked_ = true;
+        !std::exchange(is_counted_for_token_, false) && request_type_ == net::RequestType::kChanges;
+    if (continues_stream && token_holder_) token_holder_->CountRequest();
+    owner()->AddRequest(this, /*request_id=*/0, bytes, std::move(request));
+    has_unsubmitted_request_ = true;
   }
 
-  Resume NewResume() override {
-    return [loop = io().loop, weak = weak_from_this(), this](Step step) {
-      loop->Post([weak, this, step = std::move(step)] {
+  ResumeCallback MakeResumeCallback() override {
+    return [loop = io().loop, weak = weak_from_this(), this](Continuation continuation) {
+      loop->Post([weak, this, continuation = std::move(continuation)] {
         const std::shared_ptr<Connection> self = weak.lock();
         if (self == nullptr || !open()) return;
-        conversation_.Run(step);
+        http_session_.RunContinuation(continuation);
         Continue();
       });
     };
   }
 
-  void Report(const std::string& problem) override { LogRefused(problem); }
+  void LogRefusal(const std::string& problem) override { RecordRefusal(problem); }
 
-  Conversation conversation_;
+  HttpSession http_session_;
   const Time retires_at_;
-  net::Access own_access_ = net::Access::kNone;
+  net::Access access_without_token_ = net::Access::kNone;
   // The last request's token holder and Authorization header, cached to avoid rehashing the token.
-  std::optional<net::Tokens::Holder> holder_;
+  std::optional<net::Tokens::Holder> token_holder_;
   std::string authorization_;
-  size_t undelivered_bytes_ = 0;  // undelivered bytes in the kernel at the last NoteSlowReading()
-  bool has_long_output_ = false;  // a large output may still be undelivered
-  bool watches_ = false;          // the latest request was for changes
-  bool has_asked_ = false;
-  bool has_sent_ = false;
-  net::RequestType asked_type_ = net::RequestType::kEcho;
-  Time asked_at_;
-  bool is_counted_ = false;  // the current request is already counted for its token
+  // Bytes in the kernel at the last CheckDeliveryProgress().
+  size_t undelivered_bytes_ = 0;
+  bool has_large_output_ = false;  // a large output may still be undelivered
+  bool is_watching_ = false;       // the latest request was for changes
+  bool has_unsubmitted_request_ = false;
+  bool has_received_bytes_ = false;
+  net::RequestType request_type_ = net::RequestType::kEcho;
+  Time submitted_at_;
+  bool is_counted_for_token_ = false;  // the current request is already counted for its token
 };
 
 }  // namespace
 
-net::Protocol ProtocolOf(const Site* site, net::ClientPortKind port) {
-  return {.serve =
-              [site](net::NewConnection accepted) {
-                return std::make_shared<HttpConnection>(std::move(accepted), site);
+net::Protocol MakeProtocol(const HttpConfig* http_config, net::ClientPortKind port) {
+  return {.make_connection =
+              [http_config](net::NewConnection accepted) {
+                return std::make_shared<HttpConnection>(std::move(accepted), http_config);
               },
-          .port = port};
+          .port_kind = port};
 }
 
 }  // namespace tidemark::http

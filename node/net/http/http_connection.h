@@ -7,8 +7,9 @@
 
 namespace tidemark::http {
 
-// Returns the HTTP protocol for ClientPort::ListenOn. `site` must outlive the connections.
-net::Protocol ProtocolOf(const Site* site, net::ClientPortKind port = net::ClientPortKind::kHttp);
+// Returns the HTTP protocol for ClientPort::ListenOn. `http_config` must outlive the connections.
+net::Protocol MakeProtocol(const HttpConfig* http_config,
+                           net::ClientPortKind port = net::ClientPortKind::kHttp);
 
 }  // namespace tidemark::http
 

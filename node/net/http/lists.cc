@@ -22,35 +22,36 @@ namespace {
 
 // The longest URL for a Link header, because proxies and clients refuse responses with long
 // headers.
-constexpr size_t kMaxLink = 2'000;
+constexpr size_t kMaxLinkBytes = 2'000;
 constexpr Duration kDefaultKeepAlive = Duration::Millis(5'000);
-constexpr Duration kShortestKeepAlive = Duration::Millis(100);
+constexpr Duration kMinKeepAlive = Duration::Millis(100);
 
 // --- Scans --------------------------------------------------------------------------------------
 
-bool NamesLastKey(const Parameter& parameter) {
+bool IsPaginationParameter(const Parameter& parameter) {
   return parameter.name == "after" || parameter.name == "after_json" || parameter.name == "cursor";
 }
 
-// Returns the scan's URL for the next page, with `name`=`last` as its starting point.
-std::string UrlWith(std::string_view name, std::string_view last, const Exchange& exchange) {
+// Returns the scan's URL for the next page, with `name`=`last_key` as its starting point.
+std::string NextPageUrl(std::string_view name, std::string_view last_key,
+                        const Exchange& exchange) {
   std::string url = Concat(ProxyPrefix(exchange.request()), "/v1/keys?");
   for (const Parameter& parameter : exchange.parameters()) {
-    if (NamesLastKey(parameter)) continue;
+    if (IsPaginationParameter(parameter)) continue;
     ConcatTo(&url, parameter.name, parameter.has_value ? "=" : "");
-    AppendEscaped(parameter.value, &url);
+    AppendPercentEncoded(parameter.value, &url);
     url.push_back('&');
   }
   ConcatTo(&url, name, "=");
-  AppendEscaped(last, &url);
+  AppendPercentEncoded(last_key, &url);
   return url;
 }
 
-std::string UrlAfter(const std::string& key, const Exchange& exchange) {
-  if (!protocol::IsStringKey(key)) return UrlWith("after_json", key, exchange);
+std::string NextPageUrlAfterKey(const std::string& key, const Exchange& exchange) {
+  if (!protocol::IsStringKey(key)) return NextPageUrl("after_json", key, exchange);
   const std::optional<json::JsonScan> scan = json::ScanJson(key, /*max_depth=*/1);
   TM_ASSERT(scan.has_value());
-  return UrlWith("after", scan->root().string_value(), exchange);
+  return NextPageUrl("after", scan->root().string_value(), exchange);
 }
 
 struct NextPage {
@@ -58,63 +59,64 @@ struct NextPage {
   std::string cursor;  // empty if `url` contains the whole last key
 };
 
-NextPage PageAfter(const std::string& key, const Exchange& exchange) {
+NextPage NextPageAfter(const std::string& key, const Exchange& exchange) {
   if (key.empty()) return {};
-  std::string url = UrlAfter(key, exchange);
-  if (url.size() <= kMaxLink) return {std::move(url), ""};
-  const std::string* const prefix = exchange.Find("prefix");
-  const std::optional<std::string> cursor = CursorFor(key, prefix == nullptr ? "" : *prefix);
+  std::string url = NextPageUrlAfterKey(key, exchange);
+  if (url.size() <= kMaxLinkBytes) return {std::move(url), ""};
+  const std::string* const prefix = exchange.FindParameter("prefix");
+  const std::optional<std::string> cursor = MakeCursor(key, prefix == nullptr ? "" : *prefix);
   if (!cursor) return {std::move(url), ""};
-  return {UrlWith("cursor", *cursor, exchange), *cursor};
+  return {NextPageUrl("cursor", *cursor, exchange), *cursor};
 }
 
-void AnswerScan(bool count_only, protocol::Reply reply, Exchange* exchange) {
+void RespondToScan(bool count_only, protocol::Reply reply, Exchange* exchange) {
   if (RespondIfError(&reply, exchange)) return;
   const auto& ok = std::get<protocol::ScanOk>(reply.body);
   SetSessionHeader(reply, exchange, ok.since.index);
   SetServedHeaders(ok.served, exchange);
   SetStaleHeader(ok.bounds, exchange);
-  const NextPage next = PageAfter(ok.page.next, *exchange);
-  const std::string& url = next.url;
-  if (!url.empty() && url.size() <= kMaxLink) {
+  const NextPage next_page = NextPageAfter(ok.page.next_key, *exchange);
+  const std::string& url = next_page.url;
+  if (!url.empty() && url.size() <= kMaxLinkBytes) {
     ConcatTo(exchange->headers(), "Link: <", url, ">; rel=\"next\"\r\n");
   }
-  const auto write = [&](ReplyJson& fields) {
+  const auto write_fields = [&](ReplyJson& fields) {
     if (!count_only) fields.List("items", ok.page.items);
     fields.Count("count", ok.page.count);
     fields.Bool("more", !url.empty());
-    DescribeAddedValue(fields, "next", ok.page.next);
+    DescribeAddedValue(fields, "next", ok.page.next_key);
     fields.Count("index", ok.since.index);
     fields.Object("since", ok.since);
-    fields.Name("served_by", NodeOf(ok.served));
+    fields.Name("served_by", ServingNodeOf(ok.served));
     fields.OptionalText("next_url", url);
-    fields.OptionalText("cursor", next.cursor);
+    fields.OptionalText("cursor", next_page.cursor);
     DescribeStale(fields, ok.bounds);
   };
-  RespondWithJson(JsonObject(write), exchange);
+  RespondWithJson(BuildJsonObject(write_fields), exchange);
 }
 
 // --- Changes ------------------------------------------------------------------------------------
 
-void AnswerPoll(protocol::Reply&& reply, Exchange* exchange) {
+void RespondToPoll(protocol::Reply&& reply, Exchange* exchange) {
   if (RespondIfError(&reply, exchange)) return;
   const auto& ok = std::get<protocol::ChangesOk>(reply.body);
   SetSessionHeader(reply, exchange, ok.page.since.index);
   SetServedHeaders(ok.served, exchange);
-  const auto write = [&ok](ReplyJson& fields) {
+  const auto write_fields = [&ok](ReplyJson& fields) {
     Describe(fields, ok.page);
-    fields.Name("served_by", NodeOf(ok.served));
+    fields.Name("served_by", ServingNodeOf(ok.served));
   };
-  RespondWithJson(JsonObject(write), exchange);
+  RespondWithJson(BuildJsonObject(write_fields), exchange);
 }
 
 // Implements server-sent events as a series of long polls. So the server needs no notion of
 // streams, and holds nothing for a client that stops reading.
 class EventStream : public std::enable_shared_from_this<EventStream> {
  public:
-  EventStream(protocol::ClientRequest request, bool names_wait) : request_(std::move(request)) {
-    protocol::ChangesRequest& changes = next();
-    keep_alive_ = names_wait ? std::max(changes.max_wait, kShortestKeepAlive) : kDefaultKeepAlive;
+  EventStream(protocol::ClientRequest request, bool has_max_wait) : request_(std::move(request)) {
+    protocol::ChangesRequest& changes = next_poll();
+    keep_alive_interval_ =
+        has_max_wait ? std::max(changes.max_wait, kMinKeepAlive) : kDefaultKeepAlive;
     // Poll without waiting until the stream has caught up, so that the client gets the HTTP status
     // and the first keep-alive at once.
     changes.max_wait = Duration();
@@ -123,28 +125,31 @@ class EventStream : public std::enable_shared_from_this<EventStream> {
   }
 
   void Poll(Exchange* exchange) {
-    exchange->Ask(request_, [self = shared_from_this()](protocol::Reply&& reply, Exchange* again) {
-      self->Answer(std::move(reply), again);
-    });
+    exchange->Submit(request_,
+                     [self = shared_from_this()](protocol::Reply&& reply, Exchange* resumed) {
+                       self->HandlePollReply(std::move(reply), resumed);
+                     });
   }
 
  private:
-  protocol::ChangesRequest& next() { return std::get<protocol::ChangesRequest>(request_.body); }
+  protocol::ChangesRequest& next_poll() {
+    return std::get<protocol::ChangesRequest>(request_.body);
+  }
 
-  void Answer(protocol::Reply reply, Exchange* exchange) {
+  void HandlePollReply(protocol::Reply reply, Exchange* exchange) {
     if (RespondIfError(&reply, exchange)) return;
     auto& ok = std::get<protocol::ChangesOk>(reply.body);
-    if (!exchange->in_body()) {
+    if (!exchange->is_streaming_body()) {
       SetSessionHeader(reply, exchange, ok.page.since.index);
       SetServedHeaders(ok.served, exchange);
       if (!exchange->BeginEvents()) return;
     }
-    exchange->MayWaitSilently();
-    const bool has_caught_up = next().max_wait == keep_alive_;
-    std::string events = EventsOf(&ok.page.changes);
+    exchange->MarkLongPoll();
+    const bool has_caught_up = next_poll().max_wait == keep_alive_interval_;
+    std::string events = FormatEvents(&ok.page.changes);
     if (ok.page.complete && (events.empty() || !has_caught_up)) {
       AppendEvent(ok.page.since, {}, &events);
-      next().max_wait = keep_alive_;
+      next_poll().max_wait = keep_alive_interval_;
     } else if (events.empty()) {
       // There are no events, but the stream has not caught up, which a keep-alive would imply. Send
       // only an id line. It applies to the next event, probably an error.
@@ -153,24 +158,24 @@ class EventStream : public std::enable_shared_from_this<EventStream> {
       events += '\n';
     }
     exchange->WriteEvents(events);
-    next().watch.since = ok.page.since;
+    next_poll().watch.since = ok.page.since;
     if (reply.session) request_.session = reply.session;
-    exchange->WhenSent([self = shared_from_this()](Exchange* again) { self->Poll(again); });
+    exchange->WhenWritable([self = shared_from_this()](Exchange* resumed) { self->Poll(resumed); });
   }
 
-  std::string EventsOf(std::vector<protocol::Change>* changes) const {
+  std::string FormatEvents(std::vector<protocol::Change>* changes) const {
     std::string events;
-    std::vector<protocol::Change> entry;
-    for (auto at = changes->begin(); at != changes->end();) {
-      TM_ASSERT(at->since.has_value());
-      const protocol::Session position = *at->since;
-      entry.clear();
-      for (const protocol::LogIndex index = at->index; at != changes->end() && at->index == index;
-           ++at) {
-        if (!wants_meta_) at->since.reset();
-        entry.push_back(std::move(*at));
+    std::vector<protocol::Change> entry_changes;
+    for (auto change = changes->begin(); change != changes->end();) {
+      TM_ASSERT(change->since.has_value());
+      const protocol::Session position = *change->since;
+      entry_changes.clear();
+      for (const protocol::LogIndex index = change->index;
+           change != changes->end() && change->index == index; ++change) {
+        if (!wants_meta_) change->since.reset();
+        entry_changes.push_back(std::move(*change));
       }
-      AppendEvent(position, entry, &events);
+      AppendEvent(position, entry_changes, &events);
     }
     return events;
   }
@@ -180,59 +185,60 @@ class EventStream : public std::enable_shared_from_this<EventStream> {
                           const std::vector<protocol::Change>& changes, std::string* events) {
     events->append("id: ");
     protocol::AppendSessionText(position, events);
-    const auto write = [&](ReplyJson& fields) {
+    const auto write_fields = [&](ReplyJson& fields) {
       if (!changes.empty()) fields.List("changes", changes);
       fields.Object("since", position);
     };
-    ConcatTo(events, changes.empty() ? "\nevent: keep-alive" : "", "\ndata: ", JsonObject(write),
-             "\n\n");
+    ConcatTo(events, changes.empty() ? "\nevent: keep-alive" : "",
+             "\ndata: ", BuildJsonObject(write_fields), "\n\n");
   }
 
   protocol::ClientRequest request_;
-  Duration keep_alive_;
+  Duration keep_alive_interval_;
   bool wants_meta_ = false;
 };
 
 }  // namespace
 
 void GetKeys(Exchange* exchange) {
-  if (std::ranges::count_if(exchange->parameters(), NamesLastKey) > 1) {
+  if (std::ranges::count_if(exchange->parameters(), IsPaginationParameter) > 1) {
     return exchange->Fail(Malformed("a scan takes only one of after, after_json and cursor"));
   }
   std::optional<protocol::ClientRequest> request;
-  if (const std::string* const text = exchange->Find("after_json"); text == nullptr) {
-    request = Translate(exchange, "scan");
-  } else if (const std::optional<json::JsonScan> after = ReadJson(exchange, "after_json", *text)) {
-    request = Translate(exchange, "scan", {{"after", after->root()}});
+  if (const std::string* const text = exchange->FindParameter("after_json"); text == nullptr) {
+    request = TranslateRequest(exchange, "scan");
+  } else if (const std::optional<json::JsonScan> after =
+                 ParseJsonOrFail(exchange, "after_json", *text)) {
+    request = TranslateRequest(exchange, "scan", {{"after", after->root()}});
   }
   if (!request) return;
   const bool count_only =
-      std::get<protocol::Scan>(std::get<protocol::ScanRequest>(request->body).scan).count_only;
-  const auto answer = [count_only](protocol::Reply&& reply, Exchange* again) {
-    AnswerScan(count_only, std::move(reply), again);
+      std::get<protocol::Scan>(std::get<protocol::ScanRequest>(request->body).selection).count_only;
+  const auto on_reply = [count_only](protocol::Reply&& reply, Exchange* resumed) {
+    RespondToScan(count_only, std::move(reply), resumed);
   };
-  const std::string* const cursor = exchange->Find("cursor");
-  if (cursor == nullptr) return exchange->Ask(*std::move(request), answer);
-  AskAfterCursor(*cursor, *std::move(request), answer, exchange);
+  const std::string* const cursor = exchange->FindParameter("cursor");
+  if (cursor == nullptr) return exchange->Submit(*std::move(request), on_reply);
+  ScanAfterCursor(*cursor, *std::move(request), on_reply, exchange);
 }
 
 void GetChanges(Exchange* exchange) {
-  const std::string_view last_id = exchange->request().Find(Header::kLastEventId).value_or("");
+  const std::string_view last_id =
+      exchange->request().FindHeader(Header::kLastEventId).value_or("");
   if (!last_id.empty() && (!IsPrintable(last_id) || !protocol::ParseSessionText(last_id).ok())) {
-    return exchange->Fail(
-        Malformed(Concat("Last-Event-ID: expected the id of an event, got ", Excerpt(last_id))));
+    return exchange->Fail(Malformed(
+        Concat("Last-Event-ID: expected the id of an event, got ", QuotedExcerpt(last_id))));
   }
   std::optional<protocol::ClientRequest> request =
-      last_id.empty() ? Translate(exchange, "changes")
-                      : Translate(exchange, "changes", {{"since", TextView(last_id)}});
+      last_id.empty() ? TranslateRequest(exchange, "changes")
+                      : TranslateRequest(exchange, "changes", {{"since", JsonStringView(last_id)}});
   if (!request) return;
   if (exchange->wants_events()) {
-    const bool names_wait = exchange->Find("max_wait_ms") != nullptr;
-    return std::make_shared<EventStream>(*std::move(request), names_wait)->Poll(exchange);
+    const bool has_max_wait = exchange->FindParameter("max_wait_ms") != nullptr;
+    return std::make_shared<EventStream>(*std::move(request), has_max_wait)->Poll(exchange);
   }
-  if (std::get<protocol::ChangesRequest>(request->body).max_wait.us > 0)
-    exchange->MayWaitSilently();
-  exchange->Ask(*std::move(request), AnswerPoll);
+  if (std::get<protocol::ChangesRequest>(request->body).max_wait.us > 0) exchange->MarkLongPoll();
+  exchange->Submit(*std::move(request), RespondToPoll);
 }
 
 }  // namespace tidemark::http

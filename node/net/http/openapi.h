@@ -7,7 +7,7 @@
 
 namespace tidemark::http {
 
-extern const std::string_view kOpenApi;
+extern const std::string_view kOpenApiJson;
 
 }  // namespace tidemark::http
 

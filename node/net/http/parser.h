@@ -19,11 +19,11 @@ inline constexpr size_t kMaxHeadBytes = size_t{64} << 10;
 
 class Parser {
  public:
-  enum class Found {
-    kNothing,  // more bytes are needed
-    kHead,     // the headers are complete, and a body follows
-    kRequest,  // the request is complete; call Reset() before the next
-    kError,    // nothing more can be read
+  enum class Result {
+    kNeedMoreBytes,
+    kHeadComplete,     // the headers are complete, and a body follows
+    kRequestComplete,  // call Reset() before the next
+    kError,            // nothing more can be read
   };
   struct Error {
     int status = 0;
@@ -35,18 +35,18 @@ class Parser {
 
   // Parses from `*bytes`, and removes the consumed prefix. The next call must start with the
   // remaining bytes.
-  Found Read(std::string_view* bytes, uint64_t max_body_bytes);
+  Result Parse(std::string_view* bytes, uint64_t max_body_bytes);
   // Clears the request, and frees its buffers if they are large.
   void Reset();
 
-  // Whether Read has seen a byte of a request.
-  bool begun() const;
+  // Whether Parse has seen a byte of a request.
+  bool has_begun() const;
   Request& request() { return request_; }
   const Request& request() const { return request_; }
   const Error& error() const { return error_; }
 
  private:
-  class Beast;
+  class BeastParser;
   struct State;
 
   Request request_;

@@ -9,7 +9,7 @@
 namespace tidemark::http {
 namespace {
 
-int StatusOf(const protocol::Error& error) {
+int HttpStatusOf(const protocol::Error& error) {
   using protocol::ErrorCode;
   using protocol::Reason;
   if (error.reason == Reason::kTooLarge) return 413;
@@ -39,7 +39,7 @@ int StatusOf(const protocol::Error& error) {
 }  // namespace
 
 Problem ProblemOf(protocol::Error error) {
-  const int status = StatusOf(error);
+  const int status = HttpStatusOf(error);
   // Drop the fields that say how a read was served: they are sent as headers, and their `reason`
   // would clash with the error's.
   error.served.reset();
@@ -55,17 +55,19 @@ Problem Unsupported(int status, std::string text) {
   return {status, {.code = protocol::ErrorCode::kNotSupported, .text = std::move(text)}};
 }
 
-std::string Excerpt(std::string_view bytes) { return Concat("\"", json::Escaped(bytes, 60), "\""); }
+std::string QuotedExcerpt(std::string_view bytes) {
+  return Concat("\"", json::Escaped(bytes, 60), "\"");
+}
 
-std::string_view AdviceForUnknown(std::string_view name) {
+std::string_view AdviceForUnknownName(std::string_view name) {
   // Only the line protocol's read-your-writes fields get advice: HTTP uses a header instead.
   if (name != "last_write_index" && name != "session") return "";
   return ". To read your own writes, copy the header Tidemark-Session from the write's response "
          "into this request";
 }
 
-std::string_view TitleOf(int status) {
-  static constexpr std::pair<int, std::string_view> kTitles[] = {
+std::string_view ReasonPhrase(int status) {
+  static constexpr std::pair<int, std::string_view> kReasonPhrases[] = {
       {200, "OK"},
       {204, "No Content"},
       {304, "Not Modified"},
@@ -89,16 +91,16 @@ std::string_view TitleOf(int status) {
       {504, "Gateway Timeout"},
       {507, "Insufficient Storage"},
   };
-  for (const auto& [number, title] : kTitles) {
-    if (number == status) return title;
+  for (const auto& [code, phrase] : kReasonPhrases) {
+    if (code == status) return phrase;
   }
   return "Error";
 }
 
-std::string JsonOf(const Problem& problem) {
-  return JsonObject([&problem](ReplyJson& fields) {
+std::string ProblemToJson(const Problem& problem) {
+  return BuildJsonObject([&problem](ReplyJson& fields) {
     const protocol::Error& error = problem.error;
-    fields.Name("title", TitleOf(problem.status));
+    fields.Name("title", ReasonPhrase(problem.status));
     fields.Count("status", problem.status);
     fields.Name("effect", error.code == protocol::ErrorCode::kIndefinite ? "unknown" : "none");
     Describe(fields, error);
@@ -106,12 +108,13 @@ std::string JsonOf(const Problem& problem) {
   });
 }
 
-std::string LastResponse(const Problem& problem) {
-  const std::string body = JsonOf(problem) + "\n";
-  return Concat("HTTP/1.1 ", problem.status, " ", TitleOf(problem.status),
+std::string ClosingResponse(const Problem& problem) {
+  const std::string body = ProblemToJson(problem) + "\n";
+  return Concat("HTTP/1.1 ", problem.status, " ", ReasonPhrase(problem.status),
                 "\r\nCache-Control: no-store\r\nConnection: close\r\n",
-                problem.status == 503 ? "Retry-After: 1\r\n" : "", "Content-Type: ", kProblemJson,
-                "\r\nContent-Length: ", body.size(), "\r\n\r\n", body);
+                problem.status == 503 ? "Retry-After: 1\r\n" : "",
+                "Content-Type: ", kProblemContentType, "\r\nContent-Length: ", body.size(),
+                "\r\n\r\n", body);
 }
 
 }  // namespace tidemark::http

@@ -9,7 +9,7 @@
 
 namespace tidemark::http {
 
-inline constexpr std::string_view kProblemJson = "application/problem+json";
+inline constexpr std::string_view kProblemContentType = "application/problem+json";
 
 struct Problem {
   int status = 400;
@@ -20,19 +20,19 @@ struct Problem {
 // Maps a protocol error to its HTTP status.
 Problem ProblemOf(protocol::Error error);
 // These two build kMalformed and kNotSupported errors. Untrusted bytes in `text` must be quoted
-// with Excerpt().
+// with QuotedExcerpt().
 Problem Malformed(std::string text, int status = 400);
 Problem Unsupported(int status, std::string text);
-std::string Excerpt(std::string_view bytes);
+std::string QuotedExcerpt(std::string_view bytes);
 // Returns advice to append to the error for an unknown parameter or field, or an empty text.
-std::string_view AdviceForUnknown(std::string_view name);
+std::string_view AdviceForUnknownName(std::string_view name);
 
 // Returns the reason phrase of an HTTP status, such as "Not Found" for 404.
-std::string_view TitleOf(int status);
+std::string_view ReasonPhrase(int status);
 // Returns the problem as one line of JSON, without a newline.
-std::string JsonOf(const Problem& problem);
+std::string ProblemToJson(const Problem& problem);
 // Returns a complete HTTP response, for a connection that is closed before its request is read.
-std::string LastResponse(const Problem& problem);
+std::string ClosingResponse(const Problem& problem);
 
 }  // namespace tidemark::http
 

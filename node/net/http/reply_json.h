@@ -33,21 +33,21 @@ class ReplyJson : public protocol::VerbatimJsonWriter {
   template <typename Part>
   void List(std::string_view name, const std::vector<Part>& parts, size_t /*low*/ = 0,
             size_t /*high*/ = 0) {
-    RowsBy<ReplyJson>(name, parts);
+    WriteRowsWith<ReplyJson>(name, parts);
   }
 };
 
 // Adds the field that marks a reply as stale, if the read relied on stale_if_error_ms.
 inline void DescribeStale(ReplyJson& fields, const protocol::ReadBounds& bounds) {
-  protocol::DescribeHonoured(fields, protocol::ReadBounds{.stale = bounds.stale});
+  protocol::DescribeEchoedBounds(fields, protocol::ReadBounds{.stale = bounds.stale});
 }
 
-// Returns a JSON object whose fields the callback `write` adds to a ReplyJson.
-std::string JsonObject(const auto& write) {
+// Returns a JSON object whose fields the callback `write_fields` adds to a ReplyJson.
+std::string BuildJsonObject(const auto& write_fields) {
   std::string text;
   json::ObjectWriter object(&text);
   ReplyJson fields(&object);
-  write(fields);
+  write_fields(fields);
   object.Close();
   return text;
 }

@@ -42,16 +42,16 @@ constexpr std::string_view NameOf(Header header) {
 
 // A parsed request. A connection reuses one object, to avoid reallocating its strings.
 struct Request {
-  std::optional<std::string_view> Find(Header header) const {
+  std::optional<std::string_view> FindHeader(Header header) const {
     const auto index = static_cast<size_t>(header);
-    return has[index] ? std::optional<std::string_view>(headers[index]) : std::nullopt;
+    return has_header[index] ? std::optional<std::string_view>(headers[index]) : std::nullopt;
   }
 
   std::string method;
   std::string target;  // the path and query, still percent-encoded
-  bool is_1_0 = false;
+  bool is_http_1_0 = false;
   bool keep_alive = false;
-  std::bitset<kHeaderNames.size()> has;
+  std::bitset<kHeaderNames.size()> has_header;
   std::array<std::string, kHeaderNames.size()> headers;
   std::string body;
 };

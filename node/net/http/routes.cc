@@ -17,31 +17,32 @@ namespace tidemark::http {
 namespace {
 
 template <typename Ok>
-void AskFor(std::string_view type, Exchange* exchange) {
-  std::optional<protocol::ClientRequest> request = Translate(exchange, type);
+void SubmitAndRespond(std::string_view type, Exchange* exchange) {
+  std::optional<protocol::ClientRequest> request = TranslateRequest(exchange, type);
   if (!request) return;
-  if (auto* const status = std::get_if<protocol::StatusRequest>(&request->body))
+  if (auto* const status = std::get_if<protocol::StatusRequest>(&request->body)) {
     status->meta = true;
-  exchange->Ask(*std::move(request), [](protocol::Reply&& reply, Exchange* again) {
-    if (RespondIfError(&reply, again)) return;
+  }
+  exchange->Submit(*std::move(request), [](protocol::Reply&& reply, Exchange* resumed) {
+    if (RespondIfError(&reply, resumed)) return;
     const Ok& ok = std::get<Ok>(reply.body);
-    RespondWithJson(JsonObject([&ok](ReplyJson& fields) { Describe(fields, ok); }), again);
+    RespondWithJson(BuildJsonObject([&ok](ReplyJson& fields) { Describe(fields, ok); }), resumed);
   });
 }
 
 // Takes the key from the query parameter `key`. Proxies and clients normalize paths (`//`, `/../`,
 // `.`), but not queries.
-template <void (*Start)(Exchange*)>
+template <void (*Handler)(Exchange*)>
 void WithKeyParameter(Exchange* exchange) {
-  if (exchange->TakeKeyFrom("key")) return Start(exchange);
+  if (exchange->TakeKeyFromParameter("key")) return Handler(exchange);
   exchange->Fail(Malformed("the parameter key is missing; the empty key is ?key="));
 }
 
-void GetDescription(Exchange* exchange) {
+void GetOpenApi(Exchange* exchange) {
   const std::string prefix = ProxyPrefix(exchange->request());
-  if (prefix.empty()) return exchange->Respond(200, kJson, kOpenApi);
-  exchange->Respond(200, kJson,
-                    Concat(R"({"servers": [{"url": ")", prefix, R"("}],)", kOpenApi.substr(1)));
+  if (prefix.empty()) return exchange->Respond(200, kJsonContentType, kOpenApiJson);
+  exchange->Respond(200, kJsonContentType,
+                    Concat(R"({"servers": [{"url": ")", prefix, R"("}],)", kOpenApiJson.substr(1)));
 }
 
 }  // namespace
@@ -79,7 +80,7 @@ std::vector<Route> StoreRoutes() {
        {"key", "prefix", "since", "limit", "keys_only", "meta", "max_staleness_ms",
         "stale_if_error_ms", "if_behind", "max_wait_ms"},
        GetChanges,
-       {.admission = net::AdmissionClass::kWatch, .has_events = true}},
+       {.admission = net::AdmissionClass::kWatch, .supports_events = true}},
       {"POST",
        "/v1/batch-read",
        Access::kRead,
@@ -92,15 +93,15 @@ std::vector<Route> StoreRoutes() {
        "/v1/status",
        Access::kRead,
        {},
-       [](Exchange* exchange) { AskFor<protocol::StatusOk>("status", exchange); }},
+       [](Exchange* exchange) { SubmitAndRespond<protocol::StatusOk>("status", exchange); }},
       {"GET",
        "/v1/members",
        Access::kRead,
        {},
-       [](Exchange* exchange) { AskFor<protocol::MembersOk>("members", exchange); }},
+       [](Exchange* exchange) { SubmitAndRespond<protocol::MembersOk>("members", exchange); }},
       {"PUT", "/v1/limit", Access::kAdmin, {}, PutLimit},
       {"GET", "/v1/backup", Access::kAdmin, {}, GetBackup},
-      {"GET", "/v1/openapi.json", Access::kNone, {}, GetDescription},
+      {"GET", "/v1/openapi.json", Access::kNone, {}, GetOpenApi},
   };
 }
 

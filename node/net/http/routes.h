@@ -19,9 +19,9 @@ class Exchange;
 
 struct RouteTraits {
   // Skip the Host check. Health probes may address a node by a service name that it cannot know.
-  bool any_host = false;
+  bool allows_any_host = false;
   net::AdmissionClass admission = net::AdmissionClass::kOrdinary;
-  bool has_events = false;
+  bool supports_events = false;
   bool has_links = false;  // responses contain links to this same route
 };
 
@@ -31,8 +31,8 @@ struct Route {
   std::string_view path;    // a trailing "{key}" matches the rest of the path
   net::Access access = net::Access::kAdmin;
   std::vector<std::string_view> parameters;  // the allowed query parameters
-  // The route's handler. It is called from any I/O thread, and must not block.
-  std::function<void(Exchange*)> start;
+  // Called from any I/O thread, and must not block.
+  std::function<void(Exchange*)> handler;
   RouteTraits traits = {};
 };
 
@@ -40,13 +40,13 @@ struct Route {
 std::vector<Route> StoreRoutes();
 
 // The configuration of an HTTP port. It is immutable once the node listens.
-struct Site {
+struct HttpConfig {
   NodeId node;
   std::vector<Route> routes = StoreRoutes();
-  // Whether `Host` must be an IP address, localhost, or one of `hosts`. Used without TLS, against
-  // DNS rebinding.
-  bool checks_host = true;
-  std::vector<std::string> hosts;
+  // Whether `Host` must be an IP address, localhost, or one of `allowed_hosts`. Used without TLS,
+  // against DNS rebinding.
+  bool should_check_host = true;
+  std::vector<std::string> allowed_hosts;
   // The default staleness bound for reads with a session token.
   Duration max_staleness = Duration::Millis(1'000);
   // The default for stale_if_error_ms. It applies only to reads that name no staleness bound.

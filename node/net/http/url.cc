@@ -12,9 +12,9 @@ namespace {
 
 bool IsAscii(std::string_view text) {
   uint64_t bits = 0;
-  for (uint64_t eight = 0; text.size() >= sizeof eight; text.remove_prefix(sizeof eight)) {
-    std::memcpy(&eight, text.data(), sizeof eight);
-    bits |= eight;
+  for (uint64_t word = 0; text.size() >= sizeof word; text.remove_prefix(sizeof word)) {
+    std::memcpy(&word, text.data(), sizeof word);
+    bits |= word;
   }
   for (const char c : text) bits |= static_cast<uint8_t>(c);
   return (bits & 0x8080'8080'8080'8080) == 0;
@@ -29,14 +29,14 @@ bool IsUtf8(std::string_view text) {
   return true;
 }
 
-std::string_view Unescape(std::string_view escaped, Plus plus, std::string* text) {
-  if (!DecodePercentEscapes(escaped, plus == Plus::kIsSpace, text)) {
+std::string_view PercentDecode(std::string_view escaped, PlusSign plus, std::string* text) {
+  if (!DecodePercentEscapes(escaped, plus == PlusSign::kMeansSpace, text)) {
     return "a % must be followed by two hexadecimal digits; itself it is written %25";
   }
   return IsAscii(*text) || IsUtf8(*text) ? "" : "this is not UTF-8";
 }
 
-void AppendEscaped(std::string_view text, std::string* out) {
+void AppendPercentEncoded(std::string_view text, std::string* out) {
   constexpr std::string_view kDigits = "0123456789ABCDEF";
   for (const char c : text) {
     const auto byte = static_cast<uint8_t>(c);

@@ -9,15 +9,15 @@ namespace tidemark::http {
 
 bool IsUtf8(std::string_view text);
 
-enum class Plus { kIsItself, kIsSpace };
+enum class PlusSign { kLiteral, kMeansSpace };
 
 // Percent-decodes `escaped` into `*text`. Returns an error message if an escape lacks its two hex
 // digits or the result is not UTF-8, and otherwise an empty string.
-std::string_view Unescape(std::string_view escaped, Plus plus, std::string* text);
+std::string_view PercentDecode(std::string_view escaped, PlusSign plus, std::string* text);
 
 // Appends `text`, percent-encoding everything but letters, digits and -._~, so it is safe in a URL
 // or a header.
-void AppendEscaped(std::string_view text, std::string* out);
+void AppendPercentEncoded(std::string_view text, std::string* out);
 
 }  // namespace tidemark::http
 

@@ -19,13 +19,13 @@ class GuardedMemory : public ::testing::Test {
               floor_,
               surplus_,
               all_load_in_place_};
-    usage_.takes_snapshot = true;
-    return guard_.NeedsLimit(now_, usage_);
+    usage_.is_taking_snapshot = true;
+    return guard_.UpdateAndCheckLimit(now_, usage_);
   }
 
   std::optional<uint64_t> LimitForReads(uint64_t data, bool is_current = true) {
     NeedsLimit(data, /*limit=*/0, is_current);
-    return guard_.LimitForKeptReads(usage_);
+    return guard_.NewKeptReadLimit(usage_);
   }
 
   uint64_t percent_held_ = 90;
@@ -45,7 +45,7 @@ TEST_F(GuardedMemory, NeedsALimitOnlyNearItsCapacityAndWithoutOne) {
   EXPECT_FALSE(NeedsLimit(0));
   EXPECT_FALSE(NeedsLimit(6'000));
   EXPECT_TRUE(NeedsLimit(6'300));
-  EXPECT_EQ(guard_.Limit(usage_, 0), 6'400u);
+  EXPECT_EQ(guard_.NewDataLimit(usage_, 0), 6'400u);
   EXPECT_FALSE(NeedsLimit(0, /*limit=*/6'400));
   EXPECT_FALSE(NeedsLimit(6'400, /*limit=*/6'400));
 }
@@ -55,7 +55,7 @@ TEST_F(GuardedMemory, LeavesLargeDataAloneUntilItGrows) {
   EXPECT_FALSE(NeedsLimit(9'000));
   EXPECT_FALSE(NeedsLimit(9'050));
   EXPECT_TRUE(NeedsLimit(9'200));
-  EXPECT_EQ(guard_.Limit(usage_, 10), 9'210u);
+  EXPECT_EQ(guard_.NewDataLimit(usage_, 10), 9'210u);
 }
 
 TEST_F(GuardedMemory, FollowsAResizedContainer) {
@@ -68,8 +68,8 @@ TEST_F(GuardedMemory, LowersALimitThatTheMemoryDoesNotHoldButRaisesNone) {
   EXPECT_FALSE(NeedsLimit(0, /*limit=*/20'000));
   EXPECT_FALSE(NeedsLimit(6'000, /*limit=*/20'000));
   EXPECT_TRUE(NeedsLimit(6'300, /*limit=*/20'000));
-  EXPECT_EQ(guard_.Limit(usage_, 0), 6'400u);
-  EXPECT_EQ(guard_.Limit(usage_, 15'000), std::nullopt);
+  EXPECT_EQ(guard_.NewDataLimit(usage_, 0), 6'400u);
+  EXPECT_EQ(guard_.NewDataLimit(usage_, 15'000), std::nullopt);
 }
 
 TEST_F(GuardedMemory, LowersItsLimitWhenTheSameDataTakesMoreMemory) {
@@ -77,14 +77,14 @@ TEST_F(GuardedMemory, LowersItsLimitWhenTheSameDataTakesMoreMemory) {
   percent_held_ = 150;
   EXPECT_TRUE(NeedsLimit(6'400, /*limit=*/6'400));
   EXPECT_LT(guard_.capacity(), 5'000u);
-  EXPECT_EQ(guard_.Limit(usage_, 0), guard_.capacity());
+  EXPECT_EQ(guard_.NewDataLimit(usage_, 0), guard_.capacity());
 }
 
 TEST_F(GuardedMemory, LeavesRoomForRememberedOutcomes) {
   EXPECT_FALSE(NeedsLimit(4'400, /*limit=*/6'400));
   outcomes_ = 2'000;
   EXPECT_TRUE(NeedsLimit(4'400, /*limit=*/6'400));
-  EXPECT_EQ(guard_.Limit(usage_, 0), 4'400u);
+  EXPECT_EQ(guard_.NewDataLimit(usage_, 0), 4'400u);
 }
 
 TEST_F(GuardedMemory, AdmitsSomeDataHoweverManyOutcomesThereAre) {
@@ -134,12 +134,12 @@ TEST_F(GuardedMemory, ShrinksKeptReadsToTheirFloorInAFewStepsBeforeItLimitsData)
   int steps = 0;
   reads_ = 10'000;
   for (uint64_t data = 0; !NeedsLimit(data); data += 10) {
-    if (const std::optional<uint64_t> limit = guard_.LimitForKeptReads(usage_)) {
+    if (const std::optional<uint64_t> limit = guard_.NewKeptReadLimit(usage_)) {
       reads_ = max_reads_ = *limit;
       ++steps;
     }
   }
-  EXPECT_EQ(guard_.Limit(usage_, 0), 6'200u);
+  EXPECT_EQ(guard_.NewDataLimit(usage_, 0), 6'200u);
   EXPECT_EQ(reads_, floor_);
   EXPECT_LE(steps, 6);
   EXPECT_EQ(LimitForReads(9'000), std::nullopt);
@@ -177,10 +177,10 @@ TEST_F(GuardedMemory, NoticesLessMemoryWhileTheDataIsSteadyAndHasNoLimit) {
 TEST_F(GuardedMemory, LooksUpTheMemoryOnlyEveryTenSecondsUnlessToldTo) {
   NeedsLimit(1'000);
   capacity_ /= 2;
-  guard_.NeedsLimit(now_ + Duration::Millis(9'999), usage_);
+  guard_.UpdateAndCheckLimit(now_ + Duration::Millis(9'999), usage_);
   EXPECT_EQ(guard_.capacity(), 6'400u);
   guard_.UpdateCapacity();
-  guard_.NeedsLimit(now_ + Duration::Millis(9'999), usage_);
+  guard_.UpdateAndCheckLimit(now_ + Duration::Millis(9'999), usage_);
   EXPECT_EQ(guard_.capacity(), 3'200u);
 }
 
@@ -189,7 +189,7 @@ TEST_F(GuardedMemory, ClientsGetOnlyMemoryThatNothingElseNeeds) {
   EXPECT_EQ(guard_.MemoryForClients(usage_), 9'600u);
   EXPECT_EQ(guard_.MemoryForClients(usage_, /*loading_bytes=*/2'000), 8'800u);
   EXPECT_EQ(guard_.MemoryForClients(usage_, /*loading_bytes=*/7'000), 0u);
-  usage_.memory.aside = 3'400;
+  usage_.memory.pinned_bytes = 3'400;
   usage_.backlog_bytes = (8 << 20) + 100;
   EXPECT_EQ(guard_.MemoryForClients(usage_), 9'000u);
   NeedsLimit(12'800);
@@ -199,7 +199,7 @@ TEST_F(GuardedMemory, ClientsGetOnlyMemoryThatNothingElseNeeds) {
 TEST_F(GuardedMemory, ClientsKeepTheirMemoryWhileTemporaryNeedsFitIntoTheReserves) {
   NeedsLimit(6'400);
   const uint64_t steady = guard_.MemoryForClients(usage_);
-  usage_.memory.aside = usage_.memory.present / 16;
+  usage_.memory.pinned_bytes = usage_.memory.live_bytes / 16;
   usage_.backlog_bytes = 8 << 20;
   EXPECT_EQ(guard_.MemoryForClients(usage_, guard_.SpareMemory(usage_) / 8), steady);
   EXPECT_GT(steady, 0u);
@@ -217,7 +217,8 @@ class ChangeHistoryMemory : public GuardedMemory {
   // Sets the data size, resizes the history until it is stable, and returns its size in MiB.
   uint64_t SettleAt(uint64_t data_mib) {
     NeedsLimit(data_mib * kMiB);
-    while (const std::optional<uint64_t> next = guard_.HistoryBytes(usage_, 16 * kMiB, history_)) {
+    while (const std::optional<uint64_t> next =
+               guard_.NewHistoryLimit(usage_, 16 * kMiB, history_)) {
       EXPECT_LE(history_, *next + 2 * kMiB) << "one step would free too much";
       history_ = *next;
     }
@@ -249,8 +250,8 @@ TEST_F(ChangeHistoryMemory, TheHistoryShrinksWhenCachedWriteResultsNeedTheMemory
 }
 
 TEST(KeptReadFloor, HoldsTwoOfTheLargestAnswers) {
-  EXPECT_EQ(KeptReadFloor({.answer = 1'000}), 4u << 20);
-  EXPECT_EQ(KeptReadFloor({.answer = 8 << 20}), 16u << 20);
+  EXPECT_EQ(MinKeptReadBytes({.answer_bytes = 1'000}), 4u << 20);
+  EXPECT_EQ(MinKeptReadBytes({.answer_bytes = 8 << 20}), 16u << 20);
 }
 
 TEST_F(GuardedMemory, CapacityRisesIfNoMemberNeedsASecondCopyToLoadSnapshots) {
@@ -272,7 +273,8 @@ TEST_F(GuardedMemory, AnUnconnectedMemberIsAssumedToNeedMemoryForTwoCopies) {
 }
 
 TEST_F(GuardedMemory, MemoryIsReservedForSortingManySmallKeys) {
-  EXPECT_EQ(CapacityInPlace(1'000, 1'000, {.present = 1'000, .sorting = 600}), 1'250u);
+  EXPECT_EQ(CapacityForInPlaceLoad(1'000, 1'000, {.live_bytes = 1'000, .sorting_bytes = 600}),
+            1'250u);
 }
 
 TEST_F(GuardedMemory, WritesAreDelayedWhenASnapshotInProgressExhaustsSpareMemory) {
@@ -280,11 +282,11 @@ TEST_F(GuardedMemory, WritesAreDelayedWhenASnapshotInProgressExhaustsSpareMemory
   percent_held_ = 100;
   NeedsLimit(6'400);
   EXPECT_EQ(guard_.SpareMemory(usage_), 4'934u);
-  usage_.memory.aside = 5'334;
+  usage_.memory.pinned_bytes = 5'334;
   EXPECT_FALSE(guard_.NeedsBackpressure(usage_));
-  ++usage_.memory.aside;
+  ++usage_.memory.pinned_bytes;
   EXPECT_TRUE(guard_.NeedsBackpressure(usage_));
-  usage_.takes_snapshot = false;
+  usage_.is_taking_snapshot = false;
   EXPECT_FALSE(guard_.NeedsBackpressure(usage_));
 }
 
@@ -307,7 +309,7 @@ TEST_F(GuardedMemory, ExpiryDuringASnapshotCausesNoBackpressureOnAFullNode) {
   percent_held_ = 100;
   for (uint64_t expired = 0; expired <= 10'000; expired += 500) {
     NeedsLimit(10'400 - expired);
-    usage_.memory.aside = expired;
+    usage_.memory.pinned_bytes = expired;
     EXPECT_FALSE(guard_.NeedsBackpressure(usage_)) << expired;
   }
 }

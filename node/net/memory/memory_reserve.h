@@ -12,7 +12,7 @@ namespace tidemark::net {
 // connection uses half.
 inline constexpr uint64_t kBusyTlsConnectionBytes = uint64_t{64} << 10;
 
-uint64_t ReserveOf(uint64_t memory);
+uint64_t MemoryReserveBytes(uint64_t memory);
 
 // Returns the memory left for the data after the reserve. `extra_message_bytes` is how far the
 // cluster's largest request and reply exceed the defaults; such messages reduce the result by at
@@ -20,13 +20,13 @@ uint64_t ReserveOf(uint64_t memory);
 uint64_t MemoryForData(uint64_t memory, uint64_t extra_message_bytes);
 // Returns the least memory that is safe if messages may exceed the default sizes by
 // `extra_message_bytes`.
-uint64_t LeastSafeMemory(uint64_t extra_message_bytes);
+uint64_t MinSafeMemory(uint64_t extra_message_bytes);
 
 // Upper bounds for buffers and queues, derived from the memory reserve.
-struct ReserveBounds {
+struct BufferLimits {
   size_t mailbox_bytes;
-  size_t open_bytes;
-  size_t open_requests;
+  size_t pending_request_bytes;
+  size_t pending_requests;
   size_t client_buffer_bytes;
   uint64_t feed_bytes;
   size_t tls_connections;
@@ -34,7 +34,7 @@ struct ReserveBounds {
   uint64_t log_bytes;
 };
 
-ReserveBounds ReserveBoundsOf(uint64_t memory);
+BufferLimits BufferLimitsFor(uint64_t memory);
 
 }  // namespace tidemark::net
 

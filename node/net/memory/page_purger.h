@@ -13,9 +13,9 @@ namespace tidemark::net {
 
 class PagePurger {
  public:
-  // `memory` returns the memory limit. It is called periodically, because a container can be
+  // `memory_limit` returns the memory limit. It is called periodically, because a container can be
   // resized.
-  explicit PagePurger(std::function<uint64_t()> memory);
+  explicit PagePurger(std::function<uint64_t()> memory_limit);
   ~PagePurger();
 
  private:

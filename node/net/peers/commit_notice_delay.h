@@ -12,28 +12,30 @@
 
 namespace tidemark::net {
 
-class NoticeDelay {
+class CommitNoticeDelay {
  public:
   static constexpr Duration kMaxDelay = Duration::Millis(1);
 
   // Records that `peer` has forwarded a request or asked for a read index. The peer's clients are
   // waiting, so commit notices to it are not delayed for a while.
-  void Asked(Time now, const NodeId& peer) { peers_[peer].urgent_until = now + kUrgentFor; }
+  void OnPeerRequest(Time now, const NodeId& peer) {
+    times_by_peer_[peer].urgent_until = now + kUrgentPeriod;
+  }
   // Returns whether to delay a commit notice. Call it for each notice that would be sent alone.
-  bool MayWait(Time now, const NodeId& peer) {
-    Times& times = peers_[peer];
-    return std::exchange(times.close_until, now + kClose) > now && times.urgent_until <= now;
+  bool ShouldDelay(Time now, const NodeId& peer) {
+    PeerTimes& times = times_by_peer_[peer];
+    return std::exchange(times.burst_until, now + kBurstWindow) > now && times.urgent_until <= now;
   }
 
  private:
-  static constexpr Duration kClose = Duration::Millis(5);
-  static constexpr Duration kUrgentFor = Duration::Millis(50);
-  struct Times {
+  static constexpr Duration kBurstWindow = Duration::Millis(5);
+  static constexpr Duration kUrgentPeriod = Duration::Millis(50);
+  struct PeerTimes {
     Time urgent_until;
-    Time close_until;
+    Time burst_until;
   };
 
-  std::map<NodeId, Times> peers_;
+  std::map<NodeId, PeerTimes> times_by_peer_;
 };
 
 }  // namespace tidemark::net

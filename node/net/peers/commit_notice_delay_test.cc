@@ -6,18 +6,18 @@ namespace tidemark::net {
 namespace {
 
 TEST(NoticeDelay, DelaysOnlyANoticeThatCloselyFollowsAnother) {
-  NoticeDelay delay;
-  EXPECT_FALSE(delay.MayWait(Time{1'000}, "n2"));
-  EXPECT_TRUE(delay.MayWait(Time{2'000}, "n2"));
-  EXPECT_FALSE(delay.MayWait(Time{20'000}, "n2"));
+  CommitNoticeDelay delay;
+  EXPECT_FALSE(delay.ShouldDelay(Time{1'000}, "n2"));
+  EXPECT_TRUE(delay.ShouldDelay(Time{2'000}, "n2"));
+  EXPECT_FALSE(delay.ShouldDelay(Time{20'000}, "n2"));
 }
 
 TEST(NoticeDelay, DelaysNothingForAPeerWhoseClientsWait) {
-  NoticeDelay delay;
-  delay.Asked(Time{500}, "n2");
-  for (const char* peer : {"n2", "n3"}) delay.MayWait(Time{1'000}, peer);
-  EXPECT_FALSE(delay.MayWait(Time{2'000}, "n2"));
-  EXPECT_TRUE(delay.MayWait(Time{2'000}, "n3"));
+  CommitNoticeDelay delay;
+  delay.OnPeerRequest(Time{500}, "n2");
+  for (const char* peer : {"n2", "n3"}) delay.ShouldDelay(Time{1'000}, peer);
+  EXPECT_FALSE(delay.ShouldDelay(Time{2'000}, "n2"));
+  EXPECT_TRUE(delay.ShouldDelay(Time{2'000}, "n3"));
 }
 
 }  // namespace

@@ -19,7 +19,7 @@ Hello HelloOf(const std::string& node, uint64_t incarnation) {
   hello.node_ids = {"n1", "n2", "n3"};
   hello.peer_address = node + ".example:7412";
   hello.client_address = node + ".example:7411";
-  hello.bootstraps = true;
+  hello.may_bootstrap = true;
   return hello;
 }
 
@@ -37,15 +37,15 @@ std::string ErrorOfParsing(std::string_view bytes) {
 TEST(HelloTest, IsParsedAsItWasWritten) {
   Hello hello = HelloOf("n1", 17);
   hello.versions = {2, 5};
-  hello.purpose = Purpose::kSnapshots;
+  hello.purpose = ConnectionPurpose::kSnapshots;
   hello.cluster = ClusterId(0xc0ffee);
-  hello.level = raft::Level(3);
-  hello.newest_level = raft::Level(4);
+  hello.level = raft::FeatureLevel(3);
+  hello.newest_level = raft::FeatureLevel(4);
   hello.to = "n2";
-  hello.bootstraps = false;
+  hello.may_bootstrap = false;
   hello.refusal = "no";
   hello.learners = {"n3"};
-  hello.members = {{"n2", "n2.example:7412"}, {"n3", ""}};
+  hello.member_addresses = {{"n2", "n2.example:7412"}, {"n3", ""}};
   const std::string bytes = BytesOf(hello);
   const auto parsed = ParseHello(bytes + "a frame");
   ASSERT_TRUE(parsed.ok() && *parsed) << parsed.status();
@@ -56,27 +56,31 @@ TEST(HelloTest, IsParsedAsItWasWritten) {
 // Release 0.15 reads the last byte as "my cluster has had a leader", which would end its fence.
 TEST(HelloTest, EndsWithTheReplacedClusterAndAZero) {
   Hello hello = HelloOf("n1", 17);
-  hello.replaces = ClusterId(0x04030201);
+  hello.replaced_cluster = ClusterId(0x04030201);
   EXPECT_THAT(BytesOf(hello), ::testing::EndsWith(std::string("\1\2\3\4\0", 5)));
 }
 
 TEST(HelloTest, LeavesOutMembersThatDoNotFit) {
   Hello hello = HelloOf("n1", 17);
-  for (const char* const node : {"a", "b", "c"}) hello.members[node] = std::string(10'000, 'x');
+  for (const char* const node : {"a", "b", "c"}) {
+    hello.member_addresses[node] = std::string(10'000, 'x');
+  }
   const auto parsed = ParseHello(BytesOf(hello));
   ASSERT_TRUE(parsed.ok() && *parsed) << parsed.status();
-  EXPECT_EQ((**parsed).hello.members.size(), 1u);
+  EXPECT_EQ((**parsed).hello.member_addresses.size(), 1u);
 }
 
 TEST(HelloTest, HasRoomForTheLongestNamesOfTheLargestCluster) {
   Hello hello = HelloOf("n1", 17);
   hello.node_ids.assign(100, std::string(255, 'n'));
   hello.learners.assign(99, std::string(255, 'n'));
-  for (const char* const node : {"a", "b", "c"}) hello.members[node] = std::string(5'000, 'x');
+  for (const char* const node : {"a", "b", "c"}) {
+    hello.member_addresses[node] = std::string(5'000, 'x');
+  }
   hello.refusal = std::string(5'000, '\n');
   const auto parsed = ParseHello(BytesOf(hello));
   ASSERT_TRUE(parsed.ok() && *parsed) << parsed.status();
-  EXPECT_EQ((**parsed).hello.members.size(), 3u);
+  EXPECT_EQ((**parsed).hello.member_addresses.size(), 3u);
 }
 
 TEST(HelloTest, EachPrefixIsIncomplete) {
@@ -170,7 +174,7 @@ TEST(ReasonToRefuseTest, LetsANewNodeJoinThatKnowsOnlySomeMembers) {
   EXPECT_EQ(ReasonToRefuse(n4, n1), "");
   n1.cluster = ClusterId();
   EXPECT_NE(ReasonToRefuse(n1, n4), "") << "they cannot bootstrap a cluster together";
-  n4.bootstraps = false;
+  n4.may_bootstrap = false;
   EXPECT_EQ(ReasonToRefuse(n1, n4), "") << "n4 can wait until there is a cluster";
   EXPECT_EQ(ReasonToRefuse(n4, n1), "");
 }
@@ -178,26 +182,26 @@ TEST(ReasonToRefuseTest, LetsANewNodeJoinThatKnowsOnlySomeMembers) {
 // n2 was started again with an older program, after the cluster had reached the next level.
 TEST(ReasonToRefuseTest, NamesTheNodeThatDoesNotKnowTheLevelOfTheCluster) {
   Hello n1 = HelloOf("n1", 1);
-  n1.level = n1.newest_level = raft::Level(2);
+  n1.level = n1.newest_level = raft::FeatureLevel(2);
   Hello n2 = HelloOf("n2", 2);
-  n2.newest_level = raft::Level(1);
+  n2.newest_level = raft::FeatureLevel(1);
   const auto sentence = AllOf(HasSubstr("the program of n2 knows levels up to 1"),
                               HasSubstr("the cluster of n1 has reached level 2: update n2"));
   EXPECT_THAT(ReasonToRefuse(n1, n2), sentence);
   EXPECT_THAT(ReasonToRefuse(n2, n1), sentence);
-  n1.level = raft::Level(1);
+  n1.level = raft::FeatureLevel(1);
   EXPECT_EQ(ReasonToRefuse(n1, n2), "");
 }
 
 TEST(ReasonToRefuseTest, NodesWithoutALogNeedTheSameBackup) {
   Hello n1 = HelloOf("n1", 1);
   Hello n2 = HelloOf("n2", 2);
-  n2.backup = 7;
+  n2.backup_checksum = 7;
   n2.cluster = ClusterId(5);  // it has heard of one
   EXPECT_THAT(ReasonToRefuse(n1, n2), HasSubstr("n1 has no backup"));
-  n1.backup = 8;
+  n1.backup_checksum = 8;
   EXPECT_THAT(ReasonToRefuse(n1, n2), HasSubstr("checksum 0000000000000008"));
-  n2.level = raft::Level(1);
+  n2.level = raft::FeatureLevel(1);
   EXPECT_EQ(ReasonToRefuse(n1, n2), "");
 }
 

@@ -17,42 +17,44 @@ void LogTooManyIncoming(const PeerContext& context) {
 }
 
 void IncomingConnections::Add(int fd) {
-  if (*open_ >= context_->options.max_incoming && !CloseOldestSilent()) {
+  if (*open_count_ >= context_->options.max_incoming_connections && !CloseOldestWithoutHello()) {
     close(fd);
     return LogTooManyIncoming(*context_);
   }
-  ++*open_;
-  Start(fd, context_->accept(fd), "");
+  ++*open_count_;
+  StartConnection(fd, context_->accept_transport(fd), "");
 }
 
-void IncomingConnections::Start(int fd, std::unique_ptr<Transport> transport,
-                                std::string received) {
-  auto connection = std::make_shared<IncomingConnection>(io_, context_, this, fd,
-                                                         std::move(transport), std::move(received));
+void IncomingConnections::StartConnection(int fd, std::unique_ptr<Transport> transport,
+                                          std::string initial_bytes) {
+  auto connection = std::make_shared<IncomingConnection>(
+      io_, context_, this, fd, std::move(transport), std::move(initial_bytes));
   connections_.emplace(connection.get(), connection);
   connection->Start();
 }
 
-void IncomingConnections::HandOver(IncomingConnection* connection, Connection::Released socket,
-                                   std::string received) {
-  TM_ASSERT(urgent_ != nullptr);
+void IncomingConnections::MoveToUrgentThread(IncomingConnection* connection,
+                                             Connection::Released socket,
+                                             std::string initial_bytes) {
+  TM_ASSERT(urgent_connections_ != nullptr);
   connections_.erase(connection);
-  urgent_->loop()->Post([urgent = urgent_, received = std::move(received),
-                         socket = std::make_shared<Connection::Released>(std::move(socket))] {
-    urgent->Start(socket->fd, std::move(socket->transport), received);
-  });
+  urgent_connections_->loop()->Post(
+      [urgent = urgent_connections_, initial_bytes = std::move(initial_bytes),
+       socket = std::make_shared<Connection::Released>(std::move(socket))] {
+        urgent->StartConnection(socket->fd, std::move(socket->transport), initial_bytes);
+      });
 }
 
 void IncomingConnections::Remove(IncomingConnection* connection) {
   const size_t removed = connections_.erase(connection);
   TM_ASSERT(removed == 1);
-  --*open_;
+  --*open_count_;
 }
 
-bool IncomingConnections::CloseOldestSilent() {
+bool IncomingConnections::CloseOldestWithoutHello() {
   std::shared_ptr<IncomingConnection> oldest;
   for (const auto& [address, connection] : connections_) {
-    if (connection->sent_hello()) continue;
+    if (connection->has_received_hello()) continue;
     if (oldest == nullptr || connection->opened_at() < oldest->opened_at()) oldest = connection;
   }
   if (oldest == nullptr) return false;

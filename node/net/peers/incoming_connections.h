@@ -19,11 +19,12 @@ void LogTooManyIncoming(const PeerContext& context);
 // One I/O thread's incoming peer connections. Except for loop(), use it only from that thread.
 class IncomingConnections {
  public:
-  // The pointers must outlive this object. `open` counts the connections of all threads. `urgent`
-  // takes over the connections for urgent messages; it is null if this object has that role.
-  IncomingConnections(const IoContext& io, const PeerContext* context, std::atomic<size_t>* open,
-                      IncomingConnections* urgent)
-      : io_(io), context_(context), open_(open), urgent_(urgent) {}
+  // The pointers must outlive this object. `open_count` counts the connections of all threads.
+  // `urgent` takes over the connections for urgent messages; it is null if this object has that
+  // role.
+  IncomingConnections(const IoContext& io, const PeerContext* context,
+                      std::atomic<size_t>* open_count, IncomingConnections* urgent)
+      : io_(io), context_(context), open_count_(open_count), urgent_connections_(urgent) {}
 
   // Any thread may call this.
   EventLoop* loop() const { return io_.loop; }
@@ -41,23 +42,24 @@ class IncomingConnections {
 
   // The remaining methods are called by the connections.
 
-  bool is_urgent() const { return urgent_ == nullptr; }
+  bool is_urgent_thread() const { return urgent_connections_ == nullptr; }
   // Moves the socket of `connection` to the thread for urgent messages.
-  void HandOver(IncomingConnection* connection, Connection::Released socket, std::string received);
+  void MoveToUrgentThread(IncomingConnection* connection, Connection::Released socket,
+                          std::string initial_bytes);
   void Remove(IncomingConnection* connection);
 
  private:
-  void Start(int fd, std::unique_ptr<Transport> transport, std::string received);
+  void StartConnection(int fd, std::unique_ptr<Transport> transport, std::string initial_bytes);
   // Closes the oldest connection that has sent no hello. Returns false if there is none.
-  bool CloseOldestSilent();
+  bool CloseOldestWithoutHello();
   // Returns a copy of the list of connections, because a connection may remove itself while the
   // caller iterates.
   std::vector<std::shared_ptr<IncomingConnection>> AllConnections() const;
 
   const IoContext io_;
   const PeerContext* const context_;
-  std::atomic<size_t>* const open_;
-  IncomingConnections* const urgent_;
+  std::atomic<size_t>* const open_count_;
+  IncomingConnections* const urgent_connections_;
   std::map<IncomingConnection*, std::shared_ptr<IncomingConnection>> connections_;
 };
 

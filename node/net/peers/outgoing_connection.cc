@@ -13,110 +13,116 @@
 namespace tidemark::net {
 namespace {
 
-constexpr size_t kMaxAheadOfNote = size_t{256} << 10;
+constexpr size_t kMaxBacklogBytesForNote = size_t{256} << 10;
 // The frame sizes worth compressing. Smaller frames gain little, and larger ones would block this
 // thread's other connections.
-constexpr size_t kMinCompressed = size_t{4} << 10;
-constexpr size_t kMaxCompressed = size_t{4} << 20;
+constexpr size_t kMinFrameBytesToCompress = size_t{4} << 10;
+constexpr size_t kMaxFrameBytesToCompress = size_t{4} << 20;
 // After a frame fails to compress, skip compression for this many frames.
-constexpr int kFramesBetweenTries = 7;
+constexpr int kFramesBetweenCompressionTries = 7;
 
 }  // namespace
 
-OutgoingConnection::OutgoingConnection(const IoContext& io, const PeerContext* context, Call call,
-                                       int fd, std::string remote_address)
-    : Connection(io, fd, NewConnectingTransport(fd, context->connect(fd)),
+OutgoingConnection::OutgoingConnection(const IoContext& io, const PeerContext* context,
+                                       DialRequest dial, int fd, std::string remote_address)
+    : Connection(io, fd, NewConnectingTransport(fd, context->connect_transport(fd)),
                  std::move(remote_address)),
       context_(context),
-      call_(std::move(call)),
-      waiting_(context->options.max_unsent_bytes) {}
+      dial_(std::move(dial)),
+      queued_frames_(context->options.max_unsent_bytes) {}
 
 void OutgoingConnection::OnBytes(std::string_view bytes) {
-  if (answered_) return Close("it has sent a message on a connection for messages to it");
-  received_.append(bytes);
-  const absl::StatusOr<std::optional<ParsedHello>> parsed = ParseHello(received_);
-  if (!parsed.ok())
-    return Close(Concat("it does not answer like a node, but ", OneLine(received_, 300)));
+  if (has_received_hello_) return Close("it has sent a message on a connection for messages to it");
+  partial_hello_.append(bytes);
+  const absl::StatusOr<std::optional<ParsedHello>> parsed = ParseHello(partial_hello_);
+  if (!parsed.ok()) {
+    return Close(Concat("it does not answer like a node, but ", OneLine(partial_hello_, 300)));
+  }
   if (!*parsed) return;
-  answered_ = true;
-  std::string().swap(received_);
-  const Hello& theirs = (**parsed).hello;
-  context_->events->Answered(call_.id, theirs,
-                             context_->CertificateProblem(transport(), theirs.node.id));
+  has_received_hello_ = true;
+  std::string().swap(partial_hello_);
+  const Hello& peer_hello = (**parsed).hello;
+  context_->events->OnHelloReply(dial_.id, peer_hello,
+                                 context_->CertificateProblem(transport(), peer_hello.node.id));
 }
 
 void OutgoingConnection::Send(const std::vector<server::PeerMessage>& messages, uint8_t version,
                               Duration delay) {
-  TM_ASSERT(answered_);
-  bool all_taken = true;
+  TM_ASSERT(has_received_hello_);
+  bool all_queued = true;
   for (const server::PeerMessage& message : messages) {
-    if (waiting_.empty() && unsent_bytes() < kAheadInProcess) {
+    if (queued_frames_.empty() && unsent_bytes() < kMaxWriteBufferBytes) {
       AppendFrame(message, version, out());
     } else {
-      all_taken = SendLater(message, version) && all_taken;
+      all_queued = Enqueue(message, version) && all_queued;
     }
   }
-  if (!all_taken) {
+  if (!all_queued) {
     context_->Log(logging::Level::kWarning,
-                  Concat(call_.hello.to, " has ", unsent_bytes() + waiting_.bytes(),
+                  Concat(dial_.hello.to, " has ", unsent_bytes() + queued_frames_.bytes(),
                          " bytes to read: further messages to it are dropped"),
-                  Concat("slow peer ", call_.hello.to));
+                  Concat("slow peer ", dial_.hello.to));
   }
-  SendWaiting();
+  DrainQueue();
   if (delay == Duration()) {
-    ++flushes_;
+    ++flush_count_;
     return Flush();
   }
-  io().loop->RunAfter(delay, [this, kept = shared_from_this(), before = flushes_] {
-    if (flushes_ == before) Flush();
+  io().loop->RunAfter(delay, [this, self = shared_from_this(), flush_count_before = flush_count_] {
+    if (flush_count_ == flush_count_before) Flush();
   });
 }
 
 void OutgoingConnection::SendNote(std::string_view text, uint8_t version) {
-  TM_ASSERT(answered_);
-  if (unsent_bytes() + waiting_.bytes() >= kMaxAheadOfNote) return;
+  TM_ASSERT(has_received_hello_);
+  if (unsent_bytes() + queued_frames_.bytes() >= kMaxBacklogBytesForNote) return;
   wire::AppendNote(text, version, out());
   Flush();
 }
 
 void OutgoingConnection::AppendFrame(const server::PeerMessage& message, uint8_t version,
-                                     std::string* to) {
-  const size_t begin = to->size();
-  context_->frames.append(message, version, to);
+                                     std::string* buffer) {
+  const size_t begin = buffer->size();
+  context_->frame_codec.append(message, version, buffer);
   const auto* const append =
       std::get_if<raft::AppendEntries>(std::get_if<raft::Body>(&message.body));
-  if (append == nullptr || to->size() - begin < kMinCompressed) return;
+  if (append == nullptr || buffer->size() - begin < kMinFrameBytesToCompress) return;
   // Compress only committed entries: compressing others would delay the writes that wait for them.
-  const Index last = append->prev.index.Plus(append->entries.size());
-  if (last <= append->commit_index) CompressCatchUp(begin, last, to);
+  const Index last_index = append->prev.index.Plus(append->entries.size());
+  if (last_index <= append->commit_index) CompressCatchUpFrame(begin, last_index, buffer);
 }
 
-void OutgoingConnection::CompressCatchUp(size_t begin, Index last, std::string* to) {
-  const size_t plain = to->size() - begin;
+void OutgoingConnection::CompressCatchUpFrame(size_t frame_offset, Index last_index,
+                                              std::string* buffer) {
+  const size_t uncompressed_bytes = buffer->size() - frame_offset;
   if (frames_until_compression_ > 0) {
     --frames_until_compression_;
-  } else if (plain <= kMaxCompressed && !wire::CompressFrame(begin, to)) {
-    frames_until_compression_ = kFramesBetweenTries;
+  } else if (uncompressed_bytes <= kMaxFrameBytesToCompress &&
+             !wire::CompressFrame(frame_offset, buffer)) {
+    frames_until_compression_ = kFramesBetweenCompressionTries;
   }
   if (!context_->on_catch_up) return;
-  context_->core->Put([context = context_, last, plain, sent = to->size() - begin] {
-    context->on_catch_up(last, plain, sent);
+  context_->core_mailbox->Put([context = context_, last_index, uncompressed_bytes,
+                               sent_bytes = buffer->size() - frame_offset] {
+    context->on_catch_up(last_index, uncompressed_bytes, sent_bytes);
   });
 }
 
 // Skips a forwarded request or reply whose earlier copy is still queued. Nodes resend requests that
 // time out, and a duplicate would only delay other messages.
-bool OutgoingConnection::SendLater(const server::PeerMessage& message, uint8_t version) {
-  const std::optional<ExchangeId> id = ExchangeOf(message.body);
-  if (id && waiting_.Contains(*id)) return true;
+bool OutgoingConnection::Enqueue(const server::PeerMessage& message, uint8_t version) {
+  const std::optional<ForwardId> id = ForwardIdOf(message.body);
+  if (id && queued_frames_.Contains(*id)) return true;
   std::string frame;
   AppendFrame(message, version, &frame);
   const size_t bytes = frame.size();
-  return waiting_.Add(id, bytes, std::move(frame));
+  return queued_frames_.Add(id, bytes, std::move(frame));
 }
 
-void OutgoingConnection::SendWaiting() {
-  while (!waiting_.empty() && unsent_bytes() < kAheadInProcess) out()->append(waiting_.TakeNext());
+void OutgoingConnection::DrainQueue() {
+  while (!queued_frames_.empty() && unsent_bytes() < kMaxWriteBufferBytes) {
+    out()->append(queued_frames_.TakeNext());
+  }
 }
 
 void OutgoingConnection::RecheckCertificate() {
@@ -126,47 +132,47 @@ void OutgoingConnection::RecheckCertificate() {
 }
 
 void OutgoingConnection::OnClosed(const std::string& reason) {
-  context_->events->Closed(call_.id, reason);
+  context_->events->OnConnectionClosed(dial_.id, reason);
 }
 
-void Dialer::Start(Call call) {
-  const Address address = call.address;
-  io_.loop->Resolve(address, [self = shared_from_this(), call = std::move(call)](auto endpoints) {
-    self->Connect(call, endpoints);
+void Dialer::Start(DialRequest dial) {
+  const Address address = dial.address;
+  io_.loop->Resolve(address, [self = shared_from_this(), dial = std::move(dial)](auto endpoints) {
+    self->Connect(dial, endpoints);
   });
 }
 
-void Dialer::Connect(Call call, const absl::StatusOr<std::vector<Endpoint>>& endpoints) {
-  if (ended_) return;
-  const auto fail = [&](const absl::Status& why) {
-    context_->events->Closed(call.id, std::string(why.message()));
+void Dialer::Connect(DialRequest dial, const absl::StatusOr<std::vector<Endpoint>>& endpoints) {
+  if (is_closed_) return;
+  const auto fail = [&](const absl::Status& reason) {
+    context_->events->OnConnectionClosed(dial.id, std::string(reason.message()));
   };
   if (!endpoints.ok()) return fail(endpoints.status());
   // Sort the addresses, because DNS may return them in a different order each time. The preferred
   // address family stays first.
-  std::vector<Endpoint> all = *endpoints;
-  std::sort(all.begin(), all.end());
-  std::stable_partition(all.begin(), all.end(), [&](const Endpoint& one) {
-    return one.family() == endpoints->front().family();
+  std::vector<Endpoint> sorted = *endpoints;
+  std::sort(sorted.begin(), sorted.end());
+  std::stable_partition(sorted.begin(), sorted.end(), [&](const Endpoint& candidate) {
+    return candidate.family() == endpoints->front().family();
   });
-  const Endpoint& endpoint = all[call.endpoint % all.size()];
+  const Endpoint& endpoint = sorted[dial.endpoint_index % sorted.size()];
   const absl::StatusOr<int> fd = StartConnecting(endpoint);
   if (!fd.ok()) return fail(fd.status());
-  const Duration liveness = context_->options.liveness;
+  const Duration liveness = context_->options.liveness_timeout;
   ConfigureSocket(*fd, {.idle = liveness, .unacknowledged = liveness});
-  const Purpose purpose = call.hello.purpose;
-  if (purpose == Purpose::kMessages) LimitUnsentBytes(*fd, kAheadInSystem);
+  const ConnectionPurpose purpose = dial.hello.purpose;
+  if (purpose == ConnectionPurpose::kMessages) LimitUnsentBytes(*fd, kMaxSocketBufferBytes);
   const uint64_t rate = context_->options.snapshot_bytes_per_s;
-  if (purpose == Purpose::kSnapshots && rate > 0) LimitSendRate(*fd, rate);
-  const auto connection = std::make_shared<OutgoingConnection>(io_, context_, std::move(call), *fd,
+  if (purpose == ConnectionPurpose::kSnapshots && rate > 0) LimitSendRate(*fd, rate);
+  const auto connection = std::make_shared<OutgoingConnection>(io_, context_, std::move(dial), *fd,
                                                                endpoint.ToString());
   connection_ = connection;
   connection->Start();
 }
 
-void Dialer::End() {
-  ended_ = true;
-  if (const auto open = connection()) open->Close("");
+void Dialer::Close() {
+  is_closed_ = true;
+  if (const auto open_connection = connection()) open_connection->Close("");
 }
 
 std::shared_ptr<OutgoingConnection> Dialer::connection() const {

@@ -20,7 +20,7 @@ namespace tidemark::net {
 class OutgoingConnection final : public Connection {
  public:
   // `context` must outlive the open connection.
-  OutgoingConnection(const IoContext& io, const PeerContext* context, Call call, int fd,
+  OutgoingConnection(const IoContext& io, const PeerContext* context, DialRequest dial, int fd,
                      std::string remote_address);
 
   void RecheckCertificate();
@@ -33,50 +33,50 @@ class OutgoingConnection final : public Connection {
   void SendNote(std::string_view text, uint8_t version);
 
  private:
-  void OnOpen() override { AppendHello(call_.hello, out()); }
+  void OnOpen() override { AppendHello(dial_.hello, out()); }
   void OnBytes(std::string_view bytes) override;
   void OnEndOfInput() override { Close("it has closed the connection"); }
   void OnLostEarly(const std::string& reason) override { Close(reason); }
   void OnClosed(const std::string& reason) override;
-  void OnDrained() override { SendWaiting(); }
+  void OnDrained() override { DrainQueue(); }
   bool MayRead() const override { return true; }
 
   // Queues the message. If its queue is full, drops the message and returns false.
-  bool SendLater(const server::PeerMessage& message, uint8_t version);
-  void AppendFrame(const server::PeerMessage& message, uint8_t version, std::string* to);
-  // Tries to compress the frame that starts at offset `begin` of `*to`. The frame carries committed
-  // entries up to `last`, for a peer that is catching up.
-  void CompressCatchUp(size_t begin, Index last, std::string* to);
-  // Moves queued frames to the output buffer until that holds kAheadInProcess bytes.
-  void SendWaiting();
+  bool Enqueue(const server::PeerMessage& message, uint8_t version);
+  void AppendFrame(const server::PeerMessage& message, uint8_t version, std::string* buffer);
+  // Tries to compress the frame that starts at offset `frame_offset` of `*to`. The frame carries
+  // committed entries up to `last_index`, for a peer that is catching up.
+  void CompressCatchUpFrame(size_t frame_offset, Index last_index, std::string* buffer);
+  // Moves queued frames to the output buffer until that holds kMaxWriteBufferBytes.
+  void DrainQueue();
 
   const PeerContext* const context_;
-  const Call call_;
-  std::string received_;  // the beginning of the peer's hello
-  bool answered_ = false;
-  WaitingFrames<std::string> waiting_;
+  const DialRequest dial_;
+  std::string partial_hello_;  // the beginning of the peer's hello
+  bool has_received_hello_ = false;
+  WaitingFrames<std::string> queued_frames_;
   int frames_until_compression_ = 0;
-  uint64_t flushes_ = 0;  // counts the immediate flushes in Send()
+  uint64_t flush_count_ = 0;  // counts the immediate flushes in Send()
 };
 
-// Resolves a Call's address, and opens its connection. Use it only from the thread of `io`.
+// Resolves a DialRequest's address, and opens its connection. Use it only from the thread of `io`.
 class Dialer final : public std::enable_shared_from_this<Dialer> {
  public:
   // `context` must outlive this object.
   Dialer(const IoContext& io, const PeerContext* context) : io_(io), context_(context) {}
 
-  void Start(Call call);
+  void Start(DialRequest dial);
   // Closes the connection, or cancels the attempt to connect.
-  void End();
+  void Close();
   // Returns the connection, or null if it is not open.
   std::shared_ptr<OutgoingConnection> connection() const;
 
  private:
-  void Connect(Call call, const absl::StatusOr<std::vector<Endpoint>>& endpoints);
+  void Connect(DialRequest dial, const absl::StatusOr<std::vector<Endpoint>>& endpoints);
 
   const IoContext io_;
   const PeerContext* const context_;
-  bool ended_ = false;
+  bool is_closed_ = false;
   std::weak_ptr<OutgoingConnection> connection_;  // owned by the event loop while open
 };
 

@@ -43,7 +43,7 @@ server::PeerMessage ChunkOf(size_t bytes) {
   install.term = Term(1);
   install.chunk.snapshot.last_included = {Term(1), Index(9)};
   install.chunk.snapshot.configuration = {ClusterId(1), {Member{"n1", Incarnation(5)}}};
-  install.chunk.snapshot.bytes = bytes;
+  install.chunk.snapshot.file_bytes = bytes;
   install.chunk.bytes = std::string(bytes, 'x');
   return ToN2(raft::Body(std::move(install)));
 }
@@ -58,7 +58,7 @@ bool AwaitReadable(int fd, Time deadline) {
 class OutgoingTest : public ::testing::Test {
  protected:
   OutgoingTest() : listening_(*Listen({"127.0.0.1", 0})) {
-    n1_.links.cluster = {{"n2", {"127.0.0.1", listening_.endpoint.port()}}};
+    n1_.link_options.cluster = {{"n2", {"127.0.0.1", listening_.endpoint.port()}}};
   }
   ~OutgoingTest() override {
     close(listening_.fd);
@@ -71,12 +71,12 @@ class OutgoingTest : public ::testing::Test {
     return accepted_.emplace_back(accept(listening_.fd, nullptr, nullptr));
   }
   // The same, after both have said hello. Also returns what the connection is for.
-  std::pair<int, Purpose> AcceptAndSendHello() {
+  std::pair<int, ConnectionPurpose> AcceptAndSendHello() {
     const int fd = Accept();
     std::string theirs;
     while (!ParseHello(theirs)->has_value()) {
       char byte = 0;
-      if (recv(fd, &byte, 1, 0) != 1) return {-1, Purpose::kMessages};
+      if (recv(fd, &byte, 1, 0) != 1) return {-1, ConnectionPurpose::kMessages};
       theirs += byte;
     }
     EXPECT_EQ((*ParseHello(theirs))->hello.to, "n2");
@@ -90,7 +90,7 @@ class OutgoingTest : public ::testing::Test {
     const StoppedClock clock;  // otherwise n1 calls again if the hello is late
     n1_.Start();
     const auto [fd, purpose] = AcceptAndSendHello();
-    EXPECT_EQ(purpose, Purpose::kMessages);
+    EXPECT_EQ(purpose, ConnectionPurpose::kMessages);
     EXPECT_TRUE(n1_.AwaitInput<server::PeerConnected>());
     return fd;
   }
@@ -101,7 +101,7 @@ class OutgoingTest : public ::testing::Test {
     // The two further connections may arrive in either order.
     for (int i = 0; i < 2; ++i) {
       const auto [accepted, purpose] = AcceptAndSendHello();
-      if (purpose == Purpose::kSnapshots) fd = accepted;
+      if (purpose == ConnectionPurpose::kSnapshots) fd = accepted;
     }
     EXPECT_TRUE(Await([&] {
       n1_.Send({ChunkOf(1)});
@@ -145,21 +145,21 @@ TEST_F(OutgoingTest, EndsWhenItsHelloBecomesWrong) {
 }
 
 TEST_F(OutgoingTest, RefusesAPeerWithoutItsCertificate) {
-  n1_.context.certificates = true;
+  n1_.context.uses_certificates = true;
   n1_.Start();
   ASSERT_GE(AcceptAndSendHello().first, 0);
   EXPECT_TRUE(n1_.AwaitLog("certificate of n2 does not contain"));
 }
 
 TEST_F(OutgoingTest, GivesUpWhoDoesNotSayHello) {
-  n1_.links.handshake_timeout = Duration::Millis(50);
+  n1_.link_options.handshake_timeout = Duration::Millis(50);
   n1_.Start();
   EXPECT_TRUE(n1_.AwaitLog("it does not answer"));
 }
 
 TEST_F(OutgoingTest, DropsWhatAPeerDoesNotRead) {
   n1_.context.options.max_unsent_bytes = size_t{1} << 20;
-  n1_.context.options.liveness = kTimeout;
+  n1_.context.options.liveness_timeout = kTimeout;
   ASSERT_GE(ConnectForSnapshots(), 0);
   // The system buffers some MiB for the two sockets.
   for (int i = 0; i < 100; ++i) n1_.Send({ChunkOf(size_t{1} << 20)});
@@ -211,7 +211,7 @@ class Reader {
 // A follower forwards many large requests, and repeats them, over a slow link.
 TEST_F(OutgoingTest, LargeQuestionsWaitWhileThePeerHasMuchToRead) {
   constexpr size_t kQuestions = 24;
-  n1_.context.options.liveness = kTimeout;
+  n1_.context.options.liveness_timeout = kTimeout;
   const int fd = Connect();
   ASSERT_GE(fd, 0);
   std::vector<server::PeerMessage> questions;
@@ -239,7 +239,8 @@ TEST_F(OutgoingTest, SendsADelayedCommitNoticeEvenIfNothingFollowsIt) {
     n1_.Send({ToN2(raft::Body(raft::CommitNotice{Term(1), {Term(1), Index(index)}}))});
   }
   const size_t before = Reader(fd).CountBefore([](const server::PeerBody& body) {
-    return std::get<raft::CommitNotice>(std::get<raft::Body>(body)).committed.index == Index(10);
+    return std::get<raft::CommitNotice>(std::get<raft::Body>(body)).committed_entry.index ==
+           Index(10);
   });
   EXPECT_EQ(before, 9u);
 }
@@ -249,7 +250,7 @@ TEST_F(OutgoingTest, SendsSnapshotsNoFasterThanAllowed) {
   constexpr size_t kPieceBytes = 250'000;
   n1_.context.options.snapshot_bytes_per_s = 4'000'000;
   // Slow is not dead.
-  n1_.context.options.liveness = Duration::Millis(200);
+  n1_.context.options.liveness_timeout = Duration::Millis(200);
   const int fd = ConnectForSnapshots();
   ASSERT_GE(fd, 0);
   const Time begun_at = Now();

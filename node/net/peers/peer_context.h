@@ -32,13 +32,13 @@ class IncomingConnection;
 struct PeerOptions {
   // An outgoing connection is closed if sent data stays unacknowledged for this long, plus an
   // allowance for its round-trip time.
-  Duration liveness = Duration::Millis(1'500);
+  Duration liveness_timeout = Duration::Millis(1'500);
   // Messages to a peer are dropped once about this many bytes are queued for it.
   size_t max_unsent_bytes = size_t{64} << 20;
   // The rate limit for sending a snapshot to a peer; zero means unlimited.
   uint64_t snapshot_bytes_per_s = uint64_t{96} << 20;  // leaves some headroom on a gigabit link
   // The limit on incoming connections. A cluster of 100 nodes needs 297.
-  size_t max_incoming = 512;
+  size_t max_incoming_connections = 512;
   OwnPorts ports;
 };
 
@@ -60,9 +60,10 @@ struct IncomingHandle {
 class PeerEvents {
  public:
   virtual ~PeerEvents() = default;
-  virtual void Greeted(IncomingHandle handle, Hello theirs, std::string refusal_text) = 0;
-  virtual void Answered(ConnectionId id, Hello theirs, std::string refusal_text) = 0;
-  virtual void Closed(ConnectionId id, std::string reason) = 0;
+  virtual void OnIncomingHello(IncomingHandle handle, Hello peer_hello,
+                               std::string refusal_text) = 0;
+  virtual void OnHelloReply(ConnectionId id, Hello peer_hello, std::string refusal_text) = 0;
+  virtual void OnConnectionClosed(ConnectionId id, std::string reason) = 0;
 };
 
 // Returns the URI that a node's peer certificate must contain.
@@ -70,8 +71,8 @@ inline std::string NodeUri(const NodeId& node) { return Concat("tidemark:node/",
 
 // Returns whether a certificate with `uris` is valid for `node`. A certificate with `shared_uri` is
 // valid for every node.
-inline bool MayBeOf(const NodeId& node, const std::string& shared_uri,
-                    const std::vector<std::string>& uris) {
+inline bool IsCertificateValidFor(const NodeId& node, const std::string& shared_uri,
+                                  const std::vector<std::string>& uris) {
   return std::any_of(uris.begin(), uris.end(), [&](const std::string& uri) {
     return uri == NodeUri(node) || (!shared_uri.empty() && uri == shared_uri);
   });
@@ -79,35 +80,39 @@ inline bool MayBeOf(const NodeId& node, const std::string& shared_uri,
 
 struct PeerContext {
   PeerOptions options;
-  FrameCodec frames;
+  FrameCodec frame_codec;
   const SharedLimits* limits = nullptr;
-  Mailbox* core = nullptr;
-  Mailbox* urgent = nullptr;  // for urgent messages, which are read even while `core` is full
-  TransportFactory accept;    // for incoming connections
-  TransportFactory connect;   // for outgoing connections
-  bool certificates = false;  // peers authenticate with TLS certificates
-  std::string shared_uri;     // a certificate URI valid for every node; may be empty
+  Mailbox* core_mailbox = nullptr;
+  // For urgent messages, which are read even while `core_mailbox` is full.
+  Mailbox* urgent_mailbox = nullptr;
+  TransportFactory accept_transport;   // for incoming connections
+  TransportFactory connect_transport;  // for outgoing connections
+  bool uses_certificates = false;      // peers authenticate with TLS certificates
+  std::string shared_uri;              // a certificate URI valid for every node; may be empty
 
   // Called in the server's step loop for each monitoring message from a peer. May be null.
   std::function<void(const NodeId& from, const std::string& text)> on_note;
   // Called in the step loop for each large frame of committed entries for a peer, with the last
   // entry's index and the frame's size before and after compression. May be null.
-  std::function<void(Index last, size_t plain, size_t sent)> on_catch_up;
+  std::function<void(Index last_index, size_t uncompressed_bytes, size_t sent_bytes)> on_catch_up;
 
   // PeerPort sets the next three fields, the last two from its LinkOptions.
   PeerEvents* events = nullptr;
-  std::optional<ClusterId> join;
+  std::optional<ClusterId> join_cluster;
   Duration handshake_timeout;
 
   // Returns an error if the peer's certificate is not valid for `node`, and otherwise an empty
   // string.
   std::string CertificateProblem(const Transport& transport, const NodeId& node) const {
-    if (!certificates || MayBeOf(node, shared_uri, transport.CertificateUris())) return "";
+    if (!uses_certificates ||
+        IsCertificateValidFor(node, shared_uri, transport.CertificateUris())) {
+      return "";
+    }
     return Concat("the certificate of ", node, " does not contain the name URI:", NodeUri(node));
   }
 
   void Log(logging::Level level, std::string text, std::string kind) const {
-    core->Put(LogMessage{{level, std::move(text)}, std::move(kind)});
+    core_mailbox->Put(LogMessage{{level, std::move(text)}, std::move(kind)});
   }
 };
 

@@ -34,17 +34,17 @@ class PeerPort final : private PeerEvents {
  public:
   // Takes ownership of `listening_fd` and accepts connections there. All pointers must outlive this
   // object, and the threads must be stopped before it is destroyed. Update must be called first.
-  PeerPort(PeerThreads threads, int listening_fd, PeerContext context, LinkOptions links);
+  PeerPort(PeerThreads threads, int listening_fd, PeerContext context, LinkOptions link_options);
   ~PeerPort() override;
 
   // Accepts peer connections on an additional socket.
   void ListenOn(int listening_fd);
 
   // Call after each step of the server.
-  void Update(const View& view);
+  void Update(const ServerView& view);
   // Runs the tasks in `contents`, then adds connection events and log messages to it. Call it for
-  // each batch from the mailbox context.core, and at deadline() even with an empty batch.
-  void Handle(MailboxContents* contents);
+  // each batch from PeerContext::core_mailbox, and at deadline() even with an empty batch.
+  void ProcessMailbox(MailboxContents* contents);
   Time deadline() const;
 
   // Send() batches messages, and Flush() passes them to the I/O threads. A message is dropped if
@@ -69,32 +69,32 @@ class PeerPort final : private PeerEvents {
     std::shared_ptr<Dialer> dialer;
     uint8_t version = 0;
     std::vector<server::PeerMessage> messages;
-    size_t answer_bytes = 0;  // size of the large replies in `messages`
+    size_t large_reply_bytes = 0;  // size of the large replies in `messages`
   };
 
   // Overrides of PeerEvents.
-  void Greeted(IncomingHandle handle, Hello theirs, std::string refusal_text) override;
-  void Answered(ConnectionId id, Hello theirs, std::string refusal_text) override;
-  void Closed(ConnectionId id, std::string reason) override;
+  void OnIncomingHello(IncomingHandle handle, Hello peer_hello, std::string refusal_text) override;
+  void OnHelloReply(ConnectionId id, Hello peer_hello, std::string refusal_text) override;
+  void OnConnectionClosed(ConnectionId id, std::string reason) override;
 
   void Accept(int fd);
   // Opens and closes the connections that Links asks for.
-  void CarryOut();
-  void Dial(Call call);
-  void End(ConnectionId id);
+  void ExecuteLinkOutput();
+  void Dial(DialRequest dial);
+  void CloseConnection(ConnectionId id);
 
   const PeerThreads threads_;
   PeerContext context_;  // immutable once the I/O threads use it
   const std::unique_ptr<Links> links_;
   // One per thread; the last is for urgent messages.
-  std::vector<std::unique_ptr<IncomingConnections>> incoming_;
-  std::atomic<size_t> open_incoming_ = 0;  // incoming connections of all threads
-  std::atomic<size_t> new_incoming_ = 0;   // accepted, but not yet added by their thread
+  std::vector<std::unique_ptr<IncomingConnections>> incoming_by_thread_;
+  std::atomic<size_t> open_incoming_count_ = 0;  // incoming connections of all threads
+  std::atomic<size_t> new_incoming_count_ = 0;   // accepted, but not yet added by their thread
   // The total size of the large replies that are queued for the I/O threads.
-  std::atomic<size_t> queued_answer_bytes_ = 0;
+  std::atomic<size_t> queued_reply_bytes_ = 0;
   std::map<ConnectionId, Outbox> outboxes_;
-  std::map<ConnectionId, IncomingHandle> greeters_;
-  NoticeDelay notices_;
+  std::map<ConnectionId, IncomingHandle> incoming_handles_;
+  CommitNoticeDelay commit_notice_delay_;
   size_t next_dialing_thread_ = 0;
   std::vector<std::shared_ptr<Listener>> listeners_;  // run in the last of threads_.shared
   size_t next_thread_ = 0;  // round-robin counter; used by the listeners' thread only

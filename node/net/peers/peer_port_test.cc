@@ -22,7 +22,7 @@ class PeerPortTest : public ::testing::Test {
  protected:
   void Listen() { n1_.Start(); }
   // Says hello as n2, and returns whether n1 answers.
-  static bool SendHello(Client* n2, Purpose purpose = Purpose::kMessages) {
+  static bool SendHello(Client* n2, ConnectionPurpose purpose = ConnectionPurpose::kMessages) {
     std::string hello;
     AppendHello({.purpose = purpose, .node = kN2, .node_ids = {"n1", "n2"}}, &hello);
     n2->Send(hello);
@@ -30,7 +30,7 @@ class PeerPortTest : public ::testing::Test {
       const auto parsed = ParseHello(received);
       return parsed.ok() && *parsed;
     };
-    return complete(n2->Rest(complete));
+    return complete(n2->ReadUntil(complete));
   }
   static std::string FrameOf(const Member& from, ClusterId cluster = {}) {
     const raft::CommitNotice notice{Term(1), {Term(1), Index(1)}};
@@ -52,8 +52,8 @@ class PeerPortTest : public ::testing::Test {
 
 TEST_F(PeerPortTest, ACallerThatNamesAWildcardIsCalledBackWhereItCameFrom) {
   PeerNode n2("n2");
-  n2.links.hello.peer_address = ToString(Address{"0.0.0.0", n2.address().port});
-  n2.links.cluster = {{"n1", n1_.address()}};
+  n2.link_options.hello.peer_address = ToString(Address{"0.0.0.0", n2.address().port});
+  n2.link_options.cluster = {{"n1", n1_.address()}};
   Listen();
   n2.Start();
   EXPECT_TRUE(AwaitLog("connected to n2 at " + ToString(n2.address())));
@@ -72,14 +72,14 @@ TEST_F(PeerPortTest, AMessageMayArriveInParts) {
 
 // n2 had no cluster when it said hello, and bootstraps one.
 TEST_F(PeerPortTest, AMessageOfAnotherClusterThanTheOneToJoinEndsTheConnection) {
-  n1_.links.join = ClusterId(0xc);
+  n1_.link_options.join_cluster = ClusterId(0xc);
   Listen();
   Client n2(at_);
   ASSERT_TRUE(SendHello(&n2));
   n2.Send(FrameOf(kN2) + FrameOf(kN2, ClusterId(0xc)));
   EXPECT_TRUE(AwaitMessages(2));
   n2.Send(FrameOf(kN2, ClusterId(0xb)));
-  EXPECT_EQ(n2.Line(), std::nullopt);
+  EXPECT_EQ(n2.ReadLine(), std::nullopt);
   EXPECT_TRUE(AwaitLog("it belongs to another cluster than the one in --join"));
   EXPECT_EQ(heard(), 2u);
 }
@@ -90,34 +90,34 @@ TEST_F(PeerPortTest, AMessageInTheNameOfAnotherNodeEndsTheConnection) {
     Client n2(at_);
     ASSERT_TRUE(SendHello(&n2));
     n2.Send(FrameOf(other));
-    EXPECT_EQ(n2.Line(), std::nullopt);
+    EXPECT_EQ(n2.ReadLine(), std::nullopt);
     EXPECT_TRUE(AwaitLog("it sends messages of another node than n2"));
   }
   EXPECT_EQ(heard(), 0u);
 }
 
 TEST_F(PeerPortTest, WhoDoesNotSayHelloIsDisconnected) {
-  n1_.links.handshake_timeout = Duration::Millis(50);
+  n1_.link_options.handshake_timeout = Duration::Millis(50);
   Listen();
   StoppedClock clock;
   Client n2(at_);
   ASSERT_TRUE(SendHello(&n2));
   clock.Resume();
   Client silent(at_);
-  EXPECT_EQ(silent.Line(), std::nullopt);
+  EXPECT_EQ(silent.ReadLine(), std::nullopt);
   EXPECT_TRUE(AwaitLog("it has not said hello in time"));
   n2.Send(FrameOf(kN2));
   EXPECT_TRUE(AwaitMessages(1));
 }
 
 TEST_F(PeerPortTest, ConnectionsBeyondTheLimitAreClosed) {
-  n1_.context.options.max_incoming = 1;
+  n1_.context.options.max_incoming_connections = 1;
   Listen();
   {
     Client first(at_);
     ASSERT_TRUE(SendHello(&first));
     Client second(at_);
-    EXPECT_EQ(second.Line(), std::nullopt);
+    EXPECT_EQ(second.ReadLine(), std::nullopt);
     EXPECT_TRUE(AwaitLog("there are too many"));
     first.Send(FrameOf(kN2));
     EXPECT_TRUE(AwaitMessages(1));
@@ -130,7 +130,7 @@ TEST_F(PeerPortTest, ConnectionsBeyondTheLimitAreClosed) {
 
 // These may be anybody's, even if nodes must show certificates.
 TEST_F(PeerPortTest, SilentConnectionsDoNotTakeTheLastPlaces) {
-  n1_.context.options.max_incoming = 3;
+  n1_.context.options.max_incoming_connections = 3;
   Listen();
   Client member(at_);
   ASSERT_TRUE(SendHello(&member));
@@ -153,7 +153,7 @@ TEST_F(PeerPortTest, AConnectionEndsWhenTheHelloThatAnsweredItBecomesWrong) {
 TEST_F(PeerPortTest, UrgentMessagesAreReadWhileTheOtherThreadsAreBusy) {
   Listen();
   Client n2(at_);
-  ASSERT_TRUE(SendHello(&n2, Purpose::kUrgent));
+  ASSERT_TRUE(SendHello(&n2, ConnectionPurpose::kUrgent));
   std::promise<void> continues;
   n1_.shared_thread()->loop()->Post([done = continues.get_future().share()] { done.wait(); });
   n2.Send(FrameOf(kN2));

@@ -35,7 +35,7 @@ struct SecureNode {
   SecureNode(const NodeId& id, const TlsFiles& files, const std::string& shared_name = "")
       : peers(id) {
     absl::StatusOr<std::unique_ptr<Security>> loaded =
-        Security::Load(id, {.peers = files, .peer_name = shared_name});
+        Security::Load(id, {.peers = files, .shared_peer_name = shared_name});
     EXPECT_TRUE(loaded.ok()) << loaded.status();
     security = *std::move(loaded);
     security->Configure(&peers.context);
@@ -51,9 +51,9 @@ class SecurePeersTest : public ::testing::Test {
   SecurePeersTest() {
     TrustIn("peer-ca.pem");
     UseCertificateOf("n1");
-    n1_ = std::make_unique<SecureNode>("n1", FilesOf("own", "trusted"));
-    n2_ = std::make_unique<SecureNode>("n2", FilesOf("n2", "peer-ca"));
-    n1_->peers.links.cluster = {{"n2", n2_->peers.address()}};
+    n1_ = std::make_unique<SecureNode>("n1", TlsFilesOf("own", "trusted"));
+    n2_ = std::make_unique<SecureNode>("n2", TlsFilesOf("n2", "peer-ca"));
+    n1_->peers.link_options.cluster = {{"n2", n2_->peers.address()}};
     n1_->peers.Start();
   }
 
@@ -72,13 +72,13 @@ class SecurePeersTest : public ::testing::Test {
     return RefusalOf(&client, node);
   }
   static std::string RefusalOf(Client* client, const NodeId& node,
-                               Purpose purpose = Purpose::kMessages) {
+                               ConnectionPurpose purpose = ConnectionPurpose::kMessages) {
     Hello own = SecureHelloOf(node);
     own.purpose = purpose;
     std::string hello;
     AppendHello(own, &hello);
     client->Send(hello);
-    const std::string answer = client->Rest(/*complete=*/[](std::string_view received) {
+    const std::string answer = client->ReadUntil(/*is_complete=*/[](std::string_view received) {
       const auto parsed = ParseHello(received);
       return parsed.ok() && *parsed;
     });
@@ -92,33 +92,34 @@ class SecurePeersTest : public ::testing::Test {
 };
 
 TEST_F(SecurePeersTest, AHelloMustFitTheCertificate) {
-  const auto n2 = ClientTls("n2", "peer-ca");
+  const auto n2 = LoadClientTls("n2", "peer-ca");
   EXPECT_EQ(Refusal(n2.get(), "n2"), "");
   EXPECT_THAT(Refusal(n2.get(), "n3"),
               HasSubstr("certificate of n3 does not contain the name URI:tidemark:node/n3"));
 }
 
 TEST_F(SecurePeersTest, ASharedCertificateFitsEveryHello) {
-  n1_ = std::make_unique<SecureNode>("n1", FilesOf("n2", "peer-ca"), "tidemark:node/n2");
+  n1_ = std::make_unique<SecureNode>("n1", TlsFilesOf("n2", "peer-ca"), "tidemark:node/n2");
   n1_->peers.Start();
-  EXPECT_EQ(Refusal(ClientTls("n2", "peer-ca").get(), "n3"), "");
-  EXPECT_THAT(Refusal(ClientTls("n1", "peer-ca").get(), "n3"), HasSubstr("certificate of n3"));
+  EXPECT_EQ(Refusal(LoadClientTls("n2", "peer-ca").get(), "n3"), "");
+  EXPECT_THAT(Refusal(LoadClientTls("n1", "peer-ca").get(), "n3"), HasSubstr("certificate of n3"));
 }
 
 TEST_F(SecurePeersTest, AConnectionForUrgentMessagesKeepsItsCertificateInItsNewThread) {
-  const auto tls = ClientTls("n2", "peer-ca");
+  const auto tls = LoadClientTls("n2", "peer-ca");
   Client honest(n1_->port_number, tls.get());
-  EXPECT_EQ(RefusalOf(&honest, "n2", Purpose::kUrgent), "");
+  EXPECT_EQ(RefusalOf(&honest, "n2", ConnectionPurpose::kUrgent), "");
   Client mistaken(n1_->port_number, tls.get());
-  EXPECT_THAT(RefusalOf(&mistaken, "n3", Purpose::kUrgent), HasSubstr("certificate of n3"));
+  EXPECT_THAT(RefusalOf(&mistaken, "n3", ConnectionPurpose::kUrgent),
+              HasSubstr("certificate of n3"));
 }
 
 TEST_F(SecurePeersTest, ACertificateThatIsNotTrustedAnyMoreEndsItsConnection) {
-  const auto tls = ClientTls("n2", "peer-ca");
+  const auto tls = LoadClientTls("n2", "peer-ca");
   Client n2(n1_->port_number, tls.get());
   ASSERT_EQ(RefusalOf(&n2, "n2"), "");
   TrustIn("other-ca.pem");
-  EXPECT_THAT(n1_->security->Reload(/*always=*/true).problems, IsEmpty());
+  EXPECT_THAT(n1_->security->Reload(/*force=*/true).problems, IsEmpty());
   n1_->peers.RecheckCertificates();
   EXPECT_TRUE(n1_->peers.AwaitLog("is not accepted any more"));
 }
@@ -127,23 +128,23 @@ TEST_F(SecurePeersTest, ACertificateThatIsNotTrustedAnyMoreEndsItsConnection) {
 TEST_F(SecurePeersTest, ConnectionsStayWhileTheirCertificatesAreAccepted) {
   n2_->peers.Start();
   ASSERT_TRUE(n1_->peers.AwaitInput<server::PeerConnected>());
-  EXPECT_TRUE(n1_->security->Reload(/*always=*/true).for_peers);
+  EXPECT_TRUE(n1_->security->Reload(/*force=*/true).peer_certificates_changed);
   n1_->peers.RecheckCertificates();
   const raft::Header header{n1_->peers.node(), n2_->peers.node(), {}};
   n1_->peers.Send({{header, raft::Body(raft::CommitNotice())}});
   EXPECT_TRUE(n2_->peers.AwaitInput<server::PeerMessage>());
 
   TrustIn("other-ca.pem");
-  EXPECT_TRUE(n1_->security->Reload(/*always=*/false).for_peers);
+  EXPECT_TRUE(n1_->security->Reload(/*force=*/false).peer_certificates_changed);
   n1_->peers.RecheckCertificates();
   EXPECT_TRUE(n1_->peers.AwaitInput<server::PeerDisconnected>());
 }
 
 // Every other node would refuse this one.
 TEST_F(SecurePeersTest, TheCertificateOfAnotherNodeIsNotPutIntoUse) {
-  const auto n2 = ClientTls("n2", "peer-ca");
+  const auto n2 = LoadClientTls("n2", "peer-ca");
   UseCertificateOf("n2");
-  EXPECT_THAT(n1_->security->Reload(/*always=*/true).problems,
+  EXPECT_THAT(n1_->security->Reload(/*force=*/true).problems,
               ElementsAre(AllOf(HasSubstr("is not the certificate of n1"),
                                 HasSubstr("former certificate for other nodes stays in use"))));
   EXPECT_THAT(Client(n1_->port_number, n2.get()).CertificateUris(),
@@ -151,10 +152,11 @@ TEST_F(SecurePeersTest, TheCertificateOfAnotherNodeIsNotPutIntoUse) {
 }
 
 TEST_F(SecurePeersTest, OtherCertificatesAreRefused) {
-  EXPECT_THAT(Refusal(ClientTls("", "peer-ca").get(), "n2"), HasSubstr("asks for a certificate"));
-  EXPECT_THAT(Refusal(ClientTls("named-like-a-node", "peer-ca").get(), "n2"),
+  EXPECT_THAT(Refusal(LoadClientTls("", "peer-ca").get(), "n2"),
+              HasSubstr("asks for a certificate"));
+  EXPECT_THAT(Refusal(LoadClientTls("named-like-a-node", "peer-ca").get(), "n2"),
               HasSubstr("does not know who signed"));
-  EXPECT_THAT(Refusal(ClientTls("admin", "peer-ca").get(), "n2"),
+  EXPECT_THAT(Refusal(LoadClientTls("admin", "peer-ca").get(), "n2"),
               HasSubstr("does not know who signed"));
   EXPECT_NE(Refusal(nullptr, "n2"), "") << "without TLS";
 }

@@ -23,23 +23,23 @@ using ::testing::AllOf;
 using ::testing::HasSubstr;
 
 struct Release {
-  Versions versions;
+  VersionRange versions;
   FrameCodec frames;
-  raft::Level newest_level;
+  raft::FeatureLevel newest_level;
 };
-const Release kOld{{wire::kOldestPeerVersion, wire::kNewestPeerVersion}, {}, raft::Level(1)};
-const Release kNew{kVersionsOfNextRelease, CodecOfNextRelease(), raft::Level(2)};
+const Release kOld{{wire::kOldestPeerVersion, wire::kNewestPeerVersion}, {}, raft::FeatureLevel(1)};
+const Release kNew{kNextReleaseVersions, NextReleaseCodec(), raft::FeatureLevel(2)};
 
 class NodeOfRelease : public PeerNode {
  public:
   NodeOfRelease(const NodeId& id, const Release& release) : PeerNode(id) {
-    context.frames = release.frames;
-    links.hello.versions = release.versions;
-    links.hello.newest_level = release.newest_level;
+    context.frame_codec = release.frames;
+    link_options.hello.versions = release.versions;
+    link_options.hello.newest_level = release.newest_level;
   }
 
   void ConnectTo(const NodeOfRelease& peer) {
-    links.cluster = {{peer.node().id, peer.address()}};
+    link_options.cluster = {{peer.node().id, peer.address()}};
     Start();
   }
   // Sends a message until the other node has received it, since it is dropped before there is a
@@ -66,17 +66,17 @@ struct TwoNodes {
 
 TEST(Releases, SpeakTheOlderVersionWithAnOlderNodeInBothDirections) {
   TwoNodes pair(kNew, kOld);
-  const ReadOfNextVersion before = ReadSoFar();
+  const NextVersionReadCounts before = NextVersionReadsSoFar();
   ASSERT_TRUE(pair.n1.Reaches(&pair.n2, kNotice));
   ASSERT_TRUE(pair.n2.Reaches(&pair.n1, kNotice));
-  EXPECT_EQ(ReadSoFar(), before);
+  EXPECT_EQ(NextVersionReadsSoFar(), before);
 }
 
 TEST(Releases, CompressCommittedEntries) {
   const protocol::Command write{{1, 1, 1},
                                 protocol::Write{"1", '"' + std::string(50'000, 'a') + '"'}};
   const auto entry = std::make_shared<const raft::Entry>(
-      raft::Entry{{Term(1), Index(1)}, raft::Payload(kv::Encode(write))});
+      raft::Entry{{Term(1), Index(1)}, raft::Payload(kv::EncodeCommand(write))});
   std::atomic<size_t> bytes = 0;
   NodeOfRelease n1("n1", kNew);
   NodeOfRelease n2("n2", kOld);
@@ -92,10 +92,10 @@ TEST(Releases, CompressCommittedEntries) {
 
 TEST(Releases, SpeakTheNewerVersionIfBothKnowIt) {
   TwoNodes pair(kNew, kNew);
-  const ReadOfNextVersion before = ReadSoFar();
+  const NextVersionReadCounts before = NextVersionReadsSoFar();
   ASSERT_TRUE(pair.n1.Reaches(&pair.n2, kNotice));
-  EXPECT_GT(ReadSoFar().fields, before.fields);
-  EXPECT_GT(ReadSoFar().kinds, before.kinds);
+  EXPECT_GT(NextVersionReadsSoFar().fields, before.fields);
+  EXPECT_GT(NextVersionReadsSoFar().kinds, before.kinds);
 }
 
 TEST(Releases, APingOvertakesWhatTheOtherThreadsAreBusyWith) {
@@ -142,19 +142,20 @@ TEST(Releases, SayWhichLevelTheyKnow) {
   ASSERT_TRUE(pair.n1.AwaitInput<server::PeerConnected>());
   const raft::PeerInfo n2 = pair.n1.Received<server::PeerConnected>().front().peer;
   EXPECT_EQ(n2.node, pair.n2.node());
-  EXPECT_EQ(n2.newest_level, raft::Level(1));
+  EXPECT_EQ(n2.newest_level, raft::FeatureLevel(1));
   ASSERT_TRUE(pair.n2.AwaitInput<server::PeerConnected>());
-  EXPECT_EQ(pair.n2.Received<server::PeerConnected>().front().peer.newest_level, raft::Level(2));
+  EXPECT_EQ(pair.n2.Received<server::PeerConnected>().front().peer.newest_level,
+            raft::FeatureLevel(2));
 }
 
 // No node sends it. If one did, the older node would say what it does not know.
 TEST(Releases, RefuseWhatTheyDoNotKnowByName) {
   const server::PeerMessage message{{{"n1", Incarnation(1)}, {"n2", {}}, {}}, kNotice};
   std::string frame;
-  CodecOfNextRelease().append(message, kNextVersion, &frame);
+  NextReleaseCodec().append(message, kNextVersion, &frame);
   EXPECT_EQ(wire::DecodeFrame(frame).status().message(), "version: expected 4 to 4, got 5");
   frame[5] = wire::kNewestPeerVersion;
-  EXPECT_EQ(wire::DecodeFrame(wire::Sealed(frame)).status().message(),
+  EXPECT_EQ(wire::DecodeFrame(wire::WithValidChecksum(frame)).status().message(),
             "kind: expected one of version 4, got 127");
 }
 

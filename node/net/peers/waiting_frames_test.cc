@@ -13,7 +13,7 @@ constexpr size_t kLongFrame = 100'000;
 class WaitingFramesTest : public ::testing::Test {
  protected:
   bool Add(uint64_t number, size_t bytes) {
-    return frames_.Add(ExchangeId{false, 1, number}, bytes, number);
+    return frames_.Add(ForwardId{false, 1, number}, bytes, number);
   }
   bool AddEntries(uint64_t number, size_t bytes) { return frames_.Add({}, bytes, number); }
   uint64_t Next() { return frames_.TakeNext(); }
@@ -77,7 +77,7 @@ TEST_F(WaitingFramesTest, AnEmptyQueueTakesAFrameOfAnySize) {
 }
 
 TEST_F(WaitingFramesTest, ContainsReportsWhetherARequestOrReplyIsStillQueued) {
-  const ExchangeId answer{true, 1, 2};
+  const ForwardId answer{true, 1, 2};
   EXPECT_TRUE(Add(2, 100));
   EXPECT_TRUE(frames_.Contains({false, 1, 2}));
   EXPECT_FALSE(frames_.Contains(answer));

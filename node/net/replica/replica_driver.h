@@ -19,13 +19,13 @@
 
 namespace tidemark::net {
 
-struct ReplicaOptions : ClientSide {
+struct ReplicaOptions : ClientServingOptions {
   UpstreamOptions upstreams;
   replica::Options replica;
   // Whether the history of recent changes (kept for watchers) may grow beyond change_history_bytes
   // while memory is free.
-  bool history_grows = false;
-  // Returns the current result of DataCapacityOfReplica. Null with --memory-guard=off.
+  bool history_may_grow = false;
+  // Returns the current result of ReplicaDataCapacity. Null with --memory-guard=off.
   std::function<uint64_t(uint64_t extra_message_bytes)> data_capacity;
 };
 
@@ -40,30 +40,30 @@ class ReplicaDriver final : public Driver {
   absl::Status StartCore() override;
   void Step() override;
   Time CoreDeadline() const override { return deadline_; }
-  bool CoreHasWork() const override { return !arrived_.empty(); }
+  bool CoreHasWork() const override { return !upstream_inputs_.empty(); }
   // A replica has no leadership to hand over. It uses this shutdown phase to tell its upstream that
   // it is stopping.
   bool MustHandOver() const override { return true; }
   bool HasHandedOver() const override { return replica_.has_signed_off(); }
 
-  void LimitCopies(Time now);
+  void UpdateCopyMemoryLimit(Time now);
   // Divides the free memory between the client connections and the change history.
-  void ShareFreeMemory(Time now);
-  void CarryOut(replica::Output* out);
+  void DistributeFreeMemory(Time now);
+  void ExecuteOutput(replica::Output* out);
 
   const UpstreamOptions upstream_options_;
-  const uint64_t least_history_bytes_;
-  const bool history_grows_;
+  const uint64_t min_history_bytes_;
+  const bool history_may_grow_;
   std::function<uint64_t()> data_capacity_;
-  Time limit_again_at_;
+  Time next_limit_update_at_;
   // On a replica, the MemoryGuard only computes the free memory, and sets no data limit.
   std::optional<MemoryGuard> memory_guard_;
   replica::Replica replica_;
-  std::unique_ptr<UpstreamPort> upstreams_;
-  UpstreamInputs arrived_;
+  std::unique_ptr<UpstreamPort> upstream_port_;
+  UpstreamInputs upstream_inputs_;
   std::vector<replica::Input> inputs_;  // inputs for the next step
   Time deadline_;
-  monitoring::TimeHistogram steps_;
+  monitoring::TimeHistogram step_histogram_;
   log_messages::LinkNotices link_notices_{"its upstream"};
 };
 

@@ -15,8 +15,8 @@ constexpr size_t kPageBytesPerStep = size_t{128} << 10;
 
 // Returns the connection that `input` belongs to, or zero if there is none.
 replica::ConnectionId ConnectionOf(const replica::Input& input) {
-  const auto connection_of = [](const auto& one) -> replica::ConnectionId {
-    if constexpr (requires { one.connection; }) return one.connection;
+  const auto connection_of = [](const auto& event) -> replica::ConnectionId {
+    if constexpr (requires { event.connection; }) return event.connection;
     return 0;
   };
   return std::visit(connection_of, input);
@@ -24,23 +24,23 @@ replica::ConnectionId ConnectionOf(const replica::Input& input) {
 
 // Returns the size of `input` if it is a page of the change feed, and otherwise zero.
 size_t FeedBytesOf(const replica::Input& input) {
-  const auto* const arrived = std::get_if<replica::UpstreamReply>(&input);
-  const bool is_page =
-      arrived != nullptr && std::holds_alternative<protocol::FeedOk>(arrived->reply.body);
-  return is_page ? server::AnswerBytes(arrived->reply.body) : 0;
+  const auto* const upstream_reply = std::get_if<replica::UpstreamReply>(&input);
+  const bool is_page = upstream_reply != nullptr &&
+                       std::holds_alternative<protocol::FeedOk>(upstream_reply->reply.body);
+  return is_page ? server::ReplyBytes(upstream_reply->reply.body) : 0;
 }
 
 }  // namespace
 
-void UpstreamInputs::TakeNext(std::vector<replica::Input>* inputs) {
-  std::set<replica::ConnectionId> held;
+void UpstreamInputs::TakeBatch(std::vector<replica::Input>* inputs) {
+  std::set<replica::ConnectionId> deferred_connections;
   size_t taken_bytes = 0;
-  for (replica::Input& input : std::exchange(waiting_, {})) {
+  for (replica::Input& input : std::exchange(queue_, {})) {
     const replica::ConnectionId connection = ConnectionOf(input);
-    const size_t bytes = held.contains(connection) ? 0 : FeedBytesOf(input);
-    if (bytes > 0 && taken_bytes >= kPageBytesPerStep) held.insert(connection);
+    const size_t bytes = deferred_connections.contains(connection) ? 0 : FeedBytesOf(input);
+    if (bytes > 0 && taken_bytes >= kPageBytesPerStep) deferred_connections.insert(connection);
     taken_bytes += bytes;
-    (held.contains(connection) ? waiting_ : *inputs).push_back(std::move(input));
+    (deferred_connections.contains(connection) ? queue_ : *inputs).push_back(std::move(input));
   }
 }
 

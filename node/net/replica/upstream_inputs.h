@@ -14,13 +14,13 @@ namespace tidemark::net {
 
 class UpstreamInputs {
  public:
-  void Add(replica::Input&& input) { waiting_.push_back(std::move(input)); }
+  void Add(replica::Input&& input) { queue_.push_back(std::move(input)); }
   // Appends the inputs for the next step. The inputs of one connection keep their order.
-  void TakeNext(std::vector<replica::Input>* inputs);
-  bool empty() const { return waiting_.empty(); }
+  void TakeBatch(std::vector<replica::Input>* inputs);
+  bool empty() const { return queue_.empty(); }
 
  private:
-  std::vector<replica::Input> waiting_;
+  std::vector<replica::Input> queue_;
 };
 
 }  // namespace tidemark::net

@@ -23,11 +23,11 @@ class WaitingUpstreamInputs : public ::testing::Test {
   // Takes the next step's inputs. Returns each reply's request number, or "lost" for other inputs.
   std::string NextStep() {
     std::vector<replica::Input> taken;
-    inputs_.TakeNext(&taken);
+    inputs_.TakeBatch(&taken);
     std::string text;
     for (const replica::Input& input : taken) {
       const auto* const arrived = std::get_if<replica::UpstreamReply>(&input);
-      arrived != nullptr ? ConcatTo(&text, arrived->reply.to.request, " ")
+      arrived != nullptr ? ConcatTo(&text, arrived->reply.to.msg_id, " ")
                          : ConcatTo(&text, "lost ");
     }
     return text;

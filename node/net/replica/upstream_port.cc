@@ -28,32 +28,32 @@ constexpr Liveness kUpstreamLiveness{.idle = Duration::Millis(10'000),
                                      .unacknowledged = Duration::Millis(10'000)};
 // The longest accepted reply line. It is generous because a page of the change feed may hold a
 // whole log entry.
-constexpr size_t kMaxReplyBytes = 3 * kMaxLimits.answer;
-constexpr size_t kMaxUnsentUpstream = size_t{128} << 20;
+constexpr size_t kMaxReplyBytes = 3 * kMaxLimits.answer_bytes;
+constexpr size_t kMaxUnsentUpstreamBytes = size_t{128} << 20;
 // The msg_id of `auth` requests. The replica numbers its own requests from 1.
-constexpr int64_t kAuthId = 0;
-constexpr Duration kBetweenLookUps = Duration::Millis(5'000);
-constexpr Duration kBetweenCredentialReads = Duration::Millis(1'000);
+constexpr int64_t kAuthMsgId = 0;
+constexpr Duration kDnsRefreshInterval = Duration::Millis(5'000);
+constexpr Duration kCredentialRefreshInterval = Duration::Millis(1'000);
 // The minimum interval between BytesArrived inputs, so that the step loop does not wake up for each
 // packet of a long reply.
-constexpr Duration kBetweenSignsOfLife = Duration::Millis(50);
+constexpr Duration kProgressReportInterval = Duration::Millis(50);
 
 std::string AuthLine(const std::string& token) {
-  std::string line = Concat(R"({"type": "auth", "msg_id": )", kAuthId, R"(, "token": )");
+  std::string line = Concat(R"({"type": "auth", "msg_id": )", kAuthMsgId, R"(, "token": )");
   json::AppendQuoted(token, &line);
   return line + "}\n";
 }
 
 // Removes the spaces that the encoder puts outside strings. With those spaces, a forwarded request
 // could exceed max_line_bytes although the client's original line did not.
-std::string WithoutSpaces(std::string_view line) {
-  std::string kept;
-  kept.reserve(line.size());
-  for (size_t at = 0, end = 0; at < line.size(); at = end) {
-    end = line[at] == '"' ? json::SkipString(line, at) : at + 1;
-    if (line[at] != ' ') kept += line.substr(at, end - at);
+std::string CompactJson(std::string_view line) {
+  std::string compact;
+  compact.reserve(line.size());
+  for (size_t offset = 0, end = 0; offset < line.size(); offset = end) {
+    end = line[offset] == '"' ? json::SkipString(line, offset) : offset + 1;
+    if (line[offset] != ' ') compact += line.substr(offset, end - offset);
   }
-  return kept;
+  return compact;
 }
 
 }  // namespace
@@ -78,9 +78,9 @@ class UpstreamPort::UpstreamConnection final : public Connection {
         port_(port),
         connect_(connect) {}
 
-  std::string* unsent() { return out(); }
-  void Send() {
-    if (unsent_bytes() > kMaxUnsentUpstream) return Close("it does not read the requests");
+  std::string* output_buffer() { return out(); }
+  void FlushOrClose() {
+    if (unsent_bytes() > kMaxUnsentUpstreamBytes) return Close("it does not read the requests");
     if (handshake_done()) Flush();
   }
   bool IsStillTrusted() const { return !handshake_done() || transport().CertificateStillValid(); }
@@ -91,20 +91,21 @@ class UpstreamPort::UpstreamConnection final : public Connection {
   void OnEndOfInput() override { Close("it has closed the connection"); }
   void OnLostEarly(const std::string& reason) override { Close(reason); }
   void OnClosed(const std::string& reason) override {
-    port_->Lose({connect_.connection, reason, refusal_ == protocol::Reason::kAccessDenied,
-                 refusal_ == protocol::Reason::kOverloaded});
+    port_->OnConnectionLost({connect_.connection, reason,
+                             refusal_reason_ == protocol::Reason::kAccessDenied,
+                             refusal_reason_ == protocol::Reason::kOverloaded});
   }
 
   void OnBytes(std::string_view bytes) override {
     std::vector<replica::Input> replies;
     std::string problem;
     while (problem.empty()) {
-      const std::optional<LineSplitter::Line> line = lines_.Next(&bytes);
+      const std::optional<LineSplitter::Line> line = line_splitter_.Next(&bytes);
       if (!line) break;
-      problem = Take(*line, &replies);
+      problem = HandleLine(*line, &replies);
     }
-    if (lines_.within_line() && Now() >= next_sign_of_life_) {
-      next_sign_of_life_ = Now() + kBetweenSignsOfLife;
+    if (line_splitter_.within_line() && Now() >= next_progress_report_at_) {
+      next_progress_report_at_ = Now() + kProgressReportInterval;
       replies.emplace_back(replica::BytesArrived{connect_.connection});
     }
     if (!replies.empty()) port_->deliver_(std::move(replies));
@@ -113,129 +114,144 @@ class UpstreamPort::UpstreamConnection final : public Connection {
 
   // Parses one reply line into `replies`. Returns why the connection must close, or an empty
   // string.
-  std::string Take(const LineSplitter::Line& line, std::vector<replica::Input>* replies) {
+  std::string HandleLine(const LineSplitter::Line& line, std::vector<replica::Input>* replies) {
     if (line.truncated) return "it has sent a line that is too long";
-    const auto stranger = [&] {
+    const auto wrong_protocol_error = [&] {
       return Concat("it is no port for the line protocol of Tidemark, but has sent ",
-                    OneLine(wire::WithoutSecrets(line.text.substr(0, 400)), 200));
+                    OneLine(wire::MaskSecrets(line.text.substr(0, 400)), 200));
     };
-    auto [request, reply] = protocol::ReadReplyLine(line.text);
-    if (request > kAuthId) {
+    auto [in_reply_to, reply] = protocol::ParseReplyLine(line.text);
+    if (in_reply_to > kAuthMsgId) {
       size_t compressed_bytes = 0;
       if (!reply) {
-        const std::optional<std::string> plain = DecompressReply(line.text);
-        if (plain) reply = protocol::ReadReplyLine(*plain).reply;
+        const std::optional<std::string> decompressed = DecompressReply(line.text);
+        if (decompressed) reply = protocol::ParseReplyLine(*decompressed).reply;
         compressed_bytes = line.text.size();
       }
       // Do not quote the reply, because it may have values.
       if (!reply) return "it has sent a reply that this replica cannot read";
       has_replied_ = true;
-      reply->to.request = *request;
+      reply->to.msg_id = *in_reply_to;
       replies->emplace_back(
           replica::UpstreamReply{connect_.connection, *std::move(reply), compressed_bytes});
       return "";
     }
     const auto* const error = reply ? std::get_if<protocol::Error>(&reply->body) : nullptr;
-    if (error == nullptr) return request == kAuthId ? "" : stranger();
+    if (error == nullptr) return in_reply_to == kAuthMsgId ? "" : wrong_protocol_error();
     // Ignore the `auth` error of an upstream that uses no access tokens: it serves this replica
     // anyway.
-    if (request == kAuthId && error->text.ends_with(protocol::phrases::kWithoutTokens)) return "";
+    if (in_reply_to == kAuthMsgId && error->text.ends_with(protocol::phrases::kWithoutTokens)) {
+      return "";
+    }
     // Ignore the refusal of a new access token on an established connection, which keeps the old
     // token's rights.
-    if (request == kAuthId && has_replied_) return "";
-    refusal_ = error->reason;
-    return error->text.empty() ? stranger() : error->text;
+    if (in_reply_to == kAuthMsgId && has_replied_) return "";
+    refusal_reason_ = error->reason;
+    return error->text.empty() ? wrong_protocol_error() : error->text;
   }
 
   UpstreamPort* const port_;
   const replica::Connect connect_;
-  LineSplitter lines_{kMaxReplyBytes};
-  Time next_sign_of_life_;
+  LineSplitter line_splitter_{kMaxReplyBytes};
+  Time next_progress_report_at_;
   bool has_replied_ = false;
-  std::optional<protocol::Reason> refusal_;
+  std::optional<protocol::Reason> refusal_reason_;
 };
 
 UpstreamPort::UpstreamPort(UpstreamOptions options, const Tls* tls, IoThread* thread,
-                           Deliver deliver)
+                           DeliverCallback deliver)
     : options_(std::move(options)), tls_(tls), thread_(thread), deliver_(std::move(deliver)) {
   thread_->loop()->Post([this] {
-    RefreshNames();
+    RefreshDns();
     if (!options_.token_file.empty() || tls_ != nullptr) RefreshCredentials();
   });
 }
 
 UpstreamPort::~UpstreamPort() = default;
 
-void UpstreamPort::CarryOut(replica::Output* out) {
+void UpstreamPort::ExecuteOutput(replica::Output* out) {
   if (out->connects.empty() && out->requests.empty() && out->closes.empty()) return;
-  for (replica::UpstreamRequest& sent : out->requests) {
-    auto* const feed = std::get_if<protocol::FeedRequest>(&sent.request.body);
-    if (feed != nullptr) feed->zstd = feed->loads;
+  for (replica::UpstreamRequest& upstream_request : out->requests) {
+    auto* const feed = std::get_if<protocol::FeedRequest>(&upstream_request.request.body);
+    if (feed != nullptr) feed->accepts_zstd = feed->is_loading;
   }
-  replica::Output taken{std::move(out->connects), std::move(out->requests), std::move(out->closes)};
-  thread_->loop()->Post([this, taken = std::move(taken)] { Run(taken); });
+  replica::Output actions{std::move(out->connects), std::move(out->requests),
+                          std::move(out->closes)};
+  thread_->loop()->Post([this, actions = std::move(actions)] { ExecuteInIoThread(actions); });
 }
 
-void UpstreamPort::Run(const replica::Output& out) {
+void UpstreamPort::ExecuteInIoThread(const replica::Output& out) {
   for (const replica::Connect& connect : out.connects) Open(connect);
-  std::vector<std::shared_ptr<UpstreamConnection>> used;
+  std::vector<std::shared_ptr<UpstreamConnection>> to_flush;
   for (const auto& [id, request] : out.requests) {
-    const auto found = links_.find(id);
-    if (found == links_.end()) continue;  // the connection's loss was already reported
-    Link& link = found->second;
-    if (link.connection == nullptr) continue;
-    ConcatTo(link.connection->unsent(), WithoutSpaces(protocol::RequestLine("", request)), "\n");
-    if (std::ranges::count(used, link.connection) == 0) used.push_back(link.connection);
+    const auto found = connections_.find(id);
+    if (found == connections_.end()) continue;  // the connection's loss was already reported
+    ConnectionState& state = found->second;
+    if (state.connection == nullptr) continue;
+    ConcatTo(state.connection->output_buffer(),
+             CompactJson(protocol::FormatRequestLine("", request)), "\n");
+    if (std::ranges::count(to_flush, state.connection) == 0) to_flush.push_back(state.connection);
   }
-  for (const auto& connection : used) {
-    if (connection->open()) connection->Send();
+  for (const auto& connection : to_flush) {
+    if (connection->open()) connection->FlushOrClose();
   }
   for (const replica::ConnectionId id : out.closes) {
-    const auto link = links_.extract(id);
-    if (link && link.mapped().connection) link.mapped().connection->Close("");
+    const auto state = connections_.extract(id);
+    if (state && state.mapped().connection) state.mapped().connection->Close("");
   }
 }
 
 void UpstreamPort::Open(const replica::Connect& connect) {
-  Link& link = links_[connect.connection];
+  ConnectionState& state = connections_[connect.connection];
   if (!options_.token_file.empty()) {
     const absl::StatusOr<std::string> token = ReadAccessToken(options_.token_file);
-    if (!token.ok()) return Lose({connect.connection, std::string(token.status().message())});
-    link.token = *token;
+    if (!token.ok()) {
+      return OnConnectionLost({connect.connection, std::string(token.status().message())});
+    }
+    state.token = *token;
   }
   // Refresh the DNS lookup: after a failure the name may have a new address, as when a container
   // restarts.
-  if (!connect.address.empty()) Resolve(connect.upstream, 0);
-  absl::StatusOr<Address> address = options_.addresses[connect.upstream];
+  if (!connect.address.empty()) Resolve(connect.upstream_index, 0);
+  absl::StatusOr<Address> address = options_.addresses[connect.upstream_index];
   if (!connect.address.empty()) address = ParseAddress(connect.address, address->port);
-  if (!address.ok()) return Lose({connect.connection, std::string(address.status().message())});
-  const absl::StatusOr<std::vector<Endpoint>> number = LookUp(*address, /*only_number=*/true);
+  if (!address.ok()) {
+    return OnConnectionLost({connect.connection, std::string(address.status().message())});
+  }
+  const absl::StatusOr<std::vector<Endpoint>> numeric_endpoints =
+      LookUp(*address, /*only_number=*/true);
   // For a host name, only resolve it. The replica then connects to the resulting IP addresses.
-  number.ok() ? Connect(connect, number->front()) : Resolve(connect.upstream, connect.connection);
+  numeric_endpoints.ok() ? Connect(connect, numeric_endpoints->front())
+                         : Resolve(connect.upstream_index, connect.connection);
 }
 
 // If the lookup fails, the replica keeps the addresses that it already has.
-void UpstreamPort::Resolve(size_t upstream, replica::ConnectionId waiting) {
-  thread_->loop()->Resolve(options_.addresses[upstream],
-                           [this, upstream, waiting](const auto& found) {
-                             if (!found.ok())
-                               return Lose({waiting, std::string(found.status().message())});
-                             replica::Resolved resolved{upstream};
-                             for (const Endpoint& endpoint : *found)
-                               resolved.addresses.push_back(endpoint.ToString());
-                             DeliverOne(std::move(resolved));
-                           });
+void UpstreamPort::Resolve(size_t upstream_index, replica::ConnectionId waiting_connection) {
+  thread_->loop()->Resolve(
+      options_.addresses[upstream_index],
+      [this, upstream_index, waiting_connection](const auto& endpoints) {
+        if (!endpoints.ok()) {
+          return OnConnectionLost({waiting_connection, std::string(endpoints.status().message())});
+        }
+        replica::HostResolved resolved{upstream_index};
+        for (const Endpoint& endpoint : *endpoints) {
+          resolved.addresses.push_back(endpoint.ToString());
+        }
+        DeliverOne(std::move(resolved));
+      });
 }
 
-void UpstreamPort::RefreshNames() {
-  for (size_t upstream = 0; upstream < options_.addresses.size(); ++upstream) {
-    if (!LookUp(options_.addresses[upstream], /*only_number=*/true).ok()) Resolve(upstream, 0);
+void UpstreamPort::RefreshDns() {
+  for (size_t upstream_index = 0; upstream_index < options_.addresses.size(); ++upstream_index) {
+    if (!LookUp(options_.addresses[upstream_index], /*only_number=*/true).ok()) {
+      Resolve(upstream_index, 0);
+    }
   }
-  thread_->loop()->RunAfter(kBetweenLookUps, [this] { RefreshNames(); });
+  thread_->loop()->RunAfter(kDnsRefreshInterval, [this] { RefreshDns(); });
 }
 
 void UpstreamPort::RefreshCredentials() {
-  thread_->loop()->RunAfter(kBetweenCredentialReads, [this] { RefreshCredentials(); });
+  thread_->loop()->RunAfter(kCredentialRefreshInterval, [this] { RefreshCredentials(); });
   // Read the token before the CA file. If both are replaced, the new token then does not go to an
   // upstream that only the old CA file accepts.
   const absl::StatusOr<std::string> token =
@@ -247,8 +263,10 @@ void UpstreamPort::RefreshCredentials() {
 void UpstreamPort::CloseUntrusted() {
   tls_->Refresh();
   std::vector<std::shared_ptr<UpstreamConnection>> untrusted;
-  for (const auto& [id, link] : links_) {
-    if (link.connection && !link.connection->IsStillTrusted()) untrusted.push_back(link.connection);
+  for (const auto& [id, state] : connections_) {
+    if (state.connection && !state.connection->IsStillTrusted()) {
+      untrusted.push_back(state.connection);
+    }
   }
   for (const auto& connection : untrusted) {
     connection->Close("its certificate is not accepted any more");
@@ -258,18 +276,21 @@ void UpstreamPort::CloseUntrusted() {
 // The open connections get the new token too, so that revoking the old one breaks no request.
 void UpstreamPort::SendChangedToken(const std::string& token) {
   std::vector<std::shared_ptr<UpstreamConnection>> outdated;
-  for (auto& [id, link] : links_) {
-    if (link.connection && std::exchange(link.token, token) != token)
-      outdated.push_back(link.connection);
+  for (auto& [id, state] : connections_) {
+    if (state.connection && std::exchange(state.token, token) != token) {
+      outdated.push_back(state.connection);
+    }
   }
   for (const auto& connection : outdated) {
-    connection->unsent()->append(AuthLine(token));
-    connection->Send();
+    connection->output_buffer()->append(AuthLine(token));
+    connection->FlushOrClose();
   }
 }
 
 void UpstreamPort::Connect(const replica::Connect& connect, const Endpoint& endpoint) {
-  const auto fail = [&](std::string why) { Lose({connect.connection, std::move(why)}); };
+  const auto fail = [&](std::string reason) {
+    OnConnectionLost({connect.connection, std::move(reason)});
+  };
   if (tls_ == nullptr && !endpoint.IsLoopback() && !options_.insecure_network) {
     return fail(
         "it is on another machine, and everything would be sent there unencrypted: use --ca, or "
@@ -280,19 +301,20 @@ void UpstreamPort::Connect(const replica::Connect& connect, const Endpoint& endp
   ConfigureSocket(*fd, kUpstreamLiveness);
   const auto connection = std::make_shared<UpstreamConnection>(
       this, connect, *fd,
-      tls_ ? tls_->Connect(*fd, options_.addresses[connect.upstream].host) : NewPlainTransport(*fd),
+      tls_ ? tls_->Connect(*fd, options_.addresses[connect.upstream_index].host)
+           : NewPlainTransport(*fd),
       endpoint.ToString());
-  Link& link = links_.at(connect.connection);
-  if (!link.token.empty()) connection->unsent()->append(AuthLine(link.token));
-  link.connection = connection;
+  ConnectionState& state = connections_.at(connect.connection);
+  if (!state.token.empty()) connection->output_buffer()->append(AuthLine(state.token));
+  state.connection = connection;
   connection->Start();
 }
 
-void UpstreamPort::Lose(replica::ConnectionLost lost) {
-  auto link = links_.extract(lost.connection);
-  if (!link) return;  // the replica has already closed the connection
+void UpstreamPort::OnConnectionLost(replica::ConnectionLost lost) {
+  auto state = connections_.extract(lost.connection);
+  if (!state) return;  // the replica has already closed the connection
   // Destroy the connection later, because it may be the caller.
-  thread_->loop()->Post([connection = std::move(link.mapped().connection)] {});
+  thread_->loop()->Post([connection = std::move(state.mapped().connection)] {});
   DeliverOne(std::move(lost));
 }
 

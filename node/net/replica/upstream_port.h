@@ -31,43 +31,43 @@ absl::StatusOr<std::string> ReadAccessToken(const std::string& path);
 class UpstreamPort {
  public:
   // Receives the inputs for the replica. Called in the I/O thread.
-  using Deliver = std::function<void(std::vector<replica::Input>)>;
+  using DeliverCallback = std::function<void(std::vector<replica::Input>)>;
 
   // `tls` may be null, and must outlive this object. `thread` must be stopped before this object is
   // destroyed.
-  UpstreamPort(UpstreamOptions options, const Tls* tls, IoThread* thread, Deliver deliver);
+  UpstreamPort(UpstreamOptions options, const Tls* tls, IoThread* thread, DeliverCallback deliver);
   ~UpstreamPort();
 
   // Called from the step loop. Moves the connects, requests and closes in `out` to the I/O thread.
-  void CarryOut(replica::Output* out);
+  void ExecuteOutput(replica::Output* out);
 
  private:
   class UpstreamConnection;
-  struct Link {
+  struct ConnectionState {
     std::string token;                               // the access token last sent
     std::shared_ptr<UpstreamConnection> connection;  // null while only a DNS lookup is made
   };
 
   // The remaining methods run in the I/O thread.
-  void Run(const replica::Output& out);
+  void ExecuteInIoThread(const replica::Output& out);
   void Open(const replica::Connect& connect);
   void Connect(const replica::Connect& connect, const Endpoint& endpoint);
-  // Resolves an upstream's host name. If that fails and the connection id `waiting` is not zero,
-  // reports that connection as lost.
-  void Resolve(size_t upstream, replica::ConnectionId waiting);
-  // RefreshNames() and RefreshCredentials() reschedule themselves periodically.
-  void RefreshNames();
+  // Resolves an upstream's host name. If that fails and `waiting_connection` is not zero, reports
+  // that connection as lost.
+  void Resolve(size_t upstream_index, replica::ConnectionId waiting_connection);
+  // RefreshDns() and RefreshCredentials() reschedule themselves periodically.
+  void RefreshDns();
   void RefreshCredentials();
   void CloseUntrusted();
   void SendChangedToken(const std::string& token);
   void DeliverOne(replica::Input input);
-  void Lose(replica::ConnectionLost lost);
+  void OnConnectionLost(replica::ConnectionLost lost);
 
   const UpstreamOptions options_;
   const Tls* const tls_;
   IoThread* const thread_;
-  const Deliver deliver_;
-  std::map<replica::ConnectionId, Link> links_;
+  const DeliverCallback deliver_;
+  std::map<replica::ConnectionId, ConnectionState> connections_;
 };
 
 }  // namespace tidemark::net

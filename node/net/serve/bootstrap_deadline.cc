@@ -23,11 +23,11 @@ bool AdvancesBootstrap(const raft::Body& body) {
                         [](const raft::InstallSnapshot&) { return false; },
                         [](const raft::InstallReply&) { return false; },
                         [](const raft::NewerTerm&) { return false; },
-                        [](const raft::Unlisted&) { return false; },
+                        [](const raft::UnlistedNotice&) { return false; },
                         [](const raft::CommitNotice&) { return false; },
-                        [](const raft::Rollback&) { return false; },
+                        [](const raft::RollbackNotice&) { return false; },
                         [](const raft::TimeoutNow&) { return false; },
-                        [](const raft::Removed&) { return false; },
+                        [](const raft::RemovalNotice&) { return false; },
                         [](const raft::Ping&) { return false; },
                         [](const raft::Pong&) { return false; },
                     },
@@ -36,15 +36,15 @@ bool AdvancesBootstrap(const raft::Body& body) {
 
 }  // namespace
 
-bool BootstrapDeadline::Blocks(const server::PeerMessage& message) const {
+bool BootstrapDeadline::ShouldDrop(const server::PeerMessage& message) const {
   const auto* const body = std::get_if<raft::Body>(&message.body);
-  return passed_ && body != nullptr && AdvancesBootstrap(*body);
+  return has_passed_ && body != nullptr && AdvancesBootstrap(*body);
 }
 
-void BootstrapDeadline::RemoveBlocked(std::vector<server::Input>* inputs) const {
+void BootstrapDeadline::DropBootstrapMessages(std::vector<server::Input>* inputs) const {
   std::erase_if(*inputs, [this](const server::Input& input) {
     const auto* const message = std::get_if<server::PeerMessage>(&input);
-    return message != nullptr && Blocks(*message);
+    return message != nullptr && ShouldDrop(*message);
   });
 }
 

@@ -15,18 +15,18 @@ namespace tidemark::net {
 
 class BootstrapDeadline {
  public:
-  explicit BootstrapDeadline(std::optional<absl::Time> until) : until_(until) {}
+  explicit BootstrapDeadline(std::optional<absl::Time> deadline) : deadline_(deadline) {}
 
   // Reads the clock. Once passed, the deadline stays passed, even if the clock is set back.
-  void Update() { passed_ = passed_ || (until_ && absl::Now() >= *until_); }
-  bool passed() const { return passed_; }
+  void Update() { has_passed_ = has_passed_ || (deadline_ && absl::Now() >= *deadline_); }
+  bool has_passed() const { return has_passed_; }
 
-  bool Blocks(const server::PeerMessage& message) const;
-  void RemoveBlocked(std::vector<server::Input>* inputs) const;
+  bool ShouldDrop(const server::PeerMessage& message) const;
+  void DropBootstrapMessages(std::vector<server::Input>* inputs) const;
 
  private:
-  const std::optional<absl::Time> until_;
-  bool passed_ = false;
+  const std::optional<absl::Time> deadline_;
+  bool has_passed_ = false;
 };
 
 }  // namespace tidemark::net

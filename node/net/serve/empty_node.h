@@ -19,25 +19,26 @@ namespace tidemark::net {
 class EmptyNode {
  public:
   // The arguments must outlive this object.
-  EmptyNode(const NetworkOptions* options, logging::Log* log) : options_(*options), log_(log) {}
+  EmptyNode(const NetworkOptions* options, logging::Log* log) : options_(*options), logger_(log) {}
 
   // Call once the storage is open. Returns the server's options, with the bootstrap disabled if its
   // deadline has passed.
-  server::Options Opened(bool is_empty, bool had_data);
+  server::Options OnStorageOpened(bool is_empty, bool had_former_data);
   // Call once the server exists.
-  void Started(Time now);
+  void OnServerStarted(Time now);
   // Removes the messages of a late bootstrap from `inputs`. REQUIRES: the log is empty.
   void BeforeStep(const raft::Raft& raft, const Links& links, std::vector<server::Input>* inputs);
-  // At report_at(), logs why the node is still waiting, such as which nodes its bootstrap lacks.
-  void Report(Time now, const raft::Raft& raft, const Links& links);
-  Time report_at() const { return report_at_; }
+  // At next_report_at(), logs why the node is still waiting, such as which nodes its bootstrap
+  // lacks.
+  void ReportWaiting(Time now, const raft::Raft& raft, const Links& links);
+  Time next_report_at() const { return next_report_at_; }
 
-  const BootstrapDeadline& deadline() const { return deadline_; }
+  const BootstrapDeadline& bootstrap_deadline() const { return bootstrap_deadline_; }
   // Returns whether the event must not be logged, because its message would wrongly blame the
   // network.
-  bool Hides(const server::Event& event) const;
+  bool ShouldSuppress(const server::Event& event) const;
   // Adds advice on flags to an error, because the server does not know the flags.
-  void Advise(const raft::Raft& raft, bool had_data, protocol::Error* error) const;
+  void AddAdvice(const raft::Raft& raft, bool had_former_data, protocol::Error* error) const;
 
  private:
   // Returns whether a node of an existing cluster has contacted this node, which therefore no
@@ -46,14 +47,14 @@ class EmptyNode {
   void Log(logging::Level level, std::string text);
 
   const NetworkOptions& options_;
-  logging::Log* const log_;
-  BootstrapDeadline deadline_{options_.bootstrap_until};
-  bool reports_ = false;     // whether Report is ever due
-  bool bootstraps_ = false;  // whether the node still tries to bootstrap a cluster
-  bool not_added_ = false;   // the peers' cluster does not list this node
-  NodeId heard_member_;      // the last member of a cluster that contacted this node
+  logging::Log* const logger_;
+  BootstrapDeadline bootstrap_deadline_{options_.bootstrap_until};
+  bool should_report_ = false;     // whether ReportWaiting is ever due
+  bool is_bootstrapping_ = false;  // whether the node still tries to bootstrap a cluster
+  bool is_unlisted_ = false;       // the peers' cluster does not list this node
+  NodeId last_contacting_member_;  // the last member of a cluster that contacted this node
   Time started_at_;
-  Time report_at_ = Time::Never();
+  Time next_report_at_ = Time::Never();
 };
 
 }  // namespace tidemark::net

@@ -15,13 +15,13 @@ namespace tidemark::net {
 // Returns the server's memory usage; the caller sets `all_load_in_place`. Returns nullopt if the
 // node has dropped its keys to load a snapshot, because the memory that looks free is needed for
 // that load.
-std::optional<MemoryGuard::Usage> UsageOf(const server::Server& server,
-                                          uint64_t least_history_bytes);
+std::optional<MemoryGuard::Usage> MemoryUsageOf(const server::Server& server,
+                                                uint64_t min_history_bytes);
 
-// Adds the server inputs that turn backpressure on or off and, if `history_grows`, resize the
+// Adds the server inputs that turn backpressure on or off and, if `history_may_grow`, resize the
 // history of recent changes that is kept for watchers.
 void AddGuardInputs(const MemoryGuard& guard, const MemoryGuard::Usage& usage,
-                    const server::Server& server, bool history_grows,
+                    const server::Server& server, bool history_may_grow,
                     std::vector<server::Input>* inputs);
 
 }  // namespace tidemark::net

@@ -22,22 +22,23 @@ class MemoryControl {
  public:
   // The arguments must outlive this object.
   MemoryControl(const NetworkOptions* options, const SharedLimits* limits,
-                monitoring::Observer* observer, logging::Log* log);
+                monitoring::MetricsObserver* observer, logging::Log* log);
 
   // Adds the requests and inputs that the guard needs to `inputs`. Returns how much memory clients
   // may use, or nullopt if the guard is off.
   std::optional<uint64_t> BeforeStep(Time now, host::LocalNode* node, const Links& links,
                                      std::vector<server::Input>* inputs);
   // Returns whether `reply` answers one of those requests, and so is not for a client.
-  bool TakeReply(const protocol::Reply& reply, const kv::StateMachine& state);
+  bool HandleReply(const protocol::Reply& reply, const kv::StateMachine& state);
   // Adds advice to an error that says that the data is full.
-  void Advise(const kv::StateMachine& state, protocol::Error* error) const;
-  void LimitsChanged() {
+  void AddAdvice(const kv::StateMachine& state, protocol::Error* error) const;
+  void OnLimitsChanged() {
     if (guard_) guard_->UpdateCapacity();
   }
 
  private:
-  // On a leader, prepends a request for `limit` to `inputs`, unless such a request is still open.
+  // On a leader, prepends a request for `limit` to `inputs`, unless such a request is still
+  // pending.
   void RequestLimit(Time now, const server::Server& server, std::string_view client,
                     protocol::Operation limit, std::vector<server::Input>* inputs);
   // Limits the cluster's data. A node that cannot do so warns instead.
@@ -47,17 +48,17 @@ class MemoryControl {
   // outcomes. Drops are limited in size and rate, so fewer bytes may be freed, or none.
   void DropOutcomes(Time now, uint64_t bytes, const server::Server& server,
                     std::vector<server::Input>* inputs);
-  void LimitAnswered(const protocol::Reply& reply, const kv::StateMachine& state);
+  void HandleLimitReply(const protocol::Reply& reply, const kv::StateMachine& state);
   void Log(logging::Level level, std::string text);
 
   const NetworkOptions& options_;
-  monitoring::Observer& observer_;
-  logging::Log* const log_;
+  monitoring::MetricsObserver& observer_;
+  logging::Log* const logger_;
   std::optional<MemoryGuard> guard_;  // empty with --memory-guard=off
-  Time guard_again_at_;               // when the guard may next propose a limit
-  Time warn_again_at_;                // when the next memory warning may be logged
-  Time drop_again_at_;                // when a leader may next drop stored write outcomes
-  Time report_drops_at_;
+  Time next_limit_request_at_;        // when the guard may next propose a limit
+  Time next_warning_at_;              // when the next memory warning may be logged
+  Time next_drop_at_;                 // when a leader may next drop stored write outcomes
+  Time next_drop_report_at_;
 };
 
 }  // namespace tidemark::net

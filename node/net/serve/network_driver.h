@@ -37,18 +37,18 @@ class NetworkDriver final : public Driver, private host::FrontEnd {
   void Step() override;
   Time CoreDeadline() const override;
   absl::Status CoreStatus() const override { return node_->status(); }
-  bool CoreHasWork() const override { return node_->disk_ready(); }
+  bool CoreHasWork() const override { return node_->has_disk_results(); }
   // A step that may restart the node must run in the core thread. Otherwise it could run in the
   // disk's log thread, which the restart joins, and a thread cannot join itself.
-  bool NeedsCoreThread() const override { return node_->may_begin_again(); }
+  bool NeedsCoreThread() const override { return node_->may_restart(); }
   bool MustHandOver() const override;
   bool HasHandedOver() const override;
-  void ResumeReading() override { peers_->ResumeReading(); }
-  void PeerCertificatesChanged() override { peer_certificates_changed_ = true; }
-  void BeforeLastAnswers() override { node_->SaveRecording(); }
+  void ResumeReading() override { peer_port_->ResumeReading(); }
+  void OnPeerCertificatesChanged() override { peer_certificates_changed_ = true; }
+  void OnFatalError() override { node_->SaveRecording(); }
 
-  void Serve(const Ports& ports);
-  void AnnounceDiskEvents(bool idle);
+  void StartServing(const Ports& ports);
+  void OnDiskEventsReady(bool idle);
   // Returns the peers' messages and some of the clients' requests.
   std::vector<server::Input> TakeInputs();
   void Flush();
@@ -62,21 +62,23 @@ class NetworkDriver final : public Driver, private host::FrontEnd {
   void Send(server::PeerMessage message) override;
   void SendReply(protocol::Reply&& reply) override;
   void AdoptLimits(const Limits& limits) override {
-    if (SetLimits(limits)) memory_.LimitsChanged();
+    if (SetLimits(limits)) memory_control_.OnLimitsChanged();
   }
 
   const NetworkOptions options_;
-  Mailbox urgent_mailbox_;           // urgent peer messages, from their dedicated I/O thread
-  std::vector<ClusterId> replaced_;  // the clusters that were replaced by a force at this node
-  std::unique_ptr<PeerPort> peers_;
+  Mailbox urgent_mailbox_;  // urgent peer messages, from their dedicated I/O thread
+  // The clusters that were replaced by a force at this node.
+  std::vector<ClusterId> replaced_clusters_;
+  std::unique_ptr<PeerPort> peer_port_;
   std::unique_ptr<host::LocalNode> node_;
-  monitoring::Observer observer_;
+  monitoring::MetricsObserver observer_;
   log_messages::LinkNotices link_notices_{"the leader"};
   std::unique_ptr<monitoring::Monitor> monitor_;
-  std::atomic<bool> peer_certificates_changed_ = false;  // `peers_` must recheck its connections
+  // `peer_port_` must recheck its connections.
+  std::atomic<bool> peer_certificates_changed_ = false;
   std::atomic<bool> knows_leader_ = false;  // whether the node knew a leader after the last step
-  EmptyNode empty_{&options_, log_};
-  MemoryControl memory_{&options_, &limits_, &observer_, log_};
+  EmptyNode empty_node_{&options_, logger_};
+  MemoryControl memory_control_{&options_, &limits_, &observer_, logger_};
 };
 
 }  // namespace tidemark::net

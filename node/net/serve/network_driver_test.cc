@@ -96,9 +96,10 @@ class MemoryGuardAtFeatureLevel1Test : public DriverTest {
 TEST_F(MemoryGuardAtFeatureLevel1Test, TheNodeWarnsOfDataGrowthIfItCannotEnforceALimit) {
   Client client(ClientPort());
   for (int key = 0; key < 40; ++key) {
-    ASSERT_THAT(client.Ask(Concat(R"({"body": {"type": "write", "msg_id": 1, "key": )", key,
-                                  R"(, "value": ")", std::string(50'000, 'v'), R"("}})")),
-                Optional(HasSubstr("write_ok")));
+    ASSERT_THAT(
+        client.SendAndReadLine(Concat(R"({"body": {"type": "write", "msg_id": 1, "key": )", key,
+                                      R"(, "value": ")", std::string(50'000, 'v'), R"("}})")),
+        Optional(HasSubstr("write_ok")));
   }
   EXPECT_TRUE(Await([&] {
     return ReadWholeFile(log_path_)->find("the data has grown to") != std::string::npos;
@@ -116,7 +117,7 @@ TEST_F(FullMailboxTest, AllClientsAreHeardInTheEnd) {
   }
   for (const auto& client : clients) {
     for (int i = 0; i < kRequests; ++i) {
-      ASSERT_THAT(client->Line(), Optional(HasSubstr("echo_ok")));
+      ASSERT_THAT(client->ReadLine(), Optional(HasSubstr("echo_ok")));
     }
   }
 }
@@ -141,7 +142,7 @@ TEST_F(FullMailboxTest, AllMessagesOfOtherNodesAreHeardInTheEnd) {
   Client client(ClientPort());
   EXPECT_TRUE(Await([&] {
     const std::optional<std::string> status =
-        client.Ask(R"({"body": {"type": "status", "msg_id": 1}})");
+        client.SendAndReadLine(R"({"body": {"type": "status", "msg_id": 1}})");
     return status &&
            status->find(Concat("\"rejected_messages\": ", kMessages)) != std::string::npos;
   }));

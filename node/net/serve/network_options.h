@@ -15,7 +15,7 @@
 
 namespace tidemark::net {
 
-struct NetworkOptions : ClientSide {
+struct NetworkOptions : ClientServingOptions {
   // Whether the node may drop its data to make room for a received snapshot. This needs a data
   // directory, from which the node can recover its data if the load fails.
   bool loads_in_place() const { return data_capacity && !start.directory.empty(); }
@@ -33,7 +33,7 @@ struct NetworkOptions : ClientSide {
   std::function<uint64_t(uint64_t extra_message_bytes)> data_capacity;
   // Whether the history of recent changes (kept for watchers) may grow beyond change_history_bytes.
   // The MemoryGuard decides how far.
-  bool history_grows = false;
+  bool history_may_grow = false;
 };
 
 }  // namespace tidemark::net

@@ -12,47 +12,50 @@
 namespace tidemark::net {
 namespace {
 
-constexpr size_t kKindAt = 4;
-constexpr size_t kVersionAt = 5;
-constexpr char kOldKind = 13;  // commit_notice
-constexpr std::string_view kField = "a field";
+constexpr size_t kKindOffset = 4;
+constexpr size_t kVersionOffset = 5;
+constexpr char kCommitNoticeKind = 13;  // commit_notice
+constexpr std::string_view kNewField = "a field";
 
 std::atomic<size_t> fields_read = 0;
 std::atomic<size_t> kinds_read = 0;
 
 // The next version is made from the newest one: the new field is at the end.
-void Append(const server::PeerMessage& message, uint8_t version, std::string* out) {
+void AppendNextVersion(const server::PeerMessage& message, uint8_t version, std::string* out) {
   if (version < kNextVersion) return wire::AppendFrame(message, version, out);
   TM_ASSERT(version == kNextVersion);
   std::string frame;
   wire::AppendFrame(message, wire::kNewestPeerVersion, &frame);
-  if (frame[kKindAt] == kOldKind) frame[kKindAt] = static_cast<char>(kNewKind);
-  frame[kVersionAt] = kNextVersion;
-  frame.append(kField);
-  out->append(wire::Sealed(std::move(frame)));
+  if (frame[kKindOffset] == kCommitNoticeKind) {
+    frame[kKindOffset] = static_cast<char>(kNewMessageKind);
+  }
+  frame[kVersionOffset] = kNextVersion;
+  frame.append(kNewField);
+  out->append(wire::WithValidChecksum(std::move(frame)));
 }
 
-absl::StatusOr<server::PeerMessage> Decode(std::string_view bytes) {
-  if (bytes.size() < wire::kFrameHeadBytes + kField.size() || bytes[kVersionAt] != kNextVersion) {
+absl::StatusOr<server::PeerMessage> DecodeNextVersion(std::string_view bytes) {
+  if (bytes.size() < wire::kFrameHeaderBytes + kNewField.size() ||
+      bytes[kVersionOffset] != kNextVersion) {
     return wire::DecodeFrame(bytes);
   }
   std::string frame(bytes);
-  if (wire::Sealed(frame) != frame) return absl::DataLossError("checksum");
-  if (!frame.ends_with(kField)) return absl::InvalidArgumentError("the new field is missing");
+  if (wire::WithValidChecksum(frame) != frame) return absl::DataLossError("checksum");
+  if (!frame.ends_with(kNewField)) return absl::InvalidArgumentError("the new field is missing");
   ++fields_read;
-  frame.resize(frame.size() - kField.size());
-  frame[kVersionAt] = wire::kNewestPeerVersion;
-  if (frame[kKindAt] == static_cast<char>(kNewKind)) {
+  frame.resize(frame.size() - kNewField.size());
+  frame[kVersionOffset] = wire::kNewestPeerVersion;
+  if (frame[kKindOffset] == static_cast<char>(kNewMessageKind)) {
     ++kinds_read;
-    frame[kKindAt] = kOldKind;
+    frame[kKindOffset] = kCommitNoticeKind;
   }
-  return wire::DecodeFrame(wire::Sealed(std::move(frame)));
+  return wire::DecodeFrame(wire::WithValidChecksum(std::move(frame)));
 }
 
 }  // namespace
 
-FrameCodec CodecOfNextRelease() { return {Append, Decode}; }
+FrameCodec NextReleaseCodec() { return {AppendNextVersion, DecodeNextVersion}; }
 
-ReadOfNextVersion ReadSoFar() { return {fields_read, kinds_read}; }
+NextVersionReadCounts NextVersionReadsSoFar() { return {fields_read, kinds_read}; }
 
 }  // namespace tidemark::net

@@ -13,20 +13,20 @@
 namespace tidemark::net {
 
 inline constexpr uint8_t kNextVersion = wire::kNewestPeerVersion + 1;
-inline constexpr Versions kVersionsOfNextRelease{wire::kOldestPeerVersion, kNextVersion};
+inline constexpr VersionRange kNextReleaseVersions{wire::kOldestPeerVersion, kNextVersion};
 
 // The kind of message that the next version has for CommitNotice.
-inline constexpr uint8_t kNewKind = 127;
+inline constexpr uint8_t kNewMessageKind = 127;
 
-FrameCodec CodecOfNextRelease();
+FrameCodec NextReleaseCodec();
 
 // How many messages with the new field, and how many of the new kind, have been read so far.
-struct ReadOfNextVersion {
+struct NextVersionReadCounts {
   size_t fields = 0;
   size_t kinds = 0;
-  bool operator==(const ReadOfNextVersion&) const = default;
+  bool operator==(const NextVersionReadCounts&) const = default;
 };
-ReadOfNextVersion ReadSoFar();
+NextVersionReadCounts NextVersionReadsSoFar();
 
 }  // namespace tidemark::net
 

@@ -9,34 +9,34 @@ namespace tidemark::net {
 PeerNode::PeerNode(const NodeId& id)
     : node_{id, kIncarnation}, listening_(*Listen({"127.0.0.1", 0})) {
   context.limits = &limits_;
-  context.core = &core_;
-  context.urgent = &urgent_;
-  context.accept = context.connect = NewPlainTransport;
+  context.core_mailbox = &core_mailbox_;
+  context.urgent_mailbox = &urgent_mailbox_;
+  context.accept_transport = context.connect_transport = NewPlainTransport;
 }
 
 PeerNode::~PeerNode() {
-  ends_ = true;
+  should_stop_ = true;
   if (thread_.joinable()) thread_.join();
-  shared_.Stop();
+  shared_thread_.Stop();
   urgent_thread_.Stop();
   if (port_ == nullptr) close(listening_.fd);
 }
 
 void PeerNode::Start() {
-  port_ = std::make_unique<PeerPort>(PeerThreads{{&shared_}, &urgent_thread_}, listening_.fd,
-                                     context, links);
+  port_ = std::make_unique<PeerPort>(PeerThreads{{&shared_thread_}, &urgent_thread_}, listening_.fd,
+                                     context, link_options);
   port_->Update({.node = node_});
   thread_ = std::thread([this] { Run(); });
 }
 
 void PeerNode::Run() {
-  constexpr int kLookAtTheClockMs = 5;
-  while (!ends_) {
-    bell_.Wait(kLookAtTheClockMs);
+  constexpr int kPollIntervalMs = 5;
+  while (!should_stop_) {
+    doorbell_.Wait(kPollIntervalMs);
     const std::lock_guard lock(mutex_);
-    for (Mailbox* mailbox : {&core_, &urgent_}) {
+    for (Mailbox* mailbox : {&core_mailbox_, &urgent_mailbox_}) {
       MailboxContents contents = mailbox->TakeAll();
-      port_->Handle(&contents);
+      port_->ProcessMailbox(&contents);
       if (contents.was_full) port_->ResumeReading();
       for (server::Input& input : contents.inputs) inputs_.push_back(std::move(input));
       for (const LogMessage& message : contents.log_messages) log_ += message.notice.text + "\n";

@@ -29,12 +29,12 @@ class PeerNode {
 
   // These may be changed before Start.
   PeerContext context;
-  LinkOptions links;
+  LinkOptions link_options;
 
   const Member& node() const { return node_; }
   Address address() const { return {"127.0.0.1", listening_.endpoint.port()}; }
   // The thread for all connections but those of urgent messages.
-  IoThread* shared_thread() { return &shared_; }
+  IoThread* shared_thread() { return &shared_thread_; }
 
   void Start();
   // Gives them to the I/O threads at once.
@@ -46,11 +46,11 @@ class PeerNode {
   template <typename T>
   std::vector<T> Received() {
     const std::lock_guard lock(mutex_);
-    std::vector<T> found;
+    std::vector<T> matching;
     for (const server::Input& input : inputs_) {
-      if (const auto* one = std::get_if<T>(&input)) found.push_back(*one);
+      if (const auto* typed_input = std::get_if<T>(&input)) matching.push_back(*typed_input);
     }
-    return found;
+    return matching;
   }
   template <typename T>
   bool AwaitInput(size_t count = 1) {
@@ -64,13 +64,13 @@ class PeerNode {
 
   Member node_;
   const ListeningSocket listening_;
-  Doorbell bell_;
-  Mailbox core_{size_t{32} << 20, [this] { bell_.Ring(); }};
-  Mailbox urgent_{size_t{32} << 20, [this] { bell_.Ring(); }};
+  Doorbell doorbell_;
+  Mailbox core_mailbox_{size_t{32} << 20, [this] { doorbell_.Ring(); }};
+  Mailbox urgent_mailbox_{size_t{32} << 20, [this] { doorbell_.Ring(); }};
   SharedLimits limits_{Limits()};
-  IoThread shared_;
+  IoThread shared_thread_;
   IoThread urgent_thread_;
-  std::atomic<bool> ends_ = false;
+  std::atomic<bool> should_stop_ = false;
   std::thread thread_;
   std::mutex mutex_;  // for the rest
   std::unique_ptr<PeerPort> port_;

@@ -24,25 +24,25 @@ inline const Member kN5{"n5", Incarnation(55)};
 inline const Member kN6{"n6", Incarnation(66)};
 
 // "n3" is kN3. Each apostrophe makes another incarnation of it.
-inline Member NodeNamed(const std::string& name) {
+inline Member ParseNode(const std::string& name) {
   TM_ASSERT(name.size() >= 2 && name[0] == 'n');
   const auto number = static_cast<uint64_t>(name[1] - '0');
   return {name.substr(0, 2), Incarnation(11 * number + name.size() - 2)};
 }
 
-inline const Member kN3Again = NodeNamed("n3'");
+inline const Member kN3NewIncarnation = ParseNode("n3'");
 
 inline std::string NameOf(const Member& node) {
   const auto number = static_cast<uint64_t>(node.id[1] - '0');
   return node.id + std::string(node.incarnation.value() - 11 * number, '\'');
 }
 
-inline ConfiguredMember MemberNamed(const std::string& name) {
-  if (name[0] != '(') return {NodeNamed(name)};
-  return {NodeNamed(name.substr(1, name.size() - 2)), MemberRole::kLearner};
+inline ConfiguredMember ParseMember(const std::string& name) {
+  if (name[0] != '(') return {ParseNode(name)};
+  return {ParseNode(name.substr(1, name.size() - 2)), MemberRole::kLearner};
 }
 
-inline Configuration ConfigurationOf(const std::string& text) {
+inline Configuration ParseConfiguration(const std::string& text) {
   Configuration configuration{kCluster, {}};
   std::vector<ConfiguredMember>* members = &configuration.members;
   std::istringstream words(text);
@@ -52,26 +52,26 @@ inline Configuration ConfigurationOf(const std::string& text) {
     } else if (word == "-") {
       configuration.removed.emplace();
     } else if (configuration.removed) {
-      configuration.removed->members.push_back(NodeNamed(word));
+      configuration.removed->members.push_back(ParseNode(word));
     } else {
-      members->push_back(MemberNamed(word));
+      members->push_back(ParseMember(word));
     }
   }
   return configuration;
 }
 
-inline std::string TextOf(const std::vector<ConfiguredMember>& members) {
+inline std::string FormatMembers(const std::vector<ConfiguredMember>& members) {
   std::string text;
   for (const ConfiguredMember& member : members) {
     const std::string name = NameOf(member.node);
-    text += (text.empty() ? "" : " ") + (member.votes() ? name : "(" + name + ")");
+    text += (text.empty() ? "" : " ") + (member.is_voter() ? name : "(" + name + ")");
   }
   return text;
 }
 
-inline std::string TextOf(const Configuration& configuration) {
-  std::string text = TextOf(configuration.members);
-  if (configuration.former) text += " < " + TextOf(configuration.former->members);
+inline std::string FormatMembers(const Configuration& configuration) {
+  std::string text = FormatMembers(configuration.members);
+  if (configuration.former) text += " < " + FormatMembers(configuration.former->members);
   if (!configuration.removed) return text;
   text += " -";
   for (const Member& member : configuration.removed->members) text += " " + NameOf(member);
@@ -79,27 +79,27 @@ inline std::string TextOf(const Configuration& configuration) {
 }
 
 // The entry with this configuration.
-inline EntryRef Configured(uint64_t term, uint64_t index, const std::string& text) {
-  ConfigurationEntry entry{ConfigurationOf(text), Stamp(index == 1 ? 1 : 0), {}};
+inline EntryRef MakeConfigurationEntry(uint64_t term, uint64_t index, const std::string& text) {
+  ConfigurationEntry entry{ParseConfiguration(text), TermStamp(index == 1 ? 1 : 0), {}};
   return std::make_shared<const Entry>(Entry{At(term, index), std::move(entry)});
 }
 
-// A disk in term 1 with this log, whose first `committed` entries are known to be committed.
-inline Restored LogOfMembers(std::vector<EntryRef> log, uint64_t committed = 0) {
-  return {{Term(1), {}}, {}, {}, std::move(log), Index(committed), {}};
+// A disk in term 1 with this log, whose first `commit_index` entries are known to be committed.
+inline RestoredState MakeRestoredState(std::vector<EntryRef> log, uint64_t commit_index = 0) {
+  return {{Term(1), {}}, {}, {}, std::move(log), Index(commit_index), {}};
 }
 
 // "n1 (n2) n3>n4 n4": n3 is to leave when n4 has taken its place.
-inline Membership WantedOf(const std::string& text) {
-  Membership wanted{1, {}};
+inline Membership ParseTargetMembership(const std::string& text) {
+  Membership target{1, {}};
   std::istringstream words(text);
   for (std::string word; words >> word;) {
-    const size_t replacement = std::min(word.find('>'), word.size());
-    const ConfiguredMember member = MemberNamed(word.substr(0, replacement));
-    const std::string replaced_by = replacement < word.size() ? word.substr(replacement + 1) : "";
-    wanted.members.push_back({member.node.id, member.role, "", "", replaced_by});
+    const size_t arrow_offset = std::min(word.find('>'), word.size());
+    const ConfiguredMember member = ParseMember(word.substr(0, arrow_offset));
+    const std::string replaced_by = arrow_offset < word.size() ? word.substr(arrow_offset + 1) : "";
+    target.members.push_back({member.node.id, member.role, "", "", replaced_by});
   }
-  return wanted;
+  return target;
 }
 
 }  // namespace tidemark::raft

@@ -9,20 +9,20 @@ class BehindABalancer : public Fixture {
   // The first connection is that for control and small writes, and the second that of the feed.
   void StartAt(std::vector<std::string> servers) {
     balancers_["a"] = std::move(servers);
-    StartAnew();
-    Mark();
+    ResetAndStart();
+    StartMeasuring();
   }
   // As a replica without an upstream does, it lets requests wait.
   void Isolate(const std::string& server) {
     scripts_[server].freshness = {.level = 3};
     scripts_[server].status.leader = "";
-    scripts_[server].ignores = {kCheck, kProbe};
+    scripts_[server].ignored_kinds = {kLeaderCheck, kPositionCheck};
   }
   std::string ServerOf(RequestBody body, const std::string& client = "c1") {
     const int64_t request = Send(std::move(body), {}, client);
-    if (Result(request) != "open") return Result(request);
-    Answer(Last(kForward), Error());
-    return Last(kForward).upstream;
+    if (ReplySummary(request) != "open") return ReplySummary(request);
+    Answer(LastSent(kForward), Error());
+    return LastSent(kForward).upstream;
   }
 
   const std::string replaced_ =
@@ -32,61 +32,63 @@ class BehindABalancer : public Fixture {
 TEST_F(BehindABalancer, ReplacesAConnectionBeforeAnyWriteFailsAndKeepsTheFeed) {
   StartAt({"bad", "good"});
   Isolate("bad");
-  scripts_["bad"].ignores.insert(kReport);
-  EXPECT_EQ(NextEvent(), "2500: " + replaced_);
-  EXPECT_EQ(NextEvent(), "2500: follows a, and forwards requests again");
+  scripts_["bad"].ignored_kinds.insert(kReport);
+  EXPECT_EQ(AwaitNextEvent(), "2500: " + replaced_);
+  EXPECT_EQ(AwaitNextEvent(), "2500: follows a, and forwards requests again");
   EXPECT_EQ(ServerOf(Put()), "good");
   EXPECT_EQ(ConnectionsTo("bad"), 0);
-  EXPECT_EQ(Next(kReport), "good@3000");
-  EXPECT_EQ(Times(kSubscribe), "");
+  EXPECT_EQ(AwaitNextSent(kReport), "good@3000");
+  EXPECT_EQ(SendTimes(kSubscribe), "");
 }
 
 TEST_F(BehindABalancer, ChecksAConnectionAfterAnErrorOrALateReply) {
   for (const Reason reason : {Reason::kNoLeader, Reason::kTimedOut, Reason::kStale}) {
     StartAt({"bad", "good"});
-    scripts_["bad"].replies = {{kCheck, Unavailable(reason)}, {kForward, Unavailable(reason)}};
+    scripts_["bad"].replies = {{kLeaderCheck, Unavailable(reason)},
+                               {kForward, Unavailable(reason)}};
     Send(Put());
-    EXPECT_EQ(NextEvent(), "1500: " + replaced_);
+    EXPECT_EQ(AwaitNextEvent(), "1500: " + replaced_);
   }
   StartAt({"bad", "good"});
   scripts_["bad"].status.cluster = ClusterId(8);
   Send(Put());
-  EXPECT_EQ(NextEvent(), "2000: " + replaced_) << "the leader of another cluster does not count";
+  EXPECT_EQ(AwaitNextEvent(), "2000: " + replaced_)
+      << "the leader of another cluster does not count";
 }
 
 TEST_F(BehindABalancer, KeepsItsConnectionsIfTheClusterWasRestoredAfterTheStatus) {
-  protocol::StatusOk before_restore = Script().status;
+  protocol::StatusOk before_restore = UpstreamScript().status;
   before_restore.cluster = ClusterId(8);
   scripts_["a"].replies = {{kStatus, before_restore}};
   Start();
-  Mark();
+  StartMeasuring();
   scripts_["a"].replies = {{kForward, Unavailable(Reason::kTimedOut)}};
   Send(Put());
-  EXPECT_EQ(NextEvent(20'000), "never");
-  EXPECT_EQ(WhyNotReady(), "");
+  EXPECT_EQ(AwaitNextEvent(20'000), "never");
+  EXPECT_EQ(NotReadyReason(), "");
 }
 
 TEST_F(BehindABalancer, KeepsAConnectionThatPassesTheCheckOrIsOnlySlow) {
   StartAt({"good"});
   scripts_["good"].replies[kForward] = Unavailable(Reason::kTimedOut);
   for (int i = 0; i < 25; ++i, Advance(100)) Send(Put());
-  EXPECT_EQ(Times(kCheck), "good@0 good@1000 good@2000");
-  EXPECT_EQ(NextEvent(20'000), "never");
+  EXPECT_EQ(SendTimes(kLeaderCheck), "good@0 good@1000 good@2000");
+  EXPECT_EQ(AwaitNextEvent(20'000), "never");
   StartAt({"good", "good", "slow"});
   scripts_["slow"].round_trip = Ms(2'500);
   Send(Put(std::string(20'000, '1')));
-  EXPECT_EQ(NextEvent(20'000), "never");
+  EXPECT_EQ(AwaitNextEvent(20'000), "never");
 }
 
 TEST_F(BehindABalancer, KeepsItsConnectionsDuringAnElection) {
   StartAt({"good"});
-  const ConnectionId control = Last(kStatus).connection;
-  CutOff("good");
+  const ConnectionId control = LastSent(kStatus).connection;
+  CutOffFromLeader("good");
   Advance(4'000);
   scripts_.clear();
   Advance(10'000);
   Send(Put());
-  EXPECT_EQ(Last(kForward).connection, control);
+  EXPECT_EQ(LastSent(kForward).connection, control);
 }
 
 TEST_F(BehindABalancer, LetsOpenWritesFinishAndNoLaterOneOfTheirClientOvertakeThem) {
@@ -95,15 +97,15 @@ TEST_F(BehindABalancer, LetsOpenWritesFinishAndNoLaterOneOfTheirClientOvertakeTh
     Isolate("bad");
     int64_t write = Send(Put(std::string(bytes, '1')));
     Send(Put());
-    EXPECT_TRUE(Has(NextEvent(), replaced_));
-    EXPECT_EQ(Times(kForward), "bad@0 bad@0");
-    for (const Sent& open : All(kForward)) {
+    EXPECT_TRUE(HasSubstring(AwaitNextEvent(), replaced_));
+    EXPECT_EQ(SendTimes(kForward), "bad@0 bad@0");
+    for (const SentRequest& open : AllSent(kForward)) {
       EXPECT_EQ(ServerOf(Put()), "no_leader");
-      EXPECT_TRUE(Has(error().text, "nothing was done"));
+      EXPECT_TRUE(HasSubstring(error().text, "nothing was done"));
       EXPECT_EQ(ServerOf(Put(), "c2"), "good");
-      EXPECT_EQ(Result(Send(Get("x"))), "0");
+      EXPECT_EQ(ReplySummary(Send(Get("x"))), "0");
       Answer(open, protocol::WriteOk());
-      EXPECT_EQ(Result(write++), "ok");
+      EXPECT_EQ(ReplySummary(write++), "ok");
     }
     EXPECT_EQ(ConnectionsTo("bad"), 0);
     EXPECT_EQ(ServerOf(Put()), "good");
@@ -115,10 +117,10 @@ TEST_F(BehindABalancer, NeverSendsAWriteAgainWhoseConnectionBreaksOrStaysSilent)
     StartAt({"bad", "good"});
     Isolate("bad");
     const int64_t write = Send(Put());
-    NextEvent();
+    AwaitNextEvent();
     breaks ? Kill("bad") : Advance(8'500);
-    EXPECT_EQ(Result(write), "error 13");
-    EXPECT_EQ(Times(kForward), "bad@0");
+    EXPECT_EQ(ReplySummary(write), "error 13");
+    EXPECT_EQ(SendTimes(kForward), "bad@0");
     EXPECT_EQ(ConnectionsTo("bad"), 0);
     EXPECT_EQ(ServerOf(Put()), "good");
     EXPECT_EQ(statistics().upstream_changes, 0);
@@ -130,8 +132,8 @@ TEST_F(BehindABalancer, ReplacesTheConnectionOfReadsWhetherOneIsOpenOrNot) {
   StartAt({"good", "good", "bad", "worse", "good"});
   Isolate("bad");
   Send(Get("y"));
-  EXPECT_EQ(Next(kForward), "worse@2000");
-  Answer(Last(kForward), Error());
+  EXPECT_EQ(AwaitNextSent(kForward), "worse@2000");
+  Answer(LastSent(kForward), Error());
   Isolate("worse");
   Advance(3'500);
   EXPECT_EQ(ServerOf(Get("y")), "good");
@@ -141,13 +143,13 @@ TEST_F(BehindABalancer, IsNotReadyUntilANewConnectionReachesALeader) {
   StartAt({"bad", "good", "bad", "bad", "good"});
   Isolate("bad");
   for (int i = 0; i < 2; ++i) {
-    EXPECT_TRUE(Has(NextEvent(), replaced_));
+    EXPECT_TRUE(HasSubstring(AwaitNextEvent(), replaced_));
     Advance(1'000);
-    EXPECT_TRUE(Has(WhyNotReady(), "r1 cannot forward requests"));
-    EXPECT_EQ(WhyNotReady({Ms(1'000), {}, Ms(60'000)}), "");
+    EXPECT_TRUE(HasSubstring(NotReadyReason(), "r1 cannot forward requests"));
+    EXPECT_EQ(NotReadyReason({Ms(1'000), {}, Ms(60'000)}), "");
   }
-  NextEvent();
-  EXPECT_EQ(WhyNotReady(), "");
+  AwaitNextEvent();
+  EXPECT_EQ(NotReadyReason(), "");
 }
 
 TEST_F(BehindABalancer, GoesToTheNextUpstreamIfANewConnectionFailsTooAndComesBackLater) {
@@ -155,13 +157,13 @@ TEST_F(BehindABalancer, GoesToTheNextUpstreamIfANewConnectionFailsTooAndComesBac
   StartAt({"bad", "good", "bad"});
   Isolate("bad");
   Send(Put());
-  NextEvent();
-  EXPECT_EQ(NextEvent(), "3500: the upstream a reaches no leader on a new connection either");
+  AwaitNextEvent();
+  EXPECT_EQ(AwaitNextEvent(), "3500: the upstream a reaches no leader on a new connection either");
   Advance(100);
   EXPECT_EQ(ServerOf(Put()), "no_leader");
   EXPECT_EQ(ServerOf(Put(), "c2"), "b");
-  EXPECT_EQ(WhyNotReady(), "");
-  EXPECT_EQ(Next(kSubscribe, 30'000), "never");
+  EXPECT_EQ(NotReadyReason(), "");
+  EXPECT_EQ(AwaitNextSent(kSubscribe, 30'000), "never");
   balancers_["a"] = {"good"};
   Advance(25'000);
   EXPECT_EQ(ServerOf(Put()), "good");
@@ -170,24 +172,25 @@ TEST_F(BehindABalancer, GoesToTheNextUpstreamIfANewConnectionFailsTooAndComesBac
 TEST_F(BehindABalancer, LeavesIfANewConnectionLeadsToAnUnsuitableServer) {
   StartAt({"bad", "good", "old"});
   Isolate("bad");
-  scripts_["old"].status.knows_level = 2;
-  NextEvent();
-  EXPECT_TRUE(Has(NextEvent(0), "runs a release that cannot feed replicas"));
+  scripts_["old"].status.max_supported_level = 2;
+  AwaitNextEvent();
+  EXPECT_TRUE(HasSubstring(AwaitNextEvent(0), "runs a release that cannot feed replicas"));
 }
 
 TEST_F(BehindABalancer, MovesAFeedThatAloneReachesNoLeader) {
   options_.upstreams = {"a", "b"};
   StartAt({"good", "bad", "good"});
   Isolate("bad");
-  EXPECT_EQ(NextEvent(), "1850: the upstream a reaches no leader on the connection of the feed");
-  EXPECT_TRUE(Has(Next(kSubscribe, 20), "good@"));
+  EXPECT_EQ(AwaitNextEvent(),
+            "1850: the upstream a reaches no leader on the connection of the feed");
+  EXPECT_TRUE(HasSubstring(AwaitNextSent(kSubscribe, 20), "good@"));
 }
 
 TEST_F(BehindABalancer, FindsAnotherServerIfAllConnectionsLeadToOneThatIsCutOff) {
   StartAt({"bad", "bad", "good"});
   Isolate("bad");
   for (int i = 0; i < 12; ++i, Advance(1'000)) Send(Put(), {}, Concat("c", i + 2));
-  EXPECT_EQ(WhyNotReady(), "");
+  EXPECT_EQ(NotReadyReason(), "");
   EXPECT_EQ(ServerOf(Put()), "good");
 }
 

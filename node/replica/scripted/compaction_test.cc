@@ -8,20 +8,20 @@ class RefusedPoll : public Fixture {
  protected:
   // Answers the forwarded poll. Returns what the client gets, or where the poll goes on.
   std::string After(const ReplyBody& answer) {
-    Mark();
-    Answer(Last(kForward), answer);
-    Outcome(last_request_);
-    if (replies_.contains(last_request_)) return Result(last_request_);
-    const Token since = Last(kForward).poll().watch.since;
+    StartMeasuring();
+    Answer(LastSent(kForward), answer);
+    AwaitOutcome(last_request_id_);
+    if (replies_.contains(last_request_id_)) return ReplySummary(last_request_id_);
+    const Token since = LastSent(kForward).poll().watch.since;
     return since ? Concat("from ", since->index) : "from now";
   }
   // The poll sees no change up to index 30. Then the copy stays behind, and it is forwarded.
   void WaitAndForward(const Token& since) {
-    StartAnew();
+    ResetAndStart();
     Send(Poll(since, 9'000, {Ms(100)}));
-    for (int i = 0; i < 20; ++i) Push("y");
+    for (int i = 0; i < 20; ++i) PushWrite("y");
     ++upstream_index_;
-    EXPECT_EQ(Outcome(last_request_), "forwarded after 520");
+    EXPECT_EQ(AwaitOutcome(last_request_id_), "forwarded after 520");
   }
 
   const Error compacted_{.code = ErrorCode::kPreconditionFailed, .reason = Reason::kCompacted};
@@ -31,15 +31,17 @@ class RefusedPoll : public Fixture {
 
 TEST_F(RefusedPoll, GetsTheChangesOfTheCopyIfThatCoversItsSession) {
   Start();
-  for (const char* const key : {"y", "x", "y"}) Push(key);
+  for (const char* const key : {"y", "x", "y"}) PushWrite(key);
   const auto refuse = [&](uint64_t since, const Token& token, const Error& refusal) {
-    Send(Poll(At(since), 0, {Ms(0), IfBehind::kRedirect}), token);
+    Send(Poll(TokenAt(since), 0, {Ms(0), IfBehind::kRedirect}), token);
     return After(refusal);
   };
-  EXPECT_EQ(refuse(10, At(13), compacted_), "[12] to 13 incomplete");
-  EXPECT_EQ(reply().session, At(13));
-  EXPECT_EQ(refuse(10, At(14), compacted_), "error 22");
-  for (const uint64_t since : {10, 12}) EXPECT_EQ(refuse(since, LostAt(9), compacted_), "error 22");
+  EXPECT_EQ(refuse(10, TokenAt(13), compacted_), "[12] to 13 incomplete");
+  EXPECT_EQ(reply().session, TokenAt(13));
+  EXPECT_EQ(refuse(10, TokenAt(14), compacted_), "error 22");
+  for (const uint64_t since : {10, 12}) {
+    EXPECT_EQ(refuse(since, LostTokenAt(9), compacted_), "error 22");
+  }
   EXPECT_EQ(refuse(9, {}, compacted_), "error 22");
   refuse(10, {}, verdict_);
   EXPECT_TRUE(error() == verdict_);
@@ -54,20 +56,20 @@ TEST_F(RefusedPoll, GetsTheChangesOfTheCopyIfThatCoversItsSession) {
 
 TEST_F(RefusedPoll, GetsNoChangeOfTheCopyThatItsClientHasSeen) {
   Start();
-  SendWhole({.body = Poll({}, 3'000, {Ms(0), IfBehind::kRedirect}), .seen_index = Index(11)});
+  SendRequest({.body = Poll({}, 3'000, {Ms(0), IfBehind::kRedirect}), .seen_index = Index(11)});
   Advance(100);
   EXPECT_EQ(After(ChangesUpTo(20)), "from 10");
-  Push("x");
-  Push("x");
+  PushWrite("x");
+  PushWrite("x");
   EXPECT_EQ(After(compacted_), "[12] to 12 incomplete");
 }
 
 TEST_F(RefusedPoll, LooksForThePresentAgainOnlyIfItHadNotBegun) {
   options_.prefix = Quoted("other");
   for (const bool has_begun : {false, true}) {
-    StartAnew();
+    ResetAndStart();
     Send(Poll({}, 9'000));
-    Push("other");
+    PushWrite("other");
     Advance(100);
     EXPECT_EQ(After(ChangesUpTo(20)), "from 10");
     EXPECT_TRUE(has_begun || After(compacted_) == "from now");
@@ -78,27 +80,27 @@ TEST_F(RefusedPoll, LooksForThePresentAgainOnlyIfItHadNotBegun) {
 
 TEST_F(RefusedPoll, GoesOnFromWhereItHasSeenNoChangeButNeverBack) {
   options_.change_history_bytes = 100;
-  WaitAndForward(At(10));
+  WaitAndForward(TokenAt(10));
   EXPECT_EQ(After(compacted_), "from 30");
   EXPECT_EQ(After(ChangesUpTo(50)), "from 50");
-  Push("x");
+  PushWrite("x");
   EXPECT_EQ(After(compacted_), "error 22");
 }
 
 TEST_F(RefusedPoll, GetsItsProgressOnlyIfTheCopyCouldNotServeItsOldPosition) {
-  WaitAndForward(At(10));
+  WaitAndForward(TokenAt(10));
   EXPECT_EQ(After(behind_), "behind");
-  WaitAndForward(At(10));
-  Give(Stopping());
-  EXPECT_EQ(Result(last_request_), "[] to 30 incomplete");
-  WaitAndForward(At(10));
+  WaitAndForward(TokenAt(10));
+  Deliver(Stopping());
+  EXPECT_EQ(ReplySummary(last_request_id_), "[] to 30 incomplete");
+  WaitAndForward(TokenAt(10));
   EXPECT_EQ(After(ChangesUpTo(50)), "from 50");
   EXPECT_EQ(After(behind_), "[] to 50 incomplete");
 
   options_.change_history_bytes = 100;
-  WaitAndForward(At(10));
+  WaitAndForward(TokenAt(10));
   EXPECT_EQ(After(behind_), "[] to 30 incomplete");
-  WaitAndForward(At(10));
+  WaitAndForward(TokenAt(10));
   EXPECT_EQ(After(verdict_), "error 22");
   WaitAndForward({});
   EXPECT_EQ(After(behind_), "behind");
@@ -107,9 +109,9 @@ TEST_F(RefusedPoll, GetsItsProgressOnlyIfTheCopyCouldNotServeItsOldPosition) {
 TEST_F(RefusedPoll, GetsNoProgressThatIsBehindItsSession) {
   options_.prefix = Quoted("other");
   Start();
-  Push("other");
+  PushWrite("other");
   for (const uint64_t seen : {11, 12}) {
-    Send(Poll(At(10), 9'000), At(seen));
+    Send(Poll(TokenAt(10), 9'000), TokenAt(seen));
     EXPECT_EQ(After(ChangesUpTo(11)), "from 11");
     EXPECT_EQ(After(behind_), seen == 11 ? "[] to 11 incomplete" : "behind");
   }

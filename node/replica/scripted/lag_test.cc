@@ -11,28 +11,31 @@ class LaggingFeed : public Fixture {
   // Twice a second, ten entries are written, and each feed with credits gets what its link carries.
   void Write(int seconds) {
     for (int i = 0; i < 2 * seconds; ++i) {
-      for (const Sent& sent : All(kSubscribe)) {
-        const uint64_t from = sent.feed().resumes ? sent.feed().since->index : upstream_index_;
+      for (const SentRequest& sent : AllSent(kSubscribe)) {
+        const uint64_t from = sent.feed().is_resuming ? sent.feed().since->index : upstream_index_;
         feeds_[sent.upstream] = {sent, from};
       }
-      for (const Sent& sent : All(kCredit)) feeds_.at(sent.upstream).first = sent;
-      Mark();
+      for (const SentRequest& sent : AllSent(kCredit)) feeds_.at(sent.upstream).first = sent;
+      StartMeasuring();
       upstream_index_ += 10;
       for (auto& [upstream, feed] : feeds_) {
         auto& [sent, index] = feed;
         if (sent.kind != kCredit || (upstream == "b" && halves_ % b_has_page_every_ != 0)) continue;
         const uint64_t rate = rates_.contains(upstream) ? rates_[upstream] : 1'000'000;
-        protocol::FeedOk page{index, At(std::min(index + rate, upstream_index_))};
+        protocol::FeedOk page{index, TokenAt(std::min(index + rate, upstream_index_))};
         index = page.position.index;
-        page.complete = index == upstream_index_;
-        if (sends_keys_)
+        page.is_caught_up = index == upstream_index_;
+        if (sends_keys_) {
           page.keys = {{.index = 3, .key = Quoted(Concat(1'000 + halves_)), .value = "7"}};
+        }
         Answer(sent, page);
       }
-      for (const std::string& upstream : lagging_)
+      for (const std::string& upstream : lagging_) {
         scripts_[upstream].freshness.age = Ms(2'000 + 250 * halves_);
-      if (hub_is_behind_)
-        scripts_["a"].freshness.position = At(10 + 2 * static_cast<uint64_t>(halves_));
+      }
+      if (hub_is_behind_) {
+        scripts_["a"].freshness.position = TokenAt(10 + 2 * static_cast<uint64_t>(halves_));
+      }
       Advance(500);
       ++halves_;
     }
@@ -64,7 +67,7 @@ class LaggingFeed : public Fixture {
   }
   void StartALoad() {
     scripts_["a"].replies[kSubscribe] =
-        protocol::FeedOk{.after = 10, .position = At(10), .header = header_};
+        protocol::FeedOk{.after_index = 10, .position = TokenAt(10), .header = header_};
     Start();
   }
 
@@ -77,7 +80,7 @@ class LaggingFeed : public Fixture {
   bool hub_is_behind_ = false;
 
  private:
-  std::map<std::string, std::pair<Sent, uint64_t>> feeds_;
+  std::map<std::string, std::pair<SentRequest, uint64_t>> feeds_;
   int halves_ = 0;
 };
 
@@ -87,27 +90,27 @@ TEST_F(LaggingFeed, IsLeftAfterTenSecondsForTheBestUpstreamThatIsFresh) {
   lagging_ = {"a", "b"};
   EXPECT_EQ(UpstreamAfter(11), "a");
   EXPECT_EQ(UpstreamAfter(4), "c");
-  EXPECT_TRUE(Has(Log(), "the upstream a lags, and does not catch up\nfollows c"));
-  EXPECT_EQ(WhyNotReady(), "");
+  EXPECT_TRUE(HasSubstring(Log(), "the upstream a lags, and does not catch up\nfollows c"));
+  EXPECT_EQ(NotReadyReason(), "");
   EXPECT_EQ(UpstreamAfter(60), "c");
   lagging_.clear();
   scripts_["a"] = {};
   EXPECT_EQ(UpstreamAfter(15), "a");
   EXPECT_EQ(statistics().upstream_changes, 2);
-  EXPECT_EQ(statistics().loads, 1);
+  EXPECT_EQ(statistics().completed_loads, 1);
 }
 
 TEST_F(LaggingFeed, IsKeptIfItCatchesUpDuringTheTrialOfAFallback) {
   Start();
   lagging_ = {"a"};
-  scripts_["b"].ignores = {kSubscribe};
+  scripts_["b"].ignored_kinds = {kSubscribe};
   Write(14);
-  const Sent trial = Last(kSubscribe);
+  const SentRequest trial = LastSent(kSubscribe);
   ASSERT_EQ(trial.upstream, "b");
   lagging_.clear();
   scripts_.clear();
   Write(2);
-  AnswerAsUsual(trial);
+  AnswerWithDefault(trial);
   EXPECT_EQ(statistics().upstream_changes, 0);
 }
 
@@ -125,7 +128,7 @@ TEST_F(LaggingFeed, MovesLessAndLessOftenIfAllLinksAreSlow) {
   const uint64_t changes = statistics().upstream_changes;
   Write(240);
   EXPECT_LE(statistics().upstream_changes - changes, 4) << Log();
-  EXPECT_EQ(statistics().loads, 1);
+  EXPECT_EQ(statistics().completed_loads, 1);
 }
 
 TEST_F(LaggingFeed, ReturnsToAStaleHubAfterEachFallbackHasLostGround) {
@@ -140,7 +143,7 @@ TEST_F(LaggingFeed, ReturnsToAStaleHubAfterEachFallbackHasLostGround) {
     EXPECT_LE(avoided, longest);
     EXPECT_LE(SecondsUntil("a"), 16) << "all fallbacks are avoided together";
   }
-  EXPECT_EQ(statistics().loads, 1);
+  EXPECT_EQ(statistics().completed_loads, 1);
 }
 
 TEST_F(LaggingFeed, ReplicaReturnsToItsPreferredUpstreamIfThatUpstreamIsAhead) {
@@ -151,7 +154,7 @@ TEST_F(LaggingFeed, ReplicaReturnsToItsPreferredUpstreamIfThatUpstreamIsAhead) {
   ASSERT_LE(SecondsUntil("b"), 15);
   EXPECT_LE(SecondsUntil("a"), 5) << Log();
   EXPECT_GE(SecondsUntil("b"), 13) << "the fallback is avoided";
-  EXPECT_EQ(statistics().loads, 1);
+  EXPECT_EQ(statistics().completed_loads, 1);
 }
 
 TEST_F(LaggingFeed, ReplicaResyncsFromAnUpstreamThatIsAheadButHasCompactedItsHistory) {
@@ -160,12 +163,12 @@ TEST_F(LaggingFeed, ReplicaResyncsFromAnUpstreamThatIsAheadButHasCompactedItsHis
   lagging_ = {"a"};
   rates_ = {{"a", 2}, {"b", 12}};
   ASSERT_LE(SecondsUntil("b"), 15);
-  scripts_["a"].ignores = {kSubscribe};
+  scripts_["a"].ignored_kinds = {kSubscribe};
   Write(5);
-  scripts_["a"].ignores.clear();
-  Answer(Last(kSubscribe), Unavailable(Reason::kCompacted));
+  scripts_["a"].ignored_kinds.clear();
+  Answer(LastSent(kSubscribe), Unavailable(Reason::kCompacted));
   EXPECT_EQ(statistics().upstream, "a");
-  EXPECT_EQ(statistics().loads, 2);
+  EXPECT_EQ(statistics().completed_loads, 2);
 }
 
 TEST_F(LaggingFeed, ReplicaDoesNotReturnToAnUpstreamThatIsFurtherBehind) {
@@ -176,7 +179,7 @@ TEST_F(LaggingFeed, ReplicaDoesNotReturnToAnUpstreamThatIsFurtherBehind) {
   hub_is_behind_ = true;
   ASSERT_LE(SecondsUntil("b"), 15);
   EXPECT_EQ(SecondsUntil("a", 90), 90) << Log();
-  EXPECT_EQ(WhyNotReady(), "");
+  EXPECT_EQ(NotReadyReason(), "");
 }
 
 TEST_F(LaggingFeed, ReplicaDoesNotReturnToALaggingUpstreamThatIsOnlyBrieflyAhead) {
@@ -202,16 +205,16 @@ TEST_F(LaggingFeed, StaysAtAHubThatCatchesUpInLargeSteps) {
 
 TEST_F(LaggingFeed, ReplicaDoesNotReturnToAnUpstreamThatTheReplicaItselfFeeds) {
   FallBackInVain();
-  scripts_["a"].freshness.chain = {64, "r"};
+  scripts_["a"].freshness.replica_chain = {64, "r"};
   Write(60);
-  EXPECT_FALSE(Has(Log(), "the upstream b")) << Log();
-  scripts_["a"].freshness.chain = {};
+  EXPECT_FALSE(HasSubstring(Log(), "the upstream b")) << Log();
+  scripts_["a"].freshness.replica_chain = {};
   EXPECT_LE(SecondsUntil("a"), 5);
 }
 
 TEST_F(LaggingFeed, StaysAtASlowFallbackIfTheHubReachesNoLeader) {
   FallBackInVain();
-  CutOff("a");
+  CutOffFromLeader("a");
   EXPECT_EQ(SecondsUntil("a", 60), 60);
 }
 
@@ -220,19 +223,19 @@ TEST_F(LaggingFeed, WaitsForAHubThatLoadsAndThenLoadsFromIt) {
   lagging_.clear();
   scripts_["a"].replies[kSubscribe] = scripts_["a"].replies[kQuery] = Unavailable(Reason::kBehind);
   ASSERT_LE(SecondsUntil(""), 16);
-  Mark();
+  StartMeasuring();
   Advance(5'000);
-  EXPECT_EQ(Times(kSubscribe, "b"), "");
+  EXPECT_EQ(SendTimes(kSubscribe, "b"), "");
   Send(Get("x", {Ms(1'000)}));
-  Outcome(last_request_);
-  EXPECT_EQ(Last(kForward).upstream, "a") << "the hub decides what its link carries";
-  EXPECT_EQ(Try(Get("x"), At(10)), "0 after 0") << "the old copy is kept";
+  AwaitOutcome(last_request_id_);
+  EXPECT_EQ(LastSent(kForward).upstream, "a") << "the hub decides what its link carries";
+  EXPECT_EQ(SendAndAwait(Get("x"), TokenAt(10)), "0 after 0") << "the old copy is kept";
   scripts_["a"].replies[kSubscribe] = Unavailable(Reason::kCompacted);
   scripts_["a"].replies.erase(kQuery);
-  Next(kSubscribe);
+  AwaitNextSent(kSubscribe);
   scripts_.clear();
-  EXPECT_TRUE(Has(Next(kSubscribe), "a@"));
-  EXPECT_EQ(statistics().loads, 2);
+  EXPECT_TRUE(HasSubstring(AwaitNextSent(kSubscribe), "a@"));
+  EXPECT_EQ(statistics().completed_loads, 2);
 }
 
 TEST_F(LaggingFeed, FallsBackAgainAtOnceIfTheHubFails) {
@@ -243,7 +246,7 @@ TEST_F(LaggingFeed, FallsBackAgainAtOnceIfTheHubFails) {
     for (const char* const next : {"a", "b", "a"}) ASSERT_LE(SecondsUntil(next), 32);
     Write(18);
     lagging_.clear();
-    dies ? Kill("a") : CutOff("a");
+    dies ? Kill("a") : CutOffFromLeader("a");
     EXPECT_TRUE(AdvanceUntil([&] { return statistics().upstream == "b"; }, 2'000)) << Log();
   }
 }
@@ -255,7 +258,7 @@ TEST_F(LaggingFeed, IsKeptWhileItsBacklogShrinks) {
   rates_["a"] = 20;
   Write(60);
   EXPECT_EQ(statistics().upstream_changes, 0) << Log();
-  EXPECT_EQ(WhyNotReady(), "");
+  EXPECT_EQ(NotReadyReason(), "");
 }
 
 TEST_F(LaggingFeed, IsKeptWhileTheUpstreamCatchesUp) {
@@ -273,14 +276,14 @@ TEST_F(LaggingFeed, GetsANewConnectionIfThereIsNoOtherAddress) {
   Start();
   lagging_ = {"bad"};
   Write(15);
-  EXPECT_EQ(WhyNotReady(), "");
+  EXPECT_EQ(NotReadyReason(), "");
 }
 
 TEST_F(LaggingFeed, TestsASlowLinkWithTheRealFeedAndLeavesItAtTheFirstStaleSample) {
   Start();
   rates_["a"] = 3;
   EXPECT_EQ(UpstreamAfter(15), "b");
-  EXPECT_TRUE(Has(Log(), "a sends the changes more slowly than they are written"));
+  EXPECT_TRUE(HasSubstring(Log(), "a sends the changes more slowly than they are written"));
   for (const int longest : {30, 60, 120, 240, 240}) {
     const int avoided = SecondsUntil("a");
     EXPECT_GE(avoided, longest / 2);
@@ -289,19 +292,19 @@ TEST_F(LaggingFeed, TestsASlowLinkWithTheRealFeedAndLeavesItAtTheFirstStaleSampl
   }
   rates_.clear();
   EXPECT_EQ(UpstreamAfter(280), "a");
-  EXPECT_EQ(statistics().loads, 1);
+  EXPECT_EQ(statistics().completed_loads, 1);
 }
 
 TEST_F(LaggingFeed, ReplicaReturnsToASlowUpstreamIfTheOtherUpstreamSendsNoData) {
   Start();
   rates_["a"] = 5;
-  scripts_["b"].ignores = {kSubscribe};
+  scripts_["b"].ignored_kinds = {kSubscribe};
   Write(14);
-  Answer(Last(kSubscribe), Unavailable(Reason::kCompacted));
-  ASSERT_EQ(Last(kSubscribe).upstream, "b");
-  Mark();
+  Answer(LastSent(kSubscribe), Unavailable(Reason::kCompacted));
+  ASSERT_EQ(LastSent(kSubscribe).upstream, "b");
+  StartMeasuring();
   Advance(5'000);
-  EXPECT_NE(Times(kSubscribe, "a"), "") << Log();
+  EXPECT_NE(SendTimes(kSubscribe, "a"), "") << Log();
 }
 
 TEST_F(LaggingFeed, StillUsesASlowLinkIfNoOtherIsLeft) {
@@ -315,12 +318,12 @@ TEST_F(LaggingFeed, StillUsesASlowLinkIfNoOtherIsLeft) {
 TEST_F(LaggingFeed, IsLeftAlsoIfThatTakesALoad) {
   Start();
   lagging_ = {"a"};
-  scripts_["b"].ignores = {kSubscribe};
+  scripts_["b"].ignored_kinds = {kSubscribe};
   Write(14);
   scripts_["b"] = {};
-  Answer(Last(kSubscribe), Unavailable(Reason::kCompacted));
+  Answer(LastSent(kSubscribe), Unavailable(Reason::kCompacted));
   EXPECT_EQ(statistics().upstream, "b");
-  EXPECT_EQ(statistics().loads, 2);
+  EXPECT_EQ(statistics().completed_loads, 2);
 }
 
 TEST_F(LaggingFeed, IsNotWhereTheNextCopyIsLoaded) {
@@ -331,12 +334,12 @@ TEST_F(LaggingFeed, IsNotWhereTheNextCopyIsLoaded) {
     was_loading ? StartALoad() : Start();
     if (!was_loading) Write(5);
     scripts_["b"].replies[kSubscribe] = Unavailable(Reason::kCompacted);
-    scripts_["b"].ignores = {kQuery};
-    Feed(Unavailable(Reason::kCompacted));
-    Next(kSubscribe);
+    scripts_["b"].ignored_kinds = {kQuery};
+    SendOnFeed(Unavailable(Reason::kCompacted));
+    AwaitNextSent(kSubscribe);
     scripts_.clear();
-    EXPECT_TRUE(Has(Next(kSubscribe), "b@"));
-    EXPECT_FALSE(Last(kSubscribe).feed().resumes);
+    EXPECT_TRUE(HasSubstring(AwaitNextSent(kSubscribe), "b@"));
+    EXPECT_FALSE(LastSent(kSubscribe).feed().is_resuming);
   }
 }
 
@@ -347,7 +350,7 @@ TEST_F(LaggingFeed, IsKeptForALoadOnlyWhileThatGainsKeys) {
   EXPECT_EQ(UpstreamAfter(30), "a") << Log();
   sends_keys_ = false;
   EXPECT_EQ(UpstreamAfter(13), "b");
-  EXPECT_TRUE(Last(kSubscribe).feed().resumes && Last(kSubscribe).feed().loads);
+  EXPECT_TRUE(LastSent(kSubscribe).feed().is_resuming && LastSent(kSubscribe).feed().is_loading);
 }
 
 }  // namespace

@@ -13,17 +13,17 @@ TEST_F(ReplicaItself, LimitsPollsAndOtherRequestsSeparately) {
   ++upstream_index_;
   for (int round = 0; round < 2; ++round) {
     Advance(11'000);
-    EXPECT_EQ(Result(Send(Poll(At(10), 500))), "open");
-    EXPECT_EQ(Result(Send(Put())), "open");
-    EXPECT_EQ(Result(Send(Poll(At(9), 500))), "open");
-    EXPECT_EQ(Result(Send(Poll(At(10), 500))), "overloaded");
-    EXPECT_EQ(Result(Send(Get("x"), At(11))), "open");
-    EXPECT_EQ(statistics().open_requests, 4);
+    EXPECT_EQ(ReplySummary(Send(Poll(TokenAt(10), 500))), "open");
+    EXPECT_EQ(ReplySummary(Send(Put())), "open");
+    EXPECT_EQ(ReplySummary(Send(Poll(TokenAt(9), 500))), "open");
+    EXPECT_EQ(ReplySummary(Send(Poll(TokenAt(10), 500))), "overloaded");
+    EXPECT_EQ(ReplySummary(Send(Get("x"), TokenAt(11))), "open");
+    EXPECT_EQ(statistics().pending_requests, 4);
     protocol::WriteRequest write = Put();
-    if (round == 1) write.once.emplace();
-    EXPECT_EQ(Result(Send(write)), "overloaded");
+    if (round == 1) write.client_write_id.emplace();
+    EXPECT_EQ(ReplySummary(Send(write)), "overloaded");
     EXPECT_EQ(error().retry_after_ms, 100);
-    EXPECT_EQ(static_cast<bool>(Has(error().text, "an earlier try")), round == 1);
+    EXPECT_EQ(static_cast<bool>(HasSubstring(error().text, "an earlier try")), round == 1);
   }
 }
 
@@ -31,32 +31,32 @@ TEST_F(ReplicaItself, LimitsTheBytesOfOpenRequestsButTakesAnySingleOne) {
   options_.max_open_bytes = 1'000;
   Start();
   Advance(10);
-  EXPECT_EQ(Result(Send(Put(std::string(2'000, '1')))), "open");
-  Answer(Last(kForward), protocol::WriteOk());
+  EXPECT_EQ(ReplySummary(Send(Put(std::string(2'000, '1')))), "open");
+  Answer(LastSent(kForward), protocol::WriteOk());
   // The name of the client and the quotes count too.
   Send(Put(std::string(395, '1')));
-  Send(Get(std::string(396, 'k')), At(11));
-  EXPECT_EQ(Result(Send(Put(std::string(196, '1')))), "overloaded");
-  EXPECT_EQ(Result(Send(Put(std::string(195, '1')))), "open");
+  Send(Get(std::string(396, 'k')), TokenAt(11));
+  EXPECT_EQ(ReplySummary(Send(Put(std::string(196, '1')))), "overloaded");
+  EXPECT_EQ(ReplySummary(Send(Put(std::string(195, '1')))), "open");
 }
 
 TEST_F(ReplicaItself, HasRoomForReadsWhenWritesFillTheLimit) {
   options_.max_open_requests = 8;
   Start();
   Advance(10);
-  for (int i = 0; i < 8; ++i) EXPECT_EQ(Result(Send(Put())), "open");
-  EXPECT_EQ(Result(Send(Put())), "overloaded");
-  EXPECT_EQ(Result(Send(Get("x"), At(11))), "open");
-  EXPECT_EQ(Result(Send(Get("x"), At(11))), "overloaded");
+  for (int i = 0; i < 8; ++i) EXPECT_EQ(ReplySummary(Send(Put())), "open");
+  EXPECT_EQ(ReplySummary(Send(Put())), "overloaded");
+  EXPECT_EQ(ReplySummary(Send(Get("x"), TokenAt(11))), "open");
+  EXPECT_EQ(ReplySummary(Send(Get("x"), TokenAt(11))), "overloaded");
 }
 
 TEST_F(ReplicaItself, HasRoomForAShortReadWhenWritesFillTheLimitOnBytes) {
   options_.max_open_bytes = 1'000;
   Start();
   Advance(10);
-  EXPECT_EQ(Result(Send(Put(std::string(995, '1')))), "open");
-  EXPECT_EQ(Result(Send(Get(std::string(200, 'k')), At(11))), "overloaded");
-  EXPECT_EQ(Result(Send(Get(std::string(100, 'k')), At(11))), "open");
+  EXPECT_EQ(ReplySummary(Send(Put(std::string(995, '1')))), "open");
+  EXPECT_EQ(ReplySummary(Send(Get(std::string(200, 'k')), TokenAt(11))), "overloaded");
+  EXPECT_EQ(ReplySummary(Send(Get(std::string(100, 'k')), TokenAt(11))), "open");
 }
 
 TEST_F(ReplicaItself, RefusesAdministrationAndAnswersAnEcho) {
@@ -65,7 +65,7 @@ TEST_F(ReplicaItself, RefusesAdministrationAndAnswersAnEcho) {
                                   {protocol::BackupRequest()},
                                   {protocol::WriteRequest{protocol::ChangeMember()}},
                                   {protocol::WriteRequest{protocol::SetLimit()}}}) {
-    EXPECT_EQ(Try(body), "error 10 after 0");
+    EXPECT_EQ(SendAndAwait(body), "error 10 after 0");
   }
   Send(protocol::EchoRequest{"5"});
   EXPECT_TRUE(reply().body == ReplyBody(protocol::EchoOk{"5"}));
@@ -88,10 +88,10 @@ TEST_F(ReplicaItself, HasTheStatusOfItsCopy) {
                               .commit_index = Index(10),
                               .applied_index = Index(10),
                               .uptime_ms = 70,
-                              .learner = true};
+                              .is_learner = true};
   EXPECT_TRUE(status(false) == expected);
   expected.level = 2;
-  expected.knows_level = 5;
+  expected.max_supported_level = 5;
   expected.data_bytes = 104;
   EXPECT_TRUE(status(true) == expected);
   Kill("a");
@@ -105,60 +105,60 @@ TEST_F(ReplicaItself, AsksForTheDataLimitEachSecondAndSoonAfterAnEntryWithoutCha
   for (const char* const prefix : {R"("x")", ""}) {
     options_.prefix = prefix;
     Start();
-    Push("x");
-    Feed(protocol::FeedOk{.after = 11, .position = At(12), .ticks = {{12}}});
+    PushWrite("x");
+    SendOnFeed(protocol::FeedOk{.after_index = 11, .position = TokenAt(12), .ticks = {{12}}});
     Advance(1'010);
-    Feed(protocol::FeedOk{12, At(13)});
+    SendOnFeed(protocol::FeedOk{12, TokenAt(13)});
     Advance(1'100);
-    EXPECT_EQ(Times(kStatus), *prefix == 0 ? "a@0 a@1000 a@1100 a@2100" : "a@0 a@1000 a@2000");
+    EXPECT_EQ(SendTimes(kStatus), *prefix == 0 ? "a@0 a@1000 a@1100 a@2100" : "a@0 a@1000 a@2000");
     upstream_index_ = 10;
   }
-  scripts_["a"].ignores = {kStatus};
-  Next(kStatus);
-  EXPECT_EQ(Next(kStatus, 2'500), "never");
+  scripts_["a"].ignored_kinds = {kStatus};
+  AwaitNextSent(kStatus);
+  EXPECT_EQ(AwaitNextSent(kStatus, 2'500), "never");
   Send(Put());
-  Answer(Last(kForward), protocol::WriteOk());
-  EXPECT_EQ(Result(last_request_), "ok");
-  Answer(Last(kStatus), protocol::StatusOk{.max_data_bytes = 900});
+  Answer(LastSent(kForward), protocol::WriteOk());
+  EXPECT_EQ(ReplySummary(last_request_id_), "ok");
+  Answer(LastSent(kStatus), protocol::StatusOk{.max_data_bytes = 900});
   Send(protocol::StatusRequest());
   EXPECT_EQ(std::get<protocol::StatusOk>(reply().body).max_data_bytes, 900);
   EXPECT_EQ(std::get<protocol::StatusOk>(reply().body).data_bytes, 104);
   scripts_.clear();
-  Break(Last(kStatus));
-  Next(kSubscribe);
-  Mark();
-  EXPECT_EQ(Next(kStatus), "a@1000");
+  BreakConnection(LastSent(kStatus));
+  AwaitNextSent(kSubscribe);
+  StartMeasuring();
+  EXPECT_EQ(AwaitNextSent(kStatus), "a@1000");
 }
 
 TEST_F(ReplicaItself, IsReadyWhileItsCopyMeetsTheBound) {
   Start();
   Kill("a");
   Advance(900);
-  EXPECT_EQ(WhyNotReady(), "");
+  EXPECT_EQ(NotReadyReason(), "");
   Advance(99);
-  EXPECT_EQ(WhyNotReady(),
+  EXPECT_EQ(NotReadyReason(),
             "r1 cannot show that its copy is fresh: the upstream a cannot be used: refused");
-  EXPECT_EQ(WhyNotReady({Ms(100), {}, Ms(1'110)}), "");
-  EXPECT_NE(WhyNotReady({Ms(100), {}, Ms(1'109)}), "");
-  EXPECT_EQ(WhyNotReady({}), "");
+  EXPECT_EQ(NotReadyReason({Ms(100), {}, Ms(1'110)}), "");
+  EXPECT_NE(NotReadyReason({Ms(100), {}, Ms(1'109)}), "");
+  EXPECT_EQ(NotReadyReason({}), "");
   Advance(1);
-  EXPECT_NE(WhyNotReady({Ms(0)}), "");
+  EXPECT_NE(NotReadyReason({Ms(0)}), "");
   Start();
-  EXPECT_EQ(WhyNotReady(), "r1 has no copy: the upstream a cannot be used: refused");
-  StartAnew();
+  EXPECT_EQ(NotReadyReason(), "r1 has no copy: the upstream a cannot be used: refused");
+  ResetAndStart();
   ++upstream_index_;
   Advance(901);
-  EXPECT_EQ(WhyNotReady(), "r1 cannot show that its copy is fresh");
+  EXPECT_EQ(NotReadyReason(), "r1 cannot show that its copy is fresh");
 }
 
 TEST_F(ReplicaItself, StaysReadyForTheTimeOfAFailoverIfItCanForward) {
   Start();
-  scripts_["a"].ignores = {kQuery};
+  scripts_["a"].ignored_kinds = {kQuery};
   Advance(3'249);
-  EXPECT_EQ(WhyNotReady(), "");
-  EXPECT_NE(WhyNotReady({Ms(249)}), "") << "it was too old before";
+  EXPECT_EQ(NotReadyReason(), "");
+  EXPECT_NE(NotReadyReason({Ms(249)}), "") << "it was too old before";
   Advance(1);
-  EXPECT_NE(WhyNotReady(), "");
+  EXPECT_NE(NotReadyReason(), "");
 }
 
 TEST_F(ReplicaItself, ReportsOnceASecond) {
@@ -168,8 +168,8 @@ TEST_F(ReplicaItself, ReportsOnceASecond) {
   Start();
   upstream_index_ = 14;
   for (const char* const key : {"x", "x", "y", ""}) Send(Get(key));
-  EXPECT_EQ(Next(kReport), "a@1000");
-  const FeedRequest sent = Last(kReport).feed();
+  EXPECT_EQ(AwaitNextSent(kReport), "a@1000");
+  const FeedRequest sent = LastSent(kReport).feed();
   Send(protocol::StatusRequest());
   const protocol::ReplicaReport expected{
       .name = "r1",
@@ -183,121 +183,125 @@ TEST_F(ReplicaItself, ReportsOnceASecond) {
       .age_ms = 1'000,
       .reads_per_second = 3,
       .forwarded_per_second = 1};
-  EXPECT_TRUE(sent.reports == std::vector{expected} && sent.reports == replica_->replicas(now_));
+  EXPECT_TRUE(sent.reports == std::vector{expected} &&
+              sent.reports == replica_->replica_reports(now_));
   EXPECT_TRUE(sent.prefix == Quoted("x") && sent.max_age > Ms(60'000));
-  EXPECT_EQ(Last(kReport).connection, Last(kStatus).connection);
+  EXPECT_EQ(LastSent(kReport).connection, LastSent(kStatus).connection);
   for (int i = 0; i < 3; ++i) Send(Get("x"));
   now_ = now_ + Ms(2'000);
   Advance(0);
-  EXPECT_EQ(Last(kReport).feed().reports[0].reads_per_second, 2);
-  EXPECT_EQ(Last(kReport).feed().reports[0].forwarded_per_second, 0);
+  EXPECT_EQ(LastSent(kReport).feed().reports[0].reads_per_second, 2);
+  EXPECT_EQ(LastSent(kReport).feed().reports[0].forwarded_per_second, 0);
 }
 
 TEST_F(ReplicaItself, HasOneOpenReportWhoseAnswerShowsTheLag) {
   Start();
-  scripts_["a"].ignores = {kReport};
+  scripts_["a"].ignored_kinds = {kReport};
   Advance(2'500);
-  EXPECT_EQ(Times(kReport), "a@1000");
-  Answer(Last(kReport), protocol::FreshnessOk{At(17)});
-  EXPECT_EQ(statistics().lag, 7);
-  EXPECT_EQ(Next(kReport), "a@3000");
-  Break(Last(kReport));
-  EXPECT_EQ(Next(kReport), "a@4000");
-  Answer(Last(kReport), Error());
-  Push("x");
-  EXPECT_EQ(statistics().lag, 0);
+  EXPECT_EQ(SendTimes(kReport), "a@1000");
+  Answer(LastSent(kReport), protocol::FreshnessOk{TokenAt(17)});
+  EXPECT_EQ(statistics().lag_entries, 7);
+  EXPECT_EQ(AwaitNextSent(kReport), "a@3000");
+  BreakConnection(LastSent(kReport));
+  EXPECT_EQ(AwaitNextSent(kReport), "a@4000");
+  Answer(LastSent(kReport), Error());
+  PushWrite("x");
+  EXPECT_EQ(statistics().lag_entries, 0);
 }
 
 TEST_F(ReplicaItself, PassesOnAsManyReportsAsFitIntoALine) {
   FeedRequest below{.kind = FeedRequest::Kind::kFreshness};
-  for (uint64_t i = 100; i < 400; ++i)
+  for (uint64_t i = 100; i < 400; ++i) {
     below.reports.push_back({Concat(i), Incarnation(i), "r1", {}, Quoted("prefix")});
+  }
   // The replica's own report counts as 524 bytes, and twice. Each other one counts as 550.
   for (const auto& [line, listed] :
        {std::pair{1'047, 0}, {1'048, 1}, {2'147, 2}, {2'148, 3}, {1 << 20, 256}}) {
-    header_.limits.line = line;
+    header_.limits.line_bytes = line;
     Start();
     Send(below);
-    ASSERT_EQ(Next(kReport, 1'000), listed == 0 ? "never" : "a@1000");
+    ASSERT_EQ(AwaitNextSent(kReport, 1'000), listed == 0 ? "never" : "a@1000");
     if (listed == 0) continue;
-    EXPECT_EQ(Last(kReport).feed().reports.size(), listed);
-    EXPECT_EQ(Last(kReport).feed().reports[0].unlisted, 301 - listed);
+    EXPECT_EQ(LastSent(kReport).feed().reports.size(), listed);
+    EXPECT_EQ(LastSent(kReport).feed().reports[0].unlisted_count, 301 - listed);
   }
 }
 
 TEST_F(ReplicaItself, PassesOnTheLivingFirstAndEachSignOffOnce) {
-  FeedRequest below{.kind = FeedRequest::Kind::kFreshness,
-                    .reports = {{.name = "new", .incarnation = Incarnation(1)},
-                                {.name = "old", .incarnation = Incarnation(2), .uptime_ms = 5},
-                                {.name = "killed", .incarnation = Incarnation(3), .silent = true}}};
+  FeedRequest below{
+      .kind = FeedRequest::Kind::kFreshness,
+      .reports = {{.name = "new", .incarnation = Incarnation(1)},
+                  {.name = "old", .incarnation = Incarnation(2), .uptime_ms = 5},
+                  {.name = "killed", .incarnation = Incarnation(3), .is_silent = true}}};
   for (uint64_t i = 100; i < 400; ++i) {
     below.reports.push_back({Concat(i), Incarnation(i)});
-    protocol::MakeSignOff(&below.reports.back());
+    protocol::MarkAsShutdownNotice(&below.reports.back());
   }
   Start();
   Send(below);
   for (const int sign_offs : {253, 47, 0}) {
-    Next(kReport);
-    const std::vector<protocol::ReplicaReport> sent = Last(kReport).feed().reports;
+    AwaitNextSent(kReport);
+    const std::vector<protocol::ReplicaReport> sent = LastSent(kReport).feed().reports;
     EXPECT_EQ(sent.at(1).name + " " + sent.at(2).name, "old new");
-    EXPECT_EQ(std::ranges::count_if(sent, protocol::IsSignOff), sign_offs);
+    EXPECT_EQ(std::ranges::count_if(sent, protocol::IsShutdownNotice), sign_offs);
     EXPECT_EQ(sent.back().name == "killed", sign_offs < 253);
-    EXPECT_EQ(sent[0].unlisted, 0);
+    EXPECT_EQ(sent[0].unlisted_count, 0);
   }
 }
 
 TEST_F(ReplicaItself, SignsOffAtOnceAndThenReportsNoMore) {
-  scripts_["a"].ignores = {kReport};
+  scripts_["a"].ignored_kinds = {kReport};
   Start();
-  Next(kReport);
-  const Sent before = Last(kReport);
-  Mark();
-  Give(SigningOff());
-  Give(SigningOff());
-  EXPECT_TRUE(protocol::IsSignOff(Last(kReport).feed().reports[0]));
-  EXPECT_GT(Last(kReport).feed().reports[0].uptime_ms, before.feed().reports[0].uptime_ms);
-  AnswerAsUsual(before);
+  AwaitNextSent(kReport);
+  const SentRequest before = LastSent(kReport);
+  StartMeasuring();
+  Deliver(SigningOff());
+  Deliver(SigningOff());
+  EXPECT_TRUE(protocol::IsShutdownNotice(LastSent(kReport).feed().reports[0]));
+  EXPECT_GT(LastSent(kReport).feed().reports[0].uptime_ms, before.feed().reports[0].uptime_ms);
+  AnswerWithDefault(before);
   EXPECT_FALSE(replica_->has_signed_off());
-  AnswerAsUsual(Last(kReport));
+  AnswerWithDefault(LastSent(kReport));
   EXPECT_TRUE(replica_->has_signed_off());
   Advance(3'000);
-  EXPECT_EQ(Times(kReport), "a@0");
+  EXPECT_EQ(SendTimes(kReport), "a@0");
   Start();
   Kill("a");
-  Give(SigningOff());
+  Deliver(SigningOff());
   EXPECT_TRUE(replica_->has_signed_off()) << "there is nobody to tell";
 }
 
 TEST_F(ReplicaItself, FeedsOnlySubscribersWithinItsPrefix) {
   options_.prefix = Quoted("xy");
   Start();
-  EXPECT_EQ(Result(Send(FeedRequest())), "error 10");
-  EXPECT_EQ(Result(Send(FeedRequest{.prefix = Quoted("x")})), "error 10");
-  EXPECT_EQ(Result(Send(FeedRequest{.kind = FeedRequest::Kind::kReplicas})), "ok");
-  EXPECT_EQ(Result(Send(FeedRequest{.prefix = Quoted("xyz")})), "ok");
-  EXPECT_EQ(statistics().subscribers, 1);
+  EXPECT_EQ(ReplySummary(Send(FeedRequest())), "error 10");
+  EXPECT_EQ(ReplySummary(Send(FeedRequest{.prefix = Quoted("x")})), "error 10");
+  EXPECT_EQ(ReplySummary(Send(FeedRequest{.kind = FeedRequest::Kind::kReplicas})), "ok");
+  EXPECT_EQ(ReplySummary(Send(FeedRequest{.prefix = Quoted("xyz")})), "ok");
+  EXPECT_EQ(statistics().subscriber_count, 1);
   Advance(7);
-  EXPECT_EQ(Try(FeedRequest{FeedRequest::Kind::kCredit, Quoted("xyz")}), "timed_out after 5000");
+  EXPECT_EQ(SendAndAwait(FeedRequest{FeedRequest::Kind::kCredit, Quoted("xyz")}),
+            "timed_out after 5000");
 }
 
 TEST_F(ReplicaItself, AsksForEachChangeAtOnceWhileSomebodyWaits) {
   const auto hurries = [&](const RequestBody& body, const Token& token = {}) {
-    StartAnew();
+    ResetAndStart();
     Advance(10);
     Send(body, token);
-    return Last(kCredit).feed().max_age == Duration();
+    return LastSent(kCredit).feed().max_age == Duration();
   };
   EXPECT_FALSE(hurries(Get("x")));
   EXPECT_FALSE(hurries(FeedRequest()));
   EXPECT_FALSE(hurries(FeedRequest{.kind = FeedRequest::Kind::kCredit, .max_age = Ms(10)}));
   EXPECT_TRUE(hurries(FeedRequest{.kind = FeedRequest::Kind::kCredit}));
   EXPECT_TRUE(hurries(Put()));
-  EXPECT_TRUE(hurries(Poll(At(10), 500)));
-  EXPECT_TRUE(hurries(Get("x", {{}, IfBehind::kFail}), At(11)));
+  EXPECT_TRUE(hurries(Poll(TokenAt(10), 500)));
+  EXPECT_TRUE(hurries(Get("x", {{}, IfBehind::kFail}), TokenAt(11)));
   for (const int64_t ms : {4'999, 1}) {
     Advance(ms);
-    for (int i = 0; i < 40; ++i) Push("x");
-    EXPECT_EQ(Last(kCredit).feed().max_age, Ms(ms == 1 ? 10 : 0));
+    for (int i = 0; i < 40; ++i) PushWrite("x");
+    EXPECT_EQ(LastSent(kCredit).feed().max_age, Ms(ms == 1 ? 10 : 0));
   }
 }
 
@@ -305,17 +309,17 @@ TEST_F(ReplicaItself, EndsItsFeedsWhenItDrainsAndEverythingWhenItStops) {
   for (const bool stops : {false, true}) {
     Start();
     Advance(10);
-    const int64_t feed = Send(FeedRequest{.since = At(11)});
-    const int64_t poll = Send(Poll(At(10), 500));
-    const int64_t read = Send(Get("x"), At(11));
+    const int64_t feed = Send(FeedRequest{.since = TokenAt(11)});
+    const int64_t poll = Send(Poll(TokenAt(10), 500));
+    const int64_t read = Send(Get("x"), TokenAt(11));
     const int64_t write = Send(Put());
-    Give(stops ? Input(Stopping()) : Input(Draining()));
-    EXPECT_EQ(Result(feed), "cancelled");
-    EXPECT_EQ(Result(poll), "[] to 10");
-    EXPECT_EQ(Result(read), stops ? "timed_out" : "open");
-    EXPECT_EQ(Result(write), stops ? "error 13" : "open");
+    Deliver(stops ? Input(Stopping()) : Input(Draining()));
+    EXPECT_EQ(ReplySummary(feed), "cancelled");
+    EXPECT_EQ(ReplySummary(poll), "[] to 10");
+    EXPECT_EQ(ReplySummary(read), stops ? "timed_out" : "open");
+    EXPECT_EQ(ReplySummary(write), stops ? "error 13" : "open");
   }
-  EXPECT_TRUE(Has(error().text, "shutting down"));
+  EXPECT_TRUE(HasSubstring(error().text, "shutting down"));
 }
 
 }  // namespace

@@ -9,26 +9,28 @@ class ThrottledReads : public Fixture {
   // The copy has a long value of "long", and lacks entry 12.
   ThrottledReads() {
     Start();
-    Push("long", long_);
+    PushWrite("long", long_);
     ++upstream_index_;
     Advance(2'000);
-    Mark();
+    StartMeasuring();
   }
 
   // The answers about freshness wait in a queue.
   void FillLink() {
     scripts_["a"].round_trip = Ms(90);
     Advance(400);
-    Mark();
+    StartMeasuring();
   }
-  void SendMany(int count, const RequestBody& read, const Token& token = At(12)) {
+  void SendMany(int count, const RequestBody& read, const Token& token = TokenAt(12)) {
     for (int i = 0; i < count; ++i) Send(read, token);
   }
   // Returns how many reads have been forwarded since the last call, and answers them.
   size_t AnswerForwarded() {
-    const std::vector<Sent> forwarded = All(kForward);
-    Mark();
-    for (const Sent& sent : forwarded) Answer(sent, protocol::RywReadOk{.value = long_}, At(12));
+    const std::vector<SentRequest> forwarded = AllSent(kForward);
+    StartMeasuring();
+    for (const SentRequest& sent : forwarded) {
+      Answer(sent, protocol::RywReadOk{.value = long_}, TokenAt(12));
+    }
     return forwarded.size();
   }
 
@@ -42,36 +44,36 @@ TEST_F(ThrottledReads, HaveAWindowThatDoublesWhileTheLinkHasRoom) {
 }
 
 TEST_F(ThrottledReads, ReplicaEstimatesTheSizeOfABatchOrScanFromLocalData) {
-  Push("huge", Quoted(std::string(600'000, 'v')));
+  PushWrite("huge", Quoted(std::string(600'000, 'v')));
   ++upstream_index_;
-  for (const protocol::Selection& keys :
-       {protocol::Selection(protocol::BatchRead{{Quoted("huge")}}),
-        protocol::Selection(protocol::Scan{.prefix = Quoted("h")})}) {
-    Mark();
-    SendMany(3, protocol::ScanRequest{.scan = keys, .prefer_follower = false});
-    EXPECT_EQ(All(kForward).size(), 1);
+  for (const protocol::KeySelection& keys :
+       {protocol::KeySelection(protocol::BatchRead{{Quoted("huge")}}),
+        protocol::KeySelection(protocol::Scan{.prefix = Quoted("h")})}) {
+    StartMeasuring();
+    SendMany(3, protocol::ScanRequest{.selection = keys, .prefer_follower = false});
+    EXPECT_EQ(AllSent(kForward).size(), 1);
   }
 }
 
 TEST_F(ThrottledReads, ReplicaTreatsAScanAsLargeEvenIfItIsSmallLocally) {
   FillLink();
-  Try(Get("x"), At(12));
-  const ConnectionId of_small_reads = Last(kForward).connection;
-  Mark();
-  SendMany(10, protocol::ScanRequest{.scan = protocol::Scan{.prefix = Quoted("x")}});
+  SendAndAwait(Get("x"), TokenAt(12));
+  const ConnectionId of_small_reads = LastSent(kForward).connection;
+  StartMeasuring();
+  SendMany(10, protocol::ScanRequest{.selection = protocol::Scan{.prefix = Quoted("x")}});
   Advance(200);
-  EXPECT_EQ(All(kForward).size(), 2);
-  EXPECT_NE(Last(kForward).connection, of_small_reads);
+  EXPECT_EQ(AllSent(kForward).size(), 2);
+  EXPECT_NE(LastSent(kForward).connection, of_small_reads);
 }
 
 TEST_F(ThrottledReads, KeepTheirPlacesWhenTheCopyHasServedThem) {
   SendMany(26, Get("long"));
   Advance(200);
-  Push("x");
+  PushWrite("x");
   Advance(400);
-  EXPECT_EQ(Result(last_request_), long_);
+  EXPECT_EQ(ReplySummary(last_request_id_), long_);
   ++upstream_index_;
-  SendMany(25, Get("long"), At(13));
+  SendMany(25, Get("long"), TokenAt(13));
   Advance(200);
   EXPECT_EQ(AnswerForwarded(), 26);
   EXPECT_EQ(AnswerForwarded(), 25);
@@ -80,56 +82,57 @@ TEST_F(ThrottledReads, KeepTheirPlacesWhenTheCopyHasServedThem) {
 TEST_F(ThrottledReads, ReplicaLimitsTheBandwidthOfForwardedReadsWhileCatchingUp) {
   upstream_index_ = 100;
   FillLink();
-  SendMany(100, Get("long"), At(14));
+  SendMany(100, Get("long"), TokenAt(14));
   Advance(110);
   size_t forwarded = 0;
   while (const size_t more = AnswerForwarded()) forwarded += more;
   EXPECT_EQ(forwarded, 23) << "the allowance for bursts, and what its answers have earned";
-  Push("y", Quoted(std::string(100'000, 'v')));
+  PushWrite("y", Quoted(std::string(100'000, 'v')));
   EXPECT_EQ(AnswerForwarded(), 5);
-  Push("y");
-  EXPECT_EQ(Result(1), long_) << "the oldest was forwarded";
-  EXPECT_EQ(Result(100), "open");
-  Push("y");
-  EXPECT_EQ(Result(100), long_);
+  PushWrite("y");
+  EXPECT_EQ(ReplySummary(1), long_) << "the oldest was forwarded";
+  EXPECT_EQ(ReplySummary(100), "open");
+  PushWrite("y");
+  EXPECT_EQ(ReplySummary(100), long_);
 }
 
 TEST_F(ThrottledReads, ReplicaForwardsWaitingReadsOneSecondAfterCongestionEnds) {
   FillLink();
   SendMany(30, Get("long", {Ms(1'000)}), {});
   Advance(200);
-  EXPECT_EQ(All(kForward).size(), 13);
+  EXPECT_EQ(AllSent(kForward).size(), 13);
   scripts_["a"].round_trip = Ms(0);
   Advance(300);
-  EXPECT_EQ(All(kForward).size(), 13) << "the copy gets a second to serve them";
+  EXPECT_EQ(AllSent(kForward).size(), 13) << "the copy gets a second to serve them";
   Advance(1'100);
-  EXPECT_EQ(All(kForward).size(), 30);
+  EXPECT_EQ(AllSent(kForward).size(), 30);
 }
 
 TEST_F(ThrottledReads, ReplicaStartsThrottlingWhenReplicationTrafficDelaysAFreshnessCheck) {
   upstream_index_ = 100;
-  scripts_["a"].ignores = {kQuery};
+  scripts_["a"].ignored_kinds = {kQuery};
   Advance(400);
-  Push("y");
-  SendMany(40, Get("long"), At(100));
+  PushWrite("y");
+  SendMany(40, Get("long"), TokenAt(100));
   Advance(110);
   EXPECT_EQ(AnswerForwarded(), 13);
 }
 
 TEST_F(ThrottledReads, OneLargeReplyDoesNotStopForwardingDuringTheInitialSync) {
-  const protocol::FeedOk empty{.after = 10, .position = At(10), .header = header_};
+  const protocol::FeedOk empty{.after_index = 10, .position = TokenAt(10), .header = header_};
   scripts_["a"].replies[kSubscribe] = empty;
   Start();
   FillLink();
-  Try(Get("huge"));
-  Answer(Last(kForward), protocol::RywReadOk{.value = Quoted(std::string(300'000, 'v'))}, At(10));
+  SendAndAwait(Get("huge"));
+  Answer(LastSent(kForward), protocol::RywReadOk{.value = Quoted(std::string(300'000, 'v'))},
+         TokenAt(10));
   Advance(1);
-  Mark();
+  StartMeasuring();
   const int64_t read = Send(Get("x"));
   protocol::FeedOk page = empty;
   page.keys = {{.index = 3, .key = Quoted("a"), .value = Quoted(std::string(300'000, 'v'))}};
-  Feed(page);
-  EXPECT_EQ(Outcome(read), "forwarded after 0");
+  SendOnFeed(page);
+  EXPECT_EQ(AwaitOutcome(read), "forwarded after 0");
 }
 
 TEST_F(ThrottledReads, SmallReadsAndReadsThatAskForTheLeaderAreNotThrottled) {
@@ -141,61 +144,63 @@ TEST_F(ThrottledReads, SmallReadsAndReadsThatAskForTheLeaderAreNotThrottled) {
   for (const protocol::RywReadRequest& read :
        {Get("x"), Get(""), Get("long", {}, Ms(5)), Get("long", {.if_behind = IfBehind::kRedirect}),
         at_leader}) {
-    EXPECT_TRUE(Has(Try(read, At(12)), "forwarded")) << read.key;
-    EXPECT_LE(Elapsed(), 100);
+    EXPECT_TRUE(HasSubstring(SendAndAwait(read, TokenAt(12)), "forwarded")) << read.key;
+    EXPECT_LE(ElapsedMs(), 100);
   }
 }
 
 TEST_F(ThrottledReads, FailAtTheirDeadlineAndSoonerForAReplicaBelow) {
-  Push("huge", Quoted(std::string(300'000, 'v')));
+  PushWrite("huge", Quoted(std::string(300'000, 'v')));
   ++upstream_index_;
   FillLink();
-  EXPECT_TRUE(Has(Try(Get("huge"), At(13)), "forwarded")) << "on credit";
-  Answer(Last(kForward), protocol::RywReadOk{.value = Quoted(std::string(900'000, 'v'))}, At(13));
-  EXPECT_EQ(Try(Get("huge"), At(13)), "timed_out after 10000");
-  EXPECT_TRUE(Has(error().text, "the link to its upstream has no room"));
-  Mark();
-  EXPECT_EQ(Outcome(SendWhole({.body = Get("huge"), .session = At(13), .hops = 1})),
-            "timed_out after 2000");
+  EXPECT_TRUE(HasSubstring(SendAndAwait(Get("huge"), TokenAt(13)), "forwarded")) << "on credit";
+  Answer(LastSent(kForward), protocol::RywReadOk{.value = Quoted(std::string(900'000, 'v'))},
+         TokenAt(13));
+  EXPECT_EQ(SendAndAwait(Get("huge"), TokenAt(13)), "timed_out after 10000");
+  EXPECT_TRUE(HasSubstring(error().text, "the link to its upstream has no room"));
+  StartMeasuring();
+  EXPECT_EQ(
+      AwaitOutcome(SendRequest({.body = Get("huge"), .session = TokenAt(13), .replica_hops = 1})),
+      "timed_out after 2000");
 }
 
 TEST_F(ThrottledReads, ReplicaForwardsWaitingReadsWhenItsUpstreamStopsSendingChanges) {
   scripts_["a"].status.role = protocol::Role::kReplica;
   Start();
-  Push("long", long_);
+  PushWrite("long", long_);
   upstream_index_ = 100;
   FillLink();
-  SendMany(30, Get("long"), At(100));
+  SendMany(30, Get("long"), TokenAt(100));
   Advance(200);
-  ASSERT_EQ(All(kForward).size(), 13);
+  ASSERT_EQ(AllSent(kForward).size(), 13);
   scripts_["a"].replies[kSubscribe] = Unavailable(Reason::kBehind);
-  Feed(Unavailable(Reason::kBehind));
+  SendOnFeed(Unavailable(Reason::kBehind));
   Advance(500);
-  EXPECT_EQ(All(kForward).size(), 30);
+  EXPECT_EQ(AllSent(kForward).size(), 30);
 }
 
 TEST_F(ThrottledReads, GoToANewConnectionWithoutWaitingForTheOldAnswers) {
   SendMany(27, Get("long"));
   Advance(20);
-  const Sent last = Last(kForward);
-  Mark();
-  Break(last);
+  const SentRequest last = LastSent(kForward);
+  StartMeasuring();
+  BreakConnection(last);
   Advance(100);
-  EXPECT_EQ(All(kForward).size(), 26);
+  EXPECT_EQ(AllSent(kForward).size(), 26);
 }
 
 TEST_F(ThrottledReads, IncludePollsFromBeforeTheCopyWhichAskForPagesThatFit) {
-  SendMany(10, Poll(At(5), 9'000), {});
-  const std::vector<Sent> first = All(kForward);
+  SendMany(10, Poll(TokenAt(5), 9'000), {});
+  const std::vector<SentRequest> first = AllSent(kForward);
   ASSERT_EQ(first.size(), 2);
   EXPECT_EQ(first[0].poll().watch.limit, 8);
-  Mark();
+  StartMeasuring();
   protocol::ChangesOk page = ChangesUpTo(7, {6, 7});
   for (protocol::Change& change : page.page.changes) change.value = long_;
-  Answer(first[0], page, At(12));
+  Answer(first[0], page, TokenAt(12));
   Advance(1);
-  ASSERT_EQ(All(kForward).size(), 8) << "the pages have turned out to be short";
-  EXPECT_EQ(Last(kForward).poll().watch.limit, 4);
+  ASSERT_EQ(AllSent(kForward).size(), 8) << "the pages have turned out to be short";
+  EXPECT_EQ(LastSent(kForward).poll().watch.limit, 4);
 }
 
 TEST_F(ThrottledReads, WaitARoundTripLongerUnlessTheOperatorHasSetTheWait) {
@@ -206,7 +211,8 @@ TEST_F(ThrottledReads, WaitARoundTripLongerUnlessTheOperatorHasSetTheWait) {
     Start();
     Advance(2'010);
     ++upstream_index_;
-    EXPECT_EQ(Try(Get("x"), At(11)), from_reply ? "forwarded after 350" : "forwarded after 100");
+    EXPECT_EQ(SendAndAwait(Get("x"), TokenAt(11)),
+              from_reply ? "forwarded after 350" : "forwarded after 100");
   }
 }
 

@@ -21,8 +21,7 @@ namespace tidemark::replica::testing {
 class Fleet {
  public:
   using Cluster = server::testing::Cluster;
-  // The two ends of a connection.
-  struct Ends {
+  struct ConnectionEnds {
     NodeId replica;
     NodeId upstream;
   };
@@ -40,14 +39,14 @@ class Fleet {
   void Disconnect(const NodeId& name);
 
   void Advance(int64_t ms);
-  // Lets time pass until `done` is true, at most `ms`. Returns whether it is.
-  bool AdvanceUntil(const std::function<bool()>& done, int64_t ms = 30'000);
-  // Sends a client's request to a node or replica, and returns its number.
+  // Lets time pass until `condition` is true, at most `ms`. Returns whether it is.
+  bool AdvanceUntil(const std::function<bool()>& condition, int64_t ms = 30'000);
+  // Sends a client's request to a node or replica, and returns its id.
   int64_t Send(const NodeId& name, protocol::ClientRequest request);
   // Returns null if the answer has not come yet.
-  const protocol::Reply* Answer(int64_t number) const;
+  const protocol::Reply* FindReply(int64_t request_id) const;
   // Lets the replica make a step with this input.
-  void Give(const NodeId& name, Input input);
+  void Deliver(const NodeId& name, Input input);
 
   Time now() const { return now_; }
   const Replica& replica(const NodeId& name) const { return *replicas_.at(name).core; }
@@ -57,18 +56,18 @@ class Fleet {
   int64_t delay_ms = 1;      // of each message between a replica and its upstream
   int64_t bytes_per_ms = 0;  // of the replies on each connection; zero if there is no limit
   // These take no request and send no reply, but their connections stay open.
-  std::set<NodeId> frozen;
-  std::set<NodeId> full;     // upstreams that accept no further connection
-  std::set<NodeId> denying;  // upstreams that refuse the access token of new connections
+  std::set<NodeId> frozen_servers;
+  std::set<NodeId> full_upstreams;     // upstreams that accept no further connection
+  std::set<NodeId> denying_upstreams;  // upstreams that refuse the access token of new connections
   // Called for each request that a replica sends.
-  std::function<void(const Ends&, const protocol::ClientRequest&)> on_request;
+  std::function<void(const ConnectionEnds&, const protocol::ClientRequest&)> on_request;
   // Called for each reply to a replica when it is sent. It is lost if this returns false.
-  std::function<bool(const Ends&, protocol::Reply*)> on_reply;
+  std::function<bool(const ConnectionEnds&, protocol::Reply*)> on_reply;
   // While this returns true, the reply does not arrive, nor those after it on its connection.
-  std::function<bool(const Ends&, const protocol::Reply&)> holds;
+  std::function<bool(const ConnectionEnds&, const protocol::Reply&)> should_hold_reply;
 
  private:
-  struct Running {
+  struct RunningReplica {
     std::vector<std::string> upstreams;
     std::unique_ptr<Replica> core;
     std::vector<Input> inbox;
@@ -76,36 +75,36 @@ class Fleet {
     std::string log;
   };
   struct Link {
-    Ends ends;
+    ConnectionEnds ends;
     ConnectionId connection = 0;
     std::deque<std::pair<Time, protocol::ClientRequest>> requests;
     std::deque<std::pair<Time, protocol::Reply>> replies;
     Time busy_until;
   };
-  // Who has sent a request, and under which number.
+  // Who has sent a request, and under which id.
   struct Sender {
-    uint64_t link = 0;
-    int64_t request = 0;
+    uint64_t link_id = 0;
+    int64_t request_id = 0;
   };
 
   Cluster* ClusterOf(const NodeId& node);
   bool IsUp(const NodeId& name);
   void Tick();
   void Step(const NodeId& name);
-  void Open(const NodeId& name, const Connect& connect);
-  std::map<uint64_t, Link>::iterator LinkOf(const NodeId& name, ConnectionId connection);
-  void Hand(const NodeId& name, protocol::ClientRequest request);
-  void Take(protocol::Reply reply);
+  void OpenLink(const NodeId& name, const Connect& connect);
+  std::map<uint64_t, Link>::iterator FindLink(const NodeId& name, ConnectionId connection);
+  void DeliverRequest(const NodeId& name, protocol::ClientRequest request);
+  void RouteReply(protocol::Reply reply);
 
   Time now_;
   std::deque<Cluster> clusters_;
   std::map<NodeId, Cluster*> nodes_;
-  std::map<NodeId, Running> replicas_;
+  std::map<NodeId, RunningReplica> replicas_;
   std::map<uint64_t, Link> links_;
-  std::map<int64_t, Sender> senders_;  // of the open requests of replicas
-  std::map<int64_t, protocol::Reply> answers_;
-  uint64_t next_link_ = 1;
-  int64_t next_number_ = 1;
+  std::map<int64_t, Sender> senders_;  // of the pending requests of replicas
+  std::map<int64_t, protocol::Reply> replies_;
+  uint64_t next_link_id_ = 1;
+  int64_t next_request_id_ = 1;
   uint64_t next_seed_ = 1;
 };
 

@@ -18,55 +18,57 @@ using protocol::Reason;
 namespace {
 
 constexpr size_t kMaxSubscribers = 1'024;
-constexpr size_t kMaxQueries = 8 * kMaxSubscribers;
-constexpr size_t kMaxFeedTextBytes = size_t{32} << 10;
+constexpr size_t kMaxFreshnessQueries = 8 * kMaxSubscribers;
+constexpr size_t kMaxFeedPrefixBytes = size_t{32} << 10;
 // When all subscribers together have this many unacknowledged bytes, each may have only the minimum
 // number of bytes in flight.
-constexpr uint64_t kFeedBudgetBytes = 4 * protocol::kMaxFeedWindow;
-constexpr size_t kKeysPerLoad = 2'000;
-constexpr size_t kBytesPerLoad = size_t{256} << 10;
+constexpr uint64_t kFeedBudgetBytes = 4 * protocol::kMaxFeedWindowBytes;
+constexpr size_t kMaxKeysPerPage = 2'000;
+constexpr size_t kMaxKeyPageBytes = size_t{256} << 10;
 // A subscriber that is silent for this long is dropped, because Feeds is not told when a connection
 // ends. A live subscriber sends a request at least once a second.
 constexpr Duration kSubscriberTimeout = Duration::Millis(5'000);
 // A subscriber's requests are not read while pages wait to be sent to it. So its timeout grows by
 // the time to send those pages at this rate.
 constexpr size_t kSlowestBytesPerSecond = size_t{16} << 10;
-constexpr size_t kMaxSecondsForPages = 60;
-constexpr Duration kAskAgainAfter = Duration::Millis(50);
-constexpr size_t kWorkPerChange = 16;
+constexpr size_t kMaxTransferSeconds = 60;
+constexpr Duration kFreshnessRetryInterval = Duration::Millis(50);
+constexpr size_t kWorkBytesPerChange = 16;
 
 // Returns the time for a subscriber's next page. Rounds up to a multiple of `delay`, so that
 // subscribers with the same delay share one wake-up.
-Time NextPushAfter(Time now, Duration delay) {
-  const Time soonest = now + protocol::kFeedInterval;
+Time NextPageTime(Time now, Duration delay) {
+  const Time soonest = now + protocol::kMinFeedPushInterval;
   return delay > Duration() ? std::max(soonest, Time{(now.us / delay.us + 1) * delay.us}) : soonest;
 }
 
 // Checks that the totals equal the sums over all subscribers. Otherwise part of the budget would
 // leak.
-void CheckSubscribers(const auto& subscribers, size_t credits, size_t unacknowledged_bytes) {
+void CheckSubscriberTotals(const auto& subscribers, size_t credit_count, size_t unacked_bytes) {
   TM_ASSERT(subscribers.size() <= kMaxSubscribers);
   for (const auto& [client, subscriber] : subscribers) {
     TM_ASSERT(subscriber.credits.size() <= protocol::kMaxFeedCredits);
-    TM_ASSERT(subscriber.unacknowledged.size() <= subscriber.sent);
-    TM_ASSERT(subscriber.unacknowledged.empty() == (subscriber.unacknowledged_bytes == 0));
+    TM_ASSERT(subscriber.unacked_page_sizes.size() <= subscriber.pages_sent);
+    TM_ASSERT(subscriber.unacked_page_sizes.empty() == (subscriber.unacked_bytes == 0));
     // After the first page, a subscriber must have a position, from which the next page continues.
-    TM_ASSERT(subscriber.sent == 0 || (subscriber.wants.since && subscriber.wants.resumes));
-    credits -= subscriber.credits.size();
-    unacknowledged_bytes -= subscriber.unacknowledged_bytes;
+    TM_ASSERT(subscriber.pages_sent == 0 ||
+              (subscriber.subscription.since && subscriber.subscription.is_resuming));
+    credit_count -= subscriber.credits.size();
+    unacked_bytes -= subscriber.unacked_bytes;
   }
-  TM_ASSERT(credits == 0);
-  TM_ASSERT(unacknowledged_bytes == 0);
+  TM_ASSERT(credit_count == 0);
+  TM_ASSERT(unacked_bytes == 0);
 }
 
 }  // namespace
 
-Feeds::Feeds(NodeId name, const StoreView* store, ChangeHistory* history, const ReplyPort& clients,
-             FreshnessSource* freshness, std::optional<uint64_t> max_feed_bytes)
+Feeds::Feeds(NodeId name, const StoreView* store, ChangeHistory* change_history,
+             const ReplyPort& reply_port, FreshnessSource* freshness,
+             std::optional<uint64_t> max_feed_bytes)
     : name_(std::move(name)),
       store_(*store),
-      history_(*history),
-      clients_(clients.For(RequestClass::kFeed)),
+      change_history_(*change_history),
+      reply_port_(reply_port.ForClass(RequestClass::kFeed)),
       freshness_(*freshness),
       budget_bytes_(std::min(kFeedBudgetBytes, max_feed_bytes.value_or(kFeedBudgetBytes))) {}
 
@@ -74,11 +76,11 @@ Feeds::~Feeds() = default;
 
 void Feeds::Add(ClientRef&& from, FeedRequest&& request) {
   if (!store_.has_versions() || !store_.has_keys()) {
-    return clients_.Reply(std::move(from),
-                          Unavailable(Reason::kBehind, "has no data for a replica yet"));
+    return reply_port_.Reply(std::move(from),
+                             UnavailableError(Reason::kBehind, "has no data for a replica yet"));
   }
-  if (const auto known = subscribers_.find(from.client); known != subscribers_.end()) {
-    known->second.heard_at = store_.now();
+  if (const auto it = subscribers_.find(from.client); it != subscribers_.end()) {
+    it->second.last_contact = store_.now();
   }
   switch (request.kind) {
     case FeedRequest::Kind::kSubscribe:
@@ -86,166 +88,188 @@ void Feeds::Add(ClientRef&& from, FeedRequest&& request) {
     case FeedRequest::Kind::kCredit:
       return AddCredit(std::move(from), request);
     case FeedRequest::Kind::kFreshness:
-      return AddQuery(std::move(from), std::move(request));
+      return AddFreshnessQuery(std::move(from), std::move(request));
     case FeedRequest::Kind::kReplicas:
       return ListReplicas(std::move(from), request);
   }
 }
 
 void Feeds::Subscribe(ClientRef&& from, FeedRequest&& request) {
-  if (const auto former = subscribers_.find(from.client); former != subscribers_.end()) {
-    End(former, Unavailable(Reason::kCancelled, "has got another subscription on this connection"));
+  if (const auto existing = subscribers_.find(from.client); existing != subscribers_.end()) {
+    EndSubscription(existing, UnavailableError(Reason::kCancelled,
+                                               "has got another subscription on this connection"));
   }
   if (subscribers_.size() >= kMaxSubscribers) {
-    return clients_.Reply(
-        std::move(from),
-        Unavailable(Reason::kOverloaded, Concat("has ", kMaxSubscribers, " subscribers already")));
+    return reply_port_.Reply(
+        std::move(from), UnavailableError(Reason::kOverloaded,
+                                          Concat("has ", kMaxSubscribers, " subscribers already")));
   }
-  if (request.prefix.size() > kMaxFeedTextBytes) {
-    return clients_.Reply(std::move(from), Error{.text = Concat("prefix: a feed takes at most ",
-                                                                kMaxFeedTextBytes, " bytes")});
+  if (request.prefix.size() > kMaxFeedPrefixBytes) {
+    return reply_port_.Reply(std::move(from), Error{.text = Concat("prefix: a feed takes at most ",
+                                                                   kMaxFeedPrefixBytes, " bytes")});
   }
   Subscriber& subscriber = subscribers_[from.client];
-  subscriber.wants = std::move(request);
-  subscriber.wants.reports.clear();
-  subscriber.heard_at = store_.now();
+  subscriber.subscription = std::move(request);
+  subscriber.subscription.reports.clear();
+  subscriber.last_contact = store_.now();
   subscriber.credits.push_back(std::move(from));
-  ++credits_;
+  ++credit_count_;
 }
 
 // Handles a subscriber's request for another page (a credit). The request must name the
 // subscription's key prefix, because the front end authorizes each request by its prefix.
 void Feeds::AddCredit(ClientRef&& from, const FeedRequest& request) {
-  const auto found = subscribers_.find(from.client);
-  if (found == subscribers_.end() || found->second.wants.prefix != request.prefix) {
-    return clients_.Reply(std::move(from),
-                          Unavailable(Reason::kCancelled, "has no such subscription"));
+  const auto subscriber_it = subscribers_.find(from.client);
+  if (subscriber_it == subscribers_.end() ||
+      subscriber_it->second.subscription.prefix != request.prefix) {
+    return reply_port_.Reply(std::move(from),
+                             UnavailableError(Reason::kCancelled, "has no such subscription"));
   }
-  Subscriber& subscriber = found->second;
+  Subscriber& subscriber = subscriber_it->second;
   if (subscriber.credits.size() >= protocol::kMaxFeedCredits) {
-    return clients_.Reply(std::move(from), Unavailable(Reason::kOverloaded,
-                                                       "has too many credits of this subscriber"));
+    return reply_port_.Reply(
+        std::move(from),
+        UnavailableError(Reason::kOverloaded, "has too many credits of this subscriber"));
   }
   subscriber.credits.push_back(std::move(from));
-  ++credits_;
-  subscriber.wants.window = request.window;
-  if (std::exchange(subscriber.wants.max_age, request.max_age) > request.max_age)
-    subscriber.next_push = store_.now();
-  const uint64_t in_flight = subscriber.sent - std::min(request.received, subscriber.sent);
-  while (subscriber.unacknowledged.size() > in_flight) {
-    subscriber.unacknowledged_bytes -= subscriber.unacknowledged.front();
-    unacknowledged_bytes_ -= subscriber.unacknowledged.front();
-    subscriber.unacknowledged.pop_front();
+  ++credit_count_;
+  subscriber.subscription.window_bytes = request.window_bytes;
+  if (std::exchange(subscriber.subscription.max_age, request.max_age) > request.max_age) {
+    subscriber.next_page_at = store_.now();
+  }
+  const uint64_t pages_in_flight =
+      subscriber.pages_sent - std::min(request.received_pages, subscriber.pages_sent);
+  while (subscriber.unacked_page_sizes.size() > pages_in_flight) {
+    subscriber.unacked_bytes -= subscriber.unacked_page_sizes.front();
+    unacked_bytes_ -= subscriber.unacked_page_sizes.front();
+    subscriber.unacked_page_sizes.pop_front();
   }
 }
 
-void Feeds::AddQuery(ClientRef&& from, FeedRequest&& request) {
-  if (!request.reports.empty()) reports_.Add(store_.now(), std::move(request.reports));
-  if (queries_.size() >= kMaxQueries) {
-    return clients_.Reply(std::move(from), Unavailable(Reason::kOverloaded,
-                                                       "has too many open questions of replicas"));
+void Feeds::AddFreshnessQuery(ClientRef&& from, FeedRequest&& request) {
+  if (!request.reports.empty()) replica_reports_.Add(store_.now(), std::move(request.reports));
+  if (freshness_queries_.size() >= kMaxFreshnessQueries) {
+    return reply_port_.Reply(
+        std::move(from),
+        UnavailableError(Reason::kOverloaded, "has too many open questions of replicas"));
   }
-  queries_.push_back({std::move(from), store_.now(), store_.now() - request.max_age});
-  if (request.confirm) queries_.back().to_confirm = freshness_.Arrival();
+  freshness_queries_.push_back({std::move(from), store_.now(), store_.now() - request.max_age});
+  if (request.wants_confirmation) {
+    freshness_queries_.back().confirm_as_of = freshness_.CurrentStepTime();
+  }
 }
 
 // Replies with the list of read replicas. Only a client that may read all keys may see the list.
 // The front end authorizes requests by their key prefix, so the prefix must be empty.
 void Feeds::ListReplicas(ClientRef&& from, const FeedRequest& request) {
   if (!request.prefix.empty()) {
-    return clients_.Reply(std::move(from),
-                          Error{.text = "prefix: the list of replicas takes none"});
+    return reply_port_.Reply(std::move(from),
+                             Error{.text = "prefix: the list of replicas takes none"});
   }
-  protocol::FreshnessOk answer = AnswerTo(store_.now());
-  answer.replicas = reports_.List(store_.now());
-  clients_.Reply(std::move(from), std::move(answer));
+  protocol::FreshnessOk reply = MakeFreshnessReply(store_.now());
+  reply.replicas = replica_reports_.List(store_.now());
+  reply_port_.Reply(std::move(from), std::move(reply));
 }
 
-protocol::FreshnessOk Feeds::AnswerTo(Time arrived) const {
-  protocol::FreshnessOk answer{.position = *store_.session(), .waited = store_.now() - arrived};
-  if (const std::optional<Time> fresh_as_of = freshness_.FreshAsOf())
-    answer.age = std::max(arrived - *fresh_as_of, Duration());
-  freshness_.DescribeSource(&answer);
-  return answer;
+protocol::FreshnessOk Feeds::MakeFreshnessReply(Time arrived_at) const {
+  protocol::FreshnessOk reply{.position = *store_.session_token(),
+                              .waited = store_.now() - arrived_at};
+  if (const std::optional<Time> fresh_as_of = freshness_.FreshAsOf()) {
+    reply.age = std::max(arrived_at - *fresh_as_of, Duration());
+  }
+  freshness_.DescribeSource(&reply);
+  return reply;
 }
 
-bool Feeds::Advance() {
+bool Feeds::SendDueReplies() {
   deadline_ = Time::Never();
-  if (subscribers_.empty() && queries_.empty()) return false;
-  auto at = subscribers_.lower_bound(first_);
-  for (size_t left = subscribers_.size(); left > 0; --left) {
-    if (at == subscribers_.end()) at = subscribers_.begin();
-    if (clients_.output_full()) {
-      first_ = at->first;
-      WakeAt(store_.now() + protocol::kFeedInterval);
+  if (subscribers_.empty() && freshness_queries_.empty()) return false;
+  auto it = subscribers_.lower_bound(next_subscriber_);
+  for (size_t remaining = subscribers_.size(); remaining > 0; --remaining) {
+    if (it == subscribers_.end()) it = subscribers_.begin();
+    if (reply_port_.is_budget_exhausted()) {
+      next_subscriber_ = it->first;
+      WakeAt(store_.now() + protocol::kMinFeedPushInterval);
       break;
     }
-    const std::optional<Error> error = Push(&at->second);
-    at = error ? End(at, *error) : std::next(at);
+    const std::optional<Error> error = MaybeSendPage(&it->second);
+    it = error ? EndSubscription(it, *error) : std::next(it);
   }
-  CheckSubscribers(subscribers_, credits_, unacknowledged_bytes_);
-  return AnswerQueries();
+  CheckSubscriberTotals(subscribers_, credit_count_, unacked_bytes_);
+  return AnswerFreshnessQueries();
 }
 
-bool Feeds::AnswerQueries() {
-  if (queries_.empty()) return false;
+bool Feeds::AnswerFreshnessQueries() {
+  if (freshness_queries_.empty()) return false;
   const std::optional<Time> fresh_as_of = freshness_.FreshAsOf();
-  std::optional<Time> wanted;
-  bool has_asked = false;
-  for (FreshnessQuery& query : std::exchange(queries_, {})) {
-    const Time expires = query.arrived + protocol::kFreshnessTimeout;
-    const Confirmation confirmation =
-        query.to_confirm ? freshness_.Confirm(*query.to_confirm) : Confirmation::kUnavailable;
-    const bool is_pending = confirmation == Confirmation::kPending;
-    has_asked = has_asked || is_pending;
-    if ((is_pending || fresh_as_of < query.needs) && store_.now() < expires) {
-      if (!is_pending) wanted = std::max(wanted.value_or(query.needs), query.needs);
-      WakeAt(std::min(expires, store_.now() + kAskAgainAfter));
-      queries_.push_back(std::move(query));
+  std::optional<Time> required_fresh_as_of;
+  bool has_pending = false;
+  for (FreshnessQuery& query : std::exchange(freshness_queries_, {})) {
+    const Time expires_at = query.arrived_at + protocol::kFreshnessTimeout;
+    const ConfirmationStatus confirmation = query.confirm_as_of
+                                                ? freshness_.ConfirmFreshAsOf(*query.confirm_as_of)
+                                                : ConfirmationStatus::kUnavailable;
+    const bool is_pending = confirmation == ConfirmationStatus::kPending;
+    has_pending = has_pending || is_pending;
+    if ((is_pending || fresh_as_of < query.min_fresh_as_of) && store_.now() < expires_at) {
+      if (!is_pending) {
+        required_fresh_as_of =
+            std::max(required_fresh_as_of.value_or(query.min_fresh_as_of), query.min_fresh_as_of);
+      }
+      WakeAt(std::min(expires_at, store_.now() + kFreshnessRetryInterval));
+      freshness_queries_.push_back(std::move(query));
       continue;
     }
-    protocol::FreshnessOk answer = AnswerTo(query.arrived);
-    answer.confirmed = confirmation == Confirmation::kConfirmed;
-    clients_.Reply(std::move(query.from), std::move(answer));
+    protocol::FreshnessOk reply = MakeFreshnessReply(query.arrived_at);
+    reply.is_confirmed = confirmation == ConfirmationStatus::kConfirmed;
+    reply_port_.Reply(std::move(query.from), std::move(reply));
   }
-  if (wanted) freshness_.WantFreshAsOf(*wanted);
-  return has_asked || wanted.has_value();
+  if (required_fresh_as_of) freshness_.RequestFreshAsOf(*required_fresh_as_of);
+  return has_pending || required_fresh_as_of.has_value();
 }
 
-bool Feeds::HasCapacity(const Subscriber& subscriber) const {
-  uint64_t window = subscriber.wants.window != 0 ? subscriber.wants.window : protocol::kFeedWindow;
+bool Feeds::HasWindowSpace(const Subscriber& subscriber) const {
+  uint64_t window_bytes = subscriber.subscription.window_bytes != 0
+                              ? subscriber.subscription.window_bytes
+                              : protocol::kDefaultFeedWindowBytes;
   // Once the budget shared by all subscribers is used up, each gets only the minimum bytes in
   // flight. Until then each may use half of the budget, so that a hung one cannot use all of it.
-  window = unacknowledged_bytes_ >= budget_bytes_ ? 0 : std::min(window, budget_bytes_ / 2);
-  return subscriber.unacknowledged_bytes <
-         std::clamp(window, protocol::kMinFeedWindow, protocol::kMaxFeedWindow);
+  window_bytes = unacked_bytes_ >= budget_bytes_ ? 0 : std::min(window_bytes, budget_bytes_ / 2);
+  return subscriber.unacked_bytes <
+         std::clamp(window_bytes, protocol::kMinFeedWindowBytes, protocol::kMaxFeedWindowBytes);
 }
 
-std::optional<Error> Feeds::Push(Subscriber* subscriber) {
-  const auto seconds = static_cast<int64_t>(
-      std::min(subscriber->unacknowledged_bytes / kSlowestBytesPerSecond, kMaxSecondsForPages));
-  const Time expires =
-      subscriber->heard_at + kSubscriberTimeout + Duration::Millis(1'000) * seconds;
-  if (store_.now() >= expires)
-    return Unavailable(Reason::kTimedOut, "has not heard of this subscriber");
-  WakeAt(expires);
-  const FeedRequest& wants = subscriber->wants;
-  const protocol::LogIndex applied = store_.applied().value();
-  if (wants.since) {
+std::optional<Error> Feeds::MaybeSendPage(Subscriber* subscriber) {
+  const auto transfer_seconds = static_cast<int64_t>(
+      std::min(subscriber->unacked_bytes / kSlowestBytesPerSecond, kMaxTransferSeconds));
+  const Time expires_at =
+      subscriber->last_contact + kSubscriberTimeout + Duration::Millis(1'000) * transfer_seconds;
+  if (store_.now() >= expires_at) {
+    return UnavailableError(Reason::kTimedOut, "has not heard of this subscriber");
+  }
+  WakeAt(expires_at);
+  const FeedRequest& subscription = subscriber->subscription;
+  const protocol::LogIndex applied_index = store_.applied_index().value();
+  if (subscription.since) {
     // Check that the subscriber's last token (`since`) belongs to the local log history. A mismatch
     // gets a retryable error, because the local data may be what is outdated.
-    const protocol::Verdict verdict = store_.keyspace().history().Judge(*wants.since, applied);
+    const protocol::Verdict verdict =
+        store_.keyspace().history().ValidateToken(*subscription.since, applied_index);
     if (verdict == protocol::Verdict::kFromFuture) return std::nullopt;
-    if (verdict != protocol::Verdict::kHolds)
-      return Unavailable(Reason::kBehind, "has another history");
+    if (verdict != protocol::Verdict::kValid) {
+      return UnavailableError(Reason::kBehind, "has another history");
+    }
   }
-  const bool has_news = subscriber->sent == 0 || wants.loads || wants.since->index < applied;
-  if (!has_news || subscriber->credits.empty() || !HasCapacity(*subscriber)) return std::nullopt;
-  if (store_.now() >= subscriber->next_push) return SendPage(subscriber);
-  // The next page is due at `next_push`, but set the timer `max_age` later unless changes are left
-  // over. Under steady writes, a write's step sends the page first, which saves a wake-up.
-  const bool has_backlog = subscriber->next_push == store_.now() + Duration{1};
-  WakeAt(subscriber->next_push + (has_backlog ? Duration() : wants.max_age));
+  const bool has_new_data = subscriber->pages_sent == 0 || subscription.is_loading ||
+                            subscription.since->index < applied_index;
+  if (!has_new_data || subscriber->credits.empty() || !HasWindowSpace(*subscriber)) {
+    return std::nullopt;
+  }
+  if (store_.now() >= subscriber->next_page_at) return SendPage(subscriber);
+  // The next page is due at `next_page_at`, but set the timer `max_age` later unless changes are
+  // left over. Under steady writes, a write's step sends the page first, which saves a wake-up.
+  const bool has_backlog = subscriber->next_page_at == store_.now() + Duration{1};
+  WakeAt(subscriber->next_page_at + (has_backlog ? Duration() : subscription.max_age));
   return std::nullopt;
 }
 
@@ -253,64 +277,66 @@ std::optional<Error> Feeds::Push(Subscriber* subscriber) {
 // gets more keys, but only if the page reaches the applied index. So its copy always reflects a
 // single state.
 std::optional<Error> Feeds::SendPage(Subscriber* subscriber) {
-  FeedRequest& wants = subscriber->wants;
-  const protocol::LogIndex applied = store_.applied().value();
-  FeedOk page{.after = wants.resumes ? wants.since->index : applied};
-  size_t visited = 0;
-  std::optional<protocol::LogIndex> end;
-  if (page.after >= history_.horizon()) {
-    end = history_.Feed(wants.prefix, wants.deltas, store_.keyspace(), applied, &page, &visited);
+  FeedRequest& subscription = subscriber->subscription;
+  const protocol::LogIndex applied_index = store_.applied_index().value();
+  FeedOk page{.after_index = subscription.is_resuming ? subscription.since->index : applied_index};
+  size_t visited_changes = 0;
+  std::optional<protocol::LogIndex> end_index;
+  if (page.after_index >= change_history_.compacted_index()) {
+    end_index =
+        change_history_.FillFeedPage(subscription.prefix, subscription.accepts_deltas,
+                                     store_.keyspace(), applied_index, &page, &visited_changes);
   }
-  clients_.Spend(visited * kWorkPerChange);
-  if (!end) {
+  reply_port_.SpendBudget(visited_changes * kWorkBytesPerChange);
+  if (!end_index) {
     return Error{.code = protocol::ErrorCode::kPreconditionFailed,
-                 .text = Concat(name_, " no longer has all changes after index ", page.after,
+                 .text = Concat(name_, " no longer has all changes after index ", page.after_index,
                                 " (--change-history-bytes)"),
                  .reason = Reason::kCompacted};
   }
-  page.position = store_.keyspace().history().At(*end);
-  if (page.complete && wants.loads) AddKeys(&wants, &page);
+  page.position = store_.keyspace().history().TokenAt(*end_index);
+  if (page.is_caught_up && subscription.is_loading) AddKeys(&subscription, &page);
   AddHeader(subscriber, &page);
-  wants.since = page.position;
-  wants.resumes = true;
-  subscriber->next_push =
-      page.complete ? NextPushAfter(store_.now(), wants.max_age) : store_.now() + Duration{1};
-  if (!page.complete) WakeAt(subscriber->next_push);
+  subscription.since = page.position;
+  subscription.is_resuming = true;
+  subscriber->next_page_at = page.is_caught_up ? NextPageTime(store_.now(), subscription.max_age)
+                                               : store_.now() + Duration{1};
+  if (!page.is_caught_up) WakeAt(subscriber->next_page_at);
 
   protocol::ReplyBody body = std::move(page);
-  ++subscriber->sent;
-  subscriber->unacknowledged_bytes += subscriber->unacknowledged.emplace_back(AnswerBytes(body));
-  unacknowledged_bytes_ += subscriber->unacknowledged.back();
-  clients_.Reply(std::move(subscriber->credits.front()), std::move(body));
+  ++subscriber->pages_sent;
+  subscriber->unacked_bytes += subscriber->unacked_page_sizes.emplace_back(ReplyBytes(body));
+  unacked_bytes_ += subscriber->unacked_page_sizes.back();
+  reply_port_.Reply(std::move(subscriber->credits.front()), std::move(body));
   subscriber->credits.pop_front();
-  --credits_;
+  --credit_count_;
   return std::nullopt;
 }
 
-void Feeds::AddKeys(FeedRequest* wants, FeedOk* page) const {
+void Feeds::AddKeys(FeedRequest* subscription, FeedOk* page) const {
   const kv::Keyspace& keyspace = store_.keyspace();
-  const std::vector<const kv::Item*> items =
-      keyspace.data().Select({.prefix = wants->prefix, .after = wants->after}, kKeysPerLoad + 1);
-  const uint64_t max_bytes = std::min<uint64_t>(kBytesPerLoad, keyspace.limits().answer);
-  size_t bytes = 0;
+  const std::vector<const kv::Item*> items = keyspace.data().Select(
+      {.prefix = subscription->prefix, .after = subscription->after_key}, kMaxKeysPerPage + 1);
+  const uint64_t max_bytes = std::min<uint64_t>(kMaxKeyPageBytes, keyspace.limits().answer_bytes);
+  size_t page_bytes = 0;
   for (const kv::Item* const item : items) {
-    if (page->keys.size() == kKeysPerLoad || bytes > max_bytes) break;
+    if (page->keys.size() == kMaxKeysPerPage || page_bytes > max_bytes) break;
     const kv::KeyVersion version = item->version();
     page->keys.push_back({keyspace.MetaOf(*item)->mod_index, protocol::Change::Kind::kWrite,
-                          std::string(item->key()), std::string(item->text()), version.ttl_ms,
+                          std::string(item->key()), std::string(item->value()), version.ttl_ms,
                           version.deadline_ms});
-    bytes += ChangeBytes(item->key().size(), item->text().size(), /*meta=*/false);
+    page_bytes += ChangeBytes(item->key().size(), item->value().size(), /*meta=*/false);
   }
-  page->complete = page->loaded = page->keys.size() == items.size();
-  wants->loads = !page->loaded;
-  wants->after = page->loaded ? "" : page->keys.back().key;
+  page->is_caught_up = page->ends_load = page->keys.size() == items.size();
+  subscription->is_loading = !page->ends_load;
+  subscription->after_key = page->ends_load ? "" : page->keys.back().key;
 }
 
 void Feeds::AddHeader(Subscriber* subscriber, FeedOk* page) const {
   const kv::Keyspace& keyspace = store_.keyspace();
-  const kv::History& history = keyspace.history();
+  const kv::TermHistory& history = keyspace.history();
   const uint64_t hash = history.Hash(0);
-  if (subscriber->sent > 0 && subscriber->history_hash == hash &&
+  if (subscriber->pages_sent > 0 && subscriber->history_hash == hash &&
       subscriber->limits == keyspace.limits()) {
     return;
   }
@@ -318,34 +344,39 @@ void Feeds::AddHeader(Subscriber* subscriber, FeedOk* page) const {
   subscriber->limits = keyspace.limits();
   page->header = {.limits = keyspace.limits(), .clock_ms = keyspace.clock_ms()};
   for (const kv::TermRun& run : history.terms()) {
-    page->header->terms.push_back({history.cluster(), run.first, run.term, run.stamp});
+    page->header->terms.push_back({history.cluster(), run.first_index, run.term, run.stamp});
   }
-  for (const kv::Parent& parent : history.parents()) {
-    page->header->parents.push_back({parent.cluster, parent.last});
+  for (const kv::ParentCluster& parent : history.parents()) {
+    page->header->parents.push_back({parent.cluster, parent.last_index});
   }
 }
 
-void Feeds::EndAll(const std::string& why) { EndAllWith(Unavailable(Reason::kCancelled, why)); }
+void Feeds::CancelAll(const std::string& detail) {
+  FailAll(UnavailableError(Reason::kCancelled, detail));
+}
 
-void Feeds::EndAllWith(const Error& error) {
-  while (!subscribers_.empty()) End(subscribers_.begin(), error);
-  for (FreshnessQuery& query : std::exchange(queries_, {})) {
-    clients_.Reply(std::move(query.from), Error(error));
+void Feeds::FailAll(const Error& error) {
+  while (!subscribers_.empty()) EndSubscription(subscribers_.begin(), error);
+  for (FreshnessQuery& query : std::exchange(freshness_queries_, {})) {
+    reply_port_.Reply(std::move(query.from), Error(error));
   }
   deadline_ = Time::Never();
 }
 
-Feeds::Subscribers::iterator Feeds::End(Subscribers::iterator subscriber, const Error& error) {
-  for (ClientRef& credit : subscriber->second.credits)
-    clients_.Reply(std::move(credit), Error(error));
-  unacknowledged_bytes_ -= subscriber->second.unacknowledged_bytes;
-  credits_ -= subscriber->second.credits.size();
+Feeds::Subscribers::iterator Feeds::EndSubscription(Subscribers::iterator subscriber,
+                                                    const Error& error) {
+  for (ClientRef& credit : subscriber->second.credits) {
+    reply_port_.Reply(std::move(credit), Error(error));
+  }
+  unacked_bytes_ -= subscriber->second.unacked_bytes;
+  credit_count_ -= subscriber->second.credits.size();
   return subscribers_.erase(subscriber);
 }
 
-Error Feeds::Unavailable(Reason reason, const std::string& why) const {
-  return {
-      .code = protocol::ErrorCode::kUnavailable, .text = Concat(name_, " ", why), .reason = reason};
+Error Feeds::UnavailableError(Reason reason, const std::string& detail) const {
+  return {.code = protocol::ErrorCode::kUnavailable,
+          .text = Concat(name_, " ", detail),
+          .reason = reason};
 }
 
 void Feeds::WakeAt(Time time) { deadline_ = std::min(deadline_, time); }

@@ -23,20 +23,20 @@ class Feeding : public ::testing::Test, public FreshnessSource {
         feeds_("n1", &store_, &history_, {&budget_, RequestClass::kRead, &out_}, this, feed_bytes) {
     state_.BeginTerm(1, 1, 7);
     state_.Configure(1, 9, Limits());
-    state_.ReachLevel(2);
-    state_.Apply(2, protocol::Command{.operation = protocol::OpenWriter{"n1", 1, 1}});
+    state_.RaiseLevel(2);
+    state_.Apply(2, protocol::Command{.operation = protocol::RegisterWriter{"n1", 1, 1}});
     store_.set_now(Time() + Duration::Millis(100'000));
     Step();
   }
 
   std::optional<Time> FreshAsOf() const override { return fresh_as_of_; }
-  void WantFreshAsOf(Time time) override { wanted_ = time; }
-  StepTime Arrival() const override { return {store_.now(), 1}; }
-  Confirmation Confirm(StepTime arrival) override {
+  void RequestFreshAsOf(Time time) override { wanted_ = time; }
+  StepTime CurrentStepTime() const override { return {store_.now(), 1}; }
+  ConfirmationStatus ConfirmFreshAsOf(StepTime arrival) override {
     to_confirm_ = arrival;
     return confirmation_;
   }
-  void DescribeSource(protocol::FreshnessOk* answer) const override { answer->leader = "n2"; }
+  void DescribeSource(protocol::FreshnessOk* reply) const override { reply->leader = "n2"; }
 
   void Write(const std::string& key, size_t bytes = 1) {
     const protocol::LogIndex index = state_.last_applied() + 1;
@@ -54,12 +54,12 @@ class Feeding : public ::testing::Test, public FreshnessSource {
   // Returns the number of replies since the last step, which are in `sent_` then.
   size_t Step(int64_t after_us = 0) {
     store_.set_now(store_.now() + Duration{after_us});
-    store_.set_applied(Index(state_.last_applied()));
+    store_.set_applied_index(Index(state_.last_applied()));
     budget_.BeginStep(store_.now());
-    has_asked_ = feeds_.Advance();
+    has_asked_ = feeds_.SendDueReplies();
     sent_ = std::exchange(out_, {});
     answered_ += sent_.size();
-    EXPECT_EQ(requests_, answered_ + feeds_.open_requests());
+    EXPECT_EQ(requests_, answered_ + feeds_.pending_request_count());
     return sent_.size();
   }
   // Steps until nothing more is sent.
@@ -84,7 +84,7 @@ class Feeding : public ::testing::Test, public FreshnessSource {
   kv::StateMachine state_;
   StoreView store_{&state_};
   ChangeHistory history_{size_t{64} << 20};
-  AnswerBudget budget_;
+  ReplyBudget budget_;
   std::vector<protocol::Reply> out_, sent_;
   Feeds feeds_;
   int64_t requests_ = 0;
@@ -92,18 +92,19 @@ class Feeding : public ::testing::Test, public FreshnessSource {
   bool has_asked_ = false;
   std::optional<Time> fresh_as_of_, wanted_;
   StepTime to_confirm_;
-  Confirmation confirmation_ = Confirmation::kPending;
+  ConfirmationStatus confirmation_ = ConfirmationStatus::kPending;
 };
 
 TEST_F(Feeding, SendsAPageForEachCreditIfThereIsNews) {
   Add({});
   ASSERT_EQ(Step(), 1);
-  EXPECT_TRUE(page().after == 2 && page().position == At(2) && page().complete && !page().loaded);
+  EXPECT_TRUE(page().after_index == 2 && page().position == At(2) && page().is_caught_up &&
+              !page().ends_load);
   Write("1");
   EXPECT_EQ(Flush(), 0);
   Grant(2);
   ASSERT_EQ(Step(), 1);
-  EXPECT_EQ(sent_[0].to.request, 2);
+  EXPECT_EQ(sent_[0].to.msg_id, 2);
   EXPECT_TRUE(
       (page() == protocol::FeedOk{2, At(3), true, {{.index = 3, .key = "1", .value = "1"}}}));
   EXPECT_EQ(Flush(), 0);
@@ -122,19 +123,19 @@ TEST_F(Feeding, WaitsForThePositionAndRefusesThatOfAnotherHistory) {
   Write("1");
   Write("1");
   Step();
-  EXPECT_EQ(page().after, 4) << "it does not resume";
-  Add({.since = protocol::Session{9, 3, 1, 8}, .resumes = true});
+  EXPECT_EQ(page().after_index, 4) << "it does not resume";
+  Add({.since = protocol::Session{9, 3, 1, 8}, .is_resuming = true});
   ExpectErrors(1, Why::kBehind);
-  EXPECT_EQ(feeds_.subscribers(), 0);
+  EXPECT_EQ(feeds_.subscriber_count(), 0);
 }
 
 TEST_F(Feeding, ResumesOnlyWhereItHasAllLaterChanges) {
   Write("1");
-  history_.BeginAfter(3);
-  Add({.since = At(3), .resumes = true});
+  history_.ResetAfter(3);
+  Add({.since = At(3), .is_resuming = true});
   Step();
-  EXPECT_EQ(page().after, 3);
-  Add({.since = At(2), .resumes = true});
+  EXPECT_EQ(page().after_index, 3);
+  Add({.since = At(2), .is_resuming = true});
   ExpectErrors(1, Why::kCompacted);
 }
 
@@ -159,7 +160,7 @@ TEST_F(Feeding, LimitsPrefixesCreditsSubscribersAndQuestions) {
   ExpectErrors(1, Why::kOverloaded);
   for (int i = 0; i <= 8'192; ++i) Add({.kind = Kind::kFreshness});
   ExpectErrors(1, Why::kOverloaded);
-  feeds_.EndAll("ends");
+  feeds_.CancelAll("ends");
   EXPECT_EQ(feeds_.deadline(), Time::Never());
   ExpectErrors(1'024 + 1'023 + 8'192, Why::kCancelled);
 }
@@ -187,48 +188,48 @@ TEST_F(Feeding, CollectsChangesAsLongAsTheSubscriberAllows) {
 
 TEST_F(Feeding, SendsABacklogWithoutDelayAndBeforeAnyKeys) {
   for (const char* const key : {"1", "2"}) Write(key, 300'000);
-  Add({.since = At(2), .resumes = true, .loads = true});
+  Add({.since = At(2), .is_resuming = true, .is_loading = true});
   Grant(9, {.max_age = Duration::Millis(10)});
   Step();
-  EXPECT_TRUE(page().position == At(3) && !page().complete && page().keys.empty());
+  EXPECT_TRUE(page().position == At(3) && !page().is_caught_up && page().keys.empty());
   EXPECT_EQ(UsUntilDeadline(), 1);
   EXPECT_EQ(Step(), 0);
   EXPECT_EQ(UsUntilDeadline(), 1);
   Step(1);
-  EXPECT_TRUE(page().position == At(4) && !page().complete && !page().loaded);
+  EXPECT_TRUE(page().position == At(4) && !page().is_caught_up && !page().ends_load);
   EXPECT_EQ(page().keys.size(), 1);
   Step(1);
-  EXPECT_TRUE(page().complete && page().loaded && page().keys.at(0).key == "2");
+  EXPECT_TRUE(page().is_caught_up && page().ends_load && page().keys.at(0).key == "2");
   EXPECT_GT(UsUntilDeadline(), 1'000'000);
 }
 
 TEST_F(Feeding, LoadsAtMost2000KeysInAPageAndNoMoreThanAnAnswerMayHave) {
   for (int key = 0; key <= 2'000; ++key) Write(Concat(key));
   for (const char* const after : {"", "0"}) {
-    Add({.loads = true, .after = after});
+    Add({.is_loading = true, .after_key = after});
     Step();
     EXPECT_EQ(page().keys.size(), 2'000);
-    EXPECT_EQ(page().loaded, *after != 0);
+    EXPECT_EQ(page().ends_load, *after != 0);
   }
-  state_.Configure(state_.last_applied() + 1, 9, {.answer = 132});
-  Add({.loads = true});
+  state_.Configure(state_.last_applied() + 1, 9, {.answer_bytes = 132});
+  Add({.is_loading = true});
   Step();
   EXPECT_EQ(page().keys.size(), 3) << "each counts as 66 bytes";
 }
 
 TEST_F(Feeding, RepeatsTheHeaderWhenTermsOrLimitsChange) {
-  state_.BecomeParent(2);
+  state_.PrepareForNewCluster(2);
   Add({});
   Grant(9);
   Step();
   EXPECT_TRUE((page().header == protocol::FeedHeader{{At(1)}, {{9, 2}}}));
-  const protocol::LogIndex next = 3 + kv::kSkippedByRestore;
+  const protocol::LogIndex next = 3 + kv::kIndexesSkippedByRestore;
   state_.BeginTerm(next, 2, 8);
   Step(1'000);
   EXPECT_EQ(page().header.value().terms.at(1), (protocol::Session{9, next, 2, 8}));
-  state_.Configure(next + 1, 9, {.answer = 999});
+  state_.Configure(next + 1, 9, {.answer_bytes = 999});
   Step(1'000);
-  EXPECT_EQ(page().header.value().limits.answer, 999);
+  EXPECT_EQ(page().header.value().limits.answer_bytes, 999);
   Write("1");
   Step(1'000);
   EXPECT_FALSE(page().header);
@@ -246,7 +247,7 @@ TEST_F(Feeding, ForgetsASilentSubscriberLaterIfPagesAreUnderWay) {
   EXPECT_EQ(feeds_.deadline(), Time::Never());
   for (const auto& [bytes, seconds] : {std::pair{50'000, 8}, {1'040'000, 65}}) {
     Write("1", bytes);
-    Add({.loads = true});
+    Add({.is_loading = true});
     Step();
     Step();
     EXPECT_EQ(UsUntilDeadline(), seconds * 1'000'000);
@@ -255,7 +256,7 @@ TEST_F(Feeding, ForgetsASilentSubscriberLaterIfPagesAreUnderWay) {
 
 TEST_F(Feeding, KeepsTheUnacknowledgedBytesWithinTheWindow) {
   const auto pages = [&](uint64_t received, uint64_t window) {
-    Grant(50, {.received = received, .window = window});
+    Grant(50, {.received_pages = received, .window_bytes = window});
     size_t count = 0;
     do Write("1", 65'536 - 129);  // a page of 64 KiB
     while (Step(1'000) > 0 && ++count < 50);
@@ -274,8 +275,8 @@ TEST_F(Feeding, KeepsTheUnacknowledgedBytesWithinTheWindow) {
 TEST_F(Feeding, SharesOneBudgetAndTakesBackTheShareOfAnEndedSubscriber) {
   for (int i = 0; i < 18; ++i) Write("1", 1 << 20);
   const auto pages = [&](const std::string& client) {
-    Add({.since = At(2), .resumes = true}, client);
-    Grant(20, {.window = 99 << 20}, client);
+    Add({.since = At(2), .is_resuming = true}, client);
+    Grant(20, {.window_bytes = 99 << 20}, client);
     return Flush();
   };
   for (const char* const client : {"r1", "r2", "r3", "r4"}) EXPECT_EQ(pages(client), 16);
@@ -292,16 +293,17 @@ class FeedingWithLittleMemory : public Feeding {
 TEST_F(FeedingWithLittleMemory, GivesOneSubscriberHalfOfTheBudget) {
   for (int i = 0; i < 18; ++i) Write("1", 1 << 20);
   for (const auto& [client, pages] : {std::pair("r1", 4), {"r2", 4}, {"r3", 1}}) {
-    Add({.since = At(2), .resumes = true}, client);
-    Grant(20, {.window = 99 << 20}, client);
+    Add({.since = At(2), .is_resuming = true}, client);
+    Grant(20, {.window_bytes = 99 << 20}, client);
     EXPECT_EQ(Flush(), pages);
   }
 }
 
 TEST_F(Feeding, AnswersAQuestionOnceItIsFreshEnoughWithTheAgeAtItsArrival) {
   const Time asked = store_.now();
-  for (const int64_t max_age : {300, 100, 200})
+  for (const int64_t max_age : {300, 100, 200}) {
     Add({.kind = Kind::kFreshness, .max_age = Duration{max_age}});
+  }
   fresh_as_of_ = asked - Duration{301};
   EXPECT_EQ(Step(), 0);
   EXPECT_TRUE(has_asked_ && wanted_ == asked - Duration{100});
@@ -318,25 +320,26 @@ TEST_F(Feeding, AnswersAQuestionOnceItIsFreshEnoughWithTheAgeAtItsArrival) {
 }
 
 TEST_F(Feeding, AnswersAfterASecondWithWhatItKnows) {
-  Add({.kind = Kind::kFreshness, .confirm = true});
+  Add({.kind = Kind::kFreshness, .wants_confirmation = true});
   EXPECT_EQ(Step(999'999), 0);
   EXPECT_EQ(UsUntilDeadline(), 1);
   Step(1);
-  EXPECT_FALSE(answer().age || answer().confirmed);
+  EXPECT_FALSE(answer().age || answer().is_confirmed);
 }
 
 TEST_F(Feeding, ConfirmsOnlyWhatItsSourceHasConfirmedSinceTheQuestion) {
-  for (const Confirmation result : {Confirmation::kUnavailable, Confirmation::kConfirmed}) {
-    const StepTime arrival = Arrival();
+  for (const ConfirmationStatus result :
+       {ConfirmationStatus::kUnavailable, ConfirmationStatus::kConfirmed}) {
+    const StepTime arrival = CurrentStepTime();
     fresh_as_of_ = store_.now();
-    confirmation_ = Confirmation::kPending;
-    Add({.kind = Kind::kFreshness, .confirm = true});
+    confirmation_ = ConfirmationStatus::kPending;
+    Add({.kind = Kind::kFreshness, .wants_confirmation = true});
     Add({.kind = Kind::kFreshness});
     EXPECT_EQ(Step(5), 1);
-    EXPECT_TRUE(has_asked_ && !wanted_ && to_confirm_ == arrival && !answer().confirmed);
+    EXPECT_TRUE(has_asked_ && !wanted_ && to_confirm_ == arrival && !answer().is_confirmed);
     confirmation_ = result;
     Step();
-    EXPECT_EQ(answer().confirmed, result == Confirmation::kConfirmed);
+    EXPECT_EQ(answer().is_confirmed, result == ConfirmationStatus::kConfirmed);
   }
 }
 
@@ -357,7 +360,7 @@ class FeedingInSmallSteps : public Feeding {
 
 TEST_F(FeedingInSmallSteps, LetsSubscribersTakeTurnsAndChargesForSkippedChanges) {
   for (const char* const client : {"a", "b", "c"}) {
-    Add({.prefix = R"("p")", .since = At(2), .resumes = true}, client);
+    Add({.prefix = R"("p")", .since = At(2), .is_resuming = true}, client);
     Grant(9, {.prefix = R"("p")"}, client);
   }
   for (const char* const client : {"a", "b", "c", "a"}) {
@@ -365,7 +368,7 @@ TEST_F(FeedingInSmallSteps, LetsSubscribersTakeTurnsAndChargesForSkippedChanges)
     ASSERT_EQ(Step(500), 1);
     EXPECT_EQ(sent_[0].to.client, client);
     EXPECT_EQ(UsUntilDeadline(), 500);
-    EXPECT_FALSE(budget_.spent(RequestClass::kRead));
+    EXPECT_FALSE(budget_.IsExhausted(RequestClass::kRead));
   }
 }
 

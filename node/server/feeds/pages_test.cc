@@ -20,9 +20,9 @@ class FeedPages : public ::testing::Test {
   // It fixes all deadlines.
   void Tick(protocol::LogIndex index) { history_.Add({index, 0, index}); }
   protocol::FeedOk After(protocol::LogIndex index, const std::string& prefix = "") const {
-    protocol::FeedOk page{.after = index};
+    protocol::FeedOk page{.after_index = index};
     size_t visited = 0;
-    page.position.index = history_.Feed(prefix, true, state_, 99, &page, &visited).value();
+    page.position.index = history_.FillFeedPage(prefix, true, state_, 99, &page, &visited).value();
     return page;
   }
   std::string TicksAfter(protocol::LogIndex index) const {
@@ -62,12 +62,12 @@ TEST_F(FeedPages, EndAfterAWholeEntryAndHaveOnlyTheirOwnTicks) {
   Tick(2);
   Write(3, 3, 200'000);
   EXPECT_EQ(After(0).changes.size(), 3);
-  EXPECT_TRUE(After(0).position.index == 1 && !After(0).complete);
+  EXPECT_TRUE(After(0).position.index == 1 && !After(0).is_caught_up);
   EXPECT_EQ(TicksAfter(0), "1 ");
   history_.Trim();
-  EXPECT_EQ(history_.horizon(), 1);
+  EXPECT_EQ(history_.compacted_index(), 1);
   EXPECT_EQ(TicksAfter(1), "2 ");
-  EXPECT_TRUE(After(1).position.index == 99 && After(1).complete);
+  EXPECT_TRUE(After(1).position.index == 99 && After(1).is_caught_up);
 }
 
 TEST_F(FeedPages, LookAtABoundedNumberOfChanges) {
@@ -78,16 +78,16 @@ TEST_F(FeedPages, LookAtABoundedNumberOfChanges) {
 TEST_F(FeedPages, HaveNothingOfAHistoryThatWasReplaced) {
   Write(1, 1, 2 << 20);
   Tick(2);
-  history_.BeginAfter(0);
-  EXPECT_TRUE(After(0).changes.empty() && After(0).ticks.empty() && !history_.overfull());
+  history_.ResetAfter(0);
+  EXPECT_TRUE(After(0).changes.empty() && After(0).ticks.empty() && !history_.is_over_limit());
   Tick(1);
   Tick(2);
   ChangeHistory other(1'000);
-  other.BeginAfter(4);
+  other.ResetAfter(4);
   other.Add({5, 0, 5});
-  history_.TakeOver(&other);
+  history_.MoveFrom(&other);
   Tick(6);
-  EXPECT_EQ(history_.horizon(), 4);
+  EXPECT_EQ(history_.compacted_index(), 4);
   EXPECT_EQ(TicksAfter(4), "5 6 ");
 }
 

@@ -8,8 +8,8 @@
 
 namespace tidemark::server {
 
-using protocol::IsSignOff;
-using protocol::kReportExpiresMs;
+using protocol::IsShutdownNotice;
+using protocol::kReportLifetimeMs;
 using protocol::ReplicaReport;
 
 namespace {
@@ -17,78 +17,81 @@ namespace {
 constexpr Duration kSilentAfter = Duration::Millis(4'000);
 // Reports of unresponsive replicas may fill only this many slots. The rest are reserved for live
 // replicas.
-constexpr size_t kKeepsSilentUpTo = protocol::kMaxKeptReports * 3 / 4;
-constexpr Duration kBetweenExpiries = Duration::Millis(1'000);
-constexpr size_t kMaxReportedPrefix = 1'024;
+constexpr size_t kMaxSilentReports = protocol::kMaxStoredReports * 3 / 4;
+constexpr Duration kSweepInterval = Duration::Millis(1'000);
+constexpr size_t kMaxReportedPrefixBytes = 1'024;
 // Caps the totals, because the next upstream would reject a number that JSON cannot represent
 // exactly.
-constexpr uint64_t kMaxTotal = uint64_t{1} << 48;
+constexpr uint64_t kMaxUnlistedTotal = uint64_t{1} << 48;
 
 }  // namespace
 
-void CountAsUnlisted(const ReplicaReport& left_out, ReplicaReport* above) {
-  if (left_out.silent) return;
-  const auto add = [&](uint64_t ReplicaReport::*total, uint64_t own) {
-    above->*total = std::min(above->*total + left_out.*total + own, kMaxTotal);
+void CountAsUnlisted(const ReplicaReport& omitted, ReplicaReport* upstream) {
+  if (omitted.is_silent) return;
+  const auto add_to_total = [&](uint64_t ReplicaReport::*total, uint64_t amount) {
+    upstream->*total = std::min(upstream->*total + omitted.*total + amount, kMaxUnlistedTotal);
   };
-  add(&ReplicaReport::unlisted, 1);
-  add(&ReplicaReport::unlisted_reads_per_second, left_out.reads_per_second);
-  add(&ReplicaReport::unlisted_forwarded_per_second, left_out.forwarded_per_second);
+  add_to_total(&ReplicaReport::unlisted_count, 1);
+  add_to_total(&ReplicaReport::unlisted_reads_per_second, omitted.reads_per_second);
+  add_to_total(&ReplicaReport::unlisted_forwarded_per_second, omitted.forwarded_per_second);
 }
 
 // Returns the report's age in ms. For the final report of a stopping replica, the age counts from
 // its arrival here. That keeps it long enough to override older reports that show the replica as
 // running.
-uint64_t Reports::Kept::ReportedMsAgo(Time now) const {
-  return (IsSignOff(report) ? 0 : report.reported_ms_ago) +
-         static_cast<uint64_t>((now - arrived).ToMillis());
+uint64_t ReplicaReports::StoredReport::AgeMs(Time now) const {
+  return (IsShutdownNotice(report) ? 0 : report.reported_ms_ago) +
+         static_cast<uint64_t>((now - arrived_at).ToMillis());
 }
 
-void Reports::Add(Time now, std::vector<ReplicaReport>&& reports) {
-  if (now >= next_expiry_) {
-    next_expiry_ = now + kBetweenExpiries;
-    std::erase_if(kept_, [&](const auto& one) {
-      const Kept& kept = one.second;
-      const bool is_silent = kept.report.silent || now >= kept.arrived + kSilentAfter;
-      return kept.ReportedMsAgo(now) >= kReportExpiresMs ||
-             (is_silent && kept_.size() > kKeepsSilentUpTo);
+void ReplicaReports::Add(Time now, std::vector<ReplicaReport>&& reports) {
+  if (now >= next_sweep_at_) {
+    next_sweep_at_ = now + kSweepInterval;
+    std::erase_if(reports_, [&](const auto& entry) {
+      const StoredReport& stored = entry.second;
+      const bool is_silent = stored.report.is_silent || now >= stored.arrived_at + kSilentAfter;
+      return stored.AgeMs(now) >= kReportLifetimeMs ||
+             (is_silent && reports_.size() > kMaxSilentReports);
     });
   }
   ReplicaReport& sender = reports.front();
   if (!HasSpaceFor(sender)) return;
-  kept_.try_emplace(sender.incarnation);
-  for (ReplicaReport& below : std::span(reports).subspan(1))
-    HasSpaceFor(below) ? Keep(now, std::move(below)) : CountAsUnlisted(below, &sender);
-  Keep(now, std::move(sender));
+  reports_.try_emplace(sender.incarnation);
+  for (ReplicaReport& downstream : std::span(reports).subspan(1)) {
+    HasSpaceFor(downstream) ? Store(now, std::move(downstream))
+                            : CountAsUnlisted(downstream, &sender);
+  }
+  Store(now, std::move(sender));
 }
 
-bool Reports::HasSpaceFor(const ReplicaReport& report) const {
-  const size_t places = report.silent ? kKeepsSilentUpTo : protocol::kMaxKeptReports;
-  return report.prefix.size() <= kMaxReportedPrefix &&
-         (kept_.size() < places || kept_.contains(report.incarnation));
+bool ReplicaReports::HasSpaceFor(const ReplicaReport& report) const {
+  const size_t max_reports = report.is_silent ? kMaxSilentReports : protocol::kMaxStoredReports;
+  return report.prefix.size() <= kMaxReportedPrefixBytes &&
+         (reports_.size() < max_reports || reports_.contains(report.incarnation));
 }
 
 // Stores `report` unless a newer one is stored. After a replica has switched upstreams, its old
 // upstream still relays an older report.
-void Reports::Keep(Time now, ReplicaReport&& report) {
-  Kept& kept = kept_[report.incarnation];
-  if (!kept.report.incarnation || report.uptime_ms > kept.report.uptime_ms)
-    kept = {std::move(report), now};
+void ReplicaReports::Store(Time now, ReplicaReport&& report) {
+  StoredReport& stored = reports_[report.incarnation];
+  if (!stored.report.incarnation || report.uptime_ms > stored.report.uptime_ms) {
+    stored = {std::move(report), now};
+  }
 }
 
-std::vector<ReplicaReport> Reports::List(Time now) const {
+std::vector<ReplicaReport> ReplicaReports::List(Time now) const {
   std::vector<ReplicaReport> reports;
-  for (const auto& [incarnation, kept] : kept_) {
-    if (kept.ReportedMsAgo(now) >= kReportExpiresMs) continue;
-    ReplicaReport& report = reports.emplace_back(kept.report);
-    report.reported_ms_ago = kept.ReportedMsAgo(now);
-    report.silent = report.silent || now >= kept.arrived + kSilentAfter;
+  for (const auto& [incarnation, stored] : reports_) {
+    if (stored.AgeMs(now) >= kReportLifetimeMs) continue;
+    ReplicaReport& report = reports.emplace_back(stored.report);
+    report.reported_ms_ago = stored.AgeMs(now);
+    report.is_silent = report.is_silent || now >= stored.arrived_at + kSilentAfter;
   }
   // Keep only the newest report per name. Drop the final reports of stopped replicas after that, so
   // that they first displace older reports with the same name.
   reports = protocol::NewestReports(std::move(reports));
-  std::erase_if(reports, [this](const ReplicaReport& one) {
-    return IsSignOff(kept_.at(one.incarnation).report);
+  std::erase_if(reports, [this](const ReplicaReport& listed) {
+    return IsShutdownNotice(reports_.at(listed.incarnation).report);
   });
   return reports;
 }

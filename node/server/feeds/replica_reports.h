@@ -11,11 +11,10 @@
 
 namespace tidemark::server {
 
-// Adds the omitted report `left_out`, unless it is `silent`, to the totals of its upstream replica,
-// `above`.
-void CountAsUnlisted(const protocol::ReplicaReport& left_out, protocol::ReplicaReport* above);
+// Adds `omitted`, unless its replica is silent, to the totals of that replica's `upstream`.
+void CountAsUnlisted(const protocol::ReplicaReport& omitted, protocol::ReplicaReport* upstream);
 
-class Reports {
+class ReplicaReports {
  public:
   // Stores those of `reports` that fit. The first describes the sender.
   // REQUIRES: `reports` is not empty.
@@ -25,18 +24,18 @@ class Reports {
   std::vector<protocol::ReplicaReport> List(Time now) const;
 
  private:
-  struct Kept {
+  struct StoredReport {
     protocol::ReplicaReport report;
-    Time arrived;
+    Time arrived_at;
 
-    uint64_t ReportedMsAgo(Time now) const;
+    uint64_t AgeMs(Time now) const;
   };
 
   bool HasSpaceFor(const protocol::ReplicaReport& report) const;
-  void Keep(Time now, protocol::ReplicaReport&& report);
+  void Store(Time now, protocol::ReplicaReport&& report);
 
-  std::map<Incarnation, Kept> kept_;
-  Time next_expiry_;
+  std::map<Incarnation, StoredReport> reports_;
+  Time next_sweep_at_;
 };
 
 }  // namespace tidemark::server

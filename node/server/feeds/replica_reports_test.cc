@@ -21,33 +21,34 @@ class KeptReports : public ::testing::Test {
         .name = Concat("r", number), .incarnation = Incarnation(number), .uptime_ms = uptime_ms};
   }
 
-  Reports reports_;
+  ReplicaReports reports_;
 };
 
 TEST_F(KeptReports, BecomeSilentAndExpireUnlessANewerOneComes) {
   Report below = Of(2);
   below.reported_ms_ago = 20'000;
-  below.silent = true;
+  below.is_silent = true;
   reports_.Add(At(0), {Of(1, 5), below});
-  EXPECT_TRUE(reports_.List(At(0)).at(1).silent);
+  EXPECT_TRUE(reports_.List(At(0)).at(1).is_silent);
   reports_.Add(At(1'000), {Of(1, 6)});
   reports_.Add(At(2'000), {Of(1, 6)});
   reports_.Add(At(2'000), {Of(1, 4)});
-  EXPECT_FALSE(reports_.List(At(4'999)).at(0).silent);
-  EXPECT_TRUE(reports_.List(At(5'000)).at(0).silent);
+  EXPECT_FALSE(reports_.List(At(4'999)).at(0).is_silent);
+  EXPECT_TRUE(reports_.List(At(5'000)).at(0).is_silent);
   EXPECT_EQ(reports_.List(At(99'999)).at(1).reported_ms_ago, 119'999);
   EXPECT_EQ(reports_.List(At(100'000)).size(), 1);
 }
 
 TEST_F(KeptReports, AreLimitedAndTheSenderComesFirst) {
   std::vector<Report> many;
-  for (uint64_t number = 1; number <= protocol::kMaxKeptReports + 2; ++number)
+  for (uint64_t number = 1; number <= protocol::kMaxStoredReports + 2; ++number) {
     many.push_back(Of(number));
+  }
   reports_.Add(At(0), std::move(many));
   reports_.Add(At(0), {Of(9'999)});
   const std::vector<Report> listed = reports_.List(At(0));
-  EXPECT_EQ(listed.size(), protocol::kMaxKeptReports);
-  EXPECT_EQ(listed.at(0).unlisted, 2);
+  EXPECT_EQ(listed.size(), protocol::kMaxStoredReports);
+  EXPECT_EQ(listed.at(0).unlisted_count, 2);
   reports_.Add(At(119'000), {Of(1, 5)});
   reports_.Add(At(120'000), {Of(9'999)});
   EXPECT_EQ(reports_.List(At(120'000)).size(), 2);
@@ -59,7 +60,7 @@ TEST_F(KeptReports, EndWithASignOffAndNoOlderOneComesBack) {
   reports_.Add(At(0), {Of(1), killed});
   Report last = Of(2, 5);
   reports_.Add(At(1'000), {last});
-  protocol::MakeSignOff(&last);
+  protocol::MarkAsShutdownNotice(&last);
   reports_.Add(At(1'000), {last});
   EXPECT_EQ(reports_.List(At(1'000)).size(), 1);
   reports_.Add(At(60'000), {Of(1, 5), Of(2, 5)});
@@ -68,10 +69,11 @@ TEST_F(KeptReports, EndWithASignOffAndNoOlderOneComesBack) {
 
 TEST_F(KeptReports, OfSilentReplicasMakeRoomForLivingOnes) {
   std::vector<Report> many;
-  for (uint64_t number = 1; number <= protocol::kMaxKeptReports; ++number)
+  for (uint64_t number = 1; number <= protocol::kMaxStoredReports; ++number) {
     many.push_back(Of(number));
+  }
   reports_.Add(At(0), std::vector(many));
-  for (Report& report : many) report.silent = report.name != "r1";
+  for (Report& report : many) report.is_silent = report.name != "r1";
   reports_.Add(At(4'000), std::move(many));
   reports_.Add(At(4'000), {Of(9'999)});
   EXPECT_EQ(reports_.List(At(4'000)).back().name, "r9999");
@@ -81,19 +83,19 @@ TEST_F(KeptReports, WithALongPrefixCountOnlyInTheTotals) {
   std::vector<Report> sent = {Of(1), Of(2), Of(3), Of(4)};
   for (Report& report : sent) {
     report.prefix.assign(report.name == "r1" ? 1'024 : 1'025, 'p');
-    report.unlisted = 5;
+    report.unlisted_count = 5;
     report.reads_per_second = 100;
     report.forwarded_per_second = 10;
     report.unlisted_forwarded_per_second = 1;
   }
-  sent[3].silent = true;
+  sent[3].is_silent = true;
   reports_.Add(At(0), std::move(sent));
   Report kept = reports_.List(At(0)).at(0);
-  EXPECT_EQ(kept.unlisted, 17);
+  EXPECT_EQ(kept.unlisted_count, 17);
   EXPECT_EQ(kept.unlisted_reads_per_second, 200);
   EXPECT_EQ(kept.unlisted_forwarded_per_second, 23);
-  CountAsUnlisted({.unlisted = uint64_t{1} << 53}, &kept);
-  EXPECT_EQ(kept.unlisted, uint64_t{1} << 48);
+  CountAsUnlisted({.unlisted_count = uint64_t{1} << 53}, &kept);
+  EXPECT_EQ(kept.unlisted_count, uint64_t{1} << 48);
 }
 
 }  // namespace

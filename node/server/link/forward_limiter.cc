@@ -12,103 +12,114 @@ namespace {
 // first answer is still being sent.
 constexpr int64_t kBytesPerRetryInterval = 128 << 10;
 
-// Limits a follower's forwarded reads with a LinkShare, and reports the follower's traffic to it.
-class SharedLinkLimit final : public ForwardLimit {
+// Limits a follower's forwarded reads with a LinkThrottle, and reports the follower's traffic to
+// it.
+class SharedLinkLimiter final : public ForwardLimiter {
  public:
-  explicit SharedLinkLimit(const NodeView* node) : node_(*node), share_(node) {}
+  explicit SharedLinkLimiter(const NodeView* node) : node_(*node), throttle_(node) {}
 
-  Turn Forward(const Read& read) override {
+  Decision DecideForward(const ReadToForward& read) override {
     const Options& options = node_.options();
-    const Duration waited = node_.now() - std::min(read.first_forwarded, node_.now());
+    const Duration time_waited = node_.now() - std::min(read.first_forwarded_at, node_.now());
     // Do not resend the read while its first answer may still be queued on the link, because a
     // second answer would only lengthen the queue. This check needs the keep_fresh option, whose
     // regular probes detect when the link is idle.
-    if (options.keep_fresh && share_.MayBeQueued(read.number))
-      return {Turn::Action::kAwaitAnswer, node_.NextRetry()};
+    if (options.keep_fresh && throttle_.MayBeQueued(read.number)) {
+      return {Decision::Action::kAwaitAnswer, node_.NextRetryTime()};
+    }
     uint64_t max_changes = UINT64_MAX;
-    if (!IsProbe(read.query)) {
-      share_.Expired(read.number);
-      const LinkShare::Cost cost = read.lacks_position
-                                       ? share_.CostOfPosition(read.query, read.cause)
-                                       : share_.CostOf(read.query, read.cause);
-      if (!read.lacks_position && !share_.Admit(read.number, cost, read.arrived)) return {};
-      share_.Sent(read.number, cost);
+    if (!IsProbeRead(read.query)) {
+      throttle_.OnRequestTimedOut(read.number);
+      const LinkThrottle::ReadCost cost = read.lacks_position
+                                              ? throttle_.CostOfInitialPoll(read.query, read.cause)
+                                              : throttle_.CostOf(read.query, read.cause);
+      if (!read.lacks_position && !throttle_.AdmitOrQueue(read.number, cost, read.arrived_at)) {
+        return {};
+      }
+      throttle_.OnRequestSent(read.number, cost);
       max_changes = cost.max_changes;
     }
     // Compute when to retry. An answer may be much larger than estimated, so the delay is at least
     // the time that the read has already waited. This roughly doubles the delay with each try, up
-    // to `longest`.
-    const Duration for_bytes =
-        options.raft.election_timeout_min * (share_.bytes_in_flight() / kBytesPerRetryInterval);
-    const Duration longest{options.request_timeout.us / 3};
-    return {Turn::Action::kAsk, node_.NextRetry() + std::min(std::max(for_bytes, waited), longest),
+    // to `max_delay`.
+    const Duration transfer_delay =
+        options.raft.election_timeout_min * (throttle_.bytes_in_flight() / kBytesPerRetryInterval);
+    const Duration max_delay{options.request_timeout.us / 3};
+    return {Decision::Action::kSend,
+            node_.NextRetryTime() + std::min(std::max(transfer_delay, time_waited), max_delay),
             max_changes};
   }
-  std::optional<uint64_t> TakeNext() override { return share_.TakeNext(); }
-  void Served(uint64_t number, const ReadServed& served) override {
-    share_.Answered(number, SizeOnLink(served));
+  std::optional<uint64_t> TakeReleasedRead() override { return throttle_.TakeReleasedRead(); }
+  void OnReadServed(uint64_t request_number, const ReadAnswer& answer) override {
+    throttle_.OnAnswerReceived(request_number, SizeOnLink(answer));
   }
-  void Forget(uint64_t number) override {
-    share_.Cancel(number);
-    share_.Lost(number);
+  void ForgetRead(uint64_t request_number) override {
+    throttle_.CancelWaiting(request_number);
+    throttle_.MarkLost(request_number);
   }
-  void Ended(uint64_t number, bool timed_out) override {
-    share_.Cancel(number);
-    if (timed_out) share_.Expired(number);
+  void OnReadEnded(uint64_t request_number, bool timed_out) override {
+    throttle_.CancelWaiting(request_number);
+    if (timed_out) throttle_.OnRequestTimedOut(request_number);
   }
 
-  void Replied(std::optional<Duration> took, bool confirmed, Index committed) override {
-    if (!took) return share_.ProbeIsLate();
-    IdleRoundTrip& idle = confirmed ? idle_confirmed_ : idle_;
-    idle.Measure(node_.now(), *took);
-    share_.Probed(node_.now() - *took, *took, idle, committed.value());
+  void OnProbeReply(std::optional<Duration> round_trip, bool is_quorum_confirmed,
+                    Index commit_index) override {
+    if (!round_trip) return throttle_.OnProbeLate();
+    IdleRoundTrip& baseline = is_quorum_confirmed ? idle_quorum_round_trip_ : idle_round_trip_;
+    baseline.AddSample(node_.now(), *round_trip);
+    throttle_.OnProbeReply(node_.now() - *round_trip, *round_trip, baseline, commit_index.value());
   }
-  // Reports newly received log entries to LinkShare. The link counts as the bottleneck only if all
-  // earlier entries are synced. Otherwise the leader may be waiting for this node's disk.
-  void EntriesArrived(Index from) override {
-    if (node_.leads()) return;
+  // Reports newly received log entries to LinkThrottle. The link counts as the bottleneck only if
+  // all earlier entries are synced. Otherwise the leader may be waiting for this node's disk.
+  void OnEntriesArrived(Index after_index) override {
+    if (node_.is_leader()) return;
     const raft::Log& log = node_.log();
-    share_.EntriesArrived(static_cast<int64_t>(log.BytesAfter(from)), log.last_index().value(),
-                          /*link_limits=*/node_.raft().durable_index() >= from);
+    throttle_.OnEntriesArrived(static_cast<int64_t>(log.BytesAfter(after_index)),
+                               log.last_index().value(),
+                               /*is_link_bottleneck=*/node_.raft().durable_index() >= after_index);
   }
-  void SnapshotArrived(size_t bytes) override { share_.StateArrived(static_cast<int64_t>(bytes)); }
+  void OnSnapshotChunkArrived(size_t bytes) override {
+    throttle_.OnSnapshotBytesArrived(static_cast<int64_t>(bytes));
+  }
   // Measures the idle round-trip time anew, but only if the leader is a different node. When the
   // same leader returns after a stall, its replies are still queued, so a new measurement would be
   // too high.
-  void LeaderChanged() override {
-    share_.LoseAll();
+  void OnLeaderChanged() override {
+    throttle_.MarkAllLost();
     if (node_.leader().empty() || node_.leader() == measured_leader_) return;
     measured_leader_ = node_.leader();
-    idle_ = idle_confirmed_ = {};
+    idle_round_trip_ = idle_quorum_round_trip_ = {};
   }
-  Time deadline() const override { return share_.deadline(); }
+  Time deadline() const override { return throttle_.deadline(); }
   LinkStatus status() const override {
-    return node_.leads() || node_.leader().empty() ? LinkStatus() : share_.status();
+    return node_.is_leader() || node_.leader().empty() ? LinkStatus() : throttle_.status();
   }
 
  private:
   const NodeView& node_;
-  LinkShare share_;
+  LinkThrottle throttle_;
   NodeId measured_leader_;
-  IdleRoundTrip idle_;
-  IdleRoundTrip idle_confirmed_;
+  IdleRoundTrip idle_round_trip_;
+  IdleRoundTrip idle_quorum_round_trip_;
 };
 
 // Forwards every read at once.
-class NoLimit final : public ForwardLimit {
+class PassThroughLimiter final : public ForwardLimiter {
  public:
-  explicit NoLimit(const NodeView* node) : node_(*node) {}
+  explicit PassThroughLimiter(const NodeView* node) : node_(*node) {}
 
-  Turn Forward(const Read& /*read*/) override { return {Turn::Action::kAsk, node_.NextRetry()}; }
-  std::optional<uint64_t> TakeNext() override { return std::nullopt; }
-  void Served(uint64_t /*number*/, const ReadServed& /*served*/) override {}
-  void Forget(uint64_t /*number*/) override {}
-  void Ended(uint64_t /*number*/, bool /*timed_out*/) override {}
-  void Replied(std::optional<Duration> /*took*/, bool /*confirmed*/, Index /*committed*/) override {
+  Decision DecideForward(const ReadToForward& /*read*/) override {
+    return {Decision::Action::kSend, node_.NextRetryTime()};
   }
-  void EntriesArrived(Index /*from*/) override {}
-  void SnapshotArrived(size_t /*bytes*/) override {}
-  void LeaderChanged() override {}
+  std::optional<uint64_t> TakeReleasedRead() override { return std::nullopt; }
+  void OnReadServed(uint64_t /*request_number*/, const ReadAnswer& /*served*/) override {}
+  void ForgetRead(uint64_t /*request_number*/) override {}
+  void OnReadEnded(uint64_t /*request_number*/, bool /*timed_out*/) override {}
+  void OnProbeReply(std::optional<Duration> /*duration*/, bool /*confirmed*/,
+                    Index /*commit_index*/) override {}
+  void OnEntriesArrived(Index /*from*/) override {}
+  void OnSnapshotChunkArrived(size_t /*bytes*/) override {}
+  void OnLeaderChanged() override {}
   Time deadline() const override { return Time::Never(); }
   LinkStatus status() const override { return {}; }
 
@@ -118,9 +129,9 @@ class NoLimit final : public ForwardLimit {
 
 }  // namespace
 
-std::unique_ptr<ForwardLimit> NewForwardLimit(const NodeView* node) {
-  if (node->options().serves()) return std::make_unique<SharedLinkLimit>(node);
-  return std::make_unique<NoLimit>(node);
+std::unique_ptr<ForwardLimiter> NewForwardLimiter(const NodeView* node) {
+  if (node->options().is_serve_mode()) return std::make_unique<SharedLinkLimiter>(node);
+  return std::make_unique<PassThroughLimiter>(node);
 }
 
 }  // namespace tidemark::server

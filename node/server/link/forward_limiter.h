@@ -14,54 +14,55 @@
 namespace tidemark::server {
 
 // Each read is identified by the number of the request that forwards it to the leader.
-class ForwardLimit {
+class ForwardLimiter {
  public:
-  struct Read {
+  struct ReadToForward {
     uint64_t number = 0;
     Query query;
-    ForwardCause cause = ForwardCause::kLag;
+    ForwardCause cause = ForwardCause::kLocalLag;
     // Whether this is a long poll without `since`. Its client must learn promptly where to start,
     // and the answer is short.
     bool lacks_position = false;
-    Time arrived;
-    Time first_forwarded;  // Never, if the read has not been forwarded
+    Time arrived_at;
+    Time first_forwarded_at;  // Never, if the read has not been forwarded
   };
-  struct Turn {
-    enum class Action { kAsk, kAwaitAnswer, kHold };
-    Action action = Action::kHold;
-    // When to call Forward again. If unset, the read waits until TakeNext returns it.
+  struct Decision {
+    enum class Action { kSend, kAwaitAnswer, kThrottle };
+    Action action = Action::kThrottle;
+    // When to call DecideForward again. If unset, the read waits until TakeReleasedRead returns it.
     std::optional<Time> retry_at;
     uint64_t max_changes = UINT64_MAX;  // the most changes that a long poll may ask for
   };
 
-  virtual ~ForwardLimit() = default;
+  virtual ~ForwardLimiter() = default;
 
-  virtual Turn Forward(const Read& read) = 0;
-  // Returns a read that was held back and may be forwarded now, if there is one.
-  virtual std::optional<uint64_t> TakeNext() = 0;
+  virtual Decision DecideForward(const ReadToForward& read) = 0;
+  // Returns a throttled read that may be forwarded now, if there is one.
+  virtual std::optional<uint64_t> TakeReleasedRead() = 0;
   // The leader has answered the read, which may have ended on this node already.
-  virtual void Served(uint64_t number, const ReadServed& served) = 0;
+  virtual void OnReadServed(uint64_t request_number, const ReadAnswer& answer) = 0;
   // The leader has refused the read, or will never answer it.
-  virtual void Forget(uint64_t number) = 0;
+  virtual void ForgetRead(uint64_t request_number) = 0;
   // The read has ended on this node.
-  virtual void Ended(uint64_t number, bool timed_out) = 0;
+  virtual void OnReadEnded(uint64_t request_number, bool timed_out) = 0;
 
-  // Records a short reply from the leader, which reported the commit index `committed`. `took` is
-  // the round-trip time, or nullopt if the reply was so late that it was presumed lost. `confirmed`
-  // means that the leader checked its leadership with a majority before replying, which takes
-  // longer.
-  virtual void Replied(std::optional<Duration> took, bool confirmed, Index committed) = 0;
-  // The log has new entries after `from`.
-  virtual void EntriesArrived(Index from) = 0;
-  virtual void SnapshotArrived(size_t bytes) = 0;
-  virtual void LeaderChanged() = 0;
+  // Records a short reply from the leader, which reported `commit_index`.
+  // `round_trip` is the round-trip time, or nullopt if the reply was so late that it was presumed
+  // lost. `is_quorum_confirmed` means that the leader checked its leadership with a majority before
+  // replying, which takes longer.
+  virtual void OnProbeReply(std::optional<Duration> round_trip, bool is_quorum_confirmed,
+                            Index commit_index) = 0;
+  // The log has new entries after `after_index`.
+  virtual void OnEntriesArrived(Index after_index) = 0;
+  virtual void OnSnapshotChunkArrived(size_t bytes) = 0;
+  virtual void OnLeaderChanged() = 0;
   virtual Time deadline() const = 0;
   virtual LinkStatus status() const = 0;
 };
 
-// A node on stdin has no link to share, and gets a limiter that holds nothing back. `node` must
+// A node on stdin has no link to share, and gets a limiter that throttles nothing. `node` must
 // outlive the result.
-std::unique_ptr<ForwardLimit> NewForwardLimit(const NodeView* node);
+std::unique_ptr<ForwardLimiter> NewForwardLimiter(const NodeView* node);
 
 }  // namespace tidemark::server
 

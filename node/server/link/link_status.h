@@ -9,7 +9,7 @@ namespace tidemark::server {
 
 struct LinkStatus {
   bool has_backlog = false;
-  size_t held_reads = 0;  // the reads that wait for their turn to be forwarded
+  size_t throttled_read_count = 0;  // the reads that wait for their turn to be forwarded
 };
 
 }  // namespace tidemark::server

@@ -10,12 +10,12 @@ class ReportedBacklog : public Queries {
   ReportedBacklog()
       : Queries({.options = {.applied_bytes_per_step = 1 << 20,
                              .keep_fresh = Duration::Millis(1'000)}}) {
-    cluster_.Advance(1'000);  // measures the idle round trip
+    cluster_.AdvanceTime(1'000);  // measures the idle round trip
   }
 
   bool HasBacklog() const { return cluster_.node("n2").link_status().has_backlog; }
   bool SlowRepliesShowABacklog() {
-    Delay<ReadIndexReply>(100);
+    DelayReplies<ReadIndexReply>(100);
     return cluster_.AdvanceUntil([this] { return HasBacklog(); }, 2'000);
   }
   bool LeaderBecomes(const NodeId& leader) {

@@ -9,7 +9,7 @@
 namespace tidemark::server {
 namespace {
 
-using Cause = LinkShare::Cause;
+using Cause = LinkThrottle::Cause;
 
 class ReadThrottling : public ::testing::Test {
  protected:
@@ -19,35 +19,36 @@ class ReadThrottling : public ::testing::Test {
 
   ReadThrottling() {
     Pass(1'000);
-    idle_.Measure(store_.now(), Duration::Millis(80));
+    idle_.AddSample(store_.now(), Duration::Millis(80));
   }
 
   void Pass(int64_t ms) { store_.set_now(store_.now() + Duration::Millis(ms)); }
   void Probe(bool queued) {
     const Duration took = Duration::Millis(queued ? 500 : 80);
-    share_.Probed(store_.now() - took, took, idle_, static_cast<uint64_t>(written_ / kEntryBytes));
+    share_.OnProbeReply(store_.now() - took, took, idle_,
+                        static_cast<uint64_t>(written_ / kEntryBytes));
   }
-  LinkShare::Cost CostOf(const std::string& word, Cause cause = Cause::kLag) const {
+  LinkThrottle::ReadCost CostOf(const std::string& word, Cause cause = Cause::kLocalLag) const {
     const std::string key = Concat("\"", word, "\"");
     return share_.CostOf(KeyRead{&key}, cause);
   }
   // Returns whether the read was forwarded. Otherwise the read waits.
-  bool Ask(const std::string& key, Cause cause = Cause::kLag) {
-    const LinkShare::Cost cost = CostOf(key, cause);
-    if (!share_.Admit(++last_read_, cost, store_.now())) return false;
-    share_.Sent(last_read_, cost);
+  bool Ask(const std::string& key, Cause cause = Cause::kLocalLag) {
+    const LinkThrottle::ReadCost cost = CostOf(key, cause);
+    if (!share_.AdmitOrQueue(++last_read_, cost, store_.now())) return false;
+    share_.OnRequestSent(last_read_, cost);
     return true;
   }
   // Like Ask, but a forwarded read is answered at once, and a read that would wait is cancelled.
-  bool Fetch(const std::string& key, int64_t bytes, Cause cause = Cause::kLag) {
+  bool Fetch(const std::string& key, int64_t bytes, Cause cause = Cause::kLocalLag) {
     const bool is_forwarded = Ask(key, cause);
-    is_forwarded ? share_.Answered(last_read_, {bytes}) : share_.Cancel(last_read_);
+    is_forwarded ? share_.OnAnswerReceived(last_read_, {bytes}) : share_.CancelWaiting(last_read_);
     return is_forwarded;
   }
-  int FillWindow(const std::string& key, Cause cause = Cause::kLag) {
+  int FillWindow(const std::string& key, Cause cause = Cause::kLocalLag) {
     int sent = 0;
     while (Ask(key, cause)) ++sent;
-    share_.Cancel(last_read_);
+    share_.CancelWaiting(last_read_);
     return sent;
   }
 
@@ -61,15 +62,16 @@ class ReadThrottling : public ::testing::Test {
       Pass(kStepMs);
       written_ += kSpace * writes_percent / 100;
       int64_t left = kSpace;
-      for (int64_t percent = 0; percent < chosen_percent; ++percent, left -= kSpace / 100)
-        EXPECT_TRUE(Fetch("chosen", kSpace / 100, Cause::kClientsChoice));
+      for (int64_t percent = 0; percent < chosen_percent; ++percent, left -= kSpace / 100) {
+        EXPECT_TRUE(Fetch("chosen", kSpace / 100, Cause::kClientChoice));
+      }
       for (int i = 0; has_readers_ && i < 10 && Fetch("page", kSpace / 20); ++i) {
         left -= kSpace / 20;
         answered += kSpace / 20;
       }
       const int64_t fed = std::min(left, written_ - fed_);
       fed_ += fed;
-      share_.EntriesArrived(fed, static_cast<uint64_t>(fed_ / kEntryBytes), true);
+      share_.OnEntriesArrived(fed, static_cast<uint64_t>(fed_ / kEntryBytes), true);
       Probe(fed_ < written_);
     }
     return answered * 100 / seconds / kLink;
@@ -84,7 +86,7 @@ class ReadThrottling : public ::testing::Test {
 
   const kv::Keyspace nothing_{};
   StoreView store_{&nothing_};
-  LinkShare share_{&store_};
+  LinkThrottle share_{&store_};
   IdleRoundTrip idle_;
   uint64_t last_read_ = 0;
   int64_t written_ = 0;
@@ -130,7 +132,7 @@ TEST_F(ReadThrottling, DelayedReplicationThrottlesReadsIfTheNetworkIsTheBottlene
   Probe(/*queued=*/false);
   for (const bool link_limits : {false, true}) {
     Pass(1'500);
-    share_.EntriesArrived(kEntryBytes, 1, link_limits);
+    share_.OnEntriesArrived(kEntryBytes, 1, link_limits);
     EXPECT_TRUE(Fetch("large", kLink));
     EXPECT_EQ(Fetch("large", kLink) && Fetch("large", kLink), !link_limits);
   }
@@ -166,24 +168,26 @@ TEST_F(ReadThrottling, UnthrottledReadsCannotStarveThrottledReads) {
 }
 
 TEST_F(ReadThrottling, EachReasonForForwardingHasItsOwnInFlightLimit) {
-  EXPECT_EQ(FillWindow("a", Cause::kClientsChoice), 32);
+  EXPECT_EQ(FillWindow("a", Cause::kClientChoice), 32);
   EXPECT_TRUE(Ask("a", Cause::kOnlyUpstream));
-  EXPECT_TRUE(Ask("a", Cause::kLag));
+  EXPECT_TRUE(Ask("a", Cause::kLocalLag));
 }
 
 TEST_F(ReadThrottling, ReadsQueuedTooLongOnALaggingNodeAreForwardedLast) {
-  for (const Cause cause : {Cause::kLag, Cause::kOnlyUpstream}) {
+  for (const Cause cause : {Cause::kLocalLag, Cause::kOnlyUpstream}) {
     FillWindow("a", cause);
     const uint64_t first = last_read_ + 1;
     for (int i = 0; i < 4; ++i) {
       EXPECT_FALSE(Ask("a", cause));
       Pass(900);
     }
-    share_.LoseAll();
+    share_.MarkAllLost();
     std::vector<uint64_t> order;
-    while (const std::optional<uint64_t> next = share_.TakeNext()) order.push_back(*next - first);
-    EXPECT_EQ(order, cause == Cause::kLag ? (std::vector<uint64_t>{2, 3, 1, 0})
-                                          : (std::vector<uint64_t>{0, 1, 2, 3}));
+    while (const std::optional<uint64_t> next = share_.TakeReleasedRead()) {
+      order.push_back(*next - first);
+    }
+    EXPECT_EQ(order, cause == Cause::kLocalLag ? (std::vector<uint64_t>{2, 3, 1, 0})
+                                               : (std::vector<uint64_t>{0, 1, 2, 3}));
   }
 }
 
@@ -192,7 +196,7 @@ TEST_F(ReadThrottling, TheInFlightLimitGrowsWithFastRepliesAndShrinksWithSlowOne
     const uint64_t first = last_read_ + 1;
     const int sent = FillWindow("a");
     Pass(takes_ms);
-    for (uint64_t read = first; read < last_read_; ++read) share_.Answered(read, {8 << 10});
+    for (uint64_t read = first; read < last_read_; ++read) share_.OnAnswerReceived(read, {8 << 10});
     return sent;
   };
   for (const int expected : {32, 64, 128, 256}) EXPECT_EQ(round(100), expected);
@@ -205,14 +209,14 @@ TEST_F(ReadThrottling, UnansweredReadsStopCountingAsInFlightOnceTheLinkIsIdle) {
   Pass(2'000);
   Probe(/*queued=*/true);
   Pass(kStepMs);
-  EXPECT_FALSE(share_.TakeNext());
+  EXPECT_FALSE(share_.TakeReleasedRead());
   EXPECT_TRUE(share_.MayBeQueued(1));
   Probe(/*queued=*/false);
-  share_.AnswerIsArriving();
+  share_.OnPartialAnswer();
   Pass(kStepMs);
-  EXPECT_FALSE(share_.TakeNext());
+  EXPECT_FALSE(share_.TakeReleasedRead());
   Pass(1'000);
-  EXPECT_EQ(share_.TakeNext(), last_read_);
+  EXPECT_EQ(share_.TakeReleasedRead(), last_read_);
   EXPECT_FALSE(share_.MayBeQueued(1));
 }
 
@@ -222,12 +226,12 @@ TEST_F(ReadThrottling, UnderCongestionSimilarReadsWaitUntilOneReplyRevealsTheirS
   for (int key = 0; key < 20; ++key) sent += Ask(Concat("doc/", key)) ? 1 : 0;
   EXPECT_EQ(sent, 2);
   EXPECT_TRUE(Ask("other")) << "only similar reads wait";
-  share_.Answered(1, {kLink});
+  share_.OnAnswerReceived(1, {kLink});
   EXPECT_EQ(CostOf("doc/2").bytes, kLink);
 }
 
 TEST_F(ReadThrottling, ReplySizeIsPredictedFromEarlierRepliesToSimilarQueries) {
-  const auto may_be_large = [this](const char* key) { return CostOf(key).guess.may_be_large; };
+  const auto may_be_large = [this](const char* key) { return CostOf(key).estimate.may_be_large; };
   EXPECT_TRUE(may_be_large("user/1"));
   Fetch("user/1", 200);
   EXPECT_FALSE(may_be_large("user/2"));

@@ -9,40 +9,43 @@ using protocol::MembersOk;
 using protocol::MemberState;
 
 MembersOk ListMembers(const NodeView& node) {
-  const Membership& wanted = node.state().membership();
-  MembersOk members{Index(wanted.changed_at), false, node.leader(), {}};
+  const Membership& target_membership = node.state().membership();
+  MembersOk reply{Index(target_membership.changed_at), false, node.leader(), {}};
   const raft::Configuration* configuration = node.log().ConfigurationAt(node.raft().commit_index());
   if (configuration == nullptr) {
-    members.changing = !node.raft().IsCounted();
-    return members;
+    reply.is_changing = !node.raft().IsMember();
+    return reply;
   }
-  for (const WantedMember& one : wanted.members) {
-    if (configuration->Find(one.node) != nullptr) continue;
-    members.members.push_back({one.node, {}, one.role, one.peer_address, one.client_address});
+  for (const TargetMember& member : target_membership.members) {
+    if (configuration->Find(member.node) != nullptr) continue;
+    reply.members.push_back(
+        {member.node, {}, member.role, member.peer_address, member.client_address});
   }
-  const auto add = [&](const raft::ConfiguredMember& one) {
-    const WantedMember* asked = wanted.Find(one.node.id);
-    const bool stays = asked != nullptr && asked->replaced_by.empty();
-    const auto role = stays ? std::optional(asked->role) : std::nullopt;
+  const auto add_member = [&](const raft::ConfiguredMember& member) {
+    const TargetMember* target = target_membership.Find(member.node.id);
+    const bool is_staying = target != nullptr && target->replaced_by.empty();
+    const auto target_role = is_staying ? std::optional(target->role) : std::nullopt;
     // A node that has come back without its data has no role until the leader has readmitted it to
     // the configuration.
-    const bool returns = stays && node.raft().HasResetIncarnation(one.node);
-    const auto has = returns ? std::nullopt : std::optional(one.role);
-    members.members.push_back({one.node.id, has, role, one.peer_address, one.client_address});
+    const bool lost_its_data = is_staying && node.raft().HasNewIncarnation(member.node);
+    const auto current_role = lost_its_data ? std::nullopt : std::optional(member.role);
+    reply.members.push_back(
+        {member.node.id, current_role, target_role, member.peer_address, member.client_address});
   };
-  for (const raft::ConfiguredMember& one : configuration->members) add(one);
+  for (const raft::ConfiguredMember& member : configuration->members) add_member(member);
   if (configuration->former) {
-    for (const raft::ConfiguredMember& one : configuration->former->members) {
-      if (configuration->Find(one.node.id) == &one) add(one);
+    for (const raft::ConfiguredMember& member : configuration->former->members) {
+      if (configuration->Find(member.node.id) == &member) add_member(member);
     }
   }
-  std::sort(members.members.begin(), members.members.end(),
+  std::sort(reply.members.begin(), reply.members.end(),
             [](const MemberState& a, const MemberState& b) { return a.node < b.node; });
-  members.changing = configuration->former.has_value() ||
-                     node.log().configuration_index() > node.raft().commit_index() ||
-                     std::any_of(members.members.begin(), members.members.end(),
-                                 [](const MemberState& one) { return one.role != one.wanted; });
-  return members;
+  reply.is_changing =
+      configuration->former.has_value() ||
+      node.log().configuration_index() > node.raft().commit_index() ||
+      std::any_of(reply.members.begin(), reply.members.end(),
+                  [](const MemberState& member) { return member.role != member.target_role; });
+  return reply;
 }
 
 }  // namespace tidemark::server

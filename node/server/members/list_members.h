@@ -7,7 +7,7 @@
 
 namespace tidemark::server {
 
-// Lists the desired membership together with the committed configuration. An uncommitted
+// Lists the target membership together with the committed configuration. An uncommitted
 // configuration is not shown, because it could still be lost, and an operator who sees that a node
 // has left may switch it off.
 protocol::MembersOk ListMembers(const NodeView& node);

@@ -50,7 +50,7 @@ class Members : public Sessions {
     protocol::ChangeMember change;
     change.kind = kind;
     change.node = node;
-    change.by = by;
+    change.replacement = by;
     change.force = force;
     return WriteRequest{std::move(change)};
   }
@@ -75,7 +75,7 @@ class Members : public Sessions {
     std::string text;
     for (const raft::ConfiguredMember& member : configuration->members) {
       text += text.empty() ? "" : " ";
-      text += member.votes() ? member.node.id : "(" + member.node.id + ")";
+      text += member.is_voter() ? member.node.id : "(" + member.node.id + ")";
     }
     return text;
   }
@@ -85,9 +85,11 @@ class Members : public Sessions {
   }
   void AwaitRemovalOf(const NodeId& node) {
     EXPECT_TRUE(cluster_.AdvanceUntil(
-        [&] { return cluster_.node(node).raft().removed_at() > Index(); }, 5'000));
+        [&] { return cluster_.node(node).raft().removal_index() > Index(); }, 5'000));
   }
-  void ExpectWrites(const NodeId& node) { EXPECT_NE(IndexOf(cluster_.Write(node, "y", "1")), 0u); }
+  void ExpectWrites(const NodeId& node) {
+    EXPECT_NE(CommitIndexOf(cluster_.Write(node, "y", "1")), 0u);
+  }
 };
 
 TEST_F(Members, BecomeFiveAndThreeAgain) {
@@ -102,7 +104,7 @@ TEST_F(Members, BecomeFiveAndThreeAgain) {
   EXPECT_EQ(ValueOf(cluster_.Read("n5", "x")), "0");
   cluster_.Restart("n2");
   cluster_.Restart("n3");
-  cluster_.Advance(500);
+  cluster_.AdvanceTime(500);
   ExpectDone("n4", Changes::kRemove, "n4");
   ExpectDone("n1", Changes::kRemove, "n5");
   Await("n1 n2 n3");
@@ -125,26 +127,26 @@ TEST_F(Members, AreReplaced) {
 TEST_F(Members, AbsentReplacementCanBeReplaced) {
   cluster_.Kill("n3");
   ExpectDone("n1", Changes::kReplace, "n3", "n4");
-  cluster_.Advance(1'000);
+  cluster_.AdvanceTime(1'000);
   cluster_.Join("n5");
   ExpectDone("n1", Changes::kReplace, "n4", "n5");
   Await("n1 n2 n5");
-  cluster_.Advance(200);
+  cluster_.AdvanceTime(200);
   const ReplyBody reply = cluster_.Ask("n2", MembersRequest{});
   ASSERT_TRUE(std::holds_alternative<MembersOk>(reply));
-  EXPECT_FALSE(std::get<MembersOk>(reply).changing);
+  EXPECT_FALSE(std::get<MembersOk>(reply).is_changing);
   EXPECT_EQ(std::get<MembersOk>(reply).members.size(), 3u);
 }
 
-// n3 is wanted again before it has left.
+// n3 is added again before it has left.
 TEST_F(Members, LeavingMemberCanReplaceAnAbsentOne) {
   ExpectDone("n1", Changes::kAdd, "n4");
   cluster_.Send("n1", ChangeOf(Changes::kRemove, "n3"));
   cluster_.Send("n1", ChangeOf(Changes::kReplace, "n4", "n3"));
-  cluster_.Advance(5'000);
+  cluster_.AdvanceTime(5'000);
   const ReplyBody reply = cluster_.Ask("n1", MembersRequest{});
   ASSERT_TRUE(std::holds_alternative<MembersOk>(reply));
-  EXPECT_FALSE(std::get<MembersOk>(reply).changing);
+  EXPECT_FALSE(std::get<MembersOk>(reply).is_changing);
   EXPECT_EQ(std::get<MembersOk>(reply).members.size(), 3u);
   EXPECT_LT(cluster_.node("n1").raft().log().last_index(), Index(20));
 }
@@ -162,7 +164,7 @@ TEST_F(Members, LeaderCanBeRemoved) {
 // n3 is busy, and receives everything in one step.
 TEST_F(Members, LearnOfTheirRemovalTogetherWithOtherEntries) {
   std::vector<Input> for_n3;
-  cluster_.lose = [&](const PeerMessage& message) {
+  cluster_.should_drop = [&](const PeerMessage& message) {
     if (message.header.to.id != "n3") return false;
     for_n3.emplace_back(message);
     return true;
@@ -170,13 +172,13 @@ TEST_F(Members, LearnOfTheirRemovalTogetherWithOtherEntries) {
   ExpectDone("n1", Changes::kRemove, "n3");
   Await("n1 n2");
   cluster_.Write("n1", "x", "1");
-  cluster_.lose = nullptr;
+  cluster_.should_drop = nullptr;
   cluster_.DeliverTogether("n3", std::move(for_n3));
-  EXPECT_NE(cluster_.node("n3").raft().removed_at(), Index());
+  EXPECT_NE(cluster_.node("n3").raft().removal_index(), Index());
   cluster_.Restart("n3");
-  EXPECT_NE(cluster_.node("n3").raft().removed_at(), Index());
+  EXPECT_NE(cluster_.node("n3").raft().removal_index(), Index());
   ExpectRefusal("n3", Get(), Reason::kRemoved, "empty its directory");
-  EXPECT_FALSE(std::get<StatusOk>(cluster_.Ask("n3", StatusRequest{})).diverged);
+  EXPECT_FALSE(std::get<StatusOk>(cluster_.Ask("n3", StatusRequest{})).is_diverged);
 }
 
 TEST_F(Members, LearnOfTheirRemovalAfterTheyWereDown) {
@@ -191,7 +193,7 @@ TEST_F(Members, LearnOfTheirRemovalAfterTheyWereDown) {
   ExpectDone("n1", Changes::kRemove, "n4");
   ExpectDone("n1", Changes::kRemove, "n3");
   Await("n1 n2");
-  cluster_.Advance(2'000);
+  cluster_.AdvanceTime(2'000);
   cluster_.Restart("n3");
   cluster_.Restart("n4");
   AwaitRemovalOf("n3");
@@ -206,7 +208,7 @@ TEST_F(Members, AreReadmittedAfterAWipe) {
   EXPECT_TRUE(cluster_.AdvanceUntil([&] {
     const raft::Raft& n1 = cluster_.node("n1").raft();
     const raft::Configuration& committed = *n1.log().ConfigurationAt(n1.commit_index());
-    return !committed.former && committed.Names(cluster_.node("n3").raft().self());
+    return !committed.former && committed.Contains(cluster_.node("n3").raft().self());
   }));
   cluster_.Kill("n2");
   ExpectWrites("n3");
@@ -238,7 +240,7 @@ class MembersWithSnapshots : public Members {
 
 TEST_F(MembersWithSnapshots, AreRestoredFromTheSnapshot) {
   ExpectDone("n1", Changes::kAdd, "n4");
-  cluster_.Advance(1'000);  // the log keeps what n4 lacks while n4 may answer
+  cluster_.AdvanceTime(1'000);  // the log keeps what n4 lacks while n4 may answer
   Fill();
   EXPECT_GT(cluster_.node("n1").raft().log().base().index, Index(1));
   for (const char* node : {"n1", "n2", "n3"}) cluster_.Kill(node);
@@ -251,16 +253,16 @@ TEST_F(MembersWithSnapshots, AreRestoredFromTheSnapshot) {
 // An operator changes his mind while n4 is still being sent the snapshot.
 TEST_F(MembersWithSnapshots, ReturnThoughTheyHadNoDataWhenTheyLeft) {
   Fill();
-  cluster_.lose = [](const PeerMessage& message) {
-    return In<raft::InstallSnapshot>(message) != nullptr;
+  cluster_.should_drop = [](const PeerMessage& message) {
+    return RaftMessageIn<raft::InstallSnapshot>(message) != nullptr;
   };
   cluster_.Join("n4");
   ExpectDone("n1", Changes::kAdd, "n4");
   Await("n1 n2 n3 (n4)");
   ExpectDone("n1", Changes::kRemove, "n4");
   Await("n1 n2 n3");
-  cluster_.Advance(2'000);
-  cluster_.lose = nullptr;
+  cluster_.AdvanceTime(2'000);
+  cluster_.should_drop = nullptr;
   ExpectDone("n1", Changes::kAdd, "n4");
   Await("n1 n2 n3 n4");
 }
@@ -273,13 +275,13 @@ class RecoveringLeader : public ::testing::Test {
 
   static Options SparingOptions() {
     Options options;
-    options.answer_bytes_per_step = 1;
+    options.reply_bytes_per_step = 1;
     return options;
   }
-  static Recovered Before() {
+  static RecoveredState Before() {
     const raft::Configuration configuration{
         ClusterId(9), {kStart.identity.self}, Limits(), raft::kNewestLevel};
-    Recovered recovered;
+    RecoveredState recovered;
     recovered.hard_state = {Term(1), kStart.identity.self};
     const auto append = [&](auto body) {
       const raft::LogPosition at{Term(1), Index(recovered.log.size() + 1)};
@@ -289,19 +291,19 @@ class RecoveringLeader : public ::testing::Test {
       protocol::ChangeMember one;
       one.kind = kind;
       one.node = "n2";
-      return kv::Encode({{2, seq, 1}, std::move(one)});
+      return kv::EncodeCommand({{2, seq, 1}, std::move(one)});
     };
-    append(raft::ConfigurationEntry{configuration, raft::Stamp(7), {}});
-    append(kv::Encode({{}, protocol::OpenWriter{"n9", 7, 1}}));
+    append(raft::ConfigurationEntry{configuration, raft::TermStamp(7), {}});
+    append(kv::EncodeCommand({{}, protocol::RegisterWriter{"n9", 7, 1}}));
     append(change(1, Changes::kAdd));
     append(change(2, Changes::kRemove));
-    recovered.committed = Index(3);
+    recovered.commit_index = Index(3);
     return recovered;
   }
   // Everything is on disk.
   void Step(std::vector<Input> inputs = {}) {
-    inputs.insert(inputs.begin(), Persisted{sequence_});
-    sequence_ = server_.Step(Time{1}, absl::MakeSpan(inputs)).sequence;
+    inputs.insert(inputs.begin(), BatchPersisted{sequence_});
+    sequence_ = server_.Step(Time{1}, absl::MakeSpan(inputs)).batch_number;
   }
 
   inline static const StartParameters kStart{
@@ -313,16 +315,16 @@ class RecoveringLeader : public ::testing::Test {
 TEST_F(RecoveringLeader, DefersMembershipChangesUntilTheLogIsApplied) {
   Step();
   Step();
-  ASSERT_TRUE(server_.raft().leads());
+  ASSERT_TRUE(server_.raft().is_leader());
   // The long answer leaves no time to apply the rest.
   std::vector<Input> inputs;
   inputs.emplace_back(ClientRequest{{"c1", 1}, EchoRequest{"\"a long text\""}, {}});
   Step(std::move(inputs));
   ASSERT_EQ(server_.raft().commit_index(), Index(5));
-  ASSERT_EQ(server_.applied(), Index(3));
+  ASSERT_EQ(server_.applied_index(), Index(3));
   EXPECT_TRUE(server_.raft().peers().empty()) << "n2 was removed";
   Step();
-  EXPECT_EQ(server_.applied(), Index(5));
+  EXPECT_EQ(server_.applied_index(), Index(5));
   EXPECT_TRUE(server_.raft().peers().empty());
 }
 
@@ -339,7 +341,7 @@ TEST_F(Members, FollowerForwardsALeadershipTransfer) {
 
 TEST_F(Members, ImpossibleLeadershipTransferIsRejected) {
   cluster_.Kill("n3");
-  cluster_.Advance(1'000);
+  cluster_.AdvanceTime(1'000);
   for (const char* asked : {"n1", "n2"}) {
     for (const char* to : {"n3", "n9"}) {
       const Error error = AsError(cluster_.Ask(asked, TransferRequest{to}, 1'000));
@@ -365,18 +367,18 @@ TEST_F(Members, WaitingClientIsAnsweredAfterTheChange) {
                {Changes::kRemove, "n2", "", "n1 n3 n4"}};
   for (const auto& step : steps) {
     RequestBody change = ChangeOf(step.kind, step.node, step.by);
-    std::get<WriteRequest>(change).wait = true;
+    std::get<WriteRequest>(change).wait_for_completion = true;
     const ReplyBody reply = cluster_.Ask("n3", change);
     ASSERT_TRUE(std::holds_alternative<ChangeMemberOk>(reply)) << AsError(reply).text;
-    EXPECT_FALSE(std::get<ChangeMemberOk>(reply).changing);
+    EXPECT_FALSE(std::get<ChangeMemberOk>(reply).is_changing);
     EXPECT_EQ(Configuration(), step.after);
   }
 }
 
 // The followers do not get the configuration that ends the change, and the leader may fail.
 TEST_F(Members, AreStillChangingUntilTheConfigurationIsCommitted) {
-  cluster_.lose = [](const PeerMessage& message) {
-    const auto* append = In<raft::AppendEntries>(message);
+  cluster_.should_drop = [](const PeerMessage& message) {
+    const auto* append = RaftMessageIn<raft::AppendEntries>(message);
     return append != nullptr &&
            std::any_of(append->entries.begin(), append->entries.end(), [](const auto& entry) {
              const raft::ConfigurationEntry* change = raft::ConfigurationIn(*entry);
@@ -384,30 +386,30 @@ TEST_F(Members, AreStillChangingUntilTheConfigurationIsCommitted) {
            });
   };
   RequestBody change = ChangeOf(Changes::kRemove, "n2");
-  std::get<WriteRequest>(change).wait = true;
+  std::get<WriteRequest>(change).wait_for_completion = true;
   const ReplyBody reply = cluster_.Ask("n1", change);
   ASSERT_TRUE(std::holds_alternative<ChangeMemberOk>(reply)) << AsError(reply).text;
-  EXPECT_TRUE(std::get<ChangeMemberOk>(reply).changing);
+  EXPECT_TRUE(std::get<ChangeMemberOk>(reply).is_changing);
 }
 
 // Nobody else tells the client of a node that leaves that it has left.
 TEST_F(Members, HaveLeftWhenTheirOwnClientIsAnswered) {
   for (const NodeId leaving : {"n1", "n3"}) {
     RequestBody change = ChangeOf(Changes::kRemove, leaving);
-    std::get<WriteRequest>(change).wait = true;
+    std::get<WriteRequest>(change).wait_for_completion = true;
     const ReplyBody reply = cluster_.Ask(leaving, change);
     ASSERT_TRUE(std::holds_alternative<ChangeMemberOk>(reply)) << AsError(reply).text;
-    EXPECT_FALSE(std::get<ChangeMemberOk>(reply).changing) << leaving;
+    EXPECT_FALSE(std::get<ChangeMemberOk>(reply).is_changing) << leaving;
   }
 }
 
 // n4 does not run.
 TEST_F(Members, ReplyReportsAnUnfinishedChangeAfterTheWait) {
   RequestBody change = ChangeOf(Changes::kAdd, "n4");
-  std::get<WriteRequest>(change).wait = true;
+  std::get<WriteRequest>(change).wait_for_completion = true;
   const ReplyBody reply = cluster_.Ask("n2", change);
   ASSERT_TRUE(std::holds_alternative<ChangeMemberOk>(reply)) << AsError(reply).text;
-  EXPECT_TRUE(std::get<ChangeMemberOk>(reply).changing);
+  EXPECT_TRUE(std::get<ChangeMemberOk>(reply).is_changing);
 }
 
 // --- Refusals ------------------------------------------------------------------------------------
@@ -428,14 +430,14 @@ TEST_F(Members, InvalidChangesAreRejected) {
 // n3 is down.
 TEST_F(Members, RemovalThatWouldLoseTheQuorumIsRejected) {
   cluster_.Kill("n3");
-  cluster_.Advance(1'000);
+  cluster_.AdvanceTime(1'000);
   for (const char* asked : {"n1", "n2"}) {
     ExpectRefusal(asked, ChangeOf(Changes::kRemove, "n2"), Reason::kNoQuorum,
                   "most of the voters that are left would not answer");
   }
   const ReplyBody forced = cluster_.Ask("n1", ChangeOf(Changes::kRemove, "n2", "", true));
   EXPECT_TRUE(std::holds_alternative<ChangeMemberOk>(forced)) << AsError(forced).text;
-  cluster_.Advance(2'000);
+  cluster_.AdvanceTime(2'000);
   EXPECT_EQ(Configuration(), "n1 n2 n3");
   ExpectWrites("n1");
   cluster_.Restart("n3");
@@ -444,16 +446,16 @@ TEST_F(Members, RemovalThatWouldLoseTheQuorumIsRejected) {
 
 // n2 was demoted and promoted again, and n3 is down.
 TEST_F(Members, RepeatedRequestChangesNothing) {
-  const Client client = Open("n1");
+  const RegisteredClient client = RegisterClient("n1");
   RequestBody request = ChangeOf(Changes::kDemote, "n2");
-  std::get<WriteRequest>(request).once = client.Id(1);
+  std::get<WriteRequest>(request).client_write_id = client.Id(1);
   const ReplyBody first = cluster_.Ask("n1", request);
   ASSERT_TRUE(std::holds_alternative<ChangeMemberOk>(first)) << AsError(first).text;
   Await("n1 (n2) n3");
   ExpectDone("n1", Changes::kPromote, "n2");
   Await("n1 n2 n3");
   cluster_.Kill("n3");
-  cluster_.Advance(1'000);
+  cluster_.AdvanceTime(1'000);
   for (const char* asked : {"n1", "n2"}) {
     const ReplyBody again = cluster_.Ask(asked, request);
     ASSERT_TRUE(std::holds_alternative<ChangeMemberOk>(again)) << AsError(again).text;
@@ -473,21 +475,21 @@ TEST_F(Members, RemovalCompletesAtCommit) {
   }));
   ASSERT_GT(n1.log().configuration_index(), n1.commit_index());
   const MembersOk before = std::get<MembersOk>(cluster_.Ask("n1", MembersRequest{}));
-  EXPECT_TRUE(before.changing);
+  EXPECT_TRUE(before.is_changing);
   EXPECT_EQ(before.members.size(), 3u);
   Await("n1 n2");
   const MembersOk after = std::get<MembersOk>(cluster_.Ask("n1", MembersRequest{}));
-  EXPECT_FALSE(after.changing);
+  EXPECT_FALSE(after.is_changing);
   EXPECT_EQ(after.members.size(), 2u);
 }
 
 TEST_F(Members, AreListedWithTheirIntendedRoles) {
   ExpectDone("n1", Changes::kAdd, "n4");
-  cluster_.Advance(500);
+  cluster_.AdvanceTime(500);
   const ReplyBody reply = cluster_.Ask("n2", MembersRequest{});
   ASSERT_TRUE(std::holds_alternative<MembersOk>(reply));
   const auto& members = std::get<MembersOk>(reply);
-  EXPECT_TRUE(members.changing);
+  EXPECT_TRUE(members.is_changing);
   EXPECT_EQ(members.leader, "n1");
   ASSERT_EQ(members.members.size(), 4u);
   EXPECT_EQ(members.members[3], (MemberState{"n4", {}, MemberRole::kVoter, "", ""}));
@@ -501,20 +503,20 @@ TEST_F(Members, ElectALearnerThatBlocksEveryOtherElection) {
   Await("n1 n2 n3 n4");
   ExpectDone("n1", Changes::kDemote, "n4");
   Await("n1 n2 n3 (n4)");
-  cluster_.Advance(200);
-  cluster_.lose = [&](const PeerMessage& message) {
+  cluster_.AdvanceTime(200);
+  cluster_.should_drop = [&](const PeerMessage& message) {
     const raft::Header& header = message.header;
     if (header.from.id == "n1" || header.to.id == "n1") {
       return Log("n1").configuration()->former.has_value();
     }
-    return In<raft::AppendEntries>(message) != nullptr && header.to.id != "n4";
+    return RaftMessageIn<raft::AppendEntries>(message) != nullptr && header.to.id != "n4";
   };
   ExpectDone("n1", Changes::kPromote, "n4");
   const NodeId second = AwaitSuccessor();
-  cluster_.Advance(5);
+  cluster_.AdvanceTime(5);
   cluster_.Kill(second);
-  cluster_.lose = nullptr;
-  ASSERT_GT(Log("n4").last(), Log("n1").last());
+  cluster_.should_drop = nullptr;
+  ASSERT_GT(Log("n4").last_position(), Log("n1").last_position());
   ExpectWrites("n1");
 }
 
@@ -522,114 +524,114 @@ class ReadmitsOnRequest : public Members {
  protected:
   ReadmitsOnRequest() : Members({.options = {.raft = {.readmit = false}}}) {
     cluster_.Restart("n3", /*wipe=*/true);
-    cluster_.Advance(1'017);
+    cluster_.AdvanceTime(1'017);
   }
   bool Counts(const NodeId& node) {
-    return !std::get<StatusOk>(cluster_.Ask(node, StatusRequest{})).unlisted;
+    return !std::get<StatusOk>(cluster_.Ask(node, StatusRequest{})).is_unlisted;
   }
 };
 
 TEST_F(ReadmitsOnRequest, SequentialRemoveAndAddReadmitANode) {
   ExpectDone("n2", Changes::kRemove, "n3");
   ExpectDone("n2", Changes::kAdd, "n3");
-  cluster_.Advance(3'000);
+  cluster_.AdvanceTime(3'000);
   EXPECT_TRUE(Counts("n3"));
 }
 
 TEST_F(ReadmitsOnRequest, ConcurrentRemoveAndAddReadmitANode) {
   cluster_.Send("n1", ChangeOf(Changes::kRemove, "n3"));
   cluster_.Send("n1", ChangeOf(Changes::kAdd, "n3"));
-  cluster_.Advance(3'000);
+  cluster_.AdvanceTime(3'000);
   EXPECT_TRUE(Counts("n3"));
 }
 
 TEST_F(Members, StatusShowsAWipedNodeAsNonVotingUntilReadmitted) {
-  cluster_.lose = [](const PeerMessage& message) {
-    const auto* append = In<raft::AppendEntries>(message);
+  cluster_.should_drop = [](const PeerMessage& message) {
+    const auto* append = RaftMessageIn<raft::AppendEntries>(message);
     return append != nullptr && !append->entries.empty() && message.header.to.id == "n3";
   };
   cluster_.Restart("n3", /*wipe=*/true);
-  cluster_.Advance(1'000);
+  cluster_.AdvanceTime(1'000);
   ASSERT_TRUE(Log("n3").empty());
   EXPECT_EQ(std::get<MembersOk>(cluster_.Ask("n1", MembersRequest{})).members.back().role,
             std::nullopt);
-  cluster_.lose = nullptr;
+  cluster_.should_drop = nullptr;
   const auto has_its_place = [&] {
     return Configuration() == "n1 n2 n3" &&
-           Log("n1").configuration()->Names(cluster_.node("n3").raft().self());
+           Log("n1").configuration()->Contains(cluster_.node("n3").raft().self());
   };
   const auto status = [&] { return std::get<StatusOk>(cluster_.Ask("n3", StatusRequest{})); };
   const auto changing = [&] {
-    return std::get<MembersOk>(cluster_.Ask("n1", MembersRequest{})).changing;
+    return std::get<MembersOk>(cluster_.Ask("n1", MembersRequest{})).is_changing;
   };
   for (int ms = 0; ms < 5'000 && !has_its_place(); ++ms) {
-    ASSERT_TRUE(status().unlisted && status().learner && changing()) << ms;
-    cluster_.Advance(1);
+    ASSERT_TRUE(status().is_unlisted && status().is_learner && changing()) << ms;
+    cluster_.AdvanceTime(1);
   }
-  cluster_.Advance(100);
-  EXPECT_FALSE(status().unlisted || status().learner || changing());
+  cluster_.AdvanceTime(100);
+  EXPECT_FALSE(status().is_unlisted || status().is_learner || changing());
 }
 
 TEST_F(Members, StatusShowsLearners) {
   ExpectDone("n1", Changes::kDemote, "n3");
-  cluster_.Advance(500);
+  cluster_.AdvanceTime(500);
   for (const char* node : {"n1", "n2", "n3"}) {
     const auto status = std::get<StatusOk>(cluster_.Ask(node, StatusRequest{}));
-    EXPECT_EQ(status.learner, status.node.id == "n3");
-    EXPECT_FALSE(status.unlisted);
+    EXPECT_EQ(status.is_learner, status.node.id == "n3");
+    EXPECT_FALSE(status.is_unlisted);
   }
 }
 
 // The joint configuration has the new role already. n2 knows that it is committed, and does not get
 // the one after it.
 TEST_F(Members, ChangeIsUnfinishedDuringJointConsensus) {
-  cluster_.lose = [&](const PeerMessage& message) {
-    const auto* append = In<raft::AppendEntries>(message);
+  cluster_.should_drop = [&](const PeerMessage& message) {
+    const auto* append = RaftMessageIn<raft::AppendEntries>(message);
     return append != nullptr && !append->entries.empty() && message.header.to.id == "n2" &&
            Log("n2").configuration()->former.has_value();
   };
   RequestBody request = ChangeOf(Changes::kDemote, "n3");
-  std::get<WriteRequest>(request).wait = true;
+  std::get<WriteRequest>(request).wait_for_completion = true;
   const int64_t change = cluster_.Send("n2", std::move(request));
   ASSERT_TRUE(cluster_.AdvanceUntil([&] {
-    return !Log("n1").configuration()->Find("n3")->votes() && !Log("n1").configuration()->former;
+    return !Log("n1").configuration()->Find("n3")->is_voter() && !Log("n1").configuration()->former;
   }));
-  const raft::LogPosition joint = Log("n2").configured_at();
+  const raft::LogPosition joint = Log("n2").configuration_position();
   cluster_.Deliver("n2", PeerMessage{cluster_.node("n1").raft().HeaderFor("n2"),
                                      raft::Body(raft::CommitNotice{joint.term, joint})});
-  cluster_.Advance(1'000);
+  cluster_.AdvanceTime(1'000);
   ASSERT_TRUE(Log("n2").configuration()->former);
-  ASSERT_EQ(cluster_.node("n2").applied(), joint.index);
-  EXPECT_EQ(cluster_.Answer(change), nullptr);
-  cluster_.lose = nullptr;
-  cluster_.Advance(500);
-  ASSERT_NE(cluster_.Answer(change), nullptr);
-  EXPECT_FALSE(std::get<ChangeMemberOk>(*cluster_.Answer(change)).changing);
+  ASSERT_EQ(cluster_.node("n2").applied_index(), joint.index);
+  EXPECT_EQ(cluster_.FindReplyBody(change), nullptr);
+  cluster_.should_drop = nullptr;
+  cluster_.AdvanceTime(500);
+  ASSERT_NE(cluster_.FindReplyBody(change), nullptr);
+  EXPECT_FALSE(std::get<ChangeMemberOk>(*cluster_.FindReplyBody(change)).is_changing);
 }
 
 TEST_F(Members, TwoVotersNeedBothForReadsAndWrites) {
   ExpectDone("n1", Changes::kRemove, "n3");
   Await("n1 n2");
-  cluster_.Advance(200);
+  cluster_.AdvanceTime(200);
   cluster_.Kill("n2");
   const Index committed = cluster_.node("n1").raft().commit_index();
   const int64_t write = cluster_.Send("n1", Put("1"));
   const int64_t read = cluster_.Send("n1", Get());
-  cluster_.Advance(600);
-  EXPECT_FALSE(cluster_.node("n1").raft().leads());
-  cluster_.Advance(5'000);
+  cluster_.AdvanceTime(600);
+  EXPECT_FALSE(cluster_.node("n1").raft().is_leader());
+  cluster_.AdvanceTime(5'000);
   EXPECT_EQ(cluster_.leader(), "");
   EXPECT_EQ(cluster_.node("n1").raft().commit_index(), committed);
-  EXPECT_EQ(cluster_.Answer(write), nullptr);
-  EXPECT_EQ(cluster_.Answer(read), nullptr);
+  EXPECT_EQ(cluster_.FindReplyBody(write), nullptr);
+  EXPECT_EQ(cluster_.FindReplyBody(read), nullptr);
 }
 
 TEST_F(Members, StatusShowsExactIndexes) {
-  const Index written(IndexOf(cluster_.Write("n1", "x", "1")));
-  cluster_.Advance(200);
+  const Index written(CommitIndexOf(cluster_.Write("n1", "x", "1")));
+  cluster_.AdvanceTime(200);
   CutOffLeader();
   cluster_.Send("n1", Put("2"));
-  cluster_.Advance(10);
+  cluster_.AdvanceTime(10);
   for (const char* node : {"n1", "n2"}) {
     const auto status = std::get<StatusOk>(cluster_.Ask(node, StatusRequest{}));
     EXPECT_EQ(status.applied_index, written);

@@ -23,51 +23,51 @@ struct RequestedRole {
   std::optional<MemberRole> role;  // nullopt if the node is to leave
 };
 
-// Returns the roles that `change` asks for. The role of a replacement is left open, because it is
+// Returns the roles that `change` asks for. The role of a replacement is left unset, because it is
 // known only once the change is applied.
 std::vector<RequestedRole> RequestedRoles(const protocol::ChangeMember& change);
 
-class WaitingChanges {
+class PendingMemberChanges {
  public:
-  WaitingChanges(const NodeView* node, ReplyPort* clients);
+  PendingMemberChanges(const NodeView* node, ReplyPort* reply_port);
 
-  // Replies to `from` with `ok` and `session` once the nodes have the requested `roles`.
+  // Replies to `from` with `reply` and `session` once the nodes have the requested `roles`.
   // The reply says instead that the members are still changing if a later change asks for other
-  // roles, or after the request timeout. `number` must be a new request number.
-  void Add(uint64_t number, protocol::ClientRef from, std::vector<RequestedRole> roles,
-           protocol::ChangeMemberOk ok, std::optional<protocol::Session> session);
-  // Answers the changes that are complete or overruled. Call it after entries were applied.
-  void Advanced();
+  // roles, or after the request timeout. `request_number` must be a new request number.
+  void Add(uint64_t request_number, protocol::ClientRef from, std::vector<RequestedRole> roles,
+           protocol::ChangeMemberOk reply, std::optional<protocol::Session> session);
+  // Answers the changes that are complete or superseded. Call it after entries were applied.
+  void OnAppliedIndexAdvanced();
   // Answers the requests that expire at or before `until`.
-  void Expire(Time until);
+  void ReplyToExpired(Time until);
   // Answers all requests, because this node's state can no longer be trusted, or the node was
   // removed.
-  void Suspend();
+  void ReplyToAll();
 
-  Time deadline() const { return pending_.deadline(); }
-  size_t size() const { return pending_.size(); }
+  Time deadline() const { return pending_changes_.deadline(); }
+  size_t size() const { return pending_changes_.size(); }
   // Returns the approximate memory of the waiting requests.
-  size_t bytes() const { return pending_.size() * sizeof(Pending); }
+  size_t bytes() const { return pending_changes_.size() * sizeof(PendingChange); }
 
  private:
-  struct Pending : OutstandingRequest {
+  struct PendingChange : TrackedRequest {
     protocol::ClientRef from;
-    std::vector<RequestedRole> roles;
-    protocol::ChangeMemberOk ok;
+    std::vector<RequestedRole> requested_roles;
+    protocol::ChangeMemberOk reply;
     std::optional<protocol::Session> session;
   };
 
-  enum class Outcome { kCarriedOut, kNotKnown };
+  enum class ChangeOutcome { kComplete, kUnknown };
 
-  void Check(Pending* change);
-  bool IsOverruled(const Pending& change) const;
-  bool IsCarriedOut(const Pending& change) const;
-  bool IsOwnRemoval(const Pending& change) const;
-  void Finish(Pending* change, Outcome outcome);
+  void ReplyIfResolved(PendingChange* change);
+  bool IsSuperseded(const PendingChange& change) const;
+  bool IsComplete(const PendingChange& change) const;
+  bool IsOwnRemoval(const PendingChange& change) const;
+  void ReplyAndRemove(PendingChange* change, ChangeOutcome outcome);
 
   const NodeView& node_;
-  ReplyPort& clients_;
-  Outstanding<Pending> pending_;
+  ReplyPort& reply_port_;
+  PendingRequestTable<PendingChange> pending_changes_;
 };
 
 }  // namespace tidemark::server

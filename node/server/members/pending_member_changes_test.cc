@@ -28,7 +28,7 @@ struct TwoChanges {
 };
 
 std::string Described(const ChangeMember& change) {
-  return Concat(protocol::TypeOf(change.kind), " ", change.node, " ", change.by,
+  return Concat(protocol::TypeOf(change.kind), " ", change.node, " ", change.replacement,
                 change.role == MemberRole::kLearner ? " as a learner" : "");
 }
 
@@ -47,8 +47,9 @@ std::vector<TwoChanges> AllPairsOfChanges() {
   std::vector<std::optional<ChangeMember>> later = {std::nullopt};
   for (const char* node : {"n3", "n4"}) {
     for (const ChangeKind kind :
-         {ChangeKind::kAdd, ChangeKind::kRemove, ChangeKind::kPromote, ChangeKind::kDemote})
+         {ChangeKind::kAdd, ChangeKind::kRemove, ChangeKind::kPromote, ChangeKind::kDemote}) {
       later.emplace_back(ChangeMember{kind, node});
+    }
     later.emplace_back(ChangeMember{ChangeKind::kReplace, node, "n5"});
   }
   std::vector<TwoChanges> all;
@@ -89,8 +90,8 @@ bool HasRequestedRoles(const Cluster& cluster, const TwoChanges& changes) {
 }
 
 void LoseEntriesFor(const NodeId& node, Cluster* cluster) {
-  cluster->lose = [node](const PeerMessage& message) {
-    const auto* const append = In<raft::AppendEntries>(message);
+  cluster->should_drop = [node](const PeerMessage& message) {
+    const auto* const append = RaftMessageIn<raft::AppendEntries>(message);
     return message.header.to.id == node && append != nullptr && !append->entries.empty();
   };
 }
@@ -110,7 +111,7 @@ struct ReplyToWait {
 ReplyToWait PlayChanges(const TwoChanges& changes) {
   Cluster cluster(WithN3As(changes.old_role));
   cluster.Write("n1", "x", "0");
-  cluster.Advance(100);
+  cluster.AdvanceTime(100);
   if (!changes.new_node_is_down) cluster.Join("n4");
   cluster.Join("n5");
   LoseEntriesFor("n4", &cluster);
@@ -119,14 +120,15 @@ ReplyToWait PlayChanges(const TwoChanges& changes) {
     reply.was_complete = reply.was_complete || HasRequestedRoles(cluster, changes);
   };
   const int64_t id = cluster.Send(
-      changes.asked, protocol::WriteRequest{.operation = changes.awaited, .wait = true});
-  cluster.Advance(5);
+      changes.asked,
+      protocol::WriteRequest{.operation = changes.awaited, .wait_for_completion = true});
+  cluster.AdvanceTime(5);
   if (changes.later) cluster.Ask("n1", protocol::WriteRequest{*changes.later});
-  cluster.lose = nullptr;
-  EXPECT_TRUE(cluster.AdvanceUntil([&] { return cluster.Answer(id) != nullptr; }));
-  const auto* const ok = std::get_if<protocol::ChangeMemberOk>(cluster.Answer(id));
+  cluster.should_drop = nullptr;
+  EXPECT_TRUE(cluster.AdvanceUntil([&] { return cluster.FindReplyBody(id) != nullptr; }));
+  const auto* const ok = std::get_if<protocol::ChangeMemberOk>(cluster.FindReplyBody(id));
   EXPECT_NE(ok, nullptr) << Described(changes);
-  reply.says_complete = ok != nullptr && !ok->changing;
+  reply.says_complete = ok != nullptr && !ok->is_changing;
   return reply;
 }
 
@@ -145,15 +147,15 @@ TEST(AwaitedChange, IsIncompleteWhileTheVoterHasLostItsData) {
   cluster.Write("n1", "x", "0");
   LoseEntriesFor("n3", &cluster);
   cluster.Restart("n3", /*wipe=*/true);
-  cluster.Advance(1'000);
+  cluster.AdvanceTime(1'000);
   const int64_t id = cluster.Send(
-      "n1",
-      protocol::WriteRequest{.operation = ChangeMember{ChangeKind::kPromote, "n3"}, .wait = true});
-  cluster.Advance(500);
-  EXPECT_EQ(cluster.Answer(id), nullptr);
-  cluster.lose = nullptr;
-  ASSERT_TRUE(cluster.AdvanceUntil([&] { return cluster.Answer(id) != nullptr; }));
-  EXPECT_FALSE(std::get<protocol::ChangeMemberOk>(*cluster.Answer(id)).changing);
+      "n1", protocol::WriteRequest{.operation = ChangeMember{ChangeKind::kPromote, "n3"},
+                                   .wait_for_completion = true});
+  cluster.AdvanceTime(500);
+  EXPECT_EQ(cluster.FindReplyBody(id), nullptr);
+  cluster.should_drop = nullptr;
+  ASSERT_TRUE(cluster.AdvanceUntil([&] { return cluster.FindReplyBody(id) != nullptr; }));
+  EXPECT_FALSE(std::get<protocol::ChangeMemberOk>(*cluster.FindReplyBody(id)).is_changing);
 }
 
 // The demotion arrives at each moment at which the promotion may still be under way.
@@ -164,13 +166,13 @@ TEST(AwaitedChange, NoPromotionFollowsADemotionThatWasReportedAsComplete) {
     setup.delay = Duration::Millis(10);
     Cluster cluster(setup);
     for (const char* node : {"n1", "n2"}) cluster.Write(node, "x", "0");
-    cluster.Advance(1'000 + after_ms);
+    cluster.AdvanceTime(1'000 + after_ms);
     const auto n3_votes = [&] {
-      return cluster.node("n1").raft().log().configuration()->Find("n3")->votes();
+      return cluster.node("n1").raft().log().configuration()->Find("n3")->is_voter();
     };
     // n2 learns what is committed, but gets a new configuration late.
-    cluster.route = [](const PeerMessage& message) {
-      const auto* const append = In<raft::AppendEntries>(message);
+    cluster.delays_for_message = [](const PeerMessage& message) {
+      const auto* const append = RaftMessageIn<raft::AppendEntries>(message);
       const bool configures =
           append != nullptr && std::ranges::any_of(append->entries, [](const raft::EntryRef& one) {
             return ConfigurationIn(*one) != nullptr;
@@ -179,10 +181,10 @@ TEST(AwaitedChange, NoPromotionFollowsADemotionThatWasReportedAsComplete) {
     };
     cluster.Send("n1", protocol::WriteRequest{ChangeMember{ChangeKind::kPromote, "n3"}});
     const int64_t id = cluster.Send(
-        "n2",
-        protocol::WriteRequest{.operation = ChangeMember{ChangeKind::kDemote, "n3"}, .wait = true});
-    ASSERT_TRUE(cluster.AdvanceUntil([&] { return cluster.Answer(id) != nullptr; }));
-    if (std::get<protocol::ChangeMemberOk>(*cluster.Answer(id)).changing) continue;
+        "n2", protocol::WriteRequest{.operation = ChangeMember{ChangeKind::kDemote, "n3"},
+                                     .wait_for_completion = true});
+    ASSERT_TRUE(cluster.AdvanceUntil([&] { return cluster.FindReplyBody(id) != nullptr; }));
+    if (std::get<protocol::ChangeMemberOk>(*cluster.FindReplyBody(id)).is_changing) continue;
     ++reported;
     EXPECT_FALSE(n3_votes() || cluster.AdvanceUntil(n3_votes, 500)) << after_ms;
   }
@@ -195,12 +197,12 @@ TEST(AwaitedChange, APromotionGoesOnAfterADemotionThatWasRefused) {
   LoseEntriesFor("n3", &cluster);
   cluster.Ask("n1", protocol::WriteRequest{ChangeMember{ChangeKind::kPromote, "n3"}});
   ChangeMember outdated{ChangeKind::kDemote, "n3"};
-  outdated.of = 1;
+  outdated.if_changed_at = 1;
   EXPECT_TRUE(
       std::holds_alternative<protocol::Error>(cluster.Ask("n1", protocol::WriteRequest{outdated})));
-  cluster.lose = nullptr;
+  cluster.should_drop = nullptr;
   EXPECT_TRUE(cluster.AdvanceUntil(
-      [&] { return cluster.node("n1").raft().log().configuration()->Find("n3")->votes(); }));
+      [&] { return cluster.node("n1").raft().log().configuration()->Find("n3")->is_voter(); }));
 }
 
 TEST(ReplacedMember, StaysUntilItsReplacementHasAllData) {
@@ -210,12 +212,12 @@ TEST(ReplacedMember, StaysUntilItsReplacementHasAllData) {
     cluster.Join("n4");
     LoseEntriesFor("n4", &cluster);
     cluster.Ask("n1", protocol::WriteRequest{ChangeMember{ChangeKind::kReplace, "n3", "n4"}});
-    cluster.Advance(5'000);
+    cluster.AdvanceTime(5'000);
     EXPECT_EQ(ValueOf(cluster.RywRead("n3", "x", 0)), "0");
-    cluster.lose = nullptr;
+    cluster.should_drop = nullptr;
     EXPECT_TRUE(
-        cluster.AdvanceUntil([&] { return cluster.node("n3").raft().removed_at() > Index(); }));
-    EXPECT_GT(cluster.node("n4").applied(), Index());
+        cluster.AdvanceUntil([&] { return cluster.node("n3").raft().removal_index() > Index(); }));
+    EXPECT_GT(cluster.node("n4").applied_index(), Index());
   }
 }
 

@@ -16,40 +16,42 @@ namespace tidemark::server {
 
 class PendingTransfers {
  public:
-  PendingTransfers(const NodeView* node, ReplyPort* clients, PeerPort* peers, LogPort* log);
+  PendingTransfers(const NodeView* node, ReplyPort* reply_port, PeerPort* peer_port,
+                   LogPort* log_port);
 
   // Hands the leadership over to `to`, or, if that is empty, to any other voter.
   void Add(protocol::ClientRef from, NodeId to);
-  // The leader has refused request `number`, because the target cannot take over the leadership.
-  void Refused(uint64_t number);
-  void LeaderChanged();
-  void PassDeadlines();
+  // The leader has refused request `request_number`, because the target cannot take over the
+  // leadership.
+  void OnTransferRefused(uint64_t request_number);
+  void OnLeaderChanged();
+  void ProcessTimeouts();
   // Fails the requests that expire at or before `until`.
-  void Expire(Time until);
+  void FailExpired(Time until);
   // Refuses all pending requests, because this node's state can no longer be trusted.
-  void Suspend();
+  void FailAll();
 
-  Time deadline() const { return pending_.deadline(); }
-  size_t size() const { return pending_.size(); }
-  size_t bytes() const { return pending_.size() * sizeof(Pending); }
+  Time deadline() const { return pending_transfers_.deadline(); }
+  size_t size() const { return pending_transfers_.size(); }
+  size_t bytes() const { return pending_transfers_.size() * sizeof(PendingTransfer); }
 
  private:
-  struct Pending : OutstandingRequest {
+  struct PendingTransfer : TrackedRequest {
     protocol::ClientRef from;
-    NodeId to;
-    NodeId before;       // the first leader that was asked
-    uint32_t tries = 0;  // how often a leader was asked
+    NodeId target;
+    NodeId original_leader;      // the first leader that was asked
+    uint32_t attempt_count = 0;  // how often a leader was asked
   };
 
   // Asks the leader for the transfer, or replies to the client if the transfer is complete.
-  void Ask(Pending* transfer);
-  void Finish(Pending* transfer, protocol::ReplyBody body);
+  void RequestTransfer(PendingTransfer* transfer);
+  void ReplyAndRemove(PendingTransfer* transfer, protocol::ReplyBody body);
 
   const NodeView& node_;
-  ReplyPort& clients_;
-  PeerPort& peers_;
-  LogPort& log_;
-  Outstanding<Pending> pending_;
+  ReplyPort& reply_port_;
+  PeerPort& peer_port_;
+  LogPort& log_port_;
+  PendingRequestTable<PendingTransfer> pending_transfers_;
 };
 
 }  // namespace tidemark::server

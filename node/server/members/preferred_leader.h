@@ -16,46 +16,48 @@ namespace tidemark::server {
 
 class PreferredLeader {
  public:
-  PreferredLeader(const NodeView* node, LogPort* log, EventPort* events)
-      : node_(*node), log_(*log), events_(*events) {}
+  PreferredLeader(const NodeView* node, LogPort* log_port, EventPort* event_port)
+      : node_(*node), log_port_(*log_port), event_port_(*event_port) {}
 
-  void LeaderChanged();
-  void Connected(const NodeId& peer, raft::BootId boot_id);
-  void AskedForVote(const NodeId& peer, const raft::RequestVote& request);
-  void PassDeadlines();
-  Time deadline() const { return check_at_; }
+  void OnLeaderChanged();
+  void OnPeerConnected(const NodeId& peer, raft::BootId boot_id);
+  void OnVoteRequested(const NodeId& peer, const raft::RequestVote& request);
+  void ProcessTimeouts();
+  Time deadline() const { return next_check_at_; }
 
  private:
   // The failed leadership transfers to one voter. A transfer counts as failed until that voter has
   // led for long enough.
-  struct Failures {
+  struct FailedTransfers {
     size_t count = 0;
     Term last_term;
     Time avoid_until;
   };
 
-  const std::vector<NodeId>& names() const { return node_.options().raft.preferred_leaders; }
+  const std::vector<NodeId>& preferred_names() const {
+    return node_.options().raft.preferred_leaders;
+  }
   bool IsPreferred(const NodeId& name) const;
-  void ReportUnknownNames();
+  void ReportNonVoters();
   // Returns the preferred voters that have kept up with the log for long enough, in order of
   // preference. Skips those to which a transfer failed recently.
-  std::vector<NodeId> Candidates() const;
+  std::vector<NodeId> EligibleTargets() const;
 
   const NodeView& node_;
-  LogPort& log_;
-  EventPort& events_;
+  LogPort& log_port_;
+  EventPort& event_port_;
 
-  Time check_at_ = Time::Never();
-  Time held_until_;  // no transfer before this time: an operator may have chosen this node
+  Time next_check_at_ = Time::Never();
+  Time keep_leadership_until_;  // because an operator may have chosen this node
   Time retry_at_;
-  Time attempted_at_;
-  size_t recent_attempts_ = 0;
+  Time last_attempt_at_;
+  size_t recent_attempt_count_ = 0;
   size_t attempts_in_term_ = 0;
   Time leader_since_;
   // The last boot id of each peer, to detect restarts. Empty on stdin, where shorter waits apply.
-  std::map<NodeId, raft::BootId> boot_ids_;
-  std::map<NodeId, Failures> failures_;
-  std::set<NodeId> reported_;
+  std::map<NodeId, raft::BootId> peer_boot_ids_;
+  std::map<NodeId, FailedTransfers> failed_transfers_;
+  std::set<NodeId> reported_non_voters_;
 };
 
 }  // namespace tidemark::server

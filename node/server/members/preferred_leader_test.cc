@@ -18,7 +18,7 @@ class Preferring : public Cluster {
   }
 
   NodeId LeaderAfter(int64_t seconds) {
-    Advance(seconds * 1'000);
+    AdvanceTime(seconds * 1'000);
     return leader();
   }
 };
@@ -29,7 +29,7 @@ class PreferringOnANetwork : public Preferring {
   explicit PreferringOnANetwork(std::vector<NodeId> names) : Preferring(std::move(names)) {
     for (const char* id : {"n1", "n2", "n3"}) Connect(id);
     on_send = [this](const PeerMessage& message) {
-      if (In<raft::TimeoutNow>(message) != nullptr) ++hand_overs[message.header.to.id];
+      if (RaftMessageIn<raft::TimeoutNow>(message) != nullptr) ++hand_overs[message.header.to.id];
     };
   }
 
@@ -46,15 +46,15 @@ class PreferringOnANetwork : public Preferring {
   // Each sync of `id` takes up to three seconds. Nobody writes, so it keeps up as a follower.
   void AdvanceWithSlowDisk(const NodeId& id, int64_t seconds) {
     for (; seconds > 0; seconds -= 3) {
-      Hang(id);
-      Advance(3'000);
-      Resume(id);
+      HangDisk(id);
+      AdvanceTime(3'000);
+      ResumeDisk(id);
     }
   }
   // Lets the others elect a leader, without a restart of `id`.
   void Depose(const NodeId& id) {
     Partition({{id}});
-    Advance(2'000);
+    AdvanceTime(2'000);
     Heal();
   }
 
@@ -76,7 +76,7 @@ TEST(PreferredLeaders, OneThatComesAndGoesIsNotAsked) {
   for (int i = 0; i < 4; ++i) {
     EXPECT_EQ(cluster.LeaderAfter(7), "n1");
     cluster.Kill("n3");
-    cluster.Advance(1'000);
+    cluster.AdvanceTime(1'000);
     cluster.Restart("n3");
   }
   EXPECT_EQ(cluster.LeaderAfter(12), "n3");
@@ -85,7 +85,7 @@ TEST(PreferredLeaders, OneThatComesAndGoesIsNotAsked) {
 TEST(PreferredLeaders, OneThatWasKilledLeadsAgainSoon) {
   Preferring cluster({"n1"});
   cluster.Kill("n1");
-  cluster.Advance(2'000);
+  cluster.AdvanceTime(2'000);
   cluster.Restart("n1");
   EXPECT_EQ(cluster.LeaderAfter(12), "n1");
 }
@@ -94,7 +94,7 @@ TEST(PreferredLeaders, LeadWithinAMinuteOfEachElection) {
   Preferring cluster({"n1"});
   for (int i = 0; i < 8; ++i) {
     cluster.Kill("n1");
-    cluster.Advance(2'000);
+    cluster.AdvanceTime(2'000);
     cluster.Restart("n1");
     ASSERT_TRUE(cluster.AdvanceUntil([&] { return cluster.leader() == "n1"; }, 58'000)) << i;
   }
@@ -103,8 +103,8 @@ TEST(PreferredLeaders, LeadWithinAMinuteOfEachElection) {
 TEST(PreferredLeaders, AreAskedInTurnAndEverMoreRarelyIfTheyDoNotTakeOver) {
   Preferring cluster({"n3", "n2"});
   std::vector<NodeId> asked;
-  cluster.lose = [&](const PeerMessage& message) {
-    if (In<raft::TimeoutNow>(message) == nullptr) return false;
+  cluster.should_drop = [&](const PeerMessage& message) {
+    if (RaftMessageIn<raft::TimeoutNow>(message) == nullptr) return false;
     asked.push_back(message.header.to.id);
     return true;
   };
@@ -180,7 +180,7 @@ TEST(PreferredLeaders, AreAvoidedAfterShortTermsUntilTheyHaveLedForFiveMinutes) 
   }
   EXPECT_FALSE(cluster.AdvanceUntil(leads, 170'000));
   ASSERT_TRUE(cluster.AdvanceUntil(leads, 15'000));
-  cluster.Advance(301'000);
+  cluster.AdvanceTime(301'000);
   cluster.Depose("n3");
   EXPECT_TRUE(cluster.AdvanceUntil(leads, 60'000));
 }
@@ -188,7 +188,7 @@ TEST(PreferredLeaders, AreAvoidedAfterShortTermsUntilTheyHaveLedForFiveMinutes) 
 TEST(PreferredLeaders, SucceedALeaderThatNamesNobody) {
   for (const char* other : {"n2", "n3"}) {
     Preferring cluster({"n1", other});
-    cluster.Advance(2'000);
+    cluster.AdvanceTime(2'000);
     cluster.Ask("n1", protocol::TransferRequest{});
     EXPECT_EQ(cluster.leader(), other);
   }
@@ -199,8 +199,9 @@ TEST(PreferredLeaders, ThatAreNoVotersGetOneWarningAtEachNode) {
   std::map<NodeId, int> warnings;
   cluster.on_output = [&](const Output& out) {
     for (const Event& event : out.events) {
-      if (const auto* warning = std::get_if<PreferredLeaderIsNoVoter>(&event))
+      if (const auto* warning = std::get_if<PreferredLeaderNotVoter>(&event)) {
         ++warnings[warning->name];
+      }
     }
   };
   EXPECT_EQ(cluster.LeaderAfter(12), "n2");

@@ -23,7 +23,7 @@ using protocol::WriteRequest;
 namespace {
 
 using testing::AsError;
-using testing::IndexOf;
+using testing::CommitIndexOf;
 using testing::ValueOf;
 
 // n1 leads.
@@ -37,8 +37,8 @@ class HandingOver : public testing::Sessions {
     cluster_.DeliverTogether("n1", std::move(inputs));
   }
   void LetNobodyTakeOver() {
-    cluster_.lose = [](const PeerMessage& message) {
-      return testing::In<raft::TimeoutNow>(message) != nullptr;
+    cluster_.should_drop = [](const PeerMessage& message) {
+      return testing::RaftMessageIn<raft::TimeoutNow>(message) != nullptr;
     };
   }
   // Writes at each node, and returns the requests.
@@ -51,9 +51,9 @@ class HandingOver : public testing::Sessions {
   }
   void ExpectAcknowledged(const std::vector<int64_t>& writes, int64_t within_ms) {
     for (const int64_t write : writes) {
-      cluster_.AdvanceUntil([&] { return cluster_.Answer(write) != nullptr; }, within_ms);
-      ASSERT_NE(cluster_.Answer(write), nullptr);
-      EXPECT_NE(IndexOf(*cluster_.Answer(write)), 0u);
+      cluster_.AdvanceUntil([&] { return cluster_.FindReplyBody(write) != nullptr; }, within_ms);
+      ASSERT_NE(cluster_.FindReplyBody(write), nullptr);
+      EXPECT_NE(CommitIndexOf(*cluster_.FindReplyBody(write)), 0u);
     }
   }
 };
@@ -67,16 +67,16 @@ TEST_F(HandingOver, DelaysRequestsByAFewMessagesAndLosesNone) {
   ExpectAcknowledged(before, 50);
   ExpectAcknowledged(after, 50);
   EXPECT_EQ(cluster_.leader(), "n3");
-  ASSERT_NE(cluster_.Answer(read), nullptr);
-  EXPECT_EQ(ValueOf(*cluster_.Answer(read)), "0");
+  ASSERT_NE(cluster_.FindReplyBody(read), nullptr);
+  EXPECT_EQ(ValueOf(*cluster_.FindReplyBody(read)), "0");
 }
 
 TEST_F(HandingOver, ToANodeThatDoesNotTakeOverDelaysWritesByAnElectionTimeout) {
   LetNobodyTakeOver();
   Transfer("n3");
   const std::vector<int64_t> writes = WriteEverywhere();
-  cluster_.Advance(400);
-  for (const int64_t write : writes) EXPECT_EQ(cluster_.Answer(write), nullptr);
+  cluster_.AdvanceTime(400);
+  for (const int64_t write : writes) EXPECT_EQ(cluster_.FindReplyBody(write), nullptr);
   ExpectAcknowledged(writes, 150);
   EXPECT_EQ(cluster_.leader(), "n1");
 }
@@ -91,7 +91,7 @@ TEST_F(HandingOver, IsUncertainIfANodeWasAskedAndDoesNotTakeOver) {
 
 TEST_F(HandingOver, HasNoEffectIfNoLeaderWasAsked) {
   cluster_.Partition({{"n1"}, {"n2", "n3"}});
-  cluster_.Advance(3'000);
+  cluster_.AdvanceTime(3'000);
   EXPECT_EQ(AsError(cluster_.Ask("n1", TransferRequest{"n3"})).code, ErrorCode::kUnavailable);
 }
 
@@ -102,19 +102,19 @@ TEST_F(HandingOver, ToANodeThatDoesNotTakeOverDelaysWritesOnlyOnce) {
   ExpectAcknowledged(WriteEverywhere(), 600);
   for (int i = 0; i < 50; ++i) {
     ExpectAcknowledged(WriteEverywhere(), 50);
-    cluster_.Advance(100);
+    cluster_.AdvanceTime(100);
   }
 }
 
 TEST_F(HandingOver, StaysUncertainAfterATransferToAnotherNodeHasFailedToo) {
   LetNobodyTakeOver();
   const int64_t first = cluster_.Send("n1", TransferRequest{"n3"});
-  cluster_.Advance(1);
+  cluster_.AdvanceTime(1);
   cluster_.Partition({{"n1", "n2"}, {"n3"}});
-  cluster_.Advance(600);
+  cluster_.AdvanceTime(600);
   cluster_.Ask("n1", TransferRequest{"n2"});
-  ASSERT_NE(cluster_.Answer(first), nullptr);
-  EXPECT_EQ(AsError(*cluster_.Answer(first)).code, ErrorCode::kIndefinite);
+  ASSERT_NE(cluster_.FindReplyBody(first), nullptr);
+  EXPECT_EQ(AsError(*cluster_.FindReplyBody(first)).code, ErrorCode::kIndefinite);
 }
 
 TEST_F(HandingOver, StaysUncertainIfTheNodeThatHasAskedIsRemoved) {
@@ -124,9 +124,9 @@ TEST_F(HandingOver, StaysUncertainIfTheNodeThatHasAskedIsRemoved) {
   removal.kind = protocol::ChangeMember::Kind::kRemove;
   removal.node = "n2";
   cluster_.Ask("n1", WriteRequest{removal});
-  ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(transfer) != nullptr; }));
-  EXPECT_EQ(AsError(*cluster_.Answer(transfer)).reason, Reason::kRemoved);
-  EXPECT_EQ(AsError(*cluster_.Answer(transfer)).code, ErrorCode::kIndefinite);
+  ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.FindReplyBody(transfer) != nullptr; }));
+  EXPECT_EQ(AsError(*cluster_.FindReplyBody(transfer)).reason, Reason::kRemoved);
+  EXPECT_EQ(AsError(*cluster_.FindReplyBody(transfer)).code, ErrorCode::kIndefinite);
 }
 
 }  // namespace

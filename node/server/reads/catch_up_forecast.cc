@@ -7,46 +7,50 @@
 namespace tidemark::server {
 namespace {
 
-constexpr int64_t kSecondUs = 1'000'000;
-constexpr int64_t kWeight = 8;
+constexpr int64_t kUsPerSecond = 1'000'000;
+constexpr int64_t kSmoothingDivisor = 8;
 
-int64_t Smoothed(int64_t before, int64_t sample) { return before + (sample - before) / kWeight; }
+int64_t MovingAverage(int64_t average, int64_t sample) {
+  return average + (sample - average) / kSmoothingDivisor;
+}
 
 }  // namespace
 
-void CatchUpForecast::RoundTrip(Duration took) {
-  TM_ASSERT(took.us >= 0);
-  round_trip_ = Duration{round_trip_ ? Smoothed(round_trip_->us, took.us) : took.us};
+void CatchUpForecast::RecordRoundTrip(Duration duration) {
+  TM_ASSERT(duration.us >= 0);
+  round_trip_ = Duration{round_trip_ ? MovingAverage(round_trip_->us, duration.us) : duration.us};
 }
 
-void CatchUpForecast::NoteLeaderCommit(Index committed) {
-  reported_ = std::max(reported_, committed);
+void CatchUpForecast::RecordLeaderCommit(Index commit_index) {
+  leader_commit_index_ = std::max(leader_commit_index_, commit_index);
 }
 
-void CatchUpForecast::Advanced(Time now, Index applied) {
-  const auto [since, applied_then] = behind_since_.value_or(Mark{now, applied});
-  TM_ASSERT(since <= now && applied_then <= applied);
-  if (now > since) {
+void CatchUpForecast::OnAppliedIndexAdvanced(Time now, Index applied_index) {
+  const auto [sample_time, sample_index] =
+      behind_since_.value_or(ProgressSample{now, applied_index});
+  TM_ASSERT(sample_time <= now && sample_index <= applied_index);
+  if (now > sample_time) {
     // A recovered cluster skips so many indexes that the product could overflow.
-    const auto entries =
-        static_cast<int64_t>(std::min(applied.value() - applied_then.value(), uint64_t{1} << 40));
-    const int64_t sample = entries * kSecondUs / (now - since).us;
+    const auto applied_count = static_cast<int64_t>(
+        std::min(applied_index.value() - sample_index.value(), uint64_t{1} << 40));
+    const int64_t rate_sample = applied_count * kUsPerSecond / (now - sample_time).us;
     entries_per_second_ =
-        std::max<int64_t>(1, Smoothed(entries_per_second_.value_or(sample), sample));
+        std::max<int64_t>(1, MovingAverage(entries_per_second_.value_or(rate_sample), rate_sample));
   }
-  if (!behind_since_ || now > since) behind_since_ = Mark{now, applied};
-  if (applied >= reported_) behind_since_.reset();
+  if (!behind_since_ || now > sample_time) behind_since_ = ProgressSample{now, applied_index};
+  if (applied_index >= leader_commit_index_) behind_since_.reset();
 }
 
-Prediction CatchUpForecast::Predict(Index applied, Index need) const {
-  TM_ASSERT(need > applied);
+WaitPrediction CatchUpForecast::Predict(Index applied_index, Index min_index) const {
+  TM_ASSERT(min_index > applied_index);
   if (!round_trip_) return {};
-  Prediction prediction{.wait = Duration{round_trip_->us / 2}, .redirect = round_trip_};
+  WaitPrediction prediction{.wait_time = Duration{round_trip_->us / 2},
+                            .redirect_time = round_trip_};
   if (entries_per_second_) {
     // The first missing entry arrives after half a round trip, and the rest at the measured rate.
-    const uint64_t missing = need.value() - applied.value() - 1;
-    const auto behind_it = static_cast<int64_t>(std::min(missing, uint64_t{1} << 40));
-    prediction.wait->us += behind_it * kSecondUs / *entries_per_second_;
+    const uint64_t missing_count = min_index.value() - applied_index.value() - 1;
+    const auto later_entries = static_cast<int64_t>(std::min(missing_count, uint64_t{1} << 40));
+    prediction.wait_time->us += later_entries * kUsPerSecond / *entries_per_second_;
   }
   return prediction;
 }

@@ -12,13 +12,15 @@
 namespace tidemark::server {
 
 // A prediction; each value is nullopt if nothing was measured for it yet.
-struct Prediction {
-  std::optional<Duration> wait;
-  std::optional<Duration> redirect;
+struct WaitPrediction {
+  std::optional<Duration> wait_time;
+  std::optional<Duration> redirect_time;
 
   // If either time is unknown, the read waits. Waiting puts no read load on the leader, and yields
   // a measurement.
-  bool waiting_helps() const { return !wait || !redirect || *wait < *redirect; }
+  bool is_waiting_faster() const {
+    return !wait_time || !redirect_time || *wait_time < *redirect_time;
+  }
 };
 
 // All times come from the node's clock. Measurements are smoothed as TCP smooths its round trip
@@ -26,19 +28,18 @@ struct Prediction {
 class CatchUpForecast {
  public:
   // Records the round trip time of a request that the leader answers at once.
-  void RoundTrip(Duration took);
-  // Records the commit index that the leader has reported.
-  void NoteLeaderCommit(Index committed);
-  // Records that the applied index has risen to `applied`. The apply rate is measured only while
-  // committed entries are known to be unapplied, so that idle time does not lower the rate.
-  void Advanced(Time now, Index applied);
+  void RecordRoundTrip(Duration duration);
+  void RecordLeaderCommit(Index commit_index);
+  // Records that the applied index has risen to `applied_index`. The apply rate is measured only
+  // while committed entries are known to be unapplied, so that idle time does not lower the rate.
+  void OnAppliedIndexAdvanced(Time now, Index applied_index);
   // Forgets the round trip time, which was measured to the previous leader.
-  void LeaderChanged() { round_trip_.reset(); }
+  void OnLeaderChanged() { round_trip_.reset(); }
 
-  // Returns the prediction for a read that needs `need`, which is higher than `applied`. The
-  // missing entries are on their way or will be requested, so the first of them is expected after
-  // half a round trip, and the others at the measured rate.
-  Prediction Predict(Index applied, Index need) const;
+  // Returns the prediction for a read that needs `min_index`, which is higher than `applied_index`.
+  // The missing entries are on their way or will be requested, so the first of them is expected
+  // after half a round trip, and the others at the measured rate.
+  WaitPrediction Predict(Index applied_index, Index min_index) const;
 
   std::optional<Duration> round_trip() const { return round_trip_; }
   std::optional<int64_t> entries_per_second() const { return entries_per_second_; }
@@ -46,13 +47,13 @@ class CatchUpForecast {
  private:
   std::optional<Duration> round_trip_;
   std::optional<int64_t> entries_per_second_;
-  Index reported_;
+  Index leader_commit_index_;
   // The last moment at which this node was known to be behind.
-  struct Mark {
-    Time at;
-    Index applied;
+  struct ProgressSample {
+    Time time;
+    Index applied_index;
   };
-  std::optional<Mark> behind_since_;
+  std::optional<ProgressSample> behind_since_;
 };
 
 }  // namespace tidemark::server

@@ -7,49 +7,51 @@
 
 namespace tidemark::server {
 
-CatchUpRequests::CatchUpRequests(const NodeView* node, PeerPort* peers)
-    : node_(*node), peers_(*peers) {}
+CatchUpRequests::CatchUpRequests(const NodeView* node, PeerPort* peer_port)
+    : node_(*node), peer_port_(*peer_port) {}
 
-void CatchUpRequests::Want(Index need, std::optional<Duration> round_trip) {
-  TM_ASSERT(need > node_.applied());
+void CatchUpRequests::RequestEntries(Index min_index, std::optional<Duration> round_trip) {
+  TM_ASSERT(min_index > node_.applied_index());
   if (!node_.options().request_catch_up) return;
-  wanted_ = true;
-  need_ = std::max(need_, need);
-  interval_ = round_trip.value_or(node_.retry_interval());
-  if (may_ask_at_ <= node_.now()) Ask();
+  is_request_due_ = true;
+  requested_index_ = std::max(requested_index_, min_index);
+  request_interval_ = round_trip.value_or(node_.retry_interval());
+  if (next_request_at_ <= node_.now()) SendRequest();
 }
 
-void CatchUpRequests::Ask() {
+void CatchUpRequests::SendRequest() {
   const NodeId leader = node_.leader();
-  wanted_ = wanted_ && !leader.empty() && !node_.leads();
-  if (!wanted_) return;
-  while (Asked* const lost = in_flight_.NextExpired(node_.now())) in_flight_.Remove(lost);
-  const uint64_t number = peers_.NewNumber();
-  in_flight_.Add(number, node_.NextRetry(), Asked{{}, node_.now()});
-  may_ask_at_ = node_.now() + interval_;
-  wanted_ = false;
-  peers_.Ask(leader, number, CatchUpRequest{std::exchange(need_, Index())});
+  is_request_due_ = is_request_due_ && !leader.empty() && !node_.is_leader();
+  if (!is_request_due_) return;
+  while (SentRequest* const expired = sent_requests_.NextExpired(node_.now())) {
+    sent_requests_.Remove(expired);
+  }
+  const uint64_t number = peer_port_.NewRequestNumber();
+  sent_requests_.Add(number, node_.NextRetryTime(), SentRequest{{}, node_.now()});
+  next_request_at_ = node_.now() + request_interval_;
+  is_request_due_ = false;
+  peer_port_.SendRequest(leader, number, CatchUpRequest{std::exchange(requested_index_, Index())});
 }
 
-std::optional<Time> CatchUpRequests::Answered(uint64_t number) {
-  Asked* const asked = in_flight_.Find(number);
-  if (asked == nullptr) return std::nullopt;
-  const Time asked_at = in_flight_.Remove(asked)->at;
+std::optional<Time> CatchUpRequests::OnReply(uint64_t request_number) {
+  SentRequest* const request = sent_requests_.Find(request_number);
+  if (request == nullptr) return std::nullopt;
+  const Time sent_at = sent_requests_.Remove(request)->sent_at;
   // The reply ends a round trip, so the next request may be sent at once.
-  may_ask_at_ = std::min(may_ask_at_, node_.now());
-  if (wanted_) Ask();
-  return asked_at;
+  next_request_at_ = std::min(next_request_at_, node_.now());
+  if (is_request_due_) SendRequest();
+  return sent_at;
 }
 
-void CatchUpRequests::LeaderChanged() {
-  in_flight_ = {};
-  wanted_ = false;
-  need_ = Index();
-  may_ask_at_ = Time();
+void CatchUpRequests::OnLeaderChanged() {
+  sent_requests_ = {};
+  is_request_due_ = false;
+  requested_index_ = Index();
+  next_request_at_ = Time();
 }
 
-void CatchUpRequests::PassDeadlines() {
-  if (deadline() <= node_.now()) Ask();
+void CatchUpRequests::ProcessTimeouts() {
+  if (deadline() <= node_.now()) SendRequest();
 }
 
 }  // namespace tidemark::server

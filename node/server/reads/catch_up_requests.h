@@ -16,36 +16,37 @@ namespace tidemark::server {
 
 class CatchUpRequests {
  public:
-  CatchUpRequests(const NodeView* node, PeerPort* peers);
+  CatchUpRequests(const NodeView* node, PeerPort* peer_port);
 
-  // If `request_catch_up` is set, asks the leader for the entries up to index `need`, as soon as
-  // the rate limit allows.
-  void Want(Index need, std::optional<Duration> round_trip);
-  // Handles the leader's reply to request `number`. Returns when the request was sent, or nullopt
-  // if it is unknown or was dropped as lost.
-  std::optional<Time> Answered(uint64_t number);
+  // If `request_catch_up` is set, asks the leader for the entries up to `min_index`, as soon as the
+  // rate limit allows.
+  void RequestEntries(Index min_index, std::optional<Duration> round_trip);
+  // Handles the leader's reply to request `request_number`. Returns when the request was sent, or
+  // nullopt if it is unknown or was dropped as lost.
+  std::optional<Time> OnReply(uint64_t request_number);
   // Forgets the requests to the former leader.
-  void LeaderChanged();
-  void PassDeadlines();
+  void OnLeaderChanged();
+  void ProcessTimeouts();
 
-  Time deadline() const { return wanted_ ? may_ask_at_ : Time::Never(); }
+  Time deadline() const { return is_request_due_ ? next_request_at_ : Time::Never(); }
 
  private:
-  struct Asked : OutstandingRequest {
-    Time at;
+  struct SentRequest : TrackedRequest {
+    Time sent_at;
   };
 
-  void Ask();
+  void SendRequest();
 
   const NodeView& node_;
-  PeerPort& peers_;
+  PeerPort& peer_port_;
 
-  Outstanding<Asked> in_flight_;  // unanswered requests that are not yet presumed lost
-  bool wanted_ = false;
-  Index need_;
+  // The unanswered requests that are not yet presumed lost.
+  PendingRequestTable<SentRequest> sent_requests_;
+  bool is_request_due_ = false;
+  Index requested_index_;
   // The time between two requests: the round trip time, or the retry interval if that is unknown.
-  Duration interval_;
-  Time may_ask_at_;
+  Duration request_interval_;
+  Time next_request_at_;
 };
 
 }  // namespace tidemark::server

@@ -4,53 +4,57 @@
 
 namespace tidemark::server {
 
-CatchUp::CatchUp(const NodeView* node, PeerPort* peers, ForwardLimit* limit, WaitingReads* waiting)
+CatchUpWaits::CatchUpWaits(const NodeView* node, PeerPort* peer_port, ForwardLimiter* limiter,
+                           WaitingReads* waiting_reads)
     : node_(*node),
-      limit_(*limit),
-      waiting_(*waiting),
-      by_need_(waiting->table()),
-      requests_(node, peers) {}
+      limiter_(*limiter),
+      waiting_reads_(*waiting_reads),
+      reads_by_min_index_(waiting_reads->table()),
+      catch_up_requests_(node, peer_port) {}
 
 // Returns how long a read may wait for missing entries: four round trips. They usually arrive
 // within half a round trip.
-std::optional<Duration> CatchUp::LongestWait() const {
+std::optional<Duration> CatchUpWaits::MaxWait() const {
   const std::optional<Duration> round_trip = forecast_.round_trip();
   if (!round_trip) return std::nullopt;
   return Duration{round_trip->us * 4 + Duration::Millis(1).us};
 }
 
-void CatchUp::Await(PendingRywRead* read) {
-  by_need_.Set(read, read->need);
-  const std::optional<Duration> longest = LongestWait();
-  if (longest && !read->HasBounds()) waiting_.ShortenWait(read, node_.now() + *longest);
+void CatchUpWaits::Add(PendingRywRead* read) {
+  reads_by_min_index_.InsertOrUpdate(read, read->min_index);
+  const std::optional<Duration> max_wait = MaxWait();
+  if (max_wait && !read->HasBounds()) waiting_reads_.ShortenWait(read, node_.now() + *max_wait);
 }
 
-bool CatchUp::Answered(uint64_t number, const CatchUpReply& reply) {
-  const std::optional<Time> asked_at = requests_.Answered(number);
+bool CatchUpWaits::OnCatchUpReply(uint64_t request_number, const CatchUpReply& reply) {
+  const std::optional<Time> sent_at = catch_up_requests_.OnReply(request_number);
   // Ignore the reply to a request that was presumed lost, except with `wait_from_reply`, where
   // reads wait until some reply arrives.
-  if (!asked_at && !node_.options().wait_from_reply) return false;
-  std::optional<Duration> took;
-  if (asked_at) took = node_.now() - *asked_at;
-  limit_.Replied(took, reply.confirmed, reply.committed);
+  if (!sent_at && !node_.options().wait_from_reply) return false;
+  std::optional<Duration> round_trip;
+  if (sent_at) round_trip = node_.now() - *sent_at;
+  limiter_.OnProbeReply(round_trip, reply.is_confirmed, reply.commit_index);
   // If the leader confirmed its leadership before it replied, halve the measured time, because that
   // took a second round trip.
-  if (took) forecast_.RoundTrip(reply.confirmed ? Duration{took->us / 2} : *took);
-  forecast_.NoteLeaderCommit(reply.committed);
+  if (round_trip) {
+    forecast_.RecordRoundTrip(reply.is_confirmed ? Duration{round_trip->us / 2} : *round_trip);
+  }
+  forecast_.RecordLeaderCommit(reply.commit_index);
   return true;
 }
 
-bool CatchUp::LeaderCommitted(Index committed) {
-  if (!node_.options().wait_from_reply || committed <= node_.applied()) return false;
-  const Duration usual = node_.options().follower_wait;
-  lag_.Named(committed, node_.now() + std::min(usual, LongestWait().value_or(usual)));
+bool CatchUpWaits::OnLeaderCommitReported(Index commit_index) {
+  if (!node_.options().wait_from_reply || commit_index <= node_.applied_index()) return false;
+  const Duration default_wait = node_.options().follower_wait;
+  commit_lag_.OnCommitReported(
+      commit_index, node_.now() + std::min(default_wait, MaxWait().value_or(default_wait)));
   return true;
 }
 
-void CatchUp::LeaderChanged() {
-  requests_.LeaderChanged();
-  forecast_.LeaderChanged();
-  lag_.LeaderChanged();
+void CatchUpWaits::OnLeaderChanged() {
+  catch_up_requests_.OnLeaderChanged();
+  forecast_.OnLeaderChanged();
+  commit_lag_.OnLeaderChanged();
 }
 
 }  // namespace tidemark::server

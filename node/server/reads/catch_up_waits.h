@@ -15,48 +15,56 @@
 
 namespace tidemark::server {
 
-class CatchUp {
+class CatchUpWaits {
  public:
-  // The measured round-trip times are reported to `limit`.
-  CatchUp(const NodeView* node, PeerPort* peers, ForwardLimit* limit, WaitingReads* waiting);
+  // The measured round-trip times are reported to `limiter`.
+  CatchUpWaits(const NodeView* node, PeerPort* peer_port, ForwardLimiter* limiter,
+               WaitingReads* waiting_reads);
 
-  void Await(PendingRywRead* read);
-  void Cancel(const PendingRywRead* read) { by_need_.Erase(read); }
-  // Returns the waiting reads, in the order of the log index that each needs.
-  std::vector<PendingRywRead*> All() const { return by_need_.Between(Index(), Index(UINT64_MAX)); }
-  PendingRywRead* furthest_behind() const { return by_need_.last(); }
+  void Add(PendingRywRead* read);
+  void Remove(const PendingRywRead* read) { reads_by_min_index_.Erase(read); }
+  // Returns the waiting reads, in the order of their `min_index`.
+  std::vector<PendingRywRead*> All() const {
+    return reads_by_min_index_.InRange(Index(), Index(UINT64_MAX));
+  }
+  PendingRywRead* furthest_behind() const { return reads_by_min_index_.last(); }
 
-  void RequestEntries(Index need) { requests_.Want(need, forecast_.round_trip()); }
-  // The leader has answered request `number`. Returns false if the reply is to be ignored.
-  bool Answered(uint64_t number, const CatchUpReply& reply);
-  // Returns true if `wait_from_reply` is set and the leader's commit index, `committed`, is not
-  // applied yet. This follower then counts as lagging unless it applies that index soon.
-  bool LeaderCommitted(Index committed);
+  void RequestEntries(Index min_index) {
+    catch_up_requests_.RequestEntries(min_index, forecast_.round_trip());
+  }
+  // The leader has answered request `request_number`. Returns false if the reply is to be ignored.
+  bool OnCatchUpReply(uint64_t request_number, const CatchUpReply& reply);
+  // Returns true if `wait_from_reply` is set and the leader's `commit_index` is not applied yet.
+  // This follower then counts as lagging unless it applies that index soon.
+  bool OnLeaderCommitReported(Index commit_index);
   // Returns true if the follower lags now (commit_lag.h), and did not at the previous call.
-  bool BeganToLag() { return lag_.Update(node_.now(), node_.applied()); }
-  void Advanced() { forecast_.Advanced(node_.now(), node_.applied()); }
-  void LeaderChanged();
-  void PassDeadlines() { requests_.PassDeadlines(); }
-  Time deadline() const { return std::min(requests_.deadline(), lag_.deadline()); }
+  bool DetectNewLag() { return commit_lag_.Update(node_.now(), node_.applied_index()); }
+  void OnAppliedIndexAdvanced() {
+    forecast_.OnAppliedIndexAdvanced(node_.now(), node_.applied_index());
+  }
+  void OnLeaderChanged();
+  void ProcessTimeouts() { catch_up_requests_.ProcessTimeouts(); }
+  Time deadline() const { return std::min(catch_up_requests_.deadline(), commit_lag_.deadline()); }
 
-  Prediction PredictionFor(Index need) const {
-    return need > node_.applied() ? forecast_.Predict(node_.applied(), need) : Prediction();
+  WaitPrediction PredictionFor(Index min_index) const {
+    return min_index > node_.applied_index() ? forecast_.Predict(node_.applied_index(), min_index)
+                                             : WaitPrediction();
   }
   const CatchUpForecast& forecast() const { return forecast_; }
-  const CommitLag& lag() const { return lag_; }
+  const CommitLag& commit_lag() const { return commit_lag_; }
 
  private:
   // Returns how long a read should wait for entries at most; nullopt until a round trip is
   // measured.
-  std::optional<Duration> LongestWait() const;
+  std::optional<Duration> MaxWait() const;
 
   const NodeView& node_;
-  ForwardLimit& limit_;
-  WaitingReads& waiting_;
-  WaitingReads::Queue<Index> by_need_;
-  CatchUpRequests requests_;
+  ForwardLimiter& limiter_;
+  WaitingReads& waiting_reads_;
+  WaitingReads::Queue<Index> reads_by_min_index_;
+  CatchUpRequests catch_up_requests_;
   CatchUpForecast forecast_;
-  CommitLag lag_;
+  CommitLag commit_lag_;
 };
 
 }  // namespace tidemark::server

@@ -14,39 +14,47 @@ namespace tidemark::server {
 
 class CommitLag {
  public:
-  // Records that the leader has reported the commit index `committed`, which this node should apply
-  // by `due`.
-  void Named(Index committed, Time due) {
-    if (!named_.empty()) due = std::max(due, named_.back().due);
-    if (!Includes(committed)) named_.push_back({committed, due});
+  // Records that the leader has reported `commit_index`, which this node should apply by `due_at`.
+  void OnCommitReported(Index commit_index, Time due_at) {
+    if (!reported_commits_.empty()) due_at = std::max(due_at, reported_commits_.back().due_at);
+    if (!IsKnownCommitted(commit_index)) reported_commits_.push_back({commit_index, due_at});
   }
   // Returns true if the follower lags now, and did not at the previous call.
-  bool Update(Time now, Index applied) {
-    while (!named_.empty() && named_.front().index <= applied) named_.pop_front();
+  bool Update(Time now, Index applied_index) {
+    while (!reported_commits_.empty() && reported_commits_.front().index <= applied_index) {
+      reported_commits_.pop_front();
+    }
     // Keep only the last overdue index, because the lag lasts until that index is applied.
-    while (named_.size() > 1 && named_[1].due <= now) named_.pop_front();
-    const bool lagged = lags_;
-    lags_ = !named_.empty() && named_.front().due <= now;
-    return lags_ && !lagged;
+    while (reported_commits_.size() > 1 && reported_commits_[1].due_at <= now) {
+      reported_commits_.pop_front();
+    }
+    const bool was_lagging = is_lagging_;
+    is_lagging_ = !reported_commits_.empty() && reported_commits_.front().due_at <= now;
+    return is_lagging_ && !was_lagging;
   }
-  void LeaderChanged() {
-    named_.clear();
-    lags_ = false;
+  void OnLeaderChanged() {
+    reported_commits_.clear();
+    is_lagging_ = false;
   }
 
-  bool lags() const { return lags_; }
+  bool is_lagging() const { return is_lagging_; }
   // Whether the leader has reported a commit index of at least `index` that is not applied yet.
-  bool Includes(Index index) const { return !named_.empty() && index <= named_.back().index; }
-  Time deadline() const { return lags_ || named_.empty() ? Time::Never() : named_.front().due; }
+  bool IsKnownCommitted(Index index) const {
+    return !reported_commits_.empty() && index <= reported_commits_.back().index;
+  }
+  Time deadline() const {
+    return is_lagging_ || reported_commits_.empty() ? Time::Never()
+                                                    : reported_commits_.front().due_at;
+  }
 
  private:
-  struct Commit {
+  struct ReportedCommit {
     Index index;
-    Time due;
+    Time due_at;
   };
 
-  std::deque<Commit> named_;
-  bool lags_ = false;
+  std::deque<ReportedCommit> reported_commits_;
+  bool is_lagging_ = false;
 };
 
 }  // namespace tidemark::server

@@ -25,44 +25,44 @@ namespace tidemark::server {
 
 class PendingReads {
  public:
-  PendingReads(const NodeView* node, const PendingWrites* writes, ReplyPort* clients,
-               PeerPort* peers, ReadIndexPort* read_index);
+  PendingReads(const NodeView* node, const PendingWrites* writes, ReplyPort* reply_port,
+               PeerPort* peer_port, ReadIndexPort* read_index_port);
 
   // Call this before the first read of a step.
-  void BeginStep() { read_id_of_step_ = 0; }
+  void BeginStep() { current_step_read_id_ = 0; }
   void Add(protocol::ClientRef&& from, protocol::ReadRequest&& request, const Token& token);
 
   // These two report the result of Raft's ReadIndex read `read_id`: a quorum has confirmed that
   // this node leads, or the leadership was lost first. Both return false if the read does not
   // belong to this table.
-  bool Confirmed(uint64_t read_id, Index read_index);
-  bool Lost(uint64_t read_id);
-  // The leader, which may be this node, has answered request `number` with a confirmed
+  bool OnReadConfirmed(uint64_t read_id, Index read_index);
+  bool OnReadFailed(uint64_t read_id);
+  // The leader, which may be this node, has answered request `request_number` with a confirmed
   // `read_index`. `hash` is the hash of the leader's log at that index.
-  void ReadIndexKnown(uint64_t number, Index read_index, raft::HistoryHash hash);
-  void LeaderChanged();
-  // Answers the reads that can be served now. Call this when applied() has risen, or a new step has
-  // begun.
-  void Advanced();
+  void OnReadIndexKnown(uint64_t request_number, Index read_index, raft::HistoryHash hash);
+  void OnLeaderChanged();
+  // Answers the reads that can be served now. Call this when the applied index has risen, or a new
+  // step has begun.
+  void OnAppliedIndexAdvanced();
   // Answers the reads that waited for earlier writes (Options::reads_in_order), if those writes
   // have finished. Call this before a later write is applied.
-  void WritesFinished() {
-    if (!after_writes_.empty()) ServeAfterWrites();
+  void OnWritesFinished() {
+    if (!waiting_for_writes_.empty()) ServeAfterWrites();
   }
   // Whether some read could be answered but has to wait for the next step.
   bool HasPostponed() const;
-  void PassDeadlines();
+  void ProcessTimeouts();
   // Answers the reads that time out at or before `until`.
-  void Expire(Time until);
+  void FailExpired(Time until);
   // Refuses all pending reads, because this node's state can no longer be trusted.
-  void Suspend();
+  void FailAll();
 
-  Time deadline() const { return pending_.deadline(); }
-  size_t size() const { return pending_.size(); }
-  size_t bytes() const { return bytes_; }
+  Time deadline() const { return pending_reads_.deadline(); }
+  size_t size() const { return pending_reads_.size(); }
+  size_t bytes() const { return pending_bytes_; }
 
  private:
-  struct Pending : OutstandingRequest {
+  struct PendingRead : TrackedRequest {
     protocol::ClientRef from;
     std::string key;
     bool meta = false;
@@ -76,43 +76,45 @@ class PendingReads {
   };
 
   // Reads that share one confirmation of this node's leadership.
-  struct Shared {
-    absl::InlinedVector<uint64_t, 1> reads;  // the reads' request numbers
-    size_t waiting = 0;                      // how many of the reads have not expired
+  struct SharedConfirmation {
+    absl::InlinedVector<uint64_t, 1> request_numbers;
+    size_t waiting_count = 0;  // how many of the reads have not expired
   };
 
-  void Ask(Pending* read);
-  void Confirm(Pending* read);
+  void RequestReadIndex(PendingRead* read);
+  void StartConfirmation(PendingRead* read);
   // Call this when `read` has timed out. Cancels its leadership confirmation if no other read
   // shares it.
-  void AbandonConfirmation(const Pending& read);
+  void AbandonConfirmation(const PendingRead& read);
   // Calls ServeOrRefuse as soon as the read's index is applied.
-  void ServeWhenApplied(Pending* read);
+  void ServeWhenApplied(PendingRead* read);
   // Serves a read whose index is applied, or refuses it if its session token is invalid. Requests a
   // new index if this one belongs to another cluster or log history.
-  void ServeOrRefuse(Pending* read);
-  void Serve(Pending* pending);
+  void ServeOrRefuse(PendingRead* read);
+  void Serve(PendingRead* pending_read);
   // Removes the read and returns it.
-  std::unique_ptr<Pending> Remove(Pending* read);
-  // Returns whether all writes that came before `number` have an outcome.
-  bool IsNext(uint64_t number) const { return number < writes_.first_open(); }
+  std::unique_ptr<PendingRead> Remove(PendingRead* read);
+  // Returns whether all writes that came before `request_number` have an outcome.
+  bool EarlierWritesAreDone(uint64_t request_number) const {
+    return request_number < writes_.first_pending_number();
+  }
   void ServeAfterWrites();
 
   const NodeView& node_;
   const PendingWrites& writes_;
-  ReplyPort& clients_;
-  PeerPort& peers_;
-  ReadIndexPort& read_index_;
+  ReplyPort& reply_port_;
+  PeerPort& peer_port_;
+  ReadIndexPort& read_index_port_;
 
-  Outstanding<Pending> pending_;
-  size_t bytes_ = 0;  // the memory of all pending reads
-  absl::flat_hash_map<uint64_t, Shared> by_read_id_;
+  PendingRequestTable<PendingRead> pending_reads_;
+  size_t pending_bytes_ = 0;  // the memory of all pending reads
+  absl::flat_hash_map<uint64_t, SharedConfirmation> confirmations_by_read_id_;
   // The id of the Raft read that this step's reads share; zero before the step's first read.
-  uint64_t read_id_of_step_ = 0;
+  uint64_t current_step_read_id_ = 0;
   // Confirmed reads whose index is not applied yet, or that are not answered yet.
-  std::multimap<Index, uint64_t> by_read_index_;
+  std::multimap<Index, uint64_t> numbers_by_read_index_;
   // The numbers of confirmed reads that wait for earlier writes, sorted.
-  std::deque<uint64_t> after_writes_;
+  std::deque<uint64_t> waiting_for_writes_;
 };
 
 }  // namespace tidemark::server

@@ -15,20 +15,21 @@ namespace {
 // few hundred microseconds.
 constexpr uint64_t kMaxEntriesAhead = 1000;
 // An entry that would copy more bytes than this is not executed ahead of the applied index.
-constexpr uint64_t kMaxCopiedAhead = uint64_t{4} << 20;
+constexpr uint64_t kMaxCopiedBytesPerEntry = uint64_t{4} << 20;
 
 // Returns the stamp (random id) of the term of the entry at `index`, or zero if the term has none.
-raft::Stamp StampAt(const NodeView& node, Index index) {
+raft::TermStamp TermStampAt(const NodeView& node, Index index) {
   const raft::Log& log = node.log();
-  const Index first = log.FirstOfTermAt(index);
-  if (first <= node.applied()) {
-    const kv::History& history = node.state().history();
-    return history.empty() ? raft::Stamp() : raft::Stamp(history.At(first.value()).stamp);
+  const Index term_start_index = log.FirstIndexOfTermAt(index);
+  if (term_start_index <= node.applied_index()) {
+    const kv::TermHistory& history = node.state().history();
+    return history.empty() ? raft::TermStamp()
+                           : raft::TermStamp(history.TokenAt(term_start_index.value()).stamp);
   }
-  return std::visit(Overloaded{[](const raft::NoOp& start) { return start.stamp; },
+  return std::visit(Overloaded{[](const raft::NoOp& no_op) { return no_op.stamp; },
                                [](const raft::ConfigurationEntry& entry) { return entry.stamp; },
-                               [](const raft::Payload&) { return raft::Stamp(); }},
-                    log.At(first)->body);
+                               [](const raft::Payload&) { return raft::TermStamp(); }},
+                    log.At(term_start_index)->body);
 }
 
 // Returns how many bytes a fork of `state` must copy to execute `entry`: it copies a value before
@@ -36,28 +37,28 @@ raft::Stamp StampAt(const NodeView& node, Index index) {
 uint64_t BytesToCopy(const raft::Entry& entry, const kv::StateMachine& state) {
   const auto* const payload = std::get_if<raft::Payload>(&entry.body);
   if (payload == nullptr || !kv::KeyOf(*payload).empty()) return 0;
-  const protocol::Command command = kv::CommandIn(*payload);
+  const protocol::Command command = kv::DecodeTrusted(*payload);
   const auto* const txn = std::get_if<protocol::Txn>(&command.operation);
   if (txn == nullptr) return 0;
-  uint64_t copied = 0;
+  uint64_t copied_bytes = 0;
   for (const protocol::TxnOp& op : txn->ops) {
     using Kind = protocol::TxnOp::Kind;
     if (op.kind == Kind::kAppend || op.kind == Kind::kSetTtl || op.kind == Kind::kSetTtlIfNone) {
-      copied += state.Get(op.key).value_or("").size();
+      copied_bytes += state.Get(op.key).value_or("").size();
     }
   }
-  return copied;
+  return copied_bytes;
 }
 
 }  // namespace
 
-bool Proves(const NodeView& node, const protocol::Session& session) {
+bool TokenProvesCommit(const NodeView& node, const protocol::Session& session) {
   const raft::Log& log = node.log();
   const Index index(session.index);
-  if (!node.has_keys() || index < node.applied() || index > log.last_index()) return false;
-  if (index.value() - node.applied().value() > kMaxEntriesAhead) return false;
+  if (!node.has_keys() || index < node.applied_index() || index > log.last_index()) return false;
+  if (index.value() - node.applied_index().value() > kMaxEntriesAhead) return false;
   if (!log.Matches({Term(session.term), index})) return false;
-  if (StampAt(node, index).value() != session.stamp) return false;
+  if (TermStampAt(node, index).value() != session.stamp) return false;
   const raft::Configuration* configuration = log.ConfigurationAt(index);
   return configuration != nullptr && configuration->cluster.value() == session.cluster;
 }
@@ -66,46 +67,47 @@ bool Proves(const NodeView& node, const protocol::Session& session) {
 // be large.
 void ProvedState::BeginStep() {
   executed_bytes_ = 0;
-  if (from_ != node_.applied()) machine_.reset();
+  if (fork_base_index_ != node_.applied_index()) fork_.reset();
 }
 
-bool ProvedState::Reach(const protocol::Session& session) {
+bool ProvedState::TryAdvanceTo(const protocol::Session& session) {
   const raft::Log& log = node_.log();
-  const Index end(session.index);
-  TM_ASSERT(node_.applied() <= end);
-  TM_ASSERT(log.Matches({Term(session.term), end}));
+  const Index target_index(session.index);
+  TM_ASSERT(node_.applied_index() <= target_index);
+  TM_ASSERT(log.Matches({Term(session.term), target_index}));
   // Reuse the forked state only if its entries are still in the log, and it has not gone past this
   // session's index.
-  const bool continues =
-      machine_ != nullptr && from_ == node_.applied() && at_.index <= end && log.Holds(at_, hash_);
-  if (!continues) {
-    machine_ = std::make_unique<kv::StateMachine>(&node_.state());
-    from_ = node_.applied();
-    at_ = {log.TermAt(from_), from_};
-    hash_ = log.HashAt(from_);
+  const bool can_reuse_fork = fork_ != nullptr && fork_base_index_ == node_.applied_index() &&
+                              fork_position_.index <= target_index &&
+                              log.MatchesWithHash(fork_position_, fork_hash_);
+  if (!can_reuse_fork) {
+    fork_ = std::make_unique<kv::StateMachine>(&node_.state());
+    fork_base_index_ = node_.applied_index();
+    fork_position_ = {log.TermAt(fork_base_index_), fork_base_index_};
+    fork_hash_ = log.HashAt(fork_base_index_);
   }
   // Limit the work per step, because a short entry may read a lot, and many readers may bring
   // different tokens.
-  const uint64_t limit = node_.options().applied_bytes_per_step;
-  while (at_.index < end) {
-    if (limit != 0 && executed_bytes_ >= limit) return false;
-    const Index next = at_.index.Next();
-    const uint64_t copied = BytesToCopy(*log.At(next), node_.state());
-    executed_bytes_ += copied;
-    if (copied > kMaxCopiedAhead) return false;
-    const std::optional<AppliedCommand> done = ApplyAt(log, next, machine_.get());
-    at_ = log.At(next)->at;
-    hash_ = log.HashAt(next);
-    executed_bytes_ += log.At(next)->SizeBytes() + machine_->extra_work();
-    if (done) executed_bytes_ += AnswerBytes(done->applied);
+  const uint64_t max_bytes = node_.options().applied_bytes_per_step;
+  while (fork_position_.index < target_index) {
+    if (max_bytes != 0 && executed_bytes_ >= max_bytes) return false;
+    const Index next_index = fork_position_.index.Next();
+    const uint64_t copied_bytes = BytesToCopy(*log.At(next_index), node_.state());
+    executed_bytes_ += copied_bytes;
+    if (copied_bytes > kMaxCopiedBytesPerEntry) return false;
+    const std::optional<AppliedCommand> applied = ApplyLogEntryAt(log, next_index, fork_.get());
+    fork_position_ = log.At(next_index)->position;
+    fork_hash_ = log.HashAt(next_index);
+    executed_bytes_ += log.At(next_index)->SizeBytes() + fork_->extra_work();
+    if (applied) executed_bytes_ += ReplyBytes(applied->apply_result);
   }
-  TM_ASSERT(at_.index == end);
+  TM_ASSERT(fork_position_.index == target_index);
   return true;
 }
 
 StoreView ProvedState::state() const {
-  StoreView view(machine_.get());
-  view.set_applied(at_.index);
+  StoreView view(fork_.get());
+  view.set_applied_index(fork_position_.index);
   return view;
 }
 

@@ -15,8 +15,8 @@
 namespace tidemark::server {
 
 // Returns whether this node's log has the entry that `session` names, in the session's cluster.
-// Returns false for an entry before applied(), or too far ahead of it.
-bool Proves(const NodeView& node, const protocol::Session& session);
+// Returns false for an entry before the applied index, or too far ahead of it.
+bool TokenProvesCommit(const NodeView& node, const protocol::Session& session);
 
 // The state up to an entry that a session proves to be committed: a copy-on-write fork of the
 // applied state, on which the proved entries are executed. Neither the applied state nor the commit
@@ -29,20 +29,20 @@ class ProvedState {
   void BeginStep();
   // Executes the entries up to session.index. Returns false if this step's budget runs out first,
   // or an entry would copy too much data.
-  // REQUIRES: Proves(node, session).
-  bool Reach(const protocol::Session& session);
-  // The state at session.index, valid until the next Reach or step.
-  // REQUIRES: Reach has just returned true.
+  // REQUIRES: TokenProvesCommit(node, session).
+  bool TryAdvanceTo(const protocol::Session& session);
+  // The state at session.index, valid until the next TryAdvanceTo or step.
+  // REQUIRES: TryAdvanceTo has just returned true.
   StoreView state() const;
 
  private:
   const NodeView& node_;
   // The fork of the applied state. Reads share it, because many of them often follow one write.
-  std::unique_ptr<kv::StateMachine> machine_;
-  Index from_;                   // the value of applied() when the copy was made
-  raft::LogPosition at_;         // the last entry that the copy has
-  raft::HistoryHash hash_;       // the history hash of the entry at `at_`
-  uint64_t executed_bytes_ = 0;  // this step's entries, plus the data that they read and copied
+  std::unique_ptr<kv::StateMachine> fork_;
+  Index fork_base_index_;            // the applied index when the fork was made
+  raft::LogPosition fork_position_;  // the last entry that the fork has
+  raft::HistoryHash fork_hash_;      // the history hash of the entry at `fork_position_`
+  uint64_t executed_bytes_ = 0;      // this step's entries, plus the data that they read and copied
 };
 
 }  // namespace tidemark::server

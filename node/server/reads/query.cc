@@ -22,10 +22,10 @@ using protocol::Watch;
 namespace {
 
 // Looking at a key or a change takes about as long as copying and sending this many bytes.
-constexpr size_t kWorkPerVisit = 16;
+constexpr size_t kWorkBytesPerVisit = 16;
 // The cost in bytes of a poll that finds no changes, chosen so that a few thousand polls fit into
 // one step.
-constexpr size_t kWorkPerWatch = 256;
+constexpr size_t kWorkBytesPerWatch = 256;
 
 bool IsBatch(const Query& query) { return std::holds_alternative<const BatchRead*>(query); }
 
@@ -33,156 +33,174 @@ bool HasItemsFor(const Query& query, const protocol::Page& page) {
   return !IsBatch(query) || page.items.size() == std::get<const BatchRead*>(query)->keys.size();
 }
 
-[[gnu::noinline]] protocol::Error BatchTooLarge(const std::string& key, const Limits& limits) {
-  return {.code = protocol::ErrorCode::kPreconditionFailed,
-          .text = Concat("keys: with key ", kv::Quote(key), " the answer would be larger than ",
-                         limits.answer, " bytes, the limit of this cluster (",
-                         NameOf(Limit::kAnswer), "): read fewer keys at once"),
-          .reason = protocol::Reason::kTooLarge,
-          .limit = protocol::TooLarge{Limit::kAnswer, limits.answer},
-          .key = key};
+[[gnu::noinline]] protocol::Error BatchTooLargeError(const std::string& key, const Limits& limits) {
+  return {
+      .code = protocol::ErrorCode::kPreconditionFailed,
+      .text = Concat("keys: with key ", kv::Abbreviate(key), " the answer would be larger than ",
+                     limits.answer_bytes, " bytes, the limit of this cluster (",
+                     NameOf(Limit::kAnswer), "): read fewer keys at once"),
+      .reason = protocol::Reason::kTooLarge,
+      .limit = protocol::TooLarge{Limit::kAnswer, limits.answer_bytes},
+      .key = key};
 }
 
 }  // namespace
 
-Query QueryIn(const protocol::Selection& selection) {
+Query QueryIn(const protocol::KeySelection& selection) {
   return std::visit([](const auto& keys) { return Query(&keys); }, selection);
 }
 
-Query QueryIn(const ForwardRead& ask) {
-  if (ask.watch) return &*ask.watch;
-  return ask.scan ? QueryIn(*ask.scan) : KeyRead{&ask.key, ask.meta};
+Query QueryIn(const ForwardRead& request) {
+  if (request.watch) return &*request.watch;
+  return request.scan ? QueryIn(*request.scan) : KeyRead{&request.key, request.meta};
 }
 
-void SetQuery(const Query& query, ForwardRead* ask) {
-  std::visit(Overloaded{[&](const KeyRead& get) {
-                          ask->key = *get.key;
-                          ask->meta = get.meta;
+void SetQuery(const Query& query, ForwardRead* request) {
+  std::visit(Overloaded{[&](const KeyRead& key_read) {
+                          request->key = *key_read.key;
+                          request->meta = key_read.meta;
                         },
-                        [&](const BatchRead* batch) { ask->scan = *batch; },
-                        [&](const Scan* scan) { ask->scan = *scan; },
-                        [&](const Watch* watch) { ask->watch = *watch; }},
+                        [&](const BatchRead* batch) { request->scan = *batch; },
+                        [&](const Scan* scan) { request->scan = *scan; },
+                        [&](const Watch* watch) { request->watch = *watch; }},
              query);
 }
 
-raft::Level LevelFor(const Query& query) { return IsBatch(query) ? kBatchLevel : kQueryLevel; }
-
-bool IsWithin(std::string_view prefix, const Query& query) {
-  if (prefix.empty()) return true;
-  const auto has = [prefix](std::string_view key) { return protocol::HasKeyPrefix(key, prefix); };
-  return std::visit(
-      Overloaded{
-          [&](const KeyRead& get) { return has(*get.key); },
-          [&](const BatchRead* batch) { return std::ranges::all_of(batch->keys, has); },
-          // The keys with a given prefix are contiguous, so checking both ends of a range is
-          // enough.
-          [&](const Scan* scan) {
-            return scan->prefix.empty() ? has(scan->start) && has(scan->end) : has(scan->prefix);
-          },
-          [&](const Watch* watch) { return has(watch->key.empty() ? watch->prefix : watch->key); }},
-      query);
+raft::FeatureLevel RequiredLevel(const Query& query) {
+  return IsBatch(query) ? kBatchReadLevel : kQueryFeatureLevel;
 }
 
-ChangesAfter ChangesFor(const Query& query, const ChangeHistory& history, Index present) {
+bool IsWithinPrefix(std::string_view prefix, const Query& query) {
+  if (prefix.empty()) return true;
+  const auto has_prefix = [prefix](std::string_view key) {
+    return protocol::HasKeyPrefix(key, prefix);
+  };
+  return std::visit(Overloaded{[&](const KeyRead& key_read) { return has_prefix(*key_read.key); },
+                               [&](const BatchRead* batch) {
+                                 return std::ranges::all_of(batch->keys, has_prefix);
+                               },
+                               // The keys with a given prefix are contiguous, so checking both ends
+                               // of a range is enough.
+                               [&](const Scan* scan) {
+                                 return scan->prefix.empty()
+                                            ? has_prefix(scan->start) && has_prefix(scan->end)
+                                            : has_prefix(scan->prefix);
+                               },
+                               [&](const Watch* watch) {
+                                 return has_prefix(watch->key.empty() ? watch->prefix : watch->key);
+                               }},
+                    query);
+}
+
+ChangeCursor ChangeCursorFor(const Query& query, const ChangeHistory& history,
+                             Index current_index) {
   const Watch* const watch = WatchIn(query);
   if (watch == nullptr) return {};
   if (watch->since) return {&history, watch->since->index};
-  return {&history, watch->from_start ? 0 : std::max(present.value(), history.horizon())};
+  return {&history,
+          watch->from_start ? 0 : std::max(current_index.value(), history.compacted_index())};
 }
 
 // `flatten` inlines all calls, because every read passes through this function.
-[[gnu::flatten]] ReadServed Evaluate(const Query& query, const StoreView& state,
-                                     ChangesAfter changes, size_t* work) {
-  TM_ASSERT(state.has_keys());
-  const kv::Keyspace& keys = state.keyspace();
-  ReadServed found;
-  found.session = state.session();
-  size_t visited = 0;
-  const auto value = [&](const KeyRead& get) {
-    const kv::Item* const item = keys.data().ItemOf(*get.key);
-    if (item != nullptr) found.value.emplace(item->text());
-    if (item != nullptr && get.meta) found.meta = keys.MetaOf(*item);
+[[gnu::flatten]] ReadAnswer EvaluateQuery(const Query& query, const StoreView& store,
+                                          ChangeCursor cursor, size_t* work_bytes) {
+  TM_ASSERT(store.has_keys());
+  const kv::Keyspace& keyspace = store.keyspace();
+  ReadAnswer answer;
+  answer.session = store.session_token();
+  size_t visited_count = 0;
+  const auto read_key = [&](const KeyRead& key_read) {
+    const kv::Item* const item = keyspace.data().FindItem(*key_read.key);
+    if (item != nullptr) answer.value.emplace(item->value());
+    if (item != nullptr && key_read.meta) answer.meta = keyspace.MetaOf(*item);
   };
-  const auto changed = [&](const Watch* watch) {
-    const auto& [history, after] = changes;
-    if (after < history->horizon()) {
-      found.compacted = Index(history->horizon());
+  const auto read_changes = [&](const Watch* watch) {
+    const auto& [history, after_index] = cursor;
+    if (after_index < history->compacted_index()) {
+      answer.compacted_index = Index(history->compacted_index());
     } else {
-      found.changes = history->Page(*watch, after, keys, state.applied().value(), &visited);
+      answer.changes = history->ReadPage(*watch, after_index, keyspace,
+                                         store.applied_index().value(), &visited_count);
     }
   };
-  std::visit(Overloaded{value, [&](const BatchRead* batch) { found.page = keys.ReadBatch(*batch); },
-                        [&](const Scan* scan) { found.page = keys.Scan(*scan); }, changed},
-             query);
-  if (found.page) visited = found.page->count;
-  *work = visited * kWorkPerVisit + (WatchIn(query) != nullptr ? kWorkPerWatch : 0);
-  return found;
+  std::visit(
+      Overloaded{read_key,
+                 [&](const BatchRead* batch) { answer.page = keyspace.ReadBatch(*batch); },
+                 [&](const Scan* scan) { answer.page = keyspace.Scan(*scan); }, read_changes},
+      query);
+  if (answer.page) visited_count = answer.page->count;
+  *work_bytes =
+      visited_count * kWorkBytesPerVisit + (WatchIn(query) != nullptr ? kWorkBytesPerWatch : 0);
+  return answer;
 }
 
-[[gnu::flatten]] ReplyBody ReplyTo(const Query& query, ReadServed* found, protocol::Served&& served,
-                                   const protocol::ReadBounds& bounds, const Limits& limits) {
-  const auto value = [&](const KeyRead& get) -> ReplyBody {
-    if (!found->value) {
-      protocol::Error error = KeyMissing(*get.key);
-      if (get.meta) error.mod_index = 0;
-      if (get.is_plain) return error;
-      error.served = std::move(served);
+[[gnu::flatten]] ReplyBody MakeQueryReply(const Query& query, ReadAnswer* answer,
+                                          protocol::ServedByNode&& served_by,
+                                          const protocol::ReadBounds& bounds,
+                                          const Limits& limits) {
+  const auto key_reply = [&](const KeyRead& key_read) -> ReplyBody {
+    if (!answer->value) {
+      protocol::Error error = KeyMissingError(*key_read.key);
+      if (key_read.meta) error.mod_index = 0;
+      if (key_read.is_plain_read) return error;
+      error.served = std::move(served_by);
       error.bounds = bounds;
       return error;
     }
-    if (get.is_plain) return protocol::ReadOk{*std::move(found->value), found->meta};
+    if (key_read.is_plain_read) return protocol::ReadOk{*std::move(answer->value), answer->meta};
     return MakeVariant<ReplyBody>([&] {
-      return protocol::RywReadOk{*std::move(found->value), std::move(served), found->meta, bounds};
+      return protocol::RywReadOk{*std::move(answer->value), std::move(served_by), answer->meta,
+                                 bounds};
     });
   };
-  const auto page = [&]() -> ReplyBody {
-    if (IsTooLarge(query, *found)) return BatchTooLarge(found->page->next, limits);
-    return protocol::ScanOk{*std::move(found->page), *found->session, std::move(served), bounds,
-                            IsBatch(query)};
+  const auto page_reply = [&]() -> ReplyBody {
+    if (IsTruncatedBatch(query, *answer)) return BatchTooLargeError(answer->page->next_key, limits);
+    return protocol::ScanOk{*std::move(answer->page), *answer->session, std::move(served_by),
+                            bounds, IsBatch(query)};
   };
-  const auto changed = [&](const Watch*) -> ReplyBody {
-    if (found->compacted) return Compacted(served, *found->compacted);
-    return protocol::ChangesOk{*std::move(found->changes), std::move(served), bounds};
+  const auto changes_reply = [&](const Watch*) -> ReplyBody {
+    if (answer->compacted_index) return CompactedError(served_by, *answer->compacted_index);
+    return protocol::ChangesOk{*std::move(answer->changes), std::move(served_by), bounds};
   };
-  return std::visit(Overloaded{value, [&](const BatchRead*) { return page(); },
-                               [&](const Scan*) { return page(); }, changed},
+  return std::visit(Overloaded{key_reply, [&](const BatchRead*) { return page_reply(); },
+                               [&](const Scan*) { return page_reply(); }, changes_reply},
                     query);
 }
 
 // Shortens a page to fit into one message. Its size is measured as JSON, because small items are
 // several times larger in memory.
-bool FitIntoMessage(ReadServed* served, const Limits& limits) {
+bool FitIntoMessage(ReadAnswer* answer, const Limits& limits) {
   const size_t max_bytes = MaxPeerLineBytes(limits) / 3 * 2;
-  if (!served->page) return AnswerBytes(*served) <= max_bytes;
-  protocol::Page& page = *served->page;
+  if (!answer->page) return ReplyBytes(*answer) <= max_bytes;
+  protocol::Page& page = *answer->page;
   const auto bytes_of = [](const protocol::PageItem& item) {
-    return protocol::BytesAroundItem(item.meta.has_value()) + item.key.size() + item.value.size();
+    return protocol::ItemOverheadBytes(item.meta.has_value()) + item.key.size() + item.value.size();
   };
   size_t bytes = 0;
   for (const protocol::PageItem& item : page.items) bytes += bytes_of(item);
-  // Count `page.next` too: it repeats the last key, which may be very long.
-  while (bytes + page.next.size() > max_bytes && page.items.size() > 1) {
+  // Count `page.next_key` too: it repeats the last key, which may be very long.
+  while (bytes + page.next_key.size() > max_bytes && page.items.size() > 1) {
     bytes -= bytes_of(page.items.back());
     page.items.pop_back();
     page.count = page.items.size();
-    page.next = page.items.back().key;
+    page.next_key = page.items.back().key;
   }
-  return bytes + page.next.size() <= max_bytes;
+  return bytes + page.next_key.size() <= max_bytes;
 }
 
-bool Answers(const ReadServed& served, const Query& query) {
+bool IsValidAnswer(const ReadAnswer& answer, const Query& query) {
   if (std::holds_alternative<KeyRead>(query)) return true;
-  if (!served.session) return false;
-  if (WatchIn(query) != nullptr) return served.changes || served.compacted;
-  return served.page && (IsTooLarge(query, served) || HasItemsFor(query, *served.page));
+  if (!answer.session) return false;
+  if (WatchIn(query) != nullptr) return answer.changes || answer.compacted_index;
+  return answer.page && (IsTruncatedBatch(query, answer) || HasItemsFor(query, *answer.page));
 }
 
-bool Answers(const protocol::ScanOk& ok, const Query& query) {
-  return ok.is_batch == IsBatch(query) && HasItemsFor(query, ok.page);
+bool IsValidAnswer(const protocol::ScanOk& scan_reply, const Query& query) {
+  return scan_reply.is_batch == IsBatch(query) && HasItemsFor(query, scan_reply.page);
 }
 
-bool IsTooLarge(const Query& query, const ReadServed& found) {
-  return IsBatch(query) && !found.page->next.empty();
+bool IsTruncatedBatch(const Query& query, const ReadAnswer& answer) {
+  return IsBatch(query) && !answer.page->next_key.empty();
 }
 
 }  // namespace tidemark::server

@@ -9,30 +9,30 @@
 
 namespace tidemark::server {
 
-class LeaderConfirmations {
+class QuorumConfirmations {
  public:
-  LeaderConfirmations(ReadIndexPort* read_index, WaitingReads* waiting)
-      : read_index_(*read_index), by_read_id_(waiting->table()) {}
+  QuorumConfirmations(ReadIndexPort* read_index_port, WaitingReads* waiting_reads)
+      : read_index_port_(*read_index_port), reads_by_id_(waiting_reads->table()) {}
 
   void Start(PendingRywRead* read) {
-    if (!IsPending(*read)) by_read_id_.Set(read, read_index_.Start());
+    if (!IsPending(*read)) reads_by_id_.InsertOrUpdate(read, read_index_port_.StartRead());
   }
-  // Call this when Raft has confirmed or lost its ReadIndex read `read_id`. Returns the client's
+  // Call this when Raft has confirmed or failed its ReadIndex read `read_id`. Returns the client's
   // read that waited for it, or null.
-  PendingRywRead* Take(uint64_t read_id) {
-    PendingRywRead* const read = by_read_id_.Find(read_id);
-    by_read_id_.Erase(read);
+  PendingRywRead* TakeRead(uint64_t read_id) {
+    PendingRywRead* const read = reads_by_id_.Find(read_id);
+    reads_by_id_.Erase(read);
     return read;
   }
   // Cancels the read's pending confirmation, if any. Call this before the read is removed.
   void Abandon(const PendingRywRead& read) {
-    if (IsPending(read)) read_index_.Abandon(by_read_id_.KeyOf(&read));
+    if (IsPending(read)) read_index_port_.AbandonRead(reads_by_id_.KeyOf(&read));
   }
-  bool IsPending(const PendingRywRead& read) const { return by_read_id_.Has(&read); }
+  bool IsPending(const PendingRywRead& read) const { return reads_by_id_.Contains(&read); }
 
  private:
-  ReadIndexPort& read_index_;
-  WaitingReads::Queue<uint64_t> by_read_id_;
+  ReadIndexPort& read_index_port_;
+  WaitingReads::Queue<uint64_t> reads_by_id_;
 };
 
 }  // namespace tidemark::server

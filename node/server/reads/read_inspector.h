@@ -12,31 +12,32 @@
 
 namespace tidemark::server {
 
-class ReadFacts {
+class ReadInspector {
  public:
-  ReadFacts(const NodeView* node, const LeaderRequests* requests, const CatchUp* catch_up,
-            const LeaderConfirmations* confirmations, const StalenessBounds* staleness)
+  ReadInspector(const NodeView* node, const LeaderRequests* leader_requests,
+                const CatchUpWaits* catch_up_waits, const QuorumConfirmations* confirmations,
+                const StalenessBounds* staleness_bounds)
       : node_(*node),
-        requests_(*requests),
-        catch_up_(*catch_up),
+        leader_requests_(*leader_requests),
+        catch_up_waits_(*catch_up_waits),
         confirmations_(*confirmations),
-        staleness_(*staleness) {}
+        staleness_bounds_(*staleness_bounds) {}
 
   RywSituation SituationOf(const PendingRywRead& read) const;
   // Returns the error for a read that times out now. REQUIRES: it has not been removed yet.
-  protocol::Error WhyExpired(const PendingRywRead& read) const;
+  protocol::Error TimeoutErrorFor(const PendingRywRead& read) const;
 
  private:
-  bool WaitingHelps(const PendingRywRead& read) const;
-  bool DefersRedirect(const PendingRywRead& read) const;
-  bool DefersStaleError(const PendingRywRead& read) const;
-  Awaited AwaitedBy(const PendingRywRead& read) const;
+  bool IsWaitingFaster(const PendingRywRead& read) const;
+  bool ShouldDeferRedirect(const PendingRywRead& read) const;
+  bool ShouldDeferStaleError(const PendingRywRead& read) const;
+  WaitReason WaitReasonOf(const PendingRywRead& read) const;
 
   const NodeView& node_;
-  const LeaderRequests& requests_;
-  const CatchUp& catch_up_;
-  const LeaderConfirmations& confirmations_;
-  const StalenessBounds& staleness_;
+  const LeaderRequests& leader_requests_;
+  const CatchUpWaits& catch_up_waits_;
+  const QuorumConfirmations& confirmations_;
+  const StalenessBounds& staleness_bounds_;
 };
 
 }  // namespace tidemark::server

@@ -36,41 +36,47 @@ class LeadsTwice : public Sessions {
   // Holds n1's messages to n2 for 40 rounds of its first term. n2 does not start an election
   // meanwhile.
   void HoldHeartbeats() {
-    cluster_.route = [this](const PeerMessage& message) {
-      if (In<raft::RequestVote>(message) != nullptr && message.header.from.id != "n1") return kKept;
-      if (In<AppendEntries>(message) == nullptr || !Goes(message, "n1", "n2")) return kArrives;
+    cluster_.delays_for_message = [this](const PeerMessage& message) {
+      if (RaftMessageIn<raft::RequestVote>(message) != nullptr && message.header.from.id != "n1") {
+        return kKept;
+      }
+      if (RaftMessageIn<AppendEntries>(message) == nullptr || !Goes(message, "n1", "n2")) {
+        return kArrives;
+      }
       held_.push_back(message);
       return kKept;
     };
-    cluster_.Advance(2'000);
+    cluster_.AdvanceTime(2'000);
   }
   // The same for n2's answers.
   void HoldAnswers() {
-    cluster_.route = [this](const PeerMessage& message) {
-      if (In<AppendReply>(message) == nullptr || !Goes(message, "n2", "n1")) return kArrives;
+    cluster_.delays_for_message = [this](const PeerMessage& message) {
+      if (RaftMessageIn<AppendReply>(message) == nullptr || !Goes(message, "n2", "n1")) {
+        return kArrives;
+      }
       held_.push_back(message);
       return kKept;
     };
-    cluster_.Advance(2'000);
+    cluster_.AdvanceTime(2'000);
   }
   void LeadAgain() {
     cluster_.Partition({{"n1"}, {"n2"}, {"n3"}});
-    AwaitThatNobodyFollowsN1();
-    cluster_.route = [](const PeerMessage& message) {
+    AwaitN1SteppedDown();
+    cluster_.delays_for_message = [](const PeerMessage& message) {
       const bool rival =
-          In<raft::RequestVote>(message) != nullptr && message.header.from.id != "n1";
+          RaftMessageIn<raft::RequestVote>(message) != nullptr && message.header.from.id != "n1";
       return rival ? kKept : kArrives;
     };
     cluster_.Heal();
-    ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.node("n1").raft().leads(); }));
-    cluster_.Advance(20);
+    ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.node("n1").raft().is_leader(); }));
+    cluster_.AdvanceTime(20);
     ASSERT_EQ(cluster_.node("n2").raft().leader(), "n1");
     ASSERT_GT(Term("n1"), first_);
   }
   // Delivers the held messages to n2, and holds its answers instead.
   void LetN2Answer() {
     std::vector<PeerMessage> answers;
-    cluster_.route = [&](const PeerMessage& message) {
+    cluster_.delays_for_message = [&](const PeerMessage& message) {
       if (!Goes(message, "n2", "n1")) return kArrives;
       answers.push_back(message);
       return kKept;
@@ -78,43 +84,43 @@ class LeadsTwice : public Sessions {
     for (const PeerMessage& late : held_) cluster_.Deliver("n2", late);
     ASSERT_GE(answers.size(), held_.size());
     held_ = answers;
-    cluster_.route = {};
+    cluster_.delays_for_message = {};
   }
   // Cuts off n1, and lets another leader commit x = 1. Returns the index of this write.
   uint64_t Depose() {
     EXPECT_GT(held_.size(), 30u);
-    cluster_.route = {};
+    cluster_.delays_for_message = {};
     CutOffLeader();
-    const uint64_t index = IndexOf(cluster_.Write(AwaitSuccessor(), "x", "1"));
-    EXPECT_TRUE(cluster_.node("n1").raft().leads()) << "it does not know yet";
+    const uint64_t index = CommitIndexOf(cluster_.Write(AwaitSuccessor(), "x", "1"));
+    EXPECT_TRUE(cluster_.node("n1").raft().is_leader()) << "it does not know yet";
     return index;
   }
   // Delivers the held messages to n1 every 10 ms, and nothing else.
   void DeliverWhatWasHeld() {
     for (int i = 0; i < 12; ++i) {
       for (const PeerMessage& late : held_) cluster_.Deliver("n1", late);
-      cluster_.Advance(10);
+      cluster_.AdvanceTime(10);
     }
   }
   void ExpectNoOldValue() {
     Depose();
     const int64_t read = cluster_.Send("n1", Get());
     DeliverWhatWasHeld();
-    const ReplyBody* answer = cluster_.Answer(read);
+    const ReplyBody* answer = cluster_.FindReplyBody(read);
     EXPECT_NE(answer == nullptr ? "" : ValueOf(*answer), "0");
   }
   void ExpectNoVerdict() {
     const uint64_t index = Depose();
-    const int64_t read = cluster_.Send("n1", GetOwn(index));
+    const int64_t read = cluster_.Send("n1", RywGet(index));
     DeliverWhatWasHeld();
-    const ReplyBody* answer = cluster_.Answer(read);
+    const ReplyBody* answer = cluster_.FindReplyBody(read);
     if (answer == nullptr) return;
     EXPECT_NE(AsError(*answer).reason, Reason::kTokenFromFuture) << "the token is true";
   }
   void ExpectThatItStepsDown() {
     Depose();
     for (int i = 0; i < 6; ++i) DeliverWhatWasHeld();
-    EXPECT_FALSE(cluster_.node("n1").raft().leads()) << "nobody has followed it for 720 ms";
+    EXPECT_FALSE(cluster_.node("n1").raft().is_leader()) << "nobody has followed it for 720 ms";
   }
 
   const tidemark::Term first_;
@@ -153,15 +159,15 @@ class LateAnswersOfAnotherBoot : public LeadsTwice {
     HoldAnswers();
     cluster_.Restart("n1");
     cluster_.Partition({{"n1"}, {"n2"}, {"n3"}});
-    cluster_.route = [](const PeerMessage& message) {
+    cluster_.delays_for_message = [](const PeerMessage& message) {
       const bool rival =
-          In<raft::RequestVote>(message) != nullptr && message.header.from.id != "n1";
+          RaftMessageIn<raft::RequestVote>(message) != nullptr && message.header.from.id != "n1";
       return rival ? kKept : kArrives;
     };
-    cluster_.Advance(1'000);
+    cluster_.AdvanceTime(1'000);
     cluster_.Heal();
-    EXPECT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.node("n1").raft().leads(); }));
-    cluster_.Advance(20);
+    EXPECT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.node("n1").raft().is_leader(); }));
+    cluster_.AdvanceTime(20);
   }
 };
 
@@ -169,8 +175,8 @@ TEST_F(LateAnswersOfAnotherBoot, ConfirmNoRead) { ExpectNoOldValue(); }
 TEST_F(LateAnswersOfAnotherBoot, JudgeNoToken) { ExpectNoVerdict(); }
 TEST_F(LateAnswersOfAnotherBoot, DoNotPreventStepDown) { ExpectThatItStepsDown(); }
 
-// n2 asks n1 to confirm its leadership, and repeats the question when n1 leads again. The result of
-// the first round must not answer the second question.
+// n2 asks n1 to confirm its leadership, and repeats the request when n1 leads again. The result of
+// the first round must not answer the second request.
 TEST_F(LeadsTwice, AQuestionAskedAgainIsNotConfirmedByAnswersToTheFirst) {
   HoldAnswers();
   LeadAgain();

@@ -15,20 +15,20 @@ namespace tidemark::server {
 // write may be acknowledged between them. A read index request is sent when its step ends, so it
 // comes after all client requests of that step.
 struct StepTime {
-  Time at;
-  uint64_t step = 0;
+  Time time;
+  uint64_t step_number = 0;
   auto operator<=>(const StepTime&) const = default;
 };
 
 // Whether a state is known to include all writes that were acknowledged before a StepTime.
-enum class Confirmation { kConfirmed, kPending, kUnavailable };
+enum class ConfirmationStatus { kConfirmed, kPending, kUnavailable };
 
 // How long the node keeps requesting read indexes after the last read with a staleness bound.
-inline constexpr Duration kRenewsFor = Duration::Millis(5'000);
+inline constexpr Duration kRenewalPeriod = Duration::Millis(5'000);
 // The number of read index requests within one staleness bound. Four leave time for a slow answer,
 // or for a lost one.
 inline constexpr int64_t kRenewalsPerBound = 4;
-inline constexpr Duration kShortestRenewal = Duration::Millis(10);
+inline constexpr Duration kMinRenewalInterval = Duration::Millis(10);
 
 inline constexpr Duration kMaxWaitForChanges = Duration::Millis(60'000);
 
@@ -39,12 +39,15 @@ constexpr Duration WatcherCheckInterval(Duration bound) {
 }
 
 // Converts `bound` to a duration on this node's clock, which may run up to a tenth too slow.
-constexpr Duration OnOwnClock(Duration bound) { return Duration{bound.us - bound.us / 10}; }
+constexpr Duration WithClockDriftMargin(Duration bound) {
+  return Duration{bound.us - bound.us / 10};
+}
 
 // Decides whether a read with these `bounds` may be answered during an outage, from a state that
 // was last fresh at `fresh_as_of`. Returns the bounds for its reply, or nullopt if it may not.
-inline std::optional<protocol::ReadBounds> StaleBounds(protocol::ReadBounds bounds,
-                                                       std::optional<Time> fresh_as_of, Time now) {
+inline std::optional<protocol::ReadBounds> BoundsForStaleReply(protocol::ReadBounds bounds,
+                                                               std::optional<Time> fresh_as_of,
+                                                               Time now) {
   if (!bounds.stale_if_error || bounds.max_staleness <= Duration()) return std::nullopt;
   std::optional<Duration> age;
   if (fresh_as_of) age = Duration::Millis(((now - *fresh_as_of).us + 899) / 900);

@@ -6,103 +6,111 @@
 
 namespace tidemark::server {
 
-PendingRywRead::PendingRywRead(const NodeView& node, protocol::ClientRequest* incoming,
-                               const Read& what, std::unique_ptr<Poll>&& new_poll,
-                               uint64_t new_number, RequestClass reply_kind)
-    : Read(what),
-      request(incoming),
+PendingRywRead::PendingRywRead(const NodeView& node, protocol::ClientRequest* client_request,
+                               const Read& parsed_read, std::unique_ptr<Poll>&& new_poll,
+                               uint64_t new_number, RequestClass reply_class)
+    : Read(parsed_read),
+      request(client_request),
       poll(std::move(new_poll)),
       number(new_number),
-      kind(reply_kind),
-      arrived(node.now()),
-      expiry(node.NewExpiry()),
-      need(NeedOf(demand.last_write_index, token(), request->from.in_session)) {
-  if (NeedsLevel2()) need = NeedOf(need, poll ? WatchIn(query)->since : Token(), NeedsCluster());
-  need = std::max(need, node.least_need());
-  const Time wait_ends = arrived + demand.max_wait.value_or(node.options().follower_wait);
-  ends = {wait_ends, demand.max_wait ? wait_ends : Time::Never(), Time::Never()};
+      request_class(reply_class),
+      arrived_at(node.now()),
+      expires_at(node.NewRequestDeadline()),
+      min_index(MinIndexOf(requirements.last_write_index, token(), request->from.has_session)) {
+  if (NeedsQueryLevel()) {
+    min_index = MinIndexOf(min_index, poll ? WatchIn(query)->since : Token(), NeedsCluster());
+  }
+  min_index = std::max(min_index, node.min_readable_index());
+  const Time wait_deadline =
+      arrived_at + requirements.max_wait.value_or(node.options().follower_wait);
+  deadlines = {wait_deadline, requirements.max_wait ? wait_deadline : Time::Never(), Time::Never()};
 }
 
 WaitingReads::WaitingReads(const NodeView* node)
-    : node_(*node), by_need_(&table_), by_token_(&table_), by_timer_(&table_) {}
+    : node_(*node), by_min_index_(&table_), by_token_index_(&table_), by_wait_deadline_(&table_) {}
 
-PendingRywRead* WaitingReads::Add(PendingRywRead&& incoming) {
+PendingRywRead* WaitingReads::Add(PendingRywRead&& new_read) {
   // The fixed overhead in bytes that a waiting read counts against max_waiting_bytes. It is a
   // constant, not a sizeof, so that recorded runs replay unchanged. Long polls count no overhead,
   // because their number is limited.
-  constexpr size_t kBytesOfGet = 744;
-  constexpr size_t kBytesOfScan = 1'056;
-  const size_t fixed = incoming.poll ? 0 : incoming.get() != nullptr ? kBytesOfGet : kBytesOfScan;
-  const size_t bytes = fixed + HeldBytes(*incoming.request);
-  PendingRywRead* const read = table_.Add(std::move(incoming), bytes);
-  read->kept = std::make_unique<protocol::ClientRequest>(std::move(*read->request));
-  read->request = read->kept.get();
+  constexpr size_t kKeyReadOverheadBytes = 744;
+  constexpr size_t kScanOverheadBytes = 1'056;
+  const size_t overhead_bytes = new_read.poll                    ? 0
+                                : new_read.key_read() != nullptr ? kKeyReadOverheadBytes
+                                                                 : kScanOverheadBytes;
+  const size_t bytes = overhead_bytes + MemoryBytes(*new_read.request);
+  PendingRywRead* const read = table_.Add(std::move(new_read), bytes);
+  read->owned_request = std::make_unique<protocol::ClientRequest>(std::move(*read->request));
+  read->request = read->owned_request.get();
   static_cast<Read&>(*read) = *ReadIn(read->request->body);
-  if (read->need > node_.applied()) by_need_.Set(read, read->need);
-  if (const Token& token = read->token(); token && token->index > node_.applied().value())
-    by_token_.Set(read, Index(token->index));
+  if (read->min_index > node_.applied_index()) by_min_index_.InsertOrUpdate(read, read->min_index);
+  if (const Token& token = read->token(); token && token->index > node_.applied_index().value()) {
+    by_token_index_.InsertOrUpdate(read, Index(token->index));
+  }
   SetTimer(read, node_.now());
-  need_cluster_ += read->NeedsCluster() ? 1 : 0;
+  count_needing_cluster_ += read->NeedsCluster() ? 1 : 0;
   return read;
 }
 
 std::unique_ptr<PendingRywRead> WaitingReads::Remove(PendingRywRead* read) {
-  need_cluster_ -= read->NeedsCluster() ? 1 : 0;
+  count_needing_cluster_ -= read->NeedsCluster() ? 1 : 0;
   return table_.Remove(read);
 }
 
-void WaitingReads::RaiseNeed(PendingRywRead* read, Index need) {
-  read->need = std::max(read->need, need);
-  by_need_.Set(read, read->need);
+void WaitingReads::RaiseMinIndex(PendingRywRead* read, Index min_index) {
+  read->min_index = std::max(read->min_index, min_index);
+  by_min_index_.InsertOrUpdate(read, read->min_index);
 }
 
-PendingRywRead* WaitingReads::TakeApplied() {
-  PendingRywRead* const read = by_need_.TakeUpTo(node_.applied());
-  return read != nullptr ? read : by_token_.TakeUpTo(node_.applied());
+PendingRywRead* WaitingReads::TakeReadyRead() {
+  PendingRywRead* const read = by_min_index_.TakeUpTo(node_.applied_index());
+  return read != nullptr ? read : by_token_index_.TakeUpTo(node_.applied_index());
 }
 
-std::vector<PendingRywRead*> WaitingReads::WithTokenIn(Index first, Index last) const {
-  return by_token_.Between(first, last);
+std::vector<PendingRywRead*> WaitingReads::WithTokenInRange(Index first, Index last) const {
+  return by_token_index_.InRange(first, last);
 }
 
-void WaitingReads::ShortenWait(PendingRywRead* read, Time end) {
+void WaitingReads::ShortenWait(PendingRywRead* read, Time wait_deadline) {
   if (std::exchange(read->wait_was_shortened, true)) return;
-  read->ends.before_redirect = std::min(read->ends.before_redirect, end);
+  read->deadlines.redirect_wait = std::min(read->deadlines.redirect_wait, wait_deadline);
   SetTimer(read, node_.now());
 }
 
 void WaitingReads::SetTimer(PendingRywRead* read, Time after) {
-  by_timer_.Set(read, FirstAfter(after, {read->ends.before_redirect, read->ends.for_freshness}));
+  by_wait_deadline_.InsertOrUpdate(
+      read, FirstTimeAfter(after, {read->deadlines.redirect_wait, read->deadlines.freshness_wait}));
 }
 
-PendingRywRead* WaitingReads::TakeEndedWait() {
-  const Time due = by_timer_.deadline();
-  if (due > node_.now()) return nullptr;
-  PendingRywRead* const read = by_timer_.Find(due);
-  SetTimer(read, due);
+PendingRywRead* WaitingReads::TakeExpiredWait() {
+  const Time due_at = by_wait_deadline_.deadline();
+  if (due_at > node_.now()) return nullptr;
+  PendingRywRead* const read = by_wait_deadline_.Find(due_at);
+  SetTimer(read, due_at);
   return read;
 }
 
 PendingRywRead* WaitingReads::FirstExpired(Time until) const {
-  return !empty() && table_.first()->expiry <= until ? table_.first() : nullptr;
+  return !empty() && table_.first()->expires_at <= until ? table_.first() : nullptr;
 }
 
 Time WaitingReads::deadline() const {
-  return std::min(table_.first()->expiry, by_timer_.deadline());
+  return std::min(table_.first()->expires_at, by_wait_deadline_.deadline());
 }
 
-bool WaitingReads::full() const {
+bool WaitingReads::is_full() const {
   return size() >= node_.options().max_waiting_reads ||
          bytes() >= node_.options().max_waiting_bytes;
 }
 
 void WaitingReads::CheckInvariants() const {
   table_.CheckInvariants();
-  const std::vector<PendingRywRead*> all = All();
-  TM_ASSERT(
-      std::cmp_equal(std::ranges::count_if(all, &PendingRywRead::NeedsCluster), need_cluster_));
-  for (const PendingRywRead* const read : all)
-    TM_ASSERT(by_need_.Has(read) == (read->need > node_.applied()));
+  const std::vector<PendingRywRead*> reads = All();
+  TM_ASSERT(std::cmp_equal(std::ranges::count_if(reads, &PendingRywRead::NeedsCluster),
+                           count_needing_cluster_));
+  for (const PendingRywRead* const read : reads) {
+    TM_ASSERT(by_min_index_.Contains(read) == (read->min_index > node_.applied_index()));
+  }
 }
 
 }  // namespace tidemark::server

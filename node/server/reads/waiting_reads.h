@@ -16,58 +16,65 @@
 namespace tidemark::server {
 
 struct PendingRywRead : Read {
-  enum class Asked { kNothing, kForEntries, kToServe };
+  enum class RequestKind { kNone, kCatchUp, kForward };
 
-  // Starts a read for the request `incoming`. `what` points into that request.
-  PendingRywRead(const NodeView& node, protocol::ClientRequest* incoming, const Read& what,
-                 std::unique_ptr<Poll>&& new_poll, uint64_t new_number, RequestClass reply_kind);
+  // Starts a read for the request `client_request`. `parsed_read` points into that request.
+  PendingRywRead(const NodeView& node, protocol::ClientRequest* client_request,
+                 const Read& parsed_read, std::unique_ptr<Poll>&& new_poll, uint64_t new_number,
+                 RequestClass reply_class);
 
   const Token& token() const { return request->session; }
-  const std::optional<Duration>& bound() const { return demand.bounds->max_staleness; }
-  const KeyRead* get() const { return std::get_if<KeyRead>(&query); }
-  bool HasBounds() const {
-    return bound() || demand.bounds->if_behind || demand.bounds->stale_if_error;
+  const std::optional<Duration>& staleness_bound() const {
+    return requirements.bounds->max_staleness;
   }
-  bool NeedsLevel2() const { return get() == nullptr || get()->meta || HasBounds(); }
-  bool NeedsCluster() const { return request->from.in_session || get() == nullptr || bound(); }
+  const KeyRead* key_read() const { return std::get_if<KeyRead>(&query); }
+  bool HasBounds() const {
+    return staleness_bound() || requirements.bounds->if_behind ||
+           requirements.bounds->stale_if_error;
+  }
+  bool NeedsQueryLevel() const { return key_read() == nullptr || key_read()->meta || HasBounds(); }
+  bool NeedsCluster() const {
+    return request->from.has_session || key_read() == nullptr || staleness_bound();
+  }
   // Returns the token to check against the cluster's history: the session's token, or a long poll's
   // `since`.
-  const Token& Judged(const NodeView& node) const {
-    return Deciding(node, token(), WatchIn(query));
+  const Token& TokenToCheck(const NodeView& node) const {
+    return TokenToValidate(node, token(), WatchIn(query));
   }
   // Returns the part of the reply that says that `follower` served this read: its name, its applied
   // index, and how long the read has waited.
-  protocol::ServedByFollower ServedBy(const NodeView& follower,
-                                      std::optional<Index> proved = {}) const {
-    return {follower.self(), follower.applied(), (follower.now() - arrived).ToMillis(), proved};
+  protocol::ServedByFollower MakeServedBy(const NodeView& follower,
+                                          std::optional<Index> proved = {}) const {
+    return {follower.self(), follower.applied_index(), (follower.now() - arrived_at).ToMillis(),
+            proved};
   }
 
   protocol::ClientRequest* request;
   std::unique_ptr<Poll> poll;  // null, except in a request for changes
   uint64_t number;             // also identifies the read's requests to the leader
-  RequestClass kind;           // the class whose budget pays for the reply
-  Time arrived;
-  Time expiry;
-  Index need;  // the log index that must be applied to serve this read
-  Waits<Time> ends;
+  RequestClass request_class;  // the class whose budget pays for the reply
+  Time arrived_at;
+  Time expires_at;
+  Index min_index;  // the log index that must be applied to serve this read
+  WaitLimits<Time> deadlines;
 
   // Each of the following fields is changed by only one class, which its comment names.
 
   // Set by WaitingReads: owns `request` while the read waits.
-  std::unique_ptr<protocol::ClientRequest> kept;
+  std::unique_ptr<protocol::ClientRequest> owned_request;
   bool wait_was_shortened = false;  // set by WaitingReads::ShortenWait
   StepTime fresh_as_of;             // set by StalenessBounds: the freshness that the bound requires
   struct {
-    Asked asked = Asked::kNothing;  // the unanswered request to the leader
+    RequestKind kind = RequestKind::kNone;  // the unanswered request to the leader
     protocol::Reason reason = protocol::Reason::kFollowerBehind;  // why the read was forwarded
-    bool is_held_back = false;  // the bandwidth limit delays the forwarding
+    bool is_throttled = false;  // the ForwardLimiter delays the forwarding
     bool was_sent = false;      // forwarded to the current leader
-    Time first_forwarded = Time::Never();
-  } to_leader;  // set by LeaderRequests
+    Time first_forwarded_at = Time::Never();
+  } leader_request;  // set by LeaderRequests
   struct {
     std::optional<protocol::Explanation> explanation;
     std::optional<protocol::LogIndex> mod_index_before;  // the key's version before the wait
-  } observed;                                            // set by ReadReplies
+  } diagnostics;                                         // set by ReadReplies
 };
 
 // Owns the waiting reads, and tracks when their indexes are applied and when they time out.
@@ -82,36 +89,36 @@ class WaitingReads {
   // from all queues.
   Table* table() { return &table_; }
 
-  PendingRywRead* Add(PendingRywRead&& incoming);
+  PendingRywRead* Add(PendingRywRead&& new_read);
   std::unique_ptr<PendingRywRead> Remove(PendingRywRead* read);
-  PendingRywRead* Find(uint64_t number) const { return table_.Find(number); }
+  PendingRywRead* Find(uint64_t request_number) const { return table_.Find(request_number); }
   std::vector<PendingRywRead*> All() const { return table_.All(); }
 
-  void RaiseNeed(PendingRywRead* read, Index need);
-  // Returns the next read whose required index (`need`) or session token index has now been
-  // applied, or null.
-  PendingRywRead* TakeApplied();
+  void RaiseMinIndex(PendingRywRead* read, Index min_index);
+  // Returns the next read whose `min_index` or session token index has now been applied, or null.
+  PendingRywRead* TakeReadyRead();
   // Returns the reads whose session token names an unapplied entry from `first` to `last`.
-  std::vector<PendingRywRead*> WithTokenIn(Index first, Index last) const;
+  std::vector<PendingRywRead*> WithTokenInRange(Index first, Index last) const;
 
-  // Ends the read's wait for entries at `end`, if that is earlier. Only the first call counts.
-  void ShortenWait(PendingRywRead* read, Time end);
-  // Returns the next read for which one of the time limits in `ends` has passed, or null.
-  PendingRywRead* TakeEndedWait();
+  // Ends the read's wait for entries at `wait_deadline`, if that is earlier. Only the first call
+  // counts.
+  void ShortenWait(PendingRywRead* read, Time wait_deadline);
+  // Returns the next read for which one of the time limits in `deadlines` has passed, or null.
+  PendingRywRead* TakeExpiredWait();
   // Returns the oldest read if it times out at or before `until`, and otherwise null.
   PendingRywRead* FirstExpired(Time until) const;
   // Returns the earliest timeout or timer of a waiting read. REQUIRES: !empty().
   Time deadline() const;
 
   bool empty() const { return table_.size() == 0; }
-  // full(), size() and bytes() leave out long polls, which have their own limits.
-  bool full() const;
-  size_t size() const { return table_.others().count; }
-  size_t bytes() const { return table_.others().bytes; }
-  const Table::Usage& polls() const { return table_.polls(); }
+  // is_full(), size() and bytes() leave out long polls, which have their own limits.
+  bool is_full() const;
+  size_t size() const { return table_.non_poll_usage().count; }
+  size_t bytes() const { return table_.non_poll_usage().bytes; }
+  const Table::Usage& poll_usage() const { return table_.poll_usage(); }
   // The number of reads that cannot be answered before a cluster is bootstrapped, because their
   // reply contains the cluster's id or they have a staleness bound.
-  size_t need_cluster() const { return need_cluster_; }
+  size_t count_needing_cluster() const { return count_needing_cluster_; }
   void CheckInvariants() const;
 
  private:
@@ -119,10 +126,10 @@ class WaitingReads {
 
   const NodeView& node_;
   Table table_;
-  Queue<Index> by_need_;   // reads whose `need` is not applied yet
-  Queue<Index> by_token_;  // reads whose token's index is not applied yet
-  Queue<Time> by_timer_;   // ordered by each read's next time limit in `ends`
-  size_t need_cluster_ = 0;
+  Queue<Index> by_min_index_;     // reads whose `min_index` is not applied yet
+  Queue<Index> by_token_index_;   // reads whose token's index is not applied yet
+  Queue<Time> by_wait_deadline_;  // ordered by each read's next time limit in `deadlines`
+  size_t count_needing_cluster_ = 0;
 };
 
 }  // namespace tidemark::server

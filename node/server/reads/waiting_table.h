@@ -21,10 +21,10 @@ namespace tidemark::server {
 template <typename T>
 class WaitingTable {
   using Number = decltype(T::number);
-  struct AnyQueue {
-    AnyQueue() = default;
-    AnyQueue(const AnyQueue&) = delete;
-    virtual ~AnyQueue() = default;
+  struct QueueBase {
+    QueueBase() = default;
+    QueueBase(const QueueBase&) = delete;
+    virtual ~QueueBase() = default;
     virtual void Erase(const T* read) = 0;
     virtual void CheckInvariants(const WaitingTable& table) const = 0;
   };
@@ -33,22 +33,22 @@ class WaitingTable {
   // A subset of the table's requests, sorted by a key and then by number. A request is in a queue
   // at most once.
   template <typename Key>
-  class Queue final : AnyQueue {
+  class Queue final : QueueBase {
    public:
     explicit Queue(WaitingTable* table) { table->queues_.push_back(this); }
 
-    void Set(T* read, const Key& key) {
+    void InsertOrUpdate(T* read, const Key& key) {
       Erase(read);
-      places_[read] = order_.emplace(std::pair(key, read->number), read).first;
+      iterators_by_read_[read] = sorted_reads_.emplace(std::pair(key, read->number), read).first;
     }
     void Erase(const T* read) override {
       if (empty()) return;
-      if (const auto place = places_.extract(read)) order_.erase(place.mapped());
+      if (const auto entry = iterators_by_read_.extract(read)) sorted_reads_.erase(entry.mapped());
     }
     // Takes the first request out of this queue if `is_due(its key)`. Otherwise returns null.
     T* TakeIf(const auto& is_due) {
-      if (empty() || !is_due(order_.begin()->first.first)) return nullptr;
-      T* const read = order_.begin()->second;
+      if (empty() || !is_due(sorted_reads_.begin()->first.first)) return nullptr;
+      T* const read = sorted_reads_.begin()->second;
       Erase(read);
       return read;
     }
@@ -57,31 +57,35 @@ class WaitingTable {
     }
     // Returns the first request with this key, or null.
     T* Find(const Key& key) const {
-      const auto at = order_.lower_bound({key, std::numeric_limits<Number>::min()});
-      return at != order_.end() && at->first.first == key ? at->second : nullptr;
+      const auto it = sorted_reads_.lower_bound({key, std::numeric_limits<Number>::min()});
+      return it != sorted_reads_.end() && it->first.first == key ? it->second : nullptr;
     }
     // Returns the requests with keys from `first` to `last`, both included.
-    std::vector<T*> Between(const Key& first, const Key& last) const {
+    std::vector<T*> InRange(const Key& first, const Key& last) const {
       std::vector<T*> reads;
-      auto at = order_.lower_bound({first, std::numeric_limits<Number>::min()});
-      for (; at != order_.end() && at->first.first <= last; ++at) reads.push_back(at->second);
+      auto it = sorted_reads_.lower_bound({first, std::numeric_limits<Number>::min()});
+      for (; it != sorted_reads_.end() && it->first.first <= last; ++it) {
+        reads.push_back(it->second);
+      }
       return reads;
     }
-    bool Has(const T* read) const { return places_.contains(read); }
-    const Key& KeyOf(const T* read) const { return places_.at(read)->first.first; }
-    bool empty() const { return order_.empty(); }
-    T* last() const { return empty() ? nullptr : order_.rbegin()->second; }
-    Time deadline() const { return empty() ? Time::Never() : order_.begin()->first.first; }
+    bool Contains(const T* read) const { return iterators_by_read_.contains(read); }
+    const Key& KeyOf(const T* read) const { return iterators_by_read_.at(read)->first.first; }
+    bool empty() const { return sorted_reads_.empty(); }
+    T* last() const { return empty() ? nullptr : sorted_reads_.rbegin()->second; }
+    Time deadline() const { return empty() ? Time::Never() : sorted_reads_.begin()->first.first; }
 
    private:
-    using Order = std::map<std::pair<Key, Number>, T*>;
+    using SortedMap = std::map<std::pair<Key, Number>, T*>;
     void CheckInvariants(const WaitingTable& table) const override {
-      TM_ASSERT(order_.size() == places_.size());
-      for (const auto& [key, read] : order_) TM_ASSERT(table.Find(key.second) == read && Has(read));
+      TM_ASSERT(sorted_reads_.size() == iterators_by_read_.size());
+      for (const auto& [key, read] : sorted_reads_) {
+        TM_ASSERT(table.Find(key.second) == read && Contains(read));
+      }
     }
 
-    Order order_;
-    absl::flat_hash_map<const T*, typename Order::iterator> places_;
+    SortedMap sorted_reads_;
+    absl::flat_hash_map<const T*, typename SortedMap::iterator> iterators_by_read_;
   };
   struct Usage {
     size_t count = 0;
@@ -91,34 +95,35 @@ class WaitingTable {
   T* Add(T&& read, size_t bytes) {
     Entry& entry = entries_[read.number];
     TM_ASSERT(entry.read == nullptr);
-    entry.usage = read.poll != nullptr ? &polls_ : &others_;
+    entry.usage = read.poll != nullptr ? &poll_usage_ : &non_poll_usage_;
     ++entry.usage->count;
     entry.usage->bytes += entry.bytes = bytes;
     entry.read = std::make_unique<T>(std::move(read));
     return entry.read.get();
   }
   std::unique_ptr<T> Remove(const T* read) {
-    LeaveQueues(read);
+    RemoveFromQueues(read);
     Entry entry = std::move(entries_.extract(read->number).mapped());
     --entry.usage->count;
     entry.usage->bytes -= entry.bytes;
     return std::move(entry.read);
   }
-  void LeaveQueues(const T* read) {
-    for (AnyQueue* const queue : queues_) queue->Erase(read);
+  void RemoveFromQueues(const T* read) {
+    for (QueueBase* const queue : queues_) queue->Erase(read);
     if (read->poll == nullptr) return;
-    if (const auto* watch = std::exchange(entries_.at(read->number).watch, nullptr))
-      by_key_.Remove(*watch, read->number);
+    if (const auto* watch = std::exchange(entries_.at(read->number).watch, nullptr)) {
+      watched_keys_.Remove(*watch, read->number);
+    }
   }
 
-  // Registers `read` so that Watching finds it. `watch` must point into `read`.
+  // Registers `read` so that WatchersOf finds it. `watch` must point into `read`.
   void AwaitChange(const T* read, const protocol::Watch* watch) {
     entries_.at(read->number).watch = watch;
-    by_key_.Add(*watch, read->number);
+    watched_keys_.Add(*watch, read->number);
   }
   bool AwaitsChange(const T* read) const { return entries_.at(read->number).watch != nullptr; }
   // Returns the numbers of the requests that wait for a change of `key`.
-  std::vector<uint64_t> Watching(std::string_view key) const { return by_key_.Find(key); }
+  std::vector<uint64_t> WatchersOf(std::string_view key) const { return watched_keys_.Find(key); }
 
   // Find() and first() return null if there is no such request.
   T* Find(Number number) const {
@@ -133,16 +138,16 @@ class WaitingTable {
     return reads;
   }
   size_t size() const { return entries_.size(); }
-  size_t bytes() const { return polls_.bytes + others_.bytes; }
+  size_t bytes() const { return poll_usage_.bytes + non_poll_usage_.bytes; }
   // Polls for changes are counted apart from other requests, because they have their own limits.
-  const Usage& polls() const { return polls_; }
-  const Usage& others() const { return others_; }
+  const Usage& poll_usage() const { return poll_usage_; }
+  const Usage& non_poll_usage() const { return non_poll_usage_; }
 
   void CheckInvariants() const {
-    size_t sum = 0;
-    for (const auto& [number, entry] : entries_) sum += entry.bytes;
-    TM_ASSERT(sum == bytes() && polls_.count + others_.count == size());
-    for (const AnyQueue* const queue : queues_) queue->CheckInvariants(*this);
+    size_t total_bytes = 0;
+    for (const auto& [number, entry] : entries_) total_bytes += entry.bytes;
+    TM_ASSERT(total_bytes == bytes() && poll_usage_.count + non_poll_usage_.count == size());
+    for (const QueueBase* const queue : queues_) queue->CheckInvariants(*this);
   }
 
  private:
@@ -150,14 +155,14 @@ class WaitingTable {
     std::unique_ptr<T> read;
     Usage* usage = nullptr;
     size_t bytes = 0;
-    const protocol::Watch* watch = nullptr;  // set while the request is in by_key_
+    const protocol::Watch* watch = nullptr;  // set while the request is in watched_keys_
   };
 
   std::map<Number, Entry> entries_;
-  std::vector<AnyQueue*> queues_;
-  WatchedKeys by_key_;
-  Usage polls_;
-  Usage others_;
+  std::vector<QueueBase*> queues_;
+  WatchedKeys watched_keys_;
+  Usage poll_usage_;
+  Usage non_poll_usage_;
 };
 
 }  // namespace tidemark::server

@@ -7,39 +7,42 @@
 namespace tidemark::server {
 namespace {
 
-// Returns whether a majority has the same hash and it is not `own`.
-bool IsOutvoted(uint64_t own, absl::Span<const MemberHash> words, const raft::VoterSet& voter_set) {
-  std::map<uint64_t, raft::Tally> equals;
-  for (const MemberHash& word : words) {
-    if (!word.hash || *word.hash == own) continue;
-    raft::Tally& tally = equals.try_emplace(*word.hash, voter_set).first->second;
-    tally.Add(word.member);
-    if (tally.is_majority()) return true;
+// Returns whether a majority has the same hash and it is not `own_hash`.
+bool IsOutvoted(uint64_t own_hash, absl::Span<const MemberHash> member_hashes,
+                const raft::VoterSet& voter_set) {
+  std::map<uint64_t, raft::QuorumCounter> counters_by_hash;
+  for (const MemberHash& member_hash : member_hashes) {
+    if (!member_hash.hash || *member_hash.hash == own_hash) continue;
+    raft::QuorumCounter& counter =
+        counters_by_hash.try_emplace(*member_hash.hash, voter_set).first->second;
+    counter.AddMember(member_hash.member);
+    if (counter.is_majority()) return true;
   }
   return false;
 }
 
 }  // namespace
 
-RoundVerdict VerdictOfRound(uint64_t own, absl::Span<const MemberHash> words,
-                            const raft::VoterSet& voter_set) {
-  TM_ASSERT(!words.empty());
-  if (IsOutvoted(own, words, voter_set)) return RoundVerdict::kOutvoted;
-  raft::Tally agree(voter_set);
-  raft::Tally may_agree(voter_set);
-  bool differ = false;
-  for (const MemberHash& word : words) {
-    if (word.odd) continue;
-    if (word.hash && *word.hash != own) {
-      differ = true;
+RoundOutcome ComputeRoundOutcome(uint64_t own_hash, absl::Span<const MemberHash> member_hashes,
+                                 const raft::VoterSet& voter_set) {
+  TM_ASSERT(!member_hashes.empty());
+  if (IsOutvoted(own_hash, member_hashes, voter_set)) return RoundOutcome::kOutvoted;
+  raft::QuorumCounter agreeing_voters(voter_set);
+  raft::QuorumCounter possibly_agreeing(voter_set);
+  bool has_difference = false;
+  for (const MemberHash& member_hash : member_hashes) {
+    if (member_hash.has_diverged) continue;
+    if (member_hash.hash && *member_hash.hash != own_hash) {
+      has_difference = true;
       continue;
     }
-    may_agree.Add(word.member);
-    if (word.hash) agree.Add(word.member);
+    possibly_agreeing.AddMember(member_hash.member);
+    if (member_hash.hash) agreeing_voters.AddMember(member_hash.member);
   }
-  if (agree.is_majority()) return RoundVerdict::kAgreed;
-  if (!differ) return RoundVerdict::kNoDifference;
-  return may_agree.is_majority() ? RoundVerdict::kOpen : RoundVerdict::kHopeless;
+  if (agreeing_voters.is_majority()) return RoundOutcome::kAgreed;
+  if (!has_difference) return RoundOutcome::kNoDifference;
+  return possibly_agreeing.is_majority() ? RoundOutcome::kUndecided
+                                         : RoundOutcome::kAgreementImpossible;
 }
 
 }  // namespace tidemark::server

@@ -18,21 +18,21 @@ struct MemberHash {
   std::optional<uint64_t> hash;  // nullopt if the member has sent none yet
   // True if this member's state was found to differ earlier. Its hash is then ignored, unless it is
   // part of a majority that disagrees with this node.
-  bool odd = false;
+  bool has_diverged = false;
 };
 
-enum class RoundVerdict {
+enum class RoundOutcome {
   kNoDifference,  // no majority yet, but no counted hash differs from this node's
   kAgreed,        // a majority has the same hash as this node
   kOutvoted,      // a majority has another hash
-  kOpen,          // hashes differ, but the missing ones may still make a majority with this node
-  kHopeless,      // hashes differ, and no majority can agree with this node any more
+  kUndecided,     // hashes differ, but the missing ones may still make a majority with this node
+  kAgreementImpossible,  // hashes differ, and no majority can agree with this node any more
 };
 
-// `own` is this node's hash, which is also among `words` if this node is a voter. `words` has one
-// element for each voter in `voter_set`.
-RoundVerdict VerdictOfRound(uint64_t own, absl::Span<const MemberHash> words,
-                            const raft::VoterSet& voter_set);
+// `own_hash` is this node's hash, which is also among `member_hashes` if this node is a voter.
+// `member_hashes` has one element for each voter in `voter_set`.
+RoundOutcome ComputeRoundOutcome(uint64_t own_hash, absl::Span<const MemberHash> member_hashes,
+                                 const raft::VoterSet& voter_set);
 
 }  // namespace tidemark::server
 

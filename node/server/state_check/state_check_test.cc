@@ -28,20 +28,20 @@ class StateChecks : public ::testing::Test {
   StateChecks() : cluster_({}) {
     cluster_.Write("n1", "x", "0");
     for (int i = 0; i < 10; ++i) cluster_.Write("n1", "x", std::to_string(i));
-    cluster_.Advance(2'500);
+    cluster_.AdvanceTime(2'500);
   }
 
   // Restarts the node with another value in the last write of x in its log.
   void Tamper(const char* node, const char* value) {
     cluster_.Kill(node);
-    cluster_.disk(node).Forge(value);
+    cluster_.disk(node).ForgeLastWrite(value);
     cluster_.Restart(node);
   }
   // Writes something and lets the nodes compare their states.
   void Compare() {
     for (int i = 0; i < 3; ++i) {
       cluster_.Send("n1", WriteRequest{protocol::Write{"y", std::to_string(i)}, {}});
-      cluster_.Advance(1'500);
+      cluster_.AdvanceTime(1'500);
     }
   }
   std::string ReadAt(const char* node) { return ValueOf(cluster_.RywRead(node, "x", 0)); }
@@ -54,14 +54,16 @@ class StateChecks : public ::testing::Test {
 
 TEST_F(StateChecks, PassOnEqualStates) {
   Compare();
-  for (const char* node : {"n1", "n2", "n3"}) EXPECT_TRUE(cluster_.node(node).sound()) << node;
+  for (const char* node : {"n1", "n2", "n3"}) {
+    EXPECT_TRUE(cluster_.node(node).is_state_trusted()) << node;
+  }
 }
 
 TEST_F(StateChecks, PutAFollowerThatDiffersUnderQuarantine) {
   Tamper("n3", "666");
   Compare();
   EXPECT_FALSE(Serves("n3"));
-  EXPECT_TRUE(cluster_.node("n3").raft().quarantined());
+  EXPECT_TRUE(cluster_.node("n3").raft().is_quarantined());
   EXPECT_TRUE(Serves("n1"));
   EXPECT_TRUE(Serves("n2"));
   EXPECT_EQ(AsError(cluster_.Read("n3", "x")).reason, Reason::kStateDiverged);
@@ -71,15 +73,15 @@ TEST_F(StateChecks, PutAFollowerThatDiffersUnderQuarantine) {
   EXPECT_FALSE(Serves("n3"));
   // It never leads, and the others continue without it.
   cluster_.Kill(cluster_.leader());
-  cluster_.Advance(5'000);
-  EXPECT_FALSE(cluster_.node("n3").raft().leads());
+  cluster_.AdvanceTime(5'000);
+  EXPECT_FALSE(cluster_.node("n3").raft().is_leader());
 }
 
 TEST_F(StateChecks, CompareARestartedNodeInAnIdleCluster) {
   Tamper("n3", "666");
   cluster_.DeliverTogether("n1", {PeerConnected{{.node = cluster_.node("n3").raft().self()}}});
-  cluster_.Advance(3'000);
-  EXPECT_TRUE(cluster_.node("n3").raft().quarantined());
+  cluster_.AdvanceTime(3'000);
+  EXPECT_TRUE(cluster_.node("n3").raft().is_quarantined());
   EXPECT_TRUE(Serves("n2"));
 }
 
@@ -92,8 +94,8 @@ TEST_F(StateChecks, MakeALeaderThatDiffersStepDown) {
   }
   ASSERT_TRUE(cluster_.AdvanceUntil([&] { return !cluster_.leader().empty(); }));
   Compare();
-  EXPECT_TRUE(cluster_.node(leader).raft().quarantined());
-  EXPECT_FALSE(cluster_.node(leader).raft().leads());
+  EXPECT_TRUE(cluster_.node(leader).raft().is_quarantined());
+  EXPECT_FALSE(cluster_.node(leader).raft().is_leader());
   EXPECT_NE(cluster_.leader(), leader);
   EXPECT_NE(ValueOf(cluster_.Read(cluster_.leader(), "x")), "666");
 }
@@ -113,7 +115,7 @@ TEST_F(StateChecks, StopTwoThatDifferUntilAThirdDecides) {
   EXPECT_FALSE(Serves("n1"));
   EXPECT_FALSE(Serves("n3"));
   cluster_.Restart("n2");
-  cluster_.Advance(10'000);
+  cluster_.AdvanceTime(10'000);
   EXPECT_TRUE(Serves("n1"));
   EXPECT_TRUE(Serves("n2"));
   EXPECT_FALSE(Serves("n3"));
@@ -133,7 +135,7 @@ TEST_F(StateChecks, IgnoreMessagesOfFinishedRounds) {
     output += std::holds_alternative<StateHash>(message.body);
   };
   cluster_.Deliver(early->header.to.id, *early);
-  cluster_.Advance(10);
+  cluster_.AdvanceTime(10);
   EXPECT_EQ(output, 0);
 }
 
@@ -141,12 +143,12 @@ TEST_F(StateChecks, DivergedNodeDoesNotServeWaitingReads) {
   Tamper("n3", "666");
   // Reads wait at n3 for an index that does not exist yet, when n3 finds out that its state is
   // wrong.
-  const uint64_t ahead = cluster_.node("n1").applied().value() + 3;
+  const uint64_t ahead = cluster_.node("n1").applied_index().value() + 3;
   const int64_t read =
       cluster_.Send("n3", RywReadRequest{"x", Index(ahead), true, Duration::Millis(60'000)});
   Compare();
-  ASSERT_NE(cluster_.Answer(read), nullptr);
-  EXPECT_NE(ValueOf(*cluster_.Answer(read)), "666");
+  ASSERT_NE(cluster_.FindReplyBody(read), nullptr);
+  EXPECT_NE(ValueOf(*cluster_.FindReplyBody(read)), "666");
 }
 
 // n3 is under quarantine when n2 fails. n1 and n3 are a quorum for the log, and n1's state is
@@ -154,17 +156,17 @@ TEST_F(StateChecks, DivergedNodeDoesNotServeWaitingReads) {
 TEST_F(StateChecks, ClusterServesWithOneNodeQuarantinedAndOneDown) {
   Tamper("n3", "666");
   Compare();
-  ASSERT_TRUE(cluster_.node("n3").raft().quarantined());
+  ASSERT_TRUE(cluster_.node("n3").raft().is_quarantined());
   cluster_.Kill("n2");
   for (int i = 0; i < 3; ++i) {
     EXPECT_TRUE(std::holds_alternative<WriteOk>(cluster_.Write("n1", "z", "1"))) << i;
     EXPECT_EQ(ValueOf(cluster_.Read("n1", "z")), "1") << i;
-    cluster_.Advance(10'000);
+    cluster_.AdvanceTime(10'000);
   }
   // n1 has forgotten that n3's state was wrong, and n3 does not say it.
   cluster_.Restart("n1");
   EXPECT_TRUE(std::holds_alternative<WriteOk>(cluster_.Write("n1", "z", "2")));
-  cluster_.Advance(10'000);
+  cluster_.AdvanceTime(10'000);
   EXPECT_EQ(ValueOf(cluster_.Read("n1", "z")), "2");
 }
 
@@ -186,24 +188,25 @@ TEST_F(StateChecks, QuarantinedNodeSendsNoHashes) {
 TEST(StateChecksOfFive, SuspendedFollowerRecoversInAnIdleCluster) {
   Cluster cluster({.node_ids = {"n1", "n2", "n3", "n4", "n5"}});
   for (int i = 0; i < 10; ++i) cluster.Write("n1", "x", std::to_string(i));
-  cluster.Advance(2'500);
+  cluster.AdvanceTime(2'500);
   const std::string leader = cluster.leader();
   ASSERT_NE(leader, "n5");
   const std::string doubter = leader == "n1" ? "n2" : "n1";
   cluster.Kill("n5");
-  cluster.disk("n5").Forge("666");
+  cluster.disk("n5").ForgeLastWrite("666");
   cluster.Restart("n5");
-  cluster.lose = [&](const PeerMessage& message) {
+  cluster.should_drop = [&](const PeerMessage& message) {
     const std::string& from = message.header.from.id;
     const std::string& to = message.header.to.id;
     const bool lost = from == "n5" ? to == leader : to == doubter && from != leader;
     return lost && std::holds_alternative<StateHash>(message.body);
   };
   cluster.Write(leader, "y", "1");
-  ASSERT_TRUE(cluster.AdvanceUntil([&] { return !cluster.node(doubter).sound(); }));
-  ASSERT_TRUE(cluster.node(leader).sound());
-  cluster.lose = nullptr;
-  EXPECT_TRUE(cluster.AdvanceUntil([&] { return cluster.node(doubter).sound(); }, 5'000));
+  ASSERT_TRUE(cluster.AdvanceUntil([&] { return !cluster.node(doubter).is_state_trusted(); }));
+  ASSERT_TRUE(cluster.node(leader).is_state_trusted());
+  cluster.should_drop = nullptr;
+  EXPECT_TRUE(
+      cluster.AdvanceUntil([&] { return cluster.node(doubter).is_state_trusted(); }, 5'000));
 }
 
 // A leader whose peers' hashes come from the test.
@@ -214,7 +217,7 @@ class TestifiedStateChecks : public StateChecks {
     for (const char* node : {"n1", "n2", "n3"}) {
       if (node != leader_) (right_.empty() ? right_ : odd_) = node;
     }
-    cluster_.lose = [](const PeerMessage& message) {
+    cluster_.should_drop = [](const PeerMessage& message) {
       return std::holds_alternative<StateHash>(message.body);
     };
     cluster_.on_send = [this](const PeerMessage& message) {
@@ -239,7 +242,7 @@ class TestifiedStateChecks : public StateChecks {
     const raft::Header header{member, raft.self(), raft.cluster()};
     cluster_.Deliver(leader_, {header, StateHash{index ? index : named_.index, hash}});
   }
-  bool Sound() const { return cluster_.node(leader_).sound(); }
+  bool Sound() const { return cluster_.node(leader_).is_state_trusted(); }
 
   std::string leader_;
   std::string right_;
@@ -255,9 +258,9 @@ TEST_F(TestifiedStateChecks, DoNotDependOnTheOrderOfHashes) {
     EXPECT_TRUE(Sound()) << round;
     Say(right_, named_.hash);
     EXPECT_TRUE(Sound()) << round;
-    cluster_.Advance(10);
-    ASSERT_NE(cluster_.Answer(read), nullptr);
-    EXPECT_EQ(ValueOf(*cluster_.Answer(read)), "9");
+    cluster_.AdvanceTime(10);
+    ASSERT_NE(cluster_.FindReplyBody(read), nullptr);
+    EXPECT_EQ(ValueOf(*cluster_.FindReplyBody(read)), "9");
     Name();
   }
 }
@@ -269,20 +272,20 @@ TEST_F(TestifiedStateChecks, IgnoreAnOutvotedNode) {
   // The other peer is silent from now on.
   for (int i = 0; i < 20; ++i) {
     Say(odd_, 0xbad);
-    cluster_.Advance(500);
+    cluster_.AdvanceTime(500);
     ASSERT_TRUE(Sound()) << i;
   }
 }
 
 TEST_F(TestifiedStateChecks, SuspendServiceIfAMismatchStaysUnresolved) {
   Say(odd_, 0xbad);
-  cluster_.Advance(1'900);
+  cluster_.AdvanceTime(1'900);
   EXPECT_TRUE(Sound());
-  cluster_.Advance(200);
+  cluster_.AdvanceTime(200);
   EXPECT_FALSE(Sound());
   Say(right_, named_.hash);
   EXPECT_TRUE(Sound());
-  cluster_.Advance(10'000);
+  cluster_.AdvanceTime(10'000);
   EXPECT_TRUE(Sound());
 }
 
@@ -297,9 +300,9 @@ TEST_F(TestifiedStateChecks, SuspendServiceImmediatelyIfNoMajorityIsPossible) {
 TEST_F(TestifiedStateChecks, IgnoreUnlistedIncarnations) {
   Say(right_, 0xbad);
   SayAs({odd_, Incarnation(0x99)}, 0xbad);
-  EXPECT_FALSE(cluster_.node(leader_).raft().quarantined());
+  EXPECT_FALSE(cluster_.node(leader_).raft().is_quarantined());
   Say(odd_, 0xbad);
-  EXPECT_TRUE(cluster_.node(leader_).raft().quarantined());
+  EXPECT_TRUE(cluster_.node(leader_).raft().is_quarantined());
 }
 
 // An older round does not let a node serve again.
@@ -318,13 +321,13 @@ TEST_F(TestifiedStateChecks, DetectDivergenceAfterAFloodOfFutureHashes) {
   Name();
   Say(odd_, 0xbad);
   Say(right_, 0xbad);
-  EXPECT_TRUE(cluster_.node(leader_).raft().quarantined());
+  EXPECT_TRUE(cluster_.node(leader_).raft().is_quarantined());
 }
 
 TEST_F(TestifiedStateChecks, AreAnsweredAfterAFloodOfFutureHashes) {
   std::string follower = right_;
   int64_t output = 0;
-  cluster_.lose = nullptr;
+  cluster_.should_drop = nullptr;
   const raft::Raft& raft = cluster_.node(leader_).raft();
   const raft::Header header{{odd_, cluster_.disk(odd_).incarnation()},
                             {follower, cluster_.disk(follower).incarnation()},
@@ -334,16 +337,17 @@ TEST_F(TestifiedStateChecks, AreAnsweredAfterAFloodOfFutureHashes) {
     output += message.header.from.id == follower && std::holds_alternative<StateHash>(message.body);
   };
   cluster_.Send(leader_, WriteRequest{protocol::Write{"y", "2"}, {}});
-  cluster_.Advance(1'500);
+  cluster_.AdvanceTime(1'500);
   EXPECT_GT(output, 0);
 }
 
 TEST_F(TestifiedStateChecks, AreAnsweredThousandsOfEntriesLater) {
   const StateHash asked = named_;
-  for (int i = 0; i < 8'000; ++i)
+  for (int i = 0; i < 8'000; ++i) {
     cluster_.Send(leader_, WriteRequest{protocol::Write{"y", "2"}, {}});
+  }
   const Index last(asked.index.value() + 8'000);
-  ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.node(right_).applied() >= last; }));
+  ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.node(right_).applied_index() >= last; }));
   std::optional<uint64_t> output;
   cluster_.on_send = [&](const PeerMessage& message) {
     const auto* reported = std::get_if<StateHash>(&message.body);
@@ -355,7 +359,7 @@ TEST_F(TestifiedStateChecks, AreAnsweredThousandsOfEntriesLater) {
   EXPECT_EQ(output, asked.hash);
 }
 
-// The opening of the node's own writer is applied while it serves nothing.
+// The registration of the node's own writer is applied while it serves nothing.
 TEST_F(TestifiedStateChecks, WriterOpensWhileServiceIsSuspended) {
   // Another node leads. It has not written anything yet, so it has no writer.
   const std::string former = leader_;
@@ -369,9 +373,9 @@ TEST_F(TestifiedStateChecks, WriterOpensWhileServiceIsSuspended) {
   const int64_t refused = cluster_.Send(leader_, WriteRequest{protocol::Write{"x", "a"}, {}});
   Say(odd_, 0xbad);
   Say(right_, 0xbed);
-  ASSERT_NE(cluster_.Answer(refused), nullptr);
-  EXPECT_EQ(AsError(*cluster_.Answer(refused)).reason, Reason::kStateDiverged);
-  cluster_.Advance(100);
+  ASSERT_NE(cluster_.FindReplyBody(refused), nullptr);
+  EXPECT_EQ(AsError(*cluster_.FindReplyBody(refused)).reason, Reason::kStateDiverged);
+  cluster_.AdvanceTime(100);
   Say(right_, named_.hash);
   ASSERT_TRUE(Sound());
   EXPECT_TRUE(std::holds_alternative<WriteOk>(cluster_.Write(leader_, "x", "b")));

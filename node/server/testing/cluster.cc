@@ -30,13 +30,13 @@ class Cluster::NodePorts final : public host::Ports {
   void Emit(const Event& /*event*/) override {}
   void Submit(Output* out) override {
     Node& node = cluster_->nodes_.at(id_);
-    for (Input& news : node.disk.Perform(*out)) node.settled.push_back(std::move(news));
+    for (Input& result : node.disk.Perform(*out)) node.disk_results.push_back(std::move(result));
   }
-  std::vector<Input> Settled() override {
-    return std::exchange(cluster_->nodes_.at(id_).settled, {});
+  std::vector<Input> CollectInlineResults() override {
+    return std::exchange(cluster_->nodes_.at(id_).disk_results, {});
   }
-  void Send(PeerMessage message) override { cluster_->Post(id_, std::move(message)); }
-  void SendReply(Reply&& reply) override { cluster_->NoteReply(reply); }
+  void Send(PeerMessage message) override { cluster_->Transmit(id_, std::move(message)); }
+  void SendReply(Reply&& reply) override { cluster_->RecordReply(reply); }
 
  private:
   Cluster* const cluster_;
@@ -66,84 +66,86 @@ void Cluster::Start(const NodeId& id) {
   start_parameters.identity.boot_id = raft::BootId(random_.NextIdentity());
   start_parameters.seed = random_.Next();
   node.ports = std::make_unique<NodePorts>(this, id);
-  node.disk.writers = setup_.writers;
+  node.disk.writer_limits = setup_.writer_limits;
   node.host = std::make_unique<host::NodeHost>(options, start_parameters, node.disk.Recover(), now_,
                                                node.ports.get());
   node.server = &node.host->server();
   Step(id, {});
 }
 
-void Cluster::Advance(int64_t ms) {
+void Cluster::AdvanceTime(int64_t ms) {
   const Time end = now_ + Duration::Millis(ms);
-  while (NextEvent() <= end) RunEvent(NextEvent());
+  while (NextEventTime() <= end) RunEvent(NextEventTime());
   now_ = end;
 }
 
-bool Cluster::AdvanceUntil(const std::function<bool()>& done, int64_t ms) {
-  const Time end = now_ + Duration::Millis(ms);
-  while (!done()) {
-    if (NextEvent() > end) return false;
-    RunEvent(NextEvent());
+bool Cluster::AdvanceUntil(const std::function<bool()>& condition, int64_t timeout_ms) {
+  const Time end = now_ + Duration::Millis(timeout_ms);
+  while (!condition()) {
+    if (NextEventTime() > end) return false;
+    RunEvent(NextEventTime());
   }
   return true;
 }
 
-Time Cluster::NextEvent() const {
-  Time next = network_.empty() ? Time::Never() : network_.begin()->first;
+Time Cluster::NextEventTime() const {
+  Time earliest = messages_in_flight_.empty() ? Time::Never() : messages_in_flight_.begin()->first;
   for (const auto& [id, node] : nodes_) {
-    if (node.server != nullptr) next = std::min(next, node.host->deadline());
+    if (node.server != nullptr) earliest = std::min(earliest, node.host->deadline());
   }
-  return next;
+  return earliest;
 }
 
-void Cluster::RunEvent(Time at) {
-  now_ = std::max(now_, at);
-  if (!network_.empty() && network_.begin()->first <= now_) {
-    Delivery delivery = std::move(network_.begin()->second);
-    network_.erase(network_.begin());
-    if (Cut(delivery.message.header.from.id, delivery.to)) return;
-    return Give(delivery.to, std::move(delivery.message));
+void Cluster::RunEvent(Time time) {
+  now_ = std::max(now_, time);
+  if (!messages_in_flight_.empty() && messages_in_flight_.begin()->first <= now_) {
+    Delivery delivery = std::move(messages_in_flight_.begin()->second);
+    messages_in_flight_.erase(messages_in_flight_.begin());
+    if (IsPartitioned(delivery.message.header.from.id, delivery.to)) return;
+    return DeliverInput(delivery.to, std::move(delivery.message));
   }
   for (auto& [id, node] : nodes_) {
-    if (node.server != nullptr && node.host->deadline() <= now_) return Give(id, DeadlinePassed{});
+    if (node.server != nullptr && node.host->deadline() <= now_) {
+      return DeliverInput(id, DeadlinePassed{});
+    }
   }
 }
 
 int64_t Cluster::Send(const NodeId& node, RequestBody body) {
-  return Hand(node, {{"c1", next_msg_id_++, false}, std::move(body), {}});
+  return SubmitRequest(node, {{"c1", next_msg_id_++, false}, std::move(body), {}});
 }
 
 int64_t Cluster::Send(const NodeId& node, RequestBody body,
                       std::optional<protocol::Session> token) {
-  return Hand(node, {{"c1", next_msg_id_++, true}, std::move(body), token});
+  return SubmitRequest(node, {{"c1", next_msg_id_++, true}, std::move(body), token});
 }
 
-int64_t Cluster::Hand(const NodeId& node, ClientRequest request) {
-  const int64_t msg_id = request.from.request;
-  Give(node, std::move(request));
+int64_t Cluster::SubmitRequest(const NodeId& node, ClientRequest request) {
+  const int64_t msg_id = request.from.msg_id;
+  DeliverInput(node, std::move(request));
   return msg_id;
 }
 
 void Cluster::Partition(std::vector<std::vector<NodeId>> groups) {
-  group_.clear();
+  partition_by_node_.clear();
   for (size_t i = 0; i < groups.size(); ++i) {
-    for (const NodeId& id : groups[i]) group_[id] = i + 1;
+    for (const NodeId& id : groups[i]) partition_by_node_[id] = i + 1;
   }
 }
 
-bool Cluster::Cut(const NodeId& a, const NodeId& b) const {
+bool Cluster::IsPartitioned(const NodeId& a, const NodeId& b) const {
   const auto group = [this](const NodeId& id) {
-    auto it = group_.find(id);
-    return it == group_.end() ? size_t{0} : it->second;
+    auto it = partition_by_node_.find(id);
+    return it == partition_by_node_.end() ? size_t{0} : it->second;
   };
-  return !group_.empty() && group(a) != group(b);
+  return !partition_by_node_.empty() && group(a) != group(b);
 }
 
 void Cluster::Kill(const NodeId& node) {
   Node& killed = nodes_.at(node);
   killed.server = nullptr;
   killed.host.reset();
-  killed.settled.clear();
+  killed.disk_results.clear();
   killed.disk.Crash();
 }
 
@@ -153,9 +155,9 @@ void Cluster::Join(const NodeId& id) {
   Start(id);
 }
 
-void Cluster::Resume(const NodeId& node) {
-  std::vector<Input> news = nodes_.at(node).disk.Resume();
-  if (!news.empty()) Step(node, std::move(news));
+void Cluster::ResumeDisk(const NodeId& node) {
+  std::vector<Input> results = nodes_.at(node).disk.Resume();
+  if (!results.empty()) Step(node, std::move(results));
 }
 
 void Cluster::Restart(const NodeId& id, bool wipe) {
@@ -164,34 +166,34 @@ void Cluster::Restart(const NodeId& id, bool wipe) {
   Start(id);
 }
 
-Cluster::Copy Cluster::CopyDisks() const {
-  Copy copy;
-  for (const auto& [id, node] : nodes_) copy.disks.emplace(id, node.disk);
-  return copy;
+Cluster::DiskCopies Cluster::CopyDisks() const {
+  DiskCopies copies;
+  for (const auto& [id, node] : nodes_) copies.disks.emplace(id, node.disk);
+  return copies;
 }
 
-void Cluster::RestoreDisks(const Copy& copy) {
-  for (const auto& [id, disk] : copy.disks) Kill(id);
-  network_.clear();
-  for (const auto& [id, disk] : copy.disks) nodes_[id].disk = disk;
-  for (const auto& [id, disk] : copy.disks) Start(id);
+void Cluster::RestoreDisks(const DiskCopies& copies) {
+  for (const auto& [id, disk] : copies.disks) Kill(id);
+  messages_in_flight_.clear();
+  for (const auto& [id, disk] : copies.disks) nodes_[id].disk = disk;
+  for (const auto& [id, disk] : copies.disks) Start(id);
 }
 
-bool Cluster::AwaitAnswer(int64_t msg_id, int64_t ms) {
-  return AdvanceUntil([&] { return Answer(msg_id) != nullptr; }, ms);
+bool Cluster::AwaitReply(int64_t msg_id, int64_t timeout_ms) {
+  return AdvanceUntil([&] { return FindReplyBody(msg_id) != nullptr; }, timeout_ms);
 }
 
-ReplyBody Cluster::Ask(const NodeId& node, RequestBody body, int64_t ms) {
+ReplyBody Cluster::Ask(const NodeId& node, RequestBody body, int64_t timeout_ms) {
   const int64_t msg_id = Send(node, std::move(body));
-  if (AwaitAnswer(msg_id, ms)) return *Answer(msg_id);
+  if (AwaitReply(msg_id, timeout_ms)) return *FindReplyBody(msg_id);
   return Error{.code = ErrorCode::kUnavailable, .text = "the test gave up waiting"};
 }
 
 Reply Cluster::AskInSession(const NodeId& node, RequestBody body,
                             std::optional<protocol::Session> token) {
   const int64_t msg_id = Send(node, std::move(body), token);
-  TM_ASSERT(AwaitAnswer(msg_id, 30'000));
-  return *WholeAnswer(msg_id);
+  TM_ASSERT(AwaitReply(msg_id, 30'000));
+  return *FindReply(msg_id);
 }
 
 ReplyBody Cluster::Write(const NodeId& node, const std::string& key, const std::string& value) {
@@ -207,35 +209,35 @@ ReplyBody Cluster::RywRead(const NodeId& node, const std::string& key, uint64_t 
   return Ask(node, RywReadRequest{key, Index(last_write_index), prefer_follower, {}});
 }
 
-const ReplyBody* Cluster::Answer(int64_t msg_id) const {
-  auto it = answers_.find(msg_id);
-  return it == answers_.end() ? nullptr : &it->second.body;
+const ReplyBody* Cluster::FindReplyBody(int64_t msg_id) const {
+  auto it = replies_.find(msg_id);
+  return it == replies_.end() ? nullptr : &it->second.body;
 }
 
-const Reply* Cluster::WholeAnswer(int64_t msg_id) const {
-  auto it = answers_.find(msg_id);
-  return it == answers_.end() ? nullptr : &it->second;
+const Reply* Cluster::FindReply(int64_t msg_id) const {
+  auto it = replies_.find(msg_id);
+  return it == replies_.end() ? nullptr : &it->second;
 }
 
 NodeId Cluster::leader() const {
-  NodeId best;
-  Term term;
+  NodeId newest_leader;
+  Term highest_term;
   for (const auto& [id, node] : nodes_) {
-    if (node.server == nullptr || !node.server->raft().leads()) continue;
-    if (node.server->raft().term() > term) best = id;
-    term = std::max(term, node.server->raft().term());
+    if (node.server == nullptr || !node.server->raft().is_leader()) continue;
+    if (node.server->raft().term() > highest_term) newest_leader = id;
+    highest_term = std::max(highest_term, node.server->raft().term());
   }
-  return best;
+  return newest_leader;
 }
 
 NodeId Cluster::follower() const {
   for (const auto& [id, node] : nodes_) {
-    if (node.server != nullptr && !node.server->raft().leads()) return id;
+    if (node.server != nullptr && !node.server->raft().is_leader()) return id;
   }
   return "";
 }
 
-void Cluster::Give(const NodeId& id, Input input) {
+void Cluster::DeliverInput(const NodeId& id, Input input) {
   const auto node = nodes_.find(id);
   if (node == nodes_.end() || node->second.server == nullptr) return;
   std::vector<Input> inputs;
@@ -245,34 +247,35 @@ void Cluster::Give(const NodeId& id, Input input) {
 
 void Cluster::Step(const NodeId& id, std::vector<Input> inputs) {
   nodes_[id].host->Step(now_, absl::MakeSpan(inputs));
-  if (alive(id) && node(id).open_requests().all() < 100) node(id).CheckReads();
+  if (is_alive(id) && node(id).pending_requests().total() < 100) node(id).CheckReadInvariants();
 }
 
-void Cluster::NoteReply(const Reply& reply) {
-  answers_[reply.to.request] = reply;
-  if (on_reply) on_reply(reply.to.request, reply.body);
+void Cluster::RecordReply(const Reply& reply) {
+  replies_[reply.to.msg_id] = reply;
+  if (on_reply) on_reply(reply.to.msg_id, reply.body);
 }
 
-void Cluster::Post(const NodeId& from, PeerMessage message) {
+void Cluster::Transmit(const NodeId& from, PeerMessage message) {
   TM_ASSERT(message.header.from.id == from);
   ++messages_sent_;
   if (on_send) on_send(message);
-  if (lose && lose(message)) return;
+  if (should_drop && should_drop(message)) return;
   const NodeId to = message.header.to.id;
-  const auto slow = slow_.find({from, to});
-  const Duration delay{setup_.delay.us + (slow == slow_.end() ? 0 : slow->second.us)};
-  if (route) {
-    for (const Duration extra : route(message)) {
-      network_.emplace(now_ + delay + extra, Delivery{to, message});
+  const auto extra_delay = extra_delays_.find({from, to});
+  const Duration delay{setup_.delay.us +
+                       (extra_delay == extra_delays_.end() ? 0 : extra_delay->second.us)};
+  if (delays_for_message) {
+    for (const Duration copy_delay : delays_for_message(message)) {
+      messages_in_flight_.emplace(now_ + delay + copy_delay, Delivery{to, message});
     }
     return;
   }
-  if (!setup_.fate) {
-    network_.emplace(now_ + delay, Delivery{to, std::move(message)});
+  if (!setup_.random_delays) {
+    messages_in_flight_.emplace(now_ + delay, Delivery{to, std::move(message)});
     return;
   }
-  for (const Duration extra : setup_.fate(&random_)) {
-    network_.emplace(now_ + delay + extra, Delivery{to, message});
+  for (const Duration copy_delay : setup_.random_delays(&random_)) {
+    messages_in_flight_.emplace(now_ + delay + copy_delay, Delivery{to, message});
   }
 }
 

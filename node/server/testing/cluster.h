@@ -26,7 +26,7 @@ namespace tidemark::server::testing {
 
 // Returns the message between the consensus cores that `message` contains, if it is a T, or null.
 template <typename T>
-const T* In(const PeerMessage& message) {
+const T* RaftMessageIn(const PeerMessage& message) {
   const auto* body = std::get_if<raft::Body>(&message.body);
   return body == nullptr ? nullptr : std::get_if<T>(body);
 }
@@ -38,55 +38,56 @@ class Cluster {
     uint64_t seed = 1;
     Duration delay = Duration::Millis(1);
     Options options;
-    kv::WriterLimits writers;
+    kv::WriterLimits writer_limits;
     // Decides how often a message arrives, and how much later than `delay`. By default it arrives
     // once and in time.
-    std::function<std::vector<Duration>(Random*)> fate;
+    std::function<std::vector<Duration>(Random*)> random_delays;
   };
   // A copy of all disks.
-  struct Copy;
+  struct DiskCopies;
 
   explicit Cluster(Setup setup);
   ~Cluster();
 
   // --- What a test does -------------------------------------------------------------------------
 
-  void Advance(int64_t ms);
-  // Lets time pass until `done` is true, at most `ms`. Returns whether it is.
-  bool AdvanceUntil(const std::function<bool()>& done, int64_t ms = 30'000);
+  void AdvanceTime(int64_t ms);
+  // Lets time pass until `condition` is true, at most `timeout_ms`. Returns whether it is.
+  bool AdvanceUntil(const std::function<bool()>& condition, int64_t timeout_ms = 30'000);
   // Sends a request and returns its msg_id.
   int64_t Send(const NodeId& node, protocol::RequestBody body);
   // Sends a request in a session that has seen `token`, or nothing yet.
   int64_t Send(const NodeId& node, protocol::RequestBody body,
                std::optional<protocol::Session> token);
   void Partition(std::vector<std::vector<NodeId>> groups);
-  void Heal() { group_.clear(); }
+  void Heal() { partition_by_node_.clear(); }
   // Messages between the two take this much longer than others.
-  void Slow(const NodeId& a, const NodeId& b, Duration extra) {
-    slow_[{a, b}] = slow_[{b, a}] = extra;
+  void SlowDownLink(const NodeId& a, const NodeId& b, Duration extra) {
+    extra_delays_[{a, b}] = extra_delays_[{b, a}] = extra;
   }
   void Kill(const NodeId& node);
   // Starts a node that is not among Setup::node_ids, with an empty disk. It waits until it is made
   // a member.
   void Join(const NodeId& id);
-  // The node's disk acknowledges nothing until Resume. A Kill loses everything that it has not
+  // The node's disk acknowledges nothing until ResumeDisk. A Kill loses everything that it has not
   // acknowledged.
-  void Hang(const NodeId& node) { disk(node).hangs = true; }
-  void Resume(const NodeId& node);
+  void HangDisk(const NodeId& node) { disk(node).is_hung = true; }
+  void ResumeDisk(const NodeId& node);
   // Starts the node with what is on its disk or, with `wipe`, with an empty disk as a new
   // incarnation.
   void Restart(const NodeId& id, bool wipe = false);
   // RestoreDisks kills all nodes and starts them with the copied disks.
-  Copy CopyDisks() const;
-  void RestoreDisks(const Copy& copy);
-  void Deliver(const NodeId& node, PeerMessage message) { Give(node, std::move(message)); }
+  DiskCopies CopyDisks() const;
+  void RestoreDisks(const DiskCopies& copies);
+  void Deliver(const NodeId& node, PeerMessage message) { DeliverInput(node, std::move(message)); }
   // Delivers all inputs in one step.
   void DeliverTogether(const NodeId& node, std::vector<Input> inputs) {
     Step(node, std::move(inputs));
   }
 
   // Each of these sends a request, lets time pass until the answer has come, and returns it.
-  protocol::ReplyBody Ask(const NodeId& node, protocol::RequestBody body, int64_t ms = 30'000);
+  protocol::ReplyBody Ask(const NodeId& node, protocol::RequestBody body,
+                          int64_t timeout_ms = 30'000);
   protocol::Reply AskInSession(const NodeId& node, protocol::RequestBody body,
                                std::optional<protocol::Session> token = {});
   protocol::ReplyBody Write(const NodeId& node, const std::string& key, const std::string& value);
@@ -98,12 +99,12 @@ class Cluster {
 
   int64_t now_ms() const { return now_.us / 1000; }
   // Returns the answer to a request, or null if it has not come yet.
-  const protocol::ReplyBody* Answer(int64_t msg_id) const;
-  const protocol::Reply* WholeAnswer(int64_t msg_id) const;
+  const protocol::ReplyBody* FindReplyBody(int64_t msg_id) const;
+  const protocol::Reply* FindReply(int64_t msg_id) const;
   const Server& node(const NodeId& id) const { return *nodes_.at(id).server; }
   // The node's disk. Change it only while the node is down, because the node would not notice.
   MemoryDisk& disk(const NodeId& id) { return nodes_.at(id).disk; }
-  bool alive(const NodeId& id) const { return nodes_.at(id).server != nullptr; }
+  bool is_alive(const NodeId& id) const { return nodes_.at(id).server != nullptr; }
   // Returns the leader of the highest term; empty if there is none.
   NodeId leader() const;
   // Returns a node that does not lead.
@@ -115,11 +116,11 @@ class Cluster {
   std::function<void(const PeerMessage&)> on_send;
   // Called for the output of each step, before it is carried out.
   std::function<void(const Output&)> on_output;
-  // Replaces Setup::fate in tests that depend on the message. Returns for each copy how much later
-  // than Setup::delay it arrives; none if the message is lost, or kept for Deliver.
-  std::function<std::vector<Duration>(const PeerMessage&)> route;
+  // Replaces Setup::random_delays in tests that depend on the message. Returns for each copy how
+  // much later than Setup::delay it arrives; none if the message is lost, or kept for Deliver.
+  std::function<std::vector<Duration>(const PeerMessage&)> delays_for_message;
   // Messages for which this returns true are lost.
-  std::function<bool(const PeerMessage&)> lose;
+  std::function<bool(const PeerMessage&)> should_drop;
 
  private:
   class NodePorts;
@@ -128,7 +129,7 @@ class Cluster {
     std::unique_ptr<host::NodeHost> host;
     const Server* server = nullptr;  // host's
     MemoryDisk disk{Incarnation()};
-    std::vector<Input> settled;  // results of its disk
+    std::vector<Input> disk_results;
   };
   struct Delivery {
     NodeId to;
@@ -136,30 +137,30 @@ class Cluster {
   };
 
   void Start(const NodeId& id);
-  void Give(const NodeId& id, Input input);
+  void DeliverInput(const NodeId& id, Input input);
   void Step(const NodeId& id, std::vector<Input> inputs);
-  void NoteReply(const protocol::Reply& reply);
-  void Post(const NodeId& from, PeerMessage message);
-  bool Cut(const NodeId& a, const NodeId& b) const;
-  Time NextEvent() const;
-  void RunEvent(Time at);
+  void RecordReply(const protocol::Reply& reply);
+  void Transmit(const NodeId& from, PeerMessage message);
+  bool IsPartitioned(const NodeId& a, const NodeId& b) const;
+  Time NextEventTime() const;
+  void RunEvent(Time time);
 
-  int64_t Hand(const NodeId& node, protocol::ClientRequest request);
-  bool AwaitAnswer(int64_t msg_id, int64_t ms);
+  int64_t SubmitRequest(const NodeId& node, protocol::ClientRequest request);
+  bool AwaitReply(int64_t msg_id, int64_t timeout_ms);
 
   const Setup setup_;
   Random random_;
   Time now_;
   std::map<NodeId, Node> nodes_;
-  std::multimap<Time, Delivery> network_;
-  std::map<NodeId, size_t> group_;  // empty: there is no partition
-  std::map<std::pair<NodeId, NodeId>, Duration> slow_;
-  std::map<int64_t, protocol::Reply> answers_;
+  std::multimap<Time, Delivery> messages_in_flight_;
+  std::map<NodeId, size_t> partition_by_node_;  // empty: there is no partition
+  std::map<std::pair<NodeId, NodeId>, Duration> extra_delays_;
+  std::map<int64_t, protocol::Reply> replies_;
   int64_t next_msg_id_ = 1;
   int64_t messages_sent_ = 0;
 };
 
-struct Cluster::Copy {
+struct Cluster::DiskCopies {
   std::map<NodeId, MemoryDisk> disks;
 };
 

@@ -25,12 +25,14 @@ class MemoryDisk {
   // The incarnation to which the data belongs.
   Incarnation incarnation() const;
   // Returns what the node finds after a crash.
-  Recovered Recover();
+  RecoveredState Recover();
   const std::optional<raft::Snapshot>& snapshot() const { return snapshot_; }
-  // Makes the disk forget later openings than this one.
-  void Forget(WriterNumber but) { records_.emplace_back(but); }
+  // Makes the disk forget later registrations than this one.
+  void RollBackRegistration(WriterRegistrationRecord registration) {
+    records_.emplace_back(registration);
+  }
   // Changes the value that the last write in the log has written.
-  void Forge(const std::string& value);
+  void ForgeLastWrite(const std::string& value);
 
   // Carries out what `out` contains for the disk. Returns the inputs for the node.
   std::vector<Input> Perform(const Output& out);
@@ -38,65 +40,68 @@ class MemoryDisk {
   // written during the hang.
   std::vector<Input> Resume();
   void Crash() {
-    unwritten_.clear();
-    kept_.clear();
+    unwritten_records_.clear();
+    retained_snapshots_.clear();
   }
-  bool full = true;    // if there is no room: the disk is full, not just making more
-  bool hangs = false;  // acknowledges nothing, and loses in a crash what it was given meanwhile
-  bool hints = false;  // remembers for the next start which entries were known to be committed
-  bool slow = false;   // reports that it has taken a slice only with the next call
-  kv::WriterLimits writers;  // of the states that it returns
+  bool reports_full = true;  // if there is no room: the disk is full, not just making more
+  bool is_hung = false;  // acknowledges nothing, and loses in a crash what it was given meanwhile
+  bool stores_commit_hints = false;  // remembers the commit index for the next start
+  bool delays_slice_acks = false;    // reports that it has taken a slice only with the next call
+  kv::WriterLimits writer_limits;    // of the states that it returns
   // The bytes for which there is room; nullopt: unlimited. Reported with the next step.
-  std::optional<uint64_t> free_space;
-  bool scarce = false;  // is reported with the room
+  std::optional<uint64_t> free_bytes;
+  bool is_low_on_space = false;  // is reported with the room
   bool snapshots_fit = true;
-  bool log_readable = true;
+  bool is_log_readable = true;
   bool two_states_fit = true;  // if false, the node must drop its keys to load a snapshot
-  bool loads_hang = false;     // if true, a node that has dropped its keys waits for a call to Load
+  // If true, a node that has dropped its keys waits for LoadReceivedSnapshot.
+  bool snapshot_loads_hang = false;
   // Loads the snapshot that was received, and returns the inputs for the node.
-  std::vector<Input> Load();
-  void DamageReceived() { arriving_.bytes.resize(arriving_.bytes.size() / 2); }
+  std::vector<Input> LoadReceivedSnapshot();
+  void DamageReceivedSnapshot() {
+    incoming_snapshot_.bytes.resize(incoming_snapshot_.bytes.size() / 2);
+  }
 
  private:
-  struct Arriving {
+  struct IncomingSnapshot {
     raft::Snapshot snapshot;
     std::string bytes;
   };
 
-  static constexpr size_t kFewRecords = 1'000;
+  static constexpr size_t kMinRecordsToCompact = 1'000;
 
   // Returns the result of all records, without the snapshot.
-  Recovered Sum() const;
+  RecoveredState ReplayRecords() const;
   // Replaces the records by the fewest with the same result.
   void Compact();
-  void Take(const StateSlice& slice, std::vector<Input>* news);
-  void Take(const raft::SnapshotChunk& chunk, std::vector<Input>* news);
-  void Read(const raft::SnapshotRead& read, std::vector<Input>* news) const;
-  LogEntries Read(const raft::LogRead& read) const;
+  void WriteSnapshotPart(const SnapshotSlice& slice, std::vector<Input>* results);
+  void WriteSnapshotPart(const raft::SnapshotChunk& chunk, std::vector<Input>* results);
+  void Read(const raft::SnapshotRead& read, std::vector<Input>* results) const;
+  LogEntriesRead Read(const raft::LogRead& read) const;
   void Install(const raft::Snapshot& snapshot, std::string bytes);
-  void KeepSent(const std::vector<raft::Snapshot>& snapshots);
+  void RetainSnapshots(const std::vector<raft::Snapshot>& snapshots);
 
   Incarnation incarnation_;
-  void Write(const Output& out, std::vector<Input>* news);
+  void Write(const Output& out, std::vector<Input>* results);
 
   // `records` are on disk.
-  void NoteEnd(const std::vector<Record>& records);
+  void UpdateLastIndex(const std::vector<Record>& records);
 
   std::vector<Record> records_;
-  Index last_;       // of the log
-  Index committed_;  // from the last output
-  size_t compact_at_ = kFewRecords;
-  std::vector<Record> unwritten_;
-  uint64_t unwritten_sequence_ = 0;
-  Index log_first_;
+  Index last_index_;    // of the log
+  Index commit_index_;  // from the last output
+  size_t compaction_threshold_ = kMinRecordsToCompact;
+  std::vector<Record> unwritten_records_;
+  uint64_t unwritten_batch_number_ = 0;
+  Index first_needed_index_;
   std::optional<raft::Snapshot> snapshot_;
   std::string snapshot_bytes_;
   // The snapshots that are being sent, with their contents. A crash deletes them.
-  std::vector<std::pair<raft::Snapshot, std::string>> kept_;
-  std::optional<uint64_t> reported_space_;
-  std::string taking_;
-  std::vector<Input> late_;
-  Arriving arriving_;
+  std::vector<std::pair<raft::Snapshot, std::string>> retained_snapshots_;
+  std::optional<uint64_t> reported_free_bytes_;
+  std::string partial_snapshot_;
+  std::vector<Input> delayed_results_;
+  IncomingSnapshot incoming_snapshot_;
 };
 
 }  // namespace tidemark::server::testing

@@ -23,9 +23,9 @@ class RecordedChanges : public ::testing::Test {
 
   RecordedChanges() {
     state_.BeginTerm(1, 1, 7);
-    state_.Configure(1, 9, Limits{.answer = 20'000});
-    state_.ReachLevel(2);
-    state_.Apply(2, protocol::Command{.operation = protocol::OpenWriter{"n1", 1, 1}});
+    state_.Configure(1, 9, Limits{.answer_bytes = 20'000});
+    state_.RaiseLevel(2);
+    state_.Apply(2, protocol::Command{.operation = protocol::RegisterWriter{"n1", 1, 1}});
   }
 
   void Apply(const protocol::Operation& operation) {
@@ -33,13 +33,13 @@ class RecordedChanges : public ::testing::Test {
     state_.Apply(index, protocol::Command{.id = {2, index, index}, .operation = operation});
     history_.Add(protocol::Operation(operation), state_);
     history_.Trim();
-    for (const kv::ChangedKey& one : state_.changed()) {
+    for (const kv::ChangedKey& one : state_.changed_keys()) {
       all_.push_back({index, one.kind, one.key, std::string(state_.Get(one.key).value_or(""))});
     }
   }
   protocol::ChangePage PageAfter(protocol::LogIndex after, const protocol::Watch& watch = {}) {
     size_t visited = 0;
-    return history_.Page(watch, after, state_, state_.last_applied(), &visited);
+    return history_.ReadPage(watch, after, state_, state_.last_applied(), &visited);
   }
   static std::string TextOf(size_t bytes) { return Concat("\"", std::string(bytes, 'v'), "\""); }
 
@@ -52,11 +52,11 @@ TEST_F(RecordedChanges, ALongValueIsKeptAndCountedLikeOthers) {
   state_.Configure(3, 9, Limits());
   Apply(protocol::Write{"a", "1"});
   Apply(protocol::Write{"b", TextOf(70'000)});
-  Apply(protocol::Write{"c", TextOf(70'000), {.exists = true}});  // is refused
+  Apply(protocol::Write{"c", TextOf(70'000), {.must_exist = true}});  // is refused
   Apply(protocol::Write{"d", "2"});
   EXPECT_EQ(PageAfter(3).changes, all_);
   Apply(protocol::Write{"e", TextOf(70'000)});
-  EXPECT_EQ(history_.horizon(), 5u);
+  EXPECT_EQ(history_.compacted_index(), 5u);
 }
 
 TEST_F(RecordedChanges, RaisingTheHistoryLimitKeepsMoreOverwrittenValues) {
@@ -66,13 +66,13 @@ TEST_F(RecordedChanges, RaisingTheHistoryLimitKeepsMoreOverwrittenValues) {
   };
   Apply(protocol::Write{"a", TextOf(5'000)});
   renew_and_replace();
-  history_.Resize(20 * kHistoryBytes);
+  history_.SetMaxBytes(20 * kHistoryBytes);
   for (int i = 0; i < 150; ++i) renew_and_replace();
-  EXPECT_EQ(history_.horizon(), 0u);
-  history_.Resize(kHistoryBytes);
+  EXPECT_EQ(history_.compacted_index(), 0u);
+  history_.SetMaxBytes(kHistoryBytes);
   history_.Trim();
-  EXPECT_FALSE(history_.overfull());
-  EXPECT_GT(history_.horizon(), 280u);
+  EXPECT_FALSE(history_.is_over_limit());
+  EXPECT_GT(history_.compacted_index(), 280u);
 }
 
 TEST_F(RecordedChanges, DiscardingTheStateMachineEmptiesTheHistory) {
@@ -83,7 +83,7 @@ TEST_F(RecordedChanges, DiscardingTheStateMachineEmptiesTheHistory) {
   state = history_.RetireWith(std::move(state));
   EXPECT_EQ(state, observed.lock());
   EXPECT_TRUE(PageAfter(2).changes.empty());
-  history_.BeginAfter(state_.last_applied());
+  history_.ResetAfter(state_.last_applied());
   state.reset();
   EXPECT_TRUE(observed.expired());
 }
@@ -116,7 +116,7 @@ TEST_F(RecordedChanges, PagesHaveEachChangeOnce) {
     if (round % 50 != 0) continue;
     const protocol::Watch watch{.key = below(2) == 0 ? key : "", .limit = 1 + below(9)};
     protocol::LogIndex after =
-        history_.horizon() + below(state_.last_applied() - history_.horizon());
+        history_.compacted_index() + below(state_.last_applied() - history_.compacted_index());
     std::vector<protocol::Change> expected;
     std::copy_if(all_.begin(), all_.end(), std::back_inserter(expected), [&](const auto& one) {
       return one.index > after && (watch.key.empty() || one.key == key);
@@ -128,13 +128,13 @@ TEST_F(RecordedChanges, PagesHaveEachChangeOnce) {
     }
     ASSERT_TRUE(got == expected) << round;
   }
-  EXPECT_GT(history_.horizon(), 2'000u);
+  EXPECT_GT(history_.compacted_index(), 2'000u);
 }
 
 TEST_F(RecordedChanges, AnAppendDoesNotCostACopyOfItsList) {
   Apply(protocol::Write{"1", Concat("[", TextOf(10'000), "]")});
   for (int i = 0; i < 1'000; ++i) Apply(protocol::Txn{{{Kind::kAppend, "1", "1"}}});
-  EXPECT_EQ(history_.horizon(), 0u);
+  EXPECT_EQ(history_.compacted_index(), 0u);
 }
 
 TEST_F(RecordedChanges, RenewalsShareAValueThatOutlivesItsKey) {
@@ -143,7 +143,7 @@ TEST_F(RecordedChanges, RenewalsShareAValueThatOutlivesItsKey) {
   EXPECT_EQ(history_.copied_bytes(), 0u);
   Apply(protocol::Write{"1", TextOf(11'000)});
   EXPECT_EQ(history_.copied_bytes(), 10'002u);
-  ASSERT_EQ(history_.horizon(), 0u);
+  ASSERT_EQ(history_.compacted_index(), 0u);
   EXPECT_TRUE(PageAfter(100).changes.front().value == TextOf(10'000));
 }
 
@@ -154,16 +154,16 @@ TEST_F(RecordedChanges, OverwritingManyRenewedValuesCopiesABoundedAmount) {
     renewal.ops.push_back({Kind::kSetTtl, Concat(i), "1000"});
     overwriting.ops.push_back({Kind::kWrite, Concat(i), "1"});
   }
-  state_.BeginCopy();
+  state_.BeginSnapshot();
   Apply(renewal);
   EXPECT_EQ(state_.extra_work(), 0u);
-  for (std::vector<kv::StatePart> parts; state_.NextParts(100'000, &parts);) continue;
+  for (std::vector<kv::StatePart> parts; state_.NextSnapshotParts(100'000, &parts);) continue;
   const protocol::LogIndex renewed = state_.last_applied();
-  EXPECT_LT(history_.horizon(), renewed);
+  EXPECT_LT(history_.compacted_index(), renewed);
   Apply(overwriting);
   EXPECT_LT(history_.copied_bytes(), 3 * kHistoryBytes);
-  EXPECT_FALSE(history_.overfull());
-  ASSERT_EQ(history_.horizon(), renewed);
+  EXPECT_FALSE(history_.is_over_limit());
+  ASSERT_EQ(history_.compacted_index(), renewed);
   EXPECT_EQ(PageAfter(renewed).changes.size(), 100u);
 }
 
@@ -198,7 +198,7 @@ TEST_F(RecordedChanges, APageThatGivesUpSkipsNothing) {
     protocol::ChangePage page;
     for (protocol::LogIndex after = start; !page.complete; after = page.since.index, ++pages) {
       size_t visited = 0;
-      page = history.Page({.key = "2"}, after, state_, last, &visited);
+      page = history.ReadPage({.key = "2"}, after, state_, last, &visited);
       got.insert(got.end(), page.changes.begin(), page.changes.end());
     }
     EXPECT_EQ(pages, 2) << start;
@@ -211,17 +211,17 @@ TEST_F(RecordedChanges, APageThatGivesUpSkipsNothing) {
 TEST_F(RecordedChanges, AChangeCostsItsKeyItsValueAnd24Bytes) {
   const std::string value = TextOf(73);  // with the key, 100 bytes
   for (size_t i = 0; i < kHistoryBytes / 100; ++i) Apply(protocol::Write{"1", value});
-  EXPECT_EQ(history_.horizon(), 0u);
+  EXPECT_EQ(history_.compacted_index(), 0u);
   Apply(protocol::Write{"1", value});
-  EXPECT_GT(history_.horizon(), 0u);
-  EXPECT_LE(history_.horizon(), 2 + kHistoryBytes / 100 / 8) << "an eighth goes at a time";
+  EXPECT_GT(history_.compacted_index(), 0u);
+  EXPECT_LE(history_.compacted_index(), 2 + kHistoryBytes / 100 / 8) << "an eighth goes at a time";
 }
 
 TEST_F(RecordedChanges, TheLastEntryStaysHoweverLargeItIs) {
   state_.Configure(3, 9, Limits());
   Apply(protocol::Write{"1", "1"});
   Apply(protocol::Write{"2", TextOf(2 * kHistoryBytes)});
-  ASSERT_EQ(history_.horizon(), 4u);
+  ASSERT_EQ(history_.compacted_index(), 4u);
   EXPECT_EQ(PageAfter(4).changes, std::vector{all_.back()});
 }
 
@@ -246,9 +246,9 @@ TEST(WatchedKeys, MatchesALinearSearch) {
     }
     const std::string changed = key();
     std::vector<uint64_t> expected;
-    for (const auto& [one, watch] : watches) {
+    for (const auto& [watcher_number, watch] : watches) {
       const bool by_prefix = watch.prefix.empty() || protocol::HasKeyPrefix(changed, watch.prefix);
-      if (watch.key.empty() ? by_prefix : watch.key == changed) expected.push_back(one);
+      if (watch.key.empty() ? by_prefix : watch.key == changed) expected.push_back(watcher_number);
     }
     std::vector<uint64_t> found = index.Find(changed);
     std::sort(found.begin(), found.end());

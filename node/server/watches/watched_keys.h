@@ -17,9 +17,9 @@ namespace tidemark::server {
 
 class WatchedKeys {
  public:
-  void Add(const protocol::Watch& watch, uint64_t number);
-  // REQUIRES: `number` was added with the same key or prefix.
-  void Remove(const protocol::Watch& watch, uint64_t number);
+  void Add(const protocol::Watch& watch, uint64_t watcher_number);
+  // REQUIRES: `watcher_number` was added with the same key or prefix.
+  void Remove(const protocol::Watch& watch, uint64_t watcher_number);
   // Returns the numbers of the polls that watch `key`.
   std::vector<uint64_t> Find(std::string_view key) const;
 
@@ -28,13 +28,13 @@ class WatchedKeys {
   struct Node {
     std::string edge;                                // the label of the edge from the parent
     std::map<char, std::unique_ptr<Node>> children;  // by the first byte of their edge
-    std::set<uint64_t> of_prefix;
-    std::set<uint64_t> of_key;
+    std::set<uint64_t> prefix_watchers;
+    std::set<uint64_t> key_watchers;
 
-    std::set<uint64_t>& NumbersLike(const protocol::Watch& watch) {
-      return watch.key.empty() ? of_prefix : of_key;
+    std::set<uint64_t>& WatchersFor(const protocol::Watch& watch) {
+      return watch.key.empty() ? prefix_watchers : key_watchers;
     }
-    bool has_numbers() const { return !of_prefix.empty() || !of_key.empty(); }
+    bool has_watchers() const { return !prefix_watchers.empty() || !key_watchers.empty(); }
   };
 
   Node root_;

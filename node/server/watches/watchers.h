@@ -24,48 +24,48 @@ struct Watcher {
 
 class Watchers {
  public:
-  explicit Watchers(const StoreView* node);
+  explicit Watchers(const StoreView* store);
   ~Watchers();
 
   // Adds a watcher, which is woken by a change of a watched key, or at `wake_at`. `wake_at` must be
   // in the future.
-  void Add(Watcher&& incoming, Time wake_at);
+  void Add(Watcher&& new_watcher, Time wake_at);
   // Wakes the watchers of `key`, which the entry at the applied index has changed.
-  void Changed(std::string_view key);
+  void OnKeyChanged(std::string_view key);
   void WakeAll();
-  void PassDeadlines();
-  // Ends the waits of this client's long polls, including those added later. If the client can
-  // still read replies (`may_read`), its polls instead keep waiting until their slots are needed.
-  void ClientLeft(const std::string& client, bool may_read);
+  void ProcessTimeouts();
+  // Ends the waits of this client's long polls, including those added later. If `can_read_replies`,
+  // its polls instead keep waiting until their slots are needed.
+  void OnClientLeft(const std::string& client, bool can_read_replies);
   // Ends the waits of watchers whose clients have left: at least one, and enough to free
-  // `text_bytes`. Returns false if there are too few.
-  bool Evict(size_t text_bytes);
+  // `bytes_to_free`. Returns false if there are too few.
+  bool EvictAbandoned(size_t bytes_to_free);
 
   bool HasWoken() const { return !woken_.empty(); }
   // REQUIRES: HasWoken().
   std::unique_ptr<Watcher> TakeWoken();
 
-  bool HasWaiting() const { return !by_time_.empty(); }
-  Time deadline() const { return by_time_.deadline(); }
-  size_t size() const { return all_.size(); }
-  size_t text_bytes() const { return all_.bytes(); }
+  bool HasWaiting() const { return !by_wake_time_.empty(); }
+  Time deadline() const { return by_wake_time_.deadline(); }
+  size_t size() const { return table_.size(); }
+  size_t memory_bytes() const { return table_.bytes(); }
   void CheckInvariants() const;
 
  private:
-  // Wakes the watcher. None of its keys has changed up to index `quiet`.
-  void Wake(Watcher* watcher, Index quiet);
-  void Abandon(Watcher* watcher, bool may_read);
+  // Wakes the watcher. None of its keys has changed up to index `unchanged_through`.
+  void Wake(Watcher* watcher, Index unchanged_through);
+  void Abandon(Watcher* watcher, bool can_read_replies);
 
-  const StoreView& node_;
+  const StoreView& store_;
   uint64_t next_number_ = 0;
-  WaitingTable<Watcher> all_;
-  WaitingTable<Watcher>::Queue<Time> by_time_;
+  WaitingTable<Watcher> table_;
+  WaitingTable<Watcher>::Queue<Time> by_wake_time_;
   WaitingTable<Watcher>::Queue<std::string> by_client_;
   WaitingTable<Watcher>::Queue<uint64_t> evictable_;  // watchers whose clients left, oldest first
   WaitingTable<Watcher>::Queue<uint64_t> woken_;      // in the order of waking
   // The clients that have left most recently, and whether each can still read replies.
-  std::map<std::string, bool> left_;
-  std::deque<std::string> left_in_order_;
+  std::map<std::string, bool> departed_clients_;
+  std::deque<std::string> departure_order_;
 };
 
 }  // namespace tidemark::server

@@ -20,7 +20,7 @@ class EvictedWriteResults : public ::testing::TestWithParam<uint64_t> {
 
   EvictedWriteResults()
       : cluster_({.seed = GetParam(), .options = {.snapshot_log_bytes = 50'000}}),
-        client_(OpenAt(&cluster_, "n1")) {}
+        client_(RegisterClientAt(&cluster_, "n1")) {}
 
   uint64_t Below(uint64_t bound) { return cluster_.random().Next() % bound; }
   NodeId AnyNode() { return Concat("n", 1 + Below(3)); }
@@ -34,7 +34,7 @@ class EvictedWriteResults : public ::testing::TestWithParam<uint64_t> {
   // may be stale, for example if `node` is a former leader.
   void DropAt(const NodeId& node) {
     const kv::WriterSet& clients = cluster_.node(node).machine().writers().clients();
-    for (const protocol::WriteId& id : kv::IdsThatDropSurplus(clients, 1 + Below(300))) {
+    for (const protocol::WriteId& id : kv::ChooseEvictionWriteIds(clients, 1 + Below(300))) {
       cluster_.Send(node, protocol::WriteRequest{protocol::Txn(), id});
     }
   }
@@ -50,7 +50,7 @@ class EvictedWriteResults : public ::testing::TestWithParam<uint64_t> {
   }
 
   Cluster cluster_;
-  const Client client_;
+  const RegisteredClient client_;
   std::map<int64_t, uint64_t> seqs_;  // by msg_id
 };
 
@@ -60,19 +60,19 @@ TEST_P(EvictedWriteResults, NoWriteHappensTwiceAndNoAcknowledgedWriteIsLost) {
     for (uint64_t i = 0; i < kWritesPerRound; ++i) Send(next++);
     for (int i = 0; i < 20; ++i) Send(Below(next));
     DropAt(AnyNode());
-    cluster_.Advance(static_cast<int64_t>(Below(5)));
+    cluster_.AdvanceTime(static_cast<int64_t>(Below(5)));
     if (Below(3) == 0) Disturb();
-    cluster_.Advance(static_cast<int64_t>(Below(1'000)));
+    cluster_.AdvanceTime(static_cast<int64_t>(Below(1'000)));
     cluster_.Heal();
   }
-  cluster_.Advance(15'000);
+  cluster_.AdvanceTime(15'000);
 
   const kv::StateMachine& state = cluster_.node("n1").machine();
   int forgotten = 0;
   for (const auto& [msg_id, seq] : seqs_) {
     const std::string_view count = state.Get(Concat(seq)).value_or("0");
     ASSERT_TRUE(count == "0" || count == "1") << seq;
-    const protocol::ReplyBody* const answer = cluster_.Answer(msg_id);
+    const protocol::ReplyBody* const answer = cluster_.FindReplyBody(msg_id);
     if (answer == nullptr) continue;
     ASSERT_TRUE(count == "1" || !std::holds_alternative<protocol::TxnOk>(*answer)) << seq;
     forgotten += AsError(*answer).reason == protocol::Reason::kOutcomeForgotten ? 1 : 0;

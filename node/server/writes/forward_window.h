@@ -14,35 +14,37 @@
 
 namespace tidemark::server {
 
-// Short and long writes have separate limits, so that short writes never wait for long ones.
+// Small and large writes have separate limits, so that small writes never wait for large ones.
 class ForwardWindow {
  public:
   explicit ForwardWindow(const NodeView* node) : node_(*node) {}
 
-  // Returns whether write `number` of size `bytes` may be forwarded now, and if so counts it.
-  // Otherwise the write is queued until Next returns it.
-  bool Admit(uint64_t number, size_t bytes);
-  // Removes a write that has ended. `bytes` must be zero if the write was not admitted.
-  void Remove(uint64_t number, size_t bytes);
-  // The next write that Admit would admit now; nullopt if there is none.
-  std::optional<uint64_t> Next() const;
+  // Returns whether write `request_number` of size `bytes` may be forwarded now, and if so counts
+  // it. Otherwise the write is queued until NextAdmissible returns it.
+  bool AdmitOrQueue(uint64_t request_number, size_t bytes);
+  // Removes a write that has ended. `admitted_bytes` must be zero if the write was not admitted.
+  void Remove(uint64_t request_number, size_t admitted_bytes);
+  // The next write that AdmitOrQueue would admit now; nullopt if there is none.
+  std::optional<uint64_t> NextAdmissible() const;
   // Returns when to retry a forwarded write of size `bytes`. The delay grows with the bytes in
   // flight, because replies then take longer, and a retry would delay the other writes.
-  Time NextRetry(size_t bytes) const;
+  Time NextRetryTime(size_t bytes) const;
 
  private:
-  struct Lane {
-    size_t bytes = 0;  // the total size of the admitted writes
-    std::set<uint64_t> waiting;
+  struct SizeClass {
+    size_t inflight_bytes = 0;  // the total size of the admitted writes
+    std::set<uint64_t> queued_requests;
   };
 
-  static bool IsShort(size_t bytes);
-  Lane& LaneOf(size_t bytes) { return IsShort(bytes) ? short_ : long_; }
-  bool HasCapacity(const Lane& lane) const;
+  static bool IsSmallWrite(size_t bytes);
+  SizeClass& SizeClassFor(size_t bytes) {
+    return IsSmallWrite(bytes) ? small_writes_ : large_writes_;
+  }
+  bool HasCapacity(const SizeClass& size_class) const;
 
   const NodeView& node_;
-  Lane short_;
-  Lane long_;
+  SizeClass small_writes_;
+  SizeClass large_writes_;
 };
 
 }  // namespace tidemark::server

@@ -22,7 +22,7 @@ class WritesInOrder : public ::testing::Test {
   // Sends a write that has to wait for log space, and returns its msg_id.
   static int64_t SendLongWrite(testing::Cluster* cluster) {
     cluster->Write("n1", "x", "0");
-    cluster->DeliverTogether("n1", {FreeSpace{.sequence = UINT32_MAX, .bytes = kLittle}});
+    cluster->DeliverTogether("n1", {FreeSpaceReport{.batch_number = UINT32_MAX, .bytes = kLittle}});
     return cluster->Send("n1", Write(std::string(2 * kLittle, '1')));
   }
   static protocol::RequestBody Write(const std::string& value) {
@@ -39,30 +39,31 @@ class WritesInOrder : public ::testing::Test {
 TEST_F(WritesInOrder, AShortWriteWaitsBehindALongOne) {
   const int64_t first = SendLongWrite(&cluster_);
   const int64_t second = cluster_.Send("n1", Write("2"));
-  cluster_.Advance(1'000);
-  EXPECT_EQ(cluster_.Answer(second), nullptr);
-  cluster_.DeliverTogether("n1", {FreeSpace{.sequence = UINT32_MAX, .bytes = 10 * kLittle}});
-  EXPECT_TRUE(IsDone(cluster_.Answer(first)));
+  cluster_.AdvanceTime(1'000);
+  EXPECT_EQ(cluster_.FindReplyBody(second), nullptr);
+  cluster_.DeliverTogether("n1",
+                           {FreeSpaceReport{.batch_number = UINT32_MAX, .bytes = 10 * kLittle}});
+  EXPECT_TRUE(IsDone(cluster_.FindReplyBody(first)));
   EXPECT_EQ(testing::ValueOf(cluster_.Read("n1", "x")), "2");
 }
 
 TEST_F(WritesInOrder, ADeleteGoesOnWhenAFullDiskRefusesTheWriteBeforeIt) {
   const int64_t first = SendLongWrite(&cluster_);
   const int64_t second = cluster_.Send("n1", protocol::WriteRequest{protocol::Delete{"x"}, {}});
-  cluster_.DeliverTogether("n1",
-                           {FreeSpace{.sequence = UINT32_MAX, .bytes = kLittle, .full = true}});
-  ASSERT_NE(cluster_.Answer(first), nullptr);
-  EXPECT_EQ(testing::AsError(*cluster_.Answer(first)).reason, protocol::Reason::kNoRoom);
-  EXPECT_TRUE(IsDone(cluster_.Answer(second)));
+  cluster_.DeliverTogether(
+      "n1", {FreeSpaceReport{.batch_number = UINT32_MAX, .bytes = kLittle, .is_full = true}});
+  ASSERT_NE(cluster_.FindReplyBody(first), nullptr);
+  EXPECT_EQ(testing::AsError(*cluster_.FindReplyBody(first)).reason, protocol::Reason::kNoRoom);
+  EXPECT_TRUE(IsDone(cluster_.FindReplyBody(second)));
 }
 
 TEST_F(WritesInOrder, AWriteGoesOnWhenTheWriteBeforeItTimesOut) {
   const int64_t first = SendLongWrite(&cluster_);
-  cluster_.Advance(5'000);
+  cluster_.AdvanceTime(5'000);
   const int64_t second = cluster_.Send("n1", Write("2"));
-  ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(first) != nullptr; }));
-  EXPECT_FALSE(IsDone(cluster_.Answer(first)));
-  EXPECT_TRUE(IsDone(cluster_.Answer(second)));
+  ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.FindReplyBody(first) != nullptr; }));
+  EXPECT_FALSE(IsDone(cluster_.FindReplyBody(first)));
+  EXPECT_TRUE(IsDone(cluster_.FindReplyBody(second)));
 }
 
 TEST_F(WritesInOrder, AChangeThatWaitsForARemovalHoldsNoWriteBack) {
@@ -75,17 +76,17 @@ TEST_F(WritesInOrder, AChangeThatWaitsForARemovalHoldsNoWriteBack) {
   for (const Kind kind : {Kind::kRemove, Kind::kAdd}) {
     change = cluster.Send("n1", protocol::WriteRequest{protocol::ChangeMember{kind, "n2"}, {}});
   }
-  EXPECT_TRUE(IsDone(cluster.Answer(cluster.Send("n1", Write("1")))));
-  EXPECT_EQ(cluster.Answer(change), nullptr);
-  cluster.Advance(1'000);
-  EXPECT_TRUE(IsDone(cluster.Answer(change)));
+  EXPECT_TRUE(IsDone(cluster.FindReplyBody(cluster.Send("n1", Write("1")))));
+  EXPECT_EQ(cluster.FindReplyBody(change), nullptr);
+  cluster.AdvanceTime(1'000);
+  EXPECT_TRUE(IsDone(cluster.FindReplyBody(change)));
 }
 
 TEST_F(WritesInOrder, IsNoRuleForServe) {
   testing::Cluster cluster({.node_ids = {"n1"}});
   const int64_t first = SendLongWrite(&cluster);
-  EXPECT_NE(testing::IndexOf(cluster.Write("n1", "x", "2")), 0u);
-  EXPECT_EQ(cluster.Answer(first), nullptr);
+  EXPECT_NE(testing::CommitIndexOf(cluster.Write("n1", "x", "2")), 0u);
+  EXPECT_EQ(cluster.FindReplyBody(first), nullptr);
 }
 
 }  // namespace

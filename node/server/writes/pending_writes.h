@@ -33,165 +33,169 @@ namespace tidemark::server {
 
 class PendingWrites {
  public:
-  // `writer_number` is this node's latest writer registration, as recovered from its disk.
-  PendingWrites(const NodeView* node, ReplyPort* clients, PeerPort* peers, LogPort* log,
-                StoragePort* storage, EventPort* events, OpeningBits* bits,
-                LaterWrites* later_writes, const WriterNumber& writer_number);
+  // `registration` is this node's latest writer registration, as recovered from its disk.
+  PendingWrites(const NodeView* node, ReplyPort* reply_port, PeerPort* peer_port, LogPort* log_port,
+                StoragePort* storage_port, EventPort* event_port,
+                WriterSecretGenerator* secret_generator, WritesAfterPolls* writes_after_polls,
+                const WriterRegistrationRecord& registration);
 
   // Adds a write. `token` is the client's session token. A write with a client-chosen id keeps that
-  // id. The write expires at `latest`, if that is before its usual timeout.
+  // id. The write expires at `max_expiry`, if that is before its usual timeout.
   void Add(protocol::ClientRef&& from, protocol::WriteRequest&& request, const Token& token,
-           Time latest);
+           Time max_expiry);
 
   // Call this when a command was applied, even if it was a duplicate. May detect that this node's
   // disk was rolled back.
-  void Applied(const AppliedCommand& done);
+  void OnCommandApplied(const AppliedCommand& applied);
   // Call this when another node's snapshot has replaced the state. The snapshot may contain this
   // node's writer registration, or show that this node's disk was rolled back.
-  void Replaced();
-  // The leader has replied to request `number` with the outcome of the write.
-  void Answered(uint64_t number, const protocol::ApplyResult& applied);
-  // The leader has replied to request `number` that it cannot append the write.
-  void CannotAppend(uint64_t number, RefusalReason refusal_reason);
+  void OnSnapshotInstalled();
+  // The leader has replied to request `request_number` with the outcome of the write.
+  void OnLeaderReply(uint64_t request_number, const protocol::ApplyResult& apply_result);
+  // The leader has replied to request `request_number` that it cannot append the write.
+  void OnLeaderRefusal(uint64_t request_number, RefusalReason refusal_reason);
   // If this node leads, retries the writes that it could not append, and may refuse them. Call it
   // when the free space or the backpressure has changed, the term's first entry was committed, or a
   // leadership transfer failed.
   void RetryAppending();
   // Fails all pending writes, because this node's state can no longer be trusted. Proposed writes
   // are reported as having an unknown outcome.
-  void Suspend();
+  void FailAll();
   // The leader or the term has changed, or there is no leader any more.
-  void LeaderChanged();
+  void OnLeaderChanged();
   // Call this after entries were applied, because a membership change may be complete, and writes
   // may have waited for these entries.
-  void Advanced() {
-    changes_.Advanced();
-    RetryQueued();
+  void OnAppliedIndexAdvanced() {
+    member_changes_.OnAppliedIndexAdvanced();
+    RetryOrderedWrites();
   }
   // Forwards the queued writes that now fit under the limit on forwarded bytes.
-  void ForwardNext();
-  // All records up to those of step `sequence` are on disk.
-  void Persisted(uint64_t sequence);
-  void PassDeadlines();
+  void ForwardQueuedWrites();
+  // All records up to those of batch `batch_number` are on disk.
+  void OnPersisted(uint64_t batch_number);
+  void ProcessTimeouts();
   // Fails the writes that expire at or before `until`.
-  void Expire(Time until);
+  void FailExpired(Time until);
   // Registers this node as a writer before any write needs that, if a leader is known.
-  void OpenAhead();
+  void RegisterWriterEarly();
   // Returns whether this node knows that a write with the client-chosen `id` may be in a log.
-  bool MayBeInALog(const protocol::WriteId& id);
+  bool MayBeLogged(const protocol::WriteId& id);
 
-  bool has_writer() const { return writer_.usable(); }
+  bool is_writer_registered() const { return id_allocator_.is_registered(); }
   Time deadline() const {
-    return std::min({pending_.deadline(), writer_.deadline(), changes_.deadline()});
+    return std::min(
+        {pending_writes_.deadline(), id_allocator_.deadline(), member_changes_.deadline()});
   }
-  size_t size() const { return pending_.size(); }
+  size_t size() const { return pending_writes_.size(); }
   // Returns how many applied membership changes have clients that wait for their completion.
-  size_t waiting_changes() const { return changes_.size(); }
+  size_t pending_member_changes() const { return member_changes_.size(); }
   // Returns the number of the first write without an outcome, or the maximum uint64_t if there is
   // none.
-  uint64_t first_open() const { return pending_.first_number(); }
-  size_t bytes() const { return bytes_ + changes_.bytes(); }
+  uint64_t first_pending_number() const { return pending_writes_.first_number(); }
+  size_t bytes() const { return pending_bytes_ + member_changes_.bytes(); }
 
  private:
-  struct Pending : OutstandingRequest {
+  struct PendingWrite : TrackedRequest {
     protocol::ClientRef from;
-    std::unique_ptr<protocol::Command> draft;  // the command while it waits for an id
-    protocol::WriteName name;                  // the command's write id, once it has one
-    raft::Payload payload;                     // the encoded command, once it has an id
-    size_t bytes = 0;                          // the memory that the request takes
+    std::unique_ptr<protocol::Command> command_without_id;
+    protocol::WriteName id;  // the command's write id, once it has one
+    raft::Payload payload;   // the encoded command, once it has an id
+    size_t memory_bytes = 0;
     // Only for membership changes: the roles that the nodes must have before the client gets
     // its reply.
-    std::vector<RequestedRole> awaited;
+    std::vector<RequestedRole> awaited_roles;
     // True if this node has proposed or forwarded a command with this id, or has seen the id in its
     // own log. The outcome is then unknown until the entry is applied. Copies held by other nodes
     // are not tracked.
-    bool may_be_in_a_log = false;
+    bool may_be_logged = false;
     // True if an installed snapshot had an outcome for this id, so that this node never applies the
     // entry that executed the write.
-    bool is_in_a_snapshot = false;
-    size_t bytes_in_window = 0;  // the bytes that it counts against the forwarding limit
-    bool has_waited = false;     // true if the forwarding limit has held the write back
+    bool is_in_snapshot = false;
+    size_t bytes_in_window = 0;  // the bytes that it counts against the ForwardWindow
+    bool was_throttled = false;  // true if the ForwardWindow has queued the write
 
     bool has_id() const { return !payload.empty(); }
   };
 
   // Puts a write into the table. It is proposed as soon as it has an id.
-  void Enter(protocol::ClientRef&& from, protocol::Command&& draft,
-             std::vector<RequestedRole> awaited, Time latest = Time::Never());
+  void Insert(protocol::ClientRef&& from, protocol::Command&& command,
+              std::vector<RequestedRole> awaited_roles, Time max_expiry = Time::Never());
   // Removes the write and returns it.
-  std::unique_ptr<Pending> Remove(Pending* write);
+  std::unique_ptr<PendingWrite> Remove(PendingWrite* write);
   // Proposes the write as `command`, after assigning an id unless the client chose one.
-  void GiveIdAndPropose(Pending* write, protocol::Command* command);
-  void ForgetId(const Pending& write);
-  // Returns whether the limit on open requests with this client-chosen id is reached.
-  bool HasManyOpen(const protocol::WriteId& id) const;
+  void AssignIdAndPropose(PendingWrite* write, protocol::Command* command);
+  void RemoveFromIdIndex(const PendingWrite& write);
+  // Returns whether the limit on pending requests with this client-chosen id is reached.
+  bool HasTooManyWithId(const protocol::WriteId& id) const;
   // Assigns ids to the writes that waited for this node's writer registration, if that is complete.
-  void GiveIdsToWaiting();
-  void ProposeOpening();
+  void AssignIdsToWaitingWrites();
+  void ProposeRegistration();
 
-  void ProposeOrForward(Pending* write);
-  void Retry(Pending* write);
-  void ProposeOwn(Pending* write);
+  void ProposeOrForward(PendingWrite* write);
+  void Retry(PendingWrite* write);
+  void ProposeAsLeader(PendingWrite* write);
   // On stdin, the only voter appends writes in the order of their arrival. Elsewhere a short write
   // may overtake a long one that waits for log space.
-  bool KeepsOrder() const { return node_.options().reads_in_order && node_.raft().alone(); }
-  // Returns true, and queues `write`, if an earlier write must be appended first.
-  bool QueueBehindEarlier(const Pending& write);
-  // Retries the writes that QueueBehindEarlier has queued. Call this when an earlier write may have
-  // been appended, or may have failed.
-  void RetryQueued() {
-    if (has_queued_) RetryAppending();
+  bool MustAppendInOrder() const {
+    return node_.options().reads_in_order && node_.raft().is_sole_voter();
   }
-  void SetMayBeInALog(Pending* write);
-  std::optional<RefusalReason> KnownRefusal() const;
-  static bool MayRefuse(const Pending& write, RefusalReason refusal_reason);
+  // Returns true, and queues `write`, if an earlier write must be appended first.
+  bool QueueBehindEarlierWrite(const PendingWrite& write);
+  // Retries the writes that QueueBehindEarlierWrite has queued. Call this when an earlier write may
+  // have been appended, or may have failed.
+  void RetryOrderedWrites() {
+    if (has_queued_for_order_) RetryAppending();
+  }
+  void MarkMayBeLogged(PendingWrite* write);
+  std::optional<RefusalReason> KnownRefusalReason() const;
+  static bool MayRefuse(const PendingWrite& write, RefusalReason refusal_reason);
   // Refuses a write that was never proposed.
-  void Refuse(Pending* write, RefusalReason refusal_reason);
-  // The leader has refused the membership change `number`, because too few voters would be
+  void Refuse(PendingWrite* write, RefusalReason refusal_reason);
+  // The leader has refused the membership change `request_number`, because too few voters would be
   // reachable.
-  void RefusedByLeader(uint64_t number);
+  void FailRefusedMemberChange(uint64_t request_number);
   // Refuses all writes that still wait for this node's writer registration.
-  void RefuseWithoutId(RefusalReason refusal_reason);
+  void RefuseWritesWithoutId(RefusalReason refusal_reason);
 
   // Answers the client with the outcome of `command`, which is the decoded write.
-  void Finish(Pending* pending, const protocol::Command& command,
-              const protocol::ApplyResult& applied);
+  void ReplyWithOutcome(PendingWrite* pending_write, const protocol::Command& command,
+                        const protocol::ApplyResult& apply_result);
   // Releases an id that this node's writer issued, now that the write has this result.
-  void Release(const protocol::WriteId& id, const protocol::Result& result);
+  void ReleaseId(const protocol::WriteId& id, const protocol::CommandResult& result);
   // Fails and removes a write about which this node will learn nothing more. The reply is `error`
   // if the write was never proposed, or if `error` itself says that the outcome is unknown.
   // Otherwise it is a timeout with an unknown outcome.
-  void GiveUp(Pending* pending, protocol::Error error);
+  void FailWrite(PendingWrite* pending_write, protocol::Error error);
 
   const NodeView& node_;
-  ReplyPort& clients_;
-  PeerPort& peers_;
-  LogPort& log_;
-  EventPort& events_;
-  OpeningBits& random_bits_;
-  LaterWrites& later_writes_;
+  ReplyPort& reply_port_;
+  PeerPort& peer_port_;
+  LogPort& log_port_;
+  EventPort& event_port_;
+  WriterSecretGenerator& secret_generator_;
+  WritesAfterPolls& writes_after_polls_;
 
-  WaitingChanges changes_;
-  ForwardWindow window_;
-  OwnWriter writer_;
-  Outstanding<Pending> pending_;
-  size_t bytes_ = 0;               // the memory of the writes in pending_
-  std::set<uint64_t> without_id_;  // writes that wait for this node's writer registration
+  PendingMemberChanges member_changes_;
+  ForwardWindow forward_window_;
+  WriteIdAllocator id_allocator_;
+  PendingRequestTable<PendingWrite> pending_writes_;
+  size_t pending_bytes_ = 0;           // the memory of the writes in pending_writes_
+  std::set<uint64_t> waiting_for_id_;  // writes that wait for this node's writer registration
   // Writes that this leader cannot append yet. They wait, for example, for log space, for this
   // term's first entry to be committed, or for a leadership transfer to end.
-  std::set<uint64_t> waiting_for_space_;
-  bool has_queued_ = false;  // true if one of these writes may wait just for an earlier write
+  std::set<uint64_t> waiting_to_append_;
+  bool has_queued_for_order_ = false;  // one of these writes may wait just for an earlier write
   // The numbers of the writes with each id, in ascending order. A client may send the same id
   // several times, with the same command or with another one.
-  absl::flat_hash_map<protocol::WriteName, absl::InlinedVector<uint64_t, 1>> by_id_;
+  absl::flat_hash_map<protocol::WriteName, absl::InlinedVector<uint64_t, 1>> numbers_by_id_;
   // The leader has reported that it cannot append. Until this time, new writes are refused without
   // being forwarded.
-  Time no_space_until_;
-  RefusalReason reported_refusal_ = RefusalReason::kDisk;
+  Time leader_refuses_until_;
+  RefusalReason leader_refusal_reason_ = RefusalReason::kDiskFull;
   // Client-chosen ids that this node proposed or forwarded, and whose outcome is unknown. With the
   // ids in the log, they show which writes may still be executed, even if a retry is refused.
-  std::set<protocol::WriteName> open_ids_;
-  TailIds tail_ids_;
+  std::set<protocol::WriteName> unresolved_client_ids_;
+  UnappliedWriteIds unapplied_ids_;
 };
 
 }  // namespace tidemark::server

@@ -15,37 +15,37 @@ namespace tidemark::server {
 
 class Ticker {
  public:
-  Ticker(const NodeView* node, LogPort* log);
+  Ticker(const NodeView* node, LogPort* log_port);
   Ticker(const Ticker&) = delete;
   Ticker& operator=(const Ticker&) = delete;
 
   // Appends a Tick entry if one is due, and returns whether it did. Call this after anything that
   // may have changed the state or the role, and at the deadline.
-  bool Advance();
+  bool AppendTickIfDue();
   Time deadline() const { return deadline_; }
 
  private:
   // Returns when the next Tick entry is due. REQUIRES: this node has appended one in its current
   // term.
-  Time NextTick() const;
-  uint64_t MaxGapMs() const;
-  bool Append();
+  Time NextTickTime() const;
+  uint64_t MaxIntervalMs() const;
+  bool AppendTick();
   void BeginTerm();
-  void BeforeHandOver();
+  void TickBeforeTransfer();
 
   const NodeView& node_;
-  LogPort& log_;
+  LogPort& log_port_;
 
   Time deadline_ = Time::Never();
-  Term term_;  // the term of this node's last tick; the fields below refer to that term
+  Term last_tick_term_;  // the term of this node's last tick; the fields below refer to that term
   // The time of this term's first tick, if expiring keys from earlier terms existed then.
-  std::optional<Time> inherited_at_;
-  Time appended_at_;
+  std::optional<Time> ttl_keys_inherited_at_;
+  Time last_tick_at_;
   // The time up to which this term's ticks have advanced the replicated clock: less than a
-  // millisecond before `appended_at_`.
-  Time counted_to_;
-  std::vector<Index> unapplied_;  // this term's ticks that are not applied yet
-  Index last_applied_;            // the last applied tick
+  // millisecond before `last_tick_at_`.
+  Time clock_advanced_to_;
+  std::vector<Index> unapplied_ticks_;  // this term's ticks that are not applied yet
+  Index last_applied_tick_index_;
 };
 
 }  // namespace tidemark::server

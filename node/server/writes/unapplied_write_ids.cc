@@ -8,33 +8,35 @@
 
 namespace tidemark::server {
 
-bool TailIds::Has(const NodeView& node, const protocol::WriteName& name, bool of_client) {
+bool UnappliedWriteIds::Contains(const NodeView& node, const protocol::WriteName& name,
+                                 bool is_client_id) {
   Refresh(node);
-  return sorted_.contains({of_client, name});
+  return id_set_.contains({is_client_id, name});
 }
 
-void TailIds::Refresh(const NodeView& node) {
+void UnappliedWriteIds::Refresh(const NodeView& node) {
   const raft::Log& log = node.log();
   // If log entries were replaced, rebuild the set.
-  if (!log.Holds(seen_, seen_hash_)) {
-    ids_.clear();
-    sorted_.clear();
-    seen_ = {};
+  if (!log.MatchesWithHash(last_scanned_entry_, last_scanned_hash_)) {
+    ids_in_log_order_.clear();
+    id_set_.clear();
+    last_scanned_entry_ = {};
   }
-  while (!ids_.empty() && ids_.front().first <= node.applied()) {
-    sorted_.erase(sorted_.find(ids_.front().second));
-    ids_.pop_front();
+  while (!ids_in_log_order_.empty() && ids_in_log_order_.front().first <= node.applied_index()) {
+    id_set_.erase(id_set_.find(ids_in_log_order_.front().second));
+    ids_in_log_order_.pop_front();
   }
-  Index at = std::max(seen_.index, node.applied()).Next();
-  for (; at <= log.last_index(); at = at.Next()) {
-    const auto* command = std::get_if<raft::Payload>(&log.At(at)->body);
-    if (command == nullptr || kv::IdOf(*command).writer == 0) continue;
-    ids_.emplace_back(at, Id(kv::HasClientsId(*command), kv::IdOf(*command).name()));
-    sorted_.insert(ids_.back().second);
+  Index index = std::max(last_scanned_entry_.index, node.applied_index()).Next();
+  for (; index <= log.last_index(); index = index.Next()) {
+    const auto* command = std::get_if<raft::Payload>(&log.At(index)->body);
+    if (command == nullptr || kv::WriteIdOf(*command).writer == 0) continue;
+    ids_in_log_order_.emplace_back(
+        index, QualifiedId(kv::HasClientWriteId(*command), kv::WriteIdOf(*command).name()));
+    id_set_.insert(ids_in_log_order_.back().second);
   }
-  seen_ = log.last();
-  seen_hash_ = log.HashAt(seen_.index);
-  TM_ASSERT(ids_.size() == sorted_.size());
+  last_scanned_entry_ = log.last_position();
+  last_scanned_hash_ = log.HashAt(last_scanned_entry_.index);
+  TM_ASSERT(ids_in_log_order_.size() == id_set_.size());
 }
 
 }  // namespace tidemark::server

@@ -12,21 +12,22 @@
 
 namespace tidemark::server {
 
-class TailIds {
+class UnappliedWriteIds {
  public:
-  // Returns whether an unapplied entry has this write id. `of_client` says whether a client or a
+  // Returns whether an unapplied entry has this write id. `is_client_id` says whether a client or a
   // node chose the id. Each entry is decoded only once.
-  bool Has(const NodeView& node, const protocol::WriteName& name, bool of_client);
+  bool Contains(const NodeView& node, const protocol::WriteName& name, bool is_client_id);
 
  private:
-  using Id = std::pair<bool, protocol::WriteName>;  // whether a client chose the id, and the id
+  // Whether a client chose the id, and the id.
+  using QualifiedId = std::pair<bool, protocol::WriteName>;
 
   void Refresh(const NodeView& node);
 
-  raft::LogPosition seen_;
-  raft::HistoryHash seen_hash_;
-  std::deque<std::pair<Index, Id>> ids_;  // in the order of the log
-  std::multiset<Id> sorted_;              // the ids in `ids_`, for lookup
+  raft::LogPosition last_scanned_entry_;
+  raft::HistoryHash last_scanned_hash_;
+  std::deque<std::pair<Index, QualifiedId>> ids_in_log_order_;
+  std::multiset<QualifiedId> id_set_;  // the ids in `ids_in_log_order_`, for lookup
 };
 
 }  // namespace tidemark::server

@@ -12,159 +12,179 @@ namespace {
 
 // The maximum number of ids with unknown outcomes to keep. Beyond it, the state machine drops a
 // writer's oldest outcomes.
-constexpr size_t kMaxOpenSeqs = 65'536;
+constexpr size_t kMaxDelayedReleases = 65'536;
 
 }  // namespace
 
-OwnWriter::OwnWriter(const NodeView* node, PeerPort* peers, LogPort* log, StoragePort* storage,
-                     EventPort* events, OpeningBits* bits, const WriterNumber& on_disk)
+WriteIdAllocator::WriteIdAllocator(const NodeView* node, PeerPort* peer_port, LogPort* log_port,
+                                   StoragePort* storage_port, EventPort* event_port,
+                                   WriterSecretGenerator* secret_generator,
+                                   const WriterRegistrationRecord& durable_registration)
     : node_(*node),
-      peers_(*peers),
-      log_(*log),
-      storage_(*storage),
-      events_(*events),
-      random_bits_(*bits),
-      number_(on_disk.number),
-      on_disk_(on_disk) {}
+      peer_port_(*peer_port),
+      log_port_(*log_port),
+      storage_port_(*storage_port),
+      event_port_(*event_port),
+      secret_generator_(*secret_generator),
+      registration_number_(durable_registration.number),
+      durable_registration_(durable_registration) {}
 
-bool OwnWriter::usable() const {
-  return writer_ != 0 && node_.state().writers().nodes().Find(writer_) != nullptr;
+bool WriteIdAllocator::is_registered() const {
+  return writer_id_ != 0 && node_.state().writers().nodes().Find(writer_id_) != nullptr;
 }
 
-void OwnWriter::Open() {
-  TM_ASSERT(!usable() && !opening());
-  Abandon();
-  ++number_;
-  bits_ = random_bits_.Draw();
-  opening_ = true;
-  question_ = peers_.NewNumber();
-  number_durable_ = false;
+void WriteIdAllocator::BeginRegistration() {
+  TM_ASSERT(!is_registered() && !is_registering());
+  AbandonWriter();
+  ++registration_number_;
+  secret_bits_ = secret_generator_.Generate();
+  is_registering_ = true;
+  forward_request_number_ = peer_port_.NewRequestNumber();
+  is_number_durable_ = false;
   retry_at_ = Time::Never();
-  appended_in_ = Term();
-  number_sequence_ = storage_.Persist(WriterNumber{number_, bits_});
+  appended_in_term_ = Term();
+  registration_batch_number_ =
+      storage_port_.Persist(WriterRegistrationRecord{registration_number_, secret_bits_});
 }
 
-bool OwnWriter::Persisted(uint64_t sequence) {
-  if (!opening_ || number_durable_ || sequence < number_sequence_) return false;
-  number_durable_ = true;
-  on_disk_ = {number_, bits_};
+bool WriteIdAllocator::OnPersisted(uint64_t batch_number) {
+  if (!is_registering_ || is_number_durable_ || batch_number < registration_batch_number_) {
+    return false;
+  }
+  is_number_durable_ = true;
+  durable_registration_ = {registration_number_, secret_bits_};
   return true;
 }
 
-std::optional<RefusalReason> OwnWriter::Propose() {
-  TM_ASSERT(opening_);
-  if (!number_durable_) return std::nullopt;
+std::optional<RefusalReason> WriteIdAllocator::ProposeRegistration() {
+  TM_ASSERT(is_registering_);
+  if (!is_number_durable_) return std::nullopt;
   // If the writer's registration has arrived in a snapshot, it is already in the state, and no
   // entry will be applied for it.
-  FindOpeningInState();
-  if (!opening_) return std::nullopt;
-  retry_at_ = node_.NextRetry();
+  FindRegistrationInState();
+  if (!is_registering_) return std::nullopt;
+  retry_at_ = node_.NextRetryTime();
   const Member& self = node_.raft().self();
   raft::Payload command =
-      kv::Encode({{}, protocol::OpenWriter{self.id, self.incarnation.value(), number_, bits_}});
-  if (node_.leads()) {
-    if (appended_in_ == node_.raft().term()) return std::nullopt;
-    if (!log_.CanAppend(command)) return log_.WhyRefused(command);
-    appended_in_ = node_.raft().term();
-    log_.Propose(std::move(command));
+      kv::EncodeCommand({{},
+                         protocol::RegisterWriter{self.id, self.incarnation.value(),
+                                                  registration_number_, secret_bits_}});
+  if (node_.is_leader()) {
+    if (appended_in_term_ == node_.raft().term()) return std::nullopt;
+    if (!log_port_.CanAppend(command)) return log_port_.RefusalReasonFor(command);
+    appended_in_term_ = node_.raft().term();
+    log_port_.Propose(std::move(command));
     return std::nullopt;
   }
   const NodeId leader = node_.leader();
-  if (!leader.empty()) peers_.Ask(leader, question_, ForwardWrite{std::move(command)});
+  if (!leader.empty()) {
+    peer_port_.SendRequest(leader, forward_request_number_, ForwardWrite{std::move(command)});
+  }
   return std::nullopt;
 }
 
-void OwnWriter::Applied(const protocol::OpenWriter& opening, const protocol::Outcome& outcome) {
-  if (!IsOwn(opening)) return;
-  if (!Remembers(opening)) return RolledBack(opening);
-  const bool awaited = opening_ && opening.number == number_;
-  if (!awaited) return;
-  if (std::holds_alternative<protocol::Opened>(outcome.result)) return Use(outcome.index);
+void WriteIdAllocator::OnRegistrationApplied(const protocol::RegisterWriter& registration,
+                                             const protocol::Outcome& outcome) {
+  if (!IsOwnRegistration(registration)) return;
+  if (!IsRecordedOnDisk(registration)) return ReportDiskRollback(registration);
+  const bool is_awaited = is_registering_ && registration.number == registration_number_;
+  if (!is_awaited) return;
+  if (std::holds_alternative<protocol::Registered>(outcome.result)) {
+    return CompleteRegistration(outcome.index);
+  }
   // The state machine ignored this writer registration, so a snapshot must contain the same or a
   // later one. Look it up.
-  FindOpeningInState();
+  FindRegistrationInState();
 }
 
 // Looks up this node's writer registrations in the state, where a snapshot may have put them. If
 // this node's disk has no record of one, the disk was rolled back.
-void OwnWriter::FindOpeningInState() {
-  std::vector<std::pair<protocol::LogIndex, protocol::OpenWriter>> own;
-  node_.state().writers().nodes().ForEach([&](protocol::LogIndex at, const kv::Writer& writer) {
-    if (IsOwn(writer.opened_as)) own.emplace_back(at, writer.opened_as);
-  });
-  for (const auto& [at, opened] : own) {
-    if (!Remembers(opened)) return RolledBack(opened);
-    if (opening_ && opened.number == number_) Use(at);
+void WriteIdAllocator::FindRegistrationInState() {
+  std::vector<std::pair<protocol::LogIndex, protocol::RegisterWriter>> own_registrations;
+  node_.state().writers().nodes().ForEach(
+      [&](protocol::LogIndex writer_id, const kv::Writer& writer) {
+        if (IsOwnRegistration(writer.registration)) {
+          own_registrations.emplace_back(writer_id, writer.registration);
+        }
+      });
+  for (const auto& [writer_id, registration] : own_registrations) {
+    if (!IsRecordedOnDisk(registration)) return ReportDiskRollback(registration);
+    if (is_registering_ && registration.number == registration_number_) {
+      CompleteRegistration(writer_id);
+    }
   }
 }
 
-bool OwnWriter::IsOwn(const protocol::OpenWriter& opening) const {
+bool WriteIdAllocator::IsOwnRegistration(const protocol::RegisterWriter& registration) const {
   const Member& self = node_.raft().self();
-  return opening.node == self.id && opening.incarnation == self.incarnation.value();
+  return registration.node == self.id && registration.incarnation == self.incarnation.value();
 }
 
-// Returns whether this node's disk has a record of the writer registration `opening`. A
-// registration is sent only after its number is on disk, so this is true unless the disk was
-// replaced by an older copy.
-bool OwnWriter::Remembers(const protocol::OpenWriter& opening) const {
-  if (opening.number != on_disk_.number) return opening.number < on_disk_.number;
-  return opening.bits == on_disk_.bits;
+// Returns whether this node's disk has a record of `registration`. A registration is sent only
+// after its number is on disk, so this is true unless the disk was replaced by an older copy.
+bool WriteIdAllocator::IsRecordedOnDisk(const protocol::RegisterWriter& registration) const {
+  if (registration.number != durable_registration_.number) {
+    return registration.number < durable_registration_.number;
+  }
+  return registration.secret == durable_registration_.secret;
 }
 
-void OwnWriter::RolledBack(const protocol::OpenWriter& opening) {
-  TM_ASSERT(IsOwn(opening));
-  events_.Report(OpeningForgotten{opening.number, on_disk_.number});
-  const Index at = node_.applied();
-  storage_.MarkRolledBack({node_.log().TermAt(at), at});
+void WriteIdAllocator::ReportDiskRollback(const protocol::RegisterWriter& registration) {
+  TM_ASSERT(IsOwnRegistration(registration));
+  event_port_.Report(RegistrationNotOnDisk{registration.number, durable_registration_.number});
+  const Index applied_index = node_.applied_index();
+  storage_port_.MarkRolledBack({node_.log().TermAt(applied_index), applied_index});
 }
 
-void OwnWriter::Use(protocol::LogIndex writer) {
-  TM_ASSERT(opening_ && writer != 0);
-  opening_ = false;
-  writer_ = writer;
+void WriteIdAllocator::CompleteRegistration(protocol::LogIndex writer_id) {
+  TM_ASSERT(is_registering_ && writer_id != 0);
+  is_registering_ = false;
+  writer_id_ = writer_id;
 }
 
-protocol::WriteId OwnWriter::NewId() {
-  TM_ASSERT(usable());
-  ReleaseOld();
+protocol::WriteId WriteIdAllocator::NewId() {
+  TM_ASSERT(is_registered());
+  ReleaseExpiredIds();
   const uint64_t seq = next_seq_++;
-  TM_ASSERT(open_seqs_.empty() || open_seqs_.back() < seq);
-  open_seqs_.push_back(seq);
-  return {writer_, seq, open_seqs_.front(), bits_};
+  TM_ASSERT(unreleased_seqs_.empty() || unreleased_seqs_.back() < seq);
+  unreleased_seqs_.push_back(seq);
+  return {writer_id_, seq, unreleased_seqs_.front(), secret_bits_};
 }
 
-bool OwnWriter::Issued(const protocol::Command& command) const {
-  return !command.has_clients_id && command.id.writer == writer_;
+bool WriteIdAllocator::HasIssued(const protocol::Command& command) const {
+  return !command.has_client_write_id && command.id.writer == writer_id_;
 }
 
 // Schedules the release of a write id whose outcome is unknown. That is safe, because the cluster
 // never executes a write after dropping its outcome. A later `fate` request gets the answer
 // "unknown".
-void OwnWriter::ReleaseLater(const protocol::WriteId& id) {
-  TM_ASSERT(id.writer == writer_);
-  open_until_.emplace_back(node_.now() + node_.options().open_outcome_kept, id.seq);
+void WriteIdAllocator::ReleaseLater(const protocol::WriteId& id) {
+  TM_ASSERT(id.writer == writer_id_);
+  delayed_releases_.emplace_back(node_.now() + node_.options().unknown_outcome_retention, id.seq);
 }
 
-void OwnWriter::ReleaseOld() {
-  while (!open_until_.empty() &&
-         (open_until_.front().first <= node_.now() || open_until_.size() > kMaxOpenSeqs)) {
-    Release(open_until_.front().second);
-    open_until_.pop_front();
+void WriteIdAllocator::ReleaseExpiredIds() {
+  while (!delayed_releases_.empty() && (delayed_releases_.front().first <= node_.now() ||
+                                        delayed_releases_.size() > kMaxDelayedReleases)) {
+    Release(delayed_releases_.front().second);
+    delayed_releases_.pop_front();
   }
 }
 
-// Removes `seq` from the open writes. It is usually the first, since writes are answered nearly in
-// order.
-void OwnWriter::Release(uint64_t seq) {
-  if (!open_seqs_.empty() && open_seqs_.front() == seq) return open_seqs_.pop_front();
-  const auto at = std::lower_bound(open_seqs_.begin(), open_seqs_.end(), seq);
-  if (at != open_seqs_.end() && *at == seq) open_seqs_.erase(at);
+// Removes `seq` from the unreleased ones. It is usually the first, since writes are answered nearly
+// in order.
+void WriteIdAllocator::Release(uint64_t seq) {
+  if (!unreleased_seqs_.empty() && unreleased_seqs_.front() == seq) {
+    return unreleased_seqs_.pop_front();
+  }
+  const auto it = std::lower_bound(unreleased_seqs_.begin(), unreleased_seqs_.end(), seq);
+  if (it != unreleased_seqs_.end() && *it == seq) unreleased_seqs_.erase(it);
 }
 
-void OwnWriter::Abandon() {
-  writer_ = 0;
-  open_seqs_.clear();
-  open_until_.clear();
+void WriteIdAllocator::AbandonWriter() {
+  writer_id_ = 0;
+  unreleased_seqs_.clear();
+  delayed_releases_.clear();
 }
 
 }  // namespace tidemark::server

@@ -1,6 +1,5 @@
-// This node's "writer": gives each client write an id, under which the write is executed at most
-// once (dissertation §6.3). The writer must first be registered by a log entry, called its
-// "opening".
+// Gives each client write an id, under which the write is executed at most once (dissertation
+// §6.3). This node must first be registered as a writer by a log entry.
 #ifndef TIDEMARK_NODE_SERVER_WRITES_WRITE_ID_ALLOCATOR_H_
 #define TIDEMARK_NODE_SERVER_WRITES_WRITE_ID_ALLOCATOR_H_
 
@@ -18,93 +17,99 @@
 
 namespace tidemark::server {
 
-class OwnWriter {
+class WriteIdAllocator {
  public:
-  // `on_disk` is this node's latest writer registration, as recovered from its disk.
-  OwnWriter(const NodeView* node, PeerPort* peers, LogPort* log, StoragePort* storage,
-            EventPort* events, OpeningBits* bits, const WriterNumber& on_disk);
+  // `durable_registration` is this node's latest writer registration, as recovered from its disk.
+  WriteIdAllocator(const NodeView* node, PeerPort* peer_port, LogPort* log_port,
+                   StoragePort* storage_port, EventPort* event_port,
+                   WriterSecretGenerator* secret_generator,
+                   const WriterRegistrationRecord& durable_registration);
 
   // Returns whether the writer can issue ids: its registration is applied, and the state machine
   // still has it.
-  bool usable() const;
-  // Returns whether this node's registration as a writer has begun (Open), but is not complete.
-  bool opening() const { return opening_; }
+  bool is_registered() const;
+  // Returns whether this node's registration as a writer has begun (BeginRegistration), but is not
+  // complete.
+  bool is_registering() const { return is_registering_; }
 
   // --- Registration as a writer -----------------------------------------------------------------
 
-  // Begins to register this node as a writer. REQUIRES: neither usable() nor opening().
-  void Open();
-  // Reports that all records up to step `sequence` are on disk. Returns true if the writer's
-  // registration was waiting for that, so that the caller must now call Propose.
-  bool Persisted(uint64_t sequence);
+  // Begins to register this node as a writer.
+  // REQUIRES: neither is_registered() nor is_registering().
+  void BeginRegistration();
+  // Reports that all records up to batch `batch_number` are on disk. Returns true if the writer's
+  // registration was waiting for that, so that the caller must now call ProposeRegistration.
+  bool OnPersisted(uint64_t batch_number);
   // Forwards the writer's registration to the leader, or appends it if this node leads. Does
   // nothing until the registration's number is on disk. May be called repeatedly. Returns the
-  // obstacle if this node leads and cannot append it.
-  // REQUIRES: opening().
-  std::optional<RefusalReason> Propose();
+  // reason if this node leads and cannot append it. REQUIRES: is_registering().
+  std::optional<RefusalReason> ProposeRegistration();
   // Call this when any node's writer registration was applied. May detect that this node's disk was
   // rolled back.
-  void Applied(const protocol::OpenWriter& opening, const protocol::Outcome& outcome);
+  void OnRegistrationApplied(const protocol::RegisterWriter& registration,
+                             const protocol::Outcome& outcome);
   // Looks for this node's writer registration in the state, where a snapshot may have put it. May
   // detect that this node's disk was rolled back.
-  void FindOpeningInState();
-  // Returns whether `number` is the request that forwarded the pending writer registration.
-  bool asked_as(uint64_t number) const { return opening_ && number == question_; }
-  // When Propose must be called again.
-  Time deadline() const { return opening_ ? retry_at_ : Time::Never(); }
+  void FindRegistrationInState();
+  // Returns whether `request_number` is the request that forwarded the pending writer registration.
+  bool IsRegistrationRequest(uint64_t request_number) const {
+    return is_registering_ && request_number == forward_request_number_;
+  }
+  // When ProposeRegistration must be called again.
+  Time deadline() const { return is_registering_ ? retry_at_ : Time::Never(); }
 
   // --- Write ids --------------------------------------------------------------------------------
 
-  // Returns a new write id. REQUIRES: usable().
+  // Returns a new write id. REQUIRES: is_registered().
   protocol::WriteId NewId();
   // Whether `command` has an id of this writer.
-  bool Issued(const protocol::Command& command) const;
+  bool HasIssued(const protocol::Command& command) const;
   // Releases an id that this writer issued, because the write's outcome will never be requested
   // again.
   void Release(const protocol::WriteId& id) { Release(id.seq); }
-  // Releases the id after Options::open_outcome_kept.
+  // Releases the id after Options::unknown_outcome_retention.
   void ReleaseLater(const protocol::WriteId& id);
   // Stops using the current writer registration, if any, because the state machine has closed or
   // dropped it.
-  void Abandon();
+  void AbandonWriter();
 
  private:
   void Release(uint64_t seq);
-  bool IsOwn(const protocol::OpenWriter& opening) const;
-  bool Remembers(const protocol::OpenWriter& opening) const;
-  void RolledBack(const protocol::OpenWriter& opening);
-  void Use(protocol::LogIndex writer);
+  bool IsOwnRegistration(const protocol::RegisterWriter& registration) const;
+  bool IsRecordedOnDisk(const protocol::RegisterWriter& registration) const;
+  void ReportDiskRollback(const protocol::RegisterWriter& registration);
+  void CompleteRegistration(protocol::LogIndex writer_id);
   // Releases the ids of writes with unknown outcomes, once they have been kept for long enough.
-  void ReleaseOld();
+  void ReleaseExpiredIds();
 
   const NodeView& node_;
-  PeerPort& peers_;
-  LogPort& log_;
-  StoragePort& storage_;
-  EventPort& events_;
-  OpeningBits& random_bits_;
+  PeerPort& peer_port_;
+  LogPort& log_port_;
+  StoragePort& storage_port_;
+  EventPort& event_port_;
+  WriterSecretGenerator& secret_generator_;
 
-  uint64_t number_;       // the number of the last registration
-  uint64_t bits_ = 0;     // the last registration's random bits, which each write id contains
-  bool opening_ = false;  // the last registration has not been applied yet
-  // Whether the registration's `number_` is on disk. The registration is not proposed before that,
+  uint64_t registration_number_;  // the number of the last registration
+  uint64_t secret_bits_ = 0;      // the last registration's secret, which each write id contains
+  bool is_registering_ = false;   // the last registration has not been applied yet
+  // Whether `registration_number_` is on disk. The registration is not proposed before that,
   // because a leader sends entries before its own disk has them. Otherwise a node could reuse the
   // number after a crash, and mistake the old writer for the new one.
-  bool number_durable_ = false;
-  WriterNumber on_disk_;
-  uint64_t number_sequence_ = 0;
-  uint64_t question_ = 0;  // the number of the request that forwards the registration
-  Term appended_in_;       // the term in which this leader appended the registration
+  bool is_number_durable_ = false;
+  WriterRegistrationRecord durable_registration_;
+  uint64_t registration_batch_number_ = 0;
+  uint64_t forward_request_number_ = 0;  // the number of the request that forwards the registration
+  Term appended_in_term_;                // the term in which this leader appended the registration
   Time retry_at_ = Time::Never();
 
-  protocol::LogIndex writer_ = 0;  // the index of the writer's registration; zero if none
+  protocol::LogIndex writer_id_ = 0;  // the index of the writer's registration; zero if none
   uint64_t next_seq_ = 1;
   // The sorted sequence numbers of the writes that are unanswered, or were recently answered with
   // an unknown outcome. The state machine keeps outcomes from the lowest of them on.
-  std::deque<uint64_t> open_seqs_;
+  std::deque<uint64_t> unreleased_seqs_;
   // The release time and the sequence number of each write that was answered with an unknown
   // outcome.
-  std::deque<std::pair<Time, uint64_t>> open_until_;
+  std::deque<std::pair<Time, uint64_t>> delayed_releases_;
 };
 
 }  // namespace tidemark::server

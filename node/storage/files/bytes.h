@@ -21,12 +21,12 @@ void AppendInteger(Integer value, std::string* out) {
   out->append(bytes, sizeof(Integer));
 }
 
-// REQUIRES: bytes.size() >= at + sizeof(Integer).
+// REQUIRES: bytes.size() >= offset + sizeof(Integer).
 template <typename Integer>
-Integer GetInteger(std::string_view bytes, size_t at) {
+Integer GetInteger(std::string_view bytes, size_t offset) {
   Integer value = 0;
   for (size_t i = 0; i < sizeof(Integer); ++i) {
-    value |= static_cast<Integer>(static_cast<unsigned char>(bytes[at + i])) << (8 * i);
+    value |= static_cast<Integer>(static_cast<unsigned char>(bytes[offset + i])) << (8 * i);
   }
   return value;
 }

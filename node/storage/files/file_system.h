@@ -36,9 +36,9 @@ class File {
   // (fallocate). Returns Unimplemented if the file system cannot do that.
   virtual absl::Status Allocate(uint64_t /*size*/) { return absl::UnimplementedError(path_); }
   // A hint that these bytes will be synced later, so that writing them to disk can begin now.
-  virtual void StartWriting(uint64_t /*offset*/, uint64_t /*bytes*/) {}
+  virtual void StartWriteback(uint64_t /*offset*/, uint64_t /*bytes*/) {}
   // Hints that the file will not be read soon, so the kernel may drop it from the page cache.
-  virtual void Uncache() {}
+  virtual void DropFromPageCache() {}
   virtual absl::Status Truncate(uint64_t size) = 0;
   // Makes the file's contents durable, along with any length change needed to read them
   // (fdatasync).
@@ -51,42 +51,42 @@ class File {
 };
 
 // A lock on a directory. It is held until it is destroyed, or until the process ends.
-class Lock {
+class DirectoryLock {
  public:
-  virtual ~Lock() = default;
+  virtual ~DirectoryLock() = default;
   // Returns FailedPrecondition if the lock file or its directory was removed or replaced, since
   // another process could then take the lock.
-  virtual absl::Status Check() const { return absl::OkStatus(); }
+  virtual absl::Status CheckStillHeld() const { return absl::OkStatus(); }
 };
 
 // Whether `status` says that a lock is already held, by another process or another part of this
 // one.
-bool IsInUse(const absl::Status& status);
-// The error that IsInUse recognizes. The message says how to find the holder of the lock.
-absl::Status InUse(const std::string& lock_path);
+bool IsInUseError(const absl::Status& status);
+// The error that IsInUseError recognizes. The message says how to find the holder of the lock.
+absl::Status InUseError(const std::string& lock_path);
 
 // Several threads may use a file system at the same time, but not the same file.
 class FileSystem {
  public:
   virtual ~FileSystem() = default;
 
-  enum class Mode {
+  enum class OpenMode {
     kRead,       // the file must exist
     kReadWrite,  // the file must exist
     kCreate,     // the file is created, or emptied if it exists
     kCreateNew,  // the file is created; AlreadyExists if it exists
   };
   // Returns FailedPrecondition if `path` is not a regular file.
-  virtual absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path, Mode mode) = 0;
+  virtual absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) = 0;
   // Whether `path` exists. Also returns true if the check fails, so use this only before an access
-  // that will report the real error. Otherwise call Lookup.
+  // that will report the real error. Otherwise call CheckedExists.
   virtual bool Exists(const std::string& path) const = 0;
   // Returns whether `path` exists, or an error if the check fails.
-  virtual absl::StatusOr<bool> Lookup(const std::string& path) const { return Exists(path); }
-  // Returns OK if `path` is missing, `otherwise` if it exists, or the error of Lookup.
-  absl::Status CheckMissing(const std::string& path, const absl::Status& otherwise) const {
-    const absl::StatusOr<bool> exists = Lookup(path);
-    return exists.value_or(false) ? otherwise : exists.status();
+  virtual absl::StatusOr<bool> CheckedExists(const std::string& path) const { return Exists(path); }
+  // Returns OK if `path` is missing, `error_if_exists` if it exists, or the error of CheckedExists.
+  absl::Status CheckMissing(const std::string& path, const absl::Status& error_if_exists) const {
+    const absl::StatusOr<bool> exists = CheckedExists(path);
+    return exists.value_or(false) ? error_if_exists : exists.status();
   }
   // The names in the directory, sorted.
   virtual absl::StatusOr<std::vector<std::string>> List(const std::string& directory) const = 0;
@@ -105,11 +105,11 @@ class FileSystem {
   virtual bool Preallocate(const std::string& /*path*/, uint64_t /*size*/) { return false; }
   // Exclusively locks the file `path` and its directory, so that replacing the file does not defeat
   // the lock. Creates the file if it is missing. If the lock is held already, in any process,
-  // returns an error that IsInUse recognizes.
-  virtual absl::StatusOr<std::unique_ptr<Lock>> TakeLock(const std::string& path) = 0;
-  // Takes a shared lock, for reading only. There can be several at a time; they exclude TakeLock.
-  // Changes nothing, and needs no write permission: a missing file is not created.
-  virtual absl::StatusOr<std::unique_ptr<Lock>> ShareLock(const std::string& path) = 0;
+  // returns an error that IsInUseError recognizes.
+  virtual absl::StatusOr<std::unique_ptr<DirectoryLock>> LockExclusive(const std::string& path) = 0;
+  // Takes a shared lock, for reading only. There can be several at a time; they exclude
+  // LockExclusive. Changes nothing, and needs no write permission: a missing file is not created.
+  virtual absl::StatusOr<std::unique_ptr<DirectoryLock>> LockShared(const std::string& path) = 0;
 };
 
 // Returns the operating system's file system. The object lives as long as the process.

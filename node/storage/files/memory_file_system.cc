@@ -10,7 +10,7 @@
 namespace tidemark::storage {
 namespace {
 
-absl::Status Missing(const std::string& path) {
+absl::Status MissingFileError(const std::string& path) {
   return absl::NotFoundError(absl::StrCat("there is no file ", path));
 }
 
@@ -48,42 +48,46 @@ class MemoryFile final : public File {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<File>> MemoryFileSystem::Open(const std::string& path, Mode mode) {
-  auto found = files_.find(path);
-  if (mode == Mode::kCreateNew && found != files_.end()) return absl::AlreadyExistsError(path);
-  if (mode == Mode::kCreate || mode == Mode::kCreateNew) {
-    // Use a new buffer, so that files that are already open keep the old contents.
-    found = files_.insert_or_assign(path, std::make_shared<std::string>()).first;
+absl::StatusOr<std::unique_ptr<File>> MemoryFileSystem::Open(const std::string& path,
+                                                             OpenMode mode) {
+  auto it = contents_by_path_.find(path);
+  if (mode == OpenMode::kCreateNew && it != contents_by_path_.end()) {
+    return absl::AlreadyExistsError(path);
   }
-  if (found == files_.end()) return Missing(path);
-  return std::make_unique<MemoryFile>(path, found->second);
+  if (mode == OpenMode::kCreate || mode == OpenMode::kCreateNew) {
+    // Use a new buffer, so that files that are already open keep the old contents.
+    it = contents_by_path_.insert_or_assign(path, std::make_shared<std::string>()).first;
+  }
+  if (it == contents_by_path_.end()) return MissingFileError(path);
+  return std::make_unique<MemoryFile>(path, it->second);
 }
 
 absl::StatusOr<std::vector<std::string>> MemoryFileSystem::List(
     const std::string& directory) const {
-  const std::string beginning = directory + "/";
+  const std::string prefix = directory + "/";
   std::vector<std::string> names;
-  for (auto it = files_.lower_bound(beginning); it != files_.end(); ++it) {
-    if (it->first.compare(0, beginning.size(), beginning) != 0) break;
-    names.push_back(it->first.substr(beginning.size()));
+  for (auto it = contents_by_path_.lower_bound(prefix); it != contents_by_path_.end(); ++it) {
+    if (it->first.compare(0, prefix.size(), prefix) != 0) break;
+    names.push_back(it->first.substr(prefix.size()));
   }
   return names;
 }
 
 absl::Status MemoryFileSystem::Rename(const std::string& from, const std::string& to) {
-  auto found = files_.find(from);
-  if (found == files_.end()) return Missing(from);
-  files_.insert_or_assign(to, std::move(found->second));
-  files_.erase(found);
+  auto it = contents_by_path_.find(from);
+  if (it == contents_by_path_.end()) return MissingFileError(from);
+  contents_by_path_.insert_or_assign(to, std::move(it->second));
+  contents_by_path_.erase(it);
   return absl::OkStatus();
 }
 
 absl::Status MemoryFileSystem::Remove(const std::string& path) {
-  return files_.erase(path) > 0 ? absl::OkStatus() : Missing(path);
+  return contents_by_path_.erase(path) > 0 ? absl::OkStatus() : MissingFileError(path);
 }
 
-absl::StatusOr<std::unique_ptr<Lock>> MemoryFileSystem::TakeLock(const std::string& /*path*/) {
-  return std::make_unique<Lock>();
+absl::StatusOr<std::unique_ptr<DirectoryLock>> MemoryFileSystem::LockExclusive(
+    const std::string& /*path*/) {
+  return std::make_unique<DirectoryLock>();
 }
 
 }  // namespace tidemark::storage

@@ -10,9 +10,9 @@
 namespace tidemark::storage {
 namespace {
 
-constexpr char kInUse[] = "tidemark/in-use";
+constexpr char kInUsePayloadUrl[] = "tidemark/in-use";
 
-const char* Advice(int error) {
+const char* AdviceForErrno(int error) {
   switch (error) {
     case ENOSPC:
     case EDQUOT:
@@ -45,7 +45,7 @@ const char* Advice(int error) {
   }
 }
 
-absl::StatusCode Code(int error) {
+absl::StatusCode StatusCodeForErrno(int error) {
   if (error == ENOSPC || error == EDQUOT) return absl::StatusCode::kResourceExhausted;
   const absl::StatusCode code = absl::ErrnoToStatusCode(error);
   return code == absl::StatusCode::kResourceExhausted ? absl::StatusCode::kInternal : code;
@@ -54,21 +54,23 @@ absl::StatusCode Code(int error) {
 }  // namespace
 
 absl::Status SystemError(int error, const std::string& action, const std::string& path) {
-  return absl::Status(Code(error),
+  return absl::Status(StatusCodeForErrno(error),
                       absl::StrCat("cannot ", action, " ", path, ": ",
-                                   std::generic_category().message(error), Advice(error)));
+                                   std::generic_category().message(error), AdviceForErrno(error)));
 }
 
-absl::Status InUse(const std::string& lock_path) {
+absl::Status InUseError(const std::string& lock_path) {
   const std::string directory = lock_path.substr(0, lock_path.rfind('/'));
   absl::Status status = absl::FailedPreconditionError(
       absl::StrCat(directory, " is in use by another process, which holds the lock on ", lock_path,
                    ". Stop that process (fuser ", lock_path,
                    " names it), or give this node another directory. Do not delete the lock"));
-  status.SetPayload(kInUse, absl::Cord());
+  status.SetPayload(kInUsePayloadUrl, absl::Cord());
   return status;
 }
 
-bool IsInUse(const absl::Status& status) { return status.GetPayload(kInUse).has_value(); }
+bool IsInUseError(const absl::Status& status) {
+  return status.GetPayload(kInUsePayloadUrl).has_value();
+}
 
 }  // namespace tidemark::storage

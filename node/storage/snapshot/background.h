@@ -37,13 +37,13 @@ inline void RunOnFreeCores(absl::FunctionRef<void()> first, absl::FunctionRef<vo
   }
   // Whichever of the two functions ends first frees a core, which the other can then use.
   std::atomic<bool> one_has_ended = false;
-  const auto run = [&](absl::FunctionRef<void()> half) {
-    half();
+  const auto run = [&](absl::FunctionRef<void()> task) {
+    task();
     if (!one_has_ended.exchange(true)) ++free_cores;
   };
-  std::future<void> other = RunInBackground([&] { run(first); });
+  std::future<void> first_task = RunInBackground([&] { run(first); });
   run(second);
-  other.get();
+  first_task.get();
 }
 
 }  // namespace tidemark::storage

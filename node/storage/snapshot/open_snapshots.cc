@@ -15,30 +15,33 @@
 namespace tidemark::storage {
 namespace {
 
-// Checks that `former`, an older snapshot left by a crash, comes from the same log as `newest`. An
-// unreadable one is ignored, because it is no longer needed.
-absl::Status CheckFormer(const LoadedSnapshot& newest, raft::LogPosition former,
-                         FileSystem* file_system, const std::string& directory) {
-  absl::StatusOr<kv::StateHead> head =
-      ReadStateHead(file_system, directory + "/" + SnapshotName(former));
-  if (!head.ok() || head->terms.empty()) return absl::OkStatus();
-  const kv::History& history = newest.machine->history();
-  const kv::TermRun& last = head->terms.back();
-  const protocol::Session session{history.cluster(), former.index.value(), last.term, last.stamp};
-  const raft::LogPosition included = newest.snapshot->last_included;
-  if (history.Judge(session, included.index.value()) == protocol::Verdict::kHolds) {
+// Checks that `older_position`, an older snapshot left by a crash, comes from the same log as
+// `newest`. An unreadable one is ignored, because it is no longer needed.
+absl::Status CheckOlderSnapshot(const LoadedSnapshot& newest, raft::LogPosition older_position,
+                                FileSystem* file_system, const std::string& directory) {
+  absl::StatusOr<kv::StateHeader> header =
+      ReadStateHeader(file_system, directory + "/" + SnapshotName(older_position));
+  if (!header.ok() || header->terms.empty()) return absl::OkStatus();
+  const kv::TermHistory& history = newest.machine->history();
+  const kv::TermRun& last_term = header->terms.back();
+  const protocol::Session session{history.cluster(), older_position.index.value(), last_term.term,
+                                  last_term.stamp};
+  const raft::LogPosition last_included = newest.snapshot->last_included;
+  if (history.ValidateToken(session, last_included.index.value()) == protocol::Verdict::kValid) {
     return absl::OkStatus();
   }
-  return OfAnotherHistory(directory, included, SnapshotName(former));
+  return HistoryMismatchError(directory, last_included, SnapshotName(older_position));
 }
 
-absl::StatusOr<LoadedSnapshot> ReadNewest(const SnapshotNames& names, FileSystem* file_system,
-                                          const std::string& directory, Sorting sorting) {
+absl::StatusOr<LoadedSnapshot> LoadNewestInstalled(const SnapshotNames& names,
+                                                   FileSystem* file_system,
+                                                   const std::string& directory,
+                                                   KeySorting sorting) {
   if (names.installed.empty()) return LoadedSnapshot{};
   const raft::LogPosition newest = names.installed.back();
   const std::string path = directory + "/" + SnapshotName(newest);
   absl::StatusOr<LoadedSnapshot> loaded = LoadSnapshot(file_system, path, sorting);
-  if (absl::IsDataLoss(loaded.status())) return PreventsStart(loaded.status());
+  if (absl::IsDataLoss(loaded.status())) return WithStartupAdvice(loaded.status());
   if (!loaded.ok()) return loaded;
   if (loaded->snapshot->last_included != newest) {
     return absl::DataLossError(Concat(path,
@@ -50,8 +53,8 @@ absl::StatusOr<LoadedSnapshot> ReadNewest(const SnapshotNames& names, FileSystem
   }
   for (const raft::LogPosition& position : names.installed) {
     if (position == newest) continue;
-    absl::Status same = CheckFormer(*loaded, position, file_system, directory);
-    if (!same.ok()) return same;
+    absl::Status status = CheckOlderSnapshot(*loaded, position, file_system, directory);
+    if (!status.ok()) return status;
   }
   return loaded;
 }
@@ -60,7 +63,7 @@ absl::Status RemoveDrafts(const SnapshotNames& names, FileSystem* file_system,
                           const std::string& directory, std::vector<std::string>* notices) {
   for (const std::string& name : names.drafts) {
     const std::string path = directory + "/" + name;
-    if (absl::Status removed = file_system->Remove(path); !removed.ok()) return removed;
+    if (absl::Status status = file_system->Remove(path); !status.ok()) return status;
     notices->push_back(Concat(
         "removed ", path,
         ", a snapshot that was half written when the node stopped. You need not do anything"));
@@ -70,22 +73,24 @@ absl::Status RemoveDrafts(const SnapshotNames& names, FileSystem* file_system,
 
 }  // namespace
 
-absl::Status OfAnotherHistory(const std::string& directory, raft::LogPosition last_included,
-                              std::string_view other) {
-  return Damaged(Concat(directory, "/", SnapshotName(last_included)), 0,
-                 Concat("it does not continue ", other,
-                        ": the two are of different histories. Probably a copy of a directory was "
-                        "put over another one. If you still have the copy, move this directory "
-                        "away and put the copy into an empty place"));
+absl::Status HistoryMismatchError(const std::string& directory, raft::LogPosition last_included,
+                                  std::string_view other_description) {
+  return StartupDamageError(
+      Concat(directory, "/", SnapshotName(last_included)), 0,
+      Concat("it does not continue ", other_description,
+             ": the two are of different histories. Probably a copy of a directory was "
+             "put over another one. If you still have the copy, move this directory "
+             "away and put the copy into an empty place"));
 }
 
 void SortKeys(kv::StateMachine* machine) { machine->EndLoad(RunOnFreeCores); }
 
 absl::StatusOr<LoadedSnapshot> ReadNewestSnapshot(FileSystem* file_system,
-                                                  const std::string& directory, Sorting sorting) {
+                                                  const std::string& directory,
+                                                  KeySorting sorting) {
   absl::StatusOr<SnapshotNames> names = ListSnapshots(*file_system, directory);
   if (!names.ok()) return names.status();
-  return ReadNewest(*names, file_system, directory, sorting);
+  return LoadNewestInstalled(*names, file_system, directory, sorting);
 }
 
 absl::StatusOr<OpenedSnapshots> OpenSnapshots(FileSystem* file_system, const std::string& directory,
@@ -94,10 +99,13 @@ absl::StatusOr<OpenedSnapshots> OpenSnapshots(FileSystem* file_system, const std
   if (!names.ok()) return names.status();
   OpenedSnapshots opened;
   auto store = std::make_unique<SnapshotDirectory>(file_system, directory, wall_clock);
-  absl::Status removed = RemoveDrafts(*names, file_system, directory, &opened.notices);
-  if (!removed.ok()) return removed;
+  absl::Status status = RemoveDrafts(*names, file_system, directory, &opened.notices);
+  if (!status.ok()) return status;
   if (newest.snapshot) {
-    if (absl::Status adopted = store->SettleOn(*newest.snapshot); !adopted.ok()) return adopted;
+    if (absl::Status install_status = store->FinalizeInstall(*newest.snapshot);
+        !install_status.ok()) {
+      return install_status;
+    }
   }
   opened.installed_bytes = store->installed_bytes();
   opened.store = std::move(store);

@@ -28,7 +28,7 @@ struct LoadedSnapshot {
 
 // When to sort a loaded snapshot's keys. With kLater the caller must call SortKeys, and commands
 // apply faster until then.
-enum class Sorting { kNow, kLater };
+enum class KeySorting { kNow, kLater };
 // Finishes loading a state machine by sorting its keys, on several cores if there are many.
 void SortKeys(kv::StateMachine* machine);
 
@@ -38,12 +38,12 @@ void SortKeys(kv::StateMachine* machine);
 // if an older snapshot there comes from a different log.
 absl::StatusOr<LoadedSnapshot> ReadNewestSnapshot(FileSystem* file_system,
                                                   const std::string& directory,
-                                                  Sorting sorting = Sorting::kNow);
+                                                  KeySorting sorting = KeySorting::kNow);
 
-// Returns the error for a snapshot that contradicts the committed entries of `other`, a log or
-// snapshot in the same directory.
-absl::Status OfAnotherHistory(const std::string& directory, raft::LogPosition last_included,
-                              std::string_view other);
+// Returns the error for a snapshot that contradicts the committed entries of `other_description`, a
+// log or snapshot in the same directory.
+absl::Status HistoryMismatchError(const std::string& directory, raft::LogPosition last_included,
+                                  std::string_view other_description);
 
 struct OpenedSnapshots {
   std::unique_ptr<SnapshotStore> store;

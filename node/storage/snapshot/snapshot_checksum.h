@@ -22,10 +22,10 @@ class RunningChecksum {
   uint64_t value() const { return XXH3_64bits_digest(state_.get()); }
 
  private:
-  struct Free {
+  struct StateDeleter {
     void operator()(XXH3_state_t* state) const { XXH3_freeState(state); }
   };
-  std::unique_ptr<XXH3_state_t, Free> state_;
+  std::unique_ptr<XXH3_state_t, StateDeleter> state_;
 };
 
 }  // namespace tidemark::storage

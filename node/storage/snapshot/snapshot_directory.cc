@@ -11,16 +11,19 @@
 namespace tidemark::storage {
 namespace {
 
-constexpr uint64_t kSmallBytes = uint64_t{64} << 10;
+constexpr uint64_t kSmallFileBytes = uint64_t{64} << 10;
 
 // Returns the error for a snapshot file that does not match its metadata.
-absl::Status Unlike(std::string_view what) { return absl::DataLossError(std::string(what)); }
+absl::Status MismatchError(std::string_view message) {
+  return absl::DataLossError(std::string(message));
+}
 
-absl::Status CheckIsWhat(const raft::Snapshot& announced, const SnapshotDraft& draft) {
-  if (draft.bytes() != announced.bytes) {
-    return Unlike(Concat("it has ", draft.bytes(), " bytes in place of ", announced.bytes));
+absl::Status CheckSizeAndChecksum(const raft::Snapshot& announced, const SnapshotDraft& draft) {
+  if (draft.bytes() != announced.file_bytes) {
+    return MismatchError(
+        Concat("it has ", draft.bytes(), " bytes in place of ", announced.file_bytes));
   }
-  if (draft.checksum() != announced.checksum) return Unlike("its checksum differs");
+  if (draft.checksum() != announced.checksum) return MismatchError("its checksum differs");
   return absl::OkStatus();
 }
 
@@ -30,271 +33,307 @@ std::string SnapshotDirectory::PathOf(std::string_view name) const {
   return Concat(directory_, "/", name);
 }
 
-bool SnapshotDirectory::HasOneAsLate(const raft::Snapshot& snapshot) const {
-  return installed_ && installed_->snapshot.last_included.index >= snapshot.last_included.index;
+bool SnapshotDirectory::IsInstalledAtLeastAsNew(const raft::Snapshot& snapshot) const {
+  return installed_file_ &&
+         installed_file_->snapshot.last_included.index >= snapshot.last_included.index;
 }
 
-absl::Status SnapshotDirectory::Adopt(const raft::Snapshot& installed) {
-  absl::StatusOr<std::unique_ptr<File>> file =
-      file_system_->Open(PathOf(SnapshotName(installed.last_included)), FileSystem::Mode::kRead);
+absl::Status SnapshotDirectory::OpenAsInstalled(const raft::Snapshot& installed) {
+  absl::StatusOr<std::unique_ptr<File>> file = file_system_->Open(
+      PathOf(SnapshotName(installed.last_included)), FileSystem::OpenMode::kRead);
   if (!file.ok()) return file.status();
-  CloseFormer();
-  *installed_bytes_ = installed.bytes;
-  former_ = std::exchange(installed_, Installed{installed, *std::move(file)});
+  ClosePrevious();
+  *installed_bytes_ = installed.file_bytes;
+  previous_file_ = std::exchange(installed_file_, OpenSnapshotFile{installed, *std::move(file)});
   // The previous snapshot keeps its disk space while it is open. Close it if it is much larger than
   // the new one and is not being sent, so that deleting many keys frees disk space promptly.
-  const bool shrunk =
-      former_ && former_->snapshot.bytes > installed.bytes + installed.bytes / 4 + kSmallBytes;
-  if (shrunk) CloseFormer();
-  MakeRoomFor(installed.bytes);
+  const bool has_shrunk =
+      previous_file_ && previous_file_->snapshot.file_bytes >
+                            installed.file_bytes + installed.file_bytes / 4 + kSmallFileBytes;
+  if (has_shrunk) ClosePrevious();
+  FreeDiskSpaceFor(installed.file_bytes);
   return absl::OkStatus();
 }
 
-void SnapshotDirectory::CloseFormer() {
-  if (former_ && Wants(former_->snapshot)) kept_.push_back(*std::move(former_));
-  former_.reset();
+void SnapshotDirectory::ClosePrevious() {
+  if (previous_file_ && IsBeingSent(previous_file_->snapshot)) {
+    retained_files_.push_back(*std::move(previous_file_));
+  }
+  previous_file_.reset();
 }
 
 // Closes the previous snapshot to free its disk space, unless it is being sent or three times
 // `bytes` is free. The margin allows for data growth and for the log.
-void SnapshotDirectory::MakeRoomFor(uint64_t bytes) {
-  if (former_ && file_system_->FreeBytes(directory_) / 3 < bytes) CloseFormer();
+void SnapshotDirectory::FreeDiskSpaceFor(uint64_t bytes) {
+  if (previous_file_ && file_system_->FreeBytes(directory_) / 3 < bytes) ClosePrevious();
 }
 
-absl::Status SnapshotDirectory::SettleOn(const raft::Snapshot& installed) {
+absl::Status SnapshotDirectory::FinalizeInstall(const raft::Snapshot& installed) {
   // First make the new name durable. Otherwise a crash could leave neither this snapshot nor those
   // that it replaces.
-  if (absl::Status synced = file_system_->SyncDirectory(directory_); !synced.ok()) return synced;
-  if (absl::Status adopted = Adopt(installed); !adopted.ok()) return adopted;
-  const absl::Status removed =
-      RemoveSnapshotsBut(installed.last_included, file_system_, directory_);
+  if (absl::Status sync_status = file_system_->SyncDirectory(directory_); !sync_status.ok()) {
+    return sync_status;
+  }
+  if (absl::Status open_status = OpenAsInstalled(installed); !open_status.ok()) {
+    return open_status;
+  }
+  const absl::Status remove_status =
+      RemoveSnapshotsExcept(installed.last_included, file_system_, directory_);
   // Ignore a full disk: some file systems need space to remove a file, and the next installation
   // retries.
-  return absl::IsResourceExhausted(removed) ? absl::OkStatus() : removed;
+  return absl::IsResourceExhausted(remove_status) ? absl::OkStatus() : remove_status;
 }
 
-absl::Status SnapshotDirectory::PutInPlace(const char* draft, const raft::Snapshot& snapshot) {
+absl::Status SnapshotDirectory::InstallDraft(const char* draft_name,
+                                             const raft::Snapshot& snapshot) {
   const std::string path = PathOf(SnapshotName(snapshot.last_included));
-  const absl::Status renamed = file_system_->Rename(PathOf(draft), path);
-  return renamed.ok() ? SettleOn(snapshot) : renamed;
+  const absl::Status status = file_system_->Rename(PathOf(draft_name), path);
+  return status.ok() ? FinalizeInstall(snapshot) : status;
 }
 
-absl::Status SnapshotDirectory::Drop(const char* draft, const absl::Status& why) {
-  if (!absl::IsResourceExhausted(why) && !absl::IsDataLoss(why)) return why;
-  if (absl::IsResourceExhausted(why)) {
-    former_.reset();
-    kept_.clear();
+absl::Status SnapshotDirectory::DiscardDraft(const char* draft_name, const absl::Status& error) {
+  if (!absl::IsResourceExhausted(error) && !absl::IsDataLoss(error)) return error;
+  if (absl::IsResourceExhausted(error)) {
+    previous_file_.reset();
+    retained_files_.clear();
   }
-  if (!file_system_->Exists(PathOf(draft))) return why;
-  const absl::Status removed = file_system_->Remove(PathOf(draft));
-  return removed.ok() ? why : removed;
+  if (!file_system_->Exists(PathOf(draft_name))) return error;
+  const absl::Status remove_status = file_system_->Remove(PathOf(draft_name));
+  return remove_status.ok() ? error : remove_status;
 }
 
 // --- Creating a snapshot ---
 
-absl::Status SnapshotDirectory::Begin(const raft::Snapshot& snapshot) {
-  taking_.reset();
-  const uint64_t bytes = *installed_bytes_;
-  MakeRoomFor(bytes);
+absl::Status SnapshotDirectory::BeginSnapshot(const raft::Snapshot& snapshot) {
+  writer_.reset();
+  const uint64_t expected_bytes = *installed_bytes_;
+  FreeDiskSpaceFor(expected_bytes);
   // If disk space is short, free it now by closing the old snapshots that are kept open for
   // transfers. Waiting until this snapshot fails would let the log take the freed space before the
   // retry.
-  if (!kept_.empty() && file_system_->FreeBytes(directory_) < bytes + bytes / 8) kept_.clear();
+  if (!retained_files_.empty() &&
+      file_system_->FreeBytes(directory_) < expected_bytes + expected_bytes / 8) {
+    retained_files_.clear();
+  }
   absl::StatusOr<SnapshotWriter> writer = SnapshotWriter::Create(
-      file_system_, PathOf(kTakingName), snapshot, SnapshotTime::At(wall_clock_()));
-  if (!writer.ok()) return DropTaking(writer.status());
-  taking_.emplace(*std::move(writer));
+      file_system_, PathOf(kTakingFileName), snapshot, SnapshotTime::FromUnixMicros(wall_clock_()));
+  if (!writer.ok()) return AbortWriting(writer.status());
+  writer_.emplace(*std::move(writer));
   return absl::OkStatus();
 }
 
-absl::StatusOr<SnapshotWriter*> SnapshotDirectory::Taking() {
-  if (taking_) return &*taking_;
-  TM_ASSERT(!taking_dropped_.ok());  // fails if Begin was never called
-  return taking_dropped_;
+absl::StatusOr<SnapshotWriter*> SnapshotDirectory::ActiveWriter() {
+  if (writer_) return &*writer_;
+  TM_ASSERT(!write_error_.ok());  // fails if BeginSnapshot was never called
+  return write_error_;
 }
 
-absl::Status SnapshotDirectory::DropTaking(const absl::Status& why) {
-  taking_.reset();
-  taking_dropped_ = Drop(kTakingName, why);
-  return taking_dropped_;
+absl::Status SnapshotDirectory::AbortWriting(const absl::Status& error) {
+  writer_.reset();
+  write_error_ = DiscardDraft(kTakingFileName, error);
+  return write_error_;
 }
 
-absl::Status SnapshotDirectory::Add(std::string_view state) {
-  absl::StatusOr<SnapshotWriter*> writer = Taking();
+absl::Status SnapshotDirectory::AppendState(std::string_view state) {
+  absl::StatusOr<SnapshotWriter*> writer = ActiveWriter();
   if (!writer.ok()) return writer.status();
-  const absl::Status added = (*writer)->Add(state);
-  return added.ok() ? added : DropTaking(added);
+  const absl::Status status = (*writer)->AppendState(state);
+  return status.ok() ? status : AbortWriting(status);
 }
 
-absl::StatusOr<raft::Snapshot> SnapshotDirectory::Finish() {
-  absl::StatusOr<SnapshotWriter*> writer = Taking();
+absl::StatusOr<raft::Snapshot> SnapshotDirectory::FinishSnapshot() {
+  absl::StatusOr<SnapshotWriter*> writer = ActiveWriter();
   if (!writer.ok()) return writer.status();
-  absl::StatusOr<raft::Snapshot> snapshot = FinishTaking();
-  if (!snapshot.ok()) return DropTaking(snapshot.status());
-  taking_.reset();
+  absl::StatusOr<raft::Snapshot> snapshot = FinishWriting();
+  if (!snapshot.ok()) return AbortWriting(snapshot.status());
+  writer_.reset();
   return snapshot;
 }
 
-absl::StatusOr<raft::Snapshot> SnapshotDirectory::FinishTaking() {
-  absl::StatusOr<raft::Snapshot> snapshot = taking_->Finish();
+absl::StatusOr<raft::Snapshot> SnapshotDirectory::FinishWriting() {
+  absl::StatusOr<raft::Snapshot> snapshot = writer_->Finish();
   if (!snapshot.ok()) return snapshot;
-  const bool repairs = installed_ && installed_->damaged &&
-                       installed_->snapshot.last_included == snapshot->last_included;
-  if (HasOneAsLate(*snapshot) && !repairs) {
-    absl::Status removed = file_system_->Remove(PathOf(kTakingName));
-    if (!removed.ok()) return removed;
-    return installed_->snapshot;
+  const bool replaces_damaged = installed_file_ && installed_file_->is_damaged &&
+                                installed_file_->snapshot.last_included == snapshot->last_included;
+  if (IsInstalledAtLeastAsNew(*snapshot) && !replaces_damaged) {
+    absl::Status remove_status = file_system_->Remove(PathOf(kTakingFileName));
+    if (!remove_status.ok()) return remove_status;
+    return installed_file_->snapshot;
   }
-  absl::Status put = PutInPlace(kTakingName, *snapshot);
-  if (!put.ok()) return put;
+  absl::Status status = InstallDraft(kTakingFileName, *snapshot);
+  if (!status.ok()) return status;
   return snapshot;
 }
 
-void SnapshotDirectory::Abandon() {
-  if (!taking_) return;
-  taking_.reset();
+void SnapshotDirectory::AbandonSnapshot() {
+  if (!writer_) return;
+  writer_.reset();
   // Ignore errors: the next snapshot overwrites the file, and startup removes it.
-  file_system_->Remove(PathOf(kTakingName)).IgnoreError();
+  file_system_->Remove(PathOf(kTakingFileName)).IgnoreError();
 }
 
 // --- Sending a snapshot ---
 
-bool SnapshotDirectory::Wants(const raft::Snapshot& snapshot) const {
-  return std::find(wanted_.begin(), wanted_.end(), snapshot) != wanted_.end();
+bool SnapshotDirectory::IsBeingSent(const raft::Snapshot& snapshot) const {
+  return std::find(snapshots_being_sent_.begin(), snapshots_being_sent_.end(), snapshot) !=
+         snapshots_being_sent_.end();
 }
 
-void SnapshotDirectory::Keep(std::vector<raft::Snapshot> snapshots) {
-  wanted_ = std::move(snapshots);
-  std::erase_if(kept_, [this](const Installed& kept) { return !Wants(kept.snapshot); });
+void SnapshotDirectory::RetainForTransfer(std::vector<raft::Snapshot> snapshots) {
+  snapshots_being_sent_ = std::move(snapshots);
+  std::erase_if(retained_files_, [this](const OpenSnapshotFile& retained) {
+    return !IsBeingSent(retained.snapshot);
+  });
 }
 
-SnapshotDirectory::Installed* SnapshotDirectory::Find(const raft::Snapshot& snapshot) {
-  if (installed_ && installed_->snapshot == snapshot) return &*installed_;
-  if (former_ && former_->snapshot == snapshot) return &*former_;
-  for (Installed& kept : kept_) {
-    if (kept.snapshot == snapshot) return &kept;
+SnapshotDirectory::OpenSnapshotFile* SnapshotDirectory::FindOpenFile(
+    const raft::Snapshot& snapshot) {
+  if (installed_file_ && installed_file_->snapshot == snapshot) return &*installed_file_;
+  if (previous_file_ && previous_file_->snapshot == snapshot) return &*previous_file_;
+  for (OpenSnapshotFile& retained : retained_files_) {
+    if (retained.snapshot == snapshot) return &retained;
   }
   return nullptr;
 }
 
-absl::StatusOr<raft::SnapshotChunk> SnapshotDirectory::Read(const raft::SnapshotRead& read) {
-  Installed* const from = Find(read.snapshot);
-  if (from == nullptr) {
+absl::StatusOr<raft::SnapshotChunk> SnapshotDirectory::ReadChunk(const raft::SnapshotRead& read) {
+  OpenSnapshotFile* const source = FindOpenFile(read.snapshot);
+  if (source == nullptr) {
     return absl::NotFoundError(Concat("the snapshot up to entry ",
                                       read.snapshot.last_included.index.value(),
                                       " is no longer here"));
   }
-  raft::SnapshotChunk chunk{read.snapshot, std::min(read.offset, read.snapshot.bytes), ""};
-  chunk.bytes.resize(std::min(read.bytes, read.snapshot.bytes - chunk.offset));
-  absl::Status done = from->damaged ? Unlike("it is damaged") : ReadChecked(from, &chunk);
-  from->damaged = absl::IsDataLoss(done);
-  if (!done.ok()) return done;
+  raft::SnapshotChunk chunk{read.snapshot, std::min(read.offset, read.snapshot.file_bytes), ""};
+  chunk.bytes.resize(std::min(read.bytes, read.snapshot.file_bytes - chunk.offset));
+  absl::Status read_status =
+      source->is_damaged ? MismatchError("it is damaged") : ReadAndVerify(source, &chunk);
+  source->is_damaged = absl::IsDataLoss(read_status);
+  if (!read_status.ok()) return read_status;
   return chunk;
 }
 
 // Reads a chunk, and verifies the whole file's checksum at the last chunk. Chunks are mostly read
 // in order, so this rarely reads anything twice.
-absl::Status SnapshotDirectory::ReadChecked(Installed* from, raft::SnapshotChunk* chunk) {
-  absl::Status read = from->file->ReadAt(chunk->offset, chunk->bytes.size(), chunk->bytes.data());
-  const bool is_last = chunk->end() == from->snapshot.bytes;
-  for (std::string skipped; read.ok() && is_last && from->checked < chunk->offset;) {
-    skipped.resize(std::min(kSmallBytes, chunk->offset - from->checked));
-    read = from->file->ReadAt(from->checked, skipped.size(), skipped.data());
-    from->checksum.Add(skipped);
-    from->checked += skipped.size();
+absl::Status SnapshotDirectory::ReadAndVerify(OpenSnapshotFile* source,
+                                              raft::SnapshotChunk* chunk) {
+  absl::Status status =
+      source->file->ReadAt(chunk->offset, chunk->bytes.size(), chunk->bytes.data());
+  const bool is_last = chunk->end_offset() == source->snapshot.file_bytes;
+  for (std::string skipped_data;
+       status.ok() && is_last && source->verified_bytes < chunk->offset;) {
+    skipped_data.resize(std::min(kSmallFileBytes, chunk->offset - source->verified_bytes));
+    status = source->file->ReadAt(source->verified_bytes, skipped_data.size(), skipped_data.data());
+    source->checksum.Add(skipped_data);
+    source->verified_bytes += skipped_data.size();
   }
-  if (!read.ok() || from->checked < chunk->offset || from->checked > chunk->end()) return read;
-  from->checksum.Add(std::string_view(chunk->bytes).substr(from->checked - chunk->offset));
-  from->checked = is_last ? 0 : chunk->end();
-  if (!is_last || std::exchange(from->checksum, {}).value() == from->snapshot.checksum) return read;
-  return Unlike("it is damaged");
+  if (!status.ok() || source->verified_bytes < chunk->offset ||
+      source->verified_bytes > chunk->end_offset()) {
+    return status;
+  }
+  source->checksum.Add(
+      std::string_view(chunk->bytes).substr(source->verified_bytes - chunk->offset));
+  source->verified_bytes = is_last ? 0 : chunk->end_offset();
+  if (!is_last || std::exchange(source->checksum, {}).value() == source->snapshot.checksum) {
+    return status;
+  }
+  return MismatchError("it is damaged");
 }
 
 // --- Receiving a snapshot ---
 
-absl::Status SnapshotDirectory::Receive(const raft::SnapshotChunk& chunk) {
+absl::Status SnapshotDirectory::ReceiveChunk(const raft::SnapshotChunk& chunk) {
   if (chunk.offset == 0) {
-    if (absl::Status begun = BeginReceiving(chunk.snapshot); !begun.ok()) return begun;
-  } else if (receiving_dropped_ && receiving_dropped_->snapshot == chunk.snapshot) {
-    return receiving_dropped_->why;
+    if (absl::Status begin_status = BeginReceiving(chunk.snapshot); !begin_status.ok()) {
+      return begin_status;
+    }
+  } else if (dropped_incoming_ && dropped_incoming_->snapshot == chunk.snapshot) {
+    return dropped_incoming_->error;
   }
-  TM_ASSERT(receiving_ && receiving_->snapshot == chunk.snapshot);
-  TM_ASSERT(receiving_->draft.bytes() == chunk.offset);
-  const absl::Status put = receiving_->draft.Append(chunk.bytes);
-  if (put.ok()) receiving_->loader->Advance(chunk.end(), spare_memory_);
-  return put.ok() ? put : DropReceiving(put);
+  TM_ASSERT(incoming_ && incoming_->snapshot == chunk.snapshot);
+  TM_ASSERT(incoming_->draft.bytes() == chunk.offset);
+  const absl::Status status = incoming_->draft.Append(chunk.bytes);
+  if (status.ok()) incoming_->loader->LoadAvailable(chunk.end_offset(), spare_memory_bytes_);
+  return status.ok() ? status : AbortReceiving(status);
 }
 
 absl::Status SnapshotDirectory::BeginReceiving(const raft::Snapshot& snapshot) {
-  receiving_.reset();
-  receiving_dropped_.reset();
-  MakeRoomFor(snapshot.bytes);
-  absl::StatusOr<SnapshotDraft> draft = SnapshotDraft::Create(file_system_, PathOf(kReceivingName));
+  incoming_.reset();
+  dropped_incoming_.reset();
+  FreeDiskSpaceFor(snapshot.file_bytes);
+  absl::StatusOr<SnapshotDraft> draft =
+      SnapshotDraft::Create(file_system_, PathOf(kReceivingFileName));
   if (!draft.ok()) {
-    receiving_dropped_ = Dropped{snapshot, Drop(kReceivingName, draft.status())};
-    return receiving_dropped_->why;
+    dropped_incoming_ = DroppedSnapshot{snapshot, DiscardDraft(kReceivingFileName, draft.status())};
+    return dropped_incoming_->error;
   }
-  receiving_.emplace(Receiving{
+  incoming_.emplace(IncomingSnapshot{
       snapshot, *std::move(draft),
-      std::make_unique<SnapshotLoader>(file_system_, PathOf(kReceivingName), &loading_bytes_)});
+      std::make_unique<SnapshotLoader>(file_system_, PathOf(kReceivingFileName), &loading_bytes_)});
   return absl::OkStatus();
 }
 
-absl::Status SnapshotDirectory::DropReceiving(const absl::Status& why) {
-  const raft::Snapshot snapshot = receiving_->snapshot;
-  receiving_.reset();
-  receiving_dropped_ = Dropped{snapshot, Drop(kReceivingName, why)};
-  return receiving_dropped_->why;
+absl::Status SnapshotDirectory::AbortReceiving(const absl::Status& error) {
+  const raft::Snapshot snapshot = incoming_->snapshot;
+  incoming_.reset();
+  dropped_incoming_ = DroppedSnapshot{snapshot, DiscardDraft(kReceivingFileName, error)};
+  return dropped_incoming_->error;
 }
 
 void SnapshotDirectory::AbandonReceived() {
-  if (!receiving_) return;
-  receiving_dropped_ = Dropped{receiving_->snapshot, absl::ResourceExhaustedError("abandoned")};
-  receiving_.reset();
+  if (!incoming_) return;
+  dropped_incoming_ =
+      DroppedSnapshot{incoming_->snapshot, absl::ResourceExhaustedError("abandoned")};
+  incoming_.reset();
   // Ignore errors: the next transfer overwrites the file, and startup removes it.
-  file_system_->Remove(PathOf(kReceivingName)).IgnoreError();
+  file_system_->Remove(PathOf(kReceivingFileName)).IgnoreError();
 }
 
 // Returns whether the received snapshot fits in memory beside the current state. If not, the node
 // may drop that state to make room. So verify and sync the file first, while the node still has its
 // state.
-absl::StatusOr<bool> SnapshotDirectory::Fits(const raft::Snapshot& snapshot) {
-  TM_ASSERT(receiving_ && receiving_->snapshot == snapshot);
-  if (receiving_->loader->FitsInto(spare_memory_)) return true;
-  absl::Status usable = CheckIsWhat(snapshot, receiving_->draft);
-  if (usable.ok()) usable = receiving_->draft.Sync();
-  if (!usable.ok()) return DropReceiving(usable);
+absl::StatusOr<bool> SnapshotDirectory::FitsInMemory(const raft::Snapshot& snapshot) {
+  TM_ASSERT(incoming_ && incoming_->snapshot == snapshot);
+  if (incoming_->loader->LoadRestWithin(spare_memory_bytes_)) return true;
+  absl::Status status = CheckSizeAndChecksum(snapshot, incoming_->draft);
+  if (status.ok()) status = incoming_->draft.Sync();
+  if (!status.ok()) return AbortReceiving(status);
   return false;
 }
 
-absl::StatusOr<std::shared_ptr<kv::StateMachine>> SnapshotDirectory::Install(
+absl::StatusOr<std::shared_ptr<kv::StateMachine>> SnapshotDirectory::InstallReceived(
     const raft::Snapshot& snapshot) {
-  TM_ASSERT(receiving_ && receiving_->snapshot == snapshot);
+  TM_ASSERT(incoming_ && incoming_->snapshot == snapshot);
   absl::StatusOr<std::shared_ptr<kv::StateMachine>> machine = LoadReceived();
-  if (!machine.ok()) return DropReceiving(machine.status());
-  if (absl::Status kept = KeepReceived(); !kept.ok()) return DropReceiving(kept);
-  receiving_.reset();
+  if (!machine.ok()) return AbortReceiving(machine.status());
+  if (absl::Status persist_status = PersistReceived(); !persist_status.ok()) {
+    return AbortReceiving(persist_status);
+  }
+  incoming_.reset();
   return machine;
 }
 
 absl::StatusOr<std::shared_ptr<kv::StateMachine>> SnapshotDirectory::LoadReceived() const {
-  const raft::Snapshot& announced = receiving_->snapshot;
-  absl::Status same = CheckIsWhat(announced, receiving_->draft);
-  if (!same.ok()) return same;
-  absl::StatusOr<LoadedSnapshot> loaded = receiving_->loader->Finish(Sorting::kNow);
+  const raft::Snapshot& announced = incoming_->snapshot;
+  absl::Status status = CheckSizeAndChecksum(announced, incoming_->draft);
+  if (!status.ok()) return status;
+  absl::StatusOr<LoadedSnapshot> loaded = incoming_->loader->Finish(KeySorting::kNow);
   if (absl::IsDataLoss(loaded.status()) || absl::IsFailedPrecondition(loaded.status())) {
-    return Unlike(std::string(loaded.status().message()));
+    return MismatchError(std::string(loaded.status().message()));
   }
   if (!loaded.ok()) return loaded.status();
-  if (*loaded->snapshot != announced) return Unlike("it is of another place in the log");
+  if (*loaded->snapshot != announced) return MismatchError("it is of another place in the log");
   return loaded->machine;
 }
 
 // Installs the received snapshot, or deletes it if the installed one is at least as new.
-absl::Status SnapshotDirectory::KeepReceived() {
-  if (HasOneAsLate(receiving_->snapshot)) return file_system_->Remove(PathOf(kReceivingName));
-  if (absl::Status synced = receiving_->draft.Sync(); !synced.ok()) return synced;
-  return PutInPlace(kReceivingName, receiving_->snapshot);
+absl::Status SnapshotDirectory::PersistReceived() {
+  if (IsInstalledAtLeastAsNew(incoming_->snapshot)) {
+    return file_system_->Remove(PathOf(kReceivingFileName));
+  }
+  if (absl::Status sync_status = incoming_->draft.Sync(); !sync_status.ok()) {
+    return sync_status;
+  }
+  return InstallDraft(kReceivingFileName, incoming_->snapshot);
 }
 
 }  // namespace tidemark::storage

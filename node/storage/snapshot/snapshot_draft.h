@@ -33,7 +33,7 @@ class SnapshotDraft {
 
   std::unique_ptr<File> file_;
   uint64_t bytes_ = 0;
-  uint64_t unsynced_ = 0;
+  uint64_t unsynced_bytes_ = 0;
   RunningChecksum checksum_;
 };
 

@@ -16,8 +16,8 @@ namespace tidemark::storage {
 
 // The temporary file names of a snapshot being created and of one being received. Startup removes
 // these files.
-inline constexpr char kTakingName[] = "snapshot.taking";
-inline constexpr char kReceivingName[] = "snapshot.receiving";
+inline constexpr char kTakingFileName[] = "snapshot.taking";
+inline constexpr char kReceivingFileName[] = "snapshot.receiving";
 
 // The name of an installed snapshot: "snapshot-<index>-<term>", with sixteen hexadecimal digits
 // each.
@@ -33,10 +33,10 @@ struct SnapshotNames {
 absl::StatusOr<SnapshotNames> ListSnapshots(const FileSystem& file_system,
                                             const std::string& directory);
 
-// Removes all installed snapshots except the one at `kept`. The removal is on disk when this
+// Removes all installed snapshots except the one at `retained`. The removal is on disk when this
 // returns.
-absl::Status RemoveSnapshotsBut(raft::LogPosition kept, FileSystem* file_system,
-                                const std::string& directory);
+absl::Status RemoveSnapshotsExcept(raft::LogPosition retained, FileSystem* file_system,
+                                   const std::string& directory);
 
 }  // namespace tidemark::storage
 

@@ -26,24 +26,24 @@ class SnapshotReader {
  public:
   using HeaderDecoder = absl::StatusOr<raft::Snapshot> (*)(std::string_view header);
 
-  // Opens the file and reads its header with `decode`. File formats differ in the header, but not
-  // in the block layout.
+  // Opens the file and reads its header with `decode_header`. File formats differ in the header,
+  // but not in the block layout.
   static absl::StatusOr<SnapshotReader> Open(FileSystem* file_system, const std::string& path,
-                                             HeaderDecoder decode = DecodeSnapshotHeader);
+                                             HeaderDecoder decode_header = DecodeSnapshotHeader);
 
   // Returns the next bytes of the state, which are valid until the next call. Returns nullopt if
   // there are no more and the file ends where it should.
-  absl::StatusOr<std::optional<std::string_view>> Next();
+  absl::StatusOr<std::optional<std::string_view>> NextBlock();
 
   // Tells the reader that the file has grown to `size` bytes.
-  void Grow(uint64_t size) { size_ = size; }
-  uint64_t unread() const { return size_ - next_; }
+  void SetFileSize(uint64_t size) { file_size_ = size; }
+  uint64_t unread_bytes() const { return file_size_ - read_offset_; }
 
-  // The offset of the block that Next returned last.
-  uint64_t block_at() const { return block_at_; }
-  // Swaps the bytes that Next returned last into `state`, and reuses its old buffer for the next
-  // block.
-  void TakeState(std::string* state) { state_.swap(*state); }
+  // The offset of the block that NextBlock returned last.
+  uint64_t block_offset() const { return block_offset_; }
+  // Swaps the bytes that NextBlock returned last into `state`, and reuses its old buffer for the
+  // next block.
+  void SwapOutBlock(std::string* state) { decompressed_block_.swap(*state); }
 
   // The snapshot's metadata from the file header. Size and checksum are zero until the whole file
   // has been read.
@@ -53,35 +53,35 @@ class SnapshotReader {
   SnapshotTime time() const { return DecodeSnapshotTime(header_); }
 
   // Returns a DataLoss error that names the file and the offset of the current block.
-  absl::Status Damaged(std::string_view what) const {
-    return DamageAt(file_->path(), block_at_, what);
+  absl::Status BlockDamageError(std::string_view problem) const {
+    return DamageError(file_->path(), block_offset_, problem);
   }
 
  private:
-  struct Free {
+  struct ContextDeleter {
     void operator()(ZSTD_DCtx* context) const { ZSTD_freeDCtx(context); }
   };
 
   SnapshotReader(std::unique_ptr<File> file, uint64_t size);
-  absl::Status ReadHeader(HeaderDecoder decode);
+  absl::Status ReadHeader(HeaderDecoder decode_header);
   absl::Status ReadFrame(BlockFrame* frame);
   absl::Status ReadPayload(const BlockFrame& frame);
-  absl::Status Unpack(const BlockFrame& frame);
-  absl::Status CheckEnd();
+  absl::Status Decompress(const BlockFrame& frame);
+  absl::Status CheckFooter();
   // Appends the next `bytes` bytes of the file to `to`.
-  absl::Status Take(size_t bytes, std::string* to);
+  absl::Status ReadBytes(size_t bytes, std::string* to);
 
   std::unique_ptr<File> file_;
-  uint64_t size_;
-  uint64_t block_at_ = 0;
-  uint64_t next_ = 0;  // how much of the file has been read
-  RunningChecksum checksum_;
+  uint64_t file_size_;
+  uint64_t block_offset_ = 0;
+  uint64_t read_offset_ = 0;  // how much of the file has been read
+  RunningChecksum file_checksum_;
   std::string header_;
   raft::Snapshot snapshot_;
-  std::unique_ptr<ZSTD_DCtx, Free> context_;
+  std::unique_ptr<ZSTD_DCtx, ContextDeleter> zstd_context_;
   std::string payload_;
-  std::string state_;
-  SnapshotEnd seen_;
+  std::string decompressed_block_;
+  SnapshotFooter computed_footer_;
   RunningChecksum state_checksum_;
 };
 

@@ -27,46 +27,46 @@ class SnapshotStore {
 
   // --- Creating a snapshot ---
   // Begins to write `snapshot`, whose size and checksum are not known yet. Drops an unfinished one.
-  virtual absl::Status Begin(const raft::Snapshot& snapshot) = 0;
+  virtual absl::Status BeginSnapshot(const raft::Snapshot& snapshot) = 0;
   // Adds the next bytes of the state, as encoded by wire::AppendStatePart. They are written
   // compressed.
-  virtual absl::Status Add(std::string_view state) = 0;
+  virtual absl::Status AppendState(std::string_view state) = 0;
   // Installs the new snapshot atomically: after a crash, either it or the previous one is there,
   // complete. Returns it with its size and checksum. If a later snapshot has been installed in the
   // meantime, that one stays and is returned.
-  virtual absl::StatusOr<raft::Snapshot> Finish() = 0;
+  virtual absl::StatusOr<raft::Snapshot> FinishSnapshot() = 0;
   // Drops the unfinished snapshot, if there is one.
-  virtual void Abandon() = 0;
+  virtual void AbandonSnapshot() = 0;
 
   // --- Sending a snapshot ---
   // Returns a chunk of the snapshot's file; the last one may be short. Errors: NotFound (the
   // snapshot is gone), DataLoss (the file is damaged, detected at the last chunk). After DataLoss,
   // Finish replaces the file even if the new snapshot has the same index.
-  virtual absl::StatusOr<raft::SnapshotChunk> Read(const raft::SnapshotRead& read) = 0;
+  virtual absl::StatusOr<raft::SnapshotChunk> ReadChunk(const raft::SnapshotRead& read) = 0;
   // Keeps `snapshots` readable until the next call, even when newer ones are installed. This has no
   // effect on a snapshot that is already gone. Low disk space or a restart can still drop them.
-  virtual void Keep(std::vector<raft::Snapshot> snapshots) = 0;
-  // Reads committed log entries from the disk, starting at index `first`; see EntryReader. Errors
-  // here are not fatal.
-  virtual absl::StatusOr<raft::SentEntries> ReadEntries(Index first) = 0;
+  virtual void RetainForTransfer(std::vector<raft::Snapshot> snapshots) = 0;
+  // Reads committed log entries from the disk, starting at index `first_index`; see EntryReader.
+  // Errors here are not fatal.
+  virtual absl::StatusOr<raft::EntryBatch> ReadEntries(Index first_index) = 0;
 
   // --- Receiving a snapshot ---
   // Writes a chunk of a snapshot that another node sends. A chunk at offset zero starts a new
   // snapshot and drops an unfinished one. Chunks must come in order and without gaps (asserted).
-  virtual absl::Status Receive(const raft::SnapshotChunk& chunk) = 0;
+  virtual absl::Status ReceiveChunk(const raft::SnapshotChunk& chunk) = 0;
   // Limits the memory used to load a snapshot while it is still being received, that is, before
-  // Install. There is no limit by default.
+  // InstallReceived. There is no limit by default.
   virtual void SetSpareMemory(uint64_t bytes) = 0;
   // Returns the memory used so far to load the snapshot being received. Any thread may call this.
   virtual uint64_t loading_bytes() const { return 0; }
   // Call this after receiving the snapshot's last chunk. Returns whether the loaded snapshot fits
   // within the limit set by SetSpareMemory. If it does not fit, the file is also checked against
-  // the sender's checksum and synced. Returns the same errors as Install.
-  virtual absl::StatusOr<bool> Fits(const raft::Snapshot& snapshot) = 0;
-  // Call this after the last chunk. Verifies the received snapshot, installs it like Finish, and
-  // returns its state. Returns DataLoss, and removes the file, if the contents are not what the
-  // sender announced.
-  virtual absl::StatusOr<std::shared_ptr<kv::StateMachine>> Install(
+  // the sender's checksum and synced. Returns the same errors as InstallReceived.
+  virtual absl::StatusOr<bool> FitsInMemory(const raft::Snapshot& snapshot) = 0;
+  // Call this after the last chunk. Verifies the received snapshot, installs it like
+  // FinishSnapshot, and returns its state. Returns DataLoss, and removes the file, if the contents
+  // are not what the sender announced.
+  virtual absl::StatusOr<std::shared_ptr<kv::StateMachine>> InstallReceived(
       const raft::Snapshot& snapshot) = 0;
   // Drops the partly received snapshot and its loaded state, if any. Its remaining chunks get
   // ResourceExhausted, so that the sender starts over.

@@ -9,149 +9,165 @@
 
 namespace tidemark::storage {
 
-EncodedSlice Encode(const server::StateSlice& slice) {
-  EncodedSlice encoded{slice.snapshot, slice.first, slice.last, slice.abandoned, ""};
+EncodedSlice EncodeSlice(const server::SnapshotSlice& slice) {
+  EncodedSlice encoded{slice.snapshot, slice.is_first, slice.is_last, slice.is_abandoned, ""};
   // Reserve the whole size first, because growing the string would copy large values again.
-  constexpr size_t kAroundAKey = 40;
+  constexpr size_t kKeyPartOverheadBytes = 40;
   size_t bytes = 0;
   for (const kv::StatePart& part : slice.parts) {
     const auto* const key = std::get_if<kv::KeyPart>(&part);
-    if (key != nullptr) bytes += kAroundAKey + key->key.size() + key->value.size();
+    if (key != nullptr) bytes += kKeyPartOverheadBytes + key->key.size() + key->value.size();
   }
   encoded.state.reserve(bytes);
   for (const kv::StatePart& part : slice.parts) wire::AppendStatePart(part, &encoded.state);
   return encoded;
 }
 
-absl::Status SnapshotWork::Do(const SnapshotTask& task, std::vector<server::Input>* news) {
-  return std::visit([&](const auto& one) { return DoOne(one, news); }, task);
+absl::Status SnapshotTaskRunner::RunTask(const SnapshotTask& task,
+                                         std::vector<server::Input>* results) {
+  return std::visit([&](const auto& alternative) { return Execute(alternative, results); }, task);
 }
 
-absl::Status SnapshotWork::DoOne(const EncodedSlice& slice, std::vector<server::Input>* news) {
-  if (slice.abandoned) {
-    store_->Abandon();
+absl::Status SnapshotTaskRunner::Execute(const EncodedSlice& slice,
+                                         std::vector<server::Input>* results) {
+  if (slice.is_abandoned) {
+    store_->AbandonSnapshot();
     return absl::OkStatus();
   }
-  if (slice.first) no_space_ = false;
-  if (!no_space_) {
-    absl::Status written = Write(slice);
-    no_space_ = absl::IsResourceExhausted(written);
-    if (!written.ok() && !no_space_) return written;
+  if (slice.is_first) ran_out_of_space_ = false;
+  if (!ran_out_of_space_) {
+    absl::Status write_status = WriteSlice(slice);
+    ran_out_of_space_ = absl::IsResourceExhausted(write_status);
+    if (!write_status.ok() && !ran_out_of_space_) return write_status;
   }
-  if (slice.last) news->emplace_back(server::SnapshotTaken{std::exchange(taken_, std::nullopt)});
+  if (slice.is_last) {
+    results->emplace_back(server::SnapshotTaken{std::exchange(finished_snapshot_, std::nullopt)});
+  }
   return absl::OkStatus();
 }
 
-absl::Status SnapshotWork::Write(const EncodedSlice& slice) {
-  if (slice.first) {
-    if (absl::Status begun = store_->Begin(slice.snapshot); !begun.ok()) return begun;
+absl::Status SnapshotTaskRunner::WriteSlice(const EncodedSlice& slice) {
+  if (slice.is_first) {
+    if (absl::Status begin_status = store_->BeginSnapshot(slice.snapshot); !begin_status.ok()) {
+      return begin_status;
+    }
   }
-  if (absl::Status added = store_->Add(slice.state); !added.ok() || !slice.last) return added;
-  absl::StatusOr<raft::Snapshot> taken = store_->Finish();
-  if (!taken.ok()) return taken.status();
-  taken_ = *std::move(taken);
+  if (absl::Status append_status = store_->AppendState(slice.state);
+      !append_status.ok() || !slice.is_last) {
+    return append_status;
+  }
+  absl::StatusOr<raft::Snapshot> snapshot = store_->FinishSnapshot();
+  if (!snapshot.ok()) return snapshot.status();
+  finished_snapshot_ = *std::move(snapshot);
   return absl::OkStatus();
 }
 
-absl::Status SnapshotWork::DoOne(const raft::SnapshotChunk& chunk,
-                                 std::vector<server::Input>* news) {
-  if (chunk.offset == 0) refused_ = stored_ = std::nullopt;
-  if (refused_ == chunk.snapshot) {
-    RefuseChunks(chunk.snapshot, news);
+absl::Status SnapshotTaskRunner::Execute(const raft::SnapshotChunk& chunk,
+                                         std::vector<server::Input>* results) {
+  if (chunk.offset == 0) refused_snapshot_ = awaiting_load_decision_ = std::nullopt;
+  if (refused_snapshot_ == chunk.snapshot) {
+    RefuseChunks(chunk.snapshot, results);
     return absl::OkStatus();
   }
-  absl::Status received = store_->Receive(chunk);
-  if (absl::IsResourceExhausted(received)) {
-    RefuseChunks(chunk.snapshot, news);
+  absl::Status receive_status = store_->ReceiveChunk(chunk);
+  if (absl::IsResourceExhausted(receive_status)) {
+    RefuseChunks(chunk.snapshot, results);
     return absl::OkStatus();
   }
-  if (!received.ok()) return received;
-  news->emplace_back(server::ChunkWritten{chunk.snapshot, chunk.end()});
-  if (chunk.end() < chunk.snapshot.bytes) return absl::OkStatus();
-  return Install(chunk.snapshot, news);
+  if (!receive_status.ok()) return receive_status;
+  results->emplace_back(server::ChunkWritten{chunk.snapshot, chunk.end_offset()});
+  if (chunk.end_offset() < chunk.snapshot.file_bytes) return absl::OkStatus();
+  return InstallIfFitsInMemory(chunk.snapshot, results);
 }
 
-absl::Status SnapshotWork::Install(const raft::Snapshot& snapshot,
-                                   std::vector<server::Input>* news) {
-  const absl::StatusOr<bool> fits = store_->Fits(snapshot);
-  if (fits.ok() && !*fits) {
-    stored_ = snapshot;
-    news->emplace_back(server::SnapshotStored{snapshot});
+absl::Status SnapshotTaskRunner::InstallIfFitsInMemory(const raft::Snapshot& snapshot,
+                                                       std::vector<server::Input>* results) {
+  const absl::StatusOr<bool> fits_in_memory = store_->FitsInMemory(snapshot);
+  if (fits_in_memory.ok() && !*fits_in_memory) {
+    awaiting_load_decision_ = snapshot;
+    results->emplace_back(server::SnapshotStored{snapshot});
     return absl::OkStatus();
   }
   absl::StatusOr<std::shared_ptr<kv::StateMachine>> machine =
-      fits.ok() ? store_->Install(snapshot) : fits.status();
+      fits_in_memory.ok() ? store_->InstallReceived(snapshot) : fits_in_memory.status();
   if (machine.ok()) {
-    news->emplace_back(server::SnapshotReceived{snapshot, *std::move(machine), ""});
+    results->emplace_back(server::SnapshotReceived{snapshot, *std::move(machine), ""});
     return absl::OkStatus();
   }
   if (absl::IsResourceExhausted(machine.status())) {
-    RefuseChunks(snapshot, news);
+    RefuseChunks(snapshot, results);
     return absl::OkStatus();
   }
   if (!absl::IsDataLoss(machine.status())) return machine.status();
-  news->emplace_back(
+  results->emplace_back(
       server::SnapshotReceived{snapshot, nullptr, std::string(machine.status().message())});
   return absl::OkStatus();
 }
 
 // Loads or deletes the received snapshot, as `decision` says. A result is reported even if the load
 // fails on a full disk, because the node has already dropped its keys and is waiting.
-absl::Status SnapshotWork::DoOne(const server::LoadDecision& decision,
-                                 std::vector<server::Input>* news) {
-  const bool is_stored = stored_ == decision.snapshot;
-  if (is_stored) stored_.reset();
-  if (!decision.load) {
+absl::Status SnapshotTaskRunner::Execute(const server::LoadDecision& decision,
+                                         std::vector<server::Input>* results) {
+  const bool is_stored = awaiting_load_decision_ == decision.snapshot;
+  if (is_stored) awaiting_load_decision_.reset();
+  if (!decision.should_load) {
     if (is_stored) store_->AbandonReceived();
     return absl::OkStatus();
   }
   absl::StatusOr<std::shared_ptr<kv::StateMachine>> machine =
-      is_stored ? store_->Install(decision.snapshot) : absl::DataLossError("its file is gone");
+      is_stored ? store_->InstallReceived(decision.snapshot)
+                : absl::DataLossError("its file is gone");
   absl::Status status = machine.status();
-  if (!status.ok() && !absl::IsDataLoss(status) && !absl::IsResourceExhausted(status))
+  if (!status.ok() && !absl::IsDataLoss(status) && !absl::IsResourceExhausted(status)) {
     return status;
-  news->emplace_back(server::SnapshotReceived{
+  }
+  results->emplace_back(server::SnapshotReceived{
       decision.snapshot, std::move(machine).value_or(nullptr), std::string(status.message())});
   return absl::OkStatus();
 }
 
-absl::Status SnapshotWork::DoOne(const SpareMemory& spare, std::vector<server::Input>* /*news*/) {
-  store_->SetSpareMemory(spare.bytes);
+absl::Status SnapshotTaskRunner::Execute(const SetSpareMemoryTask& memory_task,
+                                         std::vector<server::Input>* /*results*/) {
+  store_->SetSpareMemory(memory_task.bytes);
   return absl::OkStatus();
 }
 
-void SnapshotWork::RefuseChunks(const raft::Snapshot& snapshot, std::vector<server::Input>* news) {
-  refused_ = snapshot;
-  news->emplace_back(server::ChunkWritten{snapshot, 0, /*had_space=*/false});
+void SnapshotTaskRunner::RefuseChunks(const raft::Snapshot& snapshot,
+                                      std::vector<server::Input>* results) {
+  refused_snapshot_ = snapshot;
+  results->emplace_back(server::ChunkWritten{snapshot, 0, /*had_space=*/false});
 }
 
-absl::Status SnapshotWork::DoOne(const KeptSnapshots& kept, std::vector<server::Input>* /*news*/) {
-  store_->Keep(kept.snapshots);
+absl::Status SnapshotTaskRunner::Execute(const RetainSnapshotsTask& retain_task,
+                                         std::vector<server::Input>* /*results*/) {
+  store_->RetainForTransfer(retain_task.snapshots);
   return absl::OkStatus();
 }
 
-absl::Status SnapshotWork::DoOne(const AbandonedTransfer& /*abandoned*/,
-                                 std::vector<server::Input>* /*news*/) {
-  stored_.reset();
+absl::Status SnapshotTaskRunner::Execute(const AbandonTransferTask& /*abandoned*/,
+                                         std::vector<server::Input>* /*results*/) {
+  awaiting_load_decision_.reset();
   store_->AbandonReceived();
   return absl::OkStatus();
 }
 
-absl::Status SnapshotWork::DoOne(const raft::SnapshotRead& read, std::vector<server::Input>* news) {
-  raft::SnapshotChunk gone{read.snapshot, read.offset, ""};
-  absl::StatusOr<raft::SnapshotChunk> chunk = store_->Read(read);
-  const bool damaged = absl::IsDataLoss(chunk.status());
-  if (!damaged && !chunk.ok() && !absl::IsNotFound(chunk.status())) return chunk.status();
-  news->emplace_back(
-      server::SnapshotBytes{chunk.ok() ? *std::move(chunk) : std::move(gone), damaged});
+absl::Status SnapshotTaskRunner::Execute(const raft::SnapshotRead& read,
+                                         std::vector<server::Input>* results) {
+  raft::SnapshotChunk empty_chunk{read.snapshot, read.offset, ""};
+  absl::StatusOr<raft::SnapshotChunk> chunk = store_->ReadChunk(read);
+  const bool is_damaged = absl::IsDataLoss(chunk.status());
+  if (!is_damaged && !chunk.ok() && !absl::IsNotFound(chunk.status())) return chunk.status();
+  results->emplace_back(server::SnapshotChunkRead{
+      chunk.ok() ? *std::move(chunk) : std::move(empty_chunk), is_damaged});
   return absl::OkStatus();
 }
 
-absl::Status SnapshotWork::DoOne(const raft::LogRead& read, std::vector<server::Input>* news) {
-  absl::StatusOr<raft::SentEntries> entries = store_->ReadEntries(read.prev.index.Next());
-  server::LogEntries found{read, {}, std::string(entries.status().message())};
-  if (entries.ok()) found.entries = *std::move(entries);
-  news->emplace_back(std::move(found));
+absl::Status SnapshotTaskRunner::Execute(const raft::LogRead& read,
+                                         std::vector<server::Input>* results) {
+  absl::StatusOr<raft::EntryBatch> entries = store_->ReadEntries(read.prev.index.Next());
+  server::LogEntriesRead result{read, {}, std::string(entries.status().message())};
+  if (entries.ok()) result.entries = *std::move(entries);
+  results->emplace_back(std::move(result));
   return absl::OkStatus();
 }
 

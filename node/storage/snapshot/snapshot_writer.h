@@ -18,7 +18,7 @@
 namespace tidemark::storage {
 
 // Returns only file system errors, and must not be used after one. Equal states and times give
-// equal files, however their bytes are split among the calls of Add.
+// equal files, however their bytes are split among the calls of AppendState.
 class SnapshotWriter {
  public:
   // Creates the file, or replaces it, and writes the header for `snapshot`.
@@ -26,28 +26,28 @@ class SnapshotWriter {
                                                const raft::Snapshot& snapshot,
                                                SnapshotTime time = {});
 
-  absl::Status Add(std::string_view state);
+  absl::Status AppendState(std::string_view state);
   // Completes the file and syncs it. Returns the snapshot with its size and checksum.
   absl::StatusOr<raft::Snapshot> Finish();
 
   const std::string& path() const { return draft_.path(); }
 
  private:
-  struct Free {
+  struct ContextDeleter {
     void operator()(ZSTD_CCtx* context) const { ZSTD_freeCCtx(context); }
   };
 
   SnapshotWriter(SnapshotDraft draft, const raft::Snapshot& snapshot);
   absl::Status WriteBlock(std::string_view block);
-  absl::Status WritePacked(size_t state_bytes, size_t payload_bytes);
+  absl::Status WriteFramed(size_t state_bytes, size_t payload_bytes);
 
   SnapshotDraft draft_;
   raft::Snapshot snapshot_;
-  std::unique_ptr<ZSTD_CCtx, Free> context_;
-  std::string block_;        // the part of the state that is not written yet
-  std::string packed_;       // buffer for a block's header and compressed payload
-  int unpacked_blocks_ = 0;  // how many more blocks get minimal compression
-  SnapshotEnd end_;
+  std::unique_ptr<ZSTD_CCtx, ContextDeleter> zstd_context_;
+  std::string pending_block_;  // the part of the state that is not written yet
+  std::string frame_buffer_;   // buffer for a block's header and compressed payload
+  int fast_blocks_left_ = 0;   // how many more blocks get minimal compression
+  SnapshotFooter footer_;
   RunningChecksum state_checksum_;
 };
 

@@ -11,7 +11,7 @@ uint64_t SystemWallClock() {
   return static_cast<uint64_t>(std::max<int64_t>(absl::ToUnixMicros(absl::Now()), 0));
 }
 
-SnapshotTime SnapshotTime::At(uint64_t unix_us) {
+SnapshotTime SnapshotTime::FromUnixMicros(uint64_t unix_us) {
   const uint64_t seconds = (unix_us + 999'999) / 1'000'000;
   return {seconds <= UINT32_MAX ? static_cast<uint32_t>(seconds) : 0};
 }

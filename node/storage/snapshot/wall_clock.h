@@ -16,7 +16,7 @@ inline uint64_t NoWallClock() { return 0; }
 // When a snapshot was written, as its header stores that.
 struct SnapshotTime {
   // Rounds up, so that an age is never too high.
-  static SnapshotTime At(uint64_t unix_us);
+  static SnapshotTime FromUnixMicros(uint64_t unix_us);
   // Returns nullopt if either time is unknown, and zero if `now_us` is the earlier one.
   std::optional<uint64_t> AgeMs(uint64_t now_us) const;
 

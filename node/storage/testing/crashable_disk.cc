@@ -8,106 +8,107 @@
 namespace tidemark::storage {
 namespace {
 
-using Kind = Operation::Kind;
-constexpr size_t kSectorsInPage = Contents::kPageBytes / kDiskSectorBytes;
+using Kind = DiskOperation::Kind;
+constexpr size_t kSectorsPerPage = FileContents::kPageBytes / kDiskSectorBytes;
 
-bool IsZero(const char* bytes, size_t size) {
+bool AreAllZeros(const char* bytes, size_t size) {
   return size == 0 || (bytes[0] == 0 && std::memcmp(bytes, bytes + 1, size - 1) == 0);
 }
 
 }  // namespace
 
-const Contents::Page* Contents::PageAt(size_t page) const {
+const FileContents::Page* FileContents::PageAt(size_t page) const {
   return page < pages_.size() ? pages_[page].get() : nullptr;
 }
 
-Contents::Page& Contents::OwnPage(size_t page) {
+FileContents::Page& FileContents::MutablePage(size_t page) {
   if (page >= pages_.size()) pages_.resize(page + 1);
-  std::shared_ptr<Page>& own = pages_[page];
-  if (own == nullptr) {
-    own = std::make_shared<Page>();
-    own->fill(0);
-  } else if (own.use_count() > 1) {
-    own = std::make_shared<Page>(*own);
+  std::shared_ptr<Page>& slot = pages_[page];
+  if (slot == nullptr) {
+    slot = std::make_shared<Page>();
+    slot->fill(0);
+  } else if (slot.use_count() > 1) {
+    slot = std::make_shared<Page>(*slot);
   }
-  return *own;
+  return *slot;
 }
 
-void Contents::Read(uint64_t offset, size_t bytes, char* to) const {
+void FileContents::Read(uint64_t offset, size_t bytes, char* to) const {
   while (bytes > 0) {
-    const size_t in_page = offset % kPageBytes;
-    const size_t part = std::min(bytes, kPageBytes - in_page);
+    const size_t page_offset = offset % kPageBytes;
+    const size_t part_bytes = std::min(bytes, kPageBytes - page_offset);
     const Page* page = PageAt(offset / kPageBytes);
     if (page == nullptr) {
-      std::memset(to, 0, part);
+      std::memset(to, 0, part_bytes);
     } else {
-      std::memcpy(to, page->data() + in_page, part);
+      std::memcpy(to, page->data() + page_offset, part_bytes);
     }
-    offset += part;
-    to += part;
-    bytes -= part;
+    offset += part_bytes;
+    to += part_bytes;
+    bytes -= part_bytes;
   }
 }
 
-void Contents::Put(uint64_t offset, std::string_view bytes) {
+void FileContents::WriteToPages(uint64_t offset, std::string_view bytes) {
   while (!bytes.empty()) {
-    const size_t in_page = offset % kPageBytes;
-    const std::string_view part = bytes.substr(0, kPageBytes - in_page);
+    const size_t page_offset = offset % kPageBytes;
+    const std::string_view part = bytes.substr(0, kPageBytes - page_offset);
     const size_t page = offset / kPageBytes;
-    if (PageAt(page) != nullptr || !IsZero(part.data(), part.size())) {
-      std::memcpy(OwnPage(page).data() + in_page, part.data(), part.size());
+    if (PageAt(page) != nullptr || !AreAllZeros(part.data(), part.size())) {
+      std::memcpy(MutablePage(page).data() + page_offset, part.data(), part.size());
     }
     offset += part.size();
     bytes.remove_prefix(part.size());
   }
 }
 
-void Contents::Clear(uint64_t offset, uint64_t bytes) {
+void FileContents::ZeroRange(uint64_t offset, uint64_t bytes) {
   bytes = std::min(bytes, std::max(offset, pages_.size() * kPageBytes) - offset);
   while (bytes > 0) {
-    const size_t in_page = offset % kPageBytes;
-    const uint64_t part = std::min<uint64_t>(bytes, kPageBytes - in_page);
+    const size_t page_offset = offset % kPageBytes;
+    const uint64_t part_bytes = std::min<uint64_t>(bytes, kPageBytes - page_offset);
     const size_t page = offset / kPageBytes;
-    if (part == kPageBytes) {
+    if (part_bytes == kPageBytes) {
       pages_[page].reset();
     } else if (PageAt(page) != nullptr) {
-      std::memset(OwnPage(page).data() + in_page, 0, part);
+      std::memset(MutablePage(page).data() + page_offset, 0, part_bytes);
     }
-    offset += part;
-    bytes -= part;
+    offset += part_bytes;
+    bytes -= part_bytes;
   }
 }
 
-void Contents::Write(uint64_t offset, std::string_view bytes) {
-  Put(offset, bytes);
+void FileContents::Write(uint64_t offset, std::string_view bytes) {
+  WriteToPages(offset, bytes);
   size_ = std::max(size_, offset + bytes.size());
 }
 
-void Contents::WriteZeros(uint64_t offset, uint64_t bytes) {
-  Clear(offset, bytes);
+void FileContents::WriteZeros(uint64_t offset, uint64_t bytes) {
+  ZeroRange(offset, bytes);
   size_ = std::max(size_, offset + bytes);
 }
 
-void Contents::Resize(uint64_t size) {
+void FileContents::Resize(uint64_t size) {
   const uint64_t pages_end = pages_.size() * kPageBytes;
-  if (pages_end > size) Clear(size, pages_end - size);
+  if (pages_end > size) ZeroRange(size, pages_end - size);
   size_ = size;
 }
 
-bool Contents::SameSector(const Contents& other, uint64_t sector) const {
-  const Page* mine = PageAt(sector / kSectorsInPage);
-  const Page* theirs = other.PageAt(sector / kSectorsInPage);
-  if (mine == theirs) return true;
-  const size_t at = sector % kSectorsInPage * kDiskSectorBytes;
-  if (mine == nullptr) return IsZero(theirs->data() + at, kDiskSectorBytes);
-  if (theirs == nullptr) return IsZero(mine->data() + at, kDiskSectorBytes);
-  return std::memcmp(mine->data() + at, theirs->data() + at, kDiskSectorBytes) == 0;
+bool FileContents::HasSameSector(const FileContents& other, uint64_t sector) const {
+  const Page* this_page = PageAt(sector / kSectorsPerPage);
+  const Page* other_page = other.PageAt(sector / kSectorsPerPage);
+  if (this_page == other_page) return true;
+  const size_t offset = sector % kSectorsPerPage * kDiskSectorBytes;
+  if (this_page == nullptr) return AreAllZeros(other_page->data() + offset, kDiskSectorBytes);
+  if (other_page == nullptr) return AreAllZeros(this_page->data() + offset, kDiskSectorBytes);
+  return std::memcmp(this_page->data() + offset, other_page->data() + offset, kDiskSectorBytes) ==
+         0;
 }
 
-void Contents::TakeSector(const Contents& other, uint64_t sector) {
+void FileContents::CopySector(const FileContents& other, uint64_t sector) {
   char bytes[kDiskSectorBytes];
   other.Read(sector * kDiskSectorBytes, kDiskSectorBytes, bytes);
-  Put(sector * kDiskSectorBytes, std::string_view(bytes, kDiskSectorBytes));
+  WriteToPages(sector * kDiskSectorBytes, std::string_view(bytes, kDiskSectorBytes));
 }
 
 std::string ParentOf(const std::string& path) {
@@ -116,41 +117,41 @@ std::string ParentOf(const std::string& path) {
   return slash == 0 ? "/" : path.substr(0, slash);
 }
 
-const Contents& Image::At(uint64_t file) const {
-  static const Contents* const none = new Contents;
-  const auto found = files.find(file);
-  return found == files.end() ? *none : *found->second;
+const FileContents& DiskImage::ContentsOf(uint64_t file) const {
+  static const FileContents* const empty_contents = new FileContents;
+  const auto it = contents_by_file_id.find(file);
+  return it == contents_by_file_id.end() ? *empty_contents : *it->second;
 }
 
-Contents& Image::Own(uint64_t file) {
-  std::shared_ptr<const Contents>& contents = files[file];
+FileContents& DiskImage::MutableContents(uint64_t file) {
+  std::shared_ptr<const FileContents>& contents = contents_by_file_id[file];
   if (contents == nullptr) {
-    contents = std::make_shared<Contents>();
+    contents = std::make_shared<FileContents>();
   } else if (contents.use_count() > 1) {
-    contents = std::make_shared<Contents>(*contents);
+    contents = std::make_shared<FileContents>(*contents);
   }
-  return const_cast<Contents&>(*contents);  // not shared with anybody else
+  return const_cast<FileContents&>(*contents);  // not shared with anybody else
 }
 
-void Image::Apply(const Operation& operation) {
+void DiskImage::Apply(const DiskOperation& operation) {
   const auto unlink = [&] {
-    const auto found = names.find(operation.path);
-    if (found != names.end() && found->second == operation.file) names.erase(found);
+    const auto it = file_ids_by_path.find(operation.path);
+    if (it != file_ids_by_path.end() && it->second == operation.file_id) file_ids_by_path.erase(it);
   };
   switch (operation.kind) {
     case Kind::kWrite:
-      return Own(operation.file).Write(operation.offset, operation.bytes);
+      return MutableContents(operation.file_id).Write(operation.offset, operation.bytes);
     case Kind::kWriteZeros:
-      return Own(operation.file).WriteZeros(operation.offset, operation.size);
+      return MutableContents(operation.file_id).WriteZeros(operation.offset, operation.size);
     case Kind::kTruncate:
-      return Own(operation.file).Resize(operation.size);
+      return MutableContents(operation.file_id).Resize(operation.size);
     case Kind::kLink:
     case Kind::kMakeDirectory:
-      names[operation.path] = operation.file;
+      file_ids_by_path[operation.path] = operation.file_id;
       return;
     case Kind::kRename:
       unlink();
-      names[operation.to] = operation.file;
+      file_ids_by_path[operation.new_path] = operation.file_id;
       return;
     case Kind::kUnlink:
       return unlink();
@@ -161,108 +162,114 @@ void Image::Apply(const Operation& operation) {
   }
 }
 
-void Image::Defragment() {
-  std::map<uint64_t, std::shared_ptr<const Contents>> named;
-  for (const auto& [path, file] : names) {
+void DiskImage::CollectGarbage() {
+  std::map<uint64_t, std::shared_ptr<const FileContents>> linked_files;
+  for (const auto& [path, file] : file_ids_by_path) {
     if (file == 0) continue;
-    std::shared_ptr<const Contents>& contents = named[file];
-    const auto found = files.find(file);
-    contents = found == files.end() ? std::make_shared<Contents>() : found->second;
+    std::shared_ptr<const FileContents>& contents = linked_files[file];
+    const auto it = contents_by_file_id.find(file);
+    contents = it == contents_by_file_id.end() ? std::make_shared<FileContents>() : it->second;
   }
-  files.swap(named);
-  for (const auto& [file, contents] : files) {
-    if (contents->HasBehindEnd()) Own(file).Resize(contents->size());
+  contents_by_file_id.swap(linked_files);
+  for (const auto& [file, contents] : contents_by_file_id) {
+    if (contents->HasPagesPastEnd()) MutableContents(file).Resize(contents->size());
   }
 }
 
 // fdatasync need not preserve a truncation unless something was written after it.
-std::vector<bool> CrashableDisk::CoveredBy(const Operation& sync) const {
-  std::vector<bool> covered(pending_.size(), false);
-  bool all = sync.kind != Kind::kSyncData;
-  for (size_t i = pending_.size(); i-- > 0;) {
-    const Operation& operation = *pending_[i];
+std::vector<bool> CrashableDisk::PendingCoveredBy(const DiskOperation& sync) const {
+  std::vector<bool> is_covered(pending_operations_.size(), false);
+  bool covers_rest = sync.kind != Kind::kSyncData;
+  for (size_t i = pending_operations_.size(); i-- > 0;) {
+    const DiskOperation& operation = *pending_operations_[i];
     if (sync.kind == Kind::kSyncDirectory) {
-      covered[i] = operation.IsOfName() && ParentOf(operation.path) == sync.path;
-    } else if (!operation.IsOfName() && operation.file == sync.file) {
-      all = all || operation.kind != Kind::kTruncate;
-      covered[i] = all;
+      is_covered[i] = operation.IsDirectoryChange() && ParentOf(operation.path) == sync.path;
+    } else if (!operation.IsDirectoryChange() && operation.file_id == sync.file_id) {
+      covers_rest = covers_rest || operation.kind != Kind::kTruncate;
+      is_covered[i] = covers_rest;
     }
   }
-  return covered;
+  return is_covered;
 }
 
-void CrashableDisk::Do(const OperationRef& operation) {
-  if (operation->IsOfName() && !lost_names_.empty()) {
-    const auto [first, end] = lost_names_.equal_range(ParentOf(operation->path));
-    for (auto lost = first; lost != end; ++lost) pending_.push_back(lost->second);
-    lost_names_.erase(first, end);
+void CrashableDisk::Execute(const OperationRef& operation) {
+  if (operation->IsDirectoryChange() && !lost_directory_changes_.empty()) {
+    const auto [first, end] = lost_directory_changes_.equal_range(ParentOf(operation->path));
+    for (auto lost = first; lost != end; ++lost) pending_operations_.push_back(lost->second);
+    lost_directory_changes_.erase(first, end);
   }
-  if (!operation->IsSync()) return pending_.push_back(operation);
-  const std::vector<bool> covered = CoveredBy(*operation);
-  size_t left = 0;
-  for (size_t i = 0; i < pending_.size(); ++i) {
-    if (covered[i]) {
-      image_.Apply(*pending_[i]);
+  if (!operation->IsSync()) return pending_operations_.push_back(operation);
+  const std::vector<bool> is_covered = PendingCoveredBy(*operation);
+  size_t remaining_count = 0;
+  for (size_t i = 0; i < pending_operations_.size(); ++i) {
+    if (is_covered[i]) {
+      image_.Apply(*pending_operations_[i]);
     } else {
-      std::swap(pending_[left++], pending_[i]);
+      std::swap(pending_operations_[remaining_count++], pending_operations_[i]);
     }
   }
-  pending_.resize(left);
-  if (operation->kind == Kind::kSyncDirectory) ForgetUnnamed();
+  pending_operations_.resize(remaining_count);
+  if (operation->kind == Kind::kSyncDirectory) DropUnlinkedFiles();
 }
 
-void CrashableDisk::ForgetUnnamed() {
-  std::set<uint64_t> named;
-  for (const auto& [path, file] : image_.names) named.insert(file);
-  for (const OperationRef& waiting : pending_) {
-    if (waiting->IsOfName()) named.insert(waiting->file);
+void CrashableDisk::DropUnlinkedFiles() {
+  std::set<uint64_t> linked_files;
+  for (const auto& [path, file] : image_.file_ids_by_path) linked_files.insert(file);
+  for (const OperationRef& operation : pending_operations_) {
+    if (operation->IsDirectoryChange()) linked_files.insert(operation->file_id);
   }
-  for (const auto& [directory, lost] : lost_names_) named.insert(lost->file);
-  std::erase_if(image_.files, [&](const auto& file) { return !named.contains(file.first); });
-  std::erase_if(pending_, [&](const OperationRef& waiting) {
-    return !waiting->IsOfName() && !named.contains(waiting->file);
+  for (const auto& [directory, lost] : lost_directory_changes_) linked_files.insert(lost->file_id);
+  std::erase_if(image_.contents_by_file_id,
+                [&](const auto& file) { return !linked_files.contains(file.first); });
+  std::erase_if(pending_operations_, [&](const OperationRef& operation) {
+    return !operation->IsDirectoryChange() && !linked_files.contains(operation->file_id);
   });
 }
 
-std::vector<OperationRef> CrashableDisk::Lose(const Operation& sync) {
-  const std::vector<bool> covered = CoveredBy(sync);
-  std::vector<OperationRef> left;
-  std::vector<OperationRef> lost;
-  for (size_t i = 0; i < pending_.size(); ++i) {
-    if (!covered[i]) {
-      left.push_back(pending_[i]);
-    } else if (pending_[i]->IsOfName()) {
-      lost_names_.emplace(sync.path, pending_[i]);
+std::vector<OperationRef> CrashableDisk::FailSync(const DiskOperation& sync) {
+  const std::vector<bool> is_covered = PendingCoveredBy(sync);
+  std::vector<OperationRef> still_pending;
+  std::vector<OperationRef> lost_operations;
+  for (size_t i = 0; i < pending_operations_.size(); ++i) {
+    if (!is_covered[i]) {
+      still_pending.push_back(pending_operations_[i]);
+    } else if (pending_operations_[i]->IsDirectoryChange()) {
+      lost_directory_changes_.emplace(sync.path, pending_operations_[i]);
     } else {
-      lost.push_back(pending_[i]);
+      lost_operations.push_back(pending_operations_[i]);
     }
   }
-  pending_.swap(left);
-  return lost;
+  pending_operations_.swap(still_pending);
+  return lost_operations;
 }
 
-Image CrashableDisk::AfterCrash(const Keep& keep) const {
-  Image after = image_;
-  Image cache = image_;  // the system's page cache after each operation
-  for (const OperationRef& ref : pending_) {
-    const Operation& operation = *ref;
-    cache.Apply(operation);
-    if (operation.IsOfName() || operation.kind == Kind::kTruncate) {
-      if (keep()) after.Apply(operation);
+DiskImage CrashableDisk::AfterCrash(const SurvivalChooser& survives) const {
+  DiskImage crashed_image = image_;
+  DiskImage page_cache = image_;  // the system's page cache after each operation
+  for (const OperationRef& ref : pending_operations_) {
+    const DiskOperation& operation = *ref;
+    page_cache.Apply(operation);
+    if (operation.IsDirectoryChange() || operation.kind == Kind::kTruncate) {
+      if (survives()) crashed_image.Apply(operation);
       continue;
     }
     if (operation.size == 0) continue;
-    const Contents& cached = cache.At(operation.file);
+    const FileContents& cached_contents = page_cache.ContentsOf(operation.file_id);
     const uint64_t end = operation.offset + operation.size;
     for (uint64_t sector = operation.offset / kDiskSectorBytes; sector * kDiskSectorBytes < end;
          ++sector) {
-      if (after.At(operation.file).SameSector(cached, sector) || !keep()) continue;
-      after.Own(operation.file).TakeSector(cached, sector);
+      if (crashed_image.ContentsOf(operation.file_id).HasSameSector(cached_contents, sector) ||
+          !survives()) {
+        continue;
+      }
+      crashed_image.MutableContents(operation.file_id).CopySector(cached_contents, sector);
     }
-    if (after.At(operation.file).size() < end && keep()) after.Own(operation.file).set_size(end);
+    if (crashed_image.ContentsOf(operation.file_id).size() < end && survives()) {
+      crashed_image.MutableContents(operation.file_id).set_size(end);
+    }
   }
-  after.Defragment();
-  return after;
+  crashed_image.CollectGarbage();
+  return crashed_image;
 }
 
 }  // namespace tidemark::storage

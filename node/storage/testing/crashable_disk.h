@@ -19,7 +19,7 @@ inline constexpr size_t kDiskSectorBytes = 512;
 
 // The bytes of a file. Copies share the pages that they have in common. Pages of zeros take no
 // memory.
-class Contents {
+class FileContents {
  public:
   static constexpr size_t kPageBytes = 4096;
 
@@ -31,25 +31,25 @@ class Contents {
   void Resize(uint64_t size);
 
   // Compare and copy one sector, even if it lies after the end.
-  bool SameSector(const Contents& other, uint64_t sector) const;
-  void TakeSector(const Contents& other, uint64_t sector);
+  bool HasSameSector(const FileContents& other, uint64_t sector) const;
+  void CopySector(const FileContents& other, uint64_t sector);
   void set_size(uint64_t size) { size_ = size; }
-  bool HasBehindEnd() const { return pages_.size() * kPageBytes > size_; }
+  bool HasPagesPastEnd() const { return pages_.size() * kPageBytes > size_; }
 
  private:
   using Page = std::array<char, kPageBytes>;
 
   const Page* PageAt(size_t page) const;
-  Page& OwnPage(size_t page);
-  void Put(uint64_t offset, std::string_view bytes);
-  void Clear(uint64_t offset, uint64_t bytes);
+  Page& MutablePage(size_t page);
+  void WriteToPages(uint64_t offset, std::string_view bytes);
+  void ZeroRange(uint64_t offset, uint64_t bytes);
 
   uint64_t size_ = 0;
   std::vector<std::shared_ptr<Page>> pages_;  // nullptr or missing: a page of zeros
 };
 
 // An operation on the file system. Files are identified by numbers.
-struct Operation {
+struct DiskOperation {
   enum class Kind {
     kWrite,
     kWriteZeros,
@@ -63,61 +63,61 @@ struct Operation {
     kSyncDirectory,
   };
   Kind kind;
-  uint64_t file = 0;
+  uint64_t file_id = 0;
   uint64_t offset = 0;
   uint64_t size = 0;  // the number of bytes written, or the file's new size (kTruncate)
   std::string bytes;
   std::string path;
-  std::string to;
+  std::string new_path;
 
   bool IsSync() const { return kind >= Kind::kSyncData; }
-  bool IsOfName() const { return kind >= Kind::kLink && kind <= Kind::kMakeDirectory; }
+  bool IsDirectoryChange() const { return kind >= Kind::kLink && kind <= Kind::kMakeDirectory; }
 };
-using OperationRef = std::shared_ptr<const Operation>;
+using OperationRef = std::shared_ptr<const DiskOperation>;
 
 std::string ParentOf(const std::string& path);
 
-struct Image {
+struct DiskImage {
   // The number of a directory is zero.
-  std::map<std::string, uint64_t> names;
-  std::map<uint64_t, std::shared_ptr<const Contents>> files;
+  std::map<std::string, uint64_t> file_ids_by_path;
+  std::map<uint64_t, std::shared_ptr<const FileContents>> contents_by_file_id;
 
-  void Apply(const Operation& operation);
+  void Apply(const DiskOperation& operation);
   // The contents of a file, for reading and for changing them. Empty if nothing was written to it.
-  const Contents& At(uint64_t file) const;
-  Contents& Own(uint64_t file);
+  const FileContents& ContentsOf(uint64_t file) const;
+  FileContents& MutableContents(uint64_t file);
   // Removes files without a name, and what lies after the end of files.
-  void Defragment();
+  void CollectGarbage();
 };
 
 class CrashableDisk {
  public:
   // Decides whether some part of the unsynced data survives a crash.
-  using Keep = std::function<bool()>;
+  using SurvivalChooser = std::function<bool()>;
 
   // A sync applies the pending operations on its file or directory to the disk. Other operations
   // become pending.
-  void Do(const OperationRef& operation);
+  void Execute(const OperationRef& operation);
   // A sync failed, and no later one repeats the operations that it covered. Returns those on a
   // file. Those on a directory are pending again when it changes once more, because it is one
   // block.
-  std::vector<OperationRef> Lose(const Operation& sync);
+  std::vector<OperationRef> FailSync(const DiskOperation& sync);
   // The disk after a crash. Each pending operation may or may not have reached it, and each sector
   // of a write separately. A sector has the contents that it had after some write, never a mixture.
-  // Calls `keep` for each part that makes a difference.
-  Image AfterCrash(const Keep& keep) const;
+  // Calls `survives` for each part that makes a difference.
+  DiskImage AfterCrash(const SurvivalChooser& survives) const;
 
-  const Image& image() const { return image_; }
-  void set_image(Image image) { image_ = std::move(image); }
+  const DiskImage& image() const { return image_; }
+  void set_image(DiskImage image) { image_ = std::move(image); }
 
  private:
-  std::vector<bool> CoveredBy(const Operation& sync) const;
+  std::vector<bool> PendingCoveredBy(const DiskOperation& sync) const;
   // Forgets files that have lost their last name.
-  void ForgetUnnamed();
+  void DropUnlinkedFiles();
 
-  Image image_;
-  std::vector<OperationRef> pending_;
-  std::multimap<std::string, OperationRef> lost_names_;  // by directory, in their order
+  DiskImage image_;
+  std::vector<OperationRef> pending_operations_;
+  std::multimap<std::string, OperationRef> lost_directory_changes_;  // by directory, in their order
 };
 
 }  // namespace tidemark::storage

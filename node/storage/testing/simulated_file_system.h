@@ -28,15 +28,15 @@ class SimulatedFileSystem final : public FileSystem {
   SimulatedFileSystem& operator=(const SimulatedFileSystem& other);
   ~SimulatedFileSystem() override;
 
-  absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path, Mode mode) override;
+  absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override;
   bool Exists(const std::string& path) const override;
   absl::StatusOr<std::vector<std::string>> List(const std::string& directory) const override;
   absl::Status MakeDirectories(const std::string& path) override;
   absl::Status SyncDirectory(const std::string& path) override;
   absl::Status Rename(const std::string& from, const std::string& to) override;
   absl::Status Remove(const std::string& path) override;
-  absl::StatusOr<std::unique_ptr<Lock>> TakeLock(const std::string& path) override;
-  absl::StatusOr<std::unique_ptr<Lock>> ShareLock(const std::string& path) override;
+  absl::StatusOr<std::unique_ptr<DirectoryLock>> LockExclusive(const std::string& path) override;
+  absl::StatusOr<std::unique_ptr<DirectoryLock>> LockShared(const std::string& path) override;
 
   // --- Crashes ----------------------------------------------------------------------------------
   // The machine loses its power. Any part of the unsynced data may survive: each change of a name
@@ -47,13 +47,13 @@ class SimulatedFileSystem final : public FileSystem {
   // --- Slow syncs -------------------------------------------------------------------------------
   // While syncs are deferred, each returns OK immediately and takes effect at CompleteSyncs. If the
   // machine crashes before that, the first few of them may have been completed, and the operations
-  // up to the next sync executed; everything after that has not happened. set_deferred(false)
+  // up to the next sync executed; everything after that has not happened. set_defer_syncs(false)
   // completes all.
-  void set_deferred(bool deferred);
+  void set_defer_syncs(bool defer_syncs);
   // How many syncs (of files and directories) have been requested so far.
-  uint64_t syncs() const;
-  // How many bytes File::StartWriting has been called for. The calls make nothing durable.
-  uint64_t started_bytes() const;
+  uint64_t sync_count() const;
+  // How many bytes File::StartWriteback has been called for. The calls make nothing durable.
+  uint64_t writeback_bytes() const;
   // Completes all syncs, or all up to the `count`-th since the beginning.
   void CompleteSyncs();
   void CompleteSyncs(uint64_t count);
@@ -61,7 +61,7 @@ class SimulatedFileSystem final : public FileSystem {
   // --- Faults -----------------------------------------------------------------------------------
   // The total size that the files may have, each rounded up to 4 KiB. A write beyond that writes
   // what fits and returns ResourceExhausted. `bytes` may be below used_bytes().
-  void set_capacity(uint64_t bytes);
+  void set_capacity_bytes(uint64_t bytes);
   uint64_t FreeBytes(const std::string& path) const override;
   // Succeeds if `size` bytes are free, but later writes can still find the disk full, as on ZFS.
   bool Preallocate(const std::string& path, uint64_t size) override {
@@ -69,43 +69,42 @@ class SimulatedFileSystem final : public FileSystem {
   }
   uint64_t used_bytes() const;
   // How many writes, truncations, syncs and changes of names there have been so far.
-  uint64_t operations() const;
+  uint64_t operation_count() const;
   // Makes the n-th such operation from now on (1: the next) fail once, as on a broken disk. A write
   // may then have written a part that ends at the end of a sector.
   //
   // A failed sync does what it does on Linux: the pages of 4 KiB that it could not write count as
   // clean. Every process can still read them, and later syncs succeed without writing them. Such a
   // page reaches the disk only if somebody writes to it again, and a name only if its directory
-  // changes again. Page p of the file is not affected if bit p % 64 of `spared` is set.
-  void FailAt(uint64_t n, uint64_t spared = 0);
+  // changes again. Page p of the file is not affected if bit p % 64 of `spared_pages` is set.
+  void FailAt(uint64_t nth_operation, uint64_t spared_pages = 0);
   void FailNext() { FailAt(1); }
   // The system needs the memory of clean pages. Those of a failed sync then read as the disk has
   // them.
   void EvictCleanPages();
 
-  // --- All possible crashes
-  // -----------------------------------------------------------------------
+  // --- All possible crashes ----------------------------------------------------------------------
   // Starts to record operations. trace_size() is the number recorded.
   void StartTrace();
   size_t trace_size() const;
-  // Calls `visit` with possible results of a crash at each moment since StartTrace. `point` is the
-  // number of operations that had been executed. Tries all subsets of the unsynced parts if there
-  // are at most 2^8, otherwise 2^8 random subsets, among them all parts and none. Only visits
+  // Calls `visit` with possible results of a crash at each moment since StartTrace. `crash_point`
+  // is the number of operations that had been executed. Tries all subsets of the unsynced parts if
+  // there are at most 2^8, otherwise 2^8 random subsets, among them all parts and none. Only visits
   // points that are multiples of `stride`.
-  using Visit = std::function<void(size_t point, SimulatedFileSystem* after)>;
-  void EnumerateCrashes(Random* random, const Visit& visit, size_t stride = 1) const;
+  using CrashVisitor = std::function<void(size_t crash_point, SimulatedFileSystem* crashed_files)>;
+  void EnumerateCrashes(Random* random, const CrashVisitor& visit, size_t stride = 1) const;
 
   // --- For tests of damage ----------------------------------------------------------------------
-  // Contents returns a file's visible bytes. SetContents replaces them, and is durable at once.
-  std::string Contents(const std::string& path) const;
+  // ReadContents returns a file's visible bytes. SetContents replaces them, and is durable at once.
+  std::string ReadContents(const std::string& path) const;
   void SetContents(const std::string& path, std::string_view bytes);
 
  private:
-  struct State;
+  struct MachineState;
   class OpenFile;
   class HeldLock;
 
-  std::shared_ptr<State> state_;
+  std::shared_ptr<MachineState> state_;
 };
 
 }  // namespace tidemark::storage

@@ -12,7 +12,7 @@
 namespace tidemark::storage {
 namespace {
 
-using Mode = FileSystem::Mode;
+using Mode = FileSystem::OpenMode;
 constexpr size_t kSector = 512;
 
 class SimulatedFileSystemTest : public testing::Test {
@@ -38,7 +38,7 @@ class SimulatedFileSystemTest : public testing::Test {
       SimulatedFileSystem copy = fs_;
       Random random(seed);
       copy.Crash(&random);
-      seen.insert(copy.Exists(path) ? copy.Contents(path) : "-");
+      seen.insert(copy.Exists(path) ? copy.ReadContents(path) : "-");
     }
     return seen;
   }
@@ -51,10 +51,10 @@ using Set = std::set<std::string>;
 TEST_F(SimulatedFileSystemTest, WhatIsWrittenCanBeReadAtOnce) {
   auto file = Make("d/a", "hello");
   EXPECT_EQ(file->WriteAt(4, "XY"), absl::OkStatus());
-  EXPECT_EQ(fs_.Contents("d/a"), "hellXY");
+  EXPECT_EQ(fs_.ReadContents("d/a"), "hellXY");
   EXPECT_EQ(file->Truncate(2), absl::OkStatus());
   EXPECT_EQ(file->Truncate(4), absl::OkStatus());
-  EXPECT_EQ(fs_.Contents("d/a"), std::string("he\0\0", 4));
+  EXPECT_EQ(fs_.ReadContents("d/a"), std::string("he\0\0", 4));
   char two[2];
   EXPECT_TRUE(absl::IsDataLoss(file->ReadAt(3, 2, two)));
   EXPECT_EQ(*fs_.List("d"), std::vector<std::string>{"a"});
@@ -117,10 +117,10 @@ TEST_F(SimulatedFileSystemTest, ACutNeedsAFullSync) {
 TEST_F(SimulatedFileSystemTest, BehindASyncThatIsUnderWayNothingHasHappened) {
   auto one = MakeSynced("d/1", "0");
   auto two = MakeSynced("d/2", "0");
-  fs_.set_deferred(true);
+  fs_.set_defer_syncs(true);
   EXPECT_EQ(one->WriteAt(0, "1"), absl::OkStatus());
   EXPECT_EQ(one->SyncData(), absl::OkStatus());
-  const uint64_t first = fs_.syncs();
+  const uint64_t first = fs_.sync_count();
   EXPECT_EQ(two->WriteAt(0, "1"), absl::OkStatus());
   EXPECT_EQ(two->SyncData(), absl::OkStatus());
   Set seen;
@@ -128,7 +128,7 @@ TEST_F(SimulatedFileSystemTest, BehindASyncThatIsUnderWayNothingHasHappened) {
     SimulatedFileSystem copy = fs_;
     Random random(seed);
     copy.Crash(&random);
-    seen.insert(copy.Contents("d/1") + copy.Contents("d/2"));
+    seen.insert(copy.ReadContents("d/1") + copy.ReadContents("d/2"));
   }
   EXPECT_EQ(seen, (Set{"00", "10", "11"}));
   fs_.CompleteSyncs(first);
@@ -139,27 +139,27 @@ TEST_F(SimulatedFileSystemTest, BehindASyncThatIsUnderWayNothingHasHappened) {
 }
 
 TEST_F(SimulatedFileSystemTest, ACrashFreesLocksAndOldHandlesWriteNowhere) {
-  auto lock = fs_.TakeLock("d/lock");
+  auto lock = fs_.LockExclusive("d/lock");
   ASSERT_TRUE(lock.ok()) << lock.status();
-  EXPECT_TRUE(absl::IsFailedPrecondition(fs_.TakeLock("d/lock").status()));
+  EXPECT_TRUE(absl::IsFailedPrecondition(fs_.LockExclusive("d/lock").status()));
   auto file = MakeSynced("d/a", "x");
   Random random(1);
   fs_.Crash(&random);
-  EXPECT_TRUE(fs_.TakeLock("d/lock").ok());
+  EXPECT_TRUE(fs_.LockExclusive("d/lock").ok());
   EXPECT_EQ(file->WriteAt(0, "y"), absl::OkStatus());
-  EXPECT_EQ(fs_.Contents("d/a"), "x");
+  EXPECT_EQ(fs_.ReadContents("d/a"), "x");
 }
 
 TEST_F(SimulatedFileSystemTest, ACopyIsADiskOfItsOwn) {
   auto file = MakeSynced("d/a", std::string(9000, 'x'));
   SimulatedFileSystem copy = fs_;
   EXPECT_EQ(file->WriteAt(5000, "y"), absl::OkStatus());
-  EXPECT_EQ(copy.Contents("d/a"), std::string(9000, 'x'));
-  EXPECT_NE(fs_.Contents("d/a"), copy.Contents("d/a"));
+  EXPECT_EQ(copy.ReadContents("d/a"), std::string(9000, 'x'));
+  EXPECT_NE(fs_.ReadContents("d/a"), copy.ReadContents("d/a"));
 }
 
 TEST_F(SimulatedFileSystemTest, AFullDiskTakesWhatFits) {
-  fs_.set_capacity(8192);
+  fs_.set_capacity_bytes(8192);
   auto file = Make("d/a", std::string(5000, 'x'));
   EXPECT_EQ(fs_.used_bytes(), 8192u);
   EXPECT_EQ(file->WriteAt(5000, "more of it"), absl::OkStatus()) << "in its last block";
@@ -195,7 +195,7 @@ class AfterAFailedSync : public SimulatedFileSystemTest {
   }
   AfterAFailedSync() : file_(MakeSynced("d/a", Pages("aaa"))) {
     EXPECT_EQ(file_->WriteAt(0, Pages("bbb")), absl::OkStatus());
-    fs_.FailAt(1, /*spared=*/0b100);
+    fs_.FailAt(1, /*spared_pages=*/0b100);
     EXPECT_FALSE(file_->SyncData().ok());
   }
 
@@ -204,7 +204,7 @@ class AfterAFailedSync : public SimulatedFileSystemTest {
 
 TEST_F(AfterAFailedSync, PagesCanBeReadThatNoSyncWrites) {
   EXPECT_EQ(file_->SyncAll(), absl::OkStatus());
-  EXPECT_EQ(fs_.Contents("d/a"), Pages("bbb"));
+  EXPECT_EQ(fs_.ReadContents("d/a"), Pages("bbb"));
   EXPECT_EQ(AfterCrash("d/a"), Set{Pages("aab")});
 }
 
@@ -216,7 +216,7 @@ TEST_F(AfterAFailedSync, AWriteSavesThePageThatItTouches) {
 
 TEST_F(AfterAFailedSync, EvictedPagesReadAsTheDiskHasThem) {
   fs_.EvictCleanPages();
-  EXPECT_EQ(fs_.Contents("d/a"), Pages("aab"));
+  EXPECT_EQ(fs_.ReadContents("d/a"), Pages("aab"));
 }
 
 TEST_F(SimulatedFileSystemTest, NamesOfAFailedSyncWaitForTheNextChangeOfTheirDirectory) {
@@ -239,7 +239,7 @@ TEST_F(SimulatedFileSystemTest, EveryCrashOfATraceIsVisited) {
   Set seen;
   Random random(1);
   fs_.EnumerateCrashes(&random, [&](size_t point, SimulatedFileSystem* after) {
-    seen.insert(std::to_string(point) + ":" + after->Contents("d/a"));
+    seen.insert(std::to_string(point) + ":" + after->ReadContents("d/a"));
   });
   EXPECT_EQ(seen, (Set{"0:0", "1:0", "1:1", "2:1", "3:1", "3:2"}));
 }

@@ -31,65 +31,70 @@ namespace tidemark::storage {
 inline constexpr uint32_t kStamp = 0xabcd;
 
 // A term, and the vote in it if there was one.
-inline server::Record HardStateOf(uint64_t term, const std::string& voted_for = "") {
+inline server::Record HardStateRecord(uint64_t term, const std::string& voted_for = "") {
   const Incarnation incarnation(voted_for.empty() ? 0 : 0x1122334455667788u);
   return raft::HardState{Term(term), Member{voted_for, incarnation}};
 }
 
-inline server::Record Number(uint64_t number) { return server::WriterNumber{number}; }
+inline server::Record MakeRegistrationRecord(uint64_t number) {
+  return server::WriterRegistrationRecord{number};
+}
 
-inline server::Record EntryOf(uint64_t index, uint64_t term, protocol::Command command) {
+inline server::Record EntryRecord(uint64_t index, uint64_t term, protocol::Command command) {
   auto entry = std::make_shared<raft::Entry>();
-  entry->at = {Term(term), Index(index)};
-  entry->body = kv::Encode(command);
+  entry->position = {Term(term), Index(index)};
+  entry->body = kv::EncodeCommand(command);
   return raft::EntryRef(std::move(entry));
 }
 
-inline server::Record EntryOf(uint64_t index, uint64_t term, const std::string& value = "1") {
-  return EntryOf(index, term,
-                 protocol::Command{{1, index, index}, protocol::Write{"\"k\"", value}});
+inline server::Record EntryRecord(uint64_t index, uint64_t term, const std::string& value = "1") {
+  return EntryRecord(index, term,
+                     protocol::Command{{1, index, index}, protocol::Write{"\"k\"", value}});
 }
 
 // The no-op that begins a term.
-inline server::Record StartOf(uint64_t index, uint64_t term) {
+inline server::Record TermStartRecord(uint64_t index, uint64_t term) {
   auto entry = std::make_shared<raft::Entry>();
-  entry->at = {Term(term), Index(index)};
-  entry->body = raft::NoOp{raft::Stamp(kStamp)};
+  entry->position = {Term(term), Index(index)};
+  entry->body = raft::NoOp{raft::TermStamp(kStamp)};
   return raft::EntryRef(std::move(entry));
 }
 
-inline std::string Encoded(const server::Record& record) {
+inline std::string EncodeRecord(const server::Record& record) {
   std::string bytes;
   wire::AppendRecord(record, &bytes);
   return bytes;
 }
 
 // What a node remembers, in a form that can be compared and printed.
-struct Remembered {
+struct ComparableState {
   std::string hard_state;
-  std::string number;
+  std::string writer_registration;
   std::vector<std::string> log;
-  bool operator==(const Remembered&) const = default;
+  bool operator==(const ComparableState&) const = default;
 };
 
-inline Remembered Remember(const server::Recovered& recovered) {
-  Remembered remembered{Encoded(recovered.hard_state), Encoded(recovered.writer_number), {}};
-  for (const raft::EntryRef& entry : recovered.log) remembered.log.push_back(Encoded(entry));
-  return remembered;
+inline ComparableState ToComparableState(const server::RecoveredState& recovered) {
+  ComparableState state{
+      EncodeRecord(recovered.hard_state), EncodeRecord(recovered.writer_registration), {}};
+  for (const raft::EntryRef& entry : recovered.log) state.log.push_back(EncodeRecord(entry));
+  return state;
 }
 
 // What a node should remember after these records, which must not contain a log base.
-inline Remembered SumOf(const std::vector<server::Record>& records) {
-  Remembered sum = Remember({});
+inline ComparableState StateAfterRecords(const std::vector<server::Record>& records) {
+  ComparableState state = ToComparableState({});
   for (const server::Record& record : records) {
-    if (std::holds_alternative<raft::HardState>(record)) sum.hard_state = Encoded(record);
-    if (std::holds_alternative<server::WriterNumber>(record)) sum.number = Encoded(record);
+    if (std::holds_alternative<raft::HardState>(record)) state.hard_state = EncodeRecord(record);
+    if (std::holds_alternative<server::WriterRegistrationRecord>(record)) {
+      state.writer_registration = EncodeRecord(record);
+    }
     if (const auto* entry = std::get_if<raft::EntryRef>(&record)) {
-      sum.log.resize((*entry)->at.index.value() - 1);
-      sum.log.push_back(Encoded(record));
+      state.log.resize((*entry)->position.index.value() - 1);
+      state.log.push_back(EncodeRecord(record));
     }
   }
-  return sum;
+  return state;
 }
 
 // Creates an empty directory for the current test.
@@ -113,40 +118,41 @@ inline void WriteFile(const std::string& path, const std::string& bytes) {
   ASSERT_TRUE(file.flush().good()) << path;
 }
 
-// Writes a snapshot of some state up to `at`. It is on disk when this returns. `terms`: those of
-// the log, as far as they begin before that. By default there is only one. `others`: the members
-// beside n1, whose names come after that.
-inline absl::Status TakeSnapshot(SnapshotStore* store, const raft::LogPosition& at,
+// Writes a snapshot of some state up to `position`. It is on disk when this returns. `terms`: those
+// of the log, as far as they begin before that. By default there is only one. `other_members`: the
+// members beside n1, whose names come after that.
+inline absl::Status TakeSnapshot(SnapshotStore* store, const raft::LogPosition& position,
                                  std::vector<kv::TermRun> terms = {},
-                                 const std::vector<raft::ConfiguredMember>& others = {},
-                                 raft::Snapshot* taken = nullptr) {
-  if (terms.empty()) terms = {{1, at.term.value(), kStamp}};
+                                 const std::vector<raft::ConfiguredMember>& other_members = {},
+                                 raft::Snapshot* snapshot_out = nullptr) {
+  if (terms.empty()) terms = {{1, position.term.value(), kStamp}};
   kv::StateMachine machine;
   for (const kv::TermRun& run : terms) {
-    if (run.first > at.index.value()) break;
-    machine.BeginTerm(run.first, run.term, run.stamp);
-    if (run.first == 1) machine.Configure(1, 0xc1, Limits());
+    if (run.first_index > position.index.value()) break;
+    machine.BeginTerm(run.first_index, run.term, run.stamp);
+    if (run.first_index == 1) machine.Configure(1, 0xc1, Limits());
   }
-  if (machine.last_applied() < at.index.value()) {
-    machine.Apply(at.index.value(), {{0, 0, 0}, protocol::OpenWriter{"n1", 11, 1}});
+  if (machine.last_applied() < position.index.value()) {
+    machine.Apply(position.index.value(), {{0, 0, 0}, protocol::RegisterWriter{"n1", 11, 1}});
   }
   raft::Snapshot snapshot;
-  snapshot.last_included = at;
+  snapshot.last_included = position;
   snapshot.configuration = {ClusterId(0xc1), {Member{"n1", Incarnation(11)}}};
   std::vector<raft::ConfiguredMember>& members = snapshot.configuration.members;
-  members.insert(members.end(), others.begin(), others.end());
-  absl::Status status = store->Begin(snapshot);
+  members.insert(members.end(), other_members.begin(), other_members.end());
+  absl::Status status = store->BeginSnapshot(snapshot);
   std::vector<kv::StatePart> parts;
-  machine.BeginCopy();
-  for (bool more = true; more && status.ok();) {
-    more = machine.NextParts(1000, &parts);
+  machine.BeginSnapshot();
+  for (bool has_more = true; has_more && status.ok();) {
+    has_more = machine.NextSnapshotParts(1000, &parts);
     std::string bytes;
     for (const kv::StatePart& part : parts) wire::AppendStatePart(part, &bytes);
-    status = store->Add(bytes);
+    status = store->AppendState(bytes);
   }
-  const absl::StatusOr<raft::Snapshot> finished = status.ok() ? store->Finish() : status;
-  if (finished.ok() && taken != nullptr) *taken = *finished;
-  return finished.status();
+  const absl::StatusOr<raft::Snapshot> finished_snapshot =
+      status.ok() ? store->FinishSnapshot() : status;
+  if (finished_snapshot.ok() && snapshot_out != nullptr) *snapshot_out = *finished_snapshot;
+  return finished_snapshot.status();
 }
 
 // A node's directory on a simulated disk.

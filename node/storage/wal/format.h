@@ -17,10 +17,10 @@ namespace tidemark::storage {
 inline constexpr uint32_t kFormatVersion = 9;
 // The oldest format version that can be read without conversion. The identity file and the log have
 // not changed since, and are still written in this version.
-inline constexpr uint32_t kOldestFormat = 8;
+inline constexpr uint32_t kOldestReadableFormat = 8;
 
-constexpr bool ReadsFormat(uint32_t version) {
-  return version >= kOldestFormat && version <= kFormatVersion;
+constexpr bool IsReadableFormat(uint32_t version) {
+  return version >= kOldestReadableFormat && version <= kFormatVersion;
 }
 
 // The old format version that `node upgrade` can convert (node/upgrade). It writes the new
@@ -32,7 +32,7 @@ inline constexpr std::string_view kUpgradedSuffix = ".format2";
 
 // Returns the FailedPrecondition error for a file of the unsupported format `version`. The message
 // does not name the file.
-inline absl::Status OtherFormat(uint32_t version) {
+inline absl::Status UnsupportedFormatError(uint32_t version) {
   return absl::FailedPreconditionError(Concat(
       "it has format ", version, ", and this program reads format ", kFormatVersion, ". ",
       version == kUpgradableFormat
@@ -43,7 +43,7 @@ inline absl::Status OtherFormat(uint32_t version) {
 
 // Returns FailedPrecondition if the cluster's feature level is too new for this release, which
 // might not be able to apply its entries (docs/internals/consensus.md, levels).
-inline absl::Status CheckLevel(const raft::Configuration& configuration) {
+inline absl::Status CheckLevelSupported(const raft::Configuration& configuration) {
   if (configuration.level <= raft::kNewestLevel) return absl::OkStatus();
   return absl::FailedPreconditionError(
       Concat("its cluster has reached level ", configuration.level.value(),

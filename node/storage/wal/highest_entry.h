@@ -16,33 +16,34 @@ namespace tidemark::storage {
 // Returns the Raft entry in `record`, or nullptr for other kinds of record. Only entries can
 // prevent the removal of a segment, because each new segment repeats the other kinds, such as term
 // and vote.
-inline const raft::EntryRef* EntryIn(const server::Record& record) {
-  using Entry = const raft::EntryRef*;
-  return std::visit(Overloaded{
-                        [](const raft::EntryRef& entry) -> Entry { return &entry; },
-                        [](const raft::HardState&) -> Entry { return nullptr; },
-                        [](const raft::LogBase&) -> Entry { return nullptr; },
-                        [](const raft::NewIncarnation&) -> Entry { return nullptr; },
-                        [](const server::WriterNumber&) -> Entry { return nullptr; },
-                        [](const server::Quarantine&) -> Entry { return nullptr; },
-                        [](const server::CommitHint&) -> Entry { return nullptr; },
-                        [](const server::RolledBack&) -> Entry { return nullptr; },
-                        [](const server::Removal&) -> Entry { return nullptr; },
-                    },
-                    record);
+inline const raft::EntryRef* AsEntry(const server::Record& record) {
+  using EntryOrNull = const raft::EntryRef*;
+  return std::visit(
+      Overloaded{
+          [](const raft::EntryRef& entry) -> EntryOrNull { return &entry; },
+          [](const raft::HardState&) -> EntryOrNull { return nullptr; },
+          [](const raft::LogBase&) -> EntryOrNull { return nullptr; },
+          [](const raft::NewIncarnation&) -> EntryOrNull { return nullptr; },
+          [](const server::WriterRegistrationRecord&) -> EntryOrNull { return nullptr; },
+          [](const server::QuarantineRecord&) -> EntryOrNull { return nullptr; },
+          [](const server::CommitHint&) -> EntryOrNull { return nullptr; },
+          [](const server::RollbackRecord&) -> EntryOrNull { return nullptr; },
+          [](const server::RemovalRecord&) -> EntryOrNull { return nullptr; },
+      },
+      record);
 }
 
-// Updates each segment's `highest` (its highest entry index that may still be needed) after
+// Updates each segment's `highest_index` (its highest entry index that may still be needed) after
 // `record` was appended to the last segment. A LogBase record empties the log, so it resets them
 // all.
 template <typename Segments>
-void NoteHighest(const server::Record& record, Segments* segments) {
+void UpdateHighestIndex(const server::Record& record, Segments* segments) {
   TM_ASSERT(!segments->empty());
   if (std::holds_alternative<raft::LogBase>(record)) {
-    for (auto& segment : *segments) segment.highest = Index();
-  } else if (const raft::EntryRef* entry = EntryIn(record)) {
-    Index& highest = segments->back().highest;
-    highest = std::max(highest, (*entry)->at.index);
+    for (auto& segment : *segments) segment.highest_index = Index();
+  } else if (const raft::EntryRef* entry = AsEntry(record)) {
+    Index& highest = segments->back().highest_index;
+    highest = std::max(highest, (*entry)->position.index);
   }
 }
 

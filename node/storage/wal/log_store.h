@@ -32,32 +32,32 @@ class LogStore {
 
   // Notes that the log is committed up to `index`, which must already have been appended. This
   // commit hint is written after the next batch, for use at the next startup.
-  virtual void NoteCommitted(Index index) = 0;
+  virtual void RecordCommitIndex(Index index) = 0;
   // Writes the latest commit index without syncing, if it is new and fits into the current segment.
   // It survives a process crash, and after the next sync also a power failure. Returns the same
   // errors as Sync. REQUIRES: no records are queued.
-  virtual absl::Status WriteHint() = 0;
+  virtual absl::Status WriteCommitHint() = 0;
 
   // Returns how many bytes of further entries (as measured by raft::DiskBytes) are certain to fit,
   // whatever else fills the disk. Additional space is reserved for terms and votes.
   virtual uint64_t free_space() const = 0;
-  // Whether the disk was full at the last MakeRoom.
-  virtual bool full() const { return false; }
+  // Whether the disk was full at the last PreallocateStep.
+  virtual bool is_disk_full() const { return false; }
   // Whether disk space is low: the log is larger than a quarter of the space that would be free
   // after the next snapshot. A false result may be outdated until the number of segments changes.
-  virtual bool scarce() const { return false; }
+  virtual bool is_low_on_space() const { return false; }
   // Does one step of preallocating disk space for the log. Returns true if more steps remain: call
   // it again soon, for example after the next Sync. A full disk is not an error: the next call
   // retries.
-  virtual absl::StatusOr<bool> MakeRoom() = 0;
-  // Whether the next MakeRoom may be delayed briefly, because preallocation is well ahead of the
-  // log.
-  virtual bool may_pause() const { return false; }
+  virtual absl::StatusOr<bool> PreallocateStep() = 0;
+  // Whether the next PreallocateStep may be delayed briefly, because preallocation is well ahead of
+  // the log.
+  virtual bool can_pause_preallocation() const { return false; }
 
-  // Discards the entries below `first`, which a durable snapshot must cover. The oldest segments
-  // are removed or reused if they hold only such entries. If there are many, later calls of
-  // MakeRoom remove the rest.
-  virtual absl::Status DropBelow(Index first) = 0;
+  // Discards the entries below `first_index`, which a durable snapshot must cover. The oldest
+  // segments are removed or reused if they hold only such entries. If there are many, later calls
+  // of PreallocateStep remove the rest.
+  virtual absl::Status DropBelow(Index first_index) = 0;
 };
 
 }  // namespace tidemark::storage

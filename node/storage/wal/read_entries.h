@@ -19,20 +19,20 @@ class EntryReader {
  public:
   // The segment and offset at which an entry's record ends.
   struct Bookmark {
-    Index entry;
-    uint64_t segment = 0;
+    Index entry_index;
+    uint64_t segment_number = 0;
     uint64_t offset = 0;
   };
 
   EntryReader(FileSystem* file_system, std::string node_dir)
       : file_system_(file_system), node_dir_(std::move(node_dir)) {}
 
-  // Returns committed entries from `first` on, stopping after a few megabytes. Returns none if the
-  // log lacks `first`, or does not record it as committed.
-  absl::StatusOr<raft::SentEntries> Read(Index first);
+  // Returns committed entries from `first_index` on, stopping after a few megabytes. Returns none
+  // if the log lacks `first_index`, or does not record it as committed.
+  absl::StatusOr<raft::EntryBatch> Read(Index first_index);
 
  private:
-  absl::StatusOr<Bookmark> Seek(Index first) const;
+  absl::StatusOr<Bookmark> Seek(Index first_index) const;
 
   FileSystem* file_system_;
   std::string node_dir_;

@@ -18,47 +18,47 @@
 
 namespace tidemark::storage {
 
-struct FoundSegment {
+struct RecoveredSegment {
   SegmentHeader header;
-  Index highest;  // the highest entry in the segment that may still be needed
+  Index highest_index;  // the highest entry in the segment that may still be needed
   // Offsets of harmless single-bit flips in the segment's unused space (README.md).
-  std::vector<uint64_t> flipped;
+  std::vector<uint64_t> bit_flip_offsets;
 };
 
-struct FoundLog {
-  std::vector<FoundSegment> segments;  // in order; at least one; new records go to the last one
-  std::vector<std::string> obsolete;   // names of earlier segments that are no longer needed
+struct RecoveredLog {
+  std::vector<RecoveredSegment> segments;  // in order; at least one; new records go to the last one
+  std::vector<std::string> obsolete_files;  // names of earlier segments that are no longer needed
   // Offsets in the last segment's file: the end of its intact records, and the end of the torn tail
   // after them.
-  uint64_t end = 0;
-  uint64_t remains_end = 0;
-  std::string verified;  // the last segment's bytes up to `end`
+  uint64_t records_end = 0;
+  uint64_t torn_tail_end = 0;
+  std::string verified_bytes;  // the last segment's bytes up to `records_end`
   // The last entry and the commit index as recorded in the log, without regard to the snapshot.
-  raft::LogPosition last;
-  Index noted_commit;
-  RecordReplay::Result result;
+  raft::LogPosition last_entry;
+  Index recorded_commit_index;
+  RecordReplay::ReplayedLog replay;
 };
 
 // Reads and verifies the node's log. `after_segment` is called after each segment, and may release
 // entries, so that a long log need not fit into memory. Errors: DataLoss (names the file and
 // offset), FailedPrecondition (another format), and those of the file system.
-absl::StatusOr<FoundLog> ReadLog(FileSystem* file_system, const std::string& node_dir,
-                                 Incarnation incarnation,
-                                 const std::optional<raft::Snapshot>& snapshot,
-                                 const std::function<void(RecordReplay*)>& after_segment = nullptr);
+absl::StatusOr<RecoveredLog> ReadLog(
+    FileSystem* file_system, const std::string& node_dir, Incarnation incarnation,
+    const std::optional<raft::Snapshot>& snapshot,
+    const std::function<void(RecordReplay*)>& after_segment = nullptr);
 
 // Returns one warning for the operator per segment that has flipped bits in its unused space.
-std::vector<std::string> DescribeFlipped(const std::string& node_dir, const FoundLog& found);
+std::vector<std::string> DescribeBitFlips(const std::string& node_dir, const RecoveredLog& log);
 
 // A callback that receives a log record, its file and its offset.
-using RecordVisit =
+using RecordVisitor =
     std::function<void(const std::string& path, uint64_t offset, const server::Record& record)>;
 
 // Visits the records of a damaged log: in each segment, those before its first damage. Each
 // record's checksum is verified, but not that the records belong together. Reports each segment's
-// error to `problem`. Changes nothing on disk.
-void SalvageLog(FileSystem* file_system, const std::string& node_dir, const RecordVisit& visit,
-                const std::function<void(const absl::Status&)>& problem);
+// error to `report_error`. Changes nothing on disk.
+void SalvageLog(FileSystem* file_system, const std::string& node_dir, const RecordVisitor& visit,
+                const std::function<void(const absl::Status&)>& report_error);
 
 // The numbers of all segments in the directory, sorted.
 absl::StatusOr<std::vector<uint64_t>> ListSegments(FileSystem* file_system,

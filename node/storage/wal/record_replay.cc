@@ -14,67 +14,71 @@
 namespace tidemark::storage {
 namespace {
 
-absl::Status Loss(const std::string& what) { return absl::DataLossError(what); }
+absl::Status DataLoss(const std::string& message) { return absl::DataLossError(message); }
 
-std::string Name(ClusterId cluster) {
+std::string DescribeCluster(ClusterId cluster) {
   std::string text = "cluster ";
   AppendHex(cluster.value(), 8, &text);
   return text;
 }
 
 // Returns the entry's stamp (random term id), or zero. Only the first entry of a term has one.
-raft::Stamp StampIn(const raft::Entry& entry) {
-  if (const auto* start = std::get_if<raft::NoOp>(&entry.body)) return start->stamp;
-  const auto* body = ConfigurationIn(entry);
-  return body == nullptr ? raft::Stamp() : body->stamp;
+raft::TermStamp StampOf(const raft::Entry& entry) {
+  if (const auto* no_op = std::get_if<raft::NoOp>(&entry.body)) return no_op->stamp;
+  const auto* configuration_entry = ConfigurationIn(entry);
+  return configuration_entry == nullptr ? raft::TermStamp() : configuration_entry->stamp;
 }
 
 }  // namespace
 
-bool IsForcedHere(const raft::ConfigurationEntry& entry, const raft::NewIncarnation& self) {
+bool WasForcedOnThisNode(const raft::ConfigurationEntry& entry, const raft::NewIncarnation& self) {
   if (!entry.predecessor || !self.incarnation) return false;
   const std::vector<raft::ConfiguredMember>& members = entry.configuration.members;
   return members.size() == 1 && members[0].node.incarnation == self.incarnation;
 }
 
-raft::LogPosition LastOf(const server::Recovered& recovered) {
-  return recovered.log.empty() ? recovered.log_base : recovered.log.back()->at;
+raft::LogPosition LastLogPosition(const server::RecoveredState& recovered) {
+  return recovered.log.empty() ? recovered.log_base : recovered.log.back()->position;
 }
 
-raft::LogPosition RecordReplay::last() const { return LastOf(recovered_); }
+raft::LogPosition RecordReplay::last_position() const { return LastLogPosition(recovered_); }
 
 std::optional<Term> RecordReplay::TermAt(Index index) const {
-  const uint64_t base = recovered_.log_base.index.value();
-  if (index < first_base_.index || index > last().index) return std::nullopt;
-  if (index.value() > base) return recovered_.log[index.value() - base - 1]->at.term;
-  const auto mark =
-      std::ranges::find_if(marks_.rbegin(), marks_.rend(),
-                           [&](const raft::EntryRef& entry) { return entry->at.index <= index; });
-  if (mark != marks_.rend()) return (*mark)->at.term;
-  if (!base_term_known_) return std::nullopt;
-  return first_base_.term;
+  const uint64_t base_index = recovered_.log_base.index.value();
+  if (index < disk_log_base_.index || index > last_position().index) return std::nullopt;
+  if (index.value() > base_index) {
+    return recovered_.log[index.value() - base_index - 1]->position.term;
+  }
+  const auto boundary = std::ranges::find_if(
+      boundary_entries_.rbegin(), boundary_entries_.rend(),
+      [&](const raft::EntryRef& entry) { return entry->position.index <= index; });
+  if (boundary != boundary_entries_.rend()) return (*boundary)->position.term;
+  if (!is_base_term_known_) return std::nullopt;
+  return disk_log_base_.term;
 }
 
 void RecordReplay::BeginLogAt(const raft::LogPosition& base) {
-  first_base_ = recovered_.log_base = base;
+  disk_log_base_ = recovered_.log_base = base;
   recovered_.log.clear();
-  marks_.clear();
+  boundary_entries_.clear();
 }
 
-RecordReplay::Stamped RecordReplay::StampedAt(Index index) const {
+RecordReplay::StampedPosition RecordReplay::StampedPositionAt(Index index) const {
   const std::optional<Term> term = TermAt(index);
   if (!term) return {};
-  Stamped stamped{{*term, index}, {}};
-  for (const raft::EntryRef& entry : marks_) {
-    if (entry->at.index > index) break;
-    if (entry->at.term == *term && !stamped.stamp) stamped.stamp = StampIn(*entry);
+  StampedPosition stamped{{*term, index}, {}};
+  for (const raft::EntryRef& entry : boundary_entries_) {
+    if (entry->position.index > index) break;
+    if (entry->position.term == *term && !stamped.stamp) stamped.stamp = StampOf(*entry);
   }
   return stamped;
 }
 
 ClusterId RecordReplay::cluster() const {
-  for (auto entry = marks_.rbegin(); entry != marks_.rend(); ++entry) {
-    if (const auto* body = ConfigurationIn(**entry)) return body->configuration.cluster;
+  for (auto entry = boundary_entries_.rbegin(); entry != boundary_entries_.rend(); ++entry) {
+    if (const auto* configuration_entry = ConfigurationIn(**entry)) {
+      return configuration_entry->configuration.cluster;
+    }
   }
   return base_cluster_;
 }
@@ -83,43 +87,46 @@ ClusterId RecordReplay::cluster() const {
 // began a new cluster, returns the id of the cluster that it replaced.
 ClusterId RecordReplay::ClusterAt(Index index) const {
   ClusterId cluster = base_cluster_;
-  for (const raft::EntryRef& entry : marks_) {
-    const auto* body = ConfigurationIn(*entry);
-    if (body == nullptr) continue;
-    if (entry->at.index > index) {
-      return body->predecessor ? body->predecessor->cluster : body->configuration.cluster;
+  for (const raft::EntryRef& entry : boundary_entries_) {
+    const auto* configuration_entry = ConfigurationIn(*entry);
+    if (configuration_entry == nullptr) continue;
+    if (entry->position.index > index) {
+      return configuration_entry->predecessor ? configuration_entry->predecessor->cluster
+                                              : configuration_entry->configuration.cluster;
     }
-    cluster = body->configuration.cluster;
+    cluster = configuration_entry->configuration.cluster;
   }
   return cluster;
 }
 
-absl::Status RecordReplay::BeginSegment(const raft::LogPosition& before, ClusterId cluster) {
-  if (!begun_) {
-    begun_ = true;
-    BeginLogAt(before);
+absl::Status RecordReplay::BeginSegment(const raft::LogPosition& previous_entry,
+                                        ClusterId cluster) {
+  if (!has_first_segment_) {
+    has_first_segment_ = true;
+    BeginLogAt(previous_entry);
     base_cluster_ = cluster;
     return absl::OkStatus();
   }
-  if (const ClusterId known = this->cluster(); known && cluster && known != cluster) {
-    return Loss(
-        Concat("it belongs to ", Name(cluster), ", and the log before it to ", Name(known)));
+  if (const ClusterId log_cluster = this->cluster();
+      log_cluster && cluster && log_cluster != cluster) {
+    return DataLoss(Concat("it belongs to ", DescribeCluster(cluster),
+                           ", and the log before it to ", DescribeCluster(log_cluster)));
   }
-  if (before == last()) return absl::OkStatus();
-  return Loss(Concat("it follows on entry ", before.index.value(), " of term ", before.term.value(),
-                     ", and the log before it ends with entry ", last().index.value(), " of term ",
-                     last().term.value()));
+  if (previous_entry == last_position()) return absl::OkStatus();
+  return DataLoss(Concat("it follows on entry ", previous_entry.index.value(), " of term ",
+                         previous_entry.term.value(), ", and the log before it ends with entry ",
+                         last_position().index.value(), " of term ", last_position().term.value()));
 }
 
-absl::Status RecordReplay::Add(const server::Record& record) {
-  TM_ASSERT(begun_);
-  return std::visit([this](const auto& r) { return AddRecord(r); }, record);
+absl::Status RecordReplay::ReplayRecord(const server::Record& record) {
+  TM_ASSERT(has_first_segment_);
+  return std::visit([this](const auto& alternative) { return AddRecord(alternative); }, record);
 }
 
 absl::Status RecordReplay::AddRecord(const raft::HardState& hard_state) {
   const Term before = recovered_.hard_state.term;
   if (hard_state.term < before) {
-    return Loss(
+    return DataLoss(
         Concat("the term goes back from ", before.value(), " to ", hard_state.term.value()));
   }
   recovered_.hard_state = hard_state;
@@ -129,40 +136,49 @@ absl::Status RecordReplay::AddRecord(const raft::HardState& hard_state) {
 absl::Status RecordReplay::AddRecord(const raft::EntryRef& entry) {
   TM_ASSERT(entry != nullptr);
   std::vector<raft::EntryRef>& log = recovered_.log;
-  const uint64_t index = entry->at.index.value();
-  if (index == 0 || index > last().index.value() + 1) {
-    return Loss(Concat("entry ", index, " stands where at most entry ", last().index.value() + 1,
-                       " can stand"));
+  const uint64_t index = entry->position.index.value();
+  if (index == 0 || index > last_position().index.value() + 1) {
+    return DataLoss(Concat("entry ", index, " stands where at most entry ",
+                           last_position().index.value() + 1, " can stand"));
   }
-  if (entry->at.index <= recovered_.committed) {
-    return Loss(Concat("entry ", index,
-                       " stands there once more, and what stood there up to entry ",
-                       recovered_.committed.value(), " was committed"));
+  if (entry->position.index <= recovered_.commit_index) {
+    return DataLoss(Concat("entry ", index,
+                           " stands there once more, and what stood there up to entry ",
+                           recovered_.commit_index.value(), " was committed"));
   }
-  const auto* body = ConfigurationIn(*entry);
-  if (body != nullptr) {
-    if (absl::Status known = CheckLevel(body->configuration); !known.ok()) return known;
-    absl::Status follows =
-        body->predecessor ? CheckPredecessor(entry->at, *body->predecessor) : absl::OkStatus();
-    if (!follows.ok()) return follows;
+  const auto* configuration_entry = ConfigurationIn(*entry);
+  if (configuration_entry != nullptr) {
+    if (absl::Status status = CheckLevelSupported(configuration_entry->configuration);
+        !status.ok()) {
+      return status;
+    }
+    absl::Status predecessor_status =
+        configuration_entry->predecessor
+            ? CheckPredecessor(entry->position, *configuration_entry->predecessor)
+            : absl::OkStatus();
+    if (!predecessor_status.ok()) return predecessor_status;
   }
   if (index <= recovered_.log_base.index.value()) {
     BeginLogAt({Term(), Index(index - 1)});
-    base_term_known_ = index == 1;
+    is_base_term_known_ = index == 1;
   }
   const std::optional<Term> before = TermAt(Index(index - 1));
-  if (before.has_value() && entry->at.term < *before) {
-    return Loss(Concat("entry ", index, " has term ", entry->at.term.value(), ", below term ",
-                       before->value(), " of the entry before it"));
+  if (before.has_value() && entry->position.term < *before) {
+    return DataLoss(Concat("entry ", index, " has term ", entry->position.term.value(),
+                           ", below term ", before->value(), " of the entry before it"));
   }
   log.resize(index - 1 - recovered_.log_base.index.value());
   log.push_back(entry);
-  added_bytes_ += entry->SizeBytes();
-  while (!marks_.empty() && marks_.back()->at.index >= entry->at.index) marks_.pop_back();
-  if (before != entry->at.term || !std::holds_alternative<raft::Payload>(entry->body)) {
-    marks_.push_back(entry);
+  bytes_since_release_ += entry->SizeBytes();
+  while (!boundary_entries_.empty() &&
+         boundary_entries_.back()->position.index >= entry->position.index) {
+    boundary_entries_.pop_back();
   }
-  if (body != nullptr && IsForcedHere(*body, recovered_.new_incarnation)) {
+  if (before != entry->position.term || !std::holds_alternative<raft::Payload>(entry->body)) {
+    boundary_entries_.push_back(entry);
+  }
+  if (configuration_entry != nullptr &&
+      WasForcedOnThisNode(*configuration_entry, recovered_.new_incarnation)) {
     recovered_.quarantine = {};
     recovered_.rolled_back = {};
     recovered_.removal = {};
@@ -170,53 +186,57 @@ absl::Status RecordReplay::AddRecord(const raft::EntryRef& entry) {
   return absl::OkStatus();
 }
 
-// Checks that the first entry of a forced new cluster, at `at`, directly follows the old cluster's
-// last entry as recorded in `predecessor`.
-absl::Status RecordReplay::CheckPredecessor(const raft::LogPosition& at,
-                                            const raft::Predecessor& predecessor) const {
-  const ClusterId before = ClusterAt(at.index.Prev());
-  const std::optional<Term> term = TermAt(at.index.Prev());
-  const bool same_place = predecessor.last.index == at.index.Prev() &&
-                          (!term.has_value() || *term == predecessor.last.term);
-  if (same_place && (!before || before == predecessor.cluster)) return absl::OkStatus();
-  return Loss(Concat("entry ", at.index.value(), " takes the place of ", Name(predecessor.cluster),
-                     " behind its entry ", predecessor.last.index.value(), " of term ",
-                     predecessor.last.term.value(), ", which is not what stands before it"));
+// Checks that the first entry of a forced new cluster, at `position`, directly follows the old
+// cluster's last entry as recorded in `predecessor`.
+absl::Status RecordReplay::CheckPredecessor(const raft::LogPosition& position,
+                                            const raft::PredecessorCluster& predecessor) const {
+  const ClusterId previous_cluster = ClusterAt(position.index.Prev());
+  const std::optional<Term> term = TermAt(position.index.Prev());
+  const bool same_position = predecessor.last_entry.index == position.index.Prev() &&
+                             (!term.has_value() || *term == predecessor.last_entry.term);
+  if (same_position && (!previous_cluster || previous_cluster == predecessor.cluster)) {
+    return absl::OkStatus();
+  }
+  return DataLoss(Concat("entry ", position.index.value(), " takes the place of ",
+                         DescribeCluster(predecessor.cluster), " behind its entry ",
+                         predecessor.last_entry.index.value(), " of term ",
+                         predecessor.last_entry.term.value(),
+                         ", which is not what stands before it"));
 }
 
-absl::Status RecordReplay::AddRecord(const server::WriterNumber& number) {
-  const uint64_t before = recovered_.writer_number.number;
-  if (number.number < before) {
-    return Loss(
-        Concat("the number of the node's writer goes back from ", before, " to ", number.number));
+absl::Status RecordReplay::AddRecord(const server::WriterRegistrationRecord& registration) {
+  const uint64_t before = recovered_.writer_registration.number;
+  if (registration.number < before) {
+    return DataLoss(Concat("the number of the node's writer goes back from ", before, " to ",
+                           registration.number));
   }
-  recovered_.writer_number = number;
+  recovered_.writer_registration = registration;
   return absl::OkStatus();
 }
 
 absl::Status RecordReplay::AddRecord(const raft::LogBase& base) {
-  if (base.position.index < recovered_.committed) {
-    return Loss(Concat("the log is to go on behind entry ", base.position.index.value(),
-                       ", and what stood there up to entry ", recovered_.committed.value(),
-                       " was committed"));
+  if (base.position.index < recovered_.commit_index) {
+    return DataLoss(Concat("the log is to go on behind entry ", base.position.index.value(),
+                           ", and what stood there up to entry ", recovered_.commit_index.value(),
+                           " was committed"));
   }
   if (base.cluster) base_cluster_ = base.cluster;
   BeginLogAt(base.position);
-  base_term_known_ = true;
+  is_base_term_known_ = true;
   return absl::OkStatus();
 }
 
-absl::Status RecordReplay::AddRecord(const server::Quarantine& quarantine) {
+absl::Status RecordReplay::AddRecord(const server::QuarantineRecord& quarantine) {
   recovered_.quarantine = quarantine;
   return absl::OkStatus();
 }
 
-absl::Status RecordReplay::AddRecord(const server::RolledBack& rolled_back) {
+absl::Status RecordReplay::AddRecord(const server::RollbackRecord& rolled_back) {
   recovered_.rolled_back = rolled_back;
   return absl::OkStatus();
 }
 
-absl::Status RecordReplay::AddRecord(const server::Removal& removal) {
+absl::Status RecordReplay::AddRecord(const server::RemovalRecord& removal) {
   recovered_.removal = removal;
   return absl::OkStatus();
 }
@@ -232,84 +252,88 @@ absl::Status RecordReplay::AddRecord(const raft::NewIncarnation& new_incarnation
 // The commit index is written after the entries that it covers, so a commit index beyond the log's
 // end means lost data.
 absl::Status RecordReplay::AddRecord(const server::CommitHint& hint) {
-  if (hint.index > last().index) {
-    return Loss(Concat("the log ends with entry ", last().index.value(),
-                       " here, and was committed up to entry ", hint.index.value(),
-                       ": its end is lost"));
+  if (hint.index > last_position().index) {
+    return DataLoss(Concat("the log ends with entry ", last_position().index.value(),
+                           " here, and was committed up to entry ", hint.index.value(),
+                           ": its end is lost"));
   }
-  recovered_.committed = std::max(recovered_.committed, hint.index);
+  recovered_.commit_index = std::max(recovered_.commit_index, hint.index);
   return absl::OkStatus();
 }
 
 absl::Status RecordReplay::CheckCluster(const raft::Snapshot& snapshot) const {
-  const ClusterId named = ClusterAt(snapshot.last_included.index);
-  const ClusterId found = snapshot.configuration.cluster;
-  if (!named || !found || named == found) return absl::OkStatus();
-  return Loss(Concat("the log belongs to ", Name(named), " at entry ",
-                     snapshot.last_included.index.value(), ", and the snapshot up to there to ",
-                     Name(found), ": one of the two was put here from elsewhere"));
+  const ClusterId log_cluster = ClusterAt(snapshot.last_included.index);
+  const ClusterId snapshot_cluster = snapshot.configuration.cluster;
+  if (!log_cluster || !snapshot_cluster || log_cluster == snapshot_cluster) return absl::OkStatus();
+  return DataLoss(Concat("the log belongs to ", DescribeCluster(log_cluster), " at entry ",
+                         snapshot.last_included.index.value(), ", and the snapshot up to there to ",
+                         DescribeCluster(snapshot_cluster),
+                         ": one of the two was put here from elsewhere"));
 }
 
-std::vector<raft::EntryRef> RecordReplay::Release(Index last, uint64_t kept_bytes) {
-  if (!MayRelease(kept_bytes)) return {};
-  added_bytes_ = 0;
-  last = std::min(last, recovered_.committed);
+std::vector<raft::EntryRef> RecordReplay::ReleaseCommitted(Index last_index,
+                                                           uint64_t resident_bytes) {
+  if (!MayRelease(resident_bytes)) return {};
+  bytes_since_release_ = 0;
+  last_index = std::min(last_index, recovered_.commit_index);
   std::vector<raft::EntryRef>& log = recovered_.log;
   auto end = log.end();
-  for (uint64_t kept = 0; end != log.begin() && (kept <= kept_bytes || end[-1]->at.index > last);) {
-    kept += (*--end)->SizeBytes();
+  for (uint64_t retained_bytes = 0; end != log.begin() && (retained_bytes <= resident_bytes ||
+                                                           end[-1]->position.index > last_index);) {
+    retained_bytes += (*--end)->SizeBytes();
   }
   std::vector<raft::EntryRef> released(std::make_move_iterator(log.begin()),
                                        std::make_move_iterator(end));
   log.erase(log.begin(), end);
-  if (!released.empty()) recovered_.log_base = released.back()->at;
+  if (!released.empty()) recovered_.log_base = released.back()->position;
   return released;
 }
 
-std::optional<RecordReplay::Stamped> RecordReplay::Continues(
+std::optional<RecordReplay::StampedPosition> RecordReplay::MatchSnapshot(
     const std::optional<raft::Snapshot>& snapshot) const {
-  const raft::LogPosition included = snapshot ? snapshot->last_included : raft::LogPosition();
-  const bool has_it =
-      recovered_.committed >= included.index && TermAt(included.index) == included.term;
-  if (!has_it || (snapshot && !CheckCluster(*snapshot).ok())) return std::nullopt;
-  return StampedAt(included.index);
+  const raft::LogPosition last_included = snapshot ? snapshot->last_included : raft::LogPosition();
+  const bool has_entry = recovered_.commit_index >= last_included.index &&
+                         TermAt(last_included.index) == last_included.term;
+  if (!has_entry || (snapshot && !CheckCluster(*snapshot).ok())) return std::nullopt;
+  return StampedPositionAt(last_included.index);
 }
 
-absl::StatusOr<RecordReplay::Result> RecordReplay::Finish(
+absl::StatusOr<RecordReplay::ReplayedLog> RecordReplay::Finish(
     const std::optional<raft::Snapshot>& snapshot) {
-  const raft::LogPosition included = snapshot ? snapshot->last_included : raft::LogPosition();
-  if (first_base_.index > included.index) {
-    return Loss(
-        Concat("its log begins behind entry ", first_base_.index.value(),
-               ", and what came before should be in a snapshot, but ",
-               snapshot ? Concat("the one that is there ends with entry ", included.index.value())
-                        : std::string("there is none"),
-               ": a snapshot is missing, or an earlier segment"));
+  const raft::LogPosition last_included = snapshot ? snapshot->last_included : raft::LogPosition();
+  if (disk_log_base_.index > last_included.index) {
+    return DataLoss(Concat(
+        "its log begins behind entry ", disk_log_base_.index.value(),
+        ", and what came before should be in a snapshot, but ",
+        snapshot ? Concat("the one that is there ends with entry ", last_included.index.value())
+                 : std::string("there is none"),
+        ": a snapshot is missing, or an earlier segment"));
   }
   if (snapshot) {
-    if (absl::Status same = CheckCluster(*snapshot); !same.ok()) return same;
+    if (absl::Status status = CheckCluster(*snapshot); !status.ok()) return status;
   }
-  Result result;
+  ReplayedLog result;
   result.cluster = cluster();
   if (!result.cluster && snapshot) result.cluster = snapshot->configuration.cluster;
-  for (const raft::EntryRef& entry : marks_) {
-    const auto* body = ConfigurationIn(*entry);
-    if (body == nullptr || !body->predecessor) continue;
-    result.predecessors.push_back(body->predecessor->cluster);
+  for (const raft::EntryRef& entry : boundary_entries_) {
+    const auto* configuration_entry = ConfigurationIn(*entry);
+    if (configuration_entry == nullptr || !configuration_entry->predecessor) continue;
+    result.predecessors.push_back(configuration_entry->predecessor->cluster);
   }
-  result.shared = StampedAt(std::min(recovered_.committed, included.index));
-  result.reset = TermAt(included.index) != included.term;
+  result.last_common_entry =
+      StampedPositionAt(std::min(recovered_.commit_index, last_included.index));
+  result.was_reset = TermAt(last_included.index) != last_included.term;
   std::vector<raft::EntryRef>& log = recovered_.log;
-  if (result.reset) {
-    recovered_.log_base = included;
+  if (result.was_reset) {
+    recovered_.log_base = last_included;
     log.clear();
-  } else if (!base_term_known_ && recovered_.log_base == first_base_) {
-    recovered_.log_base = log.front()->at;
+  } else if (!is_base_term_known_ && recovered_.log_base == disk_log_base_) {
+    recovered_.log_base = log.front()->position;
     log.erase(log.begin());
   }
-  base_term_known_ = true;
+  is_base_term_known_ = true;
   recovered_.snapshot = snapshot;
-  recovered_.committed = std::max(recovered_.committed, included.index);
+  recovered_.commit_index = std::max(recovered_.commit_index, last_included.index);
   result.recovered = std::move(recovered_);
   return result;
 }

@@ -15,29 +15,34 @@ constexpr std::string_view kMagic = "TMARKLOG";
 constexpr std::string_view kNamePrefix = "log-";
 constexpr int kNameDigits = 16;
 
-constexpr size_t kVersionAt = 8;
-constexpr size_t kNumberAt = 16;
-constexpr size_t kStartAt = 24;
-constexpr size_t kSizeAt = 32;
-constexpr size_t kPreviousEndAt = 40;
-constexpr size_t kNamedEndAt = 48;
-constexpr size_t kBeforeTermAt = 56;
-constexpr size_t kBeforeIndexAt = 64;
-constexpr size_t kIncarnationAt = 72;
-constexpr size_t kClusterAt = 80;
-constexpr size_t kChecksumAt = 88;
-static_assert(kChecksumAt + sizeof(uint64_t) == kSegmentHeaderBytes);
+constexpr size_t kVersionOffset = 8;
+constexpr size_t kNumberOffset = 16;
+constexpr size_t kStartPositionOffset = 24;
+constexpr size_t kSizeOffset = 32;
+constexpr size_t kPreviousEndOffset = 40;
+constexpr size_t kSyncedAtRenameOffset = 48;
+constexpr size_t kPreviousTermOffset = 56;
+constexpr size_t kPreviousIndexOffset = 64;
+constexpr size_t kIncarnationOffset = 72;
+constexpr size_t kClusterOffset = 80;
+constexpr size_t kChecksumOffset = 88;
+static_assert(kChecksumOffset + sizeof(uint64_t) == kSegmentHeaderBytes);
 
-uint64_t HeaderChecksum(std::string_view header) { return XXH3_64bits(header.data(), kChecksumAt); }
+uint64_t HeaderChecksum(std::string_view header) {
+  return XXH3_64bits(header.data(), kChecksumOffset);
+}
 
 absl::Status CheckBounds(const SegmentHeader& header) {
-  const uint64_t end = header.start + header.size;
-  const bool sizes = header.size >= kBlockBytes && header.size % kBlockBytes == 0 &&
-                     header.start % kBlockBytes == 0 && end > header.start;
-  const bool ends = header.previous_end <= header.start &&
-                    header.named_end >= header.start + kSegmentHeaderBytes &&
-                    header.named_end <= end - kSegmentTrailerBytes;
-  return sizes && ends ? absl::OkStatus() : absl::DataLossError("its header contradicts itself");
+  const uint64_t end = header.start_position + header.size;
+  const bool sizes_are_valid = header.size >= kBlockBytes && header.size % kBlockBytes == 0 &&
+                               header.start_position % kBlockBytes == 0 &&
+                               end > header.start_position;
+  const bool ends_are_valid =
+      header.previous_end <= header.start_position &&
+      header.synced_at_rename >= header.start_position + kSegmentHeaderBytes &&
+      header.synced_at_rename <= end - kSegmentTrailerBytes;
+  return sizes_are_valid && ends_are_valid ? absl::OkStatus()
+                                           : absl::DataLossError("its header contradicts itself");
 }
 
 }  // namespace
@@ -46,17 +51,17 @@ std::string EncodeSegmentHeader(const SegmentHeader& header) {
   TM_ASSERT(CheckBounds(header).ok());
   std::string bytes(kSegmentHeaderBytes, '\0');
   kMagic.copy(bytes.data(), kMagic.size());
-  PutInteger(kOldestFormat, &bytes[kVersionAt]);
-  PutInteger(header.number, &bytes[kNumberAt]);
-  PutInteger(header.start, &bytes[kStartAt]);
-  PutInteger(header.size, &bytes[kSizeAt]);
-  PutInteger(header.previous_end, &bytes[kPreviousEndAt]);
-  PutInteger(header.named_end, &bytes[kNamedEndAt]);
-  PutInteger(header.before.term.value(), &bytes[kBeforeTermAt]);
-  PutInteger(header.before.index.value(), &bytes[kBeforeIndexAt]);
-  PutInteger(header.incarnation.value(), &bytes[kIncarnationAt]);
-  PutInteger(header.cluster.value(), &bytes[kClusterAt]);
-  PutInteger(HeaderChecksum(bytes), &bytes[kChecksumAt]);
+  PutInteger(kOldestReadableFormat, &bytes[kVersionOffset]);
+  PutInteger(header.number, &bytes[kNumberOffset]);
+  PutInteger(header.start_position, &bytes[kStartPositionOffset]);
+  PutInteger(header.size, &bytes[kSizeOffset]);
+  PutInteger(header.previous_end, &bytes[kPreviousEndOffset]);
+  PutInteger(header.synced_at_rename, &bytes[kSyncedAtRenameOffset]);
+  PutInteger(header.previous_entry.term.value(), &bytes[kPreviousTermOffset]);
+  PutInteger(header.previous_entry.index.value(), &bytes[kPreviousIndexOffset]);
+  PutInteger(header.incarnation.value(), &bytes[kIncarnationOffset]);
+  PutInteger(header.cluster.value(), &bytes[kClusterOffset]);
+  PutInteger(HeaderChecksum(bytes), &bytes[kChecksumOffset]);
   return bytes;
 }
 
@@ -65,36 +70,37 @@ absl::StatusOr<SegmentHeader> DecodeSegmentHeader(std::string_view bytes) {
   if (bytes.substr(0, kMagic.size()) != kMagic) {
     return absl::DataLossError("it does not begin as a segment of a log does");
   }
-  if (GetInteger<uint64_t>(bytes, kChecksumAt) != HeaderChecksum(bytes)) {
+  if (GetInteger<uint64_t>(bytes, kChecksumOffset) != HeaderChecksum(bytes)) {
     return absl::DataLossError("its header does not match its checksum");
   }
-  if (const auto version = GetInteger<uint32_t>(bytes, kVersionAt); !ReadsFormat(version)) {
-    return OtherFormat(version);
+  if (const auto version = GetInteger<uint32_t>(bytes, kVersionOffset);
+      !IsReadableFormat(version)) {
+    return UnsupportedFormatError(version);
   }
-  const SegmentHeader header = ReadDamagedHeader(bytes);
-  if (absl::Status bounds = CheckBounds(header); !bounds.ok()) return bounds;
+  const SegmentHeader header = DecodeHeaderUnchecked(bytes);
+  if (absl::Status status = CheckBounds(header); !status.ok()) return status;
   return header;
 }
 
-SegmentHeader ReadDamagedHeader(std::string_view bytes) {
+SegmentHeader DecodeHeaderUnchecked(std::string_view bytes) {
   TM_ASSERT(bytes.size() >= kSegmentHeaderBytes);
   SegmentHeader header;
-  header.number = GetInteger<uint64_t>(bytes, kNumberAt);
-  header.start = GetInteger<uint64_t>(bytes, kStartAt);
-  header.size = GetInteger<uint64_t>(bytes, kSizeAt);
-  header.previous_end = GetInteger<uint64_t>(bytes, kPreviousEndAt);
-  header.named_end = GetInteger<uint64_t>(bytes, kNamedEndAt);
-  header.before.term = Term(GetInteger<uint64_t>(bytes, kBeforeTermAt));
-  header.before.index = Index(GetInteger<uint64_t>(bytes, kBeforeIndexAt));
-  header.incarnation = Incarnation(GetInteger<uint64_t>(bytes, kIncarnationAt));
-  header.cluster = ClusterId(GetInteger<uint32_t>(bytes, kClusterAt));
+  header.number = GetInteger<uint64_t>(bytes, kNumberOffset);
+  header.start_position = GetInteger<uint64_t>(bytes, kStartPositionOffset);
+  header.size = GetInteger<uint64_t>(bytes, kSizeOffset);
+  header.previous_end = GetInteger<uint64_t>(bytes, kPreviousEndOffset);
+  header.synced_at_rename = GetInteger<uint64_t>(bytes, kSyncedAtRenameOffset);
+  header.previous_entry.term = Term(GetInteger<uint64_t>(bytes, kPreviousTermOffset));
+  header.previous_entry.index = Index(GetInteger<uint64_t>(bytes, kPreviousIndexOffset));
+  header.incarnation = Incarnation(GetInteger<uint64_t>(bytes, kIncarnationOffset));
+  header.cluster = ClusterId(GetInteger<uint32_t>(bytes, kClusterOffset));
   return header;
 }
 
 std::string EncodeTrailer(const SegmentHeader& header) {
   std::string bytes;
   AppendInteger(header.number + 1, &bytes);
-  const uint64_t position = header.start + header.TrailerAt();
+  const uint64_t position = header.start_position + header.TrailerOffset();
   AppendInteger(uint64_t{XXH3_64bits_withSeed(bytes.data(), bytes.size(), position)}, &bytes);
   TM_ASSERT(bytes.size() == kSegmentTrailerBytes);
   return bytes;
@@ -102,7 +108,7 @@ std::string EncodeTrailer(const SegmentHeader& header) {
 
 absl::StatusOr<bool> DecodeTrailer(const SegmentHeader& header, std::string_view trailer) {
   TM_ASSERT(trailer.size() == kSegmentTrailerBytes);
-  if (IsZero(trailer)) return false;
+  if (IsAllZeros(trailer)) return false;
   if (trailer == EncodeTrailer(header)) return true;
   return absl::DataLossError("what it says of the segment behind it is damaged");
 }
@@ -113,16 +119,16 @@ std::string SegmentName(uint64_t number) {
   return name;
 }
 
-std::optional<uint64_t> SegmentNumber(std::string_view name) {
+std::optional<uint64_t> ParseSegmentName(std::string_view name) {
   if (name.substr(0, kNamePrefix.size()) != kNamePrefix) return std::nullopt;
   return ParseHex(name.substr(kNamePrefix.size()), kNameDigits);
 }
 
-absl::Status DamageAt(const std::string& path, uint64_t offset, std::string_view what) {
-  return absl::DataLossError(Concat(path, " is damaged at byte ", offset, ": ", what));
+absl::Status DamageError(const std::string& path, uint64_t offset, std::string_view problem) {
+  return absl::DataLossError(Concat(path, " is damaged at byte ", offset, ": ", problem));
 }
 
-absl::Status PreventsStart(const absl::Status& damage) {
+absl::Status WithStartupAdvice(const absl::Status& damage) {
   TM_ASSERT(absl::IsDataLoss(damage));
   return absl::DataLossError(Concat(
       std::string(damage.message()),
@@ -132,8 +138,9 @@ absl::Status PreventsStart(const absl::Status& damage) {
       "until it has them. If this was the only node, restore the directory from a backup"));
 }
 
-absl::Status Damaged(const std::string& path, uint64_t offset, std::string_view what) {
-  return PreventsStart(DamageAt(path, offset, what));
+absl::Status StartupDamageError(const std::string& path, uint64_t offset,
+                                std::string_view problem) {
+  return WithStartupAdvice(DamageError(path, offset, problem));
 }
 
 }  // namespace tidemark::storage

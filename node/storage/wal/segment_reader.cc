@@ -17,75 +17,87 @@ uint64_t SectorEnd(uint64_t offset) { return offset - offset % kSectorBytes + kS
 
 SegmentReader::SegmentReader(std::string_view bytes, const SegmentHeader& header,
                              std::optional<uint64_t> known_end)
-    : SegmentReader(bytes.substr(0, header.TrailerAt()), kSegmentHeaderBytes, header, known_end) {
+    : SegmentReader(bytes.substr(0, header.TrailerOffset()), kSegmentHeaderBytes, header,
+                    known_end) {
   TM_ASSERT(bytes.size() == header.size);
 }
 
-SegmentReader::SegmentReader(std::string_view bytes, uint64_t first, const SegmentHeader& header,
-                             std::optional<uint64_t> known_end)
+SegmentReader::SegmentReader(std::string_view bytes, uint64_t first_offset,
+                             const SegmentHeader& header, std::optional<uint64_t> known_end)
     : bytes_(bytes),
-      start_(header.start),
-      named_end_(header.named_end),
+      start_position_(header.start_position),
+      synced_at_rename_(header.synced_at_rename),
       known_end_(known_end),
-      end_(first) {}
+      records_end_(first_offset) {}
 
-absl::Status SegmentReader::DamageAt(uint64_t offset, const char* what) {
+absl::Status SegmentReader::FailAt(uint64_t offset, const char* problem) {
   offset_ = offset;
-  return absl::DataLossError(what);
+  return absl::DataLossError(problem);
 }
 
-absl::StatusOr<SegmentReader::Payload> SegmentReader::Next() {
-  offset_ = end_;
-  if (known_end_.has_value() && start_ + end_ == *known_end_) return End("");
-  const uint64_t at = PlaceForFrame(end_);
-  const std::string_view gap = bytes_.substr(end_, at - end_);
-  if (!IsZero(gap)) return DamageAt(end_, "there is something between two records");
-  if (at + kFrameBytes > bytes_.size()) return End("records are missing");
-  offset_ = at;
-  const std::optional<Frame> frame = DecodeFrame(start_ + at, bytes_.substr(at, kFrameBytes));
+absl::StatusOr<SegmentReader::Payload> SegmentReader::NextPayload() {
+  offset_ = records_end_;
+  if (known_end_.has_value() && start_position_ + records_end_ == *known_end_) {
+    return FinishAtEnd("");
+  }
+  const uint64_t frame_offset = NextFramePosition(records_end_);
+  const std::string_view gap = bytes_.substr(records_end_, frame_offset - records_end_);
+  if (!IsAllZeros(gap)) return FailAt(records_end_, "there is something between two records");
+  if (frame_offset + kFrameBytes > bytes_.size()) return FinishAtEnd("records are missing");
+  offset_ = frame_offset;
+  const std::optional<RecordFrame> frame =
+      DecodeFrame(start_position_ + frame_offset, bytes_.substr(frame_offset, kFrameBytes));
   if (!frame.has_value()) {
-    const bool flipped = FlippedIn(bytes_.substr(at, SectorEnd(at) - at)).has_value();
-    if (!flipped && !MayBeUnwritten(at, at + kFrameBytes)) {
-      return DamageAt(at, "a record's header is damaged");
+    const bool is_bit_flip =
+        FindSingleBitFlip(bytes_.substr(frame_offset, SectorEnd(frame_offset) - frame_offset))
+            .has_value();
+    if (!is_bit_flip && !MayBeUnwritten(frame_offset, frame_offset + kFrameBytes)) {
+      return FailAt(frame_offset, "a record's header is damaged");
     }
-    return End("a record is missing");
+    return FinishAtEnd("a record is missing");
   }
-  const uint64_t record_end = at + frame->RecordBytes();
-  if (record_end > bytes_.size()) return DamageAt(at, "a record goes on behind the segment's end");
-  const std::string_view record = bytes_.substr(at, frame->RecordBytes());
-  if (!IsWhole(start_ + at, *frame, record)) {
-    if (!MayBeUnwritten(at, record_end)) return DamageAt(at, "a record is damaged");
-    return End("a record is damaged");
+  const uint64_t record_end = frame_offset + frame->RecordBytes();
+  if (record_end > bytes_.size()) {
+    return FailAt(frame_offset, "a record goes on behind the segment's end");
   }
-  end_ = record_end;
+  const std::string_view record = bytes_.substr(frame_offset, frame->RecordBytes());
+  if (!IsIntact(start_position_ + frame_offset, *frame, record)) {
+    if (!MayBeUnwritten(frame_offset, record_end)) {
+      return FailAt(frame_offset, "a record is damaged");
+    }
+    return FinishAtEnd("a record is damaged");
+  }
+  records_end_ = record_end;
   return Payload(PayloadOf(record));
 }
 
-absl::StatusOr<SegmentReader::Payload> SegmentReader::End(const char* what) {
-  FindRemains();
+absl::StatusOr<SegmentReader::Payload> SegmentReader::FinishAtEnd(const char* problem) {
+  FindTornTail();
   if (known_end_.has_value()) {
-    if (start_ + end_ != *known_end_) return absl::DataLossError(what);
-    if (remains_end_ > end_) {
-      return DamageAt(remains_end_ - 1, "there is something behind the last record");
+    if (start_position_ + records_end_ != *known_end_) return absl::DataLossError(problem);
+    if (torn_tail_end_ > records_end_) {
+      return FailAt(torn_tail_end_ - 1, "there is something behind the last record");
     }
     return Payload();
   }
-  if (named_end_ > start_ + end_ || LaterRecordProves()) return absl::DataLossError(what);
+  if (synced_at_rename_ > start_position_ + records_end_ || LaterRecordProvesSynced()) {
+    return absl::DataLossError(problem);
+  }
   return Payload();
 }
 
-void SegmentReader::FindRemains() {
-  remains_end_ = end_;
-  for (uint64_t to = bytes_.size(); to > end_;) {
-    const uint64_t from = std::max(end_, (to - 1) / kSectorBytes * kSectorBytes);
+void SegmentReader::FindTornTail() {
+  torn_tail_end_ = records_end_;
+  for (uint64_t to = bytes_.size(); to > records_end_;) {
+    const uint64_t from = std::max(records_end_, (to - 1) / kSectorBytes * kSectorBytes);
     const std::string_view part = bytes_.substr(from, to - from);
     to = from;
-    if (IsZero(part)) continue;
-    if (const std::optional<size_t> flipped = FlippedIn(part)) {
-      flipped_.push_back(from + *flipped);
+    if (IsAllZeros(part)) continue;
+    if (const std::optional<size_t> flip_offset = FindSingleBitFlip(part)) {
+      bit_flip_offsets_.push_back(from + *flip_offset);
       continue;
     }
-    remains_end_ = from + part.find_last_not_of('\0') + 1;
+    torn_tail_end_ = from + part.find_last_not_of('\0') + 1;
     return;
   }
 }
@@ -95,7 +107,7 @@ void SegmentReader::FindRemains() {
 bool SegmentReader::MayBeUnwritten(uint64_t from, uint64_t to) const {
   while (from < to) {
     const uint64_t part_end = SectorEnd(from);
-    if (IsZero(bytes_.substr(from, part_end - from))) return true;
+    if (IsAllZeros(bytes_.substr(from, part_end - from))) return true;
     from = part_end;
   }
   return false;
@@ -103,28 +115,32 @@ bool SegmentReader::MayBeUnwritten(uint64_t from, uint64_t to) const {
 
 // Searches for an intact later record which proves that the damaged bytes had been synced. Tries
 // every byte offset, because a damaged record's length cannot be trusted.
-bool SegmentReader::LaterRecordProves() const {
-  for (uint64_t at = end_ + 1; at < remains_end_;) {
-    const uint64_t sector_end = SectorEnd(at);
-    if (!IsZero(bytes_.substr(at, sector_end - at)) && OneProvesIn(at, sector_end)) return true;
-    at = sector_end;
+bool SegmentReader::LaterRecordProvesSynced() const {
+  for (uint64_t scan_offset = records_end_ + 1; scan_offset < torn_tail_end_;) {
+    const uint64_t sector_end = SectorEnd(scan_offset);
+    if (!IsAllZeros(bytes_.substr(scan_offset, sector_end - scan_offset)) &&
+        AnyRecordProvesSynced(scan_offset, sector_end)) {
+      return true;
+    }
+    scan_offset = sector_end;
   }
   return false;
 }
 
-bool SegmentReader::OneProvesIn(uint64_t from, uint64_t to) const {
-  for (uint64_t at = from; at + kFrameBytes <= to; ++at) {
-    if (Proves(at)) return true;
+bool SegmentReader::AnyRecordProvesSynced(uint64_t from, uint64_t to) const {
+  for (uint64_t scan_offset = from; scan_offset + kFrameBytes <= to; ++scan_offset) {
+    if (RecordProvesSynced(scan_offset)) return true;
   }
   return false;
 }
 
-bool SegmentReader::Proves(uint64_t candidate) const {
-  const std::optional<Frame> frame =
-      DecodeFrame(start_ + candidate, bytes_.substr(candidate, kFrameBytes));
-  if (!frame.has_value() || frame->synced <= start_ + end_) return false;
-  if (candidate + frame->RecordBytes() > bytes_.size()) return false;
-  return IsWhole(start_ + candidate, *frame, bytes_.substr(candidate, frame->RecordBytes()));
+bool SegmentReader::RecordProvesSynced(uint64_t frame_offset) const {
+  const std::optional<RecordFrame> frame =
+      DecodeFrame(start_position_ + frame_offset, bytes_.substr(frame_offset, kFrameBytes));
+  if (!frame.has_value() || frame->synced_position <= start_position_ + records_end_) return false;
+  if (frame_offset + frame->RecordBytes() > bytes_.size()) return false;
+  return IsIntact(start_position_ + frame_offset, *frame,
+                  bytes_.substr(frame_offset, frame->RecordBytes()));
 }
 
 }  // namespace tidemark::storage

@@ -23,45 +23,46 @@ class SegmentReader {
   // it is nullopt, the records may end in a torn write.
   SegmentReader(std::string_view bytes, const SegmentHeader& header,
                 std::optional<uint64_t> known_end);
-  // Reads a segment of an older format: `bytes` has no trailer, and the records begin at offset
-  // `first`.
-  SegmentReader(std::string_view bytes, uint64_t first, const SegmentHeader& header,
+  // Reads a segment of an older format: `bytes` has no trailer, and the records begin at
+  // `first_offset`.
+  SegmentReader(std::string_view bytes, uint64_t first_offset, const SegmentHeader& header,
                 std::optional<uint64_t> known_end);
 
   // Returns the payload of the next record, or DataLoss if the segment is damaged at offset(). The
   // message does not name the file. Must not be called again after the end or an error.
-  absl::StatusOr<Payload> Next();
+  absl::StatusOr<Payload> NextPayload();
 
-  // The offset in the file of the record that Next returned, or of the damage.
+  // The offset in the file of the record that NextPayload returned, or of the damage.
   uint64_t offset() const { return offset_; }
   // The offset in the file where the last intact record ends.
-  uint64_t end() const { return end_; }
-  // Valid after Next has reached the end. The bytes from end() to remains_end() are a torn tail.
-  // Only zeros should follow, and flipped() lists the offsets of single-bit flips among them.
-  uint64_t remains_end() const { return remains_end_; }
-  const std::vector<uint64_t>& flipped() const { return flipped_; }
+  uint64_t records_end() const { return records_end_; }
+  // Valid after NextPayload has reached the end. The bytes from records_end() to torn_tail_end()
+  // are a torn tail. Only zeros should follow, and bit_flip_offsets() lists the offsets of
+  // single-bit flips among them.
+  uint64_t torn_tail_end() const { return torn_tail_end_; }
+  const std::vector<uint64_t>& bit_flip_offsets() const { return bit_flip_offsets_; }
 
  private:
-  absl::Status DamageAt(uint64_t offset, const char* what);
-  // Called when no intact record follows at end_. Returns nullopt if the records may end there, or
-  // else DataLoss.
-  absl::StatusOr<Payload> End(const char* what);
-  void FindRemains();
+  absl::Status FailAt(uint64_t offset, const char* problem);
+  // Called when no intact record follows at records_end_. Returns nullopt if the records may end
+  // there, or else DataLoss.
+  absl::StatusOr<Payload> FinishAtEnd(const char* problem);
+  void FindTornTail();
   bool MayBeUnwritten(uint64_t from, uint64_t to) const;
-  // Whether a later intact record shows that the bytes at end_ had been synced, which means damage
-  // and not a torn write. See README.md.
-  bool LaterRecordProves() const;
-  bool OneProvesIn(uint64_t from, uint64_t to) const;
-  bool Proves(uint64_t candidate) const;
+  // Whether a later intact record shows that the bytes at records_end_ had been synced, which means
+  // damage and not a torn write. See README.md.
+  bool LaterRecordProvesSynced() const;
+  bool AnyRecordProvesSynced(uint64_t from, uint64_t to) const;
+  bool RecordProvesSynced(uint64_t frame_offset) const;
 
   std::string_view bytes_;  // the segment's file, without the trailer
-  uint64_t start_;
-  uint64_t named_end_;
+  uint64_t start_position_;
+  uint64_t synced_at_rename_;
   std::optional<uint64_t> known_end_;
   uint64_t offset_ = 0;
-  uint64_t end_;
-  uint64_t remains_end_ = 0;
-  std::vector<uint64_t> flipped_;
+  uint64_t records_end_;
+  uint64_t torn_tail_end_ = 0;
+  std::vector<uint64_t> bit_flip_offsets_;
 };
 
 }  // namespace tidemark::storage

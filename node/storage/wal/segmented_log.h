@@ -19,7 +19,7 @@ namespace tidemark::storage {
 
 // The directory of the log, the identity stored beside it, and the size of its segments, which is
 // rounded up to whole blocks.
-struct LogLocation {
+struct LogConfig {
   std::string node_dir;
   Identity identity;
   uint64_t segment_bytes = 0;
@@ -30,14 +30,14 @@ struct LogLocation {
 
 // Durably creates an empty first segment, and the reserve file that holds terms and votes when the
 // disk is full.
-absl::Status MakeLog(FileSystem* file_system, const LogLocation& place);
+absl::Status CreateLog(FileSystem* file_system, const LogConfig& config);
 
-// Reopens the log that ReadLog has found. Zeroes everything after the last whole record, and
+// Reopens the log that ReadLog has found. Zeroes everything after the last intact record, and
 // rewrites data that an earlier process may have left only in the page cache. Adds messages for the
 // operator to `notices`. The store later updates the identity file once an entry of a new cluster
 // is on disk.
-absl::StatusOr<std::unique_ptr<LogStore>> OpenLog(FileSystem* file_system, const LogLocation& place,
-                                                  const FoundLog& found,
+absl::StatusOr<std::unique_ptr<LogStore>> OpenLog(FileSystem* file_system, const LogConfig& config,
+                                                  const RecoveredLog& recovered_log,
                                                   std::vector<std::string>* notices);
 
 }  // namespace tidemark::storage

@@ -13,7 +13,7 @@ namespace {
 constexpr uint64_t kPartBytes = uint64_t{64} << 10;
 // Writeback is started every this many bytes. Smaller requests cost more CPU time, and larger ones
 // can delay the log's syncs.
-constexpr uint64_t kStartEveryBytes = 4 * kPartBytes;
+constexpr uint64_t kWritebackEveryBytes = 4 * kPartBytes;
 constexpr uint64_t kSyncEveryBytes = uint64_t{16} << 20;
 
 std::string_view Zeros(uint64_t bytes) {
@@ -24,66 +24,70 @@ std::string_view Zeros(uint64_t bytes) {
 
 }  // namespace
 
-absl::StatusOr<PreparedFile> PreparedFile::Open(FileSystem* file_system, const std::string& path,
-                                                uint64_t size) {
+absl::StatusOr<ZeroFilledFile> ZeroFilledFile::Open(FileSystem* file_system,
+                                                    const std::string& path, uint64_t size) {
   TM_ASSERT(size > 0 && size % kBlockBytes == 0);
   const auto mode =
-      file_system->Exists(path) ? FileSystem::Mode::kReadWrite : FileSystem::Mode::kCreate;
+      file_system->Exists(path) ? FileSystem::OpenMode::kReadWrite : FileSystem::OpenMode::kCreate;
   absl::StatusOr<std::unique_ptr<File>> file = file_system->Open(path, mode);
   if (!file.ok()) return file.status();
-  PreparedFile prepared(file_system, *std::move(file), size);
-  absl::StatusOr<uint64_t> there = prepared.file_->Size();
-  if (!there.ok()) return there.status();
-  prepared.is_empty_ = *there == 0;
-  if (*there > size) {
-    if (absl::Status cut = prepared.file_->Truncate(size); !cut.ok()) return cut;
+  ZeroFilledFile zero_filled(file_system, *std::move(file), size);
+  absl::StatusOr<uint64_t> existing_size = zero_filled.file_->Size();
+  if (!existing_size.ok()) return existing_size.status();
+  zero_filled.is_empty_ = *existing_size == 0;
+  if (*existing_size > size) {
+    if (absl::Status status = zero_filled.file_->Truncate(size); !status.ok()) return status;
   }
-  return prepared;
+  return zero_filled;
 }
 
-absl::Status PreparedFile::Prepare(Fill fill) {
-  if (complete()) return absl::OkStatus();
-  if (std::exchange(is_empty_, false) && fill == Fill::kAllocateIfPossible) {
-    absl::Status allocated = file_->Allocate(size_);
-    if (allocated.ok()) {
-      preallocated_ = true;
-      written_ = size_;
+absl::Status ZeroFilledFile::FillNextPart(FillMethod method) {
+  if (is_complete()) return absl::OkStatus();
+  if (std::exchange(is_empty_, false) && method == FillMethod::kAllocateIfPossible) {
+    absl::Status allocate_status = file_->Allocate(size_);
+    if (allocate_status.ok()) {
+      is_preallocated_ = true;
+      written_bytes_ = size_;
       return Sync();
     }
-    if (!absl::IsUnimplemented(allocated) && !absl::IsResourceExhausted(allocated))
-      return allocated;
+    if (!absl::IsUnimplemented(allocate_status) && !absl::IsResourceExhausted(allocate_status)) {
+      return allocate_status;
+    }
   }
-  if (written_ == 0) preallocated_ = file_system_->Preallocate(path(), size_);
-  const uint64_t part = std::min(kPartBytes, size_ - written_);
-  absl::Status put = file_->WriteAt(written_, Zeros(part));
-  if (put.ok()) {
-    written_ += part;
-    if (written_ % kStartEveryBytes == 0)
-      file_->StartWriting(written_ - kStartEveryBytes, kStartEveryBytes);
+  if (written_bytes_ == 0) is_preallocated_ = file_system_->Preallocate(path(), size_);
+  const uint64_t part_bytes = std::min(kPartBytes, size_ - written_bytes_);
+  absl::Status write_status = file_->WriteAt(written_bytes_, Zeros(part_bytes));
+  if (write_status.ok()) {
+    written_bytes_ += part_bytes;
+    if (written_bytes_ % kWritebackEveryBytes == 0) {
+      file_->StartWriteback(written_bytes_ - kWritebackEveryBytes, kWritebackEveryBytes);
+    }
   }
-  const bool due = written_ == size_ || written_ - ready_ >= kSyncEveryBytes || !put.ok();
-  if (due && written_ > ready_ && (put.ok() || absl::IsResourceExhausted(put))) {
-    if (absl::Status synced = Sync(); !synced.ok()) return synced;
+  const bool should_sync = written_bytes_ == size_ ||
+                           written_bytes_ - synced_bytes_ >= kSyncEveryBytes || !write_status.ok();
+  if (should_sync && written_bytes_ > synced_bytes_ &&
+      (write_status.ok() || absl::IsResourceExhausted(write_status))) {
+    if (absl::Status sync_status = Sync(); !sync_status.ok()) return sync_status;
   }
-  return put;
+  return write_status;
 }
 
-absl::Status PreparedFile::PrepareAll(Fill fill) {
-  while (!complete()) {
-    if (absl::Status prepared = Prepare(fill); !prepared.ok()) return prepared;
+absl::Status ZeroFilledFile::FillAll(FillMethod method) {
+  while (!is_complete()) {
+    if (absl::Status status = FillNextPart(method); !status.ok()) return status;
   }
   return absl::OkStatus();
 }
 
 // If the sync fails, for example on a full disk, the zeros since the last sync count as unwritten.
-absl::Status PreparedFile::Sync() {
-  absl::Status synced = file_->SyncData();
-  if (synced.ok()) {
-    ready_ = written_;
+absl::Status ZeroFilledFile::Sync() {
+  absl::Status sync_status = file_->SyncData();
+  if (sync_status.ok()) {
+    synced_bytes_ = written_bytes_;
   } else {
-    written_ = ready_;
+    written_bytes_ = synced_bytes_;
   }
-  return synced;
+  return sync_status;
 }
 
 }  // namespace tidemark::storage

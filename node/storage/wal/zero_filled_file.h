@@ -14,35 +14,35 @@
 
 namespace tidemark::storage {
 
-class PreparedFile {
+class ZeroFilledFile {
  public:
   // Opens or creates the file, which will have `size` bytes when complete. Existing contents are
   // overwritten, even zeros, because they may not have disk space allocated yet.
-  static absl::StatusOr<PreparedFile> Open(FileSystem* file_system, const std::string& path,
-                                           uint64_t size);
+  static absl::StatusOr<ZeroFilledFile> Open(FileSystem* file_system, const std::string& path,
+                                             uint64_t size);
 
   const std::string& path() const { return file_->path(); }
   // How many zero bytes at the start of the file have been synced.
-  uint64_t ready() const { return ready_; }
+  uint64_t synced_bytes() const { return synced_bytes_; }
   // How many zeros have been written, including those not yet synced.
-  uint64_t written() const { return written_; }
-  bool complete() const { return ready_ == size_; }
+  uint64_t written_bytes() const { return written_bytes_; }
+  bool is_complete() const { return synced_bytes_ == size_; }
   // Whether disk space for the whole file is already reserved.
-  bool preallocated() const { return preallocated_; }
+  bool is_preallocated() const { return is_preallocated_; }
 
   // How to fill the file with zeros. Allocating (fallocate) is much cheaper than writing, but then
   // each later sync must write the file's metadata too.
-  enum class Fill { kWrite, kAllocateIfPossible };
+  enum class FillMethod { kWriteZeros, kAllocateIfPossible };
 
   // Fills the next part of the file with zeros. May be retried after ResourceExhausted.
-  absl::Status Prepare(Fill fill = Fill::kWrite);
+  absl::Status FillNextPart(FillMethod method = FillMethod::kWriteZeros);
   // Fills the rest of the file with zeros. Returns ResourceExhausted if the disk is full.
-  absl::Status PrepareAll(Fill fill = Fill::kWrite);
+  absl::Status FillAll(FillMethod method = FillMethod::kWriteZeros);
 
-  std::unique_ptr<File> Take() && { return std::move(file_); }
+  std::unique_ptr<File> ReleaseFile() && { return std::move(file_); }
 
  private:
-  PreparedFile(FileSystem* file_system, std::unique_ptr<File> file, uint64_t size)
+  ZeroFilledFile(FileSystem* file_system, std::unique_ptr<File> file, uint64_t size)
       : file_system_(file_system), file_(std::move(file)), size_(size) {}
 
   absl::Status Sync();
@@ -50,12 +50,12 @@ class PreparedFile {
   FileSystem* file_system_;
   std::unique_ptr<File> file_;
   uint64_t size_;
-  uint64_t written_ = 0;
-  uint64_t ready_ = 0;
+  uint64_t written_bytes_ = 0;
+  uint64_t synced_bytes_ = 0;
   // Whether the file is still empty. fallocate does not erase old contents, so it can zero-fill
   // only an empty file.
   bool is_empty_ = false;
-  bool preallocated_ = false;
+  bool is_preallocated_ = false;
 };
 
 }  // namespace tidemark::storage

@@ -10,18 +10,19 @@
 
 namespace tidemark::storage {
 
-inline bool IsZero(std::string_view bytes) {
+inline bool IsAllZeros(std::string_view bytes) {
   return bytes.empty() ||
          (bytes[0] == 0 && std::memcmp(bytes.data(), bytes.data() + 1, bytes.size() - 1) == 0);
 }
 
 // If exactly one bit is set in `bytes`, returns the offset of its byte. That indicates a bit flip
 // in unused space, because any record or trailer has more bits set.
-inline std::optional<size_t> FlippedIn(std::string_view bytes) {
-  const size_t at = bytes.find_first_not_of('\0');
-  if (at == std::string_view::npos) return std::nullopt;
-  const bool alone = std::has_single_bit(static_cast<unsigned char>(bytes[at]));
-  return alone && IsZero(bytes.substr(at + 1)) ? std::optional(at) : std::nullopt;
+inline std::optional<size_t> FindSingleBitFlip(std::string_view bytes) {
+  const size_t offset = bytes.find_first_not_of('\0');
+  if (offset == std::string_view::npos) return std::nullopt;
+  const bool is_single_bit = std::has_single_bit(static_cast<unsigned char>(bytes[offset]));
+  return is_single_bit && IsAllZeros(bytes.substr(offset + 1)) ? std::optional(offset)
+                                                               : std::nullopt;
 }
 
 }  // namespace tidemark::storage

@@ -24,18 +24,18 @@ namespace {
 
 using namespace std::string_literals;
 
-class RecordMaker : public MessageMaker {
+class RecordMaker : public RandomMessageFiller {
  public:
-  using MessageMaker::MessageMaker;
+  using RandomMessageFiller::RandomMessageFiller;
   void MemberOrNull(std::string_view name, Member& member) {
-    if (Coin()) Object(name, member);
+    if (FlipCoin()) Object(name, member);
   }
 };
 
 server::Record RandomRecord(Random* random) {
   RecordMaker maker(random);
   server::Record record;
-  maker.Draw(record, [&maker](server::Record& drawn) {
+  maker.FillUntilValid(record, [&maker](server::Record& drawn) {
     DescribeAlternative(maker, "record", drawn, server::kRecords);
   });
   return record;
@@ -72,11 +72,12 @@ void ExpectSoundBytes(const std::string& bytes) {
 }
 
 raft::EntryRef EntryOf(const protocol::Command& command) {
-  return std::make_shared<raft::Entry>(raft::Entry{{Term(2), Index(7)}, kv::Encode(command)});
+  return std::make_shared<raft::Entry>(
+      raft::Entry{{Term(2), Index(7)}, kv::EncodeCommand(command)});
 }
 
 TEST(Record, LiesOnTheDiskLittleEndianAndUnpadded) {
-  EXPECT_EQ(Encoded(server::WriterNumber{0x0102030405060708, 9}),
+  EXPECT_EQ(Encoded(server::WriterRegistrationRecord{0x0102030405060708, 9}),
             "\3\x8\7\6\5\4\3\2\1\x9\0\0\0\0\0\0\0"s);
   EXPECT_EQ(Encoded(raft::HardState{Term(5), {"n1", Incarnation(9)}}),
             "\1\5\0\0\0\0\0\0\0\2\0\0\0n1\x9\0\0\0\0\0\0\0"s);

@@ -30,10 +30,12 @@ void Describe(Visitor& visit, FieldRef<Visitor, HardState> hard_state) {
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, EntryRef> entry) {
   if constexpr (Visitor::kFills) {
-    auto filled = std::make_shared<Entry>();
-    DescribeEntry(visit, *filled, nullptr);
-    if (!filled->at.term || !filled->at.index) visit.Refuse("index", "the place of an entry");
-    entry = std::move(filled);
+    auto decoded_entry = std::make_shared<Entry>();
+    DescribeEntry(visit, *decoded_entry, nullptr);
+    if (!decoded_entry->position.term || !decoded_entry->position.index) {
+      visit.Refuse("index", "the place of an entry");
+    }
+    entry = std::move(decoded_entry);
   } else {
     DescribeEntry(visit, *entry, nullptr);
   }
@@ -58,22 +60,22 @@ void Describe(Visitor& visit, FieldRef<Visitor, NewIncarnation> new_incarnation)
 
 namespace tidemark::server {
 
-constexpr CaseLabel LabelOf(const WriterNumber*) { return {3, "writer_number"}; }
-constexpr CaseLabel LabelOf(const Quarantine*) { return {5, "quarantine"}; }
+constexpr CaseLabel LabelOf(const WriterRegistrationRecord*) { return {3, "writer_number"}; }
+constexpr CaseLabel LabelOf(const QuarantineRecord*) { return {5, "quarantine"}; }
 constexpr CaseLabel LabelOf(const CommitHint*) { return {7, "committed_up_to"}; }
-constexpr CaseLabel LabelOf(const RolledBack*) { return {8, "rolled_back"}; }
-constexpr CaseLabel LabelOf(const Removal*) { return {9, "removal"}; }
+constexpr CaseLabel LabelOf(const RollbackRecord*) { return {8, "rolled_back"}; }
+constexpr CaseLabel LabelOf(const RemovalRecord*) { return {9, "removal"}; }
 inline constexpr Alternatives<Record> kRecords([](const auto* record) { return LabelOf(record); });
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, WriterNumber> writer_number) {
-  auto& [number, bits] = writer_number;
+void Describe(Visitor& visit, FieldRef<Visitor, WriterRegistrationRecord> registration) {
+  auto& [number, secret] = registration;
   visit.Count("writer_number", number, 0, kAnyNumber);
-  visit.Bits("bits", bits);
+  visit.Bits("bits", secret);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, Quarantine> quarantine) {
+void Describe(Visitor& visit, FieldRef<Visitor, QuarantineRecord> quarantine) {
   auto& [index] = quarantine;
   visit.Count("index", index);
 }
@@ -85,15 +87,15 @@ void Describe(Visitor& visit, FieldRef<Visitor, CommitHint> hint) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, RolledBack> rolled_back) {
-  auto& [lost] = rolled_back;
-  auto& [term, index] = lost;
+void Describe(Visitor& visit, FieldRef<Visitor, RollbackRecord> rolled_back) {
+  auto& [lost_entry] = rolled_back;
+  auto& [term, index] = lost_entry;
   visit.Count("lost_term", term);
   visit.Count("lost_index", index);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, Removal> removal) {
+void Describe(Visitor& visit, FieldRef<Visitor, RemovalRecord> removal) {
   auto& [index] = removal;
   visit.Count("index", index);
 }

@@ -32,31 +32,34 @@ class RecordTextWriter : public JsonFieldWriter {
 
 void AppendRecordText(const server::Record& record, ObjectWriter* object) {
   RecordTextWriter fields(object);
-  const auto named = [object](const auto& part) {
-    ObjectWriter inner(object->Begin(LabelOf(&part).name));
-    RecordTextWriter inner_fields(&inner);
+  const auto append_as_object = [object](const auto& part) {
+    ObjectWriter inner_object(object->Begin(LabelOf(&part).name));
+    RecordTextWriter inner_fields(&inner_object);
     Describe(inner_fields, part);
-    inner.Close();
+    inner_object.Close();
   };
-  std::visit(Overloaded{[&](const raft::EntryRef& entry) {
-                          TM_ASSERT(entry != nullptr);
-                          AppendEntry(*entry, object->Begin(LabelOf(&entry).name));
-                        },
-                        [&](const server::WriterNumber& number) { Describe(fields, number); },
-                        [&](const server::CommitHint& hint) { Describe(fields, hint); },
-                        [&](const raft::HardState& hard_state) { named(hard_state); },
-                        [&](const raft::LogBase& base) { named(base); },
-                        [&](const raft::NewIncarnation& incarnation) { named(incarnation); },
-                        [&](const server::Quarantine& quarantine) { named(quarantine); },
-                        [&](const server::RolledBack& rolled_back) { named(rolled_back); },
-                        [&](const server::Removal& removal) { named(removal); }},
-             record);
+  std::visit(
+      Overloaded{[&](const raft::EntryRef& entry) {
+                   TM_ASSERT(entry != nullptr);
+                   AppendEntry(*entry, object->Begin(LabelOf(&entry).name));
+                 },
+                 [&](const server::WriterRegistrationRecord& registration) {
+                   Describe(fields, registration);
+                 },
+                 [&](const server::CommitHint& hint) { Describe(fields, hint); },
+                 [&](const raft::HardState& hard_state) { append_as_object(hard_state); },
+                 [&](const raft::LogBase& base) { append_as_object(base); },
+                 [&](const raft::NewIncarnation& incarnation) { append_as_object(incarnation); },
+                 [&](const server::QuarantineRecord& quarantine) { append_as_object(quarantine); },
+                 [&](const server::RollbackRecord& rolled_back) { append_as_object(rolled_back); },
+                 [&](const server::RemovalRecord& removal) { append_as_object(removal); }},
+      record);
 }
 
 void AppendConfigurationText(const raft::Configuration& configuration, ObjectWriter* object) {
   JsonFieldWriter fields(object);
   fields.IdentityOrNull("cluster", configuration.cluster);
-  DescribeRest(fields, configuration);
+  DescribeWithoutCluster(fields, configuration);
 }
 
 }  // namespace tidemark::wire

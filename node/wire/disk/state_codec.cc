@@ -20,7 +20,7 @@ namespace tidemark::wire {
 namespace {
 
 constexpr size_t kKindBytes = 1;
-constexpr size_t kFrameBytes = kKindBytes + 4;  // kind plus length
+constexpr size_t kPartHeaderBytes = kKindBytes + 4;  // kind plus length
 
 class PartWriter : public ByteFieldWriter<std::string> {
  public:
@@ -31,7 +31,7 @@ class PartWriter : public ByteFieldWriter<std::string> {
     if (number) out()->U64(*number);
   }
   void View(std::string_view /*name*/, std::string_view text) { out()->String(text); }
-  static bool GoesOn(bool needed) { return needed; }
+  static bool HasMoreFields(bool has_more) { return has_more; }
 };
 
 class PartReader : public ByteFieldReader {
@@ -48,18 +48,18 @@ class PartReader : public ByteFieldReader {
     if (in()->Bool(name)) number = in()->U64(name);
   }
   void View(std::string_view name, std::string_view& text) { text = in()->View(name); }
-  bool GoesOn(bool /*needed*/) { return in()->left() >= sizeof(uint64_t); }
+  bool HasMoreFields(bool /*needed*/) { return in()->left() >= sizeof(uint64_t); }
 };
 
-void SetLength(size_t at, size_t length, std::string* out) {
+void SetLength(size_t offset, size_t length, std::string* out) {
   TM_ASSERT(length <= std::numeric_limits<uint32_t>::max());
-  for (size_t i = 0; i < 4; ++i) (*out)[at + i] = static_cast<char>(length >> (8 * i) & 0xFF);
+  for (size_t i = 0; i < 4; ++i) (*out)[offset + i] = static_cast<char>(length >> (8 * i) & 0xFF);
 }
 
-// Returns the size of the part at the front of `bytes`. REQUIRES: bytes.size() >= kFrameBytes.
+// Returns the size of the part at the front of `bytes`. REQUIRES: bytes.size() >= kPartHeaderBytes.
 size_t PartBytes(std::string_view bytes) {
-  TM_ASSERT(bytes.size() >= kFrameBytes);
-  return kFrameBytes + ByteReader(bytes.substr(kKindBytes)).U32("length");
+  TM_ASSERT(bytes.size() >= kPartHeaderBytes);
+  return kPartHeaderBytes + ByteReader(bytes.substr(kKindBytes)).U32("length");
 }
 
 }  // namespace
@@ -68,52 +68,52 @@ void AppendStatePart(const kv::StatePart& part, std::string* out) {
   ByteWriter writer(out);
   PartWriter fields(&writer);
   fields.Choice("part", part.index(), kv::kStateParts.words());
-  const size_t length_at = out->size();
+  const size_t length_offset = out->size();
   writer.U32(0);
-  std::visit([&](const auto& one) { Describe(fields, one); }, part);
-  TM_ASSERT(out->size() >= length_at + 4);
-  SetLength(length_at, out->size() - length_at - 4, out);
+  std::visit([&](const auto& alternative) { Describe(fields, alternative); }, part);
+  TM_ASSERT(out->size() >= length_offset + 4);
+  SetLength(length_offset, out->size() - length_offset - 4, out);
 }
 
 absl::Status StateReader::Feed(std::string_view bytes) {
-  while (status_.ok() && !begun_.empty() && !bytes.empty()) Complete(&bytes);
-  if (begun_.empty()) bytes.remove_prefix(TakeWhole(bytes));
-  if (status_.ok()) begun_.append(bytes);
+  while (status_.ok() && !partial_part_.empty() && !bytes.empty()) ContinuePartialPart(&bytes);
+  if (partial_part_.empty()) bytes.remove_prefix(DecodeCompleteParts(bytes));
+  if (status_.ok()) partial_part_.append(bytes);
   return status_;
 }
 
 absl::Status StateReader::Finish() {
-  if (status_.ok() && !begun_.empty()) {
-    status_ = absl::DataLossError(Concat("the part of the state at byte ", offset_,
-                                         " is cut off: ", begun_.size(), " bytes of it are there"));
+  if (status_.ok() && !partial_part_.empty()) {
+    status_ = absl::DataLossError(Concat("the part of the state at byte ", offset_, " is cut off: ",
+                                         partial_part_.size(), " bytes of it are there"));
   }
   return status_;
 }
 
-size_t StateReader::TakeWhole(std::string_view bytes) {
-  TM_ASSERT(begun_.empty());
-  size_t at = 0;
-  while (status_.ok() && bytes.size() - at >= kFrameBytes) {
-    const size_t size = PartBytes(bytes.substr(at));
-    if (size > bytes.size() - at) break;
-    TakePart(bytes.substr(at, size));
-    at += size;
+size_t StateReader::DecodeCompleteParts(std::string_view bytes) {
+  TM_ASSERT(partial_part_.empty());
+  size_t consumed_bytes = 0;
+  while (status_.ok() && bytes.size() - consumed_bytes >= kPartHeaderBytes) {
+    const size_t part_bytes = PartBytes(bytes.substr(consumed_bytes));
+    if (part_bytes > bytes.size() - consumed_bytes) break;
+    DecodePart(bytes.substr(consumed_bytes, part_bytes));
+    consumed_bytes += part_bytes;
   }
-  return at;
+  return consumed_bytes;
 }
 
-void StateReader::TakePart(std::string_view part) {
+void StateReader::DecodePart(std::string_view part) {
   TM_ASSERT(status_.ok() && part.size() == PartBytes(part));
   ByteReader in(part, offset_);
   PartReader fields(&in);
   size_t kind = 0;
   fields.Choice("part", kind, kv::kStateParts.words());
   in.U32("length");
-  kv::StatePart read;
-  kv::kStateParts.Emplace(kind, &read);
-  std::visit([&](auto& one) { Describe(fields, one); }, read);
+  kv::StatePart decoded;
+  kv::kStateParts.Emplace(kind, &decoded);
+  std::visit([&](auto& alternative) { Describe(fields, alternative); }, decoded);
   status_ = in.Finish();
-  if (status_.ok()) status_ = take_(read);
+  if (status_.ok()) status_ = on_part_(decoded);
   if (!status_.ok()) {
     status_ = absl::DataLossError(
         Concat("the part of the state at byte ", offset_, ": ", std::string(status_.message())));
@@ -121,16 +121,19 @@ void StateReader::TakePart(std::string_view part) {
   offset_ += part.size();
 }
 
-void StateReader::Complete(std::string_view* bytes) {
-  TM_ASSERT(!begun_.empty() && !bytes->empty());
-  const size_t whole = begun_.size() < kFrameBytes ? kFrameBytes : PartBytes(begun_);
-  TM_ASSERT(whole > begun_.size());
-  const size_t lacking = std::min(whole - begun_.size(), bytes->size());
-  begun_.append(bytes->substr(0, lacking));
-  bytes->remove_prefix(lacking);
-  if (begun_.size() < kFrameBytes || begun_.size() < PartBytes(begun_)) return;
-  TakePart(begun_);
-  begun_.clear();
+void StateReader::ContinuePartialPart(std::string_view* bytes) {
+  TM_ASSERT(!partial_part_.empty() && !bytes->empty());
+  const size_t needed_bytes =
+      partial_part_.size() < kPartHeaderBytes ? kPartHeaderBytes : PartBytes(partial_part_);
+  TM_ASSERT(needed_bytes > partial_part_.size());
+  const size_t copy_bytes = std::min(needed_bytes - partial_part_.size(), bytes->size());
+  partial_part_.append(bytes->substr(0, copy_bytes));
+  bytes->remove_prefix(copy_bytes);
+  if (partial_part_.size() < kPartHeaderBytes || partial_part_.size() < PartBytes(partial_part_)) {
+    return;
+  }
+  DecodePart(partial_part_);
+  partial_part_.clear();
 }
 
 }  // namespace tidemark::wire

@@ -23,9 +23,9 @@ class StateReader {
  public:
   // The callback for each decoded part. Views in the part are valid only during the call. Returning
   // an error stops the decoding.
-  using Take = std::function<absl::Status(const kv::StatePart&)>;
+  using PartCallback = std::function<absl::Status(const kv::StatePart&)>;
 
-  explicit StateReader(Take take) : take_(std::move(take)) {}
+  explicit StateReader(PartCallback on_part) : on_part_(std::move(on_part)) {}
 
   // Decodes more bytes. Returns DataLoss, with the offset from the beginning, if a part is
   // malformed or the callback fails. After an error, every call returns it again.
@@ -35,18 +35,17 @@ class StateReader {
   absl::Status Finish();
   // For use within the callback: whether the part's views point into the bytes passed to Feed(),
   // rather than into a copy.
-  bool refers_to_input() const { return begun_.empty(); }
+  bool part_refers_to_input() const { return partial_part_.empty(); }
 
  private:
   // Decodes the complete parts at the front of `bytes`. Returns the number of bytes consumed.
-  size_t TakeWhole(std::string_view bytes);
-  void TakePart(std::string_view part);
-  // Moves bytes from `bytes` to the incomplete part in `begun_`, and decodes that part once it is
-  // complete.
-  void Complete(std::string_view* bytes);
+  size_t DecodeCompleteParts(std::string_view bytes);
+  void DecodePart(std::string_view part);
+  // Moves bytes from `bytes` to `partial_part_`, and decodes that part once it is complete.
+  void ContinuePartialPart(std::string_view* bytes);
 
-  Take take_;
-  std::string begun_;    // an incomplete part
+  PartCallback on_part_;
+  std::string partial_part_;
   uint64_t offset_ = 0;  // stream offset of the next part
   absl::Status status_;
 };

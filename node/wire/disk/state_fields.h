@@ -14,7 +14,7 @@
 
 namespace tidemark::kv {
 
-constexpr CaseLabel LabelOf(const StateHead*) { return {1, "head"}; }
+constexpr CaseLabel LabelOf(const StateHeader*) { return {1, "head"}; }
 constexpr CaseLabel LabelOf(const WriterPart*) { return {2, "writer"}; }
 constexpr CaseLabel LabelOf(const OutcomePart*) { return {3, "outcome"}; }
 constexpr CaseLabel LabelOf(const KeyPart*) { return {4, "key"}; }
@@ -24,23 +24,23 @@ inline constexpr Alternatives<StatePart> kStateParts([](const auto* part) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, TermRun> run) {
-  auto& [first, term, stamp] = run;
+  auto& [first_index, term, stamp] = run;
   visit.Count("term", term, 0, kAnyNumber);
-  visit.Count("first", first, 0, kAnyNumber);
+  visit.Count("first", first_index, 0, kAnyNumber);
   visit.Bits("stamp", stamp);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, Parent> parent) {
-  auto& [cluster, last] = parent;
+void Describe(Visitor& visit, FieldRef<Visitor, ParentCluster> parent) {
+  auto& [cluster, last_index] = parent;
   visit.Identity("cluster", cluster);
-  visit.Count("last", last, 1);
+  visit.Count("last", last_index, 1);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, Versions> versions) {
-  auto& [from, clock_ms, max_data_bytes, max_kept_read_bytes] = versions;
-  visit.Count("from", from, 0, kAnyNumber);
+void Describe(Visitor& visit, FieldRef<Visitor, VersioningState> versioning_state) {
+  auto& [enabled_at_index, clock_ms, max_data_bytes, max_kept_read_bytes] = versioning_state;
+  visit.Count("from", enabled_at_index, 0, kAnyNumber);
   visit.Count("clock_ms", clock_ms, 0, kAnyNumber);
   if (visit.Has("max_data_bytes", max_data_bytes != 0)) {
     visit.Count("max_data_bytes", max_data_bytes, 1);
@@ -52,30 +52,30 @@ void Describe(Visitor& visit, FieldRef<Visitor, Versions> versions) {
 
 // Stored snapshots of feature level 1 lack the later fields, so those exist only from level 2 on.
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, StateHead> head) {
-  auto& [last_applied, cluster, limits, membership, terms, writers, outcomes, keys, hash, versions,
-         parents] = head;
+void Describe(Visitor& visit, FieldRef<Visitor, StateHeader> header) {
+  auto& [last_applied, cluster, limits, membership, terms, writer_count, outcome_count, key_count,
+         hash, versioning, parents] = header;
   visit.Count("last_applied", last_applied, 0, kAnyNumber);
   visit.IdentityOrNull("cluster", cluster);
   visit.Object("limits", limits);
   visit.Object("membership", membership);
   visit.List("terms", terms, 0, SIZE_MAX);
-  visit.Count("writers", writers, 0, kAnyNumber);
-  visit.Count("outcomes", outcomes, 0, kAnyNumber);
-  visit.Count("keys", keys, 0, kAnyNumber);
+  visit.Count("writers", writer_count, 0, kAnyNumber);
+  visit.Count("outcomes", outcome_count, 0, kAnyNumber);
+  visit.Count("keys", key_count, 0, kAnyNumber);
   visit.Bits("hash", hash);
-  DescribeAdded(visit, "versions", versions, AsObject{});
+  DescribeAdded(visit, "versions", versioning, AsObject{});
   if (visit.Has("parents", !parents.empty())) visit.List("parents", parents, 1, SIZE_MAX);
 }
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, WriterPart> writer) {
-  auto& [client, index, opened_as, closed, last_dropped] = writer;
-  visit.Bool("client", client);
+  auto& [is_client, index, registration, is_closed, last_dropped_seq] = writer;
+  visit.Bool("client", is_client);
   visit.Count("index", index, 0, kAnyNumber);
-  Describe(visit, opened_as);
-  visit.Bool("closed", closed);
-  visit.OptionalNumber("last_dropped", last_dropped);
+  Describe(visit, registration);
+  visit.Bool("closed", is_closed);
+  visit.OptionalNumber("last_dropped", last_dropped_seq);
 }
 
 template <typename Visitor>
@@ -96,9 +96,9 @@ void Describe(Visitor& visit, FieldRef<Visitor, KeyPart> part) {
   visit.View("value", value);
   // There can be millions of keys, so the optional fields have no presence flags: the part's length
   // shows which are present.
-  if (!visit.GoesOn(version != KeyVersion())) return;
+  if (!visit.HasMoreFields(version != KeyVersion())) return;
   visit.Count("mod_index", mod_index, 1, kAnyNumber);
-  if (!visit.GoesOn(version.expires())) return;
+  if (!visit.HasMoreFields(version.expires())) return;
   visit.Count("ttl_ms", ttl_ms, 0, kAnyNumber);
   visit.Count("deadline_ms", deadline_ms, ttl_ms == 0 ? 1 : 0, kAnyNumber);
 }

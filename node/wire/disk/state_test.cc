@@ -55,10 +55,10 @@ std::string StateErrorOf(std::string_view bytes) {
   return std::string(again.status().message());
 }
 
-std::vector<protocol::Result> AllResults() {
+std::vector<protocol::CommandResult> AllResults() {
   using Op = protocol::TxnOp;
-  using Fate = protocol::Fated::Kind;
-  std::vector<protocol::Result> results = {
+  using Fate = protocol::WriteFate::Kind;
+  std::vector<protocol::CommandResult> results = {
       protocol::Done{},
       protocol::TxnDone{},
       protocol::TxnDone{{{Op::Kind::kRead, "a", "null"}, {Op::Kind::kWrite, "b", "1"}}},
@@ -66,8 +66,8 @@ std::vector<protocol::Result> AllResults() {
       protocol::KeyMissing{},
       protocol::CasMismatch{"\"x\""},
       protocol::NotAList{"d"},
-      protocol::Opened{},
-      protocol::OpeningVoid{},
+      protocol::Registered{},
+      protocol::RegistrationOutdated{},
       protocol::WriterClosed{},
       protocol::OutcomeForgotten{},
       protocol::ReadsForgotten{},
@@ -78,17 +78,17 @@ std::vector<protocol::Result> AllResults() {
       protocol::TooLarge{Limit::kLine, 1},
       protocol::TooLarge{Limit::kKey, 2},
       protocol::TooLarge{Limit::kValue, 3},
-      protocol::TooLarge{Limit::kAnswer, kMaxLimits.answer},
+      protocol::TooLarge{Limit::kAnswer, kMaxLimits.answer_bytes},
   };
   for (int verdict = 1; verdict < 4; ++verdict) {
     results.emplace_back(protocol::SessionRefused{static_cast<protocol::Verdict>(verdict)});
   }
-  results.emplace_back(protocol::Fated{Fate::kCommitted, kMaxCount});
-  results.emplace_back(protocol::Fated{Fate::kCancelled});
-  results.emplace_back(protocol::Fated{Fate::kUnknown});
+  results.emplace_back(protocol::WriteFate{Fate::kCommitted, kMaxCount});
+  results.emplace_back(protocol::WriteFate{Fate::kCancelled});
+  results.emplace_back(protocol::WriteFate{Fate::kUnknown});
   for (int refusal = 1; refusal < 11; ++refusal) {
     results.emplace_back(
-        protocol::Fated{Fate::kRefused, 0, static_cast<protocol::Fated::Refusal>(refusal)});
+        protocol::WriteFate{Fate::kRefused, 0, static_cast<protocol::WriteFate::Refusal>(refusal)});
   }
   return results;
 }
@@ -101,27 +101,28 @@ Membership SomeMembership() {
 
 std::vector<kv::StatePart> AllParts() {
   std::vector<kv::StatePart> parts = {
-      kv::StateHead{9,
-                    8,
-                    {500, 600, 700, 800},
-                    SomeMembership(),
-                    {{1, 2, 3}, {4, 5, 6}},
-                    1,
-                    2,
-                    3,
-                    UINT64_MAX},
+      kv::StateHeader{9,
+                      8,
+                      {500, 600, 700, 800},
+                      SomeMembership(),
+                      {{1, 2, 3}, {4, 5, 6}},
+                      1,
+                      2,
+                      3,
+                      UINT64_MAX},
       kv::WriterPart{},
-      kv::WriterPart{true, 5, {.bits = 6}, false, 0},
+      kv::WriterPart{true, 5, {.secret = 6}, false, 0},
       kv::WriterPart{false, 6, {"n1", 7, 8, UINT64_MAX}, true, UINT64_MAX},
       kv::KeyPart{"", ""},
       kv::KeyPart{"1", "2", {3, 0, 0}},
       kv::KeyPart{"1", "2", {3, 4, 0}},
       kv::KeyPart{"1", "2", {3, 0, 5}},
-      kv::StateHead{.last_applied = 9, .versions = kv::Versions{3, 77}},
-      kv::StateHead{.last_applied = 9, .versions = kv::Versions{3, 77, 500}, .parents = {{1, 2}}},
+      kv::StateHeader{.last_applied = 9, .versioning = kv::VersioningState{3, 77}},
+      kv::StateHeader{
+          .last_applied = 9, .versioning = kv::VersioningState{3, 77, 500}, .parents = {{1, 2}}},
       kv::KeyPart{"\"k\"", "[1,2]"},
   };
-  for (const protocol::Result& result : AllResults()) {
+  for (const protocol::CommandResult& result : AllResults()) {
     parts.emplace_back(kv::OutcomePart{1, 2, {3, result}});
     parts.emplace_back(kv::OutcomePart{UINT64_MAX, std::nullopt, {UINT64_MAX, result}});
   }
@@ -130,12 +131,12 @@ std::vector<kv::StatePart> AllParts() {
 
 TEST(State, LiesOnTheDiskLittleEndianWithItsLengthInFront) {
   EXPECT_EQ(Encoded(kv::KeyPart{"1", "22"}), "\4\x0b\0\0\0\1\0\0\0001\2\0\0\00022"s);
-  EXPECT_EQ(Encoded(kv::WriterPart{true, 5, {.bits = 6}, false, 9}),
+  EXPECT_EQ(Encoded(kv::WriterPart{true, 5, {.secret = 6}, false, 9}),
             Concat("\2\x2f\0\0\0\1\5\0\0\0\0\0\0\0"s, std::string(20, '\0'),
                    "\6\0\0\0\0\0\0\0\0\1\x9"s, std::string(7, '\0')));
   EXPECT_EQ(Encoded(kv::OutcomePart{4, std::nullopt, {5, protocol::NotAList{"1"}}}),
             "\3\x17\0\0\0\4\0\0\0\0\0\0\0\0\5\0\0\0\0\0\0\0\5\1\0\0\0001"s);
-  EXPECT_EQ(Encoded(kv::StateHead{1, 2, {256, 257, 258, 259}, {}, {{3, 4, 5}}, 6, 7, 8, 9}),
+  EXPECT_EQ(Encoded(kv::StateHeader{1, 2, {256, 257, 258, 259}, {}, {{3, 4, 5}}, 6, 7, 8, 9}),
             "\1\x70\0\0\0\1\0\0\0\0\0\0\0\2\0\0\0"
             "\0\1\0\0\0\0\0\0\1\1\0\0\0\0\0\0\2\1\0\0\0\0\0\0\3\1\0\0\0\0\0\0"
             "\0\0\0\0\0\0\0\0\0\0\0\0"  // the membership
@@ -232,7 +233,7 @@ TEST(State, OnceRefusedStaysRefused) {
 // Returns the bytes of a state machine with all kinds of parts.
 std::string StateBytes() {
   kv::StateMachine machine;
-  machine.Apply(1, protocol::Command{{}, protocol::OpenWriter{"n1", 7, 1, 0xab}});
+  machine.Apply(1, protocol::Command{{}, protocol::RegisterWriter{"n1", 7, 1, 0xab}});
   machine.Configure(1, 9, Limits());
   machine.ConfigureMembers(1, SomeMembership().members, true);
   machine.BeginTerm(1, 1, 11);
@@ -240,21 +241,21 @@ std::string StateBytes() {
   const std::vector<protocol::Operation> operations = {
       protocol::Write{"a", "1"},
       protocol::Write{"b", "[]"},
-      protocol::OpenClient{0xad},
+      protocol::RegisterClient{0xad},
       protocol::Delete{"nothing"},
       protocol::Cas{"a", "2", "3"},
-      protocol::Fate{id(99).Tagged()},
-      protocol::Fate{id(2).Tagged()},
+      protocol::Fate{id(99).WithTag()},
+      protocol::Fate{id(2).WithTag()},
       protocol::Txn{{{protocol::TxnOp::Kind::kAppend, "b", "5"}}},
       protocol::Txn{{{protocol::TxnOp::Kind::kAppend, "a", "5"}}}};
   for (uint64_t i = 0; i < operations.size(); ++i) {
     machine.Apply(i + 2, protocol::Command{id(i + 1), operations[i]});
   }
-  machine.Apply(20, protocol::Command{{}, protocol::OpenWriter{"n1", 7, 2, 0xac}});
+  machine.Apply(20, protocol::Command{{}, protocol::RegisterWriter{"n1", 7, 2, 0xac}});
   std::string bytes;
   std::vector<kv::StatePart> parts;
-  machine.BeginCopy();
-  while (machine.NextParts(100, &parts)) {
+  machine.BeginSnapshot();
+  while (machine.NextSnapshotParts(100, &parts)) {
     for (const kv::StatePart& part : parts) AppendStatePart(part, &bytes);
   }
   for (const kv::StatePart& part : parts) AppendStatePart(part, &bytes);

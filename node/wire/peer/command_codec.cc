@@ -43,26 +43,26 @@ class CommandReader : public JsonFieldReader {
  public:
   using JsonFieldReader::JsonFieldReader;
   void Rows(std::string_view name, std::vector<protocol::TxnOp>& ops) {
-    ops = DecodeTxnOps(object().Field(name), TxnValues::kOfWrites);
+    ops = DecodeTxnOps(object().Field(name), TxnValues::kWritesOnly);
   }
-  void Object(std::string_view name, protocol::TaggedWriteName& reported) {
+  void Object(std::string_view name, protocol::TaggedWriteName& write_name) {
     object().Field(name).Object();
-    JsonFieldReader::Object(name, reported);
+    JsonFieldReader::Object(name, write_name);
   }
 };
 
 // Decodes the fields `session` and `once` (the client chose the write's id), and refuses them on
 // operations that cannot have them.
-void DecodeClaims(const Checked& command, protocol::Command* decoded) {
-  Checked once = command.Field("once");
-  Checked session = command.Field("session");
-  decoded->has_clients_id = once.BoolOr(false);
-  decoded->session = DecodeOptionalSession(session, kMaxCount);
-  if (decoded->has_clients_id && !kv::MayHaveClientsId(decoded->operation)) {
-    once.Refuse("it with write, cas, delete and txn only");
+void DecodeSessionAndIdFlag(const Checked& command, protocol::Command* decoded) {
+  Checked once_field = command.Field("once");
+  Checked session_field = command.Field("session");
+  decoded->has_client_write_id = once_field.BoolOr(false);
+  decoded->session = DecodeOptionalSession(session_field, kMaxCount);
+  if (decoded->has_client_write_id && !kv::MayHaveClientWriteId(decoded->operation)) {
+    once_field.Refuse("it with write, cas, delete and txn only");
   }
   if (decoded->session && !kv::MayHaveSession(decoded->operation)) {
-    session.Refuse("it with no opening of a writer");
+    session_field.Refuse("it with no opening of a writer");
   }
 }
 
@@ -74,21 +74,21 @@ raft::Payload DecodeCommand(const Checked& command) {
   CommandReader fields(command);
   Describe(fields, decoded.id);
   DescribeAlternative(fields, "op", decoded.operation, protocol::kOperations);
-  const bool has_no_writer = kv::HasNoWriter(decoded.operation);
+  const bool has_no_writer = kv::LacksWriteId(decoded.operation);
   if (has_no_writer != (decoded.id.writer == 0)) {
     command.Field("writer").Refuse(has_no_writer ? "0" : "the writer's index");
   }
-  DecodeClaims(command, &decoded);
-  return command.ok() ? kv::Encode(decoded) : raft::Payload();
+  DecodeSessionAndIdFlag(command, &decoded);
+  return command.ok() ? kv::EncodeCommand(decoded) : raft::Payload();
 }
 
 void AppendCommand(const raft::Payload& payload, std::string* out) {
   TM_ASSERT(!payload.empty());
-  const protocol::Command command = kv::CommandIn(payload);
+  const protocol::Command command = kv::DecodeTrusted(payload);
   ObjectWriter object(out);
   CommandWriter fields(&object);
   Describe(fields, command.id);
-  if (command.has_clients_id) object.Bool("once", true);
+  if (command.has_client_write_id) object.Bool("once", true);
   DescribeAlternative(fields, "op", command.operation, protocol::kOperations);
   if (command.session) AppendSession(*command.session, object.Begin("session"));
   object.Close();

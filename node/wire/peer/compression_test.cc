@@ -38,7 +38,7 @@ TEST_F(CompressedFrame, IsRefusedIfItIsChangedOrCut) {
     std::string changed = compressed_;
     changed[i] ^= 1;
     EXPECT_FALSE(DecompressFrame(changed, 10'000).ok()) << i;
-    EXPECT_FALSE(DecompressFrame(Sealed(compressed_.substr(0, i)), 10'000).ok()) << i;
+    EXPECT_FALSE(DecompressFrame(WithValidChecksum(compressed_.substr(0, i)), 10'000).ok()) << i;
   }
 }
 
@@ -49,7 +49,7 @@ TEST_F(CompressedFrame, IsNotMadeOfRandomBytes) {
   std::string frame;
   AppendNote(text, kNewestPeerVersion, &frame);
   EXPECT_FALSE(CompressFrame(0, &frame));
-  EXPECT_EQ(NoteIn(frame), text);
+  EXPECT_EQ(DecodeNote(frame), text);
 }
 
 }  // namespace

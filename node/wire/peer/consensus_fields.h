@@ -39,35 +39,35 @@ constexpr CaseLabel LabelOf(ElectionKind election_kind) {
   return {};
 }
 inline constexpr Cases<ElectionKind> kElectionKinds(LabelOf);
-inline constexpr Cases<ElectionKind> kKindsOfElection(LabelOf, ElectionKind::kBootstrap);
+inline constexpr Cases<ElectionKind> kRequestVoteKinds(LabelOf, ElectionKind::kBootstrap);
 
 // --- Parts --------------------------------------------------------------------------------------
 
-// Describes the position of an entry, or term and index 0 for the start of the log. `latest` is the
-// highest valid term.
+// Describes the position of an entry, or term and index 0 for the start of the log. `max_term` is
+// the highest valid term.
 template <typename Visitor>
 void DescribePosition(Visitor& visit, std::string_view term_name, std::string_view index_name,
-                      FieldRef<Visitor, LogPosition> position, Term latest) {
+                      FieldRef<Visitor, LogPosition> position, Term max_term) {
   auto& [term, index] = position;
   visit.Count(term_name, term);
   visit.Count(index_name, index);
   if (static_cast<bool>(term) != static_cast<bool>(index)) {
     visit.Refuse(term_name, index ? "the term of an entry" : "0 for index 0", term.value());
   }
-  if (term > latest) {
-    visit.Refuse(term_name, Concat("at most the message's term ", latest.value()), term.value());
+  if (term > max_term) {
+    visit.Refuse(term_name, Concat("at most the message's term ", max_term.value()), term.value());
   }
 }
 
 // Like DescribePosition(), but the term and index must be at least 1.
 template <typename Visitor>
 void DescribeEntryPosition(Visitor& visit, std::string_view term_name, std::string_view index_name,
-                           FieldRef<Visitor, LogPosition> position, Term latest) {
+                           FieldRef<Visitor, LogPosition> position, Term max_term) {
   auto& [term, index] = position;
   visit.Count(term_name, term, 1);
   visit.Count(index_name, index, 1);
-  if (term > latest) {
-    visit.Refuse(term_name, Concat("at most the message's term ", latest.value()), term.value());
+  if (term > max_term) {
+    visit.Refuse(term_name, Concat("at most the message's term ", max_term.value()), term.value());
   }
 }
 inline constexpr Term kAnyTerm{kMaxCount};
@@ -79,8 +79,8 @@ void DescribeHash(Visitor& visit, std::string_view name, FieldRef<Visitor, Histo
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, TermHash> term) {
-  auto& [first, hash] = term;
-  visit.Count("first_index", first, 1);
+  auto& [first_index, hash] = term;
+  visit.Count("first_index", first_index, 1);
   visit.Bits("hash", hash);
 }
 
@@ -88,10 +88,10 @@ template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, RecentTerms> recent) {
   auto& [terms] = recent;
   visit.List("terms", terms, 0, kMaxRecentTerms);
-  constexpr auto kNotBefore = [](const TermHash& a, const TermHash& b) {
-    return a.first >= b.first;
+  constexpr auto kIsOutOfOrder = [](const TermHash& a, const TermHash& b) {
+    return a.first_index >= b.first_index;
   };
-  if (std::adjacent_find(terms.begin(), terms.end(), kNotBefore) != terms.end()) {
+  if (std::adjacent_find(terms.begin(), terms.end(), kIsOutOfOrder) != terms.end()) {
     visit.Refuse("terms", "terms sorted by first_index, each once");
   }
 }
@@ -117,14 +117,15 @@ template <typename Visitor>
 void DescribeMembers(Visitor& visit, FieldRef<Visitor, std::vector<ConfiguredMember>> members) {
   TM_ASSERT(Visitor::kFills || !members.empty());
   visit.List("members", members, 1, kMaxMembers);
-  constexpr auto kNotBefore = [](const ConfiguredMember& a, const ConfiguredMember& b) {
+  constexpr auto kIsOutOfOrder = [](const ConfiguredMember& a, const ConfiguredMember& b) {
     return a.node.id >= b.node.id;
   };
-  if (std::adjacent_find(members.begin(), members.end(), kNotBefore) != members.end()) {
+  if (std::adjacent_find(members.begin(), members.end(), kIsOutOfOrder) != members.end()) {
     visit.Refuse("members", "members sorted by node_id, each once");
   }
-  const bool has_voter = std::any_of(members.begin(), members.end(),
-                                     [](const ConfiguredMember& member) { return member.votes(); });
+  const bool has_voter =
+      std::any_of(members.begin(), members.end(),
+                  [](const ConfiguredMember& member) { return member.is_voter(); });
   if (!has_voter) visit.Refuse("members", "at least one voter");
 }
 
@@ -135,15 +136,15 @@ void Describe(Visitor& visit, FieldRef<Visitor, FormerMembers> former) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, RemovedMembers> removed) {
-  visit.List("members", removed.members, 1, kMaxRemoved);
+  visit.List("members", removed.members, 1, kMaxRemovedMembers);
 }
 
 // Describes all fields of a configuration except its cluster id.
 template <typename Visitor>
-void DescribeRest(Visitor& visit, FieldRef<Visitor, Configuration> configuration) {
-  constexpr uint64_t kHighestLevel = 1'000'000;
+void DescribeWithoutCluster(Visitor& visit, FieldRef<Visitor, Configuration> configuration) {
+  constexpr uint64_t kMaxLevel = 1'000'000;
   auto& [cluster, members, limits, level, former, removed] = configuration;
-  visit.Count("level", level, kFirstLevel.value(), kHighestLevel);
+  visit.Count("level", level, kFirstLevel.value(), kMaxLevel);
   DescribeMembers(visit, members);
   visit.Object("limits", limits);
   visit.OptionalObject("former", former);
@@ -153,7 +154,7 @@ void DescribeRest(Visitor& visit, FieldRef<Visitor, Configuration> configuration
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, Configuration> configuration) {
   visit.Identity("cluster", configuration.cluster);
-  DescribeRest(visit, configuration);
+  DescribeWithoutCluster(visit, configuration);
 }
 
 template <typename Visitor>
@@ -166,10 +167,10 @@ void Describe(Visitor& visit, FieldRef<Visitor, RoundEcho> echo) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, ProbeEcho> echo) {
-  auto& [boot_id, term, probe] = echo;
+  auto& [boot_id, term, probe_number] = echo;
   visit.Bits("boot_id", boot_id);
   visit.Count("message_term", term);
-  visit.Count("probe", probe);
+  visit.Count("probe", probe_number);
 }
 
 // --- Entries ------------------------------------------------------------------------------------
@@ -181,10 +182,10 @@ void Describe(Visitor& visit, FieldRef<Visitor, NoOp> no_op) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, Predecessor> predecessor) {
-  auto& [cluster, last] = predecessor;
+void Describe(Visitor& visit, FieldRef<Visitor, PredecessorCluster> predecessor) {
+  auto& [cluster, last_entry] = predecessor;
   visit.Identity("cluster", cluster);
-  DescribeEntryPosition(visit, "term", "index", last, kAnyTerm);
+  DescribeEntryPosition(visit, "term", "index", last_entry, kAnyTerm);
 }
 
 template <typename Visitor>
@@ -192,16 +193,16 @@ void Describe(Visitor& visit, FieldRef<Visitor, ConfigurationEntry> entry) {
   auto& [configuration, stamp, predecessor] = entry;
   visit.Identity("cluster", configuration.cluster);
   visit.Bits("stamp", stamp);
-  DescribeRest(visit, configuration);
+  DescribeWithoutCluster(visit, configuration);
   visit.OptionalObject("predecessor", predecessor);
 }
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, SharedValue<ConfigurationEntry>> entry) {
   if constexpr (Visitor::kFills) {
-    ConfigurationEntry filled;
-    Describe(visit, filled);
-    entry = std::move(filled);
+    ConfigurationEntry decoded_entry;
+    Describe(visit, decoded_entry);
+    entry = std::move(decoded_entry);
   } else {
     Describe(visit, *entry);
   }
@@ -214,35 +215,36 @@ inline constexpr Alternatives<decltype(Entry::body)> kEntryBodies([](const auto*
   return LabelOf(body);
 });
 
-// The most entries in one message.
-inline constexpr size_t kMaxEntries = 100000;
+inline constexpr size_t kMaxEntriesPerMessage = 100000;
 
 // The context for validating a received entry's position: the previous entry, and the sending
 // leader's term.
-struct EntryPlace {
+struct EntryContext {
   LogPosition prev;
-  Term latest;
+  Term max_term;
 };
 
 template <typename Visitor>
-void CheckPlace(Visitor& visit, LogPosition at, const EntryPlace& place) {
-  const Index next = place.prev.index.Next();
-  if (at.index != next) visit.Refuse("index", Concat(next.value()), at.index.value());
-  const Term lowest = std::max(place.prev.term, Term(1));
-  if (at.term >= lowest && at.term <= place.latest) return;
-  visit.Refuse("term", Concat("a term from ", lowest.value(), " to ", place.latest.value()),
-               at.term.value());
+void CheckEntryPosition(Visitor& visit, LogPosition position, const EntryContext& context) {
+  const Index expected_index = context.prev.index.Next();
+  if (position.index != expected_index) {
+    visit.Refuse("index", Concat(expected_index.value()), position.index.value());
+  }
+  const Term min_term = std::max(context.prev.term, Term(1));
+  if (position.term >= min_term && position.term <= context.max_term) return;
+  visit.Refuse("term", Concat("a term from ", min_term.value(), " to ", context.max_term.value()),
+               position.term.value());
 }
 
-// Describes a log entry. If `place` is not null, validates the entry's position against it.
+// Describes a log entry. If `context` is not null, validates the entry's position against it.
 template <typename Visitor>
-void DescribeEntry(Visitor& visit, FieldRef<Visitor, Entry> entry, const EntryPlace* place) {
-  auto& [at, body] = entry;
-  auto& [term, index] = at;
+void DescribeEntry(Visitor& visit, FieldRef<Visitor, Entry> entry, const EntryContext* context) {
+  auto& [position, body] = entry;
+  auto& [term, index] = position;
   visit.Count("term", term);
   visit.Count("index", index);
   TM_ASSERT(Visitor::kFills || (term && index));
-  if (place != nullptr) CheckPlace(visit, at, *place);
+  if (context != nullptr) CheckEntryPosition(visit, position, *context);
   visit.EntryBody(body);
 }
 
@@ -272,20 +274,20 @@ constexpr CaseLabel LabelOf(const WrongCluster*) { return {8, "wrong_cluster"}; 
 constexpr CaseLabel LabelOf(const InstallSnapshot*) { return {9, "install_snapshot"}; }
 constexpr CaseLabel LabelOf(const InstallReply*) { return {10, "install_snapshot_reply"}; }
 constexpr CaseLabel LabelOf(const NewerTerm*) { return {11, "newer_term"}; }
-constexpr CaseLabel LabelOf(const Unlisted*) { return {12, "unlisted"}; }
+constexpr CaseLabel LabelOf(const UnlistedNotice*) { return {12, "unlisted"}; }
 constexpr CaseLabel LabelOf(const CommitNotice*) { return {13, "commit_notice"}; }
-constexpr CaseLabel LabelOf(const Rollback*) { return {14, "rollback"}; }
+constexpr CaseLabel LabelOf(const RollbackNotice*) { return {14, "rollback"}; }
 constexpr CaseLabel LabelOf(const TimeoutNow*) { return {15, "timeout_now"}; }
-constexpr CaseLabel LabelOf(const Removed*) { return {16, "removed"}; }
+constexpr CaseLabel LabelOf(const RemovalNotice*) { return {16, "removed"}; }
 constexpr CaseLabel LabelOf(const Ping*) { return {17, "leader_ping"}; }
 constexpr CaseLabel LabelOf(const Pong*) { return {18, "leader_pong"}; }
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, RequestVote> request) {
-  auto& [election_kind, term, last, history] = request;
-  DescribeCase(visit, "ballot", election_kind, kKindsOfElection);
+  auto& [election_kind, term, last_entry, history] = request;
+  DescribeCase(visit, "ballot", election_kind, kRequestVoteKinds);
   visit.Count("term", term);
-  DescribePosition(visit, "last_term", "last_index", last, term);
+  DescribePosition(visit, "last_term", "last_index", last_entry, term);
   if (HasVersion(visit, 2)) visit.OptionalObject("history", history);
 }
 
@@ -298,18 +300,18 @@ void Describe(Visitor& visit, FieldRef<Visitor, RequestBootstrap> request) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, Vote> vote) {
-  auto& [term, election_kind, asked_term, granted] = vote;
+  auto& [term, election_kind, request_term, granted] = vote;
   DescribeCase(visit, "ballot", election_kind, kElectionKinds);
   visit.Count("term", term);
-  visit.Count("asked_term", asked_term);
+  visit.Count("asked_term", request_term);
   visit.Bool("granted", granted);
 }
 
 // Returns whether the indexes of `entries` are consecutive and begin after `prev`.
-inline bool Follow(const SentEntries& entries, Index prev) {
+inline bool AreConsecutiveAfter(const EntryBatch& entries, Index prev) {
   for (const EntryRef& entry : entries) {
-    if (entry->at.index != prev.Next()) return false;
-    prev = entry->at.index;
+    if (entry->position.index != prev.Next()) return false;
+    prev = entry->position.index;
   }
   return true;
 }
@@ -323,27 +325,27 @@ void Describe(Visitor& visit, FieldRef<Visitor, AppendEntries> append) {
   DescribeHash(visit, "prev_hash", prev_hash);
   visit.Count("commit_index", commit_index);
   visit.Count("round", round);
-  TM_ASSERT(Follow(entries, prev.index));
+  TM_ASSERT(AreConsecutiveAfter(entries, prev.index));
   visit.Entries("entries", entries, {prev, term});
 }
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, FollowerState> state) {
-  auto& [term, leader_boot_id, last, last_hash] = state;
+  auto& [term, leader_boot_id, last_entry, last_hash] = state;
   visit.Count("term", term);
   visit.Bits("leader_boot_id", leader_boot_id);
-  DescribePosition(visit, "last_term", "last_index", last, term);
+  DescribePosition(visit, "last_term", "last_index", last_entry, term);
   DescribeHash(visit, "last_hash", last_hash);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, Appended> appended) {
+void Describe(Visitor& visit, FieldRef<Visitor, AppendAccepted> appended) {
   auto& [match_index] = appended;
   visit.Count("match_index", match_index);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, Conflict> conflict) {
+void Describe(Visitor& visit, FieldRef<Visitor, AppendConflict> conflict) {
   auto& [prev_index, term, first_index] = conflict;
   visit.Count("prev_index", prev_index);
   visit.Count("term", term);
@@ -359,8 +361,8 @@ void Describe(Visitor& visit, FieldRef<Visitor, AppendReply> reply) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, BootstrapWanted> wanted) {
-  auto& [node_ids] = wanted;
+void Describe(Visitor& visit, FieldRef<Visitor, BootstrapWanted> request) {
+  auto& [node_ids] = request;
   visit.Names("node_ids", node_ids);
 }
 
@@ -371,12 +373,12 @@ void Describe(Visitor& /*visit*/, FieldRef<Visitor, WrongCluster> /*no fields*/)
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, InstallSnapshot> install) {
-  auto& [term, probe, chunk, boot_id, history] = install;
+  auto& [term, probe_number, chunk, boot_id, history] = install;
   auto& [snapshot, offset, bytes] = chunk;
   auto& [last_included, configuration, file_bytes, checksum] = snapshot;
   visit.Count("term", term);
   visit.Bits("boot_id", boot_id);
-  visit.Count("probe", probe);
+  visit.Count("probe", probe_number);
   DescribeEntryPosition(visit, "last_term", "last_index", last_included, term);
   if (HasVersion(visit, 2)) visit.OptionalObject("history", history);
   visit.Object("configuration", configuration);
@@ -389,15 +391,15 @@ void Describe(Visitor& visit, FieldRef<Visitor, InstallSnapshot> install) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, InstallReply> reply) {
-  auto& [term, echo, last_included, bytes, checksum, offset, written] = reply;
+  auto& [term, echo, last_included, bytes, checksum, offset, written_bytes] = reply;
   visit.Count("term", term);
   Describe(visit, echo);
   DescribeEntryPosition(visit, "last_term", "last_index", last_included, kAnyTerm);
   visit.Count("bytes", bytes, 1);
   visit.Bits("checksum", checksum);
   visit.Count("offset", offset, 0, bytes);
-  visit.Count("written", written, 0, offset);
-  TM_ASSERT(written <= offset && offset <= bytes);
+  visit.Count("written", written_bytes, 0, offset);
+  TM_ASSERT(written_bytes <= offset && offset <= bytes);
 }
 
 template <typename Visitor>
@@ -415,30 +417,30 @@ void Describe(Visitor& visit, FieldRef<Visitor, NewerTerm> newer) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, Unlisted> unlisted) {
+void Describe(Visitor& visit, FieldRef<Visitor, UnlistedNotice> unlisted) {
   auto& [term] = unlisted;
   visit.Count("term", term);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, Rollback> rollback) {
-  auto& [term, round, lost, boot_id, lost_hash] = rollback;
+void Describe(Visitor& visit, FieldRef<Visitor, RollbackNotice> rollback) {
+  auto& [term, round, lost_entry, boot_id, lost_hash] = rollback;
   visit.Count("term", term);
   visit.Bits("boot_id", boot_id);
   visit.Count("round", round);
-  DescribeEntryPosition(visit, "lost_term", "lost_index", lost, term);
+  DescribeEntryPosition(visit, "lost_term", "lost_index", lost_entry, term);
   DescribeHash(visit, "lost_hash", lost_hash);
 }
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, TimeoutNow> timeout) {
-  auto& [term, last] = timeout;
+  auto& [term, last_entry] = timeout;
   visit.Count("term", term);
-  DescribeEntryPosition(visit, "last_term", "last_index", last, term);
+  DescribeEntryPosition(visit, "last_term", "last_index", last_entry, term);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, Removed> removed) {
+void Describe(Visitor& visit, FieldRef<Visitor, RemovalNotice> removed) {
   auto& [index, history] = removed;
   visit.Count("index", index, 1);
   if (HasVersion(visit, 2)) visit.OptionalObject("history", history);
@@ -455,11 +457,11 @@ void Describe(Visitor& visit, FieldRef<Visitor, Ping> ping) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, Pong> pong) {
-  auto& [term, boot_id, sent_at, sync] = pong;
+  auto& [term, boot_id, sent_at, sync_latency] = pong;
   visit.Count("term", term);
   visit.Bits("boot_id", boot_id);
   DescribeMicroseconds(visit, "sent_at_us", sent_at.us);
-  DescribeMicroseconds(visit, "sync_us", sync.us);
+  DescribeMicroseconds(visit, "sync_us", sync_latency.us);
 }
 
 inline constexpr Alternatives<Body> kConsensusMessages([](const auto* message) {

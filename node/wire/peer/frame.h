@@ -46,13 +46,13 @@ absl::StatusOr<server::PeerMessage> DecodeFrame(std::string_view frame);
 void AppendNote(std::string_view text, uint8_t version, std::string* out);
 // Returns the text of `frame` if it is an intact note frame, and otherwise nullopt. DecodeFrame
 // refuses notes.
-std::optional<std::string_view> NoteIn(std::string_view frame);
+std::optional<std::string_view> DecodeNote(std::string_view frame);
 
 // A compressed frame has kind 254. Its body is another whole frame, compressed with zstd.
 //
-// Compresses the frame between `begin` and the end of `out`, in place. Returns false, and changes
-// nothing, if that would save little.
-bool CompressFrame(size_t begin, std::string* out);
+// Compresses the frame between `frame_offset` and the end of `out`, in place. Returns false, and
+// changes nothing, if that would save little.
+bool CompressFrame(size_t frame_offset, std::string* out);
 bool IsCompressed(std::string_view frame);
 // Returns the inner frame, or an error if that is damaged or has more than `max_bytes`. REQUIRES:
 // IsCompressed(frame).

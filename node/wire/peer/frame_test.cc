@@ -66,14 +66,14 @@ TEST(Frame, ComesBackAsItWasSent) {
     AppendFrame(message, kNewestPeerVersion, &stream);
     ASSERT_EQ(stream, frame + frame);
     ASSERT_EQ(FrameLength(stream, kMax).value_or(0), frame.size());
-    ASSERT_EQ(Sealed(frame), frame);
+    ASSERT_EQ(WithValidChecksum(frame), frame);
     const absl::StatusOr<server::PeerMessage> decoded = DecodeFrame(frame);
     ASSERT_TRUE(decoded.ok()) << decoded.status();
-    ASSERT_TRUE(Same(message, *decoded)) << LabelOfBody(message.body).name;
+    ASSERT_TRUE(AreMessagesEqual(message, *decoded)) << LabelOfBody(message.body).name;
     ASSERT_EQ(FrameOf(*decoded), frame);
     kinds.insert(static_cast<uint8_t>(frame[4]));
   }
-  EXPECT_EQ(kinds.size(), PeerKinds().size());
+  EXPECT_EQ(kinds.size(), PeerMessageKinds().size());
 }
 
 TEST(Frame, TellsItsLengthFromFourBytes) {
@@ -112,7 +112,8 @@ TEST(Frame, CutAnywhereIsRefused) {
           0) {
         continue;
       }
-      ASSERT_FALSE(size >= kFrameHeadBytes && DecodeFrame(Sealed(frame.substr(0, size))).ok());
+      ASSERT_FALSE(size >= kFrameHeaderBytes &&
+                   DecodeFrame(WithValidChecksum(frame.substr(0, size))).ok());
     }
   }
 }
@@ -126,7 +127,7 @@ int64_t FramesToChange() {
 void Change(Random* random, std::string* frame) {
   constexpr std::string_view kOdd("\0\1\2\x7f\x80\xff", 6);
   const auto at = static_cast<size_t>(
-      random->Between(kFrameHeadBytes, static_cast<int64_t>(frame->size()) - 1));
+      random->Between(kFrameHeaderBytes, static_cast<int64_t>(frame->size()) - 1));
   const char odd = kOdd[random->Next() % kOdd.size()];
   switch (random->Between(0, 4)) {
     case 0:
@@ -142,7 +143,8 @@ void Change(Random* random, std::string* frame) {
       frame->erase(at, 1 + random->Next() % 4);
       break;
     default:
-      (*frame)[4] = static_cast<char>(PeerKinds()[random->Next() % PeerKinds().size()].word.number);
+      (*frame)[4] = static_cast<char>(
+          PeerMessageKinds()[random->Next() % PeerMessageKinds().size()].label.number);
   }
 }
 
@@ -157,8 +159,8 @@ TEST(Frame, ChangedAndSealedAgainIsRefusedOrMeansWhatItSays) {
     std::string frame = frames[random.Next() % frames.size()];
     do {
       Change(&random, &frame);
-    } while (frame.size() > kFrameHeadBytes && random.Next() % 4 == 0);
-    frame = Sealed(std::move(frame));
+    } while (frame.size() > kFrameHeaderBytes && random.Next() % 4 == 0);
+    frame = WithValidChecksum(std::move(frame));
     const absl::StatusOr<server::PeerMessage> decoded = DecodeFrame(frame);
     if (!decoded.ok()) continue;
     ++taken;
@@ -196,9 +198,10 @@ TEST(Frame, HasTheseNumbersForGood) {
   EXPECT_EQ(NumbersOf(protocol::kTxnOpKinds),
             "1 r, 2 w, 3 append, 4 if_index, 5 add, 6 delete, 7 set_ttl, 8 set_ttl_if_none, 9 "
             "w_keep_ttl");
-  EXPECT_EQ(NumbersOf(protocol::kMemberChanges), "1 add, 2 remove, 3 replace, 4 promote, 5 demote");
-  EXPECT_EQ(NumbersOf(protocol::kFates), "1 committed, 2 refused, 3 cancelled, 4 unknown");
-  EXPECT_EQ(NumbersOf(protocol::kRefusals),
+  EXPECT_EQ(NumbersOf(protocol::kMemberChangeKinds),
+            "1 add, 2 remove, 3 replace, 4 promote, 5 demote");
+  EXPECT_EQ(NumbersOf(protocol::kFateKinds), "1 committed, 2 refused, 3 cancelled, 4 unknown");
+  EXPECT_EQ(NumbersOf(protocol::kWriteRefusals),
             "2 key_missing, 3 cas_mismatch, 4 not_a_list, 5 token_other_cluster, "
             "6 token_lost_history, 7 token_from_future, 8 too_large, 9 membership_refused, "
             "10 index_mismatch, 11 data_full, 12 not_an_integer, 13 overflow");
@@ -239,7 +242,7 @@ TEST(Frame, IsRefusedForTheFieldThatIsWrong) {
         FrameOf({kHeader, raft::Body(raft::AppendEntries{
                               Term(4), seventh, {NoOpAt(3, 8), NoOpAt(4, 9)}, {}, 1, {}})});
     frame[at] = static_cast<char>(number);
-    return ErrorOf(DecodeFrame(Sealed(std::move(frame))));
+    return ErrorOf(DecodeFrame(WithValidChecksum(std::move(frame))));
   };
   EXPECT_EQ(append(127, 3), "taken");
   EXPECT_EQ(append(135, 10), "append_entries: entries.index at byte 143: expected 9, got 10");
@@ -252,12 +255,13 @@ TEST(Frame, IsRefusedForTheFieldThatIsWrong) {
 TEST(Frame, OfAnUnknownVersionOrKindIsRefusedByItsNumber) {
   std::string frame = FrameOf({kHeader, raft::Body(raft::NewerTerm{Term(4)})});
   frame[5] = 9;
-  EXPECT_EQ(ErrorOf(DecodeFrame(Sealed(frame))), "version: expected 4 to 4, got 9");
+  EXPECT_EQ(ErrorOf(DecodeFrame(WithValidChecksum(frame))), "version: expected 4 to 4, got 9");
   frame[5] = 3;
-  EXPECT_EQ(ErrorOf(DecodeFrame(Sealed(frame))), "version: expected 4 to 4, got 3");
+  EXPECT_EQ(ErrorOf(DecodeFrame(WithValidChecksum(frame))), "version: expected 4 to 4, got 3");
   frame[5] = 4;
   frame[4] = 0;
-  EXPECT_EQ(ErrorOf(DecodeFrame(Sealed(frame))), "kind: expected one of version 4, got 0");
+  EXPECT_EQ(ErrorOf(DecodeFrame(WithValidChecksum(frame))),
+            "kind: expected one of version 4, got 0");
 }
 
 }  // namespace

@@ -13,14 +13,14 @@
 
 namespace tidemark::wire {
 
-void MessageByteReader::Entries(std::string_view name, raft::SentEntries& entries,
-                                raft::EntryPlace place) {
+void MessageByteReader::Entries(std::string_view name, raft::EntryBatch& entries,
+                                raft::EntryContext context) {
   TM_ASSERT(entries.empty());
-  const size_t size = Size(name, 0, raft::kMaxEntries);
-  for (size_t i = 0; i < size && in()->ok(); ++i) {
+  const size_t entry_count = Size(name, 0, raft::kMaxEntriesPerMessage);
+  for (size_t i = 0; i < entry_count && in()->ok(); ++i) {
     auto entry = std::make_shared<raft::Entry>();
-    Within(name, [&] { DescribeEntry(*this, *entry, &place); });
-    place.prev = entry->at;
+    Within(name, [&] { DescribeEntry(*this, *entry, &context); });
+    context.prev = entry->position;
     entries.push_back(std::move(entry));
   }
 }
@@ -35,7 +35,7 @@ void MessageByteReader::EntryBody(EntryBodies& body) {
 }
 
 void MessageByteReader::Command(std::string_view /*name*/, raft::Payload& command) {
-  command = raft::Payload(kv::TakeCommand(in()));
+  command = raft::Payload(kv::ConsumeCommandBytes(in()));
 }
 
 }  // namespace tidemark::wire

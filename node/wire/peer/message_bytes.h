@@ -40,8 +40,8 @@ class MessageByteWriter : public ByteFieldWriter<Sink> {
   void OptionalSession(std::string_view name, const std::optional<protocol::Session>& session) {
     this->OptionalObject(name, session);
   }
-  void Entries(std::string_view /*name*/, const raft::SentEntries& entries,
-               const raft::EntryPlace& /*first*/) {
+  void Entries(std::string_view /*name*/, const raft::EntryBatch& entries,
+               const raft::EntryContext& /*context*/) {
     this->out()->Size(entries.size());
     for (const raft::EntryRef& entry : entries) DescribeEntry(*this, *entry, nullptr);
   }
@@ -74,7 +74,7 @@ class MessageByteReader : public ByteFieldReader {
   void OptionalSession(std::string_view name, std::optional<protocol::Session>& session) {
     OptionalObject(name, session);
   }
-  void Entries(std::string_view name, raft::SentEntries& entries, raft::EntryPlace place);
+  void Entries(std::string_view name, raft::EntryBatch& entries, raft::EntryContext context);
   void EntryBody(EntryBodies& body);
   void Command(std::string_view name, raft::Payload& command);
 

@@ -14,73 +14,76 @@
 namespace tidemark::wire {
 namespace {
 
-using Ask = decltype(server::PeerRequest::ask);
-using Result = decltype(server::PeerReply::result);
+using PeerRequestBody = decltype(server::PeerRequest::body);
+using PeerReplyResult = decltype(server::PeerReply::result);
 
 // Wraps a message into the alternative of PeerBody that contains it.
-server::PeerBody Carrying(raft::Body message) { return message; }
-server::PeerBody Carrying(Ask ask) { return server::PeerRequest{0, 0, std::move(ask)}; }
-server::PeerBody Carrying(Result result) { return server::PeerReply{0, 0, std::move(result)}; }
-server::PeerBody Carrying(server::StateHash state) { return state; }
+server::PeerBody WrapInPeerBody(raft::Body message) { return message; }
+server::PeerBody WrapInPeerBody(PeerRequestBody body) {
+  return server::PeerRequest{0, 0, std::move(body)};
+}
+server::PeerBody WrapInPeerBody(PeerReplyResult result) {
+  return server::PeerReply{0, 0, std::move(result)};
+}
+server::PeerBody WrapInPeerBody(server::StateHash state_hash) { return state_hash; }
 
 template <typename Message>
-constexpr PeerKind KindOf() {
+constexpr PeerMessageKind KindOf() {
   return {LabelOf(static_cast<const Message*>(nullptr)),
-          [](server::PeerBody* body) { *body = Carrying(Message()); }};
+          [](server::PeerBody* body) { *body = WrapInPeerBody(Message()); }};
 }
 
-template <typename... Messages, typename... Asks, typename... Results>
+template <typename... Messages, typename... Requests, typename... Results>
 constexpr auto AllKinds(const std::variant<Messages...>* /*bodies*/,
-                        const std::variant<Asks...>* /*asks*/,
+                        const std::variant<Requests...>* /*requests*/,
                         const std::variant<Results...>* /*results*/) {
-  return std::array{KindOf<Messages>()..., KindOf<Asks>()..., KindOf<Results>()...,
+  return std::array{KindOf<Messages>()..., KindOf<Requests>()..., KindOf<Results>()...,
                     KindOf<server::StateHash>()};
 }
 
-constexpr auto kKinds =
-    AllKinds(static_cast<const raft::Body*>(nullptr), static_cast<const Ask*>(nullptr),
-             static_cast<const Result*>(nullptr));
+constexpr auto kMessageKinds =
+    AllKinds(static_cast<const raft::Body*>(nullptr), static_cast<const PeerRequestBody*>(nullptr),
+             static_cast<const PeerReplyResult*>(nullptr));
 
-constexpr bool AllDiffer() {
-  for (size_t i = 0; i < kKinds.size(); ++i) {
+constexpr bool AreLabelsUnique() {
+  for (size_t i = 0; i < kMessageKinds.size(); ++i) {
     for (size_t j = 0; j < i; ++j) {
-      const CaseLabel& one = kKinds[i].word;
-      const CaseLabel& other = kKinds[j].word;
-      if (one.number == other.number || one.name == other.name) return false;
+      const CaseLabel& label = kMessageKinds[i].label;
+      const CaseLabel& other_label = kMessageKinds[j].label;
+      if (label.number == other_label.number || label.name == other_label.name) return false;
     }
   }
   return true;
 }
-static_assert(AllDiffer());
+static_assert(AreLabelsUnique());
 
 }  // namespace
 
-std::span<const PeerKind> PeerKinds() { return kKinds; }
+std::span<const PeerMessageKind> PeerMessageKinds() { return kMessageKinds; }
 
-const PeerKind* FindPeerKind(std::string_view name) {
-  for (const PeerKind& kind : kKinds) {
-    if (kind.word.name == name) return &kind;
+const PeerMessageKind* FindPeerMessageKind(std::string_view name) {
+  for (const PeerMessageKind& kind : kMessageKinds) {
+    if (kind.label.name == name) return &kind;
   }
   return nullptr;
 }
 
-const PeerKind* FindPeerKind(uint8_t number) {
-  for (const PeerKind& kind : kKinds) {
-    if (kind.word.number == number) return &kind;
+const PeerMessageKind* FindPeerMessageKind(uint8_t number) {
+  for (const PeerMessageKind& kind : kMessageKinds) {
+    if (kind.label.number == number) return &kind;
   }
   return nullptr;
 }
 
 CaseLabel LabelOfBody(const server::PeerBody& body) {
-  constexpr auto kWordOf = [](const auto& message) { return LabelOf(&message); };
+  constexpr auto kLabelOf = [](const auto& message) { return LabelOf(&message); };
   return std::visit(
-      Overloaded{
-          [&](const raft::Body& consensus) { return std::visit(kWordOf, consensus); },
-          [&](const server::PeerRequest& peer_request) {
-            return std::visit(kWordOf, peer_request.ask);
-          },
-          [&](const server::PeerReply& answer) { return std::visit(kWordOf, answer.result); },
-          [&](const server::StateHash& state) { return kWordOf(state); }},
+      Overloaded{[&](const raft::Body& raft_body) { return std::visit(kLabelOf, raft_body); },
+                 [&](const server::PeerRequest& peer_request) {
+                   return std::visit(kLabelOf, peer_request.body);
+                 },
+                 [&](const server::PeerReply& reply) { return std::visit(kLabelOf, reply.result); },
+                 [&](const server::StateHash& state_hash) { return kLabelOf(state_hash); }},
       body);
 }
 

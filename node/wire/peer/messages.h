@@ -16,16 +16,16 @@
 
 namespace tidemark::wire {
 
-struct PeerKind {
-  CaseLabel word;
+struct PeerMessageKind {
+  CaseLabel label;
   // Sets `body` to a default message of this kind.
-  void (*begin)(server::PeerBody* body);
+  void (*init_body)(server::PeerBody* body);
 };
 
-std::span<const PeerKind> PeerKinds();
+std::span<const PeerMessageKind> PeerMessageKinds();
 // Finds a kind by its name or number; nullptr if there is none.
-const PeerKind* FindPeerKind(std::string_view name);
-const PeerKind* FindPeerKind(uint8_t number);
+const PeerMessageKind* FindPeerMessageKind(std::string_view name);
+const PeerMessageKind* FindPeerMessageKind(uint8_t number);
 
 CaseLabel LabelOfBody(const server::PeerBody& body);
 
@@ -35,10 +35,10 @@ void DescribeBody(Visitor& visit, FieldRef<Visitor, server::PeerBody> body) {
   const auto describe = [&visit](auto& part) { Describe(visit, part); };
   std::visit(
       Overloaded{
-          [&](FieldRef<Visitor, raft::Body> consensus) { std::visit(describe, consensus); },
+          [&](FieldRef<Visitor, raft::Body> raft_body) { std::visit(describe, raft_body); },
           [&](FieldRef<Visitor, server::PeerRequest> peer_request) { describe(peer_request); },
-          [&](FieldRef<Visitor, server::PeerReply> answer) { describe(answer); },
-          [&](FieldRef<Visitor, server::StateHash> state) { describe(state); }},
+          [&](FieldRef<Visitor, server::PeerReply> reply) { describe(reply); },
+          [&](FieldRef<Visitor, server::StateHash> state_hash) { describe(state_hash); }},
       body);
 }
 

@@ -17,7 +17,7 @@ TEST(Note, CarriesAnyTextAndIsNoMessageForTheCore) {
   for (const std::string& text : {std::string(), std::string("a\0\xff\n", 4)}) {
     const std::string frame = NoteOf(text);
     EXPECT_EQ(FrameLength(frame, 100).value(), frame.size());
-    EXPECT_EQ(NoteIn(frame), text);
+    EXPECT_EQ(DecodeNote(frame), text);
     EXPECT_FALSE(DecodeFrame(frame).ok());
   }
 }
@@ -27,10 +27,10 @@ TEST(Note, IsRefusedIfItIsChangedOrCutOrTooOld) {
   for (size_t i = 0; i < frame.size(); ++i) {
     std::string changed = frame;
     changed[i] ^= 1;
-    EXPECT_EQ(NoteIn(changed), std::nullopt) << i;
-    EXPECT_EQ(NoteIn(frame.substr(0, i)), std::nullopt) << i;
+    EXPECT_EQ(DecodeNote(changed), std::nullopt) << i;
+    EXPECT_EQ(DecodeNote(frame.substr(0, i)), std::nullopt) << i;
   }
-  EXPECT_EQ(NoteIn(NoteOf("", kOldestPeerVersion - 1)), std::nullopt);
+  EXPECT_EQ(DecodeNote(NoteOf("", kOldestPeerVersion - 1)), std::nullopt);
 }
 
 }  // namespace

@@ -41,13 +41,13 @@ using EntryBodies = decltype(raft::Entry::body);
 
 // Extends JsonFieldWriter with the field types of peer messages. Sender and receiver are written
 // outside the body.
-class Writer : public JsonFieldWriter {
+class PeerJsonWriter : public JsonFieldWriter {
  public:
   using JsonFieldWriter::JsonFieldWriter;
 
   void Envelope(const NodeId& /*from*/, const NodeId& /*to*/) {}
-  void Entries(std::string_view name, const raft::SentEntries& entries,
-               const raft::EntryPlace& /*first*/) {
+  void Entries(std::string_view name, const raft::EntryBatch& entries,
+               const raft::EntryContext& /*context*/) {
     std::string* out = object()->Begin(name);
     std::string_view separator = "[";
     for (const raft::EntryRef& entry : entries) {
@@ -73,34 +73,36 @@ class Writer : public JsonFieldWriter {
   }
 };
 
-class Reader : public JsonFieldReader {
+class PeerJsonReader : public JsonFieldReader {
  public:
   using JsonFieldReader::JsonFieldReader;
 
   void Envelope(const NodeId& /*from*/, const NodeId& /*to*/) {}
-  void Entries(std::string_view name, raft::SentEntries& entries, raft::EntryPlace place) {
+  void Entries(std::string_view name, raft::EntryBatch& entries, raft::EntryContext context) {
     TM_ASSERT(entries.empty());
     const Checked list = object().Field(name);
-    const size_t size = list.Items(0, raft::kMaxEntries);
-    entries.reserve(size);
-    for (size_t i = 0; i < size && list.ok(); ++i) {
+    const size_t entry_count = list.Items(0, raft::kMaxEntriesPerMessage);
+    entries.reserve(entry_count);
+    for (size_t i = 0; i < entry_count && list.ok(); ++i) {
       const Checked item = list.Item(i);
-      Reader fields(item);
+      PeerJsonReader fields(item);
       auto entry = std::make_shared<raft::Entry>();
-      DescribeEntry(fields, *entry, &place);
-      place.prev = entry->at;
+      DescribeEntry(fields, *entry, &context);
+      context.prev = entry->position;
       entries.push_back(std::move(entry));
     }
   }
   void EntryBody(EntryBodies& body) {
     const auto& names = raft::kEntryBodies.words().names;
-    size_t there = 0;
+    size_t present_count = 0;
     for (size_t i = 0; i < names.size(); ++i) {
       if (!object().Field(names[i]).present()) continue;
-      ++there;
+      ++present_count;
       raft::kEntryBodies.Emplace(i, &body);
     }
-    if (there != 1) return object().Refuse("exactly one of no_op, configuration and command");
+    if (present_count != 1) {
+      return object().Refuse("exactly one of no_op, configuration and command");
+    }
     std::visit(Overloaded{[this](raft::Payload& command) { Command("command", command); },
                           [this](auto& part) { Object(LabelOf(&part).name, part); }},
                body);
@@ -109,7 +111,7 @@ class Reader : public JsonFieldReader {
     command = DecodeCommand(object().Field(name));
   }
   void Rows(std::string_view name, std::vector<protocol::TxnOp>& ops) {
-    ops = DecodeTxnOps(object().Field(name), TxnValues::kOfAll);
+    ops = DecodeTxnOps(object().Field(name), TxnValues::kAll);
   }
   void OptionalSession(std::string_view name, std::optional<protocol::Session>& session) {
     session = DecodeOptionalSession(object().Field(name), kMaxCount);
@@ -118,18 +120,18 @@ class Reader : public JsonFieldReader {
 
 }  // namespace
 
-bool IsPeerMessage(std::string_view type) { return FindPeerKind(type) != nullptr; }
+bool IsPeerMessageType(std::string_view type) { return FindPeerMessageKind(type) != nullptr; }
 
 server::PeerMessage DecodePeerMessage(std::string_view type, const Checked& body, std::string src,
                                       std::string dest) {
-  const PeerKind* kind = FindPeerKind(type);
+  const PeerMessageKind* kind = FindPeerMessageKind(type);
   TM_ASSERT(kind != nullptr);
   server::PeerMessage message;
   message.header.from.id = std::move(src);
   message.header.to.id = std::move(dest);
-  Reader fields(body);
+  PeerJsonReader fields(body);
   Describe(fields, message.header);
-  kind->begin(&message.body);
+  kind->init_body(&message.body);
   DescribeBody(fields, message.body);
   return message;
 }
@@ -137,21 +139,21 @@ server::PeerMessage DecodePeerMessage(std::string_view type, const Checked& body
 void AppendPeerMessage(const server::PeerMessage& message, std::string* out) {
   TM_ASSERT(!message.header.from.id.empty());
   TM_ASSERT(!message.header.to.id.empty());
-  ObjectWriter body(out);
-  body.String("src", message.header.from.id);
-  body.String("dest", message.header.to.id);
-  body.Open("body");
-  body.CaseLabel("type", LabelOfBody(message.body).name);
-  Writer fields(&body);
+  ObjectWriter writer(out);
+  writer.String("src", message.header.from.id);
+  writer.String("dest", message.header.to.id);
+  writer.Open("body");
+  writer.CaseLabel("type", LabelOfBody(message.body).name);
+  PeerJsonWriter fields(&writer);
   Describe(fields, message.header);
   DescribeBody(fields, message.body);
-  body.Close();
-  body.Close();
+  writer.Close();
+  writer.Close();
 }
 
 void AppendEntry(const raft::Entry& entry, std::string* out) {
   ObjectWriter object(out);
-  Writer fields(&object);
+  PeerJsonWriter fields(&object);
   DescribeEntry(fields, entry, nullptr);
   object.Close();
 }

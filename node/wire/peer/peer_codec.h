@@ -11,10 +11,10 @@
 
 namespace tidemark::wire {
 
-bool IsPeerMessage(std::string_view type);
+bool IsPeerMessageType(std::string_view type);
 
 // Decodes a peer message. If `body` reports an error afterwards, the result is invalid. REQUIRES:
-// IsPeerMessage(type).
+// IsPeerMessageType(type).
 server::PeerMessage DecodePeerMessage(std::string_view type, const json::Checked& body,
                                       std::string src, std::string dest);
 // Appends the message as one line, without a newline.

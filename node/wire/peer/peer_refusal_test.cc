@@ -21,8 +21,8 @@ std::string PeerLine(std::string_view body) {
 std::string PeerRefusal(std::string_view type, std::string_view fields) {
   std::string line = PeerLine(Concat(
       R"({"type": ")", type, R"(", "msg_id": 1, "incarnation": "00000000000000a1")", fields, "}"));
-  Incoming in = Decode(line, false, {});
-  const auto* refused = std::get_if<Refused>(&in.message);
+  DecodedLine in = DecodeLine(line, false, {});
+  const auto* refused = std::get_if<LineRefusal>(&in.message);
   if (refused == nullptr) return "taken";
   EXPECT_FALSE(refused->from) << line;
   return refused->error.text;

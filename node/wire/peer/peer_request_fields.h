@@ -15,7 +15,7 @@
 
 namespace tidemark::server {
 
-// --- Questions ----------------------------------------------------------------------------------
+// --- Requests -----------------------------------------------------------------------------------
 
 constexpr CaseLabel LabelOf(const ForwardWrite*) { return {32, "forward_write"}; }
 constexpr CaseLabel LabelOf(const ForwardRead*) { return {33, "forward_read"}; }
@@ -31,15 +31,15 @@ void Describe(Visitor& visit, FieldRef<Visitor, ForwardWrite> write) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, ForwardRead> read) {
-  auto& [key, need, session, meta, max_staleness, scan, watch, follower] = read;
+  auto& [key, min_index, session, meta, max_staleness, scan, watch, follower_state] = read;
   if (HasVersion(visit, 3)) {
     DescribeAdded(visit, "scan", scan, AsObject{});
     if (!scan) DescribeAdded(visit, "changes", watch, AsObject{});
   }
   if (!scan && !watch) visit.Value("key", key);
-  visit.Count("need", need);
-  if (watch && watch->since && watch->since->index > need.value()) {
-    visit.Refuse("need", "at least the index of since", need.value());
+  visit.Count("need", min_index);
+  if (watch && watch->since && watch->since->index > min_index.value()) {
+    visit.Refuse("need", "at least the index of since", min_index.value());
   }
   visit.OptionalSession("session", session);
   if (!HasVersion(visit, 3)) return;
@@ -50,19 +50,19 @@ void Describe(Visitor& visit, FieldRef<Visitor, ForwardRead> read) {
                   fields.Count(name, us, 0, uint64_t{AsMillis().high} * 1000);
                   if constexpr (Visitor::kFills) bound.us = static_cast<int64_t>(us);
                 });
-  DescribeAdded(visit, "follower", follower, AsObject{});
+  DescribeAdded(visit, "follower", follower_state, AsObject{});
 }
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, ReadIndexRequest> request) {
-  auto& [follower] = request;
-  DescribeAdded(visit, "follower", follower, AsObject{});
+  auto& [follower_state] = request;
+  DescribeAdded(visit, "follower", follower_state, AsObject{});
 }
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, CatchUpRequest> request) {
-  auto& [need] = request;
-  visit.Count("need", need);
+  auto& [min_index] = request;
+  visit.Count("need", min_index);
 }
 
 template <typename Visitor>
@@ -72,40 +72,40 @@ void Describe(Visitor& visit, FieldRef<Visitor, ForwardTransfer> transfer) {
 }
 
 template <typename Visitor>
-void DescribeNumber(Visitor& visit, FieldRef<Visitor, uint64_t> boot_id,
-                    FieldRef<Visitor, uint64_t> number) {
+void DescribeRequestId(Visitor& visit, FieldRef<Visitor, uint64_t> boot_id,
+                       FieldRef<Visitor, uint64_t> number) {
   visit.Bits("boot_id", boot_id);
   visit.Count("number", number, 0, kAnyNumber);
 }
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, PeerRequest> peer_request) {
-  auto& [boot_id, number, ask] = peer_request;
-  DescribeNumber(visit, boot_id, number);
-  std::visit([&visit](auto& one) { Describe(visit, one); }, ask);
+  auto& [boot_id, number, body] = peer_request;
+  DescribeRequestId(visit, boot_id, number);
+  std::visit([&visit](auto& alternative) { Describe(visit, alternative); }, body);
 }
 
-// --- Answers ------------------------------------------------------------------------------------
+// --- Replies ------------------------------------------------------------------------------------
 
 // Returns the number and name that peer messages use for a reason why the leader cannot accept a
 // write.
 constexpr CaseLabel LabelOf(RefusalReason refusal_reason) {
   switch (refusal_reason) {
-    case RefusalReason::kDisk:
+    case RefusalReason::kDiskFull:
       return {1, "no_room"};
-    case RefusalReason::kTail:
+    case RefusalReason::kTooManyUncommitted:
       return {2, "overloaded"};
-    case RefusalReason::kLevel:
+    case RefusalReason::kLevelTooLow:
       return {3, "older_member"};
-    case RefusalReason::kQuorum:
+    case RefusalReason::kWouldLoseQuorum:
       return {4, "no_quorum"};
   }
   return {};
 }
 inline constexpr Cases<RefusalReason> kRefusalReasons(LabelOf);
 
-constexpr CaseLabel LabelOf(const ReadServed*) { return {65, "read_served"}; }
-constexpr CaseLabel LabelOf(const ReadRefused*) { return {66, "read_refused"}; }
+constexpr CaseLabel LabelOf(const ReadAnswer*) { return {65, "read_served"}; }
+constexpr CaseLabel LabelOf(const ReadRefusal*) { return {66, "read_refused"}; }
 constexpr CaseLabel LabelOf(const ReadIndexReply*) { return {67, "read_index_reply"}; }
 constexpr CaseLabel LabelOf(const CatchUpReply*) { return {68, "catch_up_reply"}; }
 constexpr CaseLabel LabelOf(const NotLeader*) { return {69, "not_leader"}; }
@@ -113,22 +113,22 @@ constexpr CaseLabel LabelOf(const CannotAppend*) { return {70, "no_room"}; }
 constexpr CaseLabel LabelOf(const TransferRefused*) { return {71, "transfer_refused"}; }
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, ReadServed> served) {
-  auto& [value, session, meta, page, changes, compacted] = served;
+void Describe(Visitor& visit, FieldRef<Visitor, ReadAnswer> served) {
+  auto& [value, session, meta, page, changes, compacted_index] = served;
   visit.OptionalValue("value", value);
   visit.OptionalSession("session", session);
   if (!HasVersion(visit, 3)) return;
   protocol::DescribeMeta(visit, meta);
   DescribeAdded(visit, "page", page, AsObject{});
   DescribeAdded(visit, "changes", changes, AsObject{});
-  DescribeAdded(visit, "compacted", compacted, AsCount{});
+  DescribeAdded(visit, "compacted", compacted_index, AsCount{});
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, ReadRefused> refused) {
-  auto& [verdict, committed] = refused;
+void Describe(Visitor& visit, FieldRef<Visitor, ReadRefusal> refused) {
+  auto& [verdict, commit_index] = refused;
   DescribeCase(visit, "verdict", verdict, protocol::kVerdicts);
-  visit.Count("committed", committed);
+  visit.Count("committed", commit_index);
 }
 
 template <typename Visitor>
@@ -140,10 +140,10 @@ void Describe(Visitor& visit, FieldRef<Visitor, ReadIndexReply> reply) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, CatchUpReply> reply) {
-  auto& [committed, cluster, confirmed] = reply;
-  visit.Count("committed", committed);
+  auto& [commit_index, cluster, is_confirmed] = reply;
+  visit.Count("committed", commit_index);
   visit.IdentityOrNull("of_cluster", cluster);
-  visit.Bool("confirmed", confirmed);
+  visit.Bool("confirmed", is_confirmed);
 }
 
 template <typename Visitor>
@@ -162,10 +162,10 @@ template <typename Visitor>
 void Describe(Visitor& /*visit*/, FieldRef<Visitor, TransferRefused> /*no fields*/) {}
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, PeerReply> answer) {
-  auto& [boot_id, number, result] = answer;
-  DescribeNumber(visit, boot_id, number);
-  std::visit([&visit](auto& one) { Describe(visit, one); }, result);
+void Describe(Visitor& visit, FieldRef<Visitor, PeerReply> peer_reply) {
+  auto& [boot_id, number, result] = peer_reply;
+  DescribeRequestId(visit, boot_id, number);
+  std::visit([&visit](auto& alternative) { Describe(visit, alternative); }, result);
 }
 
 // --- State checks -------------------------------------------------------------------------------
@@ -173,8 +173,8 @@ void Describe(Visitor& visit, FieldRef<Visitor, PeerReply> answer) {
 constexpr CaseLabel LabelOf(const StateHash*) { return {96, "state_hash"}; }
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, StateHash> state) {
-  auto& [index, hash] = state;
+void Describe(Visitor& visit, FieldRef<Visitor, StateHash> state_hash) {
+  auto& [index, hash] = state_hash;
   visit.Count("index", index);
   visit.Bits("state_hash", hash);
 }

@@ -37,9 +37,9 @@ std::string Encoded(const server::PeerMessage& message) {
 }
 
 std::optional<server::PeerMessage> Decoded(std::string_view line) {
-  Incoming in = Decode(line, false, {});
-  if (auto* refused = std::get_if<Refused>(&in.message)) {
-    ADD_FAILURE() << refused->log;
+  DecodedLine in = DecodeLine(line, false, {});
+  if (auto* refused = std::get_if<LineRefusal>(&in.message)) {
+    ADD_FAILURE() << refused->log_text;
     return std::nullopt;
   }
   return std::get<server::PeerMessage>(std::move(in.message));
@@ -57,7 +57,7 @@ void ExpectGolden(const raft::Header& header, server::PeerBody body, std::string
   server::PeerMessage message{header, std::move(body)};
   EXPECT_EQ(Encoded(message), Enveloped(text));
   std::optional<server::PeerMessage> decoded = Decoded(Enveloped(text));
-  EXPECT_TRUE(decoded && Same(*decoded, message)) << text;
+  EXPECT_TRUE(decoded && AreMessagesEqual(*decoded, message)) << text;
 }
 void ExpectConsensus(raft::Body body, std::string_view type, std::string_view fields) {
   ExpectGolden(
@@ -69,7 +69,7 @@ std::string OfQuestion(std::string_view type, std::string_view fields) {
   return Concat(R"({"type": ")", type, R"(", "incarnation": "00000000000000a1", )",
                 R"("boot_id": "0123456789abcdef", "number": 7)", fields, "}");
 }
-void ExpectQuestion(decltype(server::PeerRequest::ask) ask, std::string_view type,
+void ExpectQuestion(decltype(server::PeerRequest::body) ask, std::string_view type,
                     std::string_view fields) {
   ExpectGolden(kStrangers, server::PeerRequest{0x0123456789abcdef, 7, std::move(ask)},
                OfQuestion(type, fields));
@@ -83,12 +83,12 @@ void ExpectAnswer(decltype(server::PeerReply::result) result, std::string_view t
 template <typename Body>
 raft::EntryRef EntryAt(uint64_t term, uint64_t index, Body body) {
   auto entry = std::make_shared<raft::Entry>();
-  entry->at = {Term(term), Index(index)};
+  entry->position = {Term(term), Index(index)};
   entry->body = std::move(body);
   return entry;
 }
 raft::Payload CommandOf(protocol::WriteId id, protocol::Operation operation) {
-  return kv::Encode({id, std::move(operation)});
+  return kv::EncodeCommand({id, std::move(operation)});
 }
 
 TEST(PeerMessage, OfAnElectionReadsLikeThePaper) {
@@ -120,10 +120,10 @@ TEST(PeerMessage, OfReplicationReadsLikeThePaper) {
       "append_entries",
       R"(, "term": 3, "boot_id": "00000000000000a1", "prev_term": 2, "prev_index": 9, "commit_index": 8, "round": 41, "entries": [])");
   ExpectConsensus(
-      raft::AppendReply{Term(3), kEcho, raft::Appended{Index(9)}}, "append_reply",
+      raft::AppendReply{Term(3), kEcho, raft::AppendAccepted{Index(9)}}, "append_reply",
       R"(, "term": 3, "boot_id": "00000000000000a1", "message_term": 2, "round": 41, "match_index": 9)");
   ExpectConsensus(
-      raft::AppendReply{Term(3), kEcho, raft::Conflict{Index(9), Term(1), Index(4)}},
+      raft::AppendReply{Term(3), kEcho, raft::AppendConflict{Index(9), Term(1), Index(4)}},
       "append_reply",
       R"(, "term": 3, "boot_id": "00000000000000a1", "message_term": 2, "round": 41, "conflict": {"prev_index": 9, "term": 1, "first_index": 4})");
 }
@@ -177,8 +177,8 @@ TEST(PeerMessage, CarriesEntriesOfEveryKind) {
   raft::ConfigurationEntry bootstrap{{ClusterId(0x9f3a1c20),
                                       {Member{"n1", Incarnation(1)}, learner},
                                       {500, 600, 700, 800},
-                                      raft::Level(3)},
-                                     raft::Stamp(0x5be1c09a)};
+                                      raft::FeatureLevel(3)},
+                                     raft::TermStamp(0x5be1c09a)};
   using Kind = protocol::TxnOp::Kind;
   protocol::Txn txn{
       {{Kind::kRead, "1", ""}, {Kind::kWrite, "1", "[2,3]"}, {Kind::kAppend, "2", "\"\""}}};
@@ -186,8 +186,8 @@ TEST(PeerMessage, CarriesEntriesOfEveryKind) {
       raft::AppendEntries{
           Term(2),
           {},
-          {EntryAt(1, 1, bootstrap), EntryAt(2, 2, raft::NoOp{raft::Stamp(7)}),
-           EntryAt(2, 3, CommandOf({}, protocol::OpenWriter{"n1", 0xa1, 5, 0xb7})),
+          {EntryAt(1, 1, bootstrap), EntryAt(2, 2, raft::NoOp{raft::TermStamp(7)}),
+           EntryAt(2, 3, CommandOf({}, protocol::RegisterWriter{"n1", 0xa1, 5, 0xb7})),
            EntryAt(2, 4, CommandOf({3, 1, 1, 0xb7}, protocol::Write{"5", R"({"a":1,"b":[]})"})),
            EntryAt(2, 5, CommandOf({3, 2, 1, 0xb7}, protocol::Cas{"5", "1", "2", true})),
            EntryAt(2, 6, CommandOf({3, 3, 2, 0xb7}, protocol::Delete{"5"})),
@@ -237,7 +237,7 @@ TEST(PeerMessage, CarriesAChangeOfTheMembers) {
           R"({"node_id": "n1", "incarnation": "0000000000000001", "role": "voter"}, )",
           R"({"node_id": "n2", "incarnation": "0000000000000002", "role": "voter"}]}, )",
           R"("removed": {"members": [{"node_id": "n3", "incarnation": "0000000000000003"}]}}}])"));
-  ExpectConsensus(raft::Removed{Index(9)}, "removed", R"(, "index": 9)");
+  ExpectConsensus(raft::RemovalNotice{Index(9)}, "removed", R"(, "index": 9)");
 }
 
 constexpr protocol::Session kSeen{0x9f3a1c20, 12, 2, 0x5be1c09a};
@@ -246,7 +246,7 @@ constexpr std::string_view kSeenTold =
 
 TEST(PeerMessage, CarriesWhatCommandsClaim) {
   auto expect = [](protocol::Command command, std::string_view fields) {
-    ExpectQuestion(server::ForwardWrite{kv::Encode(command)}, "forward_write",
+    ExpectQuestion(server::ForwardWrite{kv::EncodeCommand(command)}, "forward_write",
                    Concat(R"(, "command": {)", fields, "}"));
   };
   const std::string kId =
@@ -257,7 +257,7 @@ TEST(PeerMessage, CarriesWhatCommandsClaim) {
          Concat(kId, R"(, "op": "delete", "key": 1)", kSeenTold));
   expect({id, protocol::Txn{}, true, kSeen},
          Concat(kId, R"(, "once": true, "op": "txn", "txn": [])", kSeenTold));
-  expect({id, protocol::OpenClient{0xc8}},
+  expect({id, protocol::RegisterClient{0xc8}},
          kId + R"(, "op": "open_client", "bits": "00000000000000c8")");
   const std::string kFate =
       kId + R"(, "op": "fate", "write_id": {"writer": 9, "seq": 3, "tag": "00000000000000d9"})";
@@ -284,7 +284,7 @@ TEST(PeerMessage, CarriesWhatOperatorsAskFor) {
   expect(change, R"("change": "replace", "node": "n3", "by": "n4", "role": "voter", "of": 0, )"
                  R"("force": false)");
   change = {protocol::ChangeMember::Kind::kRemove, "n3"};
-  change.of = 12;
+  change.if_changed_at = 12;
   change.force = true;
   expect(change, R"("change": "remove", "node": "n3", "role": "voter", "of": 12, "force": true)");
   change = {protocol::ChangeMember::Kind::kPromote, "n3"};
@@ -316,18 +316,18 @@ TEST(PeerMessage, AsksWithBootIdAndNumber) {
 }
 
 TEST(PeerMessage, AnswersWithBootIdAndNumber) {
-  ExpectAnswer(server::ReadServed{"[1,2]", kSeen}, "read_served",
+  ExpectAnswer(server::ReadAnswer{"[1,2]", kSeen}, "read_served",
                Concat(R"(, "value": [1, 2])", kSeenTold));
-  ExpectAnswer(server::ReadServed{"null", kSeen}, "read_served",
+  ExpectAnswer(server::ReadAnswer{"null", kSeen}, "read_served",
                Concat(R"(, "value": null)", kSeenTold));
-  ExpectAnswer(server::ReadServed{std::nullopt, kSeen}, "read_served", kSeenTold);
-  ExpectAnswer(server::ReadServed{std::nullopt, std::nullopt}, "read_served", "");
+  ExpectAnswer(server::ReadAnswer{std::nullopt, kSeen}, "read_served", kSeenTold);
+  ExpectAnswer(server::ReadAnswer{std::nullopt, std::nullopt}, "read_served", "");
   ExpectAnswer(server::ReadIndexReply{Index(4)}, "read_index_reply", R"(, "read_index": 4)");
-  ExpectAnswer(server::ReadRefused{protocol::Verdict::kOtherCluster, Index(4)}, "read_refused",
+  ExpectAnswer(server::ReadRefusal{protocol::Verdict::kOtherCluster, Index(4)}, "read_refused",
                R"(, "verdict": "token_other_cluster", "committed": 4)");
-  ExpectAnswer(server::ReadRefused{protocol::Verdict::kLostHistory, Index(4)}, "read_refused",
+  ExpectAnswer(server::ReadRefusal{protocol::Verdict::kLostHistory, Index(4)}, "read_refused",
                R"(, "verdict": "token_lost_history", "committed": 4)");
-  ExpectAnswer(server::ReadRefused{protocol::Verdict::kFromFuture, Index(0)}, "read_refused",
+  ExpectAnswer(server::ReadRefusal{protocol::Verdict::kFromFuture, Index(0)}, "read_refused",
                R"(, "verdict": "token_from_future", "committed": 0)");
   ExpectAnswer(server::CatchUpReply{Index(4), ClusterId(0x9f3a1c20), true}, "catch_up_reply",
                R"(, "committed": 4, "of_cluster": "9f3a1c20", "confirmed": true)");
@@ -335,18 +335,18 @@ TEST(PeerMessage, AnswersWithBootIdAndNumber) {
                R"(, "committed": 0, "of_cluster": null, "confirmed": false)");
   ExpectAnswer(server::NotLeader{"n3"}, "not_leader", R"(, "leader": "n3")");
   ExpectAnswer(server::NotLeader{}, "not_leader", R"(, "leader": null)");
-  ExpectAnswer(server::CannotAppend{server::RefusalReason::kDisk}, "no_room",
+  ExpectAnswer(server::CannotAppend{server::RefusalReason::kDiskFull}, "no_room",
                R"(, "reason": "no_room")");
-  ExpectAnswer(server::CannotAppend{server::RefusalReason::kTail}, "no_room",
+  ExpectAnswer(server::CannotAppend{server::RefusalReason::kTooManyUncommitted}, "no_room",
                R"(, "reason": "overloaded")");
-  ExpectAnswer(server::CannotAppend{server::RefusalReason::kQuorum}, "no_room",
+  ExpectAnswer(server::CannotAppend{server::RefusalReason::kWouldLoseQuorum}, "no_room",
                R"(, "reason": "no_quorum")");
   ExpectAnswer(server::TransferRefused{}, "transfer_refused", "");
 }
 
 TEST(PeerMessage, AnswersWithEveryOutcome) {
   using Kind = protocol::TxnOp::Kind;
-  auto expect = [](const protocol::Result& result, std::string_view fields) {
+  auto expect = [](const protocol::CommandResult& result, std::string_view fields) {
     ExpectAnswer(protocol::ApplyResult{{9, result}, std::nullopt}, "outcome",
                  Concat(R"(, "index": 9)", fields));
     ExpectAnswer(protocol::ApplyResult{{9, result}, kSeen}, "outcome",
@@ -362,8 +362,8 @@ TEST(PeerMessage, AnswersWithEveryOutcome) {
          R"(, "result": "too_large", "limit": "max_answer_bytes", "limit_bytes": 8)");
   expect(protocol::TooLarge{Limit::kKey, 9},
          R"(, "result": "too_large", "limit": "max_key_bytes", "limit_bytes": 9)");
-  expect(protocol::Opened{}, R"(, "result": "opened")");
-  expect(protocol::OpeningVoid{}, R"(, "result": "opening_void")");
+  expect(protocol::Registered{}, R"(, "result": "opened")");
+  expect(protocol::RegistrationOutdated{}, R"(, "result": "opening_void")");
   expect(protocol::WriterClosed{}, R"(, "result": "writer_closed")");
   expect(protocol::OutcomeForgotten{}, R"(, "result": "outcome_forgotten")");
   expect(protocol::ReadsForgotten{}, R"(, "result": "reads_forgotten")");
@@ -375,22 +375,22 @@ TEST(PeerMessage, AnswersWithEveryOutcome) {
          R"(, "result": "session_refused", "verdict": "token_lost_history")");
   expect(protocol::SessionRefused{protocol::Verdict::kFromFuture},
          R"(, "result": "session_refused", "verdict": "token_from_future")");
-  using Why = protocol::MemberRefused::Why;
-  for (const auto& [why, name] :
-       std::vector<std::pair<Why, std::string_view>>{{Why::kIsMember, "is_member"},
-                                                     {Why::kNoMember, "no_member"},
+  using Why = protocol::MemberRefused::Cause;
+  for (const auto& [cause, name] :
+       std::vector<std::pair<Why, std::string_view>>{{Why::kAlreadyMember, "is_member"},
+                                                     {Why::kNotMember, "no_member"},
                                                      {Why::kLastVoter, "last_voter"},
                                                      {Why::kChangedSince, "changed_since"},
-                                                     {Why::kTooMany, "too_many"}}) {
-    expect(protocol::MemberRefused{why},
+                                                     {Why::kTooManyMembers, "too_many"}}) {
+    expect(protocol::MemberRefused{cause},
            Concat(R"(, "result": "member_refused", "why": ")", name, "\""));
   }
-  using Fate = protocol::Fated::Kind;
-  expect(protocol::Fated{Fate::kCommitted, 12},
+  using Fate = protocol::WriteFate::Kind;
+  expect(protocol::WriteFate{Fate::kCommitted, 12},
          R"(, "result": "fated", "outcome": "committed", "commit_index": 12)");
-  expect(protocol::Fated{Fate::kCancelled}, R"(, "result": "fated", "outcome": "cancelled")");
-  expect(protocol::Fated{Fate::kUnknown}, R"(, "result": "fated", "outcome": "unknown")");
-  using Refusal = protocol::Fated::Refusal;
+  expect(protocol::WriteFate{Fate::kCancelled}, R"(, "result": "fated", "outcome": "cancelled")");
+  expect(protocol::WriteFate{Fate::kUnknown}, R"(, "result": "fated", "outcome": "unknown")");
+  using Refusal = protocol::WriteFate::Refusal;
   for (const auto& [refusal, name] : std::vector<std::pair<Refusal, std::string_view>>{
            {Refusal::kKeyMissing, "key_missing"},
            {Refusal::kCasMismatch, "cas_mismatch"},
@@ -401,7 +401,7 @@ TEST(PeerMessage, AnswersWithEveryOutcome) {
            {Refusal::kTooLarge, "too_large"},
            {Refusal::kMembership, "membership_refused"},
        }) {
-    expect(protocol::Fated{Fate::kRefused, 0, refusal},
+    expect(protocol::WriteFate{Fate::kRefused, 0, refusal},
            Concat(R"(, "result": "fated", "outcome": "refused", "refusal": ")", name, "\""));
   }
 }
@@ -413,18 +413,18 @@ TEST(PeerMessage, ComesBackAsItWasSent) {
     std::string text = Encoded(message);
     std::optional<server::PeerMessage> decoded = Decoded(text);
     ASSERT_TRUE(decoded) << text;
-    ASSERT_TRUE(Same(message, *decoded)) << text;
+    ASSERT_TRUE(AreMessagesEqual(message, *decoded)) << text;
     ASSERT_EQ(Encoded(*decoded), text);
   }
 }
 
 // The line must be refused, or be a message that gives the same line again.
 void ExpectSoundLine(const std::string& line) {
-  Incoming in = Decode(line, false, {});
+  DecodedLine in = DecodeLine(line, false, {});
   const auto* message = std::get_if<server::PeerMessage>(&in.message);
   if (message == nullptr) return;
   std::optional<server::PeerMessage> again = Decoded(Encoded(*message));
-  EXPECT_TRUE(again && Same(*message, *again)) << line;
+  EXPECT_TRUE(again && AreMessagesEqual(*message, *again)) << line;
 }
 
 // Replaces each value in `part`, which is in `whole`, by values of other types and out of range,
@@ -436,7 +436,7 @@ void ExpectSoundWhateverStandsIn(Json* part, const Json& whole) {
         Json::NumberText("18446744073709551615"), Json::NumberText("1.5"), Json::String(""),
         Json::String("00000000"), Json::Array(), Json::Object()}) {
     *part = other;
-    ExpectSoundLine(whole.Spaced());
+    ExpectSoundLine(whole.ToMessageText());
   }
   *part = kept;
   if (part->is_array()) {
@@ -449,7 +449,7 @@ void ExpectSoundWhateverStandsIn(Json* part, const Json& whole) {
   for (size_t i = 0; i < kept.members().size(); ++i) {
     auto& members = part->mutable_members();
     members.erase(members.begin() + static_cast<std::ptrdiff_t>(i));
-    ExpectSoundLine(whole.Spaced());
+    ExpectSoundLine(whole.ToMessageText());
     *part = kept;
   }
 }
@@ -510,8 +510,8 @@ TEST(PeerMessage, WithAnyByteChangedIsRefusedOrMeansWhatItSays) {
 TEST(PeerMessage, CutAnywhereIsRefused) {
   for (const std::string& text : MessagesOfEveryShape(4)) {
     for (size_t size = 0; size < text.size(); ++size) {
-      Incoming in = Decode(std::string_view(text).substr(0, size), false, {});
-      EXPECT_TRUE(std::holds_alternative<Refused>(in.message)) << text.substr(0, size);
+      DecodedLine in = DecodeLine(std::string_view(text).substr(0, size), false, {});
+      EXPECT_TRUE(std::holds_alternative<LineRefusal>(in.message)) << text.substr(0, size);
     }
   }
 }
@@ -525,8 +525,8 @@ TEST(PeerMessage, WithTheLargestValueFitsIntoALine) {
   value += "]";
   raft::AppendEntries append;
   append.term = Term(1);
-  append.entries = {std::make_shared<const raft::Entry>(
-      raft::Entry{{Term(1), Index(1)}, kv::Encode({{1, 1, 1}, protocol::Write{"1", value}})})};
+  append.entries = {std::make_shared<const raft::Entry>(raft::Entry{
+      {Term(1), Index(1)}, kv::EncodeCommand({{1, 1, 1}, protocol::Write{"1", value}})})};
   const std::string line = Encoded({kFriends, raft::Body(std::move(append))});
   EXPECT_GT(line.size(), kBytes + kBytes / 4) << "it has spaces";
   EXPECT_LE(line.size(), MaxPeerLineBytes({kBytes, kBytes, kBytes, kBytes}));
@@ -538,7 +538,7 @@ TEST(PeerMessage, MayBeWrittenByHand) {
       R"("incarnation":"00000000000000a1","type":"forward_read"},"id":4,"dest":"n2","src":"n1"})");
   ASSERT_TRUE(decoded);
   const auto& peer_request = std::get<server::PeerRequest>(decoded->body);
-  EXPECT_EQ(std::get<server::ForwardRead>(peer_request.ask).key, R"({"a":2,"b":1})");
+  EXPECT_EQ(std::get<server::ForwardRead>(peer_request.body).key, R"({"a":2,"b":1})");
 }
 }  // namespace
 }  // namespace tidemark::wire

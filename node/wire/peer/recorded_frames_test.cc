@@ -72,10 +72,10 @@ TEST_P(RecordedFrames, MeanWhatTheyMeant) {
     EXPECT_EQ(LineOf(*message, version()), line);
     kinds.insert(LabelOfBody(message->body).number);
   }
-  for (const PeerKind& kind : PeerKinds()) {
-    EXPECT_TRUE(kinds.count(kind.word.number) != 0)
-        << path() << " has no " << kind.word.name << ". This is one:\n"
-        << LineWith(Concat("\"type\": \"", kind.word.name, "\""), version());
+  for (const PeerMessageKind& kind : PeerMessageKinds()) {
+    EXPECT_TRUE(kinds.count(kind.label.number) != 0)
+        << path() << " has no " << kind.label.name << ". This is one:\n"
+        << LineWith(Concat("\"type\": \"", kind.label.name, "\""), version());
   }
 }
 

@@ -15,17 +15,18 @@ constexpr bool HasName() {
 }
 
 template <typename Enum, int... kNumber>
-std::vector<Enum> Named(std::integer_sequence<int, kNumber...> /*numbers*/) {
-  std::vector<Enum> named;
-  ((HasName<static_cast<Enum>(kNumber)>() ? named.push_back(static_cast<Enum>(kNumber)) : void()),
+std::vector<Enum> NamedEnumerators(std::integer_sequence<int, kNumber...> /*numbers*/) {
+  std::vector<Enum> enumerators;
+  ((HasName<static_cast<Enum>(kNumber)>() ? enumerators.push_back(static_cast<Enum>(kNumber))
+                                          : void()),
    ...);
-  return named;
+  return enumerators;
 }
 
 // Returns all values of `Enum` from 0 to 99.
 template <typename Enum>
 std::vector<Enum> Enumerators() {
-  return Named<Enum>(std::make_integer_sequence<int, 100>());
+  return NamedEnumerators<Enum>(std::make_integer_sequence<int, 100>());
 }
 
 }  // namespace tidemark::wire

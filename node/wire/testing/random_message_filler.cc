@@ -16,16 +16,16 @@
 
 namespace tidemark::wire {
 
-void MessageMaker::Name(std::string_view /*name*/, std::string& node) {
-  node = (Coin() ? "n" : "knoten-\"ö\"-") + std::to_string(Below(5));
+void RandomMessageFiller::Name(std::string_view /*name*/, std::string& node) {
+  node = (FlipCoin() ? "n" : "knoten-\"ö\"-") + std::to_string(RandomBelow(5));
 }
 
-void MessageMaker::Names(std::string_view /*name*/, std::vector<std::string>& nodes) {
+void RandomMessageFiller::Names(std::string_view /*name*/, std::vector<std::string>& nodes) {
   nodes = {"n1"};
-  for (size_t i = Below(4); i > 0; --i) nodes.push_back(nodes.back() + "x");
+  for (size_t i = RandomBelow(4); i > 0; --i) nodes.push_back(nodes.back() + "x");
 }
 
-void MessageMaker::Value(std::string_view /*name*/, std::string& canonical) {
+void RandomMessageFiller::Value(std::string_view /*name*/, std::string& canonical) {
   static const auto* const kValues = new std::vector<std::string>{
       "null",
       "true",
@@ -41,46 +41,46 @@ void MessageMaker::Value(std::string_view /*name*/, std::string& canonical) {
       R"({"a":[1,{"b":null}],"c":"d,e:f"})",
       "\"" + std::string(300, 'x') + "\"",
   };
-  const size_t which = Below(kValues->size() * 2);
-  canonical = which < kValues->size() ? (*kValues)[which] : std::to_string(Below(100));
+  const size_t choice = RandomBelow(kValues->size() * 2);
+  canonical = choice < kValues->size() ? (*kValues)[choice] : std::to_string(RandomBelow(100));
 }
 
-void MessageMaker::Bytes(std::string_view /*name*/, std::string& bytes, uint64_t max) {
-  for (size_t i = std::min<uint64_t>(max, Below(8)); i > 0; --i) {
-    bytes.push_back(static_cast<char>(Below(256)));
+void RandomMessageFiller::Bytes(std::string_view /*name*/, std::string& bytes, uint64_t max_bytes) {
+  for (size_t i = std::min<uint64_t>(max_bytes, RandomBelow(8)); i > 0; --i) {
+    bytes.push_back(static_cast<char>(RandomBelow(256)));
   }
 }
 
-void MessageMaker::Entries(std::string_view /*name*/, raft::SentEntries& entries,
-                           raft::EntryPlace place) {
-  auto& [prev, latest] = place;
+void RandomMessageFiller::Entries(std::string_view /*name*/, raft::EntryBatch& entries,
+                                  raft::EntryContext context) {
+  auto& [prev, max_term] = context;
   Term term = std::max(prev.term, Term(1));
-  if (term > latest) return;
-  for (size_t i = Below(5); i > 0 && prev.index.value() < kMaxCount; --i) {
-    term = std::min(latest, term.Plus(Below(3)));
+  if (term > max_term) return;
+  for (size_t i = RandomBelow(5); i > 0 && prev.index.value() < kMaxCount; --i) {
+    term = std::min(max_term, term.Plus(RandomBelow(3)));
     prev = {term, prev.index.Next()};
     auto entry = std::make_shared<raft::Entry>();
-    entry->at = prev;
+    entry->position = prev;
     EntryBody(entry->body);
     entries.push_back(std::move(entry));
   }
 }
 
-void MessageMaker::EntryBody(decltype(raft::Entry::body)& body) {
-  const size_t kind = Below(raft::kEntryBodies.words().names.size());
+void RandomMessageFiller::EntryBody(decltype(raft::Entry::body)& body) {
+  const size_t kind = RandomBelow(raft::kEntryBodies.words().names.size());
   raft::kEntryBodies.Emplace(kind, &body);
   std::visit(Overloaded{[this](raft::Payload& command) { Command("command", command); },
                         [this](auto& part) { Object("", part); }},
              body);
 }
 
-void MessageMaker::Command(std::string_view /*name*/, raft::Payload& payload) {
+void RandomMessageFiller::Command(std::string_view /*name*/, raft::Payload& payload) {
   protocol::Command command;
   Object("id", command.id);
-  Draw(command.operation, [this](protocol::Operation& operation) {
+  FillUntilValid(command.operation, [this](protocol::Operation& operation) {
     DescribeAlternative(*this, "op", operation, protocol::kOperations);
   });
-  if (std::holds_alternative<protocol::OpenWriter>(command.operation) ||
+  if (std::holds_alternative<protocol::RegisterWriter>(command.operation) ||
       std::holds_alternative<protocol::Tick>(command.operation)) {
     command.id = {};
   } else if (command.id.writer == 0) {
@@ -92,9 +92,9 @@ void MessageMaker::Command(std::string_view /*name*/, raft::Payload& payload) {
       if (op.kind == Kind::kRead || op.kind == Kind::kDelete) op.value.clear();
     }
   }
-  command.has_clients_id = kv::MayHaveClientsId(command.operation) && Coin();
+  command.has_client_write_id = kv::MayHaveClientWriteId(command.operation) && FlipCoin();
   if (kv::MayHaveSession(command.operation)) OptionalSession("session", command.session);
-  payload = kv::Encode(command);
+  payload = kv::EncodeCommand(command);
 }
 
 }  // namespace tidemark::wire

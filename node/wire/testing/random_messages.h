@@ -11,7 +11,7 @@ namespace tidemark::wire {
 server::PeerMessage RandomPeerMessage(Random* random);
 
 // Compares two messages. Compares entries, not the pointers to them.
-bool Same(const server::PeerMessage& a, const server::PeerMessage& b);
+bool AreMessagesEqual(const server::PeerMessage& a, const server::PeerMessage& b);
 
 }  // namespace tidemark::wire
 

@@ -8,11 +8,11 @@
 namespace tidemark::wire {
 
 // The number of bytes before the body.
-inline constexpr size_t kFrameHeadBytes = 14;
+inline constexpr size_t kFrameHeaderBytes = 14;
 
 // Returns `frame` with the length and the checksum that its other bytes require. Computes them as
 // the header says, and not with the code under test.
-std::string Sealed(std::string frame);
+std::string WithValidChecksum(std::string frame);
 
 }  // namespace tidemark::wire
 

@@ -26,18 +26,18 @@ using protocol::EnumName;
 namespace {
 
 // Returns the type of a message. Its values may be empty, so the text need not be valid JSON.
-std::string TypeIn(const std::string& line) {
-  constexpr std::string_view kType = "\"type\": \"";
-  const size_t begin = line.find(kType) + kType.size();
+std::string ExtractType(const std::string& line) {
+  constexpr std::string_view kTypePrefix = "\"type\": \"";
+  const size_t begin = line.find(kTypePrefix) + kTypePrefix.size();
   return line.substr(begin, line.find('"', begin) - begin);
 }
 
-std::string Field(std::string_view key, std::string_view word) {
+std::string FormatField(std::string_view key, std::string_view word) {
   return Concat("\"", key, "\": \"", word, "\"");
 }
 
 // Returns the field `key` of a reply, whose value must be a word.
-std::string FieldIn(std::string_view key, protocol::Reply reply) {
+std::string ExtractReplyField(std::string_view key, protocol::Reply reply) {
   reply.to = {"c1", 1};
   std::string line;
   AppendReply("n1", 1, reply, false, &line);
@@ -58,44 +58,44 @@ void ForEachAlternative(const Visit& visit) {
 }  // namespace
 
 // Reads the list from the error for an unknown type.
-std::vector<std::string> Requests() {
-  const Incoming incoming =
-      Decode(R"({"src": "c", "dest": "n", "body": {"type": "?", "msg_id": 1}})", false, {});
-  const std::string text = std::get<Refused>(incoming.message).error.text;
-  std::istringstream names(text.substr(text.find("known: ") + 7));
-  std::vector<std::string> requests;
+std::vector<std::string> RequestTypeNames() {
+  const DecodedLine decoded_line =
+      DecodeLine(R"({"src": "c", "dest": "n", "body": {"type": "?", "msg_id": 1}})", false, {});
+  const std::string error_text = std::get<LineRefusal>(decoded_line.message).error.text;
+  std::istringstream names(error_text.substr(error_text.find("known: ") + 7));
+  std::vector<std::string> request_types;
   for (std::string name; names >> name;) {
     if (name.back() == ',') name.pop_back();
-    requests.push_back(name);
+    request_types.push_back(name);
   }
-  return requests;
+  return request_types;
 }
 
-std::vector<std::string> Replies() {
+std::vector<std::string> ReplyTypeNames() {
   std::vector<std::string> types = {"init_ok"};
-  const auto add = [&](protocol::ReplyBody body) {
+  const auto add_reply_type = [&](protocol::ReplyBody body) {
     std::string line;
     AppendReply("n1", 1, {{"c1", 1}, std::move(body), {}, {}}, false, &line);
-    types.push_back(TypeIn(line));
+    types.push_back(ExtractType(line));
   };
-  ForEachAlternative<protocol::ReplyBody>(add);
+  ForEachAlternative<protocol::ReplyBody>(add_reply_type);
   // ChangeMemberOk has a type for each kind of change. The first is in the list already.
   using Kind = protocol::ChangeMember::Kind;
   for (const Kind kind : {Kind::kRemove, Kind::kReplace, Kind::kPromote, Kind::kDemote}) {
-    add(protocol::ChangeMemberOk{kind, {}});
+    add_reply_type(protocol::ChangeMemberOk{kind, {}});
   }
-  add(protocol::ScanOk{.is_batch = true});
+  add_reply_type(protocol::ScanOk{.is_batch = true});
   return types;
 }
 
-std::vector<std::string> PeerMessages() {
+std::vector<std::string> PeerMessageTypeNames() {
   std::vector<std::string> types;
-  for (const PeerKind& kind : PeerKinds()) types.emplace_back(kind.word.name);
+  for (const PeerMessageKind& kind : PeerMessageKinds()) types.emplace_back(kind.label.name);
   return types;
 }
 
 // Lists all values that have a text.
-std::vector<std::string> Reasons() {
+std::vector<std::string> ReasonNames() {
   std::vector<std::string> reasons;
   for (int i = 0;; ++i) {
     const std::string reason(EnumName(static_cast<protocol::Reason>(i)));
@@ -109,17 +109,20 @@ std::vector<std::string> ReplyFields() {
   for (const auto code : Enumerators<protocol::ErrorCode>()) {
     fields.push_back(Concat("\"code\": ", static_cast<int>(code)));
   }
-  for (const auto limit : Enumerators<Limit>()) fields.push_back(Field("limit", NameOf(limit)));
-  for (const auto fate : Enumerators<protocol::Fated::Kind>()) {
-    fields.push_back(Field("outcome", protocol::LabelOf(fate).name));
+  for (const auto limit : Enumerators<Limit>()) {
+    fields.push_back(FormatField("limit", NameOf(limit)));
+  }
+  for (const auto fate : Enumerators<protocol::WriteFate::Kind>()) {
+    fields.push_back(FormatField("outcome", protocol::LabelOf(fate).name));
   }
   for (const auto role : Enumerators<protocol::Role>()) {
-    fields.push_back(FieldIn("role", {.to = {}, .body = protocol::StatusOk{.role = role}}));
+    fields.push_back(
+        ExtractReplyField("role", {.to = {}, .body = protocol::StatusOk{.role = role}}));
   }
   for (const auto decision : Enumerators<protocol::Explanation::Decision>()) {
     const protocol::Explanation explanation{.decision = decision, .entry_in_log = true};
-    fields.push_back(
-        FieldIn("decision", {.to = {}, .body = protocol::RywReadOk{}, .explanation = explanation}));
+    fields.push_back(ExtractReplyField(
+        "decision", {.to = {}, .body = protocol::RywReadOk{}, .explanation = explanation}));
   }
   return fields;
 }

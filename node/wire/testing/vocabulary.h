@@ -8,12 +8,12 @@
 namespace tidemark::wire {
 
 // The types of requests (under a real clock), of replies, and of messages between nodes.
-std::vector<std::string> Requests();
-std::vector<std::string> Replies();
-std::vector<std::string> PeerMessages();
+std::vector<std::string> RequestTypeNames();
+std::vector<std::string> ReplyTypeNames();
+std::vector<std::string> PeerMessageTypeNames();
 
 // The `reason`s of replies.
-std::vector<std::string> Reasons();
+std::vector<std::string> ReasonNames();
 
 // What further fields of replies can say, as JSON, for example `"code": 20`.
 std::vector<std::string> ReplyFields();

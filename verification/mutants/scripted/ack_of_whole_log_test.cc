@@ -6,25 +6,25 @@
 
 namespace tidemark::mutants {
 
-using raft::Appended;
+using raft::AppendAccepted;
 using raft::AppendEntries;
 using raft::AppendReply;
 using raft::At;
-using raft::Bootstrap;
+using raft::BootstrapEntry;
 using raft::kN3;
 using raft::NodeUnderTest;
-using raft::Noop;
+using raft::NoOpEntry;
 
 namespace {
 
 TEST(Acknowledgement, SpeaksOfWhatWasSent) {
-  NodeUnderTest n1({Term(2), {}}, {Bootstrap(), Noop(2, 2), Noop(2, 3)});
-  n1.Hear(kN3, AppendEntries{Term(3), At(1, 1), {}, Index(1), 1});
+  NodeUnderTest n1({Term(2), {}}, {BootstrapEntry(), NoOpEntry(2, 2), NoOpEntry(2, 3)});
+  n1.Receive(kN3, AppendEntries{Term(3), At(1, 1), {}, Index(1), 1});
   n1.Persist();
-  const auto* reply = n1.Sent<AppendReply>();
+  const auto* reply = n1.LastSent<AppendReply>();
   ASSERT_NE(reply, nullptr);
-  ASSERT_TRUE(std::holds_alternative<Appended>(reply->result));
-  EXPECT_EQ(std::get<Appended>(reply->result).match_index, Index(1))
+  ASSERT_TRUE(std::holds_alternative<AppendAccepted>(reply->result));
+  EXPECT_EQ(std::get<AppendAccepted>(reply->result).match_index, Index(1))
       << "n1 is counted for what n3 has never sent it";
 }
 

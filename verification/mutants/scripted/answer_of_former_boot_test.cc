@@ -20,23 +20,23 @@ TEST(AnswerToAFormerBoot, ConfirmsNoRead) {
   server::testing::Cluster cluster({});
   cluster.Write("n1", "x", "1");
   ASSERT_EQ(cluster.leader(), "n1");
-  cluster.Advance(1'000);
+  cluster.AdvanceTime(1'000);
   PeerRequest asked;
-  cluster.lose = [&](const PeerMessage& message) {
+  cluster.should_drop = [&](const PeerMessage& message) {
     const auto* peer_request = std::get_if<PeerRequest>(&message.body);
     if (peer_request != nullptr) asked = *peer_request;
     return peer_request != nullptr;
   };
   const int64_t read = cluster.Send("n2", ReadRequest{"x"});
-  cluster.Advance(5);
-  ASSERT_TRUE(std::holds_alternative<ReadIndexRequest>(asked.ask));
+  cluster.AdvanceTime(5);
+  ASSERT_TRUE(std::holds_alternative<ReadIndexRequest>(asked.body));
   const raft::Header header = cluster.node("n1").raft().HeaderFor("n2");
   const server::PeerReply late{asked.boot_id + 1, asked.number, ReadIndexReply{Index(1)}};
   cluster.Deliver("n2", {header, late});
-  EXPECT_EQ(cluster.Answer(read), nullptr);
+  EXPECT_EQ(cluster.FindReplyBody(read), nullptr);
   const server::PeerReply right{asked.boot_id, asked.number, ReadIndexReply{Index(1)}};
   cluster.Deliver("n2", {header, right});
-  EXPECT_NE(cluster.Answer(read), nullptr);
+  EXPECT_NE(cluster.FindReplyBody(read), nullptr);
 }
 
 }  // namespace

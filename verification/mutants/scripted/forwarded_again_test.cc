@@ -20,7 +20,7 @@ TEST(Forwarding, EndsAtTheFirstNode) {
   server::testing::Cluster cluster({});
   cluster.Write("n1", "x", "1");
   ASSERT_EQ(cluster.leader(), "n1");
-  cluster.Advance(1'000);
+  cluster.AdvanceTime(1'000);
   bool reported = false;
   int asked = 0;
   cluster.on_send = [&](const PeerMessage& message) {
@@ -32,7 +32,7 @@ TEST(Forwarding, EndsAtTheFirstNode) {
   PeerMessage peer_request{cluster.node("n3").raft().HeaderFor("n2"),
                            PeerRequest{7, 8, ReadIndexRequest{}}};
   cluster.Deliver("n2", peer_request);
-  cluster.Advance(10);
+  cluster.AdvanceTime(10);
   EXPECT_TRUE(reported) << "n2 has not said who leads";
   EXPECT_EQ(asked, 0) << "n2 has passed the question on";
 }

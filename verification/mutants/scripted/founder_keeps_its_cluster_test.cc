@@ -9,7 +9,7 @@ namespace tidemark::mutants {
 
 using raft::AppendEntries;
 using raft::At;
-using raft::Bootstrap;
+using raft::BootstrapEntry;
 using raft::HardState;
 using raft::kCluster;
 using raft::kN1;
@@ -22,13 +22,13 @@ namespace {
 
 TEST(Bootstrap, GivesUpTheNameOfAClusterThatNeverWas) {
   NodeUnderTest n2(HardState{}, {}, kN2);
-  n2.Hear(kN1, AppendEntries{Term(1), At(1, 1), {}, Index(0), 1});
+  n2.Receive(kN1, AppendEntries{Term(1), At(1, 1), {}, Index(0), 1});
   ASSERT_EQ(n2.raft().cluster(), kCluster);
-  n2.Hear(kN1, RequestBootstrap{Term(2), {"n1", "n2", "n3"}});
+  n2.Receive(kN1, RequestBootstrap{Term(2), {"n1", "n2", "n3"}});
   n2.Persist();
-  ASSERT_NE(n2.Sent<Vote>(), nullptr);
-  EXPECT_TRUE(n2.Sent<Vote>()->granted);
-  EXPECT_TRUE(n2.raft().unbootstrapped())
+  ASSERT_NE(n2.LastSent<Vote>(), nullptr);
+  EXPECT_TRUE(n2.LastSent<Vote>()->granted);
+  EXPECT_TRUE(n2.raft().needs_bootstrap())
       << "n2 will refuse what the founder sends in the next name";
 }
 

@@ -4,7 +4,7 @@
 
 namespace tidemark::mutants {
 
-using raft::Bootstrap;
+using raft::BootstrapEntry;
 using raft::kN2;
 using raft::NodeUnderTest;
 using raft::RequestBootstrap;
@@ -14,11 +14,11 @@ namespace {
 
 TEST(Bootstrap, IsRefusedByANodeWithALog) {
   const Member emptied{"n1", Incarnation(99)};
-  NodeUnderTest n2({Term(1), {}}, {Bootstrap()}, kN2);
-  n2.Hear(emptied, RequestBootstrap{Term(2), {"n1", "n2", "n3"}});
+  NodeUnderTest n2({Term(1), {}}, {BootstrapEntry()}, kN2);
+  n2.Receive(emptied, RequestBootstrap{Term(2), {"n1", "n2", "n3"}});
   n2.Persist();
-  ASSERT_NE(n2.Sent<Vote>(), nullptr);
-  EXPECT_FALSE(n2.Sent<Vote>()->granted) << "n2 votes for a second history";
+  ASSERT_NE(n2.LastSent<Vote>(), nullptr);
+  EXPECT_FALSE(n2.LastSent<Vote>()->granted) << "n2 votes for a second history";
   EXPECT_EQ(n2.raft().term(), Term(1));
 }
 

@@ -18,7 +18,7 @@ namespace {
 
 class NoopTest : public ::testing::Test {
  protected:
-  NoopTest() : cluster_({.fate = [this](Random*) { return Fate(); }}) {
+  NoopTest() : cluster_({.random_delays = [this](Random*) { return Fate(); }}) {
     cluster_.on_send = [this](const PeerMessage& message) {
       const auto* answer = std::get_if<server::PeerReply>(&message.body);
       answered_ = answered_ || (answer != nullptr && message.header.to.id == "n2");
@@ -44,7 +44,7 @@ class NoopTest : public ::testing::Test {
 
 TEST_F(NoopTest, WakesTheReadThatWaitsForIt) {
   const int64_t read = cluster_.Send("n2", ReadRequest{"x"});
-  EXPECT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(read) != nullptr; }, 2'000))
+  EXPECT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.FindReplyBody(read) != nullptr; }, 2'000))
       << "the entry came and woke nobody";
 }
 

@@ -7,24 +7,24 @@ namespace tidemark::mutants {
 
 using raft::AppendEntries;
 using raft::At;
-using raft::Bootstrap;
+using raft::BootstrapEntry;
 using raft::kN2;
 using raft::kN3;
 using raft::NewerTerm;
 using raft::NodeUnderTest;
-using raft::Noop;
+using raft::NoOpEntry;
 
 namespace {
 
 TEST(AppendEntries, OfAnOlderTermIsRefused) {
-  NodeUnderTest n1({Term(2), {}}, {Bootstrap()});
-  n1.Hear(kN3, AppendEntries{Term(3), At(1, 1), {Noop(3, 2)}, Index(1), 1});
+  NodeUnderTest n1({Term(2), {}}, {BootstrapEntry()});
+  n1.Receive(kN3, AppendEntries{Term(3), At(1, 1), {NoOpEntry(3, 2)}, Index(1), 1});
   n1.Persist();
-  n1.Hear(kN2, AppendEntries{Term(2), At(1, 1), {Noop(2, 2)}, Index(1), 5});
+  n1.Receive(kN2, AppendEntries{Term(2), At(1, 1), {NoOpEntry(2, 2)}, Index(1), 5});
   n1.Persist();
-  EXPECT_EQ(n1.raft().log().last(), At(3, 2)) << "an acknowledged entry is gone";
+  EXPECT_EQ(n1.raft().log().last_position(), At(3, 2)) << "an acknowledged entry is gone";
   EXPECT_EQ(n1.raft().leader(), "n3");
-  const auto* reply = n1.Sent<NewerTerm>();
+  const auto* reply = n1.LastSent<NewerTerm>();
   ASSERT_NE(reply, nullptr);
   EXPECT_EQ(reply->term, Term(3));
 }

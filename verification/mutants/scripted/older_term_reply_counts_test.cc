@@ -6,39 +6,39 @@
 
 namespace tidemark::mutants {
 
-using raft::Appended;
+using raft::AppendAccepted;
 using raft::AppendEntries;
 using raft::AppendReply;
 using raft::At;
-using raft::Bootstrap;
+using raft::BootstrapEntry;
 using raft::kN2;
 using raft::kN3;
+using raft::MakeAppendReply;
 using raft::NodeUnderTest;
-using raft::Noop;
-using raft::Replied;
+using raft::NoOpEntry;
 
 namespace {
 
 TEST(AppendReply, OfAnOlderTermCountsForNothing) {
-  NodeUnderTest n1({Term(1), {}}, {Bootstrap()});
+  NodeUnderTest n1({Term(1), {}}, {BootstrapEntry()});
   n1.Elect();
   n1.Persist();
   for (int i = 0; i < 3; ++i) n1.Propose();
   n1.Persist();
-  ASSERT_EQ(n1.raft().log().last(), At(2, 5));
-  const AppendReply late = Replied(Term(2), 1, Appended{Index(5)});
+  ASSERT_EQ(n1.raft().log().last_position(), At(2, 5));
+  const AppendReply late = MakeAppendReply(Term(2), 1, AppendAccepted{Index(5)});
 
-  n1.Hear(kN3, AppendEntries{Term(3), At(1, 1), {Noop(3, 2)}, Index(1), 1});
+  n1.Receive(kN3, AppendEntries{Term(3), At(1, 1), {NoOpEntry(3, 2)}, Index(1), 1});
   n1.Persist();
-  ASSERT_EQ(n1.raft().log().last(), At(3, 2));
+  ASSERT_EQ(n1.raft().log().last_position(), At(3, 2));
 
   n1.Elect();
 
   n1.Persist();
   for (int i = 0; i < 2; ++i) n1.Propose();
   n1.Persist();
-  ASSERT_EQ(n1.raft().log().last(), At(4, 5));
-  n1.Hear(kN2, late);
+  ASSERT_EQ(n1.raft().log().last_position(), At(4, 5));
+  n1.Receive(kN2, late);
   EXPECT_EQ(n1.raft().commit_index(), Index(1)) << "n1 commits what n2 does not have";
 }
 

@@ -6,24 +6,24 @@
 namespace tidemark::mutants {
 
 using raft::At;
-using raft::Bootstrap;
+using raft::BootstrapEntry;
 using raft::ElectionKind;
 using raft::kN3;
 using raft::NodeUnderTest;
-using raft::Noop;
+using raft::NoOpEntry;
 using raft::RequestVote;
 using raft::Vote;
 
 namespace {
 
 TEST(PreVote, ChangesNothing) {
-  NodeUnderTest n1({Term(2), {}}, {Bootstrap(), Noop(2, 2)});
-  n1.Hear(kN3, RequestVote{ElectionKind::kPreVote, Term(9), At(1, 1)});
+  NodeUnderTest n1({Term(2), {}}, {BootstrapEntry(), NoOpEntry(2, 2)});
+  n1.Receive(kN3, RequestVote{ElectionKind::kPreVote, Term(9), At(1, 1)});
   n1.Persist();
   EXPECT_EQ(n1.raft().term(), Term(2)) << "a question has moved the term";
-  ASSERT_NE(n1.Sent<Vote>(), nullptr);
-  EXPECT_EQ(n1.Sent<Vote>()->term, Term(2));
-  EXPECT_FALSE(n1.Sent<Vote>()->granted);
+  ASSERT_NE(n1.LastSent<Vote>(), nullptr);
+  EXPECT_EQ(n1.LastSent<Vote>()->term, Term(2));
+  EXPECT_FALSE(n1.LastSent<Vote>()->granted);
 }
 
 }  // namespace

@@ -6,35 +6,36 @@
 
 namespace tidemark::mutants {
 
-using raft::Appended;
+using raft::AppendAccepted;
 using raft::AppendEntries;
-using raft::Bootstrap;
+using raft::BootstrapEntry;
 using raft::kN2;
+using raft::MakeAppendReply;
 using raft::NodeUnderTest;
-using raft::Replied;
 
 namespace {
 
 TEST(ReadIndex, IsNotConfirmedByARoundThatWasUnderWay) {
-  NodeUnderTest n1({Term(1), {}}, {Bootstrap()});
+  NodeUnderTest n1({Term(1), {}}, {BootstrapEntry()});
   n1.Elect();
   n1.Persist();
-  ASSERT_TRUE(n1.raft().leads());
-  const uint64_t round = n1.Sent<AppendEntries>()->round;
-  n1.Hear(kN2, Replied(Term(2), round, Appended{Index(2)}));
+  ASSERT_TRUE(n1.raft().is_leader());
+  const uint64_t round = n1.LastSent<AppendEntries>()->round;
+  n1.Receive(kN2, MakeAppendReply(Term(2), round, AppendAccepted{Index(2)}));
   ASSERT_EQ(n1.raft().commit_index(), Index(2));
 
-  n1.Advance(50);
-  const uint64_t in_flight = n1.Sent<AppendEntries>()->round;
+  n1.AdvanceTime(50);
+  const uint64_t in_flight = n1.LastSent<AppendEntries>()->round;
   ASSERT_GT(in_flight, round);
   const uint64_t read = n1.StartRead();
-  n1.Hear(kN2, Replied(Term(2), in_flight, Appended{Index(2)}));
-  EXPECT_FALSE(n1.Confirmed(read)) << "by an answer that may be older than another leader's write";
+  n1.Receive(kN2, MakeAppendReply(Term(2), in_flight, AppendAccepted{Index(2)}));
+  EXPECT_FALSE(n1.IsReadConfirmed(read))
+      << "by an answer that may be older than another leader's write";
 
-  const uint64_t next = n1.Sent<AppendEntries>()->round;
+  const uint64_t next = n1.LastSent<AppendEntries>()->round;
   ASSERT_GT(next, in_flight);
-  n1.Hear(kN2, Replied(Term(2), next, Appended{Index(2)}));
-  EXPECT_TRUE(n1.Confirmed(read));
+  n1.Receive(kN2, MakeAppendReply(Term(2), next, AppendAccepted{Index(2)}));
+  EXPECT_TRUE(n1.IsReadConfirmed(read));
 }
 
 }  // namespace

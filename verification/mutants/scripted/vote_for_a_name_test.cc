@@ -18,14 +18,14 @@ namespace {
 TEST(Vote, IsForANameTogetherWithItsMemory) {
   const Member emptied{"n1", Incarnation(99)};
   NodeUnderTest n2(HardState{}, {}, kN2);
-  n2.Hear(kN1, RequestBootstrap{Term(1), {"n1", "n2", "n3"}});
+  n2.Receive(kN1, RequestBootstrap{Term(1), {"n1", "n2", "n3"}});
   n2.Persist();
-  ASSERT_NE(n2.Sent<Vote>(), nullptr);
-  ASSERT_TRUE(n2.Sent<Vote>()->granted);
+  ASSERT_NE(n2.LastSent<Vote>(), nullptr);
+  ASSERT_TRUE(n2.LastSent<Vote>()->granted);
 
-  n2.Hear(emptied, RequestBootstrap{Term(1), {"n1", "n2", "n3"}});
+  n2.Receive(emptied, RequestBootstrap{Term(1), {"n1", "n2", "n3"}});
   n2.Persist();
-  EXPECT_FALSE(n2.Sent<Vote>()->granted) << "n2 has voted for two founders in term 1";
+  EXPECT_FALSE(n2.LastSent<Vote>()->granted) << "n2 has voted for two founders in term 1";
 }
 
 }  // namespace

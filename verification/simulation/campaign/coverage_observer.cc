@@ -15,49 +15,52 @@ namespace {
 
 using Role = raft::Raft::Role;
 
-size_t Number(When when) { return static_cast<size_t>(when); }
+size_t IndexOf(CheckMoment moment) { return static_cast<size_t>(moment); }
 
-Relation RelationOf(std::optional<Term> of_message, Term of_node) {
-  if (!of_message) return Relation::kNone;
-  if (*of_message == of_node) return Relation::kSame;
-  return *of_message < of_node ? Relation::kOlder : Relation::kNewer;
+TermRelation RelationOf(std::optional<Term> message_term, Term node_term) {
+  if (!message_term) return TermRelation::kNone;
+  if (*message_term == node_term) return TermRelation::kSame;
+  return *message_term < node_term ? TermRelation::kOlder : TermRelation::kNewer;
 }
 
-// Returns the first index at which `out` overwrites an entry of `seen`; nullopt if it overwrites
-// none.
-std::optional<Index> CutBy(const server::Output& out, const Machine::Seen& seen) {
+// Returns the first index at which `out` overwrites an entry of `observed`; nullopt if it
+// overwrites none.
+std::optional<Index> FirstOverwrittenIndex(const server::Output& out,
+                                           const Machine::ObservedState& observed) {
   for (const server::Record& record : out.records) {
     if (std::holds_alternative<raft::LogBase>(record)) return std::nullopt;
     const auto* entry = std::get_if<raft::EntryRef>(&record);
     if (entry == nullptr) continue;
-    const Index index = (*entry)->at.index;
-    if (index <= seen.last() && index > seen.base) return index;
+    const Index index = (*entry)->position.index;
+    if (index <= observed.last_index() && index > observed.base_index) return index;
     return std::nullopt;
   }
   return std::nullopt;
 }
 
-// Returns whether any coverage point of When::kSteps can have been reached. Most steps of followers
-// store and tell nothing.
-bool IsOfInterest(const Machine& machine, size_t inputs, const server::Output& out) {
-  return inputs > 1 || machine.seen.leads || machine.server->raft().leads() ||
-         !out.records.empty() || !out.events.empty() || !out.replies.empty() || out.slice ||
-         out.rolled_back;
+// Returns whether any coverage point of CheckMoment::kAfterStep can have been reached. Most steps
+// of followers store and tell nothing.
+bool MayReachStepPoint(const Machine& machine, size_t input_count, const server::Output& out) {
+  return input_count > 1 || machine.last_observed.is_leader || machine.server->raft().is_leader() ||
+         !out.records.empty() || !out.events.empty() || !out.replies.empty() ||
+         out.snapshot_slice || out.is_rolled_back;
 }
 
 StepOutcome OutcomeOf(const Machine& machine, Role role_before, const server::Output& out) {
   const raft::Raft& raft = machine.server->raft();
-  if (raft.leads() && role_before != Role::kLeader) return StepOutcome::kLed;
-  if (raft.role() == Role::kFollower && role_before != Role::kFollower)
+  if (raft.is_leader() && role_before != Role::kLeader) return StepOutcome::kElected;
+  if (raft.role() == Role::kFollower && role_before != Role::kFollower) {
     return StepOutcome::kDeposed;
-  if (raft.term() > machine.seen.term) return StepOutcome::kTermRose;
-  if (raft.commit_index() > machine.seen.commit_index) return StepOutcome::kCommitted;
+  }
+  if (raft.term() > machine.last_observed.term) return StepOutcome::kTermAdvanced;
+  if (raft.commit_index() > machine.last_observed.commit_index) return StepOutcome::kCommitted;
   if (!out.records.empty() || !out.snapshot_chunks.empty()) return StepOutcome::kWrote;
-  const bool answers = !out.send_now.empty() || !out.send_durable.empty() || !out.replies.empty();
-  return answers || !out.snapshot_reads.empty() ? StepOutcome::kAnswered : StepOutcome::kNothing;
+  const bool sends_anything =
+      !out.immediate_messages.empty() || !out.durable_messages.empty() || !out.replies.empty();
+  return sends_anything || !out.snapshot_reads.empty() ? StepOutcome::kSent : StepOutcome::kNothing;
 }
 
-server::RywDecision RowOf(const protocol::Explanation& explanation) {
+server::RywDecision DecisionOf(const protocol::Explanation& explanation) {
   using Decision = protocol::Explanation::Decision;
   using Row = server::RywDecision;
   switch (explanation.decision) {
@@ -72,16 +75,17 @@ server::RywDecision RowOf(const protocol::Explanation& explanation) {
     case Decision::kLeaderPreferred:
       return Row::kForwardPreferred;
     case Decision::kLead:
-      return explanation.applied_index >= explanation.need ? Row::kServeAsLeader : Row::kConfirm;
+      return explanation.applied_index >= explanation.min_index ? Row::kServeAsLeader
+                                                                : Row::kConfirmWithQuorum;
     case Decision::kNoLeader:
       return Row::kWaitForLeader;
   }
   TM_ASSERT(false && "every decision is one of these");
-  return Row::kRefuse;
+  return Row::kRefuseSession;
 }
 
-const protocol::Served* ServedIn(const protocol::ReplyBody& body) {
-  using Served = const protocol::Served*;
+const protocol::ServedByNode* FindServedInfo(const protocol::ReplyBody& body) {
+  using Served = const protocol::ServedByNode*;
   return std::visit(Overloaded{[](const protocol::RywReadOk& ok) -> Served { return &ok.served; },
                                [](const protocol::Error& error) -> Served {
                                  return error.served ? &*error.served : nullptr;
@@ -109,181 +113,193 @@ const protocol::Served* ServedIn(const protocol::ReplyBody& body) {
 
 }  // namespace
 
-CoverageObserver::CoverageObserver(const Observables& around) : around_(around) {
+CoverageObserver::CoverageObserver(const SimulationView& view) : view_(view) {
   const absl::Span<const CoveragePoint> coverage_points = CoveragePoints();
   TM_ASSERT(coverage_points.size() <= kMaxCoveragePoints);
   for (size_t i = 0; i < coverage_points.size(); ++i) {
     const CoveragePoint& coverage_point = coverage_points[i];
-    const bool arrives = coverage_point.when == When::kArrives;
-    (arrives ? arriving_[coverage_point.body] : waiting_[Number(coverage_point.when)])
-        .push_back({i, coverage_point.holds});
+    const bool is_arrival_point = coverage_point.moment == CheckMoment::kMessageArrives;
+    (is_arrival_point ? unreached_by_body_type_[coverage_point.body_type_index]
+                      : unreached_by_moment_[IndexOf(coverage_point.moment)])
+        .push_back({i, coverage_point.is_reached});
   }
 }
 
 Observation CoverageObserver::ObservationAt(const Machine& machine) const {
-  return {around_, machine, notes_[static_cast<size_t>(machine.number)], role_before_, inputs_};
+  return {view_, machine, notes_[static_cast<size_t>(machine.number)], role_before_, input_count_};
 }
 
 // A coverage point that was reached is not checked again in this run.
-void CoverageObserver::Look(std::vector<Awaited>* awaited, const Observation& observation) {
-  std::vector<Awaited>& waiting = *awaited;
-  for (size_t i = 0; i < waiting.size();) {
-    if (!waiting[i].holds(observation)) {
+void CoverageObserver::EvaluatePoints(std::vector<UnreachedPoint>* points,
+                                      const Observation& observation) {
+  std::vector<UnreachedPoint>& unreached = *points;
+  for (size_t i = 0; i < unreached.size();) {
+    if (!unreached[i].is_reached(observation)) {
       ++i;
       continue;
     }
-    reached_.coverage_points.set(waiting[i].number);
-    news_.set(waiting[i].number);
-    waiting[i] = waiting.back();
-    waiting.pop_back();
+    coverage_.coverage_points.set(unreached[i].point_index);
+    new_points_.set(unreached[i].point_index);
+    unreached[i] = unreached.back();
+    unreached.pop_back();
   }
 }
 
-CoveragePointSet CoverageObserver::TakeNodeEvents() { return std::exchange(news_, {}); }
+CoveragePointSet CoverageObserver::TakeNewCoveragePoints() {
+  return std::exchange(new_points_, {});
+}
 
-void CoverageObserver::Started(const Machine& machine, uint64_t boot_id) {
-  Notes& notes = NotesOf(machine);
-  notes.boot_id = boot_id;
-  notes.led_before.insert(notes.led_before.end(), notes.led.begin(), notes.led.end());
-  notes.led.clear();
-  notes.takes_snapshot_at.reset();
-  notes.is_sent.reset();
-  notes.sends_snapshot_in = {};
-  notes.proved = {};
-  notes.was_in_doubt = false;
+void CoverageObserver::OnNodeStarted(const Machine& machine, uint64_t raft_boot_id) {
+  MachineNotes& notes = NotesOf(machine);
+  notes.raft_boot_id = raft_boot_id;
+  notes.terms_led_in_earlier_boots.insert(notes.terms_led_in_earlier_boots.end(),
+                                          notes.terms_led.begin(), notes.terms_led.end());
+  notes.terms_led.clear();
+  notes.snapshot_in_progress_index.reset();
+  notes.incoming_snapshot_index.reset();
+  notes.outgoing_snapshot_term = {};
+  notes.highest_token_proved_index = {};
+  notes.has_reported_suspected_divergence = false;
   role_before_ = Role::kFollower;
-  inputs_ = 0;
-  place_.reset();
-  Look(Number(When::kStarts), ObservationAt(machine));
+  input_count_ = 0;
+  step_kind_.reset();
+  EvaluatePoints(IndexOf(CheckMoment::kNodeStarted), ObservationAt(machine));
 }
 
-void CoverageObserver::Stops(const Machine& machine) {
-  if (!machine.up()) return;
-  Look(Number(When::kStops), ObservationAt(machine));
-  NotesOf(machine).last_when_stopped = machine.seen.last();
+void CoverageObserver::BeforeStop(const Machine& machine) {
+  if (!machine.is_up()) return;
+  EvaluatePoints(IndexOf(CheckMoment::kNodeStopping), ObservationAt(machine));
+  NotesOf(machine).last_index_at_stop = machine.last_observed.last_index();
 }
 
-void CoverageObserver::LostItsDisk(const Machine& machine) {
-  Notes& notes = NotesOf(machine);
+void CoverageObserver::OnDiskLost(const Machine& machine) {
+  MachineNotes& notes = NotesOf(machine);
   notes = {};
-  notes.came_back_empty = true;
+  notes.has_lost_disk = true;
 }
 
 void CoverageObserver::BeforeStep(const Machine& machine, absl::Span<const server::Input> inputs) {
   const raft::Raft& raft = machine.server->raft();
   role_before_ = raft.role();
-  NotesOf(machine).transfers = raft.transfers();
-  inputs_ = inputs.size();
-  place_.reset();
-  snapshot_taken_ = false;
+  NotesOf(machine).was_transferring_leadership = raft.is_transferring();
+  input_count_ = inputs.size();
+  step_kind_.reset();
+  was_snapshot_taken_ = false;
   if (inputs.size() != 1) return;
   const auto* taken = std::get_if<server::SnapshotTaken>(&inputs[0]);
-  snapshot_taken_ = taken != nullptr && taken->snapshot;
+  was_snapshot_taken_ = taken != nullptr && taken->snapshot;
   const auto* message = std::get_if<server::PeerMessage>(&inputs[0]);
   if (message == nullptr) return;
-  place_ = StepPlace{role_before_, KindOf(*message), RelationOf(TermOf(*message), raft.term())};
+  step_kind_ = StepKind{role_before_, KindOf(*message), RelationOf(TermOf(*message), raft.term())};
   Observation observation = ObservationAt(machine);
   observation.message = message;
-  Look(&arriving_[NumberOfBody(*message)], observation);
-  const auto* install = RaftBody<raft::InstallSnapshot>(*message);
+  EvaluatePoints(&unreached_by_body_type_[BodyTypeIndexOf(*message)], observation);
+  const auto* install = RaftBodyOrNull<raft::InstallSnapshot>(*message);
   if (install == nullptr || install->term < raft.term()) return;
-  Notes& notes = NotesOf(machine);
-  notes.is_sent = install->chunk.snapshot.last_included.index;
-  notes.is_sent_by = message->header.from.id;
-  notes.is_sent_in = install->term;
+  MachineNotes& notes = NotesOf(machine);
+  notes.incoming_snapshot_index = install->chunk.snapshot.last_included.index;
+  notes.incoming_snapshot_sender = message->header.from.id;
+  notes.incoming_snapshot_term = install->term;
 }
 
 void CoverageObserver::AfterStep(const Machine& machine, const server::Output& out) {
-  if (place_) {
-    place_->outcome = OutcomeOf(machine, role_before_, out);
-    reached_.steps.set(NumberOf(*place_));
+  if (step_kind_) {
+    step_kind_->outcome = OutcomeOf(machine, role_before_, out);
+    coverage_.steps.set(CoverageIndexOf(*step_kind_));
   }
   Observation observation = ObservationAt(machine);
   observation.out = &out;
-  NoteSnapshots(machine, out, observation);
-  NoteRole(machine, observation);
-  if (!out.replies.empty()) NoteReplies(out, observation);
-  if (const std::optional<Index> cut = CutBy(out, machine.seen)) {
-    observation.cut_from = *cut;
-    Look(Number(When::kCut), observation);
+  ObserveSnapshots(machine, out, observation);
+  ObserveRole(machine, observation);
+  if (!out.replies.empty()) ObserveReplies(out, observation);
+  if (const std::optional<Index> overwritten_index =
+          FirstOverwrittenIndex(out, machine.last_observed)) {
+    observation.truncated_from = *overwritten_index;
+    EvaluatePoints(IndexOf(CheckMoment::kLogTruncated), observation);
   }
-  if (IsOfInterest(machine, inputs_, out)) Look(Number(When::kSteps), observation);
+  if (MayReachStepPoint(machine, input_count_, out)) {
+    EvaluatePoints(IndexOf(CheckMoment::kAfterStep), observation);
+  }
 }
 
-void CoverageObserver::NoteRole(const Machine& machine, const Observation& observation) {
+void CoverageObserver::ObserveRole(const Machine& machine, const Observation& observation) {
   const raft::Raft& raft = machine.server->raft();
-  const Machine::Seen& seen = machine.seen;
-  const bool same = raft.leads() && seen.leads && raft.term() == seen.term;
-  if (same || (!raft.leads() && !seen.leads)) return;
-  if (seen.leads) Look(Number(When::kDeposed), observation);
-  if (!raft.leads()) return;
-  Look(Number(When::kElected), observation);
-  Notes& notes = NotesOf(machine);
-  notes.led.push_back(raft.term());
-  notes.elected_us = around_.now_us;
+  const Machine::ObservedState& observed = machine.last_observed;
+  const bool stays_leader = raft.is_leader() && observed.is_leader && raft.term() == observed.term;
+  if (stays_leader || (!raft.is_leader() && !observed.is_leader)) return;
+  if (observed.is_leader) EvaluatePoints(IndexOf(CheckMoment::kDeposed), observation);
+  if (!raft.is_leader()) return;
+  EvaluatePoints(IndexOf(CheckMoment::kElected), observation);
+  MachineNotes& notes = NotesOf(machine);
+  notes.terms_led.push_back(raft.term());
+  notes.elected_at_us = view_.now_us;
 }
 
-void CoverageObserver::NoteSnapshots(const Machine& machine, const server::Output& out,
-                                     const Observation& observation) {
-  Notes& notes = NotesOf(machine);
+void CoverageObserver::ObserveSnapshots(const Machine& machine, const server::Output& out,
+                                        const Observation& observation) {
+  MachineNotes& notes = NotesOf(machine);
   for (const server::Record& record : out.records) {
     const auto* base = std::get_if<raft::LogBase>(&record);
     if (base == nullptr) continue;
-    Look(Number(When::kInstalled), observation);
-    notes.is_sent.reset();
+    EvaluatePoints(IndexOf(CheckMoment::kSnapshotInstalled), observation);
+    notes.incoming_snapshot_index.reset();
   }
-  if (snapshot_taken_) notes.takes_snapshot_at.reset();
-  if (out.slice && out.slice->abandoned) notes.takes_snapshot_at.reset();
-  if (out.slice && out.slice->first) {
-    notes.takes_snapshot_at = out.slice->snapshot.last_included.index;
+  if (was_snapshot_taken_) notes.snapshot_in_progress_index.reset();
+  if (out.snapshot_slice && out.snapshot_slice->is_abandoned)
+    notes.snapshot_in_progress_index.reset();
+  if (out.snapshot_slice && out.snapshot_slice->is_first) {
+    notes.snapshot_in_progress_index = out.snapshot_slice->snapshot.last_included.index;
   }
-  if (!out.snapshot_reads.empty()) notes.sends_snapshot_in = machine.server->raft().term();
+  if (!out.snapshot_reads.empty()) notes.outgoing_snapshot_term = machine.server->raft().term();
 }
 
-void CoverageObserver::NoteReplies(const server::Output& out, Observation observation) {
-  Notes& notes = NotesOf(observation.machine);
+void CoverageObserver::ObserveReplies(const server::Output& out, Observation observation) {
+  MachineNotes& notes = NotesOf(observation.machine);
   for (const protocol::Reply& reply : out.replies) {
     // Coverage points need the call.
     if (IsProgram(reply.to) || IsFromReplica(reply.to)) continue;
     if (IsGreedyReader(reply.to) || IsMemoryGuard(reply.to)) continue;
-    NoteReply(reply);
+    RecordReplyKind(reply);
     observation.reply = &reply;
-    Look(Number(When::kReplies), observation);
+    EvaluatePoints(IndexOf(CheckMoment::kReplySent), observation);
     const auto* error = std::get_if<protocol::Error>(&reply.body);
     if (error != nullptr && error->reason == protocol::Reason::kStateDiverged) {
-      notes.was_in_doubt = !observation.raft().quarantined();
+      notes.has_reported_suspected_divergence = !observation.raft().is_quarantined();
     }
-    const protocol::Served* served = ServedIn(reply.body);
+    const protocol::ServedByNode* served = FindServedInfo(reply.body);
     const auto* follower =
         served == nullptr ? nullptr : std::get_if<protocol::ServedByFollower>(served);
     if (follower == nullptr || !follower->proved_index) continue;
-    notes.proved = std::max(notes.proved, *follower->proved_index);
+    notes.highest_token_proved_index =
+        std::max(notes.highest_token_proved_index, *follower->proved_index);
   }
 }
 
-void CoverageObserver::NoteReply(const protocol::Reply& reply) {
+void CoverageObserver::RecordReplyKind(const protocol::Reply& reply) {
   using Row = server::RywDecision;
   if (const auto* error = std::get_if<protocol::Error>(&reply.body)) {
-    reached_.told.set(NumberOf(error->code));
-    if (error->reason) reached_.told.set(NumberOf(*error->reason));
-    const Call& call = *around_.clients.attempt(static_cast<uint32_t>(reply.to.request)).call;
+    coverage_.replies.set(CoverageIndexOf(error->code));
+    if (error->reason) coverage_.replies.set(CoverageIndexOf(*error->reason));
+    const Call& call = *view_.clients.attempt(static_cast<uint32_t>(reply.to.msg_id)).call;
     if (RefusesSession(*error) && call.function == check::Function::kRywRead) {
-      reached_.told.set(NumberOf(Row::kRefuse));
+      coverage_.replies.set(CoverageIndexOf(Row::kRefuseSession));
     }
   }
-  if (reply.explanation) reached_.told.set(NumberOf(RowOf(*reply.explanation)));
-  const protocol::Served* served = ServedIn(reply.body);
+  if (reply.explanation) coverage_.replies.set(CoverageIndexOf(DecisionOf(*reply.explanation)));
+  const protocol::ServedByNode* served = FindServedInfo(reply.body);
   if (served == nullptr) return;
-  const auto reach = [this](auto what) { reached_.told.set(NumberOf(what)); };
+  const auto mark_reached = [this](auto kind) { coverage_.replies.set(CoverageIndexOf(kind)); };
   std::visit(Overloaded{[&](const protocol::ServedByLeader& leader) {
-                          reach(leader.reason);
-                          if (leader.reason == protocol::Reason::kFollowerBehind)
-                            reach(Row::kForwardBehind);
-                          if (leader.reason == protocol::Reason::kLeaderPreferred)
-                            reach(Row::kForwardPreferred);
+                          mark_reached(leader.reason);
+                          if (leader.reason == protocol::Reason::kFollowerBehind) {
+                            mark_reached(Row::kForwardBehind);
+                          }
+                          if (leader.reason == protocol::Reason::kLeaderPreferred) {
+                            mark_reached(Row::kForwardPreferred);
+                          }
                         },
                         [&](const protocol::ServedByFollower& follower) {
-                          if (follower.proved_index) reach(protocol::Reason::kProvedByToken);
+                          if (follower.proved_index) mark_reached(protocol::Reason::kProvedByToken);
                         }},
              *served);
 }

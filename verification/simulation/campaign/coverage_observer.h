@@ -1,4 +1,4 @@
-// Observes a run from outside the nodes and notes which steps, answers to clients and coverage
+// Observes a run from outside the nodes and records which steps, answers to clients and coverage
 // points (coverage_points.h) it reaches. It changes nothing and draws no random numbers.
 #ifndef TIDEMARK_VERIFICATION_SIMULATION_CAMPAIGN_COVERAGE_OBSERVER_H_
 #define TIDEMARK_VERIFICATION_SIMULATION_CAMPAIGN_COVERAGE_OBSERVER_H_
@@ -21,109 +21,123 @@
 
 namespace tidemark::simulation {
 
-// Everything that can be observed. What it refers to must outlive it.
-struct Observables {
+// The observer reads the simulation through this view. The referenced objects must outlive it.
+struct SimulationView {
   const std::vector<Machine>& machines;
   const EventQueue& events;
-  const Slots<server::PeerMessage>& post;
+  const Slots<server::PeerMessage>& messages_in_flight;
   const Network& network;
   const Clients& clients;
   const int64_t& now_us;
   const Plan& plan;
 
-  // Returns whether `holds(message)` for some message that is under way. Visits all events that are
-  // still to come.
-  template <typename Holds>
-  bool AnyInFlight(const Holds& holds) const {
-    return events.Any([&](const Event& event) {
-      return event.kind == EventKind::kMessage && holds(post.at(event.what));
+  // Returns whether `predicate(message)` holds for some message in flight. Visits all pending
+  // events.
+  template <typename Predicate>
+  bool AnyInFlight(const Predicate& predicate) const {
+    return events.AnyMatches([&](const Event& event) {
+      return event.kind == EventKind::kMessage && predicate(messages_in_flight.at(event.argument));
     });
   }
 };
 
-// What the observer remembers about one machine.
-struct Notes {
-  uint64_t boot_id = 0;   // the id that its node uses for this boot
-  std::vector<Term> led;  // terms in which it has led in this boot, including the current one
-  std::vector<Term> led_before;  // the same for earlier boots on the same disk
-  bool came_back_empty = false;  // in this boot or an earlier one
-  int64_t elected_us = 0;
-  Index last_when_stopped;
-  std::optional<Index> takes_snapshot_at;  // the snapshot is being read out slice by slice
-  // The snapshot that the node is being sent.
-  std::optional<Index> is_sent;
-  NodeId is_sent_by;
-  Term is_sent_in;
-  Term sends_snapshot_in;     // the last term in which it read chunks of one to send them
-  bool transfers = false;     // it handed its leadership over when the step began
-  bool was_in_doubt = false;  // it told a client so in this boot
-  Index proved;               // the highest index that it has served by a proof in this boot
+// The observer remembers these facts about each machine from one step to the next.
+struct MachineNotes {
+  uint64_t raft_boot_id = 0;  // This is the node's raft::BootId, not Machine::boot_id.
+  // The node has led in these terms since it started, including the current term.
+  std::vector<Term> terms_led;
+  // The node led in these terms in earlier boots on the same disk.
+  std::vector<Term> terms_led_in_earlier_boots;
+  bool has_lost_disk = false;  // This stays set across restarts.
+  int64_t elected_at_us = 0;
+  Index last_index_at_stop;
+  // This is the last index of the snapshot that the node is taking, if any.
+  std::optional<Index> snapshot_in_progress_index;
+  // The next three fields describe the snapshot that the node is receiving, if any.
+  std::optional<Index> incoming_snapshot_index;
+  NodeId incoming_snapshot_sender;
+  Term incoming_snapshot_term;
+  // This is the last term in which the node read snapshot chunks to send them to a peer.
+  Term outgoing_snapshot_term;
+  // A leadership transfer was in progress when the current step began.
+  bool was_transferring_leadership = false;
+  // The node was not quarantined when it last replied with kStateDiverged in this boot.
+  bool has_reported_suspected_divergence = false;
+  // A session token can prove to a follower that an index is committed. This is the highest such
+  // index at which the node has served a read in this boot.
+  Index highest_token_proved_index;
 };
 
-// A moment at a machine. `machine.seen` is the state before the step, `machine.server` the state
-// now. For When::kArrives they are equal.
+// A coverage point is evaluated on an observation of one machine. `machine.last_observed` is the
+// state before the step, and `machine.server` is the current state. The two are equal for
+// CheckMoment::kMessageArrives.
 struct Observation {
-  const Observables& around;
+  const SimulationView& view;
   const Machine& machine;
-  const Notes& notes;
+  const MachineNotes& notes;
   raft::Raft::Role role_before = raft::Raft::Role::kFollower;
-  size_t inputs = 0;                             // of this step
-  const server::PeerMessage* message = nullptr;  // for When::kArrives
+  size_t input_count = 0;                        // The step had this many inputs.
+  const server::PeerMessage* message = nullptr;  // This is set for CheckMoment::kMessageArrives.
   const server::Output* out = nullptr;
-  const protocol::Reply* reply = nullptr;  // for When::kReplies
-  Index cut_from;                          // for When::kCut
+  const protocol::Reply* reply = nullptr;  // This is set for CheckMoment::kReplySent.
+  Index truncated_from;                    // This is set for CheckMoment::kLogTruncated.
 
   const raft::Raft& raft() const { return machine.server->raft(); }
 };
 
 class CoverageObserver {
  public:
-  explicit CoverageObserver(const Observables& around);
+  explicit CoverageObserver(const SimulationView& view);
 
-  // To be called when `machine` has a new node that has not taken a step yet. `boot_id` is the id
-  // that the node uses.
-  void Started(const Machine& machine, uint64_t boot_id);
-  // To be called before any of its state is dropped.
-  void Stops(const Machine& machine);
-  void LostItsDisk(const Machine& machine);
+  // Call this after the node on `machine` starts and before its first step.
+  void OnNodeStarted(const Machine& machine, uint64_t raft_boot_id);
+  // Call this before any of the node's state is dropped.
+  void BeforeStop(const Machine& machine);
+  void OnDiskLost(const Machine& machine);
   void BeforeStep(const Machine& machine, absl::Span<const server::Input> inputs);
-  // To be called before `machine.seen` is updated.
+  // Call this before `machine.last_observed` is updated.
   void AfterStep(const Machine& machine, const server::Output& out);
 
-  const RunCoverage& reached() const { return reached_; }
+  const RunCoverage& coverage() const { return coverage_; }
   // Returns the coverage points that were reached since the last call.
-  CoveragePointSet TakeNodeEvents();
+  CoveragePointSet TakeNewCoveragePoints();
 
  private:
-  static constexpr size_t kWhens = 9;
-  struct Awaited {
-    size_t number = 0;  // of the coverage point
-    bool (*holds)(const Observation& observation) = nullptr;
+  static constexpr size_t kCheckMomentCount = 9;
+  struct UnreachedPoint {
+    size_t point_index = 0;  // This indexes the list of all coverage points.
+    bool (*is_reached)(const Observation& observation) = nullptr;
   };
 
-  Notes& NotesOf(const Machine& machine) { return notes_[static_cast<size_t>(machine.number)]; }
+  MachineNotes& NotesOf(const Machine& machine) {
+    return notes_[static_cast<size_t>(machine.number)];
+  }
   Observation ObservationAt(const Machine& machine) const;
-  void Look(std::vector<Awaited>* awaited, const Observation& observation);
-  void Look(size_t when, const Observation& observation) { Look(&waiting_[when], observation); }
-  void NoteRole(const Machine& machine, const Observation& observation);
-  void NoteSnapshots(const Machine& machine, const server::Output& out,
-                     const Observation& observation);
-  void NoteReplies(const server::Output& out, Observation observation);
-  void NoteReply(const protocol::Reply& reply);
+  void EvaluatePoints(std::vector<UnreachedPoint>* points, const Observation& observation);
+  void EvaluatePoints(size_t moment_index, const Observation& observation) {
+    EvaluatePoints(&unreached_by_moment_[moment_index], observation);
+  }
+  void ObserveRole(const Machine& machine, const Observation& observation);
+  void ObserveSnapshots(const Machine& machine, const server::Output& out,
+                        const Observation& observation);
+  void ObserveReplies(const server::Output& out, Observation observation);
+  void RecordReplyKind(const protocol::Reply& reply);
 
-  const Observables around_;
-  std::array<Notes, kMaxNodes> notes_;
-  // The coverage points that were not reached yet, by the moment at which they are checked.
-  std::array<std::vector<Awaited>, kWhens> waiting_;
-  std::array<std::vector<Awaited>, kBodies> arriving_;  // for When::kArrives, by the message's body
-  RunCoverage reached_;
-  CoveragePointSet news_;
+  const SimulationView view_;
+  std::array<MachineNotes, kMaxNodes> notes_;
+  // The points not yet reached are grouped by the moment at which they are evaluated.
+  std::array<std::vector<UnreachedPoint>, kCheckMomentCount> unreached_by_moment_;
+  // The points for CheckMoment::kMessageArrives are grouped by the type of the message's body.
+  std::array<std::vector<UnreachedPoint>, kBodyTypeCount> unreached_by_body_type_;
+  RunCoverage coverage_;
+  CoveragePointSet new_points_;
 
-  // About the current step.
+  // The remaining fields describe the current step.
   raft::Raft::Role role_before_ = raft::Raft::Role::kFollower;
-  size_t inputs_ = 0;
-  std::optional<StepPlace> place_;  // for a single message; its outcome is not known yet
-  bool snapshot_taken_ = false;
+  size_t input_count_ = 0;
+  // This is set if the step handles a single message. Its outcome is not known until the step ends.
+  std::optional<StepKind> step_kind_;
+  bool was_snapshot_taken_ = false;
 };
 
 }  // namespace tidemark::simulation

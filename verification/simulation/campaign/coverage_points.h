@@ -12,23 +12,23 @@
 namespace tidemark::simulation {
 
 // When a coverage point's predicate is checked.
-enum class When : uint8_t {
-  kArrives,    // a message is at a node, but not delivered yet
-  kElected,    // a node has become leader
-  kDeposed,    // a node has stopped leading
-  kCut,        // entries of a log were replaced by others
-  kInstalled,  // a log was replaced by a snapshot
-  kSteps,      // after a step of a leader, of several inputs, or that stored or told something
-  kReplies,    // a client gets an answer
-  kStarts,     // after the first step of a node
-  kStops,      // a running node is about to be stopped
+enum class CheckMoment : uint8_t {
+  kMessageArrives,     // a message is at a node, but not delivered yet
+  kElected,            // a node has become leader
+  kDeposed,            // a node has stopped leading
+  kLogTruncated,       // entries of a log were replaced by others
+  kSnapshotInstalled,  // a log was replaced by a snapshot
+  kAfterStep,     // after a step of a leader, of several inputs, or that stored or told something
+  kReplySent,     // a client gets an answer
+  kNodeStarted,   // after the first step of a node
+  kNodeStopping,  // a running node is about to be stopped
 };
 
 struct CoveragePoint {
   const char* name;  // a sentence that says what happened
-  When when;
-  bool (*holds)(const Observation& observation);
-  size_t body = 0;  // for kArrives: the number of the message's body (message_kind.h)
+  CheckMoment moment;
+  bool (*is_reached)(const Observation& observation);
+  size_t body_type_index = 0;  // for kMessageArrives: see kBodyTypeIndex in message_kind.h
 };
 
 // Returns all coverage points in the order of their numbers. At most kMaxCoveragePoints.

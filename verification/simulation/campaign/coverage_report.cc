@@ -8,32 +8,32 @@
 namespace tidemark::simulation {
 namespace {
 
-constexpr uint64_t kLately = 1'000;  // seeds
+constexpr uint64_t kRecentSeeds = 1'000;
 // A campaign of this size, with ten seconds for each seed, reaches everything by a wide margin.
-constexpr uint64_t kSeedsForAll = 20'000;
-constexpr int64_t kSecondsForAll = 10;
+constexpr uint64_t kMinSeedsForFullCoverage = 20'000;
+constexpr int64_t kMinSecondsForFullCoverage = 10;
 
-std::string Describe(const StepPlace& place) {
-  return Concat("a ", NameOf(place.role), ", by a ", NameOf(place.kind), " ",
-                NameOf(place.relation), ", ", NameOf(place.outcome));
+std::string Describe(const StepKind& step) {
+  return Concat("a ", NameOf(step.role), ", by a ", NameOf(step.message_kind), " ",
+                NameOf(step.term_relation), ", ", NameOf(step.outcome));
 }
 
-std::vector<std::string> MissingSteps(const RunCoverage& reached) {
+std::vector<std::string> MissingSteps(const RunCoverage& coverage) {
   std::vector<std::string> missing;
-  for (size_t i = 0; i < kStepPlaces; ++i) {
-    const StepPlace place = StepPlaceAt(i);
-    if (!reached.steps[i] && IsExpected(place)) missing.push_back(Describe(place));
+  for (size_t i = 0; i < kStepKindCount; ++i) {
+    const StepKind step = StepKindAt(i);
+    if (!coverage.steps[i] && IsExpectedStep(step)) missing.push_back(Describe(step));
   }
   return missing;
 }
 
-std::vector<std::string> MissingReplies(const RunCoverage& reached) {
+std::vector<std::string> MissingReplies(const RunCoverage& coverage) {
   std::vector<std::string> missing;
-  for (size_t i = 0; i < kTold; ++i) {
+  for (size_t i = 0; i < kReplyKindCount; ++i) {
     // No simulated operator sets a limit for the data. The reference model of node/kv/testing
     // checks it.
-    if (i == NumberOf(protocol::Reason::kDataFull)) continue;
-    if (!reached.told[i] && !IsSentByFrontEnd(i)) missing.push_back(ReportedAt(i));
+    if (i == CoverageIndexOf(protocol::Reason::kDataFull)) continue;
+    if (!coverage.replies[i] && !IsSentByFrontEnd(i)) missing.push_back(ReplyKindName(i));
   }
   return missing;
 }
@@ -54,80 +54,87 @@ std::string JsonList(const std::vector<std::string>& list) {
 
 }  // namespace
 
-void CoverageReport::Take(const RunCoverage& reached, bool is_future) {
-  ++(is_future ? futures_ : seeds_);
-  reached_.Add(reached);
+void CoverageReport::AddRun(const RunCoverage& coverage, bool is_future) {
+  ++(is_future ? future_count_ : seed_count_);
+  coverage_.Merge(coverage);
   for (size_t i = 0; i < CoveragePoints().size(); ++i) {
-    if (!reached.coverage_points[i]) continue;
-    if (counts_[i].runs++ == 0) counts_[i].first_seed = seeds_ + (is_future ? 1 : 0);
+    if (!coverage.coverage_points[i]) continue;
+    if (point_stats_[i].run_count++ == 0) {
+      point_stats_[i].first_seed = seed_count_ + (is_future ? 1 : 0);
+    }
   }
 }
 
 std::vector<std::string> CoverageReport::MissingCoveragePoints() const {
   std::vector<std::string> missing;
   for (size_t i = 0; i < CoveragePoints().size(); ++i) {
-    if (counts_[i].runs == 0) missing.emplace_back(CoveragePoints()[i].name);
+    if (point_stats_[i].run_count == 0) missing.emplace_back(CoveragePoints()[i].name);
   }
   return missing;
 }
 
 std::string CoverageReport::DescribeCoveragePoints() const {
-  std::vector<std::string> once;
-  std::vector<std::string> each;
-  size_t lately = 0;
+  std::vector<std::string> reached_once;
+  std::vector<std::string> rows;
+  size_t recently_reached = 0;
   for (size_t i = 0; i < CoveragePoints().size(); ++i) {
-    const Count& count = counts_[i];
-    if (count.runs == 0) continue;
-    if (count.runs == 1) once.emplace_back(CoveragePoints()[i].name);
-    if (seeds_ > kLately && count.first_seed + kLately > seeds_) ++lately;
-    each.push_back(
-        absl::StrFormat("%8d %8d  %s", count.runs, count.first_seed, CoveragePoints()[i].name));
+    const PointStats& stats = point_stats_[i];
+    if (stats.run_count == 0) continue;
+    if (stats.run_count == 1) reached_once.emplace_back(CoveragePoints()[i].name);
+    if (seed_count_ > kRecentSeeds && stats.first_seed + kRecentSeeds > seed_count_) {
+      ++recently_reached;
+    }
+    rows.push_back(absl::StrFormat("%8d %8d  %s", stats.run_count, stats.first_seed,
+                                   CoveragePoints()[i].name));
   }
   std::string text = absl::StrFormat(
       "%d of %d coverage points reached, %d of them for the first time in the last 1,000 seeds\n",
-      each.size(), CoveragePoints().size(), lately);
-  AppendList("    runs  first in the n-th seed", each, &text);
-  AppendList("reached in one run only:", once, &text);
+      rows.size(), CoveragePoints().size(), recently_reached);
+  AppendList("    runs  first in the n-th seed", rows, &text);
+  AppendList("reached in one run only:", reached_once, &text);
   AppendList("coverage points that no run reached:", MissingCoveragePoints(), &text);
   return text;
 }
 
-std::string CoverageReport::DescribeRest(bool each) const {
-  const std::vector<std::string> missing = MissingSteps(reached_);
+std::string CoverageReport::DescribeStepsAndReplies(bool list_steps) const {
+  const std::vector<std::string> missing = MissingSteps(coverage_);
   std::string text = absl::StrFormat(
       "steps (role, message, term, outcome): %d reached; %d that are expected were not\n",
-      reached_.steps.count(), missing.size());
-  if (each) AppendList("steps that no run made:", missing, &text);
+      coverage_.steps.count(), missing.size());
+  if (list_steps) AppendList("steps that no run made:", missing, &text);
   AppendList("errors, reasons and rows of the decision table that no client got:",
-             MissingReplies(reached_), &text);
+             MissingReplies(coverage_), &text);
   return text;
 }
 
-std::string CoverageReport::Json() const {
+std::string CoverageReport::ToJson() const {
   std::string text =
-      Concat("{\"seeds\": ", seeds_, ", \"futures\": ", futures_, ", \"landmarks\": [");
+      Concat("{\"seeds\": ", seed_count_, ", \"futures\": ", future_count_, ", \"landmarks\": [");
   for (size_t i = 0; i < CoveragePoints().size(); ++i) {
     ConcatTo(&text, i == 0 ? "" : ", ", "{\"name\": \"", CoveragePoints()[i].name,
-             "\", \"runs\": ", counts_[i].runs, ", \"first_seed\": ", counts_[i].first_seed, "}");
+             "\", \"runs\": ", point_stats_[i].run_count,
+             ", \"first_seed\": ", point_stats_[i].first_seed, "}");
   }
-  ConcatTo(&text, "], \"steps_missing\": ", JsonList(MissingSteps(reached_)),
-           ", \"never_told\": ", JsonList(MissingReplies(reached_)), "}");
+  ConcatTo(&text, "], \"steps_missing\": ", JsonList(MissingSteps(coverage_)),
+           ", \"never_told\": ", JsonList(MissingReplies(coverage_)), "}");
   return text;
 }
 
 absl::Status CoverageReport::WriteJson(const std::string& path) const {
-  return WriteFileAtomically(path, Json() + "\n");
+  return WriteFileAtomically(path, ToJson() + "\n");
 }
 
-bool MustReachAll(const Settings& settings, uint64_t seeds) {
-  const Settings usual;
-  return seeds >= kSeedsForAll && settings.sim_seconds >= kSecondsForAll &&
-         settings.faults == kAllFaults && settings.nodes == usual.nodes &&
-         settings.sessions == usual.sessions && settings.operations == usual.operations &&
-         settings.operations_per_second == usual.operations_per_second && settings.liveness &&
-         settings.workload != Workload::kRegisters && !settings.storm && !settings.serve_options &&
-         settings.without_faults.empty() && settings.without_operations.empty() &&
-         settings.reseeds.empty();
+bool MustReachAllCoveragePoints(const Settings& settings, uint64_t seed_count) {
+  const Settings defaults;
+  return seed_count >= kMinSeedsForFullCoverage &&
+         settings.sim_seconds >= kMinSecondsForFullCoverage && settings.fault_mask == kAllFaults &&
+         settings.node_count == defaults.node_count &&
+         settings.session_count == defaults.session_count &&
+         settings.max_operations == defaults.max_operations &&
+         settings.operations_per_second == defaults.operations_per_second &&
+         settings.checks_liveness && settings.workload != Workload::kRegisters &&
+         !settings.forces_storm && !settings.serve_options && settings.omitted_faults.empty() &&
+         settings.omitted_operations.empty() && settings.reseeds.empty();
 }
 
 }  // namespace tidemark::simulation

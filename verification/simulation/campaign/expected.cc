@@ -12,24 +12,24 @@ using Kind = MessageKind;
 using Role = raft::Raft::Role;
 
 // The outcomes that a message of this kind and term can have at a follower, a candidate and a
-// leader, with a letter for each in the order of `Outcome`.
-constexpr std::string_view kLetters = "LDTCWAN";
-static_assert(kLetters.size() == kOutcomes);
+// leader, with a letter for each in the order of StepOutcome.
+constexpr std::string_view kOutcomeLetters = "LDTCWAN";
+static_assert(kOutcomeLetters.size() == kStepOutcomeCount);
 
-struct Row {
+struct ExpectedOutcomes {
   Kind kind;
-  Relation relation;
+  TermRelation relation;
   std::string_view follower;
   std::string_view candidate;
   std::string_view leader;
 };
 
-constexpr Relation kOlder = Relation::kOlder;
-constexpr Relation kSame = Relation::kSame;
-constexpr Relation kNewer = Relation::kNewer;
-constexpr Relation kNone = Relation::kNone;
+constexpr TermRelation kOlder = TermRelation::kOlder;
+constexpr TermRelation kSame = TermRelation::kSame;
+constexpr TermRelation kNewer = TermRelation::kNewer;
+constexpr TermRelation kNone = TermRelation::kNone;
 
-constexpr Row kRows[] = {
+constexpr ExpectedOutcomes kExpectedOutcomes[] = {
     // A pre-vote changes nothing at the node that is asked for it (dissertation §9.6).
     {Kind::kPreVote, kOlder, "A", "A", "A"},
     {Kind::kPreVote, kSame, "A", "A", "A"},
@@ -109,7 +109,7 @@ constexpr Row kRows[] = {
     {Kind::kStateHash, kNone, "AN", "N", "AN"},
 };
 
-std::string_view Letters(const Row& row, Role role) {
+std::string_view OutcomeLettersFor(const ExpectedOutcomes& row, Role role) {
   switch (role) {
     case Role::kFollower:
       return row.follower;
@@ -124,21 +124,21 @@ std::string_view Letters(const Row& row, Role role) {
 
 }  // namespace
 
-bool IsExpected(const StepPlace& place) {
-  const char letter = kLetters[static_cast<size_t>(place.outcome)];
-  for (const Row& row : kRows) {
-    if (row.kind != place.kind || row.relation != place.relation) continue;
-    return Letters(row, place.role).find(letter) != std::string_view::npos;
+bool IsExpectedStep(const StepKind& step) {
+  const char letter = kOutcomeLetters[static_cast<size_t>(step.outcome)];
+  for (const ExpectedOutcomes& row : kExpectedOutcomes) {
+    if (row.kind != step.message_kind || row.relation != step.term_relation) continue;
+    return OutcomeLettersFor(row, step.role).find(letter) != std::string_view::npos;
   }
   return false;
 }
 
-bool IsSentByFrontEnd(size_t reported) {
-  return reported == NumberOf(protocol::ErrorCode::kNotSupported) ||
-         reported == NumberOf(protocol::ErrorCode::kMalformed) ||
-         reported == NumberOf(protocol::Reason::kAccessDenied) ||
-         reported == NumberOf(protocol::Reason::kNotInitialized) ||
-         reported == NumberOf(protocol::Reason::kAlreadyInitialized);
+bool IsSentByFrontEnd(size_t reply_kind) {
+  return reply_kind == CoverageIndexOf(protocol::ErrorCode::kNotSupported) ||
+         reply_kind == CoverageIndexOf(protocol::ErrorCode::kMalformed) ||
+         reply_kind == CoverageIndexOf(protocol::Reason::kAccessDenied) ||
+         reply_kind == CoverageIndexOf(protocol::Reason::kNotInitialized) ||
+         reply_kind == CoverageIndexOf(protocol::Reason::kAlreadyInitialized);
 }
 
 }  // namespace tidemark::simulation

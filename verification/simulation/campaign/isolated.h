@@ -19,29 +19,29 @@ struct SeedRun {
   bool is_future = false;
   // If the process died, the violation is named "assertion" and has the fatal message of the
   // process.
-  Result result;
+  RunResult result;
 };
 
 // Returns how much time was simulated. The time that a future shares with its seed counts only for
 // the seed.
 int64_t SimulatedUs(const SeedRun& run);
 
-struct Batch {
+struct SeedBatch {
   Settings settings;  // the seed is ignored
   uint64_t first_seed = 1;
-  uint64_t seeds = 1;
-  int jobs = 1;     // processes that run at the same time
-  int futures = 0;  // for each coverage point that is worth it (futures.h)
-  std::function<Result(const Settings&, ForkPolicy*)> simulate = Simulate;
+  uint64_t seed_count = 1;
+  int jobs = 1;               // processes that run at the same time
+  int futures_per_point = 0;  // for each coverage point that is worth it (futures.h)
+  std::function<RunResult(const Settings&, ForkPolicy*)> simulate = Simulate;
 };
 
-// Runs every seed of `batch`, and futures of some. Calls `take` for each run as it ends, in any
-// order, until `take` returns false. Errors: Internal if processes cannot be started;
+// Runs every seed of `batch`, and futures of some. Calls `on_run` for each run as it ends, in any
+// order, until `on_run` returns false. Errors: Internal if processes cannot be started;
 // ResourceExhausted if one got no memory.
-absl::Status RunBatch(const Batch& batch, const std::function<bool(const SeedRun&)>& take);
+absl::Status RunBatch(const SeedBatch& batch, const std::function<bool(const SeedRun&)>& on_run);
 
 // Runs a single simulation.
-absl::StatusOr<Result> RunIsolated(const Settings& settings);
+absl::StatusOr<RunResult> RunIsolated(const Settings& settings);
 
 }  // namespace tidemark::simulation
 

@@ -13,39 +13,40 @@ namespace {
 
 class Minimiser {
  public:
-  using Runner = std::function<absl::StatusOr<Result>(const Settings&)>;
+  using Runner = std::function<absl::StatusOr<RunResult>(const Settings&)>;
 
-  Minimiser(const Settings& settings, const Result& result, int max_runs, const Runner& run)
+  Minimiser(const Settings& settings, const RunResult& result, int max_runs, const Runner& run)
       : best_{settings, result, 0}, max_runs_(max_runs), run_(run) {}
 
-  Minimised Run() {
-    CutTime();
+  MinimisedRun Run() {
+    ShortenRun();
     // With less going on, a run may fail later, among operations that it did not reach before.
-    for (int runs = -1; runs != best_.runs && best_.runs < max_runs_;) {
-      runs = best_.runs;
-      const size_t before = Size();
-      Thin(&Settings::without_faults, best_.result.faults);
-      Thin(&Settings::without_operations, best_.result.operations);
-      CutTime();
-      if (Size() >= before) break;
+    for (int previous_run_count = -1;
+         previous_run_count != best_.run_count && best_.run_count < max_runs_;) {
+      previous_run_count = best_.run_count;
+      const size_t remaining_before = RemainingCount();
+      OmitChunks(&Settings::omitted_faults, best_.result.injection_count);
+      OmitChunks(&Settings::omitted_operations, best_.result.operation_count);
+      ShortenRun();
+      if (RemainingCount() >= remaining_before) break;
     }
     return best_;
   }
 
  private:
   // How many faults and operations are left.
-  size_t Size() const {
-    return CountLeft(best_.result.faults, best_.settings.without_faults) +
-           CountLeft(best_.result.operations, best_.settings.without_operations);
+  size_t RemainingCount() const {
+    return CountRemaining(best_.result.injection_count, best_.settings.omitted_faults) +
+           CountRemaining(best_.result.operation_count, best_.settings.omitted_operations);
   }
 
-  bool Try(Settings settings) {
-    if (best_.runs >= max_runs_) return false;
-    ++best_.runs;
-    absl::StatusOr<Result> result = run_(settings);
-    const bool same = result.ok() && result->violation &&
-                      result->violation->check == best_.result.violation->check;
-    if (!same) return false;
+  bool AdoptIfStillFails(Settings settings) {
+    if (best_.run_count >= max_runs_) return false;
+    ++best_.run_count;
+    absl::StatusOr<RunResult> result = run_(settings);
+    const bool fails_same_check = result.ok() && result->violation &&
+                                  result->violation->check == best_.result.violation->check;
+    if (!fails_same_check) return false;
     best_.settings = std::move(settings);
     best_.result = *std::move(result);
     return true;
@@ -53,41 +54,41 @@ class Minimiser {
 
   // What comes after the failure cannot have caused it. A failure of liveness comes after the
   // faults.
-  void CutTime() {
+  void ShortenRun() {
     for (int64_t seconds = 1; seconds < best_.settings.sim_seconds; seconds *= 2) {
       Settings shorter = best_.settings;
       shorter.sim_seconds = seconds;
-      if (Try(std::move(shorter))) return;
+      if (AdoptIfStillFails(std::move(shorter))) return;
     }
   }
 
   // Tries to leave out chunks of what remains: halves, quarters, and so on down to single ones.
-  void Thin(std::vector<bool> Settings::*without, size_t count) {
-    (best_.settings.*without).resize(std::max(count, (best_.settings.*without).size()));
-    for (size_t chunk = count / 2; chunk > 0; chunk /= 2) {
-      for (size_t from = 0; from < count; from += chunk) {
-        Settings thinner = best_.settings;
-        std::vector<bool>& left_out = thinner.*without;
-        const auto begin = left_out.begin() + static_cast<std::ptrdiff_t>(from);
+  void OmitChunks(std::vector<bool> Settings::*omitted_field, size_t count) {
+    (best_.settings.*omitted_field).resize(std::max(count, (best_.settings.*omitted_field).size()));
+    for (size_t chunk_size = count / 2; chunk_size > 0; chunk_size /= 2) {
+      for (size_t from = 0; from < count; from += chunk_size) {
+        Settings reduced = best_.settings;
+        std::vector<bool>& omitted = reduced.*omitted_field;
+        const auto begin = omitted.begin() + static_cast<std::ptrdiff_t>(from);
         const auto end =
-            left_out.begin() + static_cast<std::ptrdiff_t>(std::min(from + chunk, count));
+            omitted.begin() + static_cast<std::ptrdiff_t>(std::min(from + chunk_size, count));
         if (std::find(begin, end, false) == end) continue;
         std::fill(begin, end, true);
-        if (best_.runs >= max_runs_) return;
-        Try(std::move(thinner));
+        if (best_.run_count >= max_runs_) return;
+        AdoptIfStillFails(std::move(reduced));
       }
     }
   }
 
-  Minimised best_;
+  MinimisedRun best_;
   const int max_runs_;
   const Runner& run_;
 };
 
 }  // namespace
 
-Minimised Minimise(const Settings& settings, const Result& result, int max_runs,
-                   const std::function<absl::StatusOr<Result>(const Settings&)>& run) {
+MinimisedRun Minimise(const Settings& settings, const RunResult& result, int max_runs,
+                      const std::function<absl::StatusOr<RunResult>(const Settings&)>& run) {
   return Minimiser(settings, result, max_runs, run).Run();
 }
 

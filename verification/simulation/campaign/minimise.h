@@ -10,17 +10,17 @@
 
 namespace tidemark::simulation {
 
-struct Minimised {
+struct MinimisedRun {
   Settings settings;
-  Result result;
-  int runs = 0;  // how many were tried
+  RunResult result;
+  int run_count = 0;
 };
 
 // Leaves out faults, operations and the time after the failure as long as the same check fails
 // (delta debugging: Zeller and Hildebrandt 2002). Tries at most `max_runs` runs; `run` carries them
 // out.
-Minimised Minimise(const Settings& settings, const Result& result, int max_runs,
-                   const std::function<absl::StatusOr<Result>(const Settings&)>& run);
+MinimisedRun Minimise(const Settings& settings, const RunResult& result, int max_runs,
+                      const std::function<absl::StatusOr<RunResult>(const Settings&)>& run);
 
 }  // namespace tidemark::simulation
 

@@ -12,7 +12,7 @@ namespace tidemark::simulation {
 namespace {
 
 // More than any run needs. Without a limit, a typing error could allocate gigabytes.
-constexpr uint32_t kHighest = 10'000'000;
+constexpr uint32_t kMaxRangeNumber = 10'000'000;
 
 }  // namespace
 
@@ -20,12 +20,13 @@ absl::StatusOr<std::vector<bool>> ParseRanges(std::string_view text) {
   std::vector<bool> set;
   if (text.empty()) return set;
   for (const std::string& part : std::vector<std::string>(absl::StrSplit(std::string(text), ','))) {
-    const std::vector<std::string> ends = absl::StrSplit(part, '-');
+    const std::vector<std::string> bounds = absl::StrSplit(part, '-');
     uint32_t first = 0;
     uint32_t last = 0;
-    const bool fits = ends.size() <= 2 && absl::SimpleAtoi(ends.front(), &first) &&
-                      absl::SimpleAtoi(ends.back(), &last) && first <= last && last <= kHighest;
-    if (!fits) {
+    const bool is_valid = bounds.size() <= 2 && absl::SimpleAtoi(bounds.front(), &first) &&
+                          absl::SimpleAtoi(bounds.back(), &last) && first <= last &&
+                          last <= kMaxRangeNumber;
+    if (!is_valid) {
       return absl::InvalidArgumentError(
           Concat("\"", part, "\" is neither a number nor a range; expected something like 3-7,9"));
     }
@@ -49,8 +50,8 @@ std::string FormatRanges(const std::vector<bool>& set) {
   return text;
 }
 
-size_t CountLeft(size_t all, const std::vector<bool>& set) {
-  return all - std::min(all, static_cast<size_t>(std::count(set.begin(), set.end(), true)));
+size_t CountRemaining(size_t total, const std::vector<bool>& set) {
+  return total - std::min(total, static_cast<size_t>(std::count(set.begin(), set.end(), true)));
 }
 
 }  // namespace tidemark::simulation

@@ -18,8 +18,8 @@ absl::StatusOr<std::vector<bool>> ParseRanges(std::string_view text);
 // Returns the shortest text that ParseRanges reads as this set; empty for the empty set.
 std::string FormatRanges(const std::vector<bool>& set);
 
-// Returns how many of `all` numbered things are left without those in `set`.
-size_t CountLeft(size_t all, const std::vector<bool>& set);
+// Returns how many of `total` numbered things are left without those in `set`.
+size_t CountRemaining(size_t total, const std::vector<bool>& set);
 
 }  // namespace tidemark::simulation
 

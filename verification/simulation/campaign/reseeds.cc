@@ -12,9 +12,9 @@ absl::StatusOr<std::vector<Reseed>> ParseReseeds(std::string_view text) {
   for (const std::string& word : std::vector<std::string>(absl::StrSplit(std::string(text), ','))) {
     const std::vector<std::string> parts = absl::StrSplit(word, ':');
     Reseed reseed;
-    const bool good = parts.size() == 2 && absl::SimpleAtoi(parts[0], &reseed.at_us) &&
-                      absl::SimpleAtoi(parts[1], &reseed.number) && reseed.at_us >= 0;
-    if (!good) return absl::InvalidArgumentError(Concat("\"", word, "\" is not MOMENT:NUMBER"));
+    const bool is_valid = parts.size() == 2 && absl::SimpleAtoi(parts[0], &reseed.at_us) &&
+                          absl::SimpleAtoi(parts[1], &reseed.number) && reseed.at_us >= 0;
+    if (!is_valid) return absl::InvalidArgumentError(Concat("\"", word, "\" is not MOMENT:NUMBER"));
     if (!reseeds.empty() && reseed.at_us < reseeds.back().at_us) {
       return absl::InvalidArgumentError(
           Concat("\"", word, "\" is earlier than the moment before it"));

@@ -8,13 +8,13 @@
 
 namespace tidemark::simulation {
 
-std::string FormatResultLine(const Result& result);
+std::string FormatResultLine(const RunResult& result);
 // Returns false if the line is malformed.
-bool ParseResultLine(const std::string& line, Result* result);
+bool ParseResultLine(const std::string& line, RunResult* result);
 
 // Adds what the run `from` did and reached to `to`. The violation, hash and end time of `to` stay
 // as they are.
-void AddCounts(const Result& from, Result* to);
+void AddCounts(const RunResult& from, RunResult* to);
 
 }  // namespace tidemark::simulation
 

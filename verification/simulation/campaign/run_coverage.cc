@@ -12,83 +12,88 @@ namespace {
 using protocol::ErrorCode;
 using protocol::Reason;
 
-constexpr ErrorCode kCodes[] = {ErrorCode::kNotSupported,      ErrorCode::kUnavailable,
-                                ErrorCode::kMalformed,         ErrorCode::kIndefinite,
-                                ErrorCode::kAborted,           ErrorCode::kKeyMissing,
-                                ErrorCode::kPreconditionFailed};
-constexpr size_t kRows = static_cast<size_t>(server::RywDecision::kWaitForLeader) + 1;
-constexpr size_t kReasons = static_cast<size_t>(Reason::kOverflow) + 1;
-static_assert(kRows + std::size(kCodes) + kReasons == kTold);
+constexpr ErrorCode kErrorCodes[] = {ErrorCode::kNotSupported,      ErrorCode::kUnavailable,
+                                     ErrorCode::kMalformed,         ErrorCode::kIndefinite,
+                                     ErrorCode::kAborted,           ErrorCode::kKeyMissing,
+                                     ErrorCode::kPreconditionFailed};
+constexpr size_t kDecisionCount = static_cast<size_t>(server::RywDecision::kWaitForLeader) + 1;
+constexpr size_t kReasonCount = static_cast<size_t>(Reason::kOverflow) + 1;
+static_assert(kDecisionCount + std::size(kErrorCodes) + kReasonCount == kReplyKindCount);
 
 }  // namespace
 
-size_t NumberOf(const StepPlace& place) {
-  size_t number = static_cast<size_t>(place.role);
-  number = number * kMessageKinds + static_cast<size_t>(place.kind);
-  number = number * kRelations + static_cast<size_t>(place.relation);
-  return number * kOutcomes + static_cast<size_t>(place.outcome);
+size_t CoverageIndexOf(const StepKind& step) {
+  size_t number = static_cast<size_t>(step.role);
+  number = number * kMessageKindCount + static_cast<size_t>(step.message_kind);
+  number = number * kTermRelationCount + static_cast<size_t>(step.term_relation);
+  return number * kStepOutcomeCount + static_cast<size_t>(step.outcome);
 }
 
-StepPlace StepPlaceAt(size_t number) {
-  TM_ASSERT(number < kStepPlaces);
-  StepPlace place;
-  place.outcome = static_cast<StepOutcome>(number % kOutcomes);
-  number /= kOutcomes;
-  place.relation = static_cast<Relation>(number % kRelations);
-  number /= kRelations;
-  place.kind = static_cast<MessageKind>(number % kMessageKinds);
-  place.role = static_cast<raft::Raft::Role>(number / kMessageKinds);
-  return place;
+StepKind StepKindAt(size_t number) {
+  TM_ASSERT(number < kStepKindCount);
+  StepKind step;
+  step.outcome = static_cast<StepOutcome>(number % kStepOutcomeCount);
+  number /= kStepOutcomeCount;
+  step.term_relation = static_cast<TermRelation>(number % kTermRelationCount);
+  number /= kTermRelationCount;
+  step.message_kind = static_cast<MessageKind>(number % kMessageKindCount);
+  step.role = static_cast<raft::Raft::Role>(number / kMessageKindCount);
+  return step;
 }
 
 const char* NameOf(raft::Raft::Role role) {
-  constexpr const char* kNames[kRoles] = {"follower", "candidate", "leader"};
+  constexpr const char* kNames[kRoleCount] = {"follower", "candidate", "leader"};
   return kNames[static_cast<size_t>(role)];
 }
 
-const char* NameOf(Relation relation) {
-  constexpr const char* kNames[kRelations] = {"of an older term", "of the same term",
-                                              "of a newer term", "of no term"};
+const char* NameOf(TermRelation relation) {
+  constexpr const char* kNames[kTermRelationCount] = {"of an older term", "of the same term",
+                                                      "of a newer term", "of no term"};
   return kNames[static_cast<size_t>(relation)];
 }
 
 const char* NameOf(StepOutcome outcome) {
-  constexpr const char* kNames[kOutcomes] = {"led",   "was deposed", "took the term", "committed",
-                                             "wrote", "answered",    "did nothing"};
+  constexpr const char* kNames[kStepOutcomeCount] = {
+      "led", "was deposed", "took the term", "committed", "wrote", "answered", "did nothing"};
   return kNames[static_cast<size_t>(outcome)];
 }
 
-size_t NumberOf(server::RywDecision row) { return static_cast<size_t>(row); }
+size_t CoverageIndexOf(server::RywDecision row) { return static_cast<size_t>(row); }
 
-size_t NumberOf(ErrorCode code) {
-  size_t at = 0;
-  while (kCodes[at] != code) {
-    ++at;
-    TM_ASSERT(at < std::size(kCodes));
+size_t CoverageIndexOf(ErrorCode code) {
+  size_t index = 0;
+  while (kErrorCodes[index] != code) {
+    ++index;
+    TM_ASSERT(index < std::size(kErrorCodes));
   }
-  return kRows + at;
+  return kDecisionCount + index;
 }
 
-size_t NumberOf(Reason reason) { return kRows + std::size(kCodes) + static_cast<size_t>(reason); }
-
-std::string ReportedAt(size_t number) {
-  TM_ASSERT(number < kTold);
-  if (number < kRows) return Concat("row ", number + 1, " of the read's decision table");
-  number -= kRows;
-  if (number < std::size(kCodes)) return Concat("error ", static_cast<int>(kCodes[number]));
-  return Concat("reason ", protocol::EnumName(static_cast<Reason>(number - std::size(kCodes))));
+size_t CoverageIndexOf(Reason reason) {
+  return kDecisionCount + std::size(kErrorCodes) + static_cast<size_t>(reason);
 }
 
-std::string FormatRunCoverage(const RunCoverage& reached) {
-  return Concat(reached.coverage_points.to_string(), reached.steps.to_string(),
-                reached.told.to_string());
+std::string ReplyKindName(size_t number) {
+  TM_ASSERT(number < kReplyKindCount);
+  if (number < kDecisionCount) return Concat("row ", number + 1, " of the read's decision table");
+  number -= kDecisionCount;
+  if (number < std::size(kErrorCodes)) {
+    return Concat("error ", static_cast<int>(kErrorCodes[number]));
+  }
+  return Concat("reason ",
+                protocol::EnumName(static_cast<Reason>(number - std::size(kErrorCodes))));
+}
+
+std::string FormatRunCoverage(const RunCoverage& coverage) {
+  return Concat(coverage.coverage_points.to_string(), coverage.steps.to_string(),
+                coverage.replies.to_string());
 }
 
 std::optional<RunCoverage> ParseRunCoverage(std::string_view text) {
-  RunCoverage reached;
+  RunCoverage coverage;
   std::istringstream bits{std::string(text)};
-  bits >> reached.coverage_points >> reached.steps >> reached.told;
-  return FormatRunCoverage(reached) == text ? std::optional(reached) : std::nullopt;
+  bits >> coverage.coverage_points >> coverage.steps >> coverage.replies;
+  return FormatRunCoverage(coverage) == text ? std::optional(coverage) : std::nullopt;
 }
 
 }  // namespace tidemark::simulation

@@ -12,8 +12,8 @@ constexpr const char* kAnyUpstream = "the upstream";
 constexpr const char* kReadIndexSubject = "a read index";
 
 std::string SubjectOf(const server::Query& query) {
-  const auto* const get = std::get_if<server::KeyRead>(&query);
-  if (get != nullptr) return Concat("a read of ", *get->key);
+  const auto* const key_read = std::get_if<server::KeyRead>(&query);
+  if (key_read != nullptr) return Concat("a read of ", *key_read->key);
   return server::WatchIn(query) != nullptr ? "a poll" : "a scan";
 }
 
@@ -25,64 +25,72 @@ std::string SubjectOf(const protocol::RequestBody& body) {
 bool NeedsReadIndex(const protocol::ClientRequest& request) {
   const std::optional<server::Read> read = server::ReadIn(request.body);
   return request.seen_index || std::holds_alternative<protocol::BackupRequest>(request.body) ||
-         (read && read->demand.bounds->max_staleness == Duration());
+         (read && read->requirements.bounds->max_staleness == Duration());
 }
 
-// Returns an empty text if `self` blames nobody. A replica also passes on the errors of others.
-std::string BlamedBy(const std::string& self, const protocol::Error& error) {
-  const auto says = [&](std::string_view who) {
-    return error.text.starts_with(Concat(self, ": ", who, " did not answer"));
+// Returns an empty text if `process_name` blames nobody. A replica also passes on the errors of
+// others.
+std::string BlamedProcess(const std::string& process_name, const protocol::Error& error) {
+  const auto blames = [&](std::string_view process) {
+    return error.text.starts_with(Concat(process_name, ": ", process, " did not answer"));
   };
-  if (says(kAnyUpstream)) return kAnyUpstream;
-  return says(Concat("the leader, ", error.leader, ",")) ? error.leader : "";
+  if (blames(kAnyUpstream)) return kAnyUpstream;
+  return blames(Concat("the leader, ", error.leader, ",")) ? error.leader : "";
 }
 
 }  // namespace
 
-void BlameCheck::Arrived(const protocol::ClientRequest& request) {
+void BlameCheck::OnRequestArrived(const protocol::ClientRequest& request) {
   if (std::holds_alternative<protocol::FeedRequest>(request.body)) return;
-  Open& open = open_[request.from];
-  if (open.copies == 0) open = {++arrivals_, SubjectOf(request.body), NeedsReadIndex(request)};
-  ++open.copies;
+  PendingRequest& pending = pending_[request.from];
+  if (pending.copy_count == 0) {
+    pending = {++arrival_count_, SubjectOf(request.body), NeedsReadIndex(request)};
+  }
+  ++pending.copy_count;
 }
 
 // A forwarded write does not count, because no error may say that nothing was done about that
 // write.
-void BlameCheck::SentToPeer(const server::PeerMessage& message) {
+void BlameCheck::OnSentToPeer(const server::PeerMessage& message) {
   const auto* const peer_request = std::get_if<server::PeerRequest>(&message.body);
   if (peer_request == nullptr) return;
-  if (const auto* const read = std::get_if<server::ForwardRead>(&peer_request->ask)) {
-    sent_[{message.header.to.id, SubjectOf(server::QueryIn(*read))}] = arrivals_;
-  } else if (std::holds_alternative<server::ReadIndexRequest>(peer_request->ask)) {
-    sent_[{message.header.to.id, kReadIndexSubject}] = arrivals_;
+  if (const auto* const read = std::get_if<server::ForwardRead>(&peer_request->body)) {
+    arrival_count_at_last_send_[{message.header.to.id, SubjectOf(server::QueryIn(*read))}] =
+        arrival_count_;
+  } else if (std::holds_alternative<server::ReadIndexRequest>(peer_request->body)) {
+    arrival_count_at_last_send_[{message.header.to.id, kReadIndexSubject}] = arrival_count_;
   }
 }
 
-void BlameCheck::SentUpstream(const protocol::ClientRequest& request) {
-  if (request.hops > 0) sent_[{kAnyUpstream, SubjectOf(request.body)}] = arrivals_;
+void BlameCheck::OnSentUpstream(const protocol::ClientRequest& request) {
+  if (request.replica_hops > 0) {
+    arrival_count_at_last_send_[{kAnyUpstream, SubjectOf(request.body)}] = arrival_count_;
+  }
 }
 
-bool BlameCheck::WasSent(const Open& open, const std::string& to,
+bool BlameCheck::WasSent(const PendingRequest& pending, const std::string& to,
                          const std::string& subject) const {
-  const auto last = sent_.find({to, subject});
-  return last != sent_.end() && last->second >= open.number;
+  const auto last_send = arrival_count_at_last_send_.find({to, subject});
+  return last_send != arrival_count_at_last_send_.end() &&
+         last_send->second >= pending.arrival_number;
 }
 
-std::optional<check::Violation> BlameCheck::Replied(const std::string& self,
-                                                    const protocol::Reply& reply) {
-  const auto found = open_.find(reply.to);
-  if (found == open_.end()) return std::nullopt;
-  const Open open = found->second;
-  if (--found->second.copies == 0) open_.erase(found);
+std::optional<check::Violation> BlameCheck::CheckReply(const std::string& process_name,
+                                                       const protocol::Reply& reply) {
+  const auto it = pending_.find(reply.to);
+  if (it == pending_.end()) return std::nullopt;
+  const PendingRequest pending = it->second;
+  if (--it->second.copy_count == 0) pending_.erase(it);
   const auto* const error = std::get_if<protocol::Error>(&reply.body);
   if (error == nullptr) return std::nullopt;
-  const std::string blamed = BlamedBy(self, *error);
-  if (blamed.empty() || WasSent(open, blamed, open.subject) ||
-      (open.needs_read_index && WasSent(open, blamed, kReadIndexSubject))) {
+  const std::string blamed_process = BlamedProcess(process_name, *error);
+  if (blamed_process.empty() || WasSent(pending, blamed_process, pending.subject) ||
+      (pending.needs_read_index && WasSent(pending, blamed_process, kReadIndexSubject))) {
     return std::nullopt;
   }
-  return check::Violation{"true causes", Concat(self, " never sent ", open.subject, " to ", blamed,
-                                                ", but says: ", error->text)};
+  return check::Violation{
+      "true causes", Concat(process_name, " never sent ", pending.subject, " to ", blamed_process,
+                            ", but says: ", error->text)};
 }
 
 }  // namespace tidemark::simulation

@@ -16,35 +16,38 @@
 
 namespace tidemark::simulation {
 
-// Messages do not name the client's request. So a message counts for all open requests with the
+// Messages do not name the client's request. So a message counts for all pending requests with the
 // same subject, such as the reads of one key.
 class BlameCheck {
  public:
-  void Arrived(const protocol::ClientRequest& request);
+  void OnRequestArrived(const protocol::ClientRequest& request);
   void BeforeStep(const auto& inputs) {
     for (const auto& input : inputs) {
-      if (const auto* const request = std::get_if<protocol::ClientRequest>(&input))
-        Arrived(*request);
+      if (const auto* const request = std::get_if<protocol::ClientRequest>(&input)) {
+        OnRequestArrived(*request);
+      }
     }
   }
-  void SentToPeer(const server::PeerMessage& message);
-  void SentUpstream(const protocol::ClientRequest& request);
-  std::optional<check::Violation> Replied(const std::string& self, const protocol::Reply& reply);
+  void OnSentToPeer(const server::PeerMessage& message);
+  void OnSentUpstream(const protocol::ClientRequest& request);
+  std::optional<check::Violation> CheckReply(const std::string& process_name,
+                                             const protocol::Reply& reply);
 
  private:
-  struct Open {
-    uint64_t number = 0;
+  struct PendingRequest {
+    uint64_t arrival_number = 0;
     std::string subject;
     bool needs_read_index = false;  // so a ReadIndexRequest may stand for the request
-    int copies = 0;                 // the network may duplicate a request
+    int copy_count = 0;             // the network may duplicate a request
   };
 
-  bool WasSent(const Open& open, const std::string& to, const std::string& subject) const;
+  bool WasSent(const PendingRequest& pending, const std::string& to,
+               const std::string& subject) const;
 
-  uint64_t arrivals_ = 0;
-  std::map<protocol::ClientRef, Open> open_;
-  // The value of `arrivals_` at the last message, by receiver and subject.
-  std::map<std::pair<std::string, std::string>, uint64_t> sent_;
+  uint64_t arrival_count_ = 0;
+  std::map<protocol::ClientRef, PendingRequest> pending_;
+  // The value of `arrival_count_` at the last message, by receiver and subject.
+  std::map<std::pair<std::string, std::string>, uint64_t> arrival_count_at_last_send_;
 };
 
 }  // namespace tidemark::simulation

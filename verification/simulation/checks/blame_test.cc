@@ -12,18 +12,18 @@ std::optional<check::Violation> JudgeHeldScan(const char* planted_text = nullptr
   server::testing::Cluster cluster(
       {.options = {.request_timeout = Duration::Millis(800), .applied_bytes_per_step = 1 << 20}});
   cluster.Write("n1", "x", "1");
-  cluster.Advance(500);
-  cluster.lose = [](const server::PeerMessage& message) {
+  cluster.AdvanceTime(500);
+  cluster.should_drop = [](const server::PeerMessage& message) {
     return std::holds_alternative<server::PeerRequest>(message.body);
   };
-  const protocol::ScanRequest scan{.scan = protocol::Scan{.keys_only = true},
+  const protocol::ScanRequest scan{.selection = protocol::Scan{.keys_only = true},
                                    .prefer_follower = false};
   for (int i = 0; i < 2; ++i) cluster.Send("n2", scan);
   BlameCheck check;
-  check.Arrived({{"c1", 1}, scan});
+  check.OnRequestArrived({{"c1", 1}, scan});
   protocol::Error error = std::get<protocol::Error>(cluster.Ask("n2", scan));
   if (planted_text != nullptr) error.text = planted_text;
-  return check.Replied("n2", {{"c1", 1}, error});
+  return check.CheckReply("n2", {{"c1", 1}, error});
 }
 
 TEST(TrueCauses, CatchesAFollowerThatBlamesTheLeaderForAHeldRead) {
@@ -35,9 +35,9 @@ TEST(TrueCauses, CountsOnlyAMessageAboutTheSameKeyAfterTheArrival) {
   const protocol::Error error{.text = "r1: the upstream did not answer in time"};
   BlameCheck check;
   const auto is_refuted = [&](const char* sent_key) {
-    check.Arrived({{"c1", 1}, protocol::ReadRequest{"x"}});
-    check.SentUpstream({.body = protocol::ReadRequest{sent_key}, .hops = 1});
-    return check.Replied("r1", {{"c1", 1}, error}).has_value();
+    check.OnRequestArrived({{"c1", 1}, protocol::ReadRequest{"x"}});
+    check.OnSentUpstream({.body = protocol::ReadRequest{sent_key}, .replica_hops = 1});
+    return check.CheckReply("r1", {{"c1", 1}, error}).has_value();
   };
   EXPECT_FALSE(is_refuted("x"));
   EXPECT_TRUE(is_refuted("y"));

@@ -6,42 +6,42 @@
 
 namespace tidemark::simulation {
 
-void Simulation::TraceStart(Machine* machine, const server::Recovered& recovered) {
-  TraceBase(machine, recovered.log_base.index, *recovered.machine);
-  for (const raft::EntryRef& entry : recovered.log) TraceEntry(machine, entry);
+void Simulation::TrackRecoveredLog(Machine* machine, const server::RecoveredState& recovered) {
+  TrackLogBase(machine, recovered.log_base.index, *recovered.machine);
+  for (const raft::EntryRef& entry : recovered.log) TrackLogEntry(machine, entry);
 }
 
-void Simulation::TraceStep(Machine* machine, const server::Output& out) {
+void Simulation::TrackLogChanges(Machine* machine, const server::Output& out) {
   for (const server::Record& record : out.records) {
-    if (const auto* entry = std::get_if<raft::EntryRef>(&record)) TraceEntry(machine, *entry);
+    if (const auto* entry = std::get_if<raft::EntryRef>(&record)) TrackLogEntry(machine, *entry);
     if (const auto* base = std::get_if<raft::LogBase>(&record)) {
-      TraceBase(machine, base->position.index, machine->server->machine());
+      TrackLogBase(machine, base->position.index, machine->server->machine());
     }
   }
 }
 
 // The log goes on after `base`, and `state` is that of a snapshot which reaches at least so far.
-void Simulation::TraceBase(Machine* machine, Index base, const kv::StateMachine& state) {
-  machine->history = {};
+void Simulation::TrackLogBase(Machine* machine, Index base, const kv::StateMachine& state) {
+  machine->log_end_in_history = {};
   if (!base) return;
-  if (const auto place = histories_.Find(state.history().At(base.value()))) {
-    machine->history = *place;
+  if (const auto position = history_tree_.Find(state.history().TokenAt(base.value()))) {
+    machine->log_end_in_history = *position;
     return;
   }
-  safety_checker_.Fail("Log Matching",
-                       absl::StrCat("the snapshot of ", machine->id, " up to index ", base.value(),
-                                    " belongs to no history"));
+  safety_checker_.RecordViolation(
+      "Log Matching", absl::StrCat("the snapshot of ", machine->id, " up to index ", base.value(),
+                                   " belongs to no history"));
 }
 
-void Simulation::TraceEntry(Machine* machine, const raft::EntryRef& entry) {
-  if (const auto place = histories_.Append(machine->history, entry)) {
-    machine->history = *place;
+void Simulation::TrackLogEntry(Machine* machine, const raft::EntryRef& entry) {
+  if (const auto position = history_tree_.Append(machine->log_end_in_history, entry)) {
+    machine->log_end_in_history = *position;
     return;
   }
-  safety_checker_.Fail(
+  safety_checker_.RecordViolation(
       "Log Matching", absl::StrCat(machine->id, " has spliced two histories: the leader of term ",
-                                   entry->at.term.value(), " wrote index ", entry->at.index.value(),
-                                   " after other entries"));
+                                   entry->position.term.value(), " wrote index ",
+                                   entry->position.index.value(), " after other entries"));
 }
 
 }  // namespace tidemark::simulation

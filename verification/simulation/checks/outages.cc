@@ -11,7 +11,7 @@ namespace {
 bool RequestsReadIndex(const server::PeerMessage& message) {
   const auto* const peer_request = std::get_if<server::PeerRequest>(&message.body);
   return peer_request != nullptr &&
-         std::holds_alternative<server::ReadIndexRequest>(peer_request->ask);
+         std::holds_alternative<server::ReadIndexRequest>(peer_request->body);
 }
 
 bool IsStaleAnswer(const protocol::Reply& reply) {
@@ -26,11 +26,13 @@ bool IsStaleAnswer(const protocol::Reply& reply) {
 }  // namespace
 
 void OutageCheck::BeforeStep(const server::Server& node, absl::Span<const server::Input> inputs) {
-  gets_read_index_ = std::ranges::any_of(inputs, [&](const server::Input& input) {
+  step_has_read_index_ = std::ranges::any_of(inputs, [&](const server::Input& input) {
     const auto* const message = std::get_if<server::PeerMessage>(&input);
-    const auto* const answer = message ? std::get_if<server::PeerReply>(&message->body) : nullptr;
-    return answer != nullptr && std::holds_alternative<server::ReadIndexReply>(answer->result) &&
-           answer->boot_id == node.raft().identity().boot_id.value() &&
+    const auto* const peer_reply =
+        message ? std::get_if<server::PeerReply>(&message->body) : nullptr;
+    return peer_reply != nullptr &&
+           std::holds_alternative<server::ReadIndexReply>(peer_reply->result) &&
+           peer_reply->boot_id == node.raft().identity().boot_id.value() &&
            message->header.from.id == node.raft().leader() &&
            message->header.to == node.raft().self() &&
            message->header.cluster == node.raft().cluster();
@@ -40,22 +42,22 @@ void OutageCheck::BeforeStep(const server::Server& node, absl::Span<const server
 std::optional<check::Violation> OutageCheck::AfterStep(const server::Server& node,
                                                        const server::Output& out, Time now,
                                                        Duration election_timeout) {
-  const bool tries = node.raft().leads() || node.raft().leader().empty() ||
-                     std::ranges::any_of(out.send_now, RequestsReadIndex);
-  has_tried_ = has_tried_ || tries;
+  const bool counts_as_request = node.raft().is_leader() || node.raft().leader().empty() ||
+                                 std::ranges::any_of(out.immediate_messages, RequestsReadIndex);
+  has_requested_again_ = has_requested_again_ || counts_as_request;
   // A read index of this step does not count yet, because the read may have come first.
-  if (had_read_index_ && std::ranges::any_of(out.replies, IsStaleAnswer)) {
-    const Duration silence = now - *had_read_index_;
-    if (silence < election_timeout * 2 || !has_tried_) {
-      return check::Violation{
-          "true outages",
-          Concat(node.node_id(), " serves a stale answer ", silence.ToMillis(),
-                 " ms after it got a read index", has_tried_ ? "" : ", and has not asked again")};
+  if (last_read_index_at_ && std::ranges::any_of(out.replies, IsStaleAnswer)) {
+    const Duration unanswered_time = now - *last_read_index_at_;
+    if (unanswered_time < election_timeout * 2 || !has_requested_again_) {
+      return check::Violation{"true outages",
+                              Concat(node.node_id(), " serves a stale answer ",
+                                     unanswered_time.ToMillis(), " ms after it got a read index",
+                                     has_requested_again_ ? "" : ", and has not asked again")};
     }
   }
-  if (gets_read_index_ && node.sound()) {
-    had_read_index_ = now;
-    has_tried_ = tries;
+  if (step_has_read_index_ && node.is_state_trusted()) {
+    last_read_index_at_ = now;
+    has_requested_again_ = counts_as_request;
   }
   return std::nullopt;
 }

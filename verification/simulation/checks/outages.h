@@ -21,10 +21,10 @@ class OutageCheck {
                                             Time now, Duration election_timeout);
 
  private:
-  bool gets_read_index_ = false;  // in the current step
-  std::optional<Time> had_read_index_;
+  bool step_has_read_index_ = false;
+  std::optional<Time> last_read_index_at_;
   // Whether the node has asked since its last read index, or had no other node to ask.
-  bool has_tried_ = true;
+  bool has_requested_again_ = true;
 };
 
 }  // namespace tidemark::simulation

@@ -7,42 +7,44 @@
 
 namespace tidemark::simulation {
 
-Machine::Figures Simulation::FiguresOf(const Machine& machine) {
+Machine::LogProgress Simulation::LogProgressOf(const Machine& machine) {
   const raft::Raft& raft = machine.server->raft();
-  return {raft.term(), raft.log().last_index(), raft.commit_index(), machine.server->applied()};
+  return {raft.term(), raft.log().last_index(), raft.commit_index(),
+          machine.server->applied_index()};
 }
 
 // The request may have been any of the step's inputs.
 void Simulation::CheckStatus(const Machine& machine, const server::Output& out,
                              const protocol::StatusOk& status) {
-  const Machine::Figures& before = machine.before_step;
-  const Machine::Figures after = FiguresOf(machine);
-  const auto check = [&](const char* name, auto output, auto low, auto high) {
-    if (output >= low && output <= high) return;
-    safety_checker_.Fail("status is true",
-                         absl::StrCat(machine.id, " says that its ", name, " is ", output.value(),
-                                      ", but it was from ", low.value(), " to ", high.value()));
+  const Machine::LogProgress& before = machine.progress_before_step;
+  const Machine::LogProgress after = LogProgressOf(machine);
+  const auto check_in_range = [&](const char* name, auto reported, auto low, auto high) {
+    if (reported >= low && reported <= high) return;
+    safety_checker_.RecordViolation(
+        "status is true",
+        absl::StrCat(machine.id, " says that its ", name, " is ", reported.value(),
+                     ", but it was from ", low.value(), " to ", high.value()));
   };
-  Index shortest = before.last;
-  Index longest = std::max(before.last, after.last);
-  bool is_reborn = false;
+  Index min_last_index = before.last_index;
+  Index max_last_index = std::max(before.last_index, after.last_index);
+  bool is_new_incarnation = false;
   for (const server::Record& record : out.records) {
     if (const auto* entry = std::get_if<raft::EntryRef>(&record)) {
-      shortest = std::min(shortest, (*entry)->at.index);
-      longest = std::max(longest, (*entry)->at.index);
+      min_last_index = std::min(min_last_index, (*entry)->position.index);
+      max_last_index = std::max(max_last_index, (*entry)->position.index);
     }
     if (const auto* base = std::get_if<raft::LogBase>(&record)) {
-      shortest = std::min(shortest, base->position.index);
+      min_last_index = std::min(min_last_index, base->position.index);
     }
-    is_reborn = is_reborn || std::holds_alternative<raft::NewIncarnation>(record);
+    is_new_incarnation = is_new_incarnation || std::holds_alternative<raft::NewIncarnation>(record);
   }
-  if (!is_reborn) check("term", status.term, before.term, after.term);
-  check("last_index", status.last_index, shortest, longest);
-  check("commit_index", status.commit_index, before.committed, after.committed);
-  check("applied_index", status.applied_index, before.applied, after.applied);
-  check("snapshot_index", status.snapshot_index, Index(), after.applied);
+  if (!is_new_incarnation) check_in_range("term", status.term, before.term, after.term);
+  check_in_range("last_index", status.last_index, min_last_index, max_last_index);
+  check_in_range("commit_index", status.commit_index, before.commit_index, after.commit_index);
+  check_in_range("applied_index", status.applied_index, before.applied_index, after.applied_index);
+  check_in_range("snapshot_index", status.snapshot_index, Index(), after.applied_index);
   for (const protocol::PeerProgress& peer : status.peers) {
-    check("match_index of a peer", peer.match_index, Index(), status.last_index);
+    check_in_range("match_index of a peer", peer.match_index, Index(), status.last_index);
   }
 }
 

@@ -13,13 +13,13 @@ using check::Outcome;
 using protocol::ErrorCode;
 using protocol::Reason;
 
-std::string Text(const protocol::Session& session) {
+std::string TokenText(const protocol::Session& session) {
   return absl::StrCat(absl::Hex(session.cluster, absl::kZeroPad8), ":", session.index, ":",
                       session.term, ":", absl::Hex(session.stamp, absl::kZeroPad8));
 }
 
 // Returns whether this answer was based on the state.
-bool SawTheState(const protocol::ReplyBody& body) {
+bool IsBasedOnState(const protocol::ReplyBody& body) {
   const auto* error = std::get_if<protocol::Error>(&body);
   if (error == nullptr || error->code == ErrorCode::kKeyMissing) return true;
   if (error->code != ErrorCode::kPreconditionFailed) return false;
@@ -38,119 +38,124 @@ bool RefusesSession(const protocol::Error& error) {
 
 void Clients::CheckSession(const Attempt& attempt, const protocol::Reply& reply) {
   const Call& call = *attempt.call;
-  const std::optional<protocol::Session>& reported = reply.session;
-  const bool due = call.in_session && SawTheState(reply.body);
-  if (reported.has_value() != due) {
-    return Fail(call, due ? "answers carry sessions" : "refusals carry no session",
-                due ? "got an answer without a session" : "got a refusal with a session");
+  const std::optional<protocol::Session>& reply_token = reply.session;
+  const bool expects_session = call.uses_token && IsBasedOnState(reply.body);
+  if (reply_token.has_value() != expects_session) {
+    return Fail(
+        call, expects_session ? "answers carry sessions" : "refusals carry no session",
+        expects_session ? "got an answer without a session" : "got a refusal with a session");
   }
   // A request with an invented token may read what is not committed, so the session that it gets
   // need not be valid.
-  if (!reported || call.forged) return;
-  ++counters_.tokens;
-  if (!reference_->past().Held(*reported)) {
-    Fail(call, "sessions are true",
-         absl::StrCat("was given ", Text(*reported), ", which is not in the committed log"));
-  } else if (call.token && reported->index < call.token->index) {
+  if (!reply_token || call.is_forged) return;
+  ++counters_.received_tokens;
+  if (!reference_executor_->term_history().WasEverValid(*reply_token)) {
+    Fail(
+        call, "sessions are true",
+        absl::StrCat("was given ", TokenText(*reply_token), ", which is not in the committed log"));
+  } else if (call.token && reply_token->index < call.token->index) {
     Fail(call, "sessions do not fall",
-         absl::StrCat("carried ", Text(*call.token), " but was given ", Text(*reported)));
-  } else if (CommitIndexIn(reply.body).value_or(0) > reported->index) {
+         absl::StrCat("carried ", TokenText(*call.token), " but was given ",
+                      TokenText(*reply_token)));
+  } else if (CommitIndexIn(reply.body).value_or(0) > reply_token->index) {
     Fail(call, "read-your-writes",
          absl::StrCat("took effect at index ", *CommitIndexIn(reply.body), " but was given ",
-                      Text(*reported)));
+                      TokenText(*reply_token)));
   }
 }
 
-void Clients::Raise(const Call& call, const protocol::Reply& reply) {
-  if (!reply.session || call.forged) return;
-  Session& session = MemoryOf(call);
-  acknowledged_ = std::max(acknowledged_, reply.session->index);
-  session.tidemark = std::max(session.tidemark, reply.session->index);
+void Clients::AdvanceSession(const Call& call, const protocol::Reply& reply) {
+  if (!reply.session || call.is_forged) return;
+  Session& session = TokenOwnerOf(call);
+  highest_acked_index_ = std::max(highest_acked_index_, reply.session->index);
+  session.highest_seen_index = std::max(session.highest_seen_index, reply.session->index);
   if (session.token && session.token->index >= reply.session->index) return;
   session.token = reply.session;
   // The answer may come from a node that has not reached the entry which forced another cluster.
   // Other nodes refuse this session.
-  session.token_lost = reply.session->cluster != reference_->past().cluster();
+  session.has_lost_token = reply.session->cluster != reference_executor_->term_history().cluster();
 }
 
 // A session whose history is gone is refused, and begins anew.
-void Clients::LetGoOfLostToken(const Call& call, const protocol::Reply& reply) {
-  Session& session = MemoryOf(call);
-  if (!session.token_lost) return;
+void Clients::MaybeDropLostToken(const Call& call, const protocol::Reply& reply) {
+  Session& session = TokenOwnerOf(call);
+  if (!session.has_lost_token) return;
   const auto* error = std::get_if<protocol::Error>(&reply.body);
-  const bool refused = error != nullptr && RefusesSession(*error);
-  if (!refused && !reference_->past().Holds(*session.token)) return;
-  session.token_lost = false;
-  if (refused) session.token.reset();
+  const bool is_refused = error != nullptr && RefusesSession(*error);
+  if (!is_refused && !reference_executor_->term_history().IsValid(*session.token)) return;
+  session.has_lost_token = false;
+  if (is_refused) session.token.reset();
 }
 
 // An invented token must be refused, unless it happens to be valid or names an entry that some log
 // has but that is not committed. A read with such a token may be answered.
-void Clients::ForgedAnswered(Call* call, const protocol::Reply& reply) {
-  ++counters_.forged;
-  LetGoOfLostToken(*call, reply);
+void Clients::OnForgedTokenReply(Call* call, const protocol::Reply& reply) {
+  ++counters_.forged_tokens;
+  MaybeDropLostToken(*call, reply);
   const auto* error = std::get_if<protocol::Error>(&reply.body);
-  const bool open = error != nullptr && error->code == ErrorCode::kIndefinite;
-  if (SawTheState(reply.body)) {
-    CheckForgedServed(*call, reply);
+  const bool is_indeterminate = error != nullptr && error->code == ErrorCode::kIndefinite;
+  if (IsBasedOnState(reply.body)) {
+    CheckForgedTokenServed(*call, reply);
   } else if (error != nullptr && RefusesSession(*error)) {
-    CheckVerdict(*call, *error);
+    CheckTokenRefusal(*call, *error);
   }
   const std::optional<uint64_t> index = CommitIndexIn(reply.body);
   if (index) {
     // It happened, but the session does not learn of it.
     if (call->function == Function::kDelete) {
-      known_deletes_.insert(*index);
-      call->executed_at = *index;
+      matched_delete_indexes_.insert(*index);
+      call->effect_index = *index;
     }
-    if (call->executed_at != *index) {
+    if (call->effect_index != *index) {
       Fail(*call, "acknowledged is committed",
            absl::StrCat("was acknowledged at index ", *index, " but took effect at ",
-                        call->executed_at, " (0: nowhere)"));
+                        call->effect_index, " (0: nowhere)"));
     }
-    return Finish(call, Outcome::kIndeterminate, *index);
+    return FinishCall(call, Outcome::kIndeterminate, *index);
   }
-  call->failed = !open;
-  if (call->failed && call->executed_at != 0) {
+  call->has_failed = !is_indeterminate;
+  if (call->has_failed && call->effect_index != 0) {
     Fail(*call, "definite errors",
-         absl::StrCat("took effect at index ", call->executed_at, " but was refused"));
+         absl::StrCat("took effect at index ", call->effect_index, " but was refused"));
   }
-  Finish(call, open ? Outcome::kIndeterminate : Outcome::kFailed, 0);
+  FinishCall(call, is_indeterminate ? Outcome::kIndeterminate : Outcome::kFailed, 0);
 }
 
-void Clients::CheckForgedServed(const Call& call, const protocol::Reply& reply) {
+void Clients::CheckForgedTokenServed(const Call& call, const protocol::Reply& reply) {
   if (!call.token) {
     return Fail(call, "made-up tokens are refused",
-                absl::StrCat("was answered although it needed the made-up index ", call.need));
+                absl::StrCat("was answered although it needed the made-up index ", call.min_index));
   }
-  if (reference_->past().Held(*call.token)) return;
-  const bool is_local = call.function == Function::kRywRead &&
-                        safety_checker_->EverHeld(*call.token) && reply.session == call.token;
-  if (is_local) return;
+  if (reference_executor_->term_history().WasEverValid(*call.token)) return;
+  const bool is_local_read = call.function == Function::kRywRead &&
+                             safety_checker_->WasEverInLog(*call.token) &&
+                             reply.session == call.token;
+  if (is_local_read) return;
   Fail(call, "made-up tokens are refused",
-       absl::StrCat("was answered although it carried ", Text(*call.token),
+       absl::StrCat("was answered although it carried ", TokenText(*call.token),
                     ", which belongs to no history"));
 }
 
 // A verdict is final, so it must be right from the moment at which it is given.
-void Clients::CheckVerdict(const Call& call, const protocol::Error& error) {
-  const uint64_t index = call.token ? call.token->index : call.need;
-  bool right = false;
+void Clients::CheckTokenRefusal(const Call& call, const protocol::Error& error) {
+  const uint64_t index = call.token ? call.token->index : call.min_index;
+  bool is_correct = false;
   if (error.reason == Reason::kTokenFromFuture) {
-    right = index > call.floor;
+    is_correct = index > call.acked_index_at_invoke;
   } else if (call.token) {
-    const protocol::Verdict verdict =
-        reference_->past().Judge(*call.token, reference_->last_index());
-    right =
+    const protocol::Verdict verdict = reference_executor_->term_history().Validate(
+        *call.token, reference_executor_->last_index());
+    is_correct =
         verdict == (error.reason == Reason::kTokenOtherCluster ? protocol::Verdict::kOtherCluster
                                                                : protocol::Verdict::kLostHistory);
     if (error.reason == Reason::kTokenLostHistory) {
-      right = right || reference_->past().WasLost(*call.token);
+      is_correct = is_correct || reference_executor_->term_history().MayBeReportedLost(*call.token);
     }
   }
-  if (right) return;
+  if (is_correct) return;
   Fail(call, "verdicts are right",
-       absl::StrCat("carried ", call.token ? Text(*call.token) : absl::StrCat("index ", call.need),
+       absl::StrCat("carried ",
+                    call.token ? TokenText(*call.token) : absl::StrCat("index ", call.min_index),
                     " and got the wrong verdict: ", error.text));
 }
 

@@ -10,11 +10,11 @@
 namespace tidemark::simulation {
 
 struct ProgramCounters {
-  uint64_t invoked = 0;
-  uint64_t together = 0;  // begun while their session had other calls under way
-  uint64_t served = 0;    // answered from a state, and checked
-  uint64_t refused = 0;   // because the session's history is lost
-  uint64_t statuses = 0;
+  uint64_t invoked_calls = 0;
+  uint64_t concurrent_calls = 0;  // begun while their session had other calls under way
+  uint64_t served_calls = 0;      // answered from a state, and checked
+  uint64_t refused_calls = 0;     // because the session's history is lost
+  uint64_t status_replies = 0;
 };
 
 // The names of programs are this and a number.

@@ -16,16 +16,17 @@ namespace tidemark::simulation {
 namespace {
 
 // Longer than an election, so that a session gets the replies of two terms in either order.
-constexpr int64_t kLatestReplyUs = 1'500 * kMs;
+constexpr int64_t kMaxReplyDelayUs = 1'500 * kMillisecondUs;
 
 }  // namespace
 
-Programs::Programs(const World& world) : world_(world) {
-  const ProgramPlan& plan = world_.plan.programs;
-  const int endpoints = world_.replicas == nullptr ? world_.plan.nodes : kMaxEndpoints;
-  for (size_t i = 0; i < plan.count; ++i) {
-    Program& program = programs_.emplace_back(i, static_cast<size_t>(endpoints));
-    while (program.sessions.size() < plan.sessions) {
+Programs::Programs(const Context& context) : context_(context) {
+  const ProgramPlan& plan = context_.plan.programs;
+  const int endpoint_count =
+      context_.replicas == nullptr ? context_.plan.node_count : kMaxEndpoints;
+  for (size_t i = 0; i < plan.program_count; ++i) {
+    Program& program = programs_.emplace_back(i, static_cast<size_t>(endpoint_count));
+    while (program.sessions.size() < plan.sessions_per_program) {
       program.sessions.push_back(std::make_shared<Session>());
     }
   }
@@ -33,109 +34,124 @@ Programs::Programs(const World& world) : world_(world) {
 
 Programs::~Programs() = default;
 
-std::optional<protocol::ClientRequest> Programs::Pass(const Event& event) {
-  const Note note = std::move(notes_.Take(event.what));
-  Program* const program = &programs_[note.program];
-  const Time now{world_.now_us};
+std::optional<protocol::ClientRequest> Programs::HandleEvent(const Event& event) {
+  const ScheduledEvent scheduled = std::move(scheduled_events_.Take(event.argument));
+  Program* const program = &programs_[scheduled.program];
+  const Time now{context_.now_us};
   std::optional<protocol::ClientRequest> request;
-  std::visit(Overloaded{[&](const Wakes&) {
-                          if (program->wakes == now) program->wakes = Time::Never();
-                          program->core.OnTime(now);
+  std::visit(Overloaded{[&](const WakeEvent&) {
+                          if (program->wake_at == now) program->wake_at = Time::Never();
+                          program->core.ProcessTimeouts(now);
                         },
-                        [&](const Connects&) { Accept(program, event.node); },
-                        [&](const Asks& asks) {
-                          const bool same = BootOf(event.node) == asks.boot_id;
-                          if (same) request = Decode(*program, asks.body);
+                        [&](const ConnectEvent&) { AcceptConnection(program, event.node); },
+                        [&](const RequestEvent& request_event) {
+                          const bool is_same_boot = BootIdOf(event.node) == request_event.boot_id;
+                          if (is_same_boot) request = DecodeRequest(*program, request_event.body);
                         },
-                        [&](const client::Event& news) { program->core.Handle(news, now); }},
-             note.what);
-  CarryOut(program);
+                        [&](const client::Event& client_event) {
+                          program->core.HandleEvent(client_event, now);
+                        }},
+             scheduled.payload);
+  ProcessOutput(program);
   return request;
 }
 
 // Returns 0 if the node accepts no connections.
-uint32_t Programs::BootOf(size_t node) const {
-  if (world_.replicas != nullptr) return world_.replicas->BootOf(static_cast<int>(node));
-  return world_.machines[node].BootForClients();
+uint32_t Programs::BootIdOf(size_t node) const {
+  if (context_.replicas != nullptr) return context_.replicas->BootIdOf(static_cast<int>(node));
+  return context_.machines[node].ServingBootIdOrZero();
 }
 
-void Programs::CarryOut(Program* program) {
+void Programs::ProcessOutput(Program* program) {
   client::ClientCore::Output out = program->core.TakeOutput();
   if (!out.to_disconnect.empty()) {
-    world_.safety_checker->Fail("what is sent can be read",
-                                "the client library refuses a node's reply");
+    context_.safety_checker->RecordViolation("what is sent can be read",
+                                             "the client library refuses a node's reply");
   }
-  for (const size_t node : out.to_connect) ToNode(program, node, {program->number, Connects{}});
+  for (const size_t node : out.to_connect) {
+    SendToNode(program, node, {program->number, ConnectEvent{}});
+  }
   for (auto& [node, body] : out.messages) {
-    if (world_.network.LosesClients(world_.chance)) Break(program, node);
-    if (!program->connections[node].open) continue;
-    ToNode(program, node, {program->number, Asks{BootOf(node), std::move(body)}});
+    if (context_.network.DrawClientMessageLoss(context_.random_stream)) {
+      BreakConnection(program, node);
+    }
+    if (!program->connections[node].is_open) continue;
+    SendToNode(program, node, {program->number, RequestEvent{BootIdOf(node), std::move(body)}});
   }
-  for (const client::CallResult& result : out.results) Finish(program, result);
-  PlanWake(program);
+  for (const client::CallResult& result : out.results) FinishCall(program, result);
+  ScheduleWake(program);
 }
 
-void Programs::PlanWake(Program* program) {
-  const Time next = std::max(program->core.NextTime(), Time{world_.now_us});
-  if (next >= program->wakes) return;
-  program->wakes = next;
-  world_.events->Push(next.us, EventKind::kProgram, 0, notes_.Put({program->number, Wakes{}}));
+void Programs::ScheduleWake(Program* program) {
+  const Time next_wake = std::max(program->core.NextDeadline(), Time{context_.now_us});
+  if (next_wake >= program->wake_at) return;
+  program->wake_at = next_wake;
+  context_.events->Push(next_wake.us, EventKind::kProgramEvent, 0,
+                        scheduled_events_.Put({program->number, WakeEvent{}}));
 }
 
-void Programs::ToNode(Program* program, size_t node, Note note) {
-  int64_t& at_us = program->connections[node].at_node_us;
-  at_us = std::max(at_us, world_.now_us + world_.network.ClientDelay(world_.chance).us);
-  world_.events->Push(at_us, EventKind::kProgram, static_cast<int>(node),
-                      notes_.Put(std::move(note)));
+void Programs::SendToNode(Program* program, size_t node, ScheduledEvent scheduled) {
+  int64_t& at_us = program->connections[node].last_arrival_at_node_us;
+  at_us = std::max(at_us,
+                   context_.now_us + context_.network.DrawClientDelay(context_.random_stream).us);
+  context_.events->Push(at_us, EventKind::kProgramEvent, static_cast<int>(node),
+                        scheduled_events_.Put(std::move(scheduled)));
 }
 
-void Programs::ToProgram(Program* program, size_t node, client::Event event, int64_t late_us) {
-  int64_t& at_us = program->connections[node].at_program_us;
-  at_us = std::max(at_us, world_.now_us + world_.network.ClientDelay(world_.chance).us + late_us);
-  world_.events->Push(at_us, EventKind::kProgram, static_cast<int>(node),
-                      notes_.Put({program->number, std::move(event)}));
+void Programs::SendToProgram(Program* program, size_t node, client::Event event, int64_t late_us) {
+  int64_t& at_us = program->connections[node].last_arrival_at_program_us;
+  at_us =
+      std::max(at_us, context_.now_us +
+                          context_.network.DrawClientDelay(context_.random_stream).us + late_us);
+  context_.events->Push(at_us, EventKind::kProgramEvent, static_cast<int>(node),
+                        scheduled_events_.Put({program->number, std::move(event)}));
 }
 
-void Programs::Accept(Program* program, size_t node) {
-  if (BootOf(node) == 0) {
-    return ToProgram(program, node, client::Disconnected{node, "Connection refused"});
+void Programs::AcceptConnection(Program* program, size_t node) {
+  if (BootIdOf(node) == 0) {
+    return SendToProgram(program, node, client::Disconnected{node, "Connection refused"});
   }
-  program->connections[node].open = true;
-  ToProgram(program, node, client::Connected{node});
+  program->connections[node].is_open = true;
+  SendToProgram(program, node, client::Connected{node});
 }
 
 // What is on its way still arrives.
-void Programs::Break(Program* program, size_t node) {
-  if (!std::exchange(program->connections[node].open, false)) return;
-  ToProgram(program, node, client::Disconnected{node, "Connection reset by peer"});
+void Programs::BreakConnection(Program* program, size_t node) {
+  if (!std::exchange(program->connections[node].is_open, false)) return;
+  SendToProgram(program, node, client::Disconnected{node, "Connection reset by peer"});
 }
 
-void Programs::Stopped(int node) {
-  for (Program& program : programs_) Break(&program, static_cast<size_t>(node));
+void Programs::OnEndpointStopped(int node) {
+  for (Program& program : programs_) BreakConnection(&program, static_cast<size_t>(node));
 }
 
-std::optional<protocol::ClientRequest> Programs::Decode(const Program& program,
-                                                        const std::string& body) {
+std::optional<protocol::ClientRequest> Programs::DecodeRequest(const Program& program,
+                                                               const std::string& body) {
   const std::string line =
       Concat(R"({"src": ")", kProgramPrefix, program.number + 1, R"(", "body": )", body, "}");
   wire::ClientLine decoded =
-      wire::DecodeClientLine(line, /*truncated=*/false, {.of_one_client = true});
+      wire::DecodeClientLine(line, /*is_truncated=*/false, {.is_client_connection = true});
   if (auto* request = std::get_if<protocol::ClientRequest>(&decoded.message)) {
     return std::move(*request);
   }
-  world_.safety_checker->Fail("what is sent can be read", Concat("the gateway refuses ", line));
+  context_.safety_checker->RecordViolation("what is sent can be read",
+                                           Concat("the gateway refuses ", line));
   return std::nullopt;
 }
 
-void Programs::Replied(int endpoint, const NodeId& id, const protocol::Reply& reply) {
+void Programs::OnReply(int endpoint, const NodeId& id, const protocol::Reply& reply) {
   Program* const program = &programs_[static_cast<size_t>(reply.to.client.back() - '1')];
   const auto node = static_cast<size_t>(endpoint);
-  if (world_.network.LosesClients(world_.chance)) Break(program, node);
-  if (!program->connections[node].open) return;
+  if (context_.network.DrawClientMessageLoss(context_.random_stream)) {
+    BreakConnection(program, node);
+  }
+  if (!program->connections[node].is_open) return;
   client::LineReceived received{node, ""};
-  protocol::AppendReply(id, /*msg_id=*/0, reply, /*stock=*/false, &received.line);
-  const bool late = Roll(world_.chance, world_.plan.programs.late_permille);
-  ToProgram(program, node, std::move(received), late ? Draw(world_.chance, 0, kLatestReplyUs) : 0);
+  protocol::AppendReply(id, /*msg_id=*/0, reply, /*maelstrom_fields_only=*/false, &received.line);
+  const bool is_late =
+      ChancePermille(context_.random_stream, context_.plan.programs.late_reply_permille);
+  SendToProgram(program, node, std::move(received),
+                is_late ? DrawBetween(context_.random_stream, 0, kMaxReplyDelayUs) : 0);
 }
 
 }  // namespace tidemark::simulation

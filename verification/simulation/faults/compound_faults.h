@@ -9,7 +9,7 @@ namespace tidemark::simulation {
 
 // Adds them to `plan`. Uses random numbers of its own, so that everything else that the seed draws
 // stays the same.
-void DrawMix(const Settings& settings, Plan* plan);
+void DrawCompoundFaults(const Settings& settings, Plan* plan);
 
 }  // namespace tidemark::simulation
 

@@ -15,16 +15,16 @@
 namespace tidemark::simulation {
 namespace {
 
-constexpr std::string_view kOddKey = "\"odd\"";
+constexpr std::string_view kDivergenceKey = "\"odd\"";
 
 // A node has no function for changing its state from outside, and must not have one. An explicit
 // template instantiation may name private members.
-kv::Data& DataOf(kv::StateMachine& machine);
+kv::ItemStore& DataOf(kv::StateMachine& machine);
 template <auto kMember>
-struct Opened {
-  friend kv::Data& DataOf(kv::StateMachine& machine) { return machine.*kMember; }
+struct PrivateAccess {
+  friend kv::ItemStore& DataOf(kv::StateMachine& machine) { return machine.*kMember; }
 };
-template struct Opened<&kv::StateMachine::data_>;
+template struct PrivateAccess<&kv::StateMachine::data_>;
 
 bool ServesTheState(const protocol::ReplyBody& body) {
   const auto* error = std::get_if<protocol::Error>(&body);
@@ -35,40 +35,44 @@ bool ServesTheState(const protocol::ReplyBody& body) {
 
 }  // namespace
 
-bool Simulation::IsOdd(const Machine& machine) const {
-  return odd_states_ && machine.up() && machine.server->machine().Get(kOddKey).has_value();
+bool Simulation::IsDiverged(const Machine& machine) const {
+  return has_diverged_states_ && machine.is_up() &&
+         machine.server->machine().Get(kDivergenceKey).has_value();
 }
 
 // Affects only machines that the cluster could also lose, and none whose state is in doubt.
-void Simulation::DoOddState(Machine* machine, uint32_t ordinal, Random* random) {
-  if (!machine->up() || machine->was_odd || !CanLose(*machine)) return;
-  if (machine->server->applied() == Index()) return;
-  odd_states_ = machine->was_odd = true;
-  DataOf(const_cast<kv::StateMachine&>(machine->server->machine())).Put(kOddKey, "1");
-  CountPlayed(kOddState);
-  Emit(absl::StrCat("the state of ", machine->id, " is corrupted in memory"));
-  if (plan_.nodes == 3 && random->Between(0, 1) == 0) CutOffThird(*machine, ordinal, random);
+void Simulation::InjectDivergedState(Machine* machine, uint32_t ordinal, Random* random) {
+  if (!machine->is_up() || machine->has_diverged || !CanTolerateLossOf(*machine)) return;
+  if (machine->server->applied_index() == Index()) return;
+  has_diverged_states_ = machine->has_diverged = true;
+  DataOf(const_cast<kv::StateMachine&>(machine->server->machine())).Put(kDivergenceKey, "1");
+  CountFault(kDivergedState);
+  RecordFaultEvent(absl::StrCat("the state of ", machine->id, " is corrupted in memory"));
+  if (plan_.node_count == 3 && random->Between(0, 1) == 0) {
+    CutOffThirdNode(*machine, ordinal, random);
+  }
 }
 
 // While one of three nodes is silent and another one differs, no node knows whose state is right.
 // They learn it when the third one is back.
-void Simulation::CutOffThird(const Machine& odd, uint32_t ordinal, Random* random) {
-  const int third = (odd.number + 1 + static_cast<int>(random->Between(0, 1))) % plan_.nodes;
-  injections_[ordinal].generation = ++partition_generation_;
-  Emit(network_.Isolate(third));
-  UndoAfter(random->Between(2'500, 6'000) * 1'000, ordinal);
+void Simulation::CutOffThirdNode(const Machine& diverged, uint32_t ordinal, Random* random) {
+  const int third_node =
+      (diverged.number + 1 + static_cast<int>(random->Between(0, 1))) % plan_.node_count;
+  injections_[ordinal].partition_generation = ++partition_generation_;
+  RecordFaultEvent(network_.Isolate(third_node));
+  ScheduleFaultTimer(random->Between(2'500, 6'000) * 1'000, ordinal);
 }
 
 // A snapshot of a corrupted state corrupts its receiver too. That counts like another fault of this
 // kind: otherwise one more fault could make the corrupted states a majority, and the correct ones
 // would be judged wrong.
 void Simulation::ObserveQuarantine(Machine* machine) {
-  if (!machine->was_odd && IsOdd(*machine)) {
-    machine->was_odd = true;
-    if (!QuorumIsAble()) return GiveUpAsLost();
+  if (!machine->has_diverged && IsDiverged(*machine)) {
+    machine->has_diverged = true;
+    if (!HasIntactQuorum()) return EndWithoutQuorum();
   }
-  if (!machine->server->raft().quarantined() || machine->was_odd) return;
-  safety_checker_.Fail(
+  if (!machine->server->raft().is_quarantined() || machine->has_diverged) return;
+  safety_checker_.RecordViolation(
       "Quarantine",
       absl::StrCat(machine->id,
                    " takes its state for wrong, but it is the one that the log produces"));
@@ -76,7 +80,7 @@ void Simulation::ObserveQuarantine(Machine* machine) {
 
 void Simulation::CheckQuarantine(const Machine& machine, const protocol::Reply& reply) {
   if (!ServesTheState(reply.body)) return;
-  safety_checker_.Fail(
+  safety_checker_.RecordViolation(
       "Quarantine",
       absl::StrCat(machine.id, " knows that its state is wrong, but answers from it"));
 }

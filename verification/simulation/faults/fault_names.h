@@ -18,12 +18,12 @@ std::string FaultNames();
 // Parses "all", "none", or names separated by commas; "all,-wipe" means all except that one.
 // Errors: InvalidArgument, which names the unknown word.
 absl::StatusOr<uint32_t> ParseFaults(std::string_view text);
-// Returns the text that ParseFaults reads as `faults`.
-std::string FormatFaults(uint32_t faults);
+// Returns the text that ParseFaults reads as `fault_mask`.
+std::string FormatFaults(uint32_t fault_mask);
 
-// Returns how often each fault was played, for example "3 crash, 17 directed". `played` is indexed
-// by the fault's bit.
-std::string PlayedText(const std::array<uint64_t, kFaultKinds>& played);
+// Returns how often each fault was injected, for example "3 crash, 17 directed". `fault_counts` is
+// indexed by the fault's bit.
+std::string FormatFaultCounts(const std::array<uint64_t, kFaultKindCount>& fault_counts);
 
 }  // namespace tidemark::simulation
 

@@ -12,73 +12,74 @@
 namespace tidemark::simulation {
 namespace {
 
-using How = Stage::How;
+using Method = Stage::DisruptionMethod;
 using Kind = Stage::Kind;
 
-constexpr int64_t kElectionUs = 3'000 * kMs;
+constexpr int64_t kMaxElectionUs = 3'000 * kMillisecondUs;
 
-uint32_t DrawSaid(Random* random) {
-  constexpr uint32_t kSome[] = {kAppends,           kAppends,    kAppends,
-                                kAppends | kChunks, kChunks,     kAppends | kCandidacies,
-                                kAnswers,           kAllMessages};
-  return kSome[random->Between(0, std::ssize(kSome) - 1)];
+uint32_t DrawOutgoingGroups(Random* random) {
+  constexpr uint32_t kChoices[] = {kAppends,        kAppends,
+                                   kAppends,        kAppends | kSnapshotChunks,
+                                   kSnapshotChunks, kAppends | kVoteRequests,
+                                   kPeerReplies,    kAllMessages};
+  return kChoices[random->Between(0, std::ssize(kChoices) - 1)];
 }
 
-uint32_t DrawAnswered(Random* random) {
-  constexpr uint32_t kSome[] = {
-      kAppendAnswers, kAppendAnswers, kAppendAnswers,          kAppendAnswers | kChunkAnswers,
-      kVotes,         kQuestions,     kAppendAnswers | kVotes, kAllMessages};
-  return kSome[random->Between(0, std::ssize(kSome) - 1)];
+uint32_t DrawIncomingGroups(Random* random) {
+  constexpr uint32_t kChoices[] = {
+      kAppendReplies, kAppendReplies, kAppendReplies,          kAppendReplies | kSnapshotReplies,
+      kVotes,         kPeerRequests,  kAppendReplies | kVotes, kAllMessages};
+  return kChoices[random->Between(0, std::ssize(kChoices) - 1)];
 }
 
 // Most waits are short; some are long enough for a term to become old.
 int64_t DrawWaitUs(Random* random) {
-  return random->Between(1, ChancePercent(random, 50) ? 100 : 1'500) * kMs;
+  return random->Between(1, ChancePercent(random, 50) ? 100 : 1'500) * kMillisecondUs;
 }
 
-How DrawDeposition(Random* random) {
-  constexpr How kSome[] = {How::kBothWays, How::kBothWays, How::kDeaf, How::kPaused,
-                           How::kRestarted};
-  return kSome[random->Between(0, std::ssize(kSome) - 1)];
+Method DrawDeposeMethod(Random* random) {
+  constexpr Method kChoices[] = {Method::kCutBothWays, Method::kCutBothWays, Method::kCutIncoming,
+                                 Method::kPause, Method::kRestart};
+  return kChoices[random->Between(0, std::ssize(kChoices) - 1)];
 }
 
 Stage DrawStage(Kind kind, Random* random) {
   Stage stage;
   stage.kind = kind;
   switch (kind) {
-    case Kind::kHoldSent:
-      stage.kinds = DrawSaid(random);
-      stage.copies = ChancePercent(random, 50);
+    case Kind::kHoldOutgoing:
+      stage.message_groups = DrawOutgoingGroups(random);
+      stage.also_delivers = ChancePercent(random, 50);
       return stage;
-    case Kind::kHoldAnswered:
-      stage.kinds = DrawAnswered(random);
-      stage.copies = ChancePercent(random, 25);
+    case Kind::kHoldIncoming:
+      stage.message_groups = DrawIncomingGroups(random);
+      stage.also_delivers = ChancePercent(random, 25);
       return stage;
-    case Kind::kReleaseSent:
-    case Kind::kReleaseAnswered:
+    case Kind::kReleaseOutgoing:
+    case Kind::kReleaseIncoming:
       stage.in_order = ChancePercent(random, 60);
-      stage.span_us = random->Between(0, 60) * kMs;
+      stage.duration_us = random->Between(0, 60) * kMillisecondUs;
       return stage;
     case Kind::kDepose:
-      stage.how = DrawDeposition(random);
-      stage.span_us = kElectionUs;
+      stage.method = DrawDeposeMethod(random);
+      stage.duration_us = kMaxElectionUs;
       return stage;
     case Kind::kElectTarget:
     case Kind::kElectOther:
-      stage.span_us = kElectionUs;
+      stage.duration_us = kMaxElectionUs;
       return stage;
     case Kind::kCutOff:
-      stage.how = ChancePercent(random, 70)   ? How::kBothWays
-                  : ChancePercent(random, 50) ? How::kDeaf
-                                              : How::kMute;
+      stage.method = ChancePercent(random, 70)   ? Method::kCutBothWays
+                     : ChancePercent(random, 50) ? Method::kCutIncoming
+                                                 : Method::kCutOutgoing;
       return stage;
     case Kind::kReconnect:
       return stage;
     case Kind::kWait:
-      stage.span_us = DrawWaitUs(random);
+      stage.duration_us = DrawWaitUs(random);
       return stage;
-    case Kind::kWork:
-      stage.span_us = random->Between(5, 120) * kMs;
+    case Kind::kSendRequests:
+      stage.duration_us = random->Between(5, 120) * kMillisecondUs;
       return stage;
   }
   TM_ASSERT(false && "every kind is one of these");
@@ -86,39 +87,42 @@ Stage DrawStage(Kind kind, Random* random) {
 }
 
 // The target leads twice, is cut off, and then gets late answers to messages of its first term.
-constexpr Kind kTwice[] = {
-    Kind::kHoldSent,    Kind::kDepose, Kind::kElectTarget,     Kind::kWait,        Kind::kDepose,
-    Kind::kElectTarget, Kind::kWait,   Kind::kHoldAnswered,    Kind::kReleaseSent, Kind::kCutOff,
-    Kind::kElectOther,  Kind::kWork,   Kind::kReleaseAnswered, Kind::kWork,
+constexpr Kind kLeadTwiceScript[] = {
+    Kind::kHoldOutgoing,    Kind::kDepose,       Kind::kElectTarget, Kind::kWait,
+    Kind::kDepose,          Kind::kElectTarget,  Kind::kWait,        Kind::kHoldIncoming,
+    Kind::kReleaseOutgoing, Kind::kCutOff,       Kind::kElectOther,  Kind::kSendRequests,
+    Kind::kReleaseIncoming, Kind::kSendRequests,
 };
 
-std::vector<Kind> DrawOrder(Random* random) {
+std::vector<Kind> DrawStageOrder(Random* random) {
   std::vector<Kind> order;
   if (ChancePercent(random, 25)) {
-    const int64_t many = random->Between(4, 14);
-    while (std::ssize(order) < many) {
-      order.push_back(static_cast<Kind>(random->Between(0, static_cast<int64_t>(Kind::kWork))));
+    const int64_t count = random->Between(4, 14);
+    while (std::ssize(order) < count) {
+      order.push_back(
+          static_cast<Kind>(random->Between(0, static_cast<int64_t>(Kind::kSendRequests))));
     }
     return order;
   }
-  const bool as_it_is = ChancePercent(random, 60);
-  for (const Kind kind : kTwice) {
-    if (as_it_is || !ChancePercent(random, 15)) order.push_back(kind);
+  const bool is_unmodified = ChancePercent(random, 60);
+  for (const Kind kind : kLeadTwiceScript) {
+    if (is_unmodified || !ChancePercent(random, 15)) order.push_back(kind);
   }
-  if (as_it_is || order.size() < 2) return order;
-  const size_t at = static_cast<size_t>(random->Between(0, std::ssize(order) - 2));
-  std::swap(order[at], order[at + 1]);
+  if (is_unmodified || order.size() < 2) return order;
+  const size_t index = static_cast<size_t>(random->Between(0, std::ssize(order) - 2));
+  std::swap(order[index], order[index + 1]);
   return order;
 }
 
 // Usually as many as a quorum needs besides the target; sometimes any number.
-void DrawSlow(int nodes, Random* random, FaultScript* script) {
-  const int64_t many = ChancePercent(random, 75) ? nodes / 2 : random->Between(1, nodes - 1);
-  for (int64_t left = many; left > 0;) {
-    const int node = static_cast<int>(random->Between(0, nodes - 1));
-    if (node == script->target || script->slow[static_cast<size_t>(node)]) continue;
-    script->slow[static_cast<size_t>(node)] = true;
-    --left;
+void DrawSlowNodes(int node_count, Random* random, FaultScript* script) {
+  const int64_t count =
+      ChancePercent(random, 75) ? node_count / 2 : random->Between(1, node_count - 1);
+  for (int64_t remaining = count; remaining > 0;) {
+    const int node = static_cast<int>(random->Between(0, node_count - 1));
+    if (node == script->target || script->is_slow_node[static_cast<size_t>(node)]) continue;
+    script->is_slow_node[static_cast<size_t>(node)] = true;
+    --remaining;
   }
 }
 
@@ -126,13 +130,13 @@ void DrawSlow(int nodes, Random* random, FaultScript* script) {
 
 const char* StageName(Kind kind) {
   switch (kind) {
-    case Kind::kHoldSent:
+    case Kind::kHoldOutgoing:
       return "some of its messages are held";
-    case Kind::kHoldAnswered:
+    case Kind::kHoldIncoming:
       return "some of the messages to it are held";
-    case Kind::kReleaseSent:
+    case Kind::kReleaseOutgoing:
       return "its held messages arrive";
-    case Kind::kReleaseAnswered:
+    case Kind::kReleaseIncoming:
       return "the held messages to it arrive";
     case Kind::kDepose:
       return "it is deposed";
@@ -146,20 +150,20 @@ const char* StageName(Kind kind) {
       return "it is connected again";
     case Kind::kWait:
       return "time passes";
-    case Kind::kWork:
+    case Kind::kSendRequests:
       return "clients read there and write elsewhere";
   }
   return "";
 }
 
-FaultScript DrawFaultScript(int nodes, int leader, Random* random) {
-  TM_ASSERT(nodes >= 2 && nodes <= kMaxNodes);
+FaultScript DrawFaultScript(int node_count, int leader, Random* random) {
+  TM_ASSERT(node_count >= 2 && node_count <= kMaxNodes);
   FaultScript script;
   script.target = leader >= 0 && ChancePercent(random, 80)
                       ? leader
-                      : static_cast<int>(random->Between(0, nodes - 1));
-  DrawSlow(nodes, random, &script);
-  for (const Kind kind : DrawOrder(random)) script.stages.push_back(DrawStage(kind, random));
+                      : static_cast<int>(random->Between(0, node_count - 1));
+  DrawSlowNodes(node_count, random, &script);
+  for (const Kind kind : DrawStageOrder(random)) script.stages.push_back(DrawStage(kind, random));
   return script;
 }
 

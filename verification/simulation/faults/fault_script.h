@@ -18,36 +18,44 @@ namespace tidemark::simulation {
 
 struct Stage {
   enum class Kind : uint8_t {
-    kHoldSent,         // from now on holds the messages from the target to the slow nodes
-    kHoldAnswered,     // and those from them to the target
-    kReleaseSent,      // delivers the held messages from the target
-    kReleaseAnswered,  // and those to the target
+    kHoldOutgoing,     // from now on holds the messages from the target to the slow nodes
+    kHoldIncoming,     // and those from them to the target
+    kReleaseOutgoing,  // delivers the held messages from the target
+    kReleaseIncoming,  // and those to the target
     kDepose,           // until the target no longer leads
     kElectTarget,      // only the target may campaign, until it leads
     kElectOther,       // only the others may campaign, until one of them leads
-    kCutOff,           // cuts off the target
+    kCutOff,
     kReconnect,
     kWait,
-    kWork,  // from now on clients constantly read at the target and write at other nodes
+    kSendRequests,  // from now on clients constantly read at the target and write at other nodes
   };
-  enum class How : uint8_t { kBothWays, kDeaf, kMute, kPaused, kRestarted };
+  enum class DisruptionMethod : uint8_t {
+    kCutBothWays,
+    kCutIncoming,
+    kCutOutgoing,
+    kPause,
+    kRestart
+  };
 
   Kind kind = Kind::kWait;
-  How how = How::kBothWays;  // kDepose: any of these; kCutOff: one of the first three
-  uint32_t kinds = 0;        // kinds of messages to hold, as MessageGroup
-  bool copies = false;       // held messages also arrive in time
-  bool in_order = true;      // releases in the order of sending; otherwise in any order
-  int64_t span_us = 0;  // how long to wait, or to spread a release over; for elections: the limit
+  // kDepose takes any method, kCutOff one of the first three.
+  DisruptionMethod method = DisruptionMethod::kCutBothWays;
+  uint32_t message_groups = 0;  // kinds of messages to hold, as MessageGroup
+  bool also_delivers = false;   // held messages also arrive in time
+  bool in_order = true;         // releases in the order of sending; otherwise in any order
+  // How long to wait, or to spread a release over; for elections: the limit.
+  int64_t duration_us = 0;
 };
 
 struct FaultScript {
   int target = 0;
-  std::array<bool, kMaxNodes> slow{};
+  std::array<bool, kMaxNodes> is_slow_node{};
   std::vector<Stage> stages;
 };
 
 // Draws a directed fault. `leader` is -1 if no node leads. REQUIRES: at least two nodes.
-FaultScript DrawFaultScript(int nodes, int leader, Random* random);
+FaultScript DrawFaultScript(int node_count, int leader, Random* random);
 
 const char* StageName(Stage::Kind kind);
 

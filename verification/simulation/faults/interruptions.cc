@@ -17,54 +17,55 @@ namespace tidemark::simulation {
 namespace {
 
 // How long the fault waits for the configuration, and for the next leader.
-constexpr int64_t kInterruptionWaitsUs = 3 * kSecondUs;
+constexpr int64_t kInterruptionTimeoutUs = 3 * kSecondUs;
 
 }  // namespace
 
-void Simulation::DoInterruption(uint32_t ordinal, Random* random) {
-  const int leader = Leader();
+void Simulation::InjectInterruption(uint32_t ordinal, Random* random) {
+  const int leader = FindLeader();
   if (interruption_ != nullptr || leader < 0 || safety_checker_.configuration() == nullptr) return;
   interruption_ = std::make_unique<Interruption>();
-  interruption_->injection = ordinal;
+  interruption_->injection_ordinal = ordinal;
   interruption_->random = Random(random->Next());
-  interruption_->only_joint = ChancePercent(random, 80);
-  const auto outside = std::find_if(machines_.begin(), machines_.end(),
-                                    [this](const Machine& one) { return !IsWanted(one); });
-  protocol::RequestBody order = DrawOrder(random);
-  if (outside != machines_.end() && ChancePercent(random, 60)) {
-    protocol::ChangeMember add;
-    add.kind = protocol::ChangeMember::Kind::kAdd;
-    add.node = outside->id;
-    order = protocol::WriteRequest{std::move(add), {}};
+  interruption_->waits_for_joint = ChancePercent(random, 80);
+  const auto non_member =
+      std::find_if(machines_.begin(), machines_.end(),
+                   [this](const Machine& machine) { return !IsTargetMember(machine); });
+  protocol::RequestBody operator_request = DrawOperatorRequest(random);
+  if (non_member != machines_.end() && ChancePercent(random, 60)) {
+    protocol::ChangeMember addition;
+    addition.kind = protocol::ChangeMember::Kind::kAdd;
+    addition.node = non_member->id;
+    operator_request = protocol::WriteRequest{std::move(addition), {}};
   }
-  Order(std::move(order), leader, ordinal, /*starts_us=*/0, random);
-  AwaitInInterruption(kInterruptionWaitsUs);
+  SendOperatorRequest(std::move(operator_request), leader, ordinal, /*start_delay_us=*/0, random);
+  SetInterruptionTimeout(kInterruptionTimeoutUs);
 }
 
-void Simulation::AwaitInInterruption(int64_t span_us) {
-  interruption_->until_us = now_us_ + span_us;
-  UndoAfter(span_us, interruption_->injection);
+void Simulation::SetInterruptionTimeout(int64_t duration_us) {
+  interruption_->deadline_us = now_us_ + duration_us;
+  ScheduleFaultTimer(duration_us, interruption_->injection_ordinal);
 }
 
 // To be called before the messages of the step are sent.
-void Simulation::WatchInterruption(const Machine& machine, const server::Output& out) {
-  if (!machine.server->raft().leads() || interruption_->second >= 0) return;
+void Simulation::AdvanceInterruption(const Machine& machine, const server::Output& out) {
+  if (!machine.server->raft().is_leader() || interruption_->second_leader >= 0) return;
   Random* const random = &interruption_->random;
-  const auto configures = [&](const server::Record& record) {
+  const auto is_awaited_configuration = [&](const server::Record& record) {
     const auto* entry = std::get_if<raft::EntryRef>(&record);
     const raft::ConfigurationEntry* body = entry == nullptr ? nullptr : ConfigurationIn(**entry);
-    return body != nullptr && (body->configuration.former || !interruption_->only_joint);
+    return body != nullptr && (body->configuration.former || !interruption_->waits_for_joint);
   };
-  if (interruption_->first < 0) {
-    if (std::none_of(out.records.begin(), out.records.end(), configures)) return;
-    interruption_->first = machine.number;
+  if (interruption_->first_leader < 0) {
+    if (std::none_of(out.records.begin(), out.records.end(), is_awaited_configuration)) return;
+    interruption_->first_leader = machine.number;
     CutFromMajority(machine, /*voters_percent=*/10, /*learners_percent=*/10);
-    return AwaitInInterruption(kInterruptionWaitsUs);
+    return SetInterruptionTimeout(kInterruptionTimeoutUs);
   }
-  if (machine.number == interruption_->first) return;
-  interruption_->second = machine.number;
+  if (machine.number == interruption_->first_leader) return;
+  interruption_->second_leader = machine.number;
   CutFromMajority(machine, /*voters_percent=*/15, /*learners_percent=*/80);
-  AwaitInInterruption(random->Between(10, 50) * kMs);
+  SetInterruptionTimeout(random->Between(10, 50) * kMillisecondUs);
 }
 
 // The percentages are those of the nodes that the leader still reaches.
@@ -72,26 +73,30 @@ void Simulation::CutFromMajority(const Machine& leader, int voters_percent, int 
   const raft::Configuration& configuration = *leader.server->raft().log().configuration();
   for (const Machine& other : machines_) {
     const raft::ConfiguredMember* member = configuration.Find(other.id);
-    const bool votes = member != nullptr && member->votes();
-    if (ChancePercent(&interruption_->random, votes ? voters_percent : learners_percent)) continue;
-    network_.Cut(leader.number, other.number, true);
-    network_.Cut(other.number, leader.number, true);
+    const bool is_voter = member != nullptr && member->is_voter();
+    if (ChancePercent(&interruption_->random, is_voter ? voters_percent : learners_percent)) {
+      continue;
+    }
+    network_.SetCut(leader.number, other.number, true);
+    network_.SetCut(other.number, leader.number, true);
   }
-  Emit(absl::StrCat("the leader, ", leader.id, ", is cut off from most nodes"));
+  RecordFaultEvent(absl::StrCat("the leader, ", leader.id, ", is cut off from most nodes"));
 }
 
 void Simulation::EndInterruption(uint32_t ordinal) {
-  if (interruption_ == nullptr || interruption_->injection != ordinal) return;
-  if (now_us_ < interruption_->until_us) return;
-  const std::unique_ptr<Interruption> ended = std::move(interruption_);
+  if (interruption_ == nullptr || interruption_->injection_ordinal != ordinal) return;
+  if (now_us_ < interruption_->deadline_us) return;
+  const std::unique_ptr<Interruption> interruption = std::move(interruption_);
   network_.Unpartition();
-  Emit("the partition ends", R"({"heal": true})");
-  if (ended->second < 0) return;
-  Machine* const second = &machines_[static_cast<size_t>(ended->second)];
-  if (second->up()) Crash(second);
-  const bool may_end = settings_.liveness && settings_.operations == 0;
-  if (may_end && ChancePercent(&ended->random, 70)) return EndFaults(/*heals_last=*/second);
-  LaunchAfter(ended->random.Between(1, 3'000) * kMs, *second);
+  RecordFaultEvent("the partition ends", R"({"heal": true})");
+  if (interruption->second_leader < 0) return;
+  Machine* const second_leader = &machines_[static_cast<size_t>(interruption->second_leader)];
+  if (second_leader->is_up()) Crash(second_leader);
+  const bool may_end_faults = settings_.checks_liveness && settings_.max_operations == 0;
+  if (may_end_faults && ChancePercent(&interruption->random, 70)) {
+    return EndFaults(/*heals_last=*/second_leader);
+  }
+  ScheduleRestart(interruption->random.Between(1, 3'000) * kMillisecondUs, *second_leader);
 }
 
 }  // namespace tidemark::simulation

@@ -16,30 +16,34 @@ namespace tidemark::simulation {
 // then.
 void Simulation::LimitKeptReads(uint32_t ordinal) {
   if (phase_ != Phase::kFaults) return;
-  Random random = Chance(settings_.seed, 135, ordinal);
-  events_.Push(now_us_ + random.Between(10, 3'000) * kMs, EventKind::kGuard, 0, ordinal + 1);
-  const uint64_t bytes = ChancePercent(&random, 25) ? 0 : uint64_t{1} << random.Between(0, 11);
+  Random random = MakeRandomStream(settings_.seed, 135, ordinal);
+  events_.Push(now_us_ + random.Between(10, 3'000) * kMillisecondUs, EventKind::kMemoryGuardTick, 0,
+               ordinal + 1);
+  const uint64_t limit_bytes =
+      ChancePercent(&random, 25) ? 0 : uint64_t{1} << random.Between(0, 11);
   for (Machine& machine : machines_) {
-    if (!Leads(machine.number)) continue;
-    Emit(Concat("the memory guard of ", machine.id, " limits the kept reads to ", bytes,
-                " bytes (0: no limit)"));
-    Feed(&machine,
-         protocol::ClientRequest{{std::string(kMemoryGuard)},
-                                 protocol::WriteRequest{protocol::LimitKeptReads{bytes}}});
+    if (!IsLeader(machine.number)) continue;
+    RecordFaultEvent(Concat("the memory guard of ", machine.id, " limits the kept reads to ",
+                            limit_bytes, " bytes (0: no limit)"));
+    DeliverInput(&machine, protocol::ClientRequest{
+                               {std::string(kMemoryGuard)},
+                               protocol::WriteRequest{protocol::LimitKeptReads{limit_bytes}}});
   }
 }
 
-void Simulation::CheckGuardsAnswer(const Machine& machine, const protocol::Reply& reply) {
+void Simulation::CheckMemoryGuardReply(const Machine& machine, const protocol::Reply& reply) {
   const auto* ok = std::get_if<protocol::SetLimitOk>(&reply.body);
-  if (ok == nullptr || rewound_ || machine.is_second_cluster) return;
+  if (ok == nullptr || was_rewound_ || machine.is_in_second_cluster) return;
   const uint64_t index = ok->commit_index.value();
-  const bool is_committed =
-      index >= 1 && index <= reference_.last_index() && reference_.at(index).took_effect &&
-      std::holds_alternative<protocol::LimitKeptReads>(reference_.at(index).command->operation);
+  const bool is_committed = index >= 1 && index <= reference_executor_.last_index() &&
+                            reference_executor_.at(index).took_effect &&
+                            std::holds_alternative<protocol::LimitKeptReads>(
+                                reference_executor_.at(index).command->operation);
   if (is_committed) return;
-  safety_checker_.Fail("acknowledged is committed",
-                       Concat(machine.id, " has acknowledged a limit for kept reads at index ",
-                              index, ", where the log has none"));
+  safety_checker_.RecordViolation(
+      "acknowledged is committed",
+      Concat(machine.id, " has acknowledged a limit for kept reads at index ", index,
+             ", where the log has none"));
 }
 
 }  // namespace tidemark::simulation

@@ -20,182 +20,197 @@ namespace {
 using ChangeKind = protocol::ChangeMember::Kind;
 
 // Operators' requests have their own numbers, as directed ones do.
-constexpr uint32_t kFirstOrder = 5u << 28;
+constexpr uint32_t kFirstOperatorOrdinal = 5u << 28;
 
-std::string TextOf(const protocol::RequestBody& order) {
-  if (const auto* transfer = std::get_if<protocol::TransferRequest>(&order)) {
+std::string DescribeOperatorRequest(const protocol::RequestBody& operator_request) {
+  if (const auto* transfer = std::get_if<protocol::TransferRequest>(&operator_request)) {
     return absl::StrCat("to hand over", transfer->to.empty() ? "" : " to ", transfer->to);
   }
-  const auto* request = std::get_if<protocol::WriteRequest>(&order);
+  const auto* request = std::get_if<protocol::WriteRequest>(&operator_request);
   if (request == nullptr) return "for the members";
-  constexpr const char* kKinds[] = {"to add ", "to remove ", "to replace ", "to promote ",
-                                    "to demote "};
+  constexpr const char* kKindPhrases[] = {"to add ", "to remove ", "to replace ", "to promote ",
+                                          "to demote "};
   const auto& change = std::get<protocol::ChangeMember>(request->operation);
-  return absl::StrCat(kKinds[static_cast<int>(change.kind)], change.node,
-                      change.by.empty() ? "" : " by ", change.by);
+  return absl::StrCat(kKindPhrases[static_cast<int>(change.kind)], change.node,
+                      change.replacement.empty() ? "" : " by ", change.replacement);
 }
 
-// Returns the node that `order` adds; null if it adds none.
-const NodeId* AddedBy(const protocol::RequestBody& order) {
-  const auto* request = std::get_if<protocol::WriteRequest>(&order);
+// Returns the node that `operator_request` adds; null if it adds none.
+const NodeId* NodeAddedBy(const protocol::RequestBody& operator_request) {
+  const auto* request = std::get_if<protocol::WriteRequest>(&operator_request);
   if (request == nullptr) return nullptr;
   const auto& change = std::get<protocol::ChangeMember>(request->operation);
-  if (change.kind == ChangeKind::kReplace) return &change.by;
+  if (change.kind == ChangeKind::kReplace) return &change.replacement;
   return change.kind == ChangeKind::kAdd ? &change.node : nullptr;
 }
 
 }  // namespace
 
-bool Simulation::IsAble(const Member& member) const {
+bool Simulation::IsIntact(const Member& member) const {
   return std::any_of(machines_.begin(), machines_.end(), [&](const Machine& machine) {
-    return machine.member() == member && !machine.was_odd && !machine.rolled_back &&
+    return machine.member() == member && !machine.has_diverged && !machine.is_disk_rolled_back &&
            !machine.is_spare;
   });
 }
 
 bool Simulation::IsMember(const Machine& machine) const {
   const raft::Configuration* configuration = safety_checker_.configuration();
-  return configuration != nullptr && configuration->Names(machine.member());
+  return configuration != nullptr && configuration->Contains(machine.member());
 }
 
 // Returns whether it is a member by some configuration that may be in force.
-bool Simulation::IsPerhapsMember(const Machine& machine) const {
-  const std::vector<const raft::Configuration*> all = safety_checker_.PerhapsInForce();
-  return std::any_of(all.begin(), all.end(), [&](const raft::Configuration* configuration) {
-    return configuration->Names(machine.member());
-  });
+bool Simulation::MayBeMember(const Machine& machine) const {
+  const std::vector<const raft::Configuration*> configurations =
+      safety_checker_.PossibleConfigurations();
+  return std::any_of(configurations.begin(), configurations.end(),
+                     [&](const raft::Configuration* configuration) {
+                       return configuration->Contains(machine.member());
+                     });
 }
 
-bool Simulation::IsWanted(const Machine& machine) const {
-  return !machine.is_spare && reference_.wanted_members().members().contains(machine.id);
+bool Simulation::IsTargetMember(const Machine& machine) const {
+  return !machine.is_spare &&
+         reference_executor_.target_membership().members().contains(machine.id);
 }
 
 // Returns whether a majority would be left that can go on, in each configuration that may be in
 // force, and in the one that operators have asked for. As long as there is a second cluster, no
 // other disk may be lost.
-bool Simulation::CanLose(const Machine& machine) const {
-  const bool is_split = std::any_of(machines_.begin(), machines_.end(),
-                                    [](const Machine& one) { return one.is_second_cluster; });
-  if (is_split) return false;
+bool Simulation::CanTolerateLossOf(const Machine& machine) const {
+  const bool has_second_cluster =
+      std::any_of(machines_.begin(), machines_.end(),
+                  [](const Machine& other) { return other.is_in_second_cluster; });
+  if (has_second_cluster) return false;
   if (safety_checker_.configuration() == nullptr) {
     // Votes for the bootstrap may be under way.
-    const auto max = static_cast<size_t>((plan_.founders - 1) / 2);
-    if (lost_disks_.size() >= max) return false;
-  } else if (IsWanted(machine) && safety_checker_.configuration()->Find(machine.id) == nullptr) {
+    const auto max_lost_disks = static_cast<size_t>((plan_.founder_count - 1) / 2);
+    if (lost_disks_.size() >= max_lost_disks) return false;
+  } else if (IsTargetMember(machine) &&
+             safety_checker_.configuration()->Find(machine.id) == nullptr) {
     return false;  // it joins, and its vote may be needed at any moment
   }
-  const auto stays = [&](const Member& member) {
-    return member != machine.member() && IsAble(member);
+  const auto survives = [&](const Member& member) {
+    return member != machine.member() && IsIntact(member);
   };
-  for (const raft::Configuration* configuration : safety_checker_.PerhapsInForce()) {
-    if (!safety::IsMajority(*configuration, stays)) return false;
+  for (const raft::Configuration* configuration : safety_checker_.PossibleConfigurations()) {
+    if (!safety::IsMajority(*configuration, survives)) return false;
   }
-  size_t voters = 0;
-  size_t staying = 0;
-  for (const auto& [id, wanted] : reference_.wanted_members().members()) {
-    if (!wanted.votes) continue;
-    const raft::ConfiguredMember* present = safety_checker_.configuration()->Find(id);
-    ++voters;
-    if (present == nullptr || stays(present->node)) ++staying;
+  size_t voter_count = 0;
+  size_t surviving_voters = 0;
+  for (const auto& [id, target] : reference_executor_.target_membership().members()) {
+    if (!target.is_voter) continue;
+    const raft::ConfiguredMember* configured = safety_checker_.configuration()->Find(id);
+    ++voter_count;
+    if (configured == nullptr || survives(configured->node)) ++surviving_voters;
   }
-  return voters == 0 || 2 * staying > voters;
+  return voter_count == 0 || 2 * surviving_voters > voter_count;
 }
 
 // The machine will come back as another incarnation. If there is a cluster already, operators do
 // not let it bootstrap one.
-void Simulation::LoseDisk(Machine* machine) {
+void Simulation::WipeDisk(Machine* machine) {
   lost_disks_.emplace_back(machine->member(), std::move(machine->disk));
   machine->disk = SimulatedDisk(plan_.segment_bytes);
-  machine->was_odd = machine->rolled_back = machine->gave_up = false;
-  machine->joins = plan_.members_change && safety_checker_.configuration() != nullptr;
-  coverage_observer_.LostItsDisk(*machine);
+  machine->has_diverged = machine->is_disk_rolled_back = machine->is_out_of_service = false;
+  machine->joins_existing_cluster =
+      plan_.has_member_changes && safety_checker_.configuration() != nullptr;
+  coverage_observer_.OnDiskLost(*machine);
 }
 
 // Starts a machine that was never used, or that has left the cluster, with an empty disk. Returns
 // false if it is neither.
-bool Simulation::StartEmpty(Machine* machine) {
-  const bool is_new = machine->boot_id == 0 && !machine->up();
+bool Simulation::StartEmptyIfNewOrRemoved(Machine* machine) {
+  const bool is_new = machine->boot_id == 0 && !machine->is_up();
   if (!is_new && !safety_checker_.WasRemoved(machine->member())) return false;
-  if (machine->up()) Stop(machine);
-  const bool runs_on = !is_new && plan_.spares > 0 && ChancePercent(&chance_, 60);
-  if (runs_on) StartAgain(KeepFormer(machine, &chance_));
-  if (!is_new && !runs_on) LoseDisk(machine);
-  if (connections_ != nullptr) GiveHost(machine, /*knows_all=*/true, &chance_);
-  machine->joins = true;
-  Emit(absl::StrCat(machine->id, " starts with an empty disk"));
-  Start(machine);
+  if (machine->is_up()) StopNode(machine);
+  const bool keeps_old_process = !is_new && plan_.spare_count > 0 && ChancePercent(&random_, 60);
+  if (keeps_old_process) StartIfDown(MoveDiskToSpare(machine, &random_));
+  if (!is_new && !keeps_old_process) WipeDisk(machine);
+  if (connections_ != nullptr) AssignAddress(machine, /*knows_all_addresses=*/true, &random_);
+  machine->joins_existing_cluster = true;
+  RecordFaultEvent(absl::StrCat(machine->id, " starts with an empty disk"));
+  StartNode(machine);
   return true;
 }
 
 // No node knows yet that a voter's disk was rolled back, or that its machine has been given up, so
 // leaders count on it. Then operators must not remove those that are well.
-bool Simulation::MayTakeVoteOf(const NodeId& id) const {
-  const bool misled = std::any_of(machines_.begin(), machines_.end(), [&](const Machine& machine) {
-    return (machine.rolled_back || machine.is_spare) && IsMember(machine);
-  });
-  return !misled || CanLose(machines_[static_cast<size_t>(MachineNumber(id))]);
+bool Simulation::MayRemoveVoter(const NodeId& id) const {
+  const bool has_undetected_loss =
+      std::any_of(machines_.begin(), machines_.end(), [&](const Machine& machine) {
+        return (machine.is_disk_rolled_back || machine.is_spare) && IsMember(machine);
+      });
+  return !has_undetected_loss ||
+         CanTolerateLossOf(machines_[static_cast<size_t>(MachineNumber(id))]);
 }
 
-protocol::RequestBody Simulation::DrawOrder(Random* random) const {
+protocol::RequestBody Simulation::DrawOperatorRequest(Random* random) const {
   std::vector<NodeId> members;
-  std::vector<NodeId> others;
+  std::vector<NodeId> non_members;
   for (const Machine& machine : machines_) {
-    if (!machine.is_spare) (IsWanted(machine) ? members : others).push_back(machine.id);
+    if (!machine.is_spare) (IsTargetMember(machine) ? members : non_members).push_back(machine.id);
   }
-  const auto any = [&](const std::vector<NodeId>& ids) {
+  const auto random_id = [&](const std::vector<NodeId>& ids) {
     return ids[static_cast<size_t>(random->Between(0, std::ssize(ids) - 1))];
   };
   const int64_t roll = random->Between(0, 19);
   if (roll == 0) return protocol::MembersRequest{};
-  if (roll < 4) return protocol::TransferRequest{roll == 1 ? NodeId() : any(members)};
+  if (roll < 4) return protocol::TransferRequest{roll == 1 ? NodeId() : random_id(members)};
   protocol::ChangeMember change;
-  const bool few = std::ssize(members) < plan_.founders;
-  change.kind = roll < (few ? 14 : 8) ? ChangeKind::kAdd
-                : roll < 14           ? ChangeKind::kRemove
-                : roll < 16           ? ChangeKind::kReplace
-                : roll < 18           ? ChangeKind::kPromote
-                                      : ChangeKind::kDemote;
-  const bool adds = change.kind == ChangeKind::kAdd || change.kind == ChangeKind::kReplace;
-  if (adds && others.empty()) change.kind = ChangeKind::kRemove;
-  change.node = any(change.kind == ChangeKind::kAdd ? others : members);
-  const bool takes = change.kind == ChangeKind::kRemove || change.kind == ChangeKind::kDemote;
-  if (takes && !MayTakeVoteOf(change.node)) change.kind = ChangeKind::kPromote;
-  if (change.kind == ChangeKind::kReplace) change.by = any(others);
+  const bool has_few_members = std::ssize(members) < plan_.founder_count;
+  change.kind = roll < (has_few_members ? 14 : 8) ? ChangeKind::kAdd
+                : roll < 14                       ? ChangeKind::kRemove
+                : roll < 16                       ? ChangeKind::kReplace
+                : roll < 18                       ? ChangeKind::kPromote
+                                                  : ChangeKind::kDemote;
+  const bool adds_member = change.kind == ChangeKind::kAdd || change.kind == ChangeKind::kReplace;
+  if (adds_member && non_members.empty()) change.kind = ChangeKind::kRemove;
+  change.node = random_id(change.kind == ChangeKind::kAdd ? non_members : members);
+  const bool removes_vote =
+      change.kind == ChangeKind::kRemove || change.kind == ChangeKind::kDemote;
+  if (removes_vote && !MayRemoveVoter(change.node)) change.kind = ChangeKind::kPromote;
+  if (change.kind == ChangeKind::kReplace) change.replacement = random_id(non_members);
   if (random->Between(0, 3) == 0) change.role = MemberRole::kLearner;
-  const uint64_t changed_at = reference_.wanted_members().changed_at();
-  if (random->Between(0, 3) == 0) change.of = changed_at;
-  if (random->Between(0, 19) == 0) change.of = 1;
+  const uint64_t changed_at = reference_executor_.target_membership().changed_at();
+  if (random->Between(0, 3) == 0) change.if_changed_at = changed_at;
+  if (random->Between(0, 19) == 0) change.if_changed_at = 1;
   change.force = random->Between(0, 9) == 0;
   return protocol::WriteRequest{std::move(change), {}};
 }
 
 // The new machine is started before it is added, or some time later.
-void Simulation::DoMembers(int node, uint32_t ordinal, int64_t span_us, Random* random) {
+void Simulation::InjectMemberChange(int node, uint32_t ordinal, int64_t duration_us,
+                                    Random* random) {
   if (safety_checker_.configuration() == nullptr) return;
-  protocol::RequestBody order = DrawOrder(random);
-  const bool later = AddedBy(order) != nullptr && random->Between(0, 2) == 0;
-  Order(std::move(order), node, ordinal, later ? span_us : 0, random);
+  protocol::RequestBody operator_request = DrawOperatorRequest(random);
+  const bool starts_later = NodeAddedBy(operator_request) != nullptr && random->Between(0, 2) == 0;
+  SendOperatorRequest(std::move(operator_request), node, ordinal, starts_later ? duration_us : 0,
+                      random);
 }
 
-void Simulation::Order(protocol::RequestBody order, int node, uint32_t ordinal, int64_t starts_us,
-                       Random* random) {
-  if (const NodeId* added = AddedBy(order)) {
-    injections_[ordinal].node = MachineNumber(*added);
-    if (starts_us > 0) UndoAfter(starts_us, ordinal);
-    if (starts_us == 0) StartEmpty(&machines_[static_cast<size_t>(MachineNumber(*added))]);
+void Simulation::SendOperatorRequest(protocol::RequestBody operator_request, int node,
+                                     uint32_t ordinal, int64_t start_delay_us, Random* random) {
+  if (const NodeId* added_node = NodeAddedBy(operator_request)) {
+    injections_[ordinal].node = MachineNumber(*added_node);
+    if (start_delay_us > 0) ScheduleFaultTimer(start_delay_us, ordinal);
+    if (start_delay_us == 0) {
+      StartEmptyIfNewOrRemoved(&machines_[static_cast<size_t>(MachineNumber(*added_node))]);
+    }
   }
-  const std::string text = TextOf(order);
-  Attempt* const attempt = clients_.Operate(kFirstOrder + ordinal, node, std::move(order), now_us_);
+  const std::string description = DescribeOperatorRequest(operator_request);
+  Attempt* const attempt = clients_.InvokeOperatorRequest(kFirstOperatorOrdinal + ordinal, node,
+                                                          std::move(operator_request), now_us_);
   if (attempt == nullptr) return;
-  CountPlayed(kMembers);
-  Emit(absl::StrCat("an operator asks n", attempt->node + 1, " ", text));
+  CountFault(kMemberChanges);
+  RecordFaultEvent(absl::StrCat("an operator asks n", attempt->node + 1, " ", description));
   SendRequest(attempt, random);
 }
 
 // Returns whether the members are not yet those that were asked for.
 bool Simulation::MembersMustChange() const {
   const raft::Configuration* configuration = safety_checker_.configuration();
-  return configuration != nullptr && !reference_.wanted_members().AgreeWith(*configuration);
+  return configuration != nullptr &&
+         !reference_executor_.target_membership().Matches(*configuration);
 }
 
 // Returns whether the members may still change, so that a node which is not needed now may be
@@ -205,11 +220,11 @@ bool Simulation::MembersMayChange() const {
 }
 
 // A machine with such a disk could not become what it is to be.
-void Simulation::EmptyRolledBack() {
+void Simulation::WipeRolledBackDisks() {
   for (Machine& machine : machines_) {
-    if (!machine.rolled_back) continue;
-    if (machine.up()) Stop(&machine);
-    LoseDisk(&machine);
+    if (!machine.is_disk_rolled_back) continue;
+    if (machine.is_up()) StopNode(&machine);
+    WipeDisk(&machine);
   }
 }
 
@@ -217,9 +232,9 @@ void Simulation::EmptyRolledBack() {
 void Simulation::ReconcileMembers() {
   ReconcileSpares();
   for (Machine& machine : machines_) {
-    const bool healed = healed_[static_cast<size_t>(machine.number)];
-    if (!healed || !IsWanted(machine) || !StartEmpty(&machine)) continue;
-    for (const uint32_t ordinal : probes_) {
+    const bool is_healed = is_healed_[static_cast<size_t>(machine.number)];
+    if (!is_healed || !IsTargetMember(machine) || !StartEmptyIfNewOrRemoved(&machine)) continue;
+    for (const uint32_t ordinal : probe_ordinals_) {
       const Attempt& probe = clients_.attempt(ordinal);
       if (probe.node == machine.number) clients_.GiveUp(probe.call);
     }

@@ -9,41 +9,42 @@
 namespace tidemark::simulation {
 namespace {
 
-constexpr size_t kMaxHeld = 4'096;
+constexpr size_t kMaxHeldMessages = 4'096;
 
 }  // namespace
 
-bool Holds::Holding(const Rule& rule, int from, int to, uint32_t kind) const {
-  if ((rule.kinds & kind) == 0) return false;
+bool MessageHolds::RuleMatches(const Rule& rule, int from, int to, uint32_t group) const {
+  if ((rule.message_groups & group) == 0) return false;
   const int target = rule.from_target ? from : to;
   const int other = rule.from_target ? to : from;
-  return target == rule.target && rule.others[static_cast<size_t>(other)];
+  return target == rule.target && rule.is_peer_affected[static_cast<size_t>(other)];
 }
 
-bool Holds::Pass(int from, int to, server::PeerMessage* message) {
-  const MessageGroup kind = GroupOf(*message);
-  if (kind == kCandidacies && !may_campaign_[static_cast<size_t>(from)]) return false;
-  bool passes = !barred_[from][to];
+bool MessageHolds::AdmitOrHold(int from, int to, server::PeerMessage* message) {
+  const MessageGroup group = GroupOf(*message);
+  if (group == kVoteRequests && !may_campaign_[static_cast<size_t>(from)]) return false;
+  bool should_deliver = !is_link_blocked_[from][to];
   for (const Rule& rule : rules_) {
-    if (!Holding(rule, from, to, kind) || held_.size() >= kMaxHeld) continue;
-    held_.push_back({rule.from_target, to, server::PeerMessage(*message)});
-    passes = passes && rule.copies;
+    if (!RuleMatches(rule, from, to, group) || held_messages_.size() >= kMaxHeldMessages) continue;
+    held_messages_.push_back({rule.from_target, to, server::PeerMessage(*message)});
+    should_deliver = should_deliver && rule.also_delivers;
   }
-  return passes;
+  return should_deliver;
 }
 
-void Holds::Hold(const Rule& rule) {
+void MessageHolds::SetRule(const Rule& rule) {
   std::erase_if(rules_, [&](const Rule& old) { return old.from_target == rule.from_target; });
   rules_.push_back(rule);
 }
 
-std::vector<Holds::Held> Holds::Release(bool from_target) {
+std::vector<MessageHolds::HeldMessage> MessageHolds::Release(bool from_target) {
   std::erase_if(rules_, [&](const Rule& rule) { return rule.from_target == from_target; });
-  const auto others = std::stable_partition(held_.begin(), held_.end(), [&](const Held& held) {
-    return held.from_target != from_target;
-  });
-  std::vector<Held> released(std::make_move_iterator(others), std::make_move_iterator(held_.end()));
-  held_.erase(others, held_.end());
+  const auto first_released = std::stable_partition(
+      held_messages_.begin(), held_messages_.end(),
+      [&](const HeldMessage& held) { return held.from_target != from_target; });
+  std::vector<HeldMessage> released(std::make_move_iterator(first_released),
+                                    std::make_move_iterator(held_messages_.end()));
+  held_messages_.erase(first_released, held_messages_.end());
   return released;
 }
 

@@ -10,103 +10,105 @@ namespace tidemark::simulation {
 namespace {
 
 // Keeps only the faults that need no knowledge of the committed log, and the founders.
-void KeepPlainFaults(Plan* plan) {
-  constexpr InjectionKind kPlain[] = {
+void KeepBasicFaults(Plan* plan) {
+  constexpr InjectionKind kBasicKinds[] = {
       InjectionKind::kPartition, InjectionKind::kClog,      InjectionKind::kCrash,
       InjectionKind::kPause,     InjectionKind::kClockRate, InjectionKind::kClockJump,
       InjectionKind::kSlowDisk,  InjectionKind::kHungDisk,  InjectionKind::kTransfer};
-  std::erase_if(plan->injections, [&](InjectionKind kind) {
-    return std::find(std::begin(kPlain), std::end(kPlain), kind) == std::end(kPlain);
+  std::erase_if(plan->injection_kinds, [&](InjectionKind kind) {
+    return std::find(std::begin(kBasicKinds), std::end(kBasicKinds), kind) == std::end(kBasicKinds);
   });
-  plan->members_change = false;
-  plan->nodes = plan->founders;
+  plan->has_member_changes = false;
+  plan->node_count = plan->founder_count;
 }
 
 // Lets `kind` be at least half of the faults, and in half of the seeds the only one.
-void Prefer(InjectionKind kind, Random* random, Plan* plan) {
-  if (ChancePercent(random, 50)) plan->injections.clear();
-  plan->injections.resize(2 * plan->injections.size() + 1, kind);
+void PreferInjection(InjectionKind kind, Random* random, Plan* plan) {
+  if (ChancePercent(random, 50)) plan->injection_kinds.clear();
+  plan->injection_kinds.resize(2 * plan->injection_kinds.size() + 1, kind);
   plan->injection_interval = Duration::Millis(random->Between(200, 1'000));
-  plan->injection_span = std::min(plan->injection_span, Duration::Millis(2'000));
+  plan->max_injection_duration = std::min(plan->max_injection_duration, Duration::Millis(2'000));
 }
 
 void DrawRewinds(uint32_t /*faults*/, Random* random, Plan* plan) {
-  KeepPlainFaults(plan);
-  Prefer(InjectionKind::kRewind, random, plan);
-  plan->rewinds = true;
+  KeepBasicFaults(plan);
+  PreferInjection(InjectionKind::kRewind, random, plan);
+  plan->has_rewinds = true;
 }
 
 void DrawInterruptions(uint32_t /*faults*/, Random* random, Plan* plan) {
-  plan->injections.clear();
-  Prefer(InjectionKind::kInterruption, random, plan);
-  plan->members_change = true;
-  plan->nodes = std::min(kMaxNodes, plan->founders + static_cast<int>(random->Between(1, 2)));
+  plan->injection_kinds.clear();
+  PreferInjection(InjectionKind::kInterruption, random, plan);
+  plan->has_member_changes = true;
+  plan->node_count =
+      std::min(kMaxNodes, plan->founder_count + static_cast<int>(random->Between(1, 2)));
 }
 
 // Operators may change the members meanwhile, if there is a machine left for that.
-void DrawMoves(uint32_t faults, Random* random, Plan* plan) {
-  KeepPlainFaults(plan);
-  Prefer(InjectionKind::kMove, random, plan);
-  plan->addresses = true;
-  plan->members_change =
-      (faults & kMembers) != 0 && plan->founders + 1 < kMaxNodes && ChancePercent(random, 40);
-  if (plan->members_change) {
-    plan->injections.resize(2 * plan->injections.size(), InjectionKind::kMembers);
-    ++plan->nodes;
+void DrawMoves(uint32_t fault_mask, Random* random, Plan* plan) {
+  KeepBasicFaults(plan);
+  PreferInjection(InjectionKind::kMove, random, plan);
+  plan->has_addresses = true;
+  plan->has_member_changes = (fault_mask & kMemberChanges) != 0 &&
+                             plan->founder_count + 1 < kMaxNodes && ChancePercent(random, 40);
+  if (plan->has_member_changes) {
+    plan->injection_kinds.resize(2 * plan->injection_kinds.size(), InjectionKind::kMemberChange);
+    ++plan->node_count;
   }
-  plan->spares = std::min(2, kMaxNodes - plan->nodes);
+  plan->spare_count = std::min(2, kMaxNodes - plan->node_count);
 }
 
 // With tiny limits each entry would need a round trip of its own.
-void UseUsualLimits(Plan* plan) {
-  server::Options usual;
-  usual.raft.heartbeat = plan->options.raft.heartbeat;
-  usual.raft.election_timeout_min = plan->options.raft.election_timeout_min;
-  usual.raft.election_timeout_max = plan->options.raft.election_timeout_max;
-  usual.raft.keep_log_bytes = plan->options.raft.keep_log_bytes;
-  usual.snapshot_log_bytes = plan->options.snapshot_log_bytes;
-  usual.snapshot_state_percent = plan->options.snapshot_state_percent;
-  usual.raft.log_on_disk = plan->options.raft.log_on_disk;
-  plan->options = usual;
-  plan->client_timeout = usual.request_timeout;
+void UseDefaultLimits(Plan* plan) {
+  server::Options defaults;
+  defaults.raft.heartbeat = plan->options.raft.heartbeat;
+  defaults.raft.election_timeout_min = plan->options.raft.election_timeout_min;
+  defaults.raft.election_timeout_max = plan->options.raft.election_timeout_max;
+  defaults.raft.keep_log_bytes = plan->options.raft.keep_log_bytes;
+  defaults.snapshot_log_bytes = plan->options.snapshot_log_bytes;
+  defaults.snapshot_state_percent = plan->options.snapshot_state_percent;
+  defaults.raft.log_on_disk = plan->options.raft.log_on_disk;
+  plan->options = defaults;
+  plan->client_timeout = defaults.request_timeout;
 }
 
 void RemoveAllFaults(Plan* plan) {
-  KeepPlainFaults(plan);
-  plan->injections.clear();
-  plan->network = {plan->network.delay_min, plan->network.delay_max};
-  plan->disk = {plan->disk.sync_min, plan->disk.sync_max};
+  KeepBasicFaults(plan);
+  plan->injection_kinds.clear();
+  plan->network = {plan->network.min_delay, plan->network.max_delay};
+  plan->disk = {plan->disk.min_sync_time, plan->disk.max_sync_time};
 }
 
 // A link has room for the usual load, but a large value fills it for up to a second and a half.
-void DrawThinLinks(Random* random, Plan* plan) {
+void DrawLowBandwidth(Random* random, Plan* plan) {
   // As in `node serve`, where this also turns on the flow control of forwarded reads.
   plan->options.applied_bytes_per_step = uint64_t{256} << 10;
   plan->segment_bytes = uint64_t{1} << 20;
-  plan->large_bytes = random->Between(30'000, 200'000);
-  plan->large_permille = static_cast<int>(random->Between(2, 8));
-  plan->slow->bytes_per_second = random->Between(130'000, 500'000);
-  plan->slow->largest = Duration::Millis(plan->large_bytes * 1'000 / plan->slow->bytes_per_second);
+  plan->max_large_value_bytes = random->Between(30'000, 200'000);
+  plan->large_value_permille = static_cast<int>(random->Between(2, 8));
+  plan->slowness->bytes_per_second = random->Between(130'000, 500'000);
+  plan->slowness->largest_value_time =
+      Duration::Millis(plan->max_large_value_bytes * 1'000 / plan->slowness->bytes_per_second);
 }
 
-void DrawSlowness(uint32_t faults, Random* random, Plan* plan) {
-  UseUsualLimits(plan);
-  SlowPlan& slow = plan->slow.emplace();
-  if (ChancePercent(random, 60)) slow.from_us = random->Between(0, 3'000'000);
+void DrawSlowness(uint32_t fault_mask, Random* random, Plan* plan) {
+  UseDefaultLimits(plan);
+  SlownessPlan& slowness = plan->slowness.emplace();
+  if (ChancePercent(random, 60)) slowness.starts_at_us = random->Between(0, 3'000'000);
   const auto draw_time = [&] {
     return Duration::Millis(ChancePercent(random, 25) ? 1'000 : random->Between(100, 1'000));
   };
-  const int64_t what = random->Between(1, 7);  // as bits
-  if ((what & 1) != 0) slow.round_trip = draw_time();
-  if ((what & 2) != 0) slow.sync = draw_time();
-  if ((what & 4) != 0) DrawThinLinks(random, plan);
-  slow.disks = ChancePercent(random, 70) ? ~0u : static_cast<uint32_t>(random->Next());
+  const int64_t slow_parts = random->Between(1, 7);  // as bits
+  if ((slow_parts & 1) != 0) slowness.extra_round_trip = draw_time();
+  if ((slow_parts & 2) != 0) slowness.extra_sync_time = draw_time();
+  if ((slow_parts & 4) != 0) DrawLowBandwidth(random, plan);
+  slowness.slow_disk_mask = ChancePercent(random, 70) ? ~0u : static_cast<uint32_t>(random->Next());
   // A corrupted state is only found out in time where messages are quick.
-  std::erase(plan->injections, InjectionKind::kOddState);
-  slow.healthy = plan->injections.empty() || ChancePercent(random, 50);
-  if (!slow.healthy) return;
+  std::erase(plan->injection_kinds, InjectionKind::kDivergedState);
+  slowness.has_no_other_faults = plan->injection_kinds.empty() || ChancePercent(random, 50);
+  if (!slowness.has_no_other_faults) return;
   RemoveAllFaults(plan);
-  plan->addresses = (faults & kMoves) != 0 && ChancePercent(random, 40);
+  plan->has_addresses = (fault_mask & kMoves) != 0 && ChancePercent(random, 40);
 }
 
 }  // namespace
@@ -115,38 +117,41 @@ void DrawFaultProfile(const Settings& settings, Plan* plan) {
   struct FaultProfile {
     Fault fault;
     int min_founders, max_founders;
-    int percent;  // of the seeds
+    int seed_percent;  // of the seeds
     void (*draw)(uint32_t faults, Random* random, Plan* plan);
   };
   constexpr FaultProfile kProfiles[] = {{kRewind, 1, kMaxNodes, 7, DrawRewinds},
-                                        {kSlow, 1, kMaxNodes, 5, DrawSlowness},
+                                        {kSlowCluster, 1, kMaxNodes, 5, DrawSlowness},
                                         {kMoves, 2, kMaxNodes - 1, 8, DrawMoves},
-                                        {kMembers, 3, kMaxNodes, 5, DrawInterruptions}};
-  if (!plan->launch_us.empty()) return;
-  Random random = Chance(settings.seed, 22, 0);
+                                        {kMemberChanges, 3, kMaxNodes, 5, DrawInterruptions}};
+  if (!plan->launch_times_us.empty()) return;
+  Random random = MakeRandomStream(settings.seed, 22, 0);
   for (const FaultProfile& profile : kProfiles) {
-    const bool drawn = ChancePercent(&random, profile.percent) || plan->injections.empty();
-    const bool fits =
-        plan->founders >= profile.min_founders && plan->founders <= profile.max_founders;
-    if (drawn && fits && (settings.faults & profile.fault) != 0) {
-      return profile.draw(settings.faults, &random, plan);
+    const bool is_drawn =
+        ChancePercent(&random, profile.seed_percent) || plan->injection_kinds.empty();
+    const bool is_applicable =
+        plan->founder_count >= profile.min_founders && plan->founder_count <= profile.max_founders;
+    if (is_drawn && is_applicable && (settings.fault_mask & profile.fault) != 0) {
+      return profile.draw(settings.fault_mask, &random, plan);
     }
   }
 }
 
 void DrawGreedyReaders(const Settings& settings, Plan* plan) {
-  Random random = Chance(settings.seed, 32, 0);
-  const bool fits = plan->store && !plan->store->upgrade_us && !plan->slow && !plan->addresses &&
-                    plan->launch_us.empty() && (settings.faults & kLimits) != 0;
-  if (!fits || !ChancePercent(&random, 6)) return;
+  Random random = MakeRandomStream(settings.seed, 32, 0);
+  const bool is_applicable = plan->store && !plan->store->upgrade_at_us && !plan->slowness &&
+                             !plan->has_addresses && plan->launch_times_us.empty() &&
+                             (settings.fault_mask & kTinyLimits) != 0;
+  if (!is_applicable || !ChancePercent(&random, 6)) return;
   RemoveAllFaults(plan);
-  UseUsualLimits(plan);
-  plan->writers = {};
-  plan->large_permille = 0;
+  UseDefaultLimits(plan);
+  plan->writer_limits = {};
+  plan->large_value_permille = 0;
   // As on a network, but the states are tiny, so few answers must fill a step.
   plan->options.applied_bytes_per_step = uint64_t{256} << 10;
-  plan->options.answer_bytes_per_step = 2'000;
-  plan->greedy = {static_cast<int>(random.Between(0, plan->nodes - 1)), ChancePercent(&random, 80)};
+  plan->options.reply_bytes_per_step = 2'000;
+  plan->greedy_reader = {static_cast<int>(random.Between(0, plan->node_count - 1)),
+                         ChancePercent(&random, 80)};
 }
 
 }  // namespace tidemark::simulation

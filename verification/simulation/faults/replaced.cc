@@ -1,7 +1,7 @@
 // Replaces the history that clients have seen: either all disks are put back to an old copy at
 // once, or one survivor's disk becomes a new cluster's and the other nodes come back empty. Raft
 // guarantees nothing in that case. What must hold are the guarantees to the clients, which continue
-// with their tokens, client ids and open writes.
+// with their tokens, client ids and pending writes.
 #include <memory>
 #include <string>
 #include <utility>
@@ -17,114 +17,119 @@ namespace tidemark::simulation {
 
 // Only once in a run, and only if there is a history.
 bool Simulation::MayReplaceHistory() const {
-  return !former_ && copy_ == nullptr && safety_checker_.configuration() != nullptr;
+  return !replaced_history_ && cluster_copy_ == nullptr &&
+         safety_checker_.configuration() != nullptr;
 }
 
 // Copies what all machines would find on their disks if they crashed now.
-void Simulation::CopyDisks(uint32_t ordinal, int64_t span_us) {
+void Simulation::CopyDisks(uint32_t ordinal, int64_t duration_us) {
   if (!MayReplaceHistory()) return;
-  copy_ = std::make_unique<Copy>();
+  cluster_copy_ = std::make_unique<ClusterCopy>();
   for (const Machine& machine : machines_) {
-    copy_->disks.push_back(machine.disk.Copy(&chance_));
-    copy_->was_odd.push_back(machine.was_odd);
+    cluster_copy_->disks.push_back(machine.disk.CrashedCopy(&random_));
+    cluster_copy_->has_diverged.push_back(machine.has_diverged);
   }
-  copy_->lost_disks = lost_disks_.size();
-  copy_->safety_checker = safety_checker_;
-  copy_->reference = reference_;
-  Emit("all disks are copied");
-  UndoAfter(span_us, ordinal);
+  cluster_copy_->lost_disk_count = lost_disks_.size();
+  cluster_copy_->safety_checker = safety_checker_;
+  cluster_copy_->reference = reference_executor_;
+  RecordFaultEvent("all disks are copied");
+  ScheduleFaultTimer(duration_us, ordinal);
 }
 
 void Simulation::RestoreDisks() {
-  if (copy_ == nullptr || former_) return;
-  StopAll();
-  CountPlayed(kRestored);
+  if (cluster_copy_ == nullptr || replaced_history_) return;
+  StopAllNodes();
+  CountFault(kRestoredDisks);
   for (Machine& machine : machines_) {
     const auto number = static_cast<size_t>(machine.number);
-    machine.disk = std::move(copy_->disks[number]);
-    machine.was_odd = copy_->was_odd[number];
+    machine.disk = std::move(cluster_copy_->disks[number]);
+    machine.has_diverged = cluster_copy_->has_diverged[number];
   }
-  lost_disks_.erase(lost_disks_.begin() + static_cast<std::ptrdiff_t>(copy_->lost_disks),
-                    lost_disks_.end());
-  const uint64_t common = copy_->safety_checker.committed().size();
-  ReplaceHistory(std::move(copy_->safety_checker), std::move(copy_->reference), common);
-  copy_.reset();
-  Emit("all disks are put back to their copies");
-  for (Machine& machine : machines_) Start(&machine);
+  lost_disks_.erase(
+      lost_disks_.begin() + static_cast<std::ptrdiff_t>(cluster_copy_->lost_disk_count),
+      lost_disks_.end());
+  const uint64_t common_index = cluster_copy_->safety_checker.committed().size();
+  ReplaceHistory(std::move(cluster_copy_->safety_checker), std::move(cluster_copy_->reference),
+                 common_index);
+  cluster_copy_.reset();
+  RecordFaultEvent("all disks are put back to their copies");
+  for (Machine& machine : machines_) StartNode(&machine);
 }
 
 // Exactly the entries that the survivor has count as committed.
-void Simulation::DoForce(Machine* survivor) {
-  if (!MayReplaceHistory() || survivor->was_odd) return;
-  StopAll();
+void Simulation::InjectForcedCluster(Machine* survivor) {
+  if (!MayReplaceHistory() || survivor->has_diverged) return;
+  StopAllNodes();
   std::string problem;
-  const std::optional<server::Recovered> found =
-      survivor->disk.Force(OwnerOf(*survivor), chance_.Next(), &problem);
-  if (!problem.empty())
-    safety_checker_.Fail("Durability", absl::StrCat(survivor->id, ": ", problem));
-  if (found) {
-    CountPlayed(kForced);
+  const std::optional<server::RecoveredState> recovered =
+      survivor->disk.ForceNewCluster(OwnerOf(*survivor), random_.Next(), &problem);
+  if (!problem.empty()) {
+    safety_checker_.RecordViolation("Durability", absl::StrCat(survivor->id, ": ", problem));
+  }
+  if (recovered) {
+    CountFault(kForcedCluster);
     const std::vector<raft::EntryRef>& committed = safety_checker_.committed();
     safety::SafetyChecker safety_checker;
-    safety::ReferenceExecutor reference(plan_.writers);
+    safety::ReferenceExecutor reference(plan_.writer_limits);
     Term prev_term;
-    uint64_t common = 0;
-    const auto add = [&](const raft::EntryRef& entry) {
-      safety_checker.Append(survivor->id, entry, prev_term);
-      safety_checker.Commit(survivor->id, entry);
+    uint64_t common_index = 0;
+    const auto commit_entry = [&](const raft::EntryRef& entry) {
+      safety_checker.OnAppend(survivor->id, entry, prev_term);
+      safety_checker.OnCommit(survivor->id, entry);
       reference.Commit(entry);
-      prev_term = entry->at.term;
-      const uint64_t index = entry->at.index.value();
-      const bool shared = index <= committed.size() && committed[index - 1]->at == entry->at;
-      if (shared && common == index - 1) common = index;
+      prev_term = entry->position.term;
+      const uint64_t index = entry->position.index.value();
+      const bool is_shared =
+          index <= committed.size() && committed[index - 1]->position == entry->position;
+      if (is_shared && common_index == index - 1) common_index = index;
     };
-    for (uint64_t i = 0; i < found->log_base.index.value(); ++i) add(committed[i]);
-    for (const raft::EntryRef& entry : found->log) add(entry);
-    ReplaceHistory(std::move(safety_checker), std::move(reference), common);
-    for (uint64_t i = common + 1; i <= reference_.last_index(); ++i) {
-      if (reference_.at(i).is_command) clients_.Committed(i, reference_.at(i));
+    for (uint64_t i = 0; i < recovered->log_base.index.value(); ++i) commit_entry(committed[i]);
+    for (const raft::EntryRef& entry : recovered->log) commit_entry(entry);
+    ReplaceHistory(std::move(safety_checker), std::move(reference), common_index);
+    for (uint64_t i = common_index + 1; i <= reference_executor_.last_index(); ++i) {
+      if (reference_executor_.at(i).is_command) clients_.OnCommitted(i, reference_executor_.at(i));
     }
-    Emit(absl::StrCat("the disk of ", survivor->id,
-                      " becomes a new cluster's, all others are emptied"));
+    RecordFaultEvent(absl::StrCat("the disk of ", survivor->id,
+                                  " becomes a new cluster's, all others are emptied"));
     for (Machine& other : machines_) {
       if (&other == survivor) continue;
       other.disk = SimulatedDisk(plan_.segment_bytes);
-      other.was_odd = false;
-      coverage_observer_.LostItsDisk(other);
+      other.has_diverged = false;
+      coverage_observer_.OnDiskLost(other);
     }
   }
-  for (Machine& machine : machines_) Start(&machine);
+  for (Machine& machine : machines_) StartNode(&machine);
 }
 
 // Also removes the messages that are under way.
-void Simulation::StopAll() {
+void Simulation::StopAllNodes() {
   EndFaultScript();
   for (Machine& machine : machines_) {
-    if (machine.up()) Stop(&machine);
-    machine.hung_until_us = 0;
-    machine.disk.Free();
+    if (machine.is_up()) StopNode(&machine);
+    machine.disk_hung_until_us = 0;
+    machine.disk.Unfill();
   }
-  events_.Drop([this](const Event& event) {
-    if (event.kind == EventKind::kMessage) post_.Take(event.what);
-    if (event.kind == EventKind::kReply) answers_.Take(event.what);
-    return event.kind == EventKind::kMessage || event.kind == EventKind::kReply ||
-           event.kind == EventKind::kArrival;
+  events_.RemoveIf([this](const Event& event) {
+    if (event.kind == EventKind::kMessage) messages_in_flight_.Take(event.argument);
+    if (event.kind == EventKind::kReplyArrival) replies_in_flight_.Take(event.argument);
+    return event.kind == EventKind::kMessage || event.kind == EventKind::kReplyArrival ||
+           event.kind == EventKind::kRequestArrival;
   });
 }
 
 void Simulation::ReplaceHistory(safety::SafetyChecker&& safety_checker,
-                                safety::ReferenceExecutor&& reference, uint64_t common) {
-  TM_ASSERT(!former_);
-  TM_ASSERT(common <= reference.last_index());
-  clients_.Close();
+                                safety::ReferenceExecutor&& reference, uint64_t common_index) {
+  TM_ASSERT(!replaced_history_);
+  TM_ASSERT(common_index <= reference.last_index());
+  clients_.CompleteHistory();
   if (safety_checker_.violation()) return;
-  former_ = clients_.history();
+  replaced_history_ = clients_.history();
   replaced_at_us_ = now_us_;
-  if (replicas_ != nullptr) replicas_->HistoryIsReplaced();
+  if (replicas_ != nullptr) replicas_->BeforeHistoryReplaced();
   safety_checker_ = std::move(safety_checker);
-  reference_ = std::move(reference);
-  clients_.HistoryReplaced(common);
-  if (programs_ != nullptr) programs_->HistoryMayBeLost();
+  reference_executor_ = std::move(reference);
+  clients_.OnHistoryReplaced(common_index);
+  if (programs_ != nullptr) programs_->AllowSessionRefusals();
 }
 
 }  // namespace tidemark::simulation

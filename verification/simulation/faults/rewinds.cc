@@ -20,87 +20,94 @@ namespace {
 constexpr size_t kMaxPastDisks = 6;  // of each machine
 
 void KeepPastDisk(SimulatedDisk disk, Machine* machine, Random* random) {
-  std::vector<SimulatedDisk>& past = machine->past_disks;
-  if (past.size() < kMaxPastDisks) return past.push_back(std::move(disk));
-  past[static_cast<size_t>(random->Between(0, std::ssize(past) - 1))] = std::move(disk);
+  std::vector<SimulatedDisk>& past_disks = machine->past_disks;
+  if (past_disks.size() < kMaxPastDisks) return past_disks.push_back(std::move(disk));
+  past_disks[static_cast<size_t>(random->Between(0, std::ssize(past_disks) - 1))] = std::move(disk);
 }
 
 }  // namespace
 
 // Copies all disks. Often a new term begins then, which can happen again once they are put back,
 // and often some node misses it.
-void Simulation::DoRewind(uint32_t ordinal, Random* random) {
+void Simulation::InjectRewind(uint32_t ordinal, Random* random) {
   if (rewind_ != nullptr) return;
   rewind_ = std::make_unique<Rewind>();
   rewind_->random = Random(random->Next());
-  for (const Machine& machine : machines_) rewind_->copies.push_back(machine.disk.Copy(&chance_));
-  Emit("all disks are copied");
-  Machine* const drawn = &machines_[static_cast<size_t>(injections_[ordinal].node)];
-  const int leader = Leader();
-  if (leader >= 0 && ChancePercent(random, 70)) Restart(&machines_[static_cast<size_t>(leader)]);
-  if (drawn->up() && ChancePercent(random, 40)) Crash(drawn);
-  UndoAfter(random->Between(1, 2'000) * kMs, ordinal);
+  for (const Machine& machine : machines_) {
+    rewind_->disk_copies.push_back(machine.disk.CrashedCopy(&random_));
+  }
+  RecordFaultEvent("all disks are copied");
+  Machine* const drawn_machine = &machines_[static_cast<size_t>(injections_[ordinal].node)];
+  const int leader = FindLeader();
+  if (leader >= 0 && ChancePercent(random, 70)) {
+    CrashAndRestart(&machines_[static_cast<size_t>(leader)]);
+  }
+  if (drawn_machine->is_up() && ChancePercent(random, 40)) Crash(drawn_machine);
+  ScheduleFaultTimer(random->Between(1, 2'000) * kMillisecondUs, ordinal);
 }
 
 void Simulation::ContinueRewind(uint32_t ordinal) {
   Random* const random = &rewind_->random;
-  switch (rewind_->next) {
-    case Rewind::Stage::kGoBack:
-      GoBack();
-      rewind_->next = Rewind::Stage::kStart;
-      return UndoAfter(random->Between(0, 100) * kMs, ordinal);
-    case Rewind::Stage::kStart:
+  switch (rewind_->next_stage) {
+    case Rewind::Stage::kRewindDisks:
+      RewindDisks();
+      rewind_->next_stage = Rewind::Stage::kStartRewound;
+      return ScheduleFaultTimer(random->Between(0, 100) * kMillisecondUs, ordinal);
+    case Rewind::Stage::kStartRewound:
       for (Machine& machine : machines_) {
-        if (!rewind_->down[static_cast<size_t>(machine.number)]) StartAgain(&machine);
+        if (!rewind_->stays_down[static_cast<size_t>(machine.number)]) StartIfDown(&machine);
       }
-      rewind_->next = Rewind::Stage::kReturn;
-      return UndoAfter(random->Between(1, 3'000) * kMs, ordinal);
-    case Rewind::Stage::kReturn:
-      for (Machine& machine : machines_) StartAgain(&machine);
+      rewind_->next_stage = Rewind::Stage::kStartAll;
+      return ScheduleFaultTimer(random->Between(1, 3'000) * kMillisecondUs, ordinal);
+    case Rewind::Stage::kStartAll:
+      for (Machine& machine : machines_) StartIfDown(&machine);
       return rewind_.reset();
   }
 }
 
 // In half of the cases a minority is down and all others go back, so that they can write another
 // history. Otherwise each machine goes back, is down or runs on.
-void Simulation::GoBack() {
+void Simulation::RewindDisks() {
   Random* const random = &rewind_->random;
-  CountPlayed(kRewind);
-  rewound_ = true;
-  programs_->HistoryMayBeLost();
-  const bool all_others = ChancePercent(random, 50);
-  for (int i = 0; all_others && i < (plan_.nodes - 1) / 2; ++i) {
-    rewind_->down[static_cast<size_t>(random->Between(0, plan_.nodes - 1))] = true;
+  CountFault(kRewind);
+  was_rewound_ = true;
+  programs_->AllowSessionRefusals();
+  const bool rewinds_all_running = ChancePercent(random, 50);
+  for (int i = 0; rewinds_all_running && i < (plan_.node_count - 1) / 2; ++i) {
+    rewind_->stays_down[static_cast<size_t>(random->Between(0, plan_.node_count - 1))] = true;
   }
   for (Machine& machine : machines_) {
     const auto number = static_cast<size_t>(machine.number);
-    if (!all_others) rewind_->down[number] = ChancePercent(random, 30);
-    const bool goes_back = all_others ? !rewind_->down[number] : ChancePercent(random, 50);
-    if (machine.up() && (goes_back || rewind_->down[number])) Crash(&machine);
-    SimulatedDisk& other = rewind_->copies[number];
-    if (goes_back) {
-      if (ChancePercent(random, 20)) other = DrawPastDisk(machine, random);
-      std::swap(machine.disk, other);
-      Emit(absl::StrCat("the disk of ", machine.id, " goes back; its log ends at index ",
-                        machine.disk.durable().last().index.value()));
+    if (!rewinds_all_running) rewind_->stays_down[number] = ChancePercent(random, 30);
+    const bool is_rewound =
+        rewinds_all_running ? !rewind_->stays_down[number] : ChancePercent(random, 50);
+    if (machine.is_up() && (is_rewound || rewind_->stays_down[number])) Crash(&machine);
+    SimulatedDisk& saved_disk = rewind_->disk_copies[number];
+    if (is_rewound) {
+      if (ChancePercent(random, 20)) saved_disk = DrawPastDisk(machine, random);
+      std::swap(machine.disk, saved_disk);
+      RecordFaultEvent(absl::StrCat("the disk of ", machine.id,
+                                    " goes back; its log ends at index ",
+                                    machine.disk.durable().last().index.value()));
     }
-    KeepPastDisk(std::move(other), &machine, random);
+    KeepPastDisk(std::move(saved_disk), &machine, random);
   }
 }
 
 // The disk may be of a history that was left before, or of the time before the first start.
 SimulatedDisk Simulation::DrawPastDisk(const Machine& machine, Random* random) {
-  const auto drawn = static_cast<size_t>(random->Between(0, std::ssize(machine.past_disks)));
-  if (drawn == machine.past_disks.size()) return SimulatedDisk(plan_.segment_bytes);
-  return machine.past_disks[drawn].Copy(&chance_);
+  const auto disk_index = static_cast<size_t>(random->Between(0, std::ssize(machine.past_disks)));
+  if (disk_index == machine.past_disks.size()) return SimulatedDisk(plan_.segment_bytes);
+  return machine.past_disks[disk_index].CrashedCopy(&random_);
 }
 
 // Stands for --on-rollback=rejoin.
-void Simulation::Rejoin(Machine* machine) {
-  Emit(absl::StrCat(machine->id, " finds that its disk was rolled back, and empties it"));
-  Stop(machine);
-  LoseDisk(machine);
-  LaunchAfter(chance_.Between(1, 500) * kMs, *machine);
+void Simulation::WipeAndRejoin(Machine* machine) {
+  RecordFaultEvent(
+      absl::StrCat(machine->id, " finds that its disk was rolled back, and empties it"));
+  StopNode(machine);
+  WipeDisk(machine);
+  ScheduleRestart(random_.Between(1, 500) * kMillisecondUs, *machine);
 }
 
 }  // namespace tidemark::simulation

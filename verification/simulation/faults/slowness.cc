@@ -7,31 +7,35 @@
 namespace tidemark::simulation {
 
 void Simulation::SlowDown() {
-  const SlowPlan& slow = *plan_.slow;
-  CountPlayed(kSlow);
-  network_.SlowDown(slow.round_trip, slow.bytes_per_second);
+  const SlownessPlan& slowness = *plan_.slowness;
+  CountFault(kSlowCluster);
+  network_.SlowDown(slowness.extra_round_trip, slowness.bytes_per_second);
   for (Machine& machine : machines_) {
-    if ((slow.disks & 1u << machine.number) != 0) machine.lasting_sync_us = slow.sync.us;
+    if ((slowness.slow_disk_mask & 1u << machine.number) != 0) {
+      machine.max_extra_sync_delay_us = slowness.extra_sync_time.us;
+    }
   }
-  Emit(absl::StrCat("from now on a round trip takes up to ", slow.round_trip.ToMillis(),
-                    " ms more, a sync up to ", slow.sync.ToMillis(),
-                    " ms more, and a link carries ", slow.bytes_per_second,
-                    " bytes a second (0: any number)"));
+  RecordFaultEvent(absl::StrCat("from now on a round trip takes up to ",
+                                slowness.extra_round_trip.ToMillis(), " ms more, a sync up to ",
+                                slowness.extra_sync_time.ToMillis(),
+                                " ms more, and a link carries ", slowness.bytes_per_second,
+                                " bytes a second (0: any number)"));
 }
 
 bool Simulation::MustKeepLeader() const {
-  return plan_.slow && plan_.slow->healthy && phase_ == Phase::kFaults &&
-         now_us_ >= plan_.slow->adapted_us();
+  return plan_.slowness && plan_.slowness->has_no_other_faults && phase_ == Phase::kFaults &&
+         now_us_ >= plan_.slowness->adapted_by_us();
 }
 
-void Simulation::FailSteadyLeader(const std::string& what) {
-  const SlowPlan& slow = *plan_.slow;
-  safety_checker_.Fail(
+void Simulation::FailUnstableLeader(const std::string& description) {
+  const SlownessPlan& slowness = *plan_.slowness;
+  safety_checker_.RecordViolation(
       "steady leader",
-      absl::StrCat(what, " ", (now_us_ - slow.from_us) / kMs,
+      absl::StrCat(description, " ", (now_us_ - slowness.starts_at_us) / kMillisecondUs,
                    " ms after a healthy cluster became slow (round trips of ",
-                   slow.round_trip.ToMillis(), " ms, syncs of ", slow.sync.ToMillis(), " ms, ",
-                   slow.bytes_per_second, " bytes a second)"));
+                   slowness.extra_round_trip.ToMillis(), " ms, syncs of ",
+                   slowness.extra_sync_time.ToMillis(), " ms, ", slowness.bytes_per_second,
+                   " bytes a second)"));
 }
 
 }  // namespace tidemark::simulation

@@ -6,8 +6,8 @@
 
 namespace tidemark::simulation {
 
-void Simulation::Upgrade() {
-  events_.Push(now_us_ + 300 * kMs, EventKind::kUpgrade, 0, 0);
+void Simulation::ContinueUpgrade() {
+  events_.Push(now_us_ + 300 * kMillisecondUs, EventKind::kUpgrade, 0, 0);
   // A founder without hellos takes all others to run its own program.
   if (safety_checker_.configuration() == nullptr) return;
   for (Machine& machine : machines_) {
@@ -15,16 +15,16 @@ void Simulation::Upgrade() {
     // A restart is a fault. Hellos go on, because a write may wait for a raise that was lost.
     if (phase_ != Phase::kFaults) return;
     machine.newest_level = raft::kNewestLevel;
-    Emit(absl::StrCat(machine.id, " gets the new program"));
-    if (machine.up()) return Restart(&machine);
+    RecordFaultEvent(absl::StrCat(machine.id, " gets the new program"));
+    if (machine.is_up()) return CrashAndRestart(&machine);
   }
-  const int leader = Leader();
+  const int leader = FindLeader();
   if (leader < 0 || safety_checker_.configuration()->level == raft::kNewestLevel) return;
   // Only a hello tells a peer's level.
   for (const Machine& peer : machines_) {
-    if (!peer.up() || peer.number == leader || peer.is_second_cluster) continue;
-    Feed(&machines_[static_cast<size_t>(leader)],
-         server::PeerConnected{{.node = peer.member(), .newest_level = peer.newest_level}});
+    if (!peer.is_up() || peer.number == leader || peer.is_in_second_cluster) continue;
+    DeliverInput(&machines_[static_cast<size_t>(leader)],
+                 server::PeerConnected{{.node = peer.member(), .newest_level = peer.newest_level}});
   }
 }
 

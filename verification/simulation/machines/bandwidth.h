@@ -11,25 +11,25 @@
 
 namespace tidemark::simulation {
 
-enum class Lane : uint8_t { kUrgent, kSnapshots, kRest };
-constexpr size_t kLanes = 3;
+enum class Channel : uint8_t { kUrgent, kSnapshots, kGeneral };
+constexpr size_t kChannelCount = 3;
 
-// What a message means to a link.
-struct Load {
-  Lane lane = Lane::kRest;  // its connection
-  int64_t bytes = 0;        // of its frame
+// A link needs to know only which connection a message uses and how large its frame is.
+struct LinkLoad {
+  Channel channel = Channel::kGeneral;
+  int64_t bytes = 0;
 };
-Load LoadOf(const server::PeerMessage& message);
+LinkLoad LinkLoadOf(const server::PeerMessage& message);
 
 class Bandwidth {
  public:
-  // Returns when a message arrives that is sent now, and whose last byte then travels for
-  // `delay_us`. `bytes_per_second` is zero if there is no limit.
-  int64_t Carry(Load load, int64_t now_us, int64_t delay_us, int64_t bytes_per_second);
+  // Returns the arrival time of a message that is sent at `now_us`. `delay_us` is the propagation
+  // delay. `bytes_per_second` is zero if there is no limit.
+  int64_t Transmit(LinkLoad load, int64_t now_us, int64_t delay_us, int64_t bytes_per_second);
 
  private:
-  std::array<int64_t, kLanes> busy_until_us_{};
-  std::array<int64_t, kLanes> last_arrival_us_{};
+  std::array<int64_t, kChannelCount> busy_until_us_{};
+  std::array<int64_t, kChannelCount> last_arrival_us_{};
 };
 
 }  // namespace tidemark::simulation

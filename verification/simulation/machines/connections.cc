@@ -12,44 +12,48 @@ namespace tidemark::simulation {
 namespace {
 
 // After this long without an acknowledgement the system gives a connection up.
-constexpr int64_t kUnacknowledgedUs = 1'500 * kMs;
-constexpr int64_t kLookForCutsEveryUs = 250 * kMs;
+constexpr int64_t kTcpTimeoutUs = 1'500 * kMillisecondUs;
+constexpr int64_t kCutCheckIntervalUs = 250 * kMillisecondUs;
 
-net::Address ParsedAddressOf(int host) {
-  return *net::ParseAddress(AddressOf(host), net::kPeerPort);
+net::Address ParsedAddressOf(int address_number) {
+  return *net::ParseAddress(AddressOf(address_number), net::kPeerPort);
 }
 
 }  // namespace
 
-Connections::Connections(const World& world) : world_(world) {}
+Connections::Connections(const Context& context) : context_(context) {}
 Connections::~Connections() = default;
 
-void Connections::Started(const Machine& machine, const std::vector<NodeId>& founders,
-                          bool bootstraps) {
+void Connections::OnNodeStarted(const Machine& machine, const std::vector<NodeId>& founders,
+                                bool may_bootstrap) {
   net::LinkOptions options;
   options.hello.versions = {wire::kOldestPeerVersion, wire::kNewestPeerVersion};
   options.hello.node_ids = founders;
-  options.hello.peer_address = options.hello.client_address = AddressOf(machine.host_number);
-  options.hello.bootstraps = bootstraps;
-  for (const auto& [id, host] : machine.notified_hosts) options.cluster[id] = ParsedAddressOf(host);
+  options.hello.peer_address = options.hello.client_address = AddressOf(machine.address_number);
+  options.hello.may_bootstrap = may_bootstrap;
+  for (const auto& [id, address_number] : machine.known_addresses) {
+    options.cluster[id] = ParsedAddressOf(address_number);
+  }
   ProcessOf(machine.number).links = std::make_unique<net::Links>(
-      std::move(options), ClockOf(machine.number), world_.chance->Next());
-  Post(kLookForCutsEveryUs, {Note::Kind::kLook, {machine.number, machine.boot_id}});
-  Stepped(machine);
+      std::move(options), LocalTimeOf(machine.number), context_.random_stream->Next());
+  ScheduleEvent(kCutCheckIntervalUs,
+                {ScheduledEvent::Kind::kCheckCuts, {machine.number, machine.boot_id}});
+  AfterStep(machine);
 }
 
 // If only the process has died, its system resets the connections. A dead machine says nothing.
-void Connections::Stopped(const Machine& machine) {
-  const Process ended = std::exchange(ProcessOf(machine.number), {});
-  const bool silently = ChancePercent(world_.chance, 30);
-  for (const auto& [id, socket] : ended.sockets) {
-    if (socket.other) NotifyClosed(machine.number, *socket.other, silently);
+void Connections::OnNodeStopped(const Machine& machine) {
+  const Process stopped_process = std::exchange(ProcessOf(machine.number), {});
+  const bool silently = ChancePercent(context_.random_stream, 30);
+  for (const auto& [id, socket] : stopped_process.sockets) {
+    if (socket.remote_end) NotifyClosed(machine.number, *socket.remote_end, silently);
   }
 }
 
-void Connections::Stepped(const Machine& machine) {
-  ProcessOf(machine.number).links->Update(ClockOf(machine.number), net::ViewOf(*machine.server));
-  CarryOut(machine.number);
+void Connections::AfterStep(const Machine& machine) {
+  ProcessOf(machine.number)
+      .links->Update(LocalTimeOf(machine.number), net::ServerViewOf(*machine.server));
+  ProcessOutput(machine.number);
 }
 
 std::vector<server::Input> Connections::TakeInputs(const Machine& machine) {
@@ -57,130 +61,143 @@ std::vector<server::Input> Connections::TakeInputs(const Machine& machine) {
 }
 
 bool Connections::IsCut(int a, int b) const {
-  return world_.network.IsCut(a, b) || world_.network.IsCut(b, a);
+  return context_.network.IsCut(a, b) || context_.network.IsCut(b, a);
 }
 
-bool Connections::IsOpen(const End& end) const {
+bool Connections::IsOpen(const SocketEnd& end) const {
   return MachineAt(end.machine).boot_id == end.boot_id &&
          processes_[static_cast<size_t>(end.machine)].sockets.contains(end.id);
 }
 
-void Connections::Post(int64_t after_us, Note note) {
-  const int machine = note.to.machine;
-  world_.events->Push(world_.now_us + after_us, EventKind::kConnection, machine,
-                      notes_.Put(std::move(note)));
+void Connections::ScheduleEvent(int64_t delay_us, ScheduledEvent scheduled) {
+  const int machine = scheduled.to.machine;
+  context_.events->Push(context_.now_us + delay_us, EventKind::kConnectionEvent, machine,
+                        scheduled_events_.Put(std::move(scheduled)));
 }
 
-void Connections::Pass(const Event& event) {
-  const Note note = std::move(notes_.Take(event.what));
-  const int machine = note.to.machine;
+void Connections::HandleEvent(const Event& event) {
+  const ScheduledEvent scheduled = std::move(scheduled_events_.Take(event.argument));
+  const int machine = scheduled.to.machine;
   Process& process = ProcessOf(machine);
-  if (MachineAt(machine).boot_id != note.to.boot_id) {
-    if (note.from) NotifyClosed(machine, *note.from, /*silently=*/false);
+  if (MachineAt(machine).boot_id != scheduled.to.boot_id) {
+    if (scheduled.from) NotifyClosed(machine, *scheduled.from, /*silently=*/false);
     return;
   }
-  switch (note.kind) {
-    case Note::Kind::kWake:
-      if (process.wakes_us == world_.now_us) process.wakes_us = -1;
-      process.links->PassDeadline(ClockOf(machine));
+  switch (scheduled.kind) {
+    case ScheduledEvent::Kind::kWake:
+      if (process.scheduled_wake_us == context_.now_us) process.scheduled_wake_us = -1;
+      process.links->ProcessTimeouts(LocalTimeOf(machine));
       break;
-    case Note::Kind::kLook:
-      LookForCuts(note.to);
+    case ScheduledEvent::Kind::kCheckCuts:
+      TimeOutCutSockets(scheduled.to);
       break;
-    case Note::Kind::kHello:
-      Greet(note);
+    case ScheduledEvent::Kind::kHello:
+      OnHello(scheduled);
       break;
-    case Note::Kind::kAnswer:
-      TakeAnswer(note);
+    case ScheduledEvent::Kind::kHelloReply:
+      OnHelloReply(scheduled);
       break;
-    case Note::Kind::kClosed:
-      Break(machine, note.to.id, "Connection reset by peer");
+    case ScheduledEvent::Kind::kClosed:
+      BreakSocket(machine, scheduled.to.id, "Connection reset by peer");
       break;
   }
-  CarryOut(machine);
+  ProcessOutput(machine);
 }
 
-void Connections::CarryOut(int machine) {
+void Connections::ProcessOutput(int machine) {
   Process& process = ProcessOf(machine);
   if (!process.links->output()->empty()) {
     net::LinkOutput out = std::exchange(*process.links->output(), {});
-    for (net::Call& call : out.calls) Dial(machine, std::move(call));
-    for (const net::ConnectionId id : out.ends) Release(machine, id);
+    for (net::DialRequest& dial : out.dials) Dial(machine, std::move(dial));
+    for (const net::ConnectionId id : out.closes) ReleaseSocket(machine, id);
     for (server::Input& input : out.inputs) process.inputs.push_back(std::move(input));
   }
   if (process.links->deadline() == Time::Never()) return;
   const int64_t at_us =
-      std::max(world_.now_us, MachineAt(machine).clock.WhenItShows(process.links->deadline()));
-  if (process.wakes_us >= 0 && process.wakes_us <= at_us) return;
-  process.wakes_us = at_us;
-  Post(at_us - world_.now_us, {Note::Kind::kWake, {machine, MachineAt(machine).boot_id}});
+      std::max(context_.now_us, MachineAt(machine).clock.TrueTimeOf(process.links->deadline()));
+  if (process.scheduled_wake_us >= 0 && process.scheduled_wake_us <= at_us) return;
+  process.scheduled_wake_us = at_us;
+  ScheduleEvent(at_us - context_.now_us,
+                {ScheduledEvent::Kind::kWake, {machine, MachineAt(machine).boot_id}});
 }
 
 // The hello follows TCP's own handshake. Where nobody listens, some hosts refuse the call, and
 // others are silent.
-void Connections::Dial(int machine, net::Call call) {
-  const End own{machine, MachineAt(machine).boot_id, call.id};
-  ProcessOf(machine).sockets[call.id] = {.calls = true, .caller = call.hello.node};
-  const std::string address = net::ToString(call.address);
-  const int64_t delay_us = world_.network.Delay(world_.chance).us;
-  for (const Machine& callee : world_.machines) {
-    if (!callee.up() || AddressOf(callee.host_number) != address) continue;
+void Connections::Dial(int machine, net::DialRequest dial) {
+  const SocketEnd caller_end{machine, MachineAt(machine).boot_id, dial.id};
+  ProcessOf(machine).sockets[dial.id] = {.is_outgoing = true, .caller = dial.hello.node};
+  const std::string address = net::ToString(dial.address);
+  const int64_t delay_us = context_.network.DrawPeerDelay(context_.random_stream).us;
+  for (const Machine& callee : context_.machines) {
+    if (!callee.is_up() || AddressOf(callee.address_number) != address) continue;
     if (IsCut(machine, callee.number)) return;
-    return Post(3 * delay_us,
-                {Note::Kind::kHello, {callee.number, callee.boot_id}, own, std::move(call.hello)});
+    return ScheduleEvent(3 * delay_us, {ScheduledEvent::Kind::kHello,
+                                        {callee.number, callee.boot_id},
+                                        caller_end,
+                                        std::move(dial.hello)});
   }
-  if (call.address.host.back() % 2 == 0) Post(2 * delay_us, {Note::Kind::kClosed, own});
-}
-
-void Connections::Greet(const Note& note) {
-  const int machine = note.to.machine;
-  Process& process = ProcessOf(machine);
-  net::Greeting greeting = process.links->Greeted(ClockOf(machine), note.hello);
-  if (greeting.id) {
-    process.sockets[greeting.id] = {.other = note.from, .whole_at_us = world_.now_us};
+  if (dial.address.host.back() % 2 == 0) {
+    ScheduleEvent(2 * delay_us, {ScheduledEvent::Kind::kClosed, caller_end});
   }
-  Post(world_.network.Delay(world_.chance).us,
-       {Note::Kind::kAnswer, *note.from, End{machine, note.to.boot_id, greeting.id},
-        std::move(greeting.answer)});
 }
 
-void Connections::TakeAnswer(const Note& note) {
-  const int machine = note.to.machine;
-  if (!IsOpen(note.to)) return NotifyClosed(machine, *note.from, /*silently=*/false);
+void Connections::OnHello(const ScheduledEvent& scheduled) {
+  const int machine = scheduled.to.machine;
   Process& process = ProcessOf(machine);
-  Socket& socket = process.sockets.at(note.to.id);
-  socket.other = note.from;
-  socket.whole_at_us = world_.now_us;
-  process.links->Answered(ClockOf(machine), note.to.id, note.hello);
+  net::HelloReply hello_reply =
+      process.links->OnIncomingHello(LocalTimeOf(machine), scheduled.hello);
+  if (hello_reply.id) {
+    process.sockets[hello_reply.id] = {.remote_end = scheduled.from,
+                                       .last_reachable_us = context_.now_us};
+  }
+  ScheduleEvent(
+      context_.network.DrawPeerDelay(context_.random_stream).us,
+      {ScheduledEvent::Kind::kHelloReply, *scheduled.from,
+       SocketEnd{machine, scheduled.to.boot_id, hello_reply.id}, std::move(hello_reply.hello)});
 }
 
-void Connections::Break(int machine, net::ConnectionId id, const std::string& reason) {
-  Release(machine, id);
-  ProcessOf(machine).links->Closed(ClockOf(machine), id, reason);
+void Connections::OnHelloReply(const ScheduledEvent& scheduled) {
+  const int machine = scheduled.to.machine;
+  if (!IsOpen(scheduled.to)) return NotifyClosed(machine, *scheduled.from, /*silently=*/false);
+  Process& process = ProcessOf(machine);
+  Socket& socket = process.sockets.at(scheduled.to.id);
+  socket.remote_end = scheduled.from;
+  socket.last_reachable_us = context_.now_us;
+  process.links->OnHelloReply(LocalTimeOf(machine), scheduled.to.id, scheduled.hello);
 }
 
-void Connections::Release(int machine, net::ConnectionId id) {
+void Connections::BreakSocket(int machine, net::ConnectionId id, const std::string& reason) {
+  ReleaseSocket(machine, id);
+  ProcessOf(machine).links->OnConnectionClosed(LocalTimeOf(machine), id, reason);
+}
+
+void Connections::ReleaseSocket(int machine, net::ConnectionId id) {
   const auto socket = ProcessOf(machine).sockets.extract(id);
-  if (socket.empty() || !socket.mapped().other) return;
-  NotifyClosed(machine, *socket.mapped().other, /*silently=*/false);
+  if (socket.empty() || !socket.mapped().remote_end) return;
+  NotifyClosed(machine, *socket.mapped().remote_end, /*silently=*/false);
 }
 
-void Connections::NotifyClosed(int machine, const End& other, bool silently) {
-  if (!IsOpen(other)) return;
-  const bool unheard = silently || IsCut(machine, other.machine);
-  Post(unheard ? kUnacknowledgedUs : world_.network.Delay(world_.chance).us,
-       {Note::Kind::kClosed, other});
+void Connections::NotifyClosed(int machine, const SocketEnd& remote_end, bool silently) {
+  if (!IsOpen(remote_end)) return;
+  const bool is_close_lost = silently || IsCut(machine, remote_end.machine);
+  ScheduleEvent(
+      is_close_lost ? kTcpTimeoutUs : context_.network.DrawPeerDelay(context_.random_stream).us,
+      {ScheduledEvent::Kind::kClosed, remote_end});
 }
 
-void Connections::LookForCuts(const End& process) {
-  std::vector<net::ConnectionId> given_up;
+void Connections::TimeOutCutSockets(const SocketEnd& process) {
+  std::vector<net::ConnectionId> timed_out;
   for (auto& [id, socket] : ProcessOf(process.machine).sockets) {
-    if (!socket.other) continue;
-    if (!IsCut(process.machine, socket.other->machine)) socket.whole_at_us = world_.now_us;
-    if (world_.now_us - socket.whole_at_us >= kUnacknowledgedUs) given_up.push_back(id);
+    if (!socket.remote_end) continue;
+    if (!IsCut(process.machine, socket.remote_end->machine)) {
+      socket.last_reachable_us = context_.now_us;
+    }
+    if (context_.now_us - socket.last_reachable_us >= kTcpTimeoutUs) timed_out.push_back(id);
   }
-  for (const net::ConnectionId id : given_up) Break(process.machine, id, "Connection timed out");
-  Post(kLookForCutsEveryUs, {Note::Kind::kLook, process});
+  for (const net::ConnectionId id : timed_out) {
+    BreakSocket(process.machine, id, "Connection timed out");
+  }
+  ScheduleEvent(kCutCheckIntervalUs, {ScheduledEvent::Kind::kCheckCuts, process});
 }
 
 std::optional<int> Connections::Route(const Machine& from, const server::PeerMessage& message) {
@@ -188,20 +205,20 @@ std::optional<int> Connections::Route(const Machine& from, const server::PeerMes
   const std::optional<net::Route> route = process.links->RouteOf(message);
   if (!route) return std::nullopt;
   const Socket& socket = process.sockets.at(route->id);
-  if (!socket.other || !IsOpen(*socket.other)) return std::nullopt;
-  if (net::ReasonToClose(socket.caller, message.header, /*join=*/std::nullopt).empty()) {
-    return socket.other->machine;
+  if (!socket.remote_end || !IsOpen(*socket.remote_end)) return std::nullopt;
+  if (net::ReasonToClose(socket.caller, message.header, /*join_cluster=*/std::nullopt).empty()) {
+    return socket.remote_end->machine;
   }
-  NotifyClosed(from.number, *socket.other, /*silently=*/false);
+  NotifyClosed(from.number, *socket.remote_end, /*silently=*/false);
   return std::nullopt;
 }
 
-bool Connections::Reaches(const Machine& from, const Machine& to) const {
+bool Connections::HasConnection(const Machine& from, const Machine& to) const {
   const auto& sockets = processes_[static_cast<size_t>(from.number)].sockets;
-  return std::any_of(sockets.begin(), sockets.end(), [&](const auto& one) {
-    const Socket& socket = one.second;
-    return socket.calls && socket.other && socket.other->machine == to.number &&
-           IsOpen(*socket.other);
+  return std::any_of(sockets.begin(), sockets.end(), [&](const auto& entry) {
+    const Socket& socket = entry.second;
+    return socket.is_outgoing && socket.remote_end && socket.remote_end->machine == to.number &&
+           IsOpen(*socket.remote_end);
   });
 }
 

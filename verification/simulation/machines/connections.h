@@ -22,83 +22,84 @@ namespace tidemark::simulation {
 
 class Connections {
  public:
-  // What it refers to must outlive the connections.
-  struct World {
+  // The referenced objects must outlive the Connections object.
+  struct Context {
     const std::vector<Machine>& machines;
     const Network& network;
     const int64_t& now_us;
-    Random* chance;
+    Random* random_stream;
     EventQueue* events;
   };
 
-  explicit Connections(const World& world);
+  explicit Connections(const Context& context);
   ~Connections();
 
-  // To be called when `machine` has a new node, before its first step. If that may bootstrap a
-  // cluster, then one of `founders`.
-  void Started(const Machine& machine, const std::vector<NodeId>& founders, bool bootstraps);
-  void Stopped(const Machine& machine);
-  // To be called after each step of its node.
-  void Stepped(const Machine& machine);
-  // Handles an EventKind::kConnection. It concerns the machine `event.node`.
-  void Pass(const Event& event);
-  // Returns what its node is to be told since the last call.
+  // Call this after the node on `machine` starts and before its first step. If `may_bootstrap` is
+  // true, the node may bootstrap a cluster whose members are `founders`.
+  void OnNodeStarted(const Machine& machine, const std::vector<NodeId>& founders,
+                     bool may_bootstrap);
+  void OnNodeStopped(const Machine& machine);
+  // Call this after each step of the node on `machine`.
+  void AfterStep(const Machine& machine);
+  // Handles an EventKind::kConnectionEvent. It concerns the machine `event.node`.
+  void HandleEvent(const Event& event);
+  // Returns the inputs that were queued for the node on `machine` since the last call.
   std::vector<server::Input> TakeInputs(const Machine& machine);
 
-  // Returns the number of the machine that gets the message; nullopt if none does.
+  // Returns the number of the machine that gets the message, or nullopt if none does.
   std::optional<int> Route(const Machine& from, const server::PeerMessage& message);
   // Returns whether `from` has a connection to `to` that both have accepted.
-  bool Reaches(const Machine& from, const Machine& to) const;
+  bool HasConnection(const Machine& from, const Machine& to) const;
 
  private:
-  // A process's end of a connection.
-  struct End {
+  // This identifies one process's end of a connection.
+  struct SocketEnd {
     int machine = 0;
     uint32_t boot_id = 0;
     net::ConnectionId id;
   };
   struct Socket {
-    std::optional<End> other;  // nullopt until a call is answered
-    bool calls = false;        // this end has made the connection
+    std::optional<SocketEnd> remote_end;  // This is nullopt until the dial is answered.
+    bool is_outgoing = false;
     Member caller;
-    int64_t whole_at_us = 0;  // when it was last seen not to be cut
+    int64_t last_reachable_us = 0;  // The link was last seen intact at this time.
   };
   struct Process {
-    std::unique_ptr<net::Links> links;  // null while the machine is down
+    std::unique_ptr<net::Links> links;  // This is null while the machine is down.
     std::map<net::ConnectionId, Socket> sockets;
     std::vector<server::Input> inputs;
-    int64_t wakes_us = -1;
+    int64_t scheduled_wake_us = -1;
   };
-  // What is on its way to a process.
-  struct Note {
-    enum class Kind { kWake, kLook, kHello, kAnswer, kClosed };
+  // This is a timer or a packet that will reach a process later.
+  struct ScheduledEvent {
+    enum class Kind { kWake, kCheckCuts, kHello, kHelloReply, kClosed };
     Kind kind = Kind::kWake;
-    End to;
-    std::optional<End> from = {};
+    SocketEnd to;
+    std::optional<SocketEnd> from = {};
     net::Hello hello = {};
   };
 
   Process& ProcessOf(int machine) { return processes_[static_cast<size_t>(machine)]; }
   const Machine& MachineAt(int number) const {
-    return world_.machines[static_cast<size_t>(number)];
+    return context_.machines[static_cast<size_t>(number)];
   }
-  Time ClockOf(int machine) const { return MachineAt(machine).clock.Read(world_.now_us); }
+  Time LocalTimeOf(int machine) const { return MachineAt(machine).clock.Read(context_.now_us); }
   bool IsCut(int a, int b) const;
-  bool IsOpen(const End& end) const;
-  void Post(int64_t after_us, Note note);
-  void CarryOut(int machine);
-  void Dial(int machine, net::Call call);
-  void Greet(const Note& note);
-  void TakeAnswer(const Note& note);
+  bool IsOpen(const SocketEnd& end) const;
+  void ScheduleEvent(int64_t delay_us, ScheduledEvent scheduled);
+  void ProcessOutput(int machine);
+  void Dial(int machine, net::DialRequest dial);
+  void OnHello(const ScheduledEvent& scheduled);
+  void OnHelloReply(const ScheduledEvent& scheduled);
   // Ends the socket, tells its process, and lets the other end find out.
-  void Break(int machine, net::ConnectionId id, const std::string& reason);
-  void Release(int machine, net::ConnectionId id);
-  void NotifyClosed(int machine, const End& other, bool silently);
-  void LookForCuts(const End& process);
+  void BreakSocket(int machine, net::ConnectionId id, const std::string& reason);
+  void ReleaseSocket(int machine, net::ConnectionId id);
+  void NotifyClosed(int machine, const SocketEnd& remote_end, bool silently);
+  void TimeOutCutSockets(const SocketEnd& process);
 
-  const World world_;
+  const Context context_;
   std::array<Process, kMaxNodes> processes_;
-  Slots<Note> notes_;
+  Slots<ScheduledEvent> scheduled_events_;
 };
 
 }  // namespace tidemark::simulation

@@ -17,26 +17,26 @@ constexpr int kMaxNodes = 7;
 
 class Network {
  public:
-  Network(const NetworkPlan& plan, int nodes, uint64_t seed);
+  Network(const NetworkPlan& plan, int node_count, uint64_t seed);
 
-  // When a message that is sent now arrives: never, once or twice.
+  // A message has no arrival time if it is lost, and two if it is duplicated.
   using Arrivals = absl::InlinedVector<int64_t, 2>;
-  // `load` only counts once the links are slow.
-  Arrivals Send(int from, int to, int64_t now_us, Load load = {});
+  // Returns the arrival times of a message sent at `now_us`. `load` matters only after SlowDown.
+  Arrivals Send(int from, int to, int64_t now_us, LinkLoad load = {});
 
   // From now on a round trip takes up to `round_trip` longer, each link carries `bytes_per_second`
-  // (zero: any number), and each connection keeps its order.
+  // (zero means no limit), and each connection keeps its order.
   void SlowDown(Duration round_trip, int64_t bytes_per_second);
-  bool slow() const { return slow_; }
+  bool is_slow() const { return is_slow_; }
 
-  // From now on its links use different random numbers.
+  // From now on the links use different random numbers.
   void Reseed(uint64_t seed);
 
   // Draws how long a short message takes between two nodes.
-  Duration Delay(Random* random) const;
+  Duration DrawPeerDelay(Random* random) const;
   // Draws how long a message takes between a client and a node.
-  Duration ClientDelay(Random* random) const;
-  bool LosesClients(Random* random) const;
+  Duration DrawClientDelay(Random* random) const;
+  bool DrawClientMessageLoss(Random* random) const;
 
   // Cuts some links in one of the known patterns, and restores those that were cut before. `leader`
   // is -1 if no node leads. Returns a description for the user.
@@ -44,31 +44,32 @@ class Network {
   void Unpartition();
   // Cuts all links of `node`. Returns a description for the user.
   std::string Isolate(int node);
+  // Holds back the messages from `from` to `to` until `until_us`.
   void Clog(int from, int to, int64_t until_us);
 
-  // From now on the links among the `healed` nodes are perfect.
-  void Heal(const std::array<bool, kMaxNodes>& healed);
-  void Cut(int from, int to, bool cut) { links_[from][to].cut = cut; }
-  bool IsCut(int from, int to) const { return links_[from][to].cut; }
+  // From now on the links among the `is_healed` nodes are perfect.
+  void Heal(const std::array<bool, kMaxNodes>& is_healed);
+  void SetCut(int from, int to, bool is_cut) { links_[from][to].is_cut = is_cut; }
+  bool IsCut(int from, int to) const { return links_[from][to].is_cut; }
 
  private:
   struct Link {
-    bool cut = false;
-    bool perfect = false;
+    bool is_cut = false;
+    bool is_fault_free = false;
     int64_t clogged_until_us = 0;
     Random random{0};
     Bandwidth bandwidth;
   };
 
-  std::string Split(Random* random);
-  std::string OneWay(Random* random);
-  std::string Ring();
-  std::string Bridge(Random* random);
+  std::string PartitionInTwo(Random* random);
+  std::string PartitionOneWay(Random* random);
+  std::string PartitionAsRing();
+  std::string PartitionWithBridge(Random* random);
 
   const NetworkPlan plan_;
-  const int nodes_;
-  bool slow_ = false;
-  Duration slow_delay_;
+  const int node_count_;
+  bool is_slow_ = false;
+  Duration extra_one_way_delay_;
   int64_t bytes_per_second_ = 0;
   std::array<std::array<Link, kMaxNodes>, kMaxNodes> links_;
 };

@@ -11,11 +11,11 @@
 namespace tidemark::simulation {
 
 struct ReplicaCounters {
-  uint64_t local = 0;      // answers from a copy
-  uint64_t forwarded = 0;  // requests
-  uint64_t loads = 0;
-  uint64_t drops = 0;  // of a copy
-  uint64_t lost = 0;   // answers from the copy of a history that was replaced
+  uint64_t local_replies = 0;  // answers from a copy
+  uint64_t forwarded_requests = 0;
+  uint64_t copy_loads = 0;
+  uint64_t copy_drops = 0;
+  uint64_t lost_history_replies = 0;  // answers from the copy of a history that was replaced
 };
 
 // Wherever a client may ask either, replicas have the numbers after those of all possible nodes.
@@ -29,10 +29,10 @@ inline std::string EndpointName(int endpoint) {
 }
 
 // Its upstream knows a replica by this letter and the number of the connection.
-inline constexpr char kConnectionLetter = 'r';
+inline constexpr char kReplicaClientPrefix = 'r';
 
 inline bool IsFromReplica(const protocol::ClientRef& client) {
-  return client.client.starts_with(kConnectionLetter);
+  return client.client.starts_with(kReplicaClientPrefix);
 }
 
 }  // namespace tidemark::simulation

@@ -10,19 +10,19 @@ namespace tidemark::simulation::steady {
 namespace {
 
 constexpr char kApplicationClient[] = "c3";
-constexpr Duration kBoundOfApplications = Duration::Millis(1'000);
-constexpr Duration kOwnMaxWait = Duration::Millis(20);
+constexpr Duration kApplicationMaxStaleness = Duration::Millis(1'000);
+constexpr Duration kApplicationMaxWait = Duration::Millis(20);
 
-std::string KeyOf(const Application& one, int64_t number) {
-  return Concat("\"", one.name, "/", number, "\"");
+std::string KeyOf(const Application& application, int64_t key_number) {
+  return Concat("\"", application.name, "/", key_number, "\"");
 }
 
 template <typename Request>
-Request WithOption(Application::Option option, Request request) {
-  using Option = Application::Option;
+Request WithOption(Application::ReadOption option, Request request) {
+  using Option = Application::ReadOption;
   request.prefer_follower = option != Option::kPreferLeader;
-  if (option == Option::kMaxWait) request.max_wait = kOwnMaxWait;
-  if (option == Option::kBounded) request.bounds.max_staleness = kBoundOfApplications;
+  if (option == Option::kMaxWait) request.max_wait = kApplicationMaxWait;
+  if (option == Option::kBounded) request.bounds.max_staleness = kApplicationMaxStaleness;
   if (option == Option::kLinearizable) request.bounds.max_staleness = Duration();
   if (option == Option::kRedirect) request.bounds.if_behind = protocol::IfBehind::kRedirect;
   if (option == Option::kWait) request.bounds.if_behind = protocol::IfBehind::kWait;
@@ -30,89 +30,102 @@ Request WithOption(Application::Option option, Request request) {
   return request;
 }
 
-protocol::RequestBody RequestOf(const Application& one, Random* random) {
+protocol::RequestBody RequestOf(const Application& application, Random* random) {
   protocol::BatchRead batch;
-  switch (one.query) {
+  switch (application.query) {
     case Application::Query::kGet:
-      return WithOption(one.option,
-                        protocol::RywReadRequest{KeyOf(one, random->Between(0, one.keys - 1))});
+      return WithOption(application.option,
+                        protocol::RywReadRequest{
+                            KeyOf(application, random->Between(0, application.key_count - 1))});
     case Application::Query::kScan:
-      return WithOption(one.option,
-                        protocol::ScanRequest{protocol::Scan{Concat("\"", one.name, "/\"")}});
+      return WithOption(
+          application.option,
+          protocol::ScanRequest{protocol::Scan{Concat("\"", application.name, "/\"")}});
     case Application::Query::kBatch:
-      for (int64_t key = 0; key < one.keys; ++key) batch.keys.push_back(KeyOf(one, key));
+      for (int64_t key = 0; key < application.key_count; ++key) {
+        batch.keys.push_back(KeyOf(application, key));
+      }
       break;
   }
-  return WithOption(one.option, protocol::ScanRequest{std::move(batch)});
+  return WithOption(application.option, protocol::ScanRequest{std::move(batch)});
 }
 
 }  // namespace
 
-Applications::Applications(const Scenario* scenario, uint64_t seed, Agenda* agenda,
+Applications::Applications(const Scenario* scenario, uint64_t seed, Scheduler* scheduler,
                            Regions* regions, Users* users)
-    : scenario_(*scenario), agenda_(*agenda), regions_(*regions), users_(*users), random_(~seed) {}
+    : scenario_(*scenario),
+      scheduler_(*scheduler),
+      regions_(*regions),
+      users_(*users),
+      random_(~seed) {}
 
-void Applications::Fill() {
+void Applications::WriteInitialKeys() {
   if (!scenario_.mix) return;
-  for (const Application& one : scenario_.mix->applications) {
-    for (int64_t key = 0; key < one.keys; ++key) users_.Write(KeyOf(one, key), one.value_bytes);
+  for (const Application& app : scenario_.mix->applications) {
+    for (int64_t key = 0; key < app.key_count; ++key) {
+      users_.Write(KeyOf(app, key), app.value_bytes);
+    }
   }
 }
 
-void Applications::Begin(size_t application) {
-  ReadAfter(Duration{random_.Between(0, At(application).interval.us)}, application);
+void Applications::BeginReads(size_t application) {
+  ScheduleRead(Duration{random_.Between(0, ApplicationAt(application).interval.us)}, application);
 }
 
 void Applications::EnsureReads(Time from, Time to) {
-  agenda_.At(from, [this, from, to] {
-    for (const auto& [number, next] : next_read_at_) {
-      if (next < to || to <= from) continue;
-      agenda_.At(Time{random_.Between(from.us, to.us - 1)},
-                 [this, application = number] { Send(application, /*added=*/true); });
+  scheduler_.RunAt(from, [this, from, to] {
+    for (const auto& [number, next_read_at] : next_read_at_) {
+      if (next_read_at < to || to <= from) continue;
+      scheduler_.RunAt(Time{random_.Between(from.us, to.us - 1)},
+                       [this, application = number] { SendRead(application, /*is_extra=*/true); });
     }
   });
 }
 
-void Applications::ReadAfter(Duration span, size_t application) {
-  next_read_at_[application] = agenda_.now() + span;
-  agenda_.After(span, [this, application] {
-    Send(application, /*added=*/false);
-    const int64_t mean_us = At(application).interval.us;
-    ReadAfter(Duration{random_.Between(mean_us / 2, mean_us * 3 / 2)}, application);
+void Applications::ScheduleRead(Duration duration, size_t application) {
+  next_read_at_[application] = scheduler_.now() + duration;
+  scheduler_.RunAfter(duration, [this, application] {
+    SendRead(application, /*is_extra=*/false);
+    const int64_t mean_us = ApplicationAt(application).interval.us;
+    ScheduleRead(Duration{random_.Between(mean_us / 2, mean_us * 3 / 2)}, application);
   });
 }
 
-void Applications::Send(size_t application, bool added) {
-  const Application& one = At(application);
-  Read read{.application = application, .at = agenda_.now(), .added = added};
+void Applications::SendRead(size_t application, bool is_extra) {
+  const Application& app = ApplicationAt(application);
+  Read read{.application_index = application, .started_at = scheduler_.now(), .is_extra = is_extra};
   do {
     read.process = static_cast<int>(random_.Between(0, std::ssize(scenario_.processes) - 1));
   } while (!scenario_.processes[static_cast<size_t>(read.process)].has_readers);
 
-  const bool is_bounded = one.option == Application::Option::kBounded;
-  const bool is_linearizable = one.option == Application::Option::kLinearizable;
+  const bool is_bounded = app.option == Application::ReadOption::kBounded;
+  const bool is_linearizable = app.option == Application::ReadOption::kLinearizable;
   // A session token needs half a round trip to travel from the leader to the far region. So a read
   // there carries the token of a write that is at least that old, and need not see newer writes.
-  const Duration seen_ago = is_bounded        ? kBoundOfApplications
-                            : is_linearizable ? Duration()
-                                              : scenario_.round_trip / 2;
-  read.must_see = users_.TokenOf(seen_ago).index;
-  const protocol::Session token =
-      users_.TokenOf(is_bounded || is_linearizable ? agenda_.now() - Time() : seen_ago);
+  const Duration token_age = is_bounded        ? kApplicationMaxStaleness
+                             : is_linearizable ? Duration()
+                                               : scenario_.round_trip / 2;
+  read.min_index = users_.NewestTokenOlderThan(token_age).index;
+  const protocol::Session token = users_.NewestTokenOlderThan(
+      is_bounded || is_linearizable ? scheduler_.now() - Time() : token_age);
   reads_.push_back(read);
-  const protocol::ClientRef from{kApplicationClient, std::ssize(reads_) - 1, /*in_session=*/true};
-  if (!regions_.Ask(read.process, {from, RequestOf(one, &random_), token})) reads_.pop_back();
+  const protocol::ClientRef from{kApplicationClient, std::ssize(reads_) - 1, /*has_session=*/true};
+  if (!regions_.DeliverRequest(read.process, {from, RequestOf(app, &random_), token})) {
+    reads_.pop_back();
+  }
 }
 
-bool Applications::Take(const protocol::Reply& reply) {
+bool Applications::HandleReply(const protocol::Reply& reply) {
   if (reply.to.client != kApplicationClient) return false;
-  const auto* const value = std::get_if<protocol::RywReadOk>(&reply.body);
-  const auto* const page = std::get_if<protocol::ScanOk>(&reply.body);
-  if (value == nullptr && page == nullptr) return true;
-  Read& read = reads_[static_cast<size_t>(reply.to.request)];
-  read.served_after = agenda_.now() - read.at;
-  read.forwarded = !users_.CheckServed(read.process, read.must_see, *reply.session,
-                                       value != nullptr ? value->served : page->served);
+  const auto* const read_reply = std::get_if<protocol::RywReadOk>(&reply.body);
+  const auto* const scan_reply = std::get_if<protocol::ScanOk>(&reply.body);
+  if (read_reply == nullptr && scan_reply == nullptr) return true;
+  Read& read = reads_[static_cast<size_t>(reply.to.msg_id)];
+  read.latency = scheduler_.now() - read.started_at;
+  read.was_forwarded =
+      !users_.CheckServed(read.process, read.min_index, *reply.session,
+                          read_reply != nullptr ? read_reply->served : scan_reply->served);
   return true;
 }
 

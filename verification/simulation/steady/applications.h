@@ -1,5 +1,5 @@
-// Sends the reads of the applications in a Mix (workload_mix.h). As in Users, each application
-// sends at its own rate, whether or not its earlier reads have been answered.
+// Sends the reads of the applications in a WorkloadMix (workload_mix.h). As in Users, each
+// application sends at its own rate, whether or not its earlier reads have been answered.
 #ifndef TIDEMARK_VERIFICATION_SIMULATION_STEADY_APPLICATIONS_H_
 #define TIDEMARK_VERIFICATION_SIMULATION_STEADY_APPLICATIONS_H_
 
@@ -16,40 +16,40 @@ namespace tidemark::simulation::steady {
 class Applications {
  public:
   struct Read {
-    size_t application = 0;  // the index in Mix::applications
+    size_t application_index = 0;  // the index in WorkloadMix::applications
     int process = 0;
-    Time at;
-    protocol::LogIndex must_see = 0;
-    std::optional<Duration> served_after;
-    bool forwarded = false;
-    bool added = false;  // by EnsureReads, beyond the application's rate
+    Time started_at;
+    protocol::LogIndex min_index = 0;
+    std::optional<Duration> latency;
+    bool was_forwarded = false;
+    bool is_extra = false;  // by EnsureReads, beyond the application's rate
   };
 
-  // The arguments must outlive this object. The object does nothing unless the scenario has a Mix.
-  Applications(const Scenario* scenario, uint64_t seed, Agenda* agenda, Regions* regions,
+  // The arguments must outlive this object. The object does nothing unless the scenario has a mix.
+  Applications(const Scenario* scenario, uint64_t seed, Scheduler* scheduler, Regions* regions,
                Users* users);
 
   // Writes the keys of all applications.
-  void Fill();
-  void Begin(size_t application);
+  void WriteInitialKeys();
+  void BeginReads(size_t application);
   // Adds a read in this period for each application that has begun and reads too rarely to have one
   // there.
   void EnsureReads(Time from, Time to);
   // Returns false if the reply is for another client.
-  bool Take(const protocol::Reply& reply);
+  bool HandleReply(const protocol::Reply& reply);
 
   // All reads, in the order in which they began, except those addressed to a process that was down.
   const std::vector<Read>& reads() const { return reads_; }
 
  private:
-  const Application& At(size_t application) const {
+  const Application& ApplicationAt(size_t application) const {
     return scenario_.mix->applications[application];
   }
-  void ReadAfter(Duration span, size_t application);
-  void Send(size_t application, bool added);
+  void ScheduleRead(Duration duration, size_t application);
+  void SendRead(size_t application, bool is_extra);
 
   const Scenario& scenario_;
-  Agenda& agenda_;
+  Scheduler& scheduler_;
   Regions& regions_;
   Users& users_;
   Random random_;

@@ -11,8 +11,8 @@
 
 namespace tidemark::simulation::steady {
 
-// Like Run in steady_run.h, for a mixed workload. REQUIRES: `scenario.mix` is set.
-Outcome RunMixed(const Scenario& scenario, uint64_t seed, std::string* timeline);
+// Like RunScenario in steady_run.h, for a mixed workload. REQUIRES: `scenario.mix` is set.
+ScenarioResult RunMixed(const Scenario& scenario, uint64_t seed, std::string* timeline);
 
 }  // namespace tidemark::simulation::steady
 

@@ -15,9 +15,9 @@ namespace tidemark::simulation::steady {
 
 class PeerConnection {
  public:
-  using Deliver = std::function<void(server::PeerMessage&&)>;
+  using DeliverCallback = std::function<void(server::PeerMessage&&)>;
 
-  PeerConnection(Wire* wire, Deliver deliver);
+  PeerConnection(Wire* wire, DeliverCallback deliver);
   PeerConnection(const PeerConnection&) = delete;
   PeerConnection& operator=(const PeerConnection&) = delete;
 
@@ -25,18 +25,18 @@ class PeerConnection {
 
  private:
   struct Frame {
-    Load load;
+    LinkLoad load;
     server::PeerMessage message;
   };
 
-  Stream* StreamOf(Lane lane) const { return streams_[static_cast<size_t>(lane)]; }
-  void SendNow(Load load, server::PeerMessage&& message);
+  Stream* StreamOf(Channel channel) const { return streams_[static_cast<size_t>(channel)]; }
+  void SendNow(LinkLoad load, server::PeerMessage&& message);
   void SendWaiting();
 
-  const Deliver deliver_;
-  const bool is_limited_;
-  std::array<Stream*, kLanes> streams_{};
-  net::WaitingFrames<Frame> waiting_{size_t{64} << 20};
+  const DeliverCallback deliver_;
+  const bool is_rate_limited_;
+  std::array<Stream*, kChannelCount> streams_{};
+  net::WaitingFrames<Frame> waiting_frames_{size_t{64} << 20};
 };
 
 }  // namespace tidemark::simulation::steady

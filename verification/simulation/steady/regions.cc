@@ -19,11 +19,11 @@
 namespace tidemark::simulation::steady {
 namespace {
 
-constexpr Duration kNearbyDelay{100};
+constexpr Duration kLocalDelay{100};
 // What JSON adds to the texts of a request or a reply.
-constexpr int64_t kLineBytes = 150;
+constexpr int64_t kJsonOverheadBytes = 150;
 // A replica's connection is a client with this letter and the connection's number.
-constexpr char kConnectionLetter = 'r';
+constexpr char kReplicaClientPrefix = 'r';
 
 const char* KindOfReply(const protocol::ReplyBody& body) {
   if (std::holds_alternative<protocol::FeedOk>(body)) return "feed";
@@ -45,36 +45,36 @@ class Regions::Process {
   virtual void Start() = 0;
   virtual void Stop() = 0;
   virtual bool IsUp() const = 0;
-  virtual protocol::LogIndex Applied() const = 0;
+  virtual protocol::LogIndex AppliedIndex() const = 0;
   virtual bool IsReady() const = 0;
-  virtual void Ask(protocol::ClientRequest&& request) = 0;
-  virtual void ClientLeft(server::ClientLeft&& left) = 0;
+  virtual void DeliverRequest(protocol::ClientRequest&& request) = 0;
+  virtual void OnClientLeft(server::ClientLeft&& left) = 0;
 
  protected:
-  void LimitHistory(size_t* bytes) const {
+  void LimitChangeHistory(size_t* bytes) const {
     if (const size_t limit = regions_.scenario_.change_history_bytes; limit != 0) *bytes = limit;
   }
-  Time now() const { return regions_.agenda_.now(); }
-  // Only the earliest wake-up is planned. If the deadline has moved by then, the next one is.
+  Time now() const { return regions_.scheduler_.now(); }
+  // Only the earliest wake-up is scheduled. If the deadline has moved by then, the next one is.
   void SetDeadline(Time deadline) {
     deadline_ = std::max(deadline, now());
     if (deadline_ >= wakes_at_) return;
-    regions_.agenda_.At(wakes_at_ = deadline_, [this] {
+    regions_.scheduler_.RunAt(wakes_at_ = deadline_, [this] {
       if (wakes_at_ != now()) return;
       wakes_at_ = Time::Never();
-      deadline_ <= now() ? PassDeadline() : SetDeadline(deadline_);
+      deadline_ <= now() ? OnDeadline() : SetDeadline(deadline_);
     });
   }
-  virtual void PassDeadline() = 0;
-  void CheckAndSend(protocol::Reply&& reply) {
-    if (!regions_.violation_) regions_.violation_ = blame_.Replied(plan_.name, reply);
+  virtual void OnDeadline() = 0;
+  void CheckAndSendReply(protocol::Reply&& reply) {
+    if (!regions_.violation_) regions_.violation_ = blame_check_.CheckReply(plan_.name, reply);
     regions_.SendReply(std::move(reply));
   }
 
   Regions& regions_;
   const int number_;
   const ProcessPlan& plan_;
-  BlameCheck blame_;
+  BlameCheck blame_check_;
 
  private:
   Time deadline_ = Time::Never();
@@ -88,10 +88,10 @@ class Regions::Voter final : public Process, private host::Ports {
   void Start() override {
     server::Options options = flags::DefaultServeOptions();
     if (regions_.scenario_.prefers_leader) options.raft.preferred_leaders = {"n1"};
-    LimitHistory(&options.change_history_bytes);
+    LimitChangeHistory(&options.change_history_bytes);
     // The first voter founds the cluster, so that the leader is at home.
     if (number_ == 0) options.bootstrap_after = Duration();
-    storage::Owner owner{plan_.name, {}};
+    storage::DirectoryOwner owner{plan_.name, {}};
     for (const ProcessPlan& process : regions_.scenario_.processes) {
       if (process.is_voter()) owner.node_ids.push_back(process.name);
     }
@@ -101,71 +101,77 @@ class Regions::Voter final : public Process, private host::Ports {
     TM_ASSERT(problem.empty());
     host::Ports* const ports = this;
     host_.emplace(options, parameters, std::move(recovered), now(), ports);
-    Give(disk_.CheckFreeSpace());
+    DeliverInput(disk_.CheckFreeSpace());
   }
   void Stop() override {
     host_.reset();
     disk_.Crash(&regions_.random_);
-    ++stops_;
+    ++stop_count_;
     SetDeadline(Time::Never());
   }
   bool IsUp() const override { return host_.has_value(); }
-  protocol::LogIndex Applied() const override { return host_->server().applied().value(); }
+  protocol::LogIndex AppliedIndex() const override {
+    return host_->server().applied_index().value();
+  }
   bool IsReady() const override {
     const NodeId leader = host_->server().raft().leader();
-    return !leader.empty() && !regions_.scenario_.Find(leader).is_far;
+    return !leader.empty() && !regions_.scenario_.FindProcess(leader).is_far;
   }
-  void Ask(protocol::ClientRequest&& request) override { Give(std::move(request)); }
-  void ClientLeft(server::ClientLeft&& left) override { Give(std::move(left)); }
-  void Give(server::Input&& input) {
+  void DeliverRequest(protocol::ClientRequest&& request) override {
+    DeliverInput(std::move(request));
+  }
+  void OnClientLeft(server::ClientLeft&& left) override { DeliverInput(std::move(left)); }
+  void DeliverInput(server::Input&& input) {
     if (IsUp()) Step(absl::MakeSpan(&input, 1));
   }
   void set_sync_time(Duration time) { sync_time_ = time; }
 
  private:
   void Step(absl::Span<server::Input> inputs) {
-    blame_.BeforeStep(inputs);
+    blame_check_.BeforeStep(inputs);
     host_->Step(now(), inputs);
     SetDeadline(host_->deadline());
   }
   void StepWith(std::vector<server::Input> inputs) { Step(absl::MakeSpan(inputs)); }
-  void PassDeadline() override { Give(server::DeadlinePassed{}); }
+  void OnDeadline() override { DeliverInput(server::DeadlinePassed{}); }
 
-  void Sync() {
-    if (disk_.idle() || disk_.syncing()) return;
+  void MaybeBeginSync() {
+    if (disk_.is_idle() || disk_.is_syncing()) return;
     disk_.BeginSync();
     AfterSync([this] {
       StepWith(disk_.EndSync());
-      Sync();
+      MaybeBeginSync();
     });
   }
   void AfterSync(Action&& action) {
-    regions_.agenda_.After(sync_time_, [this, stops = stops_, then = std::move(action)] {
-      if (stops == stops_) then();
-    });
+    regions_.scheduler_.RunAfter(
+        sync_time_, [this, scheduled_stop_count = stop_count_, callback = std::move(action)] {
+          if (scheduled_stop_count == stop_count_) callback();
+        });
   }
 
   void Emit(const server::Event& event) override {
-    if (regions_.listener_.log)
-      regions_.listener_.log(log_messages::NoticeFor(plan_.name, event).text);
+    if (regions_.listener_.on_log) {
+      regions_.listener_.on_log(log_messages::NoticeFor(plan_.name, event).text);
+    }
   }
   void Submit(server::Output* out) override {
-    disk_.Write(out->sequence, std::move(out->records), out->log_first);
-    disk_.NoteCommitted(out->committed);
-    Sync();
-    if (disk_.BeginWork(*out)) AfterSync([this] { StepWith(disk_.EndWork()); });
+    disk_.Write(out->batch_number, std::move(out->records), out->first_needed_index);
+    disk_.RecordCommitIndex(out->durable_commit_index);
+    MaybeBeginSync();
+    if (disk_.BeginSnapshotWork(*out)) AfterSync([this] { StepWith(disk_.EndSnapshotWork()); });
   }
-  std::vector<server::Input> Settled() override { return {}; }
+  std::vector<server::Input> CollectInlineResults() override { return {}; }
   void Send(server::PeerMessage message) override {
-    blame_.SentToPeer(message);
+    blame_check_.OnSentToPeer(message);
     regions_.SendToPeer(number_, std::move(message));
   }
-  void SendReply(protocol::Reply&& reply) override { CheckAndSend(std::move(reply)); }
+  void SendReply(protocol::Reply&& reply) override { CheckAndSendReply(std::move(reply)); }
 
-  SimulatedDisk disk_{storage::Options().segment_bytes};
+  SimulatedDisk disk_{storage::StorageOptions().segment_bytes};
   std::optional<host::NodeHost> host_;
-  Duration sync_time_ = kUsualSyncTime;
-  int stops_ = 0;
+  Duration sync_time_ = kDefaultSyncTime;
+  int stop_count_ = 0;
 };
 
 class Regions::Replica final : public Process {
@@ -174,7 +180,7 @@ class Regions::Replica final : public Process {
 
   void Start() override {
     replica::Options options{.name = plan_.name};
-    LimitHistory(&options.change_history_bytes);
+    LimitChangeHistory(&options.change_history_bytes);
     // Two addresses may lead to the same process.
     for (const int upstream : plan_.upstreams) {
       options.upstreams.push_back(
@@ -187,56 +193,66 @@ class Regions::Replica final : public Process {
   void Stop() override {
     core_.reset();
     SetDeadline(Time::Never());
-    for (const auto& [id, number] : std::exchange(numbers_, {})) regions_.CloseAtReplica(number);
+    for (const auto& [id, number] : std::exchange(connection_indexes_, {})) {
+      regions_.CloseAtReplica(number);
+    }
   }
   bool IsUp() const override { return core_.has_value(); }
-  protocol::LogIndex Applied() const override {
+  protocol::LogIndex AppliedIndex() const override {
     return core_->copy() != nullptr ? core_->copy()->position()->index : 0;
   }
   bool IsReady() const override {
-    return !core_->WhyNotReady({replica::Options().max_staleness}, now());
+    return !core_->NotReadyReason({replica::Options().max_staleness}, now());
   }
-  void Ask(protocol::ClientRequest&& request) override { Give(std::move(request)); }
-  void ClientLeft(server::ClientLeft&& left) override { Give(std::move(left)); }
-  void Give(replica::Input&& input) { Step({&input, 1}); }
+  void DeliverRequest(protocol::ClientRequest&& request) override {
+    DeliverInput(std::move(request));
+  }
+  void OnClientLeft(server::ClientLeft&& left) override { DeliverInput(std::move(left)); }
+  void DeliverInput(replica::Input&& input) { Step({&input, 1}); }
 
  private:
-  void PassDeadline() override { Step({}); }
+  void OnDeadline() override { Step({}); }
 
   void Step(std::span<replica::Input> inputs) {
-    blame_.BeforeStep(inputs);
+    blame_check_.BeforeStep(inputs);
     replica::Output& out = core_->Step(now(), inputs);
     for (const replica::Connect& connect : out.connects) {
-      numbers_[connect.connection] =
-          regions_.Connect(number_, plan_.upstreams[connect.upstream], connect.connection);
+      connection_indexes_[connect.connection] =
+          regions_.Connect(number_, plan_.upstreams[connect.upstream_index], connect.connection);
     }
     for (auto& [id, request] : out.requests) {
-      blame_.SentUpstream(request);
-      const auto found = numbers_.find(id);
-      if (found != numbers_.end()) regions_.SendRequest(found->second, std::move(request));
+      blame_check_.OnSentUpstream(request);
+      const auto it = connection_indexes_.find(id);
+      if (it != connection_indexes_.end()) {
+        regions_.SendRequest(it->second, std::move(request));
+      }
     }
     for (const replica::ConnectionId id : out.closes) {
-      if (const auto closed = numbers_.extract(id)) regions_.CloseAtReplica(closed.mapped());
+      if (const auto closed = connection_indexes_.extract(id)) {
+        regions_.CloseAtReplica(closed.mapped());
+      }
     }
-    for (protocol::Reply& reply : out.replies) CheckAndSend(std::move(reply));
+    for (protocol::Reply& reply : out.replies) CheckAndSendReply(std::move(reply));
     for (const replica::Event& event : out.events) {
-      if (regions_.listener_.log) regions_.listener_.log(Concat(plan_.name, ": ", event.text));
+      if (regions_.listener_.on_log) {
+        regions_.listener_.on_log(Concat(plan_.name, ": ", event.text));
+      }
     }
     SetDeadline(out.deadline);
   }
 
   std::optional<replica::Replica> core_;
-  std::map<replica::ConnectionId, size_t> numbers_;
+  std::map<replica::ConnectionId, size_t> connection_indexes_;
 };
 
-Regions::Regions(const Scenario* scenario, uint64_t seed, Agenda* agenda, Listener listener)
+Regions::Regions(const Scenario* scenario, uint64_t seed, Scheduler* scheduler, Listener listener)
     : scenario_(*scenario),
-      agenda_(*agenda),
+      scheduler_(*scheduler),
       listener_(std::move(listener)),
       random_(seed),
-      nearby_(agenda, kNearbyDelay, 0),
-      outward_(agenda, scenario->round_trip / 2, scenario->bytes_per_second),
-      homeward_(agenda, scenario->round_trip / 2, scenario->bytes_per_second) {
+      local_wire_(scheduler, kLocalDelay, 0),
+      outbound_wire_(scheduler, scenario->round_trip / 2, scenario->bytes_per_second),
+      inbound_wire_(scheduler, scenario->round_trip / 2, scenario->bytes_per_second) {
   for (const ProcessPlan& process : scenario_.processes) {
     const int number = static_cast<int>(processes_.size());
     if (!process.is_voter()) {
@@ -245,7 +261,7 @@ Regions::Regions(const Scenario* scenario, uint64_t seed, Agenda* agenda, Listen
     }
     auto voter = std::make_unique<Voter>(this, number);
     const auto deliver = [to = voter.get()](server::PeerMessage&& message) {
-      to->Give(std::move(message));
+      to->DeliverInput(std::move(message));
     };
     for (int from = 0; from < std::ssize(scenario_.processes); ++from) {
       if (from == number || !scenario_.processes[static_cast<size_t>(from)].is_voter()) continue;
@@ -257,102 +273,110 @@ Regions::Regions(const Scenario* scenario, uint64_t seed, Agenda* agenda, Listen
 
 Regions::~Regions() = default;
 
-void Regions::Start(int process) { At(process).Start(); }
+void Regions::Start(int process) { ProcessAt(process).Start(); }
 
 void Regions::Stop(int process) {
-  At(process).Stop();
+  ProcessAt(process).Stop();
   for (size_t number = 0; number < connections_.size(); ++number) {
     if (connections_[number].upstream == process) CloseAtUpstream(number);
   }
 }
 
-bool Regions::IsReady(int process) const { return At(process).IsUp() && At(process).IsReady(); }
+bool Regions::IsReady(int process) const {
+  return ProcessAt(process).IsUp() && ProcessAt(process).IsReady();
+}
 
-protocol::LogIndex Regions::Applied(int process) const {
-  return At(process).IsUp() ? At(process).Applied() : 0;
+protocol::LogIndex Regions::AppliedIndex(int process) const {
+  return ProcessAt(process).IsUp() ? ProcessAt(process).AppliedIndex() : 0;
 }
 
 void Regions::SetSyncTime(int voter, Duration time) {
-  dynamic_cast<Voter&>(At(voter)).set_sync_time(time);
+  dynamic_cast<Voter&>(ProcessAt(voter)).set_sync_time(time);
 }
 
-bool Regions::Ask(int process, protocol::ClientRequest&& request) {
-  if (!At(process).IsUp()) return false;
-  At(process).Ask(std::move(request));
+bool Regions::DeliverRequest(int process, protocol::ClientRequest&& request) {
+  if (!ProcessAt(process).IsUp()) return false;
+  ProcessAt(process).DeliverRequest(std::move(request));
   return true;
 }
 
 Wire* Regions::WireBetween(int from, int to) {
-  const bool from_afar = scenario_.processes[static_cast<size_t>(from)].is_far;
-  if (from_afar == scenario_.processes[static_cast<size_t>(to)].is_far) return &nearby_;
-  return from_afar ? &homeward_ : &outward_;
+  const bool is_sender_far = scenario_.processes[static_cast<size_t>(from)].is_far;
+  if (is_sender_far == scenario_.processes[static_cast<size_t>(to)].is_far) return &local_wire_;
+  return is_sender_far ? &inbound_wire_ : &outbound_wire_;
 }
 
 void Regions::SendToPeer(int from, server::PeerMessage&& message) {
-  const ProcessPlan& to = scenario_.Find(message.header.to.id);
-  if (!At(static_cast<int>(&to - scenario_.processes.data())).IsUp()) return;
+  const ProcessPlan& to = scenario_.FindProcess(message.header.to.id);
+  if (!ProcessAt(static_cast<int>(&to - scenario_.processes.data())).IsUp()) return;
   peer_connections_.at({from, to.name}).Send(std::move(message));
 }
 
 void Regions::SendReply(protocol::Reply&& reply) {
-  if (!reply.to.client.starts_with(kConnectionLetter)) return listener_.reply(std::move(reply));
-  size_t number = 0;
-  TM_ASSERT(absl::SimpleAtoi(reply.to.client.substr(1), &number));
-  const Connection* const connection = &connections_[number];
+  if (!reply.to.client.starts_with(kReplicaClientPrefix)) {
+    return listener_.on_reply(std::move(reply));
+  }
+  size_t connection_index = 0;
+  TM_ASSERT(absl::SimpleAtoi(reply.to.client.substr(1), &connection_index));
+  const Connection* const connection = &connections_[connection_index];
   if (!connection->open_at_upstream) return;
-  const int64_t bytes = kLineBytes + static_cast<int64_t>(server::AnswerBytes(reply.body));
+  const int64_t bytes = kJsonOverheadBytes + static_cast<int64_t>(server::ReplyBytes(reply.body));
   const char* const kind = KindOfReply(reply.body);
   connection->down->Send(kind, bytes, [this, connection, sent = std::move(reply)]() mutable {
-    Tell(*connection, replica::UpstreamReply{connection->id, std::move(sent)});
+    DeliverToReplica(*connection, replica::UpstreamReply{connection->id, std::move(sent)});
   });
 }
 
 size_t Regions::Connect(int replica, int upstream, replica::ConnectionId id) {
   Wire* const up = WireBetween(replica, upstream);
   Wire* const down = WireBetween(upstream, replica);
-  const size_t number = connections_.size();
+  const size_t connection_index = connections_.size();
   const Connection* const connection = &connections_.emplace_back(
       Connection{replica, upstream, id, up->NewStream(), down->NewStream()});
   connection->up->Stall(up->delay() * 2);  // TCP's handshake
-  connection->down->on_partial = [this, connection] {
-    Tell(*connection, replica::BytesArrived{connection->id});
+  connection->down->on_partial_arrival = [this, connection] {
+    DeliverToReplica(*connection, replica::BytesArrived{connection->id});
   };
-  if (!At(upstream).IsUp()) CloseAtUpstream(number);
-  return number;
+  if (!ProcessAt(upstream).IsUp()) CloseAtUpstream(connection_index);
+  return connection_index;
 }
 
-void Regions::SendRequest(size_t number, protocol::ClientRequest&& request) {
-  const Connection* const connection = &connections_[number];
-  request.from.client = Concat(std::string(1, kConnectionLetter), number);
-  const int64_t bytes = kLineBytes + static_cast<int64_t>(server::HeldBytes(request));
+void Regions::SendRequest(size_t connection_index, protocol::ClientRequest&& request) {
+  const Connection* const connection = &connections_[connection_index];
+  request.from.client = Concat(std::string(1, kReplicaClientPrefix), connection_index);
+  const int64_t bytes = kJsonOverheadBytes + static_cast<int64_t>(server::MemoryBytes(request));
   connection->up->Send("requests", bytes, [this, connection, sent = std::move(request)]() mutable {
-    if (connection->open_at_upstream) At(connection->upstream).Ask(std::move(sent));
+    if (connection->open_at_upstream) {
+      ProcessAt(connection->upstream).DeliverRequest(std::move(sent));
+    }
   });
 }
 
 // The upstream goes on sending until it learns of that.
-void Regions::CloseAtReplica(size_t number) {
-  Connection* const connection = &connections_[number];
+void Regions::CloseAtReplica(size_t connection_index) {
+  Connection* const connection = &connections_[connection_index];
   connection->open_at_replica = false;
-  connection->up->Send("close", 1, [this, connection, number] {
+  connection->up->Send("close", 1, [this, connection, connection_index] {
     if (!std::exchange(connection->open_at_upstream, false)) return;
     connection->down->Clear();
-    At(connection->upstream).ClientLeft({Concat(std::string(1, kConnectionLetter), number)});
+    ProcessAt(connection->upstream)
+        .OnClientLeft({Concat(std::string(1, kReplicaClientPrefix), connection_index)});
   });
 }
 
-void Regions::CloseAtUpstream(size_t number) {
-  Connection* const connection = &connections_[number];
+void Regions::CloseAtUpstream(size_t connection_index) {
+  Connection* const connection = &connections_[connection_index];
   if (!std::exchange(connection->open_at_upstream, false)) return;
   connection->down->Clear();
   connection->down->Send("close", 1, [this, connection] {
-    Tell(*connection, replica::ConnectionLost{connection->id, "it has closed the connection"});
+    DeliverToReplica(*connection,
+                     replica::ConnectionLost{connection->id, "it has closed the connection"});
   });
 }
 
-void Regions::Tell(const Connection& connection, replica::Input&& input) {
+void Regions::DeliverToReplica(const Connection& connection, replica::Input&& input) {
   if (!connection.open_at_replica) return;
-  static_cast<Replica&>(At(connection.replica)).Give(std::move(input));
+  static_cast<Replica&>(ProcessAt(connection.replica)).DeliverInput(std::move(input));
 }
 
 }  // namespace tidemark::simulation::steady

@@ -24,18 +24,18 @@
 
 namespace tidemark::simulation::steady {
 
-inline constexpr Duration kUsualSyncTime{700};
+inline constexpr Duration kDefaultSyncTime{700};
 
-// Processes are identified by their places in Scenario::processes.
+// Processes are identified by their indexes in Scenario::processes.
 class Regions {
  public:
   struct Listener {
-    std::function<void(protocol::Reply&&)> reply;  // to a request of Ask
-    std::function<void(const std::string&)> log;   // may be empty
+    std::function<void(protocol::Reply&&)> on_reply;  // to a request of DeliverRequest
+    std::function<void(const std::string&)> on_log;   // may be empty
   };
 
-  // `scenario` and `agenda` must outlive this object.
-  Regions(const Scenario* scenario, uint64_t seed, Agenda* agenda, Listener listener);
+  // `scenario` and `scheduler` must outlive this object.
+  Regions(const Scenario* scenario, uint64_t seed, Scheduler* scheduler, Listener listener);
   ~Regions();
 
   void Start(int process);
@@ -43,13 +43,13 @@ class Regions {
   // Whether a replica has a fresh copy, or a voter knows a leader at home.
   bool IsReady(int process) const;
   // Returns the applied index, or zero if the process is down or is a replica without data yet.
-  protocol::LogIndex Applied(int process) const;
+  protocol::LogIndex AppliedIndex(int process) const;
   void SetSyncTime(int voter, Duration time);
   // The client is beside the process. Returns false if that is down.
-  bool Ask(int process, protocol::ClientRequest&& request);
+  bool DeliverRequest(int process, protocol::ClientRequest&& request);
 
-  Wire& outward() { return outward_; }  // from home to the far region
-  Wire& homeward() { return homeward_; }
+  Wire& outbound_wire() { return outbound_wire_; }  // from home to the far region
+  Wire& inbound_wire() { return inbound_wire_; }
   // The first error that has blamed a process to which the request was never sent.
   const std::optional<check::Violation>& violation() const { return violation_; }
 
@@ -68,24 +68,24 @@ class Regions {
     bool open_at_upstream = true;
   };
 
-  Process& At(int process) const { return *processes_[static_cast<size_t>(process)]; }
+  Process& ProcessAt(int process) const { return *processes_[static_cast<size_t>(process)]; }
   Wire* WireBetween(int from, int to);
   void SendToPeer(int from, server::PeerMessage&& message);
   void SendReply(protocol::Reply&& reply);
-  // These take the place of a connection in connections_.
+  // These identify a connection by its index in connections_.
   size_t Connect(int replica, int upstream, replica::ConnectionId id);
-  void SendRequest(size_t number, protocol::ClientRequest&& request);
-  void CloseAtReplica(size_t number);
-  void CloseAtUpstream(size_t number);
-  void Tell(const Connection& connection, replica::Input&& input);
+  void SendRequest(size_t connection_index, protocol::ClientRequest&& request);
+  void CloseAtReplica(size_t connection_index);
+  void CloseAtUpstream(size_t connection_index);
+  void DeliverToReplica(const Connection& connection, replica::Input&& input);
 
   const Scenario& scenario_;
-  Agenda& agenda_;
+  Scheduler& scheduler_;
   const Listener listener_;
   Random random_;
-  Wire nearby_;
-  Wire outward_;
-  Wire homeward_;
+  Wire local_wire_;
+  Wire outbound_wire_;
+  Wire inbound_wire_;
   std::vector<std::unique_ptr<Process>> processes_;
   std::map<std::pair<int, NodeId>, PeerConnection> peer_connections_;
   std::deque<Connection> connections_;

@@ -15,25 +15,25 @@ namespace tidemark::simulation::steady {
 
 using Action = std::function<void()>;
 
-class Agenda {
+class Scheduler {
  public:
   Time now() const { return now_; }
-  uint64_t events() const { return events_; }
+  uint64_t event_count() const { return event_count_; }
 
-  // Actions of the same moment run in the order in which they were planned.
-  void At(Time time, Action&& action) {
+  // Actions of the same moment run in the order in which they were scheduled.
+  void RunAt(Time time, Action&& action) {
     TM_ASSERT(time >= now_);
     queue_.Push(time.us, EventKind::kWake, 0, actions_.Put(std::move(action)));
   }
-  void After(Duration span, Action&& action) { At(now_ + span, std::move(action)); }
+  void RunAfter(Duration duration, Action&& action) { RunAt(now_ + duration, std::move(action)); }
 
-  void RunFor(Duration span) {
-    const Time end = now_ + span;
+  void RunFor(Duration duration) {
+    const Time end = now_ + duration;
     while (!queue_.empty() && queue_.next_us() <= end.us) {
       const Event event = queue_.Pop();
       now_ = Time{event.at_us};
-      ++events_;
-      const Action action = std::move(actions_.Take(event.what));
+      ++event_count_;
+      const Action action = std::move(actions_.Take(event.argument));
       action();
     }
     now_ = end;
@@ -41,7 +41,7 @@ class Agenda {
 
  private:
   Time now_;
-  uint64_t events_ = 0;
+  uint64_t event_count_ = 0;
   EventQueue queue_;
   Slots<Action> actions_;
 };

@@ -16,9 +16,9 @@
 namespace tidemark::simulation::steady {
 namespace {
 
-struct Tally {
-  uint64_t runs = 0;
-  std::map<std::string, uint64_t> failed;  // by check
+struct ScenarioTotals {
+  uint64_t run_count = 0;
+  std::map<std::string, uint64_t> failures_by_check;  // by check
 };
 
 void Print(const std::string& text) {
@@ -27,70 +27,76 @@ void Print(const std::string& text) {
   std::fflush(stdout);
 }
 
-Result SimulateSeed(uint64_t seed, bool prints_timeline) {
+RunResult SimulateSeed(uint64_t seed, bool prints_timeline) {
   const Scenario scenario = DrawScenario(seed);
   std::string timeline = Concat(Describe(scenario), "\n");
-  const Outcome outcome = Run(scenario, seed, prints_timeline ? &timeline : nullptr);
+  const ScenarioResult outcome = RunScenario(scenario, seed, prints_timeline ? &timeline : nullptr);
   if (prints_timeline) Print(timeline);
-  return {.violation = outcome.violation, .ended_us = outcome.ended.us, .events = outcome.events};
+  return {.violation = outcome.violation,
+          .ended_at_us = outcome.ended_at.us,
+          .event_count = outcome.event_count};
 }
 
-std::string RowOf(uint64_t seed) {
-  const std::string_view name = kShapes[ShapeOf(seed)].name;
+std::string RowNameOf(uint64_t seed) {
+  const std::string_view name = kShapes[ShapeIndexOf(seed)].name;
   return IsMixed(seed) ? Concat(name.substr(0, name.find(',')), ", mixed") : std::string(name);
 }
 
-std::string Table(const std::map<std::string, Tally>& tallies) {
-  std::string text;
-  for (const auto& [row, tally] : tallies) {
-    uint64_t passed = tally.runs;
-    std::string failures;
-    for (const auto& [check, count] : tally.failed) {
-      passed -= count;
-      ConcatTo(&failures, failures.empty() ? "; failed: " : ", ", check, " ", count);
+std::string FormatTable(const std::map<std::string, ScenarioTotals>& totals_by_row) {
+  std::string table;
+  for (const auto& [row, row_totals] : totals_by_row) {
+    uint64_t passed_count = row_totals.run_count;
+    std::string failures_text;
+    for (const auto& [check, count] : row_totals.failures_by_check) {
+      passed_count -= count;
+      ConcatTo(&failures_text, failures_text.empty() ? "; failed: " : ", ", check, " ", count);
     }
-    absl::StrAppendFormat(&text, "%-30s %d of %d passed%s\n", row, passed, tally.runs, failures);
+    absl::StrAppendFormat(&table, "%-30s %d of %d passed%s\n", row, passed_count,
+                          row_totals.run_count, failures_text);
   }
-  return text;
+  return table;
 }
 
 }  // namespace
 
-absl::StatusOr<uint64_t> RunCampaign(const Campaign& campaign) {
-  Batch batch{.first_seed = campaign.first_seed, .seeds = campaign.seeds, .jobs = campaign.jobs};
+absl::StatusOr<uint64_t> RunCampaign(const CampaignOptions& options) {
+  SeedBatch batch{
+      .first_seed = options.first_seed, .seed_count = options.seed_count, .jobs = options.jobs};
   batch.simulate = [&](const Settings& settings, ForkPolicy* /*fork_policy*/) {
-    return SimulateSeed(settings.seed, /*prints_timeline=*/campaign.seeds == 1);
+    return SimulateSeed(settings.seed, /*prints_timeline=*/options.seed_count == 1);
   };
-  std::map<std::string, Tally> tallies;
-  Result sums;
-  uint64_t done = 0;
-  uint64_t failed = 0;
-  std::optional<uint64_t> first_failed;
+  std::map<std::string, ScenarioTotals> totals_by_row;
+  RunResult totals;
+  uint64_t finished_count = 0;
+  uint64_t failed_count = 0;
+  std::optional<uint64_t> first_failed_seed;
   absl::Status status = RunBatch(batch, [&](const SeedRun& run) {
-    Tally& tally = tallies[RowOf(run.seed)];
-    ++tally.runs;
-    sums.ended_us += run.result.ended_us;
-    sums.events += run.result.events;
+    ScenarioTotals& row_totals = totals_by_row[RowNameOf(run.seed)];
+    ++row_totals.run_count;
+    totals.ended_at_us += run.result.ended_at_us;
+    totals.event_count += run.result.event_count;
     if (const std::optional<check::Violation>& violation = run.result.violation) {
-      ++failed;
-      ++tally.failed[violation->check];
-      first_failed = first_failed.value_or(run.seed);
+      ++failed_count;
+      ++row_totals.failures_by_check[violation->check];
+      first_failed_seed = first_failed_seed.value_or(run.seed);
       Print(Concat("seed ", run.seed, ": ", violation->check, ": ", violation->text, "\n  ",
                    Describe(DrawScenario(run.seed)), "\n"));
     }
-    Progress::Emit(Concat(++done, " of ", campaign.seeds, " seeds, ", failed, " failed"));
-    return failed == 0 || campaign.keep_going;
+    Progress::Emit(
+        Concat(++finished_count, " of ", options.seed_count, " seeds, ", failed_count, " failed"));
+    return failed_count == 0 || options.keep_going;
   });
   Progress::Hide();
   if (!status.ok()) return status;
-  Print(Concat(done, " seeds under steady load, ", failed, " failed; ", sums.ended_us / kSecondUs,
-               " simulated seconds, ", sums.events, " events\n", Table(tallies)));
-  if (first_failed && campaign.seeds > 1) {
+  Print(Concat(finished_count, " seeds under steady load, ", failed_count, " failed; ",
+               totals.ended_at_us / kSecondUs, " simulated seconds, ", totals.event_count,
+               " events\n", FormatTable(totals_by_row)));
+  if (first_failed_seed && options.seed_count > 1) {
     Print(Concat("\nTo see one second by second:\n",
-                 "  bazel run --config=opt //harness -- simulate --steady --seed=", *first_failed,
-                 "\n"));
+                 "  bazel run --config=opt //harness -- simulate --steady --seed=",
+                 *first_failed_seed, "\n"));
   }
-  return failed;
+  return failed_count;
 }
 
 }  // namespace tidemark::simulation::steady

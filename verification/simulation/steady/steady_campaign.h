@@ -8,16 +8,16 @@
 
 namespace tidemark::simulation::steady {
 
-struct Campaign {
+struct CampaignOptions {
   uint64_t first_seed = 1;
-  uint64_t seeds = 1;
+  uint64_t seed_count = 1;
   int jobs = 1;
   bool keep_going = false;  // after a seed has failed
 };
 
 // Returns how many seeds have failed, or an error of RunBatch. For a single seed, it also prints
 // the timeline.
-absl::StatusOr<uint64_t> RunCampaign(const Campaign& campaign);
+absl::StatusOr<uint64_t> RunCampaign(const CampaignOptions& options);
 
 }  // namespace tidemark::simulation::steady
 

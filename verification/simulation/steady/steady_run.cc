@@ -11,219 +11,234 @@
 namespace tidemark::simulation::steady {
 namespace {
 
-// All in seconds.
-constexpr int64_t kWarmUp = 3;
-constexpr int64_t kWindow = 5;
+constexpr int64_t kWarmUpSeconds = 3;
+constexpr int64_t kWindowSeconds = 5;
 // A run that is late goes on for this long, to tell a slow recovery from none.
-constexpr int64_t kOvertime = 60;
-constexpr int64_t kLoneReplicaRecovers = 30;
+constexpr int64_t kOvertimeSeconds = 60;
+constexpr int64_t kReplicaRecoverySeconds = 30;
 
 constexpr int64_t kCreditBytes = 150;
 
-struct Demands {
+struct RecoveryLimits {
   // How long the recovery may take, from when the link could have carried the backlog.
-  int64_t within_seconds = 0;
-  int64_t lasts_seconds = 0;
+  int64_t max_recovery_seconds = 0;
+  int64_t stable_seconds = 0;
   // Meanwhile, the reads of this many seconds need not be served locally.
   int64_t excused_seconds = 0;
 };
 
 // A replica with several upstreams tries them at long intervals, and pauses whenever it moves.
-Demands DemandsOf(const Shape& shape) {
+RecoveryLimits RecoveryLimitsOf(const ScenarioShape& shape) {
   switch (shape.layout) {
     case Layout::kFollower:
     case Layout::kReplica:
-      return {shape.reads == Reads::kToken ? 10 : kLoneReplicaRecovers, 10, 0};
+      return {shape.read_kind == ReadKind::kToken ? 10 : kReplicaRecoverySeconds, 10, 0};
     case Layout::kTwoUpstreams:
       return {45, 65, 3};
     case Layout::kHub:
-      return {kLoneReplicaRecovers + kHubMayAdd, 30, 3};
+      return {kReplicaRecoverySeconds + kHubExtraRecoverySeconds, 30, 3};
   }
   return {};
 }
 
 // What happened in some whole seconds. The bytes are for one second.
-struct Period {
+struct PeriodStats {
   int64_t seconds = 0;
   ReadCounts reads;
-  int64_t outward_bytes = 0;
-  int64_t homeward_bytes = 0;
+  int64_t outbound_bytes = 0;
+  int64_t inbound_bytes = 0;
 
-  bool IsLocal(int64_t excused_seconds) const {
-    return reads.begun > 0 &&
-           reads.local * 100 * seconds >= reads.begun * (99 * seconds - 100 * excused_seconds);
+  bool AreReadsLocal(int64_t excused_seconds) const {
+    return reads.started > 0 && reads.local_prompt * 100 * seconds >=
+                                    reads.started * (99 * seconds - 100 * excused_seconds);
   }
 };
 
-class Runner {
+class SteadyRunner {
  public:
-  explicit Runner(World* world)
-      : world_(*world),
-        scenario_(world->scenario()),
-        agenda_(world->agenda()),
-        regions_(world->regions()),
-        users_(world->users()) {}
+  explicit SteadyRunner(Testbed* testbed)
+      : testbed_(*testbed),
+        scenario_(testbed->scenario()),
+        scheduler_(testbed->scheduler()),
+        regions_(testbed->regions()),
+        users_(testbed->users()) {}
 
-  std::optional<check::Violation> Play() {
-    if (!world_.Start()) return check::Violation{"start", "not all processes have become ready"};
-    users_.Begin();
-    usual_ = Watch(seconds() + kWarmUp, kWindow);
-    if (usual_.reads.begun == 0) return check::Violation{kNothingToJudge, "no read began"};
-    if (!usual_.IsLocal(0))
-      return check::Violation{"steady load", Concat("without any fault, ", Figures(usual_))};
+  std::optional<check::Violation> Execute() {
+    if (!testbed_.Start()) return check::Violation{"start", "not all processes have become ready"};
+    users_.BeginLoad();
+    baseline_ = RunAndMeasure(elapsed_seconds() + kWarmUpSeconds, kWindowSeconds);
+    if (baseline_.reads.started == 0) return check::Violation{kNothingToCheck, "no read began"};
+    if (!baseline_.AreReadsLocal(0)) {
+      return check::Violation{"steady load", Concat("without any fault, ", FormatStats(baseline_))};
+    }
 
-    const Time fault_ends = Disturb();
-    const Demands demands = DemandsOf(scenario_.shape);
-    const int64_t could = SecondAfter(fault_ends + TimeForBacklog());
-    int64_t from = SecondAfter(fault_ends);
-    for (; !IsUsual(Watch(from, kWindow), 0); ++from) {
-      if (from < could + demands.within_seconds + kOvertime) continue;
-      return check::Violation{"recovery", Concat(from - SecondAfter(fault_ends),
-                                                 " s after the fault, ", Compared(from, kWindow))};
+    const Time fault_ends_at = ScheduleFault();
+    const RecoveryLimits limits = RecoveryLimitsOf(scenario_.shape);
+    const int64_t drained_second = SecondAfter(fault_ends_at + TimeForBacklog());
+    int64_t from_second = SecondAfter(fault_ends_at);
+    for (; !MatchesBaseline(RunAndMeasure(from_second, kWindowSeconds), 0); ++from_second) {
+      if (from_second < drained_second + limits.max_recovery_seconds + kOvertimeSeconds) continue;
+      return check::Violation{
+          "recovery", Concat(from_second - SecondAfter(fault_ends_at), " s after the fault, ",
+                             FormatAgainstBaseline(from_second, kWindowSeconds))};
     }
-    if (!IsUsual(Watch(from + kWindow, demands.lasts_seconds), demands.excused_seconds)) {
-      return check::Violation{"lasting recovery",
-                              Concat("in the ", demands.lasts_seconds, " s after the recovery, ",
-                                     Compared(from + kWindow, demands.lasts_seconds))};
+    if (!MatchesBaseline(RunAndMeasure(from_second + kWindowSeconds, limits.stable_seconds),
+                         limits.excused_seconds)) {
+      return check::Violation{
+          "lasting recovery",
+          Concat("in the ", limits.stable_seconds, " s after the recovery, ",
+                 FormatAgainstBaseline(from_second + kWindowSeconds, limits.stable_seconds))};
     }
-    if (from <= could + demands.within_seconds) return std::nullopt;
-    return check::Violation{
-        "prompt recovery",
-        Concat("the recovery came ", from - could, " s after the link could have carried the ",
-               "backlog, and ", demands.within_seconds, " s are allowed")};
+    if (from_second <= drained_second + limits.max_recovery_seconds) return std::nullopt;
+    return check::Violation{"prompt recovery",
+                            Concat("the recovery came ", from_second - drained_second,
+                                   " s after the link could have carried the ", "backlog, and ",
+                                   limits.max_recovery_seconds, " s are allowed")};
   }
 
-  std::string Timeline() const {
-    return world_.Timeline("  reads   local    late  forwarded", [this](int64_t second) {
-      const ReadCounts reads = users_.ReadsOf(second);
-      return absl::StrFormat("%7d %7d %7d %10d", reads.begun, reads.local, reads.late,
-                             reads.forwarded);
+  std::string FormatTimeline() const {
+    return testbed_.FormatTimeline("  reads   local    late  forwarded", [this](int64_t second) {
+      const ReadCounts reads = users_.ReadCountsOf(second);
+      return absl::StrFormat("%7d %7d %7d %10d", reads.started, reads.local_prompt,
+                             reads.local_late, reads.forwarded);
     });
   }
 
  private:
   // Returns when the fault ends.
-  Time Disturb() {
-    const Time begins = agenda_.now() + Duration{world_.random().Between(0, kSecondUs)};
-    agenda_.At(begins, [this] {
-      world_.Log("the fault begins");
+  Time ScheduleFault() {
+    const Time begins_at = scheduler_.now() + Duration{testbed_.random().Between(0, kSecondUs)};
+    scheduler_.RunAt(begins_at, [this] {
+      testbed_.Log("the fault begins");
       BeginFault();
-      agenda_.After(scenario_.span, [this] { world_.Log("the fault ends"); });
+      scheduler_.RunAfter(scenario_.disturbance_duration,
+                          [this] { testbed_.Log("the fault ends"); });
     });
-    return begins + scenario_.span;
+    return begins_at + scenario_.disturbance_duration;
   }
 
   void BeginFault() {
-    const Duration span = scenario_.span;
+    const Duration duration = scenario_.disturbance_duration;
     switch (scenario_.disturbance) {
       case Disturbance::kConnectionStalls:
-        return regions_.outward().Busiest()->Stall(span);
+        return regions_.outbound_wire().BusiestStream()->Stall(duration);
       case Disturbance::kLinkStalls:
-        regions_.outward().Stall(span);
-        return regions_.homeward().Stall(span);
+        regions_.outbound_wire().Stall(duration);
+        return regions_.inbound_wire().Stall(duration);
       case Disturbance::kLinkIsSlow:
-        regions_.outward().set_bytes_per_second(scenario_.slow_bytes_per_second);
-        return agenda_.After(
-            span, [this] { regions_.outward().set_bytes_per_second(scenario_.bytes_per_second); });
+        regions_.outbound_wire().set_bytes_per_second(scenario_.slow_bytes_per_second);
+        return scheduler_.RunAfter(duration, [this] {
+          regions_.outbound_wire().set_bytes_per_second(scenario_.bytes_per_second);
+        });
       case Disturbance::kReplicaRestarts:
-        regions_.Stop(scenario_.voters());
-        users_.Stopped(scenario_.voters());
-        return agenda_.After(span, [this] { regions_.Start(scenario_.voters()); });
+        regions_.Stop(scenario_.voter_count());
+        users_.OnProcessStopped(scenario_.voter_count());
+        return scheduler_.RunAfter(duration, [this] { regions_.Start(scenario_.voter_count()); });
     }
   }
 
   // How long the link needs for what the fault has held back, beside the steady load.
   Duration TimeForBacklog() const {
-    const int64_t held_back = usual_.outward_bytes - scenario_.slow_bytes_per_second;
-    const bool restarts = scenario_.disturbance == Disturbance::kReplicaRestarts;
+    const int64_t held_bytes_per_second =
+        baseline_.outbound_bytes - scenario_.slow_bytes_per_second;
+    const bool replica_restarts = scenario_.disturbance == Disturbance::kReplicaRestarts;
     const bool may_reload = scenario_.shape.layout != Layout::kFollower &&
-                            (restarts || scenario_.change_history_bytes != 0);
-    const int64_t missed = held_back * scenario_.span.us / kSecondUs;
-    int64_t backlog = restarts ? 0 : missed;
+                            (replica_restarts || scenario_.change_history_bytes != 0);
+    const int64_t missed_bytes =
+        held_bytes_per_second * scenario_.disturbance_duration.us / kSecondUs;
+    int64_t backlog_bytes = replica_restarts ? 0 : missed_bytes;
     // A new copy has no earlier changes, so each watcher must get these across the link.
-    if (may_reload)
-      backlog += world_.DataBytes() + scenario_.watchers * (missed + world_.DataBytes());
-    return Duration{backlog * kSecondUs / BandwidthForBacklog()};
+    if (may_reload) {
+      backlog_bytes +=
+          testbed_.DataBytes() + scenario_.watcher_count * (missed_bytes + testbed_.DataBytes());
+    }
+    return Duration{backlog_bytes * kSecondUs / BandwidthForBacklog()};
   }
 
   // While a hub is behind, each of its sidecars has a feed of its own across the link. If these
   // feeds clearly do not fit, the sidecars must return to the hub and leave the link to it.
   int64_t BandwidthForBacklog() const {
-    const int64_t link = scenario_.bytes_per_second;
-    const int64_t sidecars = std::ssize(scenario_.processes) - scenario_.first_far() - 1;
-    const int64_t all_feeds = (1 + sidecars) * usual_.outward_bytes;
-    // The usual load was measured for a few seconds only, so it may be off by a few percent.
-    const bool may_fit = all_feeds <= link * 105 / 100;
-    return std::max(link / 100, link - (may_fit ? all_feeds : usual_.outward_bytes));
+    const int64_t link_rate = scenario_.bytes_per_second;
+    const int64_t sidecar_count =
+        std::ssize(scenario_.processes) - scenario_.first_far_process() - 1;
+    const int64_t total_feed_rate = (1 + sidecar_count) * baseline_.outbound_bytes;
+    // The baseline was measured for a few seconds only, so it may be off by a few percent.
+    const bool may_fit = total_feed_rate <= link_rate * 105 / 100;
+    return std::max(link_rate / 100,
+                    link_rate - (may_fit ? total_feed_rate : baseline_.outbound_bytes));
   }
 
   // The writes come at random times, so the bytes of two periods differ a little.
-  bool IsUsual(const Period& period, int64_t excused_seconds) const {
-    const auto limit = [this](int64_t usual) {
-      return usual * 5 / 4 + scenario_.bytes_per_second / 50;
+  bool MatchesBaseline(const PeriodStats& period, int64_t excused_seconds) const {
+    const auto with_tolerance = [this](int64_t baseline_bytes) {
+      return baseline_bytes * 5 / 4 + scenario_.bytes_per_second / 50;
     };
     // A replica sends a credit for each page, but in batches, which may all have come before.
-    const int64_t credits = scenario_.shape.layout == Layout::kFollower
-                                ? 0
-                                : scenario_.writes_per_second * kCreditBytes;
-    return period.IsLocal(excused_seconds) && period.outward_bytes <= limit(usual_.outward_bytes) &&
-           period.homeward_bytes <= limit(usual_.homeward_bytes + credits);
+    const int64_t credit_bytes = scenario_.shape.layout == Layout::kFollower
+                                     ? 0
+                                     : scenario_.writes_per_second * kCreditBytes;
+    return period.AreReadsLocal(excused_seconds) &&
+           period.outbound_bytes <= with_tolerance(baseline_.outbound_bytes) &&
+           period.inbound_bytes <= with_tolerance(baseline_.inbound_bytes + credit_bytes);
   }
 
-  std::string Figures(const Period& period) const {
-    const auto share = [this](int64_t bytes) { return bytes * 100 / scenario_.bytes_per_second; };
-    return Concat(period.reads.local * 100 / std::max<int64_t>(period.reads.begun, 1),
+  std::string FormatStats(const PeriodStats& period) const {
+    const auto percent_of_link = [this](int64_t bytes) {
+      return bytes * 100 / scenario_.bytes_per_second;
+    };
+    return Concat(period.reads.local_prompt * 100 / std::max<int64_t>(period.reads.started, 1),
                   " % of the reads are served locally and promptly, and the link is ",
-                  share(period.outward_bytes), " % full (", share(period.homeward_bytes),
-                  " % on the way back)");
+                  percent_of_link(period.outbound_bytes), " % full (",
+                  percent_of_link(period.inbound_bytes), " % on the way back)");
   }
-  std::string Compared(int64_t from, int64_t count) const {
-    return Concat(Figures(PeriodOf(from, count)), ". Before the fault, the link was ",
-                  usual_.outward_bytes * 100 / scenario_.bytes_per_second, " % full");
+  std::string FormatAgainstBaseline(int64_t from_second, int64_t second_count) const {
+    return Concat(FormatStats(StatsOf(from_second, second_count)),
+                  ". Before the fault, the link was ",
+                  baseline_.outbound_bytes * 100 / scenario_.bytes_per_second, " % full");
   }
 
   // Lets time pass until the figures of that period are final.
-  Period Watch(int64_t from, int64_t count) {
-    while (seconds() <= from + count) world_.PassSecond();
-    return PeriodOf(from, count);
+  PeriodStats RunAndMeasure(int64_t from_second, int64_t second_count) {
+    while (elapsed_seconds() <= from_second + second_count) testbed_.AdvanceOneSecond();
+    return StatsOf(from_second, second_count);
   }
-  Period PeriodOf(int64_t from, int64_t count) const {
-    const World::Carried& before = world_.CarriedUntil(from);
-    const World::Carried& after = world_.CarriedUntil(from + count);
-    Period period{count,
-                  {},
-                  (after.outward - before.outward) / count,
-                  (after.homeward - before.homeward) / count};
-    for (int64_t second = from; second < from + count; ++second) {
-      const ReadCounts reads = users_.ReadsOf(second);
-      period.reads.begun += reads.begun;
-      period.reads.local += reads.local;
-      period.reads.late += reads.late;
+  PeriodStats StatsOf(int64_t from_second, int64_t second_count) const {
+    const Testbed::LinkTotals& before = testbed_.LinkTotalsAt(from_second);
+    const Testbed::LinkTotals& after = testbed_.LinkTotalsAt(from_second + second_count);
+    PeriodStats period{second_count,
+                       {},
+                       (after.outbound_bytes - before.outbound_bytes) / second_count,
+                       (after.inbound_bytes - before.inbound_bytes) / second_count};
+    for (int64_t second = from_second; second < from_second + second_count; ++second) {
+      const ReadCounts reads = users_.ReadCountsOf(second);
+      period.reads.started += reads.started;
+      period.reads.local_prompt += reads.local_prompt;
+      period.reads.local_late += reads.local_late;
       period.reads.forwarded += reads.forwarded;
     }
     return period;
   }
 
   static int64_t SecondAfter(Time time) { return time.us / kSecondUs + 1; }
-  int64_t seconds() const { return world_.seconds(); }
+  int64_t elapsed_seconds() const { return testbed_.elapsed_seconds(); }
 
-  World& world_;
+  Testbed& testbed_;
   const Scenario& scenario_;
-  Agenda& agenda_;
+  Scheduler& scheduler_;
   Regions& regions_;
   Users& users_;
-  Period usual_;
+  PeriodStats baseline_;
 };
 
 }  // namespace
 
-Outcome Run(const Scenario& scenario, uint64_t seed, std::string* timeline) {
+ScenarioResult RunScenario(const Scenario& scenario, uint64_t seed, std::string* timeline) {
   if (scenario.mix) return RunMixed(scenario, seed, timeline);
-  World world(&scenario, seed, /*logs=*/timeline != nullptr);
-  Runner runner(&world);
-  Outcome outcome = world.OutcomeWith(runner.Play());
-  if (timeline != nullptr) *timeline += runner.Timeline();
-  return outcome;
+  Testbed testbed(&scenario, seed, /*records_log=*/timeline != nullptr);
+  SteadyRunner runner(&testbed);
+  ScenarioResult result = testbed.MakeResult(runner.Execute());
+  if (timeline != nullptr) *timeline += runner.FormatTimeline();
+  return result;
 }
 
 }  // namespace tidemark::simulation::steady

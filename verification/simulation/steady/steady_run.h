@@ -15,20 +15,21 @@ namespace tidemark::simulation::steady {
 
 // A hub is a replica that feeds other replicas. A layout with a hub may take this many seconds
 // longer to recover than a layout with a single replica.
-inline constexpr int64_t kHubMayAdd = 15;
+inline constexpr int64_t kHubExtraRecoverySeconds = 15;
 
 // A run fails with this name if the run lacks what a check needs, such as reads.
-inline constexpr char kNothingToJudge[] = "nothing to judge";
+inline constexpr char kNothingToCheck[] = "nothing to judge";
 
-struct Outcome {
+struct ScenarioResult {
   std::optional<check::Violation> violation;
-  Time ended;
-  uint64_t events = 0;
+  Time ended_at;
+  uint64_t event_count = 0;
 };
 
 // `seed` is for all that the scenario leaves open. Appends the figures of each second, and what the
 // processes have logged, to `timeline` unless that is null.
-Outcome Run(const Scenario& scenario, uint64_t seed, std::string* timeline = nullptr);
+ScenarioResult RunScenario(const Scenario& scenario, uint64_t seed,
+                           std::string* timeline = nullptr);
 
 }  // namespace tidemark::simulation::steady
 

@@ -18,7 +18,7 @@ class SharedWire : public ::testing::Test {
                  [this, arrived_ms] { *arrived_ms = agenda_.now().us / 1'000; });
   }
 
-  Agenda agenda_;
+  Scheduler agenda_;
   Wire wire_{&agenda_, Duration::Millis(40), 1'000'000};
   int64_t first_ms_ = 0;
   int64_t second_ms_ = 0;
@@ -30,7 +30,7 @@ TEST_F(SharedWire, GivesBusyStreamsEqualShares) {
   agenda_.RunFor(Duration::Millis(5'000));
   EXPECT_GT(first_ms_, 2'030);
   EXPECT_EQ(second_ms_, 2'040);
-  EXPECT_EQ(wire_.carried(), 2'000'000);
+  EXPECT_EQ(wire_.carried_bytes(), 2'000'000);
 }
 
 TEST_F(SharedWire, GivesTheShareOfAStalledStreamToTheOthers) {
@@ -43,22 +43,22 @@ TEST_F(SharedWire, GivesTheShareOfAStalledStreamToTheOthers) {
 
 TEST(SteadyLoad, FailsIfItDoesNotFitIntoTheLink) {
   Scenario scenario = DrawScenario(13);
-  scenario.keys = 1;
-  scenario.written_bytes = 2 * scenario.bytes_per_second / scenario.writes_per_second;
-  const Outcome outcome = steady::Run(scenario, 13);
+  scenario.key_count = 1;
+  scenario.written_value_bytes = 2 * scenario.bytes_per_second / scenario.writes_per_second;
+  const ScenarioResult outcome = steady::RunScenario(scenario, 13);
   ASSERT_TRUE(outcome.violation);
   EXPECT_EQ(outcome.violation->check, "steady load");
 }
 
 std::string FailedCheck(const Scenario& scenario) {
-  const Outcome outcome = steady::Run(scenario, 1);
+  const ScenarioResult outcome = steady::RunScenario(scenario, 1);
   return outcome.violation ? outcome.violation->check : "";
 }
 
 // A follower catches up with an import while one application reads.
 Scenario ImportWith(const Application& application) {
   Scenario scenario = DrawScenario(0);
-  scenario.mix->backlog = Mix::Backlog::kImport;
+  scenario.mix->backlog = WorkloadMix::Backlog::kImport;
   scenario.mix->applications = {application};
   return scenario;
 }
@@ -66,16 +66,16 @@ Scenario ImportWith(const Application& application) {
 TEST(SteadyLoad, FailsIfNobodyReads) {
   Scenario scenario = DrawScenario(13);
   for (ProcessPlan& process : scenario.processes) process.has_readers = false;
-  EXPECT_EQ(FailedCheck(scenario), kNothingToJudge);
+  EXPECT_EQ(FailedCheck(scenario), kNothingToCheck);
 }
 
 TEST(MixedLoad, AnApplicationThatRarelyReadsIsJudgedUnlessThereIsNoBacklog) {
-  for (const auto option : {Application::Option::kToken, Application::Option::kWait}) {
+  for (const auto option : {Application::ReadOption::kToken, Application::ReadOption::kWait}) {
     Scenario scenario =
         ImportWith({.name = "rare", .option = option, .interval = Duration::Millis(86'400'000)});
     EXPECT_EQ(FailedCheck(scenario), "");
-    scenario.mix->imported_values = 0;
-    EXPECT_EQ(FailedCheck(scenario), kNothingToJudge);
+    scenario.mix->imported_value_count = 0;
+    EXPECT_EQ(FailedCheck(scenario), kNothingToCheck);
   }
 }
 
@@ -83,7 +83,7 @@ TEST(MixedLoad, FailsIfAnApplicationGetsOnlyAFewOfTheReadsThatItIsOwed) {
   Scenario scenario = ImportWith({.name = "heavy",
                                   .value_bytes = 50'000,
                                   .interval = Duration::Millis(20),
-                                  .overloads = true});
+                                  .overloads_link = true});
   EXPECT_EQ(FailedCheck(scenario), "");
   // Only the checks use this figure. They now take the link for a hundred times as fast.
   scenario.mix->writes_percent = -10'000;
@@ -132,7 +132,7 @@ INSTANTIATE_TEST_SUITE_P(
         77000079, 92008919));
 
 TEST_P(SteadySeed, ARandomScenarioViolatesNoInvariant) {
-  const Outcome outcome = steady::Run(DrawScenario(GetParam()), GetParam());
+  const ScenarioResult outcome = steady::RunScenario(DrawScenario(GetParam()), GetParam());
   EXPECT_FALSE(outcome.violation) << outcome.violation->text;
 }
 
@@ -140,8 +140,8 @@ TEST(SteadyLoad, ASeedAlwaysGivesTheSameRun) {
   for (const uint64_t seed : {0, 8, 15}) {
     std::string first;
     std::string second;
-    steady::Run(DrawScenario(seed), seed, &first);
-    steady::Run(DrawScenario(seed), seed, &second);
+    steady::RunScenario(DrawScenario(seed), seed, &first);
+    steady::RunScenario(DrawScenario(seed), seed, &second);
     EXPECT_NE(first.find(IsMixed(seed) ? "has caught up" : "the fault ends"), std::string::npos);
     EXPECT_EQ(first, second);
   }

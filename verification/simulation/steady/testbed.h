@@ -18,58 +18,58 @@
 
 namespace tidemark::simulation::steady {
 
-class World {
+class Testbed {
  public:
-  // The bytes that have crossed the link since the start: `outward` to the far region, and
-  // `homeward` back to the leader's region.
-  struct Carried {
-    int64_t outward = 0;
-    int64_t homeward = 0;
-    Traffic last_outward;  // the outward traffic of the last second
+  // The bytes that have crossed the link since the start: `outbound_bytes` to the far region, and
+  // `inbound_bytes` back to the leader's region.
+  struct LinkTotals {
+    int64_t outbound_bytes = 0;
+    int64_t inbound_bytes = 0;
+    BytesByKind last_second_outbound;
   };
 
   // `scenario` must outlive this object.
-  World(const Scenario* scenario, uint64_t seed, bool logs);
+  Testbed(const Scenario* scenario, uint64_t seed, bool records_log);
 
   // Starts the processes and writes the keys. Returns false if a process does not become ready.
   bool Start();
-  void PassSecond();
+  void AdvanceOneSecond();
   void Log(const std::string& text);
   // Returns the run's result, which reports `violation`. A stale read or an untrue error
   // takes precedence.
-  Outcome OutcomeWith(std::optional<check::Violation> violation) const;
+  ScenarioResult MakeResult(std::optional<check::Violation> violation) const;
   // Returns a table with one row per simulated second. The log messages of each second appear above
-  // its row. The caller adds its own columns: `heading` has their titles, and `columns(second)`
-  // returns their cells.
-  std::string Timeline(std::string_view heading,
-                       const std::function<std::string(int64_t)>& columns) const;
+  // its row. The caller adds its own columns: `heading` has their titles, and
+  // `format_columns(second)` returns their cells.
+  std::string FormatTimeline(std::string_view heading,
+                             const std::function<std::string(int64_t)>& format_columns) const;
 
-  int64_t seconds() const { return std::ssize(carried_) - 1; }
-  const Carried& CarriedUntil(int64_t second) const {
-    return carried_[static_cast<size_t>(second)];
+  int64_t elapsed_seconds() const { return std::ssize(totals_by_second_) - 1; }
+  const LinkTotals& LinkTotalsAt(int64_t second) const {
+    return totals_by_second_[static_cast<size_t>(second)];
   }
   // The total size of the values that Start writes.
   int64_t DataBytes() const;
 
   const Scenario& scenario() const { return scenario_; }
   Random& random() { return random_; }
-  Agenda& agenda() { return agenda_; }
+  Scheduler& scheduler() { return scheduler_; }
   Regions& regions() { return regions_; }
   Users& users() { return users_; }
   Applications& applications() { return applications_; }
   const Applications& applications() const { return applications_; }
 
  private:
-  Regions::Listener ListenerFor(bool logs);
+  Regions::Listener MakeListener(bool records_log);
 
   const Scenario& scenario_;
   Random random_;
-  Agenda agenda_;
+  Scheduler scheduler_;
   Regions regions_;
   Users users_;
   Applications applications_;
-  std::vector<Carried> carried_{1};     // the totals at each whole second
-  std::map<int64_t, std::string> log_;  // by second
+  std::vector<LinkTotals> totals_by_second_{1};
+  std::map<int64_t, std::string> log_by_second_;
 };
 
 }  // namespace tidemark::simulation::steady

@@ -11,9 +11,9 @@ namespace tidemark::simulation::steady {
 namespace {
 
 constexpr char kReadKey[] = R"("page")";
-constexpr Duration kBound = Duration::Millis(1'000);
+constexpr Duration kMaxStaleness = Duration::Millis(1'000);
 // A read is prompt if it takes at most this and two round trips.
-constexpr Duration kPrompt = Duration::Millis(300);
+constexpr Duration kPromptReadMargin = Duration::Millis(300);
 constexpr Duration kPollWait = Duration::Millis(5'000);
 constexpr Duration kPauseAfterError = Duration::Millis(500);
 
@@ -21,139 +21,148 @@ std::string WrittenKey(int64_t number) { return Concat("\"k", number, "\""); }
 
 }  // namespace
 
-Users::Users(const Scenario* scenario, uint64_t seed, Agenda* agenda, Regions* regions)
-    : scenario_(*scenario), agenda_(*agenda), regions_(*regions), random_(seed) {}
+Users::Users(const Scenario* scenario, uint64_t seed, Scheduler* scheduler, Regions* regions)
+    : scenario_(*scenario), scheduler_(*scheduler), regions_(*regions), random_(seed) {}
 
-void Users::Fill() {
-  Write(kReadKey, scenario_.read_bytes);
-  for (int64_t key = 0; key < scenario_.keys; ++key)
-    Write(WrittenKey(key), scenario_.written_bytes);
+void Users::WriteInitialKeys() {
+  Write(kReadKey, scenario_.read_value_bytes);
+  for (int64_t key = 0; key < scenario_.key_count; ++key) {
+    Write(WrittenKey(key), scenario_.written_value_bytes);
+  }
 }
 
-void Users::Begin() {
-  Repeat(scenario_.writes_per_second, [this] {
-    Write(WrittenKey(random_.Between(0, scenario_.keys - 1)), scenario_.written_bytes);
+void Users::BeginLoad() {
+  RepeatAtRate(scenario_.writes_per_second, [this] {
+    Write(WrittenKey(random_.Between(0, scenario_.key_count - 1)), scenario_.written_value_bytes);
   });
   if (scenario_.mix) return;
   for (int process = 0; process < std::ssize(scenario_.processes); ++process) {
     if (!scenario_.processes[static_cast<size_t>(process)].has_readers) continue;
-    Repeat(scenario_.reads_per_second, [this, process] { BeginRead(process); });
-    while (std::ssize(watchers_) < scenario_.watchers) {
+    RepeatAtRate(scenario_.reads_per_second, [this, process] { BeginRead(process); });
+    while (std::ssize(watchers_) < scenario_.watcher_count) {
       const std::string name = Concat("w", watchers_.size());
       Poll(&(watchers_[name] = {name, process}));
     }
   }
 }
 
-void Users::Repeat(int64_t per_second, const Action& action) {
+void Users::RepeatAtRate(int64_t per_second, const Action& action) {
   const int64_t mean_us = kSecondUs / per_second;
-  agenda_.After(Duration{random_.Between(mean_us / 2, mean_us * 3 / 2)},
-                [this, per_second, action] {
-                  action();
-                  Repeat(per_second, action);
-                });
+  scheduler_.RunAfter(Duration{random_.Between(mean_us / 2, mean_us * 3 / 2)},
+                      [this, per_second, action] {
+                        action();
+                        RepeatAtRate(per_second, action);
+                      });
 }
 
 void Users::Write(std::string key, int64_t bytes) {
-  std::string value(static_cast<size_t>(bytes) + 2, static_cast<char>('a' + writes_ % 26));
+  std::string value(static_cast<size_t>(bytes) + 2, static_cast<char>('a' + write_count_ % 26));
   value.front() = value.back() = '"';
-  regions_.Ask(0, {{"c1", ++writes_, /*in_session=*/true},
-                   protocol::WriteRequest{protocol::Write{std::move(key), std::move(value)}}});
+  regions_.DeliverRequest(
+      0, {{"c1", ++write_count_, /*has_session=*/true},
+          protocol::WriteRequest{protocol::Write{std::move(key), std::move(value)}}});
 }
 
 void Users::BeginRead(int process) {
   protocol::RywReadRequest read{.key = kReadKey, .prefer_follower = true};
-  protocol::Session token = acknowledged_.front().token;
-  protocol::LogIndex must_see = 0;
-  switch (scenario_.shape.reads) {
-    case Reads::kToken:
-      token = TokenOf(scenario_.round_trip / 2);
-      must_see = token.index;
+  protocol::Session token = acked_writes_.front().token;
+  protocol::LogIndex min_index = 0;
+  switch (scenario_.shape.read_kind) {
+    case ReadKind::kToken:
+      token = NewestTokenOlderThan(scenario_.round_trip / 2);
+      min_index = token.index;
       break;
-    case Reads::kLinearizable:
+    case ReadKind::kLinearizable:
       read.bounds.max_staleness = Duration();
-      must_see = TokenOf(Duration()).index;
+      min_index = NewestTokenOlderThan(Duration()).index;
       break;
-    case Reads::kBounded:
-      read.bounds.max_staleness = kBound;
-      must_see = TokenOf(kBound).index;
+    case ReadKind::kBounded:
+      read.bounds.max_staleness = kMaxStaleness;
+      min_index = NewestTokenOlderThan(kMaxStaleness).index;
       break;
   }
-  ++CountsAt(agenda_.now()).begun;
-  reads_.push_back({agenda_.now(), process, must_see});
-  regions_.Ask(process,
-               {{"c2", std::ssize(reads_) - 1, /*in_session=*/true}, std::move(read), token});
+  ++CountsAt(scheduler_.now()).started;
+  reads_.push_back({scheduler_.now(), process, min_index});
+  regions_.DeliverRequest(
+      process, {{"c2", std::ssize(reads_) - 1, /*has_session=*/true}, std::move(read), token});
 }
 
 void Users::Poll(Watcher* watcher) {
   const protocol::ChangesRequest poll{
-      .watch = {.since = watcher->since}, .max_wait = kPollWait, .bounds = {kBound}};
-  ++watcher->request;
-  if (!regions_.Ask(watcher->process, {{watcher->name, watcher->request}, poll}))
+      .watch = {.since = watcher->since}, .max_wait = kPollWait, .bounds = {kMaxStaleness}};
+  ++watcher->last_request_id;
+  if (!regions_.DeliverRequest(watcher->process,
+                               {{watcher->name, watcher->last_request_id}, poll})) {
     PollAfter(kPauseAfterError, watcher);
+  }
 }
 
-void Users::Stopped(int process) {
+void Users::OnProcessStopped(int process) {
   for (auto& [name, watcher] : watchers_) {
     if (watcher.process == process) PollAfter(kPauseAfterError, &watcher);
   }
 }
 
 // Nothing happens if the watcher has sent another poll by then.
-void Users::PollAfter(Duration span, Watcher* watcher) {
-  agenda_.After(span, [this, watcher, request = watcher->request] {
-    if (watcher->request == request) Poll(watcher);
+void Users::PollAfter(Duration duration, Watcher* watcher) {
+  scheduler_.RunAfter(duration, [this, watcher, request = watcher->last_request_id] {
+    if (watcher->last_request_id == request) Poll(watcher);
   });
 }
 
-void Users::TakeChanges(const protocol::Reply& reply) {
+void Users::HandleChangesReply(const protocol::Reply& reply) {
   Watcher* const watcher = &watchers_.at(reply.to.client);
   if (const auto* const ok = std::get_if<protocol::ChangesOk>(&reply.body)) {
     watcher->since = ok->page.since;
     return PollAfter(Duration::Millis(1), watcher);
   }
-  if (std::get<protocol::Error>(reply.body).reason == protocol::Reason::kCompacted)
+  if (std::get<protocol::Error>(reply.body).reason == protocol::Reason::kCompacted) {
     watcher->since.reset();
+  }
   PollAfter(kPauseAfterError, watcher);
 }
 
-const protocol::Session& Users::TokenOf(Duration ago) const {
-  const auto later =
-      std::ranges::upper_bound(acknowledged_, agenda_.now() - ago, {}, &Acknowledged::at);
-  return (later == acknowledged_.begin() ? later : later - 1)->token;
+const protocol::Session& Users::NewestTokenOlderThan(Duration min_age) const {
+  const auto first_newer = std::ranges::upper_bound(acked_writes_, scheduler_.now() - min_age, {},
+                                                    &AckedWrite::acked_at);
+  return (first_newer == acked_writes_.begin() ? first_newer : first_newer - 1)->token;
 }
 
-void Users::Take(const protocol::Reply& reply) {
-  if (watchers_.contains(reply.to.client)) return TakeChanges(reply);
-  if (std::holds_alternative<protocol::WriteOk>(reply.body))
-    return acknowledged_.push_back({agenda_.now(), *reply.session});
+void Users::HandleReply(const protocol::Reply& reply) {
+  if (watchers_.contains(reply.to.client)) return HandleChangesReply(reply);
+  if (std::holds_alternative<protocol::WriteOk>(reply.body)) {
+    return acked_writes_.push_back({scheduler_.now(), *reply.session});
+  }
   const auto* const ok = std::get_if<protocol::RywReadOk>(&reply.body);
   if (ok == nullptr) return;
-  const Read& read = reads_[static_cast<size_t>(reply.to.request)];
-  const bool is_local = CheckServed(read.process, read.must_see, *reply.session, ok->served);
-  const bool is_prompt = agenda_.now() <= read.at + kPrompt + scenario_.round_trip * 2;
-  ReadCounts& counts = CountsAt(read.at);
-  ++(!is_local ? counts.forwarded : is_prompt ? counts.local : counts.late);
+  const Read& read = reads_[static_cast<size_t>(reply.to.msg_id)];
+  const bool is_local = CheckServed(read.process, read.min_index, *reply.session, ok->served);
+  const bool is_prompt =
+      scheduler_.now() <= read.started_at + kPromptReadMargin + scenario_.round_trip * 2;
+  ReadCounts& counts = CountsAt(read.started_at);
+  ++(!is_local ? counts.forwarded : is_prompt ? counts.local_prompt : counts.local_late);
 }
 
-bool Users::CheckServed(int process, protocol::LogIndex must_see, const protocol::Session& seen,
-                        const protocol::Served& served) {
-  const std::string& asked = scenario_.processes[static_cast<size_t>(process)].name;
-  if (seen.index < must_see && !violation_) {
-    violation_ = {"stale read", Concat(asked, " answered a read from index ", seen.index,
-                                       ", which needed ", must_see)};
+bool Users::CheckServed(int process, protocol::LogIndex min_index,
+                        const protocol::Session& reply_token,
+                        const protocol::ServedByNode& served) {
+  const std::string& process_name = scenario_.processes[static_cast<size_t>(process)].name;
+  if (reply_token.index < min_index && !violation_) {
+    violation_ = {"stale read", Concat(process_name, " answered a read from index ",
+                                       reply_token.index, ", which needed ", min_index)};
   }
-  return std::visit([&](const auto& by) { return by.served_by == asked; }, served);
+  return std::visit([&](const auto& by) { return by.served_by == process_name; }, served);
 }
 
 ReadCounts& Users::CountsAt(Time time) {
   const auto second = static_cast<size_t>(time.us / kSecondUs);
-  by_second_.resize(std::max(by_second_.size(), second + 1));
-  return by_second_[second];
+  counts_by_second_.resize(std::max(counts_by_second_.size(), second + 1));
+  return counts_by_second_[second];
 }
 
-ReadCounts Users::ReadsOf(int64_t second) const {
-  return second < std::ssize(by_second_) ? by_second_[static_cast<size_t>(second)] : ReadCounts();
+ReadCounts Users::ReadCountsOf(int64_t second) const {
+  return second < std::ssize(counts_by_second_) ? counts_by_second_[static_cast<size_t>(second)]
+                                                : ReadCounts();
 }
 
 }  // namespace tidemark::simulation::steady

@@ -16,38 +16,38 @@ namespace tidemark::simulation::steady {
 class Wire;
 
 // Bytes by the kind of their messages.
-using Traffic = std::map<std::string_view, int64_t>;
+using BytesByKind = std::map<std::string_view, int64_t>;
 
 // One direction of a connection. It delivers in order, and loses nothing.
 class Stream {
  public:
   explicit Stream(Wire* wire) : wire_(wire) {}
 
-  // `arrive` runs when the last byte has reached the other end. `kind` is a literal.
-  void Send(std::string_view kind, int64_t bytes, Action&& arrive);
+  // `on_arrival` runs when the last byte has reached the other end. `kind` is a literal.
+  void Send(std::string_view kind, int64_t bytes, Action&& on_arrival);
   // The stream stands still, as while TCP sends a packet again.
-  void Stall(Duration span);
+  void Stall(Duration duration);
   // Drops what has not left yet.
   void Clear();
-  int64_t unsent() const { return unsent_; }
+  int64_t unsent_bytes() const { return unsent_bytes_; }
 
-  Action on_sent;     // some bytes have left
-  Action on_partial;  // bytes of a message have arrived, and its end has not
+  Action on_sent;             // some bytes have left
+  Action on_partial_arrival;  // bytes of a message have arrived, and its end has not
 
  private:
   friend class Wire;
   struct Message {
     std::string_view kind;
-    int64_t bytes = 0;  // that have not left yet
-    Action arrive;
+    int64_t remaining_bytes = 0;
+    Action on_arrival;
   };
 
   Wire* const wire_;
   std::deque<Message> messages_;
-  int64_t unsent_ = 0;
-  int64_t carried_ = 0;
+  int64_t unsent_bytes_ = 0;
+  int64_t carried_bytes_ = 0;
   Time stalled_until_;
-  bool has_turn_ = false;  // it is in the wire's queue, or will be at the end of its stall
+  bool is_queued_ = false;  // it is in the wire's queue, or will be at the end of its stall
 };
 
 // The streams that have something to send take turns, so they get equal shares. The wire buffers
@@ -55,40 +55,40 @@ class Stream {
 class Wire {
  public:
   // `bytes_per_second` is zero if there is no limit. Such a wire cannot stall.
-  Wire(Agenda* agenda, Duration delay, int64_t bytes_per_second)
-      : agenda_(*agenda), delay_(delay), bytes_per_second_(bytes_per_second) {}
+  Wire(Scheduler* scheduler, Duration delay, int64_t bytes_per_second)
+      : scheduler_(*scheduler), delay_(delay), bytes_per_second_(bytes_per_second) {}
   Wire(const Wire&) = delete;
   Wire& operator=(const Wire&) = delete;
 
   // The stream lives as long as the wire.
   Stream* NewStream() { return &streams_.emplace_back(this); }
   // The stream that has carried the most. REQUIRES: there is one.
-  Stream* Busiest();
+  Stream* BusiestStream();
 
-  void Stall(Duration span) { stalled_until_ = agenda_.now() + span; }
+  void Stall(Duration duration) { stalled_until_ = scheduler_.now() + duration; }
   void set_bytes_per_second(int64_t rate) { bytes_per_second_ = rate; }
-  bool is_limited() const { return bytes_per_second_ != 0; }
+  bool is_rate_limited() const { return bytes_per_second_ != 0; }
   Duration delay() const { return delay_; }
-  int64_t carried() const { return carried_; }
+  int64_t carried_bytes() const { return carried_bytes_; }
   // What it has carried since the last call.
-  Traffic TakeTraffic() { return std::exchange(traffic_, {}); }
+  BytesByKind TakeTraffic() { return std::exchange(bytes_by_kind_, {}); }
 
  private:
   friend class Stream;
 
-  void GiveTurn(Stream* stream);
+  void Enqueue(Stream* stream);
   void SendNext();
   void SendPackets(Stream* stream);
 
-  Agenda& agenda_;
+  Scheduler& scheduler_;
   const Duration delay_;
   int64_t bytes_per_second_;
   std::deque<Stream> streams_;
-  std::deque<Stream*> turns_;
-  bool busy_ = false;
+  std::deque<Stream*> ready_streams_;
+  bool is_busy_ = false;
   Time stalled_until_;
-  int64_t carried_ = 0;
-  Traffic traffic_;
+  int64_t carried_bytes_ = 0;
+  BytesByKind bytes_by_kind_;
 };
 
 }  // namespace tidemark::simulation::steady

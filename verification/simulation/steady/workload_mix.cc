@@ -10,11 +10,11 @@
 namespace tidemark::simulation::steady {
 namespace {
 
-using Option = Application::Option;
+using Option = Application::ReadOption;
 
-constexpr int64_t kLargestAnswer = 1'000'000;
-constexpr int64_t kBytesAroundItem = 100;
-constexpr Duration kShortestInterval = Duration::Millis(20);
+constexpr int64_t kMaxAnswerBytes = 1'000'000;
+constexpr int64_t kItemOverheadBytes = 100;
+constexpr Duration kMinReadInterval = Duration::Millis(20);
 
 // Returns a random number from `low` to `low` * 10^`powers`. Each order of magnitude is about
 // equally likely.
@@ -24,24 +24,26 @@ int64_t DrawMagnitude(Random* random, int64_t low, int64_t powers) {
                                    : random->Between(low, random->Between(low, low * 10));
 }
 
-Application DrawApplication(size_t number, int64_t answer_bytes, Option last, Random* random) {
+Application DrawApplication(size_t number, int64_t answer_bytes, Option last_option,
+                            Random* random) {
   constexpr std::array kNames = {"carts", "flags", "media", "pages", "users", "zones"};
-  Application one{kNames.at(number)};
-  one.option = static_cast<Option>(random->Between(0, static_cast<int64_t>(last)));
+  Application application{kNames.at(number)};
+  application.option = static_cast<Option>(random->Between(0, static_cast<int64_t>(last_option)));
   if (ChancePercent(random, 40)) {
-    one.query = ChancePercent(random, 50) ? Application::Query::kBatch : Application::Query::kScan;
-    one.keys = std::min(random->Between(2, 40), answer_bytes / 10);
-    one.value_bytes = answer_bytes / one.keys;
+    application.query =
+        ChancePercent(random, 50) ? Application::Query::kBatch : Application::Query::kScan;
+    application.key_count = std::min(random->Between(2, 40), answer_bytes / 10);
+    application.value_bytes = answer_bytes / application.key_count;
   } else {
-    one.keys = std::clamp<int64_t>(100'000 / answer_bytes, 1, 20);
-    one.value_bytes = answer_bytes;
+    application.key_count = std::clamp<int64_t>(100'000 / answer_bytes, 1, 20);
+    application.value_bytes = answer_bytes;
   }
-  return one;
+  return application;
 }
 
-void SetRate(int64_t bytes_per_second, Application* one) {
-  one->interval =
-      std::max(kShortestInterval, Duration{one->answer_bytes() * kSecondUs / bytes_per_second});
+void SetRate(int64_t bytes_per_second, Application* application) {
+  application->interval = std::max(
+      kMinReadInterval, Duration{application->answer_bytes() * kSecondUs / bytes_per_second});
 }
 
 const char* NameOf(Option option) {
@@ -81,38 +83,42 @@ const char* NameOf(Application::Query query) {
 }  // namespace
 
 int64_t Application::answer_bytes() const {
-  return kBytesAroundMessage +
-         (query == Query::kGet ? value_bytes : keys * (value_bytes + kBytesAroundItem));
+  return kMessageOverheadBytes +
+         (query == Query::kGet ? value_bytes : key_count * (value_bytes + kItemOverheadBytes));
 }
 
 bool Application::chooses_upstream() const {
-  return option == Option::kRedirect || option == Option::kMaxWait ||
-         option == Option::kPreferLeader;
+  return option == ReadOption::kRedirect || option == ReadOption::kMaxWait ||
+         option == ReadOption::kPreferLeader;
 }
 
-Mix DrawMix(int64_t link_bytes_per_second, int64_t writes_percent, bool has_disk, Random* random) {
-  Mix mix{.writes_percent = writes_percent};
-  mix.backlog = ChancePercent(random, 50) ? Mix::Backlog::kImport : Mix::Backlog::kRestart;
-  if (has_disk && ChancePercent(random, 15)) mix.backlog = Mix::Backlog::kSlowDisk;
-  mix.imported_bytes = random->Between(10, 200) * 1'000;
-  const int64_t spare = link_bytes_per_second * (100 - writes_percent) / 100;
-  mix.imported_values = spare * random->Between(8, 14) / mix.imported_bytes;
+WorkloadMix DrawWorkloadMix(int64_t link_bytes_per_second, int64_t writes_percent, bool has_disk,
+                            Random* random) {
+  WorkloadMix mix{.writes_percent = writes_percent};
+  mix.backlog =
+      ChancePercent(random, 50) ? WorkloadMix::Backlog::kImport : WorkloadMix::Backlog::kRestart;
+  if (has_disk && ChancePercent(random, 15)) mix.backlog = WorkloadMix::Backlog::kSlowDisk;
+  mix.imported_value_bytes = random->Between(10, 200) * 1'000;
+  const int64_t spare_bytes_per_second = link_bytes_per_second * (100 - writes_percent) / 100;
+  mix.imported_value_count =
+      spare_bytes_per_second * random->Between(8, 14) / mix.imported_value_bytes;
 
-  const int64_t count = random->Between(2, 5);
-  const int64_t percent = ChancePercent(random, 50) ? 20 : random->Between(5, 20);
-  for (int64_t i = 0; i < count; ++i) {
-    const int64_t bytes = std::min(DrawMagnitude(random, 10, 5), kLargestAnswer - 10'000);
-    Application one = DrawApplication(mix.applications.size(), bytes, Option::kFail, random);
-    SetRate(link_bytes_per_second * percent / 100 / count, &one);
-    mix.applications.push_back(one);
+  const int64_t application_count = random->Between(2, 5);
+  const int64_t reads_percent = ChancePercent(random, 50) ? 20 : random->Between(5, 20);
+  for (int64_t i = 0; i < application_count; ++i) {
+    const int64_t bytes = std::min(DrawMagnitude(random, 10, 5), kMaxAnswerBytes - 10'000);
+    Application application =
+        DrawApplication(mix.applications.size(), bytes, Option::kFail, random);
+    SetRate(link_bytes_per_second * reads_percent / 100 / application_count, &application);
+    mix.applications.push_back(application);
   }
-  if (mix.backlog != Mix::Backlog::kSlowDisk && ChancePercent(random, 40)) {
-    const int64_t bytes = std::min(DrawMagnitude(random, 10'000, 2), kLargestAnswer - 10'000);
-    Application one =
+  if (mix.backlog != WorkloadMix::Backlog::kSlowDisk && ChancePercent(random, 40)) {
+    const int64_t bytes = std::min(DrawMagnitude(random, 10'000, 2), kMaxAnswerBytes - 10'000);
+    Application application =
         DrawApplication(mix.applications.size(), bytes, Option::kPreferLeader, random);
-    one.overloads = true;
-    SetRate(link_bytes_per_second * random->Between(50, 300) / 100, &one);
-    mix.applications.push_back(one);
+    application.overloads_link = true;
+    SetRate(link_bytes_per_second * random->Between(50, 300) / 100, &application);
+    mix.applications.push_back(application);
   }
   return mix;
 }
@@ -121,15 +127,15 @@ std::string Describe(const Application& application) {
   return Concat(application.name, " (", NameOf(application.query), " of ",
                 application.answer_bytes(), " bytes with ", NameOf(application.option), " every ",
                 application.interval.ToMillis(), " ms",
-                application.overloads ? ", which overloads the link)" : ")");
+                application.overloads_link ? ", which overloads the link)" : ")");
 }
 
-std::string Describe(const Mix& mix) {
+std::string Describe(const WorkloadMix& mix) {
   std::string text =
-      Concat("an import of ", mix.imported_values, " x ", mix.imported_bytes, " bytes",
-             mix.backlog == Mix::Backlog::kRestart ? " and a restart" : "");
-  if (mix.backlog == Mix::Backlog::kSlowDisk) text = "a slow disk";
-  for (const Application& one : mix.applications) ConcatTo(&text, "\n    ", Describe(one));
+      Concat("an import of ", mix.imported_value_count, " x ", mix.imported_value_bytes, " bytes",
+             mix.backlog == WorkloadMix::Backlog::kRestart ? " and a restart" : "");
+  if (mix.backlog == WorkloadMix::Backlog::kSlowDisk) text = "a slow disk";
+  for (const Application& app : mix.applications) ConcatTo(&text, "\n    ", Describe(app));
   return text;
 }
 

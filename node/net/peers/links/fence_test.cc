@@ -53,8 +53,8 @@ class Deployment {
   // Without its flag, the forced node names the replaced cluster only in its answers.
   void Force(bool has_flag) {
     LinkOptions options = OptionsAmong(voters_);
-    if (has_flag) options.hello.replaces = kReplaced;
-    options.replaced = {kReplaced};
+    if (has_flag) options.hello.replaced_cluster = kReplaced;
+    options.replaced_clusters = {kReplaced};
     Launch(voters_, new_, std::move(options));
   }
   void Kill(int number) {
@@ -67,7 +67,7 @@ class Deployment {
   void Step() {
     if (pending_.empty() || Draw(1, 10) == 1) {
       now_ = now_ + Duration::Millis(Draw(1, 40));
-      for (const auto& [name, node] : running_) node->links->PassDeadline(now_);
+      for (const auto& [name, node] : running_) node->links->ProcessTimeouts(now_);
     } else {
       const auto next = pending_.begin() + Draw(0, static_cast<int>(pending_.size()) - 1);
       const std::function<void()> event = std::move(*next);
@@ -96,7 +96,7 @@ class Deployment {
     for (int i = 1; i <= voters_; ++i) count += Reaches(number, i) && Reaches(i, number) ? 1 : 0;
     return count;
   }
-  bool IsFenced(int number) { return !At(number).links->WhyFenced().empty(); }
+  bool IsFenced(int number) { return !At(number).links->FenceReason().empty(); }
   bool successor_was_heard() const { return successor_was_heard_; }
 
  private:
@@ -106,7 +106,7 @@ class Deployment {
     ConnectionId id;
   };
   struct Running {
-    View view;
+    ServerView view;
     std::unique_ptr<Links> links;
     std::map<ConnectionId, End> sockets;  // the other ends
   };
@@ -134,28 +134,28 @@ class Deployment {
 
   void CarryOut(Running* node) {
     const LinkOutput out = std::exchange(*node->links->output(), {});
-    for (const Call& call : out.calls) {
+    for (const DialRequest& call : out.dials) {
       const End caller{node->view.node.id, node->view.boot_id, call.id};
       node->sockets[call.id] = {};
       pending_.emplace_back([this, caller, call] { Greet(caller, call); });
     }
-    for (const ConnectionId id : out.ends) {
+    for (const ConnectionId id : out.closes) {
       if (const auto socket = node->sockets.extract(id)) PostClose(socket.mapped());
     }
   }
-  void Greet(const End& caller, const Call& call) {
+  void Greet(const End& caller, const DialRequest& call) {
     const auto found = running_.find(call.address.host);
     if (found == running_.end()) return PostClose(caller);
     Running& callee = *found->second;
-    successor_was_heard_ |= call.hello.replaces == kReplaced;
-    const Greeting greeting = callee.links->Greeted(now_, call.hello);
+    successor_was_heard_ |= call.hello.replaced_cluster == kReplaced;
+    const HelloReply greeting = callee.links->OnIncomingHello(now_, call.hello);
     if (greeting.id) callee.sockets[greeting.id] = caller;
     const End accepted{found->first, callee.view.boot_id, greeting.id};
-    pending_.emplace_back([this, caller, accepted, answer = greeting.answer] {
+    pending_.emplace_back([this, caller, accepted, answer = greeting.hello] {
       if (!IsOpen(caller)) return PostClose(accepted);
       Find(caller)->sockets[caller.id] = accepted;
-      successor_was_heard_ |= answer.replaces == kReplaced;
-      Find(caller)->links->Answered(now_, caller.id, answer);
+      successor_was_heard_ |= answer.replaced_cluster == kReplaced;
+      Find(caller)->links->OnHelloReply(now_, caller.id, answer);
       if (!IsOpen(accepted)) PostClose(caller);
     });
   }
@@ -163,7 +163,7 @@ class Deployment {
     pending_.emplace_back([this, end] {
       if (!IsOpen(end)) return;
       Find(end)->sockets.erase(end.id);
-      Find(end)->links->Closed(now_, end.id, "closed");
+      Find(end)->links->OnConnectionClosed(now_, end.id, "closed");
     });
   }
 
@@ -223,14 +223,14 @@ TEST(FenceTest, OldNodesFindNoMajorityOnceOneHasHeardTheSuccessor) {
 TEST(FenceTest, AForcedNodeWithoutItsFlagNamesTheReplacedClusterInNoCall) {
   const raft::Configuration configuration = ConfigurationOf(kSuccessor, 3, 3);
   LinkOptions options = OptionsAmong(3);
-  options.replaced = {kReplaced};
+  options.replaced_clusters = {kReplaced};
   Links links(std::move(options), Time(), /*seed=*/1);
   links.Update(Time(), {.node = Voter(3),
                         .boot_id = raft::BootId(1),
                         .cluster = kSuccessor,
                         .configuration = &configuration});
-  ASSERT_EQ(links.output()->calls.size(), 2u);
-  for (const Call& call : links.output()->calls) EXPECT_FALSE(call.hello.replaces);
+  ASSERT_EQ(links.output()->dials.size(), 2u);
+  for (const DialRequest& call : links.output()->dials) EXPECT_FALSE(call.hello.replaced_cluster);
 }
 
 // n1 of the old cluster has just started. The test plays n2 and n3.
@@ -238,7 +238,7 @@ class FenceOfOneNodeTest : public ::testing::Test {
  protected:
   void Start() {
     links_.Update(now_, view_);
-    calls_ = std::exchange(links_.output()->calls, {});
+    calls_ = std::exchange(links_.output()->dials, {});
   }
   static Hello HelloOfVoter(int number, ClusterId cluster) {
     return {.node = Voter(number),
@@ -248,10 +248,10 @@ class FenceOfOneNodeTest : public ::testing::Test {
   }
   static Hello Successor() {
     Hello hello = HelloOfVoter(3, kSuccessor);
-    hello.replaces = kReplaced;
+    hello.replaced_cluster = kReplaced;
     return hello;
   }
-  bool IsFenced() const { return !links_.WhyFenced().empty(); }
+  bool IsFenced() const { return !links_.FenceReason().empty(); }
   std::string Logged() {
     std::string text;
     for (const LinkNotice& one : links_.output()->notices) ConcatTo(&text, one.notice.text, "\n");
@@ -259,18 +259,18 @@ class FenceOfOneNodeTest : public ::testing::Test {
   }
 
   raft::Configuration configuration_ = ConfigurationOf(kReplaced, 1, 3);
-  View view_{.node = Voter(1),
-             .boot_id = raft::BootId(1),
-             .cluster = kReplaced,
-             .configuration = &configuration_};
+  ServerView view_{.node = Voter(1),
+                   .boot_id = raft::BootId(1),
+                   .cluster = kReplaced,
+                   .configuration = &configuration_};
   Time now_;
   Links links_{OptionsAmong(3), now_, /*seed=*/1};
-  std::vector<Call> calls_;  // of n2 and n3
+  std::vector<DialRequest> calls_;  // of n2 and n3
 };
 
 TEST_F(FenceOfOneNodeTest, TheLogNamesTheSuccessorAndTheWaysOut) {
   Start();
-  links_.Greeted(now_, Successor());
+  links_.OnIncomingHello(now_, Successor());
   EXPECT_THAT(Logged(), ::testing::AllOf(
                             ::testing::HasSubstr("n3 has forced the new cluster "
                                                  "000004e3 in place of 0000001d"),
@@ -282,14 +282,14 @@ TEST_F(FenceOfOneNodeTest, TheSuccessorsRefusalOfACallFencesToo) {
   Start();
   Hello refusal = Successor();
   refusal.refusal = "another cluster";
-  links_.Answered(now_, calls_.at(1).id, refusal);
+  links_.OnHelloReply(now_, calls_.at(1).id, refusal);
   EXPECT_TRUE(IsFenced());
 }
 
 TEST_F(FenceOfOneNodeTest, AHelloThatDoesNotFitItsCertificateDoesNotFence) {
   Start();
-  links_.Greeted(now_, Successor(), "wrong certificate");
-  links_.Answered(now_, calls_.at(1).id, Successor(), "wrong certificate");
+  links_.OnIncomingHello(now_, Successor(), "wrong certificate");
+  links_.OnHelloReply(now_, calls_.at(1).id, Successor(), "wrong certificate");
   EXPECT_FALSE(IsFenced());
 }
 
@@ -297,29 +297,30 @@ TEST_F(FenceOfOneNodeTest, ARestoredClusterAndTheSuccessorOfAnotherOneFenceNobod
   Start();
   for (const ClusterId replaces : {ClusterId(), ClusterId(7)}) {
     Hello hello = Successor();
-    hello.replaces = replaces;
-    links_.Greeted(now_, hello);
+    hello.replaced_cluster = replaces;
+    links_.OnIncomingHello(now_, hello);
     EXPECT_FALSE(IsFenced());
   }
 }
 
 TEST_F(FenceOfOneNodeTest, NeitherACallNorAnAnswerOfAMemberEndsTheFence) {
   Start();
-  links_.Greeted(now_, Successor());
+  links_.OnIncomingHello(now_, Successor());
   const Hello n2 = HelloOfVoter(2, kReplaced);
-  EXPECT_FALSE(links_.Greeted(now_, n2).id);
-  links_.Answered(now_, calls_.at(0).id, n2);
+  EXPECT_FALSE(links_.OnIncomingHello(now_, n2).id);
+  links_.OnHelloReply(now_, calls_.at(0).id, n2);
   EXPECT_FALSE(links_.RouteOf({{Voter(1), Voter(2), {}}, raft::Body(raft::RequestVote{})}));
   EXPECT_TRUE(IsFenced());
 }
 
 TEST_F(FenceOfOneNodeTest, TheCallBeforeAForceIsRefusedWithTheClusterAndChangesNothing) {
   Start();
-  const Greeting greeting = links_.Greeted(now_, {.versions = kVersionsOfProbe, .node = {"n3"}});
+  const HelloReply greeting =
+      links_.OnIncomingHello(now_, {.versions = kProbeVersions, .node = {"n3"}});
   EXPECT_FALSE(greeting.id);
-  EXPECT_THAT(greeting.answer.refusal, ::testing::HasSubstr("--force-new-cluster"));
-  EXPECT_EQ(greeting.answer.cluster, kReplaced);
-  EXPECT_TRUE(greeting.answer.level);
+  EXPECT_THAT(greeting.hello.refusal, ::testing::HasSubstr("--force-new-cluster"));
+  EXPECT_EQ(greeting.hello.cluster, kReplaced);
+  EXPECT_TRUE(greeting.hello.level);
   EXPECT_TRUE(links_.output()->empty());
   EXPECT_FALSE(IsFenced());
 }
@@ -327,7 +328,7 @@ TEST_F(FenceOfOneNodeTest, TheCallBeforeAForceIsRefusedWithTheClusterAndChangesN
 TEST_F(FenceOfOneNodeTest, ANodeWithoutDataIsNotFenced) {
   view_.configuration = nullptr;
   Start();
-  links_.Greeted(now_, Successor());
+  links_.OnIncomingHello(now_, Successor());
   EXPECT_FALSE(IsFenced());
 }
 

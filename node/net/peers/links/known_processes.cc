@@ -5,57 +5,60 @@
 
 namespace tidemark::net {
 
-bool KnownProcesses::Calls(const Process& process) const {
-  return std::any_of(processes_.begin(), processes_.end(), [&](const KnownProcess& one) {
-    return one.calls() && one.process == process;
+bool KnownProcesses::HasConnectionFrom(const PeerProcess& process) const {
+  return std::any_of(processes_.begin(), processes_.end(), [&](const KnownProcess& known) {
+    return known.is_connected() && known.process == process;
   });
 }
 
-size_t KnownProcesses::callers() const {
-  return static_cast<size_t>(std::count_if(processes_.begin(), processes_.end(),
-                                           [](const KnownProcess& one) { return one.calls(); }));
+size_t KnownProcesses::connected_count() const {
+  return static_cast<size_t>(
+      std::count_if(processes_.begin(), processes_.end(),
+                    [](const KnownProcess& known) { return known.is_connected(); }));
 }
 
-bool KnownProcesses::Add(const Hello& hello, ConnectionId id) {
-  const Process process = ProcessOf(hello);
-  const auto known = std::find_if(processes_.begin(), processes_.end(),
-                                  [&](const KnownProcess& one) { return one.process == process; });
+bool KnownProcesses::RecordHello(const Hello& hello, ConnectionId id) {
+  const PeerProcess process = ProcessOf(hello);
+  const auto known =
+      std::find_if(processes_.begin(), processes_.end(),
+                   [&](const KnownProcess& entry) { return entry.process == process; });
   const bool is_new = known == processes_.end();
   if (is_new) {
     processes_.insert(processes_.begin(), KnownProcess{process});
   } else {
     std::rotate(processes_.begin(), known, known + 1);
   }
-  KnownProcess& heard = processes_.front();
+  KnownProcess& latest = processes_.front();
   const absl::StatusOr<Address> address = ParseAddress(hello.peer_address, kPeerPort);
-  if (address.ok()) heard.address = *address;
-  heard.has_data = static_cast<bool>(hello.level);
-  if (id) heard.connections.push_back(id);
-  ForgetSilent();
+  if (address.ok()) latest.address = *address;
+  latest.has_data = static_cast<bool>(hello.level);
+  if (id) latest.connections.push_back(id);
+  PruneDisconnected();
   return is_new;
 }
 
-bool KnownProcesses::Remove(ConnectionId id) {
-  size_t removed = 0;
-  for (KnownProcess& heard : processes_) removed += std::erase(heard.connections, id);
-  ForgetSilent();
-  return removed > 0;
+bool KnownProcesses::RemoveConnection(ConnectionId id) {
+  size_t removed_count = 0;
+  for (KnownProcess& known : processes_) removed_count += std::erase(known.connections, id);
+  PruneDisconnected();
+  return removed_count > 0;
 }
 
-// Forgets the disconnected processes, except the latest kMaxSilent that have distinct data
+// Forgets the disconnected processes, except the latest kMaxDisconnected that have distinct data
 // directories (incarnations).
-void KnownProcesses::ForgetSilent() {
-  constexpr size_t kMaxSilent = 3;
-  std::vector<Incarnation> silent;
-  for (auto heard = processes_.begin(); heard != processes_.end();) {
-    const Incarnation incarnation = heard->process.node.incarnation;
-    const bool outdated = std::find(silent.begin(), silent.end(), incarnation) != silent.end();
-    if (!heard->calls() && (outdated || silent.size() == kMaxSilent)) {
-      heard = processes_.erase(heard);
+void KnownProcesses::PruneDisconnected() {
+  constexpr size_t kMaxDisconnected = 3;
+  std::vector<Incarnation> kept_incarnations;
+  for (auto known = processes_.begin(); known != processes_.end();) {
+    const Incarnation incarnation = known->process.node.incarnation;
+    const bool is_duplicate = std::find(kept_incarnations.begin(), kept_incarnations.end(),
+                                        incarnation) != kept_incarnations.end();
+    if (!known->is_connected() && (is_duplicate || kept_incarnations.size() == kMaxDisconnected)) {
+      known = processes_.erase(known);
       continue;
     }
-    if (!heard->calls()) silent.push_back(incarnation);
-    ++heard;
+    if (!known->is_connected()) kept_incarnations.push_back(incarnation);
+    ++known;
   }
 }
 

@@ -10,9 +10,9 @@
 namespace tidemark::net {
 
 struct KnownProcess {
-  bool calls() const { return !connections.empty(); }
+  bool is_connected() const { return !connections.empty(); }
 
-  Process process;
+  PeerProcess process;
   std::optional<Address> address;         // its advertised peer address
   bool has_data = false;                  // as of its last hello
   std::vector<ConnectionId> connections;  // its open connections to this node
@@ -23,18 +23,18 @@ class KnownProcesses {
   // Returns the processes, most recently heard first.
   const std::vector<KnownProcess>& all() const { return processes_; }
   // Whether `process` has a connection to this node.
-  bool Calls(const Process& process) const;
+  bool HasConnectionFrom(const PeerProcess& process) const;
   // Returns how many processes have a connection to this node.
-  size_t callers() const;
+  size_t connected_count() const;
 
   // Records a hello. `id` is the incoming connection, or zero if the hello answered an outgoing
   // one. Returns whether the process is new.
-  bool Add(const Hello& hello, ConnectionId id);
+  bool RecordHello(const Hello& hello, ConnectionId id);
   // Removes the connection `id`. Returns false if it is unknown.
-  bool Remove(ConnectionId id);
+  bool RemoveConnection(ConnectionId id);
 
  private:
-  void ForgetSilent();
+  void PruneDisconnected();
 
   std::vector<KnownProcess> processes_;
 };

@@ -1,6 +1,6 @@
 // A link is this node's set of outgoing connections to one process. It exists from the handshake of
-// its main connection until that connection ends. The side connections (snapshots, urgent messages)
-// go to the same address, and are reopened when they break.
+// its main connection until that connection ends. The auxiliary connections (snapshots, urgent
+// messages) go to the same address, and are reopened when they break.
 #ifndef TIDEMARK_NODE_NET_PEERS_LINKS_LINK_H_
 #define TIDEMARK_NODE_NET_PEERS_LINKS_LINK_H_
 
@@ -15,59 +15,59 @@ namespace tidemark::net {
 
 // Identifies one run of a node's process. `boot_id` is needed because two concurrent runs may have
 // the same name and data id (incarnation).
-struct Process {
+struct PeerProcess {
   Member node;
   raft::BootId boot_id;
-  bool operator==(const Process&) const = default;
+  bool operator==(const PeerProcess&) const = default;
 };
-inline Process ProcessOf(const Hello& hello) { return {hello.node, hello.boot_id}; }
+inline PeerProcess ProcessOf(const Hello& hello) { return {hello.node, hello.boot_id}; }
 
 class Link {
  public:
-  // `theirs` is the hello received on `id`, the main connection to `target`.
-  Link(LinkContext* context, Time now, ConnectionId id, Target target, const Hello& theirs);
+  // `peer_hello` is the hello received on `id`, the main connection to `target`.
+  Link(LinkContext* context, Time now, ConnectionId id, DialTarget target, const Hello& peer_hello);
 
-  const Process& process() const { return process_; }
-  const raft::PeerInfo& info() const { return info_; }
-  bool bootstraps() const { return bootstraps_; }
-  const Target& target() const { return target_; }
+  const PeerProcess& process() const { return process_; }
+  const raft::PeerInfo& peer_info() const { return peer_info_; }
+  bool may_bootstrap() const { return may_bootstrap_; }
+  const DialTarget& target() const { return target_; }
   ConnectionId id() const { return id_; }
-  Time begun_at() const { return begun_at_; }
+  Time established_at() const { return established_at_; }
 
   std::optional<Route> RouteOf(const server::PeerMessage& message) const;
 
   // Returns whether `id` is one of the link's connections for snapshots or urgent messages. The
   // next two methods require such an id.
-  bool HasSide(ConnectionId id) const;
-  void SideAnswered(Time now, ConnectionId id);
-  void SideFailed(Time now, ConnectionId id);
+  bool HasAuxConnection(ConnectionId id) const;
+  void OnAuxConnected(Time now, ConnectionId id);
+  void OnAuxFailed(Time now, ConnectionId id);
 
   Time deadline() const;
-  // Opens the side connections that are due, and abandons attempts that have timed out.
-  void Proceed(Time now);
-  void End();
+  // Opens the auxiliary connections that are due, and abandons attempts that have timed out.
+  void ProcessTimeouts(Time now);
+  void Close();
 
  private:
-  struct Side {
-    Purpose purpose;
-    Time due;         // time of the next attempt, or timeout of the current one
+  struct AuxConnection {
+    ConnectionPurpose purpose;
+    Time due_at;      // time of the next attempt, or timeout of the current one
     ConnectionId id;  // zero between attempts
-    std::optional<Time> answered_at;
+    std::optional<Time> connected_at;
     Backoff backoff;
-    uint64_t misses = 0;  // connection attempts that got no handshake reply
+    uint64_t unanswered_attempts = 0;  // connection attempts that got no handshake reply
   };
 
-  Side& SideOf(ConnectionId id);
+  AuxConnection& AuxConnectionOf(ConnectionId id);
 
   LinkContext* context_;
-  Process process_;
-  raft::PeerInfo info_;
-  bool bootstraps_;
-  Target target_;
+  PeerProcess process_;
+  raft::PeerInfo peer_info_;
+  bool may_bootstrap_;
+  DialTarget target_;
   ConnectionId id_;
-  uint8_t version_;
-  Time begun_at_;
-  std::vector<Side> sides_;
+  uint8_t frame_version_;
+  Time established_at_;
+  std::vector<AuxConnection> aux_connections_;
 };
 
 }  // namespace tidemark::net

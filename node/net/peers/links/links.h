@@ -4,12 +4,12 @@
 //
 // A connection carries messages in one direction, from the node that dialed. Its handshake is:
 //
-//   the caller                                        the node that listens at the address
-//   Output::calls       ──── Call::hello ────▶        Greeted
-//   Answered            ◀─── Greeting::answer ────
-//   RouteOf             ──── messages ────▶           ReasonToClose, and then the server
+//   the node that dials                                   the node that listens at the address
+//   LinkOutput::dials   ──── DialRequest::hello ────▶     OnIncomingHello
+//   OnHelloReply        ◀─── HelloReply::hello ──────
+//   RouteOf             ──── messages ──────────────▶     ReasonToClose, and then the server
 //
-// Each side has its own id for the connection, and calls Closed when it breaks.
+// Each side has its own id for the connection, and calls OnConnectionClosed when it breaks.
 #ifndef TIDEMARK_NODE_NET_PEERS_LINKS_LINKS_H_
 #define TIDEMARK_NODE_NET_PEERS_LINKS_LINKS_H_
 
@@ -38,7 +38,7 @@ class Links {
  public:
   // The most unknown nodes that this node connects back to. Without peer TLS, anybody can connect
   // under many names, and each name costs connections.
-  static constexpr size_t kMaxStrangers = 16;
+  static constexpr size_t kMaxUnknownPeers = 16;
 
   // `seed` randomizes the reconnect backoff. Update() must be called before anything else.
   Links(LinkOptions options, Time now, uint64_t seed);
@@ -47,21 +47,22 @@ class Links {
   Links& operator=(const Links&) = delete;
 
   // Call after each step of the server. It is cheap if nothing has changed.
-  void Update(Time now, const View& view);
-  // When to call PassDeadline.
+  void Update(Time now, const ServerView& view);
+  // When to call ProcessTimeouts.
   Time deadline() const { return deadline_; }
-  void PassDeadline(Time now);
+  void ProcessTimeouts(Time now);
 
   // Handles the hello on an incoming connection. A non-empty `refusal_text` (as for a mismatched
   // certificate) refuses the connection with that text.
-  Greeting Greeted(Time now, const Hello& theirs, const std::string& refusal_text = "");
-  // Handles the hello on an outgoing connection. This method and Closed() accept ids of connections
-  // that have already ended.
-  void Answered(Time now, ConnectionId id, const Hello& theirs,
-                const std::string& refusal_text = "");
+  HelloReply OnIncomingHello(Time now, const Hello& peer_hello,
+                             const std::string& refusal_text = "");
+  // Handles the hello on an outgoing connection. This method and OnConnectionClosed() accept ids of
+  // connections that have already ended.
+  void OnHelloReply(Time now, ConnectionId id, const Hello& peer_hello,
+                    const std::string& refusal_text = "");
   // Reports that a connection attempt failed, or that a connection in either direction broke.
   // `reason` is for the log.
-  void Closed(Time now, ConnectionId id, const std::string& reason);
+  void OnConnectionClosed(Time now, ConnectionId id, const std::string& reason);
 
   // Returns the connection for `message`, or nullopt if the message should be dropped.
   std::optional<Route> RouteOf(const server::PeerMessage& message) const;
@@ -71,7 +72,7 @@ class Links {
 
   // Describes which nodes of --cluster a bootstrap is waiting for, and why. Empty if there are
   // none.
-  std::string DescribeMissing(Time now) const;
+  std::string DescribeMissingPeers(Time now) const;
   // Returns how long `peer` has been disconnected. Zero if it is connected, or is not in --cluster.
   Duration DisconnectedFor(Time now, const NodeId& peer) const;
   // Returns whether members of a cluster have answered, and none of them lists this node as a
@@ -82,41 +83,42 @@ class Links {
   std::optional<bool> AllLoadInPlace() const;
   // Returns why this node refuses all peers after its cluster was replaced (fence.h), or an empty
   // string if it does not.
-  const std::string& WhyFenced() const;
+  const std::string& FenceReason() const;
 
  private:
-  using Addresses = std::map<NodeId, std::vector<Address>>;
+  using AddressesByNode = std::map<NodeId, std::vector<Address>>;
 
-  void AdoptView(Time now, const View& view);
+  void ApplyView(Time now, const ServerView& view);
   // Updates this node's handshake message from `view`. Returns whether the connections made with
   // the old one may stay open.
-  bool UpdateHello(const View& view);
+  bool UpdateOwnHello(const ServerView& view);
   // Returns the nodes that this node may need to send to, with their configured or reported
   // addresses.
-  Addresses KnownPeers() const;
+  AddressesByNode KnownPeers() const;
   // Decides which peers to dial, and forgets those that are neither known nor connected.
   void ChoosePeers(Time now);
   // Updates the member list in this node's hello. Returns whether it changed.
-  bool NameMembers();
-  Peer& Meet(const NodeId& name);
-  // Closes the peer connections if the authenticated handshake `theirs` shows that this node's
+  bool UpdateHelloMembers();
+  Peer& FindOrAddPeer(const NodeId& name);
+  // Closes the peer connections if the authenticated handshake `peer_hello` shows that this node's
   // cluster was replaced (fence.h).
-  void CheckFence(Time now, const Hello& theirs);
+  void CheckFence(Time now, const Hello& peer_hello);
   void UpdateDeadline();
 
   const std::unique_ptr<LinkContext> context_;
   const std::unique_ptr<Fence> fence_;
-  std::optional<View> view_;  // the last View, with its pointers nulled
-  Membership wanted_;
+  std::optional<ServerView> view_;  // the last ServerView, with its pointers nulled
+  Membership target_membership_;
   std::map<NodeId, std::unique_ptr<Peer>> peers_;
-  uint64_t met_ = 0;  // how many Peer objects were created
+  uint64_t peers_created_ = 0;  // how many Peer objects were created
   Time deadline_ = Time::Never();
 };
 
 // Returns why a connection must be closed if a message with `header` arrives on it, or an empty
-// string. `caller` is the node that sent the connection's hello, and `join` is LinkOptions::join.
-std::string ReasonToClose(const Member& caller, const raft::Header& header,
-                          std::optional<ClusterId> join);
+// string. `sender` is the node that sent the connection's hello, and `join_cluster` is
+// LinkOptions::join_cluster.
+std::string ReasonToClose(const Member& sender, const raft::Header& header,
+                          std::optional<ClusterId> join_cluster);
 
 }  // namespace tidemark::net
 

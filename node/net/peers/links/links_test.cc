@@ -44,7 +44,7 @@ class LinksTest : public ::testing::Test {
  protected:
   struct Open {
     std::string host;
-    Purpose purpose;
+    ConnectionPurpose purpose;
   };
 
   LinksTest() { options_.cluster = {{"n1", {"a", kPeerPort}}, {"n3", {"old", kPeerPort}}}; }
@@ -54,8 +54,8 @@ class LinksTest : public ::testing::Test {
     Update();
   }
   void Update() {
-    view_.configured_at.index = view_.configured_at.index.Next();
-    view_.wanted = &wanted_;
+    view_.configuration_position.index = view_.configuration_position.index.Next();
+    view_.target_membership = &wanted_;
     links_->Update(now_, view_);
     Settle();
   }
@@ -78,8 +78,8 @@ class LinksTest : public ::testing::Test {
     return hello;
   }
   // That process connects to n1.
-  Greeting CallFrom(const std::string& host) {
-    Greeting greeting = links_->Greeted(now_, running_.at(host));
+  HelloReply CallFrom(const std::string& host) {
+    HelloReply greeting = links_->OnIncomingHello(now_, running_.at(host));
     if (greeting.id) incoming_[greeting.id] = host;
     Settle();
     return greeting;
@@ -87,13 +87,14 @@ class LinksTest : public ::testing::Test {
   // Breaks all connections with `host`.
   void Break(const std::string& host) {
     std::vector<ConnectionId> broken;
-    for (const auto& [id, open] : outgoing_)
+    for (const auto& [id, open] : outgoing_) {
       broken.push_back(open.host == host ? id : ConnectionId());
+    }
     for (const auto& [id, from] : incoming_) broken.push_back(from == host ? id : ConnectionId());
     for (const ConnectionId id : broken) {
       outgoing_.erase(id);
       incoming_.erase(id);
-      links_->Closed(now_, id, "broken");
+      links_->OnConnectionClosed(now_, id, "broken");
     }
     Settle();
   }
@@ -106,7 +107,7 @@ class LinksTest : public ::testing::Test {
     const Time end = now_ + span;
     while (links_->deadline() <= end) {
       now_ = std::max(now_, links_->deadline());
-      links_->PassDeadline(now_);
+      links_->ProcessTimeouts(now_);
       Settle();
     }
     now_ = end;
@@ -118,22 +119,22 @@ class LinksTest : public ::testing::Test {
       for (const LinkNotice& one : out.notices) {
         if (one.notice.level != logging::Level::kDebug) log_ += one.notice.text + "\n";
       }
-      for (const Call& call : out.calls) Answer(call);
-      for (const ConnectionId id : out.ends) {
+      for (const DialRequest& call : out.dials) Answer(call);
+      for (const ConnectionId id : out.closes) {
         outgoing_.erase(id);
         incoming_.erase(id);
       }
     }
   }
-  void Answer(const Call& call) {
+  void Answer(const DialRequest& call) {
     const std::string& host = call.address.host;
-    if (call.hello.purpose == Purpose::kMessages) called_.push_back(host);
+    if (call.hello.purpose == ConnectionPurpose::kMessages) called_.push_back(host);
     last_call_ = call;
     outgoing_[call.id] = {host, call.hello.purpose};
     if (silent_.contains(host)) return;
-    if (running_.contains(host)) return links_->Answered(now_, call.id, running_[host]);
+    if (running_.contains(host)) return links_->OnHelloReply(now_, call.id, running_[host]);
     outgoing_.erase(call.id);
-    links_->Closed(now_, call.id, "refused");
+    links_->OnConnectionClosed(now_, call.id, "refused");
   }
   void Emit(const server::Input& input) {
     if (const auto* connected = std::get_if<server::PeerConnected>(&input)) {
@@ -147,14 +148,14 @@ class LinksTest : public ::testing::Test {
   // The connection that carries such a message; one to nowhere if it is dropped.
   Open CarrierOf(const Member& to, raft::Body body) {
     const std::optional<Route> route = links_->RouteOf({{kN1, to, {}}, std::move(body)});
-    return route ? outgoing_.at(route->id) : Open{"nowhere", Purpose::kMessages};
+    return route ? outgoing_.at(route->id) : Open{"nowhere", ConnectionPurpose::kMessages};
   }
   std::string Receiver(const Member& to, const raft::Body& body) {
     return CarrierOf(to, body).host;
   }
 
   LinkOptions options_;
-  View view_{.node = kN1, .boot_id = raft::BootId(1)};
+  ServerView view_{.node = kN1, .boot_id = raft::BootId(1)};
   raft::Configuration configuration_;
   Membership wanted_;
   Time now_;
@@ -166,7 +167,7 @@ class LinksTest : public ::testing::Test {
   std::map<ConnectionId, Open> outgoing_;
   std::map<ConnectionId, std::string> incoming_;
   std::vector<std::string> called_;
-  Call last_call_;
+  DialRequest last_call_;
   std::map<NodeId, Member> core_;  // whom the core takes to be connected
   raft::PeerInfo info_;            // what the core was told last
   std::string log_;
@@ -192,12 +193,12 @@ TEST_F(LinksTest, AStoredWildcardIsCalledButNotStoredAgain) {
 
 TEST_F(LinksTest, AMemberWithAStoredWildcardIsFoundThroughAnother) {
   Launch(kN2, "b").peer_address = "0.0.0.0";
-  Launch(kOld3, "old").members = {{"n2", "b"}};
+  Launch(kOld3, "old").member_addresses = {{"n2", "b"}};
   Configure({MemberAt(kN2, "0.0.0.0"), MemberAt(kOld3, "0.0.0.0")}, {});
   Start();
   Pass(kSecond);
   EXPECT_EQ(Receiver(kN2, kHeartbeat), "b");
-  EXPECT_THAT(CallFrom("old").answer.members, Contains(Pair("n2", "b:7412")));
+  EXPECT_THAT(CallFrom("old").hello.member_addresses, Contains(Pair("n2", "b:7412")));
 }
 
 TEST_F(LinksTest, CallsEverybodyThatIsKnownAtEveryAddressInTurn) {
@@ -259,7 +260,7 @@ TEST_F(LinksTest, ARemovedProcessIsToldSoAndGetsNothingOfTheMember) {
   CallFrom("new");
   Launch(kOld3, "old");
   CallFrom("old");
-  EXPECT_EQ(Receiver(kOld3, raft::Removed{Index(7)}), "old");
+  EXPECT_EQ(Receiver(kOld3, raft::RemovalNotice{Index(7)}), "old");
   EXPECT_EQ(Receiver(kNew3, kHeartbeat), "new");
 
   Kill("new");
@@ -395,21 +396,21 @@ TEST_F(LinksTest, CallsAgainWhereAnotherProcessSaysThatItIs) {
 }
 
 TEST_F(LinksTest, ANodeThatHadDataDoesNotSayThatItBootstraps) {
-  options_.hello.bootstraps = true;
+  options_.hello.may_bootstrap = true;
   Launch(kOld3, "old").peer_address = "";
-  running_["old"].bootstraps = true;
+  running_["old"].may_bootstrap = true;
   running_["old"].node_ids = {"n3"};
   Start();
-  EXPECT_THAT(CallFrom("old").answer.refusal, HasSubstr("the same --cluster"));
+  EXPECT_THAT(CallFrom("old").hello.refusal, HasSubstr("the same --cluster"));
   view_.had_data = true;
   Update();
-  EXPECT_EQ(CallFrom("old").answer.refusal, "");
+  EXPECT_EQ(CallFrom("old").hello.refusal, "");
 }
 
 TEST_F(LinksTest, ARemovedNodeCallsNobody) {
   Launch(kOld3, "old");
   Start();
-  view_.removed = true;
+  view_.is_removed = true;
   Update();
   CallFrom("old");
   Pass(kSecond * 5);
@@ -424,10 +425,10 @@ TEST_F(LinksTest, OnlyTheFirstStrangersAreCalledAndOnlyWhileTheyCall) {
     Launch({Concat("x", i), Incarnation(1)}, Concat("host", i));
     CallFrom(Concat("host", i));
   }
-  EXPECT_EQ(core_.size(), Links::kMaxStrangers);
+  EXPECT_EQ(core_.size(), Links::kMaxUnknownPeers);
   EXPECT_TRUE(core_.contains("x99"));
   Kill("host99");
-  EXPECT_EQ(core_.size(), Links::kMaxStrangers) << "another one's turn";
+  EXPECT_EQ(core_.size(), Links::kMaxUnknownPeers) << "another one's turn";
   called_.clear();
   Pass(kSecond * 5);
   EXPECT_THAT(called_, Not(Contains("host99")));
@@ -435,7 +436,7 @@ TEST_F(LinksTest, OnlyTheFirstStrangersAreCalledAndOnlyWhileTheyCall) {
 
 // n1 is new, and was started with the address of n3 only. n2 leads.
 TEST_F(LinksTest, BelievesOthersWhoTheMembersAreUntilItKnowsThem) {
-  Launch(kOld3, "old").members = {{"n1", "a"}, {"n2", "b"}};
+  Launch(kOld3, "old").member_addresses = {{"n1", "a"}, {"n2", "b"}};
   Launch(kN2, "b");
   Start();
   EXPECT_EQ(Receiver(kN2, kAcknowledgement), "b");
@@ -445,7 +446,7 @@ TEST_F(LinksTest, BelievesOthersWhoTheMembersAreUntilItKnowsThem) {
 
 TEST_F(LinksTest, NobodyNamesMoreMembersThanAClusterHas) {
   Hello& n3 = Launch(kOld3, "old");
-  for (int i = 0; i < 101; ++i) n3.members[Concat("x", i)] = "b";
+  for (int i = 0; i < 101; ++i) n3.member_addresses[Concat("x", i)] = "b";
   Start();
   EXPECT_THAT(called_, ElementsAre("old"));
 }
@@ -456,18 +457,18 @@ TEST_F(LinksTest, ANodeWithoutDataHasToAskAgainWhenTheMembersChange) {
   Launch({"n4", Incarnation(40)}, "d").level = {};
   Start();
   const ConnectionId of_member = CallFrom("old").id;
-  EXPECT_THAT(CallFrom("d").answer.members, ElementsAre(Pair("n3", "old:7412")));
+  EXPECT_THAT(CallFrom("d").hello.member_addresses, ElementsAre(Pair("n3", "old:7412")));
   Configure({MemberAt(kN2, "b"), MemberAt(kOld3, "old")}, {});
   EXPECT_THAT(incoming_, ElementsAre(Pair(of_member, "old")));
-  EXPECT_THAT(CallFrom("d").answer.members, Contains(Pair("n2", "b:7412")));
+  EXPECT_THAT(CallFrom("d").hello.member_addresses, Contains(Pair("n2", "b:7412")));
 }
 
 TEST_F(LinksTest, ANodeWithoutDataCallsNoReportedMemberWhoseNameIsInvalid) {
-  Launch(kOld3, "old").members = {{std::string(255, 'x'), "longest"},
-                                  {std::string(256, 'x'), "long"},
-                                  {std::string(size_t{128} << 10, 'x'), "huge"},
-                                  {"", "empty"},
-                                  {"n\n4", "control"}};
+  Launch(kOld3, "old").member_addresses = {{std::string(255, 'x'), "longest"},
+                                           {std::string(256, 'x'), "long"},
+                                           {std::string(size_t{128} << 10, 'x'), "huge"},
+                                           {"", "empty"},
+                                           {"n\n4", "control"}};
   Start();
   Pass(kSecond);
   EXPECT_THAT(std::set(called_.begin(), called_.end()), ElementsAre("longest", "old"));
@@ -483,10 +484,11 @@ TEST_F(LinksTest, RefusesWhoeverIsNotItsPeer) {
   EXPECT_THAT(log_, AllOf(HasSubstr("the node there is n2"), HasSubstr("go away"),
                           HasSubstr("supports versions 8 to 9")));
   EXPECT_THAT(outgoing_, IsEmpty());
-  EXPECT_THAT(links_->DescribeMissing(now_), HasSubstr("n3 (no connection for 2 s: n3 supports"));
-  Launch(kOld3, "old").bootstraps = true;
+  EXPECT_THAT(links_->DescribeMissingPeers(now_),
+              HasSubstr("n3 (no connection for 2 s: n3 supports"));
+  Launch(kOld3, "old").may_bootstrap = true;
   Pass(kSecond);
-  EXPECT_EQ(links_->DescribeMissing(now_), "");
+  EXPECT_EQ(links_->DescribeMissingPeers(now_), "");
 }
 
 // With pauses of 20, 40, 80 ms and so on, of which each may be half as long.
@@ -512,7 +514,7 @@ TEST_F(LinksTest, ACallMayTakeLongWhileTheNextOneIsMade) {
   Pass(kSecond * 5);
   EXPECT_EQ(called_.size(), 2u);
   silent_.clear();
-  links_->Answered(now_, first, Launch(kOld3, "old"));
+  links_->OnHelloReply(now_, first, Launch(kOld3, "old"));
   Settle();
   EXPECT_EQ(Receiver(kOld3, kHeartbeat), "old");
   EXPECT_EQ(outgoing_.size(), 3u) << "for messages, urgent messages and snapshots";
@@ -530,28 +532,30 @@ TEST_F(LinksTest, SignsOfLifeAndVotesHaveAConnectionOfTheirOwn) {
   Launch(kOld3, "old");
   Start();
   for (const raft::Body& body : {raft::Body(raft::Ping{}), {raft::Pong{}}, {raft::Vote{}}}) {
-    EXPECT_EQ(CarrierOf(kOld3, body).purpose, Purpose::kUrgent);
+    EXPECT_EQ(CarrierOf(kOld3, body).purpose, ConnectionPurpose::kUrgent);
   }
-  EXPECT_EQ(CarrierOf(kOld3, kHeartbeat).purpose, Purpose::kMessages) << "it follows entries";
-  links_->Closed(now_, links_->RouteOf({{kN1, kOld3, {}}, raft::Body(raft::Ping{})})->id, "broken");
+  EXPECT_EQ(CarrierOf(kOld3, kHeartbeat).purpose, ConnectionPurpose::kMessages)
+      << "it follows entries";
+  links_->OnConnectionClosed(
+      now_, links_->RouteOf({{kN1, kOld3, {}}, raft::Body(raft::Ping{})})->id, "broken");
   EXPECT_EQ(Receiver(kOld3, raft::Ping{}), "old") << "late is better than never";
   Pass(kSecond);
-  EXPECT_EQ(CarrierOf(kOld3, raft::Ping{}).purpose, Purpose::kUrgent);
+  EXPECT_EQ(CarrierOf(kOld3, raft::Ping{}).purpose, ConnectionPurpose::kUrgent);
 }
 
 TEST_F(LinksTest, SnapshotsHaveAConnectionOfTheirOwnToTheSameProcess) {
   Launch(kOld3, "old");
   Start();
   const auto break_it = [this] {
-    ASSERT_EQ(last_call_.hello.purpose, Purpose::kSnapshots);
+    ASSERT_EQ(last_call_.hello.purpose, ConnectionPurpose::kSnapshots);
     outgoing_.erase(last_call_.id);
-    links_->Closed(now_, last_call_.id, "broken");
+    links_->OnConnectionClosed(now_, last_call_.id, "broken");
   };
   break_it();
   EXPECT_EQ(Receiver(kOld3, raft::InstallSnapshot{}), "nowhere");
   EXPECT_EQ(Receiver(kOld3, kHeartbeat), "old");
   Pass(kSecond);
-  EXPECT_EQ(CarrierOf(kOld3, raft::InstallSnapshot{}).purpose, Purpose::kSnapshots);
+  EXPECT_EQ(CarrierOf(kOld3, raft::InstallSnapshot{}).purpose, ConnectionPurpose::kSnapshots);
   break_it();
   Launch(kNew3, "old");
   Pass(kSecond);

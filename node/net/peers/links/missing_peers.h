@@ -16,13 +16,13 @@ class MissingPeers {
   // All `peers` start as disconnected.
   MissingPeers(Time now, const std::vector<NodeId>& peers);
 
-  // Connected() and Disconnected() ignore nodes that were not passed to the constructor.
+  // OnConnected() and OnDisconnected() ignore nodes that were not passed to the constructor.
 
-  // Records a connection to `peer`. `bootstraps` says whether that peer is willing to bootstrap a
-  // cluster.
-  void Connected(const NodeId& peer, bool bootstraps);
+  // Records a connection to `peer`. `may_bootstrap` says whether that peer is willing to bootstrap
+  // a cluster.
+  void OnConnected(const NodeId& peer, bool may_bootstrap);
   // Records that `peer` is unreachable, and why.
-  void Disconnected(Time now, const NodeId& peer, std::string reason);
+  void OnDisconnected(Time now, const NodeId& peer, std::string reason);
 
   // Returns, for example, "n2 (no connection for 12 s: Connection refused), n3 (it does not
   // bootstrap a cluster)". Returns an empty string if no peer is missing.
@@ -31,14 +31,14 @@ class MissingPeers {
   Duration DisconnectedFor(Time now, const NodeId& peer) const;
 
  private:
-  struct Peer {
-    bool connected = false;
-    bool bootstraps = false;
+  struct PeerState {
+    bool is_connected = false;
+    bool may_bootstrap = false;
     Time disconnected_at;
     std::string reason;
   };
 
-  std::map<NodeId, Peer> peers_;
+  std::map<NodeId, PeerState> peers_;
 };
 
 }  // namespace tidemark::net

@@ -14,7 +14,7 @@ std::string LoggedAfterAnswer(Hello answer) {
   Links links(options, Time(), /*seed=*/1);
   links.Update(Time(), {.node = {"n1", Incarnation(1)}, .boot_id = raft::BootId(1)});
   answer.node = {"n2", Incarnation(2)};
-  links.Answered(Time(), links.output()->calls.at(0).id, answer);
+  links.OnHelloReply(Time(), links.output()->dials.at(0).id, answer);
   EXPECT_THAT(links.output()->inputs, ::testing::IsEmpty());
   std::string text;
   for (const LinkNotice& one : links.output()->notices) text += one.notice.text;
@@ -23,7 +23,7 @@ std::string LoggedAfterAnswer(Hello answer) {
 
 TEST(OldReleaseTest, TheCallerNamesTheUpgradeWhetherThePeerAcceptsOrRefuses) {
   const auto advice = ::testing::HasSubstr("upgrade all nodes to 0.15 first");
-  EXPECT_THAT(LoggedAfterAnswer({.versions = {1, 4}, .is_short = true}), advice);
+  EXPECT_THAT(LoggedAfterAnswer({.versions = {1, 4}, .lacks_newer_fields = true}), advice);
   EXPECT_THAT(LoggedAfterAnswer({.versions = {1, 3}, .refusal = "update the older node"}), advice);
 }
 

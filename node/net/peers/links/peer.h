@@ -18,17 +18,17 @@
 
 namespace tidemark::net {
 
-// The connections to and from one peer. Call Proceed() after each method that changes the state.
+// The connections to and from one peer. Call Reconcile() after each method that changes the state.
 class Peer {
  public:
-  // `met` is a sequence number: lower means that the peer was seen earlier.
-  Peer(LinkContext* context, NodeId name, uint64_t met);
+  // `first_seen_order` is a sequence number: lower means that the peer was seen earlier.
+  Peer(LinkContext* context, NodeId name, uint64_t first_seen_order);
   ~Peer();
 
-  uint64_t met() const { return met_; }
-  bool calls() const { return known_processes_.callers() > 0; }
+  uint64_t first_seen_order() const { return first_seen_order_; }
+  bool has_incoming_connection() const { return known_processes_.connected_count() > 0; }
   // The other members and their addresses, from the peer's last handshake reply that listed any.
-  const std::map<NodeId, std::string>& named() const { return named_; }
+  const std::map<NodeId, std::string>& reported_members() const { return reported_members_; }
   // Whether the peer's last handshake reply showed that it has a cluster's data.
   bool has_cluster() const { return has_cluster_; }
   // Whether the peer can load a snapshot without memory for a second copy of its data, according to
@@ -37,70 +37,70 @@ class Peer {
   // Returns the peer's known addresses, the most trusted first.
   std::vector<Address> Addresses() const;
 
-  // Starts dialing this peer. `told` has its configured or reported addresses.
-  void Seek(Time now, std::vector<Address> told);
+  // Starts dialing this peer. `configured_addresses` has its configured or reported addresses.
+  void StartDialing(Time now, std::vector<Address> configured_addresses);
   // Closes the outgoing connections to this peer, and stops dialing it.
-  void Leave();
+  void StopDialing();
   // Closes the established links to this peer. Connection attempts continue.
-  void EndLinks();
-  // Closes this peer's incoming connections. With `only_of_newcomers`, closes only those of
-  // processes that have no data and are not members.
-  void EndIncoming(bool only_of_newcomers);
+  void CloseLinks();
+  // Closes this peer's incoming connections. With `only_newcomers`, closes only those of processes
+  // that have no data and are not members.
+  void CloseIncoming(bool only_newcomers);
 
-  ConnectionId Accept(Time now, const Hello& theirs);
+  ConnectionId Accept(Time now, const Hello& peer_hello);
   // Handles the hello on an outgoing connection. `problem` is empty if the hello is accepted.
-  void Answered(Time now, ConnectionId id, const Hello& theirs, const std::string& problem);
-  void Closed(Time now, ConnectionId id, const std::string& reason);
+  void OnHelloReply(Time now, ConnectionId id, const Hello& peer_hello, const std::string& problem);
+  void OnConnectionClosed(Time now, ConnectionId id, const std::string& reason);
 
   // Starts the connection attempts that are due, and reports changes to the server and the log.
-  void Proceed(Time now);
+  void Reconcile(Time now);
   Time deadline() const { return deadline_; }
 
   std::optional<Route> RouteOf(const server::PeerMessage& message) const;
 
  private:
-  struct Attempt {
+  struct DialAttempt {
     ConnectionId id;
-    Target target;
-    Time given_up_at;
+    DialTarget target;
+    Time times_out_at;
   };
-  using LinkAt = std::vector<Link>::iterator;
+  using LinkIterator = std::vector<Link>::iterator;
 
-  void AddLink(Time now, const Attempt& attempt, const Hello& theirs);
-  void LoseLink(Time now, LinkAt link, const std::string& reason);
-  void Fail(Time now, const Target& target, const std::string& reason);
-  std::optional<Attempt> TakeAttempt(ConnectionId id);
-  void EndAttempts();
+  void AddLink(Time now, const DialAttempt& attempt, const Hello& peer_hello);
+  void OnLinkLost(Time now, LinkIterator link, const std::string& reason);
+  void OnConnectionFailed(Time now, const DialTarget& target, const std::string& reason);
+  std::optional<DialAttempt> TakeAttempt(ConnectionId id);
+  void CancelAttempts();
 
-  bool HasLinkTo(const Process& process) const;
-  bool LacksCaller() const;
-  bool LacksMember() const;
-  std::optional<Target> NextTarget();
-  void Search(Time now);
+  bool HasLinkTo(const PeerProcess& process) const;
+  bool NeedsReturnLink() const;
+  bool NeedsLinkToMember() const;
+  std::optional<DialTarget> NextTarget();
+  void DialIfDue(Time now);
 
   int RankOf(const Link& link) const;
   void SortLinks();
-  void NotifyCore();
-  void WatchDuplicates(Time now);
+  void ReportBestLink();
+  void ReportDuplicateProcesses(Time now);
 
   LinkContext* const context_;
   const NodeId name_;
-  const uint64_t met_;
+  const uint64_t first_seen_order_;
   KnownProcesses known_processes_;
-  std::map<NodeId, std::string> named_;
+  std::map<NodeId, std::string> reported_members_;
   bool has_cluster_ = false;
   std::optional<bool> loads_in_place_;
   std::vector<Link> links_;  // the best one first
   // The link that was reported to the server as PeerConnected; zero if none.
-  ConnectionId reported_;
+  ConnectionId reported_link_id_;
 
-  bool sought_ = false;
-  std::vector<Address> told_;
-  std::vector<Attempt> attempts_;
-  std::optional<Target> likely_;  // dialed before all other addresses
-  uint64_t turn_ = 0;             // round-robin counter over the addresses
+  bool should_dial_ = false;
+  std::vector<Address> configured_addresses_;
+  std::vector<DialAttempt> dial_attempts_;
+  std::optional<DialTarget> preferred_target_;  // dialed before all other addresses
+  uint64_t rotation_ = 0;                       // round-robin counter over the addresses
   Backoff backoff_;
-  Time call_at_;  // earliest time for the next attempt
+  Time next_dial_at_;  // earliest time for the next attempt
 
   Time duplicates_report_at_ = Time::Never();
   Time deadline_ = Time::Never();

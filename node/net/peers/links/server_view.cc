@@ -4,15 +4,15 @@
 
 namespace tidemark::net {
 
-View ViewOf(const server::Server& server) {
+ServerView ServerViewOf(const server::Server& server) {
   const raft::Raft& raft = server.raft();
   return {.node = raft.self(),
           .boot_id = raft.identity().boot_id,
           .cluster = raft.cluster(),
-          .removed = static_cast<bool>(raft.removed_at()),
+          .is_removed = static_cast<bool>(raft.removal_index()),
           .configuration = raft.log().configuration(),
-          .wanted = &server.machine().membership(),
-          .configured_at = raft.log().configured_at(),
+          .target_membership = &server.machine().membership(),
+          .configuration_position = raft.log().configuration_position(),
           .membership_hash = server.machine().membership_hash()};
 }
 

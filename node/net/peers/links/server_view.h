@@ -14,22 +14,22 @@ class Server;
 namespace tidemark::net {
 
 // The pointers are valid until the server's next step.
-struct View {
+struct ServerView {
   Member node;
   raft::BootId boot_id;
   ClusterId cluster;
-  bool removed = false;   // this node knows that it was removed
-  bool had_data = false;  // the node once had data, or --bootstrap-until has passed
+  bool is_removed = false;  // this node knows that it was removed
+  bool had_data = false;    // the node once had data, or --bootstrap-until has passed
 
   const raft::Configuration* configuration = nullptr;  // the current one; null if there is none
-  const Membership* wanted = nullptr;                  // the target membership; null means empty
-  // `configured_at` and `membership_hash` change whenever `configuration` and `wanted` do, and are
-  // cheaper to compare.
-  raft::LogPosition configured_at;
+  const Membership* target_membership = nullptr;       // null means empty
+  // `configuration_position` and `membership_hash` change whenever `configuration` and
+  // `target_membership` do, and are cheaper to compare.
+  raft::LogPosition configuration_position;
   uint64_t membership_hash = 0;
 };
 
-View ViewOf(const server::Server& server);
+ServerView ServerViewOf(const server::Server& server);
 
 }  // namespace tidemark::net
 
