@@ -190,6 +190,27 @@ class Move(Case):
             self.assertEqual(ada.visit(at, "/login?role=admin"), both := {"user": "ada", "role": "admin"})
             self.assertEqual((ada.visit(0 if at == 1 else 3, "/me"), ada.seen_at(at)), (both, {}))
 
+    def test_a_new_id_keeps_only_the_own_changes_of_a_session_in_redis_that_another_request_has_ended(self):
+        for logout_step, step in itertools.product((0, 1, 2), (1, 2)):
+            with self.subTest(logout_step=logout_step, step=step):
+                ada = User(0)
+                with server(step), mock.patch.object(django_move.SessionStore, "_advance_copy", return_value=False):
+                    slow = django_move.SessionStore(ada.id)
+                    slow["language"] = "en"
+                    ada.visit(logout_step, "/logout")
+                    slow.cycle_key()
+                    slow.save()
+                    self.assertEqual(django_move.SessionStore(slow.session_key).load(), {"language": "en"})
+
+    def test_a_new_id_keeps_the_data_of_a_session_in_redis_that_the_same_request_has_deleted(self):
+        ada = User(0)
+        with server(1):
+            session = django_move.SessionStore(ada.id)
+            self.assertEqual(session["user"], "ada")
+            session.delete()
+            session.create()
+            self.assertEqual(django_move.SessionStore(session.session_key).load(), {"user": "ada"})
+
     def test_clearing_a_session_replaces_its_data_in_either_store(self):
         for made_at, at in itertools.product((0, 2), (1, 2)):
             ada = User(made_at)

@@ -90,6 +90,13 @@ def _read_cache(store: Any, session_key: str) -> dict[str, Any] | None:
         return None  # the session cannot be unpickled, so its user has to log in again
 
 
+def _changed_names(before: dict[str, Any] | None, data: dict[str, Any]) -> set[Any]:
+    """Returns the names of the entries that a request has written or removed since it loaded `before`."""
+    changes = {name for name in data.keys() | (before or {}).keys()
+               if before is None or name not in before or name not in data or before[name] != data[name]}
+    return changes | getattr(data, "written", set())
+
+
 def _is_final(marker: Entry | None) -> bool:
     return bool(marker and marker.value)
 
@@ -218,6 +225,13 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
             return bool(self._fetch(self._key(session_key), max_staleness=0))
         return bool(self._exists_old(session_key))
 
+    def create(self) -> None:
+        # A new id must not revive an old store's session that has ended meanwhile. Keep only this request's changes.
+        if self._in_old_store and not self._stored and not self.exists(self.session_key):
+            for name in self._session.keys() - _changed_names(self._in_old_store, self._session):
+                del self._session[name]
+        super().create()
+
     def save(self, must_create: bool = False) -> None:
         self._reattach()
         data = self._get_session(no_load=must_create) if self.session_key else None
@@ -245,9 +259,7 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
     def _update_old(self, session_key: str, data: dict[str, Any]) -> None:
         """Saves a session that was loaded from the old store, or on which `clear` was called."""
         before = self._in_old_store
-        changes = {name for name in data.keys() | (before or {}).keys()
-                   if before is None or name not in before or name not in data or before[name] != data[name]}
-        changes |= getattr(data, "written", set())
+        changes = _changed_names(before, data)
         marker = self._marker(session_key)
         if not _is_final(marker) and (present := self._load_old(session_key)) is not None:
             kept = {} if before is None else {name: one for name, one in present.items() if name not in changes}
@@ -309,6 +321,11 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
         finally:
             with contextlib.suppress(exceptions.SuspiciousOperation):
                 self._old().delete(session_key)
+
+    def _forget_deleted(self, session_key: str) -> None:
+        super()._forget_deleted(session_key)
+        if session_key == self.session_key:
+            self._in_old_store = None
 
     def _needs_marker(self, session_key: str) -> bool:
         """Whether a logout should write a marker key: only for a real id, as made-up ids could fill the store."""
