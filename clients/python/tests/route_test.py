@@ -186,6 +186,13 @@ class Processes(Case):
             router.probed(0, Answer("ready", least, 10), 0)
             self.assertEqual(router.home, home)
 
+    def test_a_reply_may_show_that_no_endpoint_of_the_chosen_cluster_is_left(self):
+        router = Router(2, False, lambda: 0)
+        router.served(0, "a" * 8, 0)
+        router.remove(0, 0)
+        router.served(1, "b" * 8, 0)
+        self.assertEqual(router.order(0), [1])
+
 
 if __name__ == "__main__":
     unittest.main()
