@@ -34,6 +34,8 @@ function sessionStore(db, options) {
    * @type {WeakMap<Session, Map<string, Data>>}
    */
   const bases = new WeakMap();
+  /** The values of `bases` whose session a later load has missed. @type {WeakSet<Data>} */
+  const endedBases = new WeakSet();
 
   /** @param {string} sid @param {Data} data @param {Session} session */
   const remember = (sid, data, session) => bases.set(session, (bases.get(session) ?? new Map()).set(sid, data));
@@ -56,15 +58,19 @@ function sessionStore(db, options) {
     if (stored && token && !isNamedByCookie(session, sid, stored.data)) {
       stored = await fetch(sid, { session, maxStalenessMs: 0 });
     }
+    const base = bases.get(session)?.get(sid);
     if (stored) remember(sid, stored.data, session);
-    else forget(sid, session);
+    else if (base) endedBases.add(base);
     return stored ? copyOf(stored.data) : null;
   }
 
   /** @param {string} sid @param {Data} object @param {Session} session */
   async function create(sid, object, session) {
     const loaded = bases.get(session)?.get(sid);
-    if (loaded && generationOf(sid, loaded) === generationOf(sid, object)) {
+    // After a miss, the application may store new data under the id. But a session object of @fastify/session 11.1
+    // keeps its id after a `reload` that missed, and saving that object would undo the logout.
+    const isNew = !loaded || (endedBases.has(loaded) && object.sessionId !== sid);
+    if (!isNew && generationOf(sid, loaded) === generationOf(sid, object)) {
       // Ignore ENOENT (the session has ended). @fastify/session before 11.2 saves only through `set`, and would turn
       // that error into status 500.
       await replace(sid, generationOf(sid, loaded), object, session).catch((error) => {

@@ -95,6 +95,24 @@ test("11.1: a request that also loads another user's session undoes no logout", 
   assert.equal(await visit(({ user }) => user), "undefined");
 });
 
+for (const version of Object.keys(VERSIONS)) {
+  test(`${version}: a save after a reload that missed the session undoes no logout`, async (t) => {
+    const { cookies, visit } = await site(t, withVersion(version, { saveUninitialized: false, rolling: false }));
+    for (const toSave of [(session) => session, (_, request) => Object.assign(request.session, { user: "ada" })]) {
+      await visit((session) => (session.user = "ada"));
+      const { sessionId } = cookies;
+      const unlessEnded = (error) => assert.equal(error.code, "ENOENT");
+      assert.equal(await visit(async (session, request) => {
+        await visit((other) => other.destroy(), { ...cookies });
+        await session.reload().catch(unlessEnded);
+        await toSave(session, request).save().catch(unlessEnded);
+        return "done";
+      }), "done");
+      assert.equal(await visit(({ user }) => user, { sessionId }), "undefined");
+    }
+  });
+}
+
 test("11.1: a login is saved, whether the session gets a new id or the same id", async (t) => {
   for (const options of [{}, { idGenerator: () => `device-${process.pid}` }]) {
     const { visit } = await site(t, withVersion("11.1", options));
