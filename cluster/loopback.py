@@ -31,12 +31,12 @@ def local_name() -> str:
     return "localhost"
 
 
-def wait_for(condition: Callable[[], Any], what: str = "a condition") -> Any:
+def wait_for(condition: Callable[[], Any], description: str = "a condition") -> Any:
     """Polls `condition`, and returns its first truthy result."""
     deadline = time.monotonic() + TIMEOUT
     while not (result := condition()):
         if time.monotonic() > deadline:
-            raise TimeoutError(f"timed out while waiting for {what}")
+            raise TimeoutError(f"timed out while waiting for {description}")
         time.sleep(0.02)
     return result
 
@@ -45,7 +45,7 @@ def in_background(function: Callable[..., object], *arguments: Any) -> None:
     threading.Thread(target=function, args=arguments, daemon=True).start()
 
 
-class EndedError(RuntimeError):
+class ProcessExitedError(RuntimeError):
     """A process exited before it listened on its port."""
 
     def __init__(self, program: object, status: int, log: str) -> None:
@@ -64,11 +64,11 @@ class Stack(contextlib.ExitStack):
     def __enter__(self) -> Self:
         return self
 
-    def port(self, wanted: int = 0, host: str = LOCALHOST) -> int:
+    def port(self, requested_port: int = 0, host: str = LOCALHOST) -> int:
         """Reserves a port. It stays bound without listening, so that nobody else gets it while its server is down."""
         reserved = self.enter_context(socket.socket())
         reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        reserved.bind((host, wanted))
+        reserved.bind((host, requested_port))
         return reserved.getsockname()[1]
 
     def log_file(self, port: int, host: str = LOCALHOST) -> pathlib.Path:
@@ -87,13 +87,13 @@ class Stack(contextlib.ExitStack):
         self.callback(process.wait)
         self.callback(process.kill)
 
-        def listens() -> bool:
+        def is_listening() -> bool:
             if (status := process.poll()) is not None:
-                raise EndedError(command[0], status, log.read_text())
+                raise ProcessExitedError(command[0], status, log.read_text())
             with socket.socket() as probe:
                 return probe.connect_ex((host, port)) == 0
 
-        wait_for(listens, f"{command[0]} on port {port}")
+        wait_for(is_listening, f"{command[0]} on port {port}")
         return process
 
 
@@ -114,17 +114,17 @@ class Relay:
         self.flows.set()
         self._target = host, target
         self._lock = threading.Lock()
-        self._free_at = {False: 0.0, True: 0.0}
-        self._listening = socket.create_server((host, 0))
+        self._link_free_at = {False: 0.0, True: 0.0}
+        self._listener = socket.create_server((host, 0))
         # A small receive buffer makes unread data queue up at the sender, as on a real link.
-        self._listening.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 17)
-        self.port: int = self._listening.getsockname()[1]
+        self._listener.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 17)
+        self.port: int = self._listener.getsockname()[1]
         in_background(self._accept)
 
     def close(self) -> None:
         self.flows.set()
-        self._listening.shutdown(socket.SHUT_RDWR)
-        self._listening.close()
+        self._listener.shutdown(socket.SHUT_RDWR)
+        self._listener.close()
 
     def next_target(self) -> tuple[str, int]:
         return self._target
@@ -132,22 +132,22 @@ class Relay:
     def _accept(self) -> None:
         with contextlib.suppress(OSError):
             while True:
-                near, (_, origin) = self._listening.accept()
-                in_background(self._connect, near, origin)
+                client_socket, (_, source_port) = self._listener.accept()
+                in_background(self._connect, client_socket, source_port)
 
-    def _connect(self, near: socket.socket, origin: int) -> None:
+    def _connect(self, client_socket: socket.socket, source_port: int) -> None:
         time.sleep(self.connect_delay)
-        with near, contextlib.suppress(OSError), socket.create_connection(self.next_target()) as far:
-            for end in near, far:
+        with client_socket, contextlib.suppress(OSError), socket.create_connection(self.next_target()) as target_socket:
+            for end in client_socket, target_socket:
                 end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            back = threading.Thread(target=self._forward, args=(far, near, origin, True), daemon=True)
-            back.start()
-            self._forward(near, far, origin, False)
-            back.join()
+            backward_thread = threading.Thread(target=self._forward, args=(target_socket, client_socket, source_port, True), daemon=True)
+            backward_thread.start()
+            self._forward(client_socket, target_socket, source_port, False)
+            backward_thread.join()
 
-    def _forward(self, source: socket.socket, sink: socket.socket, origin: int, back: bool) -> None:
+    def _forward(self, source: socket.socket, sink: socket.socket, source_port: int, is_backward: bool) -> None:
         in_flight: queue.SimpleQueue[tuple[float, bytes]] = queue.SimpleQueue()
-        in_background(self._read, source, in_flight, origin, back)
+        in_background(self._read, source, in_flight, source_port, is_backward)
         with contextlib.suppress(OSError):
             while True:
                 due, packet = in_flight.get()
@@ -160,18 +160,18 @@ class Relay:
             with contextlib.suppress(OSError):
                 end.shutdown(socket.SHUT_RDWR)
 
-    def _read(self, source: socket.socket, in_flight: queue.SimpleQueue[tuple[float, bytes]], origin: int,
-              back: bool) -> None:
+    def _read(self, source: socket.socket, in_flight: queue.SimpleQueue[tuple[float, bytes]], source_port: int,
+              is_backward: bool) -> None:
         with contextlib.suppress(OSError):
             while self.flows.wait() and (packet := source.recv(PACKET_BYTES)):
-                if self.drops(origin):
+                if self.drops(source_port):
                     continue
                 with self._lock:
                     # Allow catching up by 5 ms, so that oversleeping does not reduce the bandwidth.
-                    begins = max(self._free_at[back], time.monotonic() - 0.005)
-                    sent_at = self._free_at[back] = begins + len(packet) / self.bytes_per_s
+                    starts_at = max(self._link_free_at[is_backward], time.monotonic() - 0.005)
+                    sent_at = self._link_free_at[is_backward] = starts_at + len(packet) / self.bytes_per_s
                 time.sleep(max(0, sent_at - time.monotonic()))
-                in_flight.put((time.monotonic() + (self.delay_back if back else self.delay), packet))
+                in_flight.put((time.monotonic() + (self.delay_back if is_backward else self.delay), packet))
         in_flight.put((0, b""))
 
 
@@ -183,15 +183,15 @@ class Node:
         self.name, self.host = name, host
         self.http_port, self.client_port, self.peer_port = ports = [stack.port(port, host) for port in ports]
         self.http, self.client, self.peer = (f"{host}:{port}" for port in ports)
-        self._listen = ["--client-listen", self.client]
-        self._listen_for_peers = ["--peer-listen", self.peer]
+        self._listen_flags = ["--client-listen", self.client]
+        self._peer_listen_flags = ["--peer-listen", self.peer]
         if http:
-            self._listen += ["--http-listen", self.http]
+            self._listen_flags += ["--http-listen", self.http]
         if relayed:
             self.relay = stack.enter_context(contextlib.closing(Relay(self.peer_port, host)))
             self.peer = f"{host}:{self.relay.port}"
         self._stack = stack
-        self._opened_last = self.http_port if http else self.client_port
+        self._last_opened_port = self.http_port if http else self.client_port
         self.process: subprocess.Popen[bytes]
 
     def start(self, *flags: object, program: Sequence[object] = (NODE,), **options: Any) -> None:
@@ -204,20 +204,20 @@ class Node:
     def start_replica(self, upstreams: Iterable[str], *flags: object, program: Sequence[object] = (NODE,),
                       **options: Any) -> None:
         """Like `start`, but runs a read replica of `upstreams`. It may not have loaded any data yet."""
-        command = [*program, "replica", "--id", self.name, "--from", ",".join(upstreams), *flags, *self._listen]
-        self.process = self._stack.start(command, self._opened_last, self.host, **options)
+        command = [*program, "replica", "--id", self.name, "--from", ",".join(upstreams), *flags, *self._listen_flags]
+        self.process = self._stack.start(command, self._last_opened_port, self.host, **options)
 
     def run(self, command: Sequence[object], **options: Any) -> None:
         """Like `start`, but runs `command`, to which only the listen addresses are appended."""
-        command = [*command, *self._listen, *self._listen_for_peers]
-        self.process = self._stack.start(command, self._opened_last, self.host, **options)
+        command = [*command, *self._listen_flags, *self._peer_listen_flags]
+        self.process = self._stack.start(command, self._last_opened_port, self.host, **options)
 
     def kill(self) -> None:
         self.process.kill()
         self.process.wait()
 
     def log(self) -> str:
-        return self._stack.log_file(self._opened_last, self.host).read_text()
+        return self._stack.log_file(self._last_opened_port, self.host).read_text()
 
     def ask(self, **body: Any) -> dict[str, Any]:
         """Sends a request of the line protocol. Raises OSError if the node is down or closes the connection."""

@@ -16,7 +16,7 @@ from typing import ClassVar, NamedTuple, Self
 from settings import TOP, Failed, Json, Settings, run
 
 sys.path.append(str(TOP / "cluster"))
-from loopback import LOCALHOST, EndedError, Stack
+from loopback import LOCALHOST, ProcessExitedError, Stack
 
 HOST = LOCALHOST
 
@@ -84,7 +84,7 @@ class Store:
     def start(self, node: int) -> None:
         try:
             self.processes[node] = self.stack.start(self.command(node), self.ports[node])
-        except EndedError as error:
+        except ProcessExitedError as error:
             raise Failed(error) from error
 
     def kill(self, node: int) -> None:

@@ -11,7 +11,7 @@ import random
 import re
 import unittest
 
-from router_world import World, programs, started
+from router_world import World, commands_by_language, start_line_program
 
 PLAIN = "ordered", 1, 1, 1
 SIDECARS = "nearest", ("ready", 1, "-", "replica"), ("ready", 1, "-", "replica"), 60
@@ -96,7 +96,7 @@ def play(world, script):
         elif sign == "=":
             world.assertEqual((world("next"), world("verdict")), ([], [word]), step)
         elif sign == "@":
-            world.assertEqual(world.home, int(word), step)
+            world.assertEqual(world.current_endpoint, int(word), step)
         elif sign == "+":
             world.now += 1000 * int(word)
         elif not at:
@@ -133,7 +133,7 @@ def overloaded(world):
     world.begin("nearest", 1, 1)
     world("random", 99)
     world.answers[0] = 600
-    world.probes()
+    world.run_probe_rounds()
     began, hedges = world.now, []
     for _ in range(3):
         world.now = began
@@ -147,8 +147,8 @@ def overloaded(world):
 
 class Attempts(unittest.TestCase):
     def worlds(self):
-        for language, words in programs("router_user").items():
-            yield language, World(started(self.enterContext(contextlib.ExitStack()), words), language)
+        for language, words in commands_by_language("router_user").items():
+            yield language, World(start_line_program(self.enterContext(contextlib.ExitStack()), words), language)
 
     def test_each_client_library_retries_and_fails_over_as_specified(self):
         for language, world in self.worlds():

@@ -7,7 +7,7 @@ import sys
 
 import tidemark
 
-ENDPOINTS, STREAK, MOST = sys.argv[1], int(sys.argv[2]), int(sys.argv[3])
+ENDPOINTS, REQUIRED_STREAK, MAX_READS = sys.argv[1], int(sys.argv[2]), int(sys.argv[3])
 OTHER_CALLS = {
     "nothing": lambda _: asyncio.sleep(100),
     "linearizable reads": lambda db: db.get("k", session=tidemark.Session()),
@@ -22,21 +22,21 @@ async def succeeds(call):
     return False
 
 
-async def play(db, other_call):
+async def read_until_streak(db, other_call):
     async def read():
         served.append(await succeeds(db.get("k", session=tidemark.Session("new"), stale_if_error="any")))
 
-    async def disturb():
+    async def repeat_other_call():
         while True:
             await asyncio.gather(succeeds(other_call(db)), asyncio.sleep(0.2))
 
-    served, tasks = [], [asyncio.create_task(disturb())]
-    while len(served) < MOST and served[-STREAK:] != [True] * STREAK:
+    served, tasks = [], [asyncio.create_task(repeat_other_call())]
+    while len(served) < MAX_READS and served[-REQUIRED_STREAK:] != [True] * REQUIRED_STREAK:
         tasks.append(asyncio.create_task(read()))
         await asyncio.sleep(0.2)
     for task in tasks:
         task.cancel()
-    return "".join("x."[one] for one in served)
+    return "".join("x."[is_served] for is_served in served)
 
 
 async def main():
@@ -46,7 +46,7 @@ async def main():
         await db.put("k", 1)
     print("ready", flush=True)
     input()
-    results = await asyncio.gather(*(play(db, OTHER_CALLS[name]) for (_, name), db in clients.items()))
+    results = await asyncio.gather(*(read_until_streak(db, OTHER_CALLS[name]) for (_, name), db in clients.items()))
     print(json.dumps(dict(zip(map(", ".join, clients), results))))
 
 

@@ -6,14 +6,14 @@ import sys
 import threading
 
 import tidemark
-from tidemark._cookie import Cookie
+from tidemark._cookie import SessionCookie
 
-ERRORS = {tidemark.MayHaveHappened: "unknown", tidemark.HistoryLost: "lost"}
+ERROR_NAMES = {tidemark.MayHaveHappened: "unknown", tidemark.HistoryLost: "lost"}
 sessions = collections.defaultdict(tidemark.Session)
-printing = threading.Lock()
+print_lock = threading.Lock()
 
 
-def carry_out(op, name, session, key=None, value=None, cookie=None):
+def execute(op, name, session, key=None, value=None, cookie=None):
     match op:
         case "get":
             return db.get(key, session=session)
@@ -22,22 +22,22 @@ def carry_out(op, name, session, key=None, value=None, cookie=None):
         case "add":
             return db.increment(key, session=session)
         case "sign":
-            return cookies.value(session)
+            return cookies.signed_value(session)
         case "verify":
-            sessions[name] = cookies.session(f"tidemark={cookie}", None)
+            sessions[name] = cookies.parse_session(f"tidemark={cookie}", None)
     return None
 
 
-def answer(number, **fields):
-    with printing:
+def print_answer(number, **fields):
+    with print_lock:
         print(json.dumps({"id": number, **fields}), flush=True)
 
 
 def serve(number, *arguments, **fields):
     try:
-        answer(number, value=carry_out(*arguments, **fields))
+        print_answer(number, value=execute(*arguments, **fields))
     except tidemark.Error as error:
-        answer(number, error=ERRORS.get(type(error), "failed"))
+        print_answer(number, error=ERROR_NAMES.get(type(error), "failed"))
 
 
 for line in sys.stdin:
@@ -45,8 +45,8 @@ for line in sys.stdin:
     number, op = operation.pop("id"), operation.pop("op")
     if op == "start":
         db = tidemark.Client(operation["endpoints"], timeout=operation["timeout_ms"] / 1000)
-        cookies = Cookie(operation["secret"])
-        answer(number, value=["cookie", "overlap"])
+        cookies = SessionCookie(operation["secret"])
+        print_answer(number, value=["cookie", "overlap"])
     else:
         name = operation.pop("session")
         threading.Thread(target=serve, args=(number, op, name, sessions[name]), kwargs=operation).start()

@@ -25,7 +25,7 @@ settings.configure(
 db = tidemark.django.client()
 
 
-def act(path, query):
+def run_action(path, query):
     """Returns the body, and the values of Set-Cookie that the response forwards."""
     query = dict(urllib.parse.parse_qsl(query))
     if path.endswith("/read"):
@@ -39,14 +39,14 @@ def act(path, query):
 
 
 def wsgi_app(environ, start_response):
-    body, cookies = act(environ["PATH_INFO"], environ["QUERY_STRING"])
-    start_response("200 OK", [("Content-Type", "text/html"), *(("Set-Cookie", one) for one in cookies)])
+    body, cookies = run_action(environ["PATH_INFO"], environ["QUERY_STRING"])
+    start_response("200 OK", [("Content-Type", "text/html"), *(("Set-Cookie", cookie) for cookie in cookies)])
     return [body.encode()]
 
 
 async def asgi_app(scope, _, send):
-    body, cookies = act(scope["path"], scope["query_string"])
-    headers = [(b"content-type", b"text/html"), *((b"set-cookie", one.encode()) for one in cookies)]
+    body, cookies = run_action(scope["path"], scope["query_string"])
+    headers = [(b"content-type", b"text/html"), *((b"set-cookie", cookie.encode()) for cookie in cookies)]
     await send({"type": "http.response.start", "status": 200, "headers": headers})
     await send({"type": "http.response.body", "body": body.encode()})
 
@@ -71,10 +71,10 @@ def view(request):
     if "user" in request.GET:
         request.session["user"] = request.GET["user"]
     request.session.get("user")
-    body, cookies = act(request.path, request.META["QUERY_STRING"])
+    body, cookies = run_action(request.path, request.META["QUERY_STRING"])
     response = HttpResponse(body)
-    for one in cookies:
-        response.cookies.load(one)
+    for cookie in cookies:
+        response.cookies.load(cookie)
     return response
 
 
@@ -88,16 +88,16 @@ class Server(socketserver.ThreadingMixIn, wsgiref.simple_server.WSGIServer):
     request_queue_size = 100
 
 
-class Quiet(wsgiref.simple_server.WSGIRequestHandler):
+class QuietHandler(wsgiref.simple_server.WSGIRequestHandler):
     def log_message(self, *_):
         pass
 
 
-def site(environ, start_response):
+def dispatch_to_adapter(environ, start_response):
     if app := APPS.get(environ["PATH_INFO"].split("/")[1]):
         return app(environ, start_response)
     start_response("404 Not Found", [])
     return []
 
 
-wsgiref.simple_server.make_server("127.0.0.1", int(PORT), site, Server, Quiet).serve_forever()
+wsgiref.simple_server.make_server("127.0.0.1", int(PORT), dispatch_to_adapter, Server, QuietHandler).serve_forever()

@@ -8,14 +8,14 @@ import os
 import subprocess
 import unittest
 
-from router_world import programs
+from router_world import commands_by_language
 
 SEEDS = int(os.environ.get("SEEDS", "10"))
 
 
 class Crowd(unittest.TestCase):
     def test_many_clients_return_to_fast_successful_reads_after_a_disturbance(self):
-        for language, words in programs("crowd").items():
+        for language, words in commands_by_language("crowd").items():
             with self.subTest(language):
                 results = list(map(json.loads, subprocess.check_output([*words, "1", str(SEEDS)]).splitlines()))
                 self.assertEqual(len(results), SEEDS)

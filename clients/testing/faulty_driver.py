@@ -15,14 +15,14 @@ import types
 
 MISTAKE = sys.argv[1]
 sessions = collections.defaultdict(lambda: types.SimpleNamespace(token="", is_unsure=False))
-lock, numbers, open_writes, client_id = threading.Lock(), itertools.count(1), set(), {}
+lock, seq_counter, pending_writes, client_id = threading.Lock(), itertools.count(1), set(), {}
 
 
 class Error(Exception):
     pass
 
 
-def attempt(endpoint, *request):
+def send_attempt(endpoint, *request):
     try:
         with contextlib.closing(http.client.HTTPConnection(endpoint[7:], timeout=timeout / 5)) as connection:
             connection.request(*request)
@@ -36,7 +36,7 @@ def attempt(endpoint, *request):
     return 504, None, {}
 
 
-def keep(session, token):
+def keep_token(session, token):
     (_, index, term, _), (_, held_index, held_term, _) = token.split(":"), (session.token or token).split(":")
     order = str if MISTAKE.startswith("compares indexes as text") else int
     if (order(index) >= order(held_index) or MISTAKE == "lets the token go back"
@@ -44,21 +44,21 @@ def keep(session, token):
         session.token = token
 
 
-def call(session, method, target, body=None, once=None):
+def call(session, method, target, body=None, write_id=None):
     headers = {"Content-Type": "application/json"}
     if session.token and MISTAKE != "drops the token":
         headers["Tidemark-Session"] = session.token
-    if once and MISTAKE != "retries without an id":
-        headers["Tidemark-Once"] = once
+    if write_id and MISTAKE != "retries without an id":
+        headers["Tidemark-Once"] = write_id
     text = None if body is None else json.dumps(body)
     deadline, may_have_happened = time.monotonic() + timeout, False
     for endpoint in endpoints[:1] if MISTAKE == "does not fail over" else itertools.cycle(endpoints):
-        status, token, answer = attempt(endpoint, method, target, text, headers)
+        status, token, answer = send_attempt(endpoint, method, target, text, headers)
         if MISTAKE == "none, but it hedges":
-            attempt(endpoint, "PUT", "/v1/key?key=other", "0", {"Content-Type": "application/json"})
-            attempt(endpoint, method, target, text, headers)  # this reply has a newer token, and loses the race
+            send_attempt(endpoint, "PUT", "/v1/key?key=other", "0", {"Content-Type": "application/json"})
+            send_attempt(endpoint, method, target, text, headers)  # this reply has a newer token, and loses the race
         if token:
-            keep(session, token)
+            keep_token(session, token)
         if status in (200, 404):
             return answer if status == 200 else None
         if answer.get("reason", "").startswith("token_"):
@@ -68,7 +68,7 @@ def call(session, method, target, body=None, once=None):
         if answer.get("reason") == "outcome_forgotten" and not may_have_happened:
             client_id.clear()
             return write(session, method, target, body)
-        may_have_happened |= bool(once) and status == 504
+        may_have_happened |= bool(write_id) and status == 504
         if status < 500 or time.monotonic() > deadline:
             break
         time.sleep(0.05)
@@ -79,16 +79,16 @@ def call(session, method, target, body=None, once=None):
 def write(session, *request):
     with lock:
         client_id.update(client_id or call(sessions[None], "POST", "/v1/clients"))
-        open_writes.add(seq := 1 if MISTAKE == "reuses an id" else next(numbers))
-        first = seq if MISTAKE == "forgets open writes" else min(open_writes)
+        pending_writes.add(seq := 1 if MISTAKE == "reuses an id" else next(seq_counter))
+        oldest_pending = seq if MISTAKE == "forgets open writes" else min(pending_writes)
     try:
-        return call(session, *request, once=f"{client_id['client']}:{seq}:{client_id['key']}:{first}")
+        return call(session, *request, write_id=f"{client_id['client']}:{seq}:{client_id['key']}:{oldest_pending}")
     finally:
         with lock:
-            open_writes.discard(seq)
+            pending_writes.discard(seq)
 
 
-def carry_out(op, session, key=None, value=None, cookie=None):
+def execute(op, session, key=None, value=None, cookie=None):
     match op:
         case "get":
             return call(session, "GET", f"/v1/key?key={key}" + "&max_staleness_ms=0" * session.is_unsure)
@@ -104,7 +104,7 @@ def carry_out(op, session, key=None, value=None, cookie=None):
 
 def serve(number, op, session, **fields):
     try:
-        answer = {"value": carry_out(op, sessions[session], **fields)}
+        answer = {"value": execute(op, sessions[session], **fields)}
     except Error as error:
         answer = {"error": str(error)}
     print(json.dumps({"id": number, **answer}) + "\n", end="", flush=True)

@@ -12,42 +12,42 @@ from rig import child_clock
 
 child_clock.follow()
 kind, endpoints, name, options = *sys.argv[1:4], json.loads(sys.argv[4])
-how = {"ttl": options["ttl"], "timeout": options["wait"]}
+lock_options = {"ttl": options["ttl"], "timeout": options["wait"]}
 
 
-def in_thread(db):
-    with concurrent.futures.ThreadPoolExecutor() as pool, db.lock(name, **how) as held:
+def hold_in_thread(db):
+    with concurrent.futures.ThreadPoolExecutor() as pool, db.lock(name, **lock_options) as held:
         os.write(1, b"%d\n" % held.fencing_token)
         loss = pool.submit(held.wait_lost)
         concurrent.futures.wait([loss, end_of_input], return_when="FIRST_COMPLETED")
     return loss.result() or held.lost
 
 
-async def in_task(db):
-    async with db.lock(name, **how) as held:
+async def hold_in_task(db):
+    async with db.lock(name, **lock_options) as held:
         os.write(1, b"%d\n" % held.fencing_token)
         loss = asyncio.create_task(held.wait_lost())
         await asyncio.wait([loss, asyncio.wrap_future(end_of_input)], return_when="FIRST_COMPLETED")
     return await loss or held.lost
 
 
-async def in_tasks(db):
-    return await asyncio.gather(*(in_task(db) for _ in range(options["users"])))
+async def hold_in_tasks(db):
+    return await asyncio.gather(*(hold_in_task(db) for _ in range(options["users"])))
 
 
-def in_threads(db):
+def hold_in_threads(db):
     with concurrent.futures.ThreadPoolExecutor(options["users"]) as pool:
-        others = pool.map(in_thread, [db] * (options["users"] - 1))
-        return [in_thread(db), *others]
+        others = pool.map(hold_in_thread, [db] * (options["users"] - 1))
+        return [hold_in_thread(db), *others]
 
 
 end_of_input = concurrent.futures.Future()
 threading.Thread(target=lambda: end_of_input.set_result(os.read(0, 1)), daemon=True).start()
 try:
     if kind == "threads":
-        losses = in_threads(tidemark.Client(endpoints, timeout=options["timeout"]))
+        losses = hold_in_threads(tidemark.Client(endpoints, timeout=options["timeout"]))
     else:
-        losses = asyncio.run(in_tasks(tidemark.AsyncClient(endpoints, timeout=options["timeout"])))
+        losses = asyncio.run(hold_in_tasks(tidemark.AsyncClient(endpoints, timeout=options["timeout"])))
     sys.exit(4 if any(losses) else 0)
 except tidemark.LockTimeout:
     sys.exit(1)

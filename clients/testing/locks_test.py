@@ -129,7 +129,7 @@ def hung_node(run):
 @scenario("An outage hides that a waiter has created the key")
 def own_key(run):
     waiter = run.start_waiter(timeout=60)
-    run.link.at_next(WRITE, run.link.go_down)
+    run.link.on_next_request(WRITE, run.link.go_down)
     run.db.delete(run.key)
     wait_for(lambda: run.db.read(run.key), "the key")
     for _ in "the write", "the question for its fate":
@@ -143,7 +143,7 @@ def own_key(run):
 @scenario("The call is cancelled")
 def cancellation(run):
     goes_on = threading.Event()
-    run.link.at_next(WRITE, goes_on.wait)
+    run.link.on_next_request(WRITE, goes_on.wait)
     user = run.start()
     wait_for(lambda: run.link.count(WRITE), "the write")
     user.send_signal(signal.SIGINT)

@@ -19,24 +19,24 @@ import time
 from loopback import TIMEOUT
 from stack import Cluster, Stack
 from tidemark import Session
-from tidemark._cookie import Cookie
+from tidemark._cookie import SessionCookie
 
 CLIENTS = pathlib.Path(__file__).absolute().parents[1]
 APPS = {"django": [sys.executable, CLIENTS / "python/examples/django_app.py"],
         "express": ["node", CLIENTS / "js/examples/express_app.js"]}
 SECRET = "for this experiment only"
-NEW = Cookie(SECRET).value(Session("new"))
+NEW_SESSION_COOKIE = SessionCookie(SECRET).signed_value(Session("new"))
 
 
 class Browser:
-    def __init__(self, forgets=False):
+    def __init__(self, forgets_token=False):
         self.cookies = {}
-        self.forgets = forgets
+        self.forgets_token = forgets_token
 
-    def ask(self, port, method, path):
+    def request(self, port, method, path):
         cookies = self.cookies
-        if self.forgets:
-            cookies = {name: cookies[name] for name in cookies if not name.startswith("tidemark")} | {"tidemark": NEW}
+        if self.forgets_token:
+            cookies = {name: cookies[name] for name in cookies if not name.startswith("tidemark")} | {"tidemark": NEW_SESSION_COOKIE}
         connection = http.client.HTTPConnection("127.0.0.1", port, timeout=TIMEOUT)
         try:
             connection.request(method, path, headers={"Cookie": "; ".join(map("=".join, cookies.items()))})
@@ -76,14 +76,14 @@ def kill_nodes(cluster, pause, done):
         cluster.start(victim)
 
 
-def visit(site, number, forgets):
+def log_in_and_out(site, number, forgets_token):
     """Returns what became of the login, the cookies from before the logout, and when that was confirmed."""
-    user, thief = Browser(forgets), Browser(forgets)
-    if not user.ask(site.port, "POST", f"/login/{number}"):
+    user, thief = Browser(forgets_token), Browser(forgets_token)
+    if not user.request(site.port, "POST", f"/login/{number}"):
         return "errors", None, 0
-    seen = {user.ask(site.port, "GET", "/me") for _ in range(2)}
+    seen = {user.request(site.port, "GET", "/me") for _ in range(2)}
     thief.cookies = dict(user.cookies)
-    if None in seen or not user.ask(site.port, "POST", "/logout"):
+    if None in seen or not user.request(site.port, "POST", "/logout"):
         return "errors", None, 0
     if seen != {str(number)}:
         return "lost", None, 0
@@ -91,24 +91,24 @@ def visit(site, number, forgets):
 
 
 def check_logout(site, visit_result):
-    outcome, thief, logged_out = visit_result
+    outcome, thief, logged_out_at = visit_result
     if thief:
-        time.sleep(max(0, logged_out + 1 - time.monotonic()))
+        time.sleep(max(0, logged_out_at + 1 - time.monotonic()))
         cookies = dict(thief.cookies)
         for worker in site.workers:
             thief.cookies = dict(cookies)
-            if (seen := thief.ask(worker, "GET", "/me")) != "nobody":
+            if (seen := thief.request(worker, "GET", "/me")) != "nobody":
                 return "logouts that did not hold" if seen else "errors"
     return outcome
 
 
-def experiment(cluster, site, logins, forgets, pause):
+def run_experiment(cluster, site, logins, forgets_token, pause):
     done = threading.Event()
     with concurrent.futures.ThreadPoolExecutor(1) as killer, concurrent.futures.ThreadPoolExecutor(3) as users, \
             concurrent.futures.ThreadPoolExecutor(4) as thieves:
         kills = killer.submit(kill_nodes, cluster, pause, done)
         try:
-            visits = users.map(lambda number: visit(site, number, forgets), range(1, logins + 1))
+            visits = users.map(lambda number: log_in_and_out(site, number, forgets_token), range(1, logins + 1))
             counts = collections.Counter(thieves.map(lambda result: check_logout(site, result), visits))
         finally:
             done.set()
@@ -120,15 +120,15 @@ def main():
     parser.add_argument("--logins", type=int, default=2000)
     logins, is_as_promised = parser.parse_args().logins, True
     for framework in APPS:
-        for forgets in False, True:
+        for forgets_token in False, True:
             with Stack() as stack:
                 cluster = Cluster(stack, os.environ["NODE_PROGRAM"], delay=0.010)
                 cluster.settle()
-                counts, kills = experiment(cluster, Site(stack, cluster, framework), logins, forgets, pause=2)
-            print(f"{framework:8}{'new' if forgets else 'token':6}{logins} logins, {kills} nodes killed:",
-                  ", ".join(f"{counts[what]} {what}" for what in ("lost", "logouts that did not hold", "errors")),
+                counts, kills = run_experiment(cluster, Site(stack, cluster, framework), logins, forgets_token, pause=2)
+            print(f"{framework:8}{'new' if forgets_token else 'token':6}{logins} logins, {kills} nodes killed:",
+                  ", ".join(f"{counts[outcome]} {outcome}" for outcome in ("lost", "logouts that did not hold", "errors")),
                   flush=True)
-            is_as_promised &= counts["lost"] == 0 if forgets else counts["kept"] == logins
+            is_as_promised &= counts["lost"] == 0 if forgets_token else counts["kept"] == logins
     sys.exit(0 if is_as_promised else 1)
 
 

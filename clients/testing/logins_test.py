@@ -3,7 +3,7 @@
 import os
 import unittest
 
-from logins import APPS, Browser, Site, experiment
+from logins import APPS, Browser, Site, run_experiment
 from stack import Cluster, Stack
 
 
@@ -19,18 +19,18 @@ class Logins(unittest.TestCase):
                 site = Site(self.stack, self.cluster, framework, bound_ms=3_600_000)
                 first, second = site.workers
                 # Now n3 knows that it is within the bound.
-                early = Browser(forgets=True)
-                early.ask(first, "POST", "/login/9")
+                early = Browser(forgets_token=True)
+                early.request(first, "POST", "/login/9")
                 self.cluster.link.delay = 0
                 self.cluster.settle()
-                self.assertEqual(early.ask(second, "GET", "/me"), "9")
+                self.assertEqual(early.request(second, "GET", "/me"), "9")
                 self.cluster.link.flows.clear()
                 seen = []
                 for forgets in True, False:
                     user = Browser(forgets)
                     # haproxy takes turns, so the second worker gets each second request.
-                    self.assertEqual(user.ask(site.port, "POST", "/login/1"), "moved")
-                    seen.append(user.ask(site.port, "GET", "/me"))
+                    self.assertEqual(user.request(site.port, "POST", "/login/1"), "moved")
+                    seen.append(user.request(site.port, "GET", "/me"))
                 self.cluster.link.flows.set()
                 self.assertEqual(seen, ["1", "1"])
 
@@ -38,7 +38,7 @@ class Logins(unittest.TestCase):
         for framework in APPS:
             with self.subTest(framework):
                 site = Site(self.stack, self.cluster, framework)
-                counts, kills = experiment(self.cluster, site, logins=60, forgets=False, pause=0.3)
+                counts, kills = run_experiment(self.cluster, site, logins=60, forgets_token=False, pause=0.3)
                 self.assertEqual(counts, {"kept": 60})
                 self.assertGreater(kills, 0)
 

@@ -145,7 +145,7 @@ class ManualLoops(unittest.TestCase):
             link.go_down()
             first = Worker(stack, language, JOB, [node], link.endpoint)
             first.says("trying again")
-            link.at_next(rb"^PUT", link.go_down)
+            link.on_next_request(rb"^PUT", link.go_down)
             link.is_down = False
             first.says("may have taken effect")
             wait_for(lambda: node.ask(type="read", key="reports/monday")["type"] == "read_ok", "the first write")

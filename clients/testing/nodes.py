@@ -11,20 +11,20 @@ NODE = os.environ["NODE_PROGRAM"]
 TOOLS = pathlib.Path(__file__).absolute().parents[2] / "tools"
 
 
-def three(stack):
+def start_three_nodes(stack):
     """n3 never leads. Long time-outs keep the term as it is on a busy machine."""
     cluster = Cluster(stack, NODE, flags=["--learners", "n3", "--election-timeout-ms", "1000", "2000"])
     cluster.settle()
     return cluster
 
 
-def single(stack, backup=None):
+def start_single_node(stack, backup=None):
     cluster = Cluster(stack, NODE, size=1, backup=backup)
     cluster.settle()
     return cluster
 
 
-def lazy(stack):
+def start_lazy_replica(stack):
     """Returns the endpoint of a lazy replica that has its copy."""
     node, = start_cluster(stack, 1, "--in-memory")
     replica = Node(stack, "r1")
@@ -33,7 +33,7 @@ def lazy(stack):
     return replica.http
 
 
-def guarded(stack):
+def start_secured_node(stack):
     """Returns the endpoint of a node with TLS, the file of its CA, and an access token."""
     certs, tokens = stack.dir / "certs", stack.dir / "tokens"
     subprocess.run([TOOLS / "certs", certs, "n1"], check=True, capture_output=True)
@@ -43,7 +43,7 @@ def guarded(stack):
     return f"{local_name()}:{cluster.ports[0]}", str(certs / "client-ca.pem"), token.strip()
 
 
-def next_term(cluster):
+def force_next_term(cluster):
     """Lets the other voter lead."""
     leader = cluster.settle()
     while cluster.settle() == leader:

@@ -12,7 +12,7 @@ import nodes
 import tidemark
 from languages import runnable
 from loopback import wait_for
-from router_world import started
+from router_world import start_line_program
 from stack import Stack
 
 HERE = pathlib.Path(__file__).absolute().parent
@@ -50,7 +50,7 @@ def owned(cluster, owner):
 class OtherCluster(unittest.TestCase):
     def setUp(self):
         self.stack = self.enterContext(Stack())
-        self.own, self.stranger = (owned(nodes.single(self.stack), owner) for owner in ("own", "stranger"))
+        self.own, self.stranger = (owned(nodes.start_single_node(self.stack), owner) for owner in ("own", "stranger"))
 
     def after_a_crash(self, others, check):
         """Runs `check` for each client, which has begun at its own cluster."""
@@ -59,7 +59,7 @@ class OtherCluster(unittest.TestCase):
         for program, route in itertools.product(PROGRAMS.values(), ("ordered", "nearest")):
             # On a busy machine, the own cluster may be too slow for a client's first call.
             def begin(words=(*program, endpoints, route)):
-                ask = started(self.enterContext(contextlib.ExitStack()), words)
+                ask = start_line_program(self.enterContext(contextlib.ExitStack()), words)
                 return ask("before").startswith("own") and ask("read").startswith("own") and ask
 
             users.append(wait_for(begin))
@@ -82,7 +82,7 @@ class OtherCluster(unittest.TestCase):
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         with opener.open(f"http://{self.own.endpoints[0]}/v1/backup") as response:
             backup.write_bytes(response.read())
-        successor = owned(nodes.single(self.stack, backup), "successor")
+        successor = owned(nodes.start_single_node(self.stack, backup), "successor")
         self.after_a_crash([self.stranger, successor],
                            lambda ask: wait_for(lambda: ask("after").startswith("successor")))
 

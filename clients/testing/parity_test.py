@@ -157,7 +157,7 @@ class Scenarios:
         keys = [f"{self.key}{'x' * 10_000}{number}" for number in range(5)]
         self.db.txn([("w", key, 1) for key in keys])
         link = Link(self.stack, self.port)
-        link.at_next(rb'cursor=|"after"', lambda: self.db.delete(keys[2]))
+        link.on_next_request(rb'cursor=|"after"', lambda: self.db.delete(keys[2]))
         self.assertEqual((self.start(link.endpoint)("scan"), self.db.count(self.key)), ("5", 4))
 
     def test_update_keeps_the_longest_ttl(self):

@@ -3,7 +3,13 @@
 import contextlib
 import unittest
 
-from router_world import ROUND_MS, SILENT, World, programs, started
+from router_world import (
+    ROUND_MS,
+    SILENT,
+    World,
+    commands_by_language,
+    start_line_program,
+)
 
 RULES = {}
 # The C++ client uses the line protocol, whose replies do not identify lazy replicas. It has its own tests of the rest.
@@ -31,26 +37,26 @@ def leaderless(cluster):
 def one_endpoint(world):
     world.begin("nearest", 5)
     world.fail_at(0)
-    world.assertEqual(world.probes(3), [])
-    world.is_at(0, "first")
+    world.assertEqual(world.run_probe_rounds(3), [])
+    world.assert_current(0, "first")
 
 
 @scenario("The first endpoint is far away")
 def far_first(world):
     world.begin("ordered", 200, 1)
-    world.assertEqual(world.probes(40), [])
-    world.is_at(0, "first")
+    world.assertEqual(world.run_probe_rounds(40), [])
+    world.assert_current(0, "first")
     world.begin("nearest", 200, 80, 1)
-    world.is_at(2, "nearest")
-    world.assertEqual((world("due"), world("order"), world.probes()), ([], [2, 1, 0], [0, 1, 2]))
+    world.assert_current(2, "nearest")
+    world.assertEqual((world("due"), world("order"), world.run_probe_rounds()), ([], [2, 1, 0], [0, 1, 2]))
 
 
 @scenario("Several endpoints are about equally near")
 def equally_near(world):
     for random, home in (0, 1), (49, 1), (51, 3), (99, 3):
         world.begin("nearest", 17, 15, ("unready", 1), 1, SILENT, random=random)
-        world.probes(20)
-        world.is_at(home, "nearest")
+        world.run_probe_rounds(20)
+        world.assert_current(home, "nearest")
 
 
 @scenario("A minute has passed")
@@ -58,8 +64,8 @@ def new_draw(world):
     for random, rounds in (0, 23), (40, 29):
         world.begin("nearest", 1, 1, 80, random=random)
         world("random", 99)
-        world.assertEqual(world.rounds_until(1), rounds)
-        world.is_at(1, "spread")
+        world.assertEqual(world.rounds_until_current(1), rounds)
+        world.assert_current(1, "spread")
 
 
 @scenario("That draw leads to a queue")
@@ -67,12 +73,12 @@ def draw_into_queue(world):
     for rounds, first, home in (1, 1, 0), (3, 1, 0), (4, 1, 1), (1, 200, 1):
         world.begin("nearest", 1, 1, 80)
         world("random", 99)
-        world.rounds_until(1)
+        world.rounds_until_current(1)
         world.answers[0] = first
-        world.probes(rounds)
+        world.run_probe_rounds(rounds)
         world.answers[1] = 200
-        world.probes()
-        world.is_at(home, "spread" if home else "faster")
+        world.run_probe_rounds()
+        world.assert_current(home, "spread" if home else "faster")
 
 
 @scenario("The client has just written")
@@ -82,15 +88,15 @@ def draw_after_write(world):
             world.now += ROUND_MS - 900
             world("wrote")
             world.now -= ROUND_MS - 900
-            world.probes()
+            world.run_probe_rounds()
 
-    for rounds, step in (30, world.probes), (52, lambda: probes_after_writes(1)):
+    for rounds, step in (30, world.run_probe_rounds), (52, lambda: probes_after_writes(1)):
         world.begin("nearest", 1, 1)
         world("random", 99)
         probes_after_writes(rounds)
-        world.is_at(0, "nearest")
+        world.assert_current(0, "nearest")
         step()
-        world.is_at(1, "spread")
+        world.assert_current(1, "spread")
 
 
 @scenario("One probe is slow or fails")
@@ -98,8 +104,8 @@ def one_bad_probe(world):
     world.begin("nearest", 1, 30)
     for answer in 500, 1, SILENT, 1, ("unready", 1), 1:
         world.answers[0] = answer
-        world.probes()
-        world.is_at(0, "nearest")
+        world.run_probe_rounds()
+        world.assert_current(0, "nearest")
 
 
 @scenario("The home gets slow or lags, and recovers")
@@ -107,34 +113,34 @@ def slow_home(world):
     for answer, reason in (96, "faster"), (("unready", 1), "unready"), (SILENT, "unready"):
         world.begin("nearest", 1, 80, 200)
         world.answers[0] = 94
-        world.probes(3)
-        world.is_at(0, "nearest")
+        world.run_probe_rounds(3)
+        world.assert_current(0, "nearest")
         world.answers[0] = 1
-        world.probes()
+        world.run_probe_rounds()
         world.answers[0] = answer
-        world.assertEqual((world.rounds_until(1), world.reason), (2, reason))
+        world.assertEqual((world.rounds_until_current(1), world.reason), (2, reason))
         world.answers[0] = 1
-        world.assertEqual((world.rounds_until(0), world.reason), (2, "faster"))
+        world.assertEqual((world.rounds_until_current(0), world.reason), (2, "faster"))
 
 
 @scenario("A call fails at the home")
 def failure(world):
     world.begin("nearest", 200, 1, 80)
     world.fail_at(0)
-    world.is_at(1, "nearest")
+    world.assert_current(1, "nearest")
     world.fail_at(1)
-    world.is_at(2, "failed")
-    world.assertEqual((world("order"), world.rounds_until(1)), ([2, 1, 0], 2))
+    world.assert_current(2, "failed")
+    world.assertEqual((world("order"), world.rounds_until_current(1)), ([2, 1, 0], 2))
 
     world.begin("ordered", SILENT, ("unready", 1), 80, 1)
     world.fail_at(0)
     world.fail_at(1)
-    world.assertEqual((world("due"), world("order"), world.probes(3)), ([], [2, 3, 0, 1], [0, 1]))
-    world.is_at(2, "failed")
+    world.assertEqual((world("due"), world("order"), world.run_probe_rounds(3)), ([], [2, 3, 0, 1], [0, 1]))
+    world.assert_current(2, "failed")
     world.answers[0] = 300
-    world.assertEqual((world.rounds_until(0), world.reason, world.probes()), (1, "returned", []))
+    world.assertEqual((world.rounds_until_current(0), world.reason, world.run_probe_rounds()), (1, "returned", []))
     world.fail_at(0)
-    world.is_at(1, "failed")
+    world.assert_current(1, "failed")
 
 
 @scenario("An endpoint is ready, but its calls keep failing")
@@ -144,66 +150,66 @@ def back_off(world):
         away = []
         for quiet_rounds in 0, 0, 0, 0, 0, 0, 31:
             if quiet_rounds:
-                world.probes(quiet_rounds)
+                world.run_probe_rounds(quiet_rounds)
             world.fail_at(0)
             world.fail_at(0)  # a concurrent call fails too, which must not lengthen the backoff
-            away.append(world.rounds_until(0))
+            away.append(world.rounds_until_current(0))
         world.assertEqual(away, [least, 2, 4, 8, 16, 16, least])
 
 
 @scenario("No endpoint is ready")
 def outage(world):
     world.begin("nearest", SILENT, ("unready", 80), ("unready", 1))
-    world.probes(40)
+    world.run_probe_rounds(40)
     world.fail_at(2)
-    world.is_at(2, "nearest")
+    world.assert_current(2, "nearest")
     world.assertEqual(world("order"), [2, 1, 0])
     world("rescued", 1)
-    world.is_at(1, "failed")
+    world.assert_current(1, "failed")
     world.answers[1] = 80
-    world.probes()
+    world.run_probe_rounds()
     world("rescued", 0)
-    world.is_at(1, "failed")
+    world.assert_current(1, "failed")
 
 
 @scenario("The home forwards most token reads")
 def forwarding(world):
     world.begin("nearest", 1, 80)
-    world.reads(9, 1)
-    world.reads(11, 82, "forwarded")
+    world.sample_reads(9, 1)
+    world.sample_reads(11, 82, "forwarded")
     # The router samples at most one read per 100 ms, so only two of these 200 reads count.
-    world.reads(200, 82, "forwarded", every=1)
-    world.reads(8, 1)
-    world.reads(9, 82, "forwarded")
-    world.is_at(0, "nearest")
-    world.reads(3, 82, "forwarded")
-    world.is_at(1, "forwards")
-    world.assertEqual(world.rounds_until(0), 5)
+    world.sample_reads(200, 82, "forwarded", every=1)
+    world.sample_reads(8, 1)
+    world.sample_reads(9, 82, "forwarded")
+    world.assert_current(0, "nearest")
+    world.sample_reads(3, 82, "forwarded")
+    world.assert_current(1, "forwards")
+    world.assertEqual(world.rounds_until_current(0), 5)
 
 
 @scenario("A near load balancer looks like a node that forwards")
 def balancer(world):
     world.begin("nearest", 1, 80)
-    world.reads(60, 2, "forwarded")
-    world.is_at(0, "nearest")
+    world.sample_reads(60, 2, "forwarded")
+    world.assert_current(0, "nearest")
 
 
 @scenario("Reads at a farther endpoint congest the link")
 def congestion(world):
     world.begin("nearest", ("unready", 1), 80, SILENT)
-    world.reads(20, 170)
-    world.reads(20, 900, waited=800)
-    world.is_at(1, "nearest")
+    world.sample_reads(20, 170)
+    world.sample_reads(20, 900, waited=800)
+    world.assert_current(1, "nearest")
     stays = []
     for _ in range(6):
-        world.reads(20, 180)
-        world.is_at(0, "congested")
-        stays.append(world.rounds_until(1))
+        world.sample_reads(20, 180)
+        world.assert_current(0, "congested")
+        stays.append(world.rounds_until_current(1))
     world.assertEqual(stays, [1, 2, 4, 8, 16, 16])
     world.answers[0] = SILENT
-    world.probes()
-    world.reads(20, 900)
-    world.is_at(1, "unready")
+    world.run_probe_rounds()
+    world.sample_reads(20, 900)
+    world.assert_current(1, "unready")
 
 
 @scenario("The home is a lazy replica")
@@ -213,11 +219,11 @@ def lazy(world):
     world("lazy", 0)
     world("random", 99)
     world.answers[0] = 500
-    world.reads(20, 82, "forwarded")
-    world.probes(40)
-    world.is_at(0, "nearest")
+    world.sample_reads(20, 82, "forwarded")
+    world.run_probe_rounds(40)
+    world.assert_current(0, "nearest")
     world.fail_at(0)
-    world.is_at(1, "failed")
+    world.assert_current(1, "failed")
 
 
 @scenario("The home is slow, as a node under a crowd is")
@@ -226,8 +232,8 @@ def crowd(world):
         world.begin("nearest", 1, 1)
         world("random", random)
         for rounds, world.answers[0] in enumerate(times, 1):
-            world.probes()
-            if world.home:
+            world.run_probe_rounds()
+            if world.current_endpoint:
                 return rounds
         return None
 
@@ -238,10 +244,10 @@ def crowd(world):
 
     world.begin("nearest", 1, 80)
     world.answers[0] = 300
-    world.rounds_until(1)
+    world.rounds_until_current(1)
     world.answers[0] = 1
     world("random", 50)
-    world.assertEqual((world.rounds_until(0), world.reason), (9, "faster"))
+    world.assertEqual((world.rounds_until_current(0), world.reason), (9, "faster"))
 
 
 @scenario("The home has a long queue")
@@ -250,11 +256,11 @@ def overload(world):
     world("random", 99)
     for answers, ms in ([490, 900, 1], 1500), ([510, 1, 1], 10_000):
         world.answers = answers
-        world.probes()
+        world.run_probe_rounds()
         world.assertEqual(world("silent_after"), [ms])
     world.now += 30_001
     for ms in 1500, 10_000:
-        world.fail_at(world.home, "slow")
+        world.fail_at(world.current_endpoint, "slow")
         world.assertEqual(world("silent_after"), [ms])
 
 
@@ -263,69 +269,69 @@ def old_failure(world):
     world.begin("nearest", 1, 1, 1)
     world.fail_at(0)
     world.fail_at(1, ago=1)
-    world.is_at(1, "failed")
+    world.assert_current(1, "failed")
     world.fail_at(1)
-    world.is_at(2, "failed")
+    world.assert_current(2, "failed")
 
 
 @scenario("The home serves stale data")
 def stale(world):
     world.begin("nearest", 1, 40)
     world.answers[0] = "stale", 1
-    world.assertEqual((world.rounds_until(1), world.reason), (1, "unready"))
-    world.probes(40)
-    world.is_at(1, "unready")
+    world.assertEqual((world.rounds_until_current(1), world.reason), (1, "unready"))
+    world.run_probe_rounds(40)
+    world.assert_current(1, "unready")
     world.answers[1] = "stale", 40
-    world.assertEqual(world.rounds_until(0), 1)
-    world.probes(40)
-    world.assertEqual(world.home, 0)
+    world.assertEqual(world.rounds_until_current(0), 1)
+    world.run_probe_rounds(40)
+    world.assertEqual(world.current_endpoint, 0)
 
     # A node can become stale between two probes.
     world.begin("nearest", 1, 40)
     away = []
     for _ in range(3):
         world("stale", 0)
-        world.is_at(1, "unready")
-        away.append(world.rounds_until(0))
+        world.assert_current(1, "unready")
+        away.append(world.rounds_until_current(0))
     world.assertEqual(away, [8, 16, 16])
     world("stale", 0)
     world("stale", 1)
     world("stale", 0)
-    world.assertEqual(world.home, 0)
+    world.assertEqual(world.current_endpoint, 0)
 
     world.begin("ordered", ("stale", 1), 40)
     world("stale", 0)
-    world.is_at(0, "first")
+    world.assert_current(0, "first")
     world.fail_at(0)
-    world.assertEqual(world.rounds_until(0), 1)
+    world.assertEqual(world.rounds_until_current(0), 1)
 
 
 @scenario("Reads keep waiting at the home")
 def waits(world):
     world.begin("nearest", 1, 80)
     for count, waited in (4, 600), (1, 0), (20, 90), (4, 600):
-        world.reads(count, waited + 1, waited=waited)
-    world.is_at(0, "nearest")
-    world.reads(1, 601, waited=600)
-    world.is_at(1, "unready")
-    world.reads(5, 680, waited=600)
-    world.reads(10, 601, waited=600)
-    world.assertEqual(world.home, 0)
+        world.sample_reads(count, waited + 1, waited=waited)
+    world.assert_current(0, "nearest")
+    world.sample_reads(1, 601, waited=600)
+    world.assert_current(1, "unready")
+    world.sample_reads(5, 680, waited=600)
+    world.sample_reads(10, 601, waited=600)
+    world.assertEqual(world.current_endpoint, 0)
 
 
 @scenario("A name gains or loses addresses")
 def addresses(world):
     world.begin("nearest", 80)
     world.add(0, 1)
-    world.assertEqual((world.rounds_until(1), world.reason), (1, "faster"))
+    world.assertEqual((world.rounds_until_current(1), world.reason), (1, "faster"))
     world.add(0, 200)
     world("remove", 1)
-    world.is_at(0, "unready")
-    world.assertEqual((world("order"), world.probes()), ([0, 2], [0, 2]))
+    world.assert_current(0, "unready")
+    world.assertEqual((world("order"), world.run_probe_rounds()), ([0, 2], [0, 2]))
     world.fail_at(1)  # a try that began before endpoint 1 was removed now fails
     world.assertEqual(world("probed", 1, "ready", 1, "-"), [1])
     world("remove", 0)
-    world.assertEqual((world.home, world.probes()), (2, []))
+    world.assertEqual((world.current_endpoint, world.run_probe_rounds()), (2, []))
 
 
 @scenario("A plain list has a name with several addresses")
@@ -336,12 +342,12 @@ def equal_ranks(world):
     world.assertEqual(world("order"), [0, 2, 3, 1])
     world("random", 99)
     world.fail_at(0)
-    world.assertEqual(world.probes(20), [])
-    world.is_at(3, "failed")
+    world.assertEqual(world.run_probe_rounds(20), [])
+    world.assert_current(3, "failed")
     world.fail_at(3)
     world.fail_at(2)
-    world.is_at(1, "failed")
-    world.assertEqual((world.probes(), world.home, world.probes(), world.connected), ([0, 2, 3], 0, [], set()))
+    world.assert_current(1, "failed")
+    world.assertEqual((world.run_probe_rounds(), world.current_endpoint, world.run_probe_rounds(), world.connected), ([0, 2, 3], 0, [], set()))
 
 
 @scenario("The list is long")
@@ -350,33 +356,33 @@ def long_list(world):
     closing = [("ready", 1, "-", "closed")] * (world.language != "c++")
     for other in 1, 80, SILENT, ("unready", 1), *closing:
         world.begin("nearest", 1, *[other] * 49)
-        world.opened, probed = 0, []
+        world.opened_connections, probed = 0, []
         for _ in range(60):
-            probed += world.probes()
+            probed += world.run_probe_rounds()
             world.assertLessEqual(len(world.connected), 5)
-            world.assertIn(world.home, probed[-6:])
+            world.assertIn(world.current_endpoint, probed[-6:])
         world.assertLessEqual(len(probed), 60 * 6)
-        world.assertLessEqual(world.opened, 12)
+        world.assertLessEqual(world.opened_connections, 12)
         world.assertGreater(len(set(probed)), 9)
 
     world.begin("nearest", *[80] * 49, ("unready", 1))
-    world.probes(20)
+    world.run_probe_rounds(20)
     world.answers[49] = 1
-    world.assertLessEqual(world.rounds_until(49), 13)
+    world.assertLessEqual(world.rounds_until_current(49), 13)
     world.add(0, 1)
-    world.assertIn(50, world.probes())
+    world.assertIn(50, world.run_probe_rounds())
 
     world.begin("ordered", *[SILENT] * 49, 1)
     for at in range(49):
         world.fail_at(at)
     world.answers[0] = 1
-    world.assertLessEqual(world.rounds_until(0), 12)
+    world.assertLessEqual(world.rounds_until_current(0), 12)
 
 
 @scenario("An endpoint stays unready")
 def renewal(world):
     world.begin("nearest", 1, ("unready", 80))
-    renewed = [rounds for rounds in range(1, 50) if world.probes() and 1 not in world.connected]
+    renewed = [rounds for rounds in range(1, 50) if world.run_probe_rounds() and 1 not in world.connected]
     world.assertEqual(renewed, [2, 6, 14, 30, 46])
 
 
@@ -384,25 +390,25 @@ def renewal(world):
 def two_clusters(world):
     world.new("nearest", led("b"), led("a", 80), led("a", 80), led("a", 80), SILENT)
     world("due")
-    world.answer(0)
+    world.answer_probe(0)
     world("settle")
     agreed = []
     for at in 1, 2, 3:
         agreed += world("agreed")
-        world.answer(at)
-    world.assertEqual((agreed, world("agreed"), world.home, world("order")), ([0, 0, 0], [1], 1, [1, 2, 3, 4]))
+        world.answer_probe(at)
+    world.assertEqual((agreed, world("agreed"), world.current_endpoint, world("order")), ([0, 0, 0], [1], 1, [1, 2, 3, 4]))
     world.answers[1:4] = [leaderless("a")] * 3
-    world.probes(10)
+    world.run_probe_rounds(10)
     world("rescued", 0)
     world.assertNotIn(0, world("order"))
 
     for answers, home in [((led("b", 80), led("a")), 0), ((leaderless("a"), leaderless("a"), led("b")), 2),
                           ((led("a", 80), led("a", 80), led("b"), 20), 3)]:
         world.begin("nearest", *answers)
-        world.assertEqual((world.home, world("agreed")), (home, [1]))
+        world.assertEqual((world.current_endpoint, world("agreed")), (home, [1]))
 
     world.new("nearest", led("a"), SILENT)
-    world.answer(0)
+    world.answer_probe(0)
     world.assertEqual((world("agreed"), world("agree"), world("agreed")), ([0], [], [1]))
 
     world.begin("nearest", led("b", 80))
@@ -410,7 +416,7 @@ def two_clusters(world):
         world.add(0, led("a"))
     for at in 1, 2, 3, 0:
         world.assertEqual(world("agreed"), [0])
-        world.answer(at)
+        world.answer_probe(at)
     world.assertEqual((world("agreed"), world("order")), ([1], [0]))
 
 
@@ -421,7 +427,7 @@ def check(world):
     world.now += 10_001
     world.assertEqual([world("needs_check", at) for at in range(3)], [[0], [1], [1]])
     world.fail_at(0)
-    world.assertEqual((world.home, world("needs_check", 1)), (1, [1]))
+    world.assertEqual((world.current_endpoint, world("needs_check", 1)), (1, [1]))
     world("checked", 1, *led("a"))
     world("checked", 2, *led("b"))
     world.assertEqual((world("needs_check", 1), world("order")), ([0], [1, 0]))
@@ -437,13 +443,13 @@ def other_cluster(world):
         for verdict, home in ("unrelated", 0), ("successor", 2):
             world.begin("nearest", led("a"), led("a"), led("b"))
             world.answers[:2] = [old] * 2
-            world.probes(rounds - 1)
+            world.run_probe_rounds(rounds - 1)
             world.assertEqual(world("order"), [0, 1])
-            world.probes()
+            world.run_probe_rounds()
             world.assertEqual((world("order"), world("needs_check", 2)), ([0, 1, 2], [1]))
             world("judged", 2, verdict)
-            world.probes(100)
-            world.assertEqual((world.home, world("order")), (home, [2] if home else [0, 1]))
+            world.run_probe_rounds(100)
+            world.assertEqual((world.current_endpoint, world("order")), (home, [2] if home else [0, 1]))
 
     for verdict, home, order in ("unrelated", 0, [0]), ("successor", 1, [1, 0]):
         world.begin("ordered", led("a"), led("b"))
@@ -452,9 +458,9 @@ def other_cluster(world):
         world.fail_at(0)
         world.assertEqual([world("needs_check", at) for at in (0, 1)], [[0], [1]])
         world("checked", 1, *led("b"))
-        world.assertEqual((world.home, world("order")), (0, [0, 1]))
+        world.assertEqual((world.current_endpoint, world("order")), (0, [0, 1]))
         world("judged", 1, verdict)
-        world.assertEqual((world.home, world("order")), (home, order))
+        world.assertEqual((world.current_endpoint, world("order")), (home, order))
 
 
 @scenario("Another cluster appears at an endpoint of a plain list")
@@ -466,11 +472,11 @@ def replaced_endpoint(world):
             world("served", 0, "a" * 8)
         world.fail_at(0)
         world("served", 1, "a" * 8)
-        world.probes(20)
-        world.is_at(1, "failed")
+        world.run_probe_rounds(20)
+        world.assert_current(1, "failed")
         world.fail_at(1)
         world("checked", 0, *led("b"))
-        world.assertEqual(world.home, 0 if has_served else 1)
+        world.assertEqual(world.current_endpoint, 0 if has_served else 1)
 
     world.begin("ordered", led("a"))
     world("served", 0, "a" * 8)
@@ -485,23 +491,23 @@ def replaced_endpoint(world):
 def restore(world):
     world.begin("nearest", led("a"), led("a"), led("b"))
     world.answers[:2] = [led("b", 80)] * 2
-    world.assertEqual(world.rounds_until(2), 2)
+    world.assertEqual(world.rounds_until_current(2), 2)
     world.answers[:2] = [led("a")] * 2
-    world.probes(3)
+    world.run_probe_rounds(3)
     world.assertEqual(world("order"), [2])
 
     world.begin("nearest", led("a"), led("a"), led("b"))
     world.answers[:2] = [leaderless("a")] * 2
-    world.probes()
+    world.run_probe_rounds()
     world.now += 60_000  # the client is idle
-    world.probes()
+    world.run_probe_rounds()
     world.assertNotIn(2, world("order"))
 
 
 class Rules(unittest.TestCase):
     def test_the_router_of_each_language_follows_each_routing_rule(self):
-        for language, words in programs("router_user").items():
-            ask = started(self.enterContext(contextlib.ExitStack()), words)
+        for language, words in commands_by_language("router_user").items():
+            ask = start_line_program(self.enterContext(contextlib.ExitStack()), words)
             for name, rule in RULES.items():
                 if language == "c++" and rule in ONLY_FOR_HTTP:
                     continue

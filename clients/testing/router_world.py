@@ -35,24 +35,24 @@ SILENT = "silent", 0
 ROUND_MS = 2010  # a little more than the time between probes
 
 
-def programs(name):
+def commands_by_language(name):
     """Returns each language's command for the program `name`. Set $LANGUAGES, e.g. to "python,c++", for a subset."""
-    known = {"python": [sys.executable, HERE / f"{name}.py"], "javascript": ["node", HERE / f"{name}.js"],
-             "c++": [f"client/testing/{name}"]}
-    return runnable({one: known[one] for one in os.environ.get("LANGUAGES", ",".join(known)).split(",")})
+    commands = {"python": [sys.executable, HERE / f"{name}.py"], "javascript": ["node", HERE / f"{name}.js"],
+                "c++": [f"client/testing/{name}"]}
+    return runnable({language: commands[language] for language in os.environ.get("LANGUAGES", ",".join(commands)).split(",")})
 
 
-def started(stack, words, **options):
+def start_line_program(stack, words, **options):
     """Starts the command `words`. Returns a function that sends the process a line and returns the answer."""
     child = stack.enter_context(subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
                                                  **options))
     stack.callback(child.kill)
 
-    def ask(line):
+    def send_line(line):
         print(line, file=child.stdin, flush=True)
         return child.stdout.readline()
 
-    return ask
+    return send_line
 
 
 class World(unittest.TestCase):
@@ -62,55 +62,55 @@ class World(unittest.TestCase):
     the words of an ANSWER (see above).
     """
 
-    def __init__(self, ask, language):
+    def __init__(self, send_line, language):
         super().__init__()
-        self._ask, self.language, self.now = ask, language, 0
+        self._send_line, self.language, self.now = send_line, language, 0
 
     def __call__(self, *words):
-        home, self.reason, *result = self._ask(" ".join(map(str, (self.now, *words)))).split()
-        self.home = int(home)
+        current_endpoint, self.reason, *result = self._send_line(" ".join(map(str, (self.now, *words)))).split()
+        self.current_endpoint = int(current_endpoint)
         return [int(word) if word.isdecimal() else word for word in result]
 
     def new(self, route, *answers, random=0):
-        self.answers, self.connected, self.opened = list(answers), set(), 0
+        self.answers, self.connected, self.opened_connections = list(answers), set(), 0
         self("new", route, len(answers))
         self("random", random)
 
     def begin(self, route, *answers, random=0):
         self.new(route, *answers, random=random)
-        self.probes()
+        self.run_probe_rounds()
         self("settle")
 
     def add(self, rank, answer):
         self.answers.append(answer)
         self.assertEqual(self("add", rank), [len(self.answers) - 1])
 
-    def answer(self, at):
-        words = self.answers[at] if isinstance(self.answers[at], tuple) else ("ready", self.answers[at])
-        self.opened += at not in self.connected
-        self.connected.add(at)
-        self.connected -= set(self("probed", at, *words, *["-"] * (len(words) == 2)))
-        self.connected -= {at} if words[0] == "silent" or "closed" in words else set()
+    def answer_probe(self, endpoint_id):
+        words = self.answers[endpoint_id] if isinstance(self.answers[endpoint_id], tuple) else ("ready", self.answers[endpoint_id])
+        self.opened_connections += endpoint_id not in self.connected
+        self.connected.add(endpoint_id)
+        self.connected -= set(self("probed", endpoint_id, *words, *["-"] * (len(words) == 2)))
+        self.connected -= {endpoint_id} if words[0] == "silent" or "closed" in words else set()
 
-    def probes(self, rounds=1):
+    def run_probe_rounds(self, rounds=1):
         """Runs `rounds` rounds of probes. Returns the endpoints that were probed in the last round."""
         for _ in range(rounds):
             self.now += ROUND_MS
-            for at in (due := self("due")):
-                self.answer(at)
+            for endpoint_id in (due := self("due")):
+                self.answer_probe(endpoint_id)
         return due
 
-    def fail_at(self, at, how="broken", ago=0):
-        self("failed", at, how, self.now - ago)
+    def fail_at(self, endpoint_id, failure="broken", ago=0):
+        self("failed", endpoint_id, failure, self.now - ago)
 
-    def reads(self, count, ms, by="own", waited=0, every=101):
-        at = self.home
+    def sample_reads(self, count, ms, by="own", waited=0, every=101):
+        endpoint_id = self.current_endpoint
         for _ in range(count):
             self.now += every
-            self("read", at, ms, waited, by)
+            self("read", endpoint_id, ms, waited, by)
 
-    def is_at(self, home, reason):
-        self.assertEqual((self.home, self.reason), (home, reason))
+    def assert_current(self, current_endpoint, reason):
+        self.assertEqual((self.current_endpoint, self.reason), (current_endpoint, reason))
 
-    def rounds_until(self, home):
-        return next(rounds for rounds in range(1, 300) if self.probes() is not None and self.home == home)
+    def rounds_until_current(self, current_endpoint):
+        return next(rounds for rounds in range(1, 300) if self.run_probe_rounds() is not None and self.current_endpoint == current_endpoint)

@@ -16,7 +16,7 @@ import unittest
 from languages import runnable
 from link import Link
 from loopback import TIMEOUT, Node, Relay, Stack, start_cluster, wait_for
-from router_world import HERE, started
+from router_world import HERE, start_line_program
 
 CLIENT = os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli")
 LIBRARIES = runnable({"threads": [sys.executable, HERE / "routing_user.py", "threads"],
@@ -56,7 +56,7 @@ class Run(unittest.TestCase):
             words = [CLIENT, "--json", "--connect", endpoints, f"--timeout-ms={timeout * 1000}"]
         else:
             words, variables["TIDEMARK_URL"] = [*LIBRARIES[self.kind], str(timeout * 1000)], endpoints
-        self._ask = started(self.stack, words, env=variables)
+        self._ask = start_line_program(self.stack, words, env=variables)
         self.do(f"write {self.key} 1")
 
     def do(self, line):

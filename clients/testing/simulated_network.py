@@ -12,11 +12,11 @@ import time
 
 import tidemark
 
-now, cell = 0.0, {}
+now, scenario = 0.0, {}
 unanswered = {}  # the address of each socket that waits for the answer to a read
 
 
-class Socket:
+class SimulatedSocket:
     ready_at, error, reply = math.inf, 0, b""
 
     def __init__(self, *_):
@@ -28,12 +28,12 @@ class Socket:
         unanswered.pop(self, None)
 
     def _behaviour(self):
-        return next(one for one in cell["addresses"][self._host] if now < one["until"])
+        return next(phase for phase in scenario["addresses"][self._host] if now < phase["until"])
 
     def connect_ex(self, address):
         self._host = address[0]
-        how = self._behaviour()
-        self.ready_at, self.error = now + how["connect"], errno.ECONNREFUSED * how["refuses"]
+        behaviour = self._behaviour()
+        self.ready_at, self.error = now + behaviour["connect"], errno.ECONNREFUSED * behaviour["refuses"]
         return errno.EINPROGRESS
 
     def getsockopt(self, _, option, *size):
@@ -45,9 +45,9 @@ class Socket:
     def send(self, data):
         if b"/readyz" not in bytes(data):
             unanswered[self] = self._host
-            assert list(unanswered.values()).count(self._host) <= cell["connections"], cell
-        how = self._behaviour()
-        self.ready_at, self.reply = now + how["answer"], how["reply"].encode()
+            assert list(unanswered.values()).count(self._host) <= scenario["connections"], scenario
+        behaviour = self._behaviour()
+        self.ready_at, self.reply = now + behaviour["answer"], behaviour["reply"].encode()
         return len(data)
 
     def recv(self, _):
@@ -59,13 +59,13 @@ class Socket:
         return self.reply
 
 
-class Poll(list):
+class SimulatedPoll(list):
     def register(self, sock, _):
         self.append(sock)
 
     def poll(self, ms):
-        sleep(min(ms / 1000, *(one.ready_at - now for one in self)))
-        return [one for one in self if one.ready_at <= now]
+        sleep(min(ms / 1000, *(sock.ready_at - now for sock in self)))
+        return [sock for sock in self if sock.ready_at <= now]
 
 
 def sleep(seconds):
@@ -73,21 +73,21 @@ def sleep(seconds):
     now += max(seconds, 0) + 1e-6
 
 
-def look_up(name, port, flags=0, **_):
+def fake_getaddrinfo(name, port, flags=0, **_):
     if flags:
         raise socket.gaierror("not a numeric address")
-    return [(socket.AF_INET6 if ":" in one else socket.AF_INET, 0, 0, "", (one, port)) for one in cell["names"][name]]
+    return [(socket.AF_INET6 if ":" in address else socket.AF_INET, 0, 0, "", (address, port)) for address in scenario["names"][name]]
 
 
-socket.socket, socket.getaddrinfo, select.poll = Socket, look_up, Poll
+socket.socket, socket.getaddrinfo, select.poll = SimulatedSocket, fake_getaddrinfo, SimulatedPoll
 time.monotonic, time.sleep = lambda: now, sleep
 threading.Thread.start = threading.Thread.run  # a lookup takes no time
 random.random = random.SystemRandom.random = lambda *_: 0.5
-for cell in json.load(sys.stdin):
+for scenario in json.load(sys.stdin):
     now = 0.0
-    with tidemark.Client(list(cell["names"]), timeout=cell["timeout"], route=cell["route"],
-                         max_connections=cell["connections"]) as db:
+    with tidemark.Client(list(scenario["names"]), timeout=scenario["timeout"], route=scenario["route"],
+                         max_connections=scenario["connections"]) as db:
         try:
-            print(all(db.get("key") for _ in range(cell["reads"])) and now)
+            print(all(db.get("key") for _ in range(scenario["reads"])) and now)
         except tidemark.Unavailable:
             print("Infinity")

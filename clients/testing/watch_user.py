@@ -11,14 +11,14 @@ kind, prefix, since, timeout_ms, *endpoints = sys.argv[1:]
 timeout = int(timeout_ms) / 1000
 
 
-async def in_task():
+async def watch_in_task():
     async for change in tidemark.AsyncClient(endpoints, timeout=timeout).changes(prefix, since=since or None):
         print(change.key, flush=True)
 
 
 try:
     if kind == "asyncio":
-        asyncio.run(in_task())
+        asyncio.run(watch_in_task())
     else:
         for change in tidemark.Client(endpoints, timeout=timeout).changes(prefix, since=since or None):
             print(change.key, flush=True)

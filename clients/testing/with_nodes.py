@@ -18,7 +18,7 @@ from stack import Stack
 RUNTIME = os.environ.get("JS_RUNTIME", "node").split()
 
 with Stack() as stack:
-    cluster = nodes.three(stack)
+    cluster = nodes.start_three_nodes(stack)
     backup = stack.dir / "backup"
 
     def back_up():
@@ -27,10 +27,10 @@ with Stack() as stack:
             backup.write_bytes(connection.getresponse().read())
 
     actions = {"/hold": cluster.link.flows.clear, "/release": cluster.link.flows.set, "/settle": cluster.settle,
-               "/next_term": lambda: nodes.next_term(cluster), "/back_up": back_up,
-               "/restore": lambda: nodes.single(stack, backup).endpoints[0]}
+               "/next_term": lambda: nodes.force_next_term(cluster), "/back_up": back_up,
+               "/restore": lambda: nodes.start_single_node(stack, backup).endpoints[0]}
 
-    class Control(http.server.BaseHTTPRequestHandler):
+    class ControlHandler(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
             result = actions[self.path]()
             self.send_response(200)
@@ -40,12 +40,12 @@ with Stack() as stack:
         def log_message(self, *_):
             pass
 
-    control = stack.enter_context(http.server.HTTPServer(("127.0.0.1", 0), Control))
+    control = stack.enter_context(http.server.HTTPServer(("127.0.0.1", 0), ControlHandler))
     in_background(control.serve_forever)
     stack.callback(control.shutdown)
     description = json.dumps({
-        "endpoints": cluster.endpoints, "other": nodes.single(stack).endpoints[0], "guarded": nodes.guarded(stack),
-        "lazy": nodes.lazy(stack), "dead": f"127.0.0.1:{stack.port()}", "control": control.server_port})
+        "endpoints": cluster.endpoints, "other": nodes.start_single_node(stack).endpoints[0], "guarded": nodes.start_secured_node(stack),
+        "lazy": nodes.start_lazy_replica(stack), "dead": f"127.0.0.1:{stack.port()}", "control": control.server_port})
     failed = [file for file in sys.argv[1:]
               if subprocess.run([*RUNTIME, file], env=os.environ | {"NODES": description}, check=False).returncode]
 sys.exit(f"failed: {failed}" if failed else 0)

@@ -15,7 +15,7 @@ from collections.abc import Callable
 from typing import IO
 
 LIBRARY = "common/testing/libidle_clock.so"
-HANG_SECONDS = 600
+HANG_TIMEOUT_SECONDS = 600
 
 
 def _state_and_parent(task: str) -> tuple[bytes, str]:
@@ -32,16 +32,16 @@ class IdleClock:
         """Add `env` to the environment of the programs. The clock stands still between the calls of its methods."""
         self._file, self._step_ms, self._now_ms = folder / "idle_clock", step_ms, 0
         self._file.write_bytes(b"")
-        self._parents: dict[str, str] = {}
+        self._parents_by_pid: dict[str, str] = {}
         self.env = {"LD_PRELOAD": os.path.abspath(LIBRARY), "IDLE_CLOCK_FILE": str(self._file)}
 
     def run_until(self, condition: Callable[[], object]) -> int:
         """Returns how many milliseconds have passed. `condition` must not block."""
-        began_ms, deadline = self._now_ms, time.monotonic() + HANG_SECONDS
+        start_ms, deadline = self._now_ms, time.monotonic() + HANG_TIMEOUT_SECONDS
 
         def pause(ms: int) -> None:
             if time.monotonic() > deadline:
-                raise TimeoutError(f"still waiting after {self._now_ms - began_ms} ms of the programs' time")
+                raise TimeoutError(f"still waiting after {self._now_ms - start_ms} ms of the programs' time")
             time.sleep(ms / 1000)
 
         while True:
@@ -49,7 +49,7 @@ class IdleClock:
                 while _state_and_parent(thread)[0] in b"RD":
                     pause(1)
             if condition():
-                return self._now_ms - began_ms
+                return self._now_ms - start_ms
             self._now_ms += self._step_ms
             os.truncate(self._file, self._now_ms)
             pause(self._step_ms)  # The programs sleep in real time, and would oversleep a faster clock.
@@ -62,10 +62,10 @@ class IdleClock:
         self.run_until(lambda: self._now_ms >= end_ms)
 
     def _threads_of_descendants(self) -> list[str]:
-        self._parents = {pid: self._parents.get(pid) or _state_and_parent(pid)[1]
-                         for pid in os.listdir("/proc") if pid.isdigit()}
+        self._parents_by_pid = {pid: self._parents_by_pid.get(pid) or _state_and_parent(pid)[1]
+                                for pid in os.listdir("/proc") if pid.isdigit()}
         threads, generation = [], {os.readlink("/proc/self")}
-        while generation := {pid for pid, parent in self._parents.items() if parent in generation}:
+        while generation := {pid for pid, parent in self._parents_by_pid.items() if parent in generation}:
             for pid in generation:
                 with contextlib.suppress(OSError):
                     threads += [f"{pid}/task/{thread}" for thread in os.listdir(f"/proc/{pid}/task")]

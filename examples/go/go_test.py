@@ -35,7 +35,7 @@ def setUpModule():
     shutil.copytree(HERE, SOURCE)
     (SOURCE / "readme").mkdir()
     example = examples("examples/go/README.md", "go")[0]
-    example = example.replace("127.0.0.1:7410", nodes.single(STACK).endpoints[0]).replace("127.0.0.1:8080", README_SITE)
+    example = example.replace("127.0.0.1:7410", nodes.start_single_node(STACK).endpoints[0]).replace("127.0.0.1:8080", README_SITE)
     (SOURCE / "readme/main.go").write_text(example)
     go("build", "-o", f"{STACK.dir}/", "./...")
 
@@ -74,8 +74,8 @@ class Go(unittest.TestCase):
         return site.stdout.readline().strip()
 
     def test_the_go_client_passes_its_own_tests(self):
-        endpoint, ca, token = nodes.guarded(STACK)
-        go("test", "-vet=off", ".", LAZY_URL=f"http://{nodes.lazy(STACK)}", TLS_URL=f"https://{endpoint}", TLS_CA=ca,
+        endpoint, ca, token = nodes.start_secured_node(STACK)
+        go("test", "-vet=off", ".", LAZY_URL=f"http://{nodes.start_lazy_replica(STACK)}", TLS_URL=f"https://{endpoint}", TLS_CA=ca,
            TLS_TOKEN=token, PAGE=str(HERE.parents[1] / "docs/any-language.md"))
 
     def test_the_readmes_example_runs_without_any_environment_variable(self):
@@ -96,7 +96,7 @@ class Go(unittest.TestCase):
         self.assertRegex(said, r"\n\d\d passed, 0 failed, 0 skipped\n$")
 
     def test_go_and_python_sites_accept_each_others_session_cookie(self):
-        replica = nodes.lazy(STACK)
+        replica = nodes.start_lazy_replica(STACK)
         sites = self.go_site(replica), self.python_site(replica)
         for writer, reader in sites, reversed(sites):
             _, earlier = visit(writer, value="old")

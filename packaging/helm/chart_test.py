@@ -7,14 +7,23 @@ import sys
 import unittest
 
 sys.path.insert(0, "packaging/helm/testing")
-from helm import CHART, PAST, api_server, helm, in_hours, refusal, render, yaml
+from helm import (
+    CHART,
+    PAST_TIME,
+    api_server,
+    helm,
+    render,
+    render_error,
+    timestamp_in_hours,
+    yaml,
+)
 
 RESTORE = "backup.claim=backups,backup.restore=latest"
 MONITORING = "podMonitor.enabled=true,prometheusRule.enabled=true"
 EVERYTHING = RESTORE + ",replicas.autoscaling.enabled=true,image.pullSecrets={pull}," + MONITORING
 REPLICAS = "Deployment/tidemark-replicas"
 ONLY_REPLICAS = "voters.count=0,bootstrapUntil=,replicas.from={eu1.example,10.0.0.3:7511}"
-SOON = f"bootstrapUntil={in_hours(1)}"
+SOON = f"bootstrapUntil={timestamp_in_hours(1)}"
 
 
 def advice(message):
@@ -39,7 +48,7 @@ class WithoutACluster(unittest.TestCase):
             ("voters.count=4", "must be odd"),
             ("bootstrapUntil=", "RFC 3339"),
             ("bootstrapUntil=2020-01-01T00:00:00", "RFC 3339"),
-            (f"bootstrapUntil={in_hours(25)}", "more than a day"),
+            (f"bootstrapUntil={timestamp_in_hours(25)}", "more than a day"),
             ("secretPrefix=", "create secret tls tidemark-peer"),
             ("secretPrefix=", "--dry-run=server"),
             *((f"maxConnectionAge={age}", "up to one day") for age in ("1d1ms", "1w", "1M", "0.5ms")),
@@ -51,7 +60,7 @@ class WithoutACluster(unittest.TestCase):
             (f"{ONLY_REPLICAS},secretPrefix=", "would not accept generated Secrets"),
         ]:
             with self.subTest(values):
-                message = refusal(values)
+                message = render_error(values)
                 self.assertIn(reason, message)
                 render(f"{values},{advice(message)}")
 
@@ -84,9 +93,9 @@ class WithoutACluster(unittest.TestCase):
             ("voters.extraArgs={--force-new-cluster=1}", "Remove --force-new-cluster=1 "),
         ]:
             with self.subTest(values):
-                self.assertIn(reason, refusal(values))
-        self.assertIn("a voter's volume", refusal("backup.claim=data-tidemark-0", release="tidemark"))
-        self.assertIn("helm install tidemark-a-b", refusal("", release="a.b"))
+                self.assertIn(reason, render_error(values))
+        self.assertIn("a voter's volume", render_error("backup.claim=data-tidemark-0", release="tidemark"))
+        self.assertIn("helm install tidemark-a-b", render_error("", release="a.b"))
 
     def test_long_release_names_fit_and_stay_apart(self):
         first, second = (render(EVERYTHING, release="x" * 52 + last) for last in "ab")
@@ -198,7 +207,7 @@ class WithoutACluster(unittest.TestCase):
                           for owner in owners], [True, True, False])
 
     def test_the_bootstrap_time_may_have_a_blank(self):
-        self.assertEqual(render(f"{RESTORE},bootstrapUntil={PAST.replace('T', ' ')}"), render(RESTORE))
+        self.assertEqual(render(f"{RESTORE},bootstrapUntil={PAST_TIME.replace('T', ' ')}"), render(RESTORE))
 
 
 class WithACluster(unittest.TestCase):
@@ -222,7 +231,7 @@ class WithACluster(unittest.TestCase):
 
     def test_missing_secrets_and_keys_are_named(self):
         del self.objects["Secret/tidemark-peer"], self.objects["Secret/tidemark-tokens"]["data"]["replica.token"]
-        self.assertIn("missing: replica.token in tidemark-tokens, tidemark-peer.", refusal(SOON, *self.install))
+        self.assertIn("missing: replica.token in tidemark-tokens, tidemark-peer.", render_error(SOON, *self.install))
         render(f"{SOON},checkSecrets=false", *self.install)
 
     def test_replicas_alone_need_no_secrets_of_voters(self):
@@ -230,14 +239,14 @@ class WithACluster(unittest.TestCase):
         render(ONLY_REPLICAS, *self.install)
         render(ONLY_REPLICAS, *self.upgrade)
         del self.objects["Secret/tidemark-ca"]
-        self.assertIn("missing: tidemark-ca. Run these lines in the folder", refusal(ONLY_REPLICAS, *self.install))
+        self.assertIn("missing: tidemark-ca. Run these lines in the folder", render_error(ONLY_REPLICAS, *self.install))
 
     def test_an_upgrade_does_not_take_the_voters_away(self):
         self.create("")
-        self.assertIn("cannot change voters.count", refusal(ONLY_REPLICAS, *self.upgrade))
+        self.assertIn("cannot change voters.count", render_error(ONLY_REPLICAS, *self.upgrade))
 
     def test_the_monitor_needs_its_token(self):
-        self.assertIn("needs monitor.token in tidemark-tokens", refusal(f"{SOON},{MONITORING}", *self.install))
+        self.assertIn("needs monitor.token in tidemark-tokens", render_error(f"{SOON},{MONITORING}", *self.install))
 
     def delete_secrets(self):
         for name in "peer", "client", "ca", "tokens":
@@ -276,48 +285,48 @@ class WithACluster(unittest.TestCase):
         voters = render(f"{SOON},secretPrefix=", *self.install)["StatefulSet/tidemark"]
         self.generate("", *self.install)
         self.objects["StatefulSet/tidemark"] = voters | {"status": {"readyReplicas": 3}}
-        self.assertEqual(render(f"{SOON},{advice(refusal(SOON, *self.upgrade))}", *self.upgrade)["StatefulSet/tidemark"], voters)
+        self.assertEqual(render(f"{SOON},{advice(render_error(SOON, *self.upgrade))}", *self.upgrade)["StatefulSet/tidemark"], voters)
 
     def test_keys_in_use_are_never_replaced(self):
         generated = f"{SOON},secretPrefix="
-        self.assertEqual(advice(refusal(generated, *self.install)), "secretPrefix=tidemark")
+        self.assertEqual(advice(render_error(generated, *self.install)), "secretPrefix=tidemark")
         self.delete_secrets()
-        self.assertIn("would lock out", refusal(generated, *self.upgrade))
+        self.assertIn("would lock out", render_error(generated, *self.upgrade))
         self.generate("", *self.install)
         del self.objects["Secret/tidemark-ca"]
         for flags in self.install, self.upgrade:
-            self.assertIn("missing: tidemark-ca.", refusal(generated, *flags))
+            self.assertIn("missing: tidemark-ca.", render_error(generated, *flags))
 
     def test_an_upgrade_keeps_the_voter_count_and_bootstrap_time(self):
         self.create("")
-        kept = advice(refusal(f"voters.count=5,{SOON}", *self.upgrade))
-        self.assertEqual(kept, f"bootstrapUntil={PAST},voters.count=3")
+        kept = advice(render_error(f"voters.count=5,{SOON}", *self.upgrade))
+        self.assertEqual(kept, f"bootstrapUntil={PAST_TIME},voters.count=3")
         render(kept, *self.upgrade)
 
     def test_a_past_time_installs_only_on_all_the_old_volumes(self):
-        self.assertIn("has passed", refusal("", *self.install))
+        self.assertIn("has passed", render_error("", *self.install))
         self.create("voters.count=5")
         del self.objects["StatefulSet/tidemark"]
-        self.assertEqual(advice(refusal("", *self.install)), "voters.count=5")
+        self.assertEqual(advice(render_error("", *self.install)), "voters.count=5")
         render("voters.count=5", *self.install)
 
     def test_an_upgrade_bootstraps_only_from_a_backup(self):
-        self.assertIn("never bootstraps an empty", refusal(SOON, *self.upgrade))
+        self.assertIn("never bootstraps an empty", render_error(SOON, *self.upgrade))
         self.create("")
         del self.objects["StatefulSet/tidemark"]
         render("voters.count=5", *self.upgrade)
-        render(f"backup.claim=backups,{advice(refusal(SOON, *self.upgrade))}", *self.upgrade)
+        render(f"backup.claim=backups,{advice(render_error(SOON, *self.upgrade))}", *self.upgrade)
 
     def test_a_restore_cannot_be_cleared_before_it_has_succeeded(self):
         voters = self.create(f"{SOON},{RESTORE}")
-        self.assertIn("Keep backup.restore", refusal(SOON, *self.upgrade))
+        self.assertIn("Keep backup.restore", render_error(SOON, *self.upgrade))
         voters["status"]["readyReplicas"] = 3
         render(SOON, *self.upgrade)
 
     def test_a_restore_needs_a_claim_that_all_voters_can_mount(self):
-        self.assertIn("typo does not exist", refusal(f"{SOON},{RESTORE},backup.claim=typo", *self.install))
+        self.assertIn("typo does not exist", render_error(f"{SOON},{RESTORE},backup.claim=typo", *self.install))
         self.objects["PersistentVolumeClaim/backups"]["spec"]["accessModes"] = ["ReadWriteOnce"]
-        self.assertEqual(advice(refusal(f"{SOON},{RESTORE}", *self.install)), "voters.count=1")
+        self.assertEqual(advice(render_error(f"{SOON},{RESTORE}", *self.install)), "voters.count=1")
 
     def test_an_upgrade_with_autoscaling_keeps_the_number_of_replicas(self):
         self.create("")
@@ -332,21 +341,21 @@ class WithACluster(unittest.TestCase):
         self.create("voters.memory=1536Mi")
         render("voters.memory=1.5Gi,replicas.memory=1Gi", *self.upgrade)
         grown = "voters.memory=2Gi,replicas.memory=2G"
-        for remedy in advice(refusal(grown, *self.upgrade)), "voters.extraArgs={--memory-guard=2GB}", "replicas.count=0":
+        for remedy in advice(render_error(grown, *self.upgrade)), "voters.extraArgs={--memory-guard=2GB}", "replicas.count=0":
             render(f"{grown},{remedy}", *self.upgrade)
         grown = "voters.resources.limits.memory=2Gi,replicas.resources.limits.memory=1Gi"
-        render(f"{grown},{advice(refusal(grown, *self.upgrade))}", *self.upgrade)
+        render(f"{grown},{advice(render_error(grown, *self.upgrade))}", *self.upgrade)
 
     def test_a_survivor_never_runs_beside_the_old_cluster(self):
         survivor = "voters.survivor=tidemark-1:9f3a1c20"
         self.create("")
-        self.assertIn("Stop all voters", refusal(survivor, *self.upgrade))
+        self.assertIn("Stop all voters", render_error(survivor, *self.upgrade))
         del self.objects["StatefulSet/tidemark"], self.objects["PersistentVolumeClaim/data-tidemark-0"]
-        self.assertIn("has no volume", refusal(survivor.replace("-1", "-0"), *self.upgrade))
+        self.assertIn("has no volume", render_error(survivor.replace("-1", "-0"), *self.upgrade))
         self.objects["StatefulSet/tidemark"] = render(survivor, *self.upgrade)["StatefulSet/tidemark"] | {"status": {}}
         render(survivor, *self.upgrade)
-        self.assertIn("Stop all voters", refusal(survivor.replace("-1", "-2"), *self.upgrade))
-        self.assertIn("data-tidemark-2 could bring the old cluster back", refusal("", *self.upgrade))
+        self.assertIn("Stop all voters", render_error(survivor.replace("-1", "-2"), *self.upgrade))
+        self.assertIn("data-tidemark-2 could bring the old cluster back", render_error("", *self.upgrade))
         del self.objects["PersistentVolumeClaim/data-tidemark-2"]
         render("", *self.upgrade)
 

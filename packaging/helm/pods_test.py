@@ -11,10 +11,10 @@ import sys
 import unittest
 
 sys.path.insert(0, "packaging/helm/testing")
-from helm import api_server, in_hours, parse, refusal, render, yaml
+from helm import api_server, parse, render, render_error, timestamp_in_hours, yaml
 from pods import Namespace, Pod, enter_namespaces, wait_for
 
-SOON = f"bootstrapUntil={in_hours(1)}"
+SOON = f"bootstrapUntil={timestamp_in_hours(1)}"
 VOTERS, REPLICAS = "StatefulSet/tidemark", "Deployment/tidemark-replicas"
 KEY = "/v1/keys/shop/cart"
 
@@ -26,7 +26,7 @@ class Pods(unittest.TestCase):
     def create_secrets(self, values="", release="tidemark", then="tidemark-node token tokens shop write:shop/ >shop.token"):
         """Types the lines that the chart prints when it has no Secrets."""
         folder = self.namespace.dir
-        lines = [line for line in refusal(f"secretPrefix=,{values}".strip(","), release=release).splitlines()
+        lines = [line for line in render_error(f"secretPrefix=,{values}".strip(","), release=release).splitlines()
                  if line.startswith("  ") and "--set" not in line]
         script = ['kubectl() { echo "$*" >>created; }', *lines, then]
         subprocess.run(["/bin/sh", "-ec", "\n".join(script)], cwd=folder, env={"PATH": str(folder / "bin")}, check=True)
@@ -173,9 +173,9 @@ class Pods(unittest.TestCase):
         for host in "tidemark-1.tidemark-peers.tidemark.svc", "tidemark-replicas":
             self.assertEqual(voters[1].tidemark("--connect", host, *read), "7")
         self.lose(voters[0], voters[2])
-        wait_for(lambda: not replica.passes("readinessProbe"))
-        replica.ready = False
-        self.namespace.publish()
+        wait_for(lambda: not replica.passes_probe("readinessProbe"))
+        replica.is_ready = False
+        self.namespace.write_hosts_file()
         self.assertEqual(voters[1].tidemark("--connect=tidemark-replicas,tidemark-stale", "--stale-if-error-ms=1h", *read), "7")
 
         voters[1].kill()
@@ -194,7 +194,7 @@ class Pods(unittest.TestCase):
         [voter] = self.start(VOTERS, wait=False)
         voter.wait_for_probe("startupProbe")
         self.assertRaises(subprocess.CalledProcessError, voter.tidemark, "--timeout-ms=1000", "read", "x")
-        self.assertFalse(voter.passes("readinessProbe"))
+        self.assertFalse(voter.passes_probe("readinessProbe"))
 
     def test_an_insecure_release_needs_no_secrets_and_answers_to_its_service_names(self):
         self.apply(f"{SOON},insecure=true,secretPrefix=,voters.count=1,replicas.count=1")

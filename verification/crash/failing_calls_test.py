@@ -12,7 +12,7 @@ import subprocess
 import sys
 
 sys.dont_write_bytecode = True
-from loopback import NODE, TIMEOUT, EndedError, Node, Stack, members, wait_for
+from loopback import NODE, TIMEOUT, Node, ProcessExitedError, Stack, members, wait_for
 
 CLIENT = os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli")
 LIBRARY = os.path.abspath(os.environ.get("FAILING_CALLS", "verification/crash/failing_calls.so"))
@@ -84,7 +84,7 @@ class Scenario:
             self.start(*flags, env=env)
             work()
             self.check()
-        except EndedError as ended:
+        except ProcessExitedError as ended:
             check_end(ended.status, self.node.log())
         except OSError:
             check_end(self.node.process.wait(TIMEOUT), self.node.log())
@@ -265,7 +265,7 @@ def sweep(scenario, options):
             try:
                 if run(FAIL_KIND=kind, FAIL_NUMBER=str(number)):
                     yield True
-            except (AssertionError, OSError, EndedError, subprocess.TimeoutExpired) as problem:
+            except (AssertionError, OSError, ProcessExitedError, subprocess.TimeoutExpired) as problem:
                 print(f"FAILED: {name}, {kind} {number}: {problem}", flush=True)
                 yield False
 

@@ -12,22 +12,22 @@ class Balancer(loopback.Relay):
     """Gives new connections in turn to the ports of `servers` that are ready, and never moves or closes one."""
 
     def __init__(self) -> None:
-        self.servers: dict[int, Callable[[], bool]] = {}  # each with its probe
-        self.ready: list[int] = []
-        self._turns, self._closed = itertools.count(), threading.Event()
+        self.probes_by_port: dict[int, Callable[[], bool]] = {}  # each with its probe
+        self.ready_ports: list[int] = []
+        self._rotation, self._closed = itertools.count(), threading.Event()
         super().__init__(0)
-        loopback.in_background(self._probe)
+        loopback.in_background(self._probe_servers)
 
     def close(self) -> None:
         self._closed.set()
         super().close()
 
     def next_target(self) -> tuple[str, int]:
-        if not (ready := self.ready):
+        if not (ready := self.ready_ports):
             raise ConnectionRefusedError("no server is ready")
-        return loopback.LOCALHOST, ready[next(self._turns) % len(ready)]
+        return loopback.LOCALHOST, ready[next(self._rotation) % len(ready)]
 
-    def _forward(self, source: socket.socket, sink: socket.socket, origin: int, back: bool) -> None:
+    def _forward(self, source: socket.socket, sink: socket.socket, source_port: int, is_backward: bool) -> None:
         """Without the small packets of a relay, whose threads would starve the other links of this process."""
         with contextlib.suppress(OSError):
             while data := source.recv(1 << 18):
@@ -36,6 +36,6 @@ class Balancer(loopback.Relay):
             with contextlib.suppress(OSError):
                 end.shutdown(socket.SHUT_RDWR)
 
-    def _probe(self) -> None:
+    def _probe_servers(self) -> None:
         while not self._closed.wait(1):
-            self.ready = [port for port, is_ready in list(self.servers.items()) if is_ready()]
+            self.ready_ports = [port for port, is_ready in list(self.probes_by_port.items()) if is_ready()]

@@ -15,7 +15,7 @@ import urllib.request
 sys.dont_write_bytecode = True
 sys.path[:0] = "cluster", "verification/network"
 from loopback import TIMEOUT, Node, Stack, members, wait_for
-from resident import container_mib, peak_mib, present_mib
+from resident import anonymous_mib, container_mib, peak_mib
 
 MEMORY_MIB = 256
 RESERVED, SPARE = 682, 64  # connections with TLS
@@ -238,19 +238,19 @@ class FreedMemory(Case):
     def test_a_watcher_does_not_keep_the_memory_of_a_past_burst_of_requests(self):
         self.start()
         watch = line(type="changes", key=0, since=self.ask(type="changes", key=0)["since"], max_wait_ms=60_000)
-        before = present_mib(self.node.process.pid)
+        before = anonymous_mib(self.node.process.pid)
         for _ in range(400):
             client = self.connect(self.node.client_port)
             client.sendall(watch + 1_000 * line(type="echo", echo=0))
             with client.makefile("rb") as replies:
                 self.assertEqual(len(list(itertools.islice(replies, 1_000))), 1_000)
-        self.assertLess(present_mib(self.node.process.pid) - before, 16)
+        self.assertLess(anonymous_mib(self.node.process.pid) - before, 16)
 
     def test_a_node_near_its_limit_returns_freed_pages(self):
         # Otherwise the allocator would do so by itself after some seconds, and the test would need a time limit.
         self.start("--max-line-bytes", "8MiB", memory_mib=16, env={"MALLOC_CONF": "dirty_decay_ms:-1"})
         self.assertEqual(self.ask(type="echo", echo="v" * 7_000_000)["type"], "echo_ok")
-        wait_for(lambda: present_mib(self.node.process.pid) < 16, "the return of the pages")
+        wait_for(lambda: anonymous_mib(self.node.process.pid) < 16, "the return of the pages")
 
 
 if __name__ == "__main__":

@@ -30,16 +30,16 @@ Json = dict[str, Any]
 VOTERS = ["n1", "n2", "n3"]
 UPSTREAMS = {f"{region}{i}": [f"n{1 + i}", f"n{4 - i}", "n1"] for region in ("near", "far") for i in (1, 2)}
 PODS, ADDED_PODS = ["near1", "near2"], {"near3": ["n2", "n3"], "near4": ["n3", "n2"]}
-BALANCED = [f"near-s{i}" for i in range(8)]
-UPSTREAMS |= {name: ["balancer", "n2"] for name in BALANCED}
+BALANCED_SIDECARS = [f"near-s{i}" for i in range(8)]
+UPSTREAMS |= {name: ["balancer", "n2"] for name in BALANCED_SIDECARS}
 UPSTREAMS |= {f"far-s{i}": [f"far{1 + i % 2}", f"far{2 - i % 2}", "n2"] for i in range(8)}
-FROZEN = ["n2", "far1", "near-s0"]
+NODES_TO_FREEZE = ["n2", "far1", "near-s0"]
 FROZEN_SECONDS = 7
-HEALS_SECONDS = 60
-RECOVERS_SECONDS = 30
+HEAL_TIMEOUT_SECONDS = 60
+RECOVERY_TIMEOUT_SECONDS = 30
 SLOW_BYTES_PER_S = 100_000
-STAYS_AWAY_SECONDS = 40
-LARGE_EVERY = 200  # values
+AVOID_SLOW_LINK_SECONDS = 40
+VALUES_PER_PADDED_VALUE = 200  # values
 PADDING = "v" * 1_000_000
 
 
@@ -51,10 +51,10 @@ class LongLink(loopback.Relay):
         self.delay = self.delay_back = 0.075
         self.connect_delay, self.bytes_per_s = 0.15, 10e6 / 8
         if other:
-            self._lock, self._free_at = other._lock, other._free_at
+            self._lock, self._link_free_at = other._lock, other._link_free_at
 
 
-def within(seconds: float, condition: Callable[[], bool]) -> bool:
+def becomes_true_within(seconds: float, condition: Callable[[], bool]) -> bool:
     end = time.monotonic() + seconds
     while not condition() and time.monotonic() < end:
         time.sleep(0.5)
@@ -86,7 +86,7 @@ def without_padding(fields: Json) -> Json:
 class SecureNode(loopback.Node):
     """Each thread has a connection to it. Some values are written with a padding, which the caller does not see."""
 
-    pads = True
+    is_padding_enabled = True
 
     def __init__(self, stack: loopback.Stack, name: str, tls: ssl.SSLContext, token: str) -> None:
         super().__init__(stack, name)
@@ -94,16 +94,16 @@ class SecureNode(loopback.Node):
         self.connections: dict[tuple[int, int], io.BufferedRWPair] = {}
 
     def ask(self, **body: Any) -> Json:
-        if self.pads and body.get("value", 1) % LARGE_EVERY == 0:
+        if self.is_padding_enabled and body.get("value", 1) % VALUES_PER_PADDED_VALUE == 0:
             body["value"] = [body["value"], PADDING]
-        own = threading.get_ident(), self.process.pid
-        if not (connection := self.connections.pop(own, None)):
+        connection_key = threading.get_ident(), self.process.pid
+        if not (connection := self.connections.pop(connection_key, None)):
             plain = socket.create_connection((self.host, self.client_port), loopback.TIMEOUT)
             with self.tls.wrap_socket(plain, server_hostname="localhost") as secure:
                 connection = secure.makefile("rwb")
             self.exchange(connection, {"type": "auth", "token": self.token})
         reply = self.exchange(connection, body)
-        self.connections[own] = connection
+        self.connections[connection_key] = connection
         return reply
 
     def exchange(self, connection: io.BufferedRWPair, body: Json) -> Json:
@@ -126,7 +126,7 @@ class SecureNode(loopback.Node):
             return connection.getresponse().status == 200
         return False
 
-    def writes(self) -> bool:
+    def can_write(self) -> bool:
         return self.ask(type="write", key="other/small", value=1)["type"] == "write_ok"
 
 
@@ -136,49 +136,49 @@ class Regions:
         self.make_certificates()
         self.use_token(self.new_token("old"))
         tls, token = ssl.create_default_context(cafile=self.folder / "certs/client-ca.pem"), self.new_token("app")
-        self.all = {name: SecureNode(stack, name, tls, token) for name in [*VOTERS, *UPSTREAMS]}
-        self.processes = dict(self.all)  # those that clients use
-        self.pauses: dict[str, list[list[float]]] = {name: [] for name in self.all}
-        self.spare = {name: SecureNode(stack, name, tls, token) for name in ADDED_PODS}
+        self.all_nodes = {name: SecureNode(stack, name, tls, token) for name in [*VOTERS, *UPSTREAMS]}
+        self.processes = dict(self.all_nodes)  # those that clients use
+        self.downtimes: dict[str, list[list[float]]] = {name: [] for name in self.all_nodes}
+        self.spare_pods = {name: SecureNode(stack, name, tls, token) for name in ADDED_PODS}
         self.findings: list[str] = []
         self.balancer, self.http_balancer = (stack.enter_context(contextlib.closing(Balancer())) for _ in range(2))
-        self.pod_links = {(pod, name): stack.enter_context(contextlib.closing(loopback.Relay(self.all[name].client_port)))
+        self.pod_links = {(pod, name): stack.enter_context(contextlib.closing(loopback.Relay(self.all_nodes[name].client_port)))
                           for pod in PODS for name in VOTERS}
-        self.links: dict[str, LongLink] = {}
+        self.long_links: dict[str, LongLink] = {}
         for name in VOTERS:
-            link = LongLink(self.all[name].client_port, self.links.get("n1"))
-            self.links[name] = stack.enter_context(contextlib.closing(link))
+            link = LongLink(self.all_nodes[name].client_port, self.long_links.get("n1"))
+            self.long_links[name] = stack.enter_context(contextlib.closing(link))
             self.start(name, "--bootstrap")
-        for name, process in self.all.items():
+        for name, process in self.all_nodes.items():
             if name in UPSTREAMS:
                 self.start(name)
             wait_for(process.is_ready, name)
             if name in PODS:
-                self.balance(process)
+                self.add_to_balancers(process)
 
-    def balance(self, pod: SecureNode) -> None:
-        self.balancer.servers[pod.client_port] = self.http_balancer.servers[pod.http_port] = pod.passes_probe
-        wait_for(lambda: pod.client_port in self.balancer.ready, pod.name)
+    def add_to_balancers(self, pod: SecureNode) -> None:
+        self.balancer.probes_by_port[pod.client_port] = self.http_balancer.probes_by_port[pod.http_port] = pod.passes_probe
+        wait_for(lambda: pod.client_port in self.balancer.ready_ports, pod.name)
 
-    def address(self, name: str, upstream: str) -> str:
-        relay = self.links.get(upstream) if name.startswith("far") else self.pod_links.get((name, upstream))
+    def upstream_address(self, name: str, upstream: str) -> str:
+        relay = self.long_links.get(upstream) if name.startswith("far") else self.pod_links.get((name, upstream))
         if upstream == "balancer":
             relay = self.balancer
-        return f"{loopback.LOCALHOST}:{relay.port}" if relay else self.all[upstream].client
+        return f"{loopback.LOCALHOST}:{relay.port}" if relay else self.all_nodes[upstream].client
 
-    def expect(self, holds: bool, otherwise: str) -> None:
-        if not holds:
-            self.findings.append(otherwise)
+    def expect(self, condition: bool, finding: str) -> None:
+        if not condition:
+            self.findings.append(finding)
 
-    def command(self, *arguments: str) -> str:
+    def run_node_command(self, *arguments: str) -> str:
         return subprocess.run([self.options.node, *arguments], cwd=self.folder, check=True, capture_output=True,
                               text=True).stdout
 
     def make_certificates(self) -> None:
-        self.command("certs", "certs", *VOTERS, *UPSTREAMS, *ADDED_PODS)
+        self.run_node_command("certs", "certs", *VOTERS, *UPSTREAMS, *ADDED_PODS)
 
     def new_token(self, name: str) -> str:
-        return self.command("token", "tokens", name, "write").strip()
+        return self.run_node_command("token", "tokens", name, "write").strip()
 
     def use_token(self, token: str) -> None:
         (self.folder / "next").touch(0o600)
@@ -188,32 +188,32 @@ class Regions:
     def start(self, name: str, *flags: str) -> None:
         flags += (f"--client-cert=certs/{name}-client.pem", f"--client-key=certs/{name}-client.key", "--tokens=tokens")
         if name in VOTERS:
-            self.all[name].start("--cluster", loopback.members(self.all[one] for one in VOTERS), "--data-dir=data",
-                                 f"--peer-cert=certs/{name}.pem", f"--peer-key=certs/{name}.key",
-                                 "--peer-ca=certs/peer-ca.pem", *flags, program=[self.options.node], cwd=self.folder)
+            self.all_nodes[name].start("--cluster", loopback.members(self.all_nodes[peer] for peer in VOTERS), "--data-dir=data",
+                                       f"--peer-cert=certs/{name}.pem", f"--peer-key=certs/{name}.key",
+                                       "--peer-ca=certs/peer-ca.pem", *flags, program=[self.options.node], cwd=self.folder)
             return
-        addresses = [self.address(name, one) for one in (UPSTREAMS | ADDED_PODS)[name]]
+        addresses = [self.upstream_address(name, peer) for peer in (UPSTREAMS | ADDED_PODS)[name]]
         flags += ("--http-max-connection-age-ms=30s",)  # as in the Helm chart
-        self.all[name].start_replica(addresses, "--ca=certs/client-ca.pem", "--token-file=replica.token", *flags,
-                                     program=[self.options.node], cwd=self.folder)
+        self.all_nodes[name].start_replica(addresses, "--ca=certs/client-ca.pem", "--token-file=replica.token", *flags,
+                                           program=[self.options.node], cwd=self.folder)
 
     @contextlib.contextmanager
     def out_of_service(self, name: str) -> Iterator[subprocess.Popen[bytes]]:
-        self.processes = {other: process for other, process in self.all.items() if other != name}
-        self.pauses[name].append([time.monotonic(), math.inf])
-        yield self.all[name].process
-        wait_for(self.all[name].is_ready, name)
-        self.pauses[name][-1][1] = time.monotonic()
-        self.processes = dict(self.all)
+        self.processes = {other: process for other, process in self.all_nodes.items() if other != name}
+        self.downtimes[name].append([time.monotonic(), math.inf])
+        yield self.all_nodes[name].process
+        wait_for(self.all_nodes[name].is_ready, name)
+        self.downtimes[name][-1][1] = time.monotonic()
+        self.processes = dict(self.all_nodes)
 
     def was_running(self, name: str, begin: float, end: float) -> bool:
-        return all(end < stopped or resumed < begin for stopped, resumed in self.pauses[name])
+        return all(end < stopped or resumed < begin for stopped, resumed in self.downtimes[name])
 
     def restart(self, name: str) -> None:
         with self.out_of_service(name) as process:
             process.terminate()
             if status := process.wait():
-                raise loopback.EndedError(name, status, self.all[name].log())
+                raise loopback.ProcessExitedError(name, status, self.all_nodes[name].log())
             self.start(name)
 
     def freeze(self, name: str) -> None:
@@ -230,34 +230,34 @@ class Regions:
         self.new_token("old")  # revokes the former one
 
     def cut_off_pod(self) -> None:
-        pod, sidecars = self.all[PODS[0]], [self.all[name] for name in BALANCED]
+        pod, sidecars = self.all_nodes[PODS[0]], [self.all_nodes[name] for name in BALANCED_SIDECARS]
         with self.out_of_service(pod.name):
             for name in VOTERS:
                 self.pod_links[pod.name, name].flows.clear()
-            wait_for(lambda: pod.client_port not in self.balancer.ready, "the probe to fail")
-            self.expect(within(RECOVERS_SECONDS, lambda: all(one.writes() and one.passes_probe() for one in sidecars)),
+            wait_for(lambda: pod.client_port not in self.balancer.ready_ports, "the probe to fail")
+            self.expect(becomes_true_within(RECOVERY_TIMEOUT_SECONDS, lambda: all(sidecar.can_write() and sidecar.passes_probe() for sidecar in sidecars)),
                         "a sidecar has not recovered from a pod that is cut off")
-            self.expect(any("which is replaced" in one.log() for one in sidecars), "no sidecar has replaced a connection")
+            self.expect(any("which is replaced" in sidecar.log() for sidecar in sidecars), "no sidecar has replaced a connection")
             for name in VOTERS:
                 self.pod_links[pod.name, name].flows.set()
 
     def slow_down_link(self) -> None:
         name = PODS[1]
         first, *others = UPSTREAMS[name]
-        SecureNode.pads = False  # no forwarded read could fetch such a value in time
-        write = functools.partial(self.all["n1"].ask, type="write", key="other/large", value="v" * (SLOW_BYTES_PER_S // 2))
+        SecureNode.is_padding_enabled = False  # no forwarded read could fetch such a value in time
+        write = functools.partial(self.all_nodes["n1"].ask, type="write", key="other/large", value="v" * (SLOW_BYTES_PER_S // 2))
         with repeating(write, 0.2):
-            wait_for(lambda: self.all["n1"].ask(type="status", meta=True)["data_bytes"] < len(PADDING), "small values")
-            wait_for(lambda: self.tree().get(name) == first, "the first choice")
+            wait_for(lambda: self.all_nodes["n1"].ask(type="status", meta=True)["data_bytes"] < len(PADDING), "small values")
+            wait_for(lambda: self.upstreams_by_replica().get(name) == first, "the first choice")
             self.pod_links[name, first].bytes_per_s = SLOW_BYTES_PER_S
-            self.expect(within(RECOVERS_SECONDS, lambda: self.tree().get(name) in others), f"{name} has stayed on a slow link")
-            self.expect(not within(STAYS_AWAY_SECONDS, lambda: self.tree().get(name) == first), f"{name} is back on a slow link")
+            self.expect(becomes_true_within(RECOVERY_TIMEOUT_SECONDS, lambda: self.upstreams_by_replica().get(name) in others), f"{name} has stayed on a slow link")
+            self.expect(not becomes_true_within(AVOID_SLOW_LINK_SECONDS, lambda: self.upstreams_by_replica().get(name) == first), f"{name} is back on a slow link")
         self.pod_links[name, first].bytes_per_s = math.inf
-        SecureNode.pads = True
+        SecureNode.is_padding_enabled = True
 
     def double_pods(self) -> None:
         """Meanwhile, applications read over HTTP, on connections that they keep for as long as they may."""
-        node = self.all["n1"]
+        node = self.all_nodes["n1"]
         connections = [node.connect_http(self.http_balancer.port) for _ in range(24)]
 
         def share_of_added() -> float:
@@ -273,40 +273,40 @@ class Regions:
         share_of_added()
         end = time.monotonic() + 60
         with repeating(share_of_added, 0.5):
-            for name, pod in self.spare.items():
-                self.all[name] = pod
+            for name, pod in self.spare_pods.items():
+                self.all_nodes[name] = pod
                 self.start(name)
-                self.balance(pod)
+                self.add_to_balancers(pod)
             time.sleep(max(0, end - time.monotonic()))
         share = share_of_added()
         print(f"A minute after the pods were doubled, the new ones serve {share:.0%} of the reads.", flush=True)
         self.expect(share >= 1 / 3, "the new pods serve too few reads")
 
-    def operate(self) -> None:
-        steps = [*(functools.partial(self.freeze, name) for name in FROZEN), functools.partial(self.rotate_token),
-                 functools.partial(self.make_certificates), *(functools.partial(self.restart, name) for name in self.all)]
-        end = time.monotonic() + self.options.seconds - HEALS_SECONDS
+    def run_day(self) -> None:
+        steps = [*(functools.partial(self.freeze, name) for name in NODES_TO_FREEZE), functools.partial(self.rotate_token),
+                 functools.partial(self.make_certificates), *(functools.partial(self.restart, name) for name in self.all_nodes)]
+        end = time.monotonic() + self.options.seconds - HEAL_TIMEOUT_SECONDS
         self.cut_off_pod()
         self.slow_down_link()
         for done, step in enumerate(steps):
             time.sleep(max(0, end - time.monotonic()) / (len(steps) - done))
             step()
-        within(HEALS_SECONDS, lambda: not self.misplaced())
-        self.findings += self.misplaced()
+        becomes_true_within(HEAL_TIMEOUT_SECONDS, lambda: not self.upstream_problems())
+        self.findings += self.upstream_problems()
         self.double_pods()
 
-    def tree(self) -> dict[str, str]:
+    def upstreams_by_replica(self) -> dict[str, str]:
         """The upstream of each replica, as the voters see it."""
-        reports = [report for name in VOTERS for report in self.all[name].ask(type="feed", kind="replicas").get("replicas", [])]
+        reports = [report for name in VOTERS for report in self.all_nodes[name].ask(type="feed", kind="replicas").get("replicas", [])]
         reports.sort(key=lambda report: -report["reported_ms_ago"])
         return {report["name"]: report["upstream"] for report in reports if not report.get("silent")}
 
-    def misplaced(self) -> list[str]:
-        tree = self.tree()
-        return [f"{name} follows {tree.get(name, 'nobody')}" for name, wanted in UPSTREAMS.items()
-                if tree.get(name) not in (PODS if name in BALANCED else wanted[:1])]
+    def upstream_problems(self) -> list[str]:
+        tree = self.upstreams_by_replica()
+        return [f"{name} follows {tree.get(name, 'nobody')}" for name, preferred in UPSTREAMS.items()
+                if tree.get(name) not in (PODS if name in BALANCED_SIDECARS else preferred[:1])]
 
     def problems(self) -> list[str]:
-        loads = {name: self.all[name].log().count("has loaded") for name in UPSTREAMS}
+        load_counts = {name: self.all_nodes[name].log().count("has loaded") for name in UPSTREAMS}
         return self.findings + [f"{name} has loaded its keys {count} times"
-                                for name, count in loads.items() if count > 1 + len(self.pauses[name])]
+                                for name, count in load_counts.items() if count > 1 + len(self.downtimes[name])]

@@ -43,7 +43,7 @@ KEYS = [f"{prefix}/{number}" for prefix in "ab" for number in range(4)]
 REPLICAS = {"u1": ["n2", "n3", "n1"], "u2": ["n3", "n1", "n2"], "l1": ["u1", "l2", "u2"], "l2": ["u2", "l1", "u1"],
             "l3": ["l1", "u2"], "l4": ["l2", "u1"]}
 TIERS = [["n1", "n2", "n3"], ["u1", "u2"], ["l1", "l2", "l3", "l4"]]
-WEIGHTS = {"write": 16, "delete": 2, "ryw_read": 55, "scan": 12, "changes": 10, "read": 5}
+REQUEST_WEIGHTS = {"write": 16, "delete": 2, "ryw_read": 55, "scan": 12, "changes": 10, "read": 5}
 MAX_STALENESS_MS = 1000
 
 
@@ -67,9 +67,9 @@ class Fleet:
     def __init__(self, stack: loopback.Stack, options: argparse.Namespace) -> None:
         self.folder, self.options = stack.dir, options
         self.processes = {name: loopback.Node(stack, name, http=False) for tier in TIERS for name in tier}
-        self.data = self.folder / "first"
-        self.kills = [0] * len(TIERS)
-        self.create()
+        self.data_dir = self.folder / "first"
+        self.kills_by_tier = [0] * len(TIERS)
+        self.bootstrap()
         for name in REPLICAS:
             self.start(name)
 
@@ -82,9 +82,9 @@ class Fleet:
             process.start_replica(upstreams, *flags, *["--prefix=a/"] * (name == "l4"), program=program)
         else:
             members = loopback.members(self.processes[member] for member in TIERS[0])
-            process.start("--cluster", members, "--data-dir", self.data, *flags, program=program)
+            process.start("--cluster", members, "--data-dir", self.data_dir, *flags, program=program)
 
-    def create(self) -> None:
+    def bootstrap(self) -> None:
         for name in TIERS[0]:
             self.start(name, "--bootstrap")
         for name in TIERS[0]:
@@ -106,7 +106,7 @@ class Fleet:
             self.check_processes(list(self.processes))
             name = rng.choice(names)
             self.processes[name].kill()
-            self.kills[tier] += 1
+            self.kills_by_tier[tier] += 1
             time.sleep(rng.uniform(0, pause))
             self.start(name)
 
@@ -119,13 +119,13 @@ class Fleet:
         cluster, index, *_ = checked["covers"].split(":")
         wait_for(lambda: sum(call.reply.get("commit_index", 0) > int(index) for call in calls[-500:]) >= 10, "writes to lose")
         self.check_processes(list(self.processes))
-        self.data = self.folder / "restored"
+        self.data_dir = self.folder / "restored"
         for name in TIERS[0]:
             self.processes[name].kill()
         for name in TIERS[0]:
-            subprocess.run([self.options.node, "restore", backup, "--data-dir", self.data, "--id", name], check=True,
+            subprocess.run([self.options.node, "restore", backup, "--data-dir", self.data_dir, "--id", name], check=True,
                            capture_output=True)
-        self.create()
+        self.bootstrap()
         return {"cluster": cluster, "index": int(index)}
 
 
@@ -136,15 +136,15 @@ class Client:
 
     def __init__(self, fleet: Fleet | Regions, rng: random.Random) -> None:
         self.fleet, self.rng = fleet, rng
-        self.begin()
+        self.begin_session()
 
-    def begin(self) -> None:
-        self.number = next(self.numbers)
+    def begin_session(self) -> None:
+        self.session_number = next(self.numbers)
         self.session: Json = {}
         self.since: Json | None = None
 
-    def request(self) -> Json:
-        (kind,) = self.rng.choices(list(WEIGHTS), list(WEIGHTS.values()))
+    def make_request(self) -> Json:
+        (kind,) = self.rng.choices(list(REQUEST_WEIGHTS), list(REQUEST_WEIGHTS.values()))
         if kind == "changes" and not self.since:
             kind = "scan"
         request: Json = {"type": kind}
@@ -158,8 +158,8 @@ class Client:
         return request | {"session": self.session, "accept_restored": True}
 
     def call(self) -> Call | None:
-        request, process = self.request(), self.rng.choice(list(self.fleet.processes.values()))
-        operation = {"session": self.number, "node": process.name, "f": request["type"], "invoked": now_us()}
+        request, process = self.make_request(), self.rng.choice(list(self.fleet.processes.values()))
+        operation = {"session": self.session_number, "node": process.name, "f": request["type"], "invoked": now_us()}
         operation |= {name: request[name] for name in ("key", "value", "prefix") if name in request}
         try:
             reply = process.ask(**request)
@@ -172,7 +172,7 @@ class Client:
         if operation["outcome"] != "indeterminate":
             operation["returned"] = returned
         if reply.get("reason", "").startswith("token_"):
-            self.begin()
+            self.begin_session()
         elif reply.get("reason") == "compacted":
             self.since = None
         self.session, self.since = reply.get("session", self.session), reply.get("since", self.since)
@@ -186,10 +186,10 @@ class Client:
 
 def outcome_of(request: Json, reply: Json) -> Json:
     """The fields of a history that come from the reply."""
-    updates, code = request["type"] in ("write", "delete"), reply.get("code")
-    if code is not None and (updates or code != 20):
-        return {"outcome": "indeterminate" if updates and code in (0, 13) else "failed"}
-    if updates:
+    is_update, code = request["type"] in ("write", "delete"), reply.get("code")
+    if code is not None and (is_update or code != 20):
+        return {"outcome": "indeterminate" if is_update and code in (0, 13) else "failed"}
+    if is_update:
         return {"outcome": "ok", "index": reply["commit_index"]}
     fields = {name: reply[name] for name in ("value", "items", "changes", "complete") if name in reply}
     fields |= {"outcome": "ok", "index": reply.get("since", reply["session"])["index"]}
@@ -202,7 +202,7 @@ def outcome_of(request: Json, reply: Json) -> Json:
     return fields
 
 
-def histories(calls: list[Call], backup: Json) -> dict[str, list[Json]]:
+def split_histories(calls: list[Call], backup: Json) -> dict[str, list[Json]]:
     """Updates with an open or a negative outcome may belong to either cluster."""
     def is_old(call: Call) -> bool:
         return call.cluster == backup["cluster"]
@@ -210,42 +210,42 @@ def histories(calls: list[Call], backup: Json) -> dict[str, list[Json]]:
     def is_lost(call: Call) -> bool:
         return is_old(call) and call.operation.get("index", call.reply["session"]["index"]) > backup["index"]
 
-    told = [call for call in calls if call.cluster or call.operation["f"] in ("write", "delete")]
-    return {"first": [call.operation for call in told if is_old(call) or not call.cluster],
-            "restored": [call.operation for call in told if not is_lost(call)]}
+    relevant = [call for call in calls if call.cluster or call.operation["f"] in ("write", "delete")]
+    return {"first": [call.operation for call in relevant if is_old(call) or not call.cluster],
+            "restored": [call.operation for call in relevant if not is_lost(call)]}
 
 
-def violations_across(calls: list[Call], backup: Json) -> list[str]:
+def violations_across_restore(calls: list[Call], backup: Json) -> list[str]:
     """Those that neither history can show."""
-    old, found = backup["cluster"], []
-    first_new_write = min((call.operation["returned"] for call in calls if "commit_index" in call.reply and call.cluster != old),
+    old_cluster, violations = backup["cluster"], []
+    first_new_write = min((call.operation["returned"] for call in calls if "commit_index" in call.reply and call.cluster != old_cluster),
                           default=math.inf)
     for call in (call for call in calls if call.cluster):
-        sent = call.request["session"]
+        sent_token = call.request["session"]
         bound_us = 0 if call.operation["f"] == "read" else call.operation.get("max_staleness", math.inf)
-        if call.cluster != old and sent.get("cluster") == old and sent["index"] > backup["index"]:
-            found.append(f"the restored cluster has accepted a session that has seen lost writes: {call}")
-        if call.cluster == old and sent.get("cluster", old) != old:
-            found.append(f"a session of the restored cluster has got the data of the first one: {call}")
-        if call.cluster == old and call.operation["invoked"] > first_new_write + bound_us:
-            found.append(f"a read has got the data of the first cluster beyond its bound: {call}")
-    return found
+        if call.cluster != old_cluster and sent_token.get("cluster") == old_cluster and sent_token["index"] > backup["index"]:
+            violations.append(f"the restored cluster has accepted a session that has seen lost writes: {call}")
+        if call.cluster == old_cluster and sent_token.get("cluster", old_cluster) != old_cluster:
+            violations.append(f"a session of the restored cluster has got the data of the first one: {call}")
+        if call.cluster == old_cluster and call.operation["invoked"] > first_new_write + bound_us:
+            violations.append(f"a read has got the data of the first cluster beyond its bound: {call}")
+    return violations
 
 
-def check(name: str, history: list[Json], fleet: Fleet | Regions) -> list[str]:
+def check_history(name: str, history: list[Json], fleet: Fleet | Regions) -> list[str]:
     file = fleet.folder / f"{name}.history"
     file.write_text("".join(json.dumps(operation) + "\n" for operation in history))
     failed = subprocess.run([fleet.options.harness, "check", file.name], cwd=fleet.folder, check=False).returncode
     return [f"{file.name} has not passed"] if failed else []
 
 
-def judge_day(calls: list[Call], fleet: Regions) -> bool:
-    def is_due(one: Json) -> bool:
-        return (one["node"] in UPSTREAMS and one["f"] not in ("write", "delete")
-                and fleet.was_running(one["node"], one["invoked"] / 1e6, one["returned"] / 1e6))
+def evaluate_day(calls: list[Call], fleet: Regions) -> bool:
+    def must_succeed(operation: Json) -> bool:
+        return (operation["node"] in UPSTREAMS and operation["f"] not in ("write", "delete")
+                and fleet.was_running(operation["node"], operation["invoked"] / 1e6, operation["returned"] / 1e6))
 
-    problems = fleet.problems() + check("day", [call.operation for call in calls], fleet)
-    reads = [call for call in calls if is_due(call.operation)]
+    problems = fleet.problems() + check_history("day", [call.operation for call in calls], fleet)
+    reads = [call for call in calls if must_succeed(call.operation)]
     # A restarted process has no changes from before its start, and says so.
     failed = [call for call in reads if call.operation["outcome"] != "ok" and call.reply.get("reason") != "compacted"]
     problems += [f"a read has failed: {call}" for call in failed]
@@ -256,18 +256,18 @@ def judge_day(calls: list[Call], fleet: Regions) -> bool:
     return not problems
 
 
-def judge(calls: list[Call], backup: Json, fleet: Fleet) -> bool:
-    problems = violations_across(calls, backup)
-    for name, history in histories(calls, backup).items():
-        problems += check(name, history, fleet)
+def evaluate_restore_run(calls: list[Call], backup: Json, fleet: Fleet) -> bool:
+    problems = violations_across_restore(calls, backup)
+    for name, history in split_histories(calls, backup).items():
+        problems += check_history(name, history, fleet)
     reads = [call for call in calls if call.operation["node"] in REPLICAS and call.operation["f"] not in ("write", "delete")]
-    own = sum(call.reply.get("served_by") == call.operation["node"] for call in reads)
-    share = own / max(1, len(reads))
-    verdicts = sum(call.reply.get("reason", "").startswith("token_") for call in calls)
+    served_locally = sum(call.reply.get("served_by") == call.operation["node"] for call in reads)
+    share = served_locally / max(1, len(reads))
+    verdict_count = sum(call.reply.get("reason", "").startswith("token_") for call in calls)
     logs = "".join(fleet.processes[name].log() for name in REPLICAS)
-    print(f"{len(calls):,} requests, of which {sum(not call.cluster for call in calls):,} got an error and {verdicts} of "
-          f"those a verdict. Kills by tier: {fleet.kills}. The replicas logged {logs.count('has loaded')} loads and "
-          f"{logs.count('its copy, because')} dropped copies, and served {own:,} of {len(reads):,} reads from their "
+    print(f"{len(calls):,} requests, of which {sum(not call.cluster for call in calls):,} got an error and {verdict_count} of "
+          f"those a verdict. Kills by tier: {fleet.kills_by_tier}. The replicas logged {logs.count('has loaded')} loads and "
+          f"{logs.count('its copy, because')} dropped copies, and served {served_locally:,} of {len(reads):,} reads from their "
           f"own copies ({share:.0%}).")
     if share < fleet.options.least_share:
         problems.append("too few reads were served from copies")
@@ -275,7 +275,7 @@ def judge(calls: list[Call], backup: Json, fleet: Fleet) -> bool:
     return not problems
 
 
-def arguments() -> argparse.Namespace:
+def parse_arguments() -> argparse.Namespace:
     def program(path: str) -> str:
         return os.path.abspath(shutil.which(path) or parser.error(f"{path} is no program"))
 
@@ -298,7 +298,7 @@ def arguments() -> argparse.Namespace:
 
 
 @contextlib.contextmanager
-def load(fleet: Fleet | Regions, rng: random.Random) -> Iterator[list[Call]]:
+def client_load(fleet: Fleet | Regions, rng: random.Random) -> Iterator[list[Call]]:
     options, stopped = fleet.options, threading.Event()
     calls: list[Call] = []
     with concurrent.futures.ThreadPoolExecutor(options.clients) as pool:
@@ -313,7 +313,7 @@ def load(fleet: Fleet | Regions, rng: random.Random) -> Iterator[list[Call]]:
 
 
 def main() -> int:
-    options = arguments()
+    options = parse_arguments()
     print(f"seed {options.seed}", flush=True)
     rng = random.Random(options.seed)
     with loopback.Stack() as stack:
@@ -322,16 +322,16 @@ def main() -> int:
                            ignore=shutil.ignore_patterns("first", "restored", "data"))
         if options.day:
             regions = Regions(stack, options)
-            with load(regions, rng) as calls:
-                regions.operate()
-            return 0 if judge_day(calls, regions) else 1
-        fleet, began = Fleet(stack, options), time.monotonic()
-        with load(fleet, rng) as calls:
-            fleet.kill_in_turn(rng, began + options.seconds / 2)
+            with client_load(regions, rng) as calls:
+                regions.run_day()
+            return 0 if evaluate_day(calls, regions) else 1
+        fleet, started_at = Fleet(stack, options), time.monotonic()
+        with client_load(fleet, rng) as calls:
+            fleet.kill_in_turn(rng, started_at + options.seconds / 2)
             backup = fleet.restore(calls)
-            fleet.kill_in_turn(rng, began + options.seconds)
+            fleet.kill_in_turn(rng, started_at + options.seconds)
         fleet.check_processes(list(fleet.processes))
-        passed = judge(calls, backup, fleet)
+        passed = evaluate_restore_run(calls, backup, fleet)
     return 0 if passed else 1
 
 

@@ -20,13 +20,13 @@ from support import (
     STACK,
     Case,
     Proxy,
-    bare,
     fake_clock,
+    non_node_response,
     other_cluster,
     problem,
     virtual_time,
 )
-from tidemark._steps import Wait
+from tidemark._steps import FutureWait
 from tidemark._tries import Tries
 
 NAME = "localhost:1"  # nodes accept "localhost" in the Host header
@@ -123,7 +123,7 @@ class Names(Case):
         self.assertEqual(len(old.seen), 2)
 
     def test_the_dns_name_is_looked_up_again_before_a_closed_connection_is_replaced(self):
-        self.enterContext(mock.patch("tidemark._resolver._MAX_HOLD", 10))  # a lookup can be slow on a loaded machine
+        self.enterContext(mock.patch("tidemark._resolver._MAX_CONFIRM_WAIT_SECONDS", 10))  # a lookup can be slow on a loaded machine
         old, new = self.proxy(), self.proxy()
         self.found, db = [old], self.client(NAME, timeout=200)
         old.meddle = lambda one: setattr(one, "close_connection", True) or one.forward()
@@ -133,8 +133,8 @@ class Names(Case):
         self.assertEqual((calls(old), calls(new)), (1, 1))
 
     def test_a_reply_from_an_unrelated_server_triggers_a_new_dns_lookup(self):
-        self.enterContext(mock.patch("tidemark._resolver._MAX_HOLD", 10))  # a lookup can be slow on a loaded machine
-        for answer in problem(401, 10, "access_denied"), bare(400):
+        self.enterContext(mock.patch("tidemark._resolver._MAX_CONFIRM_WAIT_SECONDS", 10))  # a lookup can be slow on a loaded machine
+        for answer in problem(401, 10, "access_denied"), non_node_response(400):
             old, new = self.proxy(), self.proxy()
             self.found, db = [old], self.client(NAME, timeout=200)
             db.get(self.key)
@@ -163,7 +163,7 @@ class Names(Case):
         self.skipped = 2
         with mock.patch("socket.getaddrinfo", lambda *_, **__: never.wait() and []):
             self.found[0].meddle = lambda _: (200, {}, b"1")
-            with mock.patch("tidemark._resolver.Wait", side_effect=Wait) as waits:
+            with mock.patch("tidemark._resolver.FutureWait", side_effect=FutureWait) as waits:
                 self.assertEqual(db.get(self.key), 1)
         self.assertLessEqual(sum(call.args[1] for call in waits.call_args_list), 0.25)
 
@@ -181,8 +181,8 @@ class Names(Case):
         self.assertEqual((calls(hung), calls(working)), (1, 1))
 
     def test_the_client_changes_to_ipv4_if_all_ipv6_addresses_accept_connections_and_fail(self):
-        self.enterContext(mock.patch("tidemark._tries._DIAL_SECONDS", 100))  # a busy machine connects slowly
-        for count, route, answer in (1, "ordered", CUT), (1, "nearest", bare(502)), (3, "ordered", problem(503, 11)):
+        self.enterContext(mock.patch("tidemark._tries._FALLBACK_DELAY_SECONDS", 100))  # a busy machine connects slowly
+        for count, route, answer in (1, "ordered", CUT), (1, "nearest", non_node_response(502)), (3, "ordered", problem(503, 11)):
             with self.subTest(count=count, route=route):
                 broken, working = ([self.proxy() for _ in range(count)] for _ in range(2))
                 for one in broken:
@@ -207,7 +207,7 @@ class Names(Case):
             tries, latest = added.call_args.args
             if hung.acquire(blocking=False):
                 hung_tries.add(latest)
-            return hung_tries.issuperset(tries.open)
+            return hung_tries.issuperset(tries.pending)
 
         self.enterContext(virtual_time(hangs=all_tries_hang))
         clock = tidemark._calls.time.monotonic
@@ -245,9 +245,9 @@ class Names(Case):
     def test_a_client_with_many_endpoints_keeps_at_most_five_probe_connections(self):
         self.found = [self.proxy() for _ in range(9)]
         db = self.client(NAME, route="nearest")
-        routing = getattr(db, "_inner", db)._operations.caller._routing.get()
-        self.reads_until(db, lambda: all(one.seen for one in self.found) and not routing.has_probes, step=0.1)
-        self.assertLessEqual(sum(one.has_connection for one in routing._for_probes.values()), 5)
+        routing = getattr(db, "_inner", db)._operations.caller._manager.get()
+        self.reads_until(db, lambda: all(one.seen for one in self.found) and not routing.has_pending_probes, step=0.1)
+        self.assertLessEqual(sum(one.has_idle_connection for one in routing._probe_endpoints.values()), 5)
 
     def test_a_stale_reply_makes_the_client_switch_to_a_fresh_endpoint(self):
         self.found = stale, fresh = self.proxy(), self.proxy()

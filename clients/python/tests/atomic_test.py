@@ -8,7 +8,15 @@ from unittest import mock
 
 import tidemark
 from loopback import wait_for
-from support import CUT, HOUR, Case, bare, problem, run_example, then
+from support import (
+    CUT,
+    HOUR,
+    Case,
+    forward_then_reply,
+    non_node_response,
+    problem,
+    run_example,
+)
 from tidemark import Session
 
 MISSING = object()
@@ -43,7 +51,7 @@ class Atomic(Case):
         self.assertEqual(late.get_many([self.key], session=(visitor := Session("new"))), {self.key: "old"})
         self.assertEqual((visitor.token == "new", visitor.wrote), (False, False))
         self.assertEqual(late.get_many([self.key], session=writer), {self.key: "new"})
-        self.faults.script("POST", then(CUT), (200, {}, b"{}"))
+        self.faults.script("POST", forward_then_reply(CUT), (200, {}, b"{}"))
         self.assertRaises(tidemark.NoEffect, self.through.get_many, [self.key])
 
     def test_increment_sets_a_lifetime_only_if_there_is_none(self):
@@ -65,9 +73,9 @@ class Atomic(Case):
 
     def test_increment_and_take_happen_once_when_answers_are_lost(self):
         self.through.put(self.key, 5)
-        self.faults.script("POST", then(CUT), then(bare(502)))
+        self.faults.script("POST", forward_then_reply(CUT), forward_then_reply(non_node_response(502)))
         self.assertEqual((self.through.increment(self.key), self.db.get(self.key)), (6, 6))
-        self.faults.script("POST", then(CUT), then(bare(502)))
+        self.faults.script("POST", forward_then_reply(CUT), forward_then_reply(non_node_response(502)))
         self.assertEqual((self.through.take(self.key), self.db.read(self.key)), (6, None))
 
     def test_take_tells_a_missing_key_from_null(self):
@@ -185,7 +193,7 @@ class Atomic(Case):
         self.through.put(self.key, 1, ttl=HOUR)
         self.faults.script("POST", CUT, problem(503, 11, "level_too_low"))
         self.assertEqual(self.through.update(self.key, lambda count: count + 1), 2)
-        self.faults.script("POST", then(CUT), problem(400, 12))  # the second node is behind the first
+        self.faults.script("POST", forward_then_reply(CUT), problem(400, 12))  # the second node is behind the first
         self.assertRaises(tidemark.MayHaveHappened, self.through.update, self.key, lambda count: count + 1)
         self.assertEqual((self.db.get(self.key), self.hours(self.key)), (3, 1))
 

@@ -6,11 +6,11 @@ import unittest
 import tidemark
 from support import CUT, Case, fake_clock, problem
 from tidemark._messages import Request
-from tidemark._steps import Wait, run
-from tidemark._waiting import within
+from tidemark._steps import FutureWait, run
+from tidemark._waiting import with_timeout
 
-READ, POLL = Request("GET", "", key="k"), Request("GET", "/v1/changes", waits=5)
-WRITE = Request("PUT", "", b"1", key="k", writes=True)
+READ, POLL = Request("GET", "", key="k"), Request("GET", "/v1/changes", long_poll_seconds=5)
+WRITE = Request("PUT", "", b"1", key="k", is_write=True)
 
 
 class Cancellations(Case):
@@ -61,7 +61,7 @@ class Cancellations(Case):
     def test_a_time_limit_of_the_package_moves_no_client(self):
         db = self.client([self.hung, self.cluster.endpoints[0]], timeout=10)
         for _ in range(5):
-            next(call := within(1, db._operations.caller.call(READ, tidemark.Session())))
+            next(call := with_timeout(1, db._operations.caller.call(READ, tidemark.Session())))
             self.now += 1
             self.assertRaises(tidemark.Unavailable, call.send, False)
         self.assertEqual(db.route.reason, "first")
@@ -79,8 +79,8 @@ class Cancellations(Case):
     def test_a_write_that_waits_for_a_client_id_keeps_its_deadline_and_names_the_endpoint(self):
         db = self.client(self.hung, timeout=10)
         self.begin(db, WRITE)
-        call, step = self.begin(db, Request("PUT", "", b"1", key="k", writes=True, timeout=1))
-        self.assertEqual((type(step), step.seconds), (Wait, 1))
+        call, step = self.begin(db, Request("PUT", "", b"1", key="k", is_write=True, timeout=1))
+        self.assertEqual((type(step), step.seconds), (FutureWait, 1))
         self.now += 1
         self.assertRaisesRegex(tidemark.Unavailable, self.hung, run, call)
 
@@ -97,7 +97,7 @@ class Cancellations(Case):
         (first, _), second = self.begin(db, WRITE), self.begin(db, WRITE)
         first.close()
         opening.set()
-        self.assertTrue(self.finish(*second).found)
+        self.assertTrue(self.finish(*second).is_ok)
 
 
 if __name__ == "__main__":

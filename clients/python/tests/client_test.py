@@ -173,7 +173,7 @@ class Operations(Case):
     def test_several_tokens_are_judged(self):
         before, after = tidemark.Session(), tidemark.Session()
         self.db.put(self.key, 1, session=before)
-        nodes.next_term(self.cluster)
+        nodes.force_next_term(self.cluster)
         self.db.put(self.key, 2, session=after)
         both = tidemark.Session(f"2+{before.token}+{after.token}")
         self.assertEqual(self.db.get(self.key, session=both), 2)
@@ -184,7 +184,7 @@ class Operations(Case):
         self.assertEqual(self.db.get(self.key), 2)
 
     def test_tls_and_access_tokens(self):
-        endpoint, ca, token = nodes.guarded(STACK.enter_context(type(STACK)()))
+        endpoint, ca, token = nodes.start_secured_node(STACK.enter_context(type(STACK)()))
         db = self.client(endpoint, ca=ca, access_token=token + "\n")
         db.put("k", "x" * 500_000)
         self.assertEqual((len(db.get("k")), db.status()["node_id"], len(db.members()["members"])), (500_000, "n1", 1))

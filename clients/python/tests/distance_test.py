@@ -6,7 +6,7 @@ from unittest import mock
 
 from loopback import wait_for
 from support import HOUR, Case
-from tidemark._pace import Pace
+from tidemark._pace import PollTiming
 
 
 class Distance(Case):
@@ -38,12 +38,12 @@ class Distance(Case):
         self.assertEqual(sum("raise its max_staleness" in line for line in logs.output), 1)
 
     def test_polls_get_shorter_on_a_slow_link_and_longer_when_the_node_no_longer_needs_its_share(self):
-        pace = Pace(1)
+        pace = PollTiming(1)
         for now, reply, expected in [(0, (False, 0), (0.5, 166)), (9, (True, 0), (0.5, 166)),
                                      (11, (True, 0), (0.25, 250)), (11, (True, 0.28), (0.25, 57))]:
             with mock.patch("tidemark._pace.time", monotonic=mock.Mock(return_value=now)):
-                pace.note(*reply)
-            self.assertEqual((pace.node_bound, int(pace.wait * 1000)), expected)
+                pace.on_poll_finished(*reply)
+            self.assertEqual((pace.node_max_staleness, int(pace.long_poll_seconds * 1000)), expected)
 
 
 if __name__ == "__main__":

@@ -160,7 +160,7 @@ class Move(Case):
         def begin_copy():
             if not markers:
                 copier._advance_copy(ada.id, data, None)
-                markers.append(copier._marker(ada.id))
+                markers.append(copier._read_marker(ada.id))
                 caches["default"].delete(cache.KEY_PREFIX + ada.id)  # by another logout, which has failed at Tidemark
             return False
 
@@ -277,7 +277,7 @@ class Move(Case):
             self.assertEqual(ada.visit(2, "/logout"), {})
         self.assertEqual(ada.seen_at(2), {})
         with server(2):
-            self.assertGreater(django_move.SessionStore()._marker(ada.id).ttl, 0.9 * settings.SESSION_COOKIE_AGE)
+            self.assertGreater(django_move.SessionStore()._read_marker(ada.id).ttl, 0.9 * settings.SESSION_COOKIE_AGE)
 
     def test_such_a_logout_also_holds_if_sessions_outlive_the_longest_lifetime_of_a_key(self):
         ada = User(0)
@@ -303,7 +303,7 @@ class Move(Case):
             move = {"from": f"django.contrib.sessions.backends.{engine}", "step": 1}
             with server(1), override_settings(TIDEMARK_SESSION_MOVE=move, **more):
                 django_move._warn_once.cache_clear()
-                django_move.plain.middleware(view)
+                django_move.tidemark_django.middleware(view)
 
         for engine in "signed_cookies", "misspelt", "base":
             self.assertRaisesRegex(ImproperlyConfigured, engine, start, engine)

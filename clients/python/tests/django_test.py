@@ -19,7 +19,7 @@ from django.http import HttpResponse, StreamingHttpResponse
 from django.test import AsyncClient, Client, override_settings
 from django.urls import path
 from support import HOUR, Case, Handler, lazy_replica, problem
-from tidemark._cookie import Cookie
+from tidemark._cookie import SessionCookie
 from tidemark.django import SessionStore
 
 MIDDLEWARE = ["tidemark.django.middleware", "django.contrib.sessions.middleware.SessionMiddleware"]
@@ -171,7 +171,7 @@ class Django(Case):
         self.db.put("overlapping", 1, session=earlier)
         self.hold_n3()
         browser.get("/?user=ada")
-        browser.cookies["tidemark"] = Cookie("secret").value(earlier)
+        browser.cookies["tidemark"] = SessionCookie("secret").signed_value(earlier)
         with override_settings(TIDEMARK={"endpoints": self.cluster.endpoints[::-1], "max_staleness": HOUR}):
             self.assertEqual(browser.get("/").content, b"ada")
 
@@ -212,7 +212,7 @@ class Django(Case):
 
     def test_a_login_between_the_check_and_the_renewal_is_noticed(self):
         late, _ = self.two_requests()
-        self.faults.script("PUT", lambda request: self.db.delete(late._key(late.session_key)) and request.forward())
+        self.faults.script("PUT", lambda request: self.db.delete(late._storage_key(late.session_key)) and request.forward())
         with self.later(500):
             self.assertRaises(UpdateError, late.save)
 
@@ -316,7 +316,7 @@ class Django(Case):
 
         plain = cookie()
         self.assertEqual([plain[name] for name in ("secure", "samesite", "max-age")], ["", "Lax", 365 * 86400])
-        self.assertIsNotNone(Cookie("secret").session(f"tidemark={plain.value}", None).token)
+        self.assertIsNotNone(SessionCookie("secret").parse_session(f"tidemark={plain.value}", None).token)
         self.assertTrue(cookie(secure=True)["secure"] and cookie(SESSION_COOKIE_SECURE=True)["secure"])
         self.assertEqual(cookie(SESSION_COOKIE_DOMAIN="example.com")["domain"], "example.com")
         self.assertEqual(cookie("t", TIDEMARK_COOKIE={"cookie_name": "t", "max_age": 5})["max-age"], 5)
@@ -329,7 +329,7 @@ class Django(Case):
         self.assertEqual(dict(session.items()), {"user": "ada", "cart": [1]})
         with override_settings():
             del settings.TIDEMARK_SESSION_PREFIX
-            self.assertTrue(session._key("id").startswith("sessions/"))
+            self.assertTrue(session._storage_key("id").startswith("sessions/"))
 
     def test_a_new_id_keeps_only_the_own_changes_of_a_session_that_another_request_has_ended(self):
         slow, other = self.two_requests()
@@ -366,7 +366,7 @@ class Django(Case):
     def test_a_refused_token_sends_the_signal_and_the_user_stays_logged_in(self):
         browser, lost = Client(), []
         browser.get("/?user=ada")
-        browser.cookies["tidemark"] = Cookie("secret").value(tidemark.Session(self.foreign_token()))
+        browser.cookies["tidemark"] = SessionCookie("secret").signed_value(tidemark.Session(self.foreign_token()))
 
         def receiver(request, error, **_):
             lost.append((request.path, error.reason))

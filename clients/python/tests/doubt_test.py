@@ -14,15 +14,15 @@ import unittest
 from unittest import mock
 
 import tidemark
-from support import bare, fake_clock, problem
-from tidemark._http import Broken, Endpoint, Headers, Response
-from tidemark._steps import Wait
+from support import fake_clock, non_node_response, problem
+from tidemark._http import Endpoint, Headers, Response, TransportFailure
+from tidemark._steps import FutureWait
 
 TIMEOUT = 0.1
 WRITTEN = 200, {"ETag": '"2"'}, b'{"commit_index": 2}'
 # Pairs of (how an HTTP exchange ends, whether the write may have been applied). None means that no answer arrives.
-ENDS = [(WRITTEN, True), (None, True), (None, True), ("cut", True), ("cut kept", True), (bare(502), True),
-        (bare(403), True), (bare(404), True), (problem(504, 13, effect="unknown"), True),
+ENDS = [(WRITTEN, True), (None, True), (None, True), ("cut", True), ("cut kept", True), (non_node_response(502), True),
+        (non_node_response(403), True), (non_node_response(404), True), (problem(504, 13, effect="unknown"), True),
         ("unreachable", False), ("unreachable", False), ("untrusted", False), (problem(503, 11), False),
         (problem(503, 11), False), (problem(401, 10, "access_denied"), False), (problem(400, 12), False),
         (problem(404, 10), False), (problem(409, 13, "outcome_forgotten", "unknown"), False)]
@@ -41,7 +41,7 @@ class World:
         """Waits for a random time, or forever. Returns False if the client gave up on the request first."""
         seconds = math.inf if is_endless else self.random.choice((0, 0.01, 0.1, 0.5)) * self.random.random() * TIMEOUT
         self.timers.append((self.now + seconds, future := concurrent.futures.Future()))
-        return (yield Wait(future, math.inf))
+        return (yield FutureWait(future, math.inf))
 
     def exchange(self, method, target, *_, on_send=lambda: None):
         if target == "/readyz":
@@ -51,14 +51,14 @@ class World:
             return response(200, {}, json.dumps({"client": 1, "key": "00"}).encode())
         end, may_apply = self.random.choice(ENDS)
         if not (yield from self.pause()):
-            return Broken(TimeoutError(), sent=False, was_kept=False)
+            return TransportFailure(TimeoutError(), may_be_sent=False, was_reused=False)
         if end in ("unreachable", "untrusted"):
-            return Broken(ssl.SSLCertVerificationError() if end == "untrusted" else OSError(), False, False)
+            return TransportFailure(ssl.SSLCertVerificationError() if end == "untrusted" else OSError(), False, False)
         self.may_be_applied |= may_apply
         if not (yield from self.pause(is_endless=end is None)):
-            return Broken(TimeoutError(), sent=True, was_kept=False)
+            return TransportFailure(TimeoutError(), may_be_sent=True, was_reused=False)
         self.is_acknowledged |= end is WRITTEN
-        return Broken(OSError(), True, end == "cut kept") if isinstance(end, str) else response(*end)
+        return TransportFailure(OSError(), True, end == "cut kept") if isinstance(end, str) else response(*end)
 
     def write(self, db):
         """Runs one write to its end. Returns the name of the error's class, or None on success."""

@@ -22,7 +22,7 @@ class Environment(Case):
 
     def test_the_variables_name_the_nodes_their_ca_and_the_access_token(self):
         stack = self.enterContext(type(STACK)())
-        endpoint, ca, token = nodes.guarded(stack)
+        endpoint, ca, token = nodes.start_secured_node(stack)
         (stack.dir / "token").write_text(token + "\n")
         self.set(URL=f"https://localhost:{stack.port()}, {endpoint}", CA=ca, TOKEN_FILE=stack.dir / "token",
                  CONNECT="ignored")

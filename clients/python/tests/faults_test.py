@@ -12,7 +12,16 @@ from unittest import mock
 
 import nodes
 import tidemark
-from support import CUT, HOUR, STACK, Case, bare, problem, then, virtual_time
+from support import (
+    CUT,
+    HOUR,
+    STACK,
+    Case,
+    forward_then_reply,
+    non_node_response,
+    problem,
+    virtual_time,
+)
 
 DENIED = problem(401, 10, "access_denied")
 FORGOTTEN = problem(409, 13, "outcome_forgotten", "unknown")
@@ -26,27 +35,27 @@ class Faults(Case):
 
     def test_a_write_whose_answers_are_lost_happens_once(self):
         self.through.put(self.key, [])
-        self.faults.script("POST", then(CUT), then(bare(502)), problem(503, 11),
-                           then(problem(504, 13, effect="unknown")))
+        self.faults.script("POST", forward_then_reply(CUT), forward_then_reply(non_node_response(502)), problem(503, 11),
+                           forward_then_reply(problem(504, 13, effect="unknown")))
         self.through.txn([["append", self.key, 1]])
         self.assertEqual(self.db.get(self.key), [1])
         self.assertEqual(len(self.faults.headers("POST", "Host")), 6)
 
     def test_a_retry_is_told_the_outcome_of_the_first_try(self):
-        self.faults.script("PUT", then(CUT))
+        self.faults.script("PUT", forward_then_reply(CUT))
         version = self.through.put(self.key, 1, if_absent=True).version
-        self.faults.script("PUT", then(CUT))
+        self.faults.script("PUT", forward_then_reply(CUT))
         self.assertRaises(tidemark.ConditionFailed, self.through.put, self.key, 2, if_absent=True)
-        self.faults.script("DELETE", then(CUT))
+        self.faults.script("DELETE", forward_then_reply(CUT))
         self.assertTrue(self.through.delete(self.key, if_version=version))
 
     def test_a_refusal_speaks_only_of_its_own_try(self):
         for expected, steps in [
                 (tidemark.NoEffect, [DENIED]), (tidemark.NoEffect, [problem(503, 11), DENIED]),
-                (tidemark.MayHaveHappened, [CUT, DENIED]), (tidemark.MayHaveHappened, [bare(504), problem(400, 12)]),
-                (tidemark.MayHaveHappened, [bare(502), problem(503, 11), DENIED]),
-                (tidemark.MayHaveHappened, [CUT, FORGOTTEN]), (tidemark.MayHaveHappened, [bare(200)]),
-                (tidemark.MayHaveHappened, [(200, {}, b"{}")]), (tidemark.MayHaveHappened, [bare(412)])]:
+                (tidemark.MayHaveHappened, [CUT, DENIED]), (tidemark.MayHaveHappened, [non_node_response(504), problem(400, 12)]),
+                (tidemark.MayHaveHappened, [non_node_response(502), problem(503, 11), DENIED]),
+                (tidemark.MayHaveHappened, [CUT, FORGOTTEN]), (tidemark.MayHaveHappened, [non_node_response(200)]),
+                (tidemark.MayHaveHappened, [(200, {}, b"{}")]), (tidemark.MayHaveHappened, [non_node_response(412)])]:
             self.faults.script("PUT", *steps)
             with self.subTest(steps), self.assertRaises(expected):
                 self.through.put(self.key, 1)
@@ -57,7 +66,7 @@ class Faults(Case):
         self.hold_n3()
         late = self.client(self.cluster.endpoints[::-1], max_staleness=HOUR, timeout=10)
         mirror = late.mirror(self.prefix)
-        self.faults.script("PUT", then(CUT), DENIED)
+        self.faults.script("PUT", forward_then_reply(CUT), DENIED)
         self.assertRaises(tidemark.MayHaveHappened, self.through.put, self.key, "new", session=session)
         self.assertEqual((session.token, session.wrote), (None, True))  # so the cookie is removed
         self.assertEqual(mirror.get(self.key, session=session), "new")
@@ -66,7 +75,7 @@ class Faults(Case):
     def test_tokens_mirrors_and_locks_need_only_the_rights_to_one_prefix_and_the_empty_key(self):
         session = tidemark.Session()
         self.through.put(self.key, 1, session=session)
-        self.faults.script("PUT", then(CUT), DENIED)
+        self.faults.script("PUT", forward_then_reply(CUT), DENIED)
         self.assertRaises(tidemark.MayHaveHappened, self.through.put, self.key, 2, session=session)
         self.assertEqual(self.through.get(self.key, session=session), 2)
         self.assertTrue(self.through.mirror(self.prefix).wait(100))
@@ -96,7 +105,7 @@ class Faults(Case):
         self.assertEqual(mirror.get(self.key, session=tidemark.Session("new")), 10**5000 - 1)
 
     def test_a_proxys_404_is_no_missing_key(self):
-        self.faults.script("GET", bare(404), bare(404))
+        self.faults.script("GET", non_node_response(404), non_node_response(404))
         self.assertRaises(tidemark.NoEffect, self.through.get, self.key)
 
     def test_a_timeout_names_each_earlier_refusal_once(self):
@@ -131,7 +140,7 @@ class Faults(Case):
         answers = [problem(503, 11, f"reason_{i}") for i in range(len(texts))]
         answers = [(status, headers, body.replace(b"made up", "".join(parts).encode()))
                    for (status, headers, body), parts in zip(answers, texts)]
-        self.faults.script("PUT", bare(502), *answers, *answers[-1:] * 100)
+        self.faults.script("PUT", non_node_response(502), *answers, *answers[-1:] * 100)
         with self.assertRaises(tidemark.MayHaveHappened) as raised:
             self.client(self.faults.endpoint, timeout=10).put(self.key, 1)
         _, last, _, *earlier = re.split("; (?:last|earlier), [0-9.:]+ ", str(raised.exception))
@@ -140,7 +149,7 @@ class Faults(Case):
     @virtual_time()
     def test_when_the_time_is_over(self):
         opened = 200, {}, b'{"client": 1, "key": "00"}'
-        for expected, answer in (tidemark.MayHaveHappened, bare(504)), (tidemark.Unavailable, problem(503, 11)):
+        for expected, answer in (tidemark.MayHaveHappened, non_node_response(504)), (tidemark.Unavailable, problem(503, 11)):
             self.faults.meddle = lambda request, answer=answer: answer if request.command == "PUT" else opened
             self.assertRaises(expected, self.client(self.faults.endpoint, timeout=2).put, self.key, 1)
         self.assertRaises(tidemark.Unavailable, self.client(f"127.0.0.1:{STACK.port()}", timeout=0.1).put, self.key, 1)
@@ -189,7 +198,7 @@ class Faults(Case):
                         self.assertIn(later.recv(11), (b"GET /readyz", b""))
 
     def test_a_kept_connection_to_a_dead_node_leaves_no_doubt(self):
-        single = nodes.single(self.enterContext(type(STACK)()))
+        single = nodes.start_single_node(self.enterContext(type(STACK)()))
         db = self.client(single.endpoints + [self.faults.endpoint])
         db.put(self.key, 1)
         single.kill(0)
@@ -220,7 +229,7 @@ class Faults(Case):
 
     def test_a_client_and_its_mirror_outlive_a_restore(self):
         stack = self.enterContext(type(STACK)())
-        old, kept, lost = nodes.single(stack), tidemark.Session(), tidemark.Session()
+        old, kept, lost = nodes.start_single_node(stack), tidemark.Session(), tidemark.Session()
         self.faults.target = old.endpoints[0]
         mirror = self.through.mirror(self.prefix)
         self.through.put(self.key, "kept", session=kept)
@@ -230,7 +239,7 @@ class Faults(Case):
         connection.close()
         self.through.put(self.key, "lost", session=lost)
         self.assertTrue(mirror.wait(100, session=lost))
-        self.faults.target = nodes.single(stack, stack.dir / "backup").endpoints[0]
+        self.faults.target = nodes.start_single_node(stack, stack.dir / "backup").endpoints[0]
 
         cookie = kept.token
         self.through.put(self.prefix, 1, session=kept)  # under an id that the new cluster does not know
@@ -243,7 +252,7 @@ class Faults(Case):
     def test_changes_are_neither_missed_nor_repeated_when_answers_are_lost(self):
         changes = self.through.changes(self.prefix)
         self.db.put(self.key, 0)
-        self.faults.script("GET", then(CUT), lambda request: (self.db.put(self.key, 1), bare(502))[1])
+        self.faults.script("GET", forward_then_reply(CUT), lambda request: (self.db.put(self.key, 1), non_node_response(502))[1])
         self.assertEqual([one.value for one in itertools.islice(changes, 2)], [0, 1])
         self.faults.script("GET", problem(410, 22, "compacted"))
         self.assertRaises(tidemark.Compacted, next, changes)

@@ -14,7 +14,7 @@ from stack import Stack
 class Gevent(unittest.TestCase):
     def test_clients_from_before_the_fork_work_in_greenlets(self):
         stack = self.enterContext(Stack())
-        cluster, port = " ".join(nodes.guarded(stack)), stack.port()
+        cluster, port = " ".join(nodes.start_secured_node(stack)), stack.port()
         server = stack.start([
             sys.executable, "-m", "gunicorn", "--preload", "-k", "gevent", "--timeout", "100", "--bind",
             f"127.0.0.1:{port}", "--chdir", pathlib.Path(__file__).absolute().parent, "gevent_app:app"

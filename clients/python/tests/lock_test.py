@@ -13,7 +13,16 @@ from unittest import mock
 import nodes
 import tidemark
 from loopback import TIMEOUT, wait_for
-from support import CUT, HOUR, STACK, Case, Handler, problem, run_example, then
+from support import (
+    CUT,
+    HOUR,
+    STACK,
+    Case,
+    Handler,
+    forward_then_reply,
+    problem,
+    run_example,
+)
 from tidemark import Session, _lock
 
 DENIED = problem(401, 10, "access_denied")
@@ -39,7 +48,7 @@ class LockCase(Case):
             self.skipped += 0 if future.done() else seconds
             return wait(future, 0)
 
-        self.enterContext(mock.patch("tidemark._lock.Wait", when_due))
+        self.enterContext(mock.patch("tidemark._lock.FutureWait", when_due))
         return due.release
 
     def waiter(self, **options):
@@ -151,9 +160,9 @@ class Lock(LockCase):
         self.db.put(self.key, "theirs")
         waiter = self.waiter()
         wait_for(self.polls)
-        nodes.next_term(self.cluster)
+        nodes.force_next_term(self.cluster)
         caller = getattr(self.through, "_inner", self.through)._operations.caller
-        with mock.patch.object(caller, "_timeout", 0.05), mock.patch("tidemark._lock.POLL_SECONDS", 0.01):
+        with mock.patch.object(caller, "_timeout", 0.05), mock.patch("tidemark._lock.LONG_POLL_SECONDS", 0.01):
             self.faults.meddle = lambda _: problem(503, 11)
             self.db.put(self.key, "theirs")
             self.faults.seen.clear()
@@ -201,7 +210,7 @@ class Lock(LockCase):
         renew = self.renew_often()
         for renewals in 1, 2:
             with self.assertLogs("tidemark") as logs, self.through.lock(self.key, ttl=HOUR) as held:
-                self.faults.script("PUT", then(CUT), DENIED)
+                self.faults.script("PUT", forward_then_reply(CUT), DENIED)
                 renew()
                 wait_for(lambda: logs.output)
                 if renewals == 2:
@@ -253,7 +262,7 @@ class Lock(LockCase):
     def test_wait_lost_wakes_by_the_clock_while_the_thread_hangs(self):
         self.renew_often()
         with self.assertRaises(tidemark.LockLost), self.db.lock(self.key, ttl=HOUR) as held:
-            self.skipped = _lock._TRUSTED_SHARE * HOUR - 0.3
+            self.skipped = _lock._TRUSTED_TTL_FRACTION * HOUR - 0.3
             self.assertTrue(self.threads.submit(held.wait_lost).result(TIMEOUT))
 
     def test_a_success_of_long_ago_is_not_taken_for_the_lock(self):
@@ -267,18 +276,18 @@ class Lock(LockCase):
         self.assertEqual([next(changes).kind, next(changes).kind, next(changes).index], ["write", "delete", token])
 
     def test_an_acquire_with_an_unknown_outcome_removes_only_its_own_key(self):
-        self.faults.script("PUT", then(CUT), DENIED)
+        self.faults.script("PUT", forward_then_reply(CUT), DENIED)
         self.assertRaises(tidemark.MayHaveHappened, self.waiter().result)
         wait_for(lambda: self.db.read(self.key) is None)
         self.db.put(self.key, "theirs")
-        self.faults.script("PUT", then(CUT), DENIED)
+        self.faults.script("PUT", forward_then_reply(CUT), DENIED)
         self.assertRaises(tidemark.MayHaveHappened, self.waiter().result)
         wait_for(lambda: all(thread.name != "tidemark-lock" for thread in threading.enumerate()))
         self.assertEqual(self.db.get(self.key), "theirs")
 
     def test_a_waiter_does_not_wait_for_its_own_key(self):
         self.db.put(self.key, "theirs")
-        self.faults.script("PUT", Handler.forward, then(CUT), DENIED)
+        self.faults.script("PUT", Handler.forward, forward_then_reply(CUT), DENIED)
         waiter = self.waiter()
         wait_for(self.polls)
         self.db.delete(self.key)
@@ -302,7 +311,7 @@ class Lock(LockCase):
         first = self.waiter()
         wait_for(self.polls)
         second = self.waiter(timeout=None)
-        wait_for(lambda: self.through._locks.get().queues[self.key].turn._waiters)
+        wait_for(lambda: self.through._locks.get().queues_by_name[self.key].first_waiter_permit._waiters)
         self.assertRaises(tidemark.LockTimeout, self.waiter(timeout=0.1).result)
         self.through.close()
         for waiter in first, second:
@@ -311,7 +320,7 @@ class Lock(LockCase):
     def test_wait_lost_notices_a_suspension_during_the_wait(self):
         with self.assertRaises(tidemark.LockLost), self.db.lock(self.key, ttl=HOUR) as held:
             loss = self.threads.submit(held.wait_lost)
-            wait_for(lambda: held._lease._watchers)
+            wait_for(lambda: held._lease._loss_waiters)
             self.skipped = HOUR
             self.assertTrue(loss.result(TIMEOUT))
 

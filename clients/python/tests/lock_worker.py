@@ -6,29 +6,29 @@ import sys
 import time
 
 import tidemark
-from support import Blocking
+from support import BlockingAdapter
 
 
-def say(*event):
+def print_event(*event):
     print(json.dumps(event), flush=True)
 
 
-def use(held):
+def use_lock(held):
     now = time.monotonic()
     if not held.lost:
-        say("used", now, held.fencing_token)
+        print_event("used", now, held.fencing_token)
 
 
-db = tidemark.Client(timeout=5) if sys.argv[1] == "threads" else Blocking(tidemark.AsyncClient(timeout=5))
+db = tidemark.Client(timeout=5) if sys.argv[1] == "threads" else BlockingAdapter(tidemark.AsyncClient(timeout=5))
 while sys.stdin.readline():
     held, was_lost = None, False
     while not held:
         try:
             with contextlib.suppress(tidemark.Unavailable, tidemark.MayHaveHappened), db.lock("lock", ttl=2) as held:
-                use(held)
-                say("holding")
+                use_lock(held)
+                print_event("holding")
                 sys.stdin.readline()
-                use(held)
+                use_lock(held)
         except tidemark.LockLost:
             was_lost = True
-    say("done", was_lost)
+    print_event("done", was_lost)

@@ -9,8 +9,8 @@ import wsgiref.util
 import tidemark
 import tidemark.asgi
 import tidemark.wsgi
-from support import Case, bare
-from tidemark._cookie import Cookie
+from support import Case, non_node_response
+from tidemark._cookie import SessionCookie
 
 # clients/js/tests/express.test.js has the same.
 SIGNED = "tidemark=9f3a1c20:12:2:5be1c09a.PiHiAqRF9JmIcNGQNpGHNYLmSWgfqAcTbBtpYwxV7A0"
@@ -42,29 +42,29 @@ class Signing(unittest.TestCase):
         self.assertRaises(TypeError, tidemark.sign_token, "new", "secret")
 
     def test_the_first_wrong_signature_is_a_warning(self):
-        cookie = Cookie("secret")
+        cookie = SessionCookie("secret")
         with self.assertNoLogs("tidemark"):
             for header in "", "tidemark=", "tidemark=none", SIGNED:
-                cookie.session(header, None)
+                cookie.parse_session(header, None)
         with self.assertLogs("tidemark") as logs:
             for _ in range(2):
-                cookie.session(SIGNED[:-1], None)
+                cookie.parse_session(SIGNED[:-1], None)
         self.assertEqual(["wrong signature" in line for line in logs.output], [True])
 
     def test_a_visitor_with_a_login_cookie_is_not_new(self):
         for header, options, token in [("a=1", {}, "new"), ("a=1; __Host-session=x", {}, None),
                                        ("a=1", {"login_cookies": ["a"]}, None)]:
-            self.assertEqual(Cookie("secret", assume_new=True, **options).session(header, None).token, token)
+            self.assertEqual(SessionCookie("secret", assume_new=True, **options).parse_session(header, None).token, token)
 
     def test_the_cookie_may_be_percent_encoded(self):
-        self.assertEqual(Cookie("secret").session(SIGNED.replace(":", "%3A"), None).token, "9f3a1c20:12:2:5be1c09a")
+        self.assertEqual(SessionCookie("secret").parse_session(SIGNED.replace(":", "%3A"), None).token, "9f3a1c20:12:2:5be1c09a")
 
     def test_a_user_whose_write_is_in_doubt_is_not_assumed_to_be_new(self):
-        cookie = Cookie("secret", assume_new=True)
-        (session := cookie.session("", None))._doubt()
-        header = cookie.add_to([], session, False)[0][1]
+        cookie = SessionCookie("secret", assume_new=True)
+        (session := cookie.parse_session("", None))._mark_in_doubt()
+        header = cookie.add_to_headers([], session, False)[0][1]
         self.assertNotIn("Max-Age=0", header)
-        self.assertIsNone(cookie.session(header.partition(";")[0], None).token)
+        self.assertIsNone(cookie.parse_session(header.partition(";")[0], None).token)
 
 
 class Wsgi(Case):
@@ -139,7 +139,7 @@ class Wsgi(Case):
         self.assertEqual(self.headers, own)
 
     def test_a_hook_that_raises_fails_the_call(self):
-        cookie = "tidemark=" + Cookie("secret").value(tidemark.Session(self.foreign_token()))
+        cookie = "tidemark=" + SessionCookie("secret").signed_value(tidemark.Session(self.foreign_token()))
         with self.assertLogs("tidemark"), self.assertRaises(ZeroDivisionError):
             self.request(True, cookie, on_lost=lambda request, error: 1 / 0)
         self.assertIsNone(self.db.read(self.key))
@@ -159,16 +159,16 @@ class Wsgi(Case):
 
     def test_a_refused_token_calls_the_hook_and_is_replaced(self):
         token, lost = self.foreign_token(), []
-        cookie = "tidemark=" + Cookie("secret").value(tidemark.Session(token))
+        cookie = "tidemark=" + SessionCookie("secret").signed_value(tidemark.Session(token))
         with self.assertLogs("tidemark"):
             header, _ = self.request(False, cookie, on_lost=lambda request, error: lost.append(error.reason))
         self.assertEqual((self.request(False, header.partition(";")[0]), lost), ([], ["token_other_cluster"]))
         self.assertNotIn(self.sent(), (None, token))
 
     def test_the_format_is_that_of_the_javascript_package(self):
-        self.assertEqual(Cookie("secret").session(SIGNED, None).token, "9f3a1c20:12:2:5be1c09a")
+        self.assertEqual(SessionCookie("secret").parse_session(SIGNED, None).token, "9f3a1c20:12:2:5be1c09a")
         for secret in "", [], None:
-            self.assertRaises(ValueError, Cookie, secret)
+            self.assertRaises(ValueError, SessionCookie, secret)
 
 
 class Asgi(Wsgi):
@@ -254,7 +254,7 @@ class WsgiBodies(Case):
 
     def test_a_write_with_an_open_outcome_takes_the_token_out_of_the_cookie(self):
         proxy = self.proxy()
-        proxy.script("PUT", bare(400))
+        proxy.script("PUT", non_node_response(400))
 
         def app(_, start_response):
             self.assertRaises(tidemark.MayHaveHappened, self.client(proxy.endpoint).put, self.key, 1)

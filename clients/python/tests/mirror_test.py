@@ -8,7 +8,7 @@ import unittest.mock
 import nodes
 import tidemark
 from loopback import wait_for
-from support import CUT, HOUR, Case, problem, run_example, then
+from support import CUT, HOUR, Case, forward_then_reply, problem, run_example
 from tidemark import Session
 
 
@@ -105,13 +105,13 @@ class Mirror(Case):
         self.assertEqual([strict.get(self.key, session=visitor), mirror.get(self.key, session=visitor),
                           mirror.get(self.key, session=writer)], ["new"] * 3)
         lossy = self.proxy()
-        lossy.script("PUT", then(CUT), problem(401, 10, "access_denied"))
+        lossy.script("PUT", forward_then_reply(CUT), problem(401, 10, "access_denied"))
         self.assertRaises(tidemark.MayHaveHappened, self.client(lossy.endpoint).put, self.key, "last", session=unsure)
         self.assertEqual(mirror.get(self.key, session=unsure), "last")
 
     def hold_long_polls(self):
         """Returns a mirror whose long polls are answered when the event is set, and the queue of their answers."""
-        self.enterContext(unittest.mock.patch("tidemark._mirror._CATCH_UP_SECONDS", 100))
+        self.enterContext(unittest.mock.patch("tidemark._mirror._CATCH_UP_WAIT_SECONDS", 100))
         answers, gate = queue.Queue(), self.gate()
 
         def meddle(request):
@@ -140,7 +140,7 @@ class Mirror(Case):
         self.assertRaises(tidemark.HistoryLost, mirror.get, self.key, session=forged)
 
     def test_a_late_long_poll_does_not_move_the_copy_back(self):
-        for between in lambda: None, lambda: nodes.next_term(self.cluster):
+        for between in lambda: None, lambda: nodes.force_next_term(self.cluster):
             mirror, answers, gate = self.hold_long_polls()
             self.db.put(self.key, "first")
             answers.get()
@@ -191,7 +191,7 @@ class Mirror(Case):
 
     def test_a_token_of_an_earlier_term_is_judged_once(self):
         cookie = self.user.token
-        nodes.next_term(self.cluster)
+        nodes.force_next_term(self.cluster)
         mirror = self.mirror()
         self.assertEqual([mirror.get(self.key, session=Session(cookie)) for _ in range(3)], [["old"]] * 3)
         self.assertEqual((mirror.hits, mirror.misses), (2, 1))
@@ -263,7 +263,7 @@ class Mirror(Case):
     def test_a_session_with_an_open_write_is_served_by_a_node(self):
         mirror, _, _ = self.held_mirror()
         lossy = self.proxy()
-        lossy.script("PUT", then(CUT), problem(401, 10, "access_denied"))
+        lossy.script("PUT", forward_then_reply(CUT), problem(401, 10, "access_denied"))
         self.assertRaises(tidemark.MayHaveHappened, self.client(lossy.endpoint).put, self.key, "new", session=self.user)
         self.assertEqual((mirror.get(self.key, session=self.user), mirror.hits), ("new", 0))
 

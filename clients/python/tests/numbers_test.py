@@ -7,7 +7,7 @@ from unittest import mock
 
 import tidemark
 from support import Case
-from tidemark._cookie import Cookie
+from tidemark._cookie import SessionCookie
 
 HUGE = 10 ** 30, 1e308
 VALUES = "60", math.nan, None, 0, *HUGE
@@ -78,7 +78,7 @@ class Numbers(Case):
         self.check("timeout", mirror.wait, dict.fromkeys([0, *HUGE], False))
 
     def test_the_lifetime_of_the_cookie(self):
-        self.check("max_age", lambda age: min(Cookie("secret", max_age=age).max_age, YEAR),
+        self.check("max_age", lambda age: min(SessionCookie("secret", max_age=age).max_age, YEAR),
                    {"60": 60, 0: 0, **dict.fromkeys(HUGE, YEAR)})
 
 

@@ -49,7 +49,7 @@ class Mirror(Case):
 
     def cut_off(self, answer=STALE):
         self.renewal = lambda _: answer
-        with mock.patch("tidemark._mirror._OUTAGE_SECONDS", 0.1):
+        with mock.patch("tidemark._mirror._OUTAGE_TIMEOUT_SECONDS", 0.1):
             self.assertEqual(self.get(), ("old", 2.25 * HOUR))
 
     def test_after_the_first_read_of_an_outage_the_copy_answers_without_a_request(self):
@@ -74,25 +74,25 @@ class Mirror(Case):
         self.assertEqual(self.mirror.hits, 1)
 
     def test_without_an_outage_an_old_copy_is_renewed(self):
-        with mock.patch("tidemark._mirror._OUTAGE_SECONDS", 100):
+        with mock.patch("tidemark._mirror._OUTAGE_TIMEOUT_SECONDS", 100):
             self.assertEqual((self.get()[1], self.mirror.hits, self.mirror.stale_hits), (None, 1, 0))
 
     def test_a_copy_that_gets_too_old_during_a_read_still_answers(self):
         self.renewal = lambda _: STALE
         clock = itertools.chain([(0, 0)], itertools.repeat((2 * HOUR, 0)))
-        with mock.patch("tidemark._mirror._now", clock.__next__), mock.patch("tidemark._mirror._OUTAGE_SECONDS", 0.1):
+        with mock.patch("tidemark._mirror._now", clock.__next__), mock.patch("tidemark._mirror._OUTAGE_TIMEOUT_SECONDS", 0.1):
             self.assertEqual(self.mirror.get(self.key, session=Session("new")), "old")
 
     def test_a_refusal_is_no_outage(self):
         self.renewal = lambda _: problem(401, 10, "access_denied")
-        with mock.patch("tidemark._mirror._OUTAGE_SECONDS", 100):
+        with mock.patch("tidemark._mirror._OUTAGE_TIMEOUT_SECONDS", 100):
             self.assertEqual((self.get()[1], self.mirror.hits), (None, 0))
 
     def test_the_outage_ends_when_a_node_answers(self):
         self.cut_off()
         self.renewal = lambda request: request.forward()
         self.polls_go_on.set()
-        with mock.patch("tidemark._mirror._OUTAGE_SECONDS", 100):
+        with mock.patch("tidemark._mirror._OUTAGE_TIMEOUT_SECONDS", 100):
             wait_for(lambda: self.get()[0] == "new")
             self.assertEqual(self.get(), ("new", None))
 

@@ -5,7 +5,7 @@ import unittest
 import urllib.parse
 
 import tidemark
-from support import Case, bare
+from support import Case, non_node_response
 
 
 def like_nginx(request):
@@ -13,7 +13,7 @@ def like_nginx(request):
     path, mark, query = request.path.partition("?")
     path = posixpath.normpath(urllib.parse.unquote(path))
     if len(request.path) > 8192 or not path.startswith("/kv/"):
-        return bare(414 if len(request.path) > 8192 else 404)
+        return non_node_response(414 if len(request.path) > 8192 else 404)
     request.path = urllib.parse.quote(path.removeprefix("/kv")) + mark + query
     return request.forward()
 
@@ -55,7 +55,7 @@ class Proxies(Case):
                          ["", "&after=a", "&cursor=c"])
 
     def test_the_404_of_a_proxy_is_an_error_and_the_key_stays_out_of_the_path(self):
-        self.faults.script("GET", bare(404))
+        self.faults.script("GET", non_node_response(404))
         self.assertRaises(tidemark.NoEffect, self.client(self.faults.endpoint).get, self.key)
         self.assertEqual([one.path.partition("?")[0] for one in self.faults.seen], ["/v1/key"])
 

@@ -10,8 +10,16 @@ from unittest import mock
 import nodes
 import tidemark
 from loopback import wait_for
-from support import STACK, Case, bare, fake_clock, lazy_replica, problem, virtual_time
-from tidemark._evidence import Answer
+from support import (
+    STACK,
+    Case,
+    fake_clock,
+    lazy_replica,
+    non_node_response,
+    problem,
+    virtual_time,
+)
+from tidemark._evidence import ProbeResult
 from tidemark._router import Router
 from tidemark._tries import Tries
 
@@ -55,7 +63,7 @@ class Routes(Case):
 
     def test_a_plain_list_returns_to_a_proxy_that_hides_the_health_check(self):
         db, failures = self.client(self.both), [problem(503, 11)]
-        self.first.meddle = lambda one: bare(404) if is_probe(one) else failures.pop() if failures else one.forward()
+        self.first.meddle = lambda one: non_node_response(404) if is_probe(one) else failures.pop() if failures else one.forward()
         db.get(self.key)
         self.reads_until_first(db)
 
@@ -75,9 +83,9 @@ class Routes(Case):
             self.assertRaisesRegex(ValueError, '^route must be "ordered" or', self.client, self.both, route=wrong)
 
     def test_probes_work_with_tls_and_access_tokens(self):
-        endpoint, ca, token = nodes.guarded(self.enterContext(type(STACK)()))
+        endpoint, ca, token = nodes.start_secured_node(self.enterContext(type(STACK)()))
         db = self.client([f"127.0.0.1:{STACK.port()}", endpoint], ca=ca, access_token=token, route="nearest")
-        probed = self.enterContext(mock.patch.object(Router, "probed", autospec=True, side_effect=Router.probed))
+        probed = self.enterContext(mock.patch.object(Router, "on_probe_result", autospec=True, side_effect=Router.on_probe_result))
         wait_for(lambda: db.get("k") or any((call.args[1], call.args[2].health) == (1, "ready")
                                             for call in probed.call_args_list))
         self.assertEqual(db.route.endpoint, endpoint)
@@ -96,7 +104,7 @@ class Routes(Case):
 
     def test_only_token_reads_that_a_node_should_serve_by_itself_are_sampled(self):
         db, user = self.client(self.both, route="nearest"), tidemark.Session("new")
-        with mock.patch.object(Router, "sampled") as sampled:
+        with mock.patch.object(Router, "on_read_sampled") as sampled:
             db.put(self.key, 1, session=user)
             db.get(self.key)
             db.get(self.key, session=user, max_staleness=0)
@@ -107,22 +115,22 @@ class Routes(Case):
             self.assertEqual(sampled.call_count, 2)
 
     def test_a_refusal_by_the_next_endpoint_does_not_fail_a_slow_try(self):
-        db, has_refused, assess = self.client(self.both, timeout=10), self.gate(), tidemark._calls.Caller._assess
+        db, has_refused, assess = self.client(self.both, timeout=10), self.gate(), tidemark._calls.Caller._classify_result
         make_overdue = self.enterContext(virtual_time())
         db.put(self.key, 0)
         self.first.meddle = lambda one: make_overdue() or (has_refused.wait() and one.forward())
         self.second.meddle, self.second.ignores_probes = lambda _: DENIED, True
-        with mock.patch("tidemark._calls.Caller._assess", lambda *given: (assess(*given), has_refused.set())[0]):
+        with mock.patch("tidemark._calls.Caller._classify_result", lambda *given: (assess(*given), has_refused.set())[0]):
             for call in lambda: db.put(self.key, 1).value, lambda: db.get(self.key):
                 has_refused.clear()
                 self.assertEqual(call(), 1)
         self.assertEqual((len(self.second.seen), db.route.reason), (2, "first"))
 
     def test_a_slow_try_is_not_closed_only_to_be_sent_again_when_all_connections_are_busy(self):
-        is_overdue, choose, make_overdue = self.gate(), Tries.choose, self.enterContext(virtual_time())
+        is_overdue, choose, make_overdue = self.gate(), Tries.choose_target, self.enterContext(virtual_time())
         self.first.script("GET", lambda one: make_overdue() or (is_overdue.wait() and one.forward()))
-        with mock.patch.object(Tries, "choose",
-                               lambda tries, now: (tries.open and is_overdue.set()) or choose(tries, now)):
+        with mock.patch.object(Tries, "choose_target",
+                               lambda tries, now: (tries.pending and is_overdue.set()) or choose(tries, now)):
             self.client(self.first.endpoint, timeout=10, max_connections=1).get(self.key)
         self.assertEqual(len(self.first.seen), 1)
 
@@ -149,8 +157,8 @@ class Processes(Case):
             if (child := os.fork()) == 0:
                 try:
                     random.seed(1)
-                    router = db._operations.caller._routing.get().router
-                    os.write(writing, f"{router.reason} {router._random()}".encode())
+                    router = db._operations.caller._manager.get().router
+                    os.write(writing, f"{router.switch_reason} {router._random()}".encode())
                 finally:
                     os._exit(0)
             os.close(writing)
@@ -180,18 +188,18 @@ class Processes(Case):
     def test_an_answer_that_is_found_late_does_not_make_its_endpoint_slow(self):
         router = Router(2, True, lambda: 0)
         for at, seconds in enumerate((0.001, 0.08)):
-            router.probed(at, Answer("ready", seconds, seconds), 0)
-        router.settle(0)
+            router.on_probe_result(at, ProbeResult("ready", seconds, seconds), 0)
+        router.choose_initial_endpoint(0)
         for least, home in (0.0005, 0), (0.0005, 0), (0.1, 0), (0.1, 1):
-            router.probed(0, Answer("ready", least, 10), 0)
-            self.assertEqual(router.home, home)
+            router.on_probe_result(0, ProbeResult("ready", least, 10), 0)
+            self.assertEqual(router.current_endpoint, home)
 
     def test_a_reply_may_show_that_no_endpoint_of_the_chosen_cluster_is_left(self):
         router = Router(2, False, lambda: 0)
-        router.served(0, "a" * 8, 0)
-        router.remove(0, 0)
-        router.served(1, "b" * 8, 0)
-        self.assertEqual(router.order(0), [1])
+        router.on_cluster_reported(0, "a" * 8, 0)
+        router.remove_endpoint(0, 0)
+        router.on_cluster_reported(1, "b" * 8, 0)
+        self.assertEqual(router.rank_endpoints(0), [1])
 
 
 if __name__ == "__main__":

@@ -7,7 +7,7 @@ import unittest
 import tidemark
 from loopback import wait_for
 from support import Case, lazy_replica
-from tidemark._cookie import Cookie
+from tidemark._cookie import SessionCookie
 
 
 def token(index, term=1):
@@ -42,13 +42,13 @@ class Lazy(Case):
         self.assertEqual(self.db.get(self.key, session=self.user), "new")
 
     def test_after_include_no_mirror_takes_a_user_without_a_token_for_new(self):
-        cookie, job = Cookie("secret"), tidemark.Session()
+        cookie, job = SessionCookie("secret"), tidemark.Session()
         self.db.put(self.key, "new", session=job)
         self.user.include(job)
-        line = cookie.add_to([], self.user, False)[0][1]
+        line = cookie.add_to_headers([], self.user, False)[0][1]
         self.assertIn("Max-Age=3600;", line)
         mirror = self.db.mirror(self.prefix, assume_new=True)
-        self.assertEqual(mirror.get(self.key, session=cookie.session(line, None)), "new")
+        self.assertEqual(mirror.get(self.key, session=cookie.parse_session(line, None)), "new")
 
     def test_a_mirror_hides_no_lost_token_even_beyond_its_bound(self):
         self.db.put(self.key, "old", session=self.user)

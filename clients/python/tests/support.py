@@ -19,14 +19,14 @@ import tidemark
 from loopback import in_background
 from rig.pages import examples
 from stack import Stack
-from tidemark._steps import any_of
+from tidemark._steps import wait_for_any_task
 from tidemark._tries import Tries
 
 STACK = Stack()
 atexit.register(STACK.close)
-cluster = functools.cache(lambda: nodes.three(STACK))
-other_cluster = functools.cache(lambda: nodes.single(STACK))
-lazy_replica = functools.cache(lambda: nodes.lazy(STACK))
+cluster = functools.cache(lambda: nodes.start_three_nodes(STACK))
+other_cluster = functools.cache(lambda: nodes.start_single_node(STACK))
+lazy_replica = functools.cache(lambda: nodes.start_lazy_replica(STACK))
 HOUR = 3600
 CUT = "cut"
 
@@ -43,7 +43,7 @@ def problem(status, code, reason=None, effect="none"):
     return status, {"Content-Type": "application/problem+json"}, json.dumps(body).encode()
 
 
-def bare(status):
+def non_node_response(status):
     return status, {"Content-Type": "text/html"}, b"<h1>A proxy's page</h1>"
 
 
@@ -62,10 +62,10 @@ class Proxy(http.server.ThreadingHTTPServer):
 
     def script(self, method, *steps):
         """The next requests with this method get these answers, or those of these functions."""
-        left = list(steps)
+        remaining_steps = list(steps)
 
         def meddle(request):
-            step = left.pop(0) if left and request.command == method else Handler.forward
+            step = remaining_steps.pop(0) if remaining_steps and request.command == method else Handler.forward
             return step(request) if callable(step) else step
 
         self.meddle = meddle
@@ -96,7 +96,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if self.server.ignores_probes and self.path == "/readyz":
             answer = self.forward()
         else:
-            self.server.seen.append(Seen(self.command, self.path, self.headers, self.client_address[1]))
+            self.server.seen.append(SeenRequest(self.command, self.path, self.headers, self.client_address[1]))
             answer = self.server.meddle(self)
         if answer == CUT:
             self.close_connection = True
@@ -118,12 +118,12 @@ class Handler(http.server.BaseHTTPRequestHandler):
         pass
 
 
-class Seen:
+class SeenRequest:
     def __init__(self, command, path, headers, port):
         self.command, self.path, self.headers, self.port = command, path, headers, port
 
 
-def then(answer):
+def forward_then_reply(answer):
     """The node carries the request out, but this answer comes back."""
     return lambda request: request.forward() and answer
 
@@ -144,73 +144,73 @@ def virtual_time(hangs=lambda _: False, early=0):
     The clock also jumps over the wait for an endpoint for whose name `hangs` is true. Timers are `early` seconds early.
     Yields a function that makes the waiting call's latest try overdue. A proxy calls it when it holds a request back.
     """
-    now, real_wait, overdue = time.monotonic(), Tries.wait, threading.Semaphore(0)
+    now, real_wait, overdue = time.monotonic(), Tries.wait_for_any, threading.Semaphore(0)
 
     def wait_briefly(tries):
-        if len(tries.open) == 1:
+        if len(tries.pending) == 1:
             return (yield from real_wait(tries, now + 0.01))
         # The real wait for several tries would never time out on a clock that stands still.
-        if all(one.task.step for one in tries.open):
-            yield any_of([one.task for one in tries.open], 0.01)
-            for one in tries.open:
-                one.task.poll()
+        if all(pending_try.task.waiting_for for pending_try in tries.pending):
+            yield wait_for_any_task([pending_try.task for pending_try in tries.pending], 0.01)
+            for pending_try in tries.pending:
+                pending_try.task.poll()
         return (yield from real_wait(tries, now))
 
     def wait(tries, until):
         nonlocal now
-        while not all(hangs(one.endpoint.name) for one in tries.open):
-            if ended := (yield from wait_briefly(tries)):
-                return ended
+        while not all(hangs(pending_try.endpoint.name) for pending_try in tries.pending):
+            if ended_try := (yield from wait_briefly(tries)):
+                return ended_try
             if overdue.acquire(blocking=False):
-                now = tries.open[-1].attempt.overdue_at
+                now = tries.pending[-1].attempt.overdue_at
                 return None
-            resolver = tries.open[-1].endpoint.resolver
-            if now < until < now + 0.01 and not resolver.is_literal and not resolver.pending:
+            resolver = tries.pending[-1].endpoint.resolver
+            if now < until < now + 0.01 and not resolver.is_ip_literal and not resolver.pending_lookup:
                 break  # the call polls for a DNS lookup, which has ended
         now = max(now, until - early)
         return None
 
-    with fake_clock(lambda: now), mock.patch.object(Tries, "wait", wait):
+    with fake_clock(lambda: now), mock.patch.object(Tries, "wait_for_any", wait):
         yield overdue.release
 
 
-class Blocking:
+class BlockingAdapter:
     """Lets the same tests drive the client for asyncio. Each call has another event loop."""
 
     def __init__(self, inner):
         self._inner = inner
 
     def __getattr__(self, name):
-        found = getattr(self._inner, name)
-        return (lambda *given, **named: self._wait(found(*given, **named))) if callable(found) else found
+        attribute = getattr(self._inner, name)
+        return (lambda *args, **kwargs: self._run_to_completion(attribute(*args, **kwargs))) if callable(attribute) else attribute
 
     def __iter__(self):
         return self
 
     def __next__(self):
         try:
-            return self._wait(anext(self._inner))
+            return self._run_to_completion(anext(self._inner))
         except StopAsyncIteration:
             raise StopIteration from None
 
     @staticmethod
-    def _wait(result):
+    def _run_to_completion(result):
         async def wait():
             return await result
 
         result = asyncio.run(wait()) if inspect.isawaitable(result) else result
         is_async = isinstance(result, tidemark.AsyncScan | tidemark.AsyncChanges | tidemark.AsyncMirror)
         if isinstance(result, contextlib.AbstractAsyncContextManager):
-            return Blocking._entered(result)
-        return Blocking(result) if is_async else result
+            return BlockingAdapter._as_sync_context(result)
+        return BlockingAdapter(result) if is_async else result
 
     @staticmethod
     @contextlib.contextmanager
-    def _entered(manager):
+    def _as_sync_context(manager):
         with asyncio.Runner() as runner, contextlib.ExitStack() as stack:
             entered = runner.run(manager.__aenter__())
             stack.push(lambda *error: runner.run(manager.__aexit__(*error)))
-            yield Blocking(entered)
+            yield BlockingAdapter(entered)
 
 
 class Case(unittest.TestCase):
@@ -227,7 +227,7 @@ class Case(unittest.TestCase):
         if timeout is not None:
             options["timeout"] = timeout
         db = (tidemark.AsyncClient if self.is_async else tidemark.Client)(endpoints, **options)
-        db = Blocking(db) if self.is_async else db
+        db = BlockingAdapter(db) if self.is_async else db
         self.addCleanup(db.close)
         return db
 

@@ -31,7 +31,7 @@ class Threads(Case):
                 self.inherited.run(super().run)
 
         self.enterContext(mock.patch("threading.Thread", Inheriting))
-        self.enterContext(mock.patch("tidemark._session._THREADS_INHERIT", True, create=True))
+        self.enterContext(mock.patch("tidemark._session._THREADS_INHERIT_CONTEXT", True, create=True))
 
     def test_a_pools_thread_does_not_keep_its_first_users_session(self):
         db, async_db = self.client(lazy_replica()), tidemark.AsyncClient(lazy_replica(), timeout=100)

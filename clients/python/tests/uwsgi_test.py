@@ -26,7 +26,7 @@ class Uwsgi(unittest.TestCase):
     def test_the_master_has_no_thread_and_a_worker_has_the_mirror(self):
         stack = self.enterContext(Stack())
         (app := stack.dir / "app.py").write_text(APP)
-        port, url = stack.port(), f"{local_name()}:{nodes.single(stack).ports[0]}"
+        port, url = stack.port(), f"{local_name()}:{nodes.start_single_node(stack).ports[0]}"
         master = stack.start(["uwsgi_python3", "--master", "--enable-threads", "--die-on-term", "--wsgi-file", app,
                               "--http-socket", f"127.0.0.1:{port}"], port,
                              env={"TIDEMARK_URL": url, "PATH": "/usr/bin:" + os.environ["PATH"]})

@@ -41,7 +41,7 @@ class Handler:
             self.write(db)
         elif self.timing != "late":
             self.pending = self.case.pool.submit(self.write, db)
-            wait_for(lambda: not self.session or self.session._writes or self.pending.done())
+            wait_for(lambda: not self.session or self.session._pending_writes or self.pending.done())
         if self.kind == "throwing":
             raise ZeroDivisionError
         return *RESPONSES[self.kind], self.parts() if self.kind == "streaming" else [b"ab"]

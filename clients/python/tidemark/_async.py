@@ -4,11 +4,11 @@ import contextlib
 from collections.abc import AsyncIterator, Callable, Generator, Iterable, Sequence
 from typing import Any
 
-from ._base import BaseClient, BaseHeldLock, BaseLocking, BaseMirror
+from ._base import BaseClient, BaseHeldLock, BaseLockContext, BaseMirror
 from ._calls import Duration, MaxAge, max_age_seconds
 from ._lock import Lease
-from ._operations import Change, Entry, Scanner, Watcher, entry_of, version_of
-from ._session import Session, chosen
+from ._operations import Change, Entry, Scanner, Watcher, entry_of, expected_version
+from ._session import Session, resolve_session
 from ._steps import T, run_async
 
 
@@ -58,42 +58,42 @@ class AsyncChanges(AsyncIterator[Change]):
 class AsyncMirror(BaseMirror):
     async def get(self, key: str, default: Any = None, *, session: Session | None = None) -> Any:
         """Like `AsyncClient.get`, but from memory if the copy is fresh enough and has all that the session has seen."""
-        return await run_async(self._follower.get(key, default, *self._reader(session)))
+        return await run_async(self._sync.get(key, default, *self._read_arguments(session)))
 
     async def items(self, *, session: Session | None = None) -> dict[str, Any]:
         """Returns all mirrored keys with their values. Like `get`, uses memory if the copy is recent enough."""
-        return await run_async(self._follower.items(*self._reader(session)))
+        return await run_async(self._sync.items(*self._read_arguments(session)))
 
     async def wait(self, timeout: float = 10, *, session: Session | None = None) -> bool:
         """Waits until the mirror has caught up with the session. Returns False on timeout. Reads do not need this."""
-        return await run_async(self._follower.wait(timeout, chosen(session)))
+        return await run_async(self._sync.wait(timeout, resolve_session(session)))
 
 
 class AsyncHeldLock(BaseHeldLock):
     async def txn(self, operations: Iterable[Sequence[Any]], *, session: Session | None = None) -> list[list[Any]]:
         """Like the client's `txn`, but only while the lock is held. Otherwise it writes nothing and raises LockLost."""
-        return await run_async(self._lease.txn(list(operations), chosen(session or self._session)))
+        return await run_async(self._lease.txn(list(operations), resolve_session(session or self._session)))
 
     async def wait_lost(self, timeout: Duration | None = None) -> bool:
         """Waits until the lock is lost or released, or the timeout is over, and returns `lost`."""
         return await run_async(self._lease.wait_lost(timeout))
 
 
-class _AsyncLocking(BaseLocking, contextlib.AbstractAsyncContextManager[AsyncHeldLock]):
+class _AsyncLockContext(BaseLockContext, contextlib.AbstractAsyncContextManager[AsyncHeldLock]):
     """Holds a lock, as a context manager or as a decorator."""
 
-    def __init__(self, make: Callable[[], Any]) -> None:
-        self._make, self._block = make, make()
+    def __init__(self, make_context: Callable[[], Any]) -> None:
+        self._make_context, self._context = make_context, make_context()
 
     async def __aenter__(self) -> AsyncHeldLock:
-        self._use()
-        return await self._block.__aenter__()
+        self._mark_used()
+        return await self._context.__aenter__()
 
-    async def __aexit__(self, *error: object) -> bool | None:
-        return await self._block.__aexit__(*error)
+    async def __aexit__(self, *exc_info: object) -> bool | None:
+        return await self._context.__aexit__(*exc_info)
 
     def __call__(self, function: T) -> T:
-        return self._make()(function)
+        return self._make_context()(function)
 
 
 class AsyncClient(BaseClient):
@@ -102,28 +102,28 @@ class AsyncClient(BaseClient):
     async def get(self, key: str, default: Any = None, *, max_staleness: Duration | None = None,
                   stale_if_error: MaxAge = None, session: Session | None = None) -> Any:
         """Returns the value, or `default` if the key does not exist."""
-        reply = await run_async(self._operations.read(key, max_staleness, chosen(session), stale_if_error))
-        return reply.body if reply.found else default
+        reply = await run_async(self._operations.read(key, max_staleness, resolve_session(session), stale_if_error))
+        return reply.body if reply.is_ok else default
 
     async def read(self, key: str, *, max_staleness: Duration | None = None, stale_if_error: MaxAge = None,
                    session: Session | None = None) -> Entry | None:
         """Returns the value with its version, or None if the key does not exist."""
-        reply = await run_async(self._operations.read(key, max_staleness, chosen(session), stale_if_error))
+        reply = await run_async(self._operations.read(key, max_staleness, resolve_session(session), stale_if_error))
         return entry_of(key, reply)
 
     async def get_many(self, keys: Iterable[str], *, max_staleness: Duration | None = None,
                        stale_if_error: MaxAge = None, session: Session | None = None) -> dict[str, Any]:
         """Reads up to 1,000 keys from one consistent snapshot. Returns those that exist, with their values."""
-        return await run_async(self._operations.get_many(keys, max_staleness, chosen(session), stale_if_error))
+        return await run_async(self._operations.get_many(keys, max_staleness, resolve_session(session), stale_if_error))
 
     async def put(self, key: str, value: Any, *, ttl: Duration | None = None, if_version: str | int | None = None,
                   if_absent: bool = False, session: Session | None = None) -> Entry:
         """Writes the value at most once, even if retried. `if_version="*"` requires only that the key exists."""
-        return await run_async(self._operations.put(key, value, ttl, if_version, if_absent, chosen(session)))
+        return await run_async(self._operations.put(key, value, ttl, if_version, if_absent, resolve_session(session)))
 
     async def delete(self, key: str, *, if_version: str | int | None = None, session: Session | None = None) -> bool:
         """Deletes the key. Returns whether it existed."""
-        return await run_async(self._operations.delete(key, if_version, chosen(session)))
+        return await run_async(self._operations.delete(key, if_version, resolve_session(session)))
 
     async def compare_and_set(self, key: str, expected: Entry | None, value: Any, *, ttl: Duration | None = None,
                               session: Session | None = None) -> Entry:
@@ -131,24 +131,24 @@ class AsyncClient(BaseClient):
 
         If `expected` is None, the key must not exist.
         """
-        return await self.put(key, value, ttl=ttl, if_version=version_of(key, expected), session=session)
+        return await self.put(key, value, ttl=ttl, if_version=expected_version(key, expected), session=session)
 
     async def compare_and_delete(self, key: str, expected: Entry | None, *, session: Session | None = None) -> bool:
         """Deletes on the same condition as `compare_and_set`. Returns whether the key existed."""
-        return await self.delete(key, if_version=version_of(key, expected), session=session)
+        return await self.delete(key, if_version=expected_version(key, expected), session=session)
 
     async def increment(self, key: str, by: int = 1, *, ttl: Duration | None = None,
                         session: Session | None = None) -> int:
         """Adds `by` to the value (0 if absent) and returns the sum. `ttl` applies only if the key has no TTL yet."""
-        return await run_async(self._operations.increment(key, by, ttl, chosen(session)))
+        return await run_async(self._operations.increment(key, by, ttl, resolve_session(session)))
 
     async def expire(self, key: str, ttl: Duration, *, session: Session | None = None) -> bool:
         """Makes the key expire `ttl` seconds from now, and keeps its value. Returns whether the key existed."""
-        return await run_async(self._operations.expire(key, ttl, chosen(session)))
+        return await run_async(self._operations.expire(key, ttl, resolve_session(session)))
 
     async def take(self, key: str, default: Any = None, *, session: Session | None = None) -> Any:
         """Deletes the key and returns its value, or `default` if it does not exist. Only one caller gets the value."""
-        return await run_async(self._operations.take(key, default, chosen(session)))
+        return await run_async(self._operations.take(key, default, resolve_session(session)))
 
     async def update(self, key: str, function: Callable[[Any], Any], default: Any = None, *,
                      ttl: Duration | None = None, session: Session | None = None) -> Any:
@@ -156,33 +156,33 @@ class AsyncClient(BaseClient):
 
         Calls the function again if the key has changed meanwhile. Without `ttl`, the key expires when it would have.
         """
-        return await run_async(self._operations.update(key, function, default, ttl, chosen(session)))
+        return await run_async(self._operations.update(key, function, default, ttl, resolve_session(session)))
 
     async def delete_prefix(self, prefix: str, *, session: Session | None = None) -> int:
         """Deletes all keys with the prefix, in batches and so not atomically. Returns the number deleted."""
-        return await run_async(self._operations.delete_prefix(prefix, chosen(session)))
+        return await run_async(self._operations.delete_prefix(prefix, resolve_session(session)))
 
     async def txn(self, operations: Iterable[Sequence[Any]], *, session: Session | None = None) -> list[list[Any]]:
         """Executes the operations atomically, and returns them with the values that were read."""
-        return await run_async(self._operations.txn(operations, chosen(session)))
+        return await run_async(self._operations.txn(operations, resolve_session(session)))
 
     async def count(self, prefix: str = "", *, max_staleness: Duration | None = None, stale_if_error: MaxAge = None,
                     session: Session | None = None) -> int:
-        return await run_async(self._operations.count(prefix, max_staleness, chosen(session), stale_if_error))
+        return await run_async(self._operations.count(prefix, max_staleness, resolve_session(session), stale_if_error))
 
     def scan(self, prefix: str | None = None, *, start: str | None = None, end: str | None = None,
              after: str | None = None, limit: int | None = None, reverse: bool = False, keys_only: bool = False,
              page_size: int = 1000, max_staleness: Duration | None = None, stale_if_error: MaxAge = None,
              session: Session | None = None) -> AsyncScan:
         """Iterates over a prefix or the range [start, end). Each page is at least as recent as the previous one."""
-        return AsyncScan(Scanner(self._operations, chosen(session), prefix, start, end, after, limit, reverse,
+        return AsyncScan(Scanner(self._operations, resolve_session(session), prefix, start, end, after, limit, reverse,
                                  keys_only, page_size, max_staleness, stale_if_error))
 
     def changes(self, prefix: str | None = None, *, key: str | None = None, since: str | None = None,
                 keys_only: bool = False, max_staleness: Duration | None = None,
                 session: Session | None = None) -> AsyncChanges:
         """Iterates over the changes after `since`. By default, starts when the result is first awaited or iterated."""
-        return AsyncChanges(Watcher(self._operations, chosen(session), prefix, key, since, keys_only, max_staleness))
+        return AsyncChanges(Watcher(self._operations, resolve_session(session), prefix, key, since, keys_only, max_staleness))
 
     def mirror(self, prefix: str, *, max_staleness: Duration | None = None, assume_new: bool = False,
                stale_if_error: MaxAge = None) -> AsyncMirror:
@@ -192,29 +192,29 @@ class AsyncClient(BaseClient):
         from a copy that is up to `stale_if_error` old.
         """
         max_age = max_age_seconds(stale_if_error)
-        return AsyncMirror(self, self._follower(prefix, max_staleness), assume_new, max_age)
+        return AsyncMirror(self, self._start_mirror_sync(prefix, max_staleness), assume_new, max_age)
 
     def lock(self, name: str, *, ttl: Duration = 10, timeout: Duration | None = None,
-             session: Session | None = None) -> _AsyncLocking:
+             session: Session | None = None) -> _AsyncLockContext:
         """Acquires the lock, and renews it until the block ends. Raises LockLost on exit if it may have been lost."""
-        return _AsyncLocking(lambda: self._hold(name, ttl, timeout, session))
+        return _AsyncLockContext(lambda: self._hold_lock(name, ttl, timeout, session))
 
     @contextlib.asynccontextmanager
-    async def _hold(self, name: str, ttl: Duration, timeout: Duration | None,
-                    session: Session | None) -> AsyncIterator[AsyncHeldLock]:
+    async def _hold_lock(self, name: str, ttl: Duration, timeout: Duration | None,
+                         session: Session | None) -> AsyncIterator[AsyncHeldLock]:
         lease = Lease(self._operations, self._locks.get(), name, ttl)
         try:
-            await run_async(lease.acquire(timeout, chosen(session)))
+            await run_async(lease.acquire(timeout, resolve_session(session)))
             yield AsyncHeldLock(lease, session)
         finally:
             await run_async(lease.release())
         lease.raise_if_it_was_lost()
 
     async def status(self) -> dict[str, Any]:
-        return await run_async(self._operations.describe("status"))
+        return await run_async(self._operations.fetch_info("status"))
 
     async def members(self) -> dict[str, Any]:
-        return await run_async(self._operations.describe("members"))
+        return await run_async(self._operations.fetch_info("members"))
 
     async def close(self) -> None:
         """Stops the mirrors and the `changes` iterators, and closes the idle connections."""

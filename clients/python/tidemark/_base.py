@@ -7,20 +7,20 @@ from collections.abc import Iterable
 from typing import Literal
 
 from . import _environment
-from ._access import Access
+from ._access import AccessToken
 from ._calls import Caller, Duration
-from ._lock import Lease, Locks
-from ._mirror import Follower
+from ._lock import Lease, LockRegistry
+from ._mirror import MirrorSync
 from ._operations import Operations
 from ._routing import Route
-from ._session import Session, chosen, current_session
+from ._session import Session, current_session, resolve_session
 from ._steps import PerProcess
-from ._trust import Trust
+from ._trust import TrustStore
 
 
-def _close_all(followers: dict[tuple[str, int], Follower]) -> None:
-    for follower in list(followers.values()):
-        follower.close()
+def _close_mirrors(syncs: dict[tuple[str, int], MirrorSync]) -> None:
+    for sync in list(syncs.values()):
+        sync.close()
 
 
 class BaseClient:
@@ -35,50 +35,50 @@ class BaseClient:
         Without `endpoints`, it reads the environment variables TIDEMARK_URL (default: this machine), TIDEMARK_ROUTE,
         TIDEMARK_TOKEN_FILE and TIDEMARK_CA.
         """
-        access = Access(access_token, token_file)
+        access = AccessToken(access_token, token_file)
         if ca and tls:
             raise ValueError("give ca or tls, not both")
-        default_route, trust = "ordered", Trust(ca, tls)
+        default_route, trust_store = "ordered", TrustStore(ca, tls)
         if endpoints is None:
             default_route = route or _environment.route()
             endpoints = _environment.endpoints()
-            access = access if access.header else _environment.access()
-            trust = trust if trust.is_given else _environment.trust()
-        caller = Caller(endpoints, access, trust, timeout, max_connections, default_route if route is None else route)
+            access = access if access.header else _environment.access_token()
+            trust_store = trust_store if trust_store.is_configured else _environment.trust_store()
+        caller = Caller(endpoints, access, trust_store, timeout, max_connections, default_route if route is None else route)
         self._operations = Operations(caller, max_staleness)
-        self._followers: dict[tuple[str, int], Follower] = {}
-        self._locks = PerProcess(Locks)
-        weakref.finalize(self, _close_all, self._followers).atexit = False
+        self._mirror_syncs: dict[tuple[str, int], MirrorSync] = {}
+        self._locks = PerProcess(LockRegistry)
+        weakref.finalize(self, _close_mirrors, self._mirror_syncs).atexit = False
 
     @property
     def route(self) -> Route:
         """The endpoint in use, and why it was chosen. The logger "tidemark" logs each change at level INFO."""
         return self._operations.caller.route
 
-    def _follower(self, prefix: str, max_staleness: Duration | None) -> Follower:
-        bound = self._operations.bound(max_staleness)
-        bound = 1000 if bound is None else bound
-        if bound < 100:
+    def _start_mirror_sync(self, prefix: str, max_staleness: Duration | None) -> MirrorSync:
+        bound_ms = self._operations.max_staleness_ms(max_staleness)
+        bound_ms = 1000 if bound_ms is None else bound_ms
+        if bound_ms < 100:
             raise ValueError("the max_staleness of a mirror must be at least 0.1 seconds")
-        follower = self._followers.get((prefix, bound))
-        if follower is None or follower.closed:
-            if follower:
-                self._followers.pop((prefix, bound), None)
-            follower = self._followers.setdefault((prefix, bound), Follower(self._operations, prefix, bound / 1000))
-        follower.start()
-        return follower
+        sync = self._mirror_syncs.get((prefix, bound_ms))
+        if sync is None or sync.is_closed:
+            if sync:
+                self._mirror_syncs.pop((prefix, bound_ms), None)
+            sync = self._mirror_syncs.setdefault((prefix, bound_ms), MirrorSync(self._operations, prefix, bound_ms / 1000))
+        sync.start()
+        return sync
 
     def _close(self) -> None:
-        _close_all(self._followers)
+        _close_mirrors(self._mirror_syncs)
         self._operations.close()
 
 
-class BaseLocking:
+class BaseLockContext:
     """The result of `lock`, which serves one `with` block, or any number of calls of a decorated function."""
 
     _is_used = False
 
-    def _use(self) -> None:
+    def _mark_used(self) -> None:
         if self._is_used:
             raise RuntimeError("the result of lock() serves only one `with` block: call lock() again for each block")
         self._is_used = True
@@ -109,31 +109,31 @@ class BaseHeldLock:
 
 
 class BaseMirror:
-    def __init__(self, client: BaseClient, follower: Follower, assume_new: bool, max_age: float | None) -> None:
+    def __init__(self, client: BaseClient, sync: MirrorSync, assume_new: bool, max_age: float | None) -> None:
         self._client = client  # keeps the client alive, since collecting it would close the mirror
-        self._follower, self._assume_new, self._max_age = follower, assume_new, max_age
+        self._sync, self._assume_new, self._max_age = sync, assume_new, max_age
 
-    def _reader(self, explicit: Session | None) -> tuple[Session, bool, float | None]:
+    def _read_arguments(self, explicit: Session | None) -> tuple[Session, bool, float | None]:
         """Returns a read's session, whether the application supplied one, and the `stale_if_error` limit."""
-        given = current_session() if explicit is None else explicit
-        return chosen(given)._or_new() if self._assume_new else chosen(given), given is not None, self._max_age
+        given_session = current_session() if explicit is None else explicit
+        return resolve_session(given_session)._or_new_substitute() if self._assume_new else resolve_session(given_session), given_session is not None, self._max_age
 
     @property
     def hits(self) -> int:
         """The number of reads served from the in-memory copy, including those that waited for it to catch up."""
-        return self._follower.hits
+        return self._sync.hits
 
     @property
     def stale_hits(self) -> int:
         """The number of reads served from a copy older than `max_staleness`, as `stale_if_error` allows in an outage.
         """
-        return self._follower.stale_hits
+        return self._sync.stale_hits
 
     @property
     def misses(self) -> int:
         """The number of reads that were sent to a node instead of served from memory."""
-        return self._follower.misses
+        return self._sync.misses
 
     def close(self) -> None:
         """Drops the in-memory copy. Later reads go to a node."""
-        self._follower.close()
+        self._sync.close()

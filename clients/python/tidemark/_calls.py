@@ -15,9 +15,9 @@ import time
 from collections.abc import Iterable
 from typing import Any, Literal
 
-from ._access import Access
-from ._attempts import Attempts, Kind, Outcome, Verdict
-from ._environment import LOCAL, ROUTES
+from ._access import AccessToken
+from ._attempts import AttemptOutcome, Attempts, CallKind, CallOutcome
+from ._environment import DEFAULT_ENDPOINT, ROUTES
 from ._errors import (
     Compacted,
     Error,
@@ -25,111 +25,111 @@ from ._errors import (
     MayHaveHappened,
     NoEffect,
     Unavailable,
-    cause_in,
-    refusal,
+    error_from_problem,
+    strip_advice,
 )
 from ._fallbacks import Dial
-from ._http import Broken, Endpoint
-from ._messages import MISSING, Reply, Request, parse_response
-from ._routing import FOREIGN, Route, Routing
+from ._http import Endpoint, TransportFailure
+from ._messages import KEY_MISSING_CODE, Reply, Request, parse_response
+from ._routing import OTHER_CLUSTER_MESSAGE, EndpointManager, Route
 from ._session import Session, Token
-from ._steps import Pause, PerProcess, Steps, Task, Wait, may_start_threads, run
+from ._steps import FutureWait, Pause, PerProcess, Steps, Task, may_start_threads, run
 from ._tries import Tries, Try
-from ._trust import Trust
+from ._trust import TrustStore
 from ._waiting import Semaphore
 from ._writer import Writer
 
 Duration = float | datetime.timedelta  # a number is in seconds
 MaxAge = Duration | Literal["any"] | None
 # These error codes come from applying a write, so they are its final result. Other codes describe only one attempt.
-_OUTCOMES = (14, 20, 22)
-_BUSY = (11, 13)
-_DENYING = (401, 403, 421)  # HTTP statuses with which an endpoint rejects the access token or the host name
+_FINAL_ERROR_CODES = (14, 20, 22)
+_BUSY_ERROR_CODES = (11, 13)
+_DENIAL_STATUSES = (401, 403, 421)  # HTTP statuses with which an endpoint rejects the access token or the host name
 # Error reasons that require a new client id: the cluster has forgotten the id, or another process uses it too (for
 # example, both were resumed from one memory snapshot).
-_UNUSABLE_ID = ("outcome_forgotten", "seq_reused")
+_UNUSABLE_ID_REASONS = ("outcome_forgotten", "seq_reused")
 # The cluster stores each write's result for deduplication, and a result may contain deleted values. The client asks it
 # to drop them after this delay, unless a later write has already done so.
-_FORGET_AFTER_SECONDS = 0.1
-_FORGET_SECONDS = 2
+_FORGET_DELAY_SECONDS = 0.1
+_FORGET_TIMEOUT_SECONDS = 2
 _MAX_TIMEOUT_MS = 2 ** 30  # twelve days; `poll` refuses much longer waits
 # A linearizable read of the empty key, which any access token may read regardless of its allowed prefixes.
-_PROBE = Request("GET", "?max_staleness_ms=0", key="")
+_BARRIER_READ = Request("GET", "?max_staleness_ms=0", key="")
 
 
-class _UnusableId(NoEffect):
+class _UnusableIdError(NoEffect):
     """The node rejected the write's client id, and no try of the write can still take effect."""
 
 
-class _Findings:
+class _CallErrors:
     """Collects the errors from a request's failed tries."""
 
-    why = "the time was over"
-    problem: dict[str, Any] | None = None
-    outcome: Error | None = None  # a definite error that is the call's final result, such as a failed condition
+    last_message = "the time was over"
+    last_problem: dict[str, Any] | None = None
+    final_error: Error | None = None  # a definite error that is the call's final result, such as a failed condition
     # An error that rejected one try. Another try of the same call may still have taken effect.
     refusal: Error | None = None
     denial: Error | None = None  # an error that denied access, such as HTTP 401 or 403
     compacted: Compacted | None = None
-    has_met_stranger = False  # whether an unchecked try may have reached another cluster
+    may_have_met_other_cluster = False  # whether an unchecked try may have reached another cluster
     # The latest error text per (endpoint, reason). All are kept, because the last try may only have timed out.
-    _answers: dict[tuple[str, str], str] | None = None
+    _details: dict[tuple[str, str], str] | None = None
 
-    def answered(self, endpoint: Endpoint, detail: str, problem: dict[str, Any] | None) -> None:
+    def record_error_response(self, endpoint: Endpoint, detail: str, problem: dict[str, Any] | None) -> None:
         """Records an error response. `problem` is the node's JSON error, or None if no node sent the response."""
-        self.why, self.problem = f"{endpoint.name}: {detail}", problem
-        self._answers = (self._answers or {}) | {(endpoint.name, str(problem and problem.get("reason"))): detail}
+        self.last_message, self.last_problem = f"{endpoint.name}: {detail}", problem
+        self._details = (self._details or {}) | {(endpoint.name, str(problem and problem.get("reason"))): detail}
 
-    def _causes(self, last: str) -> str:
-        earlier = {detail: name for (name, _), detail in (self._answers or {}).items() if not last.endswith(detail)}
-        return f"last, {last}" + "".join(f"; earlier, {name}: {detail}" for detail, name in earlier.items())
+    def _format_causes(self, last_message: str) -> str:
+        earlier = {detail: name for (name, _), detail in (self._details or {}).items() if not last_message.endswith(detail)}
+        return f"last, {last_message}" + "".join(f"; earlier, {name}: {detail}" for detail, name in earlier.items())
 
-    def refuse(self, error: Error, is_denial: bool = False) -> Outcome:
+    def record_refusal(self, error: Error, is_denial: bool = False) -> AttemptOutcome:
         if is_denial:
             self.denial = self.denial or error
             return "denied"
         self.refusal = self.refusal or error
         return "refused"
 
-    def error(self, verdict: Verdict) -> Error:
-        refused = self.refusal or self.denial
-        if verdict == "served" and self.outcome:
-            return self.outcome
-        if verdict == "refused" and refused:
-            return refused
+    def to_error(self, verdict: CallOutcome) -> Error:
+        refusal_error = self.refusal or self.denial
+        if verdict == "served" and self.final_error:
+            return self.final_error
+        if verdict == "refused" and refusal_error:
+            return refusal_error
         if verdict == "lacks" and self.compacted:
             return self.compacted
         if verdict == "unavailable":
-            return Unavailable(f"no node served the request; {self._causes(self.why)}", self.problem)
-        why, problem = (str(refused), refused.problem) if refused else (self.why, self.problem)
-        return MayHaveHappened(f"the write may have taken effect; {cause_in(self._causes(why))}", problem)
+            return Unavailable(f"no node served the request; {self._format_causes(self.last_message)}", self.last_problem)
+        message, problem = (str(refusal_error), refusal_error.problem) if refusal_error else (self.last_message, self.last_problem)
+        return MayHaveHappened(f"the write may have taken effect; {strip_advice(self._format_causes(message))}", problem)
 
 
 @dataclasses.dataclass
-class _Opening:
+class _WriterRegistration:
     """One write's request for a client id, for which other writes wait."""
 
     deadline: float
-    found: _Findings
-    ended: concurrent.futures.Future[None] = dataclasses.field(default_factory=concurrent.futures.Future)
+    errors: _CallErrors
+    done: concurrent.futures.Future[None] = dataclasses.field(default_factory=concurrent.futures.Future)
     refusal: Error | None = None  # an error that is not a timeout, and so holds for the waiting writes too
 
 
-class _Ids:
+class _WriterState:
     def __init__(self) -> None:
         self.writer: Writer | None = None
         # The write id generator used before close(). It is kept so that the client can still ask the cluster to drop
         # the stored results of those writes.
         self.closed_writer: Writer | None = None
-        self.opening: _Opening | None = None
-        self.was_unusable = False
+        self.registration: _WriterRegistration | None = None
+        self.was_id_rejected = False
 
 
 def _now() -> float:
     return time.monotonic()
 
 
-def milliseconds(duration: Duration, name: str) -> int:
+def to_milliseconds(duration: Duration, name: str) -> int:
     if type(duration) is int and duration >= 0:
         return duration * 1000
     seconds = duration.total_seconds() if isinstance(duration, datetime.timedelta) else duration
@@ -143,46 +143,46 @@ def max_age_seconds(stale_if_error: MaxAge) -> float | None:
         return None
     if stale_if_error == "any" or stale_if_error == math.inf:
         return math.inf
-    return milliseconds(stale_if_error, "stale_if_error") / 1000
+    return to_milliseconds(stale_if_error, "stale_if_error") / 1000
 
 
-def backoff(failures: int) -> float:
-    return min(0.01 * 2 ** min(failures, 6), 0.5) * random.uniform(0.5, 1)
+def backoff_seconds(failure_count: int) -> float:
+    return min(0.01 * 2 ** min(failure_count, 6), 0.5) * random.uniform(0.5, 1)
 
 
 def _has_deleted_value(reply: Reply) -> bool:
     return "txn" in reply.body and any(result[0] == "delete" and len(result) > 2 for result in reply.body["txn"])
 
 
-def _may_be_foreign(answer: Reply | dict[str, Any] | None, cluster: str | None) -> bool:
-    if isinstance(answer, Reply):
-        return not answer.token or answer.token.text[:8] != cluster
-    return answer is not None and answer.get("reason") == "token_other_cluster"
+def _may_be_from_other_cluster(parsed: Reply | dict[str, Any] | None, cluster: str | None) -> bool:
+    if isinstance(parsed, Reply):
+        return not parsed.token or parsed.token.text[:8] != cluster
+    return parsed is not None and parsed.get("reason") == "token_other_cluster"
 
 
 class Caller:
     """Sends requests and retries them. Shared by the blocking client and the asyncio client."""
 
-    def __init__(self, endpoints: str | Iterable[str], access: Access, trust: Trust, timeout: Duration,
+    def __init__(self, endpoints: str | Iterable[str], access_token: AccessToken, trust_store: TrustStore, timeout: Duration,
                  max_connections: int, route: str) -> None:
-        texts = [text.strip() for text in (endpoints.split(",") if isinstance(endpoints, str) else endpoints)]
-        if not texts:
+        endpoint_texts = [text.strip() for text in (endpoints.split(",") if isinstance(endpoints, str) else endpoints)]
+        if not endpoint_texts:
             raise ValueError("there is no endpoint")
-        if milliseconds(timeout, "timeout") == 0:
+        if to_milliseconds(timeout, "timeout") == 0:
             raise ValueError("timeout must not be 0")
         if isinstance(max_connections, bool) or not isinstance(max_connections, int) or max_connections < 1:
             raise ValueError(f"max_connections must be a positive integer, not {max_connections!r}")
         if route not in ROUTES:
             raise ValueError(f'route must be "ordered" or "nearest", not {route!r}')
-        entries = [Endpoint(text, trust.is_given, trust, min(max_connections, sys.maxsize), bool(access.header))
-                   for text in texts]
-        self._is_default = texts == [LOCAL]
-        self._access = access
-        self._timeout = min(milliseconds(timeout, "timeout"), _MAX_TIMEOUT_MS) / 1000
-        self._routing = PerProcess(lambda: Routing(entries, route == "nearest", _now))
+        hosts = [Endpoint(text, trust_store.is_configured, trust_store, min(max_connections, sys.maxsize), bool(access_token.header))
+                 for text in endpoint_texts]
+        self._uses_default_endpoint = endpoint_texts == [DEFAULT_ENDPOINT]
+        self._access_token = access_token
+        self._timeout = min(to_milliseconds(timeout, "timeout"), _MAX_TIMEOUT_MS) / 1000
+        self._manager = PerProcess(lambda: EndpointManager(hosts, route == "nearest", _now))
         # Each process needs its own client id. With a shared id, it could get the result of another process's write.
-        self._ids = PerProcess(_Ids)
-        self.is_lazy = False  # whether a lazy replica (one that lags on purpose, for tests) has answered
+        self._writer_state = PerProcess(_WriterState)
+        self.has_seen_lazy_replica = False  # whether a lazy replica (one that lags on purpose, for tests) has answered
 
     @property
     def timeout(self) -> float:
@@ -190,77 +190,77 @@ class Caller:
 
     @property
     def route(self) -> Route:
-        return self._routing.get().route
+        return self._manager.get().route
 
     def close(self) -> None:
         # Drop the client id: processes resumed from one memory snapshot have the same pid, and would share the id.
-        ids = self._ids.get()
-        ids.closed_writer, ids.writer = ids.writer or ids.closed_writer, None
-        self._routing.get().close()
+        state = self._writer_state.get()
+        state.closed_writer, state.writer = state.writer or state.closed_writer, None
+        self._manager.get().close()
 
     def call(self, request: Request, session: Session) -> Steps[Reply]:
-        deadline = time.monotonic() + min(self._timeout, request.timeout) + request.waits
-        is_probed = False
+        deadline = time.monotonic() + min(self._timeout, request.timeout) + request.long_poll_seconds
+        has_checked_session = False
         while True:
-            doubts, is_unsure, held = session._doubts, session._is_unsure(), session._held()
+            doubt_count, is_unsure, tokens = session._doubt_count, session._is_in_doubt(), session._sorted_tokens()
             try:
-                token = (yield from self._judge(held, deadline)) if len(held) > 1 else held[0] if held else None
-                if is_unsure and not request.writes:
-                    token = yield from self._probe(token, deadline)
-                text = token.text if token else "new" if session._is_new and not request.writes else None
-                headers = {"Tidemark-Session": text} if text else {}
-                reply = yield from (self._write(request, headers, deadline) if request.writes
-                                    else self._try(request, headers, deadline))
+                token = (yield from self._merge_tokens(tokens, deadline)) if len(tokens) > 1 else tokens[0] if tokens else None
+                if is_unsure and not request.is_write:
+                    token = yield from self._read_barrier(token, deadline)
+                token_text = token.text if token else "new" if session._is_new and not request.is_write else None
+                headers = {"Tidemark-Session": token_text} if token_text else {}
+                reply = yield from (self._send_write(request, headers, deadline) if request.is_write
+                                    else self._send_with_retries(request, headers, deadline))
             except HistoryLost as error:
-                if request.has_position and session._on_lost and not is_probed:
-                    is_probed = True
+                if request.has_position and session._on_lost and not has_checked_session:
+                    has_checked_session = True
                     # The node rejected either the session token or the `since` position. This extra read resets the
                     # session if its token is at fault.
-                    yield from self.call(_PROBE, session)
-                elif is_probed or not session._recover(held, error):
+                    yield from self.call(_BARRIER_READ, session)
+                elif has_checked_session or not session._recover_from_loss(tokens, error):
                     raise
                 continue
             except (MayHaveHappened, GeneratorExit):  # GeneratorExit means that the call was cancelled
-                if request.writes:
-                    session._doubt()
+                if request.is_write:
+                    session._mark_in_doubt()
                 raise
             if reply.token:
-                session._advance(held, reply.token)
+                session._add_token(tokens, reply.token)
                 if is_unsure:
-                    session._settle(doubts)
-                if request.writes:
+                    session._resolve_doubts(doubt_count)
+                if request.is_write:
                     session.wrote = True
-            if not reply.found and reply.body.get("code") != MISSING:
-                raise refusal(reply.body)
-            reply.judged = held
+            if not reply.is_ok and reply.body.get("code") != KEY_MISSING_CODE:
+                raise error_from_problem(reply.body)
+            reply.validated_tokens = tokens
             return reply
 
-    def forget_writes(self, timeout: float) -> Steps[None]:
+    def forget_write_results(self, timeout: float) -> Steps[None]:
         """Makes the cluster drop the stored results of this client's writes so far, and reject late copies."""
-        ids = self._ids.get()
-        for writer in filter(None, (ids.closed_writer, ids.writer)):
-            with contextlib.suppress(_UnusableId):
-                yield from self._forget(writer, writer.last, timeout)
+        state = self._writer_state.get()
+        for writer in filter(None, (state.closed_writer, state.writer)):
+            with contextlib.suppress(_UnusableIdError):
+                yield from self._forget_results_up_to(writer, writer.last_seq, timeout)
 
-    def _forget(self, writer: Writer, seq: int, timeout: float) -> Steps[None]:
+    def _forget_results_up_to(self, writer: Writer, seq: int, timeout: float) -> Steps[None]:
         deadline = time.monotonic() + self._timeout
         while not writer.has_ended_up_to(seq):
             if time.monotonic() >= deadline:
                 raise Unavailable("an earlier write of this client has not ended")
             yield Pause(0.01)
-        if writer.forgotten < seq:
-            nothing = Request("POST", "/v1/txn", b'{"txn":[]}', writes=True, timeout=timeout, is_urgent=True,
-                              writer=writer)
-            yield from self.call(nothing, Session())
+        if writer.forgotten_seq < seq:
+            empty_txn = Request("POST", "/v1/txn", b'{"txn":[]}', is_write=True, timeout=timeout, is_urgent=True,
+                                writer=writer)
+            yield from self.call(empty_txn, Session())
 
-    def forget_deletions(self, writer: Writer | None = None, up_to: int | None = None) -> Steps[None]:
+    def forget_deletions(self, writer: Writer | None = None, max_seq: int | None = None) -> Steps[None]:
         """Makes the cluster drop stored write results that contain deleted values.
 
         Otherwise those values would be in every backup until this client writes again.
         """
-        if (writer := writer or self._ids.get().writer) and writer.last_deletion > writer.forgotten:
+        if (writer := writer or self._writer_state.get().writer) and writer.last_deletion_seq > writer.forgotten_seq:
             with contextlib.suppress(Error):  # the keys are deleted even if this cleanup fails
-                yield from self._forget(writer, min(up_to or writer.last, writer.last_deletion), _FORGET_SECONDS)
+                yield from self._forget_results_up_to(writer, min(max_seq or writer.last_seq, writer.last_deletion_seq), _FORGET_TIMEOUT_SECONDS)
 
     def _forget_deletions_soon(self, writer: Writer, may_delay_exit: bool) -> None:
         """Runs `forget_deletions` shortly, in a background thread.
@@ -268,269 +268,269 @@ class Caller:
         Process exit normally waits for that thread. A thread started during the exit is a daemon unless
         `may_delay_exit` is set, so that continuing deletions cannot block the exit forever.
         """
-        seq, main_is_alive = writer.last_deletion, threading.main_thread().is_alive()
+        seq, main_is_alive = writer.last_deletion_seq, threading.main_thread().is_alive()
         is_daemon = not (main_is_alive or may_delay_exit)
 
-        def clean() -> None:
-            threading.Event().wait(_FORGET_AFTER_SECONDS)
+        def clean_up() -> None:
+            threading.Event().wait(_FORGET_DELAY_SECONDS)
             # During exit, Python 3.12 cannot start another thread, so this thread also cleans up after later deletions.
             run(self.forget_deletions(writer, seq if threading.main_thread().is_alive() else None))
-            writer.cleaning.release()
-            if writer.last_deletion > seq:
+            writer.cleanup_lock.release()
+            if writer.last_deletion_seq > seq:
                 self._forget_deletions_soon(writer, main_is_alive)
 
         if not may_start_threads():
             run(self.forget_deletions(writer))
-        elif writer.cleaning.acquire(blocking=False):
+        elif writer.cleanup_lock.acquire(blocking=False):
             try:
-                threading.Thread(target=clean, name="tidemark-forget", daemon=is_daemon).start()
+                threading.Thread(target=clean_up, name="tidemark-forget", daemon=is_daemon).start()
             except RuntimeError:  # the deletion succeeded even though the cleanup cannot start
-                writer.cleaning.release()
+                writer.cleanup_lock.release()
 
-    def _judge(self, held: list[Token], deadline: float) -> Steps[Token]:
+    def _merge_tokens(self, tokens: list[Token], deadline: float) -> Steps[Token]:
         """Merges the session tokens `held` into one, by sending them in linearizable reads."""
         # Merge in a scratch session. If the cluster was restored from a backup by mistake, its tokens must not replace
         # those of the real session.
         scratch = Session()
-        for token in held:
-            scratch._advance((), token)
-        while len(left := scratch._held()) > 1:
-            scratch._advance(left[:1], (yield from self._probe(left[0], deadline)))
-        return left[0]
+        for token in tokens:
+            scratch._add_token((), token)
+        while len(remaining := scratch._sorted_tokens()) > 1:
+            scratch._add_token(remaining[:1], (yield from self._read_barrier(remaining[0], deadline)))
+        return remaining[0]
 
-    def _probe(self, token: Token | None, deadline: float) -> Steps[Token]:
+    def _read_barrier(self, token: Token | None, deadline: float) -> Steps[Token]:
         """Does a linearizable read. Returns a session token that covers `token` and all committed writes."""
         headers = {"Tidemark-Session": token.text} if token else {}
-        reply = yield from self._try(_PROBE, headers, deadline)
+        reply = yield from self._send_with_retries(_BARRIER_READ, headers, deadline)
         if not reply.token:
             raise NoEffect("the answer lacks the header Tidemark-Session")
         return reply.token
 
-    def _writer(self, ids: _Ids, deadline: float) -> Steps[Writer]:
+    def _get_or_register_writer(self, state: _WriterState, deadline: float) -> Steps[Writer]:
         # Each client id costs a log entry and a slot in the cluster, so concurrent first writes share one id request.
-        began, found = time.monotonic(), _Findings()
-        found.why = f"{self.route.endpoint}: no answer in time"
-        while (writer := ids.writer) is None:
-            opening, now = ids.opening, time.monotonic()
+        started_at, errors = time.monotonic(), _CallErrors()
+        errors.last_message = f"{self.route.endpoint}: no answer in time"
+        while (writer := state.writer) is None:
+            registration, now = state.registration, time.monotonic()
             if now >= deadline:
-                raise found.error("unavailable")
-            if not opening or now >= opening.deadline:
-                yield from self._open(ids, _Opening(deadline, copy.copy(found)))
+                raise errors.to_error("unavailable")
+            if not registration or now >= registration.deadline:
+                yield from self._register_writer(state, _WriterRegistration(deadline, copy.copy(errors)))
                 continue
-            found = opening.found
-            yield Wait(opening.ended, min(deadline, opening.deadline) - now)
-            if opening.refusal:
-                raise copy.copy(opening.refusal)
-            if not ids.writer:
+            errors = registration.errors
+            yield FutureWait(registration.done, min(deadline, registration.deadline) - now)
+            if registration.refusal:
+                raise copy.copy(registration.refusal)
+            if not state.writer:
                 # Let the newest write ask next. It has the most time left, so the other writes are woken rarely.
                 now = time.monotonic()
-                yield Pause(max(min((now - began) / 20, deadline - now), 0))
+                yield Pause(max(min((now - started_at) / 20, deadline - now), 0))
         return writer
 
-    def _open(self, ids: _Ids, opening: _Opening) -> Steps[None]:
-        ids.opening = opening
+    def _register_writer(self, state: _WriterState, registration: _WriterRegistration) -> Steps[None]:
+        state.registration = registration
         try:
-            request = Request("POST", "/v1/clients", b"{}", opens=True, reopens=ids.was_unusable)
-            body = (yield from self._try(request, {}, opening.deadline, opening.found)).body
-            name = f"{body.get('client')}:{body.get('key')}" if isinstance(body, dict) else ""
-            if not re.fullmatch(r"[0-9]+:[0-9a-f]+", name):
+            request = Request("POST", "/v1/clients", b"{}", is_registration=True, is_reregistration=state.was_id_rejected)
+            body = (yield from self._send_with_retries(request, {}, registration.deadline, registration.errors)).body
+            client_id = f"{body.get('client')}:{body.get('key')}" if isinstance(body, dict) else ""
+            if not re.fullmatch(r"[0-9]+:[0-9a-f]+", client_id):
                 raise NoEffect("the answer to POST /v1/clients is not a node's")
-            ids.writer = ids.writer or Writer(body["client"], body["key"])
+            state.writer = state.writer or Writer(body["client"], body["key"])
         except Error as error:
-            if not isinstance(error, Unavailable) or time.monotonic() < opening.deadline - self._timeout / 5:
-                opening.refusal = error
+            if not isinstance(error, Unavailable) or time.monotonic() < registration.deadline - self._timeout / 5:
+                registration.refusal = error
             raise
         finally:
-            opening.deadline = -math.inf
-            opening.ended.set_result(None)
+            registration.deadline = -math.inf
+            registration.done.set_result(None)
 
-    def _write(self, request: Request, headers: dict[str, str], deadline: float) -> Steps[Reply]:
-        ids = self._ids.get()
+    def _send_write(self, request: Request, headers: dict[str, str], deadline: float) -> Steps[Reply]:
+        state = self._writer_state.get()
         while True:
-            writer = request.writer or ids.writer or (yield from self._writer(ids, deadline))
-            seq, once = writer.begin()
+            writer = request.writer or state.writer or (yield from self._get_or_register_writer(state, deadline))
+            seq, write_id = writer.begin_write()
             has_succeeded = has_deleted = False
             try:
-                reply = yield from self._try(request, {**headers, "Tidemark-Once": once}, deadline)
-                has_succeeded, has_deleted = reply.found, _has_deleted_value(reply)
+                reply = yield from self._send_with_retries(request, {**headers, "Tidemark-Once": write_id}, deadline)
+                has_succeeded, has_deleted = reply.is_ok, _has_deleted_value(reply)
                 return reply
             except Error as error:
-                if error.reason in _UNUSABLE_ID and ids.writer is writer:
-                    ids.writer, ids.was_unusable = None, True
-                if not isinstance(error, _UnusableId) or request.writer:
+                if error.reason in _UNUSABLE_ID_REASONS and state.writer is writer:
+                    state.writer, state.was_id_rejected = None, True
+                if not isinstance(error, _UnusableIdError) or request.writer:
                     raise
             finally:
-                writer.end(seq, has_succeeded, has_deleted)
+                writer.end_write(seq, has_succeeded, has_deleted)
                 if has_deleted:
                     self._forget_deletions_soon(writer, not threading.current_thread().daemon)
 
-    def _try(self, request: Request, headers: dict[str, str], deadline: float,
-             found: _Findings | None = None) -> Steps[Reply]:
+    def _send_with_retries(self, request: Request, headers: dict[str, str], deadline: float,
+                           errors: _CallErrors | None = None) -> Steps[Reply]:
         """Retries the request until it has a final result or the deadline passes."""
-        routing, patience, now = self._routing.get(), min(self._timeout, request.timeout) / 5, time.monotonic()
-        kind: Kind = "write" if request.writes else "open" if request.opens else "read"
-        router = routing.router
-        if now >= routing.look_at or not router.is_settled or (kind != "read" and not router.is_agreed):
-            yield from routing.prepare(kind != "read", patience, deadline)
+        manager, hedge_delay, now = self._manager.get(), min(self._timeout, request.timeout) / 5, time.monotonic()
+        kind: CallKind = "write" if request.is_write else "open" if request.is_registration else "read"
+        router = manager.router
+        if now >= manager.next_poll_at or not router.has_initial_endpoint or (kind != "read" and not router.is_cluster_committed):
+            yield from manager.wait_until_routable(kind != "read", hedge_delay, deadline)
             now = time.monotonic()
-        headers = self._access.header | headers | (request.condition or {})
-        attempts = Attempts(router, kind, deadline, patience, request.waits, random.random, request.is_urgent)
-        found, tries = found or _Findings(), Tries(routing, attempts, request.writes)
+        headers = self._access_token.header | headers | (request.condition_header or {})
+        attempts = Attempts(router, kind, deadline, hedge_delay, request.long_poll_seconds, random.random, request.is_urgent)
+        errors, tries = errors or _CallErrors(), Tries(manager, attempts, request.is_write)
         # Permits limit the concurrent requests to an endpoint. A long poll takes no permit, because idle watchers
         # would otherwise starve all other requests.
-        needs_permit = not request.waits and not request.is_urgent
+        needs_permit = not request.long_poll_seconds and not request.is_urgent
         try:
             while not attempts.is_over(now):
-                if now >= attempts.next_at and (chosen := tries.choose(now)):
-                    at, endpoint, is_fallback = chosen
+                if now >= attempts.next_attempt_at and (target := tries.choose_target(now)):
+                    endpoint_id, endpoint, is_fallback = target
                     # A try at an address of the other IP family ignores the connection limit, which stalled tries may
                     # have used up.
                     takes_permit = needs_permit and not is_fallback
-                    has_permit = not takes_permit or endpoint.permits.try_acquire() or (
-                        yield from tries.admit(at, endpoint, self._timeout, deadline))
+                    has_permit = not takes_permit or endpoint.connection_permits.try_acquire() or (
+                        yield from tries.acquire_permit(endpoint_id, endpoint, self._timeout, deadline))
                     if has_permit is False:
-                        found.why = f"{endpoint.name}: all connections were busy (see max_connections)"
+                        errors.last_message = f"{endpoint.name}: all connections were busy (see max_connections)"
                         break
                     if has_permit:
-                        permits = endpoint.permits if takes_permit else None
-                        tries.add(self._start(request, headers, chosen, permits, tries, found, routing, deadline))
+                        permits = endpoint.connection_permits if takes_permit else None
+                        tries.add(self._start_try(request, headers, target, permits, tries, errors, manager, deadline))
                 elif attempts.is_over(now):
                     break
-                ended = yield from tries.wait(until := min(attempts.next_at, deadline))
+                ended_try = yield from tries.wait_for_any(until := min(attempts.next_attempt_at, deadline))
                 now = time.monotonic()
-                if not ended:
+                if not ended_try:
                     now = max(now, until)  # a timer may be a little early
-                elif reply := self._conclude(request, headers, ended, tries, found, routing, now):
+                elif reply := self._finish_try(request, headers, ended_try, tries, errors, manager, now):
                     return reply
-            last = tries.open[-1] if tries.open and tries.open[-1].attempt is attempts.latest else None
-            if not found.outcome:
-                tries.give_up()
-            if last:
-                found.why, found.problem = f"{last.endpoint.name}: {last.failure}", None
+            last_try = tries.pending[-1] if tries.pending and tries.pending[-1].attempt is attempts.latest_attempt else None
+            if not errors.final_error:
+                tries.cancel_pending()
+            if last_try:
+                errors.last_message, errors.last_problem = f"{last_try.endpoint.name}: {last_try.failure}", None
         except GeneratorExit:
-            if not request.waits:
-                tries.note_cancellation(patience)
+            if not request.long_poll_seconds:
+                tries.on_call_cancelled(hedge_delay)
             raise
         finally:
             tries.close()
-        if found.compacted:
-            with routing.changing():
-                found.compacted._is_partial = attempts.may_find_changes(now)
-        raise found.error(attempts.verdict)
+        if errors.compacted:
+            with manager.locked_router():
+                errors.compacted._may_exist_elsewhere = attempts.may_find_changes(now)
+        raise errors.to_error(attempts.call_outcome)
 
-    def _start(self, request: Request, headers: dict[str, str], chosen: tuple[int, Endpoint, bool],
-               permits: Semaphore | None, tries: Tries, found: _Findings, routing: Routing, deadline: float) -> Try:
-        (at, endpoint, is_fallback), now, was_lazy = chosen, time.monotonic(), self.is_lazy
-        dial = Dial(tries.taken_addresses(now) if tries.open else ())
+    def _start_try(self, request: Request, headers: dict[str, str], target: tuple[int, Endpoint, bool],
+                   permits: Semaphore | None, tries: Tries, errors: _CallErrors, manager: EndpointManager, deadline: float) -> Try:
+        (endpoint_id, endpoint, is_fallback), now, knew_of_lazy_replica = target, time.monotonic(), self.has_seen_lazy_replica
+        dial = Dial(tries.addresses_in_use(now) if tries.pending else ())
         try:
             url = request.url()
-            if request.has_soft_bound and was_lazy:
+            if request.has_soft_bound and knew_of_lazy_replica:
                 url = re.sub(r"(?<=[?&])max_staleness_ms=[0-9]+&?", "", url).rstrip("?&")
             exchange = endpoint.exchange(request.method, url, headers, request.body, deadline, dial)
             # Check the endpoint's cluster id first if the request may reach a different cluster, for example at an
             # address of the other IP family, or after a node has rejected our client id (`reopens`).
-            is_doubtful = request.reopens or is_fallback or endpoint.checked_turn != endpoint.resolver.fallbacks.turn
-            needs_check = routing.router.needs_check(at, now) or (is_doubtful and routing.router.has_cluster)
+            may_be_other_cluster = request.is_reregistration or is_fallback or endpoint.checked_switch_count != endpoint.resolver.fallbacks.switch_count
+            needs_check = manager.router.needs_cluster_check(endpoint_id, now) or (may_be_other_cluster and manager.router.has_cluster)
             # A node that is not ready answers a check late, but may serve a read with a session token at once. That
             # read's reply names the cluster too.
-            is_unchecked = needs_check and not (request.writes or found.has_met_stranger or routing.router.foreign(at))
-            is_unchecked = is_unchecked and "Tidemark-Session" in headers and not request.waits
-            if needs_check and not is_unchecked:
-                exchange = routing.check(at, endpoint, dial, deadline, self._access.header, exchange)
-            attempt = tries.attempts.begin(at, now)
-            return Try(attempt, endpoint, permits, was_lazy, dial, is_fallback, Task(exchange), is_unchecked)
+            needs_cluster_proof = needs_check and not (request.is_write or errors.may_have_met_other_cluster or manager.router.other_cluster_of(endpoint_id))
+            needs_cluster_proof = needs_cluster_proof and "Tidemark-Session" in headers and not request.long_poll_seconds
+            if needs_check and not needs_cluster_proof:
+                exchange = manager.check_cluster_and_send(endpoint_id, endpoint, dial, deadline, self._access_token.header, exchange)
+            attempt = tries.attempts.start_attempt(endpoint_id, now)
+            return Try(attempt, endpoint, permits, knew_of_lazy_replica, dial, is_fallback, Task(exchange), needs_cluster_proof)
         except BaseException:
             if permits:
                 permits.release()
             raise
 
-    def _conclude(self, request: Request, headers: dict[str, str], ended: Try, tries: Tries, found: _Findings,
-                  routing: Routing, now: float) -> Reply | None:
+    def _finish_try(self, request: Request, headers: dict[str, str], ended_try: Try, tries: Tries, errors: _CallErrors,
+                    manager: EndpointManager, now: float) -> Reply | None:
         """Reports a finished try to `Attempts` and the router. Returns the reply if the try has succeeded."""
-        reply, may_have_effect = self._assess(request, headers, ended, found, routing)
+        reply, may_have_effect = self._classify_result(request, headers, ended_try, errors, manager)
         if not isinstance(reply, Reply):
-            is_strange = not found.problem or found.problem.get("reason") in _UNUSABLE_ID
-            if reply == "denied" or (reply == "refused" and is_strange):
-                routing.doubt(ended.endpoint)
-            elif found.problem and found.problem.get("reason") == "token_other_cluster":
+            may_be_wrong_server = not errors.last_problem or errors.last_problem.get("reason") in _UNUSABLE_ID_REASONS
+            if reply == "denied" or (reply == "refused" and may_be_wrong_server):
+                manager.recheck_address(ended_try.endpoint)
+            elif errors.last_problem and errors.last_problem.get("reason") == "token_other_cluster":
                 # The session token is from another cluster. The address may have been reassigned, so repeat the DNS
                 # lookup soon. Keep the connections, because the token may simply be an old one.
-                routing.hurry(ended.endpoint)
-            tries.ended(ended, reply, may_have_effect, (found.problem or {}).get("retry_after_ms", 0) / 1000, now)
+                manager.schedule_early_lookup(ended_try.endpoint)
+            tries.on_try_ended(ended_try, reply, may_have_effect, (errors.last_problem or {}).get("retry_after_ms", 0) / 1000, now)
             return None
-        tries.ended(ended, "served", True, 0, now)
-        attempt = ended.attempt
-        if request.writes:
-            routing.router.wrote_at = now
-        elif "tidemark-stale" in reply.headers.lower:
-            with routing.changing() as router:
-                router.found_stale(attempt.at, now)
-        elif attempt.began >= routing.router.sample_at and "Tidemark-Session" in headers and request.is_quick_read():
-            routing.sample(attempt.at, attempt.began, reply.headers)
+        tries.on_try_ended(ended_try, "served", True, 0, now)
+        attempt = ended_try.attempt
+        if request.is_write:
+            manager.router.last_write_at = now
+        elif "tidemark-stale" in reply.headers.lowercase_text:
+            with manager.locked_router() as router:
+                router.on_stale_reply(attempt.endpoint_id, now)
+        elif attempt.started_at >= manager.router.next_sample_at and "Tidemark-Session" in headers and request.is_local_read():
+            manager.sample_read(attempt.endpoint_id, attempt.started_at, reply.headers)
         return reply
 
-    def _assess(self, request: Request, headers: dict[str, str], ended: Try, found: _Findings,
-                routing: Routing) -> tuple[Reply | Outcome, bool]:
+    def _classify_result(self, request: Request, headers: dict[str, str], ended_try: Try, errors: _CallErrors,
+                         manager: EndpointManager) -> tuple[Reply | AttemptOutcome, bool]:
         """Classifies a finished try, and records any error in `found`.
 
         Returns a pair: the reply or the kind of failure, and whether the try may have had an effect.
         """
-        endpoint, result = ended.endpoint, ended.task.result
-        if isinstance(result, Broken):
-            return self._assess_broken(endpoint, result, found), result.sent
-        answer = parse_response(result, request.writes)
-        may_have_effect = not isinstance(answer, dict) or answer["effect"] != "none"
-        if ended.is_unchecked and _may_be_foreign(answer, routing.router.cluster):
-            found.has_met_stranger = True
+        endpoint, result = ended_try.endpoint, ended_try.task.result
+        if isinstance(result, TransportFailure):
+            return self._classify_transport_error(endpoint, result, errors), result.may_be_sent
+        parsed = parse_response(result, request.is_write)
+        may_have_effect = not isinstance(parsed, dict) or parsed["effect"] != "none"
+        if ended_try.needs_cluster_proof and _may_be_from_other_cluster(parsed, manager.router.cluster):
+            errors.may_have_met_other_cluster = True
             return "again", False
-        if isinstance(answer, Reply):
-            if answer.token and not routing.accepts(ended.attempt.at, answer.token):
-                found.why, found.problem = f"{endpoint.name}: {FOREIGN}", None
+        if isinstance(parsed, Reply):
+            if parsed.token and not manager.accepts_token(ended_try.attempt.endpoint_id, parsed.token):
+                errors.last_message, errors.last_problem = f"{endpoint.name}: {OTHER_CLUSTER_MESSAGE}", None
                 return "broken", True
-            if "tidemark-lazy" in answer.headers.lower and answer.headers.get("tidemark-lazy"):
-                self.is_lazy = True
-                routing.router.found_lazy(ended.attempt.at)
-                if request.has_soft_bound and not ended.was_lazy:
+            if "tidemark-lazy" in parsed.headers.lowercase_text and parsed.headers.get("tidemark-lazy"):
+                self.has_seen_lazy_replica = True
+                manager.router.on_lazy_reply(ended_try.attempt.endpoint_id)
+                if request.has_soft_bound and not ended_try.knew_of_lazy_replica:
                     return "again", True
-            return answer, True
-        if answer is None:
-            found.answered(endpoint, f"an answer with status {result.status} that is not a node's", None)
+            return parsed, True
+        if parsed is None:
+            errors.record_error_response(endpoint, f"an answer with status {result.status} that is not a node's", None)
             if result.status >= 500 or result.status in (408, 429):
                 return "busy", True
-            return found.refuse(NoEffect(found.why, {"status": result.status}), result.status in _DENYING), True
-        found.answered(endpoint, str(answer.get("detail")), answer)
-        if request.writes and answer.get("reason") in _UNUSABLE_ID:
+            return errors.record_refusal(NoEffect(errors.last_message, {"status": result.status}), result.status in _DENIAL_STATUSES), True
+        errors.record_error_response(endpoint, str(parsed.get("detail")), parsed)
+        if request.is_write and parsed.get("reason") in _UNUSABLE_ID_REASONS:
             # The node rejected the write's client id. This attempt had no effect, but an earlier one may have.
-            return found.refuse(_UnusableId(found.why, answer)), False
-        if request.has_fallback and answer.get("reason") == "level_too_low":
-            return found.refuse(refusal(answer)), may_have_effect
-        return self._assess_problem(result.status, answer, headers, found), may_have_effect
+            return errors.record_refusal(_UnusableIdError(errors.last_message, parsed)), False
+        if request.fails_fast_on_low_level and parsed.get("reason") == "level_too_low":
+            return errors.record_refusal(error_from_problem(parsed)), may_have_effect
+        return self._classify_problem(result.status, parsed, headers, errors), may_have_effect
 
-    def _assess_broken(self, endpoint: Endpoint, result: Broken, found: _Findings) -> Outcome:
-        found.why, found.problem = f"{endpoint.name}: {result.error}", None
-        if isinstance(result.error, ConnectionRefusedError) and self._is_default:
-            found.why += "; start a node with `tidemark-node serve --dev`, or set TIDEMARK_URL"
+    def _classify_transport_error(self, endpoint: Endpoint, result: TransportFailure, errors: _CallErrors) -> AttemptOutcome:
+        errors.last_message, errors.last_problem = f"{endpoint.name}: {result.error}", None
+        if isinstance(result.error, ConnectionRefusedError) and self._uses_default_endpoint:
+            errors.last_message += "; start a node with `tidemark-node serve --dev`, or set TIDEMARK_URL"
         if endpoint.is_tls_implied and isinstance(result.error, ssl.SSLError | ConnectionResetError):
-            found.why += f" (an access token turns TLS on: give `ca`, or write http://{endpoint.name} for plain text)"
-        if result.was_kept and not isinstance(result.error, TimeoutError):
-            endpoint.close()
+            errors.last_message += f" (an access token turns TLS on: give `ca`, or write http://{endpoint.name} for plain text)"
+        if result.was_reused and not isinstance(result.error, TimeoutError):
+            endpoint.close_idle_connections()
             return "again"
         return "untrusted" if isinstance(result.error, ssl.SSLCertVerificationError) else "broken"
 
-    def _assess_problem(self, status: int, problem: dict[str, Any], headers: dict[str, str],
-                        found: _Findings) -> Outcome:
-        if problem.get("reason") == "access_denied" and self._access.renew(headers):
-            headers |= self._access.header
-            with self._routing.get().changing() as router:
-                router.forget_access()
+    def _classify_problem(self, status: int, problem: dict[str, Any], headers: dict[str, str],
+                          errors: _CallErrors) -> AttemptOutcome:
+        if problem.get("reason") == "access_denied" and self._access_token.reload(headers):
+            headers |= self._access_token.header
+            with self._manager.get().locked_router() as router:
+                router.clear_access_records()
             return "again"
         if problem.get("reason") == "compacted":
-            found.compacted = Compacted(str(problem.get("detail")), problem)
+            errors.compacted = Compacted(str(problem.get("detail")), problem)
             return "lacks"
-        if problem.get("code") in _BUSY or status == 408:
+        if problem.get("code") in _BUSY_ERROR_CODES or status == 408:
             return "busy"
-        if problem.get("code") in _OUTCOMES:
-            found.outcome = refusal(problem)
+        if problem.get("code") in _FINAL_ERROR_CODES:
+            errors.final_error = error_from_problem(problem)
             return "served"
-        outcome = found.refuse(refusal(problem), status in _DENYING)
+        outcome = errors.record_refusal(error_from_problem(problem), status in _DENIAL_STATUSES)
         return "outside" if status == 403 and "outside the prefixes" in str(problem.get("detail")) else outcome

@@ -17,24 +17,24 @@ from ._errors import HistoryLost
 from ._session import Session
 
 Secret = str | bytes | Sequence[str | bytes]
-Hook = Callable[[Any, HistoryLost], object]
+OnLostHook = Callable[[Any, HistoryLost], object]
 # The cookie value for a user who has written but has no session token. A user without a cookie might be treated as
 # having never written.
-_NO_TOKEN = "none"
+_NO_TOKEN_VALUE = "none"
 # The lifetime of the "none" cookie (the user has written but has no token) if `assume_new` is off. It is short, because
 # only in-memory mirrors need the cookie then.
-_NO_TOKEN_SECONDS = 3600
+_NO_TOKEN_COOKIE_SECONDS = 3600
 # Lifetime of the "_pending" cookie. It marks a user whose earlier request may still write after its response was sent.
 # The cookie needs no signature, because it only makes reads linearizable.
-PENDING_SECONDS = 30
+PENDING_COOKIE_SECONDS = 30
 # A browser keeps the cookie of the response that arrives last, which may be the older of two writes. So each write also
 # sets a marker, a cookie with the write's index in its name. A marker above the token makes reads linearizable, so it
 # needs no signature either.
-_MARKER_SECONDS = 300
+_MARKER_COOKIE_SECONDS = 300
 _UNKNOWN_INDEX = 10 ** 16  # above every log index
 # Markers of overlapping requests pile up, and a browser with too many cookies drops the login's. So after this many
 # writes whose requests had the same cookies, "_pending" stands in. Requests without cookies may be of many users.
-_MAX_BURST, _MAX_BURST_WITHOUT_COOKIES, _BURST_SECONDS, _MAX_BURSTS = 16, 64, 10, 1024
+_MAX_BURST_WRITES, _MAX_BURST_WRITES_WITHOUT_COOKIES, _BURST_WINDOW_SECONDS, _MAX_TRACKED_BURSTS = 16, 64, 10, 1024
 _MAX_REMOVED_MARKERS = 16  # keeps a response's headers within a proxy's buffer
 # The default login cookie names of common frameworks and libraries.
 LOGIN_COOKIES = (
@@ -54,16 +54,16 @@ def _signature(secret: bytes, token: str) -> str:
     return base64.urlsafe_b64encode(signer.digest()).rstrip(b"=").decode()
 
 
-def _secrets(secret: Secret) -> list[bytes]:
+def _parse_secrets(secret: Secret) -> list[bytes]:
     secrets = [secret] if isinstance(secret, str | bytes) else list(secret or ())
     if not secrets or not all(secrets):
         raise ValueError("a signed session token needs a secret, which is the same for all servers")
-    return [one.encode() if isinstance(one, str) else one for one in secrets]
+    return [key.encode() if isinstance(key, str) else key for key in secrets]
 
 
-def _verified(signed: Iterable[str], secrets: list[bytes]) -> set[str]:
+def _verified_tokens(signed_values: Iterable[str], secrets: list[bytes]) -> set[str]:
     tokens = set()
-    for value in signed:
+    for value in signed_values:
         token, _, signature = value.partition(".")
         if value.isascii() and any(hmac.compare_digest(signature, _signature(secret, token)) for secret in secrets):
             tokens.add(token)
@@ -79,16 +79,16 @@ def _session_of(tokens: set[str], on_lost: Callable[[HistoryLost], object] | Non
     return Session(on_lost=on_lost)
 
 
-def _index_of(session: Session) -> int:
-    return max((token.at for token in session._held()), default=0)
+def _max_index_of(session: Session) -> int:
+    return max((token.log_index for token in session._sorted_tokens()), default=0)
 
 
 def sign_token(session: Session | None, secret: Secret) -> str:
     """Returns the session's token with a signature, in the cookie's format, or "" if there is no token."""
     if session is not None and not isinstance(session, Session):
         raise TypeError("session must be a tidemark.Session; Session(token) makes one")
-    first, token = _secrets(secret)[0], session and session.token
-    return f"{token}.{_signature(first, token)}" if token else ""
+    signing_secret, token = _parse_secrets(secret)[0], session and session.token
+    return f"{token}.{_signature(signing_secret, token)}" if token else ""
 
 
 def verify_token(signed: str | None, secret: Secret, *,
@@ -97,7 +97,7 @@ def verify_token(signed: str | None, secret: Secret, *,
 
     If the signature is invalid, the session has no token, so its first read is linearizable.
     """
-    return _session_of(_verified([signed] if isinstance(signed, str) else [], _secrets(secret)), on_lost)
+    return _session_of(_verified_tokens([signed] if isinstance(signed, str) else [], _parse_secrets(secret)), on_lost)
 
 
 def is_cache_header(name: str) -> bool:
@@ -105,22 +105,22 @@ def is_cache_header(name: str) -> bool:
     return name.lower().endswith("cache-control") or name.lower() in ("surrogate-control", "x-accel-expires")
 
 
-def private(cache_control: Iterable[str]) -> str:
+def private_cache_control(cache_control: Iterable[str]) -> str:
     """Returns a Cache-Control value that forbids shared caching, which would leak the cookie to other users."""
-    directives = [one.strip() for value in cache_control for one in re.findall(r'(?:[^,"]|"[^"]*")+', value)]
+    directives = [directive.strip() for value in cache_control for directive in re.findall(r'(?:[^,"]|"[^"]*")+', value)]
     # Directives to remove. `private` is among them, because `private="field"` leaves the other fields cacheable.
-    shared = ("", "public", "private", "s-maxage")
-    return ", ".join([*(one for one in directives if one.partition("=")[0].lower() not in shared), "private"])
+    removed_directives = ("", "public", "private", "s-maxage")
+    return ", ".join([*(directive for directive in directives if directive.partition("=")[0].lower() not in removed_directives), "private"])
 
 
-class Cookie:
+class SessionCookie:
     """The session cookie, in the JavaScript package's format. The first secret signs, and any secret verifies."""
 
     def __init__(self, secret: Secret, *, cookie_name: str = "tidemark", domain: str | None = None,
                  secure: bool | None = None, same_site: str = "Lax", max_age: int = 365 * 86400,
-                 on_lost: Hook | None = None, assume_new: bool = False,
+                 on_lost: OnLostHook | None = None, assume_new: bool = False,
                  login_cookies: Iterable[str] = LOGIN_COOKIES) -> None:
-        self._secrets = _secrets(secret)
+        self._secrets = _parse_secrets(secret)
         if not re.fullmatch(r"[\w.-]+", cookie_name + (domain or ""), re.ASCII) or not cookie_name:
             raise ValueError("cookie_name and domain may have letters, digits, '.', '-' and '_'")
         if same_site not in ("Lax", "Strict", "None"):
@@ -138,12 +138,12 @@ class Cookie:
         self.name, self.domain, self.same_site = cookie_name, domain, same_site
         self._secure, self._on_lost, self._assume_new = secure, on_lost, assume_new
         self._login_cookies = {prefix + name for name in login_cookies for prefix in ("", "__Host-", "__Secure-")}
-        self._has_warned = self._has_warned_of_late_write = False
-        self._marker = re.compile(rf"(?:^|;)\s*{re.escape(cookie_name)}_w([1-9][0-9]{{0,16}})=1(?=\s*(?:;|$))")
-        self._bursts: dict[int, int] = {}  # the count of recent writes, by the hash of their Cookie header
-        self._bursts_end_at = 0.0
+        self._has_warned_of_signature = self._has_warned_of_late_write = False
+        self._marker_pattern = re.compile(rf"(?:^|;)\s*{re.escape(cookie_name)}_w([1-9][0-9]{{0,16}})=1(?=\s*(?:;|$))")
+        self._burst_write_counts: dict[int, int] = {}  # the count of recent writes, by the hash of their Cookie header
+        self._burst_window_ends_at = 0.0
 
-    def session(self, header: str, request: Any) -> Session:
+    def parse_session(self, cookie_header: str, request: Any) -> Session:
         """Returns the session for a request's Cookie header. An invalid cookie gives a session without a token."""
 
         def on_lost(error: HistoryLost) -> None:
@@ -151,73 +151,73 @@ class Cookie:
             if self._on_lost:
                 self._on_lost(request, error)
 
-        pairs = [pair.strip().partition("=") for pair in header.split(";")]
+        pairs = [pair.strip().partition("=") for pair in cookie_header.split(";")]
         # Next.js percent-encodes the values that it sets.
         values = {urllib.parse.unquote(value) for name, _, value in pairs if name == self.name}
-        is_pending, markers = (f"{self.name}_pending", "=", "1") in pairs, self._markers_in(header)
+        is_pending, markers = (f"{self.name}_pending", "=", "1") in pairs, self._marker_indexes_in(cookie_header)
         has_written = values or is_pending or markers
         if self._assume_new and not (has_written or any(name in self._login_cookies for name, _, _ in pairs)):
             return Session("new", on_lost=on_lost)
-        tokens = _verified(values, self._secrets)
-        if not tokens and values - {"", '""', _NO_TOKEN} and not self._has_warned:
-            self._has_warned = True
+        tokens = _verified_tokens(values, self._secrets)
+        if not tokens and values - {"", '""', _NO_TOKEN_VALUE} and not self._has_warned_of_signature:
+            self._has_warned_of_signature = True
             _log.warning("the cookie %s has a wrong signature, so its user's reads go to the leader: check that all "
                          "web servers have the same secret", self.name)
-        session = _session_of(set() if _NO_TOKEN in values else tokens, on_lost)
+        session = _session_of(set() if _NO_TOKEN_VALUE in values else tokens, on_lost)
         # The user may have writes that no token covers, so make the next read linearizable, even through a mirror. Keep
         # any token, so that a node can still detect lost writes.
-        if _NO_TOKEN in values or is_pending or (markers and markers[-1] > _index_of(session)):
-            session._doubt(wrote=False)
+        if _NO_TOKEN_VALUE in values or is_pending or (markers and markers[-1] > _max_index_of(session)):
+            session._mark_in_doubt(wrote=False)
         return session
 
-    def value(self, session: Session) -> str:
-        return sign_token(session, self._secrets) or _NO_TOKEN
+    def signed_value(self, session: Session) -> str:
+        return sign_token(session, self._secrets) or _NO_TOKEN_VALUE
 
     def is_secure(self, is_https: bool) -> bool:
         return is_https or self.same_site == "None" if self._secure is None else self._secure
 
-    def cookies_of(self, session: Session, header: str, is_pending: bool) -> list[tuple[str, str, int]]:
+    def cookies_to_set(self, session: Session, cookie_header: str, is_pending: bool) -> list[tuple[str, str, int]]:
         """Returns the name, value and lifetime of each cookie to set for a request with this Cookie header."""
         cookies = []
         # Set the token only if `session.wrote`. Otherwise a read's late response could overwrite a write's newer token.
         if session.wrote:
-            value = self.value(session)
-            has_token = value != _NO_TOKEN
-            cookies.append((self.name, value, self.max_age if has_token or self._assume_new else _NO_TOKEN_SECONDS))
-            index = _index_of(session) if has_token else _UNKNOWN_INDEX + random.SystemRandom().getrandbits(48)
-            if self._is_long_burst(header):
+            value = self.signed_value(session)
+            has_token = value != _NO_TOKEN_VALUE
+            cookies.append((self.name, value, self.max_age if has_token or self._assume_new else _NO_TOKEN_COOKIE_SECONDS))
+            index = _max_index_of(session) if has_token else _UNKNOWN_INDEX + random.SystemRandom().getrandbits(48)
+            if self._count_write_and_check_burst(cookie_header):
                 is_pending = True
             elif index:
-                cookies.append((f"{self.name}_w{index}", "1", _MARKER_SECONDS))
-            covered = [one for one in self._markers_in(header) if one != index]
-            cookies += [(f"{self.name}_w{one}", "", 0) for one in covered[:_MAX_REMOVED_MARKERS]]
-        return [*cookies, (f"{self.name}_pending", "1", PENDING_SECONDS)] if is_pending else cookies
+                cookies.append((f"{self.name}_w{index}", "1", _MARKER_COOKIE_SECONDS))
+            superseded_markers = [marker for marker in self._marker_indexes_in(cookie_header) if marker != index]
+            cookies += [(f"{self.name}_w{marker}", "", 0) for marker in superseded_markers[:_MAX_REMOVED_MARKERS]]
+        return [*cookies, (f"{self.name}_pending", "1", PENDING_COOKIE_SECONDS)] if is_pending else cookies
 
-    def _markers_in(self, header: str) -> list[int]:
-        return sorted(map(int, self._marker.findall(header)))
+    def _marker_indexes_in(self, cookie_header: str) -> list[int]:
+        return sorted(map(int, self._marker_pattern.findall(cookie_header)))
 
-    def _is_long_burst(self, header: str) -> bool:
-        if (now := time.monotonic()) >= self._bursts_end_at or len(self._bursts) >= _MAX_BURSTS:
-            self._bursts, self._bursts_end_at = {}, now + _BURST_SECONDS
-        count = self._bursts[hash(header)] = self._bursts.get(hash(header), 0) + 1
-        return count > (_MAX_BURST if header else _MAX_BURST_WITHOUT_COOKIES)
+    def _count_write_and_check_burst(self, cookie_header: str) -> bool:
+        if (now := time.monotonic()) >= self._burst_window_ends_at or len(self._burst_write_counts) >= _MAX_TRACKED_BURSTS:
+            self._burst_write_counts, self._burst_window_ends_at = {}, now + _BURST_WINDOW_SECONDS
+        count = self._burst_write_counts[hash(cookie_header)] = self._burst_write_counts.get(hash(cookie_header), 0) + 1
+        return count > (_MAX_BURST_WRITES if cookie_header else _MAX_BURST_WRITES_WITHOUT_COOKIES)
 
-    def add_to(self, headers: list[tuple[str, str]], session: Session, is_https: bool, is_pending: bool = False,
-               header: str = "") -> list[tuple[str, str]]:
+    def add_to_headers(self, headers: list[tuple[str, str]], session: Session, is_https: bool, is_pending: bool = False,
+                       cookie_header: str = "") -> list[tuple[str, str]]:
         """Returns the response headers plus the cookies to set.
 
         After a write, also replaces the cache headers, so that no shared cache stores the user's token.
         """
-        if not (cookies := self.cookies_of(session, header, is_pending)):
+        if not (cookies := self.cookies_to_set(session, cookie_header, is_pending)):
             return headers
-        rest = f"HttpOnly; SameSite={self.same_site}" + (f"; Domain={self.domain}" if self.domain else "")
-        rest += "; Secure" if self.is_secure(is_https) else ""
-        ours = [("Set-Cookie", f"{name}={value}; Path=/; Max-Age={age}; {rest}") for name, value, age in cookies]
+        attributes = f"HttpOnly; SameSite={self.same_site}" + (f"; Domain={self.domain}" if self.domain else "")
+        attributes += "; Secure" if self.is_secure(is_https) else ""
+        set_cookie_headers = [("Set-Cookie", f"{name}={value}; Path=/; Max-Age={age}; {attributes}") for name, value, age in cookies]
         if not session.wrote:
-            return [*headers, *ours]
-        cache_control = private(value for name, value in headers if name.lower() == "cache-control")
-        kept = [(name, value) for name, value in headers if not is_cache_header(name)]
-        return [*kept, *ours, ("Cache-Control", cache_control)]
+            return [*headers, *set_cookie_headers]
+        cache_control = private_cache_control(value for name, value in headers if name.lower() == "cache-control")
+        other_headers = [(name, value) for name, value in headers if not is_cache_header(name)]
+        return [*other_headers, *set_cookie_headers, ("Cache-Control", cache_control)]
 
     def warn_of_late_write(self) -> None:
         if not self._has_warned_of_late_write:

@@ -3,27 +3,27 @@
 import logging
 import os
 
-from ._access import Access
-from ._trust import Trust
+from ._access import AccessToken
+from ._trust import TrustStore
 
-LOCAL = "127.0.0.1:7410"
+DEFAULT_ENDPOINT = "127.0.0.1:7410"
 ROUTES = ("ordered", "nearest")
-_LOCAL_LINE_PORTS = {"127.0.0.1", "127.0.0.1:7411", "localhost", "localhost:7411"}
+_LOCAL_LINE_PROTOCOL_ADDRESSES = {"127.0.0.1", "127.0.0.1:7411", "localhost", "localhost:7411"}
 _log = logging.getLogger("tidemark")
 
 
 def endpoints() -> str:
     if url := os.environ.get("TIDEMARK_URL"):
         return url
-    if connect := os.environ.get("TIDEMARK_CONNECT"):
+    if connect_addresses := os.environ.get("TIDEMARK_CONNECT"):
         advice = ("TIDEMARK_CONNECT names ports for the line protocol, but this package speaks HTTP: "
                   "set TIDEMARK_URL to the nodes' HTTP ports (--http-listen)")
         # This client is about to use the local default address. Fail if TIDEMARK_CONNECT points elsewhere, because the
         # command-line client would then use a different cluster.
-        if _LOCAL_LINE_PORTS.isdisjoint(one.strip() for one in connect.split(",")):
+        if _LOCAL_LINE_PROTOCOL_ADDRESSES.isdisjoint(address.strip() for address in connect_addresses.split(",")):
             raise ValueError(advice)
-        _log.warning("%s; using %s", advice, LOCAL)
-    return LOCAL
+        _log.warning("%s; using %s", advice, DEFAULT_ENDPOINT)
+    return DEFAULT_ENDPOINT
 
 
 def route() -> str:
@@ -32,13 +32,13 @@ def route() -> str:
     return name
 
 
-def access() -> Access:
-    return Access(None, os.environ.get("TIDEMARK_TOKEN_FILE") or None, "TIDEMARK_TOKEN_FILE")
+def access_token() -> AccessToken:
+    return AccessToken(None, os.environ.get("TIDEMARK_TOKEN_FILE") or None, "TIDEMARK_TOKEN_FILE")
 
 
-def trust() -> Trust:
+def trust_store() -> TrustStore:
     path = os.environ.get("TIDEMARK_CA")
     try:
-        return Trust(path)
+        return TrustStore(path)
     except OSError as error:
         raise ValueError(f"cannot read TIDEMARK_CA ({path}): {error}") from error

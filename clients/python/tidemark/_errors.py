@@ -26,7 +26,7 @@ class ConditionFailed(NoEffect):
 class Compacted(NoEffect):
     """The changes after the requested position were compacted on every endpoint that answered. Scan again."""
 
-    _is_partial = False  # true if some endpoints have not answered, and may still have the changes
+    _may_exist_elsewhere = False  # true if some endpoints have not answered, and may still have the changes
 
 
 class Unavailable(NoEffect):
@@ -49,19 +49,19 @@ class LockLost(Error):
     """Another client may hold the lock, or may have held it. Raised only after the lock was acquired."""
 
 
-def cause_in(text: str) -> str:
+def strip_advice(text: str) -> str:
     """Returns an error's text without the nodes' advice.
 
     A node's error begins with its cause. The rest, such as "nothing was done: try again", is about one try, and would
     be wrong advice after a write that may have taken effect.
     """
-    advice = r"(?:; (?!last, |earlier, )|: nothing was done|: ask an| \(an earlier try).*?(?=; earlier, |$)"
-    return re.sub(advice, "", text, flags=re.DOTALL)
+    advice_pattern = r"(?:; (?!last, |earlier, )|: nothing was done|: ask an| \(an earlier try).*?(?=; earlier, |$)"
+    return re.sub(advice_pattern, "", text, flags=re.DOTALL)
 
 
-def refusal(problem: dict[str, Any]) -> Error:
+def error_from_problem(problem: dict[str, Any]) -> Error:
     reason = problem.get("reason") or ""
     if reason.startswith("token_"):
         return HistoryLost(str(problem.get("detail")), problem)
-    kinds: dict[str, type[NoEffect]] = {"index_mismatch": ConditionFailed, "compacted": Compacted}
-    return kinds.get(reason, NoEffect)(str(problem.get("detail")), problem)
+    classes_by_reason: dict[str, type[NoEffect]] = {"index_mismatch": ConditionFailed, "compacted": Compacted}
+    return classes_by_reason.get(reason, NoEffect)(str(problem.get("detail")), problem)

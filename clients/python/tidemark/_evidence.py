@@ -4,120 +4,120 @@ import dataclasses
 import math
 from typing import Literal, NamedTuple
 
-MARGIN = 0.015  # endpoints whose round trips differ by at most this many seconds count as equally near
-STALE_HANDICAP = 60  # seconds added to a stale endpoint's round trip, so that any endpoint with fresh data is preferred
-_MAX_BACKOFF, _FORGIVE_AFTER = 32, 60
+RTT_TOLERANCE_SECONDS = 0.015  # endpoints whose round trips differ by at most this many seconds count as equally near
+STALE_PENALTY_SECONDS = 60  # seconds added to a stale endpoint's round trip, so that any endpoint with fresh data is preferred
+_MAX_BACKOFF_SECONDS, _BACKOFF_RESET_SECONDS = 32, 60
 
 # A probe reports "stale" if the endpoint is ready, but is serving outdated data because of stale-if-error.
 Health = Literal["ready", "stale", "unready", "silent"]
 
 
-class Answer(NamedTuple):
+class ProbeResult(NamedTuple):
     """The result of a probe. The probe's round trip took at least `least` and at most `most` seconds."""
 
     health: Health
-    least: float = math.inf
-    most: float = math.inf
+    min_rtt: float = math.inf
+    max_rtt: float = math.inf
     cluster: str | None = None
     has_leader: bool = False
     is_replica: bool = False
-    is_closed: bool = False  # the endpoint has closed the connection
+    is_connection_closed: bool = False  # the endpoint has closed the connection
 
 
 @dataclasses.dataclass(slots=True)
 class Backoff:
-    least: float
-    until: float = -math.inf
-    seconds: float = 0
+    min_delay: float
+    ends_at: float = -math.inf
+    delay: float = 0
 
-    def begin(self, now: float) -> None:
-        is_repeated = now < self.until + _FORGIVE_AFTER
-        self.seconds = min(2 * self.seconds, _MAX_BACKOFF) if is_repeated else self.least
-        self.until = now + self.seconds
+    def start(self, now: float) -> None:
+        is_repeated = now < self.ends_at + _BACKOFF_RESET_SECONDS
+        self.delay = min(2 * self.delay, _MAX_BACKOFF_SECONDS) if is_repeated else self.min_delay
+        self.ends_at = now + self.delay
 
 
 @dataclasses.dataclass(slots=True, eq=False)
-class Evidence:
-    at: int
+class EndpointStats:
+    id: int
     rank: int  # the position of the endpoint's host in the configured list
-    lot: float  # a fixed random tie-breaker, so that different clients probe different endpoints
+    tie_breaker: float  # a fixed random tie-breaker, so that different clients probe different endpoints
     # The round-trip times of the last two probes. Infinity means that the endpoint was unreachable or not ready, that a
     # request to the endpoint has failed, or (in "nearest" routing mode) that the endpoint has not been probed yet.
-    older: float
-    newer: float
-    is_probed: bool = False
-    unloaded: float = math.inf  # the shortest round-trip time of any probe so far
-    lags: bool = False  # the last probe reported "unready", and no request has failed since
+    previous_rtt: float
+    latest_rtt: float
+    was_probed: bool = False
+    min_rtt: float = math.inf  # the shortest round-trip time of any probe so far
+    is_lagging: bool = False  # the last probe reported "unready", and no request has failed since
     is_stale: bool = False
     is_replica: bool = False
     answered_at: float = -math.inf
     served_at: float = -math.inf
-    checked_at: float = -math.inf  # when a call last asked which cluster the endpoint belongs to
-    silent_at: float = -math.inf  # when a probe or try last went unanswered; reset when a probe is answered
-    forwards_until: float = -math.inf
-    failing: Backoff = dataclasses.field(default_factory=lambda: Backoff(2))
+    cluster_checked_at: float = -math.inf  # when a call last asked which cluster the endpoint belongs to
+    unanswered_at: float = -math.inf  # when a probe or try last went unanswered; reset when a probe is answered
+    avoid_as_forwarder_until: float = -math.inf
+    failure_backoff: Backoff = dataclasses.field(default_factory=lambda: Backoff(2))
     # Seconds added to the endpoint's probe times after its reads were delayed or stale, which a probe may not reveal.
     # Cleared by an undelayed read, or by a probe after the `handicapped` backoff ends.
-    handicap_seconds: float = 0
-    handicapped: Backoff = dataclasses.field(default_factory=lambda: Backoff(16))
+    read_penalty: float = 0
+    penalty_backoff: Backoff = dataclasses.field(default_factory=lambda: Backoff(16))
     # The kinds of call (such as "read" or "write") for which this endpoint has accepted the access token.
-    accepted: set[str] = dataclasses.field(default_factory=set)
+    accepted_call_kinds: set[str] = dataclasses.field(default_factory=set)
     denied_at: float = -math.inf
 
     @property
     def is_ready(self) -> bool:
-        return self.newer < math.inf
+        return self.latest_rtt < math.inf
 
     @property
-    def handicap(self) -> float:
-        return STALE_HANDICAP if self.is_stale else self.handicap_seconds
+    def latency_penalty(self) -> float:
+        return STALE_PENALTY_SECONDS if self.is_stale else self.read_penalty
 
     @property
-    def best(self) -> float:
-        return min(self.older, self.newer) + self.handicap
+    def best_latency(self) -> float:
+        return min(self.previous_rtt, self.latest_rtt) + self.latency_penalty
 
     @property
-    def worst(self) -> float:
-        return max(self.older, self.newer) + self.handicap
+    def worst_latency(self) -> float:
+        return max(self.previous_rtt, self.latest_rtt) + self.latency_penalty
 
     def is_usable(self, now: float) -> bool:
-        return self.newer < math.inf and now >= self.forwards_until and now >= self.failing.until
+        return self.latest_rtt < math.inf and now >= self.avoid_as_forwarder_until and now >= self.failure_backoff.ends_at
 
-    def probed(self, answer: Answer, now: float) -> None:
-        health, time = answer.health, answer.most
+    def record_probe(self, result: ProbeResult, now: float) -> None:
+        health, rtt = result.health, result.max_rtt
         if health in ("unready", "silent"):
-            time = math.inf
-        elif answer.least < time:
+            rtt = math.inf
+        elif result.min_rtt < rtt:
             # The client read the probe's response late, so it knows only a lower and an upper bound for the round-trip
             # time. Reuse the previous estimate, clamped to those bounds.
-            known = min(self.older, self.newer)
-            time = min(max(known if known < math.inf else self.unloaded, answer.least), time)
-        self.older, self.newer, self.is_probed = self.newer if self.is_probed else time, time, True
-        self.unloaded = min(self.unloaded, answer.most)
-        self.lags, self.is_stale = health == "unready", health == "stale"
-        if now >= self.handicapped.until:
-            self.handicap_seconds = 0
+            previous_estimate = min(self.previous_rtt, self.latest_rtt)
+            rtt = min(max(previous_estimate if previous_estimate < math.inf else self.min_rtt, result.min_rtt), rtt)
+        self.previous_rtt, self.latest_rtt, self.was_probed = self.latest_rtt if self.was_probed else rtt, rtt, True
+        self.min_rtt = min(self.min_rtt, result.max_rtt)
+        self.is_lagging, self.is_stale = health == "unready", health == "stale"
+        if now >= self.penalty_backoff.ends_at:
+            self.read_penalty = 0
         if health == "silent":
-            self.silent_at, self.answered_at = now, -math.inf
+            self.unanswered_at, self.answered_at = now, -math.inf
         else:
-            self.silent_at, self.answered_at, self.is_replica = -math.inf, now, answer.is_replica
+            self.unanswered_at, self.answered_at, self.is_replica = -math.inf, now, result.is_replica
 
 
-class Silence:
+class HangDetector:
     """Adds up how long cancelled tries have waited at an endpoint since its last answer."""
 
-    _seconds, _counted_until = 0.0, -math.inf
+    _unanswered_seconds, _counted_until = 0.0, -math.inf
 
-    def end(self, now: float) -> None:
-        self._seconds, self._counted_until = 0, now
+    def reset(self, now: float) -> None:
+        self._unanswered_seconds, self._counted_until = 0, now
 
-    def is_suspicious(self, patience: float) -> bool:
-        return self._seconds >= patience / 4
+    def is_suspicious(self, hang_threshold: float) -> bool:
+        return self._unanswered_seconds >= hang_threshold / 4
 
-    def add(self, began: float, patience: float, now: float) -> bool:
+    def add_wait(self, started_at: float, hang_threshold: float, now: float) -> bool:
         """Returns whether the endpoint counts as hung. Concurrent tries count once, and one try is never enough."""
-        self._seconds += min(now - max(began, self._counted_until), patience / 2)
+        self._unanswered_seconds += min(now - max(started_at, self._counted_until), hang_threshold / 2)
         self._counted_until = now
-        if is_hung := self._seconds >= patience:
-            self.end(now)
+        if is_hung := self._unanswered_seconds >= hang_threshold:
+            self.reset(now)
         return is_hung

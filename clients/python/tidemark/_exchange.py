@@ -9,24 +9,24 @@ import time
 from collections.abc import Iterable
 from typing import Any
 
-from ._cookie import PENDING_SECONDS, Cookie
+from ._cookie import PENDING_COOKIE_SECONDS, SessionCookie
 from ._session import Session, current_session
-from ._steps import Steps, Wait, run, run_async
+from ._steps import FutureWait, Steps, run, run_async
 
 # After a response has streamed this long, its session may be outdated: the user may have written in a newer request.
 # HTML pages (`_PAGES`) are exempt.
-_OPEN_BODY_SECONDS = 1
+_STREAM_OUTDATED_SECONDS = 1
 # The longest that a response is delayed for writes in flight. `delete_prefix` can take minutes, and a callback of
 # `update` may itself be waiting for the response.
-_MAX_HOLD_SECONDS = 10
+_MAX_WRITE_WAIT_SECONDS = 10
 # A write that ends within this time after the response is still visible to the user's next request. The "_pending"
 # cookie lives 5 s longer, so that the write can reach the replicas.
-_COVERED_SECONDS = PENDING_SECONDS - 5
-_PAGES = ("text/html", "application/xhtml+xml", "text/x-component")  # the last type is for React Server Components
+_LATE_WRITE_SECONDS = PENDING_COOKIE_SECONDS - 5
+_PAGE_CONTENT_TYPES = ("text/html", "application/xhtml+xml", "text/x-component")  # the last type is for React Server Components
 
 
-def _tokens_of(session: Session) -> str:
-    return "+".join(token.text for token in session._held())
+def _joined_tokens(session: Session) -> str:
+    return "+".join(token.text for token in session._sorted_tokens())
 
 
 async def _let_tasks_begin() -> None:
@@ -36,115 +36,115 @@ async def _let_tasks_begin() -> None:
 
 
 class Exchange:
-    def __init__(self, cookie: Cookie, header: str, request: Any, method: str, is_websocket: bool) -> None:
-        self.session = cookie.session(header, request)
-        self.is_safe = method in ("GET", "HEAD")
+    def __init__(self, cookie: SessionCookie, cookie_header: str, request: Any, method: str, is_websocket: bool) -> None:
+        self.session = cookie.parse_session(cookie_header, request)
+        self.is_safe_method = method in ("GET", "HEAD")
         self.is_stream = is_websocket  # true for a WebSocket or an event stream
-        self.length: float = math.inf  # the body's length in bytes; infinite if unknown
+        self.content_length: float = math.inf  # the body's length in bytes; infinite if unknown
         self.has_ended = False
         # The user's next request sees the writes that end before this time. Infinite until the headers are sent.
-        self.covered_until = math.inf
+        self.writes_visible_until = math.inf
         self.outer_sets_cookie = False  # whether an enclosing middleware sets the cookie for this request's writes
-        self._cookie, self.header, self._request = cookie, header, request
-        self._tokens = {_tokens_of(self.session)}  # the tokens that the user's cookie has held during this request
+        self._cookie, self.cookie_header, self._request = cookie, cookie_header, request
+        self._cookie_tokens = {_joined_tokens(self.session)}  # the tokens that the user's cookie has held during this request
         self._outer: Exchange | None = None  # an enclosing request with a separate session, possibly the same user's
         self._is_page = False
-        self._sent_at = math.inf
-        self.session._exchange = self
-        outer = (current := current_session()) and current._exchange
+        self._headers_sent_at = math.inf
+        self.session._web_request = self
+        outer = (current := current_session()) and current._web_request
         if isinstance(outer, Exchange) and outer._cookie.name == cookie.name:
             self._nest_in(outer)
         # The response must not wait for writes that began before this request, since they may be waiting for it.
-        self._earlier_writes = self.session._writes.copy()
+        self._earlier_writes = self.session._pending_writes.copy()
 
     def _nest_in(self, outer: "Exchange") -> None:
         """Links this request to the enclosing request `outer`, unless its cookie suggests a different user.
 
         Nesting alone does not identify the user, because a task can run in another user's context.
         """
-        own, theirs, token = self.session, outer.session, _tokens_of(self.session)
-        if token and token not in outer._tokens:
+        own_session, outer_session, token = self.session, outer.session, _joined_tokens(self.session)
+        if token and token not in outer._cookie_tokens:
             return
-        is_unsent = outer.covered_until == math.inf
-        self.outer_sets_cookie = is_unsent and (bool(token) or self.header == outer.header)
-        if token and is_unsent:
-            self.session, self._tokens = theirs, outer._tokens
+        are_outer_headers_unsent = outer.writes_visible_until == math.inf
+        self.outer_sets_cookie = are_outer_headers_unsent and (bool(token) or self.cookie_header == outer.cookie_header)
+        if token and are_outer_headers_unsent:
+            self.session, self._cookie_tokens = outer_session, outer._cookie_tokens
             return
         self._outer = outer
-        for one in theirs._held() if token else ():
-            own._advance((), one)
-        if (theirs._is_unsure() if token else theirs.wrote) or outer.is_outdated():
-            own._doubt(wrote=False)
+        for outer_token in outer_session._sorted_tokens() if token else ():
+            own_session._add_token((), outer_token)
+        if (outer_session._is_in_doubt() if token else outer_session.wrote) or outer.is_outdated():
+            own_session._mark_in_doubt(wrote=False)
 
     def is_outdated(self) -> bool:
-        is_old = time.monotonic() - self._sent_at >= _OPEN_BODY_SECONDS
+        is_old = time.monotonic() - self._headers_sent_at >= _STREAM_OUTDATED_SECONDS
         return not self.has_ended and (self.is_stream or (is_old and not self._is_page))
 
-    def note_write(self) -> None:
+    def on_write(self) -> None:
         if outer := self._outer:
-            for token in self.session._held():
-                outer.session._advance((), token)
-            if self.session._is_unsure():
-                outer.session._doubt(wrote=False)
-        if outer and self.outer_sets_cookie and outer.covered_until == math.inf:
+            for token in self.session._sorted_tokens():
+                outer.session._add_token((), token)
+            if self.session._is_in_doubt():
+                outer.session._mark_in_doubt(wrote=False)
+        if outer and self.outer_sets_cookie and outer.writes_visible_until == math.inf:
             outer.session.wrote = True
-            outer.note_write()
-        elif time.monotonic() > self.covered_until:
+            outer.on_write()
+        elif time.monotonic() > self.writes_visible_until:
             self._cookie.warn_of_late_write()
 
-    def describe(self, status: int, headers: Iterable[tuple[str, str]]) -> None:
+    def record_response_headers(self, status: int, headers: Iterable[tuple[str, str]]) -> None:
         """Records the content type and length from the response's headers, which may be sent later."""
-        named = {name.lower(): str(value).strip().lower() for name, value in headers}
-        kind, length = named.get("content-type", ""), named.get("content-length", "")
-        self.is_stream |= kind.startswith("text/event-stream")
-        self._is_page = kind.startswith(_PAGES)
-        self.length = 0 if status in (204, 304) else int(length) if re.fullmatch("[0-9]+", length) else math.inf
+        values_by_name = {name.lower(): str(value).strip().lower() for name, value in headers}
+        content_type, length = values_by_name.get("content-type", ""), values_by_name.get("content-length", "")
+        self.is_stream |= content_type.startswith("text/event-stream")
+        self._is_page = content_type.startswith(_PAGE_CONTENT_TYPES)
+        self.content_length = 0 if status in (204, 304) else int(length) if re.fullmatch("[0-9]+", length) else math.inf
 
     def wait_for_writes(self) -> None:
-        if self.session._writes:
-            run(self._wait_for_writes())
+        if self.session._pending_writes:
+            run(self._write_wait_steps())
 
     async def await_writes(self) -> None:
         if not asyncio._get_running_loop():
             return  # no asyncio loop is running, for example under Trio
         await _let_tasks_begin()
         if self._writes_in_flight():
-            await run_async(self._wait_for_writes())
+            await run_async(self._write_wait_steps())
             await _let_tasks_begin()
 
-    def owes_cookie(self) -> bool:
+    def must_send_error_page(self) -> bool:
         """Whether the middleware must send the error page itself, because the server's page would lack the cookie."""
-        has_writes = self.session._has_writes() or bool(self._writes_in_flight())
-        return has_writes and self._sent_at == math.inf and not self.outer_sets_cookie
+        has_writes = self.session._may_have_written() or bool(self._writes_in_flight())
+        return has_writes and self._headers_sent_at == math.inf and not self.outer_sets_cookie
 
-    def include_forwarded(self, headers: Iterable[tuple[str, str]]) -> None:
+    def include_forwarded_cookie(self, headers: Iterable[tuple[str, str]]) -> None:
         """Includes the token of a cookie that the response forwards from another service, since ours replaces it."""
         for name, value in headers if self.session.wrote else ():
             if name.lower() == "set-cookie" and value.lstrip().startswith(f"{self._cookie.name}="):
-                self.session.include(self._cookie.session(value.partition(";")[0], self._request))
+                self.session.include(self._cookie.parse_session(value.partition(";")[0], self._request))
 
-    def send(self, is_finished: bool) -> bool:
+    def on_sending_headers(self, is_finished: bool) -> bool:
         """Records that the response headers are being sent.
 
         Returns whether the request may still write keys, in which case the response needs the "_pending" cookie.
         """
-        may_write = not (is_finished or self.is_safe) or bool(self._writes_in_flight())
-        self._sent_at = time.monotonic()
-        self.covered_until = self._sent_at + _COVERED_SECONDS if may_write else -math.inf
-        for one in filter(None, (self, self._outer)):
-            one._tokens.add(_tokens_of(self.session))
+        may_write = not (is_finished or self.is_safe_method) or bool(self._writes_in_flight())
+        self._headers_sent_at = time.monotonic()
+        self.writes_visible_until = self._headers_sent_at + _LATE_WRITE_SECONDS if may_write else -math.inf
+        for exchange in filter(None, (self, self._outer)):
+            exchange._cookie_tokens.add(_joined_tokens(self.session))
         return may_write
 
     def end(self) -> None:
         self.has_ended = True
-        if self.covered_until == math.inf:
-            self.covered_until = -math.inf
+        if self.writes_visible_until == math.inf:
+            self.writes_visible_until = -math.inf
 
     def _writes_in_flight(self) -> set[concurrent.futures.Future[None]]:
-        return self.session._writes.copy() - self._earlier_writes
+        return self.session._pending_writes.copy() - self._earlier_writes
 
-    def _wait_for_writes(self) -> Steps[None]:
+    def _write_wait_steps(self) -> Steps[None]:
         """Waits for the writes now in flight, but not for later ones, which a background job could add forever."""
-        deadline = time.monotonic() + _MAX_HOLD_SECONDS
+        deadline = time.monotonic() + _MAX_WRITE_WAIT_SECONDS
         for write in self._writes_in_flight():
-            yield Wait(write, max(deadline - time.monotonic(), 0))
+            yield FutureWait(write, max(deadline - time.monotonic(), 0))

@@ -20,65 +20,65 @@ class Dial:
     is_connecting = False  # true until the TCP connection is established
     connected_at = -math.inf  # a try that reuses a connection does not set this time
     # Whether a failure of this try counts against the currently preferred IP family.
-    counts = True
+    counts_against_family = True
 
-    def __init__(self, taken: Collection[Address | None] = ()) -> None:
+    def __init__(self, addresses_in_use: Collection[Address | None] = ()) -> None:
         """`taken` lists the addresses at which the same call already has a try in flight."""
-        self._taken = taken
+        self._addresses_in_use = addresses_in_use
 
-    def choose(self, candidates: list[Address]) -> list[Address]:
-        free = [one for one in candidates if one not in self._taken] or candidates
-        self.counts = free[0] == candidates[0]
-        return free
+    def choose_addresses(self, candidates: list[Address]) -> list[Address]:
+        unused = [address for address in candidates if address not in self._addresses_in_use] or candidates
+        self.counts_against_family = unused[0] == candidates[0]
+        return unused
 
 
-class Fallbacks:
+class FamilyFallbacks:
     def __init__(self) -> None:
-        self.turn = 0  # how often all endpoints have switched to their next address (IPv4 or IPv6)
-        self._turned_at = -math.inf
+        self.switch_count = 0  # how often all endpoints have switched to their next address (IPv4 or IPv6)
+        self._switched_at = -math.inf
         # Each endpoint's addresses; empty if the host has only one IP family.
-        self._choices: dict[Address, list[Address]] = {}
+        self._addresses_by_endpoint: dict[Address, list[Address]] = {}
         # The endpoints that have failed since the last address switch or successful call.
-        self._failed: set[Address] = set()
-        self._is_reachable = False  # whether an endpoint has connected to its preferred address since `turn` changed
+        self._failed_endpoints: set[Address] = set()
+        self._is_family_reachable = False  # whether an endpoint has connected to its preferred address since `turn` changed
 
-    def assign(self, endpoints: list[Address], others: list[Address]) -> None:
+    def assign_fallbacks(self, endpoints: list[Address], other_family: list[Address]) -> None:
         # Sorted, because a name server may answer in another order each time.
-        others = sorted(others)
-        self._choices = {own: [own, *others[place % len(others)::len(endpoints)]]
-                         for place, own in enumerate(sorted(endpoints)) if others}
+        other_family = sorted(other_family)
+        self._addresses_by_endpoint = {endpoint: [endpoint, *other_family[index % len(other_family)::len(endpoints)]]
+                                       for index, endpoint in enumerate(sorted(endpoints)) if other_family}
 
-    def candidates(self, own: Address) -> list[Address]:
+    def addresses_to_try(self, endpoint: Address) -> list[Address]:
         """Returns the addresses that a new connection of the endpoint `own` tries, in order."""
-        choices = self._choices.get(own, [own])
+        addresses = self._addresses_by_endpoint.get(endpoint, [endpoint])
         # Step backwards through the addresses as `turn` grows, because a failed connection may already have tried the
         # next address.
-        first = -self.turn % len(choices)
-        if self._is_reachable and len(self._choices) > 1:
+        first = -self.switch_count % len(addresses)
+        if self._is_family_reachable and len(self._addresses_by_endpoint) > 1:
             # Some endpoint is reachable in this IP family, so offer no fallback address. A fallback could hide from the
             # router that this endpoint's node is down.
-            return [choices[first]]
-        return choices[first:] + choices[:first]
+            return [addresses[first]]
+        return addresses[first:] + addresses[:first]
 
-    def has_fallback(self, own: Address | None) -> bool:
-        return own in self._choices
+    def has_fallback(self, endpoint: Address | None) -> bool:
+        return endpoint in self._addresses_by_endpoint
 
-    def is_current(self, own: Address | None, address: Address, turn: int) -> bool:
+    def may_reuse_connection(self, endpoint: Address | None, address: Address, switch_count: int) -> bool:
         """Whether endpoint `own` may reuse a connection to `address`. `turn` is `self.turn` from when it was opened."""
-        return not self._choices or (turn == self.turn and (not own or address in self.candidates(own)))
+        return not self._addresses_by_endpoint or (switch_count == self.switch_count and (not endpoint or address in self.addresses_to_try(endpoint)))
 
-    def reached_first_choice(self, turn: int) -> None:
-        self._is_reachable |= turn == self.turn
+    def on_preferred_address_connected(self, switch_count: int) -> None:
+        self._is_family_reachable |= switch_count == self.switch_count
 
-    def served(self) -> None:
-        self._failed.clear()
+    def on_call_served(self) -> None:
+        self._failed_endpoints.clear()
 
-    def failed(self, own: Address | None, began: float, now: float) -> None:
+    def on_request_failed(self, endpoint: Address | None, started_at: float, now: float) -> None:
         """Records that a request sent at `began` failed. Once all endpoints have failed, each switches addresses."""
         # Ignore requests sent before the last switch of addresses. Otherwise concurrent failures would switch back to
         # the bad address.
-        if not own or own not in self._choices or began < self._turned_at:
+        if not endpoint or endpoint not in self._addresses_by_endpoint or started_at < self._switched_at:
             return
-        self._failed.add(own)
-        if self._failed.issuperset(self._choices):
-            self.turn, self._turned_at, self._failed, self._is_reachable = self.turn + 1, now, set(), False
+        self._failed_endpoints.add(endpoint)
+        if self._failed_endpoints.issuperset(self._addresses_by_endpoint):
+            self.switch_count, self._switched_at, self._failed_endpoints, self._is_family_reachable = self.switch_count + 1, now, set(), False

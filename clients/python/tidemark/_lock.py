@@ -17,7 +17,7 @@ import weakref
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from ._calls import Duration, milliseconds
+from ._calls import Duration, to_milliseconds
 from ._errors import (
     Compacted,
     ConditionFailed,
@@ -31,32 +31,32 @@ from ._errors import (
 )
 from ._messages import Reply, Request
 from ._operations import (
-    POLL_SECONDS,
+    LONG_POLL_SECONDS,
     Entry,
     Operations,
+    build_target,
     delete_request,
     entry_of,
     put_request,
-    target_of,
-    text,
+    require_str,
 )
 from ._session import Session
-from ._steps import Pause, PerProcess, Steps, Wait, run
-from ._waiting import Semaphore, Stop, Stopped
+from ._steps import FutureWait, Pause, PerProcess, Steps, run
+from ._waiting import Cancelled, Canceller, Semaphore
 
 _log = logging.getLogger("tidemark")
-_TRUSTED_SHARE = 0.9  # fraction of the TTL to rely on, because the local clock may run slower than the leader's
+_TRUSTED_TTL_FRACTION = 0.9  # fraction of the TTL to rely on, because the local clock may run slower than the leader's
 # A renewal changes the lock's version, which makes a transaction under the lock retry. The next renewal waits for that
 # retry, until this fraction of the TTL has passed.
-_YIELDING_SHARE = 2 / 3
-_RETRY_SECONDS = 0.05
-_MAX_STALENESS = 1  # staleness bound in seconds when polling for a lock's release
+_LATEST_RENEWAL_TTL_FRACTION = 2 / 3
+_RETRY_PAUSE_SECONDS = 0.05
+_POLL_MAX_STALENESS_SECONDS = 1  # staleness bound in seconds when polling for a lock's release
 _GRACE_SECONDS = 3  # time allowed for the final read after a wait times out, and for lock releases at exit
-_LATE_ATTEMPTS = 3
-_OUTAGE = (Unavailable, MayHaveHappened)
+_MAX_ATTEMPTS_AFTER_TIMEOUT = 3
+_OUTAGE_ERRORS = (Unavailable, MayHaveHappened)
 
-_releases = PerProcess(set[concurrent.futures.Future[None]])  # the lock releases in progress
-atexit.register(lambda: concurrent.futures.wait(_releases.get().copy(), _GRACE_SECONDS))
+_pending_releases = PerProcess(set[concurrent.futures.Future[None]])  # the lock releases in progress
+atexit.register(lambda: concurrent.futures.wait(_pending_releases.get().copy(), _GRACE_SECONDS))
 
 
 def _now() -> float:
@@ -65,88 +65,88 @@ def _now() -> float:
     return time.monotonic() if clock is None else time.clock_gettime(clock)
 
 
-def _deadline(timeout: Duration | None) -> float:
-    return math.inf if timeout is None else _now() + milliseconds(timeout, "timeout") / 1000
+def _deadline_after(timeout: Duration | None) -> float:
+    return math.inf if timeout is None else _now() + to_milliseconds(timeout, "timeout") / 1000
 
 
-class _Queue:
+class _WaiterQueue:
     """Queues a client's waiters for one lock. Only the first contacts the cluster, so they do not all race for it."""
 
     def __init__(self) -> None:
-        self.turn = Semaphore(1)
+        self.first_waiter_permit = Semaphore(1)
         # Whether the cluster has answered yet. Until then, an outage raises an error, as the endpoints may be wrong.
         self.has_answer = False
-        self.outage: Error | None = None  # the error that prevented the cluster's first answer
+        self.outage_error: Error | None = None  # the error that prevented the cluster's first answer
 
 
-class Locks:
+class LockRegistry:
     """State shared by all locks of one client."""
 
     def __init__(self) -> None:
-        self.queues: weakref.WeakValueDictionary[str, _Queue] = weakref.WeakValueDictionary()
+        self.queues_by_name: weakref.WeakValueDictionary[str, _WaiterQueue] = weakref.WeakValueDictionary()
         # (key, value) pairs of locks that this client may have left behind. Its waiters may delete them.
-        self.abandoned: collections.deque[tuple[str, str]] = collections.deque(maxlen=1000)
+        self.abandoned_keys: collections.deque[tuple[str, str]] = collections.deque(maxlen=1000)
 
 
 class Lease:
     """One acquisition of a lock. Shared by the blocking client and the asyncio client."""
 
-    def __init__(self, operations: Operations, locks: Locks, name: str, ttl: Duration) -> None:
-        self.name, self.fencing_token, self.mod_index = text(name, "a lock's name"), 0, 0
-        self._operations, self._ttl = operations, milliseconds(ttl, "ttl") / 1000
+    def __init__(self, operations: Operations, registry: LockRegistry, name: str, ttl: Duration) -> None:
+        self.name, self.fencing_token, self.mod_index = require_str(name, "a lock's name"), 0, 0
+        self._operations, self._ttl = operations, to_milliseconds(ttl, "ttl") / 1000
         if self._ttl < 0.1:
             raise ValueError("the ttl of a lock must be at least 0.1 seconds")
-        self._locks, self._pid = locks, os.getpid()
-        self._has_thread = False
-        self._value = f"{socket.gethostname()}:{self._pid}:{secrets.token_hex(12)}"
+        self._registry, self._pid = registry, os.getpid()
+        self._has_renewal_thread = False
+        self._owner_id = f"{socket.gethostname()}:{self._pid}:{secrets.token_hex(12)}"
         self._session = Session()
         self._version: str | None = None  # the lock key's version as last seen; None if the key was not ours
-        self._in_doubt = False  # whether a write with an unknown outcome may have changed the key's version
-        self._sent_at = 0.0  # when the last successful acquisition or renewal was sent
-        self._loss: str | None = None  # why the lock may have been lost
-        self._stop = Stop()  # stops the renewals
-        self._ended: concurrent.futures.Future[None] = concurrent.futures.Future()
-        self._released: concurrent.futures.Future[None] = concurrent.futures.Future()
-        self._watchers: set[concurrent.futures.Future[None]] = set()
-        self._overtaken_txns: set[object] = set()
+        self._is_write_in_doubt = False  # whether a write with an unknown outcome may have changed the key's version
+        self._renewal_sent_at = 0.0  # when the last successful acquisition or renewal was sent
+        self._loss_reason: str | None = None  # why the lock may have been lost
+        self._renewal_canceller = Canceller()  # stops the renewals
+        self._release_requested: concurrent.futures.Future[None] = concurrent.futures.Future()
+        self._release_finished: concurrent.futures.Future[None] = concurrent.futures.Future()
+        self._loss_waiters: set[concurrent.futures.Future[None]] = set()
+        self._retrying_txns: set[object] = set()
 
     @property
     def lost(self) -> bool:
-        if not self._stop.is_set and _now() >= self._trusted_until():
-            self._lose("it was not renewed in time")
-        return self._loss is not None or os.getpid() != self._pid
+        if not self._renewal_canceller.is_cancelled and _now() >= self._trusted_until():
+            self._mark_lost("it was not renewed in time")
+        return self._loss_reason is not None or os.getpid() != self._pid
 
     def check(self) -> None:
         if os.getpid() != self._pid:
             raise LockLost(f"the lock {self.name!r} belongs to the parent of this process")
-        if self.lost or self._stop.is_set:
+        if self.lost or self._renewal_canceller.is_cancelled:
             self.raise_if_it_was_lost()
             raise LockLost(f"the lock {self.name!r} has been released")
 
     def raise_if_it_was_lost(self) -> None:
-        if self._loss:
-            raise LockLost(f"the lock {self.name!r} may have been lost: {self._loss}")
+        if self._loss_reason:
+            raise LockLost(f"the lock {self.name!r} may have been lost: {self._loss_reason}")
 
     def wait_lost(self, timeout: Duration | None) -> Steps[bool]:
         """Waits for the lock's loss or release. Checks the clock itself, because the renewal thread may hang."""
-        deadline = _deadline(timeout)
+        deadline = _deadline_after(timeout)
         while True:
-            woken: concurrent.futures.Future[None] = concurrent.futures.Future()
-            self._watchers.add(woken)
+            wakeup: concurrent.futures.Future[None] = concurrent.futures.Future()
+            self._loss_waiters.add(wakeup)
             try:
-                if self.lost or self._stop.is_set or _now() >= deadline:
+                if self.lost or self._renewal_canceller.is_cancelled or _now() >= deadline:
                     return self.lost
                 # Wait at most a second at a time, because timers pause while the machine is suspended.
-                yield Wait(woken, min(min(deadline, self._trusted_until()) - _now(), 1))
+                yield FutureWait(wakeup, min(min(deadline, self._trusted_until()) - _now(), 1))
             finally:
-                self._watchers.discard(woken)
+                self._loss_waiters.discard(wakeup)
 
     def txn(self, operations: list[Sequence[Any]], session: Session) -> Steps[list[list[Any]]]:
-        with session._writing():
+        with session._track_write():
             return (yield from self._guarded_txn(operations, session))
 
     def _guarded_txn(self, operations: list[Sequence[Any]], session: Session) -> Steps[list[list[Any]]]:
-        index, call, deadline = self.mod_index, object(), time.monotonic() + self._operations.caller.timeout
+        index, txn_id, deadline = self.mod_index, object(), time.monotonic() + self._operations.caller.timeout
         try:
             while time.monotonic() < deadline:
                 self.check()
@@ -154,20 +154,20 @@ class Lease:
                 try:
                     return (yield from self._operations.txn([*operations, guard], session))[:-1]
                 except ConditionFailed:
-                    used, index = index, (yield from self._own_mod_index())
-                    if index == used:
+                    guarded_index, index = index, (yield from self._read_own_mod_index())
+                    if index == guarded_index:
                         raise  # the lock's version is unchanged, so one of the caller's own conditions failed
-                self._overtaken_txns.add(call)
+                self._retrying_txns.add(txn_id)
         finally:
-            self._overtaken_txns.discard(call)
+            self._retrying_txns.discard(txn_id)
         raise Unavailable(f"the cluster answers too slowly for the ttl of the lock {self.name!r}")
 
-    def _own_mod_index(self) -> Steps[int]:
+    def _read_own_mod_index(self) -> Steps[int]:
         """Reads the lock key's version from the cluster, because a renewal's reply may be late or lost."""
-        entry = yield from self._read(self._session, math.inf, is_urgent=False)
-        index = entry.mod_index if entry and entry.value == self._value else None
-        if not index and not self._stop.is_set:
-            self._lose("its key was changed or deleted")
+        entry = yield from self._fetch_lock_entry(self._session, math.inf, is_urgent=False)
+        index = entry.mod_index if entry and entry.value == self._owner_id else None
+        if not index and not self._renewal_canceller.is_cancelled:
+            self._mark_lost("its key was changed or deleted")
         self.check()
         assert index
         return index
@@ -175,149 +175,149 @@ class Lease:
     def acquire(self, timeout: Duration | None, session: Session) -> Steps[None]:
         """Acquires the lock. Call `release` even after an error or cancellation, since the key may exist."""
         try:
-            yield from self._operations.stop.guard(self._acquire(_deadline(timeout), session))
-        except Stopped:
+            yield from self._operations.canceller.guard(self._acquire(_deadline_after(timeout), session))
+        except Cancelled:
             raise NoEffect(f"the client was closed while it waited for the lock {self.name!r}") from None
         finally:
-            if self._version or self._in_doubt:
-                threading.Thread(target=self._keep, name="tidemark-lock", daemon=True).start()
-                self._has_thread = True
+            if self._version or self._is_write_in_doubt:
+                threading.Thread(target=self._renew_then_release, name="tidemark-lock", daemon=True).start()
+                self._has_renewal_thread = True
 
     def release(self) -> Steps[None]:
         """Releases the lock. The renewal thread deletes the key, so cancelling this call only stops the wait."""
         if os.getpid() != self._pid:
             return  # the lock belongs to the parent of this fork
         was_lost = self.lost
-        self._stop.set()
-        if self._has_thread:
-            _releases.get().add(self._released)
-            self._released.add_done_callback(_releases.get().discard)
-        self._ended.set_result(None)
-        self._wake_watchers()
+        self._renewal_canceller.cancel()
+        if self._has_renewal_thread:
+            _pending_releases.get().add(self._release_finished)
+            self._release_finished.add_done_callback(_pending_releases.get().discard)
+        self._release_requested.set_result(None)
+        self._wake_loss_waiters()
         try:
-            if self._has_thread and self.fencing_token and not was_lost and not sys.is_finalizing():
-                yield Wait(self._released, self._operations.caller.timeout)
+            if self._has_renewal_thread and self.fencing_token and not was_lost and not sys.is_finalizing():
+                yield FutureWait(self._release_finished, self._operations.caller.timeout)
         finally:
-            if self._version or self._in_doubt:
-                self._locks.abandoned.append((self.name, self._value))
+            if self._version or self._is_write_in_doubt:
+                self._registry.abandoned_keys.append((self.name, self._owner_id))
 
     def _trusted_until(self) -> float:
-        return self._sent_at + self._ttl * _TRUSTED_SHARE if self.fencing_token else math.inf
+        return self._renewal_sent_at + self._ttl * _TRUSTED_TTL_FRACTION if self.fencing_token else math.inf
 
-    def _lose(self, why: str) -> None:
-        self._loss = self._loss or why
-        self._wake_watchers()
+    def _mark_lost(self, reason: str) -> None:
+        self._loss_reason = self._loss_reason or reason
+        self._wake_loss_waiters()
 
-    def _wake_watchers(self) -> None:
+    def _wake_loss_waiters(self) -> None:
         with contextlib.suppress(KeyError):
             while True:
-                self._watchers.pop().set_result(None)
+                self._loss_waiters.pop().set_result(None)
 
     def _acquire(self, deadline: float, session: Session) -> Steps[None]:
-        queue = self._locks.queues.setdefault(self.name, _Queue())
+        queue = self._registry.queues_by_name.setdefault(self.name, _WaiterQueue())
         if _now() >= deadline:
-            yield from self._attempt(deadline, session)
-        elif (yield from self._take_turn(queue, deadline)):
+            yield from self._try_create_key(deadline, session)
+        elif (yield from self._wait_in_queue(queue, deadline)):
             try:
                 yield from self._contend(queue, deadline, session)
             finally:
-                queue.turn.release()
+                queue.first_waiter_permit.release()
         # If the lock is not acquired by now, the timeout has passed. Raise LockTimeout only if a fresh read shows that
         # the lock is held. If it is free, try again.
-        for _ in range(_LATE_ATTEMPTS):
+        for _ in range(_MAX_ATTEMPTS_AFTER_TIMEOUT):
             if self.fencing_token:
                 return
-            if not (yield from self._is_free(Session(), _now() + _GRACE_SECONDS)):
-                raise self._timeout()
-            yield from self._attempt(deadline, session)
+            if not (yield from self._check_if_free(Session(), _now() + _GRACE_SECONDS)):
+                raise self._timeout_error()
+            yield from self._try_create_key(deadline, session)
         if not self.fencing_token:
             raise Unavailable(f"the cluster answers too slowly for the ttl of the lock {self.name!r}")
 
-    def _timeout(self) -> LockTimeout:
+    def _timeout_error(self) -> LockTimeout:
         return LockTimeout(f"the lock {self.name!r} could not be acquired in time: another client holds it")
 
-    def _take_turn(self, queue: _Queue, deadline: float) -> Steps[bool]:
-        if queue.turn.try_acquire():
+    def _wait_in_queue(self, queue: _WaiterQueue, deadline: float) -> Steps[bool]:
+        if queue.first_waiter_permit.try_acquire():
             queue.has_answer = False
             return True
-        earlier_outage = queue.outage
-        if not (yield from queue.turn.acquire(time.monotonic() + deadline - _now())):
+        earlier_outage = queue.outage_error
+        if not (yield from queue.first_waiter_permit.acquire(time.monotonic() + deadline - _now())):
             return False
-        if (outage := queue.outage) and outage is not earlier_outage and not queue.has_answer:
-            queue.turn.release()
+        if (outage := queue.outage_error) and outage is not earlier_outage and not queue.has_answer:
+            queue.first_waiter_permit.release()
             raise Unavailable(f"no node has answered a request for the lock {self.name!r}", outage.problem) from outage
         return True
 
-    def _contend(self, queue: _Queue, deadline: float, session: Session) -> Steps[None]:
+    def _contend(self, queue: _WaiterQueue, deadline: float, session: Session) -> Steps[None]:
         """Tries to acquire the lock until it succeeds or the deadline passes."""
         may_be_free = True
         while not self.fencing_token and _now() < deadline:
             try:
-                if may_be_free or (yield from self._becomes_free(deadline)):
-                    yield from self._attempt(deadline, session)
+                if may_be_free or (yield from self._wait_until_free(deadline)):
+                    yield from self._try_create_key(deadline, session)
                     queue.has_answer = True
-            except _OUTAGE as error:
+            except _OUTAGE_ERRORS as error:
                 if not queue.has_answer:
-                    queue.outage = error
+                    queue.outage_error = error
                     raise
             may_be_free = False
 
-    def _attempt(self, deadline: float, session: Session) -> Steps[None]:
+    def _try_create_key(self, deadline: float, session: Session) -> Steps[None]:
         sent_at = _now()
         try:
             # Use the caller's session, so that its later reads see the previous lock holder's writes.
-            reply = yield from self._write(put_request(self.name, self._value, self._ttl, 0), session)
+            reply = yield from self._write_lock_key(put_request(self.name, self._owner_id, self._ttl, 0), session)
         except ConditionFailed:
-            may_be_ours = self._in_doubt or self.name in dict(self._locks.abandoned.copy())
+            may_be_ours = self._is_write_in_doubt or self.name in dict(self._registry.abandoned_keys.copy())
             if _now() >= deadline and not may_be_ours:
-                raise self._timeout() from None
+                raise self._timeout_error() from None
             return
         # A retried write may have succeeded long ago. Accept the lock only if over half of its TTL remains.
         if _now() < sent_at + self._ttl / 2:
             self._session = Session(reply.token.text if reply.token else None)
-            self._sent_at, self.fencing_token = sent_at, reply.body["commit_index"]
+            self._renewal_sent_at, self.fencing_token = sent_at, reply.body["commit_index"]
 
-    def _is_free(self, session: Session, deadline: float) -> Steps[bool]:
+    def _check_if_free(self, session: Session, deadline: float) -> Steps[bool]:
         """Returns whether the lock is free, after deleting its key if this client left the key behind."""
-        if not (yield from self._look(session, deadline)):
+        if not (yield from self._read_lock_key(session, deadline)):
             return True
         if not self._version:
             return False
-        yield from self._delete(session)
+        yield from self._delete_if_ours(session)
         return True
 
-    def _becomes_free(self, deadline: float) -> Steps[bool]:
+    def _wait_until_free(self, deadline: float) -> Steps[bool]:
         """Waits for the lock to become free. Returns False on timeout, or if a release may have been missed."""
         session = Session()
 
-        def changes(since: str | None, max_staleness: float, waits: float) -> Steps[Reply]:
-            return self._operations.page(
-                "/v1/changes", session, max_staleness, waits, max(deadline - _now() - waits, 1), key=self.name,
-                since=since, keys_only=True, max_wait_ms=math.ceil(waits * 1000))
+        def poll_changes(since: str | None, max_staleness: float, long_poll_seconds: float) -> Steps[Reply]:
+            return self._operations.fetch_page(
+                "/v1/changes", session, max_staleness, long_poll_seconds, max(deadline - _now() - long_poll_seconds, 1), key=self.name,
+                since=since, keys_only=True, max_wait_ms=math.ceil(long_poll_seconds * 1000))
 
         try:
             # Get the watch position before reading the key, so that no release is missed in between.
-            page = (yield from changes(None, 0, 0)).body
-            if (yield from self._is_free(session, max(deadline, _now() + 1))):
+            page = (yield from poll_changes(None, 0, 0)).body
+            if (yield from self._check_if_free(session, max(deadline, _now() + 1))):
                 return True
-            while (left := deadline - _now()) > 0:
-                page = (yield from changes(page["since"], _MAX_STALENESS, min(left, POLL_SECONDS))).body
+            while (remaining := deadline - _now()) > 0:
+                page = (yield from poll_changes(page["since"], _POLL_MAX_STALENESS_SECONDS, min(remaining, LONG_POLL_SECONDS))).body
                 if page["changes"] and page["changes"][-1]["kind"] != "write":
                     return True
         except (Unavailable, MayHaveHappened, Compacted, HistoryLost):
-            yield Pause(_RETRY_SECONDS)
+            yield Pause(_RETRY_PAUSE_SECONDS)
         return False
 
-    def _look(self, session: Session, deadline: float) -> Steps[bool]:
+    def _read_lock_key(self, session: Session, deadline: float) -> Steps[bool]:
         """Returns whether the lock's key exists, and records its version if the key is ours to renew or delete."""
-        entry = yield from self._read(session, deadline, is_urgent=bool(self.fencing_token))
+        entry = yield from self._fetch_lock_entry(session, deadline, is_urgent=bool(self.fencing_token))
         # Treat a key left by this client's earlier acquisitions as ours only while acquiring. Later, renewing such a
         # key would hide that the lock was lost.
-        ours = [(self.name, self._value), *(() if self.fencing_token else self._locks.abandoned.copy())]
-        self._version = entry.version if entry and (self.name, entry.value) in ours else None
+        own_keys = [(self.name, self._owner_id), *(() if self.fencing_token else self._registry.abandoned_keys.copy())]
+        self._version = entry.version if entry and (self.name, entry.value) in own_keys else None
         return entry is not None
 
-    def _read(self, session: Session, deadline: float, is_urgent: bool) -> Steps[Entry | None]:
+    def _fetch_lock_entry(self, session: Session, deadline: float, is_urgent: bool) -> Steps[Entry | None]:
         def get(target: str, key: str | None = None) -> Steps[Reply]:
             request = Request("GET", target, key=key, timeout=deadline - _now(), is_urgent=is_urgent)
             return self._operations.caller.call(request, session)
@@ -326,86 +326,86 @@ class Lease:
         if entry is None or entry.version:
             return entry
         # A proxy has dropped the ETag. A scan has the version in its body.
-        page = yield from get(target_of("/v1/keys", prefix=self.name, limit=1, meta=True, max_staleness_ms=0))
+        page = yield from get(build_target("/v1/keys", prefix=self.name, limit=1, meta=True, max_staleness_ms=0))
         return next((Entry(self.name, item["value"], str(item["mod_index"]))
                      for item in page.body["items"] if item["key"] == self.name), None)
 
-    def _write(self, request: Request, session: Session) -> Steps[Reply]:
-        was_in_doubt, self._in_doubt = self._in_doubt, True
+    def _write_lock_key(self, request: Request, session: Session) -> Steps[Reply]:
+        was_in_doubt, self._is_write_in_doubt = self._is_write_in_doubt, True
         try:
             reply = yield from self._operations.write(request, session)
         except NoEffect:
-            self._in_doubt = was_in_doubt
+            self._is_write_in_doubt = was_in_doubt
             raise
-        self._in_doubt = False
+        self._is_write_in_doubt = False
         self._version = str(reply.body["commit_index"]) if request.method == "PUT" else None
         self.mod_index = int(self._version or self.mod_index)
         return reply
 
-    def _write_if_ours(self, request: Callable[[str], Request], session: Session, deadline: float) -> Steps[bool]:
+    def _write_if_ours(self, make_request: Callable[[str], Request], session: Session, deadline: float) -> Steps[bool]:
         while True:
             if self._version:
                 try:
-                    bounded = dataclasses.replace(request(self._version), timeout=deadline - _now(), is_urgent=True)
-                    return (yield from self._write(bounded, session)).found
+                    timed_request = dataclasses.replace(make_request(self._version), timeout=deadline - _now(), is_urgent=True)
+                    return (yield from self._write_lock_key(timed_request, session)).is_ok
                 except ConditionFailed:
                     self._version = None
                 except MayHaveHappened as error:
                     if str(error.reason).startswith(("token_", "outcome_forgotten")):
-                        yield from self._look(session, deadline)  # raises HistoryLost if a retry met another cluster
+                        yield from self._read_lock_key(session, deadline)  # raises HistoryLost if a retry met another cluster
                     raise
-            if self._in_doubt:
-                yield from self._look(session, deadline)
+            if self._is_write_in_doubt:
+                yield from self._read_lock_key(session, deadline)
             if not self._version:
                 return False
 
-    def _delete(self, session: Session) -> Steps[bool]:
+    def _delete_if_ours(self, session: Session) -> Steps[bool]:
         deadline = _now() + max(self._ttl, 1)
         return self._write_if_ours(lambda version: delete_request(self.name, version), session, deadline)
 
     def _clean_up(self) -> Steps[bool]:
         """Deletes the lock's key if it is ours, and returns whether it was."""
-        was_ours = yield from self._delete(self._session)
+        was_ours = yield from self._delete_if_ours(self._session)
         if was_ours or self.fencing_token:
             return was_ours
         # The write that creates the key may still be in flight. Cancel that write, and delete again.
-        yield from self._operations.caller.forget_writes(math.inf)
-        return (yield from self._delete(self._session))
+        yield from self._operations.caller.forget_write_results(math.inf)
+        return (yield from self._delete_if_ours(self._session))
 
-    def _keep(self) -> None:
+    def _renew_then_release(self) -> None:
         try:
             if self.fencing_token:
-                with contextlib.suppress(Stopped):
-                    run(self._stop.guard(self._renew()))
+                with contextlib.suppress(Cancelled):
+                    run(self._renewal_canceller.guard(self._renew_until_stopped()))
             # Wait for `release` before deleting the key. Even if the lock may be lost, the key should keep other
             # clients out for as long as possible.
-            self._ended.result()
+            self._release_requested.result()
             if not run(self._clean_up()) and _now() < self._trusted_until():
-                self._lose("its key was changed or deleted")
+                self._mark_lost("its key was changed or deleted")
         except HistoryLost as error:
-            self._lose(str(error))
+            self._mark_lost(str(error))
         except Error as error:
             _log.warning("the lock %r could not be released, so it will expire: %s", self.name, error)
         finally:
-            self._released.set_result(None)
+            self._release_finished.set_result(None)
 
-    def _renew(self) -> Steps[None]:
+    def _renew_until_stopped(self) -> Steps[None]:
         while True:
-            yield Wait(self._ended, self._sent_at + self._ttl / 3 - _now())
-            while self._overtaken_txns and _now() < self._sent_at + self._ttl * _YIELDING_SHARE:
-                yield Wait(self._ended, self._ttl / 30)
+            yield FutureWait(self._release_requested, self._renewal_sent_at + self._ttl / 3 - _now())
+            while self._retrying_txns and _now() < self._renewal_sent_at + self._ttl * _LATEST_RENEWAL_TTL_FRACTION:
+                yield FutureWait(self._release_requested, self._ttl / 30)
             sent_at = _now()
-            if self.lost or self._stop.is_set:
+            if self.lost or self._renewal_canceller.is_cancelled:
                 return
             try:
                 if (yield from self._write_if_ours(
-                        lambda version: put_request(self.name, self._value, self._ttl, version), self._session,
+                        lambda version: put_request(self.name, self._owner_id, self._ttl, version), self._session,
                         self._trusted_until())):
-                    self._sent_at = sent_at
+                    self._renewal_sent_at = sent_at
                 else:
-                    self._lose("its key was changed or deleted")
+                    self._mark_lost("its key was changed or deleted")
             except HistoryLost as error:
-                self._lose(str(error))
+                self._mark_lost(str(error))
             except Error as error:
                 _log.warning("the lock %r could not be renewed: %s", self.name, error)
-                yield Wait(self._ended, self._ttl / 10)
+                yield FutureWait(self._release_requested, self._ttl / 10)

@@ -12,10 +12,10 @@ from ._http import Headers, Response
 from ._session import Token
 from ._writer import Writer
 
-MISSING = 20  # the error code of a key that does not exist
+KEY_MISSING_CODE = 20  # the error code of a key that does not exist
 # A lookup table is faster than calling `quote`.
 _PERCENT_ENCODED = [urllib.parse.quote(bytes([byte]), safe="") for byte in range(256)]
-_JSON = json.JSONDecoder()
+_JSON_DECODER = json.JSONDecoder()
 
 
 @dataclasses.dataclass(slots=True)
@@ -23,9 +23,9 @@ class Request:
     method: str
     target: str
     body: bytes | None = None
-    writes: bool = False
-    waits: float = 0  # seconds for which the node may delay its reply (long poll)
-    condition: dict[str, str] | None = None  # the If-Match or If-None-Match header
+    is_write: bool = False
+    long_poll_seconds: float = 0  # seconds for which the node may delay its reply (long poll)
+    condition_header: dict[str, str] | None = None  # the If-Match or If-None-Match header
     has_position: bool = False  # whether the request has a `since` position, which a node may reject (HistoryLost)
     key: str | None = None  # if set, `target` holds only the query string, which may be empty
     timeout: float = math.inf  # in seconds; applies if shorter than the client's timeout
@@ -33,9 +33,9 @@ class Request:
     # If true, the request's staleness bound is dropped once a lazy replica (a replica that lags on purpose) has
     # answered this client. The bound would force a fresh read there, and so hide bugs that the lag is meant to expose.
     has_soft_bound: bool = False
-    has_fallback: bool = False  # if true, a cluster whose level is too low refuses the request at once
-    opens: bool = False  # whether this request obtains a client id, which is used to deduplicate writes
-    reopens: bool = False  # whether the request asks for a client id after some earlier id was rejected
+    fails_fast_on_low_level: bool = False  # if true, a cluster whose level is too low refuses the request at once
+    is_registration: bool = False  # whether this request obtains a client id, which is used to deduplicate writes
+    is_reregistration: bool = False  # whether the request asks for a client id after some earlier id was rejected
     writer: Writer | None = None  # overrides the client's current source of write ids
 
     def url(self) -> str:
@@ -45,48 +45,48 @@ class Request:
         # The key goes into the query, because proxies resolve "." and ".." and merge slashes in a path.
         return f"/v1/key?key={key}{self.target.replace('?', '&', 1)}"
 
-    def is_quick_read(self) -> bool:
+    def is_local_read(self) -> bool:
         """Whether this is a read that a healthy node serves locally and at once, given a session token."""
-        is_read = not self.writes and (self.key is not None or self.target.startswith("/v1/batch-read"))
+        is_read = not self.is_write and (self.key is not None or self.target.startswith("/v1/batch-read"))
         return is_read and "max_staleness_ms=0" not in self.target
 
 
 @dataclasses.dataclass(slots=True)
 class Reply:
-    found: bool
+    is_ok: bool
     headers: Headers
     body: Any
     token: Token | None
-    judged: Sequence[Token] = ()  # the session tokens that the node validated for this reply; `token` supersedes them
+    validated_tokens: Sequence[Token] = ()  # the session tokens that the node validated for this reply; `token` supersedes them
     stale_age: float | None = None
 
 
-def _decode(body: bytes) -> Any:
+def _decode_json(body: bytes) -> Any:
     text = body.decode()
     try:
-        value, end = _JSON.raw_decode(text)
+        value, end = _JSON_DECODER.raw_decode(text)
         if text[end:] in ("", "\n"):
             return value
     except ValueError:
         pass
     # `int` rejects more than 4300 digits, because parsing them takes quadratic time. Use Decimal for those.
-    return json.loads(text, parse_int=lambda word: int(word) if len(word) <= 4300 else decimal.Decimal(word))
+    return json.loads(text, parse_int=lambda digits: int(digits) if len(digits) <= 4300 else decimal.Decimal(digits))
 
 
-def parse_response(response: Response, writes: bool) -> Reply | dict[str, Any] | None:
+def parse_response(response: Response, is_write: bool) -> Reply | dict[str, Any] | None:
     """Parses a response into a Reply or a node's JSON error. Returns None if it is not from a node."""
     try:
-        body = _decode(response.body)
+        body = _decode_json(response.body)
         text = response.headers.get("tidemark-session")
         token = Token.parse(text) if text else None
     except ValueError:
         return None
     if response.status == 200:
-        is_ours = not writes or (isinstance(body, dict) and "commit_index" in body)
-        return Reply(True, response.headers, body, token) if is_ours else None
+        is_from_node = not is_write or (isinstance(body, dict) and "commit_index" in body)
+        return Reply(True, response.headers, body, token) if is_from_node else None
     is_problem = response.headers.get("content-type").startswith("application/problem+json")
     if not is_problem or not isinstance(body, dict) or body.get("effect") not in ("none", "unknown"):
         return None
-    if body.get("code") == MISSING or body.get("reason") == "index_mismatch":
+    if body.get("code") == KEY_MISSING_CODE or body.get("reason") == "index_mismatch":
         return Reply(False, response.headers, body, token)
     return body

@@ -8,24 +8,24 @@ import struct
 import sys
 from collections.abc import Callable
 
-from ._evidence import Answer, Health
-from ._http import Broken, Endpoint, Response
-from ._steps import Ready, Task
+from ._evidence import Health, ProbeResult
+from ._http import Endpoint, Response, TransportFailure
+from ._steps import SocketWait, Task
 
-_KERNEL_TICK = 0.005
+_KERNEL_TICK_SECONDS = 0.005
 
 
-def answer_of(response: Response, is_nearest: bool) -> Answer:
+def parse_probe_response(response: Response, prefers_nearest: bool) -> ProbeResult:
     """Converts a response from /readyz to an Answer. The caller fills in the round-trip times."""
-    get = response.headers.get
+    get_header = response.headers.get
     # A proxy that does not forward /readyz may answer 404. So in "ordered" routing mode, any status below 500 counts as
     # ready. Otherwise the client would never fail back to such a proxy.
-    is_ready = response.status == 200 or (not is_nearest and response.status < 500)
-    health: Health = "unready" if not is_ready else "stale" if is_nearest and get("tidemark-stale") else "ready"
-    cluster = get("tidemark-cluster")
-    return Answer(health, cluster=cluster if re.fullmatch("[0-9a-f]+", cluster) else None,
-                  has_leader=bool(get("tidemark-leader")) and health != "stale",
-                  is_replica=bool(get("tidemark-replica")))
+    is_ready = response.status == 200 or (not prefers_nearest and response.status < 500)
+    health: Health = "unready" if not is_ready else "stale" if prefers_nearest and get_header("tidemark-stale") else "ready"
+    cluster = get_header("tidemark-cluster")
+    return ProbeResult(health, cluster=cluster if re.fullmatch("[0-9a-f]+", cluster) else None,
+                       has_leader=bool(get_header("tidemark-leader")) and health != "stale",
+                       is_replica=bool(get_header("tidemark-replica")))
 
 
 def _seconds_since_input(sock: socket.socket) -> float:
@@ -36,40 +36,40 @@ def _seconds_since_input(sock: socket.socket) -> float:
     with contextlib.suppress(OSError, struct.error):
         if sys.platform == "linux":
             last_data_recv, = struct.unpack_from("I", sock.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 56), 52)
-            return max(last_data_recv / 1000 - _KERNEL_TICK, 0)
+            return max(last_data_recv / 1000 - _KERNEL_TICK_SECONDS, 0)
     return 0
 
 
 class Probe:
-    def __init__(self, endpoint: Endpoint, patience: float, clock: Callable[[], float]) -> None:
+    def __init__(self, endpoint: Endpoint, timeout: float, clock: Callable[[], float]) -> None:
         # The callback below captures this list instead of `self`. A reference cycle would keep the socket open until
         # the garbage collector runs.
         sent_at: list[float] = []
-        self.endpoint, self._patience, self._clock, self._sent_at = endpoint, patience, clock, sent_at
-        self.began = clock()
-        self.task: Task[Response | Broken] = Task(
+        self.endpoint, self._timeout, self._clock, self._sent_at = endpoint, timeout, clock, sent_at
+        self.started_at = clock()
+        self.task: Task[Response | TransportFailure] = Task(
             endpoint.exchange("GET", "/readyz", {}, None, math.inf, on_send=lambda: sent_at.append(clock())))
-        self.advanced_at = self.unanswered_at = clock()
-        self._found_late_by = 0.0
+        self.last_progress_at = self.last_seen_pending_at = clock()
+        self._read_delay = 0.0
 
     @property
-    def silent_at(self) -> float:
-        return self.advanced_at + self._patience
+    def expires_at(self) -> float:
+        return self.last_progress_at + self._timeout
 
     def poll(self) -> None:
-        step = self.task.step
+        step = self.task.waiting_for
         if self.task.poll():
-            self.advanced_at = self._clock()
-            if not self.task.step and isinstance(step, Ready):
-                self._found_late_by = _seconds_since_input(step.sock)
-        elif self._clock() >= self.silent_at:
-            self.task.expire()
+            self.last_progress_at = self._clock()
+            if not self.task.waiting_for and isinstance(step, SocketWait):
+                self._read_delay = _seconds_since_input(step.sock)
+        elif self._clock() >= self.expires_at:
+            self.task.time_out()
 
-    def answer(self, is_nearest: bool, is_exact: bool) -> Answer:
+    def result(self, prefers_nearest: bool, was_read_at_once: bool) -> ProbeResult:
         """Returns the finished probe's result. `is_exact` means that the response was read as soon as it arrived."""
         if not isinstance(self.task.result, Response):
-            return Answer("silent")
-        most = max(self._clock() - self._found_late_by - self._sent_at[0], 0)
-        least = most if is_exact else min(self.unanswered_at - self._sent_at[0], most)
-        answer = answer_of(self.task.result, is_nearest)
-        return answer._replace(least=least, most=most, is_closed=not self.endpoint.has_connection)
+            return ProbeResult("silent")
+        max_rtt = max(self._clock() - self._read_delay - self._sent_at[0], 0)
+        min_rtt = max_rtt if was_read_at_once else min(self.last_seen_pending_at - self._sent_at[0], max_rtt)
+        parsed = parse_probe_response(self.task.result, prefers_nearest)
+        return parsed._replace(min_rtt=min_rtt, max_rtt=max_rtt, is_connection_closed=not self.endpoint.has_idle_connection)

@@ -10,97 +10,97 @@ The first round is an exception, and probes all candidates. If there are at most
 import math
 from collections.abc import Callable
 
-from ._evidence import MARGIN, Answer, Backoff, Evidence
+from ._evidence import RTT_TOLERANCE_SECONDS, Backoff, EndpointStats, ProbeResult
 
-_MAX_WATCHED = 5
-_CONNECT_EVERY = 11
-_RENEW_AFTER = 4
+_MAX_WATCHED_ENDPOINTS = 5
+_CONNECT_INTERVAL_SECONDS = 11
+_RECONNECT_BACKOFF_SECONDS = 4
 
 
 class ProbePlan:
-    def __init__(self, is_nearest: bool) -> None:
-        self.watched: set[Evidence] = set()
-        self._is_nearest = is_nearest
-        self._connect_at = -math.inf
-        self._visits = 0
-        self._probed_at: dict[Evidence, float] = {}
-        self._renewals: dict[Evidence, Backoff] = {}  # backoffs for reconnecting to endpoints that are not ready
+    def __init__(self, prefers_nearest: bool) -> None:
+        self.watched: set[EndpointStats] = set()
+        self._prefers_nearest = prefers_nearest
+        self._next_connect_at = -math.inf
+        self._extra_probe_count = 0
+        self._last_probed_at: dict[EndpointStats, float] = {}
+        self._reconnect_backoffs: dict[EndpointStats, Backoff] = {}  # backoffs for reconnecting to endpoints that are not ready
 
-    def remove(self, one: Evidence) -> None:
-        self.watched.discard(one)
-        self._probed_at.pop(one, None)
-        self._renewals.pop(one, None)
+    def remove_endpoint(self, endpoint: EndpointStats) -> None:
+        self.watched.discard(endpoint)
+        self._last_probed_at.pop(endpoint, None)
+        self._reconnect_backoffs.pop(endpoint, None)
 
-    def is_steady(self, one: Evidence) -> bool:
+    def has_stable_connection(self, endpoint: EndpointStats) -> bool:
         """Whether the endpoint has an open probe connection, and no reconnect is planned."""
-        return one in self.watched and one not in self._renewals
+        return endpoint in self.watched and endpoint not in self._reconnect_backoffs
 
-    def round(self, candidates: list[Evidence], home: Evidence, now: float) -> list[Evidence]:
+    def plan_round(self, candidates: list[EndpointStats], current: EndpointStats, now: float) -> list[EndpointStats]:
         """Returns the candidates to probe in this round."""
-        if len(candidates) <= _MAX_WATCHED:
+        if len(candidates) <= _MAX_WATCHED_ENDPOINTS:
             return candidates
-        due = {one for one in candidates
-               if one is home or one in self.watched or not (one.is_probed or one in self._probed_at)}
+        due = {endpoint for endpoint in candidates
+               if endpoint is current or endpoint in self.watched or not (endpoint.was_probed or endpoint in self._last_probed_at)}
         is_connecting = not due <= self.watched
-        visits = int(not is_connecting and now >= self._connect_at)
-        if not home.is_ready:
-            visits = max(visits, _MAX_WATCHED - len(due))
-        for _ in range(min(visits, len(candidates) - len(due))):
-            due.add(self._visit([one for one in candidates if one not in due], home))
-        if is_connecting or visits:
-            self._connect_at = now + _CONNECT_EVERY
-        self._probed_at.update(dict.fromkeys(due, now))
-        return [one for one in candidates if one in due]
+        extra_probes = int(not is_connecting and now >= self._next_connect_at)
+        if not current.is_ready:
+            extra_probes = max(extra_probes, _MAX_WATCHED_ENDPOINTS - len(due))
+        for _ in range(min(extra_probes, len(candidates) - len(due))):
+            due.add(self._choose_extra_probe([endpoint for endpoint in candidates if endpoint not in due], current))
+        if is_connecting or extra_probes:
+            self._next_connect_at = now + _CONNECT_INTERVAL_SECONDS
+        self._last_probed_at.update(dict.fromkeys(due, now))
+        return [endpoint for endpoint in candidates if endpoint in due]
 
-    def probed(self, one: Evidence, answer: Answer, home: Evidence, is_usable: Callable[[Evidence], bool],
-               now: float) -> list[Evidence]:
+    def on_probe_result(self, endpoint: EndpointStats, result: ProbeResult, current: EndpointStats, is_usable: Callable[[EndpointStats], bool],
+                        now: float) -> list[EndpointStats]:
         """Records a probe's result. Returns the endpoints whose probe connections the caller should close."""
-        if answer.health == "silent" or answer.is_closed:
-            self.watched.discard(one)
+        if result.health == "silent" or result.is_connection_closed:
+            self.watched.discard(endpoint)
         else:
-            self.watched.add(one)
-        closed = {one} if self._is_renewal_due(one, answer, now) else set()
-        if not self._is_nearest:
-            closed |= {other for other in self.watched if other.rank >= home.rank}
-        if not closed and len(self.watched) > _MAX_WATCHED:
-            closed = {self._least_useful(home, is_usable)}
-        self.watched -= closed
-        return sorted(closed, key=lambda other: other.at)
+            self.watched.add(endpoint)
+        to_close = {endpoint} if self._is_reconnect_due(endpoint, result, now) else set()
+        if not self._prefers_nearest:
+            to_close |= {other for other in self.watched if other.rank >= current.rank}
+        if not to_close and len(self.watched) > _MAX_WATCHED_ENDPOINTS:
+            to_close = {self._find_least_useful(current, is_usable)}
+        self.watched -= to_close
+        return sorted(to_close, key=lambda other: other.id)
 
-    def _is_renewal_due(self, one: Evidence, answer: Answer, now: float) -> bool:
+    def _is_reconnect_due(self, endpoint: EndpointStats, result: ProbeResult, now: float) -> bool:
         """Whether to reconnect to an endpoint that keeps answering but is not ready.
 
         If the endpoint is a load balancer, a new connection may reach a healthy node. Reconnects back off, because a
         handshake costs a node far more than a probe.
         """
-        if answer.health == "ready":
-            self._renewals.pop(one, None)
-        renewal = self._renewals.get(one)
-        if answer.health in ("ready", "silent") or (renewal and now < renewal.until):
+        if result.health == "ready":
+            self._reconnect_backoffs.pop(endpoint, None)
+        backoff = self._reconnect_backoffs.get(endpoint)
+        if result.health in ("ready", "silent") or (backoff and now < backoff.ends_at):
             return False
-        self._renewals.setdefault(one, Backoff(_RENEW_AFTER)).begin(now)
-        return renewal is not None
+        self._reconnect_backoffs.setdefault(endpoint, Backoff(_RECONNECT_BACKOFF_SECONDS)).start(now)
+        return backoff is not None
 
-    def _visit(self, others: list[Evidence], home: Evidence) -> Evidence:
+    def _choose_extra_probe(self, unwatched: list[EndpointStats], current: EndpointStats) -> EndpointStats:
         """Picks an endpoint to probe from `others`, the endpoints that have no open probe connection.
 
         Every second pick prefers endpoints that may be faster than the current one (in "nearest" mode) or are listed
         first.
         """
-        self._visits += 1
-        if self._visits % 2 and self._is_nearest:
-            limit = home.best - MARGIN
-            others = [one for one in others if one.unloaded < limit] or others
-        elif self._visits % 2:
-            first = min(one.rank for one in others)
-            others = [one for one in others if one.rank == first]
-        return min(others, key=lambda one: (self._probed_at.get(one, -math.inf), one.lot, one.at))
+        self._extra_probe_count += 1
+        if self._extra_probe_count % 2 and self._prefers_nearest:
+            max_rtt = current.best_latency - RTT_TOLERANCE_SECONDS
+            unwatched = [endpoint for endpoint in unwatched if endpoint.min_rtt < max_rtt] or unwatched
+        elif self._extra_probe_count % 2:
+            first_rank = min(endpoint.rank for endpoint in unwatched)
+            unwatched = [endpoint for endpoint in unwatched if endpoint.rank == first_rank]
+        return min(unwatched, key=lambda endpoint: (self._last_probed_at.get(endpoint, -math.inf), endpoint.tie_breaker, endpoint.id))
 
-    def _least_useful(self, home: Evidence, is_usable: Callable[[Evidence], bool]) -> Evidence:
-        others = self.watched - {home}
-        if not self._is_nearest:
-            return max(others, key=lambda one: (one.rank, one.at))
-        if unusable := [one for one in others if not is_usable(one)]:
-            return max(unusable, key=lambda one: (one.unloaded, one.lot, one.at))
-        near = min(one.best for one in others) + MARGIN
-        return max(others, key=lambda one: (max(one.best, near), one.lot, one.at))
+    def _find_least_useful(self, current: EndpointStats, is_usable: Callable[[EndpointStats], bool]) -> EndpointStats:
+        others = self.watched - {current}
+        if not self._prefers_nearest:
+            return max(others, key=lambda endpoint: (endpoint.rank, endpoint.id))
+        if unusable := [endpoint for endpoint in others if not is_usable(endpoint)]:
+            return max(unusable, key=lambda endpoint: (endpoint.min_rtt, endpoint.tie_breaker, endpoint.id))
+        near_latency = min(endpoint.best_latency for endpoint in others) + RTT_TOLERANCE_SECONDS
+        return max(others, key=lambda endpoint: (max(endpoint.best_latency, near_latency), endpoint.tie_breaker, endpoint.id))

@@ -6,11 +6,11 @@ import inspect
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, ParamSpec
 
-from ._base import BaseClient, BaseHeldLock, BaseLocking, BaseMirror
+from ._base import BaseClient, BaseHeldLock, BaseLockContext, BaseMirror
 from ._calls import Duration, MaxAge, max_age_seconds
 from ._lock import Lease
-from ._operations import Change, Entry, Scanner, Watcher, entry_of, version_of
-from ._session import Session, chosen
+from ._operations import Change, Entry, Scanner, Watcher, entry_of, expected_version
+from ._session import Session, resolve_session
 from ._steps import T, run
 
 _P = ParamSpec("_P")
@@ -57,57 +57,57 @@ class Changes(Iterator[Change]):
 class Mirror(BaseMirror):
     def get(self, key: str, default: Any = None, *, session: Session | None = None) -> Any:
         """Like `Client.get`, but from memory if the copy is fresh enough and has all that the session has seen."""
-        return run(self._follower.get(key, default, *self._reader(session)))
+        return run(self._sync.get(key, default, *self._read_arguments(session)))
 
     def items(self, *, session: Session | None = None) -> dict[str, Any]:
         """Returns all mirrored keys with their values. Like `get`, uses memory if the copy is recent enough."""
-        return run(self._follower.items(*self._reader(session)))
+        return run(self._sync.items(*self._read_arguments(session)))
 
     def wait(self, timeout: float = 10, *, session: Session | None = None) -> bool:
         """Waits until the mirror has caught up with the session. Returns False on timeout. Reads do not need this."""
-        return run(self._follower.wait(timeout, chosen(session)))
+        return run(self._sync.wait(timeout, resolve_session(session)))
 
 
 class HeldLock(BaseHeldLock):
     def txn(self, operations: Iterable[Sequence[Any]], *, session: Session | None = None) -> list[list[Any]]:
         """Like the client's `txn`, but only while the lock is held. Otherwise it writes nothing and raises LockLost."""
-        return run(self._lease.txn(list(operations), chosen(session or self._session)))
+        return run(self._lease.txn(list(operations), resolve_session(session or self._session)))
 
     def wait_lost(self, timeout: Duration | None = None) -> bool:
         """Waits until the lock is lost or released, or the timeout is over, and returns `lost`."""
         return run(self._lease.wait_lost(timeout))
 
 
-class _Locking(BaseLocking, contextlib.AbstractContextManager[HeldLock]):
+class _LockContext(BaseLockContext, contextlib.AbstractContextManager[HeldLock]):
     """Holds a lock, as a context manager or as a decorator (but not of async functions or generators)."""
 
-    def __init__(self, make: Callable[[], contextlib.AbstractContextManager[HeldLock]]) -> None:
-        self._make, self._block = make, make()
+    def __init__(self, make_context: Callable[[], contextlib.AbstractContextManager[HeldLock]]) -> None:
+        self._make_context, self._context = make_context, make_context()
 
     def __enter__(self) -> HeldLock:
-        self._use()
-        return self._block.__enter__()
+        self._mark_used()
+        return self._context.__enter__()
 
-    def __exit__(self, *error: Any) -> bool | None:  # noqa: PYI036 (it passes them on)
-        return self._block.__exit__(*error)
+    def __exit__(self, *exc_info: Any) -> bool | None:  # noqa: PYI036 (it passes them on)
+        return self._context.__exit__(*exc_info)
 
     def __call__(self, function: Callable[_P, T]) -> Callable[_P, T]:
-        refusal = "an async function would run after the lock's release: use AsyncClient.lock"
+        async_error_message = "an async function would run after the lock's release: use AsyncClient.lock"
         if inspect.iscoroutinefunction(function):
-            raise TypeError(refusal)
+            raise TypeError(async_error_message)
         if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
             raise TypeError("a generator would run after the lock's release: take the lock inside of it")
 
         @functools.wraps(function)
-        def locked(*arguments: _P.args, **named: _P.kwargs) -> T:
-            with self._make():
-                result = function(*arguments, **named)
+        def call_with_lock(*args: _P.args, **kwargs: _P.kwargs) -> T:
+            with self._make_context():
+                result = function(*args, **kwargs)
             if inspect.iscoroutine(result):  # another decorator has hidden the async function
                 result.close()
-                raise TypeError(refusal)
+                raise TypeError(async_error_message)
             return result
 
-        return locked
+        return call_with_lock
 
 
 class Client(BaseClient):
@@ -116,27 +116,27 @@ class Client(BaseClient):
     def get(self, key: str, default: Any = None, *, max_staleness: Duration | None = None,
             stale_if_error: MaxAge = None, session: Session | None = None) -> Any:
         """Returns the value, or `default` if the key does not exist."""
-        reply = run(self._operations.read(key, max_staleness, chosen(session), stale_if_error))
-        return reply.body if reply.found else default
+        reply = run(self._operations.read(key, max_staleness, resolve_session(session), stale_if_error))
+        return reply.body if reply.is_ok else default
 
     def read(self, key: str, *, max_staleness: Duration | None = None, stale_if_error: MaxAge = None,
              session: Session | None = None) -> Entry | None:
         """Returns the value with its version, or None if the key does not exist."""
-        return entry_of(key, run(self._operations.read(key, max_staleness, chosen(session), stale_if_error)))
+        return entry_of(key, run(self._operations.read(key, max_staleness, resolve_session(session), stale_if_error)))
 
     def get_many(self, keys: Iterable[str], *, max_staleness: Duration | None = None, stale_if_error: MaxAge = None,
                  session: Session | None = None) -> dict[str, Any]:
         """Reads up to 1,000 keys from one consistent snapshot. Returns those that exist, with their values."""
-        return run(self._operations.get_many(keys, max_staleness, chosen(session), stale_if_error))
+        return run(self._operations.get_many(keys, max_staleness, resolve_session(session), stale_if_error))
 
     def put(self, key: str, value: Any, *, ttl: Duration | None = None, if_version: str | int | None = None,
             if_absent: bool = False, session: Session | None = None) -> Entry:
         """Writes the value at most once, even if retried. `if_version="*"` requires only that the key exists."""
-        return run(self._operations.put(key, value, ttl, if_version, if_absent, chosen(session)))
+        return run(self._operations.put(key, value, ttl, if_version, if_absent, resolve_session(session)))
 
     def delete(self, key: str, *, if_version: str | int | None = None, session: Session | None = None) -> bool:
         """Deletes the key. Returns whether it existed."""
-        return run(self._operations.delete(key, if_version, chosen(session)))
+        return run(self._operations.delete(key, if_version, resolve_session(session)))
 
     def compare_and_set(self, key: str, expected: Entry | None, value: Any, *, ttl: Duration | None = None,
                         session: Session | None = None) -> Entry:
@@ -144,23 +144,23 @@ class Client(BaseClient):
 
         If `expected` is None, the key must not exist.
         """
-        return self.put(key, value, ttl=ttl, if_version=version_of(key, expected), session=session)
+        return self.put(key, value, ttl=ttl, if_version=expected_version(key, expected), session=session)
 
     def compare_and_delete(self, key: str, expected: Entry | None, *, session: Session | None = None) -> bool:
         """Deletes on the same condition as `compare_and_set`. Returns whether the key existed."""
-        return self.delete(key, if_version=version_of(key, expected), session=session)
+        return self.delete(key, if_version=expected_version(key, expected), session=session)
 
     def increment(self, key: str, by: int = 1, *, ttl: Duration | None = None, session: Session | None = None) -> int:
         """Adds `by` to the value (0 if absent) and returns the sum. `ttl` applies only if the key has no TTL yet."""
-        return run(self._operations.increment(key, by, ttl, chosen(session)))
+        return run(self._operations.increment(key, by, ttl, resolve_session(session)))
 
     def expire(self, key: str, ttl: Duration, *, session: Session | None = None) -> bool:
         """Makes the key expire `ttl` seconds from now, and keeps its value. Returns whether the key existed."""
-        return run(self._operations.expire(key, ttl, chosen(session)))
+        return run(self._operations.expire(key, ttl, resolve_session(session)))
 
     def take(self, key: str, default: Any = None, *, session: Session | None = None) -> Any:
         """Deletes the key and returns its value, or `default` if it does not exist. Only one caller gets the value."""
-        return run(self._operations.take(key, default, chosen(session)))
+        return run(self._operations.take(key, default, resolve_session(session)))
 
     def update(self, key: str, function: Callable[[Any], Any], default: Any = None, *,
                ttl: Duration | None = None, session: Session | None = None) -> Any:
@@ -168,33 +168,33 @@ class Client(BaseClient):
 
         Calls the function again if the key has changed meanwhile. Without `ttl`, the key expires when it would have.
         """
-        return run(self._operations.update(key, function, default, ttl, chosen(session)))
+        return run(self._operations.update(key, function, default, ttl, resolve_session(session)))
 
     def delete_prefix(self, prefix: str, *, session: Session | None = None) -> int:
         """Deletes all keys with the prefix, in batches and so not atomically. Returns the number deleted."""
-        return run(self._operations.delete_prefix(prefix, chosen(session)))
+        return run(self._operations.delete_prefix(prefix, resolve_session(session)))
 
     def txn(self, operations: Iterable[Sequence[Any]], *, session: Session | None = None) -> list[list[Any]]:
         """Executes the operations atomically, and returns them with the values that were read."""
-        return run(self._operations.txn(operations, chosen(session)))
+        return run(self._operations.txn(operations, resolve_session(session)))
 
     def count(self, prefix: str = "", *, max_staleness: Duration | None = None, stale_if_error: MaxAge = None,
               session: Session | None = None) -> int:
-        return run(self._operations.count(prefix, max_staleness, chosen(session), stale_if_error))
+        return run(self._operations.count(prefix, max_staleness, resolve_session(session), stale_if_error))
 
     def scan(self, prefix: str | None = None, *, start: str | None = None, end: str | None = None,
              after: str | None = None, limit: int | None = None, reverse: bool = False, keys_only: bool = False,
              page_size: int = 1000, max_staleness: Duration | None = None, stale_if_error: MaxAge = None,
              session: Session | None = None) -> Scan:
         """Iterates over a prefix or the range [start, end). Each page is at least as recent as the previous one."""
-        return Scan(Scanner(self._operations, chosen(session), prefix, start, end, after, limit, reverse, keys_only,
+        return Scan(Scanner(self._operations, resolve_session(session), prefix, start, end, after, limit, reverse, keys_only,
                             page_size, max_staleness, stale_if_error))
 
     def changes(self, prefix: str | None = None, *, key: str | None = None, since: str | None = None,
                 keys_only: bool = False, max_staleness: Duration | None = None,
                 session: Session | None = None) -> Changes:
         """Iterates over the changes after `since` (default: from now on), without gaps or duplicates."""
-        watcher = Watcher(self._operations, chosen(session), prefix, key, since, keys_only, max_staleness)
+        watcher = Watcher(self._operations, resolve_session(session), prefix, key, since, keys_only, max_staleness)
         run(watcher.begin())
         return Changes(watcher)
 
@@ -206,28 +206,28 @@ class Client(BaseClient):
         from a copy that is up to `stale_if_error` old.
         """
         max_age = max_age_seconds(stale_if_error)
-        return Mirror(self, self._follower(prefix, max_staleness), assume_new, max_age)
+        return Mirror(self, self._start_mirror_sync(prefix, max_staleness), assume_new, max_age)
 
     def lock(self, name: str, *, ttl: Duration = 10, timeout: Duration | None = None,
-             session: Session | None = None) -> _Locking:
+             session: Session | None = None) -> _LockContext:
         """Acquires the lock, and renews it until the block ends. Raises LockLost on exit if it may have been lost."""
-        return _Locking(lambda: self._hold(name, ttl, timeout, session))
+        return _LockContext(lambda: self._hold_lock(name, ttl, timeout, session))
 
     @contextlib.contextmanager
-    def _hold(self, name: str, ttl: Duration, timeout: Duration | None, session: Session | None) -> Iterator[HeldLock]:
+    def _hold_lock(self, name: str, ttl: Duration, timeout: Duration | None, session: Session | None) -> Iterator[HeldLock]:
         lease = Lease(self._operations, self._locks.get(), name, ttl)
         try:
-            run(lease.acquire(timeout, chosen(session)))
+            run(lease.acquire(timeout, resolve_session(session)))
             yield HeldLock(lease, session)
         finally:
             run(lease.release())
         lease.raise_if_it_was_lost()
 
     def status(self) -> dict[str, Any]:
-        return run(self._operations.describe("status"))
+        return run(self._operations.fetch_info("status"))
 
     def members(self) -> dict[str, Any]:
-        return run(self._operations.describe("members"))
+        return run(self._operations.fetch_info("members"))
 
     def close(self) -> None:
         """Stops the mirrors and the `changes` iterators, and closes the idle connections."""

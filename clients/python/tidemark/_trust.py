@@ -6,12 +6,12 @@ import pathlib
 import ssl
 
 
-class Trust:
+class TrustStore:
     def __init__(self, file: str | os.PathLike | None = None, context: ssl.SSLContext | None = None) -> None:
         """Without a file or a context, trusts the system's certificates."""
-        self.is_given = bool(file or context)
+        self.is_configured = bool(file or context)
         self._file = pathlib.Path(os.fsdecode(file)).absolute() if file else None
-        self._content = self._read()
+        self._file_content = self._read_file()
         self._context = ssl.create_default_context(cafile=file) if file else context
 
     @property
@@ -19,16 +19,16 @@ class Trust:
         self._context = self._context or ssl.create_default_context()
         return self._context
 
-    def renew(self, refusing: ssl.SSLContext) -> bool:
+    def reload(self, failed_context: ssl.SSLContext) -> bool:
         """Reloads the CA file after certificate verification has failed with the SSL context `refusing`.
 
         Returns True if the current SSL context differs from `refusing`, so that a retry may succeed.
         """
         with contextlib.suppress(OSError):  # an unusable file leaves the old certificates in use
-            if (content := self._read()) and content != self._content:
-                self._context, self._content = ssl.create_default_context(cafile=self._file), content
-        return self._context is not refusing
+            if (content := self._read_file()) and content != self._file_content:
+                self._context, self._file_content = ssl.create_default_context(cafile=self._file), content
+        return self._context is not failed_context
 
-    def _read(self) -> bytes | None:
+    def _read_file(self) -> bytes | None:
         # Read only a regular file, because a pipe can be read only once.
         return self._file.read_bytes() if self._file and self._file.is_file() else None

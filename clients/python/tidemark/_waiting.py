@@ -9,7 +9,7 @@ import time
 from typing import Any
 
 from ._errors import Unavailable
-from ._steps import PerProcess, Ready, Steps, T, Wait
+from ._steps import FutureWait, PerProcess, SocketWait, Steps, T
 
 # The locks here are reentrant, because a signal handler or the garbage collector may end a call at any point.
 
@@ -19,14 +19,14 @@ class Semaphore:
 
     def __init__(self, permits: int) -> None:
         self._lock = threading.RLock()
-        self._permits = permits
+        self._free_permits = permits
         self._waiters: collections.deque[concurrent.futures.Future[None]] = collections.deque()
 
     def try_acquire(self) -> bool:
         with self._lock:
-            if not self._permits:
+            if not self._free_permits:
                 return False
-            self._permits -= 1
+            self._free_permits -= 1
             return True
 
     def acquire(self, deadline: float) -> Steps[bool]:
@@ -38,7 +38,7 @@ class Semaphore:
             self._waiters.append(waiter)
         # A waiter that can no longer be cancelled has been given a permit.
         try:
-            yield Wait(waiter, min(deadline - time.monotonic(), threading.TIMEOUT_MAX / 2))
+            yield FutureWait(waiter, min(deadline - time.monotonic(), threading.TIMEOUT_MAX / 2))
         except BaseException:
             if not waiter.cancel():
                 self.release()
@@ -51,63 +51,63 @@ class Semaphore:
                 if (waiter := self._waiters.popleft()).set_running_or_notify_cancel():
                     break
             else:
-                self._permits += 1
+                self._free_permits += 1
                 return
         waiter.set_result(None)
 
 
-def within(seconds: float, steps: Steps[T]) -> Steps[T]:
+def with_timeout(seconds: float, steps: Steps[T]) -> Steps[T]:
     """Runs `steps`, but cancels them and raises Unavailable after `seconds`."""
     deadline = time.monotonic() + seconds
-    answer: Any = None
+    step_result: Any = None
     with contextlib.closing(steps):
-        while (left := deadline - time.monotonic()) > 0:
+        while (remaining := deadline - time.monotonic()) > 0:
             try:
-                step: Any = steps.send(answer)
-            except StopIteration as end:
-                return end.value
-            answer = yield step._replace(seconds=min(step.seconds, left))
+                step: Any = steps.send(step_result)
+            except StopIteration as stop:
+                return stop.value
+            step_result = yield step._replace(seconds=min(step.seconds, remaining))
         # Closing `steps` would look like the application's cancellation, which counts against the endpoint.
         steps.throw(error := Unavailable(f"no node has answered within {seconds:g} seconds"))
     raise error
 
 
-class Stopped(Exception):
+class Cancelled(Exception):
     """Raised when a `Stop` cancels a call."""
 
 
-class Stop:
+class Canceller:
     """Cancels the calls wrapped in `guard`, even while they are blocked in a long poll."""
 
     def __init__(self) -> None:
-        self.is_set = False
+        self.is_cancelled = False
         # The child of a fork must not shut down the sockets of its parent.
-        self._blocked = PerProcess(lambda: (threading.RLock(), set[socket.socket]()))
+        self._blocked_sockets = PerProcess(lambda: (threading.RLock(), set[socket.socket]()))
 
-    def set(self) -> None:
-        self.is_set = True
-        lock, sockets = self._blocked.get()
+    def cancel(self) -> None:
+        self.is_cancelled = True
+        lock, sockets = self._blocked_sockets.get()
         with lock:
             for sock in list(sockets):
                 with contextlib.suppress(OSError):
                     sock.shutdown(socket.SHUT_RDWR)
 
     def guard(self, steps: Steps[T]) -> Steps[T]:
-        lock, sockets = self._blocked.get()
-        answer: Any = None
+        lock, sockets = self._blocked_sockets.get()
+        step_result: Any = None
         with contextlib.closing(steps):
-            while not self.is_set:
+            while not self.is_cancelled:
                 try:
-                    step = steps.send(answer)
-                except StopIteration as end:
-                    return end.value
-                waits_for = {step.sock} if isinstance(step, Ready) else set()
+                    step = steps.send(step_result)
+                except StopIteration as stop:
+                    return stop.value
+                awaited_sockets = {step.sock} if isinstance(step, SocketWait) else set()
                 with lock:
-                    sockets |= waits_for
+                    sockets |= awaited_sockets
                 try:
-                    answer = None if self.is_set else (yield step)
+                    step_result = None if self.is_cancelled else (yield step)
                 finally:
                     # Unregister the socket, since it may now return to the pool and serve another call.
                     with lock:
-                        sockets -= waits_for
-        raise Stopped
+                        sockets -= awaited_sockets
+        raise Cancelled

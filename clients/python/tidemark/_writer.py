@@ -9,34 +9,34 @@ class Writer:
     Each write id also carries the number of the oldest unfinished write, so that the cluster can drop older results.
     """
 
-    def __init__(self, client: int, key: str) -> None:
-        self._last = 0
-        self.last_deletion = 0  # the sequence number of the last write whose result contains deleted values
-        self.forgotten = 0  # the cluster has dropped the results of writes up to this number, and rejects their retries
-        self.cleaning = threading.Lock()  # held by the thread that purges deleted values from the stored results
-        self._client, self._key = client, key
+    def __init__(self, client_id: int, client_key: str) -> None:
+        self._last_seq = 0
+        self.last_deletion_seq = 0  # the sequence number of the last write whose result contains deleted values
+        self.forgotten_seq = 0  # the cluster has dropped the results of writes up to this number, and rejects their retries
+        self.cleanup_lock = threading.Lock()  # held by the thread that purges deleted values from the stored results
+        self._client_id, self._client_key = client_id, client_key
         self._lock = threading.Lock()
         # Maps each unfinished write, in ascending order, to the oldest write that was unfinished when it began.
-        self._open: dict[int, int] = {}
+        self._pending_writes: dict[int, int] = {}
 
     @property
-    def last(self) -> int:
-        return self._last
+    def last_seq(self) -> int:
+        return self._last_seq
 
-    def begin(self) -> tuple[int, str]:
+    def begin_write(self) -> tuple[int, str]:
         with self._lock:
-            self._last += 1
-            first = self._open[self._last] = next(iter(self._open), self._last)
-            return self._last, f"{self._client}:{self._last}:{self._key}:{first}"
+            self._last_seq += 1
+            oldest_pending = self._pending_writes[self._last_seq] = next(iter(self._pending_writes), self._last_seq)
+            return self._last_seq, f"{self._client_id}:{self._last_seq}:{self._client_key}:{oldest_pending}"
 
-    def end(self, seq: int, has_succeeded: bool, has_deleted: bool) -> None:
+    def end_write(self, seq: int, has_succeeded: bool, has_deleted: bool) -> None:
         with self._lock:
-            first = self._open.pop(seq)
+            oldest_pending = self._pending_writes.pop(seq)
             if has_succeeded:
-                self.forgotten = max(self.forgotten, first - 1)
+                self.forgotten_seq = max(self.forgotten_seq, oldest_pending - 1)
             if has_deleted:
-                self.last_deletion = max(self.last_deletion, seq)
+                self.last_deletion_seq = max(self.last_deletion_seq, seq)
 
     def has_ended_up_to(self, seq: int) -> bool:
         with self._lock:
-            return next(iter(self._open), seq + 1) > seq
+            return next(iter(self._pending_writes), seq + 1) > seq

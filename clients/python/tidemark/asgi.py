@@ -7,11 +7,11 @@ import math
 from collections.abc import Awaitable, Callable
 from typing import Any
 
-from ._cookie import Cookie, Secret
+from ._cookie import Secret, SessionCookie
 from ._exchange import Exchange
-from ._session import session as entered
+from ._session import session as use_session
 
-_WITH_HEADERS = ("http.response.start", "websocket.accept", "websocket.http.response.start")
+_HEADER_MESSAGE_TYPES = ("http.response.start", "websocket.accept", "websocket.http.response.start")
 # How long to delay response headers that have a Content-Length, to see whether the whole body follows. Starlette's
 # middleware sends the body a little late.
 _BODY_WAIT_SECONDS = 0.1
@@ -20,25 +20,25 @@ _BODY_WAIT_SECONDS = 0.1
 _COMPRESSED_WAIT_SECONDS = 0.025
 
 
-def _decoded(message: Any) -> list[tuple[str, str]]:
-    def text(part: Any) -> str:
+def _decode_headers(message: Any) -> list[tuple[str, str]]:
+    def to_text(part: Any) -> str:
         # Some servers accept headers that are not bytes.
         return part.decode("latin-1") if isinstance(part, bytes | bytearray) else str(part)
 
-    return [(text(name), text(value)) for name, value in message.get("headers", ())]
+    return [(to_text(name), to_text(value)) for name, value in message.get("headers", ())]
 
 
-async def _send_error(error: Exception, scope: Any, receive: Any, send: Callable[[Any], Awaitable[None]]) -> None:
+async def _send_error_page(error: Exception, scope: Any, receive: Any, send: Callable[[Any], Awaitable[None]]) -> None:
     """Sends the error page from here, because an outer layer's error page would lack the session cookie."""
 
-    async def fail(*_: Any) -> None:
+    async def raise_error(*_: Any) -> None:
         raise error
 
     # Starlette and FastAPI render the application's error page in their outermost layer, so reuse that layer.
     outermost: Any = getattr(scope.get("app"), "middleware_stack", None)
     if type(outermost).__name__ == "ServerErrorMiddleware":
         renderer = copy.copy(outermost)
-        renderer.app = fail
+        renderer.app = raise_error
         await renderer(scope, receive, send)
     else:
         await send({"type": "http.response.start", "status": 500, "headers": [(b"content-type", b"text/plain")]})
@@ -49,7 +49,7 @@ class Middleware:
     """Use as `app = Middleware(app, secret)`. Sets each request's current session and `scope["tidemark.session"]`."""
 
     def __init__(self, app: Callable[..., Awaitable[None]], secret: Secret, **options: Any) -> None:
-        self._app, self._cookie = app, Cookie(secret, **options)
+        self._app, self._cookie = app, SessionCookie(secret, **options)
 
     async def __call__(self, scope: Any, receive: Callable[[], Awaitable[Any]],
                        send: Callable[[Any], Awaitable[None]]) -> None:
@@ -57,12 +57,12 @@ class Middleware:
             await self._app(scope, receive, send)
             return
         scope = dict(scope)
-        header = b";".join(value for name, value in scope.get("headers", ()) if name.lower() == b"cookie")
-        exchange = Exchange(self._cookie, header.decode("latin-1"), scope, scope.get("method", "GET"),
+        cookie_header = b";".join(value for name, value in scope.get("headers", ()) if name.lower() == b"cookie")
+        exchange = Exchange(self._cookie, cookie_header.decode("latin-1"), scope, scope.get("method", "GET"),
                             scope["type"] == "websocket")
         scope["tidemark.session"] = exchange.session
-        response = _Response(self._cookie, exchange, scope.get("scheme") in ("https", "wss"), send)
-        with entered(exchange.session):
+        response = _DelayedResponse(self._cookie, exchange, scope.get("scheme") in ("https", "wss"), send)
+        with use_session(exchange.session):
             try:
                 await self._app(scope, receive, response.send)
                 await response.flush(is_finished=True)
@@ -70,82 +70,82 @@ class Middleware:
                 with contextlib.suppress(Exception):  # let the server log the original error instead
                     await response.flush(is_finished=True)
                     await exchange.await_writes()
-                    if exchange.owes_cookie() and scope["type"] == "http":
-                        await _send_error(error, scope, receive, response.send)
+                    if exchange.must_send_error_page() and scope["type"] == "http":
+                        await _send_error_page(error, scope, receive, response.send)
                 raise
             finally:
-                response.cancel()
+                response.cancel_timer()
                 exchange.end()
 
 
-class _Response:
+class _DelayedResponse:
     """Delays the headers until pending writes finish. Except for GET and HEAD, also waits briefly for the body."""
 
-    def __init__(self, cookie: Cookie, exchange: Exchange, is_https: bool,
+    def __init__(self, cookie: SessionCookie, exchange: Exchange, is_https: bool,
                  send: Callable[[Any], Awaitable[None]]) -> None:
         self._cookie, self._exchange, self._is_https, self._send = cookie, exchange, is_https, send
-        self._held: Any = None
-        self._first_part: Any = None  # the body's first message, if it is held back with the headers
+        self._delayed_headers: Any = None
+        self._delayed_body_part: Any = None  # the body's first message, if it is held back with the headers
         self._is_compressed = False
         self._timer: asyncio.Task[None] | None = None
 
     async def send(self, message: Any) -> None:
         exchange = self._exchange
-        if message["type"] not in _WITH_HEADERS:
+        if message["type"] not in _HEADER_MESSAGE_TYPES:
             is_last = not message.get("more_body")
-            if self._held and self._is_compressed and not (is_last or self._first_part):
+            if self._delayed_headers and self._is_compressed and not (is_last or self._delayed_body_part):
                 # Copy, as the application may reuse its buffer.
-                self._first_part = {**message, "body": bytes(message.get("body", b""))}
+                self._delayed_body_part = {**message, "body": bytes(message.get("body", b""))}
                 return
-            await self.flush(is_last or len(message.get("body", b"")) >= exchange.length)
+            await self.flush(is_last or len(message.get("body", b"")) >= exchange.content_length)
             if is_last and message["type"] == "http.response.body":
                 exchange.end()
             await self._send(message)
             return
         await self.flush(is_finished=False)
         message = {**message, "headers": list(message["headers"])} if "headers" in message else message
-        headers = _decoded(message)
-        exchange.describe(message.get("status", 101), headers)
-        may_end_soon = exchange.length == math.inf and not exchange.is_stream
+        headers = _decode_headers(message)
+        exchange.record_response_headers(message.get("status", 101), headers)
+        may_end_soon = exchange.content_length == math.inf and not exchange.is_stream
         self._is_compressed = may_end_soon and any(name.lower() == "content-encoding" for name, _ in headers)
         await exchange.await_writes()
-        self._held = message
-        if exchange.is_safe or not asyncio._get_running_loop():
-            await self._send_held(is_finished=exchange.length < math.inf)
+        self._delayed_headers = message
+        if exchange.is_safe_method or not asyncio._get_running_loop():
+            await self._send_delayed_headers(is_finished=exchange.content_length < math.inf)
         else:
-            self._timer = asyncio.create_task(self._send_soon())
+            self._timer = asyncio.create_task(self._send_headers_after_delay())
 
     async def flush(self, is_finished: bool) -> None:
-        if self._held:
-            self.cancel()
+        if self._delayed_headers:
+            self.cancel_timer()
             await self._exchange.await_writes()
-            await self._send_held(is_finished)
+            await self._send_delayed_headers(is_finished)
         elif timer := self._timer:
             self._timer = None
             await timer  # this task is sending the headers; propagate any error from the server
 
-    def cancel(self) -> None:
+    def cancel_timer(self) -> None:
         if self._timer:
             self._timer.cancel()
             self._timer = None
 
-    async def _send_soon(self) -> None:
-        if self._exchange.length < math.inf:
+    async def _send_headers_after_delay(self) -> None:
+        if self._exchange.content_length < math.inf:
             await asyncio.sleep(_BODY_WAIT_SECONDS)
         elif self._is_compressed:
             await asyncio.sleep(_COMPRESSED_WAIT_SECONDS)
-        await self._send_held(is_finished=False)
+        await self._send_delayed_headers(is_finished=False)
 
-    async def _send_held(self, is_finished: bool) -> None:
-        message, self._held = self._held, None
-        exchange, headers = self._exchange, _decoded(message)
-        exchange.include_forwarded(headers)
-        session, is_pending = exchange.session, exchange.send(is_finished)
+    async def _send_delayed_headers(self, is_finished: bool) -> None:
+        message, self._delayed_headers = self._delayed_headers, None
+        exchange, headers = self._exchange, _decode_headers(message)
+        exchange.include_forwarded_cookie(headers)
+        session, is_pending = exchange.session, exchange.on_sending_headers(is_finished)
         if session.wrote or is_pending:
-            headers = self._cookie.add_to(headers, session, self._is_https, is_pending, exchange.header)
+            headers = self._cookie.add_to_headers(headers, session, self._is_https, is_pending, exchange.cookie_header)
             message = {**message, "headers": [
                 (name.lower().encode("latin-1"), value.encode("latin-1")) for name, value in headers]}
         await self._send(message)
-        if part := self._first_part:
-            self._first_part = None
+        if part := self._delayed_body_part:
+            self._delayed_body_part = None
             await self._send(part)

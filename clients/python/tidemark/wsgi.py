@@ -5,75 +5,75 @@ import math
 from collections.abc import Callable, Iterable, Iterator, Sized
 from typing import Any
 
-from ._cookie import Cookie, Secret
+from ._cookie import Secret, SessionCookie
 from ._exchange import Exchange
-from ._session import enter
+from ._session import set_current_session
 
 
 class Middleware:
     """Use as `app = Middleware(app, secret)`. Sets each request's current session and `environ["tidemark.session"]`."""
 
     def __init__(self, app: Callable[..., Iterable[bytes]], secret: Secret, **options: Any) -> None:
-        self._app, self._cookie = app, Cookie(secret, **options)
+        self._app, self._cookie = app, SessionCookie(secret, **options)
 
     def __call__(self, environ: dict[str, Any], start_response: Callable[..., Any]) -> Iterable[bytes]:
         is_websocket = "websocket" in environ.get("HTTP_UPGRADE", "").lower()
         exchange = Exchange(self._cookie, environ.get("HTTP_COOKIE", ""), environ, environ.get("REQUEST_METHOD", "GET"),
                             is_websocket)
         if is_websocket:
-            exchange.covered_until = -math.inf  # a WebSocket handshake bypasses start_response, so no cookie is set
+            exchange.writes_visible_until = -math.inf  # a WebSocket handshake bypasses start_response, so no cookie is set
         session = environ["tidemark.session"] = exchange.session
         # Use a separate context, because the thread may serve other users between two chunks of this body.
         context = contextvars.copy_context()
-        context.run(enter, session)
+        context.run(set_current_session, session)
 
         def start_with_cookie(status: str, headers: list[tuple[str, str]], is_finished: bool, *exc_info: Any) -> Any:
             exchange.wait_for_writes()
-            exchange.include_forwarded(headers)
-            is_https, is_pending = environ.get("wsgi.url_scheme") == "https", exchange.send(is_finished)
-            headers = self._cookie.add_to(headers, session, is_https, is_pending, exchange.header)
+            exchange.include_forwarded_cookie(headers)
+            is_https, is_pending = environ.get("wsgi.url_scheme") == "https", exchange.on_sending_headers(is_finished)
+            headers = self._cookie.add_to_headers(headers, session, is_https, is_pending, exchange.cookie_header)
             return start_response(status, headers, *exc_info)
 
-        response = _Response(context, exchange, start_with_cookie)
+        response = _DelayedResponse(context, exchange, start_with_cookie)
         try:
             response.body = context.run(self._app, environ, response.start)
         except Exception as error:
-            if not exchange.owes_cookie():
+            if not exchange.must_send_error_page():
                 exchange.end()
                 raise
             return response.error_page(error)
-        wrapper = environ.get("wsgi.file_wrapper")
-        if type(response.body) in (list, tuple) or type(response.body) is wrapper:
+        file_wrapper = environ.get("wsgi.file_wrapper")
+        if type(response.body) in (list, tuple) or type(response.body) is file_wrapper:
             response.flush(is_finished=True)
             exchange.end()
             return response.body
         return response
 
 
-class _Response:
+class _DelayedResponse:
     """Delays the headers until the body begins, because the application may write keys after `start_response`."""
 
     def __init__(self, context: contextvars.Context, exchange: Exchange, start_response: Callable[..., Any]) -> None:
         self.body: Iterable[bytes] = ()
         self._context, self._exchange, self._start_response = context, exchange, start_response
-        self._held: tuple[str, list[tuple[str, str]]] | None = None
-        self._write: Any = None
+        self._delayed_headers: tuple[str, list[tuple[str, str]]] | None = None
+        self._server_write: Any = None
 
     def start(self, status: str, headers: list[tuple[str, str]], exc_info: Any = None) -> Callable[[bytes], None]:
-        if self._write:
+        if self._server_write:
             return self._start_response(status, headers, True, exc_info)
-        self._exchange.describe(int(status[:3]) if status[:3].isdecimal() else 0, headers)
-        self._held = (status, headers)
+        self._exchange.record_response_headers(int(status[:3]) if status[:3].isdecimal() else 0, headers)
+        self._delayed_headers = (status, headers)
         return self.write
 
     def flush(self, is_finished: bool) -> None:
-        if self._held:
-            (status, headers), self._held = self._held, None
-            self._write = self._start_response(status, headers, is_finished)
+        if self._delayed_headers:
+            (status, headers), self._delayed_headers = self._delayed_headers, None
+            self._server_write = self._start_response(status, headers, is_finished)
 
     def write(self, data: bytes) -> None:
-        self.flush(len(data) >= self._exchange.length)
-        self._write(data)
+        self.flush(len(data) >= self._exchange.content_length)
+        self._server_write(data)
 
     def error_page(self, error: Exception) -> Iterator[bytes]:
         """Yields a 500 page with the session cookie, then re-raises `error` so that the server logs it."""
@@ -86,14 +86,14 @@ class _Response:
     def __iter__(self) -> Iterator[bytes]:
         # Guess from the body's type whether its first chunk is all of it. Waiting for a second chunk to find out would
         # delay the first.
-        is_whole = isinstance(self.body, Sized) or getattr(self.body, "streaming", None) is False
+        is_single_chunk = isinstance(self.body, Sized) or getattr(self.body, "streaming", None) is False
         try:
             parts = self._context.run(lambda: iter(self.body))
             while (part := self._context.run(lambda: next(parts, None))) is not None:
-                self.flush(is_whole or len(part) >= self._exchange.length)
+                self.flush(is_single_chunk or len(part) >= self._exchange.content_length)
                 yield part
         except Exception as error:
-            if not self._exchange.owes_cookie():
+            if not self._exchange.must_send_error_page():
                 raise
             yield from self.error_page(error)
         self.flush(is_finished=True)

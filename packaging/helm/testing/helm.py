@@ -17,11 +17,11 @@ CHART = "packaging/helm/tidemark"
 # Bazel gives a test another HOME, and in a user namespace the test is another user. So the variable is passed on.
 CACHE = os.environ["XDG_CACHE_HOME"] = os.environ.get("XDG_CACHE_HOME") or f"{pwd.getpwuid(os.getuid()).pw_dir}/.cache"
 HELM = shutil.which(f"{CACHE}/tidemark/helm/bin/helm") or shutil.which("helm")
-PAST = "2020-01-01T00:00:00Z"
+PAST_TIME = "2020-01-01T00:00:00Z"
 
 
-def skip(why):
-    print(f"SKIPPED: {why}")
+def skip(reason):
+    print(f"SKIPPED: {reason}")
     sys.exit()
 
 
@@ -33,7 +33,7 @@ if not HELM:
     skip("helm is not installed")
 
 
-def in_hours(hours):
+def timestamp_in_hours(hours):
     return (datetime.datetime.now(datetime.UTC) + datetime.timedelta(hours=hours)).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
@@ -60,11 +60,11 @@ def type_commands(commands, checkout, flags, installed=None):
 
 def template(values, *flags, release="tidemark"):
     return helm("template", release, CHART, "--namespace=tidemark",
-                f"--set=secretPrefix=tidemark,bootstrapUntil={PAST}", f"--set={values}", *flags)
+                f"--set=secretPrefix=tidemark,bootstrapUntil={PAST_TIME}", f"--set={values}", *flags)
 
 
 def parse(text):
-    return {f"{one['kind']}/{one['metadata']['name']}": one for one in yaml.safe_load_all(text) if one}
+    return {f"{manifest['kind']}/{manifest['metadata']['name']}": manifest for manifest in yaml.safe_load_all(text) if manifest}
 
 
 def render(*arguments, **options):
@@ -74,7 +74,7 @@ def render(*arguments, **options):
     return parse(result.stdout)
 
 
-def refusal(*arguments, **options):
+def render_error(*arguments, **options):
     result = template(*arguments, **options)
     assert result.returncode != 0, f"the chart accepts {arguments}"
     return result.stderr
@@ -97,9 +97,9 @@ def api_server(objects):
         def do_GET(self):
             path = self.path.partition("?")[0]
             body = discovery.get(path)
-            for name, one in objects.items():
+            for name, manifest in objects.items():
                 if path.endswith(f"/{name.lower()}"):
-                    body = {"apiVersion": "v1", "kind": name.partition("/")[0], **one}
+                    body = {"apiVersion": "v1", "kind": name.partition("/")[0], **manifest}
             self.send_response_only(200 if body else 404)
             self.send_header("Content-Type", "application/json")
             self.end_headers()

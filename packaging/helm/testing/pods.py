@@ -45,17 +45,17 @@ class Namespace(Stack):
         for name, program in PROGRAMS.items():
             shutil.copy(program, self.dir / "bin" / name)
 
-    def claim(self, name):
+    def claim_directory(self, name):
         (self.dir / name / "lost+found").mkdir(mode=0, parents=True, exist_ok=True)
         return self.dir / name
 
-    def publish(self):
+    def write_hosts_file(self):
         """Writes the pods' /etc/hosts in place of DNS. A Service stands for the addresses of its pods."""
         lines = []
         for service, pod in itertools.product(self.services, self.pods.values()):
             name, spec = service["metadata"]["name"], service["spec"]
             host = f"{name}.{service['metadata']['namespace']}.svc"
-            if spec["selector"].items() <= pod.labels.items() and (pod.ready or spec.get("publishNotReadyAddresses")):
+            if spec["selector"].items() <= pod.labels.items() and (pod.is_ready or spec.get("publishNotReadyAddresses")):
                 lines.append(f"{pod.address} {name} {host} {f'{pod.name}.{host}' if pod.subdomain == name else ''}\n")
         # In place and at a fixed length, because running pods have the file mounted.
         (self.dir / "hosts").touch()
@@ -66,26 +66,26 @@ class Namespace(Stack):
 class Pod:
     def __init__(self, namespace, name, workload):
         """`workload` is a StatefulSet, a Deployment or a Job."""
-        self.namespace, self.name, self.address, self.ready = namespace, name, next(ADDRESSES), False
-        owner = workload["spec"]
-        self.spec, self.labels = owner["template"]["spec"], owner["template"]["metadata"]["labels"]
-        self.subdomain = owner.get("serviceName")
+        self.namespace, self.name, self.address, self.is_ready = namespace, name, next(ADDRESSES), False
+        workload_spec = workload["spec"]
+        self.spec, self.labels = workload_spec["template"]["spec"], workload_spec["template"]["metadata"]["labels"]
+        self.subdomain = workload_spec.get("serviceName")
         self.dir = namespace.dir / self.address
         (self.dir / "root/etc").mkdir(parents=True)
         (self.dir / "root/etc/hosts").touch()
         (self.dir / "root/etc/host.conf").write_text("multi on\n")
-        self.volumes = {volume["name"]: self._volume(volume) for volume in self.spec["volumes"]}
-        for claim in owner.get("volumeClaimTemplates", []):
-            self.volumes[claim["metadata"]["name"]] = namespace.claim(f"{claim['metadata']['name']}-{name}")
+        self.volumes = {volume["name"]: self._create_volume(volume) for volume in self.spec["volumes"]}
+        for claim in workload_spec.get("volumeClaimTemplates", []):
+            self.volumes[claim["metadata"]["name"]] = namespace.claim_directory(f"{claim['metadata']['name']}-{name}")
         net = self.address
         shell(f"ip netns add {net}; ip link add v{net} up master pods type veth peer name eth0 netns {net};"
               f"ip -n {net} address add {net}/24 dev eth0; ip -n {net} link set eth0 up; ip -n {net} link set lo up")
         namespace.pods[name] = self
-        namespace.publish()
+        namespace.write_hosts_file()
 
-    def _volume(self, volume):
+    def _create_volume(self, volume):
         if "persistentVolumeClaim" in volume:
-            return self.namespace.claim(volume["persistentVolumeClaim"]["claimName"])
+            return self.namespace.claim_directory(volume["persistentVolumeClaim"]["claimName"])
         folder = self.dir / volume["name"]
         folder.mkdir()
         if "secret" in volume:
@@ -99,17 +99,17 @@ class Pod:
                 file.chmod(0o644)
         return folder
 
-    def _command(self, container, words=()):
+    def _container_command(self, container, words=()):
         fields = {"metadata.name": self.name}
-        env = {one["name"]: one.get("value") or fields[one["valueFrom"]["fieldRef"]["fieldPath"]]
-               for one in container.get("env", [])}
+        env = {item["name"]: item.get("value") or fields[item["valueFrom"]["fieldRef"]["fieldPath"]]
+               for item in container.get("env", [])}
         words = words or [re.sub(r"\$\((\w+)\)", lambda name: env[name[1]], word)
                           for word in container["command"] + container["args"]]
         root = self.dir / "root"
         mounts = [(path, path, "rbind") for path in ("/usr", "/lib", "/lib64", "/proc", "/dev") if os.path.exists(path)]
         mounts += [(self.namespace.dir / "bin", "/bin", "bind"), (self.namespace.dir / "hosts", "/etc/hosts", "bind")]
-        mounts += [(self.volumes[one["name"]], one["mountPath"], "bind,ro" if one.get("readOnly") else "bind")
-                   for one in container["volumeMounts"]]
+        mounts += [(self.volumes[item["name"]], item["mountPath"], "bind,ro" if item.get("readOnly") else "bind")
+                   for item in container["volumeMounts"]]
         steps = [["mount", "-o", "bind,ro", root, root]]
         for source, path, options in mounts:
             if os.path.isdir(source):
@@ -122,7 +122,7 @@ class Pod:
 
     def run(self, container, *words):
         """Runs a container to its end, or else these words in it, and returns the output."""
-        return subprocess.check_output(self._command(container, words), text=True, timeout=TIMEOUT).strip()
+        return subprocess.check_output(self._container_command(container, words), text=True, timeout=TIMEOUT).strip()
 
     def start(self):
         """Runs the init containers, and starts the first container that keeps running."""
@@ -132,7 +132,7 @@ class Pod:
                 self.container = container
                 break
             self.run(container)
-        self.process = subprocess.Popen(self._command(self.container))
+        self.process = subprocess.Popen(self._container_command(self.container))
         self.namespace.callback(self.kill)
         return self
 
@@ -156,21 +156,21 @@ class Pod:
         finally:
             connection.close()
 
-    def passes(self, probe):
+    def passes_probe(self, probe):
         assert self.process.poll() is None, f"{self.name} has ended"
-        get = self.container[probe]["httpGet"]
+        http_get = self.container[probe]["httpGet"]
         ports = {port["name"]: port["containerPort"] for port in self.container["ports"]}
         try:
-            return self.request(get.get("scheme"), ports[get["port"]], get["path"])[0] == 200
+            return self.request(http_get.get("scheme"), ports[http_get["port"]], http_get["path"])[0] == 200
         except OSError:
             return False
 
     def wait_for_probe(self, probe):
-        wait_for(lambda: self.passes(probe), f"the {probe} of {self.name}")
+        wait_for(lambda: self.passes_probe(probe), f"the {probe} of {self.name}")
 
     def wait_until_ready(self):
         for probe in "startupProbe", "livenessProbe", "readinessProbe":
             if probe in self.container:
                 self.wait_for_probe(probe)
-        self.ready = True
-        self.namespace.publish()
+        self.is_ready = True
+        self.namespace.write_hosts_file()

@@ -15,8 +15,8 @@ from ._guard import Guard
 from ._programs import NODE_PROGRAM
 
 _HOST = "127.0.0.1"
-_POLL_INTERVAL = 0.01
-_ANY_READ = "/v1/keys?limit=1&prefix=%00&if_behind=wait"
+_POLL_INTERVAL_SECONDS = 0.01
+_CHEAP_READ_PATH = "/v1/keys?limit=1&prefix=%00&if_behind=wait"
 _T = TypeVar("_T")
 
 
@@ -29,9 +29,9 @@ class Node:
 
     def __init__(self, cluster: "Cluster", name: str) -> None:
         self.name = name
-        self.endpoint, self.address, self._peer = (cluster._reserve_address() for _ in range(3))
+        self.endpoint, self.address, self._peer_address = (cluster._reserve_address() for _ in range(3))
         self._cluster = cluster
-        self._log = cluster._directory / f"{name}.log"
+        self._log_file = cluster._directory / f"{name}.log"
         self._guard: Guard | None = None
 
     def kill(self) -> None:
@@ -44,28 +44,28 @@ class Node:
         """Starts a node that was killed, and returns when it listens."""
         if not self._guard:
             self._spawn()
-        self._cluster._wait(f"{self.name} does not listen", lambda: self._get("/livez"))
+        self._cluster._wait_for(f"{self.name} does not listen", lambda: self._get_json("/livez"))
 
     def log(self) -> str:
         """Returns all that the node has logged, until the cluster is closed."""
-        return self._log.read_text(encoding="utf-8", errors="replace")
+        return self._log_file.read_text(encoding="utf-8", errors="replace")
 
     def _spawn(self) -> None:
         cluster = self._cluster
-        if cluster._remover.pipe.closed:
+        if cluster._directory_guard.pipe.closed:
             raise ClusterError("the cluster is closed")
-        with self._log.open("ab") as log:
-            self._guard = Guard("run", NODE_PROGRAM, *self._command(), stdout=cluster._remover.pipe, stderr=log)
+        with self._log_file.open("ab") as log:
+            self._guard = Guard("run", NODE_PROGRAM, *self._command(), stdout=cluster._directory_guard.pipe, stderr=log)
 
     def _command(self) -> list[str]:
         cluster = self._cluster
-        own = ["--id", self.name, "--http-listen", self.endpoint, "--client-listen", self.address]
+        common_flags = ["--id", self.name, "--http-listen", self.endpoint, "--client-listen", self.address]
         if self in cluster.replicas:
-            lazy = ["--lazy"] if self in cluster._lazy else []
-            return ["replica", *own, "--from", ",".join(node.address for node in cluster.nodes), *lazy]
-        members = ",".join(f"{node.name}={node._peer}" for node in cluster.nodes)
-        return ["serve", *own, "--cluster", members, "--bootstrap", "--data-dir", str(cluster._directory),
-                "--peer-listen", self._peer, *cluster._flags]
+            lazy_flags = ["--lazy"] if self in cluster._lazy_replicas else []
+            return ["replica", *common_flags, "--from", ",".join(node.address for node in cluster.nodes), *lazy_flags]
+        members = ",".join(f"{node.name}={node._peer_address}" for node in cluster.nodes)
+        return ["serve", *common_flags, "--cluster", members, "--bootstrap", "--data-dir", str(cluster._directory),
+                "--peer-listen", self._peer_address, *cluster._flags]
 
     def _request(self, path: str, method: str = "GET", token: str = "") -> tuple[str, str]:
         """Returns the body and the session token of a response with status 200, or else two empty texts."""
@@ -77,7 +77,7 @@ class Node:
                 return response.read().decode(), response.getheader("Tidemark-Session") or ""
         return "", ""
 
-    def _get(self, path: str) -> Any:
+    def _get_json(self, path: str) -> Any:
         return json.loads(self._request(path)[0] or "null")
 
 
@@ -103,12 +103,12 @@ class Cluster:
         self._flags, self._timeout = [str(flag) for flag in flags], timeout
         self._directory = pathlib.Path(tempfile.gettempdir(), f"tidemark-{os.urandom(8).hex()}")
         with contextlib.ExitStack() as self._cleanup:
-            self._remover = Guard("remove", self._directory)
-            self._cleanup.callback(self._remover.close)
+            self._directory_guard = Guard("remove", self._directory)
+            self._cleanup.callback(self._directory_guard.close)
             self._directory.mkdir(mode=0o700)
             self.nodes = [Node(self, f"n{i + 1}") for i in range(nodes)]
             self.replicas = [Node(self, f"r{i + 1}") for i in range(replicas + lazy_replicas)]
-            self._lazy = self.replicas[replicas:]
+            self._lazy_replicas = self.replicas[replicas:]
             for group in filter(None, (self.nodes, self.replicas)):
                 for node in group:
                     self._cleanup.callback(node.kill)
@@ -116,9 +116,9 @@ class Cluster:
                 self.wait_until_ready()
             self._cleanup = self._cleanup.pop_all()
         # A client that could reach an ordinary replica would pass a wrong test there.
-        served = self._lazy[:1] * replicas + self._lazy or self.replicas or self.nodes
-        self.endpoints = [node.endpoint for node in served]
-        self.addresses = [node.address for node in served]
+        serving_nodes = self._lazy_replicas[:1] * replicas + self._lazy_replicas or self.replicas or self.nodes
+        self.endpoints = [node.endpoint for node in serving_nodes]
+        self.addresses = [node.address for node in serving_nodes]
 
     def __enter__(self) -> "Cluster":  # noqa: PYI034 (Python 3.10 has no Self)
         return self
@@ -132,34 +132,34 @@ class Cluster:
 
     def wait_until_ready(self) -> None:
         """Waits until each node that was not killed serves reads."""
-        self._wait("the cluster is not ready",
-                   lambda: self._running() and all(node._get("/readyz") for node in self._running()))
+        self._wait_for("the cluster is not ready",
+                       lambda: self._running_nodes() and all(node._get_json("/readyz") for node in self._running_nodes()))
 
     def leader(self) -> Node:
         """Waits until a node is the leader, and returns it."""
-        def find() -> Node | None:
-            return next((node for node in self._running() if (node._get("/v1/status") or {}).get("role") == "leader"),
+        def find_leader() -> Node | None:
+            return next((node for node in self._running_nodes() if (node._get_json("/v1/status") or {}).get("role") == "leader"),
                         None)
 
-        return self._wait("there is no leader", find)
+        return self._wait_for("there is no leader", find_leader)
 
     def catch_up(self) -> None:
         """Returns when each node and replica that runs, lazy or not, shows all writes so far to any read."""
-        token = self._wait("there is no leader", lambda: self.leader()._request(_ANY_READ)[1])
-        self._wait("a replica is behind",
-                   lambda: all(node._request(_ANY_READ, token=token)[0] for node in self._running()))
+        token = self._wait_for("there is no leader", lambda: self.leader()._request(_CHEAP_READ_PATH)[1])
+        self._wait_for("a replica is behind",
+                       lambda: all(node._request(_CHEAP_READ_PATH, token=token)[0] for node in self._running_nodes()))
 
     def report(self, *, clear: bool = False) -> str:
         """Lists the reads that got an outdated value at a lazy replica, since the start or the last `clear`."""
         return "".join(replica._request("/lazy-report", "DELETE" if clear else "GET")[0]
-                       for replica in self._lazy if replica._guard)
+                       for replica in self._lazy_replicas if replica._guard)
 
     def log(self) -> str:
         """Returns the logs of all nodes and replicas."""
-        started = self.nodes + [replica for replica in self.replicas if replica._log.exists()]
+        started = self.nodes + [replica for replica in self.replicas if replica._log_file.exists()]
         return "".join(f"{node.name}:\n{node.log()}" for node in started)
 
-    def _running(self) -> list[Node]:
+    def _running_nodes(self) -> list[Node]:
         return [node for node in self.nodes + self.replicas if node._guard]
 
     def _reserve_address(self) -> str:
@@ -169,16 +169,16 @@ class Cluster:
         reserved.bind((_HOST, 0))
         return f"{_HOST}:{reserved.getsockname()[1]}"
 
-    def _wait(self, failure: str, condition: Callable[[], _T | None]) -> _T:
-        if self._remover.pipe.closed:
+    def _wait_for(self, timeout_message: str, condition: Callable[[], _T | None]) -> _T:
+        if self._directory_guard.pipe.closed:
             raise ClusterError("the cluster is closed")
         deadline = time.monotonic() + self._timeout
         while not (result := condition()):
-            for node in self._running():
+            for node in self._running_nodes():
                 if node._guard and (status := node._guard.process.poll()) is not None:
                     node.kill()
                     raise ClusterError(f"{node.name} has exited with status {status}:\n{node.log()}")
             if time.monotonic() > deadline:
-                raise ClusterError(f"{failure} after {self._timeout:g} s:\n{self.log()}")
-            time.sleep(_POLL_INTERVAL)
+                raise ClusterError(f"{timeout_message} after {self._timeout:g} s:\n{self.log()}")
+            time.sleep(_POLL_INTERVAL_SECONDS)
         return result

@@ -12,7 +12,7 @@ def pytest_configure(config: pytest.Config) -> None:
         "markers", "tidemark_cluster(nodes=3, flags=(), timeout=30, replicas=0, lazy_replicas=0): options of that fixture")
 
 
-def _clusters(item: pytest.Item) -> list[Cluster]:
+def _clusters_of(item: pytest.Item) -> list[Cluster]:
     return [fixture for fixture in getattr(item, "funcargs", {}).values() if issubclass(type(fixture), Cluster)]
 
 
@@ -20,17 +20,17 @@ def _clusters(item: pytest.Item) -> list[Cluster]:
 def pytest_runtest_setup(item: pytest.Item) -> None:
     """A fixture of the application's own ignores the marker, and a lost token would go unnoticed."""
     marker = item.get_closest_marker("tidemark_cluster")
-    wanted = marker.kwargs.get("lazy_replicas", 0) if marker else 0
-    if (clusters := _clusters(item)) and all(len(cluster._lazy) < wanted for cluster in clusters):
-        pytest.fail(f"the test is marked lazy_replicas={wanted}, but its cluster comes from a fixture that ignores the "
-                    f"marker: pass lazy_replicas={wanted} to Cluster() there", pytrace=False)
+    requested = marker.kwargs.get("lazy_replicas", 0) if marker else 0
+    if (clusters := _clusters_of(item)) and all(len(cluster._lazy_replicas) < requested for cluster in clusters):
+        pytest.fail(f"the test is marked lazy_replicas={requested}, but its cluster comes from a fixture that ignores the "
+                    f"marker: pass lazy_replicas={requested} to Cluster() there", pytrace=False)
 
 
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_call(item: pytest.Item) -> Iterator[None]:
     """Adds the outdated reads to the output of a failed test, also for a cluster that tests share."""
     yield
-    for cluster in _clusters(item):
+    for cluster in _clusters_of(item):
         item.add_report_section("call", "Tidemark reads", cluster.report(clear=True))
 
 

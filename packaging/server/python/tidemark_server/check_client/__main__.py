@@ -11,15 +11,15 @@ from ._driver import DriverError
 from ._scenarios import SCENARIOS, Scenario
 from ._trial import Failure, Skip, Trial
 
-_PAGE = "docs/any-language.md"
+_MANUAL_PAGE = "docs/any-language.md"
 
 
-def _print(line: str) -> None:
+def _print_escaped(line: str) -> None:
     """Prints a line with its control characters escaped, because it may contain output of the driver."""
     print("".join(char if char.isprintable() else ascii(char)[1:-1] for char in line) + "\n", end="", flush=True)
 
 
-def _run(scenario: Scenario, cluster: Cluster, command: Sequence[str], trace: Callable[[str], None]) -> tuple[str, str]:
+def _run_scenario(scenario: Scenario, cluster: Cluster, command: Sequence[str], trace: Callable[[str], None]) -> tuple[str, str]:
     """Runs one scenario. Returns "ok", "skipped" or "FAILED", and an explanation."""
     for node in cluster.nodes:
         node.start()  # an earlier scenario may have killed the node
@@ -30,14 +30,14 @@ def _run(scenario: Scenario, cluster: Cluster, command: Sequence[str], trace: Ca
     except Skip as skip:
         return "skipped", str(skip)
     except Failure as failure:
-        return "FAILED", f"{scenario.rule}. But {failure}. See {_PAGE}#{scenario.section}"
+        return "FAILED", f"{scenario.rule}. But {failure}. See {_MANUAL_PAGE}#{scenario.section}"
     return "ok", scenario.rule
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(
         prog="python -m tidemark_server.check_client",
-        description=f"Checks a client of Tidemark's HTTP API against real nodes. {_PAGE} describes the driver.")
+        description=f"Checks a client of Tidemark's HTTP API against real nodes. {_MANUAL_PAGE} describes the driver.")
     parser.add_argument("--only", metavar="NAME,...", help="run only these scenarios")
     parser.add_argument("--verbose", action="store_true", help="print each operation and each HTTP request")
     parser.add_argument("command", nargs=argparse.REMAINDER, help="the driver's program and its arguments")
@@ -45,23 +45,23 @@ def main() -> int:
     command = options.command[1:] if options.command[:1] == ["--"] else options.command
     if not command:
         parser.error("give the command that starts your driver")
-    by_name = {scenario.name: scenario for scenario in SCENARIOS}
-    names = list(by_name) if options.only is None else options.only.split(",")
-    if unknown := [name for name in names if name not in by_name]:
-        parser.error(f"there is no scenario {unknown[0]!r}. The scenarios are {', '.join(by_name)}")
+    scenarios_by_name = {scenario.name: scenario for scenario in SCENARIOS}
+    names = list(scenarios_by_name) if options.only is None else options.only.split(",")
+    if unknown := [name for name in names if name not in scenarios_by_name]:
+        parser.error(f"there is no scenario {unknown[0]!r}. The scenarios are {', '.join(scenarios_by_name)}")
 
     def trace(text: str) -> None:
         if options.verbose:
-            _print(f"    {text}")
+            _print_escaped(f"    {text}")
 
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # treat SIGTERM like Ctrl-C, which also stops the driver
     counts: collections.Counter[str] = collections.Counter()
     try:
         with Cluster(lazy_replicas=1) as cluster:
             for name in dict.fromkeys(names):  # skip duplicates: a repeated scenario would find its keys already set
-                verdict, text = _run(by_name[name], cluster, command, trace)
+                verdict, text = _run_scenario(scenarios_by_name[name], cluster, command, trace)
                 counts[verdict] += 1
-                _print(f"{verdict:7} {name}: {text}")
+                _print_escaped(f"{verdict:7} {name}: {text}")
     except (ClusterError, DriverError) as error:
         print(f"check_client: {error}", file=sys.stderr)
         return 2

@@ -11,7 +11,7 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 Answer = dict[str, Any]
-_ERRORS = (None, "failed", "unknown", "lost")
+_VALID_ERRORS = (None, "failed", "unknown", "lost")
 
 
 class DriverError(Exception):
@@ -32,9 +32,9 @@ class Driver:
             raise DriverError(f"cannot start {command[0]}: {error.strerror}") from None
         self._trace = trace
         self._lines: queue.SimpleQueue[bytes] = queue.SimpleQueue()
-        self._answers: dict[int, Answer] = {}
+        self._answers_by_id: dict[int, Answer] = {}
         self._last_id = 0
-        threading.Thread(target=self._read, daemon=True).start()
+        threading.Thread(target=self._read_stdout, daemon=True).start()
 
     def send(self, op: str, **fields: Any) -> int:
         """Returns the operation's id."""
@@ -49,16 +49,16 @@ class Driver:
 
     def receive(self, operation_id: int, timeout: float) -> Answer | None:
         """Returns None if the driver stays silent for `timeout` seconds."""
-        while operation_id not in self._answers:
+        while operation_id not in self._answers_by_id:
             try:
                 line = self._lines.get(timeout=timeout)
             except queue.Empty:
                 return None
             if not line:
                 raise DriverError("the driver has ended, or closed its stdout, before it answered")
-            answer = self._parse(line)
-            self._answers[answer["id"]] = answer
-        return self._answers.pop(operation_id)
+            answer = self._parse_answer(line)
+            self._answers_by_id[answer["id"]] = answer
+        return self._answers_by_id.pop(operation_id)
 
     def close(self) -> None:
         assert self._process.stdin
@@ -70,17 +70,17 @@ class Driver:
             os.killpg(self._process.pid, signal.SIGKILL)
         self._process.wait()
 
-    def _parse(self, line: bytes) -> Answer:
+    def _parse_answer(self, line: bytes) -> Answer:
         text = line.decode(errors="replace").strip()
         self._trace(f"from the driver: {text}")
         with contextlib.suppress(ValueError):
             answer = json.loads(text)
-            if isinstance(answer, dict) and isinstance(answer.get("id"), int) and answer.get("error") in _ERRORS:
+            if isinstance(answer, dict) and isinstance(answer.get("id"), int) and answer.get("error") in _VALID_ERRORS:
                 return answer
         raise DriverError(f"the driver printed {text[:200]!r}. An answer is a JSON object with the operation's id, and "
                           'its error is "failed", "unknown" or "lost". Print everything else to stderr')
 
-    def _read(self) -> None:
+    def _read_stdout(self) -> None:
         assert self._process.stdout
         with self._process.stdout as stdout:
             for line in stdout:

@@ -12,7 +12,7 @@ import threading
 import urllib.parse
 from collections.abc import Callable
 
-_HOP_BY_HOP = ("connection", "content-length", "expect", "http2-settings", "keep-alive", "transfer-encoding", "upgrade")
+_HOP_BY_HOP_HEADERS = ("connection", "content-length", "expect", "http2-settings", "keep-alive", "transfer-encoding", "upgrade")
 
 
 @dataclasses.dataclass
@@ -28,21 +28,21 @@ class Reply:
         return self.headers.get("Tidemark-Session", "")
 
 
-def problem(status: int, code: int, reason: str, effect: str = "none") -> Reply:
+def problem_reply(status: int, code: int, reason: str, effect: str = "none") -> Reply:
     """Returns an error reply in the format that a node uses."""
     body = {"status": status, "code": code, "reason": reason, "effect": effect, "detail": "made up by check_client"}
     return Reply(status, {"Content-Type": "application/problem+json"}, json.dumps(body).encode())
 
 
-def send(endpoint: str, method: str, target: str, body: bytes = b"",
-         headers: dict[str, str] | None = None) -> Reply | None:
+def send_request(endpoint: str, method: str, target: str, body: bytes = b"",
+                 headers: dict[str, str] | None = None) -> Reply | None:
     """Returns None if the node does not answer."""
     with (contextlib.suppress(OSError, http.client.HTTPException),
           contextlib.closing(http.client.HTTPConnection(endpoint, timeout=60)) as connection):
         connection.request(method, target, body or None, headers or {})
         response = connection.getresponse()
-        kept = {name: value for name, value in response.getheaders() if name.lower() not in _HOP_BY_HOP}
-        return Reply(response.status, kept, response.read())
+        reply_headers = {name: value for name, value in response.getheaders() if name.lower() not in _HOP_BY_HOP_HEADERS}
+        return Reply(response.status, reply_headers, response.read())
     return None
 
 
@@ -60,16 +60,16 @@ class Request:
         return self.headers.get("Tidemark-Session", "")
 
     @property
-    def once(self) -> list[str]:
+    def write_id_fields(self) -> list[str]:
         """The fields of the Tidemark-Once header, which is the write's idempotency key. Empty without that header."""
         return self.headers["Tidemark-Once"].split(":") if self.headers["Tidemark-Once"] else []
 
-    def names(self, key: str) -> bool:
+    def mentions_key(self, key: str) -> bool:
         return key in urllib.parse.unquote(self.target) or key.encode() in self.body
 
     def forward(self) -> Reply | None:
-        headers = {name: value for name, value in self.headers.items() if name.lower() not in _HOP_BY_HOP}
-        self.reply = send(self.upstream, self.method, self.target, self.body, headers)
+        headers = {name: value for name, value in self.headers.items() if name.lower() not in _HOP_BY_HOP_HEADERS}
+        self.reply = send_request(self.upstream, self.method, self.target, self.body, headers)
         return self.reply
 
 
@@ -93,7 +93,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
 
     def _serve(self) -> None:
         request = Request(self.command, self.path, self.headers, self._read_body(), self.server.upstream)
-        reply = self.server.answer(request)
+        reply = self.server.handler(request)
         if reply is None or reply.is_cut:
             self.close_connection = True
         if reply:
@@ -111,9 +111,9 @@ class _Handler(http.server.BaseHTTPRequestHandler):
 class Proxy(http.server.ThreadingHTTPServer):
     """Listens on loopback until it is closed. `upstream` may change at any time."""
 
-    def __init__(self, upstream: str, answer: Fault) -> None:
+    def __init__(self, upstream: str, handler: Fault) -> None:
         super().__init__(("127.0.0.1", 0), _Handler)
-        self.upstream, self.answer = upstream, answer
+        self.upstream, self.handler = upstream, handler
         self.url = f"http://127.0.0.1:{self.server_address[1]}"
         threading.Thread(target=self._accept, daemon=True).start()
 

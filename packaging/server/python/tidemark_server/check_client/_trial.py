@@ -9,11 +9,11 @@ from typing import Any
 
 from .._cluster import Cluster, ClusterError
 from ._driver import Answer, Driver, DriverError
-from ._proxy import Fault, Proxy, Reply, Request, send
+from ._proxy import Fault, Proxy, Reply, Request, send_request
 
 SECRET = "s3cret"
-TIMEOUT = 10  # the default timeout of the client's calls, in seconds
-_START_SECONDS = 120  # long, because a command such as `go run` compiles the driver first
+TIMEOUT_SECONDS = 10  # the default timeout of the client's calls, in seconds
+_START_TIMEOUT_SECONDS = 120  # long, because a command such as `go run` compiles the driver first
 _GRACE_SECONDS = 20
 
 
@@ -51,42 +51,42 @@ class Trial(contextlib.ExitStack):
         self.callback(self.ended.set)
         self._command, self._trace = command, trace
 
-    def proxy(self, upstream: str) -> Proxy:
-        return self.enter_context(Proxy(upstream, self._answer))
+    def start_proxy(self, upstream: str) -> Proxy:
+        return self.enter_context(Proxy(upstream, self._handle_request))
 
-    def start(self, *urls: str, needs: str = "", timeout: float = TIMEOUT) -> None:
+    def start_driver(self, *urls: str, required_feature: str = "", timeout: float = TIMEOUT_SECONDS) -> None:
         """Starts the driver with `urls` as its endpoints. The default is one proxy in front of a --lazy replica, which
         gives the oldest answer that a session token allows."""
         self.driver = self.enter_context(contextlib.closing(Driver(self._command, self._trace)))
-        endpoints = urls or [self.proxy(self.cluster.endpoints[0]).url]
-        started = self.driver.send("start", endpoints=endpoints, timeout_ms=int(timeout * 1000), secret=SECRET)
-        answer = self.driver.receive(started, _START_SECONDS)
+        endpoints = urls or [self.start_proxy(self.cluster.endpoints[0]).url]
+        operation_id = self.driver.send("start", endpoints=endpoints, timeout_ms=int(timeout * 1000), secret=SECRET)
+        answer = self.driver.receive(operation_id, _START_TIMEOUT_SECONDS)
         if answer is None:
             raise DriverError("the driver does not answer `start`. Does it flush stdout?")
         features = answer.get("value")
-        if not isinstance(features, list) or any(one not in ("cookie", "overlap") for one in features):
+        if not isinstance(features, list) or any(feature not in ("cookie", "overlap") for feature in features):
             raise DriverError('the answer to `start` must be a list, which may have "cookie" and "overlap", '
                               f"but it is {describe(answer)}")
-        if needs and needs not in features:
-            raise Skip(f'the driver does not list "{needs}"')
+        if required_feature and required_feature not in features:
+            raise Skip(f'the driver does not list "{required_feature}"')
 
-    def finish(self, operation_id: int) -> Answer:
-        answer = self.driver.receive(operation_id, TIMEOUT + _GRACE_SECONDS)
+    def wait_for_answer(self, operation_id: int) -> Answer:
+        answer = self.driver.receive(operation_id, TIMEOUT_SECONDS + _GRACE_SECONDS)
         if answer is None:
             raise Failure(f"a call has not returned {_GRACE_SECONDS} s after its timeout")
         return answer
 
     def call(self, op: str, session: str = "ada", **fields: Any) -> Answer:
-        return self.finish(self.driver.send(op, session=session, **fields))
+        return self.wait_for_answer(self.driver.send(op, session=session, **fields))
 
-    def value(self, op: str, session: str = "ada", **fields: Any) -> Any:
+    def call_ok(self, op: str, session: str = "ada", **fields: Any) -> Any:
         """Makes a call that must succeed."""
         answer = self.call(op, session, **fields)
         expect(not answer.get("error"), f"`{op}` should have succeeded, but gave {describe(answer)}")
         return answer.get("value")
 
-    def naming(self, key: str) -> list[Request]:
-        return [request for request in self.requests if request.names(key)]
+    def requests_for(self, key: str) -> list[Request]:
+        return [request for request in self.requests if request.mentions_key(key)]
 
     def last_tokens(self, key: str) -> list[str]:
         """Returns the session tokens that nodes sent for the attempts of the latest call about this key.
@@ -94,7 +94,7 @@ class Trial(contextlib.ExitStack):
         A client may have several attempts in flight, and needs to read only one of the replies.
         """
         answered = [((request.method, request.target, request.body), request.reply.token)
-                    for request in self.naming(key) if request.reply and request.reply.token]
+                    for request in self.requests_for(key) if request.reply and request.reply.token]
         expect(answered, f"no request for the key {key} has reached a node")
         return [token for call, token in answered if call == answered[-1][0]]
 
@@ -102,31 +102,31 @@ class Trial(contextlib.ExitStack):
         """Returns the oldest session token with which the latest call about this key may have ended."""
         return min(self.last_tokens(key), key=index_of)
 
-    def at_first_attempts(self, *faults: Fault) -> None:
-        left = list(faults)
-        self.fault = lambda request: (left.pop(0) if left else Request.forward)(request)
+    def inject_faults(self, *faults: Fault) -> None:
+        remaining = list(faults)
+        self.fault = lambda request: (remaining.pop(0) if remaining else Request.forward)(request)
 
-    def stored(self, key: str) -> Any:
+    def read_at_leader(self, key: str) -> Any:
         """Reads the key linearizably from the leader, bypassing the client under test and the lazy replica."""
         reply = self._ask_leader("GET", key)
         return json.loads(reply.body) if reply.status == 200 else None
 
-    def store(self, key: str, value: Any) -> str:
+    def write_at_leader(self, key: str, value: Any) -> str:
         """Writes directly to the leader, bypassing the client under test, and returns the write's session token."""
         return self._ask_leader("PUT", key, json.dumps(value).encode()).token
 
     def _ask_leader(self, method: str, key: str, body: bytes = b"") -> Reply:
         for _ in range(10):  # a busy machine may cause an election
-            reply = send(self.cluster.leader().endpoint, method, f"/v1/key?key={urllib.parse.quote(key)}", body)
+            reply = send_request(self.cluster.leader().endpoint, method, f"/v1/key?key={urllib.parse.quote(key)}", body)
             if reply and reply.status in (200, 404):
                 return reply
             self.cluster.wait_until_ready()
         raise ClusterError(f"the leader does not answer:\n{self.cluster.log()}")
 
-    def _answer(self, request: Request) -> Reply | None:
+    def _handle_request(self, request: Request) -> Reply | None:
         self.requests.append(request)
-        reply = self.fault(request) if request.names(self.key) else request.forward()
-        ours = "".join(f", {name}: {value}" for name, value in request.headers.items() if "tidemark" in name.lower())
-        got = "no reply" if reply is None else "half a reply" if reply.is_cut else f"{reply.status} {reply.token}"
-        self._trace(f"{request.method} {request.target}{ours} -> {got}")
+        reply = self.fault(request) if request.mentions_key(self.key) else request.forward()
+        tidemark_headers = "".join(f", {name}: {value}" for name, value in request.headers.items() if "tidemark" in name.lower())
+        reply_text = "no reply" if reply is None else "half a reply" if reply.is_cut else f"{reply.status} {reply.token}"
+        self._trace(f"{request.method} {request.target}{tidemark_headers} -> {reply_text}")
         return reply
