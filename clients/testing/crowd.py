@@ -20,7 +20,7 @@ import random
 import sys
 
 from tidemark._attempts import Attempts
-from tidemark._evidence import ProbeResult
+from tidemark._endpoint_stats import ProbeResult
 from tidemark._router import Router
 
 TIMEOUT_SECONDS, MAX_BACKLOG_SECONDS, NEAR_RTT, FAR_RTT = 10, 5, 0.001, 0.06

@@ -4,7 +4,7 @@ import math
 import sys
 
 from tidemark._attempts import Attempts
-from tidemark._evidence import ProbeResult
+from tidemark._endpoint_stats import ProbeResult
 from tidemark._router import Router
 
 OUTCOME_ALIASES = {"unsent": "broken", "cut": "broken", "unknown": "busy"}

@@ -6,7 +6,7 @@ from unittest import mock
 
 from loopback import wait_for
 from support import HOUR, Case
-from tidemark._pace import PollTiming
+from tidemark._poll_timing import PollTiming
 
 
 class Distance(Case):
@@ -41,7 +41,7 @@ class Distance(Case):
         pace = PollTiming(1)
         for now, reply, expected in [(0, (False, 0), (0.5, 166)), (9, (True, 0), (0.5, 166)),
                                      (11, (True, 0), (0.25, 250)), (11, (True, 0.28), (0.25, 57))]:
-            with mock.patch("tidemark._pace.time", monotonic=mock.Mock(return_value=now)):
+            with mock.patch("tidemark._poll_timing.time", monotonic=mock.Mock(return_value=now)):
                 pace.on_poll_finished(*reply)
             self.assertEqual((pace.node_max_staleness, int(pace.long_poll_seconds * 1000)), expected)
 

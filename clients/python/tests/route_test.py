@@ -19,7 +19,7 @@ from support import (
     problem,
     virtual_time,
 )
-from tidemark._evidence import ProbeResult
+from tidemark._endpoint_stats import ProbeResult
 from tidemark._router import Router
 from tidemark._tries import Tries
 

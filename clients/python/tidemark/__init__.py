@@ -2,6 +2,7 @@
 
 from ._async import AsyncChanges, AsyncClient, AsyncHeldLock, AsyncMirror, AsyncScan
 from ._cookie import sign_token, verify_token
+from ._endpoint_manager import Route
 from ._errors import (
     Compacted,
     ConditionFailed,
@@ -14,7 +15,6 @@ from ._errors import (
     Unavailable,
 )
 from ._operations import Change, Entry
-from ._routing import Route
 from ._session import Session, current_session, session
 from ._sync import Changes, Client, HeldLock, Mirror, Scan
 

@@ -7,15 +7,15 @@ from collections.abc import Iterable
 from typing import Literal
 
 from . import _environment
-from ._access import AccessToken
+from ._access_token import AccessToken
 from ._calls import Caller, Duration
+from ._endpoint_manager import Route
 from ._lock import Lease, LockRegistry
 from ._mirror import MirrorSync
 from ._operations import Operations
-from ._routing import Route
 from ._session import Session, current_session, resolve_session
 from ._steps import PerProcess
-from ._trust import TrustStore
+from ._trust_store import TrustStore
 
 
 def _close_mirrors(syncs: dict[tuple[str, int], MirrorSync]) -> None:

@@ -15,8 +15,9 @@ import time
 from collections.abc import Iterable
 from typing import Any, Literal
 
-from ._access import AccessToken
+from ._access_token import AccessToken
 from ._attempts import AttemptOutcome, Attempts, CallKind, CallOutcome
+from ._endpoint_manager import OTHER_CLUSTER_MESSAGE, EndpointManager, Route
 from ._environment import DEFAULT_ENDPOINT, ROUTES
 from ._errors import (
     Compacted,
@@ -31,11 +32,10 @@ from ._errors import (
 from ._fallbacks import Dial
 from ._http import Endpoint, TransportFailure
 from ._messages import KEY_MISSING_CODE, Reply, Request, parse_response
-from ._routing import OTHER_CLUSTER_MESSAGE, EndpointManager, Route
 from ._session import Session, Token
 from ._steps import FutureWait, Pause, PerProcess, Steps, Task, may_start_threads, run
 from ._tries import Tries, Try
-from ._trust import TrustStore
+from ._trust_store import TrustStore
 from ._waiting import Semaphore
 from ._writer import Writer
 

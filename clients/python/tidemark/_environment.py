@@ -3,8 +3,8 @@
 import logging
 import os
 
-from ._access import AccessToken
-from ._trust import TrustStore
+from ._access_token import AccessToken
+from ._trust_store import TrustStore
 
 DEFAULT_ENDPOINT = "127.0.0.1:7410"
 ROUTES = ("ordered", "nearest")

@@ -15,11 +15,11 @@ import urllib.parse
 from collections.abc import Callable
 from typing import NamedTuple
 
-from ._evidence import HangDetector
+from ._endpoint_stats import HangDetector
 from ._fallbacks import Address, Dial
 from ._resolver import Resolver
 from ._steps import SocketWait, Steps, T, poll_sockets
-from ._trust import TrustStore
+from ._trust_store import TrustStore
 from ._waiting import Semaphore
 
 _MAX_IDLE_SECONDS = 60  # below the 120 s after which a node closes an idle connection

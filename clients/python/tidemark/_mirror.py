@@ -14,7 +14,7 @@ from typing import Any
 from ._errors import Compacted, Error, HistoryLost, Unavailable
 from ._messages import Reply
 from ._operations import Operations, Scanner, SoftBound, require_number, require_str
-from ._pace import PollTiming
+from ._poll_timing import PollTiming
 from ._session import Session, Token
 from ._steps import FutureWait, Pause, PerProcess, Steps, T, may_start_threads, run
 from ._waiting import Cancelled, Canceller

@@ -8,7 +8,7 @@ import struct
 import sys
 from collections.abc import Callable
 
-from ._evidence import Health, ProbeResult
+from ._endpoint_stats import Health, ProbeResult
 from ._http import Endpoint, Response, TransportFailure
 from ._steps import SocketWait, Task
 

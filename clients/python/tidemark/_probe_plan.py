@@ -10,7 +10,7 @@ The first round is an exception, and probes all candidates. If there are at most
 import math
 from collections.abc import Callable
 
-from ._evidence import RTT_TOLERANCE_SECONDS, Backoff, EndpointStats, ProbeResult
+from ._endpoint_stats import RTT_TOLERANCE_SECONDS, Backoff, EndpointStats, ProbeResult
 
 _MAX_WATCHED_ENDPOINTS = 5
 _CONNECT_INTERVAL_SECONDS = 11

@@ -4,9 +4,9 @@ import dataclasses
 import math
 
 from ._attempts import Attempt, AttemptOutcome, Attempts
+from ._endpoint_manager import EndpointManager
 from ._fallbacks import Address, Dial
 from ._http import Endpoint, Response, TransportFailure
-from ._routing import EndpointManager
 from ._steps import SocketWait, Steps, Task, wait_for_any_task
 from ._waiting import Semaphore
 

@@ -8,7 +8,7 @@ import threading
 from collections.abc import Callable, Iterator, Sequence
 from typing import NamedTuple
 
-from ._evidence import RTT_TOLERANCE_SECONDS
+from ._endpoint_stats import RTT_TOLERANCE_SECONDS
 from ._fallbacks import Address, Dial
 from ._http import Endpoint, Headers, Response, TransportFailure
 from ._messages import Reply, parse_response
