@@ -140,7 +140,8 @@ class Relay:
         with client_socket, contextlib.suppress(OSError), socket.create_connection(self.next_target()) as target_socket:
             for end in client_socket, target_socket:
                 end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            backward_thread = threading.Thread(target=self._forward, args=(target_socket, client_socket, source_port, True), daemon=True)
+            backward_thread = threading.Thread(target=self._forward,
+                                               args=(target_socket, client_socket, source_port, True), daemon=True)
             backward_thread.start()
             self._forward(client_socket, target_socket, source_port, False)
             backward_thread.join()

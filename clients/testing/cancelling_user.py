@@ -1,4 +1,4 @@
-"""Gives each call a second, for cancelled_calls_test.py: cancelling_user.py ENDPOINTS STREAK MOST"""
+"""Gives each call a second, for cancelled_calls_test.py: cancelling_user.py ENDPOINTS STREAK MAX_READS"""
 
 import asyncio
 import contextlib

@@ -86,7 +86,8 @@ class Client:
 class Call:
     def __init__(self, client, outcome, seconds, now):
         self.client, self.world, self.started_at, self.is_over = client, client.world, now, False
-        self.attempts = Attempts(client.router, "read", now + TIMEOUT_SECONDS, TIMEOUT_SECONDS / 5, 0, self.world.random)
+        self.attempts = Attempts(client.router, "read", now + TIMEOUT_SECONDS, TIMEOUT_SECONDS / 5, 0,
+                                 self.world.random)
         self.send(client.router.current_endpoint, outcome, seconds, now)
         self.advance(now)
 
@@ -110,7 +111,8 @@ class Call:
 
     def advance(self, now):
         attempts = self.attempts
-        if not attempts.is_over(now) and now >= attempts.next_attempt_at and (endpoint_id := attempts.choose_endpoint(now)) is not None:
+        if (not attempts.is_over(now) and now >= attempts.next_attempt_at
+                and (endpoint_id := attempts.choose_endpoint(now)) is not None):
             self.send(endpoint_id, *self.client.nodes[endpoint_id].serve_request(self.client, 1, now), now)
         self.is_over = attempts.is_over(now)
         if not self.is_over:
@@ -170,7 +172,8 @@ class World:
                 for client in self.nearest_clients:
                     self.schedule(DISTURBED_AT + draw() * seconds, client.add_node, added)
             else:
-                self.schedule(DISTURBED_AT, set_state, node, *(("well", extra_delay) if kind == "hiccup" else (kind, 0)))
+                self.schedule(DISTURBED_AT, set_state, node,
+                              *(("well", extra_delay) if kind == "hiccup" else (kind, 0)))
                 self.schedule(DISTURBED_AT + seconds, set_state, node, "well", 0)
         self.measured_from = DISTURBED_AT + (0 if kind == "added" else seconds) + GRACE_SECONDS
         return f"{kind} {count} of {len(nodes)}"
@@ -182,7 +185,8 @@ def run(seed, load):
     world.run_until(world.measured_from + MEASURED_SECONDS + TIMEOUT_SECONDS + 0.001)
     latencies = sorted(world.latencies)
     return {"seed": seed, "what": disturbance, "clients": len(world.nearest_clients),
-            "p90": round(1000 * min(latencies[len(latencies) * 9 // 10], TIMEOUT_SECONDS)), "failed": latencies.count(math.inf),
+            "p90": round(1000 * min(latencies[len(latencies) * 9 // 10], TIMEOUT_SECONDS)),
+            "failed": latencies.count(math.inf),
             "strayed": sum(client.router.current_endpoint != 0 for client in world.ordered_clients)}
 
 

@@ -36,7 +36,8 @@ class Browser:
     def request(self, port, method, path):
         cookies = self.cookies
         if self.forgets_token:
-            cookies = {name: cookies[name] for name in cookies if not name.startswith("tidemark")} | {"tidemark": NEW_SESSION_COOKIE}
+            cookies = ({name: cookies[name] for name in cookies if not name.startswith("tidemark")}
+                       | {"tidemark": NEW_SESSION_COOKIE})
         connection = http.client.HTTPConnection("127.0.0.1", port, timeout=TIMEOUT)
         try:
             connection.request(method, path, headers={"Cookie": "; ".join(map("=".join, cookies.items()))})
@@ -126,8 +127,8 @@ def main():
                 cluster.settle()
                 counts, kills = run_experiment(cluster, Site(stack, cluster, framework), logins, forgets_token, pause=2)
             print(f"{framework:8}{'new' if forgets_token else 'token':6}{logins} logins, {kills} nodes killed:",
-                  ", ".join(f"{counts[outcome]} {outcome}" for outcome in ("lost", "logouts that did not hold", "errors")),
-                  flush=True)
+                  ", ".join(f"{counts[outcome]} {outcome}"
+                            for outcome in ("lost", "logouts that did not hold", "errors")), flush=True)
             is_as_promised &= counts["lost"] == 0 if forgets_token else counts["kept"] == logins
     sys.exit(0 if is_as_promised else 1)
 

@@ -347,7 +347,8 @@ def equal_ranks(world):
     world.fail_at(3)
     world.fail_at(2)
     world.assert_current(1, "failed")
-    world.assertEqual((world.run_probe_rounds(), world.current_endpoint, world.run_probe_rounds(), world.connected), ([0, 2, 3], 0, [], set()))
+    world.assertEqual((world.run_probe_rounds(), world.current_endpoint, world.run_probe_rounds(), world.connected),
+                      ([0, 2, 3], 0, [], set()))
 
 
 @scenario("The list is long")
@@ -396,7 +397,8 @@ def two_clusters(world):
     for at in 1, 2, 3:
         agreed += world("agreed")
         world.answer_probe(at)
-    world.assertEqual((agreed, world("agreed"), world.current_endpoint, world("order")), ([0, 0, 0], [1], 1, [1, 2, 3, 4]))
+    world.assertEqual((agreed, world("agreed"), world.current_endpoint, world("order")),
+                      ([0, 0, 0], [1], 1, [1, 2, 3, 4]))
     world.answers[1:4] = [leaderless("a")] * 3
     world.run_probe_rounds(10)
     world("rescued", 0)

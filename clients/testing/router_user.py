@@ -26,7 +26,8 @@ class RouterDriver:
 
     def next(self, now):
         is_due = not self.attempts.is_over(now) and now >= self.attempts.next_attempt_at
-        return [self.attempts.start_attempt(endpoint_id, now).endpoint_id] if is_due and (endpoint_id := self.attempts.choose_endpoint(now)) is not None else []
+        return ([self.attempts.start_attempt(endpoint_id, now).endpoint_id]
+                if is_due and (endpoint_id := self.attempts.choose_endpoint(now)) is not None else [])
 
     def ended(self, now, endpoint_id, word):
         attempt = next(attempt for attempt in self.attempts.pending if attempt.endpoint_id == endpoint_id)
@@ -47,8 +48,10 @@ VERBS = {
     "remove": lambda now, endpoint_id: driver.router.remove_endpoint(endpoint_id, now),
     "due": lambda now: driver.router.take_due_probes(now),
     "order": lambda now: driver.router.rank_endpoints(now),
-    "probed": lambda now, endpoint_id, *words: driver.router.on_probe_result(endpoint_id, parse_probe_result(*words), now),
-    "checked": lambda now, endpoint_id, *words: driver.router.on_cluster_checked(endpoint_id, parse_probe_result(*words), now),
+    "probed": lambda now, endpoint_id, *words:
+        driver.router.on_probe_result(endpoint_id, parse_probe_result(*words), now),
+    "checked": lambda now, endpoint_id, *words:
+        driver.router.on_cluster_checked(endpoint_id, parse_probe_result(*words), now),
     "needs_check": lambda now, endpoint_id: [int(driver.router.needs_cluster_check(endpoint_id, now))],
     "served": lambda now, endpoint_id, cluster: driver.router.on_cluster_reported(endpoint_id, cluster, now),
     "judged": lambda now, endpoint_id, word: driver.router.on_successor_checked(endpoint_id, word == "successor", now),
@@ -56,12 +59,14 @@ VERBS = {
     "settle": lambda now: driver.router.choose_initial_endpoint(now),
     "agree": lambda _: driver.router.commit_to_cluster(),
     "agreed": lambda _: [int(driver.router.is_cluster_committed)],
-    "failed": lambda now, endpoint_id, failure, started_ms: driver.router.on_attempt_failed(endpoint_id, started_ms / 1000, failure, now),
+    "failed": lambda now, endpoint_id, failure, started_ms:
+        driver.router.on_attempt_failed(endpoint_id, started_ms / 1000, failure, now),
     "rescued": lambda now, endpoint_id: driver.router.on_call_rescued(endpoint_id, now),
     "wrote": lambda now: setattr(driver.router, "last_write_at", now),
     "lazy": lambda _, endpoint_id: driver.router.on_lazy_reply(endpoint_id),
     "stale": lambda now, endpoint_id: driver.router.on_stale_reply(endpoint_id, now),
-    "read": lambda now, endpoint_id, ms, waited, served_by: driver.router.on_read_sampled(endpoint_id, ms / 1000, waited / 1000, served_by == "forwarded", now),
+    "read": lambda now, endpoint_id, ms, waited, served_by:
+        driver.router.on_read_sampled(endpoint_id, ms / 1000, waited / 1000, served_by == "forwarded", now),
     "new_token": lambda _: driver.router.clear_access_records(),
 }
 for line in sys.stdin:

@@ -39,7 +39,8 @@ def commands_by_language(name):
     """Returns each language's command for the program `name`. Set $LANGUAGES, e.g. to "python,c++", for a subset."""
     commands = {"python": [sys.executable, HERE / f"{name}.py"], "javascript": ["node", HERE / f"{name}.js"],
                 "c++": [f"client/testing/{name}"]}
-    return runnable({language: commands[language] for language in os.environ.get("LANGUAGES", ",".join(commands)).split(",")})
+    return runnable({language: commands[language]
+                     for language in os.environ.get("LANGUAGES", ",".join(commands)).split(",")})
 
 
 def start_line_program(stack, words, **options):
@@ -86,7 +87,8 @@ class World(unittest.TestCase):
         self.assertEqual(self("add", rank), [len(self.answers) - 1])
 
     def answer_probe(self, endpoint_id):
-        words = self.answers[endpoint_id] if isinstance(self.answers[endpoint_id], tuple) else ("ready", self.answers[endpoint_id])
+        words = (self.answers[endpoint_id] if isinstance(self.answers[endpoint_id], tuple)
+                 else ("ready", self.answers[endpoint_id]))
         self.opened_connections += endpoint_id not in self.connected
         self.connected.add(endpoint_id)
         self.connected -= set(self("probed", endpoint_id, *words, *["-"] * (len(words) == 2)))
@@ -113,4 +115,5 @@ class World(unittest.TestCase):
         self.assertEqual((self.current_endpoint, self.reason), (current_endpoint, reason))
 
     def rounds_until_current(self, current_endpoint):
-        return next(rounds for rounds in range(1, 300) if self.run_probe_rounds() is not None and self.current_endpoint == current_endpoint)
+        return next(rounds for rounds in range(1, 300)
+                    if self.run_probe_rounds() is not None and self.current_endpoint == current_endpoint)

@@ -76,7 +76,8 @@ def sleep(seconds):
 def fake_getaddrinfo(name, port, flags=0, **_):
     if flags:
         raise socket.gaierror("not a numeric address")
-    return [(socket.AF_INET6 if ":" in address else socket.AF_INET, 0, 0, "", (address, port)) for address in scenario["names"][name]]
+    return [(socket.AF_INET6 if ":" in address else socket.AF_INET, 0, 0, "", (address, port))
+            for address in scenario["names"][name]]
 
 
 socket.socket, socket.getaddrinfo, select.poll = SimulatedSocket, fake_getaddrinfo, SimulatedPoll

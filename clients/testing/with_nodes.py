@@ -43,9 +43,9 @@ with Stack() as stack:
     control = stack.enter_context(http.server.HTTPServer(("127.0.0.1", 0), ControlHandler))
     in_background(control.serve_forever)
     stack.callback(control.shutdown)
-    description = json.dumps({
-        "endpoints": cluster.endpoints, "other": nodes.start_single_node(stack).endpoints[0], "guarded": nodes.start_secured_node(stack),
-        "lazy": nodes.start_lazy_replica(stack), "dead": f"127.0.0.1:{stack.port()}", "control": control.server_port})
+    description = json.dumps({"endpoints": cluster.endpoints, "other": nodes.start_single_node(stack).endpoints[0],
+                              "guarded": nodes.start_secured_node(stack), "lazy": nodes.start_lazy_replica(stack),
+                              "dead": f"127.0.0.1:{stack.port()}", "control": control.server_port})
     failed = [file for file in sys.argv[1:]
               if subprocess.run([*RUNTIME, file], env=os.environ | {"NODES": description}, check=False).returncode]
 sys.exit(f"failed: {failed}" if failed else 0)

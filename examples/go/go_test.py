@@ -35,7 +35,8 @@ def setUpModule():
     shutil.copytree(HERE, SOURCE)
     (SOURCE / "readme").mkdir()
     example = examples("examples/go/README.md", "go")[0]
-    example = example.replace("127.0.0.1:7410", nodes.start_single_node(STACK).endpoints[0]).replace("127.0.0.1:8080", README_SITE)
+    example = example.replace("127.0.0.1:7410", nodes.start_single_node(STACK).endpoints[0]).replace(
+        "127.0.0.1:8080", README_SITE)
     (SOURCE / "readme/main.go").write_text(example)
     go("build", "-o", f"{STACK.dir}/", "./...")
 
@@ -75,8 +76,8 @@ class Go(unittest.TestCase):
 
     def test_the_go_client_passes_its_own_tests(self):
         endpoint, ca, token = nodes.start_secured_node(STACK)
-        go("test", "-vet=off", ".", LAZY_URL=f"http://{nodes.start_lazy_replica(STACK)}", TLS_URL=f"https://{endpoint}", TLS_CA=ca,
-           TLS_TOKEN=token, PAGE=str(HERE.parents[1] / "docs/any-language.md"))
+        go("test", "-vet=off", ".", LAZY_URL=f"http://{nodes.start_lazy_replica(STACK)}", TLS_URL=f"https://{endpoint}",
+           TLS_CA=ca, TLS_TOKEN=token, PAGE=str(HERE.parents[1] / "docs/any-language.md"))
 
     def test_the_readmes_example_runs_without_any_environment_variable(self):
         site = self.enterContext(subprocess.Popen([STACK.dir / "readme"], env={}))

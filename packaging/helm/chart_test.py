@@ -285,7 +285,8 @@ class WithACluster(unittest.TestCase):
         voters = render(f"{SOON},secretPrefix=", *self.install)["StatefulSet/tidemark"]
         self.generate("", *self.install)
         self.objects["StatefulSet/tidemark"] = voters | {"status": {"readyReplicas": 3}}
-        self.assertEqual(render(f"{SOON},{advice(render_error(SOON, *self.upgrade))}", *self.upgrade)["StatefulSet/tidemark"], voters)
+        self.assertEqual(render(f"{SOON},{advice(render_error(SOON, *self.upgrade))}",
+                                *self.upgrade)["StatefulSet/tidemark"], voters)
 
     def test_keys_in_use_are_never_replaced(self):
         generated = f"{SOON},secretPrefix="

@@ -35,7 +35,8 @@ def call(**request):
 
 def write_batch(first, is_overwritten):
     # json.dumps would take more time than the node does.
-    writes = ",".join(f'["w","k{number}","{value_of(number, is_overwritten)}"]' for number in range(first, first + BATCH_KEYS))
+    writes = ",".join(f'["w","k{number}","{value_of(number, is_overwritten)}"]'
+                      for number in range(first, first + BATCH_KEYS))
     return send_line(f'{{"type":"txn","msg_id":1,"txn":[{writes}]}}')
 
 

@@ -38,7 +38,8 @@ def objects(release: str, folder: Path, reuse_values: bool = False, values_file:
 
 def generated_secrets(installed: dict[str, Any]) -> dict[str, Any]:
     """The Secrets of an upgrade that finds these, or of an installation if there are none."""
-    values = f"secretPrefix=,accessTokens.shop=write:shop/,bootstrapUntil={helm.PAST_TIME if installed else helm.timestamp_in_hours(1)}"
+    values = ("secretPrefix=,accessTokens.shop=write:shop/,"
+              f"bootstrapUntil={helm.PAST_TIME if installed else helm.timestamp_in_hours(1)}")
     volume = {"PersistentVolumeClaim/data-tidemark-0": {"metadata": {"name": "data-tidemark-0"}}} if installed else {}
     with helm.api_server({"Namespace/default": {}, **volume, **installed}) as flags:
         rendered = helm.render(values, *flags, *(["--is-upgrade"] if installed else []))

@@ -9,7 +9,7 @@ import loopback
 
 
 class Balancer(loopback.Relay):
-    """Gives new connections in turn to the ports of `servers` that are ready, and never moves or closes one."""
+    """Gives new connections in turn to the ports of `probes_by_port` that are ready, and never moves or closes one."""
 
     def __init__(self) -> None:
         self.probes_by_port: dict[int, Callable[[], bool]] = {}  # each with its probe

@@ -235,9 +235,12 @@ class Regions:
             for name in VOTERS:
                 self.pod_links[pod.name, name].flows.clear()
             wait_for(lambda: pod.client_port not in self.balancer.ready_ports, "the probe to fail")
-            self.expect(becomes_true_within(RECOVERY_TIMEOUT_SECONDS, lambda: all(sidecar.can_write() and sidecar.passes_probe() for sidecar in sidecars)),
+            self.expect(becomes_true_within(RECOVERY_TIMEOUT_SECONDS,
+                                            lambda: all(sidecar.can_write() and sidecar.passes_probe()
+                                                        for sidecar in sidecars)),
                         "a sidecar has not recovered from a pod that is cut off")
-            self.expect(any("which is replaced" in sidecar.log() for sidecar in sidecars), "no sidecar has replaced a connection")
+            self.expect(any("which is replaced" in sidecar.log() for sidecar in sidecars),
+                        "no sidecar has replaced a connection")
             for name in VOTERS:
                 self.pod_links[pod.name, name].flows.set()
 
@@ -250,8 +253,12 @@ class Regions:
             wait_for(lambda: self.all_nodes["n1"].ask(type="status", meta=True)["data_bytes"] < len(PADDING), "small values")
             wait_for(lambda: self.upstreams_by_replica().get(name) == first, "the first choice")
             self.pod_links[name, first].bytes_per_s = SLOW_BYTES_PER_S
-            self.expect(becomes_true_within(RECOVERY_TIMEOUT_SECONDS, lambda: self.upstreams_by_replica().get(name) in others), f"{name} has stayed on a slow link")
-            self.expect(not becomes_true_within(AVOID_SLOW_LINK_SECONDS, lambda: self.upstreams_by_replica().get(name) == first), f"{name} is back on a slow link")
+            self.expect(becomes_true_within(RECOVERY_TIMEOUT_SECONDS,
+                                            lambda: self.upstreams_by_replica().get(name) in others),
+                        f"{name} has stayed on a slow link")
+            self.expect(not becomes_true_within(AVOID_SLOW_LINK_SECONDS,
+                                                lambda: self.upstreams_by_replica().get(name) == first),
+                        f"{name} is back on a slow link")
         self.pod_links[name, first].bytes_per_s = math.inf
         SecureNode.is_padding_enabled = True
 
@@ -297,7 +304,8 @@ class Regions:
 
     def upstreams_by_replica(self) -> dict[str, str]:
         """The upstream of each replica, as the voters see it."""
-        reports = [report for name in VOTERS for report in self.all_nodes[name].ask(type="feed", kind="replicas").get("replicas", [])]
+        reports = [report for name in VOTERS
+                   for report in self.all_nodes[name].ask(type="feed", kind="replicas").get("replicas", [])]
         reports.sort(key=lambda report: -report["reported_ms_ago"])
         return {report["name"]: report["upstream"] for report in reports if not report.get("silent")}
 

@@ -218,8 +218,8 @@ def split_histories(calls: list[Call], backup: Json) -> dict[str, list[Json]]:
 def violations_across_restore(calls: list[Call], backup: Json) -> list[str]:
     """Those that neither history can show."""
     old_cluster, violations = backup["cluster"], []
-    first_new_write = min((call.operation["returned"] for call in calls if "commit_index" in call.reply and call.cluster != old_cluster),
-                          default=math.inf)
+    first_new_write = min((call.operation["returned"] for call in calls
+                           if "commit_index" in call.reply and call.cluster != old_cluster), default=math.inf)
     for call in (call for call in calls if call.cluster):
         sent_token = call.request["session"]
         bound_us = 0 if call.operation["f"] == "read" else call.operation.get("max_staleness", math.inf)

@@ -46,7 +46,8 @@ def huge_page_mib(pid: int) -> int:
         for begin, end, flags in areas:
             if "nh" in flags.split():
                 continue
-            for address in range(-(-int(begin, 16) // huge_page_bytes) * huge_page_bytes, int(end, 16) - huge_page_bytes + 1, huge_page_bytes):
+            for address in range(-(-int(begin, 16) // huge_page_bytes) * huge_page_bytes,
+                                 int(end, 16) - huge_page_bytes + 1, huge_page_bytes):
                 entries = os.pread(page_map.fileno(), huge_page_bytes // page_bytes * 8, address // page_bytes * 8)
                 present = sum(entry >> 63 for entry in memoryview(entries).cast("Q"))
                 added_bytes += -present * page_bytes % huge_page_bytes

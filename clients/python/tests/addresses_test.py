@@ -123,7 +123,8 @@ class Names(Case):
         self.assertEqual(len(old.seen), 2)
 
     def test_the_dns_name_is_looked_up_again_before_a_closed_connection_is_replaced(self):
-        self.enterContext(mock.patch("tidemark._resolver._MAX_CONFIRM_WAIT_SECONDS", 10))  # a lookup can be slow on a loaded machine
+        # A lookup can be slow on a loaded machine.
+        self.enterContext(mock.patch("tidemark._resolver._MAX_CONFIRM_WAIT_SECONDS", 10))
         old, new = self.proxy(), self.proxy()
         self.found, db = [old], self.client(NAME, timeout=200)
         old.meddle = lambda one: setattr(one, "close_connection", True) or one.forward()
@@ -133,7 +134,8 @@ class Names(Case):
         self.assertEqual((calls(old), calls(new)), (1, 1))
 
     def test_a_reply_from_an_unrelated_server_triggers_a_new_dns_lookup(self):
-        self.enterContext(mock.patch("tidemark._resolver._MAX_CONFIRM_WAIT_SECONDS", 10))  # a lookup can be slow on a loaded machine
+        # A lookup can be slow on a loaded machine.
+        self.enterContext(mock.patch("tidemark._resolver._MAX_CONFIRM_WAIT_SECONDS", 10))
         for answer in problem(401, 10, "access_denied"), non_node_response(400):
             old, new = self.proxy(), self.proxy()
             self.found, db = [old], self.client(NAME, timeout=200)
@@ -182,7 +184,8 @@ class Names(Case):
 
     def test_the_client_changes_to_ipv4_if_all_ipv6_addresses_accept_connections_and_fail(self):
         self.enterContext(mock.patch("tidemark._tries._FALLBACK_DELAY_SECONDS", 100))  # a busy machine connects slowly
-        for count, route, answer in (1, "ordered", CUT), (1, "nearest", non_node_response(502)), (3, "ordered", problem(503, 11)):
+        for count, route, answer in ((1, "ordered", CUT), (1, "nearest", non_node_response(502)),
+                                     (3, "ordered", problem(503, 11))):
             with self.subTest(count=count, route=route):
                 broken, working = ([self.proxy() for _ in range(count)] for _ in range(2))
                 for one in broken:

@@ -212,7 +212,8 @@ class Django(Case):
 
     def test_a_login_between_the_check_and_the_renewal_is_noticed(self):
         late, _ = self.two_requests()
-        self.faults.script("PUT", lambda request: self.db.delete(late._storage_key(late.session_key)) and request.forward())
+        self.faults.script("PUT",
+                           lambda request: self.db.delete(late._storage_key(late.session_key)) and request.forward())
         with self.later(500):
             self.assertRaises(UpdateError, late.save)
 

@@ -35,8 +35,8 @@ class Faults(Case):
 
     def test_a_write_whose_answers_are_lost_happens_once(self):
         self.through.put(self.key, [])
-        self.faults.script("POST", forward_then_reply(CUT), forward_then_reply(non_node_response(502)), problem(503, 11),
-                           forward_then_reply(problem(504, 13, effect="unknown")))
+        self.faults.script("POST", forward_then_reply(CUT), forward_then_reply(non_node_response(502)),
+                           problem(503, 11), forward_then_reply(problem(504, 13, effect="unknown")))
         self.through.txn([["append", self.key, 1]])
         self.assertEqual(self.db.get(self.key), [1])
         self.assertEqual(len(self.faults.headers("POST", "Host")), 6)
@@ -52,7 +52,8 @@ class Faults(Case):
     def test_a_refusal_speaks_only_of_its_own_try(self):
         for expected, steps in [
                 (tidemark.NoEffect, [DENIED]), (tidemark.NoEffect, [problem(503, 11), DENIED]),
-                (tidemark.MayHaveHappened, [CUT, DENIED]), (tidemark.MayHaveHappened, [non_node_response(504), problem(400, 12)]),
+                (tidemark.MayHaveHappened, [CUT, DENIED]),
+                (tidemark.MayHaveHappened, [non_node_response(504), problem(400, 12)]),
                 (tidemark.MayHaveHappened, [non_node_response(502), problem(503, 11), DENIED]),
                 (tidemark.MayHaveHappened, [CUT, FORGOTTEN]), (tidemark.MayHaveHappened, [non_node_response(200)]),
                 (tidemark.MayHaveHappened, [(200, {}, b"{}")]), (tidemark.MayHaveHappened, [non_node_response(412)])]:
@@ -149,7 +150,8 @@ class Faults(Case):
     @virtual_time()
     def test_when_the_time_is_over(self):
         opened = 200, {}, b'{"client": 1, "key": "00"}'
-        for expected, answer in (tidemark.MayHaveHappened, non_node_response(504)), (tidemark.Unavailable, problem(503, 11)):
+        for expected, answer in ((tidemark.MayHaveHappened, non_node_response(504)),
+                                 (tidemark.Unavailable, problem(503, 11))):
             self.faults.meddle = lambda request, answer=answer: answer if request.command == "PUT" else opened
             self.assertRaises(expected, self.client(self.faults.endpoint, timeout=2).put, self.key, 1)
         self.assertRaises(tidemark.Unavailable, self.client(f"127.0.0.1:{STACK.port()}", timeout=0.1).put, self.key, 1)
@@ -252,7 +254,8 @@ class Faults(Case):
     def test_changes_are_neither_missed_nor_repeated_when_answers_are_lost(self):
         changes = self.through.changes(self.prefix)
         self.db.put(self.key, 0)
-        self.faults.script("GET", forward_then_reply(CUT), lambda request: (self.db.put(self.key, 1), non_node_response(502))[1])
+        self.faults.script("GET", forward_then_reply(CUT),
+                           lambda request: (self.db.put(self.key, 1), non_node_response(502))[1])
         self.assertEqual([one.value for one in itertools.islice(changes, 2)], [0, 1])
         self.faults.script("GET", problem(410, 22, "compacted"))
         self.assertRaises(tidemark.Compacted, next, changes)

@@ -54,10 +54,12 @@ class Signing(unittest.TestCase):
     def test_a_visitor_with_a_login_cookie_is_not_new(self):
         for header, options, token in [("a=1", {}, "new"), ("a=1; __Host-session=x", {}, None),
                                        ("a=1", {"login_cookies": ["a"]}, None)]:
-            self.assertEqual(SessionCookie("secret", assume_new=True, **options).parse_session(header, None).token, token)
+            self.assertEqual(SessionCookie("secret", assume_new=True, **options).parse_session(header, None).token,
+                             token)
 
     def test_the_cookie_may_be_percent_encoded(self):
-        self.assertEqual(SessionCookie("secret").parse_session(SIGNED.replace(":", "%3A"), None).token, "9f3a1c20:12:2:5be1c09a")
+        self.assertEqual(SessionCookie("secret").parse_session(SIGNED.replace(":", "%3A"), None).token,
+                         "9f3a1c20:12:2:5be1c09a")
 
     def test_a_user_whose_write_is_in_doubt_is_not_assumed_to_be_new(self):
         cookie = SessionCookie("secret", assume_new=True)

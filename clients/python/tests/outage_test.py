@@ -80,7 +80,8 @@ class Mirror(Case):
     def test_a_copy_that_gets_too_old_during_a_read_still_answers(self):
         self.renewal = lambda _: STALE
         clock = itertools.chain([(0, 0)], itertools.repeat((2 * HOUR, 0)))
-        with mock.patch("tidemark._mirror._now", clock.__next__), mock.patch("tidemark._mirror._OUTAGE_TIMEOUT_SECONDS", 0.1):
+        with (mock.patch("tidemark._mirror._now", clock.__next__),
+              mock.patch("tidemark._mirror._OUTAGE_TIMEOUT_SECONDS", 0.1)):
             self.assertEqual(self.mirror.get(self.key, session=Session("new")), "old")
 
     def test_a_refusal_is_no_outage(self):

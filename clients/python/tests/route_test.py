@@ -63,7 +63,8 @@ class Routes(Case):
 
     def test_a_plain_list_returns_to_a_proxy_that_hides_the_health_check(self):
         db, failures = self.client(self.both), [problem(503, 11)]
-        self.first.meddle = lambda one: non_node_response(404) if is_probe(one) else failures.pop() if failures else one.forward()
+        self.first.meddle = lambda one: (non_node_response(404) if is_probe(one)
+                                         else failures.pop() if failures else one.forward())
         db.get(self.key)
         self.reads_until_first(db)
 
@@ -85,7 +86,8 @@ class Routes(Case):
     def test_probes_work_with_tls_and_access_tokens(self):
         endpoint, ca, token = nodes.start_secured_node(self.enterContext(type(STACK)()))
         db = self.client([f"127.0.0.1:{STACK.port()}", endpoint], ca=ca, access_token=token, route="nearest")
-        probed = self.enterContext(mock.patch.object(Router, "on_probe_result", autospec=True, side_effect=Router.on_probe_result))
+        probed = self.enterContext(mock.patch.object(Router, "on_probe_result", autospec=True,
+                                                     side_effect=Router.on_probe_result))
         wait_for(lambda: db.get("k") or any((call.args[1], call.args[2].health) == (1, "ready")
                                             for call in probed.call_args_list))
         self.assertEqual(db.route.endpoint, endpoint)
@@ -115,12 +117,15 @@ class Routes(Case):
             self.assertEqual(sampled.call_count, 2)
 
     def test_a_refusal_by_the_next_endpoint_does_not_fail_a_slow_try(self):
-        db, has_refused, assess = self.client(self.both, timeout=10), self.gate(), tidemark._calls.Caller._classify_result
+        db = self.client(self.both, timeout=10)
+        has_refused = self.gate()
+        assess = tidemark._calls.Caller._classify_result
         make_overdue = self.enterContext(virtual_time())
         db.put(self.key, 0)
         self.first.meddle = lambda one: make_overdue() or (has_refused.wait() and one.forward())
         self.second.meddle, self.second.ignores_probes = lambda _: DENIED, True
-        with mock.patch("tidemark._calls.Caller._classify_result", lambda *given: (assess(*given), has_refused.set())[0]):
+        with mock.patch("tidemark._calls.Caller._classify_result",
+                        lambda *given: (assess(*given), has_refused.set())[0]):
             for call in lambda: db.put(self.key, 1).value, lambda: db.get(self.key):
                 has_refused.clear()
                 self.assertEqual(call(), 1)

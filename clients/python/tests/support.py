@@ -182,7 +182,8 @@ class BlockingAdapter:
 
     def __getattr__(self, name):
         attribute = getattr(self._inner, name)
-        return (lambda *args, **kwargs: self._run_to_completion(attribute(*args, **kwargs))) if callable(attribute) else attribute
+        return ((lambda *args, **kwargs: self._run_to_completion(attribute(*args, **kwargs))) if callable(attribute)
+                else attribute)
 
     def __iter__(self):
         return self

@@ -30,7 +30,7 @@ class AccessToken:
                 raise ValueError(f"cannot read {option_name}: {error}") from error
 
     def reload(self, refused_headers: dict[str, str]) -> bool:
-        """Rereads the token file. Returns whether the token now differs from the one in the `refused` headers."""
+        """Rereads the token file. Returns whether the token now differs from the one in `refused_headers`."""
         with contextlib.suppress(OSError, ValueError):
             if self._file and self._file.is_file():  # opening a pipe again may block
                 self.header = _read_header_from(self._file)

@@ -182,7 +182,8 @@ class AsyncClient(BaseClient):
                 keys_only: bool = False, max_staleness: Duration | None = None,
                 session: Session | None = None) -> AsyncChanges:
         """Iterates over the changes after `since`. By default, starts when the result is first awaited or iterated."""
-        return AsyncChanges(Watcher(self._operations, resolve_session(session), prefix, key, since, keys_only, max_staleness))
+        return AsyncChanges(Watcher(self._operations, resolve_session(session), prefix, key, since, keys_only,
+                                    max_staleness))
 
     def mirror(self, prefix: str, *, max_staleness: Duration | None = None, assume_new: bool = False,
                stale_if_error: MaxAge = None) -> AsyncMirror:

@@ -10,7 +10,7 @@ from typing import Literal
 
 from ._router import Router
 
-CallKind = Literal["read", "write", "open"]  # "open" requests a client id for writes, and is always safe to repeat
+CallKind = Literal["read", "write", "open"]  # "open" registers a writer, and is always safe to repeat
 AttemptOutcome = Literal[
     "served",  # the call's final result: a success, or a definite error such as a missing key or failed condition
     "again",  # retry at the same endpoint, for example with a new connection or a new access token
@@ -25,14 +25,14 @@ AttemptOutcome = Literal[
 # The result of the whole call. "unknown" is the only failure after which a write may have taken effect.
 CallOutcome = Literal["served", "unknown", "refused", "lacks", "unavailable"]
 
-_OVERLOAD_HEDGE_DELAY_FACTOR = 2.5
+_OVERLOAD_HEDGE_DELAY_FACTOR = 2.5  # under overload, a slow first try is probably just queued
 # After one endpoint refuses access, the call may ask a second endpoint to confirm the refusal. If the second endpoint
 # has served this kind of call before, it may just be restarting, so the call waits this many seconds for its answer.
 _DENIAL_CONFIRMATION_SECONDS = 5
 # A call pauses each time it has had this many temporary errors, so that a long endpoint list does not multiply the load
 # on an overloaded cluster.
 _ERRORS_BEFORE_PAUSE = 5
-# The last retries of a call begin this long before its deadline, in units of the per-try timeout (2.8 s by default).
+# The last retries of a call begin this long before its deadline, in units of the hedge delay (2.8 s by default).
 _LAST_ROUND_HEDGE_DELAYS = 1.4
 
 
@@ -45,7 +45,7 @@ class Attempt:
 
 class Attempts:
     # These defaults are on the class to keep `__init__` cheap, because most calls never change most of the fields.
-    next_attempt_at = -math.inf  # when to try the next endpoint
+    next_attempt_at = -math.inf
     latest_attempt: Attempt | None = None
     _is_over = _is_served = _is_refused = _may_have_effect = _has_reported_failure = False
     _pause_count = _busy_error_count = 0
@@ -53,25 +53,28 @@ class Attempts:
     # Tries that may later be reported as failures of their endpoints, at most one per endpoint. Each got a temporary
     # error, was denied access, or was cancelled and resent.
     _suspect_attempts: tuple[Attempt, ...] = ()
-    _denying_endpoints: frozenset[int] = frozenset()  # the endpoints that have refused access
+    _denying_endpoints: frozenset[int] = frozenset()
     _first_denied_at = math.inf
-    _unreachable_endpoints: frozenset[int] = frozenset()  # the endpoints that could not be reached since access was refused
+    _unreachable_endpoints: frozenset[int] = frozenset()  # since access was refused
     _compacted_endpoints: frozenset[int] = frozenset()
     _untrusted_endpoints: frozenset[int] = frozenset()
 
     def __init__(self, router: Router, kind: CallKind, deadline: float, hedge_delay: float, long_poll_seconds: float,
                  random: Callable[[], float], is_urgent: bool = False) -> None:
-        """`waits` is how many seconds a node may deliberately delay its answer, as in a long poll.
+        """If a try has no answer after `long_poll_seconds` plus `hedge_delay`, another endpoint is normally asked too.
 
-        If a try has no answer after `waits` plus `patience` seconds, the next endpoint is normally asked as well.
         `is_urgent` is for rare requests that must not wait behind a queue, such as a lock's renewal.
         """
         self._is_urgent = is_urgent
-        self._router, self.kind, self._deadline, self._long_poll_seconds, self._random = router, kind, deadline, long_poll_seconds, random
+        self._router = router
+        self.kind = kind
+        self._deadline = deadline
+        self._long_poll_seconds = long_poll_seconds
+        self._random = random
         self._hedge_delay = self._initial_hedge_delay = hedge_delay
         self.last_round_at = deadline - _LAST_ROUND_HEDGE_DELAYS * hedge_delay
-        self.pending: list[Attempt] = []  # the tries in flight, oldest first
-        self._tried_endpoints: list[int] = []  # the endpoints asked in the current pass through the endpoint list
+        self.pending: list[Attempt] = []  # oldest first
+        self._tried_endpoints: list[int] = []  # in the current pass through the endpoint list
 
     @property
     def call_outcome(self) -> CallOutcome:
@@ -79,7 +82,8 @@ class Attempts:
             return "served"
         if self.kind == "write" and (self._may_have_effect or self.pending):
             return "unknown"
-        return "refused" if self._is_refused or self._denying_endpoints else "lacks" if self._compacted_endpoints else "unavailable"
+        return ("refused" if self._is_refused or self._denying_endpoints
+                else "lacks" if self._compacted_endpoints else "unavailable")
 
     @property
     def has_one_clean_attempt(self) -> bool:
@@ -100,18 +104,20 @@ class Attempts:
         return not self._compacted_endpoints.issuperset(self._router.rank_endpoints(now))
 
     def choose_endpoint(self, now: float) -> int | None:
-        """Returns the endpoint to try next. Call this once `next_at` is reached, and then call `begin` or `skip`.
+        """Returns the endpoint to try next, or None if the call is over or has to wait for its tries in flight.
 
-        None means that the call is over, or has to wait for its tries in flight.
+        Call this once `next_attempt_at` is reached, and then call `start_attempt` or `skip_endpoint`.
         """
         if not self._tried_endpoints:
             return self._router.current_endpoint
         if self._endpoint_to_retry is not None and not self._router.other_cluster_of(self._endpoint_to_retry):
             return self._endpoint_to_retry
-        if (until := self._confirmation_deadline()) < math.inf and (self._is_refused or not self._candidate_endpoints(now)):
+        if ((until := self._confirmation_deadline()) < math.inf
+                and (self._is_refused or not self._candidate_endpoints(now))):
             self._is_over, self.next_attempt_at = now >= until, until
             return None
-        if self._is_first_hedge() and not self._is_urgent and not self._router.try_start_hedge(self.pending[-1].endpoint_id, now):
+        if (self._is_first_hedge() and not self._is_urgent
+                and not self._router.try_start_hedge(self.pending[-1].endpoint_id, now)):
             self.next_attempt_at = now + self._hedge_delay / 4
             return None
         candidates = self._candidate_endpoints(now)
@@ -127,15 +133,17 @@ class Attempts:
         return (untried or candidates)[0]
 
     def start_attempt(self, endpoint_id: int, now: float) -> Attempt:
-        delay_factor = _OVERLOAD_HEDGE_DELAY_FACTOR if self._router.is_overloaded(now) and not (self.latest_attempt or self._is_urgent) else 1
-        self.next_attempt_at, self._endpoint_to_retry = now + self._long_poll_seconds + delay_factor * self._hedge_delay, None
+        delay_factor = (_OVERLOAD_HEDGE_DELAY_FACTOR
+                        if self._router.is_overloaded(now) and not (self.latest_attempt or self._is_urgent) else 1)
+        self.next_attempt_at = now + self._long_poll_seconds + delay_factor * self._hedge_delay
+        self._endpoint_to_retry = None
         self.latest_attempt = Attempt(endpoint_id, now, self.next_attempt_at)
         self._tried_endpoints.append(endpoint_id)
         self.pending.append(self.latest_attempt)
         return self.latest_attempt
 
     def reserve_last_round(self, attempt: Attempt, despite_overload: bool, now: float) -> None:
-        """Shortens the timeout of the try `one` if needed, to leave time for more tries before the call's deadline.
+        """Shortens the timeout of the attempt if needed, to leave time for more tries before the call's deadline.
 
         Per-try timeouts keep growing, so one long try could otherwise use up the time while another address recovers.
         """
@@ -152,7 +160,7 @@ class Attempts:
         return now >= self.last_round_at and not self._long_poll_seconds and not self._router.is_overloaded(now)
 
     def skip_endpoint(self, endpoint_id: int, until: float) -> None:
-        """Skips endpoint `at` in this pass through the endpoint list, and delays the next try until `until`."""
+        """Skips the endpoint in this pass through the endpoint list, and delays the next try until `until`."""
         self._tried_endpoints.append(endpoint_id)
         self._endpoint_to_retry, self.next_attempt_at = None, until
 
@@ -165,13 +173,15 @@ class Attempts:
         self._may_have_effect |= may_have_effect
         self._record_failure(attempt, outcome, now)
         if self._is_refused:
-            # Before reporting the refusal, wait for the open tries that began earlier, because a slow endpoint may be
-            # about to serve the call. A write waits for all of its open tries.
-            self._is_over = not any(self.kind == "write" or other.started_at < attempt.started_at for other in self.pending)
+            # Before reporting the refusal, wait for the pending tries that began earlier, because a slow endpoint may
+            # be about to serve the call. A write waits for all of its pending tries.
+            self._is_over = not any(self.kind == "write" or other.started_at < attempt.started_at
+                                    for other in self.pending)
             self.next_attempt_at = self._confirmation_deadline()
         elif outcome == "again":
             self._endpoint_to_retry, self.next_attempt_at = attempt.endpoint_id, now
-        elif self._untrusted_endpoints and not self.pending and self._untrusted_endpoints.issuperset(self._candidate_endpoints(now)):
+        elif (self._untrusted_endpoints and not self.pending
+              and self._untrusted_endpoints.issuperset(self._candidate_endpoints(now))):
             self._is_over = True
         elif attempt is self.latest_attempt or not self.pending:
             self.next_attempt_at = now + self._next_pause_seconds(outcome, retry_after, now)
@@ -185,7 +195,7 @@ class Attempts:
             self._suspect_attempts += (attempt,)
 
     def abandon_pending(self, was_sent: bool, now: float) -> list[int]:
-        """Records that the caller has closed all open tries. Returns the endpoints whose tries were overdue.
+        """Records that the caller has closed all pending tries. Returns the endpoints whose tries were overdue.
 
         `was_sent` says whether any of these tries may have been sent.
         """
@@ -200,12 +210,14 @@ class Attempts:
     def _confirmation_deadline(self) -> float:
         """Returns when to stop waiting for other endpoints to confirm a refusal of access.
 
-        Returns infinity in three cases: the call is a write, no try is open, or an open try began before the refusal.
+        Returns infinity if the call is a write, no try is pending, or a pending try began before the refusal.
         """
         if self.kind == "write" or not self.pending or self.pending[0].started_at < self._first_denied_at:
             return math.inf
-        is_worth_waiting = any(self._router.has_granted_access(attempt.endpoint_id, self.kind) for attempt in self.pending)
-        return max(self._first_denied_at + (_DENIAL_CONFIRMATION_SECONDS if is_worth_waiting else 0), *(attempt.overdue_at for attempt in self.pending))
+        is_worth_waiting = any(self._router.has_granted_access(attempt.endpoint_id, self.kind)
+                               for attempt in self.pending)
+        return max(self._first_denied_at + (_DENIAL_CONFIRMATION_SECONDS if is_worth_waiting else 0),
+                   *(attempt.overdue_at for attempt in self.pending))
 
     def _is_first_hedge(self) -> bool:
         """Whether the next try would be the call's first hedged request: a second try beside a slow one.
@@ -219,10 +231,12 @@ class Attempts:
     def _record_failure(self, attempt: Attempt, outcome: AttemptOutcome, now: float) -> None:
         if outcome in ("broken", "untrusted"):
             self._report_failure(attempt, "broken", now)
-            is_worth_waiting = self._router.has_granted_access(attempt.endpoint_id, self.kind) and now < self._first_denied_at + _DENIAL_CONFIRMATION_SECONDS
+            is_worth_waiting = (self._router.has_granted_access(attempt.endpoint_id, self.kind)
+                                and now < self._first_denied_at + _DENIAL_CONFIRMATION_SECONDS)
             if self._denying_endpoints and not is_worth_waiting:
                 self._unreachable_endpoints |= {attempt.endpoint_id}
-        if outcome in ("busy", "denied", "outside") and all(other.endpoint_id != attempt.endpoint_id for other in self._suspect_attempts):
+        if (outcome in ("busy", "denied", "outside")
+                and all(other.endpoint_id != attempt.endpoint_id for other in self._suspect_attempts)):
             self._suspect_attempts += (attempt,)
         if outcome == "untrusted":
             self._untrusted_endpoints |= {attempt.endpoint_id}
@@ -235,9 +249,12 @@ class Attempts:
             # If an endpoint that has accepted our access token before now denies access, that is normally final. But
             # ask a second endpoint if the keys are "outside" the allowed prefixes. The first may be a replica whose own
             # token covers fewer keys than ours.
-            needs_confirmation = outcome == "outside" and not is_second_denial and self._router.has_granted_access(attempt.endpoint_id, self.kind)
-            self._is_refused |= self._router.on_access_denied(attempt.endpoint_id, self.kind, is_second_denial, now) and not needs_confirmation
-            self._denying_endpoints, self._first_denied_at = self._denying_endpoints | {attempt.endpoint_id}, min(self._first_denied_at, now)
+            needs_confirmation = (outcome == "outside" and not is_second_denial
+                                  and self._router.has_granted_access(attempt.endpoint_id, self.kind))
+            self._is_refused |= (self._router.on_access_denied(attempt.endpoint_id, self.kind, is_second_denial, now)
+                                 and not needs_confirmation)
+            self._denying_endpoints = self._denying_endpoints | {attempt.endpoint_id}
+            self._first_denied_at = min(self._first_denied_at, now)
 
     def _on_served_by(self, winner: Attempt, now: float) -> list[int]:
         self._is_served = self._is_over = True
@@ -247,7 +264,8 @@ class Attempts:
             self._router.record_overload(now)
         if self.has_one_clean_attempt:
             return []
-        overtaken = [attempt for attempt in self.pending if attempt.started_at < winner.started_at and attempt.endpoint_id != winner.endpoint_id]
+        overtaken = [attempt for attempt in self.pending
+                     if attempt.started_at < winner.started_at and attempt.endpoint_id != winner.endpoint_id]
         for attempt in overtaken:
             self._report_failure(attempt, "slow", now)
         # Report the endpoints that returned errors to the router as failed. Skip this if the endpoint that finally
@@ -265,9 +283,12 @@ class Attempts:
 
     def _candidate_endpoints(self, now: float) -> list[int]:
         if not self._denying_endpoints or (self.kind == "write" and self._may_have_effect):
-            return [endpoint_id for endpoint_id in self._router.rank_endpoints(now) if endpoint_id not in self._denying_endpoints]
-        excluded = self._denying_endpoints | self._unreachable_endpoints | {attempt.endpoint_id for attempt in self.pending}
-        return [endpoint_id for endpoint_id in self._router.confirming_endpoints(self.kind, now) if endpoint_id not in excluded]
+            return [endpoint_id for endpoint_id in self._router.rank_endpoints(now)
+                    if endpoint_id not in self._denying_endpoints]
+        excluded = (self._denying_endpoints | self._unreachable_endpoints
+                    | {attempt.endpoint_id for attempt in self.pending})
+        return [endpoint_id for endpoint_id in self._router.confirming_endpoints(self.kind, now)
+                if endpoint_id not in excluded]
 
     def _next_pause_seconds(self, outcome: AttemptOutcome, retry_after: float, now: float) -> float:
         """Returns how many seconds to pause before the next try.

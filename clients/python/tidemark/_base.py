@@ -44,7 +44,8 @@ class BaseClient:
             endpoints = _environment.endpoints()
             access = access if access.header else _environment.access_token()
             trust_store = trust_store if trust_store.is_configured else _environment.trust_store()
-        caller = Caller(endpoints, access, trust_store, timeout, max_connections, default_route if route is None else route)
+        caller = Caller(endpoints, access, trust_store, timeout, max_connections,
+                        default_route if route is None else route)
         self._operations = Operations(caller, max_staleness)
         self._mirror_syncs: dict[tuple[str, int], MirrorSync] = {}
         self._locks = PerProcess(LockRegistry)
@@ -64,7 +65,8 @@ class BaseClient:
         if sync is None or sync.is_closed:
             if sync:
                 self._mirror_syncs.pop((prefix, bound_ms), None)
-            sync = self._mirror_syncs.setdefault((prefix, bound_ms), MirrorSync(self._operations, prefix, bound_ms / 1000))
+            sync = self._mirror_syncs.setdefault((prefix, bound_ms),
+                                                 MirrorSync(self._operations, prefix, bound_ms / 1000))
         sync.start()
         return sync
 
@@ -115,8 +117,9 @@ class BaseMirror:
 
     def _read_arguments(self, explicit: Session | None) -> tuple[Session, bool, float | None]:
         """Returns a read's session, whether the application supplied one, and the `stale_if_error` limit."""
-        given_session = current_session() if explicit is None else explicit
-        return resolve_session(given_session)._or_new_substitute() if self._assume_new else resolve_session(given_session), given_session is not None, self._max_age
+        given = current_session() if explicit is None else explicit
+        return (resolve_session(given)._or_new_substitute() if self._assume_new else resolve_session(given),
+                given is not None, self._max_age)
 
     @property
     def hits(self) -> int:

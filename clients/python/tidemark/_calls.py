@@ -51,7 +51,7 @@ _UNUSABLE_ID_REASONS = ("outcome_forgotten", "seq_reused")
 # The cluster stores each write's result for deduplication, and a result may contain deleted values. The client asks it
 # to drop them after this delay, unless a later write has already done so.
 _FORGET_DELAY_SECONDS = 0.1
-_FORGET_TIMEOUT_SECONDS = 2
+_FORGET_TIMEOUT_SECONDS = 2  # short, because the exit of the process waits for this request
 _MAX_TIMEOUT_MS = 2 ** 30  # twelve days; `poll` refuses much longer waits
 # A linearizable read of the empty key, which any access token may read regardless of its allowed prefixes.
 _BARRIER_READ = Request("GET", "?max_staleness_ms=0", key="")
@@ -66,12 +66,12 @@ class _CallErrors:
 
     last_message = "the time was over"
     last_problem: dict[str, Any] | None = None
-    final_error: Error | None = None  # a definite error that is the call's final result, such as a failed condition
+    final_error: Error | None = None  # a definite error, such as a failed condition
     # An error that rejected one try. Another try of the same call may still have taken effect.
     refusal: Error | None = None
     denial: Error | None = None  # an error that denied access, such as HTTP 401 or 403
     compacted: Compacted | None = None
-    may_have_met_other_cluster = False  # whether an unchecked try may have reached another cluster
+    may_have_met_other_cluster = False  # by a try that skipped the cluster check
     # The latest error text per (endpoint, reason). All are kept, because the last try may only have timed out.
     _details: dict[tuple[str, str], str] | None = None
 
@@ -81,7 +81,8 @@ class _CallErrors:
         self._details = (self._details or {}) | {(endpoint.name, str(problem and problem.get("reason"))): detail}
 
     def _format_causes(self, last_message: str) -> str:
-        earlier = {detail: name for (name, _), detail in (self._details or {}).items() if not last_message.endswith(detail)}
+        earlier = {detail: name for (name, _), detail in (self._details or {}).items()
+                   if not last_message.endswith(detail)}
         return f"last, {last_message}" + "".join(f"; earlier, {name}: {detail}" for detail, name in earlier.items())
 
     def record_refusal(self, error: Error, is_denial: bool = False) -> AttemptOutcome:
@@ -100,9 +101,12 @@ class _CallErrors:
         if verdict == "lacks" and self.compacted:
             return self.compacted
         if verdict == "unavailable":
-            return Unavailable(f"no node served the request; {self._format_causes(self.last_message)}", self.last_problem)
-        message, problem = (str(refusal_error), refusal_error.problem) if refusal_error else (self.last_message, self.last_problem)
-        return MayHaveHappened(f"the write may have taken effect; {strip_advice(self._format_causes(message))}", problem)
+            return Unavailable(f"no node served the request; {self._format_causes(self.last_message)}",
+                               self.last_problem)
+        message, problem = ((str(refusal_error), refusal_error.problem) if refusal_error
+                            else (self.last_message, self.last_problem))
+        return MayHaveHappened(f"the write may have taken effect; {strip_advice(self._format_causes(message))}",
+                               problem)
 
 
 @dataclasses.dataclass
@@ -163,8 +167,8 @@ def _may_be_from_other_cluster(parsed: Reply | dict[str, Any] | None, cluster: s
 class Caller:
     """Sends requests and retries them. Shared by the blocking client and the asyncio client."""
 
-    def __init__(self, endpoints: str | Iterable[str], access_token: AccessToken, trust_store: TrustStore, timeout: Duration,
-                 max_connections: int, route: str) -> None:
+    def __init__(self, endpoints: str | Iterable[str], access_token: AccessToken, trust_store: TrustStore,
+                 timeout: Duration, max_connections: int, route: str) -> None:
         endpoint_texts = [text.strip() for text in (endpoints.split(",") if isinstance(endpoints, str) else endpoints)]
         if not endpoint_texts:
             raise ValueError("there is no endpoint")
@@ -174,15 +178,15 @@ class Caller:
             raise ValueError(f"max_connections must be a positive integer, not {max_connections!r}")
         if route not in ROUTES:
             raise ValueError(f'route must be "ordered" or "nearest", not {route!r}')
-        hosts = [Endpoint(text, trust_store.is_configured, trust_store, min(max_connections, sys.maxsize), bool(access_token.header))
-                 for text in endpoint_texts]
+        hosts = [Endpoint(text, trust_store.is_configured, trust_store, min(max_connections, sys.maxsize),
+                          bool(access_token.header)) for text in endpoint_texts]
         self._uses_default_endpoint = endpoint_texts == [DEFAULT_ENDPOINT]
         self._access_token = access_token
         self._timeout = min(to_milliseconds(timeout, "timeout"), _MAX_TIMEOUT_MS) / 1000
         self._manager = PerProcess(lambda: EndpointManager(hosts, route == "nearest", _now))
         # Each process needs its own client id. With a shared id, it could get the result of another process's write.
         self._writer_state = PerProcess(_WriterState)
-        self.has_seen_lazy_replica = False  # whether a lazy replica (one that lags on purpose, for tests) has answered
+        self.has_seen_lazy_replica = False  # a lazy replica lags on purpose, for tests
 
     @property
     def timeout(self) -> float:
@@ -204,7 +208,8 @@ class Caller:
         while True:
             doubt_count, is_unsure, tokens = session._doubt_count, session._is_in_doubt(), session._sorted_tokens()
             try:
-                token = (yield from self._merge_tokens(tokens, deadline)) if len(tokens) > 1 else tokens[0] if tokens else None
+                token = ((yield from self._merge_tokens(tokens, deadline)) if len(tokens) > 1
+                         else tokens[0] if tokens else None)
                 if is_unsure and not request.is_write:
                     token = yield from self._read_barrier(token, deadline)
                 token_text = token.text if token else "new" if session._is_new and not request.is_write else None
@@ -260,7 +265,8 @@ class Caller:
         """
         if (writer := writer or self._writer_state.get().writer) and writer.last_deletion_seq > writer.forgotten_seq:
             with contextlib.suppress(Error):  # the keys are deleted even if this cleanup fails
-                yield from self._forget_results_up_to(writer, min(max_seq or writer.last_seq, writer.last_deletion_seq), _FORGET_TIMEOUT_SECONDS)
+                yield from self._forget_results_up_to(writer, min(max_seq or writer.last_seq, writer.last_deletion_seq),
+                                                      _FORGET_TIMEOUT_SECONDS)
 
     def _forget_deletions_soon(self, writer: Writer, may_delay_exit: bool) -> None:
         """Runs `forget_deletions` shortly, in a background thread.
@@ -288,7 +294,7 @@ class Caller:
                 writer.cleanup_lock.release()
 
     def _merge_tokens(self, tokens: list[Token], deadline: float) -> Steps[Token]:
-        """Merges the session tokens `held` into one, by sending them in linearizable reads."""
+        """Merges the session tokens into one, by sending them in linearizable reads."""
         # Merge in a scratch session. If the cluster was restored from a backup by mistake, its tokens must not replace
         # those of the real session.
         scratch = Session()
@@ -330,7 +336,8 @@ class Caller:
     def _register_writer(self, state: _WriterState, registration: _WriterRegistration) -> Steps[None]:
         state.registration = registration
         try:
-            request = Request("POST", "/v1/clients", b"{}", is_registration=True, is_reregistration=state.was_id_rejected)
+            request = Request("POST", "/v1/clients", b"{}", is_registration=True,
+                              is_reregistration=state.was_id_rejected)
             body = (yield from self._send_with_retries(request, {}, registration.deadline, registration.errors)).body
             client_id = f"{body.get('client')}:{body.get('key')}" if isinstance(body, dict) else ""
             if not re.fullmatch(r"[0-9]+:[0-9a-f]+", client_id):
@@ -370,11 +377,13 @@ class Caller:
         manager, hedge_delay, now = self._manager.get(), min(self._timeout, request.timeout) / 5, time.monotonic()
         kind: CallKind = "write" if request.is_write else "open" if request.is_registration else "read"
         router = manager.router
-        if now >= manager.next_poll_at or not router.has_initial_endpoint or (kind != "read" and not router.is_cluster_committed):
+        if (now >= manager.next_poll_at or not router.has_initial_endpoint
+                or (kind != "read" and not router.is_cluster_committed)):
             yield from manager.wait_until_routable(kind != "read", hedge_delay, deadline)
             now = time.monotonic()
         headers = self._access_token.header | headers | (request.condition_header or {})
-        attempts = Attempts(router, kind, deadline, hedge_delay, request.long_poll_seconds, random.random, request.is_urgent)
+        attempts = Attempts(router, kind, deadline, hedge_delay, request.long_poll_seconds, random.random,
+                            request.is_urgent)
         errors, tries = errors or _CallErrors(), Tries(manager, attempts, request.is_write)
         # Permits limit the concurrent requests to an endpoint. A long poll takes no permit, because idle watchers
         # would otherwise starve all other requests.
@@ -402,7 +411,8 @@ class Caller:
                     now = max(now, until)  # a timer may be a little early
                 elif reply := self._finish_try(request, headers, ended_try, tries, errors, manager, now):
                     return reply
-            last_try = tries.pending[-1] if tries.pending and tries.pending[-1].attempt is attempts.latest_attempt else None
+            last_try = (tries.pending[-1]
+                        if tries.pending and tries.pending[-1].attempt is attempts.latest_attempt else None)
             if not errors.final_error:
                 tries.cancel_pending()
             if last_try:
@@ -419,8 +429,11 @@ class Caller:
         raise errors.to_error(attempts.call_outcome)
 
     def _start_try(self, request: Request, headers: dict[str, str], target: tuple[int, Endpoint, bool],
-                   permits: Semaphore | None, tries: Tries, errors: _CallErrors, manager: EndpointManager, deadline: float) -> Try:
-        (endpoint_id, endpoint, is_fallback), now, knew_of_lazy_replica = target, time.monotonic(), self.has_seen_lazy_replica
+                   permits: Semaphore | None, tries: Tries, errors: _CallErrors, manager: EndpointManager,
+                   deadline: float) -> Try:
+        endpoint_id, endpoint, is_fallback = target
+        now = time.monotonic()
+        knew_of_lazy_replica = self.has_seen_lazy_replica
         dial = Dial(tries.addresses_in_use(now) if tries.pending else ())
         try:
             url = request.url()
@@ -428,17 +441,23 @@ class Caller:
                 url = re.sub(r"(?<=[?&])max_staleness_ms=[0-9]+&?", "", url).rstrip("?&")
             exchange = endpoint.exchange(request.method, url, headers, request.body, deadline, dial)
             # Check the endpoint's cluster id first if the request may reach a different cluster, for example at an
-            # address of the other IP family, or after a node has rejected our client id (`reopens`).
-            may_be_other_cluster = request.is_reregistration or is_fallback or endpoint.checked_switch_count != endpoint.resolver.fallbacks.switch_count
-            needs_check = manager.router.needs_cluster_check(endpoint_id, now) or (may_be_other_cluster and manager.router.has_cluster)
+            # address of the other IP family, or after a node has rejected our client id (`is_reregistration`).
+            may_be_other_cluster = (request.is_reregistration or is_fallback
+                                    or endpoint.checked_switch_count != endpoint.resolver.fallbacks.switch_count)
+            needs_check = (manager.router.needs_cluster_check(endpoint_id, now)
+                           or (may_be_other_cluster and manager.router.has_cluster))
             # A node that is not ready answers a check late, but may serve a read with a session token at once. That
             # read's reply names the cluster too.
-            needs_cluster_proof = needs_check and not (request.is_write or errors.may_have_met_other_cluster or manager.router.other_cluster_of(endpoint_id))
-            needs_cluster_proof = needs_cluster_proof and "Tidemark-Session" in headers and not request.long_poll_seconds
+            needs_cluster_proof = needs_check and not (request.is_write or errors.may_have_met_other_cluster
+                                                       or manager.router.other_cluster_of(endpoint_id))
+            needs_cluster_proof = (needs_cluster_proof and "Tidemark-Session" in headers
+                                   and not request.long_poll_seconds)
             if needs_check and not needs_cluster_proof:
-                exchange = manager.check_cluster_and_send(endpoint_id, endpoint, dial, deadline, self._access_token.header, exchange)
+                exchange = manager.check_cluster_and_send(endpoint_id, endpoint, dial, deadline,
+                                                          self._access_token.header, exchange)
             attempt = tries.attempts.start_attempt(endpoint_id, now)
-            return Try(attempt, endpoint, permits, knew_of_lazy_replica, dial, is_fallback, Task(exchange), needs_cluster_proof)
+            return Try(attempt, endpoint, permits, knew_of_lazy_replica, dial, is_fallback, Task(exchange),
+                       needs_cluster_proof)
         except BaseException:
             if permits:
                 permits.release()
@@ -456,7 +475,8 @@ class Caller:
                 # The session token is from another cluster. The address may have been reassigned, so repeat the DNS
                 # lookup soon. Keep the connections, because the token may simply be an old one.
                 manager.schedule_early_lookup(ended_try.endpoint)
-            tries.on_try_ended(ended_try, reply, may_have_effect, (errors.last_problem or {}).get("retry_after_ms", 0) / 1000, now)
+            tries.on_try_ended(ended_try, reply, may_have_effect,
+                               (errors.last_problem or {}).get("retry_after_ms", 0) / 1000, now)
             return None
         tries.on_try_ended(ended_try, "served", True, 0, now)
         attempt = ended_try.attempt
@@ -465,13 +485,14 @@ class Caller:
         elif "tidemark-stale" in reply.headers.lowercase_text:
             with manager.locked_router() as router:
                 router.on_stale_reply(attempt.endpoint_id, now)
-        elif attempt.started_at >= manager.router.next_sample_at and "Tidemark-Session" in headers and request.is_local_read():
+        elif (attempt.started_at >= manager.router.next_sample_at and "Tidemark-Session" in headers
+              and request.is_local_read()):
             manager.sample_read(attempt.endpoint_id, attempt.started_at, reply.headers)
         return reply
 
     def _classify_result(self, request: Request, headers: dict[str, str], ended_try: Try, errors: _CallErrors,
                          manager: EndpointManager) -> tuple[Reply | AttemptOutcome, bool]:
-        """Classifies a finished try, and records any error in `found`.
+        """Classifies a finished try, and records any error in `errors`.
 
         Returns a pair: the reply or the kind of failure, and whether the try may have had an effect.
         """
@@ -497,7 +518,8 @@ class Caller:
             errors.record_error_response(endpoint, f"an answer with status {result.status} that is not a node's", None)
             if result.status >= 500 or result.status in (408, 429):
                 return "busy", True
-            return errors.record_refusal(NoEffect(errors.last_message, {"status": result.status}), result.status in _DENIAL_STATUSES), True
+            return errors.record_refusal(NoEffect(errors.last_message, {"status": result.status}),
+                                         result.status in _DENIAL_STATUSES), True
         errors.record_error_response(endpoint, str(parsed.get("detail")), parsed)
         if request.is_write and parsed.get("reason") in _UNUSABLE_ID_REASONS:
             # The node rejected the write's client id. This attempt had no effect, but an earlier one may have.
@@ -506,12 +528,14 @@ class Caller:
             return errors.record_refusal(error_from_problem(parsed)), may_have_effect
         return self._classify_problem(result.status, parsed, headers, errors), may_have_effect
 
-    def _classify_transport_error(self, endpoint: Endpoint, result: TransportFailure, errors: _CallErrors) -> AttemptOutcome:
+    def _classify_transport_error(self, endpoint: Endpoint, result: TransportFailure,
+                                  errors: _CallErrors) -> AttemptOutcome:
         errors.last_message, errors.last_problem = f"{endpoint.name}: {result.error}", None
         if isinstance(result.error, ConnectionRefusedError) and self._uses_default_endpoint:
             errors.last_message += "; start a node with `tidemark-node serve --dev`, or set TIDEMARK_URL"
         if endpoint.is_tls_implied and isinstance(result.error, ssl.SSLError | ConnectionResetError):
-            errors.last_message += f" (an access token turns TLS on: give `ca`, or write http://{endpoint.name} for plain text)"
+            errors.last_message += (" (an access token turns TLS on: "
+                                    f"give `ca`, or write http://{endpoint.name} for plain text)")
         if result.was_reused and not isinstance(result.error, TimeoutError):
             endpoint.close_idle_connections()
             return "again"

@@ -33,8 +33,11 @@ PENDING_COOKIE_SECONDS = 30
 _MARKER_COOKIE_SECONDS = 300
 _UNKNOWN_INDEX = 10 ** 16  # above every log index
 # Markers of overlapping requests pile up, and a browser with too many cookies drops the login's. So after this many
-# writes whose requests had the same cookies, "_pending" stands in. Requests without cookies may be of many users.
-_MAX_BURST_WRITES, _MAX_BURST_WRITES_WITHOUT_COOKIES, _BURST_WINDOW_SECONDS, _MAX_TRACKED_BURSTS = 16, 64, 10, 1024
+# writes whose requests had the same cookies, "_pending" stands in.
+_MAX_BURST_WRITES = 16
+_MAX_BURST_WRITES_WITHOUT_COOKIES = 64  # such requests may be of many users
+_BURST_WINDOW_SECONDS = 10
+_MAX_TRACKED_BURSTS = 1024  # bounds the memory for the counts
 _MAX_REMOVED_MARKERS = 16  # keeps a response's headers within a proxy's buffer
 # The default login cookie names of common frameworks and libraries.
 LOGIN_COOKIES = (
@@ -107,10 +110,12 @@ def is_cache_header(name: str) -> bool:
 
 def private_cache_control(cache_control: Iterable[str]) -> str:
     """Returns a Cache-Control value that forbids shared caching, which would leak the cookie to other users."""
-    directives = [directive.strip() for value in cache_control for directive in re.findall(r'(?:[^,"]|"[^"]*")+', value)]
-    # Directives to remove. `private` is among them, because `private="field"` leaves the other fields cacheable.
+    directives = [directive.strip() for value in cache_control
+                  for directive in re.findall(r'(?:[^,"]|"[^"]*")+', value)]
+    # `private` is removed too, because `private="field"` leaves the other fields cacheable.
     removed_directives = ("", "public", "private", "s-maxage")
-    return ", ".join([*(directive for directive in directives if directive.partition("=")[0].lower() not in removed_directives), "private"])
+    return ", ".join([*(directive for directive in directives
+                        if directive.partition("=")[0].lower() not in removed_directives), "private"])
 
 
 class SessionCookie:
@@ -140,7 +145,7 @@ class SessionCookie:
         self._login_cookies = {prefix + name for name in login_cookies for prefix in ("", "__Host-", "__Secure-")}
         self._has_warned_of_signature = self._has_warned_of_late_write = False
         self._marker_pattern = re.compile(rf"(?:^|;)\s*{re.escape(cookie_name)}_w([1-9][0-9]{{0,16}})=1(?=\s*(?:;|$))")
-        self._burst_write_counts: dict[int, int] = {}  # the count of recent writes, by the hash of their Cookie header
+        self._burst_write_counts: dict[int, int] = {}  # by the hash of the Cookie header
         self._burst_window_ends_at = 0.0
 
     def parse_session(self, cookie_header: str, request: Any) -> Session:
@@ -183,7 +188,8 @@ class SessionCookie:
         if session.wrote:
             value = self.signed_value(session)
             has_token = value != _NO_TOKEN_VALUE
-            cookies.append((self.name, value, self.max_age if has_token or self._assume_new else _NO_TOKEN_COOKIE_SECONDS))
+            cookies.append((self.name, value,
+                            self.max_age if has_token or self._assume_new else _NO_TOKEN_COOKIE_SECONDS))
             index = _max_index_of(session) if has_token else _UNKNOWN_INDEX + random.SystemRandom().getrandbits(48)
             if self._count_write_and_check_burst(cookie_header):
                 is_pending = True
@@ -197,7 +203,8 @@ class SessionCookie:
         return sorted(map(int, self._marker_pattern.findall(cookie_header)))
 
     def _count_write_and_check_burst(self, cookie_header: str) -> bool:
-        if (now := time.monotonic()) >= self._burst_window_ends_at or len(self._burst_write_counts) >= _MAX_TRACKED_BURSTS:
+        if ((now := time.monotonic()) >= self._burst_window_ends_at
+                or len(self._burst_write_counts) >= _MAX_TRACKED_BURSTS):
             self._burst_write_counts, self._burst_window_ends_at = {}, now + _BURST_WINDOW_SECONDS
         count = self._burst_write_counts[hash(cookie_header)] = self._burst_write_counts.get(hash(cookie_header), 0) + 1
         return count > (_MAX_BURST_WRITES if cookie_header else _MAX_BURST_WRITES_WITHOUT_COOKIES)
@@ -212,7 +219,8 @@ class SessionCookie:
             return headers
         attributes = f"HttpOnly; SameSite={self.same_site}" + (f"; Domain={self.domain}" if self.domain else "")
         attributes += "; Secure" if self.is_secure(is_https) else ""
-        set_cookie_headers = [("Set-Cookie", f"{name}={value}; Path=/; Max-Age={age}; {attributes}") for name, value, age in cookies]
+        set_cookie_headers = [("Set-Cookie", f"{name}={value}; Path=/; Max-Age={age}; {attributes}")
+                              for name, value, age in cookies]
         if not session.wrote:
             return [*headers, *set_cookie_headers]
         cache_control = private_cache_control(value for name, value in headers if name.lower() == "cache-control")

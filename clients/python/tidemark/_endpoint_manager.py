@@ -18,8 +18,8 @@ from ._session import Token
 from ._steps import FutureWait, Pause, Steps, Task, wait_for_any_task
 
 OTHER_CLUSTER_MESSAGE = "it is not of this client's cluster"
-_MAX_INITIAL_WAIT_SECONDS = 1
-_MAX_LOOKUP_WAIT_SECONDS = 0.25
+_MAX_INITIAL_WAIT_SECONDS = 1  # for the first probes, so that a silent endpoint delays calls only briefly
+_MAX_LOOKUP_WAIT_SECONDS = 0.25  # short, because the known addresses may still work
 _log = logging.getLogger("tidemark")
 
 
@@ -32,13 +32,13 @@ class Route(NamedTuple):
 
 class EndpointManager:
     def __init__(self, configured_hosts: Sequence[Endpoint], prefers_nearest: bool, clock: Callable[[], float]) -> None:
-        """`entries` has one Endpoint per configured host. Each address in its preferred IP family gets a copy."""
+        """Each address in a configured host's preferred IP family gets a copy of the host's Endpoint."""
         self._configured_hosts, self._prefers_nearest, self.clock = configured_hosts, prefers_nearest, clock
         # Use SystemRandom, so that workers choose differently even if they are forked or seed `random`.
         self.router = Router(len(configured_hosts), prefers_nearest, random.SystemRandom().random)
         self.endpoints = {endpoint_id: host.copy_for(None) for endpoint_id, host in enumerate(configured_hosts)}
         # When the next probe or DNS lookup needs attention. The first API call after this time does the work, in
-        # `prepare` and `watch`, since probes have no thread.
+        # `wait_until_routable` and `try_start_probing`, since probes have no thread.
         self.next_poll_at = -math.inf
         self._lock = threading.RLock()  # guards the router and the endpoints
         self._probing_lock = threading.Lock()  # held by the one call that is handling the probes
@@ -64,7 +64,8 @@ class EndpointManager:
         with self._lock:
             before = router.current_endpoint, router.switch_reason
             yield router
-            has_switched, self.next_poll_at = before != (router.current_endpoint, router.switch_reason), min(self.next_poll_at, router.next_probe_round_at)
+            has_switched = before != (router.current_endpoint, router.switch_reason)
+            self.next_poll_at = min(self.next_poll_at, router.next_probe_round_at)
         if has_switched:
             self._close_spare_connections()
             _log.info("now using %s (%s)", *self.route)
@@ -88,14 +89,15 @@ class EndpointManager:
     def should_wait_for_lookup(self, silent_endpoint: Endpoint, unanswered_seconds: float) -> bool:
         """Returns whether a retry should wait for a DNS lookup, and starts the lookup if it is due.
 
-        The endpoint `silent` has not answered, perhaps because its host name now has a different address.
+        The endpoint has not answered, perhaps because its host name now has a different address.
         """
         resolver, now = silent_endpoint.resolver, self.clock()
         resolver.schedule_early_lookup()
         if now >= resolver.next_lookup_at:
             resolver.start_lookup(now)
             self.next_poll_at = now
-        return bool(resolver.pending_lookup) and now < resolver.last_lookup_at + min(unanswered_seconds / 4, _MAX_LOOKUP_WAIT_SECONDS)
+        return (bool(resolver.pending_lookup)
+                and now < resolver.last_lookup_at + min(unanswered_seconds / 4, _MAX_LOOKUP_WAIT_SECONDS))
 
     def sync_with_dns(self) -> None:
         """Updates the endpoints to match the addresses that each configured name now resolves to."""
@@ -110,13 +112,15 @@ class EndpointManager:
         if rank not in self._addresses_by_rank:
             self.endpoints[rank].address = addresses[0]
         self._addresses_by_rank[rank] = addresses
-        ids_by_address = {endpoint.address: endpoint_id for endpoint_id, endpoint in self.endpoints.items() if endpoint.resolver is host.resolver}
+        ids_by_address = {endpoint.address: endpoint_id for endpoint_id, endpoint in self.endpoints.items()
+                          if endpoint.resolver is host.resolver}
         for address in addresses:
             if address not in ids_by_address:
                 self.endpoints[self.router.add_endpoint(rank)] = host.copy_for(address)
         # Remove the endpoints whose addresses are no longer in DNS. Remove the current endpoint last, or the client
         # could switch to an endpoint that is about to be removed too.
-        for endpoint_id in sorted(ids_by_address.values(), key=lambda endpoint_id: endpoint_id == self.router.current_endpoint):
+        for endpoint_id in sorted(ids_by_address.values(),
+                                  key=lambda endpoint_id: endpoint_id == self.router.current_endpoint):
             if self.endpoints[endpoint_id].address not in addresses:
                 self.router.remove_endpoint(endpoint_id, self.clock())
                 self.endpoints.pop(endpoint_id).close_idle_connections()
@@ -160,7 +164,8 @@ class EndpointManager:
         with self.locked_router() as router:
             router.on_read_sampled(endpoint_id, now - started_at, waited, is_forwarded, now)
 
-    def check_cluster_and_send(self, endpoint_id: int, endpoint: Endpoint, dial: Dial, deadline: float, auth_header: dict[str, str],
+    def check_cluster_and_send(self, endpoint_id: int, endpoint: Endpoint, dial: Dial, deadline: float,
+                               auth_header: dict[str, str],
                                exchange: Steps[Response | TransportFailure]) -> Steps[Response | TransportFailure]:
         """Asks /readyz which cluster the endpoint belongs to, and then sends the request `exchange`.
 
@@ -181,7 +186,8 @@ class EndpointManager:
         endpoint.checked_switch_count = switch_count
         return (yield from exchange)
 
-    def _check_successor(self, endpoint_id: int, endpoint: Endpoint, dial: Dial, deadline: float, auth_header: dict[str, str]) -> Steps[None]:
+    def _check_successor(self, endpoint_id: int, endpoint: Endpoint, dial: Dial, deadline: float,
+                         auth_header: dict[str, str]) -> Steps[None]:
         """Asks whether the endpoint's cluster is a successor of the client's. Only a successor knows its tokens."""
         compared_clusters = self.router.cluster, self.router.other_cluster_of(endpoint_id)
         headers = auth_header | {"Tidemark-Session": f"{compared_clusters[0]}:1:1:00000000"}
@@ -220,12 +226,14 @@ class EndpointManager:
         wait_deadline = self.clock() + min(hedge_delay, _MAX_INITIAL_WAIT_SECONDS)
         if not router.has_initial_endpoint:
             self._initial_choice_deadline = min(self._initial_choice_deadline, wait_deadline)
-            yield from self._run_probes_until(lambda: -math.inf if router.has_initial_endpoint else self._initial_choice_deadline)
+            yield from self._run_probes_until(
+                lambda: -math.inf if router.has_initial_endpoint else self._initial_choice_deadline)
             with self.locked_router():
                 router.choose_initial_endpoint(self.clock())
         if is_write and not router.is_cluster_committed:
             self._commit_deadline = min(self._commit_deadline, wait_deadline)
-            yield from self._run_probes_until(lambda: -math.inf if router.is_cluster_committed else self._commit_deadline)
+            yield from self._run_probes_until(
+                lambda: -math.inf if router.is_cluster_committed else self._commit_deadline)
             with self.locked_router():
                 router.commit_to_cluster()
             self._warn_of_other_clusters()
@@ -245,7 +253,7 @@ class EndpointManager:
     def try_start_probing(self) -> bool:
         """Collects the answers to probes, and starts the probes and DNS lookups that are due.
 
-        Returns False if another call is already handling the probes. If the result is True, call `unwatch` later.
+        Returns False if another call is already handling the probes. If the result is True, call `stop_probing` later.
         """
         if not self._probing_lock.acquire(blocking=False):
             return False
@@ -255,7 +263,9 @@ class EndpointManager:
                 if self.clock() >= resolver.next_lookup_at:
                     resolver.start_lookup(self.clock())
             with self.locked_router() as router:
-                due = {endpoint_id: self._endpoint_for_probes(endpoint_id) for endpoint_id in router.take_due_probes(self.clock()) if endpoint_id not in self._pending_probes}
+                due = {endpoint_id: self._endpoint_for_probes(endpoint_id)
+                       for endpoint_id in router.take_due_probes(self.clock())
+                       if endpoint_id not in self._pending_probes}
             if due:
                 self._close_spare_connections()
             for endpoint_id, endpoint in due.items():
@@ -275,7 +285,8 @@ class EndpointManager:
             pending_since += [resolver.last_lookup_at for resolver in self._dns_resolvers if resolver.pending_lookup]
             self.sync_with_dns()
             with self._lock:
-                self.next_poll_at = min([self.router.next_probe_round_at, *(resolver.next_lookup_at for resolver in self._dns_resolvers),
+                self.next_poll_at = min([self.router.next_probe_round_at,
+                                         *(resolver.next_lookup_at for resolver in self._dns_resolvers),
                                          *(now + (now - since) / 4 for since in pending_since)])
         finally:
             self._probing_lock.release()
@@ -285,9 +296,10 @@ class EndpointManager:
         return bool(self._pending_probes)
 
     def wait_with_probes(self, tasks: Sequence[Task], seconds: float) -> Steps[None]:
-        """Waits until one of `tasks` or a probe can make progress, or `seconds` pass. Requires a successful `watch`."""
+        """Waits until one of `tasks` or a probe can make progress, or `seconds` pass. Call it only while probing."""
         first_expiry = min(probe.expires_at for probe in self._pending_probes.values())
-        yield wait_for_any_task([*tasks, *(probe.task for probe in self._pending_probes.values())], min(seconds, first_expiry - self.clock()))
+        yield wait_for_any_task([*tasks, *(probe.task for probe in self._pending_probes.values())],
+                                min(seconds, first_expiry - self.clock()))
         self._poll_probes(was_waiting=True)
 
     def _endpoint_for_probes(self, endpoint_id: int) -> Endpoint:
@@ -327,7 +339,8 @@ class EndpointManager:
             return
         with self._lock:
             unreported = [(endpoint_id, endpoint, cluster) for endpoint_id, endpoint in self.endpoints.items()
-                          if (cluster := self.router.other_cluster_of(endpoint_id)) not in (None, self._reported_other_clusters.get(endpoint_id))]
+                          if (cluster := self.router.other_cluster_of(endpoint_id))
+                          not in (None, self._reported_other_clusters.get(endpoint_id))]
             self._reported_other_clusters.update((endpoint_id, str(cluster)) for endpoint_id, _, cluster in unreported)
         for _, endpoint, cluster in unreported:
             _log.warning("not using %s, which belongs to another cluster (%s)", endpoint.description, cluster)

@@ -4,16 +4,17 @@ import dataclasses
 import math
 from typing import Literal, NamedTuple
 
-RTT_TOLERANCE_SECONDS = 0.015  # endpoints whose round trips differ by at most this many seconds count as equally near
-STALE_PENALTY_SECONDS = 60  # seconds added to a stale endpoint's round trip, so that any endpoint with fresh data is preferred
-_MAX_BACKOFF_SECONDS, _BACKOFF_RESET_SECONDS = 32, 60
+RTT_TOLERANCE_SECONDS = 0.015  # endpoints whose round trips differ by at most this count as equally near
+STALE_PENALTY_SECONDS = 60  # added to a stale endpoint's round trip, so that any endpoint with fresh data is preferred
+_MAX_BACKOFF_SECONDS = 32
+_BACKOFF_RESET_SECONDS = 60  # a backoff that ended this long ago starts from its minimum again
 
 # A probe reports "stale" if the endpoint is ready, but is serving outdated data because of stale-if-error.
 Health = Literal["ready", "stale", "unready", "silent"]
 
 
 class ProbeResult(NamedTuple):
-    """The result of a probe. The probe's round trip took at least `least` and at most `most` seconds."""
+    """The probe's round trip took at least `min_rtt` and at most `max_rtt` seconds."""
 
     health: Health
     min_rtt: float = math.inf
@@ -21,7 +22,7 @@ class ProbeResult(NamedTuple):
     cluster: str | None = None
     has_leader: bool = False
     is_replica: bool = False
-    is_connection_closed: bool = False  # the endpoint has closed the connection
+    is_connection_closed: bool = False  # by the endpoint
 
 
 @dataclasses.dataclass(slots=True)
@@ -40,24 +41,24 @@ class Backoff:
 class EndpointStats:
     id: int
     rank: int  # the position of the endpoint's host in the configured list
-    tie_breaker: float  # a fixed random tie-breaker, so that different clients probe different endpoints
+    tie_breaker: float  # random and fixed, so that different clients probe different endpoints
     # The round-trip times of the last two probes. Infinity means that the endpoint was unreachable or not ready, that a
     # request to the endpoint has failed, or (in "nearest" routing mode) that the endpoint has not been probed yet.
     previous_rtt: float
     latest_rtt: float
     was_probed: bool = False
-    min_rtt: float = math.inf  # the shortest round-trip time of any probe so far
+    min_rtt: float = math.inf  # of all probes so far
     is_lagging: bool = False  # the last probe reported "unready", and no request has failed since
     is_stale: bool = False
     is_replica: bool = False
     answered_at: float = -math.inf
     served_at: float = -math.inf
-    cluster_checked_at: float = -math.inf  # when a call last asked which cluster the endpoint belongs to
+    cluster_checked_at: float = -math.inf
     unanswered_at: float = -math.inf  # when a probe or try last went unanswered; reset when a probe is answered
     avoid_as_forwarder_until: float = -math.inf
     failure_backoff: Backoff = dataclasses.field(default_factory=lambda: Backoff(2))
     # Seconds added to the endpoint's probe times after its reads were delayed or stale, which a probe may not reveal.
-    # Cleared by an undelayed read, or by a probe after the `handicapped` backoff ends.
+    # Cleared by an undelayed read, or by a probe after `penalty_backoff` ends.
     read_penalty: float = 0
     penalty_backoff: Backoff = dataclasses.field(default_factory=lambda: Backoff(16))
     # The kinds of call (such as "read" or "write") for which this endpoint has accepted the access token.
@@ -81,7 +82,8 @@ class EndpointStats:
         return max(self.previous_rtt, self.latest_rtt) + self.latency_penalty
 
     def is_usable(self, now: float) -> bool:
-        return self.latest_rtt < math.inf and now >= self.avoid_as_forwarder_until and now >= self.failure_backoff.ends_at
+        return (self.latest_rtt < math.inf and now >= self.avoid_as_forwarder_until
+                and now >= self.failure_backoff.ends_at)
 
     def record_probe(self, result: ProbeResult, now: float) -> None:
         health, rtt = result.health, result.max_rtt

@@ -26,7 +26,7 @@ class ConditionFailed(NoEffect):
 class Compacted(NoEffect):
     """The changes after the requested position were compacted on every endpoint that answered. Scan again."""
 
-    _may_exist_elsewhere = False  # true if some endpoints have not answered, and may still have the changes
+    _may_exist_elsewhere = False  # some endpoints have not answered, and may still have the changes
 
 
 class Unavailable(NoEffect):

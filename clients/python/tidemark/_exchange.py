@@ -14,7 +14,7 @@ from ._session import Session, current_session
 from ._steps import FutureWait, Steps, run, run_async
 
 # After a response has streamed this long, its session may be outdated: the user may have written in a newer request.
-# HTML pages (`_PAGES`) are exempt.
+# HTML pages (`_PAGE_CONTENT_TYPES`) are exempt.
 _STREAM_OUTDATED_SECONDS = 1
 # The longest that a response is delayed for writes in flight. `delete_prefix` can take minutes, and a callback of
 # `update` may itself be waiting for the response.
@@ -22,7 +22,8 @@ _MAX_WRITE_WAIT_SECONDS = 10
 # A write that ends within this time after the response is still visible to the user's next request. The "_pending"
 # cookie lives 5 s longer, so that the write can reach the replicas.
 _LATE_WRITE_SECONDS = PENDING_COOKIE_SECONDS - 5
-_PAGE_CONTENT_TYPES = ("text/html", "application/xhtml+xml", "text/x-component")  # the last type is for React Server Components
+# The last type is for React Server Components.
+_PAGE_CONTENT_TYPES = ("text/html", "application/xhtml+xml", "text/x-component")
 
 
 def _joined_tokens(session: Session) -> str:
@@ -36,7 +37,8 @@ async def _let_tasks_begin() -> None:
 
 
 class Exchange:
-    def __init__(self, cookie: SessionCookie, cookie_header: str, request: Any, method: str, is_websocket: bool) -> None:
+    def __init__(self, cookie: SessionCookie, cookie_header: str, request: Any, method: str,
+                 is_websocket: bool) -> None:
         self.session = cookie.parse_session(cookie_header, request)
         self.is_safe_method = method in ("GET", "HEAD")
         self.is_stream = is_websocket  # true for a WebSocket or an event stream
@@ -46,7 +48,8 @@ class Exchange:
         self.writes_visible_until = math.inf
         self.outer_sets_cookie = False  # whether an enclosing middleware sets the cookie for this request's writes
         self._cookie, self.cookie_header, self._request = cookie, cookie_header, request
-        self._cookie_tokens = {_joined_tokens(self.session)}  # the tokens that the user's cookie has held during this request
+        # The tokens that the user's cookie has held during this request.
+        self._cookie_tokens = {_joined_tokens(self.session)}
         self._outer: Exchange | None = None  # an enclosing request with a separate session, possibly the same user's
         self._is_page = False
         self._headers_sent_at = math.inf

@@ -19,11 +19,10 @@ class Dial:
     address: Address | None = None
     is_connecting = False  # true until the TCP connection is established
     connected_at = -math.inf  # a try that reuses a connection does not set this time
-    # Whether a failure of this try counts against the currently preferred IP family.
-    counts_against_family = True
+    counts_against_family = True  # whether a failure of this try counts against the currently preferred IP family
 
     def __init__(self, addresses_in_use: Collection[Address | None] = ()) -> None:
-        """`taken` lists the addresses at which the same call already has a try in flight."""
+        """`addresses_in_use` lists the addresses at which the same call already has a try in flight."""
         self._addresses_in_use = addresses_in_use
 
     def choose_addresses(self, candidates: list[Address]) -> list[Address]:
@@ -40,7 +39,7 @@ class FamilyFallbacks:
         self._addresses_by_endpoint: dict[Address, list[Address]] = {}
         # The endpoints that have failed since the last address switch or successful call.
         self._failed_endpoints: set[Address] = set()
-        self._is_family_reachable = False  # whether an endpoint has connected to its preferred address since `turn` changed
+        self._is_family_reachable = False  # an endpoint has connected to its preferred address since the last switch
 
     def assign_fallbacks(self, endpoints: list[Address], other_family: list[Address]) -> None:
         # Sorted, because a name server may answer in another order each time.
@@ -49,10 +48,10 @@ class FamilyFallbacks:
                                        for index, endpoint in enumerate(sorted(endpoints)) if other_family}
 
     def addresses_to_try(self, endpoint: Address) -> list[Address]:
-        """Returns the addresses that a new connection of the endpoint `own` tries, in order."""
+        """Returns the addresses that a new connection of the endpoint tries, in order."""
         addresses = self._addresses_by_endpoint.get(endpoint, [endpoint])
-        # Step backwards through the addresses as `turn` grows, because a failed connection may already have tried the
-        # next address.
+        # Step backwards through the addresses as `switch_count` grows, because a failed connection may already have
+        # tried the next address.
         first = -self.switch_count % len(addresses)
         if self._is_family_reachable and len(self._addresses_by_endpoint) > 1:
             # Some endpoint is reachable in this IP family, so offer no fallback address. A fallback could hide from the
@@ -64,8 +63,9 @@ class FamilyFallbacks:
         return endpoint in self._addresses_by_endpoint
 
     def may_reuse_connection(self, endpoint: Address | None, address: Address, switch_count: int) -> bool:
-        """Whether endpoint `own` may reuse a connection to `address`. `turn` is `self.turn` from when it was opened."""
-        return not self._addresses_by_endpoint or (switch_count == self.switch_count and (not endpoint or address in self.addresses_to_try(endpoint)))
+        """`switch_count` is the value that `self.switch_count` had when the connection to `address` was opened."""
+        return (not self._addresses_by_endpoint
+                or (switch_count == self.switch_count and (not endpoint or address in self.addresses_to_try(endpoint))))
 
     def on_preferred_address_connected(self, switch_count: int) -> None:
         self._is_family_reachable |= switch_count == self.switch_count
@@ -74,11 +74,14 @@ class FamilyFallbacks:
         self._failed_endpoints.clear()
 
     def on_request_failed(self, endpoint: Address | None, started_at: float, now: float) -> None:
-        """Records that a request sent at `began` failed. Once all endpoints have failed, each switches addresses."""
+        """Once all endpoints have failed, each switches to its next address."""
         # Ignore requests sent before the last switch of addresses. Otherwise concurrent failures would switch back to
         # the bad address.
         if not endpoint or endpoint not in self._addresses_by_endpoint or started_at < self._switched_at:
             return
         self._failed_endpoints.add(endpoint)
         if self._failed_endpoints.issuperset(self._addresses_by_endpoint):
-            self.switch_count, self._switched_at, self._failed_endpoints, self._is_family_reachable = self.switch_count + 1, now, set(), False
+            self.switch_count = self.switch_count + 1
+            self._switched_at = now
+            self._failed_endpoints = set()
+            self._is_family_reachable = False

@@ -52,12 +52,12 @@ class Response:
 class TransportFailure(NamedTuple):
     error: Exception
     may_be_sent: bool  # whether the request may have reached the server
-    was_reused: bool  # whether the connection was reused, so the server may have closed it while idle
+    was_reused: bool  # if so, the server may have closed the connection while it was idle
 
 
 class _Connection:
     address: Address
-    family_switch_count: int  # the value of `Fallbacks.turn` when the connection was opened
+    family_switch_count: int  # `FamilyFallbacks.switch_count` when the connection was opened
 
     def __init__(self, sock: socket.socket, deadline: float) -> None:
         self.sock = sock
@@ -126,7 +126,8 @@ class _Connection:
         first_head, has_head, rest = data.partition(b"\r\n\r\n")
         if has_head and first_head.startswith((b"HTTP/1.1 2", b"HTTP/1.1 4")):
             headers = Headers(first_head.decode("latin-1"))
-            is_simple = "close" not in headers.lowercase_text and "chunked" not in headers.lowercase_text and first_head[9:12].isdigit()
+            is_simple = ("close" not in headers.lowercase_text and "chunked" not in headers.lowercase_text
+                         and first_head[9:12].isdigit())
             if is_simple and headers.get("content-length") == str(len(rest)):
                 return Response(int(first_head[9:12]), headers, rest), True
         self._input_buffer += data
@@ -193,7 +194,8 @@ class _TlsConnection(_Connection):
 class Endpoint:
     """One address of a node or a load balancer, with this process's connections to that address."""
 
-    def __init__(self, text: str, has_tls: bool, trust_store: TrustStore, max_connections: int, has_token: bool = False) -> None:
+    def __init__(self, text: str, has_tls: bool, trust_store: TrustStore, max_connections: int,
+                 has_token: bool = False) -> None:
         is_url = "://" in text
         self.is_tls_implied = has_token and not is_url and not has_tls  # only http:// sends a token in plain text
         url = urllib.parse.urlsplit(text if is_url else f"{'https' if has_tls or has_token else 'http'}://{text}")
@@ -214,9 +216,9 @@ class Endpoint:
         self.address = address  # if None, the host name's first address is used
         self._idle_connections = collections.deque[tuple[float, _Connection]](maxlen=self._max_connections)
         self.connection_permits = Semaphore(self._max_connections)
-        self.failure_counts = [0, 0]  # counts of failed reads and of failed writes
+        self.failure_counts = [0, 0]  # of reads and of writes
         self.hang_detectors = HangDetector(), HangDetector()  # for reads and for writes
-        self.checked_switch_count = 0  # the value of `Fallbacks.turn` when a call last checked the endpoint's cluster
+        self.checked_switch_count = 0  # `FamilyFallbacks.switch_count` when a call last checked the endpoint's cluster
 
     def copy_for(self, address: Address | None) -> "Endpoint":
         """Returns a copy of this endpoint for `address`, with separate connections."""
@@ -236,7 +238,8 @@ class Endpoint:
         self._idle_connections.clear()
 
     def exchange(self, method: str, target: str, headers: dict[str, str], body: bytes | None, deadline: float,
-                 dial: Dial | None = None, on_send: Callable[[], object] | None = None) -> Steps[Response | TransportFailure]:
+                 dial: Dial | None = None,
+                 on_send: Callable[[], object] | None = None) -> Steps[Response | TransportFailure]:
         head = f"{method} {self._path_prefix}{target} HTTP/1.1\r\nHost: {self._authority}\r\n"
         for name, value in headers.items():
             head += f"{name}: {value}\r\n"
@@ -277,7 +280,8 @@ class Endpoint:
                 idle_since, connection = self._idle_connections.pop()
             except IndexError:
                 return None
-            may_reuse = self.resolver.fallbacks.may_reuse_connection(self.address, connection.address, connection.family_switch_count)
+            may_reuse = self.resolver.fallbacks.may_reuse_connection(self.address, connection.address,
+                                                                     connection.family_switch_count)
             if may_reuse and time.monotonic() - idle_since < _MAX_IDLE_SECONDS and not connection.has_input():
                 return connection
 

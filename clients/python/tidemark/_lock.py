@@ -45,17 +45,17 @@ from ._steps import FutureWait, Pause, PerProcess, Steps, run
 from ._waiting import Cancelled, Canceller, Semaphore
 
 _log = logging.getLogger("tidemark")
-_TRUSTED_TTL_FRACTION = 0.9  # fraction of the TTL to rely on, because the local clock may run slower than the leader's
+_TRUSTED_TTL_FRACTION = 0.9  # the local clock may run slower than the leader's
 # A renewal changes the lock's version, which makes a transaction under the lock retry. The next renewal waits for that
 # retry, until this fraction of the TTL has passed.
 _LATEST_RENEWAL_TTL_FRACTION = 2 / 3
 _RETRY_PAUSE_SECONDS = 0.05
-_POLL_MAX_STALENESS_SECONDS = 1  # staleness bound in seconds when polling for a lock's release
+_POLL_MAX_STALENESS_SECONDS = 1  # when polling for a lock's release
 _GRACE_SECONDS = 3  # time allowed for the final read after a wait times out, and for lock releases at exit
 _MAX_ATTEMPTS_AFTER_TIMEOUT = 3
 _OUTAGE_ERRORS = (Unavailable, MayHaveHappened)
 
-_pending_releases = PerProcess(set[concurrent.futures.Future[None]])  # the lock releases in progress
+_pending_releases = PerProcess(set[concurrent.futures.Future[None]])
 atexit.register(lambda: concurrent.futures.wait(_pending_releases.get().copy(), _GRACE_SECONDS))
 
 
@@ -103,8 +103,8 @@ class Lease:
         self._version: str | None = None  # the lock key's version as last seen; None if the key was not ours
         self._is_write_in_doubt = False  # whether a write with an unknown outcome may have changed the key's version
         self._renewal_sent_at = 0.0  # when the last successful acquisition or renewal was sent
-        self._loss_reason: str | None = None  # why the lock may have been lost
-        self._renewal_canceller = Canceller()  # stops the renewals
+        self._loss_reason: str | None = None
+        self._renewal_canceller = Canceller()
         self._release_requested: concurrent.futures.Future[None] = concurrent.futures.Future()
         self._release_finished: concurrent.futures.Future[None] = concurrent.futures.Future()
         self._loss_waiters: set[concurrent.futures.Future[None]] = set()
@@ -292,8 +292,8 @@ class Lease:
 
         def poll_changes(since: str | None, max_staleness: float, long_poll_seconds: float) -> Steps[Reply]:
             return self._operations.fetch_page(
-                "/v1/changes", session, max_staleness, long_poll_seconds, max(deadline - _now() - long_poll_seconds, 1), key=self.name,
-                since=since, keys_only=True, max_wait_ms=math.ceil(long_poll_seconds * 1000))
+                "/v1/changes", session, max_staleness, long_poll_seconds, max(deadline - _now() - long_poll_seconds, 1),
+                key=self.name, since=since, keys_only=True, max_wait_ms=math.ceil(long_poll_seconds * 1000))
 
         try:
             # Get the watch position before reading the key, so that no release is missed in between.
@@ -301,7 +301,8 @@ class Lease:
             if (yield from self._check_if_free(session, max(deadline, _now() + 1))):
                 return True
             while (remaining := deadline - _now()) > 0:
-                page = (yield from poll_changes(page["since"], _POLL_MAX_STALENESS_SECONDS, min(remaining, LONG_POLL_SECONDS))).body
+                page = (yield from poll_changes(page["since"], _POLL_MAX_STALENESS_SECONDS,
+                                                min(remaining, LONG_POLL_SECONDS))).body
                 if page["changes"] and page["changes"][-1]["kind"] != "write":
                     return True
         except (Unavailable, MayHaveHappened, Compacted, HistoryLost):
@@ -346,13 +347,15 @@ class Lease:
         while True:
             if self._version:
                 try:
-                    timed_request = dataclasses.replace(make_request(self._version), timeout=deadline - _now(), is_urgent=True)
+                    timed_request = dataclasses.replace(make_request(self._version), timeout=deadline - _now(),
+                                                        is_urgent=True)
                     return (yield from self._write_lock_key(timed_request, session)).is_ok
                 except ConditionFailed:
                     self._version = None
                 except MayHaveHappened as error:
                     if str(error.reason).startswith(("token_", "outcome_forgotten")):
-                        yield from self._read_lock_key(session, deadline)  # raises HistoryLost if a retry met another cluster
+                        # Raises HistoryLost if a retry met another cluster.
+                        yield from self._read_lock_key(session, deadline)
                     raise
             if self._is_write_in_doubt:
                 yield from self._read_lock_key(session, deadline)

@@ -12,7 +12,7 @@ from ._http import Headers, Response
 from ._session import Token
 from ._writer import Writer
 
-KEY_MISSING_CODE = 20  # the error code of a key that does not exist
+KEY_MISSING_CODE = 20
 # A lookup table is faster than calling `quote`.
 _PERCENT_ENCODED = [urllib.parse.quote(bytes([byte]), safe="") for byte in range(256)]
 _JSON_DECODER = json.JSONDecoder()
@@ -24,7 +24,7 @@ class Request:
     target: str
     body: bytes | None = None
     is_write: bool = False
-    long_poll_seconds: float = 0  # seconds for which the node may delay its reply (long poll)
+    long_poll_seconds: float = 0  # how long the node may delay its reply
     condition_header: dict[str, str] | None = None  # the If-Match or If-None-Match header
     has_position: bool = False  # whether the request has a `since` position, which a node may reject (HistoryLost)
     key: str | None = None  # if set, `target` holds only the query string, which may be empty
@@ -33,9 +33,9 @@ class Request:
     # If true, the request's staleness bound is dropped once a lazy replica (a replica that lags on purpose) has
     # answered this client. The bound would force a fresh read there, and so hide bugs that the lag is meant to expose.
     has_soft_bound: bool = False
-    fails_fast_on_low_level: bool = False  # if true, a cluster whose level is too low refuses the request at once
-    is_registration: bool = False  # whether this request obtains a client id, which is used to deduplicate writes
-    is_reregistration: bool = False  # whether the request asks for a client id after some earlier id was rejected
+    fails_fast_on_low_level: bool = False  # if true, a cluster whose feature level is too low is not retried
+    is_registration: bool = False  # whether the request obtains a client id, with which writes are deduplicated
+    is_reregistration: bool = False  # whether it does so after an earlier id was rejected
     writer: Writer | None = None  # overrides the client's current source of write ids
 
     def url(self) -> str:
@@ -57,7 +57,7 @@ class Reply:
     headers: Headers
     body: Any
     token: Token | None
-    validated_tokens: Sequence[Token] = ()  # the session tokens that the node validated for this reply; `token` supersedes them
+    validated_tokens: Sequence[Token] = ()  # `token` supersedes them
     stale_age: float | None = None
 
 

@@ -20,9 +20,9 @@ from ._steps import FutureWait, Pause, PerProcess, Steps, T, may_start_threads, 
 from ._waiting import Cancelled, Canceller
 
 _log = logging.getLogger("tidemark")
-_CATCH_UP_WAIT_SECONDS = 0.05  # how long a read waits for the copy to catch up before it asks a node
-_LATE_POLLS_TO_WARN = 8  # warn that the staleness bound is too short once this many polls in a row end too late for it
-_OUTAGE_TIMEOUT_SECONDS = 1  # a poll unanswered this long (twice the longest default election timeout) means an outage
+_CATCH_UP_WAIT_SECONDS = 0.05  # after this, a read asks a node instead
+_LATE_POLLS_TO_WARN = 8  # this many polls in a row that end too late mean that the staleness bound is too short
+_OUTAGE_TIMEOUT_SECONDS = 1  # twice the longest default election timeout
 
 
 def _now() -> tuple[float, float]:
@@ -39,7 +39,7 @@ def _serialize(value: Any) -> bytes | None:
 
 
 class _ItemsSnapshot:
-    """A snapshot of the mirrored keys, sorted once and shared by calls of `items`."""
+    """A snapshot of the mirrored keys, sorted once and shared by calls of `MirrorSync.items`."""
 
     def __init__(self, values: dict[str, Any]) -> None:
         self._values = dict(values)
@@ -69,7 +69,7 @@ class _LocalCopy:
         self.values = values  # serialized values; None if the value is unavailable
         self._snapshot: _ItemsSnapshot | None = None
         self.position = position
-        # For each cluster and leader term (`Token.line`), the highest log index that the copy is known to include.
+        # For each cluster and leader term (`Token.lineage`), the highest log index that the copy is known to include.
         self.included_index_by_lineage = {position.lineage: position.log_index}
         self.complete_as_of: tuple[float, float] | None = None  # the copy includes all writes before this time
 
@@ -156,7 +156,8 @@ class MirrorSync:
                 state.has_sync_thread = True
         return state
 
-    def get(self, key: str, default: Any, session: Session, has_user_session: bool, max_age: float | None) -> Steps[Any]:
+    def get(self, key: str, default: Any, session: Session, has_user_session: bool,
+            max_age: float | None) -> Steps[Any]:
         if not require_str(key, "a key").startswith(self._prefix):
             raise ValueError(f"the key {key!r} lacks the mirror's prefix {self._prefix!r}")
         cached = yield from self._read_from_memory(session, max_age, lambda copy: copy.values.get(key, b""))
@@ -187,7 +188,8 @@ class MirrorSync:
                 copy = self._fresh_copy(state)
                 # Do not wait for a token whose index is below the copy's. If it is from another term, waiting cannot
                 # help: only a read at a node can validate it.
-                if copy and all(copy.includes(token) or token.log_index < copy.position.log_index for token in session._sorted_tokens()):
+                if copy and all(copy.includes(token) or token.log_index < copy.position.log_index
+                                for token in session._sorted_tokens()):
                     return True
             if self.is_closed or time.monotonic() >= deadline:
                 return False
@@ -205,7 +207,8 @@ class MirrorSync:
             return math.inf
         return max(now - then for now, then in zip(_now(), copy.complete_as_of))
 
-    def _read_from_memory(self, session: Session, max_age: float | None, read_copy: Callable[[_LocalCopy], T | None]) -> Steps[T | None]:
+    def _read_from_memory(self, session: Session, max_age: float | None,
+                          read_copy: Callable[[_LocalCopy], T | None]) -> Steps[T | None]:
         # Do not answer from memory if the session's past writes are unknown, as when it has no token and is not "new".
         is_in_doubt, tokens, state = session._is_in_doubt(), session._sorted_tokens(), self.start()
         result = None
@@ -242,7 +245,8 @@ class MirrorSync:
         if copy and not state.is_cut_off and self._max_staleness <= self._age_of(copy) < max_age:
             with contextlib.suppress(Error):
                 session = Session(copy.position.text)
-                yield from self._poll(state, copy, session, self._poll_timing.node_max_staleness, 0, _OUTAGE_TIMEOUT_SECONDS)
+                yield from self._poll(state, copy, session, self._poll_timing.node_max_staleness, 0,
+                                      _OUTAGE_TIMEOUT_SECONDS)
 
     def _catch_up_if_behind(self, state: _ProcessState, tokens: list[Token]) -> concurrent.futures.Future[None] | None:
         """Requests an extra poll if the copy is fresh but behind the session. Returns a future to wait for, or None.
@@ -254,7 +258,8 @@ class MirrorSync:
             if not tokens or not copy or tokens[-1].log_index <= copy.position.log_index or not self._fresh_copy(state):
                 return None
             if not state.is_catching_up:
-                threading.Thread(target=self._run_catch_up_polls, args=(state,), name="tidemark-catch-up", daemon=True).start()
+                threading.Thread(target=self._run_catch_up_polls, args=(state,), name="tidemark-catch-up",
+                                 daemon=True).start()
                 state.is_catching_up = True
             state.next_catch_up = state.next_catch_up or concurrent.futures.Future()
             return None if state.is_catch_up_slow else state.next_catch_up
@@ -269,7 +274,7 @@ class MirrorSync:
             started_at = time.monotonic()
             # A linearizable poll catches up with all waiting reads. It avoids sending their session tokens, of which
             # one may be forged.
-            with contextlib.suppress(Error, Cancelled):  # the `_follow` thread handles errors
+            with contextlib.suppress(Error, Cancelled):  # `_run_sync_loop` handles errors
                 if copy:
                     run(self._canceller.guard(self._poll(state, copy, Session(), 0, 0)))
             state.is_catch_up_slow = time.monotonic() - started_at > _CATCH_UP_WAIT_SECONDS
@@ -282,8 +287,8 @@ class MirrorSync:
                 state.copy.record_validated_tokens(reply)
 
     def _make_scanner(self, session: Session, max_staleness: float, max_age: float | None = None) -> Scanner:
-        return Scanner(self._operations, session, self._prefix, None, None, None, None, False, False, 1000, max_staleness,
-                       max_age)
+        return Scanner(self._operations, session, self._prefix, None, None, None, None, False, False, 1000,
+                       max_staleness, max_age)
 
     def _run_sync_loop(self, state: _ProcessState) -> None:
         session, has_warned = Session(), False
@@ -309,7 +314,9 @@ class MirrorSync:
     def _long_poll(self, state: _ProcessState, copy: _LocalCopy, session: Session) -> Steps[None]:
         # After the initial scan, the copy may be inconsistent until one poll completes. So that poll must not wait for
         # new changes.
-        long_poll_seconds, started_at, age = self._poll_timing.long_poll_seconds if copy.complete_as_of else 0, time.monotonic(), self._age_of(copy)
+        long_poll_seconds = self._poll_timing.long_poll_seconds if copy.complete_as_of else 0
+        started_at = time.monotonic()
+        age = self._age_of(copy)
         page = yield from self._poll(state, copy, session, self._poll_timing.node_max_staleness, long_poll_seconds)
         elapsed = time.monotonic() - started_at
         self._poll_timing.on_poll_finished(page["complete"], elapsed - long_poll_seconds)
@@ -328,13 +335,13 @@ class MirrorSync:
             values.update((item["key"], _serialize(item.get("value"))) for item in page)
         return _LocalCopy(values, Token.parse(scanner.since or ""))
 
-    def _poll(self, state: _ProcessState, copy: _LocalCopy, session: Session, max_staleness: float, long_poll_seconds: float,
-              timeout: float = math.inf) -> Steps[dict[str, Any]]:
+    def _poll(self, state: _ProcessState, copy: _LocalCopy, session: Session, max_staleness: float,
+              long_poll_seconds: float, timeout: float = math.inf) -> Steps[dict[str, Any]]:
         since, (monotonic, wall) = copy.position, _now()
         try:
-            reply = yield from self._operations.fetch_page(
-                "/v1/changes", session, max_staleness, long_poll_seconds, timeout, prefix=self._prefix, since=since.text,
-                max_wait_ms=round(long_poll_seconds * 1000))
+            reply = yield from self._operations.fetch_page("/v1/changes", session, max_staleness, long_poll_seconds,
+                                                           timeout, prefix=self._prefix, since=since.text,
+                                                           max_wait_ms=round(long_poll_seconds * 1000))
         except Error as error:
             # A rejected request, for example with a revoked access token, does not count as an outage.
             state.is_cut_off = isinstance(error, Unavailable)

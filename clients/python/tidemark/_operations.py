@@ -39,7 +39,7 @@ from ._steps import Await, Pause, Steps, T
 from ._waiting import Cancelled, Canceller, with_timeout
 
 _log = logging.getLogger("tidemark")
-LONG_POLL_SECONDS = 5  # the duration of a long poll; detecting a hung node takes at least this long
+LONG_POLL_SECONDS = 5  # detecting a hung node takes at least this long
 _RETRY_PAUSE_SECONDS = 0.2
 _DELETE_BATCH_KEYS = 1000
 # How long a linearizable read waits for a leader: longer than an election and the default staleness bound.
@@ -159,7 +159,8 @@ def entry_of(key: str, reply: Reply) -> Entry | None:
         return None
     ttl, served_by = reply.headers.get("tidemark-ttl-ms"), reply.headers.get("tidemark-served-by")
     seconds = int(ttl) / 1000 if ttl else None
-    return Entry(key, reply.body, _version_from_etag(reply), seconds, urllib.parse.unquote(served_by) or None, reply.stale_age)
+    return Entry(key, reply.body, _version_from_etag(reply), seconds, urllib.parse.unquote(served_by) or None,
+                 reply.stale_age)
 
 
 def _stale_age_of(request: Request, reply: Reply) -> float | None:
@@ -185,8 +186,8 @@ def _as_linearizable(request: Request) -> Request:
 def put_request(key: str, value: Any, ttl: Duration | None, if_version: str | int | None,
                 if_absent: bool = False) -> Request:
     target = "" if ttl is None else f"?ttl_ms={to_milliseconds(ttl, 'ttl')}"
-    return Request("PUT", target, encode_json(value), is_write=True, condition_header=_condition_header(if_version, if_absent),
-                   key=_require_key(key))
+    return Request("PUT", target, encode_json(value), is_write=True,
+                   condition_header=_condition_header(if_version, if_absent), key=_require_key(key))
 
 
 def delete_request(key: str, if_version: str | int | None) -> Request:
@@ -237,14 +238,15 @@ class Operations:
         # Wait longer at a lazy (test) replica, so that tests do not depend on the machine's speed.
         seconds = max(_LEADER_WAIT_SECONDS, self.caller.timeout / 5 if self.caller.has_seen_lazy_replica else 0)
         with contextlib.suppress(Unavailable):
-            # Limit the time with `within`, because a request timeout would count as a failure of the endpoint.
+            # Limit the time with `with_timeout`, because a request timeout would count as a failure of the endpoint.
             return (yield from with_timeout(seconds, self.caller.call(_as_linearizable(request), session)))
         reply = yield from self._fetch_with_token(request, session, max_age)
         self._is_outage = _stale_age_of(request, reply) is not None
         return reply
 
     def _fetch_with_token(self, request: Request, session: Session, max_age: float | None) -> Steps[Reply]:
-        return self.caller.call(request, session) if max_age is None else self._fetch_allowing_stale(request, session, max_age)
+        return (self.caller.call(request, session) if max_age is None
+                else self._fetch_allowing_stale(request, session, max_age))
 
     def _fetch_allowing_stale(self, request: Request, session: Session, max_age: float) -> Steps[Reply]:
         option = f"stale_if_error_ms={'any' if max_age == math.inf else round(max_age * 1000)}"
@@ -283,13 +285,15 @@ class Operations:
     def put(self, key: str, value: Any, ttl: Duration | None, if_version: str | int | None, if_absent: bool,
             session: Session) -> Steps[Entry]:
         reply = yield from self.write(put_request(key, value, ttl, if_version, if_absent), session)
-        return Entry(key, value, _version_from_etag(reply), ttl.total_seconds() if isinstance(ttl, datetime.timedelta) else ttl)
+        return Entry(key, value, _version_from_etag(reply),
+                     ttl.total_seconds() if isinstance(ttl, datetime.timedelta) else ttl)
 
     def delete(self, key: str, if_version: str | int | None, session: Session) -> Steps[bool]:
         return (yield from self.write(delete_request(key, if_version), session)).is_ok
 
     def txn(self, operations: Iterable[Sequence[Any]], session: Session) -> Steps[list[list[Any]]]:
-        request = Request("POST", "/v1/txn", encode_json({"txn": list(map(_with_ttl_in_ms, operations))}), is_write=True)
+        request = Request("POST", "/v1/txn", encode_json({"txn": list(map(_with_ttl_in_ms, operations))}),
+                          is_write=True)
         return (yield from self.write(request, session)).body["txn"]
 
     def increment(self, key: str, by: int, ttl: Duration | None, session: Session) -> Steps[int]:
@@ -301,7 +305,8 @@ class Operations:
         return (yield from self._txn_with_ttl(operations, 1, session))[0][2]
 
     def expire(self, key: str, ttl: Duration, session: Session) -> Steps[bool]:
-        result, = yield from self._txn_with_ttl([("set_ttl", _require_key(key), to_milliseconds(ttl, "ttl"))], 0, session)
+        result, = yield from self._txn_with_ttl([("set_ttl", _require_key(key), to_milliseconds(ttl, "ttl"))], 0,
+                                                session)
         return len(result) > 2
 
     def _txn_with_ttl(self, operations: Iterable[Sequence[Any]], ttl_position: int,
@@ -354,7 +359,8 @@ class Operations:
         version = expected_version(entry.key, entry)
         body = encode_json({"txn": [("if_index", entry.key, entry.mod_index), ("w_keep_ttl", entry.key, value)]})
         try:
-            yield from self.write(Request("POST", "/v1/txn", body, is_write=True, fails_fast_on_low_level=True), session)
+            yield from self.write(Request("POST", "/v1/txn", body, is_write=True, fails_fast_on_low_level=True),
+                                  session)
         except (NoEffect, MayHaveHappened) as error:
             # The operation needs cluster level 5, and a value that fits into a transaction. Otherwise write the
             # remaining TTL again, which extends it a little.
@@ -412,8 +418,8 @@ class Operations:
     def fetch_page(self, path: str, session: Session, max_staleness: Duration | None, long_poll_seconds: float = 0,
                    timeout: float = math.inf, stale_if_error: MaxAge = None, **query: Any) -> Steps[Reply]:
         target = build_target(path, max_staleness_ms=self.max_staleness_ms(max_staleness), **query)
-        request = Request("GET", target, long_poll_seconds=long_poll_seconds, has_position=bool(query.get("since")), timeout=timeout,
-                          has_soft_bound=isinstance(max_staleness, SoftBound))
+        request = Request("GET", target, long_poll_seconds=long_poll_seconds, has_position=bool(query.get("since")),
+                          timeout=timeout, has_soft_bound=isinstance(max_staleness, SoftBound))
         reply = yield from self._fetch(request, session, stale_if_error)
         if not isinstance(reply.body, dict) or "since" not in reply.body:
             raise NoEffect(f"the answer to GET {path} is not a node's")
@@ -449,7 +455,7 @@ class Scanner:
         if not prefix:
             prefix = "" if start is None and end is None else None
         self.since: str | None = None
-        self.last_reply: Reply | None = None  # the reply for the latest page
+        self.last_reply: Reply | None = None
         self._operations, self._session, self._max_staleness = operations, session, max_staleness
         self._max_age = max_age_seconds(stale_if_error)
         self._query: dict[str, Any] = {
@@ -457,7 +463,7 @@ class Scanner:
         self._page_query: dict[str, Any] = {"after": after}
         self._remaining, self._page_size, self._has_more = limit, page_size, limit != 0
         self._buffered_entries: collections.deque[Entry] = collections.deque()
-        self._last_key: Any = None  # the last key that was received
+        self._last_key: Any = None
 
     def _is_unseen(self, key: Any) -> bool:
         # Skip keys already received. A node resends some if the key at which the last page ended was deleted.
@@ -575,7 +581,8 @@ class Watcher:
         for change, next_change in zip(changes, [*changes[1:], None]):
             if next_change is None or next_change["index"] != change["index"]:
                 since = change["since"]
-            self._buffered_changes.append(Change(change["kind"], change["key"], change.get("value"), "value" in change, change["index"], since))
+            self._buffered_changes.append(Change(change["kind"], change["key"], change.get("value"), "value" in change,
+                                                 change["index"], since))
         self._poll_position, self._has_answer = page["since"], True
         if not changes:
             self.since = self._poll_position

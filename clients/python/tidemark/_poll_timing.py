@@ -3,9 +3,11 @@
 import math
 import time
 
-_MAX_NODE_QUARTERS = 3
+_MAX_NODE_QUARTERS = 3  # of the staleness bound; the polls need the rest
 _MAX_POLL_WAIT_SECONDS = 5
-_MIN_COOLDOWN_SECONDS, _MAX_COOLDOWN_SECONDS = 10, 600
+# The cooldown is how long the node keeps a larger share. It grows if taking the share back has soon failed.
+_MIN_COOLDOWN_SECONDS = 10
+_MAX_COOLDOWN_SECONDS = 600
 
 
 class PollTiming:

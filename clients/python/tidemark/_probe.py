@@ -12,16 +12,17 @@ from ._endpoint_stats import Health, ProbeResult
 from ._http import Endpoint, Response, TransportFailure
 from ._steps import SocketWait, Task
 
-_KERNEL_TICK_SECONDS = 0.005
+_KERNEL_TICK_SECONDS = 0.005  # the kernel counts the time since the last input only in ticks
 
 
 def parse_probe_response(response: Response, prefers_nearest: bool) -> ProbeResult:
-    """Converts a response from /readyz to an Answer. The caller fills in the round-trip times."""
+    """Converts a response from /readyz to a ProbeResult. The caller fills in the round-trip times."""
     get_header = response.headers.get
     # A proxy that does not forward /readyz may answer 404. So in "ordered" routing mode, any status below 500 counts as
     # ready. Otherwise the client would never fail back to such a proxy.
     is_ready = response.status == 200 or (not prefers_nearest and response.status < 500)
-    health: Health = "unready" if not is_ready else "stale" if prefers_nearest and get_header("tidemark-stale") else "ready"
+    health: Health = ("unready" if not is_ready
+                      else "stale" if prefers_nearest and get_header("tidemark-stale") else "ready")
     cluster = get_header("tidemark-cluster")
     return ProbeResult(health, cluster=cluster if re.fullmatch("[0-9a-f]+", cluster) else None,
                        has_leader=bool(get_header("tidemark-leader")) and health != "stale",
@@ -66,10 +67,11 @@ class Probe:
             self.task.time_out()
 
     def result(self, prefers_nearest: bool, was_read_at_once: bool) -> ProbeResult:
-        """Returns the finished probe's result. `is_exact` means that the response was read as soon as it arrived."""
+        """Call this after the probe has finished. `was_read_at_once` means that its response was read on arrival."""
         if not isinstance(self.task.result, Response):
             return ProbeResult("silent")
         max_rtt = max(self._clock() - self._read_delay - self._sent_at[0], 0)
         min_rtt = max_rtt if was_read_at_once else min(self.last_seen_pending_at - self._sent_at[0], max_rtt)
         parsed = parse_probe_response(self.task.result, prefers_nearest)
-        return parsed._replace(min_rtt=min_rtt, max_rtt=max_rtt, is_connection_closed=not self.endpoint.has_idle_connection)
+        return parsed._replace(min_rtt=min_rtt, max_rtt=max_rtt,
+                               is_connection_closed=not self.endpoint.has_idle_connection)

@@ -1,10 +1,10 @@
 """Decides which endpoints to probe, so that the cost of probing is bounded however many endpoints there are.
 
 An endpoint is "watched" while the client keeps a probe connection to it open. Watched endpoints are probed in every
-round. Occasionally the client also probes ("visits") an unwatched endpoint. If too many endpoints are watched after
-a visit, the client stops watching the least useful endpoint.
+round. Occasionally the client also sends an extra probe to an unwatched endpoint. If too many endpoints are watched
+after that, the client stops watching the least useful endpoint.
 
-The first round is an exception, and probes all candidates. If there are at most _MAX_WATCHED, so does every round.
+The first round probes all candidates. If there are at most _MAX_WATCHED_ENDPOINTS, so does every round.
 """
 
 import math
@@ -13,7 +13,7 @@ from collections.abc import Callable
 from ._endpoint_stats import RTT_TOLERANCE_SECONDS, Backoff, EndpointStats, ProbeResult
 
 _MAX_WATCHED_ENDPOINTS = 5
-_CONNECT_INTERVAL_SECONDS = 11
+_CONNECT_INTERVAL_SECONDS = 11  # a handshake costs a node far more than a probe
 _RECONNECT_BACKOFF_SECONDS = 4
 
 
@@ -24,7 +24,7 @@ class ProbePlan:
         self._next_connect_at = -math.inf
         self._extra_probe_count = 0
         self._last_probed_at: dict[EndpointStats, float] = {}
-        self._reconnect_backoffs: dict[EndpointStats, Backoff] = {}  # backoffs for reconnecting to endpoints that are not ready
+        self._reconnect_backoffs: dict[EndpointStats, Backoff] = {}  # of endpoints that are not ready
 
     def remove_endpoint(self, endpoint: EndpointStats) -> None:
         self.watched.discard(endpoint)
@@ -40,7 +40,8 @@ class ProbePlan:
         if len(candidates) <= _MAX_WATCHED_ENDPOINTS:
             return candidates
         due = {endpoint for endpoint in candidates
-               if endpoint is current or endpoint in self.watched or not (endpoint.was_probed or endpoint in self._last_probed_at)}
+               if endpoint is current or endpoint in self.watched
+               or not (endpoint.was_probed or endpoint in self._last_probed_at)}
         is_connecting = not due <= self.watched
         extra_probes = int(not is_connecting and now >= self._next_connect_at)
         if not current.is_ready:
@@ -52,8 +53,8 @@ class ProbePlan:
         self._last_probed_at.update(dict.fromkeys(due, now))
         return [endpoint for endpoint in candidates if endpoint in due]
 
-    def on_probe_result(self, endpoint: EndpointStats, result: ProbeResult, current: EndpointStats, is_usable: Callable[[EndpointStats], bool],
-                        now: float) -> list[EndpointStats]:
+    def on_probe_result(self, endpoint: EndpointStats, result: ProbeResult, current: EndpointStats,
+                        is_usable: Callable[[EndpointStats], bool], now: float) -> list[EndpointStats]:
         """Records a probe's result. Returns the endpoints whose probe connections the caller should close."""
         if result.health == "silent" or result.is_connection_closed:
             self.watched.discard(endpoint)
@@ -82,7 +83,7 @@ class ProbePlan:
         return backoff is not None
 
     def _choose_extra_probe(self, unwatched: list[EndpointStats], current: EndpointStats) -> EndpointStats:
-        """Picks an endpoint to probe from `others`, the endpoints that have no open probe connection.
+        """Picks one of the endpoints that have no open probe connection.
 
         Every second pick prefers endpoints that may be faster than the current one (in "nearest" mode) or are listed
         first.
@@ -94,7 +95,8 @@ class ProbePlan:
         elif self._extra_probe_count % 2:
             first_rank = min(endpoint.rank for endpoint in unwatched)
             unwatched = [endpoint for endpoint in unwatched if endpoint.rank == first_rank]
-        return min(unwatched, key=lambda endpoint: (self._last_probed_at.get(endpoint, -math.inf), endpoint.tie_breaker, endpoint.id))
+        return min(unwatched, key=lambda endpoint: (
+            self._last_probed_at.get(endpoint, -math.inf), endpoint.tie_breaker, endpoint.id))
 
     def _find_least_useful(self, current: EndpointStats, is_usable: Callable[[EndpointStats], bool]) -> EndpointStats:
         others = self.watched - {current}
@@ -103,4 +105,5 @@ class ProbePlan:
         if unusable := [endpoint for endpoint in others if not is_usable(endpoint)]:
             return max(unusable, key=lambda endpoint: (endpoint.min_rtt, endpoint.tie_breaker, endpoint.id))
         near_latency = min(endpoint.best_latency for endpoint in others) + RTT_TOLERANCE_SECONDS
-        return max(others, key=lambda endpoint: (max(endpoint.best_latency, near_latency), endpoint.tie_breaker, endpoint.id))
+        return max(others,
+                   key=lambda endpoint: (max(endpoint.best_latency, near_latency), endpoint.tie_breaker, endpoint.id))

@@ -11,8 +11,9 @@ from ._fallbacks import Address, FamilyFallbacks
 from ._steps import FutureWait, PerProcess, Steps, may_start_threads
 
 _Lookup = concurrent.futures.Future[Exception | None]
-_LOOKUP_INTERVAL_SECONDS, _MIN_LOOKUP_INTERVAL_SECONDS = 50, 1
-_MAX_CONFIRM_WAIT_SECONDS = 0.25
+_LOOKUP_INTERVAL_SECONDS = 50
+_MIN_LOOKUP_INTERVAL_SECONDS = 1  # failures and new connections cause earlier lookups, but not more often than this
+_MAX_CONFIRM_WAIT_SECONDS = 0.25  # short, so that a slow name server does not hold up new connections
 
 
 class Resolver:
@@ -64,7 +65,8 @@ class Resolver:
             return
         if now >= self.last_lookup_at + _MIN_LOOKUP_INTERVAL_SECONDS and not self.pending_lookup:
             self.start_lookup(now)
-        wait_seconds = min(self.last_lookup_at + _MAX_CONFIRM_WAIT_SECONDS - now, _MAX_CONFIRM_WAIT_SECONDS, (deadline - now) / 20)
+        wait_seconds = min(self.last_lookup_at + _MAX_CONFIRM_WAIT_SECONDS - now, _MAX_CONFIRM_WAIT_SECONDS,
+                           (deadline - now) / 20)
         if wait_seconds > 0 and (lookup := self.pending_lookup):
             yield FutureWait(lookup, wait_seconds)
         if address and address not in self.addresses:

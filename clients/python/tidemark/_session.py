@@ -20,7 +20,7 @@ _THREADS_INHERIT_CONTEXT = getattr(sys.flags, "thread_inherit_context", False)
 
 
 class Token(NamedTuple):
-    log_index: int  # the log index
+    log_index: int
     lineage: str  # identifies the cluster and leader term; indexes are comparable only if this is equal
     text: str
 
@@ -63,9 +63,10 @@ class Session:
         self._substitute: Session | None = None
         self._stale_age: float | None = None
         self._web_request: WebRequest | None = None
-        self._pending_writes: set[concurrent.futures.Future[None]] = set()  # one future per call in flight that may write
-        # `_doubts` counts the times that the session may have made a write that its tokens do not cover. `_settled` is
-        # how many of those a later linearizable reply has covered.
+        # One future per call in flight that may write.
+        self._pending_writes: set[concurrent.futures.Future[None]] = set()
+        # `_doubt_count` counts the times that the session may have made a write that its tokens do not cover.
+        # `_resolved_doubt_count` is how many of those a later linearizable reply has covered.
         self._doubt_count = self._resolved_doubt_count = 0
         # One token per leader term. Concurrent replies can carry tokens of different terms, and only a node can tell
         # which is newer.
@@ -177,7 +178,7 @@ class Session:
             return sorted(self._tokens_by_lineage.values())
 
     def _add_token(self, superseded: Iterable[Token], token: Token) -> None:
-        """Adds `token` to the session, replacing the tokens in `covered`, which it supersedes."""
+        """Adds `token` to the session, in place of the tokens in `superseded`."""
         with self._lock:
             for old in superseded:
                 if old.lineage != token.lineage and self._tokens_by_lineage.get(old.lineage) == old:
@@ -203,11 +204,13 @@ class _SessionBinding(NamedTuple):
     thread: threading.Thread | None
 
 
-_CURRENT_BINDING: contextvars.ContextVar[_SessionBinding | None] = contextvars.ContextVar("tidemark.session", default=None)
+_CURRENT_BINDING: contextvars.ContextVar[_SessionBinding | None] = contextvars.ContextVar(
+    "tidemark.session", default=None)
 
 
 def set_current_session(new_session: Session) -> contextvars.Token:
-    return _CURRENT_BINDING.set(_SessionBinding(new_session, threading.current_thread() if _THREADS_INHERIT_CONTEXT else None))
+    return _CURRENT_BINDING.set(
+        _SessionBinding(new_session, threading.current_thread() if _THREADS_INHERIT_CONTEXT else None))
 
 
 def _is_running_in(context: contextvars.Context) -> bool:

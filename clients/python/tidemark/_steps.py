@@ -15,7 +15,7 @@ T = TypeVar("T")
 
 
 class SocketWait(NamedTuple):
-    """A request to wait for sockets. The result is whether `sock` or one of `others` became ready in time."""
+    """A request to wait for sockets. The result is whether `sock` or one of `other_sockets` became ready in time."""
 
     sock: socket.socket
     for_writing: bool
@@ -47,8 +47,10 @@ def poll_sockets(sock: socket.socket, for_writing: bool, seconds: float,
                  other_sockets: Sequence[tuple[socket.socket, bool]] = ()) -> bool:
     if not hasattr(select, "poll"):  # on Windows
         for_writing_by_socket = dict([(sock, for_writing), *other_sockets])
-        return any(select.select([candidate for candidate in for_writing_by_socket if not for_writing_by_socket[candidate]], [candidate for candidate in for_writing_by_socket if for_writing_by_socket[candidate]],
-                                 list(for_writing_by_socket), seconds))
+        return any(select.select(
+            [candidate for candidate in for_writing_by_socket if not for_writing_by_socket[candidate]],
+            [candidate for candidate in for_writing_by_socket if for_writing_by_socket[candidate]],
+            list(for_writing_by_socket), seconds))
     # Use poll: select fails on high descriptors, and epoll needs a descriptor of its own.
     poll = select.poll()
     poll.register(sock, select.POLLOUT if for_writing else select.POLLIN)
@@ -62,7 +64,7 @@ class Task(Generic[T]):
 
     __slots__ = ("_steps", "result", "wait_ends_at", "waiting_for")
     result: T
-    waiting_for: SocketWait | Pause | FutureWait | Await | None  # what the task is waiting for; None once it has finished
+    waiting_for: SocketWait | Pause | FutureWait | Await | None  # None once the task has finished
 
     def __init__(self, steps: Steps[T]) -> None:
         self._steps = steps
@@ -100,7 +102,8 @@ def wait_for_any_task(tasks: Sequence[Task], seconds: float) -> SocketWait | Pau
     seconds = max(seconds, 0)
     if len(tasks) == 1 and isinstance(step := tasks[0].waiting_for, FutureWait):
         return FutureWait(step.future, min(seconds, max(tasks[0].wait_ends_at - time.monotonic(), 0)))
-    sockets = [(task.waiting_for.sock, task.waiting_for.for_writing) for task in tasks if isinstance(task.waiting_for, SocketWait)]
+    sockets = [(task.waiting_for.sock, task.waiting_for.for_writing)
+               for task in tasks if isinstance(task.waiting_for, SocketWait)]
     if len(sockets) < len(tasks):
         seconds = min(seconds, 0.002)  # a thread cannot wait for a future and a socket at once
     return SocketWait(*sockets[0], seconds, sockets[1:]) if sockets else Pause(seconds)

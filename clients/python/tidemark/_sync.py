@@ -187,8 +187,8 @@ class Client(BaseClient):
              page_size: int = 1000, max_staleness: Duration | None = None, stale_if_error: MaxAge = None,
              session: Session | None = None) -> Scan:
         """Iterates over a prefix or the range [start, end). Each page is at least as recent as the previous one."""
-        return Scan(Scanner(self._operations, resolve_session(session), prefix, start, end, after, limit, reverse, keys_only,
-                            page_size, max_staleness, stale_if_error))
+        return Scan(Scanner(self._operations, resolve_session(session), prefix, start, end, after, limit, reverse,
+                            keys_only, page_size, max_staleness, stale_if_error))
 
     def changes(self, prefix: str | None = None, *, key: str | None = None, since: str | None = None,
                 keys_only: bool = False, max_staleness: Duration | None = None,
@@ -214,7 +214,8 @@ class Client(BaseClient):
         return _LockContext(lambda: self._hold_lock(name, ttl, timeout, session))
 
     @contextlib.contextmanager
-    def _hold_lock(self, name: str, ttl: Duration, timeout: Duration | None, session: Session | None) -> Iterator[HeldLock]:
+    def _hold_lock(self, name: str, ttl: Duration, timeout: Duration | None,
+                   session: Session | None) -> Iterator[HeldLock]:
         lease = Lease(self._operations, self._locks.get(), name, ttl)
         try:
             run(lease.acquire(timeout, resolve_session(session)))

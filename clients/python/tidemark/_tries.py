@@ -41,7 +41,7 @@ class Tries:
 
     def __init__(self, manager: EndpointManager, attempts: Attempts, is_write: bool) -> None:
         self._manager, self.attempts, self._is_write = manager, attempts, is_write
-        self.pending: list[Try] = []  # the tries in flight, oldest first
+        self.pending: list[Try] = []  # oldest first
         self._is_probing = False
         self._dial_check_at = math.nan
 
@@ -52,15 +52,18 @@ class Tries:
     def choose_target(self, now: float) -> tuple[int, Endpoint, bool] | None:
         """Returns (endpoint id, endpoint, whether to use its other IP family) for a try to start now, or None."""
         manager, attempts = self._manager, self.attempts
-        if attempts.next_attempt_at == self._dial_check_at and self.pending and now < self.pending[-1].attempt.overdue_at:
+        if (attempts.next_attempt_at == self._dial_check_at and self.pending
+                and now < self.pending[-1].attempt.overdue_at):
             return self._choose_fallback(self.pending[-1], now)
-        if self.pending and manager.should_wait_for_lookup(self.pending[-1].endpoint, now - self.pending[-1].attempt.started_at):
+        if self.pending and manager.should_wait_for_lookup(self.pending[-1].endpoint,
+                                                           now - self.pending[-1].attempt.started_at):
             attempts.next_attempt_at = now + 0.005
             return None
         if now >= manager.next_poll_at:
             self.stop_probing()
             self._is_probing = manager.try_start_probing()
-        if attempts.next_attempt_at == -math.inf and (endpoint := manager.endpoints.get(current_id := manager.router.current_endpoint)):
+        if (attempts.next_attempt_at == -math.inf
+                and (endpoint := manager.endpoints.get(current_id := manager.router.current_endpoint))):
             return current_id, endpoint, False  # a call's first request goes to the current endpoint, without the lock
         manager.sync_with_dns()
         with manager.locked_router():
@@ -86,7 +89,8 @@ class Tries:
             new_try.attempt.overdue_at = self.attempts.next_attempt_at = self.pending[-1].attempt.overdue_at
         self.pending.append(new_try)
         resolver, now = new_try.endpoint.resolver, new_try.attempt.started_at
-        self.attempts.reserve_last_round(new_try.attempt, resolver.fallbacks.has_fallback(new_try.endpoint.address), now)
+        self.attempts.reserve_last_round(new_try.attempt,
+                                         resolver.fallbacks.has_fallback(new_try.endpoint.address), now)
         if new_try.dial.is_connecting and not resolver.is_ip_literal:
             self._schedule_dial_check(now)
 
@@ -106,9 +110,11 @@ class Tries:
             self._schedule_dial_check(now)
             return None
         candidates = endpoint.resolver.fallbacks.addresses_to_try(endpoint.address or endpoint.resolver.addresses[0])
-        return (slow_try.attempt.endpoint_id, endpoint, True) if set(candidates) - set(self.addresses_in_use(now)) else None
+        return ((slow_try.attempt.endpoint_id, endpoint, True)
+                if set(candidates) - set(self.addresses_in_use(now)) else None)
 
-    def acquire_permit(self, endpoint_id: int, endpoint: Endpoint, timeout: float, deadline: float) -> Steps[bool | None]:
+    def acquire_permit(self, endpoint_id: int, endpoint: Endpoint, timeout: float,
+                       deadline: float) -> Steps[bool | None]:
         """Waits for a free connection. Called when all connections to the endpoint are busy.
 
         Returns True if a connection became free, False if the deadline passed, and None if the caller should choose an
@@ -129,15 +135,17 @@ class Tries:
                 self.attempts.on_attempt_replaced(pending_try.attempt, pending_try.cancel())
                 self.pending.remove(pending_try)
             return True
-        self.cancel_pending()  # cancel the call's open tries first, because they hold connection permits
+        self.cancel_pending()  # cancel the call's pending tries first, because they hold connection permits
         self.stop_probing()
-        failure_count, was_current = endpoint.failure_counts[self._is_write], manager.router.current_endpoint == endpoint_id
+        failure_count = endpoint.failure_counts[self._is_write]
+        was_current = manager.router.current_endpoint == endpoint_id
         if not (yield from endpoint.connection_permits.acquire(deadline)):
             return False
         # If the endpoint failed while this call was waiting, choose an endpoint again. Otherwise every waiting call
         # would be sent to the failed endpoint and time out.
         has_failed = failure_count != endpoint.failure_counts[self._is_write] and len(manager.endpoints) > 1
-        has_switched_away = (was_current and manager.router.current_endpoint != endpoint_id) or manager.router.other_cluster_of(endpoint_id)
+        has_switched_away = ((was_current and manager.router.current_endpoint != endpoint_id)
+                             or manager.router.other_cluster_of(endpoint_id))
         if (now := manager.clock()) < deadline and not has_failed and not has_switched_away:
             return True
         endpoint.connection_permits.release()
@@ -146,7 +154,8 @@ class Tries:
 
     def _replaceable_at(self, tries: list[Try], timeout: float) -> float:
         """Returns when these tries may be cancelled and resent. Connecting and replying each get half the timeout."""
-        if sent_at := [max(pending_try.attempt.started_at, pending_try.dial.connected_at) for pending_try in tries if not pending_try.dial.is_connecting]:
+        if sent_at := [max(pending_try.attempt.started_at, pending_try.dial.connected_at)
+                       for pending_try in tries if not pending_try.dial.is_connecting]:
             return min(sent_at) + timeout / 2
         return min(tries[0].attempt.started_at + timeout / 2, self.attempts.last_round_at)
 
@@ -165,7 +174,8 @@ class Tries:
                 self.stop_probing()
             if self._is_probing:
                 yield from self._manager.wait_with_probes([pending_try.task for pending_try in self.pending], remaining)
-            elif len(self.pending) == 1 and isinstance(step := self.pending[0].task.waiting_for, SocketWait):  # the usual case
+            elif len(self.pending) == 1 and isinstance(step := self.pending[0].task.waiting_for, SocketWait):
+                # This is the usual case.
                 if not (yield SocketWait(step.sock, step.for_writing, remaining)):
                     return None
                 self.pending[0].task.resume(True)
@@ -182,7 +192,8 @@ class Tries:
             self._is_probing = False
             self._manager.stop_probing()
 
-    def on_try_ended(self, ended_try: Try, outcome: AttemptOutcome, may_have_effect: bool, retry_after: float, now: float) -> None:
+    def on_try_ended(self, ended_try: Try, outcome: AttemptOutcome, may_have_effect: bool, retry_after: float,
+                     now: float) -> None:
         manager, attempts = self._manager, self.attempts
         ended_try.endpoint.hang_detectors[attempts.kind != "read"].reset(now)
         if not ended_try.endpoint.address:

@@ -20,9 +20,9 @@ class TrustStore:
         return self._context
 
     def reload(self, failed_context: ssl.SSLContext) -> bool:
-        """Reloads the CA file after certificate verification has failed with the SSL context `refusing`.
+        """Reloads the CA file after certificate verification has failed with `failed_context`.
 
-        Returns True if the current SSL context differs from `refusing`, so that a retry may succeed.
+        Returns True if the current SSL context differs from `failed_context`, so that a retry may succeed.
         """
         with contextlib.suppress(OSError):  # an unusable file leaves the old certificates in use
             if (content := self._read_file()) and content != self._file_content:

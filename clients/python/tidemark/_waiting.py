@@ -73,7 +73,7 @@ def with_timeout(seconds: float, steps: Steps[T]) -> Steps[T]:
 
 
 class Cancelled(Exception):
-    """Raised when a `Stop` cancels a call."""
+    """Raised when a `Canceller` cancels a call."""
 
 
 class Canceller:

@@ -11,8 +11,9 @@ class Writer:
 
     def __init__(self, client_id: int, client_key: str) -> None:
         self._last_seq = 0
-        self.last_deletion_seq = 0  # the sequence number of the last write whose result contains deleted values
-        self.forgotten_seq = 0  # the cluster has dropped the results of writes up to this number, and rejects their retries
+        self.last_deletion_seq = 0  # the last write whose result contains deleted values
+        # The cluster has dropped the results of writes up to this number, and rejects their retries.
+        self.forgotten_seq = 0
         self.cleanup_lock = threading.Lock()  # held by the thread that purges deleted values from the stored results
         self._client_id, self._client_key = client_id, client_key
         self._lock = threading.Lock()

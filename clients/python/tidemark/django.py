@@ -40,7 +40,7 @@ from ._session import session as use_session
 from ._sync import Client
 
 _log = logging.getLogger("tidemark")
-_MAX_TTL_SECONDS = 3650 * 86400
+_MAX_TTL_SECONDS = 3650 * 86400  # the longest lifetime of a key
 _FAILURE_BACKOFF_SECONDS = 30
 _MAX_CREATE_ATTEMPTS = 3
 _IMMUTABLE_TYPES = (str, bytes, int, float, type(None))
@@ -79,7 +79,8 @@ signals.setting_changed.connect(_on_setting_changed)
 def middleware(get_response: Callable[[Any], Any]) -> Callable[[Any], Any]:
     """Makes the user's Tidemark session current during the request, and stores it in `request.tidemark`."""
     middleware_names = list(settings.MIDDLEWARE or ())
-    earlier_names = middleware_names[:middleware_names.index(f"{__name__}.middleware")] if f"{__name__}.middleware" in middleware_names else []
+    earlier_names = (middleware_names[:middleware_names.index(f"{__name__}.middleware")]
+                     if f"{__name__}.middleware" in middleware_names else [])
     is_our_engine = settings.SESSION_ENGINE in (__name__, "tidemark.django_move")
     if is_our_engine and any(name.endswith(".SessionMiddleware") for name in earlier_names):
         # SessionMiddleware would save the login after our cookie is set, so the cookie's token would miss that write.
@@ -110,7 +111,8 @@ def middleware(get_response: Callable[[Any], Any]) -> Callable[[Any], Any]:
         if exchange.session.wrote:
             morsels = [("Set-Cookie", f"{name}={morsel.value}") for name, morsel in response.cookies.items()]
             exchange.include_forwarded_cookie([*response.items(), *morsels])
-        for name, value, max_age in cookie.cookies_to_set(exchange.session, exchange.cookie_header, exchange.on_sending_headers(is_finished)):
+        for name, value, max_age in cookie.cookies_to_set(exchange.session, exchange.cookie_header,
+                                                          exchange.on_sending_headers(is_finished)):
             response.set_cookie(name, value, max_age=max_age, domain=cookie.domain,
                                 secure=cookie.is_secure(request.is_secure()), httponly=True, samesite=cookie.same_site)
         if is_finished:
@@ -291,7 +293,7 @@ class SessionStore(base.SessionBase):
         return changed_names | data.written_names if self.modified and isinstance(data, _TrackedDict) else changed_names
 
     def _rebase(self, latest: _StoredSession | None, changed_names: set[Any]) -> None:
-        """Reapplies this request's changes on top of `present`, the session as other requests have saved it."""
+        """Reapplies this request's changes on top of `latest`, the session as other requests have saved it."""
         data, serializer = self._session, self.serializer()
         # Include the names in both forms, because serialization may change them: JSON turns 1 into "1".
         stored_forms = serializer.loads(serializer.dumps(dict(data)))

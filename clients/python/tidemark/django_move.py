@@ -113,7 +113,7 @@ class SessionStore(tidemark_django.SessionStore):  # keep this name: Django uses
     def __init__(self, session_key: str | None = None) -> None:
         super().__init__(session_key)
         self._old_store_class, self._migration_step = _move_settings()
-        self._old_store_data: dict[str, Any] | None = None  # the data as last seen in the old store
+        self._old_store_data: dict[str, Any] | None = None  # as last seen
         # The id that `load` looked up, and whether either store had that session.
         self._last_lookup: tuple[str | None, bool] = None, False
 
@@ -201,10 +201,12 @@ class SessionStore(tidemark_django.SessionStore):  # keep this name: Django uses
             # Pass a throwaway Session object. Otherwise this write would advance the user's session token, and a plain
             # page view would set a cookie.
             if marker is None:
-                tidemark_django.client().compare_and_set(marker_key, None, False, ttl=_COPY_MARKER_TTL_SECONDS, session=Session())
+                tidemark_django.client().compare_and_set(marker_key, None, False, ttl=_COPY_MARKER_TTL_SECONDS,
+                                                         session=Session())
             else:
                 tidemark_django.client().txn([("if_index", marker_key, marker.mod_index), ("w", key, value),
-                                              ("set_ttl", key, round(ttl * 1000)), ("w", marker_key, True)], session=Session())
+                                              ("set_ttl", key, round(ttl * 1000)), ("w", marker_key, True)],
+                                             session=Session())
         except ConditionFailed:
             raise
         except Error as error:
@@ -262,16 +264,17 @@ class SessionStore(tidemark_django.SessionStore):  # keep this name: Django uses
         changed_names = _changed_names_since(before, data)
         marker = self._read_marker(session_key)
         if not _is_final_marker(marker) and (latest := self._load_from_old_store(session_key)) is not None:
-            unchanged = {} if before is None else {name: value for name, value in latest.items() if name not in changed_names}
+            unchanged = ({} if before is None
+                         else {name: value for name, value in latest.items() if name not in changed_names})
             merged = unchanged | {name: value for name, value in data.items() if name in changed_names}
             self._preserve_mutable_values(merged, before or {})
             self._write_to_old_store(session_key, merged)
             if self._abort_copies(session_key, marker, is_changed=bool(changed_names) or before is None):
                 return
         if (stored := self._fetch(self._storage_key(session_key), max_staleness=0)) is None:
-            # The session has ended (by a logout, for example), but `_write_old` above may have recreated it in the old
-            # store. Delete it there, or servers that use only the old store would still accept it.
-            # Do so only if the marker confirms the end. Otherwise the old store may just be down.
+            # The session has ended (by a logout, for example), but `_write_to_old_store` above may have recreated it in
+            # the old store. Delete it there, or servers that use only the old store would still accept it. Do so only
+            # if the marker confirms the end. Otherwise the old store may just be down.
             if _is_final_marker(self._read_marker(session_key)):
                 self._old_store_class().delete(session_key)
             raise base.UpdateError
@@ -294,7 +297,8 @@ class SessionStore(tidemark_django.SessionStore):  # keep this name: Django uses
             return not _is_final_marker(self._read_marker(session_key))
         while not _is_final_marker(marker):
             try:
-                tidemark_django.client().compare_and_set(self._marker_key(session_key), marker, False, ttl=_COPY_MARKER_TTL_SECONDS)
+                tidemark_django.client().compare_and_set(self._marker_key(session_key), marker, False,
+                                                         ttl=_COPY_MARKER_TTL_SECONDS)
                 return True
             except ConditionFailed:
                 marker = self._read_marker(session_key)
@@ -313,7 +317,8 @@ class SessionStore(tidemark_django.SessionStore):  # keep this name: Django uses
                 # Write the marker key that makes later loads ignore the old store. It has no TTL, because the session's
                 # expiry in the old store is unknown. If Tidemark is full, deleting the session frees space for the
                 # marker.
-                tidemark_django.client().txn([("w", self._marker_key(session_key), True), ("delete", self._storage_key(session_key))])
+                tidemark_django.client().txn([("w", self._marker_key(session_key), True),
+                                              ("delete", self._storage_key(session_key))])
             self._forget_deleted(session_key)
         except Error:
             super().delete(session_key)
@@ -340,12 +345,14 @@ class SessionStore(tidemark_django.SessionStore):  # keep this name: Django uses
             # lifetime. Raising alone is not enough: Django may delete the cookie, and a repeated logout would then lack
             # the id.
             try:
-                tidemark_django.client().compare_and_set(self._marker_key(session_key), marker, True,
-                                                         ttl=min(settings.SESSION_COOKIE_AGE, tidemark_django._MAX_TTL_SECONDS))
+                tidemark_django.client().compare_and_set(
+                    self._marker_key(session_key), marker, True,
+                    ttl=min(settings.SESSION_COOKIE_AGE, tidemark_django._MAX_TTL_SECONDS))
             except ConditionFailed:
                 return True  # another request has copied or saved the session
             raise
-        return exists or _proves_id_existed(self._read_marker(session_key))  # a copy to Tidemark may have begun meanwhile
+        # A copy to Tidemark may have begun meanwhile.
+        return exists or _proves_id_existed(self._read_marker(session_key))
 
     @classmethod
     def clear_expired(cls) -> None:

@@ -21,7 +21,8 @@ class Middleware:
         exchange = Exchange(self._cookie, environ.get("HTTP_COOKIE", ""), environ, environ.get("REQUEST_METHOD", "GET"),
                             is_websocket)
         if is_websocket:
-            exchange.writes_visible_until = -math.inf  # a WebSocket handshake bypasses start_response, so no cookie is set
+            # A WebSocket handshake bypasses start_response, so no cookie is set.
+            exchange.writes_visible_until = -math.inf
         session = environ["tidemark.session"] = exchange.session
         # Use a separate context, because the thread may serve other users between two chunks of this body.
         context = contextvars.copy_context()

@@ -55,7 +55,8 @@ class Namespace(Stack):
         for service, pod in itertools.product(self.services, self.pods.values()):
             name, spec = service["metadata"]["name"], service["spec"]
             host = f"{name}.{service['metadata']['namespace']}.svc"
-            if spec["selector"].items() <= pod.labels.items() and (pod.is_ready or spec.get("publishNotReadyAddresses")):
+            if (spec["selector"].items() <= pod.labels.items()
+                    and (pod.is_ready or spec.get("publishNotReadyAddresses"))):
                 lines.append(f"{pod.address} {name} {host} {f'{pod.name}.{host}' if pod.subdomain == name else ''}\n")
         # In place and at a fixed length, because running pods have the file mounted.
         (self.dir / "hosts").touch()

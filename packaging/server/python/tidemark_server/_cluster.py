@@ -132,14 +132,14 @@ class Cluster:
 
     def wait_until_ready(self) -> None:
         """Waits until each node that was not killed serves reads."""
-        self._wait_for("the cluster is not ready",
-                       lambda: self._running_nodes() and all(node._get_json("/readyz") for node in self._running_nodes()))
+        self._wait_for("the cluster is not ready", lambda: self._running_nodes() and all(
+            node._get_json("/readyz") for node in self._running_nodes()))
 
     def leader(self) -> Node:
         """Waits until a node is the leader, and returns it."""
         def find_leader() -> Node | None:
-            return next((node for node in self._running_nodes() if (node._get_json("/v1/status") or {}).get("role") == "leader"),
-                        None)
+            return next((node for node in self._running_nodes()
+                         if (node._get_json("/v1/status") or {}).get("role") == "leader"), None)
 
         return self._wait_for("there is no leader", find_leader)
 

@@ -19,7 +19,8 @@ def _print_escaped(line: str) -> None:
     print("".join(char if char.isprintable() else ascii(char)[1:-1] for char in line) + "\n", end="", flush=True)
 
 
-def _run_scenario(scenario: Scenario, cluster: Cluster, command: Sequence[str], trace: Callable[[str], None]) -> tuple[str, str]:
+def _run_scenario(scenario: Scenario, cluster: Cluster, command: Sequence[str],
+                  trace: Callable[[str], None]) -> tuple[str, str]:
     """Runs one scenario. Returns "ok", "skipped" or "FAILED", and an explanation."""
     for node in cluster.nodes:
         node.start()  # an earlier scenario may have killed the node

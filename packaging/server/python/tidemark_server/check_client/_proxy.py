@@ -12,7 +12,8 @@ import threading
 import urllib.parse
 from collections.abc import Callable
 
-_HOP_BY_HOP_HEADERS = ("connection", "content-length", "expect", "http2-settings", "keep-alive", "transfer-encoding", "upgrade")
+_HOP_BY_HOP_HEADERS = ("connection", "content-length", "expect", "http2-settings", "keep-alive",
+                       "transfer-encoding", "upgrade")
 
 
 @dataclasses.dataclass
@@ -41,7 +42,8 @@ def send_request(endpoint: str, method: str, target: str, body: bytes = b"",
           contextlib.closing(http.client.HTTPConnection(endpoint, timeout=60)) as connection):
         connection.request(method, target, body or None, headers or {})
         response = connection.getresponse()
-        reply_headers = {name: value for name, value in response.getheaders() if name.lower() not in _HOP_BY_HOP_HEADERS}
+        reply_headers = {name: value for name, value in response.getheaders()
+                         if name.lower() not in _HOP_BY_HOP_HEADERS}
         return Reply(response.status, reply_headers, response.read())
     return None
 

@@ -80,7 +80,8 @@ def _expect_read(trial: Trial, token: str, key: str, value: object, session: str
 
 def _expect_counted_once(trial: Trial) -> None:
     answer = trial.call("add", key=trial.key)
-    count, ids = trial.read_at_leader(trial.key), [tuple(request.write_id_fields[:3]) for request in trial.requests_for(trial.key)]
+    count = trial.read_at_leader(trial.key)
+    ids = [tuple(request.write_id_fields[:3]) for request in trial.requests_for(trial.key)]
     expect(all(ids), f"an attempt had no header Tidemark-Once, and one `add` counted {count or 0} times")
     expect(len(set(ids)) <= 1, f"a retry had a new id, and one `add` counted {count or 0} times")
     expect(answer.get("value") == count == 1, f"`add` gave {describe(answer)} instead of 1. Attempts: {len(ids)}")
@@ -118,7 +119,8 @@ def token_of_an_error(trial: Trial) -> None:
     trial.start_driver()
     trial.write_at_leader(trial.key, "theirs")
     expect(trial.call_ok("get", key=trial.other_key) is None, "`get` gave a value for a missing key")
-    expect(not trial.requests_for(trial.other_key)[0].token, "a session without a token sent the header Tidemark-Session")
+    expect(not trial.requests_for(trial.other_key)[0].token,
+           "a session without a token sent the header Tidemark-Session")
     _expect_read(trial, trial.last_token(trial.other_key), trial.key, "theirs")
     trial.write_at_leader(trial.other_key, "theirs")
     answer = trial.call("create", key=trial.other_key, value="ours")
@@ -180,7 +182,8 @@ def late_reply_of_old_leader(trial: Trial) -> None:
 @_scenario("give-each-write-an-id", "a write does not let the cluster forget an earlier write that is still open")
 def first_unanswered(trial: Trial) -> None:
     _run_overlapping_writes(trial)
-    slow, later = trial.requests_for(trial.key)[0].write_id_fields, trial.requests_for(trial.other_key)[-1].write_id_fields
+    slow = trial.requests_for(trial.key)[0].write_id_fields
+    later = trial.requests_for(trial.other_key)[-1].write_id_fields
     if len(later) == 4 and later[:1] == slow[:1]:
         expect(int(later[3]) <= int(slow[1]), f"while write {slow[1]} was open, another had the id {':'.join(later)}")
 
@@ -333,7 +336,8 @@ def signed_cookie(trial: Trial) -> None:
     trial.start_driver(required_feature="cookie")
     trial.call_ok("put", key=trial.key, value="new")
     cookie, valid_cookies = trial.call_ok("sign"), [_sign_token(token) for token in trial.last_tokens(trial.key)]
-    expect(urllib.parse.unquote(str(cookie)) in valid_cookies, f"the cookie is {cookie!r} instead of {valid_cookies[0]!r}")
+    expect(urllib.parse.unquote(str(cookie)) in valid_cookies,
+           f"the cookie is {cookie!r} instead of {valid_cookies[0]!r}")
 
 
 @_scenario("keep-the-token-in-a-cookie", "another server's cookie continues the session")

@@ -126,7 +126,9 @@ class Trial(contextlib.ExitStack):
     def _handle_request(self, request: Request) -> Reply | None:
         self.requests.append(request)
         reply = self.fault(request) if request.mentions_key(self.key) else request.forward()
-        tidemark_headers = "".join(f", {name}: {value}" for name, value in request.headers.items() if "tidemark" in name.lower())
-        reply_text = "no reply" if reply is None else "half a reply" if reply.is_cut else f"{reply.status} {reply.token}"
+        tidemark_headers = "".join(f", {name}: {value}"
+                                   for name, value in request.headers.items() if "tidemark" in name.lower())
+        reply_text = ("no reply" if reply is None
+                      else "half a reply" if reply.is_cut else f"{reply.status} {reply.token}")
         self._trace(f"{request.method} {request.target}{tidemark_headers} -> {reply_text}")
         return reply
