@@ -51,12 +51,12 @@ class World:
             return response(200, {}, json.dumps({"client": 1, "key": "00"}).encode())
         end, may_apply = self.random.choice(ENDS)
         if not (yield from self.pause()):
-            return TransportFailure(TimeoutError(), may_be_sent=False, was_reused=False)
+            return TransportFailure(TimeoutError(), may_have_been_sent=False, was_reused=False)
         if end in ("unreachable", "untrusted"):
             return TransportFailure(ssl.SSLCertVerificationError() if end == "untrusted" else OSError(), False, False)
         self.may_be_applied |= may_apply
         if not (yield from self.pause(is_endless=end is None)):
-            return TransportFailure(TimeoutError(), may_be_sent=True, was_reused=False)
+            return TransportFailure(TimeoutError(), may_have_been_sent=True, was_reused=False)
         self.is_acknowledged |= end is WRITTEN
         return TransportFailure(OSError(), True, end == "cut kept") if isinstance(end, str) else response(*end)
 

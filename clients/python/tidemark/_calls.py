@@ -76,7 +76,7 @@ class _CallErrors:
     _details: dict[tuple[str, str], str] | None = None
 
     def record_error_response(self, endpoint: Endpoint, detail: str, problem: dict[str, Any] | None) -> None:
-        """Records an error response. `problem` is the node's JSON error, or None if no node sent the response."""
+        """`problem` is the node's JSON error, or None if no node sent the response."""
         self.last_message, self.last_problem = f"{endpoint.name}: {detail}", problem
         self._details = (self._details or {}) | {(endpoint.name, str(problem and problem.get("reason"))): detail}
 
@@ -92,15 +92,15 @@ class _CallErrors:
         self.refusal = self.refusal or error
         return "refused"
 
-    def to_error(self, verdict: CallOutcome) -> Error:
+    def to_error(self, call_outcome: CallOutcome) -> Error:
         refusal_error = self.refusal or self.denial
-        if verdict == "served" and self.final_error:
+        if call_outcome == "served" and self.final_error:
             return self.final_error
-        if verdict == "refused" and refusal_error:
+        if call_outcome == "refused" and refusal_error:
             return refusal_error
-        if verdict == "lacks" and self.compacted:
+        if call_outcome == "lacks" and self.compacted:
             return self.compacted
-        if verdict == "unavailable":
+        if call_outcome == "unavailable":
             return Unavailable(f"no node served the request; {self._format_causes(self.last_message)}",
                                self.last_problem)
         message, problem = ((str(refusal_error), refusal_error.problem) if refusal_error
@@ -206,11 +206,11 @@ class Caller:
         deadline = time.monotonic() + min(self._timeout, request.timeout) + request.long_poll_seconds
         has_checked_session = False
         while True:
-            doubt_count, is_unsure, tokens = session._doubt_count, session._is_in_doubt(), session._sorted_tokens()
+            doubt_count, is_in_doubt, tokens = session._doubt_count, session._is_in_doubt(), session._sorted_tokens()
             try:
                 token = ((yield from self._merge_tokens(tokens, deadline)) if len(tokens) > 1
                          else tokens[0] if tokens else None)
-                if is_unsure and not request.is_write:
+                if is_in_doubt and not request.is_write:
                     token = yield from self._read_barrier(token, deadline)
                 token_text = token.text if token else "new" if session._is_new and not request.is_write else None
                 headers = {"Tidemark-Session": token_text} if token_text else {}
@@ -231,7 +231,7 @@ class Caller:
                 raise
             if reply.token:
                 session._add_token(tokens, reply.token)
-                if is_unsure:
+                if is_in_doubt:
                     session._resolve_doubts(doubt_count)
                 if request.is_write:
                     session.wrote = True
@@ -498,7 +498,7 @@ class Caller:
         """
         endpoint, result = ended_try.endpoint, ended_try.task.result
         if isinstance(result, TransportFailure):
-            return self._classify_transport_error(endpoint, result, errors), result.may_be_sent
+            return self._classify_transport_error(endpoint, result, errors), result.may_have_been_sent
         parsed = parse_response(result, request.is_write)
         may_have_effect = not isinstance(parsed, dict) or parsed["effect"] != "none"
         if ended_try.needs_cluster_proof and _may_be_from_other_cluster(parsed, manager.router.cluster):
@@ -524,7 +524,7 @@ class Caller:
         if request.is_write and parsed.get("reason") in _UNUSABLE_ID_REASONS:
             # The node rejected the write's client id. This attempt had no effect, but an earlier one may have.
             return errors.record_refusal(_UnusableIdError(errors.last_message, parsed)), False
-        if request.fails_fast_on_low_level and parsed.get("reason") == "level_too_low":
+        if request.fails_fast_if_unsupported and parsed.get("reason") == "level_too_low":
             return errors.record_refusal(error_from_problem(parsed)), may_have_effect
         return self._classify_problem(result.status, parsed, headers, errors), may_have_effect
 

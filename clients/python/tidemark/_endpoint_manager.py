@@ -143,7 +143,6 @@ class EndpointManager:
             endpoint.resolver.fallbacks.on_request_failed(endpoint.address, started_at, self.clock())
 
     def schedule_early_lookup(self, endpoint: Endpoint) -> None:
-        """Schedules an early DNS lookup of the endpoint's name."""
         endpoint.resolver.schedule_early_lookup()
         self.next_poll_at = min(self.next_poll_at, endpoint.resolver.next_lookup_at)
 
@@ -174,7 +173,7 @@ class EndpointManager:
         switch_count = endpoint.resolver.fallbacks.switch_count
         result = yield from endpoint.exchange("GET", "/readyz", {}, None, deadline, dial)
         if isinstance(result, TransportFailure):
-            return result._replace(may_be_sent=False)
+            return result._replace(may_have_been_sent=False)
         with self.locked_router() as router:
             router.on_cluster_checked(endpoint_id, parse_probe_response(result, True), self.clock())
             needs_successor_check = router.needs_successor_check(endpoint_id)
@@ -182,7 +181,7 @@ class EndpointManager:
             yield from self._check_successor(endpoint_id, endpoint, dial, deadline, auth_header)
         self._warn_of_other_clusters()
         if endpoint_id not in self.endpoints or router.other_cluster_of(endpoint_id):
-            return TransportFailure(ConnectionError(OTHER_CLUSTER_MESSAGE), may_be_sent=False, was_reused=False)
+            return TransportFailure(ConnectionError(OTHER_CLUSTER_MESSAGE), may_have_been_sent=False, was_reused=False)
         endpoint.checked_switch_count = switch_count
         return (yield from exchange)
 

@@ -51,7 +51,7 @@ class Response:
 
 class TransportFailure(NamedTuple):
     error: Exception
-    may_be_sent: bool  # whether the request may have reached the server
+    may_have_been_sent: bool  # whether the request may have reached the server
     was_reused: bool  # if so, the server may have closed the connection while it was idle
 
 
@@ -265,7 +265,7 @@ class Endpoint:
                 connection.family_switch_count = self.resolver.fallbacks.switch_count
             return response
         except (OSError, ValueError) as error:
-            return TransportFailure(error, may_be_sent=connection is not None, was_reused=was_reused)
+            return TransportFailure(error, may_have_been_sent=connection is not None, was_reused=was_reused)
         finally:
             # Pool the connection only after a complete response. Otherwise close it, even on cancellation, or its next
             # user could receive this request's response.

@@ -33,7 +33,7 @@ class Request:
     # If true, the request's staleness bound is dropped once a lazy replica (a replica that lags on purpose) has
     # answered this client. The bound would force a fresh read there, and so hide bugs that the lag is meant to expose.
     has_soft_bound: bool = False
-    fails_fast_on_low_level: bool = False  # if true, a cluster whose feature level is too low is not retried
+    fails_fast_if_unsupported: bool = False  # if true, a cluster whose feature level is too low is not retried
     is_registration: bool = False  # whether the request obtains a client id, with which writes are deduplicated
     is_reregistration: bool = False  # whether it does so after an earlier id was rejected
     writer: Writer | None = None  # overrides the client's current source of write ids

@@ -359,7 +359,7 @@ class Operations:
         version = expected_version(entry.key, entry)
         body = encode_json({"txn": [("if_index", entry.key, entry.mod_index), ("w_keep_ttl", entry.key, value)]})
         try:
-            yield from self.write(Request("POST", "/v1/txn", body, is_write=True, fails_fast_on_low_level=True),
+            yield from self.write(Request("POST", "/v1/txn", body, is_write=True, fails_fast_if_unsupported=True),
                                   session)
         except (NoEffect, MayHaveHappened) as error:
             # The operation needs cluster level 5, and a value that fits into a transaction. Otherwise write the

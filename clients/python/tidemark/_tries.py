@@ -33,7 +33,7 @@ class Try:
     def cancel(self) -> bool:
         """Cancels the try. Returns whether the request may have reached the server."""
         self.task.time_out()
-        return not isinstance(self.task.result, TransportFailure) or self.task.result.may_be_sent
+        return not isinstance(self.task.result, TransportFailure) or self.task.result.may_have_been_sent
 
 
 class Tries:
@@ -135,7 +135,7 @@ class Tries:
                 self.attempts.on_attempt_replaced(pending_try.attempt, pending_try.cancel())
                 self.pending.remove(pending_try)
             return True
-        self.cancel_pending()  # cancel the call's pending tries first, because they hold connection permits
+        self.cancel_pending()  # first, because these tries hold connection permits
         self.stop_probing()
         failure_count = endpoint.failure_counts[self._is_write]
         was_current = manager.router.current_endpoint == endpoint_id
@@ -225,7 +225,6 @@ class Tries:
             manager.reset_connections(endpoint_id, self._is_write)
 
     def cancel_pending(self) -> None:
-        """Cancels all tries that are still in flight."""
         self._fall_back_if_overdue(self._manager.clock())
         was_sent = False
         for pending_try in self.pending:
