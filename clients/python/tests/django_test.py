@@ -61,7 +61,8 @@ class Django(Case):
         self.faults = self.proxy()
         self.enterContext(override_settings(
             TIDEMARK={"endpoints": self.faults.endpoint, "timeout": 100}, TIDEMARK_SESSION_PREFIX=self.prefix))
-        self.enterContext(unittest.mock.patch.multiple(SessionStore, create=True, _renews_from=0, _checks_from=0))
+        self.enterContext(unittest.mock.patch.multiple(
+            SessionStore, create=True, _skip_renewals_until=0, _skip_checks_until=0))
 
     def later(self, seconds):
         return unittest.mock.patch("time.time", return_value=time.time() + seconds)
