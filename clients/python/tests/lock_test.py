@@ -39,7 +39,7 @@ class LockCase(Case):
 
     def renew_often(self):
         """The clock jumps to each renewal, so that a lock with a long lifetime needs neither speed nor waiting."""
-        due, wait = threading.Semaphore(0), _lock.Wait
+        due, wait = threading.Semaphore(0), _lock.FutureWait
 
         def when_due(future, seconds):
             if threading.current_thread().name != "tidemark-lock":
