@@ -1,7 +1,7 @@
 "use strict";
 // Sessions for Fastify.
 
-const { Cookie, lineOf } = require("./lib/cookie.js");
+const { SessionCookie, formatSetCookie } = require("./lib/cookie.js");
 const { watchRenewals } = require("./lib/fastify_renewals.js");
 const { sessionStore } = require("./lib/fastify_store.js");
 const { attachSession, isHttps } = require("./lib/middleware.js");
@@ -10,35 +10,35 @@ const { attachSession, isHttps } = require("./lib/middleware.js");
 
 /** @param {any} app @param {import("./web.js").CookieOptions} options */
 async function plugin(app, options) {
-  const cookie = new Cookie(options);
+  const cookie = new SessionCookie(options);
   if (app.hasRequestDecorator("sessionStore")) throw new Error("register Tidemark's plugin before @fastify/session");
   app.decorateRequest("tidemark", null);
   /** The requests for which @fastify/websocket will write a handshake. @type {WeakMap<object, any>} */
-  const upgrades = new WeakMap();
+  const upgradeRequests = new WeakMap();
   /**
    * Runs the rest of the request in the user's session. The cookie is added to the raw response, and therefore after
    * every hook that saves a session.
    * @type {Hook}
    */
-  const enter = (request, reply, done) => {
+  const enterSession = (request, reply, done) => {
     if (!request.tidemark && request.sessionStore) watchRenewals(request);
     request.tidemark = attachSession(cookie, request.raw, reply.raw, request);
     const exchange = request.tidemark._exchange;
-    if (app.websocketServer && exchange?.isWebSocket && !upgrades.has(request.raw)) {
-      upgrades.set(request.raw, request);
+    if (app.websocketServer && exchange?.isWebSocket && !upgradeRequests.has(request.raw)) {
+      upgradeRequests.set(request.raw, request);
       exchange.coveredUntil = Infinity;
     }
     request.tidemark.run(done);
   };
   // Enter the session in several hooks, because a body parser or a callback may lose the async context.
   for (const hook of ["onRequest", "preValidation", "onSend"]) {
-    app.addHook(hook, (/** @type {any[]} */ ...all) => enter(all[0], all[1], all.at(-1)));
+    app.addHook(hook, (/** @type {any[]} */ ...args) => enterSession(args[0], args[1], args.at(-1)));
   }
   app.addHook("onReady", async () => {
     app.websocketServer?.on("headers", (/** @type {string[]} */ lines, /** @type {any} */ req) => {
-      const request = upgrades.get(req);
+      const request = upgradeRequests.get(req);
       const cookies = request?.tidemark._exchange.send(() => isHttps(req, request), true) ?? [];
-      for (const fields of cookies) lines.push(`Set-Cookie: ${lineOf(fields)}`);
+      for (const fields of cookies) lines.push(`Set-Cookie: ${formatSetCookie(fields)}`);
     });
   });
 }

@@ -1,33 +1,33 @@
 "use strict";
 // Sessions for the App Router of Next.js.
 
-const { Cookie } = require("./lib/cookie.js");
-const { exchangeOf, isForwardedHttps, respond } = require("./lib/web.js");
+const { SessionCookie } = require("./lib/cookie.js");
+const { makeExchange, isForwardedHttps, runHandler } = require("./lib/web.js");
 
 /** @param {import("./next.js").NextHeaders} next @param {import("./web.js").CookieOptions} options */
 function nextSessions(next, options) {
   if (!next?.cookies || !next.headers) throw new TypeError("call nextSessions({ cookies, headers }, { secret })");
-  const cookie = new Cookie(options);
+  const cookie = new SessionCookie(options);
 
   /** @param {string} [method] */
-  async function begin(method) {
+  async function beginExchange(method) {
     const [headers, jar] = [await next.headers(), await next.cookies()];
     // Check `jar` too, because the Cookie header lacks a cookie that a server action set during this request.
-    const latest = jar.get(cookie.name);
-    const cookies = `${headers.get("cookie") ?? ""}${latest ? `; ${cookie.name}=${latest.value || "none"}` : ""}`;
-    return { headers, jar, exchange: exchangeOf(cookie, headers, { cookies, method }) };
+    const latestCookie = jar.get(cookie.name);
+    const cookies = `${headers.get("cookie") ?? ""}${latestCookie ? `; ${cookie.name}=${latestCookie.value || "none"}` : ""}`;
+    return { headers, jar, exchange: makeExchange(cookie, headers, { cookies, method }) };
   }
 
-  /** @param {(...all: any) => unknown} handler @returns {(request: any, ...more: any) => Promise<Response>} */
-  const route = (handler) => async (request, ...more) =>
-    respond((await begin(request?.method)).exchange, handler, request, more);
+  /** @param {(...args: any) => unknown} handler @returns {(request: any, ...extraArgs: any) => Promise<Response>} */
+  const route = (handler) => async (request, ...extraArgs) =>
+    runHandler((await beginExchange(request?.method)).exchange, handler, request, extraArgs);
 
-  /** @param {Function} body @returns {(...all: any) => Promise<any>} */
-  const action = (body) => async (...all) => {
-    const { headers, jar, exchange } = await begin();
+  /** @param {Function} body @returns {(...args: any) => Promise<any>} */
+  const action = (body) => async (...args) => {
+    const { headers, jar, exchange } = await beginExchange();
     exchange.isBodyOpen = () => false;
     try {
-      return await exchange.run(() => body(...all));
+      return await exchange.run(() => body(...args));
     } finally {
       // Set the cookies even after redirect(), which throws.
       const cookies = exchange.send(() => isForwardedHttps(headers), true);
@@ -40,11 +40,11 @@ function nextSessions(next, options) {
     }
   };
 
-  /** @param {Function} component @returns {(...all: any) => Promise<any>} */
-  const page = (component) => async (...all) => {
-    const { exchange } = await begin();
+  /** @param {Function} component @returns {(...args: any) => Promise<any>} */
+  const page = (component) => async (...args) => {
+    const { exchange } = await beginExchange();
     exchange.coveredUntil = -Infinity;
-    return exchange.run(() => component(...all));
+    return exchange.run(() => component(...args));
   };
 
   return { route, action, page };

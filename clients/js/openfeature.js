@@ -7,7 +7,7 @@ const { Mirror } = require("./lib/mirror.js");
 const STATUS_POLL_MS = 100;
 
 /** Imitates the OpenFeature SDK's event emitter, so that this package need not depend on the SDK. */
-class Events {
+class ProviderEvents {
   #emitter = new EventEmitter().setMaxListeners(0);
 
   /** @param {string} type @param {object} [details] */
@@ -30,7 +30,7 @@ class Events {
 
   /** @param {string} [type] */
   removeAllHandlers(type) {
-    for (const one of type ? [type] : this.#emitter.eventNames()) this.#emitter.removeAllListeners(one);
+    for (const eventType of type ? [type] : this.#emitter.eventNames()) this.#emitter.removeAllListeners(eventType);
   }
 
   /** @param {string} type @returns {any[]} */
@@ -51,7 +51,7 @@ function openFeatureProvider(mirror) {
   if (!(mirror instanceof Mirror)) throw new TypeError("call openFeatureProvider(client.mirror(prefix))");
 
   /** @param {string} type @returns {(flag: string, fallback: unknown) => Promise<any>} */
-  const resolverOf = (type) => async (flag, fallback) => {
+  const makeResolver = (type) => async (flag, fallback) => {
     /** @param {string} errorCode @param {string} errorMessage */
     const failure = (errorCode, errorMessage) => ({ value: fallback, reason: "ERROR", errorCode, errorMessage });
     const key = mirror.prefix + flag;
@@ -66,16 +66,16 @@ function openFeatureProvider(mirror) {
     }
   };
 
-  const events = new Events();
+  const events = new ProviderEvents();
   /** The status last reported to the SDK. Undefined until `initialize` ends. @type {string | undefined} */
   let status;
   /** @type {NodeJS.Timeout | undefined} */
   let timer;
 
-  function reportChange() {
-    const present = mirror._status();
-    if (!status || !present || present === status) return;
-    status = present;
+  function emitStatusChange() {
+    const currentStatus = mirror._status();
+    if (!status || !currentStatus || currentStatus === status) return;
+    status = currentStatus;
     const details = status === "READY" ? {} : { message: `no node updates the mirror of ${mirror.prefix}` };
     events.emit(`PROVIDER_${status}`, details);
   }
@@ -85,7 +85,7 @@ function openFeatureProvider(mirror) {
     runsOn: /** @type {const} */ ("server"),
     events,
     async initialize() {
-      timer ??= setInterval(reportChange, STATUS_POLL_MS).unref();
+      timer ??= setInterval(emitStatusChange, STATUS_POLL_MS).unref();
       status = (await mirror.wait()) ? "READY" : "ERROR";
       if (status === "ERROR") throw new Error(`the mirror of ${mirror.prefix} was not loaded in time`);
     },
@@ -93,10 +93,10 @@ function openFeatureProvider(mirror) {
       clearInterval(timer);
       timer = status = undefined;
     },
-    resolveBooleanEvaluation: resolverOf("boolean"),
-    resolveStringEvaluation: resolverOf("string"),
-    resolveNumberEvaluation: resolverOf("number"),
-    resolveObjectEvaluation: resolverOf("object"),
+    resolveBooleanEvaluation: makeResolver("boolean"),
+    resolveStringEvaluation: makeResolver("string"),
+    resolveNumberEvaluation: makeResolver("number"),
+    resolveObjectEvaluation: makeResolver("object"),
   };
 }
 

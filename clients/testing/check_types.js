@@ -6,12 +6,12 @@ const fs = require("node:fs");
 const os = require("node:os");
 const path = require("node:path");
 
-const modules = path.resolve(process.argv[2]);
-const ts = require(path.join(modules, "typescript"));
+const nodeModulesDir = path.resolve(process.argv[2]);
+const ts = require(path.join(nodeModulesDir, "typescript"));
 const root = path.join(__dirname, "../..");
 const PACKAGES = { tidemark: "clients/js", "tidemark-server": "packaging/server/js" };
 // What the examples use without defining it.
-const GIVEN = `
+const EXAMPLE_GLOBALS = `
   declare const db: import("tidemark").Client;
   declare const app: import("express").Express;
   declare const secret: string;
@@ -27,19 +27,19 @@ const GIVEN = `
 const SESSION_DATA =
   'import "express-session"; declare module "express-session" { interface SessionData { user: string } }';
 
-const folder = fs.realpathSync(fs.mkdtempSync(path.join(os.tmpdir(), "tidemark-types-")));
-process.on("exit", () => fs.rmSync(folder, { recursive: true }));
-process.chdir(folder);
-fs.symlinkSync(modules, "node_modules");
+const tempDir = fs.realpathSync(fs.mkdtempSync(path.join(os.tmpdir(), "tidemark-types-")));
+process.on("exit", () => fs.rmSync(tempDir, { recursive: true }));
+process.chdir(tempDir);
+fs.symlinkSync(nodeModulesDir, "node_modules");
 
-const write = (file, text) => (fs.writeFileSync(file, text), path.resolve(file));
+const writeFile = (file, text) => (fs.writeFileSync(file, text), path.resolve(file));
 
 /** A .d.ts hides the module of the same name from the compiler, so the code gets a second name. */
 function entryPointsOf([name, source]) {
   fs.cpSync(path.join(root, source), source, { recursive: true });
   return fs.readdirSync(source).filter((file) => file.endsWith(".d.ts")).map((file) => {
     const stem = path.resolve(source, path.basename(file, ".d.ts"));
-    const code = write(`${stem}.code.js`, fs.readFileSync(`${stem}.js`));
+    const code = writeFile(`${stem}.code.js`, fs.readFileSync(`${stem}.js`));
     return { name: `${name}/${path.basename(stem)}`.replace(/\/index$/, ""), types: `${stem}.d.ts`, code };
   });
 }
@@ -47,82 +47,82 @@ function entryPointsOf([name, source]) {
 /** Each example keeps its line numbers. `require` would give it no types. */
 function examplesOf(page) {
   const text = fs.readFileSync(path.join(root, "docs", page), "utf8");
-  return [...text.matchAll(/^```js(\n.*?)^```/gms)].map(({ 1: code, index }, i) => write(`${page}.${i}.mts`,
+  return [...text.matchAll(/^```js(\n.*?)^```/gms)].map(({ 1: code, index }, i) => writeFile(`${page}.${i}.mts`,
     text.slice(0, index).replace(/.+/g, "") +
     code.replace(/^const (.*) = require\((".*")\);/gm, "import $1 from $2;")));
 }
 
 const entryPoints = Object.entries(PACKAGES).flatMap(entryPointsOf);
-const checked = [
-  write("given.d.ts", GIVEN), write("session_data.d.ts", SESSION_DATA), ...entryPoints.map(({ types }) => types),
-  write("store_calls.mts", fs.readFileSync("clients/js/tests/store_calls.mts")),
+const checkedFiles = [
+  writeFile("given.d.ts", EXAMPLE_GLOBALS), writeFile("session_data.d.ts", SESSION_DATA), ...entryPoints.map(({ types }) => types),
+  writeFile("store_calls.mts", fs.readFileSync("clients/js/tests/store_calls.mts")),
   ...fs.readdirSync(path.join(root, "docs")).filter((page) => page.endsWith(".md")).flatMap(examplesOf),
 ];
-const program = ts.createProgram([...checked, ...entryPoints.map(({ code }) => code)], {
+const program = ts.createProgram([...checkedFiles, ...entryPoints.map(({ code }) => code)], {
   strict: true, allowJs: true, checkJs: true, noEmit: true, types: ["node"],
   target: ts.ScriptTarget.ES2022, module: ts.ModuleKind.NodeNext,
   paths: Object.fromEntries(entryPoints.map(({ name, types }) => [name, [types]])),
 });
 const checker = program.getTypeChecker();
-const host = { getCanonicalFileName: String, getCurrentDirectory: () => folder, getNewLine: () => "" };
-const problems = checked.map((file) => program.getSourceFile(file))
+const host = { getCanonicalFileName: String, getCurrentDirectory: () => tempDir, getNewLine: () => "" };
+const problems = checkedFiles.map((file) => program.getSourceFile(file))
   .flatMap((file) => [...program.getSyntacticDiagnostics(file), ...program.getSemanticDiagnostics(file)])
   .map((one) => ts.formatDiagnostic(one, host));
 
-const isOurs = (symbol) => symbol?.declarations?.some((one) => one.getSourceFile().fileName.startsWith(folder));
-const membersOf = (type) => type.getProperties().filter((one) => isOurs(one) && !/^([_#]|prototype$)/.test(one.name));
-const isOpen = (type) => type.flags & (ts.TypeFlags.Any | ts.TypeFlags.Unknown | ts.TypeFlags.Instantiable) ||
-  (type.isIntersection() && type.types.some(isOpen));
-const partsOf = (type) => (type.isUnion() ? type.types : [type]);
-const compared = new Set();
+const isDeclaredByUs = (symbol) => symbol?.declarations?.some((one) => one.getSourceFile().fileName.startsWith(tempDir));
+const membersOf = (type) => type.getProperties().filter((one) => isDeclaredByUs(one) && !/^([_#]|prototype$)/.test(one.name));
+const isUnconstrained = (type) => type.flags & (ts.TypeFlags.Any | ts.TypeFlags.Unknown | ts.TypeFlags.Instantiable) ||
+  (type.isIntersection() && type.types.some(isUnconstrained));
+const unionMembersOf = (type) => (type.isUnion() ? type.types : [type]);
+const comparedPairs = new Set();
 
 /**
- * Reports where a value of the type `given` is not what `wanted` promises. The compiler's own comparison is of no use
+ * Reports where a value of the type `sourceType` is not what `targetType` promises. The compiler's own comparison is of no use
  * for classes with private members, and accepts parameters and optional members that the code lacks.
  */
-function compare(where, given, wanted) {
-  const pair = `${given.id} ${wanted.id}`;
-  if (compared.has(pair) || [given, wanted].flatMap(partsOf).some(isOpen)) return;
-  if (isOurs(wanted.getNonNullableType().symbol)) compared.add(pair);
-  const differ = () =>
-    problems.push(`${where}: ${checker.typeToString(given)} does not fit ${checker.typeToString(wanted)}`);
-  const [from, to] = [given.getNonNullableType(), wanted.getNonNullableType()];
-  const [nullable, isObject] = [ts.TypeFlags.Undefined | ts.TypeFlags.Null, to.flags & ts.TypeFlags.Object];
-  if (partsOf(given).some((one) => one.flags & nullable && !checker.isTypeAssignableTo(one, wanted))) differ();
-  else if (isObject && isOurs(to.symbol)) partsOf(from).forEach((one) => compareMembers(where, one, to));
-  else if (isObject && to.target && to.target === from.target) {
-    checker.getTypeArguments(to).forEach((one, i) => compare(where, checker.getTypeArguments(from)[i], one));
-  } else if (!checker.isTypeAssignableTo(from, to)) differ();
+function compareTypes(location, sourceType, targetType) {
+  const pair = `${sourceType.id} ${targetType.id}`;
+  if (comparedPairs.has(pair) || [sourceType, targetType].flatMap(unionMembersOf).some(isUnconstrained)) return;
+  if (isDeclaredByUs(targetType.getNonNullableType().symbol)) comparedPairs.add(pair);
+  const reportMismatch = () =>
+    problems.push(`${location}: ${checker.typeToString(sourceType)} does not fit ${checker.typeToString(targetType)}`);
+  const [source, target] = [sourceType.getNonNullableType(), targetType.getNonNullableType()];
+  const [nullable, isObject] = [ts.TypeFlags.Undefined | ts.TypeFlags.Null, target.flags & ts.TypeFlags.Object];
+  if (unionMembersOf(sourceType).some((one) => one.flags & nullable && !checker.isTypeAssignableTo(one, targetType))) reportMismatch();
+  else if (isObject && isDeclaredByUs(target.symbol)) unionMembersOf(source).forEach((one) => compareMembers(location, one, target));
+  else if (isObject && target.target && target.target === source.target) {
+    checker.getTypeArguments(target).forEach((one, i) => compareTypes(location, checker.getTypeArguments(source)[i], one));
+  } else if (!checker.isTypeAssignableTo(source, target)) reportMismatch();
 }
 
-function compareMembers(where, given, wanted) {
-  for (const member of membersOf(wanted)) {
-    const found = given.getProperty(member.name);
-    if (found) compare(`${where}.${member.name}`, checker.getTypeOfSymbol(found), checker.getTypeOfSymbol(member));
-    else if (!(member.flags & ts.SymbolFlags.Optional)) problems.push(`${where}.${member.name} is missing`);
+function compareMembers(location, sourceType, targetType) {
+  for (const member of membersOf(targetType)) {
+    const found = sourceType.getProperty(member.name);
+    if (found) compareTypes(`${location}.${member.name}`, checker.getTypeOfSymbol(found), checker.getTypeOfSymbol(member));
+    else if (!(member.flags & ts.SymbolFlags.Optional)) problems.push(`${location}.${member.name} is missing`);
   }
   // All that a module or an exported class has is public.
-  for (const { name } of wanted.symbol.flags & (ts.SymbolFlags.Class | ts.SymbolFlags.Module) ? membersOf(given) : []) {
-    if (!wanted.getProperty(name)) problems.push(`${where}.${name} is not declared`);
+  for (const { name } of targetType.symbol.flags & (ts.SymbolFlags.Class | ts.SymbolFlags.Module) ? membersOf(sourceType) : []) {
+    if (!targetType.getProperty(name)) problems.push(`${location}.${name} is not declared`);
   }
   for (const kind of [ts.SignatureKind.Call, ts.SignatureKind.Construct]) {
-    const [actual] = checker.getSignaturesOfType(given, kind);
-    for (const promised of checker.getSignaturesOfType(wanted, kind)) {
-      if (actual) compareSignatures(where, actual, promised);
-      else problems.push(`${where} is no function`);
+    const [actual] = checker.getSignaturesOfType(sourceType, kind);
+    for (const promised of checker.getSignaturesOfType(targetType, kind)) {
+      if (actual) compareSignatures(location, actual, promised);
+      else problems.push(`${location} is no function`);
     }
   }
 }
 
-function compareSignatures(where, actual, promised) {
-  compare(`${where}()`, actual.getReturnType(), promised.getReturnType());
-  if (!isOurs(promised.declaration?.symbol) || (actual.declaration && ts.hasRestParameter(actual.declaration))) return;
+function compareSignatures(location, actual, promised) {
+  compareTypes(`${location}()`, actual.getReturnType(), promised.getReturnType());
+  if (!isDeclaredByUs(promised.declaration?.symbol) || (actual.declaration && ts.hasRestParameter(actual.declaration))) return;
   for (const [i, { name }] of promised.parameters.entries()) {
-    const [given, wanted] = [promised, actual].map((one) => one.getTypeParameterAtPosition(i));
+    const [sourceType, targetType] = [promised, actual].map((one) => one.getTypeParameterAtPosition(i));
     // An instance of a declared type is one of the code's class, with which it is compared elsewhere.
-    const isInstance = wanted.isClass() && given.symbol?.name === wanted.symbol.name;
-    if (i >= actual.parameters.length) problems.push(`${where} has no parameter ${name}`);
-    else if (!isInstance) compare(`${where}(${name})`, given, wanted);
+    const isInstance = targetType.isClass() && sourceType.symbol?.name === targetType.symbol.name;
+    if (i >= actual.parameters.length) problems.push(`${location} has no parameter ${name}`);
+    else if (!isInstance) compareTypes(`${location}(${name})`, sourceType, targetType);
   }
 }
 
@@ -137,10 +137,10 @@ for (const { name, types } of entryPoints) {
     // A function with overloads, such as lock(), hides the class of its result.
     const actual = sources.flatMap((file) => file.statements.filter(ts.isClassDeclaration))
       .find((one) => one.name.text === declared.name.text);
-    if (actual) compare(`${name}.${actual.name.text}`, ...[actual, declared].map(checker.getTypeAtLocation));
+    if (actual) compareTypes(`${name}.${actual.name.text}`, ...[actual, declared].map(checker.getTypeAtLocation));
     // The code takes the types of its options from the .d.ts file, so they agree even about one that does not exist.
-    for (const word of declared.members.map((member) => member.name?.text).filter(Boolean)) {
-      if (!sources.some((file) => file.identifiers.has(word))) problems.push(`${name}: the code never uses ${word}`);
+    for (const memberName of declared.members.map((member) => member.name?.text).filter(Boolean)) {
+      if (!sources.some((file) => file.identifiers.has(memberName))) problems.push(`${name}: the code never uses ${memberName}`);
     }
   }
 }

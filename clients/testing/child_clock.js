@@ -3,18 +3,18 @@
 
 const { statSync } = require("node:fs");
 
-const real = performance.now.bind(performance);
-performance.now = () => real() + statSync(process.env.TEST_CLOCK_FILE).size;
+const realNow = performance.now.bind(performance);
+performance.now = () => realNow() + statSync(process.env.TEST_CLOCK_FILE).size;
 
 // No test waits out a timer of more than a minute, so such a timer has to notice the skipped time.
-const realTimeout = setTimeout;
-globalThis.setTimeout = (call, ms = 0, ...values) => {
-  if (ms <= 60_000) return realTimeout(call, ms, ...values);
-  const due = performance.now() + ms;
+const realSetTimeout = setTimeout;
+globalThis.setTimeout = (callback, ms = 0, ...args) => {
+  if (ms <= 60_000) return realSetTimeout(callback, ms, ...args);
+  const dueAt = performance.now() + ms;
   const timer = setInterval(() => {
-    if (performance.now() < due) return;
+    if (performance.now() < dueAt) return;
     clearInterval(timer);
-    call(...values);
+    callback(...args);
   }, 100);
   return timer;
 };

@@ -7,13 +7,13 @@ const express = require("express");
 const session = require("express-session");
 const Fastify = require("fastify");
 
-const [port, endpoint, folder] = process.argv.slice(2);
-const { Client, MayHaveHappened } = require(folder);
-const { middleware, sessionStore } = require(`${folder}/express.js`);
+const [port, endpoint, packageDir] = process.argv.slice(2);
+const { Client, MayHaveHappened } = require(packageDir);
+const { middleware, sessionStore } = require(`${packageDir}/express.js`);
 const [db, secret] = [new Client(endpoint, { timeoutMs: 100_000 }), "secret"];
 
 /** Returns the body, and the headers with the cookie that the response forwards. */
-async function act(url) {
+async function performAction(url) {
   const { pathname, searchParams: query } = new URL(url, "http://site");
   const headers = { "content-type": "text/html" };
   if (pathname.endsWith("/read")) return [(await db.get(query.get("key"))) ?? "missing", headers];
@@ -24,42 +24,42 @@ async function act(url) {
 }
 
 async function handler({ url }) {
-  const [body, headers] = await act(url);
+  const [body, headers] = await performAction(url);
   return new Response(body, { headers });
 }
 
-const requestOf = ({ url, method, headers }) => new Request(`http://site${url}`, { method, headers });
+const toFetchRequest = ({ url, method, headers }) => new Request(`http://site${url}`, { method, headers });
 
-const served = (wrapped) => async (req, res) => {
-  const response = await wrapped(requestOf(req));
+const toNodeHandler = (fetchHandler) => async (req, res) => {
+  const response = await fetchHandler(toFetchRequest(req));
   res.writeHead(response.status, [...response.headers].flat()).end(await response.text());
 };
 
-const layer = middleware({ secret });
-const fastify = Fastify().register(require(`${folder}/fastify.js`).plugin, { secret });
+const tidemarkMiddleware = middleware({ secret });
+const fastify = Fastify().register(require(`${packageDir}/fastify.js`).plugin, { secret });
 fastify.all("/*", async (request, reply) => {
-  const [body, headers] = await act(request.url);
+  const [body, headers] = await performAction(request.url);
   return reply.headers(headers).send(body);
 });
-const inNext = new AsyncLocalStorage();
-const next = require(`${folder}/next.js`).nextSessions(
-  { headers: () => inNext.getStore(), cookies: () => new Map() }, { secret });
+const nextHeadersStorage = new AsyncLocalStorage();
+const next = require(`${packageDir}/next.js`).nextSessions(
+  { headers: () => nextHeadersStorage.getStore(), cookies: () => new Map() }, { secret });
 
 const APPS = {
-  express: express().use(layer, session({
+  express: express().use(tidemarkMiddleware, session({
     secret, store: sessionStore(session, db), resave: false, saveUninitialized: false,
   }), async (req, res) => {
     if (req.query.user) req.session.user = req.query.user;
-    const [body, headers] = await act(req.url);
+    const [body, headers] = await performAction(req.url);
     res.set(headers).send(body);
   }),
-  writehead: (req, res) => layer(req, res, async () => {
-    const [body, headers] = await act(req.url);
+  writehead: (req, res) => tidemarkMiddleware(req, res, async () => {
+    const [body, headers] = await performAction(req.url);
     res.writeHead(200, headers).end(body);
   }),
   fastify: (req, res) => fastify.routing(req, res),
-  web: served(require(`${folder}/web.js`).withSession(handler, { secret })),
-  next: served((request) => inNext.run(request.headers, () => next.route(handler)(request))),
+  web: toNodeHandler(require(`${packageDir}/web.js`).withSession(handler, { secret })),
+  next: toNodeHandler((request) => nextHeadersStorage.run(request.headers, () => next.route(handler)(request))),
 };
 
 fastify.ready(() => http.createServer((req, res) => {

@@ -1,7 +1,7 @@
 "use strict";
 
 /** Returns a seeded, deterministic replacement for Math.random. */
-function generator(seed) {
+function makeSeededRandom(seed) {
   let state = Math.imul(seed, 0x2545f491);
   return () => {
     state = (state + 0x9e3779b9) | 0;
@@ -11,4 +11,4 @@ function generator(seed) {
   };
 }
 
-module.exports = { generator };
+module.exports = { makeSeededRandom };

@@ -5,19 +5,19 @@ require("./child_clock.js");
 const { once } = require("node:events");
 const { Client } = require("../js/index.js");
 
-const STATUS = { LockTimeout: 1, Unavailable: 3, MayHaveHappened: 3, LockLost: 4, AbortError: 130 };
+const EXIT_STATUS_BY_ERROR = { LockTimeout: 1, Unavailable: 3, MayHaveHappened: 3, LockLost: 4, AbortError: 130 };
 const [endpoints, name, options] = process.argv.slice(2);
 const { ttl, wait, timeout, users } = JSON.parse(options);
 const db = new Client(endpoints, { timeoutMs: timeout * 1000 });
 const endOfInput = once(process.stdin.resume(), "end");
-const stops = Array.from({ length: users }, () => new AbortController());
-process.on("SIGINT", () => stops.forEach((stop) => stop.abort()));
+const controllers = Array.from({ length: users }, () => new AbortController());
+process.on("SIGINT", () => controllers.forEach((controller) => controller.abort()));
 
-const use = ({ signal }) => db.lock(name, { ttlMs: ttl * 1000, timeoutMs: wait * 1000, signal }, (held) => {
-  console.log(String(held.fencingToken));
-  return Promise.race([endOfInput, once(held.signal, "abort")]);
+const holdLock = ({ signal }) => db.lock(name, { ttlMs: ttl * 1000, timeoutMs: wait * 1000, signal }, (heldLock) => {
+  console.log(String(heldLock.fencingToken));
+  return Promise.race([endOfInput, once(heldLock.signal, "abort")]);
 });
 
-Promise.all(stops.map(use))
-  .catch((error) => (process.exitCode = STATUS[error.name] ?? (console.error(error), 99)))
+Promise.all(controllers.map(holdLock))
+  .catch((error) => (process.exitCode = EXIT_STATUS_BY_ERROR[error.name] ?? (console.error(error), 99)))
   .finally(() => process.stdin.destroy());

@@ -4,61 +4,61 @@
 const { Attempts } = require("../js/lib/attempts.js");
 const { Router } = require("../js/lib/router.js");
 
-const OUTCOMES = { unsent: "broken", cut: "broken", unknown: "busy" };
+const OUTCOME_ALIASES = { unsent: "broken", cut: "broken", unknown: "busy" };
 
-const answerOf = (health, ms, cluster, ...flags) => ({
-  health, ms: health === "silent" ? Infinity : ms, cluster: cluster === "-" ? undefined : cluster,
+const toProbeResult = (health, ms, cluster, ...flags) => ({
+  health, rttMs: health === "silent" ? Infinity : ms, cluster: cluster === "-" ? undefined : cluster,
   hasLeader: flags.includes("leader"), isReplica: flags.includes("replica"), isClosed: flags.includes("closed"),
 });
 
-let router, attempts, chance;
-const VERBS = {
+let router, attempts, randomValue;
+const COMMANDS = {
   new(now, route, count) {
-    chance = 0;
-    router = new Router(count, route === "nearest", () => chance);
+    randomValue = 0;
+    router = new Router(count, route === "nearest", () => randomValue);
   },
-  random: (now, percent) => void (chance = percent / 100),
-  add: (now, rank) => [router.add(rank)],
-  remove: (now, at) => router.remove(at, now),
-  due: (now) => router.due(now),
-  order: (now) => router.order(now),
-  probed: (now, at, ...words) => router.probed(at, answerOf(...words), now),
-  checked: (now, at, ...words) => router.checked(at, answerOf(...words), now),
-  needs_check: (now, at) => [Number(router.needsCheck(at, now))],
-  served: (now, at, cluster) => router.served(at, cluster, now),
-  judged: (now, at, word) => router.judged(at, word === "successor", now),
-  silent_after: (now) => [router.silentAfterMs(now)],
-  settle: (now) => router.settle(now),
-  agree: () => router.agree(),
-  agreed: () => [Number(router.isAgreed)],
-  failed: (now, at, how, began) => router.failed(at, began, how, now),
-  rescued: (now, at) => router.rescued(at, now),
-  wrote: (now) => void (router.wroteAt = now),
-  lazy: (now, at) => router.foundLazy(at),
-  stale: (now, at) => router.foundStale(at, now),
-  read: (now, at, ms, waitedMs, by) => router.sampled(at, ms, waitedMs, by === "forwarded", now),
-  new_token: () => router.forgetAccess(),
+  random: (now, percent) => void (randomValue = percent / 100),
+  add: (now, rank) => [router.addEndpoint(rank)],
+  remove: (now, endpointId) => router.removeEndpoint(endpointId, now),
+  due: (now) => router.takeDueProbes(now),
+  order: (now) => router.rankEndpoints(now),
+  probed: (now, endpointId, ...args) => router.onProbeResult(endpointId, toProbeResult(...args), now),
+  checked: (now, endpointId, ...args) => router.onClusterChecked(endpointId, toProbeResult(...args), now),
+  needs_check: (now, endpointId) => [Number(router.needsClusterCheck(endpointId, now))],
+  served: (now, endpointId, cluster) => router.onClusterReported(endpointId, cluster, now),
+  judged: (now, endpointId, outcome) => router.onSuccessorChecked(endpointId, outcome === "successor", now),
+  silent_after: (now) => [router.probeTimeoutMs(now)],
+  settle: (now) => router.chooseInitialEndpoint(now),
+  agree: () => router.commitToCluster(),
+  agreed: () => [Number(router.isClusterCommitted)],
+  failed: (now, endpointId, failure, startedAt) => router.onAttemptFailed(endpointId, startedAt, failure, now),
+  rescued: (now, endpointId) => router.onCallRescued(endpointId, now),
+  wrote: (now) => void (router.lastWriteAt = now),
+  lazy: (now, endpointId) => router.onLazyReply(endpointId),
+  stale: (now, endpointId) => router.onStaleReply(endpointId, now),
+  read: (now, endpointId, ms, waitedMs, servedBy) => router.onReadSampled(endpointId, ms, waitedMs, servedBy === "forwarded", now),
+  new_token: () => router.onAccessTokenChanged(),
   call(now, kind, ms) {
-    const plan = { kind, deadline: now + ms, patienceMs: ms / 5, waitsMs: 0, hasFallback: false };
-    attempts = new Attempts(router, plan, () => chance);
+    const plan = { kind, deadline: now + ms, hedgeDelayMs: ms / 5, longPollMs: 0, hasFallback: false };
+    attempts = new Attempts(router, plan, () => randomValue);
   },
   next(now) {
-    const at = !attempts.isOver(now) && now >= attempts.nextAt ? attempts.choose(now) : undefined;
-    return at === undefined ? [] : [attempts.begin(at, now).at];
+    const endpointId = !attempts.isOver(now) && now >= attempts.nextAttemptAt ? attempts.chooseEndpoint(now) : undefined;
+    return endpointId === undefined ? [] : [attempts.beginAttempt(endpointId, now).endpointId];
   },
-  ended(now, at, word) {
-    const one = attempts.open.find((open) => open.at === at);
-    attempts.ended(one, OUTCOMES[word] ?? word, ["cut", "unknown"].includes(word), 0, now);
+  ended(now, endpointId, outcome) {
+    const attempt = attempts.pending.find((pending) => pending.endpointId === endpointId);
+    attempts.onAttemptEnded(attempt, OUTCOME_ALIASES[outcome] ?? outcome, ["cut", "unknown"].includes(outcome), 0, now);
   },
   verdict(now) {
     if (!attempts.isOver(now)) return ["open"];
-    if (attempts.verdict !== "served") attempts.abandon(attempts.open.length > 0, now);
-    return [attempts.verdict];
+    if (attempts.outcome !== "served") attempts.onAllCancelled(attempts.pending.length > 0, now);
+    return [attempts.outcome];
   },
 };
 
 require("node:readline").createInterface({ input: process.stdin }).on("line", (line) => {
-  const [now, verb, ...words] = line.split(" ").map((word) => (/^\d+$/.test(word) ? Number(word) : word));
-  const result = VERBS[verb](now, ...words) ?? [];
-  console.log([router.home, router.reason, ...result].join(" "));
+  const [now, verb, ...args] = line.split(" ").map((word) => (/^\d+$/.test(word) ? Number(word) : word));
+  const result = COMMANDS[verb](now, ...args) ?? [];
+  console.log([router.currentEndpoint, router.reason, ...result].join(" "));
 });

@@ -8,15 +8,15 @@ const { readFileSync } = require("node:fs");
 const net = require("node:net");
 
 const timers = new Set();
-const unanswered = new Set(); // the sockets that wait for the answer to a read
-let [now, cell] = [0];
+const waitingSockets = new Set(); // the sockets that wait for the answer to a read
+let [now, scenario] = [0];
 
 class Timer {
-  constructor(call, ms) {
-    Object.assign(this, { call, ms }).refresh();
+  constructor(callback, ms) {
+    Object.assign(this, { callback, ms }).refresh();
   }
   refresh() {
-    this.at = now + Math.max(this.ms, 1);
+    this.dueAt = now + Math.max(this.ms, 1);
     timers.add(this);
   }
   unref = () => this;
@@ -29,11 +29,11 @@ class Socket extends EventEmitter {
   constructor(options) {
     super();
     for (const name of ["ref", "unref", "setNoDelay", "setKeepAlive"]) this[name] = () => this;
-    options.lookup(options.host, { all: true }, (_, found) => this.#dial(found, options));
+    options.lookup(options.host, { all: true }, (_, addresses) => this.#dial(addresses, options));
   }
 
   get #behaviour() {
-    return cell.addresses[this.remoteAddress].find(({ until }) => now < until * 1000);
+    return scenario.addresses[this.remoteAddress].find(({ until }) => now < until * 1000);
   }
 
   /** Like Node.js, it gives up a slow address if there is another one. */
@@ -51,34 +51,34 @@ class Socket extends EventEmitter {
 
   write(data) {
     // Node.js may move a slow socket to the address of its fallback, which the package cannot count.
-    if (!data.includes("/readyz") && this.autoSelectFamilyAttemptedAddresses.length === 1) unanswered.add(this);
-    assert.ok([...unanswered].filter((one) => one.remoteAddress === this.remoteAddress).length <= cell.connections);
+    if (!data.includes("/readyz") && this.autoSelectFamilyAttemptedAddresses.length === 1) waitingSockets.add(this);
+    assert.ok([...waitingSockets].filter((socket) => socket.remoteAddress === this.remoteAddress).length <= scenario.connections);
     const { answer, reply } = this.#behaviour;
     this.#timer = setTimeout(() => {
-      unanswered.delete(this);
+      waitingSockets.delete(this);
       this.emit(reply ? "data" : "end", Buffer.from(reply));
     }, answer * 1000);
   }
 
   destroy() {
-    unanswered.delete(this);
+    waitingSockets.delete(this);
     clearTimeout(this.#timer);
   }
 }
 
 net.connect = (options) => new Socket(options);
-dns.lookup = (name, _, done) => done(null, cell.names[name].map((address) => ({ address, family: net.isIP(address) })));
+dns.lookup = (name, _, done) => done(null, scenario.names[name].map((address) => ({ address, family: net.isIP(address) })));
 performance.now = () => now;
-globalThis.setTimeout = (call, ms, ...values) => new Timer(() => call(...values), ms);
+globalThis.setTimeout = (callback, ms, ...args) => new Timer(() => callback(...args), ms);
 globalThis.clearTimeout = (timer) => timers.delete(timer);
 Math.random = () => 0.5;
 const { Client, Unavailable } = require("../js");
 
-async function secondsOfRead() {
-  const options = { timeoutMs: cell.timeout * 1000, route: cell.route, maxConnections: cell.connections };
-  const db = new Client(Object.keys(cell.names), options);
+async function timeReadsInSeconds() {
+  const options = { timeoutMs: scenario.timeout * 1000, route: scenario.route, maxConnections: scenario.connections };
+  const db = new Client(Object.keys(scenario.names), options);
   async function read() {
-    for (let count = 0; count < cell.reads; ++count) await db.get("key");
+    for (let count = 0; count < scenario.reads; ++count) await db.get("key");
   }
   let seconds;
   read().then(() => now / 1000, (error) => (error instanceof Unavailable ? Infinity : Promise.reject(error)))
@@ -86,17 +86,17 @@ async function secondsOfRead() {
   for (;;) {
     for (let turn = 0; turn < 3; ++turn) await new Promise(setImmediate); // the package defers some steps by a turn
     if (seconds !== undefined) return (db.close(), seconds);
-    const next = [...timers].reduce((first, one) => (one.at < first.at ? one : first));
+    const next = [...timers].reduce((first, timer) => (timer.dueAt < first.dueAt ? timer : first));
     timers.delete(next);
-    now = next.at;
-    next.call();
+    now = next.dueAt;
+    next.callback();
   }
 }
 
 (async () => {
-  for (cell of JSON.parse(readFileSync(0, "utf8"))) {
+  for (scenario of JSON.parse(readFileSync(0, "utf8"))) {
     now = 0;
     timers.clear();
-    console.log(await secondsOfRead());
+    console.log(await timeReadsInSeconds());
   }
 })();

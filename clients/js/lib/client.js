@@ -5,13 +5,13 @@ const { Caller } = require("./caller.js");
 const { deletePrefix } = require("./delete_prefix.js");
 const { callerFromEnvironment } = require("./environment.js");
 const { NoEffect } = require("./errors.js");
-const { Follower } = require("./follower.js");
+const { MirrorSync } = require("./follower.js");
 const { stringify, stringifyTxn } = require("./json.js");
 const { Locks } = require("./locks.js");
 const { Mirror } = require("./mirror.js");
-const { Reads, checkOnStale, checkStaleIfError, entryOf, keyTarget, noOthers, text } = require("./reads.js");
-const { Session, chosen } = require("./session.js");
-const { markClasses } = require("./shared.js");
+const { Reads, checkOnStale, checkStaleIfError, entryFromHeaders, keyTarget, rejectUnknownOptions, checkString } = require("./reads.js");
+const { Session, resolveSession } = require("./session.js");
+const { shareClassesAcrossCopies } = require("./shared.js");
 const { update } = require("./update.js");
 
 /**
@@ -19,26 +19,26 @@ const { update } = require("./update.js");
  * @typedef {import("./caller.js").Request} Request
  */
 
-/** @param {ReadOptions} options @returns {import("./reads.js").How} */
-function howOf(options) {
+/** @param {ReadOptions} options @returns {import("./reads.js").ResolvedReadOptions} */
+function resolveReadOptions(options) {
   const { session, maxStalenessMs, signal, staleIfErrorMs, onStale } = options;
-  noOthers(options, "session", "maxStalenessMs", "signal", "staleIfErrorMs", "onStale");
+  rejectUnknownOptions(options, "session", "maxStalenessMs", "signal", "staleIfErrorMs", "onStale");
   checkStaleIfError(staleIfErrorMs);
   checkOnStale(onStale);
-  return { session: chosen(session), maxStalenessMs, signal, staleIfErrorMs, onStale };
+  return { session: resolveSession(session), maxStalenessMs, signal, staleIfErrorMs, onStale };
 }
 
-let hasWarned = false;
+let hasWarnedOfIfVersion = false;
 
 /** @param {import("../index.js").PutOptions} options @returns {Record<string, string>} */
-function conditionOf(options) {
+function conditionHeadersOf(options) {
   let { ifVersion, ifAbsent } = options;
   // An explicit undefined, as in `{ifVersion: entry?.version}`, requires a missing key, unless `ifAbsent` is given.
   if (ifVersion === undefined && "ifVersion" in options && !("ifAbsent" in options)) {
     ifAbsent = true;
-    const text = "ifVersion: undefined demands that the key is missing; leave the option out, or use compareAndSet()";
-    if (!hasWarned) process.emitWarning(text, "TidemarkWarning");
-    hasWarned = true;
+    const message = "ifVersion: undefined demands that the key is missing; leave the option out, or use compareAndSet()";
+    if (!hasWarnedOfIfVersion) process.emitWarning(message, "TidemarkWarning");
+    hasWarnedOfIfVersion = true;
   }
   if (ifVersion === undefined) return ifAbsent ? { "If-None-Match": "*" } : {};
   if (ifAbsent) throw new TypeError("give ifVersion or ifAbsent, not both");
@@ -50,7 +50,7 @@ function conditionOf(options) {
 }
 
 /** @param {string} key @param {import("../index.js").Expected} expected */
-function versionOf(key, expected) {
+function expectedVersionOf(key, expected) {
   if (expected === undefined || expected === null) return 0;
   // Check that `expected` is this key's entry. A plain value may have a `version` field too, and keys written in one
   // transaction share a version.
@@ -60,7 +60,7 @@ function versionOf(key, expected) {
 }
 
 /** Refuses a bare TTL in place of the options, which would be ignored. @template T @param {T} options */
-function withNamedTtl(options) {
+function rejectBareTtl(options) {
   if (options && ["number", "bigint", "string"].includes(typeof options)) {
     throw new TypeError(`the options must be an object: for a TTL, write { ttlMs: ${options} }`);
   }
@@ -68,8 +68,8 @@ function withNamedTtl(options) {
 }
 
 /** @param {string} name @param {import("../index.js").LockOptions} options */
-function wantedOf(name, { ttlMs = 10_000, timeoutMs = Infinity, session, signal, ...rest }) {
-  noOthers(rest);
+function resolveLockOptions(name, { ttlMs = 10_000, timeoutMs = Infinity, session, signal, ...rest }) {
+  rejectUnknownOptions(rest);
   // The upper limit is the longest delay that setTimeout accepts.
   if (!Number.isInteger(ttlMs) || ttlMs < 100 || ttlMs >= 2 ** 31) {
     throw new RangeError("the ttlMs of a lock must be an integer from 100 to 2^31-1");
@@ -77,8 +77,8 @@ function wantedOf(name, { ttlMs = 10_000, timeoutMs = Infinity, session, signal,
   if (timeoutMs !== Infinity && !(typeof timeoutMs === "number" && timeoutMs >= 0 && timeoutMs < 2 ** 31)) {
     throw new RangeError("the timeoutMs of a lock must be a number from 0 to 2^31-1, or Infinity");
   }
-  text(name, "the name of a lock");
-  return { name, ttlMs, timeoutMs, session: chosen(session), isSessionGiven: Boolean(session), signal };
+  checkString(name, "the name of a lock");
+  return { name, ttlMs, timeoutMs, session: resolveSession(session), isSessionGiven: Boolean(session), signal };
 }
 
 class Client {
@@ -95,12 +95,12 @@ class Client {
       accessToken, tokenFile, ca, caFile, tls, timeoutMs, maxConnections, route, onRoute, maxStalenessMs,
       batchReads = true, ...rest
     } = options;
-    noOthers(rest);
+    rejectUnknownOptions(rest);
     if (accessToken && tokenFile) throw new TypeError("give accessToken or tokenFile, not both");
     if (ca !== undefined && caFile !== undefined) throw new TypeError("give ca or caFile, not both");
     if (typeof batchReads !== "boolean") throw new TypeError("batchReads must be true or false");
-    const connection = { accessToken, tokenFile, ca, caFile, tls, timeoutMs, maxConnections, route, onRoute };
-    this.#caller = endpoints === undefined ? callerFromEnvironment(connection) : new Caller(endpoints, connection);
+    const callerOptions = { accessToken, tokenFile, ca, caFile, tls, timeoutMs, maxConnections, route, onRoute };
+    this.#caller = endpoints === undefined ? callerFromEnvironment(callerOptions) : new Caller(endpoints, callerOptions);
     this.#reads = new Reads(this.#caller, { maxStalenessMs, batchReads });
     this.#locks = new Locks(this.#caller, this.#reads);
     this.#maxStalenessMs = maxStalenessMs;
@@ -108,36 +108,36 @@ class Client {
 
   /** @param {string} key @param {ReadOptions} [options] */
   async get(key, options = {}) {
-    return (await this.#reads.get(key, howOf(options))).entry?.value;
+    return (await this.#reads.get(key, resolveReadOptions(options))).entry?.value;
   }
 
   /** @param {string} key @param {ReadOptions} [options] */
   async read(key, options = {}) {
-    return (await this.#reads.get(key, Object.assign(howOf(options), { withMeta: true }))).entry;
+    return (await this.#reads.get(key, Object.assign(resolveReadOptions(options), { withMeta: true }))).entry;
   }
 
   /** @param {Iterable<string>} keys @param {ReadOptions} [options] */
   async getMany(keys, options = {}) {
     if (typeof keys === "string" || !keys?.[Symbol.iterator]) throw new TypeError("keys must be an array of strings");
-    const [all, how] = [[...keys].map((key) => text(key, "a key")), howOf(options)];
-    if (!all.length) return [];
-    return (await this.#reads.batch(all, how)).body.items.map((/** @type {any} */ item) => item.value);
+    const [keyList, readOptions] = [[...keys].map((key) => checkString(key, "a key")), resolveReadOptions(options)];
+    if (!keyList.length) return [];
+    return (await this.#reads.readBatch(keyList, readOptions)).body.items.map((/** @type {any} */ item) => item.value);
   }
 
   /** @param {string} key @param {unknown} value @param {import("../index.js").PutOptions} [options] */
   async put(key, value, options = {}) {
-    const { ttlMs, session, ...rest } = withNamedTtl(options);
-    noOthers(rest, "ifVersion", "ifAbsent");
+    const { ttlMs, session, ...rest } = rejectBareTtl(options);
+    rejectUnknownOptions(rest, "ifVersion", "ifAbsent");
     const target = keyTarget(key, { ttl_ms: ttlMs });
-    const request = { method: "PUT", target, body: stringify(value), condition: conditionOf(options) };
-    return entryOf(key, value, (await this.#write(request, session)).headers, ttlMs);
+    const request = { method: "PUT", target, body: stringify(value), condition: conditionHeadersOf(options) };
+    return entryFromHeaders(key, value, (await this.#write(request, session)).headers, ttlMs);
   }
 
   /** @param {string} key @param {import("../index.js").DeleteOptions} [options] */
   async delete(key, options = {}) {
     const { session, ...rest } = options;
-    noOthers(rest, "ifVersion");
-    const request = { method: "DELETE", target: keyTarget(key), condition: conditionOf(options) };
+    rejectUnknownOptions(rest, "ifVersion");
+    const request = { method: "DELETE", target: keyTarget(key), condition: conditionHeadersOf(options) };
     return (await this.#write(request, session)).found;
   }
 
@@ -146,9 +146,9 @@ class Client {
    * @param {import("../index.js").WriteOptions} [options]
    */
   async compareAndSet(key, expected, value, options = {}) {
-    const { ttlMs, session, ...rest } = withNamedTtl(options);
-    noOthers(rest);
-    return this.put(key, value, { ifVersion: versionOf(key, expected), ttlMs, session });
+    const { ttlMs, session, ...rest } = rejectBareTtl(options);
+    rejectUnknownOptions(rest);
+    return this.put(key, value, { ifVersion: expectedVersionOf(key, expected), ttlMs, session });
   }
 
   /**
@@ -156,34 +156,34 @@ class Client {
    * @param {import("../index.js").SessionOption} [options]
    */
   async compareAndDelete(key, expected, { session, ...rest } = {}) {
-    noOthers(rest);
-    return this.delete(key, { ifVersion: versionOf(key, expected), session });
+    rejectUnknownOptions(rest);
+    return this.delete(key, { ifVersion: expectedVersionOf(key, expected), session });
   }
 
   /** @param {string} key @param {number | bigint} [by] @param {import("../index.js").WriteOptions} [options] */
   async increment(key, by = 1, options = {}) {
-    const { ttlMs, ...rest } = withNamedTtl(options);
+    const { ttlMs, ...rest } = rejectBareTtl(options);
     // A number beyond 2^53-1 may already have been rounded.
     if (typeof by !== "bigint" && !Number.isSafeInteger(by)) {
       throw new TypeError("the amount of increment() must be an integer, and a bigint if it is beyond 2^53-1");
     }
-    const lifetime = ttlMs === undefined ? [] : [["set_ttl_if_none", key, ttlMs]];
-    const [[, , value]] = await this.#txnWithTtl([["add", text(key, "a key"), by], ...lifetime], 1, rest);
+    const ttlOperations = ttlMs === undefined ? [] : [["set_ttl_if_none", key, ttlMs]];
+    const [[, , value]] = await this.#txnWithTtl([["add", checkString(key, "a key"), by], ...ttlOperations], 1, rest);
     return value;
   }
 
-  /** @param {string} key @param {import("../index.js").ExpireOptions} options @param {unknown[]} more */
-  async expire(key, options, ...more) {
+  /** @param {string} key @param {import("../index.js").ExpireOptions} options @param {unknown[]} extraArgs */
+  async expire(key, options, ...extraArgs) {
     const { ttlMs, ...rest } = { ...options };
     if (typeof ttlMs !== "number") throw new TypeError("expire() needs the option ttlMs, a number of milliseconds");
-    if (more[0] !== undefined) throw new TypeError("expire() takes all options in one object: { ttlMs, session }");
-    const [result] = await this.#txnWithTtl([["set_ttl", text(key, "a key"), ttlMs]], 0, rest);
+    if (extraArgs[0] !== undefined) throw new TypeError("expire() takes all options in one object: { ttlMs, session }");
+    const [result] = await this.#txnWithTtl([["set_ttl", checkString(key, "a key"), ttlMs]], 0, rest);
     return result.length > 2;
   }
 
   /** @param {string} key @param {import("../index.js").SessionOption} [options] */
   async take(key, options) {
-    const [[, , value]] = await this.txn([["delete", text(key, "a key")]], options);
+    const [[, , value]] = await this.txn([["delete", checkString(key, "a key")]], options);
     return value;
   }
 
@@ -192,20 +192,20 @@ class Client {
    * @param {import("../index.js").UpdateOptions} [options]
    */
   async update(key, change, options = {}) {
-    const { ttlMs, session: given, signal, ...rest } = withNamedTtl(options);
-    noOthers(rest);
+    const { ttlMs, session: givenSession, signal, ...rest } = rejectBareTtl(options);
+    rejectUnknownOptions(rest);
     if (typeof change !== "function") throw new TypeError("update() needs a function that returns the new value");
-    const session = chosen(given);
+    const session = resolveSession(givenSession);
     /** @param {string} body */
-    const txn = (body) => this.#write({ method: "POST", target: "/v1/txn", body, needsLevel: true }, session);
+    const txn = (body) => this.#write({ method: "POST", target: "/v1/txn", body, failsOnLowLevel: true }, session);
     return session._track(update(this, txn, key, change, { ttlMs, session, signal }));
   }
 
   /** @param {string} prefix @param {import("../index.js").DeletePrefixOptions} [options] */
-  async deletePrefix(prefix, { session: given, signal, ...rest } = {}) {
-    noOthers(rest);
-    if (!text(prefix, "prefix")) throw new RangeError("the prefix is empty, which would delete all keys");
-    const session = chosen(given);
+  async deletePrefix(prefix, { session: givenSession, signal, ...rest } = {}) {
+    rejectUnknownOptions(rest);
+    if (!checkString(prefix, "prefix")) throw new RangeError("the prefix is empty, which would delete all keys");
+    const session = resolveSession(givenSession);
     const deleted = await session._track(deletePrefix(this, prefix, { session, signal }));
     if (deleted) await this.#caller.forgetWrites();
     return deleted;
@@ -213,7 +213,7 @@ class Client {
 
   /** @param {readonly unknown[]} operations @param {{session?: unknown}} [options] */
   async txn(operations, { session, ...rest } = {}) {
-    noOthers(rest);
+    rejectUnknownOptions(rest);
     const request = { method: "POST", target: "/v1/txn", body: stringifyTxn(operations) };
     return (await this.#write(request, session)).body.txn;
   }
@@ -221,8 +221,8 @@ class Client {
   /** @param {string} [prefix] @param {ReadOptions} [options] */
   async count(prefix = "", options = {}) {
     let total = 0;
-    const query = { prefix: text(prefix, "prefix"), count_only: true };
-    for await (const { body } of this.#reads.pages(query, howOf(options))) total += body.count;
+    const query = { prefix: checkString(prefix, "prefix"), count_only: true };
+    for await (const { body } of this.#reads.scanPages(query, resolveReadOptions(options))) total += body.count;
     return total;
   }
 
@@ -232,49 +232,49 @@ class Client {
     if (!(pageSize >= 1)) throw new RangeError("pageSize must be at least 1");
     const isRange = start !== undefined || end !== undefined;
     const range = isRange ? { prefix: prefix || undefined, start, end } : { prefix: prefix ?? "" };
-    for (const [name, value] of Object.entries({ ...range, after })) if (value !== undefined) text(value, name);
+    for (const [name, value] of Object.entries({ ...range, after })) if (value !== undefined) checkString(value, name);
     const query = { ...range, after, reverse, keys_only: keysOnly, limit: pageSize };
-    return this.#reads.scan(query, howOf(rest), limit ?? Infinity);
+    return this.#reads.scan(query, resolveReadOptions(rest), limit ?? Infinity);
   }
 
   /** @param {string} [prefix] @param {import("../index.js").ChangesOptions} [options] */
   changes(prefix, { key, since, keysOnly, ...rest } = {}) {
-    noOthers(rest, "session", "maxStalenessMs", "signal");
-    for (const [name, value] of Object.entries({ prefix, key })) if (value !== undefined) text(value, name);
-    return this.#reads.changes({ prefix, key, keys_only: keysOnly }, howOf(rest), since);
+    rejectUnknownOptions(rest, "session", "maxStalenessMs", "signal");
+    for (const [name, value] of Object.entries({ prefix, key })) if (value !== undefined) checkString(value, name);
+    return this.#reads.changes({ prefix, key, keys_only: keysOnly }, resolveReadOptions(rest), since);
   }
 
   /** @param {string} prefix @param {import("../index.js").MirrorOptions} [options] */
   mirror(prefix, { maxStalenessMs = this.#maxStalenessMs ?? 1000, assumeNew = false, staleIfErrorMs, ...rest } = {}) {
-    noOthers(rest);
+    rejectUnknownOptions(rest);
     if (!Number.isInteger(maxStalenessMs) || maxStalenessMs < 100) {
       throw new RangeError("the maxStalenessMs of a mirror must be an integer of at least 100");
     }
     if (typeof assumeNew !== "boolean") throw new TypeError("assumeNew must be true or false");
     checkStaleIfError(staleIfErrorMs);
     const options = { maxStalenessMs, assumeNew, staleIfErrorMs };
-    const name = JSON.stringify([text(prefix, "prefix"), options]);
-    const mirror = this.#mirrors.get(name) ??
-      new Mirror(new Follower(this.#reads, prefix, options), () => this.#mirrors.delete(name));
-    this.#mirrors.set(name, mirror);
+    const cacheKey = JSON.stringify([checkString(prefix, "prefix"), options]);
+    const mirror = this.#mirrors.get(cacheKey) ??
+      new Mirror(new MirrorSync(this.#reads, prefix, options), () => this.#mirrors.delete(cacheKey));
+    this.#mirrors.set(cacheKey, mirror);
     return mirror;
   }
 
-  /** @param {string} name @param {any[]} more the options, the body, or both */
-  async lock(name, ...more) {
-    const [options = {}, body, extra] = typeof more[0] === "function" ? [{}, ...more] : more;
+  /** @param {string} name @param {any[]} args the options, the body, or both */
+  async lock(name, ...args) {
+    const [options = {}, body, extra] = typeof args[0] === "function" ? [{}, ...args] : args;
     if (typeof options !== "object" || !["function", "undefined"].includes(typeof body) || extra !== undefined) {
       throw new TypeError("call lock(name), lock(name, options), lock(name, body) or lock(name, options, body)");
     }
-    const held = await this.#locks.acquire(wantedOf(name, options));
-    if (!body) return held;
+    const heldLock = await this.#locks.acquire(resolveLockOptions(name, options));
+    if (!body) return heldLock;
     let result;
     try {
-      result = await body(held);
+      result = await body(heldLock);
     } finally {
-      await held.release();
+      await heldLock.release();
     }
-    held.signal.throwIfAborted();
+    heldLock.signal.throwIfAborted();
     return result;
   }
 
@@ -298,27 +298,27 @@ class Client {
   }
 
   /**
-   * Runs the transaction of `increment` or `expire`. If the operation at `position` has an invalid TTL, rewords the
+   * Runs the transaction of `increment` or `expire`. If the operation at `ttlOperationIndex` has an invalid TTL, rewords the
    * error to name `ttl_ms`, as `put` does.
-   * @param {unknown[][]} operations @param {number} position @param {import("../index.js").SessionOption} [options]
+   * @param {unknown[][]} operations @param {number} ttlOperationIndex @param {import("../index.js").SessionOption} [options]
    */
-  async #txnWithTtl(operations, position, options) {
+  async #txnWithTtl(operations, ttlOperationIndex, options) {
     try {
       return await this.txn(operations, options);
     } catch (error) {
-      const field = `txn[${position}][2]:`;
+      const field = `txn[${ttlOperationIndex}][2]:`;
       if (!(error instanceof NoEffect && error.message.startsWith(field))) throw error;
       throw new NoEffect(error.message.replace(field, "ttl_ms:"), error.problem);
     }
   }
 
-  /** @param {Request} request @param {unknown} given */
-  #write({ method, target, body, condition, needsLevel }, given) {
-    const session = chosen(given);
-    return session._track(this.#caller.call({ method, target, body, condition, needsLevel, writes: true }, session));
+  /** @param {Request} request @param {unknown} givenSession */
+  #write({ method, target, body, condition, failsOnLowLevel }, givenSession) {
+    const session = resolveSession(givenSession);
+    return session._track(this.#caller.call({ method, target, body, condition, failsOnLowLevel, isWrite: true }, session));
   }
 }
 
-markClasses({ Client });
+shareClassesAcrossCopies({ Client });
 
 module.exports = { Client };

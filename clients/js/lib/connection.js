@@ -5,27 +5,27 @@ const { ResponseParser } = require("./response_parser.js");
 
 /**
  * @typedef {import("./response_parser.js").Response} Response
- * @typedef {object} Broken
+ * @typedef {object} TransportFailure
  * @property {Error} error
- * @property {boolean} sent the request may have arrived
- * @property {boolean} wasKept a new connection may succeed: this one was reused, and the peer may have closed it while
+ * @property {boolean} wasSent the request may have arrived
+ * @property {boolean} wasReused a new connection may succeed: this one was reused, and the peer may have closed it while
  *   idle. `Endpoint` also sets this after the CA file has changed.
  * @property {boolean} timedOut
- * @property {boolean} untrusted the certificate was refused
+ * @property {boolean} isUntrusted the certificate was refused
  *
- * @typedef {object} Handle lets the caller observe and cancel a request
+ * @typedef {object} RequestHandle lets the caller observe and cancel a request
  * @property {() => unknown} [onSend] if given, the timeout restarts when the request is sent
  * @property {() => unknown} [onTimeout] if given, the request stays open after its timeout
  * @property {import("./fallbacks.js").Dial} [dial] receives the address and state of the connection
  * @property {() => boolean} [cancel] set by `exchange`; returns whether the request may have arrived
  *
- * @typedef {object} Pending the request that the connection carries
+ * @typedef {object} PendingRequest the request that the connection carries
  * @property {string} text
  * @property {AbortSignal | undefined} signal
- * @property {Handle} handle
+ * @property {RequestHandle} handle
  * @property {NodeJS.Timeout} timer
  * @property {ResponseParser} parser
- * @property {(result: Response | Broken) => void} resolve
+ * @property {(result: Response | TransportFailure) => void} resolve
  */
 
 class Connection {
@@ -34,14 +34,14 @@ class Connection {
   isClosed = false;
   /** The connected IP address, if it came from a DNS lookup. @type {string | undefined} */
   address;
-  /** The count of address switches (`Fallbacks.turn`) when the connection was opened or last worked. */
-  turn = 0;
+  /** The count of address switches (`Fallbacks.switchCount`) when the connection was opened or last worked. */
+  switchCount = 0;
   #socket;
   #onIdle;
   // Whether the socket has connected. Until then nothing is written, so a failed request was certainly not sent.
   #isConnected = false;
-  /** @type {Pending | undefined} */
-  #request;
+  /** @type {PendingRequest | undefined} */
+  #pendingRequest;
 
   /**
    * @param {import("node:net").Socket} socket @param {"connect" | "secureConnect"} readyEvent
@@ -51,10 +51,10 @@ class Connection {
     this.#socket = socket;
     this.#onIdle = onIdle;
     socket.once(readyEvent, () => {
-      if (!this.#request) return;
+      if (!this.#pendingRequest) return;
       this.#isConnected = true;
       socket.setNoDelay(true).setKeepAlive(true, 1000);
-      this.#send(this.#request);
+      this.#send(this.#pendingRequest);
     });
     socket.on("data", (bytes) => this.receive(bytes)); // on Deno, where the socket has no option `onread`
     socket.on("end", () => this.receive());
@@ -68,16 +68,16 @@ class Connection {
   }
 
   /**
-   * @param {string} text @param {{signal?: AbortSignal, inBackground?: boolean}} how @param {number} timeoutMs
-   * @param {Handle} handle @returns {Promise<Response | Broken>}
+   * @param {string} text @param {{signal?: AbortSignal, inBackground?: boolean}} options @param {number} timeoutMs
+   * @param {RequestHandle} handle @returns {Promise<Response | TransportFailure>}
    */
   exchange(text, { signal, inBackground }, timeoutMs, handle) {
     return new Promise((resolve) => {
-      const timer = setTimeout(handle.onTimeout ?? this.#timeOut, timeoutMs).unref();
-      signal?.addEventListener("abort", this.#abort);
-      const request = (this.#request = { text, signal, handle, timer, parser: new ResponseParser(), resolve });
+      const timer = setTimeout(handle.onTimeout ?? this.#onTimeout, timeoutMs).unref();
+      signal?.addEventListener("abort", this.#onAbort);
+      const request = (this.#pendingRequest = { text, signal, handle, timer, parser: new ResponseParser(), resolve });
       handle.cancel = () => {
-        if (this.#request === request) this.#timeOut(); // cancel only this request, not a later call's
+        if (this.#pendingRequest === request) this.#onTimeout(); // cancel only this request, not a later call's
         return this.#isConnected;
       };
       if (inBackground) this.#socket.unref();
@@ -88,8 +88,8 @@ class Connection {
 
   /** @param {Buffer} [bytes] undefined at the end of the input */
   receive(bytes) {
-    if (!this.#request) return this.close();
-    const { parser } = this.#request;
+    if (!this.#pendingRequest) return this.close();
+    const { parser } = this.#pendingRequest;
     let response;
     try {
       response = bytes ? parser.push(bytes) : parser.end();
@@ -105,7 +105,7 @@ class Connection {
     this.#onIdle(this, response.status);
   }
 
-  /** @param {Pending} request */
+  /** @param {PendingRequest} request */
   #send({ text, handle, timer }) {
     if (handle.onSend) {
       handle.onSend();
@@ -114,27 +114,27 @@ class Connection {
     this.#socket.write(text);
   }
 
-  /** @param {Response | Broken} result */
+  /** @param {Response | TransportFailure} result */
   #finish(result) {
-    if (!this.#request) return;
-    const { timer, signal, resolve } = this.#request;
-    this.#request = undefined;
+    if (!this.#pendingRequest) return;
+    const { timer, signal, resolve } = this.#pendingRequest;
+    this.#pendingRequest = undefined;
     clearTimeout(timer);
-    signal?.removeEventListener("abort", this.#abort);
+    signal?.removeEventListener("abort", this.#onAbort);
     resolve(result);
   }
 
-  #abort = () => this.#fail(new Error("the call was aborted"), { sent: true });
+  #onAbort = () => this.#fail(new Error("the call was aborted"), { wasSent: true });
 
-  #timeOut = () => this.#fail(new Error("no answer in time"), { timedOut: true });
+  #onTimeout = () => this.#fail(new Error("no answer in time"), { timedOut: true });
 
-  /** @param {Error} error @param {Partial<Broken>} [details] */
+  /** @param {Error} error @param {Partial<TransportFailure>} [details] */
   #fail(error, details) {
-    const sent = this.#isConnected;
+    const wasSent = this.#isConnected;
     // Detect a failed certificate check. Deno lacks `authorizationError`, so also test the error code.
-    const refusal = Reflect.get(this.#socket, "authorizationError") || /CERT|_VERIFY_/.test(Reflect.get(error, "code"));
-    const untrusted = !sent && Boolean(refusal);
-    this.#finish({ error, sent, wasKept: this.idleSince > 0, timedOut: false, untrusted, ...details });
+    const certificateError = Reflect.get(this.#socket, "authorizationError") || /CERT|_VERIFY_/.test(Reflect.get(error, "code"));
+    const isUntrusted = !wasSent && Boolean(certificateError);
+    this.#finish({ error, wasSent, wasReused: this.idleSince > 0, timedOut: false, isUntrusted, ...details });
     this.close();
   }
 }

@@ -3,31 +3,31 @@
 
 const { randomInt } = require("node:crypto");
 const { unescape } = require("node:querystring");
-const { noOthers, numberOf } = require("./reads.js");
+const { rejectUnknownOptions, parseNumberOption } = require("./reads.js");
 const { Session } = require("./session.js");
-const { secretsOf, signToken, verifyToken } = require("./signing.js");
+const { toSecretList, signToken, verifyToken } = require("./signing.js");
 
 // The cookie value for a user who has written but has no session token. Deleting the cookie could make that
 // user look like a new visitor.
 const NO_TOKEN = "none";
-const NO_TOKEN_MS = 3_600_000; // a NO_TOKEN cookie's lifetime without `assumeNew`, when only mirrors need it
+const NO_TOKEN_MAX_AGE_MS = 3_600_000; // a NO_TOKEN cookie's lifetime without `assumeNew`, when only mirrors need it
 // The lifetime of the "_pending" cookie, which says that an earlier request may still write. That cookie needs no
 // signature, because it only makes reads linearizable.
-const PENDING_MS = 30_000;
+const PENDING_MAX_AGE_MS = 30_000;
 // A browser keeps the cookie of the response that arrives last, which may be the older of two writes. So each write
 // also sets a marker, a cookie with the write's index in its name. A marker above the token makes reads linearizable,
 // so it needs no signature either.
-const MARKER_MS = 300_000;
+const MARKER_MAX_AGE_MS = 300_000;
 const UNKNOWN_INDEX = 10n ** 16n; // above every log index
 // Markers of overlapping requests pile up, and a browser with too many cookies drops the login's. So after this many
 // writes whose requests had the same cookies, "_pending" stands in. Requests without cookies may be of many users.
-const [MAX_BURST, MAX_BURST_WITHOUT_COOKIES, BURST_MS, MAX_BURSTS] = [16, 64, 10_000, 1024];
+const [MAX_BURST_WRITES, MAX_COOKIELESS_BURST_WRITES, BURST_WINDOW_MS, MAX_TRACKED_BURSTS] = [16, 64, 10_000, 1024];
 const MAX_REMOVED_MARKERS = 16; // keeps a response's headers within a proxy's buffer
 // Removes a cookie even if Max-Age=0 gets lost, as in Next.js when a route handler sets a cookie of its own.
-const EXPIRED = "Expires=Thu, 01 Jan 1970 00:00:00 GMT; ";
-const MAX_VERIFIED = 1024;
+const EXPIRED_ATTRIBUTE = "Expires=Thu, 01 Jan 1970 00:00:00 GMT; ";
+const MAX_CACHED_TOKENS = 1024;
 // The default names of the login cookies of common frameworks and libraries.
-const LOGIN_COOKIES = [
+const DEFAULT_LOGIN_COOKIES = [
   "connect.sid", "sessionId", "sessionid", "session", "__session", "authjs.session-token", "next-auth.session-token",
   "better-auth.session_token",
 ];
@@ -36,46 +36,46 @@ const LOGIN_COOKIES = [
  * Returns the values of the cookies called `name`, decoded because Next.js percent-encodes them.
  * @param {string} header @param {string} name
  */
-const valuesIn = (header, name) => header.split(";").map((pair) => pair.trim())
+const findCookieValues = (header, name) => header.split(";").map((pair) => pair.trim())
   .filter((pair) => pair.startsWith(`${name}=`)).map((pair) => unescape(pair.slice(name.length + 1)));
 
 /** @param {Session} session */
-const indexOf = (session) => session._held().at(-1)?.index ?? 0;
+const highestIndexOf = (session) => session._held().at(-1)?.index ?? 0;
 
-/** Returns the value for Set-Cookie. @param {ReturnType<Cookie["cookiesOf"]>[number]} fields */
-const lineOf = ({ name, value, maxAge, sameSite, domain, secure }) =>
-  `${name}=${value}; Path=/; Max-Age=${maxAge}; ${maxAge ? "" : EXPIRED}HttpOnly; SameSite=${sameSite}` +
+/** Returns the value for Set-Cookie. @param {ReturnType<SessionCookie["cookiesToSet"]>[number]} fields */
+const formatSetCookie = ({ name, value, maxAge, sameSite, domain, secure }) =>
+  `${name}=${value}; Path=/; Max-Age=${maxAge}; ${maxAge ? "" : EXPIRED_ATTRIBUTE}HttpOnly; SameSite=${sameSite}` +
   (domain ? `; Domain=${domain}` : "") + (secure ? "; Secure" : "");
 
-class Cookie {
+class SessionCookie {
   #secrets;
   #options;
   /** Caches verified tokens by cookie value, which repeats between a user's writes. @type {Map<string, string>} */
-  #verified = new Map();
-  #marker;
+  #verifiedTokens = new Map();
+  #markerPattern;
   /** The count of recent writes, by their Cookie header. @type {Map<string, number>} */
-  #bursts = new Map();
-  #burstsEndAt = 0;
-  #hasWarned = false;
+  #writeCountByHeader = new Map();
+  #burstWindowEndsAt = 0;
+  #hasWarnedOfSignature = false;
   #hasWarnedOfLateWrite = false;
 
   /** @param {import("../web.js").CookieOptions} options */
   constructor({
-    secret, cookieName = "tidemark", domain, secure, sameSite = "Lax", maxAgeMs: givenMs, onLost,
-    assumeNew = false, loginCookies = LOGIN_COOKIES, ...rest
+    secret, cookieName = "tidemark", domain, secure, sameSite = "Lax", maxAgeMs: givenMaxAgeMs, onLost,
+    assumeNew = false, loginCookies = DEFAULT_LOGIN_COOKIES, ...rest
   } = /** @type {any} */ ({})) {
-    noOthers(rest);
-    this.#secrets = secretsOf(secret);
+    rejectUnknownOptions(rest);
+    this.#secrets = toSecretList(secret);
     if (!cookieName || !/^[\w.-]+$/.test(cookieName + (domain ?? ""))) {
       throw new TypeError("cookieName and domain may have letters, digits, '.', '-' and '_'");
     }
     if (!/^(lax|strict|none)$/i.test(sameSite)) throw new TypeError('sameSite must be "Lax", "Strict" or "None"');
     if (typeof assumeNew !== "boolean") throw new TypeError("assumeNew must be true or false");
     if (!Array.isArray(loginCookies)) throw new TypeError("loginCookies must be an array of names");
-    const maxAgeMs = numberOf(givenMs ?? 365 * 86_400_000, "maxAgeMs");
+    const maxAgeMs = parseNumberOption(givenMaxAgeMs ?? 365 * 86_400_000, "maxAgeMs");
     this.name = cookieName;
     const escaped = cookieName.replaceAll(".", "\\.");
-    this.#marker = new RegExp(`(?:^|;)\\s*${escaped}_w([1-9]\\d{0,16})=1(?=\\s*(?:;|$))`, "g");
+    this.#markerPattern = new RegExp(`(?:^|;)\\s*${escaped}_w([1-9]\\d{0,16})=1(?=\\s*(?:;|$))`, "g");
     this.#options = { domain, secure, sameSite, maxAgeMs, onLost, assumeNew, loginCookies };
   }
 
@@ -85,79 +85,79 @@ class Cookie {
     /** @param {any} error */
     const reportLoss = (error) => {
       if (onLost) return onLost(request, error);
-      const what = "a user's session begins anew, because the cluster lacks what it has seen";
-      return process.emitWarning(`${what}: ${error.message}`, "TidemarkWarning");
+      const message = "a user's session begins anew, because the cluster lacks what it has seen";
+      return process.emitWarning(`${message}: ${error.message}`, "TidemarkWarning");
     };
-    const values = valuesIn(header ?? "", this.name);
-    const isNew = this.#options.assumeNew && !values.length && !this.#hasLogin(header ?? "");
-    const session = new Session(isNew ? "new" : this.#tokenIn(values), { onLost: reportLoss });
+    const values = findCookieValues(header ?? "", this.name);
+    const isNew = this.#options.assumeNew && !values.length && !this.#hasLoginCookie(header ?? "");
+    const session = new Session(isNew ? "new" : this.#findValidToken(values), { onLost: reportLoss });
     // These cookies mean that the session token may not cover the user's last write, so make the next read
     // linearizable. The "_pending" cookie leaves the token in place, so that a node can still detect lost writes.
-    const isOvertaken = this.#markersIn(header ?? "").some((marker) => Number(marker) > indexOf(session));
-    if (values.includes(NO_TOKEN) || header?.includes(`${this.name}_pending=1`) || isOvertaken) ++session._doubts;
+    const hasNewerMarker = this.#findMarkerIndexes(header ?? "").some((marker) => Number(marker) > highestIndexOf(session));
+    if (values.includes(NO_TOKEN) || header?.includes(`${this.name}_pending=1`) || hasNewerMarker) ++session._doubts;
     return session;
   }
 
   /** @param {Session} session */
-  valueFor(session) {
+  signedValueOf(session) {
     return signToken(session, this.#secrets) || NO_TOKEN;
   }
 
   /**
    * Returns the cookies to set for a request with this Cookie header.
-   * @param {Session} session @param {string} header @param {boolean} isPending @param {() => boolean} isHttps
+   * @param {Session} session @param {string} header @param {boolean} mayWriteLater @param {() => boolean} isHttps
    */
-  cookiesOf(session, header, isPending, isHttps) {
+  cookiesToSet(session, header, mayWriteLater, isHttps) {
     /** @type {[name: string, value: string, ageMs: number][]} */
     const cookies = [];
     // Set the token cookie only after a write. Otherwise a slow read's response could overwrite a newer token.
     if (session.wrote) {
-      const [{ maxAgeMs, assumeNew }, value] = [this.#options, this.valueFor(session)];
+      const [{ maxAgeMs, assumeNew }, value] = [this.#options, this.signedValueOf(session)];
       const hasToken = value !== NO_TOKEN;
-      cookies.push([this.name, value, hasToken || assumeNew ? maxAgeMs : NO_TOKEN_MS]);
-      const index = String(hasToken ? indexOf(session) : UNKNOWN_INDEX + BigInt(randomInt(2 ** 47)));
-      if (this.#isLongBurst(header)) isPending = true;
-      else if (index !== "0") cookies.push([`${this.name}_w${index}`, "1", MARKER_MS]);
-      const covered = this.#markersIn(header).filter((marker) => marker !== index).slice(0, MAX_REMOVED_MARKERS);
-      for (const marker of covered) cookies.push([`${this.name}_w${marker}`, "", 0]);
+      cookies.push([this.name, value, hasToken || assumeNew ? maxAgeMs : NO_TOKEN_MAX_AGE_MS]);
+      const index = String(hasToken ? highestIndexOf(session) : UNKNOWN_INDEX + BigInt(randomInt(2 ** 47)));
+      if (this.#countWriteInBurst(header)) mayWriteLater = true;
+      else if (index !== "0") cookies.push([`${this.name}_w${index}`, "1", MARKER_MAX_AGE_MS]);
+      const obsoleteMarkers = this.#findMarkerIndexes(header).filter((marker) => marker !== index).slice(0, MAX_REMOVED_MARKERS);
+      for (const marker of obsoleteMarkers) cookies.push([`${this.name}_w${marker}`, "", 0]);
     }
-    if (isPending) cookies.push([`${this.name}_pending`, "1", PENDING_MS]);
-    return cookies.map((cookie) => this.#fields(...cookie, isHttps()));
+    if (mayWriteLater) cookies.push([`${this.name}_pending`, "1", PENDING_MAX_AGE_MS]);
+    return cookies.map((cookie) => this.#makeCookieFields(...cookie, isHttps()));
   }
 
   warnOfLateWrite() {
     if (this.#hasWarnedOfLateWrite) return;
     this.#hasWarnedOfLateWrite = true;
-    const what = "a write came too late for the cookie, so its user may miss it: write before the response begins";
-    process.emitWarning(`${what} (in Next.js, a page cannot set the cookie)`, "TidemarkWarning");
+    const message = "a write came too late for the cookie, so its user may miss it: write before the response begins";
+    process.emitWarning(`${message} (in Next.js, a page cannot set the cookie)`, "TidemarkWarning");
   }
 
-  /** @param {string} name @param {string} value @param {number} ageMs @param {boolean} isHttps */
-  #fields(name, value, ageMs, isHttps) {
+  /** @param {string} name @param {string} value @param {number} maxAgeMs @param {boolean} isHttps */
+  #makeCookieFields(name, value, maxAgeMs, isHttps) {
     const { domain, sameSite, secure } = this.#options;
     return {
-      name, value, path: "/", maxAge: Math.floor(ageMs / 1000), httpOnly: true, sameSite, domain,
+      name, value, path: "/", maxAge: Math.floor(maxAgeMs / 1000), httpOnly: true, sameSite, domain,
       secure: secure ?? (isHttps || /none/i.test(sameSite)),
     };
   }
 
   /** Returns the markers' indexes. @param {string} header */
-  #markersIn(header) {
-    return header.includes(`${this.name}_w`) ? [...header.matchAll(this.#marker)].map(([, index]) => index) : [];
+  #findMarkerIndexes(header) {
+    return header.includes(`${this.name}_w`) ? [...header.matchAll(this.#markerPattern)].map(([, index]) => index) : [];
   }
 
   /** @param {string} header */
-  #isLongBurst(header) {
-    if (performance.now() >= this.#burstsEndAt || this.#bursts.size >= MAX_BURSTS) {
-      [this.#bursts, this.#burstsEndAt] = [new Map(), performance.now() + BURST_MS];
+  #countWriteInBurst(header) {
+    if (performance.now() >= this.#burstWindowEndsAt || this.#writeCountByHeader.size >= MAX_TRACKED_BURSTS) {
+      [this.#writeCountByHeader, this.#burstWindowEndsAt] = [new Map(), performance.now() + BURST_WINDOW_MS];
     }
-    const count = (this.#bursts.get(header) ?? 0) + 1;
-    this.#bursts.set(header, count);
-    return count > (header ? MAX_BURST : MAX_BURST_WITHOUT_COOKIES);
+    const count = (this.#writeCountByHeader.get(header) ?? 0) + 1;
+    this.#writeCountByHeader.set(header, count);
+    return count > (header ? MAX_BURST_WRITES : MAX_COOKIELESS_BURST_WRITES);
   }
 
   /** @param {string} header */
-  #hasLogin(header) {
+  #hasLoginCookie(header) {
     const names = header.split(";").map((pair) => pair.trim().split("=")[0]);
     return names.flatMap((name) => [name, name.replace(/^__(Host|Secure)-/, "")])
       .some((name) => this.#options.loginCookies.includes(name));
@@ -165,21 +165,21 @@ class Cookie {
 
   /** Returns the token if its signature is right. @param {string} value */
   #verify(value) {
-    let token = this.#verified.get(value);
+    let token = this.#verifiedTokens.get(value);
     if (!token && (token = verifyToken(value, this.#secrets).token)) {
-      if (this.#verified.size >= MAX_VERIFIED) this.#verified.clear();
-      this.#verified.set(value, token);
+      if (this.#verifiedTokens.size >= MAX_CACHED_TOKENS) this.#verifiedTokens.clear();
+      this.#verifiedTokens.set(value, token);
     }
     return token;
   }
 
   /** @param {string[]} values */
-  #tokenIn(values) {
+  #findValidToken(values) {
     const tokens = new Set(values.map((value) => this.#verify(value)).filter(Boolean));
-    if (!tokens.size && !this.#hasWarned && values.some((value) => !["", '""', NO_TOKEN].includes(value))) {
-      this.#hasWarned = true;
-      const what = `the cookie ${this.name} has a wrong signature, so its user's reads go to the leader`;
-      process.emitWarning(`${what}: check that all web servers have the same secret`, "TidemarkWarning");
+    if (!tokens.size && !this.#hasWarnedOfSignature && values.some((value) => !["", '""', NO_TOKEN].includes(value))) {
+      this.#hasWarnedOfSignature = true;
+      const message = `the cookie ${this.name} has a wrong signature, so its user's reads go to the leader`;
+      process.emitWarning(`${message}: check that all web servers have the same secret`, "TidemarkWarning");
     }
     // A browser may send two cookies, for the host and for its domain. If their tokens differ, use neither, because
     // either may be outdated.
@@ -187,4 +187,4 @@ class Cookie {
   }
 }
 
-module.exports = { Cookie, PENDING_MS, lineOf };
+module.exports = { SessionCookie, PENDING_MAX_AGE_MS, formatSetCookie };

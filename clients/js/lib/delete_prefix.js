@@ -1,7 +1,7 @@
 "use strict";
 // Deletes the keys of a prefix, in one transaction for each page.
 
-const { MayHaveHappened, NoEffect, causeIn } = require("./errors.js");
+const { MayHaveHappened, NoEffect, stripAdvice } = require("./errors.js");
 
 /** @typedef {import("./client.js").Client} Client */
 
@@ -23,44 +23,44 @@ async function* pagesOf(items, isWanted) {
   yield page;
 }
 
-/** Returns how many of the keys existed. @param {Client} db @param {string[]} keys @param {{session: any}} how */
-async function deleteKeys(db, keys, how) {
+/** Returns how many of the keys existed. @param {Client} db @param {string[]} keys @param {{session: any}} options */
+async function deleteKeys(db, keys, options) {
   try {
-    const results = await db.txn(keys.map((key) => ["delete", key]), how);
+    const results = await db.txn(keys.map((key) => ["delete", key]), options);
     return results.filter((/** @type {unknown[]} */ result) => result.length > 2).length;
   } catch (error) {
     if (keys.length > 1 || !isTooLarge(error)) throw error;
-    return Number(await db.delete(keys[0], how)); // unlike a transaction, this does not return the large value
+    return Number(await db.delete(keys[0], options)); // unlike a transaction, this does not return the large value
   }
 }
 
 /**
  * @param {Client} db @param {string} prefix
- * @param {{session: any, signal?: AbortSignal, only?: (key: string) => boolean}} options
+ * @param {{session: any, signal?: AbortSignal, keyFilter?: (key: string) => boolean}} options
  */
-async function deletePrefix(db, prefix, { session, signal, only = () => true }) {
-  let deleted = 0;
+async function deletePrefix(db, prefix, { session, signal, keyFilter = () => true }) {
+  let deletedCount = 0;
   try {
     // The scan is linearizable, so that it finds every key written before the call.
     const scan = db.scan(prefix, { keysOnly: true, pageSize: PAGE_SIZE, maxStalenessMs: 0, session, signal });
-    for await (const page of pagesOf(scan, ({ key }) => only(key))) {
-      for (let size = page.length; page.length;) {
+    for await (const page of pagesOf(scan, ({ key }) => keyFilter(key))) {
+      for (let batchSize = page.length; page.length;) {
         signal?.throwIfAborted();
         try {
-          deleted += await deleteKeys(db, page.slice(0, size).map(({ key }) => key), { session });
-          page.splice(0, size);
+          deletedCount += await deleteKeys(db, page.slice(0, batchSize).map(({ key }) => key), { session });
+          page.splice(0, batchSize);
         } catch (error) {
           // Retry with half the keys, because a transaction returns the deleted values and its reply has a size limit.
-          if (size === 1 || !isTooLarge(error)) throw error;
-          size = Math.ceil(size / 2);
+          if (batchSize === 1 || !isTooLarge(error)) throw error;
+          batchSize = Math.ceil(batchSize / 2);
         }
       }
     }
   } catch (error) {
-    if (!deleted || !(error instanceof NoEffect)) throw error;
-    throw new MayHaveHappened(`${deleted} keys were deleted, but not all: ${causeIn(error.message)}`, error.problem);
+    if (!deletedCount || !(error instanceof NoEffect)) throw error;
+    throw new MayHaveHappened(`${deletedCount} keys were deleted, but not all: ${stripAdvice(error.message)}`, error.problem);
   }
-  return deleted;
+  return deletedCount;
 }
 
 module.exports = { deletePrefix };

@@ -4,17 +4,17 @@
 const net = require("node:net");
 const { connect: connectTls } = require("node:tls");
 const { Connection } = require("./connection.js");
-const { Silence } = require("./evidence.js");
+const { HangDetector } = require("./evidence.js");
 const { Dial } = require("./fallbacks.js");
 const { Resolver } = require("./resolver.js");
 const { Slots } = require("./slots.js");
 
-const IDLE_MS = 60_000; // how long an idle connection is reused; a node closes it after 120 s
+const MAX_IDLE_MS = 60_000; // how long an idle connection is reused; a node closes it after 120 s
 // How long net.connect tries one address before the next, for calls and for health probes. A call does not wait that
 // long: it starts a second try in parallel.
-const [CALL_DIAL_MS, PROBE_DIAL_MS] = [5000, 250];
+const [CALL_DIAL_TIMEOUT_MS, PROBE_DIAL_TIMEOUT_MS] = [5000, 250];
 // Except on Deno, all sockets read into this buffer, which avoids the overhead of a readable stream.
-const INPUT = Buffer.allocUnsafe(1 << 16);
+const READ_BUFFER = Buffer.allocUnsafe(1 << 16);
 // Deno before 2.8 throws if a socket has the option `onread`, so on Deno responses arrive as "data" events.
 const USES_ONREAD = !process.versions.deno;
 
@@ -22,72 +22,72 @@ class Endpoint {
   #url;
   #host;
   #port;
-  #trust;
-  #path;
+  #trustStore;
+  #basePath;
   #authority;
   #maxConnections;
   #isRetired = false;
   /** @type {Connection[]} */
-  #idle = [];
+  #idleConnections = [];
   /**
    * The endpoint's IP address. If unset, the host's first address is used.
    * @type {import("./resolver.js").Address | undefined}
    */
   address;
   /** The counts of failed reads and of failed writes. */
-  failures = [0, 0];
+  failureCounts = [0, 0];
   /** For reads and for writes. */
-  silences = [new Silence(), new Silence()];
-  /** The count of address switches (`Fallbacks.turn`) when a call last checked the endpoint's cluster. */
-  checkedTurn = 0;
+  hangDetectors = [new HangDetector(), new HangDetector()];
+  /** The count of address switches (`Fallbacks.switchCount`) when a call last checked the endpoint's cluster. */
+  checkedSwitchCount = 0;
 
   /**
-   * @param {string} text @param {number} maxConnections @param {import("./trust.js").Trust} [trust]
+   * @param {string} name @param {number} maxConnections @param {import("./trust.js").TrustStore} [trustStore]
    * @param {boolean} [hasToken] the client has an access token, which only http:// sends in plain text
    */
-  constructor(text, maxConnections, trust, hasToken = false) {
-    const tls = trust?.options;
-    const isUrl = text.includes("://");
+  constructor(name, maxConnections, trustStore, hasToken = false) {
+    const tls = trustStore?.options;
+    const isUrl = name.includes("://");
     this.isTlsImplied = hasToken && !isUrl && !tls;
-    const wrong = new TypeError("an endpoint is HOST[:PORT], http://HOST[:PORT] or https://HOST[:PORT]");
+    const syntaxError = new TypeError("an endpoint is HOST[:PORT], http://HOST[:PORT] or https://HOST[:PORT]");
     try {
-      this.#url = new URL(isUrl ? text : `${tls || hasToken ? "https" : "http"}://${text}`);
+      this.#url = new URL(isUrl ? name : `${tls || hasToken ? "https" : "http"}://${name}`);
     } catch {
-      throw wrong;
+      throw syntaxError;
     }
-    if (!/^https?:$/.test(this.#url.protocol) || /[@?#\s]/.test(text)) throw wrong;
+    if (!/^https?:$/.test(this.#url.protocol) || /[@?#\s]/.test(name)) throw syntaxError;
     const isSecure = this.#url.protocol === "https:";
-    if (tls && !isSecure) throw new TypeError(`there are options for TLS, but ${text} is not https`);
-    this.name = text;
-    this.#port = Number(this.#url.port) || (!isUrl && !/:\d+(\/|$)/.test(text) ? 7410 : isSecure ? 443 : 80);
+    if (tls && !isSecure) throw new TypeError(`there are options for TLS, but ${name} is not https`);
+    this.name = name;
+    this.#port = Number(this.#url.port) || (!isUrl && !/:\d+(\/|$)/.test(name) ? 7410 : isSecure ? 443 : 80);
     this.slots = new Slots(maxConnections);
     this.#maxConnections = maxConnections;
-    this.#trust = trust;
+    this.#trustStore = trustStore;
     this.#host = this.#url.hostname.replace(/^\[|\]$/g, "");
     this.resolver = new Resolver(this.#host, tls?.family);
-    this.#path = this.#url.pathname.replace(/\/$/, "");
+    this.#basePath = this.#url.pathname.replace(/\/$/, "");
     this.#authority = this.#url.hostname + (this.#port === (isSecure ? 443 : 80) ? "" : `:${this.#port}`);
   }
 
   get description() {
-    return this.address && !this.resolver.isLiteral ? `${this.name} at ${this.address.address}` : this.name;
+    return this.address && !this.resolver.isIpLiteral ? `${this.name} at ${this.address.address}` : this.name;
   }
 
-  get hasConnection() {
-    return this.#idle.length > 0;
+  get hasIdleConnection() {
+    return this.#idleConnections.length > 0;
   }
 
   /**
    * Returns a copy of this endpoint that uses `address` and has its own connections.
    * @param {Endpoint["address"]} address
    */
-  twin(address) {
+  cloneWithAddress(address) {
     const { name, resolver, isTlsImplied } = this;
-    return Object.assign(new Endpoint(name, this.#maxConnections, this.#trust, isTlsImplied), { resolver, address });
+    return Object.assign(new Endpoint(name, this.#maxConnections, this.#trustStore, isTlsImplied), { resolver, address });
   }
 
-  close() {
-    for (const connection of this.#idle.splice(0)) connection.close();
+  closeIdleConnections() {
+    for (const connection of this.#idleConnections.splice(0)) connection.close();
   }
 
   /**
@@ -96,77 +96,77 @@ class Endpoint {
    */
   retire() {
     this.#isRetired = true;
-    this.close();
+    this.closeIdleConnections();
   }
 
   /**
    * @param {{method: string, target: string, body?: string, signal?: AbortSignal, inBackground?: boolean,
    *   isProbe?: boolean}} request
    * @param {Record<string, string>} headers @param {number} timeoutMs
-   * @param {import("./connection.js").Handle} [handle]
+   * @param {import("./connection.js").RequestHandle} [handle]
    */
   exchange(request, headers, timeoutMs, handle = {}) {
     const { method, target, body } = request;
-    let text = `${method} ${this.#path}${target} HTTP/1.1\r\nHost: ${this.#authority}\r\n`;
+    let requestText = `${method} ${this.#basePath}${target} HTTP/1.1\r\nHost: ${this.#authority}\r\n`;
     for (const name of Object.keys(headers)) {
       if (/[^ -~]/.test(headers[name])) throw new TypeError(`the header ${name} has an invalid character`);
-      text += `${name}: ${headers[name]}\r\n`;
+      requestText += `${name}: ${headers[name]}\r\n`;
     }
-    if (body !== undefined) text += `Content-Type: application/json\r\nContent-Length: ${Buffer.byteLength(body)}\r\n`;
-    text += `\r\n${body ?? ""}`;
-    const kept = this.#takeIdle();
-    if (kept && handle.dial) handle.dial.address = () => kept.address;
-    if (kept) return kept.exchange(text, request, timeoutMs, handle);
-    const tls = this.#trust?.options;
-    // If the node's certificate fails verification, reload the CA file. If the file has changed, set `wasKept`, which
+    if (body !== undefined) requestText += `Content-Type: application/json\r\nContent-Length: ${Buffer.byteLength(body)}\r\n`;
+    requestText += `\r\n${body ?? ""}`;
+    const pooled = this.#takeIdleConnection();
+    if (pooled && handle.dial) handle.dial.address = () => pooled.address;
+    if (pooled) return pooled.exchange(requestText, request, timeoutMs, handle);
+    const tls = this.#trustStore?.options;
+    // If the node's certificate fails verification, reload the CA file. If the file has changed, set `wasReused`, which
     // makes the caller retry on a new connection.
     const connection = this.#connect(!request.isProbe, timeoutMs, handle.dial ?? new Dial(), tls);
-    return connection.exchange(text, request, timeoutMs, handle).then((result) =>
-      ("error" in result && result.untrusted && this.#trust?.renew(tls) ? { ...result, wasKept: true } : result));
+    return connection.exchange(requestText, request, timeoutMs, handle).then((result) =>
+      ("error" in result && result.isUntrusted && this.#trustStore?.reloadCa(tls) ? { ...result, wasReused: true } : result));
   }
 
-  #takeIdle() {
-    for (let connection; (connection = this.#idle.pop()); connection.close()) {
-      if (!this.resolver.fallbacks.isCurrent(this.address, connection)) continue;
-      if (!connection.isClosed && Date.now() - connection.idleSince < IDLE_MS) return connection;
+  #takeIdleConnection() {
+    for (let connection; (connection = this.#idleConnections.pop()); connection.close()) {
+      if (!this.resolver.fallbacks.mayReuse(this.address, connection)) continue;
+      if (!connection.isClosed && Date.now() - connection.idleSince < MAX_IDLE_MS) return connection;
     }
     return undefined;
   }
 
   /** @param {Connection} connection @param {number} status the HTTP status of its last response */
-  #keep = (connection, status) => {
+  #returnToPool = (connection, status) => {
     // Mark a working connection as reusable, even if the client has meanwhile switched between IPv4 and IPv6.
-    if (status < 500) connection.turn = this.resolver.fallbacks.turn;
-    if (this.#idle.push(connection) > this.#maxConnections || this.#isRetired) this.#idle.shift()?.close();
+    if (status < 500) connection.switchCount = this.resolver.fallbacks.switchCount;
+    if (this.#idleConnections.push(connection) > this.#maxConnections || this.#isRetired) this.#idleConnections.shift()?.close();
   };
 
-  /** @param {boolean} isUrgent @param {number} patienceMs @param {Dial} dial @param {object} [tls] */
-  #connect(isUrgent, patienceMs, dial, tls) {
+  /** @param {boolean} isUrgent @param {number} timeoutMs @param {Dial} dial @param {object} [tls] */
+  #connect(isUrgent, timeoutMs, dial, tls) {
     const { fallbacks } = this.resolver;
     /** @type {import("./resolver.js").Address[]} */
     let candidates = [];
-    let { turn } = fallbacks;
-    const find = async () => {
-      if (isUrgent) await this.resolver.confirm(this.address, patienceMs);
-      ({ turn } = fallbacks);
-      return (candidates = dial.choose(await this.resolver.candidates(this.address, isUrgent)));
+    let { switchCount } = fallbacks;
+    const resolveCandidates = async () => {
+      if (isUrgent) await this.resolver.confirmAddress(this.address, timeoutMs);
+      ({ switchCount } = fallbacks);
+      return (candidates = dial.preferUntaken(await this.resolver.addressesToTry(this.address, isUrgent)));
     };
     /** @type {import("node:net").LookupFunction} */
-    const lookup = (_, { all }, done) => void find().then(
+    const lookup = (_, { all }, done) => void resolveCandidates().then(
       (found) => (all ? done(null, found) : done(null, found[0].address, found[0].family)), (error) => done(error, ""));
     /** The bytes are copied, because the next read overwrites them. @param {number} size @param {Uint8Array} bytes */
-    const callback = (size, bytes) => {
+    const onRead = (size, bytes) => {
       connection.receive(Buffer.from(bytes.subarray(0, size)));
       return true; // false would pause the socket
     };
     const options = {
       host: this.#host, port: this.#port, lookup, autoSelectFamily: true,
-      autoSelectFamilyAttemptTimeout: isUrgent ? CALL_DIAL_MS : PROBE_DIAL_MS,
-      ...(USES_ONREAD && { onread: { buffer: INPUT, callback } }),
+      autoSelectFamilyAttemptTimeout: isUrgent ? CALL_DIAL_TIMEOUT_MS : PROBE_DIAL_TIMEOUT_MS,
+      ...(USES_ONREAD && { onread: { buffer: READ_BUFFER, callback: onRead } }),
     };
     const [isSecure, servername] = [this.#url.protocol === "https:", net.isIP(this.#host) ? undefined : this.#host];
     const socket = isSecure ? connectTls({ ...options, servername, ...tls }) : net.connect(options);
-    const connection = new Connection(socket, isSecure ? "secureConnect" : "connect", this.#keep);
+    const connection = new Connection(socket, isSecure ? "secureConnect" : "connect", this.#returnToPool);
     dial.isConnecting = true;
     dial.address = () => {
       const latest = /** @type {any} */ (socket).autoSelectFamilyAttemptedAddresses?.at(-1);
@@ -175,9 +175,9 @@ class Endpoint {
     };
     socket.once("connect", () => {
       const reached = candidates.find(({ address }) => address === socket.remoteAddress);
-      [dial.isConnecting, connection.address, connection.turn] = [false, reached?.address, turn];
+      [dial.isConnecting, connection.address, connection.switchCount] = [false, reached?.address, switchCount];
       dial.connectedAt = performance.now();
-      if (dial.counts && reached === candidates[0]) fallbacks.reachedFirstChoice(turn);
+      if (dial.countsTowardSwitch && reached === candidates[0]) fallbacks.onFirstChoiceConnected(switchCount);
     });
     return connection;
   }

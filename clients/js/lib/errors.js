@@ -2,7 +2,7 @@
 // Unless it was aborted, a failed request rejects with exactly one of NoEffect, MayHaveHappened and HistoryLost.
 // LockLost is for lock holders.
 
-const { markClasses } = require("./shared.js");
+const { shareClassesAcrossCopies } = require("./shared.js");
 
 /** @typedef {Record<string, any>} Problem */
 
@@ -32,19 +32,19 @@ class MayHaveHappened extends TidemarkError {}
 class HistoryLost extends TidemarkError {}
 class LockLost extends TidemarkError {}
 
-markClasses({
+shareClassesAcrossCopies({
   TidemarkError, NoEffect, ConditionFailed, Compacted, Unavailable, MayHaveHappened, HistoryLost, LockLost, LockTimeout,
 });
 
 // Matches the advice after the cause in a node's error, such as "nothing was done: try again". That advice concerns one
 // try, and would be wrong after a write that may have taken effect.
-const ADVICE = /(?:; (?!last, |earlier, )|: nothing was done|: ask an| \(an earlier try).*?(?=; earlier, |$)/gs;
+const ADVICE_PATTERN = /(?:; (?!last, |earlier, )|: nothing was done|: ask an| \(an earlier try).*?(?=; earlier, |$)/gs;
 
 /** Returns an error's text without the nodes' advice. @param {string} text */
-const causeIn = (text) => text.replace(ADVICE, "");
+const stripAdvice = (text) => text.replace(ADVICE_PATTERN, "");
 
 /** @param {Problem} problem */
-function refusal(problem) {
+function errorFromProblem(problem) {
   const message = String(problem.detail);
   if (problem.reason === "index_mismatch") return new ConditionFailed(message, problem);
   if (problem.reason === "compacted") return new Compacted(message, problem);
@@ -53,5 +53,5 @@ function refusal(problem) {
 
 module.exports = {
   TidemarkError, NoEffect, ConditionFailed, Compacted, Unavailable, MayHaveHappened, HistoryLost, LockLost,
-  LockTimeout, causeIn, refusal,
+  LockTimeout, stripAdvice, errorFromProblem,
 };

@@ -1,15 +1,15 @@
 "use strict";
 // What a client knows about one endpoint. Each address of a configured host is a separate endpoint.
 
-const MARGIN_MS = 15; // endpoints whose round trips differ by at most this much count as equally near
-const STALE_HANDICAP_MS = 60_000; // a latency penalty so large that any endpoint with fresh data is preferred
-const [MAX_BACKOFF_MS, FORGIVE_AFTER_MS] = [32_000, 60_000];
+const RTT_TOLERANCE_MS = 15; // endpoints whose round trips differ by at most this much count as equally near
+const STALE_PENALTY_MS = 60_000; // a latency penalty so large that any endpoint with fresh data is preferred
+const [MAX_BACKOFF_MS, BACKOFF_RESET_AFTER_MS] = [32_000, 60_000];
 
 /**
  * The result of a probe.
- * @typedef {object} Answer
+ * @typedef {object} ProbeResult
  * @property {"ready" | "stale" | "unready" | "silent"} health "stale" means that the node can serve only stale reads
- * @property {number} ms the round trip, or Infinity if there was no answer
+ * @property {number} rttMs the round trip, or Infinity if there was no answer
  * @property {string} [cluster]
  * @property {boolean} [hasLeader]
  * @property {boolean} [isReplica]
@@ -17,97 +17,97 @@ const [MAX_BACKOFF_MS, FORGIVE_AFTER_MS] = [32_000, 60_000];
  */
 
 class Backoff {
-  until = -Infinity;
-  #ms = 0;
-  #leastMs;
+  endsAt = -Infinity;
+  #delayMs = 0;
+  #minDelayMs;
 
-  /** @param {number} leastMs */
-  constructor(leastMs) {
-    this.#leastMs = leastMs;
+  /** @param {number} minDelayMs */
+  constructor(minDelayMs) {
+    this.#minDelayMs = minDelayMs;
   }
 
   /** @param {number} now */
-  begin(now) {
-    this.#ms = now < this.until + FORGIVE_AFTER_MS ? Math.min(2 * this.#ms, MAX_BACKOFF_MS) : this.#leastMs;
-    this.until = now + this.#ms;
+  start(now) {
+    this.#delayMs = now < this.endsAt + BACKOFF_RESET_AFTER_MS ? Math.min(2 * this.#delayMs, MAX_BACKOFF_MS) : this.#minDelayMs;
+    this.endsAt = now + this.#delayMs;
   }
 }
 
-class Evidence {
-  isProbed = false;
+class EndpointStats {
+  wasProbed = false;
   /** The shortest round trip of any probe so far. */
-  unloaded = Infinity;
+  minRttMs = Infinity;
   /** Whether the last probe was answered with "unready", and no try has been reported as failed since. */
-  lags = false;
+  isLagging = false;
   isStale = false;
   isReplica = false;
   answeredAt = -Infinity;
   servedAt = -Infinity;
   /** When a call last asked which cluster the endpoint belongs to. */
-  checkedAt = -Infinity;
+  clusterCheckedAt = -Infinity;
   /** When a probe or a try last went unanswered. An answered probe resets this to -Infinity. */
-  silentAt = -Infinity;
-  forwardsUntil = -Infinity;
-  failing = new Backoff(2000);
+  unansweredAt = -Infinity;
+  avoidAsForwarderUntil = -Infinity;
+  failureBackoff = new Backoff(2000);
   /**
    * A latency penalty for an endpoint that answers probes quickly but serves reads late or with stale data. The router
-   * adds the penalty to the endpoint's round trips. The first probe after `handicapped.until` clears the penalty, and
+   * adds the penalty to the endpoint's round trips. The first probe after `penaltyBackoff.endsAt` clears the penalty, and
    * so does a sampled read that is served promptly.
    */
-  handicapMs = 0;
-  handicapped = new Backoff(16_000);
+  readPenaltyMs = 0;
+  penaltyBackoff = new Backoff(16_000);
   /** The kinds of call for which the endpoint has accepted the access token. @type {Set<string>} */
-  accepted = new Set();
+  acceptedCallKinds = new Set();
   deniedAt = -Infinity;
 
   /**
-   * @param {number} at @param {number} rank the position of the endpoint's host in the configured list
-   * @param {number} lot a fixed random tie-breaker, so that different clients probe different endpoints
-   * @param {number} time
+   * @param {number} id @param {number} rank the position of the endpoint's host in the configured list
+   * @param {number} tieBreaker a fixed random tie-breaker, so that different clients probe different endpoints
+   * @param {number} initialRttMs
    */
-  constructor(at, rank, lot, time) {
-    this.at = at;
+  constructor(id, rank, tieBreaker, initialRttMs) {
+    this.id = id;
     this.rank = rank;
-    this.lot = lot;
+    this.tieBreaker = tieBreaker;
     /**
      * The round trips of the last two probes, or Infinity for an "unready" or "silent" one. The router also sets both
      * to Infinity after a failed try, and to 0 to assume readiness with the route "ordered".
      */
-    this.older = this.newer = time;
+    this.previousRttMs = this.latestRttMs = initialRttMs;
   }
 
   get isReady() {
-    return this.newer < Infinity;
+    return this.latestRttMs < Infinity;
   }
 
-  get handicap() {
-    return this.isStale ? STALE_HANDICAP_MS : this.handicapMs;
+  get latencyPenaltyMs() {
+    return this.isStale ? STALE_PENALTY_MS : this.readPenaltyMs;
   }
 
-  get best() {
-    return Math.min(this.older, this.newer) + this.handicap;
+  get bestLatencyMs() {
+    return Math.min(this.previousRttMs, this.latestRttMs) + this.latencyPenaltyMs;
   }
 
-  get worst() {
-    return Math.max(this.older, this.newer) + this.handicap;
+  get worstLatencyMs() {
+    return Math.max(this.previousRttMs, this.latestRttMs) + this.latencyPenaltyMs;
   }
 
   /** @param {number} now */
   isUsable(now) {
-    return this.isReady && now >= this.forwardsUntil && now >= this.failing.until;
+    return this.isReady && now >= this.avoidAsForwarderUntil && now >= this.failureBackoff.endsAt;
   }
 
-  /** @param {Answer} answer @param {number} now */
-  probed({ health, ms, isReplica = false }, now) {
-    const time = health === "ready" || health === "stale" ? ms : Infinity;
-    this.older = this.isProbed ? this.newer : time;
-    this.newer = time;
-    this.isProbed = true;
-    this.unloaded = Math.min(this.unloaded, ms);
-    this.lags = health === "unready";
+  /** @param {ProbeResult} result @param {number} now */
+  recordProbe({ health, rttMs, isReplica = false }, now) {
+    const readyRttMs = health === "ready" || health === "stale" ? rttMs : Infinity;
+    this.previousRttMs = this.wasProbed ? this.latestRttMs : readyRttMs;
+    this.latestRttMs = readyRttMs;
+    this.wasProbed = true;
+    this.minRttMs = Math.min(this.minRttMs, rttMs);
+    this.isLagging = health === "unready";
     this.isStale = health === "stale";
-    if (now >= this.handicapped.until) this.handicapMs = 0;
-    this.silentAt = health === "silent" ? now : -Infinity;
+    if (now >= this.penaltyBackoff.endsAt) this.readPenaltyMs = 0;
+    this.unansweredAt = health === "silent" ? now : -Infinity;
     if (health !== "silent") [this.answeredAt, this.isReplica] = [now, isReplica];
     else this.answeredAt = -Infinity;
   }
@@ -118,39 +118,39 @@ class Evidence {
  * @template T @param {Iterable<T>} items @param {(item: T) => (number | boolean | string)[]} keyOf
  */
 function sortedBy(items, keyOf) {
-  return [...items].map((item) => ({ item, key: keyOf(item) })).sort(({ key: one }, { key: other }) => {
-    for (let i = 0; i < one.length; ++i) if (one[i] !== other[i]) return one[i] < other[i] ? -1 : 1;
+  return [...items].map((item) => ({ item, key: keyOf(item) })).sort(({ key: a }, { key: b }) => {
+    for (let i = 0; i < a.length; ++i) if (a[i] !== b[i]) return a[i] < b[i] ? -1 : 1;
     return 0;
   }).map(({ item }) => item);
 }
 
 /** Adds up how long aborted tries have waited at an endpoint since its last answer. */
-class Silence {
-  #ms = 0;
+class HangDetector {
+  #unansweredMs = 0;
   #countedUntil = -Infinity;
 
   /** @param {number} now */
-  end(now) {
-    this.#ms = 0;
+  reset(now) {
+    this.#unansweredMs = 0;
     this.#countedUntil = now;
   }
 
   /**
    * Returns whether the endpoint counts as hung. Concurrent tries count once, and one try is never enough.
-   * @param {number} began @param {number} patienceMs @param {number} now
+   * @param {number} startedAt @param {number} hedgeDelayMs @param {number} now
    */
-  add(began, patienceMs, now) {
-    this.#ms += Math.min(now - Math.max(began, this.#countedUntil), patienceMs / 2);
+  addAbortedTry(startedAt, hedgeDelayMs, now) {
+    this.#unansweredMs += Math.min(now - Math.max(startedAt, this.#countedUntil), hedgeDelayMs / 2);
     this.#countedUntil = now;
-    if (this.#ms < patienceMs) return false;
-    this.end(now);
+    if (this.#unansweredMs < hedgeDelayMs) return false;
+    this.reset(now);
     return true;
   }
 
-  /** @param {number} patienceMs */
-  isSuspicious(patienceMs) {
-    return this.#ms >= patienceMs / 4;
+  /** @param {number} hedgeDelayMs */
+  isSuspicious(hedgeDelayMs) {
+    return this.#unansweredMs >= hedgeDelayMs / 4;
   }
 }
 
-module.exports = { Backoff, Evidence, MARGIN_MS, STALE_HANDICAP_MS, Silence, sortedBy };
+module.exports = { Backoff, EndpointStats, RTT_TOLERANCE_MS, STALE_PENALTY_MS, HangDetector, sortedBy };

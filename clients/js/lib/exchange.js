@@ -3,22 +3,22 @@
 
 const { clearTimeout, setTimeout } = require("node:timers");
 const { setImmediate: nextTurn } = require("node:timers/promises");
-const { PENDING_MS } = require("./cookie.js");
+const { PENDING_MAX_AGE_MS } = require("./cookie.js");
 const { currentSession } = require("./session.js");
 
 /**
- * @typedef {import("./cookie.js").Cookie} Cookie
+ * @typedef {import("./cookie.js").SessionCookie} SessionCookie
  * @typedef {import("./session.js").Session} Session
  */
 
-const OPEN_BODY_MS = 1000; // if a body streams for longer, the user may have sent another request
-const MAX_HOLD_MS = 10_000; // limits a response's wait for writes: deletePrefix or update can take very long
-const COVERED_MS = PENDING_MS - 5000; // leaves 5 s for the write to reach the replicas
-const EVENT_STREAM = /^\s*text\/event-stream/i;
-const PAGE = /^\s*(text\/html|application\/xhtml\+xml|text\/x-component)/i; // x-component: React Server Components
+const LONG_STREAM_MS = 1000; // if a body streams for longer, the user may have sent another request
+const MAX_WRITE_WAIT_MS = 10_000; // limits a response's wait for writes: deletePrefix or update can take very long
+const LATE_WRITE_MS = PENDING_MAX_AGE_MS - 5000; // leaves 5 s for the write to reach the replicas
+const EVENT_STREAM_TYPE = /^\s*text\/event-stream/i;
+const PAGE_TYPE = /^\s*(text\/html|application\/xhtml\+xml|text\/x-component)/i; // x-component: React Server Components
 
 /** @param {Session} session */
-const tokensOf = (session) => session._held().map(({ text }) => text).join("+");
+const joinedTokensOf = (session) => session._held().map(({ text }) => text).join("+");
 
 // Other loaded copies of this package use this class's public members, through `session._exchange`.
 class Exchange {
@@ -39,7 +39,7 @@ class Exchange {
   hasWritten = false;
   /** The session tokens that this user's cookie has held during the request. @type {Set<string>} */
   tokens;
-  #sentAt = Infinity;
+  #headersSentAt = Infinity;
   /** The enclosing request, if it has another session that may belong to the same user. @type {Exchange | undefined} */
   #outer;
   /**
@@ -48,11 +48,11 @@ class Exchange {
   #earlierWrites;
 
   /**
-   * @param {Cookie} cookie @param {unknown} request the framework's object
+   * @param {SessionCookie} cookie @param {unknown} request the framework's object
    * @param {{cookies?: string | null, method?: string, upgrade?: string | null, needsOwnSession?: boolean}} head
-   * @param {Session} [given] the session that another wrapper has made for this very request
+   * @param {Session} [givenSession] the session that another wrapper has made for this very request
    */
-  constructor(cookie, request, { cookies, method = "GET", upgrade, needsOwnSession = false }, given) {
+  constructor(cookie, request, { cookies, method = "GET", upgrade, needsOwnSession = false }, givenSession) {
     this.cookie = cookie;
     /** @type {any} */
     this.request = request;
@@ -62,12 +62,12 @@ class Exchange {
     /** Whether the session stays in use after the response, as in a WebSocket. Its token can then become outdated. */
     this.outlivesResponse = this.isWebSocket;
     /** @type {Session} */
-    this.session = given ?? cookie.sessionOf(cookies, request);
+    this.session = givenSession ?? cookie.sessionOf(cookies, request);
     const outer = currentSession()?._exchange;
-    if (outer?.cookie.name === cookie.name && !given) this.#nestIn(outer, needsOwnSession);
+    if (outer?.cookie.name === cookie.name && !givenSession) this.#nestIn(outer, needsOwnSession);
     this.isNested = this.session === outer?.session;
     if (this.isNested) this.outerSetsCookie = outer?.coveredUntil === Infinity;
-    this.tokens = this.session._exchange?.tokens ?? new Set([tokensOf(this.session)]);
+    this.tokens = this.session._exchange?.tokens ?? new Set([joinedTokensOf(this.session)]);
     this.#earlierWrites = new Set(this.session._writes);
     if (!this.isNested) this.session._exchange = this;
   }
@@ -78,22 +78,22 @@ class Exchange {
    * @param {Exchange} outer @param {boolean} needsOwnSession
    */
   #nestIn(outer, needsOwnSession) {
-    const [own, theirs, token] = [this.session, outer.session, tokensOf(this.session)];
+    const [innerSession, outerSession, token] = [this.session, outer.session, joinedTokensOf(this.session)];
     if (token && !outer.tokens.has(token)) return;
-    const isUnsent = outer.coveredUntil === Infinity;
-    if (token && isUnsent && !needsOwnSession) return void (this.session = theirs);
+    const canOuterSetCookie = outer.coveredUntil === Infinity;
+    if (token && canOuterSetCookie && !needsOwnSession) return void (this.session = outerSession);
     this.#outer = outer;
-    this.outerSetsCookie = isUnsent && (Boolean(token) || this.header === outer.header);
-    if (token) for (const one of theirs._held()) own._advance([], one);
-    if ((token ? theirs._isUnsure() : theirs.wrote) || outer.isOutdated()) ++own._doubts;
+    this.outerSetsCookie = canOuterSetCookie && (Boolean(token) || this.header === outer.header);
+    if (token) for (const outerToken of outerSession._held()) innerSession._advance([], outerToken);
+    if ((token ? outerSession._isUnsure() : outerSession.wrote) || outer.isOutdated()) ++innerSession._doubts;
   }
 
   /** Whether the session may have missed a write that the user made in a later request. */
   isOutdated() {
     if (this.outlivesResponse) return true;
     const type = String(this.contentType());
-    return EVENT_STREAM.test(type) ||
-      (performance.now() - this.#sentAt >= OPEN_BODY_MS && !PAGE.test(type) && this.isBodyOpen());
+    return EVENT_STREAM_TYPE.test(type) ||
+      (performance.now() - this.#headersSentAt >= LONG_STREAM_MS && !PAGE_TYPE.test(type) && this.isBodyOpen());
   }
 
   /** Called after each write of the session that may have taken effect, and by `Session.include`. */
@@ -121,7 +121,7 @@ class Exchange {
     const writes = this.writesInFlight();
     if (!writes.length) return;
     let timer;
-    await Promise.race([Promise.all(writes), new Promise((resolve) => (timer = setTimeout(resolve, MAX_HOLD_MS)))]);
+    await Promise.race([Promise.all(writes), new Promise((resolve) => (timer = setTimeout(resolve, MAX_WRITE_WAIT_MS)))]);
     clearTimeout(timer);
     await nextTurn(); // lets a follow-up write start, so that it counts as in flight
   }
@@ -147,11 +147,11 @@ class Exchange {
       if (line.startsWith(`${cookie.name}=`)) session.include(cookie.sessionOf(line.split(";")[0], this.request));
     }
     const mayWrite = !(isFinished || this.isSafe) || this.writesInFlight().length > 0;
-    this.#sentAt = performance.now();
-    this.coveredUntil = mayWrite ? this.#sentAt + COVERED_MS : -Infinity;
+    this.#headersSentAt = performance.now();
+    this.coveredUntil = mayWrite ? this.#headersSentAt + LATE_WRITE_MS : -Infinity;
     // Remember the new token, because SvelteKit sends an internal response's cookie with the next internal request.
-    if (session.wrote) for (const one of [this, this.#outer]) one?.tokens.add(tokensOf(session));
-    return cookie.cookiesOf(session, this.header, mayWrite, isHttps);
+    if (session.wrote) for (const exchange of [this, this.#outer]) exchange?.tokens.add(joinedTokensOf(session));
+    return cookie.cookiesToSet(session, this.header, mayWrite, isHttps);
   }
 }
 

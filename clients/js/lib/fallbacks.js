@@ -8,75 +8,75 @@
 
 /** @typedef {import("node:dns").LookupAddress} Address */
 
-/** Sorts the addresses, because DNS may return them in a different order each time. @param {Address[]} all */
-const sorted = (all) => [...all].sort((a, b) => a.address.localeCompare(b.address));
+/** Sorts the addresses, because DNS may return them in a different order each time. @param {Address[]} addresses */
+const sortedAddresses = (addresses) => [...addresses].sort((a, b) => a.address.localeCompare(b.address));
 
-class Fallbacks {
+class FamilyFallbacks {
   /** How many times the endpoints have switched to their next address, usually of the other IP family. */
-  turn = 0;
-  #turnedAt = -Infinity;
+  switchCount = 0;
+  #switchedAt = -Infinity;
   /** Each endpoint's own and fallback addresses. Empty if the name has one IP family. @type {Map<string, Address[]>} */
-  #choices = new Map();
+  #choicesByEndpoint = new Map();
   /** The endpoints that have failed since the last switch of addresses or successful call. @type {Set<string>} */
-  #failed = new Set();
+  #failedEndpoints = new Set();
   /** Whether any endpoint has connected to its preferred address since the last switch of addresses. */
-  #isReachable = false;
+  #isFamilyReachable = false;
 
-  /** @param {Address[]} endpoints @param {Address[]} others */
-  assign(endpoints, others) {
-    const [fallbacks, shares] = [sorted(others), Math.min(endpoints.length, others.length)];
-    this.#choices = new Map(sorted(shares ? endpoints : []).map((own, place) =>
-      [own.address, [own, ...fallbacks.filter((_, i) => i % shares === place % shares)]]));
+  /** @param {Address[]} primaries @param {Address[]} otherFamily */
+  assign(primaries, otherFamily) {
+    const [fallbacks, shareCount] = [sortedAddresses(otherFamily), Math.min(primaries.length, otherFamily.length)];
+    this.#choicesByEndpoint = new Map(sortedAddresses(shareCount ? primaries : []).map((primary, position) =>
+      [primary.address, [primary, ...fallbacks.filter((_, i) => i % shareCount === position % shareCount)]]));
   }
 
-  /** Returns the addresses that a new connection of the endpoint `own` tries, in order. @param {Address} own */
-  candidates(own) {
-    const choices = this.#choices.get(own.address) ?? [own];
+  /** Returns the addresses that a new connection of the endpoint `primary` tries, in order. @param {Address} primary */
+  addressesToTry(primary) {
+    const choices = this.#choicesByEndpoint.get(primary.address) ?? [primary];
     // Rotate backwards, so that the last address comes next. If the first address refused the connection, then the
     // second was tried and has failed too.
-    const first = -this.turn % choices.length;
+    const first = -this.switchCount % choices.length;
     const rotated = [...choices.slice(first), ...choices.slice(0, first)];
     // If this IP family works and the name has several endpoints, return only the first address. A fallback address
     // could hide that this node is down.
-    return this.#isReachable && this.#choices.size > 1 ? rotated.slice(0, 1) : rotated;
+    return this.#isFamilyReachable && this.#choicesByEndpoint.size > 1 ? rotated.slice(0, 1) : rotated;
   }
 
-  /** @param {Address | undefined} own */
-  hasFallback(own) {
-    return own !== undefined && this.#choices.has(own.address);
+  /** @param {Address | undefined} primary */
+  hasFallback(primary) {
+    return primary !== undefined && this.#choicesByEndpoint.has(primary.address);
   }
 
   /**
-   * Whether the endpoint `own` may reuse a connection to `address`. It may not if the endpoints have switched addresses
-   * since `turn`.
-   * @param {Address | undefined} own @param {{address?: string, turn: number}} connection
+   * Whether the endpoint `primary` may reuse a connection to `address`. It may not if the endpoints have switched addresses
+   * since `switchCount`.
+   * @param {Address | undefined} primary @param {{address?: string, switchCount: number}} connection
    */
-  isCurrent(own, { address, turn }) {
-    if (!this.#choices.size) return true;
-    return turn === this.turn && (!own || !address || this.candidates(own).some((one) => one.address === address));
+  mayReuse(primary, { address, switchCount }) {
+    if (!this.#choicesByEndpoint.size) return true;
+    return switchCount === this.switchCount && (!primary || !address || this.addressesToTry(primary).some((choice) => choice.address === address));
   }
 
-  /** @param {number} turn */
-  reachedFirstChoice(turn) {
-    this.#isReachable ||= turn === this.turn;
+  /** @param {number} switchCount */
+  onFirstChoiceConnected(switchCount) {
+    this.#isFamilyReachable ||= switchCount === this.switchCount;
   }
 
-  served() {
-    if (this.#failed.size) this.#failed.clear();
+  onCallServed() {
+    if (this.#failedEndpoints.size) this.#failedEndpoints.clear();
   }
 
   /**
-   * Records the failure of a request sent at `began`. Once all endpoints have failed, each switches to its next
+   * Records the failure of a request sent at `startedAt`. Once all endpoints have failed, each switches to its next
    * address.
-   * @param {Address | undefined} own @param {number} began @param {number} now
+   * @param {Address | undefined} primary @param {number} startedAt @param {number} now
    */
-  failed(own, began, now) {
+  onRequestFailed(primary, startedAt, now) {
     // Ignore requests sent before the last switch of addresses. Two concurrent failures would otherwise switch back to
     // the bad address.
-    if (!own || !this.#choices.has(own.address) || began < this.#turnedAt) return;
-    this.#failed.add(own.address);
-    if (![...this.#choices.keys()].every((address) => this.#failed.has(address))) return;
-    [this.turn, this.#turnedAt, this.#failed, this.#isReachable] = [this.turn + 1, now, new Set(), false];
+    if (!primary || !this.#choicesByEndpoint.has(primary.address) || startedAt < this.#switchedAt) return;
+    this.#failedEndpoints.add(primary.address);
+    if (![...this.#choicesByEndpoint.keys()].every((address) => this.#failedEndpoints.has(address))) return;
+    [this.switchCount, this.#switchedAt, this.#failedEndpoints, this.#isFamilyReachable] = [this.switchCount + 1, now, new Set(), false];
   }
 }
 
@@ -89,22 +89,22 @@ class Dial {
   /** When the connection was accepted. A try that reuses a connection does not set this time. */
   connectedAt = -Infinity;
   /** Whether a failure of this try counts toward switching between IPv4 and IPv6. */
-  counts = true;
+  countsTowardSwitch = true;
   /** Returns the try's IP address, or undefined during the DNS lookup. @type {() => string | undefined} */
   address = noAddress;
-  #taken;
+  #takenAddresses;
 
-  /** @param {(string | undefined)[]} taken the addresses at which the call is already waiting */
-  constructor(taken = []) {
-    this.#taken = taken;
+  /** @param {(string | undefined)[]} takenAddresses the addresses at which the call is already waiting */
+  constructor(takenAddresses = []) {
+    this.#takenAddresses = takenAddresses;
   }
 
   /** @param {Address[]} candidates */
-  choose(candidates) {
-    const free = candidates.filter(({ address }) => !this.#taken.includes(address));
-    this.counts = !free.length || free[0] === candidates[0];
+  preferUntaken(candidates) {
+    const free = candidates.filter(({ address }) => !this.#takenAddresses.includes(address));
+    this.countsTowardSwitch = !free.length || free[0] === candidates[0];
     return free.length ? free : candidates;
   }
 }
 
-module.exports = { Dial, Fallbacks };
+module.exports = { Dial, FamilyFallbacks };

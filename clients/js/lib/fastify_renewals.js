@@ -3,26 +3,26 @@
 // session by setting a past date. But in a long WebSocket, the plugin's own date may pass too, which must not end the
 // session.
 
-/** @typedef {import("./session_keys.js").Data} Data */
+/** @typedef {import("./session_keys.js").SessionData} SessionData */
 
-/** Each session's cookie as JSON, without the application's changes. @type {WeakMap<Data, string>} */
-const cookies = new WeakMap();
+/** Each session's cookie as JSON, without the application's changes. @type {WeakMap<SessionData, string>} */
+const unchangedCookies = new WeakMap();
 
-/** Whether the application is known not to have changed the cookie. @param {Data} object */
-const hasSameCookie = (object) => cookies.has(object) && cookies.get(object) === JSON.stringify(object.cookie);
+/** Whether the application is known not to have changed the cookie. @param {SessionData} webSession */
+const isCookieUnchanged = (webSession) => unchangedCookies.has(webSession) && unchangedCookies.get(webSession) === JSON.stringify(webSession.cookie);
 
-/** @param {Data} object */
-function watch(object) {
-  const [original, remember] = [object.touch, () => cookies.set(object, JSON.stringify(object.cookie))];
+/** @param {SessionData} webSession */
+function watchTouch(webSession) {
+  const [originalTouch, rememberCookie] = [webSession.touch, () => unchangedCookies.set(webSession, JSON.stringify(webSession.cookie))];
   function touch() {
-    const wasSame = hasSameCookie(object);
-    original.call(object);
-    if (wasSame) remember();
+    const wasUnchanged = isCookieUnchanged(webSession);
+    originalTouch.call(webSession);
+    if (wasUnchanged) rememberCookie();
   }
   /** Lets the application store its own session value under the name `touch`. @param {unknown} value */
-  const set = (value) => Object.defineProperty(object, "touch", { value, enumerable: true, writable: true });
-  Object.defineProperty(object, "touch", { get: () => touch, set, configurable: true });
-  remember();
+  const set = (value) => Object.defineProperty(webSession, "touch", { value, enumerable: true, writable: true });
+  Object.defineProperty(webSession, "touch", { get: () => touch, set, configurable: true });
+  rememberCookie();
 }
 
 /**
@@ -32,12 +32,12 @@ function watch(object) {
 function watchRenewals(request) {
   if (!request.headers.upgrade && !request.headers.accept?.includes("text/event-stream")) return;
   let { session } = request;
-  /** @param {Data | null} object */
-  function set(object) {
-    session = object;
-    if (object?.touch && !Object.hasOwn(object, "touch")) watch(object);
+  /** @param {SessionData | null} webSession */
+  function set(webSession) {
+    session = webSession;
+    if (webSession?.touch && !Object.hasOwn(webSession, "touch")) watchTouch(webSession);
   }
   Object.defineProperty(request, "session", { get: () => session, set, enumerable: true, configurable: true });
 }
 
-module.exports = { hasSameCookie, watchRenewals };
+module.exports = { isCookieUnchanged, watchRenewals };

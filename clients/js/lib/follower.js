@@ -2,24 +2,24 @@
 // Keeps a mirror's keys in memory and up to date. Answers from memory only if the copy has all that a session has seen.
 
 const { setTimeout: sleep } = require("node:timers/promises");
-const { msSince, now } = require("./clock.js");
-const { Copy } = require("./copy.js");
+const { msSince, readClocks } = require("./clock.js");
+const { LocalCopy } = require("./copy.js");
 const { Compacted, HistoryLost, NoEffect, Unavailable } = require("./errors.js");
 const { stringify } = require("./json.js");
-const { Outage } = require("./outage.js");
-const { Pace } = require("./pace.js");
-const { checkOnStale, noOthers, numberOf, text } = require("./reads.js");
-const { Session, chosen, currentSession, parseToken } = require("./session.js");
+const { OutageDetector } = require("./outage.js");
+const { PollTiming } = require("./pace.js");
+const { checkOnStale, rejectUnknownOptions, parseNumberOption, checkString } = require("./reads.js");
+const { Session, resolveSession, currentSession, parseToken } = require("./session.js");
 
 /**
  * @typedef {import("./session.js").Token} Token
- * @typedef {import("./reads.js").How} How
+ * @typedef {import("./reads.js").ResolvedReadOptions} ResolvedReadOptions
  * @typedef {import("../index.js").MirrorReadOptions} Options
  */
 
 // How long a read waits for the in-memory copy to reach the read's session token. After that, it asks a node.
 const MAX_CATCH_UP_MS = 25;
-const LATE_POLLS = 8; // after this many late polls in a row, warn that the staleness bound is too short
+const LATE_POLLS_BEFORE_WARNING = 8; // after this many late polls in a row, warn that the staleness bound is too short
 
 /**
  * Maps each session without a token to the substitute in which its mirror reads run, if `assumeNew` is set. The
@@ -28,41 +28,41 @@ const LATE_POLLS = 8; // after this many late polls in a row, warn that the stal
  */
 const assumedSessions = new WeakMap();
 
-class Follower {
+class MirrorSync {
   hits = 0;
   misses = 0;
   #reads;
   #prefix;
-  #boundMs;
+  #maxStalenessMs;
   #assumeNew;
   #staleIfErrorMs;
-  #pace;
-  #latePolls = 0;
+  #pollTiming;
+  #latePollCount = 0;
   #hasWarnedOfBound = false;
-  #stop = new AbortController();
-  /** @type {Copy | undefined} */
+  #stopController = new AbortController();
+  /** @type {LocalCopy | undefined} */
   #copy;
-  /** With `staleIfErrorMs`, the last complete copy, kept even while a new one loads. @type {Copy | undefined} */
-  #fallback;
-  #outage = new Outage();
+  /** With `staleIfErrorMs`, the last complete copy, kept even while a new one loads. @type {LocalCopy | undefined} */
+  #lastCompleteCopy;
+  #outage = new OutageDetector();
   /** The request for changes that is shared by all reads waiting for the copy. @type {Promise<void> | undefined} */
-  #catchUp;
+  #pendingCatchUp;
   /** The highest token among the waiting reads, to send with the next catch-up request. @type {Token | undefined} */
-  #wanted;
+  #catchUpToken;
   #isCatchUpSlow = false;
 
   /**
    * @param {import("./reads.js").Reads} reads @param {string} prefix
    * @param {{maxStalenessMs: number, assumeNew: boolean, staleIfErrorMs?: number | "any"}} options
    */
-  constructor(reads, prefix, { maxStalenessMs: boundMs, assumeNew, staleIfErrorMs }) {
+  constructor(reads, prefix, { maxStalenessMs, assumeNew, staleIfErrorMs }) {
     this.#reads = reads;
-    this.#prefix = text(prefix, "prefix");
-    this.#boundMs = boundMs;
+    this.#prefix = checkString(prefix, "prefix");
+    this.#maxStalenessMs = maxStalenessMs;
     this.#assumeNew = assumeNew;
     this.#staleIfErrorMs = staleIfErrorMs;
-    this.#pace = new Pace(boundMs);
-    new Session().run(() => this.#follow()); // do not inherit the session of the user who creates the mirror
+    this.#pollTiming = new PollTiming(maxStalenessMs);
+    new Session().run(() => this.#runSyncLoop()); // do not inherit the session of the user who creates the mirror
   }
 
   get prefix() {
@@ -71,15 +71,15 @@ class Follower {
 
   /** @param {string} key @param {Options} [options] */
   async get(key, options = {}) {
-    if (!text(key, "a key").startsWith(this.#prefix)) {
+    if (!checkString(key, "a key").startsWith(this.#prefix)) {
       throw new RangeError(`the key ${stringify(key)} lacks the mirror's prefix ${stringify(this.#prefix)}`);
     }
     return this.#read(options, {
-      isIn: (copy) => copy.knows(key),
-      recall: (copy) => copy.get(key),
-      fetch: async (how) => {
-        const reply = await this.#reads.get(key, how);
-        this.#copy?.learn(reply);
+      isInCopy: (copy) => copy.hasKnownValue(key),
+      readCopy: (copy) => copy.get(key),
+      readNode: async (readOptions) => {
+        const reply = await this.#reads.get(key, readOptions);
+        this.#copy?.recordValidatedTokens(reply);
         return reply.entry?.value;
       },
     });
@@ -88,12 +88,12 @@ class Follower {
   /** @param {Options} [options] */
   async items(options = {}) {
     return this.#read(options, {
-      isIn: (copy) => copy.knows(),
-      recall: (copy) => copy.items(),
-      fetch: async (how) => {
+      isInCopy: (copy) => copy.hasKnownValue(),
+      readCopy: (copy) => copy.items(),
+      readNode: async (readOptions) => {
         const items = new Map();
-        for await (const reply of this.#reads.pages({ prefix: this.#prefix }, how)) {
-          this.#copy?.learn(reply);
+        for await (const reply of this.#reads.scanPages({ prefix: this.#prefix }, readOptions)) {
+          this.#copy?.recordValidatedTokens(reply);
           for (const { key, value } of reply.body.items) items.set(key, value);
         }
         return items;
@@ -102,39 +102,39 @@ class Follower {
   }
 
   /** @param {{timeoutMs?: number, session?: unknown}} [options] */
-  async wait({ timeoutMs = 10_000, session: given, ...rest } = {}) {
-    noOthers(rest);
-    const session = chosen(given);
-    for (const deadline = performance.now() + numberOf(timeoutMs ?? 0, "timeoutMs"); ; await sleep(5)) {
-      if (this.#forwardsAll()) return true;
-      const copy = this.#fresh();
+  async wait({ timeoutMs = 10_000, session: givenSession, ...rest } = {}) {
+    rejectUnknownOptions(rest);
+    const session = resolveSession(givenSession);
+    for (const deadline = performance.now() + parseNumberOption(timeoutMs ?? 0, "timeoutMs"); ; await sleep(5)) {
+      if (this.#bypassesCopy()) return true;
+      const copy = this.#freshCopy();
       // Do not wait for an older token from another term, because only a read at a node can validate it.
-      if (copy && session._held().every((one) => copy.covers(one) || one.index < copy.position.index)) return true;
-      if (this.#stop.signal.aborted || performance.now() >= deadline) return false;
+      if (copy && session._held().every((token) => copy.includes(token) || token.index < copy.position.index)) return true;
+      if (this.#stopController.signal.aborted || performance.now() >= deadline) return false;
     }
   }
 
   close() {
-    if (this.#stop.signal.aborted) return;
-    this.#stop.abort();
-    this.#copy = this.#fallback = undefined;
+    if (this.#stopController.signal.aborted) return;
+    this.#stopController.abort();
+    this.#copy = this.#lastCompleteCopy = undefined;
   }
 
   /** Returns the OpenFeature status, or undefined if the mirror is closed, or is outdated without a known outage. */
   status() {
-    if (this.#fresh() || this.#forwardsAll()) return "READY";
-    if (!this.#outage.hasBegun || this.#stop.signal.aborted) return undefined;
-    return this.#stale() ? "STALE" : "ERROR";
+    if (this.#freshCopy() || this.#bypassesCopy()) return "READY";
+    if (!this.#outage.isOngoing || this.#stopController.signal.aborted) return undefined;
+    return this.#staleCopyForOutage() ? "STALE" : "ERROR";
   }
 
   /** Whether all reads bypass the copy. They do at a lazy (test) replica, whose deliberate lag a copy would hide. */
-  #forwardsAll() {
-    return this.#reads.isLazy && !this.#stop.signal.aborted;
+  #bypassesCopy() {
+    return this.#reads.hasSeenLazyReplica && !this.#stopController.signal.aborted;
   }
 
-  /** @param {unknown} given */
-  #sessionOf(given) {
-    const session = chosen(given);
+  /** @param {unknown} givenSession */
+  #sessionForRead(givenSession) {
+    const session = resolveSession(givenSession);
     // Treat the session as new only if it has no token and has not written. A session that has written may lack a token
     // because a write's outcome is unknown, or because its history was lost.
     if (!this.#assumeNew || session.token || session.wrote || session._isUnsure()) return session;
@@ -149,10 +149,10 @@ class Follower {
    * the session may have missed the token of a write.
    * @param {Session} session
    */
-  #tokenAhead(session) {
-    const [token, other] = session._held();
-    const copy = this.#fresh();
-    return copy && token && !other && token.index > copy.position.index && !session._isUnsure() ? token : undefined;
+  #tokenAheadOfCopy(session) {
+    const [token, secondToken] = session._held();
+    const copy = this.#freshCopy();
+    return copy && token && !secondToken && token.index > copy.position.index && !session._isUnsure() ? token : undefined;
   }
 
   /**
@@ -164,153 +164,153 @@ class Follower {
     let timer;
     const timeout = new Promise((resolve) => (timer = setTimeout(resolve, MAX_CATCH_UP_MS, true)));
     // Allow a second request if one is already in flight, because that one may predate this token.
-    for (let requests = this.#catchUp ? 2 : 1, token; requests-- && (token = this.#tokenAhead(session));) {
-      if (token.index > (this.#wanted?.index ?? 0)) this.#wanted = token;
-      this.#catchUp ??= this.#askAtOnce().finally(() => (this.#catchUp = undefined));
-      if (this.#isCatchUpSlow || (await Promise.race([this.#catchUp, timeout]))) break;
+    for (let requestsLeft = this.#pendingCatchUp ? 2 : 1, token; requestsLeft-- && (token = this.#tokenAheadOfCopy(session));) {
+      if (token.index > (this.#catchUpToken?.index ?? 0)) this.#catchUpToken = token;
+      this.#pendingCatchUp ??= this.#requestCatchUp().finally(() => (this.#pendingCatchUp = undefined));
+      if (this.#isCatchUpSlow || (await Promise.race([this.#pendingCatchUp, timeout]))) break;
     }
     clearTimeout(timer);
   }
 
-  async #askAtOnce() {
-    await null; // lets the other waiting reads add their tokens to #wanted first
-    const [copy, session, began] = [this.#copy, new Session(this.#wanted?.text), performance.now()];
-    this.#wanted = undefined;
-    // Ignore errors: the waiting reads then go to a node with their own tokens, and #follow reports lasting failures.
-    if (copy) await this.#update(copy, session, 0).catch(() => {});
-    this.#isCatchUpSlow = performance.now() - began > MAX_CATCH_UP_MS;
+  async #requestCatchUp() {
+    await null; // lets the other waiting reads add their tokens to #catchUpToken first
+    const [copy, session, startedAt] = [this.#copy, new Session(this.#catchUpToken?.text), performance.now()];
+    this.#catchUpToken = undefined;
+    // Ignore errors: the waiting reads then go to a node with their own tokens, and #runSyncLoop reports lasting failures.
+    if (copy) await this.#pollChanges(copy, session, 0).catch(() => {});
+    this.#isCatchUpSlow = performance.now() - startedAt > MAX_CATCH_UP_MS;
   }
 
-  /** @param {Copy | undefined} copy */
-  #ageOf(copy) {
-    const freshAt = this.#stop.signal.aborted || this.#reads.isLazy ? undefined : copy?.freshAt;
+  /** @param {LocalCopy | undefined} copy */
+  #ageMsOf(copy) {
+    const freshAt = this.#stopController.signal.aborted || this.#reads.hasSeenLazyReplica ? undefined : copy?.freshAt;
     return freshAt ? msSince(freshAt) : Infinity;
   }
 
-  #fresh() {
-    return this.#ageOf(this.#copy) < this.#boundMs ? this.#copy : undefined;
+  #freshCopy() {
+    return this.#ageMsOf(this.#copy) < this.#maxStalenessMs ? this.#copy : undefined;
   }
 
   /** Returns the last complete copy if it is recent enough for `staleIfErrorMs`, for use in an outage. */
-  #stale() {
-    const [ageMs, maxMs = 0] = [this.#ageOf(this.#fallback), this.#staleIfErrorMs];
-    return ageMs < (maxMs === "any" ? Infinity : maxMs) ? this.#fallback : undefined;
+  #staleCopyForOutage() {
+    const [ageMs, maxAgeMs = 0] = [this.#ageMsOf(this.#lastCompleteCopy), this.#staleIfErrorMs];
+    return ageMs < (maxAgeMs === "any" ? Infinity : maxAgeMs) ? this.#lastCompleteCopy : undefined;
   }
 
   /**
    * @template T @param {Options} options
-   * @param {{isIn: (copy: Copy) => boolean, recall: (copy: Copy) => T, fetch: (how: How) => Promise<T>}} read
+   * @param {{isInCopy: (copy: LocalCopy) => boolean, readCopy: (copy: LocalCopy) => T, readNode: (readOptions: ResolvedReadOptions) => Promise<T>}} read
    */
-  async #read({ session: given, onStale, ...rest }, { isIn, recall, fetch }) {
-    noOthers(rest);
+  async #read({ session: givenSession, onStale, ...rest }, { isInCopy, readCopy, readNode }) {
+    rejectUnknownOptions(rest);
     checkOnStale(onStale);
-    const session = this.#sessionOf(given);
-    if (this.#tokenAhead(session)) await this.#waitForCatchUp(session);
+    const session = this.#sessionForRead(givenSession);
+    if (this.#tokenAheadOfCopy(session)) await this.#waitForCatchUp(session);
     // Never answer a session without a token from memory, because it may have lost the token of a write.
-    const ifUsable = (/** @type {Copy | undefined} */ copy) =>
-      (copy && session.token && session._held().every((one) => copy.covers(one)) && isIn(copy) ? copy : undefined);
-    const fresh = ifUsable(this.#fresh());
-    const stale = () => ifUsable(this.#stale());
-    /** @param {Copy} copy */
-    const hit = (copy) => {
+    const ifUsable = (/** @type {LocalCopy | undefined} */ copy) =>
+      (copy && session.token && session._held().every((token) => copy.includes(token)) && isInCopy(copy) ? copy : undefined);
+    const fresh = ifUsable(this.#freshCopy());
+    const usableStaleCopy = () => ifUsable(this.#staleCopyForOutage());
+    /** @param {LocalCopy} copy */
+    const answerFromCopy = (copy) => {
       session._advance(session._held(), copy.position);
-      if (copy !== fresh) onStale?.(Math.ceil(this.#ageOf(copy)));
-      return recall(copy);
+      if (copy !== fresh) onStale?.(Math.ceil(this.#ageMsOf(copy)));
+      return readCopy(copy);
     };
-    const copy = fresh ?? (this.#outage.hasBegun && stale());
+    const copy = fresh ?? (this.#outage.isOngoing && usableStaleCopy());
     ++this[copy ? "hits" : "misses"];
-    if (copy) return hit(copy);
-    const hasSoftBound = Boolean(given ?? currentSession());
-    const how = { session, maxStalenessMs: this.#boundMs, hasSoftBound, staleIfErrorMs: this.#staleIfErrorMs, onStale };
-    if (!stale()) return fetch(how);
+    if (copy) return answerFromCopy(copy);
+    const omitsBoundIfLazy = Boolean(givenSession ?? currentSession());
+    const readOptions = { session, maxStalenessMs: this.#maxStalenessMs, omitsBoundIfLazy, staleIfErrorMs: this.#staleIfErrorMs, onStale };
+    if (!usableStaleCopy()) return readNode(readOptions);
     try {
-      return await this.#outage.abortIf(stale, (signal) => fetch({ ...how, signal }));
+      return await this.#outage.abortOnOutage(usableStaleCopy, (signal) => readNode({ ...readOptions, signal }));
     } catch (error) {
-      const fallback = error instanceof Unavailable && stale();
-      if (!fallback) throw error;
-      return hit(fallback);
+      const staleCopy = error instanceof Unavailable && usableStaleCopy();
+      if (!staleCopy) throw error;
+      return answerFromCopy(staleCopy);
     }
   }
 
-  async #follow() {
-    const { signal } = this.#stop;
+  async #runSyncLoop() {
+    const { signal } = this.#stopController;
     let session = new Session();
     let hasWarned = false;
-    while (!signal.aborted && !this.#reads.isLazy) {
+    while (!signal.aborted && !this.#reads.hasSeenLazyReplica) {
       try {
         if (!this.#copy) session = new Session();
-        const copy = (this.#copy ??= await this.#load(session));
-        if (await this.#updateInPace(copy, session)) {
-          this.#outage.noteAnswer();
-          if (this.#staleIfErrorMs) this.#fallback = copy;
+        const copy = (this.#copy ??= await this.#loadCopy(session));
+        if (await this.#pollAndAdaptTiming(copy, session)) {
+          this.#outage.onReplyReceived();
+          if (this.#staleIfErrorMs) this.#lastCompleteCopy = copy;
         }
         hasWarned = false;
       } catch (error) {
         const isDenied = error instanceof NoEffect && [401, 403].includes(error.problem.status);
-        if (isDenied || error instanceof HistoryLost) this.#fallback = undefined;
-        const beginsAnew = error instanceof Compacted || error instanceof HistoryLost;
-        if (beginsAnew) {
+        if (isDenied || error instanceof HistoryLost) this.#lastCompleteCopy = undefined;
+        const mustReload = error instanceof Compacted || error instanceof HistoryLost;
+        if (mustReload) {
           this.#copy = undefined;
         } else if (!hasWarned && !signal.aborted) {
-          const what = `the mirror of ${stringify(this.#prefix)} falls behind`;
-          process.emitWarning(`${what}: ${error}`, "TidemarkWarning");
+          const message = `the mirror of ${stringify(this.#prefix)} falls behind`;
+          process.emitWarning(`${message}: ${error}`, "TidemarkWarning");
           hasWarned = true;
         }
-        await sleep(beginsAnew ? 50 : 500, undefined, { ref: false });
+        await sleep(mustReload ? 50 : 500, undefined, { ref: false });
       }
     }
   }
 
-  /** @param {Copy} copy @param {Session} session */
-  async #updateInPace(copy, session) {
+  /** @param {LocalCopy} copy @param {Session} session */
+  async #pollAndAdaptTiming(copy, session) {
     // After a scan, fetch the changes at once instead of long polling. The scan's pages may show different states, so
     // the copy is consistent only after it has caught up.
-    const [waitsMs, began, ageMs] = [copy.freshAt ? this.#pace.waitMs : 0, performance.now(), this.#ageOf(copy)];
-    this.#outage.noteRequest(waitsMs);
-    const isComplete = await this.#update(copy, session, waitsMs);
-    const tookMs = performance.now() - began;
-    this.#pace.note(isComplete, tookMs - waitsMs);
-    this.#latePolls = ageMs + tookMs >= this.#boundMs ? this.#latePolls + 1 : 0;
-    if (this.#latePolls >= LATE_POLLS && !this.#hasWarnedOfBound) {
+    const [longPollMs, startedAt, ageMs] = [copy.freshAt ? this.#pollTiming.pollWaitMs : 0, performance.now(), this.#ageMsOf(copy)];
+    this.#outage.onRequestSent(longPollMs);
+    const isComplete = await this.#pollChanges(copy, session, longPollMs);
+    const tookMs = performance.now() - startedAt;
+    this.#pollTiming.onPollFinished(isComplete, tookMs - longPollMs);
+    this.#latePollCount = ageMs + tookMs >= this.#maxStalenessMs ? this.#latePollCount + 1 : 0;
+    if (this.#latePollCount >= LATE_POLLS_BEFORE_WARNING && !this.#hasWarnedOfBound) {
       this.#hasWarnedOfBound = true;
-      const what = `the mirror of ${stringify(this.#prefix)} cannot stay within ${this.#boundMs} ms`;
-      process.emitWarning(`${what}, so reads go to a node: raise its maxStalenessMs`, "TidemarkWarning");
+      const message = `the mirror of ${stringify(this.#prefix)} cannot stay within ${this.#maxStalenessMs} ms`;
+      process.emitWarning(`${message}, so reads go to a node: raise its maxStalenessMs`, "TidemarkWarning");
     }
     return isComplete;
   }
 
   /** @param {Session} session */
-  #howOf(session) {
-    return { session, maxStalenessMs: this.#pace.nodeBoundMs, signal: this.#stop.signal, inBackground: true };
+  #pollOptionsOf(session) {
+    return { session, maxStalenessMs: this.#pollTiming.nodeStalenessMs, signal: this.#stopController.signal, inBackground: true };
   }
 
   /**
    * Polls for changes and applies them to the copy. Returns whether the node reports that the copy has caught up.
-   * @param {Copy} copy @param {Session} session @param {number} waitsMs
+   * @param {LocalCopy} copy @param {Session} session @param {number} longPollMs
    */
-  async #update(copy, session, waitsMs) {
-    const how = this.#howOf(session);
-    const [since, freshAt] = [copy.position, now().map((time) => time - how.maxStalenessMs)];
-    const query = { prefix: this.#prefix, since: since.text, max_wait_ms: waitsMs };
-    const { body } = await this.#reads.page("/v1/changes", query, how, waitsMs);
-    copy.apply(body, since, freshAt);
+  async #pollChanges(copy, session, longPollMs) {
+    const readOptions = this.#pollOptionsOf(session);
+    const [since, freshAt] = [copy.position, readClocks().map((time) => time - readOptions.maxStalenessMs)];
+    const query = { prefix: this.#prefix, since: since.text, max_wait_ms: longPollMs };
+    const { body } = await this.#reads.readPage("/v1/changes", query, readOptions, longPollMs);
+    copy.applyChanges(body, since, freshAt);
     return body.complete;
   }
 
   /** @param {Session} session */
-  async #load(session) {
+  async #loadCopy(session) {
     const values = new Map();
     let since;
-    this.#outage.noteRequest(0);
-    for await (const { body } of this.#reads.pages({ prefix: this.#prefix }, this.#howOf(session))) {
-      this.#outage.noteAnswer();
-      this.#outage.noteRequest(0);
+    this.#outage.onRequestSent(0);
+    for await (const { body } of this.#reads.scanPages({ prefix: this.#prefix }, this.#pollOptionsOf(session))) {
+      this.#outage.onReplyReceived();
+      this.#outage.onRequestSent(0);
       since ??= body.since;
       for (const { key, value } of body.items) values.set(key, value);
-      if (this.#reads.isLazy) break; // the next page's token would end the replica's deliberate lag
+      if (this.#reads.hasSeenLazyReplica) break; // the next page's token would end the replica's deliberate lag
     }
-    return new Copy(values, parseToken(since));
+    return new LocalCopy(values, parseToken(since));
   }
 }
 
-module.exports = { Follower };
+module.exports = { MirrorSync };

@@ -15,15 +15,15 @@ function headersSentError(verb) {
 
 class HeldResponse {
   isHeld = false;
-  bytes = 0;
+  queuedBytes = 0;
   #res;
   #session;
   /** @type {[string, any[]][]} */
-  #calls = [];
+  #queuedCalls = [];
   /** @type {(() => unknown)[]} */
-  #undos = [];
+  #overrideUndos = [];
   /** @type {(() => unknown)[]} */
-  #closes = [];
+  #deferredCloses = [];
   #statusCode = 0;
   #owesDrain = false;
   /**
@@ -32,7 +32,7 @@ class HeldResponse {
    * Undefined once the response can no longer be held back.
    * @type {Function[] | undefined}
    */
-  #listeners = [];
+  #divertedDrainListeners = [];
 
   /** @param {any} res @param {import("./session.js").Session} session the request's session */
   constructor(res, session) {
@@ -41,61 +41,61 @@ class HeldResponse {
     const { on } = res;
     res.on = (/** @type {string} */ event, /** @type {Function} */ listener) => {
       const result = on.call(res, event, listener);
-      if (event === "drain" && !res.writableEnded && this.#isTaken(listener)) this.#listeners?.push(listener);
+      if (event === "drain" && !res.writableEnded && this.#isDiverted(listener)) this.#divertedDrainListeners?.push(listener);
       return result;
     };
   }
 
   /** Stops collecting "drain" listeners, which only a held response needs. */
-  forgetListeners() {
-    this.#listeners = undefined;
+  forgetDrainListeners() {
+    this.#divertedDrainListeners = undefined;
   }
 
-  begin() {
+  beginHolding() {
     this.isHeld = true;
     this.#statusCode = this.#res.statusCode;
-    this.#pretend(this.#res, "headersSent", true);
-    this.#pretend(this.#res, "_header", "held"); // older middleware checks this instead of headersSent
+    this.#overrideValue(this.#res, "headersSent", true);
+    this.#overrideValue(this.#res, "_header", "held"); // older middleware checks this instead of headersSent
   }
 
   /**
    * Queues a call of the response's method `name`. Returns the response, or for `write`, whether more data fits.
-   * @param {string} name @param {any[]} all
+   * @param {string} name @param {any[]} args
    */
-  add(name, all) {
+  queueCall(name, args) {
     const res = this.#res;
     if (name === "writeHead") {
-      if (this.#calls.length) throw headersSentError("write");
-      res.statusCode = this.#statusCode = all[0] | 0;
+      if (this.#queuedCalls.length) throw headersSentError("write");
+      res.statusCode = this.#statusCode = args[0] | 0;
     }
-    this.#calls.push([name, all]);
+    this.#queuedCalls.push([name, args]);
     if (name === "end") this.#pretendEnded();
     if (name !== "write") return res;
-    this.bytes += Buffer.byteLength(all[0], typeof all[1] === "string" ? /** @type {any} */ (all[1]) : undefined);
-    this.#owesDrain = this.bytes >= (res.writableHighWaterMark || HIGH_WATER_BYTES);
+    this.queuedBytes += Buffer.byteLength(args[0], typeof args[1] === "string" ? /** @type {any} */ (args[1]) : undefined);
+    this.#owesDrain = this.queuedBytes >= (res.writableHighWaterMark || HIGH_WATER_BYTES);
     return !this.#owesDrain;
   }
 
   /** Replaces the status with 500, if the response is held. */
-  fail() {
+  setErrorStatus() {
     this.#statusCode = 500;
-    for (const call of this.#calls) if (call[0] === "writeHead") call[1] = [500];
+    for (const call of this.#queuedCalls) if (call[0] === "writeHead") call[1] = [500];
   }
 
   /**
    * Defers closing the connection until the held response is sent. Express, for example, closes it after an error.
    * @param {() => unknown} [onClose] called when a close is deferred
    */
-  keepConnection(onClose) {
+  deferClose(onClose) {
     const res = this.#res;
-    const ofSocket = res.socket && !res.stream ? [[res.socket, "destroy"], [res.socket, "end"]] : [];
-    for (const [target, name] of [[res, "destroy"], ...ofSocket]) {
+    const socketClosers = res.socket && !res.stream ? [[res.socket, "destroy"], [res.socket, "end"]] : [];
+    for (const [target, name] of [[res, "destroy"], ...socketClosers]) {
       if (!target[name]) continue; // an adapter for AWS Lambda has only a stand-in for a socket
       const close = target[name].bind(target);
-      this.#pretend(target, name, (/** @type {unknown[]} */ ...all) => {
-        const isBroken = target !== res && ((name === "destroy" && all[0]) || !target.writable);
-        if (isBroken || !this.isHeld) return close(...all);
-        this.#closes.push(() => close(...all));
+      this.#overrideValue(target, name, (/** @type {unknown[]} */ ...args) => {
+        const isBroken = target !== res && ((name === "destroy" && args[0]) || !target.writable);
+        if (isBroken || !this.isHeld) return close(...args);
+        this.#deferredCloses.push(() => close(...args));
         onClose?.();
         return target;
       });
@@ -109,27 +109,27 @@ class HeldResponse {
   release(methods, prepare) {
     const res = this.#res;
     this.isHeld = false;
-    for (const undo of this.#undos.splice(0).reverse()) undo();
-    for (const close of this.#closes) setImmediate(close); // lets Node.js write the response first
+    for (const undo of this.#overrideUndos.splice(0).reverse()) undo();
+    for (const close of this.#deferredCloses) setImmediate(close); // lets Node.js write the response first
     res.statusCode = this.#statusCode;
     prepare?.();
     let hasRoom = false;
-    for (const [name, all] of this.#calls.splice(0)) {
-      const result = methods[name].apply(res, all);
+    for (const [name, args] of this.#queuedCalls.splice(0)) {
+      const result = methods[name].apply(res, args);
       if (name === "write") hasRoom = result !== false; // an adapter for AWS Lambda may return undefined
     }
-    const taken = this.#listeners?.filter((listener) => this.#isTaken(listener)) ?? [];
-    this.forgetListeners();
+    const diverted = this.#divertedDrainListeners?.filter((listener) => this.#isDiverted(listener)) ?? [];
+    this.forgetDrainListeners();
     if (!this.#owesDrain || !hasRoom || res.writableEnded) return;
     // Emit "drain" in the next tick, because the writer may still be inside `write`, and not listening yet.
     process.nextTick(() => {
       res.emit("drain");
-      for (const listener of taken) listener.call(res);
+      for (const listener of diverted) listener.call(res);
     });
   }
 
   /** @param {Function} listener */
-  #isTaken(listener) {
+  #isDiverted(listener) {
     return !this.#res.rawListeners("drain").includes(listener);
   }
 
@@ -138,20 +138,20 @@ class HeldResponse {
    * for AWS Lambda sends whatever it has once it sees `writableEnded`, so there only the request's own code sees it.
    */
   #pretendEnded() {
-    const isAdapted = this.#res.socket && !(this.#res.socket instanceof Stream);
-    this.#override(this.#res, "writableEnded", { get: () => !isAdapted || currentSession() === this.#session });
+    const isLambdaAdapter = this.#res.socket && !(this.#res.socket instanceof Stream);
+    this.#overrideProperty(this.#res, "writableEnded", { get: () => !isLambdaAdapter || currentSession() === this.#session });
   }
 
   /** @param {object} target @param {string} name @param {unknown} value */
-  #pretend(target, name, value) {
-    this.#override(target, name, { value, writable: true });
+  #overrideValue(target, name, value) {
+    this.#overrideProperty(target, name, { value, writable: true });
   }
 
   /** Overrides a property until `release`. @param {object} target @param {string} name @param {object} property */
-  #override(target, name, property) {
-    const own = Object.getOwnPropertyDescriptor(target, name);
+  #overrideProperty(target, name, property) {
+    const original = Object.getOwnPropertyDescriptor(target, name);
     Object.defineProperty(target, name, { ...property, configurable: true });
-    this.#undos.push(() => (own ? Object.defineProperty(target, name, own) : Reflect.deleteProperty(target, name)));
+    this.#overrideUndos.push(() => (original ? Object.defineProperty(target, name, original) : Reflect.deleteProperty(target, name)));
   }
 }
 

@@ -4,8 +4,8 @@
 const { randomUUID } = require("node:crypto");
 
 // An unguessable prefix for numbers that are temporarily encoded as strings.
-const MARK = randomUUID();
-const MARKED = new RegExp(`"${MARK}([^"]*)"`, "g");
+const NUMBER_MARKER = randomUUID();
+const MARKED_NUMBER = new RegExp(`"${NUMBER_MARKER}([^"]*)"`, "g");
 const LONG_INTEGER = /(?<![\w."])\d{16,}(?![\w."])/; // may also match digits inside a string
 const MAX_PLAIN_DEPTH = 20;
 const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
@@ -27,61 +27,61 @@ function hasLargeNumber(value) {
 function parse(text) {
   const rounded = JSON.parse(text);
   if (!hasLongInteger(text) || !hasLargeNumber(rounded)) return rounded;
-  const marked = text.replace(STRING_OR_NUMBER, (word) =>
-    /^-?\d+$/.test(word) && !Number.isSafeInteger(Number(word)) ? `"${MARK}${word}"` : word);
+  const marked = text.replace(STRING_OR_NUMBER, (literal) =>
+    /^-?\d+$/.test(literal) && !Number.isSafeInteger(Number(literal)) ? `"${NUMBER_MARKER}${literal}"` : literal);
   return JSON.parse(marked, (_, value) =>
-    typeof value === "string" && value.startsWith(MARK) ? BigInt(value.slice(MARK.length)) : value);
+    typeof value === "string" && value.startsWith(NUMBER_MARKER) ? BigInt(value.slice(NUMBER_MARKER.length)) : value);
 }
 
 /**
  * Whether JSON.stringify needs no replacer for the value, which makes that call several times faster.
  * @param {any} value @param {number} depth the remaining depth, which stops cycles @returns {boolean}
  */
-function isPlain(value, depth) {
+function needsNoReplacer(value, depth) {
   if (typeof value === "number") return Math.abs(value) <= Number.MAX_SAFE_INTEGER;
   if (typeof value !== "object" || value === null) return typeof value !== "bigint" && typeof value !== "function";
   if (!depth || value.toJSON || value instanceof Map || value instanceof Set) return false;
-  if (Array.isArray(value)) return Array.prototype.every.call(value, (one) => isPlain(one, depth - 1));
+  if (Array.isArray(value)) return Array.prototype.every.call(value, (item) => needsNoReplacer(item, depth - 1));
   // Do not call getters here, because JSON.stringify might then get a different value.
   return Object.keys(value).every((name) => {
     const property = Object.getOwnPropertyDescriptor(value, name);
-    return !property?.get && isPlain(value[name], depth - 1);
+    return !property?.get && needsNoReplacer(value[name], depth - 1);
   });
 }
 
-/** Returns the JSON, or undefined if it needs a replacer. @param {unknown} whole @param {boolean} isLenient */
-function plainText(whole, isLenient) {
-  if (!isLenient) return isPlain(whole, MAX_PLAIN_DEPTH) ? JSON.stringify(whole) : undefined;
+/** Returns the JSON, or undefined if it needs a replacer. @param {unknown} root @param {boolean} isLenient */
+function tryStringifyPlain(root, isLenient) {
+  if (!isLenient) return needsNoReplacer(root, MAX_PLAIN_DEPTH) ? JSON.stringify(root) : undefined;
   try {
-    const text = JSON.stringify(whole);
+    const text = JSON.stringify(root);
     return hasLongInteger(text) ? undefined : text;
   } catch {
     return undefined; // JSON.stringify throws on a bigint
   }
 }
 
-/** @param {unknown} whole @param {{isLenient?: boolean}} [options] treat NaN, Map and Set as JSON.stringify does */
-function stringify(whole, { isLenient = false } = {}) {
-  const plain = plainText(whole, isLenient);
+/** @param {unknown} root @param {{isLenient?: boolean}} [options] treat NaN, Map and Set as JSON.stringify does */
+function stringify(root, { isLenient = false } = {}) {
+  const plain = tryStringifyPlain(root, isLenient);
   if (plain !== undefined) return plain;
-  const text = JSON.stringify(whole, (_, value) => {
-    if (typeof value === "bigint") return MARK + value;
+  const text = JSON.stringify(root, (_, value) => {
+    if (typeof value === "bigint") return NUMBER_MARKER + value;
     if (isLenient && !Number.isFinite(value)) return value;
     if (value instanceof Map || value instanceof Set) throw new TypeError("JSON has no Map and no Set");
     if (typeof value !== "number") return value;
     if (!Number.isFinite(value)) throw new TypeError(`JSON has no ${value}`);
     // Write a large number with an exponent, or it would be parsed back as a bigint.
-    return Math.abs(value) > Number.MAX_SAFE_INTEGER ? MARK + value.toExponential() : value;
+    return Math.abs(value) > Number.MAX_SAFE_INTEGER ? NUMBER_MARKER + value.toExponential() : value;
   });
-  if (text === undefined) throw new TypeError(`JSON has no ${typeof whole}`);
-  return text.replace(MARKED, "$1");
+  if (text === undefined) throw new TypeError(`JSON has no ${typeof root}`);
+  return text.replace(MARKED_NUMBER, "$1");
 }
 
 /** Refuses a key or a written value that an array would turn into null. @param {readonly any[]} operations */
 function stringifyTxn(operations) {
   for (const [name, key, value] of Array.isArray(operations) ? operations.filter(Array.isArray) : []) {
-    for (const one of ["w", "w_keep_ttl", "append"].includes(name) ? [key, value] : [key]) {
-      if (["undefined", "function", "symbol"].includes(typeof one)) throw new TypeError(`JSON has no ${typeof one}`);
+    for (const item of ["w", "w_keep_ttl", "append"].includes(name) ? [key, value] : [key]) {
+      if (["undefined", "function", "symbol"].includes(typeof item)) throw new TypeError(`JSON has no ${typeof item}`);
     }
   }
   return stringify({ txn: operations });

@@ -5,13 +5,13 @@
 
 const dns = require("node:dns");
 
-const SLOW_MS = 50;
+const SLOW_QUEUE_MS = 50;
 
 /** @typedef {{result: Promise<dns.LookupAddress[]>, start: () => void}} Lookup */
 
-let running = 0;
+let runningCount = 0;
 /** The start functions of the queued lookups. @type {Set<() => void>} */
-const waiting = new Set();
+const queuedStarts = new Set();
 
 /**
  * Keeps a queued lookup from waiting behind a lookup that hangs. Queries the DNS server for `host` directly, which
@@ -21,7 +21,7 @@ const waiting = new Set();
  */
 async function startIfAnswered(host, start) {
   try {
-    if (!waiting.has(start)) return;
+    if (!queuedStarts.has(start)) return;
     await new dns.promises.Resolver({ timeout: 1000, tries: 1 }).resolve4(host);
     start();
   } catch {
@@ -33,23 +33,23 @@ async function startIfAnswered(host, start) {
  * Queues a lookup. It begins when its turn comes, or at once if the returned `start` is called.
  * @param {string} host @param {number} [family] @returns {Lookup}
  */
-function lookUp(host, family) {
+function queueLookup(host, family) {
   let start = () => {};
   /** @type {Lookup["result"]} */
   const result = new Promise((resolve, reject) => {
     start = () => {
-      if (!waiting.delete(start)) return;
-      ++running;
+      if (!queuedStarts.delete(start)) return;
+      ++runningCount;
       const hints = family || process.platform === "win32" ? 0 : dns.ADDRCONFIG; // as in net.connect
-      new Promise((found, failed) => {
-        dns.lookup(host, { all: true, family, hints }, (error, all) => (error ? failed(error) : found(all)));
-      }).finally(() => --running || waiting.values().next().value?.()).then(resolve, reject);
+      new Promise((resolveLookup, rejectLookup) => {
+        dns.lookup(host, { all: true, family, hints }, (error, addresses) => (error ? rejectLookup(error) : resolveLookup(addresses)));
+      }).finally(() => --runningCount || queuedStarts.values().next().value?.()).then(resolve, reject);
     };
   });
-  waiting.add(start);
-  if (running) setTimeout(startIfAnswered, SLOW_MS, host, start).unref();
+  queuedStarts.add(start);
+  if (runningCount) setTimeout(startIfAnswered, SLOW_QUEUE_MS, host, start).unref();
   else start();
   return { result, start };
 }
 
-module.exports = { lookUp };
+module.exports = { queueLookup };

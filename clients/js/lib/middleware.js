@@ -1,11 +1,11 @@
 "use strict";
 // Carries each user's session token in a signed cookie.
 
-const { Cookie } = require("./cookie.js");
+const { SessionCookie } = require("./cookie.js");
 const { Exchange } = require("./exchange.js");
 const { holdResponse } = require("./response.js");
 const { Session } = require("./session.js");
-const { shared } = require("./shared.js");
+const { processWideValue } = require("./shared.js");
 
 /** The property that identifies Tidemark's session store. */
 const IS_STORE = Symbol.for("tidemark.store");
@@ -14,23 +14,23 @@ const IS_STORE = Symbol.for("tidemark.store");
  * The requests in progress. The store searches them, because express-session passes only a session id.
  * @type {Map<Session, any>}
  */
-const openRequests = shared("openRequests", () => new Map());
+const openRequests = processWideValue("openRequests", () => new Map());
 
 /**
  * Runs the emitter's listeners in `session`. They would otherwise inherit the async context of the socket, or of the
  * code that ends the request, which may be another user's.
  * @param {any} emitter @param {Session} session
  */
-function bindEvents(emitter, session) {
+function bindEventsToSession(emitter, session) {
   const emit = emitter.emit;
-  emitter.emit = (/** @type {unknown[]} */ ...all) => session.run(() => emit.apply(emitter, all));
+  emitter.emit = (/** @type {unknown[]} */ ...args) => session.run(() => emit.apply(emitter, args));
 }
 
 /** @param {any} req @param {any} request the framework's own object */
 const isHttps = (req, request) => Boolean(req.secure || request.protocol === "https" || req.socket?.encrypted);
 
 /** @param {any} req @param {any} socket @param {any} emitter whose events end the request @param {string[]} events */
-function noteOpen(req, socket, emitter, events) {
+function trackOpenRequest(req, socket, emitter, events) {
   if (!socket || socket.destroyed) return; // no event would remove the request from openRequests
   openRequests.set(req.tidemark, req);
   const forget = () => openRequests.delete(req.tidemark);
@@ -39,7 +39,7 @@ function noteOpen(req, socket, emitter, events) {
 
 /**
  * Returns the session of a request of node:http, whose response then gets the cookie.
- * @param {Cookie} cookie @param {any} req @param {any} res @param {any} [request] the framework's own object
+ * @param {SessionCookie} cookie @param {any} req @param {any} res @param {any} [request] the framework's own object
  * @returns {Session}
  */
 function attachSession(cookie, req, res, request = req) {
@@ -50,24 +50,24 @@ function attachSession(cookie, req, res, request = req) {
   const session = (req.tidemark = exchange.session);
   // Detect Socket.IO, which keeps using a connection's first request, even with long polling. For a WebSocket, it gives
   // middleware only a partial response object, or `{}` in older usage.
-  const isOfSocketIo = Boolean(req._query?.EIO);
-  const hasResponse = Boolean(res.on) && !(isOfSocketIo && !res.flushHeaders);
-  exchange.outlivesResponse ||= isOfSocketIo || !hasResponse;
+  const isSocketIo = Boolean(req._query?.EIO);
+  const hasResponse = Boolean(res.on) && !(isSocketIo && !res.flushHeaders);
+  exchange.outlivesResponse ||= isSocketIo || !hasResponse;
   if (exchange.isWebSocket || !hasResponse) exchange.coveredUntil = -Infinity; // `res` cannot set a cookie here
   if (!hasResponse) {
-    if (exchange.isWebSocket) noteOpen(req, req.socket, req.socket, ["close"]);
+    if (exchange.isWebSocket) trackOpenRequest(req, req.socket, req.socket, ["close"]);
     return session;
   }
-  noteOpen(req, res.socket, res, ["finish", "close"]);
-  bindEvents(req, session);
-  bindEvents(res, session);
+  trackOpenRequest(req, res.socket, res, ["finish", "close"]);
+  bindEventsToSession(req, session);
+  bindEventsToSession(res, session);
   holdResponse(res, exchange, () => isHttps(req, request));
   return session;
 }
 
 /** @param {import("../express.js").MiddlewareOptions} options */
 function middleware(options) {
-  const cookie = new Cookie(options);
+  const cookie = new SessionCookie(options);
   /** @param {any} req @param {any} res @param {(error?: unknown) => void} next */
   return function tidemark(req, res, next) {
     if (req.sessionStore?.[IS_STORE] && !(req.tidemark instanceof Session)) {

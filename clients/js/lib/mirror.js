@@ -1,62 +1,62 @@
 "use strict";
 // The public handle of a mirror. Its updates stop once both the handle and its client are garbage-collected.
 
-const { markClasses } = require("./shared.js");
+const { shareClassesAcrossCopies } = require("./shared.js");
 
-/** @typedef {import("./follower.js").Follower} Follower */
+/** @typedef {import("./follower.js").MirrorSync} MirrorSync */
 
-const dropped = new FinalizationRegistry((/** @type {Follower} */ follower) => follower.close());
+const closeWhenCollected = new FinalizationRegistry((/** @type {MirrorSync} */ sync) => sync.close());
 
 class Mirror {
-  #follower;
+  #sync;
   /** @type {(() => void) | undefined} */
   #onClose;
 
-  /** @param {Follower} follower @param {() => void} onClose */
-  constructor(follower, onClose) {
-    this.#follower = follower;
+  /** @param {MirrorSync} sync @param {() => void} onClose */
+  constructor(sync, onClose) {
+    this.#sync = sync;
     this.#onClose = onClose;
-    dropped.register(this, follower);
+    closeWhenCollected.register(this, sync);
   }
 
   get prefix() {
-    return this.#follower.prefix;
+    return this.#sync.prefix;
   }
 
   get hits() {
-    return this.#follower.hits;
+    return this.#sync.hits;
   }
 
   get misses() {
-    return this.#follower.misses;
+    return this.#sync.misses;
   }
 
   /** @param {string} key @param {import("../index.js").MirrorReadOptions} [options] */
   get(key, options) {
-    return this.#follower.get(key, options);
+    return this.#sync.get(key, options);
   }
 
   /** @param {import("../index.js").MirrorReadOptions} [options] */
   items(options) {
-    return this.#follower.items(options);
+    return this.#sync.items(options);
   }
 
   /** @param {{timeoutMs?: number, session?: unknown}} [options] */
   async wait(options) {
-    return await this.#follower.wait(options); // `await` keeps this object from being garbage-collected
+    return await this.#sync.wait(options); // `await` keeps this object from being garbage-collected
   }
 
   close() {
-    this.#follower.close();
+    this.#sync.close();
     this.#onClose?.();
     this.#onClose = undefined;
   }
 
   _status() {
-    return this.#follower.status();
+    return this.#sync.status();
   }
 }
 
-markClasses({ Mirror });
+shareClassesAcrossCopies({ Mirror });
 
 module.exports = { Mirror };

@@ -1,15 +1,15 @@
 "use strict";
 // Calls the express-session store that a site is migrating from, and carries over that store's options.
 
-const { noOthers } = require("./reads.js");
+const { rejectUnknownOptions } = require("./reads.js");
 const { DEFAULT_TTL_MS } = require("./session_keys.js");
 
 /** @typedef {import("../express.js").ExpressStoreOptions} Options */
 
 /** @param {any} move */
-function checkMove(move) {
+function checkMoveOption(move) {
   const { from, step, ...rest } = move ?? {};
-  noOthers(rest);
+  rejectUnknownOptions(rest);
   // Check for `createSession` too, in case the user passes a Redis client instead of a session store. A Redis client
   // also has `get`, `set` and `destroy`, but its `destroy` closes the connection.
   if (!["get", "set", "destroy", "createSession"].every((name) => typeof from?.[name] === "function")) {
@@ -19,48 +19,48 @@ function checkMove(move) {
 }
 
 /** @param {string} text */
-const warn = (text) => process.emitWarning(`the store in move.from has ${text}`, "TidemarkWarning");
+const warnOfOldOption = (text) => process.emitWarning(`the store in move.from has ${text}`, "TidemarkWarning");
 
 /**
  * Copies options from the old connect-redis store unless they are already set, and warns of unsupported ones.
  * @param {Options} options @returns {Options}
  */
-function withOldOptions(options) {
+function inheritOldStoreOptions(options) {
   if (options.move === undefined) return options;
-  checkMove(options.move);
+  checkMoveOption(options.move);
   const { disableTouch, disableTTL, ttl, serializer = JSON } = /** @type {any} */ (options.move.from);
-  const lifetime = "a session in Tidemark expires with its cookie, or else after ttlMs";
-  if (disableTTL) warn(`disableTTL, which does not carry over: ${lifetime}`);
-  else if (typeof ttl === "function") warn(`a function as ttl, which does not carry over: ${lifetime}`);
-  if (serializer !== JSON) warn("a serializer, which does not carry over: sessions are plain JSON from now on");
+  const expiryRule = "a session in Tidemark expires with its cookie, or else after ttlMs";
+  if (disableTTL) warnOfOldOption(`disableTTL, which does not carry over: ${expiryRule}`);
+  else if (typeof ttl === "function") warnOfOldOption(`a function as ttl, which does not carry over: ${expiryRule}`);
+  if (serializer !== JSON) warnOfOldOption("a serializer, which does not carry over: sessions are plain JSON from now on");
   if (disableTTL) return options;
 
-  const all = { ...options };
+  const merged = { ...options };
   const advice = "to sessionStore too, or the setting ends when you remove the option move";
-  if (disableTouch && all.disableTouch === undefined) {
-    all.disableTouch = true;
-    warn(`disableTouch: give disableTouch: true ${advice}`);
+  if (disableTouch && merged.disableTouch === undefined) {
+    merged.disableTouch = true;
+    warnOfOldOption(`disableTouch: give disableTouch: true ${advice}`);
   }
-  if (ttl > 0 && ttl * 1000 !== DEFAULT_TTL_MS && all.ttlMs === undefined) {
-    all.ttlMs = ttl * 1000;
-    warn(`a ttl: give ttlMs: ${all.ttlMs} ${advice}`);
+  if (ttl > 0 && ttl * 1000 !== DEFAULT_TTL_MS && merged.ttlMs === undefined) {
+    merged.ttlMs = ttl * 1000;
+    warnOfOldOption(`a ttl: give ttlMs: ${merged.ttlMs} ${advice}`);
   }
-  return all;
+  return merged;
 }
 
 /**
  * Calls a store method and returns a promise. util.promisify would warn at each call, because connect-redis's methods
  * accept a callback and also return a promise.
- * @param {any} store @param {string} method @param {unknown[]} all @returns {Promise<any>}
+ * @param {any} store @param {string} method @param {unknown[]} args @returns {Promise<any>}
  */
-function callStore(store, method, ...all) {
+function callStore(store, method, ...args) {
   return new Promise((resolve, reject) => {
     if (!store[method]) throw new TypeError(`the store in move.from has no ${method}()`);
     /** @type {import("./report.js").Callback} */
     const done = (error, result) => (error ? reject(error) : resolve(result));
-    const returned = store[method](...all, done);
+    const returned = store[method](...args, done);
     if (returned instanceof Promise) returned.catch(reject);
   });
 }
 
-module.exports = { callStore, withOldOptions };
+module.exports = { callStore, inheritOldStoreOptions };

@@ -8,8 +8,8 @@ const { Unavailable } = require("./errors.js");
 // so that a leader change does not count.
 const OUTAGE_AFTER_MS = 1000;
 
-class Outage {
-  hasBegun = false;
+class OutageDetector {
+  isOngoing = false;
   /** The callbacks to run when an outage begins. @type {Set<() => void>} */
   #listeners = new Set();
   /** @type {NodeJS.Timeout | undefined} */
@@ -17,40 +17,40 @@ class Outage {
 
   /**
    * Starts the outage timer, unless an earlier unanswered request has started it.
-   * @param {number} waitsMs how long a node may hold the request
+   * @param {number} longPollMs how long a node may hold the request
    */
-  noteRequest(waitsMs) {
+  onRequestSent(longPollMs) {
     // Split the wait into two timers. After a blocked event loop, one timer would fire before a waiting reply is read.
     this.#timer ??= setTimeout(() => {
-      this.#timer = setTimeout(() => this.#begin(), OUTAGE_AFTER_MS / 2).unref();
-    }, waitsMs + OUTAGE_AFTER_MS / 2).unref();
+      this.#timer = setTimeout(() => this.#beginOutage(), OUTAGE_AFTER_MS / 2).unref();
+    }, longPollMs + OUTAGE_AFTER_MS / 2).unref();
   }
 
-  noteAnswer() {
+  onReplyReceived() {
     clearTimeout(this.#timer);
     this.#timer = undefined;
-    this.hasBegun = false;
+    this.isOngoing = false;
   }
 
   /**
-   * Runs a read, and aborts it with Unavailable if an outage begins and `condition` holds then.
-   * @template T @param {() => unknown} condition @param {(signal: AbortSignal) => Promise<T>} read
+   * Runs a read, and aborts it with Unavailable if an outage begins and `shouldAbort` holds then.
+   * @template T @param {() => unknown} shouldAbort @param {(signal: AbortSignal) => Promise<T>} read
    */
-  async abortIf(condition, read) {
-    const stop = new AbortController();
-    const listener = () => condition() && stop.abort(new Unavailable("no node served the request"));
+  async abortOnOutage(shouldAbort, read) {
+    const controller = new AbortController();
+    const listener = () => shouldAbort() && controller.abort(new Unavailable("no node served the request"));
     this.#listeners.add(listener);
     try {
-      return await read(stop.signal);
+      return await read(controller.signal);
     } finally {
       this.#listeners.delete(listener);
     }
   }
 
-  #begin() {
-    this.hasBegun = true;
+  #beginOutage() {
+    this.isOngoing = true;
     for (const listener of this.#listeners) listener();
   }
 }
 
-module.exports = { Outage };
+module.exports = { OutageDetector };

@@ -2,29 +2,29 @@
 // Divides a mirror's staleness bound between the lag allowed to the node and the duration of the long polls. The
 // mirror's data can be as old as that lag plus two polls and two round trips.
 
-const MAX_QUARTERS = 3;
-const MAX_WAIT_MS = 5000;
-const [MIN_HOLD_MS, MAX_HOLD_MS] = [10_000, 600_000];
+const MAX_NODE_QUARTERS = 3;
+const MAX_POLL_WAIT_MS = 5000;
+const [MIN_COOLDOWN_MS, MAX_COOLDOWN_MS] = [10_000, 600_000];
 
-class Pace {
-  #boundMs;
-  #quarters = 1; // the node's share of the staleness bound, in quarters
+class PollTiming {
+  #maxStalenessMs;
+  #nodeQuarters = 1; // the node's share of the staleness bound, in quarters
   #roundTripMs = 0;
   #changedAt = -Infinity;
-  #holdMs = MIN_HOLD_MS;
+  #cooldownMs = MIN_COOLDOWN_MS;
 
-  /** @param {number} boundMs */
-  constructor(boundMs) {
-    this.#boundMs = boundMs;
+  /** @param {number} maxStalenessMs */
+  constructor(maxStalenessMs) {
+    this.#maxStalenessMs = maxStalenessMs;
   }
 
-  get nodeBoundMs() {
-    return Math.floor(this.#boundMs / 4) * this.#quarters;
+  get nodeStalenessMs() {
+    return Math.floor(this.#maxStalenessMs / 4) * this.#nodeQuarters;
   }
 
-  get waitMs() {
-    const rest = this.#boundMs - this.nodeBoundMs;
-    return Math.floor(Math.min(Math.max(rest * 0.45 - this.#roundTripMs, this.#boundMs / 32), rest / 3, MAX_WAIT_MS));
+  get pollWaitMs() {
+    const pollBudgetMs = this.#maxStalenessMs - this.nodeStalenessMs;
+    return Math.floor(Math.min(Math.max(pollBudgetMs * 0.45 - this.#roundTripMs, this.#maxStalenessMs / 32), pollBudgetMs / 3, MAX_POLL_WAIT_MS));
   }
 
   /**
@@ -32,23 +32,23 @@ class Pace {
    * and marks its replies as incomplete.
    * @param {boolean} isComplete @param {number} roundTripMs
    */
-  note(isComplete, roundTripMs) {
-    const isRecent = performance.now() - this.#changedAt < this.#holdMs;
+  onPollFinished(isComplete, roundTripMs) {
+    const isInCooldown = performance.now() - this.#changedAt < this.#cooldownMs;
     if (isComplete) {
       this.#roundTripMs = Math.max(roundTripMs, this.#roundTripMs * 0.95);
       // Try allowing the node less staleness again. That leaves time for longer, and so fewer, polls.
-      if (this.#quarters > 1 && !isRecent) this.#change(-1);
-    } else if (this.#quarters < MAX_QUARTERS) {
-      this.#holdMs = isRecent ? Math.min(this.#holdMs * 4, MAX_HOLD_MS) : MIN_HOLD_MS;
-      this.#change(1);
+      if (this.#nodeQuarters > 1 && !isInCooldown) this.#changeNodeShare(-1);
+    } else if (this.#nodeQuarters < MAX_NODE_QUARTERS) {
+      this.#cooldownMs = isInCooldown ? Math.min(this.#cooldownMs * 4, MAX_COOLDOWN_MS) : MIN_COOLDOWN_MS;
+      this.#changeNodeShare(1);
     }
   }
 
   /** @param {number} quarters */
-  #change(quarters) {
-    this.#quarters += quarters;
+  #changeNodeShare(quarters) {
+    this.#nodeQuarters += quarters;
     this.#changedAt = performance.now();
   }
 }
 
-module.exports = { Pace };
+module.exports = { PollTiming };

@@ -3,8 +3,8 @@
 
 const { clearTimeout, setTimeout } = require("node:timers");
 
-const MAX_CHUNKS = 16; // a stream may produce chunks for ever without waiting
-const COMPRESSION_MS = 25; // how long to wait for a compressed body, which another thread produces
+const MAX_READ_AHEAD_CHUNKS = 16; // a stream may produce chunks for ever without waiting
+const COMPRESSION_WAIT_MS = 25; // how long to wait for a compressed body, which another thread produces
 
 /**
  * Reads the chunks that are available at once. Returns an equivalent body, and whether the stream has ended.
@@ -18,19 +18,19 @@ async function readAhead(stream, headers) {
   let timer;
   /** @type {Promise<undefined>} */
   const timeout = new Promise((resolve) => {
-    timer = setTimeout(resolve, headers.has("content-encoding") ? COMPRESSION_MS : 1, undefined);
+    timer = setTimeout(resolve, headers.has("content-encoding") ? COMPRESSION_WAIT_MS : 1, undefined);
   });
   /** @type {ReturnType<typeof reader.read> | undefined} */
-  let next;
+  let pendingRead;
   let result;
   do {
-    next = reader.read();
-    result = await Promise.race([next.catch(() => undefined), timeout]); // the server gets the error from `next`
+    pendingRead = reader.read();
+    result = await Promise.race([pendingRead.catch(() => undefined), timeout]); // the server gets the error from `pendingRead`
     if (result && !result.done) {
       chunks.push(result.value);
-      next = undefined;
+      pendingRead = undefined;
     }
-  } while (!next && chunks.length < MAX_CHUNKS);
+  } while (!pendingRead && chunks.length < MAX_READ_AHEAD_CHUNKS);
   clearTimeout(timer);
   const isFinished = Boolean(result?.done);
   // Return a finished body as bytes, unless Transfer-Encoding is set. For bytes the server adds Content-Length, and
@@ -41,8 +41,8 @@ async function readAhead(stream, headers) {
   const body = new ReadableStream({
     async pull(controller) {
       if (chunks.length) return controller.enqueue(chunks.shift());
-      const { done, value } = await (next ?? reader.read());
-      next = undefined;
+      const { done, value } = await (pendingRead ?? reader.read());
+      pendingRead = undefined;
       return done ? controller.close() : controller.enqueue(value);
     },
     cancel: (reason) => reader.cancel(reason),
@@ -54,7 +54,7 @@ async function readAhead(stream, headers) {
  * Copies a response, since the original may be immutable or shared between users.
  * @param {Response} response @param {any} body
  */
-function copyOf({ status, statusText, headers }, body) {
+function copyResponse({ status, statusText, headers }, body) {
   return new Response(body, { status, statusText, headers: new Headers(headers) });
 }
 
@@ -63,15 +63,15 @@ function copyOf({ status, statusText, headers }, body) {
  * body.
  * @param {Response} response
  */
-async function peek(response) {
+async function peekBody(response) {
   // On Bun, keep a clone of the response. Accessing `body` loses the implicit Content-Type of a string body.
-  const hidesType = process.versions.bun && !response.bodyUsed && !response.headers.has("content-type");
-  const spare = hidesType ? response.clone() : undefined;
+  const hasImplicitType = process.versions.bun && !response.bodyUsed && !response.headers.has("content-type");
+  const clone = hasImplicitType ? response.clone() : undefined;
   if (!response.body || response.body.locked || response.bodyUsed) return undefined;
   const { body, isFinished } = await readAhead(response.body, response.headers);
-  if (spare && isFinished) return { copy: spare, isFinished };
-  spare?.body?.cancel().catch(() => {});
-  return { copy: copyOf(response, body), isFinished };
+  if (clone && isFinished) return { copy: clone, isFinished };
+  clone?.body?.cancel().catch(() => {});
+  return { copy: copyResponse(response, body), isFinished };
 }
 
-module.exports = { copyOf, peek };
+module.exports = { copyResponse, peekBody };

@@ -6,114 +6,114 @@
 // the client stops watching the least useful one. The "home" is the endpoint that currently receives the client's
 // calls.
 
-const { Backoff, MARGIN_MS, sortedBy } = require("./evidence.js");
+const { Backoff, RTT_TOLERANCE_MS, sortedBy } = require("./evidence.js");
 
-/** @typedef {import("./evidence.js").Evidence} Evidence */
+/** @typedef {import("./evidence.js").EndpointStats} EndpointStats */
 
 const MAX_WATCHED = 5;
-const CONNECT_EVERY_MS = 11_000;
-const RENEW_AFTER_MS = 4000;
+const CONNECT_INTERVAL_MS = 11_000;
+const MIN_RECONNECT_DELAY_MS = 4000;
 
 class ProbePlan {
-  /** @type {Set<Evidence>} */
+  /** @type {Set<EndpointStats>} */
   watched = new Set();
-  #isNearest;
-  #connectAt = -Infinity;
-  #visits = 0;
-  /** @type {Map<Evidence, number>} */
+  #prefersNearest;
+  #nextConnectAt = -Infinity;
+  #extraProbeCount = 0;
+  /** @type {Map<EndpointStats, number>} */
   #probedAt = new Map();
-  /** For each endpoint that is not ready, the backoff before the next reconnect. @type {Map<Evidence, Backoff>} */
-  #renewals = new Map();
+  /** For each endpoint that is not ready, the backoff before the next reconnect. @type {Map<EndpointStats, Backoff>} */
+  #reconnectBackoffs = new Map();
 
-  /** @param {boolean} isNearest */
-  constructor(isNearest) {
-    this.#isNearest = isNearest;
+  /** @param {boolean} prefersNearest */
+  constructor(prefersNearest) {
+    this.#prefersNearest = prefersNearest;
   }
 
-  /** @param {Evidence} one */
-  remove(one) {
-    for (const table of [this.watched, this.#probedAt, this.#renewals]) table.delete(one);
+  /** @param {EndpointStats} endpoint */
+  removeEndpoint(endpoint) {
+    for (const table of [this.watched, this.#probedAt, this.#reconnectBackoffs]) table.delete(endpoint);
   }
 
   /**
    * Whether the client already probes this endpoint in every round and plans no reconnect to it. If so, a "ready"
    * answer from the endpoint does not change the probing schedule.
-   * @param {Evidence} one
+   * @param {EndpointStats} endpoint
    */
-  isSteady(one) {
-    return this.watched.has(one) && !this.#renewals.has(one);
+  isSteady(endpoint) {
+    return this.watched.has(endpoint) && !this.#reconnectBackoffs.has(endpoint);
   }
 
   /**
    * Returns the candidates to probe in this round.
-   * @param {Evidence[]} candidates @param {Evidence} home @param {number} now
+   * @param {EndpointStats[]} candidates @param {EndpointStats} current @param {number} now
    */
-  round(candidates, home, now) {
+  planRound(candidates, current, now) {
     if (candidates.length <= MAX_WATCHED) return candidates;
-    const due = new Set(candidates.filter((one) =>
-      one === home || this.watched.has(one) || !(one.isProbed || this.#probedAt.has(one))));
-    const isConnecting = [...due].some((one) => !this.watched.has(one));
-    let visits = Number(!isConnecting && now >= this.#connectAt);
-    if (!home.isReady) visits = Math.max(visits, MAX_WATCHED - due.size);
-    for (let i = 0; i < visits && due.size < candidates.length; ++i) {
-      due.add(this.#visit(candidates.filter((one) => !due.has(one)), home));
+    const due = new Set(candidates.filter((endpoint) =>
+      endpoint === current || this.watched.has(endpoint) || !(endpoint.wasProbed || this.#probedAt.has(endpoint))));
+    const isConnecting = [...due].some((endpoint) => !this.watched.has(endpoint));
+    let extraProbes = Number(!isConnecting && now >= this.#nextConnectAt);
+    if (!current.isReady) extraProbes = Math.max(extraProbes, MAX_WATCHED - due.size);
+    for (let i = 0; i < extraProbes && due.size < candidates.length; ++i) {
+      due.add(this.#chooseExtraProbe(candidates.filter((endpoint) => !due.has(endpoint)), current));
     }
-    if (isConnecting || visits) this.#connectAt = now + CONNECT_EVERY_MS;
-    for (const one of due) this.#probedAt.set(one, now);
-    return candidates.filter((one) => due.has(one));
+    if (isConnecting || extraProbes) this.#nextConnectAt = now + CONNECT_INTERVAL_MS;
+    for (const endpoint of due) this.#probedAt.set(endpoint, now);
+    return candidates.filter((endpoint) => due.has(endpoint));
   }
 
   /**
-   * Records the result of a probe of `one`. Returns the endpoints whose probe connections the caller should close.
-   * @param {Evidence} one @param {import("./evidence.js").Answer} answer @param {Evidence} home
-   * @param {(one: Evidence) => boolean} isUsable @param {number} now
+   * Records the result of a probe of `endpoint`. Returns the endpoints whose probe connections the caller should close.
+   * @param {EndpointStats} endpoint @param {import("./evidence.js").ProbeResult} result @param {EndpointStats} current
+   * @param {(endpoint: EndpointStats) => boolean} isUsable @param {number} now
    */
-  probed(one, answer, home, isUsable, now) {
-    if (answer.health === "silent" || answer.isClosed) this.watched.delete(one);
-    else this.watched.add(one);
-    const renewed = this.#isRenewalDue(one, answer, now) ? one : undefined;
-    const isNeedless = (/** @type {Evidence} */ other) => !this.#isNearest && other.rank >= home.rank;
-    const closed = [...this.watched].filter((other) => other === renewed || isNeedless(other));
-    if (!closed.length && this.watched.size > MAX_WATCHED) closed.push(this.#leastUseful(home, isUsable));
-    for (const other of closed) this.watched.delete(other);
-    return sortedBy(closed, ({ at }) => [at]);
+  onProbeResult(endpoint, result, current, isUsable, now) {
+    if (result.health === "silent" || result.isClosed) this.watched.delete(endpoint);
+    else this.watched.add(endpoint);
+    const toReconnect = this.#isReconnectDue(endpoint, result, now) ? endpoint : undefined;
+    const isNeedless = (/** @type {EndpointStats} */ other) => !this.#prefersNearest && other.rank >= current.rank;
+    const toClose = [...this.watched].filter((other) => other === toReconnect || isNeedless(other));
+    if (!toClose.length && this.watched.size > MAX_WATCHED) toClose.push(this.#findLeastUseful(current, isUsable));
+    for (const other of toClose) this.watched.delete(other);
+    return sortedBy(toClose, ({ id }) => [id]);
   }
 
   /**
    * Whether to reconnect to an endpoint that is not ready. Behind a load balancer, a new connection may reach a healthy
    * node. Reconnects back off, because a handshake costs a node far more than a probe.
-   * @param {Evidence} one @param {import("./evidence.js").Answer} answer @param {number} now
+   * @param {EndpointStats} endpoint @param {import("./evidence.js").ProbeResult} result @param {number} now
    */
-  #isRenewalDue(one, { health }, now) {
-    let renewal = this.#renewals.get(one);
-    if (health === "ready") this.#renewals.delete(one);
-    if (health === "ready" || health === "silent" || (renewal && now < renewal.until)) return false;
-    const isDue = Boolean(renewal);
-    this.#renewals.set(one, renewal ??= new Backoff(RENEW_AFTER_MS));
-    renewal.begin(now);
+  #isReconnectDue(endpoint, { health }, now) {
+    let backoff = this.#reconnectBackoffs.get(endpoint);
+    if (health === "ready") this.#reconnectBackoffs.delete(endpoint);
+    if (health === "ready" || health === "silent" || (backoff && now < backoff.endsAt)) return false;
+    const isDue = Boolean(backoff);
+    this.#reconnectBackoffs.set(endpoint, backoff ??= new Backoff(MIN_RECONNECT_DELAY_MS));
+    backoff.start(now);
     return isDue;
   }
 
   /**
    * Picks an endpoint to probe from `others`, the endpoints that have no probe connection. The least recently probed
-   * endpoint is picked. Every second pick prefers endpoints that might be better than the one in use, `home`.
-   * @param {Evidence[]} others @param {Evidence} home
+   * endpoint is picked. Every second pick prefers endpoints that might be better than the one in use, `current`.
+   * @param {EndpointStats[]} others @param {EndpointStats} current
    */
-  #visit(others, home) {
-    const wantsBetter = ++this.#visits % 2 === 1;
-    return sortedBy(others, (one) => {
-      const promise = this.#isNearest ? Number(one.unloaded + MARGIN_MS >= home.best) : one.rank;
-      return [wantsBetter ? promise : 0, this.#probedAt.get(one) ?? -Infinity, one.lot, one.at];
+  #chooseExtraProbe(others, current) {
+    const wantsBetter = ++this.#extraProbeCount % 2 === 1;
+    return sortedBy(others, (endpoint) => {
+      const potentialRank = this.#prefersNearest ? Number(endpoint.minRttMs + RTT_TOLERANCE_MS >= current.bestLatencyMs) : endpoint.rank;
+      return [wantsBetter ? potentialRank : 0, this.#probedAt.get(endpoint) ?? -Infinity, endpoint.tieBreaker, endpoint.id];
     })[0];
   }
 
-  /** @param {Evidence} home @param {(one: Evidence) => boolean} isUsable */
-  #leastUseful(home, isUsable) {
-    const others = [...this.watched].filter((one) => one !== home);
-    const near = Math.min(...others.filter(isUsable).map((one) => one.best)) + MARGIN_MS;
-    return sortedBy(others, (one) => this.#isNearest
-      ? [!isUsable(one), isUsable(one) ? Math.max(one.best, near) : one.unloaded, one.lot, one.at]
-      : [one.rank, one.at])[others.length - 1];
+  /** @param {EndpointStats} current @param {(endpoint: EndpointStats) => boolean} isUsable */
+  #findLeastUseful(current, isUsable) {
+    const others = [...this.watched].filter((endpoint) => endpoint !== current);
+    const nearLimitMs = Math.min(...others.filter(isUsable).map((endpoint) => endpoint.bestLatencyMs)) + RTT_TOLERANCE_MS;
+    return sortedBy(others, (endpoint) => this.#prefersNearest
+      ? [!isUsable(endpoint), isUsable(endpoint) ? Math.max(endpoint.bestLatencyMs, nearLimitMs) : endpoint.minRttMs, endpoint.tieBreaker, endpoint.id]
+      : [endpoint.rank, endpoint.id])[others.length - 1];
   }
 }
 

@@ -3,13 +3,13 @@
 
 const { TidemarkError } = require("./errors.js");
 const { RateWindows } = require("./rate_windows.js");
-const { noOthers, text } = require("./reads.js");
-const { report } = require("./report.js");
+const { rejectUnknownOptions, checkString } = require("./reads.js");
+const { deliverResult } = require("./report.js");
 const { Session } = require("./session.js");
 
 // Count hits outside the user's session. Otherwise every request would advance the user's token, which sets the cookie
 // and makes the token too new for the in-memory mirrors.
-const apart = () => ({ session: new Session() });
+const inSeparateSession = () => ({ session: new Session() });
 
 class TidemarkRateLimitStore {
   localKeys = false;
@@ -36,20 +36,20 @@ class TidemarkRateLimitStore {
 
   /** @param {string} key */
   async get(key) {
-    const count = await this.#read(key);
-    return count && { totalHits: count.hits, resetTime: this.#windows.endOf(key, count) };
+    const counter = await this.#readCounter(key);
+    return counter && { totalHits: counter.hits, resetTime: this.#windows.resetTimeOf(key, counter) };
   }
 
   /** @param {string} key */
   async increment(key) {
-    const count = await this.#add(key, 1);
-    return { totalHits: Math.max(count.hits, 1), resetTime: this.#windows.noteHit(key, count) };
+    const counter = await this.#addHits(key, 1);
+    return { totalHits: Math.max(counter.hits, 1), resetTime: this.#windows.recordHit(key, counter) };
   }
 
   /** A failure is only a warning, because express-rate-limit does not catch it. @param {string} key */
   async decrement(key) {
     try {
-      await this.#takeBack(key);
+      await this.#undoHit(key);
     } catch (error) {
       if (!(error instanceof TidemarkError)) throw error;
       process.emitWarning(`a hit was not taken back: ${error.message}`, "TidemarkWarning");
@@ -58,11 +58,11 @@ class TidemarkRateLimitStore {
 
   /** Applications need not await this, because its type in express-rate-limit has no result. @param {string} key */
   resetKey(key) {
-    return report(this.#db.delete(this.prefix + key, apart()).then(() => this.#windows.end(key)));
+    return deliverResult(this.#db.delete(this.prefix + key, inSeparateSession()).then(() => this.#windows.forget(key)));
   }
 
   resetAll() {
-    return report(this.#db.deletePrefix(this.prefix, apart()).then(() => this.#windows.endAll()));
+    return deliverResult(this.#db.deletePrefix(this.prefix, inSeparateSession()).then(() => this.#windows.forgetAll()));
   }
 
   /**
@@ -70,35 +70,35 @@ class TidemarkRateLimitStore {
    * allow too many requests.
    * @param {string} key
    */
-  async #takeBack(key) {
-    const count = await this.#read(key);
-    if (!count || !(count.hits > 0) || this.#windows.mayBeOfEarlierWindow(key, count)) return;
+  async #undoHit(key) {
+    const counter = await this.#readCounter(key);
+    if (!counter || !(counter.hits > 0) || this.#windows.mayBeOfEarlierWindow(key, counter)) return;
     // Undo the decrement if the counter went negative, as when the window has just ended. A conditional write instead
     // would mostly fail for a busy client.
-    if ((await this.#add(key, -1)).hits < 0) await this.#add(key, 1);
+    if ((await this.#addHits(key, -1)).hits < 0) await this.#addHits(key, 1);
   }
 
   /** @param {string} key */
-  async #read(key) {
+  async #readCounter(key) {
     const sentAt = Date.now();
-    const entry = await this.#db.read(this.prefix + key, apart());
+    const entry = await this.#db.read(this.prefix + key, inSeparateSession());
     return entry && { hits: Number(entry.value), ttlMs: entry.ttlMs ?? this.#windowMs, sentAt };
   }
 
   /** @param {string} key @param {number} hits */
-  async #add(key, hits) {
+  async #addHits(key, hits) {
     const sentAt = Date.now();
     const operations = [["add", this.prefix + key, hits], ["set_ttl_if_none", this.prefix + key, this.#windowMs]];
-    const [[, , totalHits], [, , ttlMs]] = await this.#db.txn(operations, apart());
+    const [[, , totalHits], [, , ttlMs]] = await this.#db.txn(operations, inSeparateSession());
     return { hits: totalHits, ttlMs, sentAt };
   }
 }
 
 /** @param {import("./client.js").Client} db @param {{prefix?: string}} [options] */
 function rateLimitStore(db, { prefix = "rate-limits/", ...rest } = {}) {
-  noOthers(rest);
+  rejectUnknownOptions(rest);
   if (!db?.txn) throw new TypeError("call rateLimitStore(client)");
-  if (!text(prefix, "prefix")) throw new RangeError("the prefix must not be empty");
+  if (!checkString(prefix, "prefix")) throw new RangeError("the prefix must not be empty");
   return new TidemarkRateLimitStore(db, prefix);
 }
 

@@ -3,69 +3,69 @@
 // once and then kept.
 
 /**
- * @typedef {{hits: number, ttlMs: number, sentAt: number}} Count
- * @typedef {{end: number, hits: number, seenAt: number, hasSeenStart: boolean, previousEnd: number}} Window
+ * @typedef {{hits: number, ttlMs: number, sentAt: number}} CounterReading
+ * @typedef {{endsAt: number, hits: number, seenAt: number, hasSeenStart: boolean, previousEndsAt: number}} Window
  */
 
-const TTL_ERROR_MS = 1500; // a reported TTL may be a second too high, plus the network delay
+const MAX_TTL_ERROR_MS = 1500; // a reported TTL may be a second too high, plus the network delay
 const LATE_EXPIRY_MS = 250;
 
 class RateWindows {
   /** The current window of each key, oldest first. @type {Map<string, Window>} */
-  #windows = new Map();
+  #windowsByKey = new Map();
 
-  /** Returns the end of the window to which a new hit belongs. @param {string} key @param {Count} count */
-  noteHit(key, count) {
-    let window = this.#windows.get(key);
-    const starts = count.hits === 1;
-    if (!window || this.#hasEnded(key, count) || (starts && !window.hasSeenStart && count.sentAt > window.seenAt)) {
-      this.end(key);
-      this.#dropOld();
+  /** Returns the end of the window to which a new hit belongs. @param {string} key @param {CounterReading} reading */
+  recordHit(key, reading) {
+    let window = this.#windowsByKey.get(key);
+    const isFirstHit = reading.hits === 1;
+    if (!window || this.#hasWindowEnded(key, reading) || (isFirstHit && !window.hasSeenStart && reading.sentAt > window.seenAt)) {
+      this.forget(key);
+      this.#dropEndedWindows();
       const now = Date.now();
-      const previousEnd = window && !window.hasSeenStart ? Math.min(window.end, now + TTL_ERROR_MS) : 0;
-      window = { end: now + count.ttlMs, hits: 0, seenAt: now, hasSeenStart: false, previousEnd };
-      this.#windows.set(key, window);
+      const previousEndsAt = window && !window.hasSeenStart ? Math.min(window.endsAt, now + MAX_TTL_ERROR_MS) : 0;
+      window = { endsAt: now + reading.ttlMs, hits: 0, seenAt: now, hasSeenStart: false, previousEndsAt };
+      this.#windowsByKey.set(key, window);
     }
-    window.hasSeenStart ||= starts;
-    window.hits = count.hits;
-    return new Date(window.end);
+    window.hasSeenStart ||= isFirstHit;
+    window.hits = reading.hits;
+    return new Date(window.endsAt);
   }
 
-  /** @param {string} key @param {Count} count */
-  endOf(key, count) {
-    return new Date((!this.#hasEnded(key, count) && this.#windows.get(key)?.end) || Date.now() + count.ttlMs);
+  /** @param {string} key @param {CounterReading} reading */
+  resetTimeOf(key, reading) {
+    return new Date((!this.#hasWindowEnded(key, reading) && this.#windowsByKey.get(key)?.endsAt) || Date.now() + reading.ttlMs);
   }
 
   /**
-   * Whether the hit to be undone may belong to an earlier window than `count` does. express-rate-limit checks that too,
+   * Whether the hit to be undone may belong to an earlier window than `reading` does. express-rate-limit checks that too,
    * but it uses the reported end, which can be too late if another process began the window.
-   * @param {string} key @param {Count} count
+   * @param {string} key @param {CounterReading} reading
    */
-  mayBeOfEarlierWindow(key, count) {
-    return this.#hasEnded(key, count) || count.sentAt < (this.#windows.get(key)?.previousEnd ?? 0);
+  mayBeOfEarlierWindow(key, reading) {
+    return this.#hasWindowEnded(key, reading) || reading.sentAt < (this.#windowsByKey.get(key)?.previousEndsAt ?? 0);
   }
 
-  /** Whether `count` is from a later window than this process's last hit. @param {string} key @param {Count} count */
-  #hasEnded(key, { hits, ttlMs, sentAt }) {
-    const window = this.#windows.get(key);
+  /** Whether `reading` is from a later window than this process's last hit. @param {string} key @param {CounterReading} reading */
+  #hasWindowEnded(key, { hits, ttlMs, sentAt }) {
+    const window = this.#windowsByKey.get(key);
     if (!window) return false;
-    const { end } = window;
-    return sentAt + ttlMs > end + TTL_ERROR_MS || Date.now() >= end + (hits > window.hits ? LATE_EXPIRY_MS : 0);
+    const { endsAt } = window;
+    return sentAt + ttlMs > endsAt + MAX_TTL_ERROR_MS || Date.now() >= endsAt + (hits > window.hits ? LATE_EXPIRY_MS : 0);
   }
 
   /** @param {string} key */
-  end(key) {
-    this.#windows.delete(key);
+  forget(key) {
+    this.#windowsByKey.delete(key);
   }
 
-  endAll() {
-    this.#windows.clear();
+  forgetAll() {
+    this.#windowsByKey.clear();
   }
 
-  #dropOld() {
-    for (const [key, { end }] of this.#windows) {
-      if (Date.now() < end + TTL_ERROR_MS) return;
-      this.#windows.delete(key);
+  #dropEndedWindows() {
+    for (const [key, { endsAt }] of this.#windowsByKey) {
+      if (Date.now() < endsAt + MAX_TTL_ERROR_MS) return;
+      this.#windowsByKey.delete(key);
     }
   }
 }

@@ -11,19 +11,19 @@ const { StreamReads } = require("./stream_reads.js");
 /**
  * @typedef {import("./session.js").Session} Session
  * @typedef {import("../index.js").Entry} Entry
- * @typedef {import("../index.js").ReadOptions & {session: Session} & Details} How
- * @typedef {Pick<Request, "inBackground" | "hasFallback" | "hasSoftBound" | "isAborted"> &
- *   {withMeta?: boolean}} Details
+ * @typedef {import("../index.js").ReadOptions & {session: Session} & InternalReadOptions} ResolvedReadOptions
+ * @typedef {Pick<Request, "inBackground" | "hasFallback" | "omitsBoundIfLazy" | "isAborted"> &
+ *   {withMeta?: boolean}} InternalReadOptions
  * @typedef {import("./caller.js").Request} Request
  * @typedef {import("./session.js").Token} Token
  * @typedef {Record<string, string | number | boolean | undefined>} Query
  */
 
-const POLL_MS = 5000; // the length of a long poll; a node that hangs is noticed only after this time
-const RETRY_MS = 200;
+const LONG_POLL_MS = 5000; // the length of a long poll; a node that hangs is noticed only after this time
+const RETRY_DELAY_MS = 200;
 
 /** @param {unknown} value @param {string} name */
-function text(value, name) {
+function checkString(value, name) {
   if (typeof value !== "string") throw new TypeError(`${name} must be a string; keys of other types need txn()`);
   if (/\p{Surrogate}/u.test(value)) throw new TypeError(`${name} has half of a surrogate pair`);
   return value;
@@ -31,17 +31,17 @@ function text(value, name) {
 
 /**
  * Throws on an unknown option, so that a misspelt write condition is not silently ignored.
- * @param {object} options @param {string[]} known
+ * @param {object} options @param {string[]} knownNames
  */
-function noOthers(options, ...known) {
-  for (const name of Object.keys(options)) if (!known.includes(name)) throw new TypeError(`there is no option ${name}`);
+function rejectUnknownOptions(options, ...knownNames) {
+  for (const name of Object.keys(options)) if (!knownNames.includes(name)) throw new TypeError(`there is no option ${name}`);
 }
 
 /**
  * Returns an option's number, which may be written as a string, as in an environment variable.
  * @param {unknown} value @param {string} name
  */
-function numberOf(value, name) {
+function parseNumberOption(value, name) {
   const number = typeof value === "string" && value.trim() ? Number(value) : value;
   if (typeof number !== "number" || Number.isNaN(number)) throw new TypeError(`${name} must be a number`);
   return Math.min(number, Number.MAX_SAFE_INTEGER);
@@ -59,11 +59,11 @@ function checkOnStale(onStale) {
 }
 
 /** @param {string} target a path, perhaps with parameters already @param {Query} query */
-function targetOf(target, query) {
+function appendQuery(target, query) {
   for (const name of Object.keys(query)) {
     const value = query[name];
     if (value === undefined || value === false) continue;
-    target += `${target.includes("?") ? "&" : "?"}${name}=${encodeURIComponent(text(String(value), name))}`;
+    target += `${target.includes("?") ? "&" : "?"}${name}=${encodeURIComponent(checkString(String(value), name))}`;
   }
   return target;
 }
@@ -74,20 +74,20 @@ function targetOf(target, query) {
  * @param {string} key @param {Query} [query]
  */
 function keyTarget(key, query = {}) {
-  return targetOf(`/v1/key?key=${encodeURIComponent(text(key, "a key"))}`, query);
+  return appendQuery(`/v1/key?key=${encodeURIComponent(checkString(key, "a key"))}`, query);
 }
 
 /**
  * Returns `{stale, ageMs}` if the reply exceeds its staleness bound, or else undefined.
- * @param {import("./caller.js").Reply} reply @returns {import("./caller.js").Mark | undefined}
+ * @param {import("./caller.js").Reply} reply @returns {import("./caller.js").Staleness | undefined}
  */
-function markOf({ headers }) {
+function stalenessOf({ headers }) {
   const age = headers["tidemark-stale"];
   return age === undefined ? undefined : { stale: true, ageMs: /^\d+$/.test(age) ? Number(age) : undefined };
 }
 
 /** @param {string} key @param {unknown} value @param {Record<string, any>} headers @param {number} [ttlMs] */
-function entryOf(key, value, headers, ttlMs) {
+function entryFromHeaders(key, value, headers, ttlMs) {
   // Strip the quotes, and the "W/" that a compressing proxy adds to the ETag.
   const version = headers.etag?.replace(/^W\/|"/g, "");
   const node = headers["tidemark-served-by"];
@@ -95,155 +95,155 @@ function entryOf(key, value, headers, ttlMs) {
   return { key, value, version, modIndex: version && parseInt(version), ttlMs, servedBy };
 }
 
-/** @param {any} item from a scan or a batch read @param {{body: any, mark?: object}} reply @returns {Entry} */
-function entryOfItem({ key, value, mod_index: modIndex, mod_stamp: stamp, ttl_ms: ttlMs }, { body, mark }) {
-  return { key, value, version: `${modIndex}-${stamp}`, modIndex, ttlMs, servedBy: body.served_by, ...mark };
+/** @param {any} item from a scan or a batch read @param {{body: any, staleness?: object}} reply @returns {Entry} */
+function entryFromItem({ key, value, mod_index: modIndex, mod_stamp: stamp, ttl_ms: ttlMs }, { body, staleness }) {
+  return { key, value, version: `${modIndex}-${stamp}`, modIndex, ttlMs, servedBy: body.served_by, ...staleness };
 }
 
 /**
- * Removes the items up to the key `last`. A node sends some again if the key at which the last page ended was deleted.
- * @param {{items: any[], count: number}} page @param {unknown} last @param {boolean} isReversed
+ * Removes the items up to the key `lastKey`. A node sends some again if the key at which the last page ended was deleted.
+ * @param {{items: any[], count: number}} page @param {unknown} lastKey @param {boolean} isReversed
  */
-function dropRepeated(page, last, isReversed) {
-  page.items = page.items.filter(({ key }) => typeof key !== "string" || typeof last !== "string" ||
-    Buffer.compare(Buffer.from(key), Buffer.from(last)) === (isReversed ? -1 : 1));
+function dropRepeated(page, lastKey, isReversed) {
+  page.items = page.items.filter(({ key }) => typeof key !== "string" || typeof lastKey !== "string" ||
+    Buffer.compare(Buffer.from(key), Buffer.from(lastKey)) === (isReversed ? -1 : 1));
   page.count = page.items.length;
 }
 
 class Reads {
   #caller;
   #batches;
-  #inStream;
+  #streamReads;
   #maxStalenessMs;
-  #closes = 0;
+  #closeCount = 0;
   /** One abort controller for each poll for changes in flight. @type {Set<AbortController>} */
-  #polls = new Set();
+  #pendingPolls = new Set();
 
   /** @param {import("./caller.js").Caller} caller @param {{maxStalenessMs?: number, batchReads: boolean}} options */
   constructor(caller, { maxStalenessMs, batchReads }) {
     this.#caller = caller;
-    this.#batches = batchReads ? new Batches(this.batch.bind(this)) : undefined;
-    this.#inStream = new StreamReads(caller);
+    this.#batches = batchReads ? new Batches(this.readBatch.bind(this)) : undefined;
+    this.#streamReads = new StreamReads(caller);
     this.#maxStalenessMs = maxStalenessMs;
   }
 
-  get isLazy() {
-    return this.#caller.isLazy;
+  get hasSeenLazyReplica() {
+    return this.#caller.hasSeenLazyReplica;
   }
 
   /** Ends all existing `changes` iterators. */
   close() {
-    ++this.#closes;
-    for (const poll of this.#polls) poll.abort(new NoEffect("the client was closed"));
+    ++this.#closeCount;
+    for (const controller of this.#pendingPolls) controller.abort(new NoEffect("the client was closed"));
   }
 
   /**
-   * Reads one key. Without `how.withMeta`, the entry may contain only `value`.
-   * @param {string} key @param {How} how @returns {Promise<{entry?: Entry, token?: Token, judged: Token[]}>}
+   * Reads one key. Without `options.withMeta`, the entry may contain only `value`.
+   * @param {string} key @param {ResolvedReadOptions} options @returns {Promise<{entry?: Entry, token?: Token, validatedTokens: Token[]}>}
    */
-  get(key, how) {
-    return this.#inStream.run(how, (own) => this.#get(key, own));
+  get(key, options) {
+    return this.#streamReads.run(options, (adjusted) => this.#readKey(key, adjusted));
   }
 
-  /** @param {string} key @param {How} how */
-  async #get(key, how) {
+  /** @param {string} key @param {ResolvedReadOptions} options */
+  async #readKey(key, options) {
     const deadline = this.#caller.deadlineOf();
     // Do not batch at a lazy replica, which lags on purpose and must see each read's own token.
-    const batches = this.isLazy ? undefined : this.#batches;
-    const answer = await batches?.read(text(key, "a key"), how, deadline);
-    if (answer) {
-      const { item, reply, judged } = answer;
-      if (reply.mark) how.onStale?.(reply.mark.ageMs);
-      return { entry: "value" in item ? entryOfItem(item, reply) : undefined, token: reply.token, judged };
+    const batches = this.hasSeenLazyReplica ? undefined : this.#batches;
+    const batched = await batches?.enqueue(checkString(key, "a key"), options, deadline);
+    if (batched) {
+      const { item, reply, validatedTokens } = batched;
+      if (reply.staleness) options.onStale?.(reply.staleness.ageMs);
+      return { entry: "value" in item ? entryFromItem(item, reply) : undefined, token: reply.token, validatedTokens };
     }
-    const request = { method: "GET", target: keyTarget(key, this.#boundOf(how)), deadline };
-    const { found, body, headers, mark, token, judged } = this.#noted(await this.#call(request, how), how);
-    this.#batches?.notePosition(token, judged);
-    if (!found) return { entry: undefined, token, judged };
-    if (!how.withMeta) return { entry: /** @type {Entry} */ ({ value: body }), token, judged };
+    const request = { method: "GET", target: keyTarget(key, this.#stalenessQueryOf(options)), deadline };
+    const { found, body, headers, staleness, token, validatedTokens } = this.#processReplyHeaders(await this.#call(request, options), options);
+    this.#batches?.recordPosition(token, validatedTokens);
+    if (!found) return { entry: undefined, token, validatedTokens };
+    if (!options.withMeta) return { entry: /** @type {Entry} */ ({ value: body }), token, validatedTokens };
     const ttl = headers["tidemark-ttl-ms"];
-    return { entry: Object.assign(entryOf(key, body, headers, ttl && Number(ttl)), mark), token, judged };
+    return { entry: Object.assign(entryFromHeaders(key, body, headers, ttl && Number(ttl)), staleness), token, validatedTokens };
   }
 
-  /** @param {string[]} keys @param {How} how @param {Query} [query] */
-  async batch(keys, how, query) {
-    const reply = await this.#inStream.run(how, async (own) => {
-      const target = targetOf("/v1/batch-read", { ...query, ...this.#boundOf(own) });
-      return this.#noted(await this.#call({ method: "POST", target, body: JSON.stringify({ keys }) }, own), own);
+  /** @param {string[]} keys @param {ResolvedReadOptions} options @param {Query} [query] */
+  async readBatch(keys, options, query) {
+    const reply = await this.#streamReads.run(options, async (adjusted) => {
+      const target = appendQuery("/v1/batch-read", { ...query, ...this.#stalenessQueryOf(adjusted) });
+      return this.#processReplyHeaders(await this.#call({ method: "POST", target, body: JSON.stringify({ keys }) }, adjusted), adjusted);
     });
     if (reply.body?.items?.length !== keys.length) throw new NoEffect("the answer to a batch read is not a node's");
     return reply;
   }
 
-  /** @param {string} path @param {Query} query @param {How} how @param {number} [waitsMs] */
-  async page(path, query, how, waitsMs) {
-    const target = targetOf(path, { ...query, ...this.#boundOf(how) });
-    const request = { method: "GET", target, waitsMs, hasPosition: Boolean(query.since) };
-    const reply = this.#noted(await this.#call(request, how), how);
+  /** @param {string} path @param {Query} query @param {ResolvedReadOptions} options @param {number} [longPollMs] */
+  async readPage(path, query, options, longPollMs) {
+    const target = appendQuery(path, { ...query, ...this.#stalenessQueryOf(options) });
+    const request = { method: "GET", target, longPollMs, resumesStream: Boolean(query.since) };
+    const reply = this.#processReplyHeaders(await this.#call(request, options), options);
     if (!reply.body?.since) throw new NoEffect(`the answer to GET ${path} is not a node's`);
     return reply;
   }
 
   /**
    * Yields the pages of a scan, with at most `limit` entries in total.
-   * @param {Query} query @param {How} how @param {number} [limit]
+   * @param {Query} query @param {ResolvedReadOptions} options @param {number} [limit]
    */
-  async *pages(query, how, limit = Infinity) {
-    for (let more = true, last; more && limit > 0;) {
+  async *scanPages(query, options, limit = Infinity) {
+    for (let hasMore = true, lastKey; hasMore && limit > 0;) {
       if (query.limit) query = { ...query, limit: Math.min(Number(query.limit), limit) };
-      const reply = await this.#inStream.run(how, (own) => this.page("/v1/keys", query, own));
-      if (query.cursor && reply.body.items) dropRepeated(reply.body, last, Boolean(query.reverse));
-      last = reply.body.items?.at(-1)?.key ?? last;
+      const reply = await this.#streamReads.run(options, (adjusted) => this.readPage("/v1/keys", query, adjusted));
+      if (query.cursor && reply.body.items) dropRepeated(reply.body, lastKey, Boolean(query.reverse));
+      lastKey = reply.body.items?.at(-1)?.key ?? lastKey;
       yield reply;
       const { next, cursor, count } = reply.body;
-      more = reply.body.more;
+      hasMore = reply.body.more;
       limit -= count;
       query = { ...query, cursor, after: undefined, after_json: undefined };
-      if (cursor || !more) continue; // the node sends a cursor if the next key is too long for a URL
+      if (cursor || !hasMore) continue; // the node sends a cursor if the next key is too long for a URL
       if (typeof next === "string") query.after = next;
       else query.after_json = stringify(next);
     }
   }
 
-  /** @param {Query} query @param {How} how @param {number} [limit] */
-  scan(query, how, limit) {
-    const pages = this.pages({ ...query, meta: true }, how, limit);
+  /** @param {Query} query @param {ResolvedReadOptions} options @param {number} [limit] */
+  scan(query, options, limit) {
+    const pages = this.scanPages({ ...query, meta: true }, options, limit);
     /** @type {AsyncGenerator<Entry> & {since?: string}} */
     const scan = entries();
     async function* entries() {
       for await (const reply of pages) {
         scan.since ??= reply.body.since;
-        for (const item of reply.body.items) yield entryOfItem(item, reply);
+        for (const item of reply.body.items) yield entryFromItem(item, reply);
       }
     }
     return scan;
   }
 
-  /** @param {Query} query @param {How} how @param {string} [since] @returns {import("../index.js").Changes} */
-  changes(query, how, since) {
-    let asked = since === undefined ? undefined : parseToken(since).text; // the position of the next poll
-    const closes = this.#closes;
-    const isClosed = () => this.#closes !== closes;
-    let hasAnswer = false; // until a node has answered, outages are errors, since the endpoints may be wrong
-    const poll = async () => {
+  /** @param {Query} query @param {ResolvedReadOptions} options @param {string} [since] @returns {import("../index.js").Changes} */
+  changes(query, options, since) {
+    let pollSince = since === undefined ? undefined : parseToken(since).text; // the position of the next poll
+    const closeCount = this.#closeCount;
+    const isClosed = () => this.#closeCount !== closeCount;
+    let hasReceivedReply = false; // until a node has answered, outages are errors, since the endpoints may be wrong
+    const pollWithRetries = async () => {
       let hasWarned = false;
       // Retry for a while after Compacted, because an endpoint that still has the changes may not be back up yet.
       for (let givesUpAt = Infinity; ;) {
-        const waitsMs = hasAnswer && givesUpAt === Infinity ? POLL_MS : 0;
+        const longPollMs = hasReceivedReply && givesUpAt === Infinity ? LONG_POLL_MS : 0;
         try {
-          const page = await this.#poll({ ...query, since: asked, max_wait_ms: waitsMs, meta: true }, how, waitsMs);
-          hasAnswer = true;
+          const page = await this.#pollChanges({ ...query, since: pollSince, max_wait_ms: longPollMs, meta: true }, options, longPollMs);
+          hasReceivedReply = true;
           return page;
         } catch (error) {
           if (error instanceof Compacted) {
             givesUpAt = Math.min(givesUpAt, this.#caller.deadlineOf());
             if (!error._isPartial || performance.now() >= givesUpAt) throw error;
           } else {
-            if (!hasAnswer || !(error instanceof Unavailable) || how.signal?.aborted) throw error;
+            if (!hasReceivedReply || !(error instanceof Unavailable) || options.signal?.aborted) throw error;
             if (!hasWarned) process.emitWarning(`a watch waits for the cluster: ${error.message}`, "TidemarkWarning");
             [hasWarned, givesUpAt] = [true, Infinity];
           }
-          await sleep(RETRY_MS);
+          await sleep(RETRY_DELAY_MS);
           if (isClosed()) throw error;
         }
       }
@@ -251,7 +251,7 @@ class Reads {
     /** The reply that fixed the starting position. It may already contain changes. @type {any} */
     let firstPage;
     // First fetch a starting position. Without one, a retried long poll would miss the changes since its first try.
-    const ready = asked ? Promise.resolve() : poll().then((page) => {
+    const ready = pollSince ? Promise.resolve() : pollWithRetries().then((page) => {
       firstPage = page;
       changes.since = page.since;
     });
@@ -261,67 +261,67 @@ class Reads {
       const unlessClosed = (error) => (isClosed() ? undefined : Promise.reject(error));
       await ready.catch(unlessClosed);
       while (!isClosed()) {
-        const page = firstPage ?? (await poll().catch(unlessClosed));
+        const page = firstPage ?? (await pollWithRetries().catch(unlessClosed));
         firstPage = undefined;
         if (!page) return;
-        for (const [i, { kind, key, value, index, since: after }] of page.changes.entries()) {
+        for (const [i, { kind, key, value, index, since: sinceAfter }] of page.changes.entries()) {
           if (isClosed()) return;
-          if (page.changes[i + 1]?.index !== index) changes.since = after;
+          if (page.changes[i + 1]?.index !== index) changes.since = sinceAfter;
           yield { kind, key, value, index, since: /** @type {string} */ (changes.since) };
         }
-        changes.since = asked = page.since;
+        changes.since = pollSince = page.since;
       }
     }
     /** @type {import("../index.js").Changes & {since: string | undefined}} */
-    const changes = Object.assign(iterate(), { since: asked, ready });
+    const changes = Object.assign(iterate(), { since: pollSince, ready });
     return changes;
   }
 
-  /** @param {How} how */
-  #boundOf({ maxStalenessMs = this.#maxStalenessMs }) {
+  /** @param {ResolvedReadOptions} options */
+  #stalenessQueryOf({ maxStalenessMs = this.#maxStalenessMs }) {
     return { max_staleness_ms: maxStalenessMs };
   }
 
-  /** @param {Request} request @param {How} how */
-  #call({ method, target, body, deadline, waitsMs, hasPosition }, how) {
-    const { session, signal, inBackground, hasFallback, hasSoftBound, staleIfErrorMs, isAborted } = how;
+  /** @param {Request} request @param {ResolvedReadOptions} options */
+  #call({ method, target, body, deadline, longPollMs, resumesStream }, options) {
+    const { session, signal, inBackground, hasFallback, omitsBoundIfLazy, staleIfErrorMs, isAborted } = options;
     // List the properties explicitly, because object spread is many times slower here.
     return this.#caller.call({
-      method, target, body, deadline, waitsMs, hasPosition, signal, inBackground, hasFallback, hasSoftBound,
+      method, target, body, deadline, longPollMs, resumesStream, signal, inBackground, hasFallback, omitsBoundIfLazy,
       staleIfErrorMs, isAborted,
     }, session);
   }
 
   /**
-   * Records the replica's key prefix from the reply. If the reply is stale, sets `reply.mark` and calls `onStale`.
-   * @param {import("./caller.js").Reply} reply @param {How} how
+   * Records the replica's key prefix from the reply. If the reply is stale, sets `reply.staleness` and calls `onStale`.
+   * @param {import("./caller.js").Reply} reply @param {ResolvedReadOptions} options
    */
-  #noted(reply, { onStale }) {
-    this.#batches?.notePrefix(reply.headers["tidemark-prefix"]);
-    reply.mark = markOf(reply);
-    if (reply.mark) onStale?.(reply.mark.ageMs);
+  #processReplyHeaders(reply, { onStale }) {
+    this.#batches?.recordPrefix(reply.headers["tidemark-prefix"]);
+    reply.staleness = stalenessOf(reply);
+    if (reply.staleness) onStale?.(reply.staleness.ageMs);
     return reply;
   }
 
   /**
    * Fetches one page of changes. The caller's signal or close() aborts the request.
-   * @param {Query} query @param {How} how @param {number} waitsMs
+   * @param {Query} query @param {ResolvedReadOptions} options @param {number} longPollMs
    */
-  async #poll(query, how, waitsMs) {
-    how.signal?.throwIfAborted();
-    const poll = new AbortController();
-    const abort = () => poll.abort(how.signal?.reason);
-    how.signal?.addEventListener("abort", abort);
-    this.#polls.add(poll);
+  async #pollChanges(query, options, longPollMs) {
+    options.signal?.throwIfAborted();
+    const controller = new AbortController();
+    const abort = () => controller.abort(options.signal?.reason);
+    options.signal?.addEventListener("abort", abort);
+    this.#pendingPolls.add(controller);
     try {
-      return (await this.page("/v1/changes", query, { ...how, signal: poll.signal }, waitsMs)).body;
+      return (await this.readPage("/v1/changes", query, { ...options, signal: controller.signal }, longPollMs)).body;
     } finally {
-      this.#polls.delete(poll);
-      how.signal?.removeEventListener("abort", abort);
+      this.#pendingPolls.delete(controller);
+      options.signal?.removeEventListener("abort", abort);
     }
   }
 }
 
 module.exports = {
-  POLL_MS, Reads, checkOnStale, checkStaleIfError, entryOf, keyTarget, noOthers, numberOf, targetOf, text,
+  LONG_POLL_MS, Reads, checkOnStale, checkStaleIfError, entryFromHeaders, keyTarget, rejectUnknownOptions, parseNumberOption, appendQuery, checkString,
 };

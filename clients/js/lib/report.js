@@ -9,7 +9,7 @@ const { setImmediate } = require("node:timers");
  * A promise that records whether it is awaited. This works because `await` calls `then` on a subclass of Promise.
  * @extends {Promise<any>}
  */
-class Outcome extends Promise {
+class AwaitTrackingPromise extends Promise {
   isAwaited = false;
 
   static get [Symbol.species]() {
@@ -28,19 +28,19 @@ class Outcome extends Promise {
  * crash the process in an outage.
  * @param {Promise<unknown>} work
  */
-function promiseOf(work) {
-  const outcome = new Outcome((resolve) => resolve(work.then((result) => result ?? null)));
-  Promise.prototype.then.call(outcome, undefined, (error) => setImmediate(() => {
-    if (!outcome.isAwaited) process.emitWarning(String(error), "TidemarkWarning");
+function warnIfNotAwaited(work) {
+  const promise = new AwaitTrackingPromise((resolve) => resolve(work.then((result) => result ?? null)));
+  Promise.prototype.then.call(promise, undefined, (error) => setImmediate(() => {
+    if (!promise.isAwaited) process.emitWarning(String(error), "TidemarkWarning");
   }));
-  return outcome;
+  return promise;
 }
 
 /**
  * Calls `done` outside of the promise, so that what the callback throws is an ordinary exception.
  * @param {Promise<unknown>} work @param {Callback} done @returns {Promise<unknown>} what the callback returns
  */
-function callBack(work, done) {
+function deliverToCallback(work, done) {
   return new Promise((resolve) => work.then(
     (result) => process.nextTick(() => resolve(done(null, result ?? null))),
     (error) => process.nextTick(() => resolve(done(error)))));
@@ -50,11 +50,11 @@ function callBack(work, done) {
  * Passes the result of `work` to `done`, if given. As with connect-redis, the caller may also await the call.
  * @param {Promise<unknown>} work @param {Callback} [done] @returns {Promise<any>}
  */
-function report(work, done) {
-  if (!done) return promiseOf(work);
+function deliverResult(work, done) {
+  if (!done) return warnIfNotAwaited(work);
   // Return a thenable, because util.promisify warns at each call of a function that returns a real promise.
-  const called = callBack(work, done);
-  return Object.create(Promise.prototype, { then: { value: called.then.bind(called) } });
+  const callbackResult = deliverToCallback(work, done);
+  return Object.create(Promise.prototype, { then: { value: callbackResult.then.bind(callbackResult) } });
 }
 
-module.exports = { report };
+module.exports = { deliverResult };

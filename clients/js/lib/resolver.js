@@ -3,45 +3,45 @@
 
 const { isIP } = require("node:net");
 const { setTimeout: sleep } = require("node:timers/promises");
-const { Fallbacks } = require("./fallbacks.js");
-const { lookUp } = require("./lookups.js");
+const { FamilyFallbacks } = require("./fallbacks.js");
+const { queueLookup } = require("./lookups.js");
 
 /** @typedef {import("node:dns").LookupAddress} Address */
 
-const [LOOK_UP_EVERY_MS, AFTER_FAILURE_MS] = [50_000, 1000];
-const MAX_HOLD_MS = 250;
+const [LOOKUP_INTERVAL_MS, MIN_LOOKUP_INTERVAL_MS] = [50_000, 1000];
+const MAX_LOOKUP_WAIT_MS = 250;
 
 class Resolver {
   /** The host's addresses, all of one IP family. A failed lookup leaves them unchanged. @type {Address[]} */
   addresses = [];
-  fallbacks = new Fallbacks();
+  fallbacks = new FamilyFallbacks();
   /** When the next lookup is due. Initially never, because the first lookup happens on demand. */
-  dueAt = Infinity;
-  askedAt = -Infinity;
+  nextLookupAt = Infinity;
+  lastLookupAt = -Infinity;
   /** Called after each lookup. */
-  onEnd = () => {};
+  onLookupEnd = () => {};
   #host;
   #family;
   /** @type {{ended: Promise<void>, start: () => void} | undefined} */
-  #pending;
+  #pendingLookup;
   /** @type {unknown} */
-  #error;
+  #lastError;
   /**
    * If no lookup has succeeded yet, probes start no new lookup until this time, and fail with the last error instead.
    * Lookups share one queue, so a host name whose lookups keep hanging would otherwise delay all other names.
    */
-  #restsUntil = -Infinity;
+  #backoffUntil = -Infinity;
 
   /** @param {string} host @param {number} [family] */
   constructor(host, family) {
     this.#host = host;
     this.#family = family;
-    this.isLiteral = isIP(host) !== 0;
-    if (this.isLiteral) this.addresses = [{ address: host, family: isIP(host) }];
+    this.isIpLiteral = isIP(host) !== 0;
+    if (this.isIpLiteral) this.addresses = [{ address: host, family: isIP(host) }];
   }
 
-  get isPending() {
-    return this.#pending !== undefined;
+  get isLookingUp() {
+    return this.#pendingLookup !== undefined;
   }
 
   /**
@@ -49,69 +49,69 @@ class Resolver {
    * @param {number} now
    */
   isOutdated(now) {
-    return now >= this.dueAt + LOOK_UP_EVERY_MS;
+    return now >= this.nextLookupAt + LOOKUP_INTERVAL_MS;
   }
 
   /** Schedules the next lookup sooner, because an address has failed and the name may point elsewhere by now. */
-  hurry() {
-    if (this.addresses.length && !this.isLiteral) this.dueAt = Math.min(this.dueAt, this.askedAt + AFTER_FAILURE_MS);
+  scheduleEarlyLookup() {
+    if (this.addresses.length && !this.isIpLiteral) this.nextLookupAt = Math.min(this.nextLookupAt, this.lastLookupAt + MIN_LOOKUP_INTERVAL_MS);
   }
 
   /**
-   * Refreshes the host's addresses before a call opens a new connection to the address `own`. Waits only briefly for
-   * the lookup, and starts none if the last one began within AFTER_FAILURE_MS. Throws if `own` is no longer among the
+   * Refreshes the host's addresses before a call opens a new connection to the address `endpointAddress`. Waits only briefly for
+   * the lookup, and starts none if the last one began within MIN_LOOKUP_INTERVAL_MS. Throws if `endpointAddress` is no longer among the
    * addresses, because a node of another cluster may have taken over that address.
-   * @param {Address | undefined} own @param {number} patienceMs
+   * @param {Address | undefined} endpointAddress @param {number} timeoutMs
    */
-  async confirm(own, patienceMs) {
+  async confirmAddress(endpointAddress, timeoutMs) {
     if (!this.addresses.length) return;
-    if (performance.now() >= this.askedAt + AFTER_FAILURE_MS && !this.#pending) this.lookUp(true);
-    const holdMs = Math.min(this.askedAt + MAX_HOLD_MS - performance.now(), patienceMs / 4);
-    if (this.#pending && holdMs > 0) {
-      this.#pending.start();
-      await Promise.race([this.#pending.ended, sleep(holdMs, undefined, { ref: false })]);
+    if (performance.now() >= this.lastLookupAt + MIN_LOOKUP_INTERVAL_MS && !this.#pendingLookup) this.lookUp(true);
+    const waitMs = Math.min(this.lastLookupAt + MAX_LOOKUP_WAIT_MS - performance.now(), timeoutMs / 4);
+    if (this.#pendingLookup && waitMs > 0) {
+      this.#pendingLookup.start();
+      await Promise.race([this.#pendingLookup.ended, sleep(waitMs, undefined, { ref: false })]);
     }
-    if (own && !this.addresses.some(({ address }) => address === own.address)) {
+    if (endpointAddress && !this.addresses.some(({ address }) => address === endpointAddress.address)) {
       throw new Error("the name no longer has this address");
     }
   }
 
   /**
-   * Returns the addresses to try for a new connection of the endpoint `own`, by default the host's first one.
-   * @param {Address | undefined} own @param {boolean} isUrgent whether a call is waiting for the result
+   * Returns the addresses to try for a new connection of the endpoint `endpointAddress`, by default the host's first one.
+   * @param {Address | undefined} endpointAddress @param {boolean} isUrgent whether a call is waiting for the result
    */
-  async candidates(own, isUrgent) {
-    if (!this.addresses.length && (isUrgent || performance.now() >= this.#restsUntil)) await this.lookUp(isUrgent);
-    if (!this.addresses.length) throw this.#error;
-    return this.fallbacks.candidates(own ?? this.addresses[0]);
+  async addressesToTry(endpointAddress, isUrgent) {
+    if (!this.addresses.length && (isUrgent || performance.now() >= this.#backoffUntil)) await this.lookUp(isUrgent);
+    if (!this.addresses.length) throw this.#lastError;
+    return this.fallbacks.addressesToTry(endpointAddress ?? this.addresses[0]);
   }
 
   /** Starts a DNS lookup, or joins the lookup in progress. The promise never rejects. @param {boolean} isUrgent */
   lookUp(isUrgent) {
-    const began = this.askedAt = performance.now();
-    this.dueAt = began + LOOK_UP_EVERY_MS;
-    if (!this.#pending) {
-      const { result, start } = lookUp(this.#host, this.#family);
-      const ended = result.then((found) => this.#take(found)).catch((error) => {
-        this.#error = error;
-        this.#restsUntil = performance.now() + Math.min(2 * (performance.now() - began), LOOK_UP_EVERY_MS);
+    const startedAt = this.lastLookupAt = performance.now();
+    this.nextLookupAt = startedAt + LOOKUP_INTERVAL_MS;
+    if (!this.#pendingLookup) {
+      const { result, start } = queueLookup(this.#host, this.#family);
+      const ended = result.then((results) => this.#setAddresses(results)).catch((error) => {
+        this.#lastError = error;
+        this.#backoffUntil = performance.now() + Math.min(2 * (performance.now() - startedAt), LOOKUP_INTERVAL_MS);
       }).then(() => {
-        this.#pending = undefined;
-        this.onEnd();
+        this.#pendingLookup = undefined;
+        this.onLookupEnd();
       });
-      this.#pending = { ended, start };
+      this.#pendingLookup = { ended, start };
     }
-    if (isUrgent) this.#pending.start();
-    return this.#pending.ended;
+    if (isUrgent) this.#pendingLookup.start();
+    return this.#pendingLookup.ended;
   }
 
   /** @param {Address[]} results */
-  #take(results) {
-    const found = [...new Map(results.map((one) => [one.address, one])).values()];
-    if (!found.length) throw new Error("the name has no address");
-    const { family } = found.find((one) => one.family === this.addresses[0]?.family) ?? found[0];
-    this.addresses = found.filter((one) => one.family === family);
-    this.fallbacks.assign(this.addresses, found.filter((one) => one.family !== family));
+  #setAddresses(results) {
+    const unique = [...new Map(results.map((entry) => [entry.address, entry])).values()];
+    if (!unique.length) throw new Error("the name has no address");
+    const { family } = unique.find((entry) => entry.family === this.addresses[0]?.family) ?? unique[0];
+    this.addresses = unique.filter((entry) => entry.family === family);
+    this.fallbacks.assign(this.addresses, unique.filter((entry) => entry.family !== family));
   }
 }
 

@@ -3,114 +3,114 @@
 // docs/internals/clients.md explains the rules.
 
 const { ClusterChoice } = require("./cluster_choice.js");
-const { Backoff, Evidence, MARGIN_MS, STALE_HANDICAP_MS, sortedBy } = require("./evidence.js");
+const { Backoff, EndpointStats, RTT_TOLERANCE_MS, STALE_PENALTY_MS, sortedBy } = require("./evidence.js");
 const { ProbePlan } = require("./probe_plan.js");
 
 /**
  * @typedef {import("../index.js").Route["reason"]} Reason
- * @typedef {import("./evidence.js").Answer} Answer
+ * @typedef {import("./evidence.js").ProbeResult} ProbeResult
  */
 
-const PROBE_EVERY_MS = 2000;
-const [DRAW_EVERY_MS, TRIAL_MS] = [60_000, 10_000];
+const PROBE_INTERVAL_MS = 2000;
+const [REBALANCE_INTERVAL_MS, REBALANCE_TRIAL_MS] = [60_000, 10_000];
 const QUIET_AFTER_WRITE_MS = 1000;
-const [SAMPLE_EVERY_MS, SAMPLES, MOST] = [100, 20, 12];
-const [LONG_WAIT_MS, WAITS] = [100, 5];
+const [SAMPLE_INTERVAL_MS, SAMPLES_PER_WINDOW, BAD_SAMPLES_TO_LEAVE] = [100, 20, 12];
+const [LONG_WAIT_MS, LONG_WAITS_FOR_PENALTY] = [100, 5];
 const AVOID_FORWARDER_MS = 10_000;
-const [FIRST_CHANCE, CHANCE_GROWTH, SHRUNK] = [0.04, 1.5, 0.9];
-const [LONG_QUEUE_MS, OVERLOAD_MS] = [500, 30_000];
-const HEDGE_EVERY_MS = 5000;
-const [SILENT_AFTER_MS, SILENT_IN_OVERLOAD_MS] = [1500, 10_000];
-const UNREADY_AFTER_MS = 3000; // a voter waits two seconds for a leader before it says that it is not ready
-const [TRUST_ANSWER_MS, SUSPECT_MS] = [10_000, 10_000];
+const [INITIAL_LEAVE_PROBABILITY, LEAVE_PROBABILITY_GROWTH, SHRINKING_RTT_RATIO] = [0.04, 1.5, 0.9];
+const [OVERLOAD_QUEUE_DELAY_MS, OVERLOAD_DURATION_MS] = [500, 30_000];
+const OVERLOAD_HEDGE_INTERVAL_MS = 5000;
+const [PROBE_TIMEOUT_MS, OVERLOAD_PROBE_TIMEOUT_MS] = [1500, 10_000];
+const UNREADY_PROBE_TIMEOUT_MS = 3000; // a voter waits two seconds for a leader before it says that it is not ready
+const [CLUSTER_CHECK_VALID_MS, SUSPECT_HANG_MS] = [10_000, 10_000];
 const [REMEMBER_DENIAL_MS, SKIP_SILENT_MS] = [30_000, 5000];
 
 /**
  * Whether the endpoint has answered a probe of the latest round, be it ready or not.
- * @param {Evidence} one @param {number} now
+ * @param {EndpointStats} endpoint @param {number} now
  */
-const answers = (one, now) => now < one.answeredAt + PROBE_EVERY_MS + UNREADY_AFTER_MS;
+const hasAnsweredRecently = (endpoint, now) => now < endpoint.answeredAt + PROBE_INTERVAL_MS + UNREADY_PROBE_TIMEOUT_MS;
 
 class Router {
-  home = 0;
+  currentEndpoint = 0;
   /** @type {Reason} */
   reason = "first";
-  /** The time from which `sampled` accepts the next latency sample of a read with a session token. */
-  sampleAt = Infinity;
-  wroteAt = -Infinity;
-  probesAt = Infinity;
-  #isNearest;
+  /** The time from which `onReadSampled` accepts the next latency sample of a read with a session token. */
+  nextSampleAt = Infinity;
+  lastWriteAt = -Infinity;
+  nextProbeRoundAt = Infinity;
+  #prefersNearest;
   #random;
-  /** @type {Map<number, Evidence>} */
-  #all = new Map();
+  /** @type {Map<number, EndpointStats>} */
+  #statsById = new Map();
   #nextId = 0;
-  #plan;
-  #clusters;
-  #movedAt = -Infinity;
+  #probePlan;
+  #clusterChoice;
+  #switchedAt = -Infinity;
   /** Until this time, aborted calls need probes of all endpoints. */
-  #suspectsUntil = -Infinity;
-  #drawAt = Infinity;
-  #isLazy = false;
-  #hedgeAt = -Infinity;
-  #leftSilenceAt = -Infinity;
+  #suspectsHangUntil = -Infinity;
+  #nextRebalanceAt = Infinity;
+  #isAtLazyReplica = false;
+  #nextHedgeAt = -Infinity;
+  #leftSilentEndpointAt = -Infinity;
   #overloadedUntil = -Infinity;
   /** The base probability of leaving the current endpoint if its next probe is slow. */
-  #chance = FIRST_CHANCE;
+  #leaveProbability = INITIAL_LEAVE_PROBABILITY;
   /** Whether the client left its previous endpoint because that endpoint was slow. */
-  #hasFled = false;
+  #hasLeftSlowEndpoint = false;
   /**
    * If the network path to its endpoint is congested, the client may switch to a nearer endpoint that lags. This
    * backoff keeps the client there for a while, even if another endpoint is faster or fresher.
    */
-  #staying = new Backoff(2000);
+  #stayBackoff = new Backoff(2000);
   /** @type {{ms: number, isForwarded: boolean, isSlow: boolean}[]} */
-  #samples = [];
+  #readSamples = [];
   /**
    * How long each of the latest sampled reads waited at the node. Any wait shorter than LONG_WAIT_MS clears the list,
    * so the list holds only consecutive long waits.
    * @type {number[]}
    */
-  #waits = [];
+  #longWaitsMs = [];
   /**
    * For each kind of call, when a second endpoint last confirmed a refusal of the access token.
    * @type {Map<string, number>}
    */
-  #deniedTwiceAt = new Map();
+  #denialConfirmedAt = new Map();
 
   /**
-   * Starts with one endpoint for each of the `count` configured hosts.
-   * @param {number} count @param {boolean} isNearest @param {() => number} random
+   * Starts with one endpoint for each of the `hostCount` configured hosts.
+   * @param {number} hostCount @param {boolean} prefersNearest @param {() => number} random
    */
-  constructor(count, isNearest, random) {
-    this.#isNearest = isNearest;
+  constructor(hostCount, prefersNearest, random) {
+    this.#prefersNearest = prefersNearest;
     this.#random = random;
-    this.#plan = new ProbePlan(isNearest);
-    this.#clusters = new ClusterChoice(isNearest);
+    this.#probePlan = new ProbePlan(prefersNearest);
+    this.#clusterChoice = new ClusterChoice(prefersNearest);
     /** Whether the client has made its initial choice of endpoint. Until then, calls wait for probes. */
-    this.isSettled = !isNearest;
-    for (let rank = 0; rank < count; ++rank) this.add(rank);
+    this.hasInitialEndpoint = !prefersNearest;
+    for (let rank = 0; rank < hostCount; ++rank) this.addEndpoint(rank);
   }
 
   /** Whether the client has decided which cluster to use. Until it has, writes wait for probe results. */
-  get isAgreed() {
-    return !this.#probesAll || this.#clusters.isAgreed;
+  get isClusterCommitted() {
+    return !this.#shouldProbeAll || this.#clusterChoice.isCommitted;
   }
 
   /** Whether the probes have chosen a cluster. */
   get hasCluster() {
-    return this.#probesAll && this.#clusters.cluster !== undefined;
+    return this.#shouldProbeAll && this.#clusterChoice.cluster !== undefined;
   }
 
   get cluster() {
-    return this.#clusters.cluster;
+    return this.#clusterChoice.cluster;
   }
 
-  get #probesAll() {
-    return this.#isNearest && this.#all.size > 1;
+  get #shouldProbeAll() {
+    return this.#prefersNearest && this.#statsById.size > 1;
   }
 
-  get #home() {
-    return /** @type {Evidence} */ (this.#all.get(this.home));
+  get #currentStats() {
+    return /** @type {EndpointStats} */ (this.#statsById.get(this.currentEndpoint));
   }
 
   /**
@@ -118,26 +118,26 @@ class Router {
    * never reused.
    * @param {number} rank
    */
-  add(rank) {
-    if (this.#isNearest && this.isSettled && this.#all.size === 1) this.#clusters.found(this.home);
-    const at = this.#nextId++;
-    this.#all.set(at, new Evidence(at, rank, this.#random(), this.#isNearest ? Infinity : 0));
-    this.#clusters.add(at, rank);
-    if (this.#probesAll) this.probesAt = -Infinity;
-    return at;
+  addEndpoint(rank) {
+    if (this.#prefersNearest && this.hasInitialEndpoint && this.#statsById.size === 1) this.#clusterChoice.pinClusterOf(this.currentEndpoint);
+    const endpointId = this.#nextId++;
+    this.#statsById.set(endpointId, new EndpointStats(endpointId, rank, this.#random(), this.#prefersNearest ? Infinity : 0));
+    this.#clusterChoice.addEndpoint(endpointId, rank);
+    if (this.#shouldProbeAll) this.nextProbeRoundAt = -Infinity;
+    return endpointId;
   }
 
-  /** REQUIRES: at least one other endpoint remains. @param {number} at @param {number} now */
-  remove(at, now) {
-    this.#plan.remove(/** @type {Evidence} */ (this.#all.get(at)));
-    this.#all.delete(at);
-    this.#clusters.remove(at);
-    if (at === this.home || this.foreign(this.home)) this.#leave(now);
+  /** REQUIRES: at least one other endpoint remains. @param {number} endpointId @param {number} now */
+  removeEndpoint(endpointId, now) {
+    this.#probePlan.removeEndpoint(/** @type {EndpointStats} */ (this.#statsById.get(endpointId)));
+    this.#statsById.delete(endpointId);
+    this.#clusterChoice.removeEndpoint(endpointId);
+    if (endpointId === this.currentEndpoint || this.otherClusterOf(this.currentEndpoint)) this.#leaveCurrentEndpoint(now);
   }
 
-  /** Returns the endpoint's cluster id if that id differs from the id of the client's cluster. @param {number} at */
-  foreign(at) {
-    return this.#clusters.foreign(at);
+  /** Returns the endpoint's cluster id if that id differs from the id of the client's cluster. @param {number} endpointId */
+  otherClusterOf(endpointId) {
+    return this.#clusterChoice.otherClusterOf(endpointId);
   }
 
   /**
@@ -146,460 +146,460 @@ class Router {
    * @param {number} now
    */
   isOverloaded(now) {
-    return this.#probesAll && now < this.#overloadedUntil;
+    return this.#shouldProbeAll && now < this.#overloadedUntil;
   }
 
   /** Records that an answer came very late, so the cluster counts as overloaded for a while. @param {number} now */
-  foundQueue(now) {
-    this.#overloadedUntil = now + OVERLOAD_MS;
+  recordOverload(now) {
+    this.#overloadedUntil = now + OVERLOAD_DURATION_MS;
   }
 
   /** How long to wait for a probe that is sent now. @param {number} now */
-  silentAfterMs(now) {
-    if (this.isOverloaded(now)) return SILENT_IN_OVERLOAD_MS;
-    return now < this.#suspectsUntil ? UNREADY_AFTER_MS : SILENT_AFTER_MS;
+  probeTimeoutMs(now) {
+    if (this.isOverloaded(now)) return OVERLOAD_PROBE_TIMEOUT_MS;
+    return now < this.#suspectsHangUntil ? UNREADY_PROBE_TIMEOUT_MS : PROBE_TIMEOUT_MS;
   }
 
   /**
    * Whether a call whose try at this endpoint is slow may start a second try in parallel.
-   * @param {number} at @param {number} now
+   * @param {number} endpointId @param {number} now
    */
-  allowHedge(at, now) {
-    if (!this.isOverloaded(now) || this.#all.get(at)?.silentAt !== -Infinity) return true;
-    if (now < this.#hedgeAt) return false;
-    this.#hedgeAt = now + HEDGE_EVERY_MS;
+  tryStartHedge(endpointId, now) {
+    if (!this.isOverloaded(now) || this.#statsById.get(endpointId)?.unansweredAt !== -Infinity) return true;
+    if (now < this.#nextHedgeAt) return false;
+    this.#nextHedgeAt = now + OVERLOAD_HEDGE_INTERVAL_MS;
     return true;
   }
 
   /** Returns the endpoints that a call may try: the current one, then the others, best first. @param {number} now */
-  order(now) {
-    return sortedBy(this.#own(), (one) => {
-      const isUsable = one.isUsable(now);
-      const distance = !this.#isNearest ? one.rank : isUsable ? one.best : one.unloaded;
-      return [one.at !== this.home, !isUsable, distance];
-    }).concat([...this.#all.values()].filter((one) => this.#isLastResort(one, now))).map(({ at }) => at);
+  rankEndpoints(now) {
+    return sortedBy(this.#endpointsInChosenCluster(), (endpoint) => {
+      const isUsable = endpoint.isUsable(now);
+      const distance = !this.#prefersNearest ? endpoint.rank : isUsable ? endpoint.bestLatencyMs : endpoint.minRttMs;
+      return [endpoint.id !== this.currentEndpoint, !isUsable, distance];
+    }).concat([...this.#statsById.values()].filter((endpoint) => this.#isLastResort(endpoint, now))).map(({ id: endpointId }) => endpointId);
   }
 
   /**
-   * Whether a try must first ask which cluster the endpoint belongs to, and pass the answer to `checked`.
-   * @param {number} at @param {number} now
+   * Whether a try must first ask which cluster the endpoint belongs to, and pass the answer to `onClusterChecked`.
+   * @param {number} endpointId @param {number} now
    */
-  needsCheck(at, now) {
-    if (this.foreign(at)) return true;
-    if (!this.#isNearest) return this.cluster !== undefined && this.#clusters.isUnknown(at);
+  needsClusterCheck(endpointId, now) {
+    if (this.otherClusterOf(endpointId)) return true;
+    if (!this.#prefersNearest) return this.cluster !== undefined && this.#clusterChoice.isClusterUnknown(endpointId);
     if (!this.hasCluster) return false;
-    const answeredAt = this.#all.get(at)?.answeredAt ?? -Infinity;
-    return answeredAt + TRUST_ANSWER_MS <= (at === this.home ? this.#movedAt : now);
+    const answeredAt = this.#statsById.get(endpointId)?.answeredAt ?? -Infinity;
+    return answeredAt + CLUSTER_CHECK_VALID_MS <= (endpointId === this.currentEndpoint ? this.#switchedAt : now);
   }
 
-  /** @param {number} at @param {Answer} answer @param {number} now */
-  checked(at, answer, now) {
-    const one = this.#all.get(at);
-    if (!one) return;
-    one.answeredAt = one.checkedAt = now;
-    this.#clusters.heard(at, answer);
-    if (this.foreign(at)) this.#clusters.reached(at);
-    this.#keepToCluster(now);
+  /** @param {number} endpointId @param {ProbeResult} result @param {number} now */
+  onClusterChecked(endpointId, result, now) {
+    const endpoint = this.#statsById.get(endpointId);
+    if (!endpoint) return;
+    endpoint.answeredAt = endpoint.clusterCheckedAt = now;
+    this.#clusterChoice.onProbeResult(endpointId, result);
+    if (this.otherClusterOf(endpointId)) this.#clusterChoice.onCallReached(endpointId);
+    this.#leaveIfOtherCluster(now);
   }
 
   /**
-   * Whether to ask the endpoint if its cluster is a successor of the client's, and to pass that to `judged`.
-   * @param {number} at
+   * Whether to ask the endpoint if its cluster is a successor of the client's, and to pass that to `onSuccessorChecked`.
+   * @param {number} endpointId
    */
-  needsJudging(at) {
-    return this.#clusters.needsJudging(at);
+  needsSuccessorCheck(endpointId) {
+    return this.#clusterChoice.needsSuccessorCheck(endpointId);
   }
 
-  /** @param {number} at @param {boolean} isSuccessor @param {number} now */
-  judged(at, isSuccessor, now) {
-    const other = this.foreign(at);
-    if (!other) return;
-    this.#clusters.judged(other, isSuccessor);
-    this.#clusters.reached(at);
-    this.#keepToCluster(now);
+  /** @param {number} endpointId @param {boolean} isSuccessor @param {number} now */
+  onSuccessorChecked(endpointId, isSuccessor, now) {
+    const otherCluster = this.otherClusterOf(endpointId);
+    if (!otherCluster) return;
+    this.#clusterChoice.onSuccessorChecked(otherCluster, isSuccessor);
+    this.#clusterChoice.onCallReached(endpointId);
+    this.#leaveIfOtherCluster(now);
   }
 
-  /** Whether a reply of `cluster` there is no news for `served`. @param {number} at @param {string} cluster */
-  isExpected(at, cluster) {
-    return this.#isNearest || this.#clusters.isConfirmed(at, cluster);
+  /** Whether a reply of `cluster` there is no news for `onClusterReported`. @param {number} endpointId @param {string} cluster */
+  isExpectedCluster(endpointId, cluster) {
+    return this.#prefersNearest || this.#clusterChoice.isConfirmed(endpointId, cluster);
   }
 
   /**
    * Records the cluster in a reply's session token, from which "ordered" learns it without a probe.
-   * @param {number} at @param {string} cluster @param {number} now
+   * @param {number} endpointId @param {string} cluster @param {number} now
    */
-  served(at, cluster, now) {
-    if (!this.#all.has(at)) return;
-    this.#clusters.served(at, cluster);
-    this.#keepToCluster(now);
+  onClusterReported(endpointId, cluster, now) {
+    if (!this.#statsById.has(endpointId)) return;
+    this.#clusterChoice.onClusterReported(endpointId, cluster);
+    this.#leaveIfOtherCluster(now);
   }
 
   /**
    * Returns the endpoints to probe now. May switch the current endpoint (`home`), so call this before reading `home`.
    * @param {number} now
    */
-  due(now) {
-    if (now < this.probesAt) return [];
-    const candidates = [...this.#all.values()].filter((one) => this.#isProbed(one, now));
-    this.probesAt = candidates.length ? now + PROBE_EVERY_MS : Infinity;
-    if (this.#probesAll) {
-      this.#clusters.round();
+  takeDueProbes(now) {
+    if (now < this.nextProbeRoundAt) return [];
+    const candidates = [...this.#statsById.values()].filter((endpoint) => this.#shouldProbe(endpoint, now));
+    this.nextProbeRoundAt = candidates.length ? now + PROBE_INTERVAL_MS : Infinity;
+    if (this.#shouldProbeAll) {
+      this.#clusterChoice.beginProbeRound();
       // To spread load, the client periodically switches to a random nearby endpoint. The switch is postponed just
       // after a write. The next read may have to see that write, and the current endpoint is likely to have it first.
-      const isQuiet = now >= Math.min(this.wroteAt + QUIET_AFTER_WRITE_MS, this.#drawAt + DRAW_EVERY_MS);
-      if (now >= this.#drawAt && isQuiet && this.#isFree(now) && this.#home.isReady) {
-        this.#planDraw(now);
-        this.#choose("spread", this.#watched(now), now);
+      const isQuiet = now >= Math.min(this.lastWriteAt + QUIET_AFTER_WRITE_MS, this.#nextRebalanceAt + REBALANCE_INTERVAL_MS);
+      if (now >= this.#nextRebalanceAt && isQuiet && this.#maySwitch(now) && this.#currentStats.isReady) {
+        this.#scheduleRebalance(now);
+        this.#switchToBestOf("spread", this.#watchedEndpoints(now), now);
       }
     }
-    return this.#plan.round(candidates, this.#home, now).map(({ at }) => at);
+    return this.#probePlan.planRound(candidates, this.#currentStats, now).map(({ id: endpointId }) => endpointId);
   }
 
   /**
    * Records a probe's result. Returns the endpoints whose probe connections the caller should close.
-   * @param {number} at @param {Answer} answer @param {number} now
+   * @param {number} endpointId @param {ProbeResult} result @param {number} now
    */
-  probed(at, answer, now) {
-    const one = this.#all.get(at);
+  onProbeResult(endpointId, result, now) {
+    const endpoint = this.#statsById.get(endpointId);
     // Ignore the result if the endpoint was removed while the probe was in flight. With the route "ordered", also
     // ignore the result if the client no longer probes this endpoint.
-    if (!one || !(this.#isNearest || this.#isProbed(one, now))) return [at];
-    one.probed(answer, now);
-    const hasQueue = at === this.home && one.isReady && answer.ms > one.unloaded + LONG_QUEUE_MS;
-    if (this.#isNearest && hasQueue) this.foundQueue(now);
-    this.#clusters.heard(at, answer);
-    this.#keepToCluster(now);
-    if (this.#isNearest) {
-      if (this.isSettled && this.#isFree(now)) this.#compare(one, now);
-      if (answer.health === "ready" && !answer.isClosed && this.#plan.isSteady(one)) return [];
-    } else if (one.rank < this.#home.rank && this.#isUsable(one, now)) {
-      this.#move(one, "returned", now);
+    if (!endpoint || !(this.#prefersNearest || this.#shouldProbe(endpoint, now))) return [endpointId];
+    endpoint.recordProbe(result, now);
+    const hasQueue = endpointId === this.currentEndpoint && endpoint.isReady && result.rttMs > endpoint.minRttMs + OVERLOAD_QUEUE_DELAY_MS;
+    if (this.#prefersNearest && hasQueue) this.recordOverload(now);
+    this.#clusterChoice.onProbeResult(endpointId, result);
+    this.#leaveIfOtherCluster(now);
+    if (this.#prefersNearest) {
+      if (this.hasInitialEndpoint && this.#maySwitch(now)) this.#maybeSwitchAfterProbe(endpoint, now);
+      if (result.health === "ready" && !result.isClosed && this.#probePlan.isSteady(endpoint)) return [];
+    } else if (endpoint.rank < this.#currentStats.rank && this.#isUsable(endpoint, now)) {
+      this.#switchTo(endpoint, "returned", now);
       // The client has failed back to this endpoint, and now probes only the endpoints listed before it. Mark this
       // endpoint and those listed after it as ready, because no probe will clear their earlier failures.
-      for (const later of this.#all.values()) if (later.rank >= one.rank) later.older = later.newer = 0;
-    } else if (answer.health === "unready" && this.#isHomeAGuess(now) && !this.foreign(at)) {
-      this.#move(one, "failed", now);
+      for (const later of this.#statsById.values()) if (later.rank >= endpoint.rank) later.previousRttMs = later.latestRttMs = 0;
+    } else if (result.health === "unready" && this.#isCurrentEndpointAGuess(now) && !this.otherClusterOf(endpointId)) {
+      this.#switchTo(endpoint, "failed", now);
     }
-    return this.#plan.probed(one, answer, this.#home, (other) => this.#isUsable(other, now), now).map(({ at }) => at);
+    return this.#probePlan.onProbeResult(endpoint, result, this.#currentStats, (other) => this.#isUsable(other, now), now).map(({ id: endpointId }) => endpointId);
   }
 
   /** Makes the client's initial choice of endpoint, after the wait for the first probes. @param {number} now */
-  settle(now) {
-    if (this.isSettled) return;
-    this.isSettled = true;
-    this.sampleAt = now;
-    this.#planDraw(now);
-    if (!this.#probesAll) return;
-    this.#leave(now);
+  chooseInitialEndpoint(now) {
+    if (this.hasInitialEndpoint) return;
+    this.hasInitialEndpoint = true;
+    this.nextSampleAt = now;
+    this.#scheduleRebalance(now);
+    if (!this.#shouldProbeAll) return;
+    this.#leaveCurrentEndpoint(now);
     this.reason = "nearest";
   }
 
   /** Accepts the cluster chosen so far. Called when the first write has waited long enough for probe results. */
-  agree() {
-    this.#clusters.isAgreed = true;
+  commitToCluster() {
+    this.#clusterChoice.isCommitted = true;
   }
 
   /**
    * Records that a try at this endpoint has failed. Either the try got no answer, or the try got an error and another
    * endpoint then served the call.
-   * @param {number} at @param {number} began @param {"broken" | "slow" | "error"} how @param {number} now
+   * @param {number} endpointId @param {number} startedAt @param {"broken" | "slow" | "error"} failure @param {number} now
    */
-  failed(at, began, how, now) {
-    const one = this.#all.get(at);
-    if (!one || (at === this.home && began < this.#movedAt)) return;
-    this.#markFailed(one, how, now);
-    if (at !== this.home) return;
-    this.#choose("failed", this.#usable(now), now);
-    if (how === "slow" && at !== this.home) this.#leftSilence(now);
+  onAttemptFailed(endpointId, startedAt, failure, now) {
+    const endpoint = this.#statsById.get(endpointId);
+    if (!endpoint || (endpointId === this.currentEndpoint && startedAt < this.#switchedAt)) return;
+    this.#markFailed(endpoint, failure, now);
+    if (endpointId !== this.currentEndpoint) return;
+    this.#switchToBestOf("failed", this.#usableEndpoints(now), now);
+    if (failure === "slow" && endpointId !== this.currentEndpoint) this.#onLeftSilentEndpoint(now);
   }
 
-  /** Records that aborted calls have waited for a while, and starts the probes for `hung`. @param {number} now */
-  suspect(now) {
-    if (this.#all.size === 1) return;
-    this.probesAt = Math.min(this.probesAt, now + (now < this.#suspectsUntil ? PROBE_EVERY_MS : 0));
-    this.#suspectsUntil = now + SUSPECT_MS;
+  /** Records that aborted calls have waited for a while, and starts the probes for `onHangDetected`. @param {number} now */
+  onHangSuspected(now) {
+    if (this.#statsById.size === 1) return;
+    this.nextProbeRoundAt = Math.min(this.nextProbeRoundAt, now + (now < this.#suspectsHangUntil ? PROBE_INTERVAL_MS : 0));
+    this.#suspectsHangUntil = now + SUSPECT_HANG_MS;
   }
 
   /**
    * Records that aborted calls have waited too long at this endpoint. Such calls end before they try another endpoint,
    * so the client must move for them. It prefers an endpoint that is ready, then one that answers but is not ready, and
    * then a silent one.
-   * @param {number} at @param {number} began @param {number} now
+   * @param {number} endpointId @param {number} startedAt @param {number} now
    */
-  hung(at, began, now) {
-    const one = this.#all.get(at);
-    if (!one || (at === this.home && began < this.#movedAt)) return;
-    const answering = this.#own().filter((other) => answers(other, now));
-    const ready = answering.filter((other) => other !== one && other.isUsable(now));
+  onHangDetected(endpointId, startedAt, now) {
+    const endpoint = this.#statsById.get(endpointId);
+    if (!endpoint || (endpointId === this.currentEndpoint && startedAt < this.#switchedAt)) return;
+    const answering = this.#endpointsInChosenCluster().filter((other) => hasAnsweredRecently(other, now));
+    const ready = answering.filter((other) => other !== endpoint && other.isUsable(now));
     // No node can serve these calls, but this one may serve others, such as reads with stale-if-error.
-    if ((answering.includes(one) || one.servedAt > began) && !ready.length) return;
-    this.#markFailed(one, "slow", now);
-    if (at !== this.home) return;
-    const usable = this.#usable(now);
-    if (ready.length || (this.#isNearest && usable.length)) {
-      this.#choose("failed", ready.length ? ready : usable, now);
-      this.#leftSilence(now);
+    if ((answering.includes(endpoint) || endpoint.servedAt > startedAt) && !ready.length) return;
+    this.#markFailed(endpoint, "slow", now);
+    if (endpointId !== this.currentEndpoint) return;
+    const usable = this.#usableEndpoints(now);
+    if (ready.length || (this.#prefersNearest && usable.length)) {
+      this.#switchToBestOf("failed", ready.length ? ready : usable, now);
+      this.#onLeftSilentEndpoint(now);
     } else if (answering.length) {
-      this.#move(this.#closest(answering), "failed", now);
+      this.#switchTo(this.#findNearest(answering), "failed", now);
     } else if (usable.length) {
-      this.#choose("failed", usable, now);
-    } else if (!this.#isNearest) { // with "nearest", overloaded clients would all move from node to node
-      this.#move(this.#own().reduce((best, other) => (other.silentAt < best.silentAt ? other : best)), "failed", now);
+      this.#switchToBestOf("failed", usable, now);
+    } else if (!this.#prefersNearest) { // with "nearest", overloaded clients would all move from node to node
+      this.#switchTo(this.#endpointsInChosenCluster().reduce((best, other) => (other.unansweredAt < best.unansweredAt ? other : best)), "failed", now);
     }
   }
 
   /**
    * Records that this endpoint served a call after another endpoint had failed it.
-   * @param {number} at @param {number} now
+   * @param {number} endpointId @param {number} now
    */
-  rescued(at, now) {
-    const one = this.#all.get(at);
-    if (one && !this.#home.isReady && !this.foreign(at)) this.#move(one, "failed", now);
+  onCallRescued(endpointId, now) {
+    const endpoint = this.#statsById.get(endpointId);
+    if (endpoint && !this.#currentStats.isReady && !this.otherClusterOf(endpointId)) this.#switchTo(endpoint, "failed", now);
   }
 
   /**
    * Records that the endpoint has accepted the access token for this kind of call.
-   * @param {number} at @param {string} kind
+   * @param {number} endpointId @param {string} kind
    */
-  accepted(at, kind) {
-    const kinds = this.#all.get(at)?.accepted;
+  onAccessGranted(endpointId, kind) {
+    const kinds = this.#statsById.get(endpointId)?.acceptedCallKinds;
     if (!kinds || kinds.has(kind)) return;
     kinds.add(kind);
-    this.#deniedTwiceAt.delete(kind);
+    this.#denialConfirmedAt.delete(kind);
   }
 
-  /** Records that the endpoint has served a call. @param {number} at @param {number} now */
-  noteReply(at, now) {
-    const one = this.#all.get(at);
-    if (one) one.servedAt = now;
+  /** Records that the endpoint has served a call. @param {number} endpointId @param {number} now */
+  onCallServed(endpointId, now) {
+    const endpoint = this.#statsById.get(endpointId);
+    if (endpoint) endpoint.servedAt = now;
   }
 
-  /** @param {number} at @param {string} kind */
-  hasAccepted(at, kind) {
-    return Boolean(this.#all.get(at)?.accepted.has(kind));
+  /** @param {number} endpointId @param {string} kind */
+  hasGrantedAccess(endpointId, kind) {
+    return Boolean(this.#statsById.get(endpointId)?.acceptedCallKinds.has(kind));
   }
 
   /**
    * Records a refusal of access. Returns whether the refusal is final, so that no other endpoint needs to be asked.
-   * @param {number} at @param {string} kind @param {boolean} isSecond whether another endpoint has refused this call
+   * @param {number} endpointId @param {string} kind @param {boolean} isConfirmation whether another endpoint has refused this call
    * @param {number} now
    */
-  denied(at, kind, isSecond, now) {
-    const one = this.#all.get(at);
-    if (one) one.deniedAt = now;
-    if (isSecond) this.#deniedTwiceAt.set(kind, now);
-    const isRevoked = this.hasAccepted(at, kind);
-    return isRevoked || now < (this.#deniedTwiceAt.get(kind) ?? -Infinity) + REMEMBER_DENIAL_MS;
+  onAccessDenied(endpointId, kind, isConfirmation, now) {
+    const endpoint = this.#statsById.get(endpointId);
+    if (endpoint) endpoint.deniedAt = now;
+    if (isConfirmation) this.#denialConfirmedAt.set(kind, now);
+    const isRevoked = this.hasGrantedAccess(endpointId, kind);
+    return isRevoked || now < (this.#denialConfirmedAt.get(kind) ?? -Infinity) + REMEMBER_DENIAL_MS;
   }
 
   /**
    * Returns the endpoints that could confirm another endpoint's refusal of access, best first.
    * @param {string} kind @param {number} now
    */
-  witnesses(kind, now) {
-    const alive = this.#own().filter((one) => one.accepted.has(kind) || now >= one.silentAt + SKIP_SILENT_MS);
-    return sortedBy(alive, (one) => [!one.accepted.has(kind), one.deniedAt, one.isReplica, !one.isReady, one.rank])
-      .map(({ at }) => at);
+  confirmingEndpoints(kind, now) {
+    const alive = this.#endpointsInChosenCluster().filter((endpoint) => endpoint.acceptedCallKinds.has(kind) || now >= endpoint.unansweredAt + SKIP_SILENT_MS);
+    return sortedBy(alive, (endpoint) => [!endpoint.acceptedCallKinds.has(kind), endpoint.deniedAt, endpoint.isReplica, !endpoint.isReady, endpoint.rank])
+      .map(({ id: endpointId }) => endpointId);
   }
 
   /** Forgets which endpoints accepted the access token and which refusals were confirmed, because the token changed. */
-  forgetAccess() {
-    this.#deniedTwiceAt.clear();
-    for (const one of this.#all.values()) one.accepted.clear();
+  onAccessTokenChanged() {
+    this.#denialConfirmedAt.clear();
+    for (const endpoint of this.#statsById.values()) endpoint.acceptedCallKinds.clear();
   }
 
   /**
    * Records that the endpoint is a lazy replica, which lags on purpose for tests. A client that uses this replica then
    * stays there, except to fail over, or to fail back with the route "ordered".
-   * @param {number} at
+   * @param {number} endpointId
    */
-  foundLazy(at) {
-    this.#isLazy ||= at === this.home;
+  onLazyReply(endpointId) {
+    this.#isAtLazyReplica ||= endpointId === this.currentEndpoint;
   }
 
   /**
    * Records a reply that was marked as stale, so that the client prefers endpoints with fresh data.
-   * @param {number} at @param {number} now
+   * @param {number} endpointId @param {number} now
    */
-  foundStale(at, now) {
-    if (at === this.home && this.#probesAll && this.#isFree(now)) this.#handicap(STALE_HANDICAP_MS, now);
+  onStaleReply(endpointId, now) {
+    if (endpointId === this.currentEndpoint && this.#shouldProbeAll && this.#maySwitch(now)) this.#penalizeCurrentEndpoint(STALE_PENALTY_MS, now);
   }
 
   /**
    * Records the latency of a read that had a session token and returned fresh data. `ms` is the total latency, and
    * `waitedMs` is the part that the read spent waiting at the node.
-   * @param {number} at @param {number} ms @param {number} waitedMs @param {boolean} isForwarded @param {number} now
+   * @param {number} endpointId @param {number} ms @param {number} waitedMs @param {boolean} isForwarded @param {number} now
    */
-  sampled(at, ms, waitedMs, isForwarded, now) {
-    if (at !== this.home || now < this.sampleAt) return;
-    this.sampleAt = now + SAMPLE_EVERY_MS;
-    if (!this.#probesAll || !this.#isFree(now)) return;
-    const home = this.#home;
-    const isSlow = !isForwarded && ms - waitedMs > 2 * home.unloaded + MARGIN_MS;
-    if (this.#samples.push({ ms, isForwarded, isSlow }) === SAMPLES) this.#judgeSamples(now);
-    if (at !== this.home) return;
-    if (waitedMs < LONG_WAIT_MS) [this.#waits, home.handicapMs] = [[], 0];
-    else if (this.#waits.push(waitedMs) === WAITS) this.#handicap(Math.min(...this.#waits.splice(0)), now);
+  onReadSampled(endpointId, ms, waitedMs, isForwarded, now) {
+    if (endpointId !== this.currentEndpoint || now < this.nextSampleAt) return;
+    this.nextSampleAt = now + SAMPLE_INTERVAL_MS;
+    if (!this.#shouldProbeAll || !this.#maySwitch(now)) return;
+    const current = this.#currentStats;
+    const isSlow = !isForwarded && ms - waitedMs > 2 * current.minRttMs + RTT_TOLERANCE_MS;
+    if (this.#readSamples.push({ ms, isForwarded, isSlow }) === SAMPLES_PER_WINDOW) this.#evaluateReadSamples(now);
+    if (endpointId !== this.currentEndpoint) return;
+    if (waitedMs < LONG_WAIT_MS) [this.#longWaitsMs, current.readPenaltyMs] = [[], 0];
+    else if (this.#longWaitsMs.push(waitedMs) === LONG_WAITS_FOR_PENALTY) this.#penalizeCurrentEndpoint(Math.min(...this.#longWaitsMs.splice(0)), now);
   }
 
   /** @param {number} now */
-  #judgeSamples(now) {
-    const [home, samples] = [this.#home, this.#samples.splice(0)];
-    const forwarded = samples.filter((one) => one.isForwarded).map((one) => one.ms);
-    if (forwarded.length >= MOST) {
-      const others = this.#usable(now).filter((other) => other !== home);
-      if (!others.some((other) => other.best <= Math.min(...forwarded) + MARGIN_MS)) return;
-      home.forwardsUntil = now + AVOID_FORWARDER_MS;
-      this.#choose("forwards", others, now);
-    } else if (samples.filter((one) => one.isSlow).length >= MOST) {
-      const lagging = this.#own().filter((other) => other.unloaded + MARGIN_MS < home.unloaded &&
-        now >= other.failing.until && (other.lags || (other.isReady && now < other.forwardsUntil)));
+  #evaluateReadSamples(now) {
+    const [current, samples] = [this.#currentStats, this.#readSamples.splice(0)];
+    const forwardedMs = samples.filter((sample) => sample.isForwarded).map((sample) => sample.ms);
+    if (forwardedMs.length >= BAD_SAMPLES_TO_LEAVE) {
+      const others = this.#usableEndpoints(now).filter((other) => other !== current);
+      if (!others.some((other) => other.bestLatencyMs <= Math.min(...forwardedMs) + RTT_TOLERANCE_MS)) return;
+      current.avoidAsForwarderUntil = now + AVOID_FORWARDER_MS;
+      this.#switchToBestOf("forwards", others, now);
+    } else if (samples.filter((sample) => sample.isSlow).length >= BAD_SAMPLES_TO_LEAVE) {
+      const lagging = this.#endpointsInChosenCluster().filter((other) => other.minRttMs + RTT_TOLERANCE_MS < current.minRttMs &&
+        now >= other.failureBackoff.endsAt && (other.isLagging || (other.isReady && now < other.avoidAsForwarderUntil)));
       if (!lagging.length) return;
-      this.#move(sortedBy(lagging, (other) => [other.unloaded])[0], "congested", now);
-      this.#home.forwardsUntil = -Infinity;
-      this.#staying.begin(now);
+      this.#switchTo(sortedBy(lagging, (other) => [other.minRttMs])[0], "congested", now);
+      this.#currentStats.avoidAsForwarderUntil = -Infinity;
+      this.#stayBackoff.start(now);
     }
   }
 
-  /** @param {number} ms @param {number} now */
-  #handicap(ms, now) {
-    const home = this.#home;
-    home.handicapMs = ms;
-    if (now >= home.handicapped.until) home.handicapped.begin(now);
-    if (this.#hasBetter(now)) this.#choose("unready", this.#watched(now), now);
+  /** @param {number} penaltyMs @param {number} now */
+  #penalizeCurrentEndpoint(penaltyMs, now) {
+    const current = this.#currentStats;
+    current.readPenaltyMs = penaltyMs;
+    if (now >= current.penaltyBackoff.endsAt) current.penaltyBackoff.start(now);
+    if (this.#hasFasterEndpoint(now)) this.#switchToBestOf("unready", this.#watchedEndpoints(now), now);
   }
 
-  /** Decides whether to switch endpoints, after a probe of `one`. @param {Evidence} one @param {number} now */
-  #compare(one, now) {
-    const home = this.#home;
-    if (home.best === Infinity || home.handicap) {
-      const usable = this.#watched(now, one);
-      if (!usable.some((other) => other.worst + MARGIN_MS < home.best)) return;
-      this.#choose("unready", usable, now);
-      if (!home.lags && !home.isReady) this.#leftSilence(now);
-    } else if (one !== home) {
-      const isNearer = one.unloaded + MARGIN_MS < home.unloaded && one.worst + MARGIN_MS < home.best;
-      if (isNearer && !this.#hasFled && this.#isUsable(one, now)) this.#choose("faster", this.#watched(now, one), now);
-    } else if (this.#betterThanDraw(now).length) {
-      this.#choose("faster", this.#betterThanDraw(now), now);
-    } else if (!this.#hasBetter(now)) {
-      this.#chance = FIRST_CHANCE;
+  /** Decides whether to switch endpoints, after a probe of `endpoint`. @param {EndpointStats} endpoint @param {number} now */
+  #maybeSwitchAfterProbe(endpoint, now) {
+    const current = this.#currentStats;
+    if (current.bestLatencyMs === Infinity || current.latencyPenaltyMs) {
+      const usable = this.#watchedEndpoints(now, endpoint);
+      if (!usable.some((other) => other.worstLatencyMs + RTT_TOLERANCE_MS < current.bestLatencyMs)) return;
+      this.#switchToBestOf("unready", usable, now);
+      if (!current.isLagging && !current.isReady) this.#onLeftSilentEndpoint(now);
+    } else if (endpoint !== current) {
+      const isNearer = endpoint.minRttMs + RTT_TOLERANCE_MS < current.minRttMs && endpoint.worstLatencyMs + RTT_TOLERANCE_MS < current.bestLatencyMs;
+      if (isNearer && !this.#hasLeftSlowEndpoint && this.#isUsable(endpoint, now)) this.#switchToBestOf("faster", this.#watchedEndpoints(now, endpoint), now);
+    } else if (this.#fasterAfterRebalance(now).length) {
+      this.#switchToBestOf("faster", this.#fasterAfterRebalance(now), now);
+    } else if (!this.#hasFasterEndpoint(now)) {
+      this.#leaveProbability = INITIAL_LEAVE_PROBABILITY;
     } else {
       // The current node is slower than another node, probably because requests are queuing. If all clients left at
       // once, they would overload the next node. So each client leaves only with some probability. The faster the
       // probes' round trips are growing, the more clients have to leave, so the higher the probability is.
-      const growth = home.isReady ? Math.max(home.newer - home.older, 0) : 0;
-      const chance = this.#chance + growth / (growth + PROBE_EVERY_MS);
-      this.#chance = Math.min(this.#chance * CHANCE_GROWTH, 1);
-      const isShrinking = home.newer + MARGIN_MS < SHRUNK * home.older;
-      if (isShrinking || this.#random() >= chance) return;
-      this.#choose("faster", this.#watched(now), now);
-      this.#hasFled = true;
+      const rttGrowthMs = current.isReady ? Math.max(current.latestRttMs - current.previousRttMs, 0) : 0;
+      const probability = this.#leaveProbability + rttGrowthMs / (rttGrowthMs + PROBE_INTERVAL_MS);
+      this.#leaveProbability = Math.min(this.#leaveProbability * LEAVE_PROBABILITY_GROWTH, 1);
+      const isShrinking = current.latestRttMs + RTT_TOLERANCE_MS < SHRINKING_RTT_RATIO * current.previousRttMs;
+      if (isShrinking || this.#random() >= probability) return;
+      this.#switchToBestOf("faster", this.#watchedEndpoints(now), now);
+      this.#hasLeftSlowEndpoint = true;
     }
   }
 
   /**
    * Returns the endpoints that are as near as the current endpoint but answer faster. To spread load, clients
    * periodically switch to a random endpoint, and too many may pick the same node. This list lets a client correct such
-   * a choice. The list is empty unless the client made a random switch within the last TRIAL_MS.
+   * a choice. The list is empty unless the client made a random switch within the last REBALANCE_TRIAL_MS.
    * @param {number} now
    */
-  #betterThanDraw(now) {
-    const home = this.#home;
-    if (this.reason !== "spread" || now >= this.#movedAt + TRIAL_MS || !home.isReady) return [];
-    return this.#watched(now)
-      .filter((one) => one.worst + MARGIN_MS < home.newer && one.unloaded <= home.unloaded + MARGIN_MS);
+  #fasterAfterRebalance(now) {
+    const current = this.#currentStats;
+    if (this.reason !== "spread" || now >= this.#switchedAt + REBALANCE_TRIAL_MS || !current.isReady) return [];
+    return this.#watchedEndpoints(now)
+      .filter((endpoint) => endpoint.worstLatencyMs + RTT_TOLERANCE_MS < current.latestRttMs && endpoint.minRttMs <= current.minRttMs + RTT_TOLERANCE_MS);
   }
 
   /**
    * Records that the client has left an endpoint because the endpoint did not answer. If this happens twice within
-   * OVERLOAD_MS, the client treats the cluster as overloaded. Two nodes rarely hang one after the other. It is more
+   * OVERLOAD_DURATION_MS, the client treats the cluster as overloaded. Two nodes rarely hang one after the other. It is more
    * likely that many clients are switching at the same time and overloading one node after another.
    * @param {number} now
    */
-  #leftSilence(now) {
-    if (now < this.#leftSilenceAt + OVERLOAD_MS) this.#overloadedUntil = now + OVERLOAD_MS;
-    this.#leftSilenceAt = now;
+  #onLeftSilentEndpoint(now) {
+    if (now < this.#leftSilentEndpointAt + OVERLOAD_DURATION_MS) this.#overloadedUntil = now + OVERLOAD_DURATION_MS;
+    this.#leftSilentEndpointAt = now;
   }
 
-  /** @param {Evidence} one @param {"broken" | "slow" | "error"} how @param {number} now */
-  #markFailed(one, how, now) {
-    if (one.at === this.home && one.isReady && now >= one.failing.until) one.failing.begin(now);
-    Object.assign(one, { older: Infinity, newer: Infinity, isProbed: true, lags: false });
-    if (how !== "error") [one.silentAt, one.answeredAt] = [now, -Infinity];
+  /** @param {EndpointStats} endpoint @param {"broken" | "slow" | "error"} failure @param {number} now */
+  #markFailed(endpoint, failure, now) {
+    if (endpoint.id === this.currentEndpoint && endpoint.isReady && now >= endpoint.failureBackoff.endsAt) endpoint.failureBackoff.start(now);
+    Object.assign(endpoint, { previousRttMs: Infinity, latestRttMs: Infinity, wasProbed: true, isLagging: false });
+    if (failure !== "error") [endpoint.unansweredAt, endpoint.answeredAt] = [now, -Infinity];
   }
 
-  /** @param {Evidence} one @param {number} now */
-  #isProbed(one, now) {
-    return this.#probesAll || now < this.#suspectsUntil || one.rank < this.#home.rank;
+  /** @param {EndpointStats} endpoint @param {number} now */
+  #shouldProbe(endpoint, now) {
+    return this.#shouldProbeAll || now < this.#suspectsHangUntil || endpoint.rank < this.#currentStats.rank;
   }
 
   /**
    * Whether aborted calls have moved the client to an endpoint that has shown no sign of life since.
    * @param {number} now
    */
-  #isHomeAGuess(now) {
-    const isMoved = now < this.#suspectsUntil && this.reason === "failed";
-    return isMoved && this.#home.servedAt < this.#movedAt && !answers(this.#home, now);
+  #isCurrentEndpointAGuess(now) {
+    const hasSwitched = now < this.#suspectsHangUntil && this.reason === "failed";
+    return hasSwitched && this.#currentStats.servedAt < this.#switchedAt && !hasAnsweredRecently(this.#currentStats, now);
   }
 
-  /** @param {Evidence[]} among */
-  #closest(among) {
-    return sortedBy(among, (one) => [this.#isNearest ? one.unloaded : one.rank])[0];
+  /** @param {EndpointStats[]} candidates */
+  #findNearest(candidates) {
+    return sortedBy(candidates, (endpoint) => [this.#prefersNearest ? endpoint.minRttMs : endpoint.rank])[0];
   }
 
   /** @param {number} now */
-  #keepToCluster(now) {
-    if (this.foreign(this.home)) this.#leave(now);
+  #leaveIfOtherCluster(now) {
+    if (this.otherClusterOf(this.currentEndpoint)) this.#leaveCurrentEndpoint(now);
   }
 
   /**
    * Whether a call should check an endpoint of another cluster, once those of the client's own have failed.
-   * @param {Evidence} one @param {number} now
+   * @param {EndpointStats} endpoint @param {number} now
    */
-  #isLastResort({ at, checkedAt }, now) {
-    if (this.#isNearest || !this.foreign(at)) return this.needsJudging(at);
+  #isLastResort({ id: endpointId, clusterCheckedAt }, now) {
+    if (this.#prefersNearest || !this.otherClusterOf(endpointId)) return this.needsSuccessorCheck(endpointId);
     // "ordered" may not probe this endpoint, so only a check can notice that its cluster has changed.
-    return now >= checkedAt + TRUST_ANSWER_MS || this.needsJudging(at) || this.#clusters.isReplacement(at);
+    return now >= clusterCheckedAt + CLUSTER_CHECK_VALID_MS || this.needsSuccessorCheck(endpointId) || this.#clusterChoice.hasReplacementCluster(endpointId);
   }
 
   /** @param {number} now */
-  #hasBetter(now) {
-    const limit = this.#home.best - MARGIN_MS;
-    for (const one of this.#plan.watched) if (one.worst < limit && this.#isUsable(one, now)) return true;
+  #hasFasterEndpoint(now) {
+    const limitMs = this.#currentStats.bestLatencyMs - RTT_TOLERANCE_MS;
+    for (const endpoint of this.#probePlan.watched) if (endpoint.worstLatencyMs < limitMs && this.#isUsable(endpoint, now)) return true;
     return false;
   }
 
-  #own() {
-    return [...this.#all.values()].filter((one) => !this.foreign(one.at));
+  #endpointsInChosenCluster() {
+    return [...this.#statsById.values()].filter((endpoint) => !this.otherClusterOf(endpoint.id));
   }
 
-  /** @param {Evidence} one @param {number} now */
-  #isUsable(one, now) {
-    return one.isUsable(now) && !this.foreign(one.at);
+  /** @param {EndpointStats} endpoint @param {number} now */
+  #isUsable(endpoint, now) {
+    return endpoint.isUsable(now) && !this.otherClusterOf(endpoint.id);
   }
 
   /** @param {number} now */
-  #usable(now) {
-    return [...this.#all.values()].filter((one) => this.#isUsable(one, now));
+  #usableEndpoints(now) {
+    return [...this.#statsById.values()].filter((endpoint) => this.#isUsable(endpoint, now));
   }
 
   /**
    * Returns the usable endpoints whose round trips were measured recently.
-   * @param {number} now @param {Evidence} [probed]
+   * @param {number} now @param {EndpointStats} [justProbed]
    */
-  #watched(now, probed) {
-    return this.#usable(now).filter((one) => one === probed || one.at === this.home || this.#plan.watched.has(one));
+  #watchedEndpoints(now, justProbed) {
+    return this.#usableEndpoints(now).filter((endpoint) => endpoint === justProbed || endpoint.id === this.currentEndpoint || this.#probePlan.watched.has(endpoint));
   }
 
   /** @param {number} now */
-  #isFree(now) {
-    return !this.#isLazy && now >= this.#staying.until;
+  #maySwitch(now) {
+    return !this.#isAtLazyReplica && now >= this.#stayBackoff.endsAt;
   }
 
   /** @param {number} now */
-  #planDraw(now) {
-    this.#drawAt = now + DRAW_EVERY_MS * (0.75 + this.#random() / 2);
+  #scheduleRebalance(now) {
+    this.#nextRebalanceAt = now + REBALANCE_INTERVAL_MS * (0.75 + this.#random() / 2);
   }
 
   /**
@@ -607,35 +607,35 @@ class Router {
    * endpoint, or to the first in the list with the route "ordered".
    * @param {number} now
    */
-  #leave(now) {
-    const usable = this.#usable(now);
-    if (usable.length) this.#choose("unready", usable, now);
-    else this.#move(this.#closest(this.#own()), "unready", now);
+  #leaveCurrentEndpoint(now) {
+    const usable = this.#usableEndpoints(now);
+    if (usable.length) this.#switchToBestOf("unready", usable, now);
+    else this.#switchTo(this.#findNearest(this.#endpointsInChosenCluster()), "unready", now);
   }
 
   /**
-   * Switches to the best endpoint in `among`, choosing at random if several are about equally good. Does nothing if
-   * `among` is empty.
-   * @param {Reason} reason @param {Evidence[]} among @param {number} now
+   * Switches to the best endpoint in `candidates`, choosing at random if several are about equally good. Does nothing if
+   * `candidates` is empty.
+   * @param {Reason} reason @param {EndpointStats[]} candidates @param {number} now
    */
-  #choose(reason, among, now) {
-    if (!among.length) return;
-    const distanceOf = (/** @type {Evidence} */ one) => (this.#isNearest ? one.best : one.rank);
-    const limit = Math.min(...among.map(distanceOf)) + (this.#isNearest ? MARGIN_MS : 0);
-    const near = among.filter((one) => distanceOf(one) <= limit);
-    const watched = near.filter((one) => this.#plan.watched.has(one));
+  #switchToBestOf(reason, candidates, now) {
+    if (!candidates.length) return;
+    const distanceOf = (/** @type {EndpointStats} */ endpoint) => (this.#prefersNearest ? endpoint.bestLatencyMs : endpoint.rank);
+    const limit = Math.min(...candidates.map(distanceOf)) + (this.#prefersNearest ? RTT_TOLERANCE_MS : 0);
+    const near = candidates.filter((endpoint) => distanceOf(endpoint) <= limit);
+    const watched = near.filter((endpoint) => this.#probePlan.watched.has(endpoint));
     const best = watched.length ? watched : near;
-    this.#move(best[Math.floor(this.#random() * best.length)], reason, now);
+    this.#switchTo(best[Math.floor(this.#random() * best.length)], reason, now);
   }
 
-  /** @param {Evidence} to @param {Reason} reason @param {number} now */
-  #move(to, reason, now) {
-    if (to.at === this.home) return;
-    [this.home, this.reason, this.#movedAt, this.#chance] = [to.at, reason, now, FIRST_CHANCE];
-    this.#isLazy = this.#hasFled = false;
-    [this.#samples, this.#waits] = [[], []];
-    this.#staying.until = Math.min(this.#staying.until, now);
-    if (!this.#isNearest) this.probesAt = to.rank ? now + PROBE_EVERY_MS : Infinity;
+  /** @param {EndpointStats} target @param {Reason} reason @param {number} now */
+  #switchTo(target, reason, now) {
+    if (target.id === this.currentEndpoint) return;
+    [this.currentEndpoint, this.reason, this.#switchedAt, this.#leaveProbability] = [target.id, reason, now, INITIAL_LEAVE_PROBABILITY];
+    this.#isAtLazyReplica = this.#hasLeftSlowEndpoint = false;
+    [this.#readSamples, this.#longWaitsMs] = [[], []];
+    this.#stayBackoff.endsAt = Math.min(this.#stayBackoff.endsAt, now);
+    if (!this.#prefersNearest) this.nextProbeRoundAt = target.rank ? now + PROBE_INTERVAL_MS : Infinity;
   }
 }
 

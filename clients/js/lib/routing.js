@@ -3,100 +3,100 @@
 // lookups are started only during API calls, so an idle client sends nothing.
 
 const { setImmediate } = require("node:timers");
-const { MARGIN_MS } = require("./evidence.js");
+const { RTT_TOLERANCE_MS } = require("./evidence.js");
 const { Router } = require("./router.js");
 
 /**
  * @typedef {import("../index.js").Route} Route
  * @typedef {import("./endpoint.js").Endpoint} Endpoint
- * @typedef {import("./evidence.js").Answer} Answer
+ * @typedef {import("./evidence.js").ProbeResult} ProbeResult
  * @typedef {import("./connection.js").Response} Response
- * @typedef {import("./connection.js").Broken} Broken
- * @typedef {Response | Broken} Result
+ * @typedef {import("./connection.js").TransportFailure} TransportFailure
+ * @typedef {Response | TransportFailure} Result
  * @typedef {{signal?: AbortSignal, inBackground?: boolean}} Waiter
  */
 
-const PROBE = { method: "GET", target: "/readyz", inBackground: true, isProbe: true };
-const FOREIGN = "it is not of this client's cluster";
-const MAX_FIRST_WAIT_MS = 1000;
+const PROBE_REQUEST = { method: "GET", target: "/readyz", inBackground: true, isProbe: true };
+const OTHER_CLUSTER_MESSAGE = "it is not of this client's cluster";
+const MAX_FIRST_PROBES_WAIT_MS = 1000;
 const MAX_LOOKUP_WAIT_MS = 250;
-const LOOKUP_TURNS_MS = 60;
+const QUEUED_LOOKUPS_WAIT_MS = 60;
 
-/** @param {Response} response @param {boolean} isNearest @param {number} ms @returns {Answer} */
-function answerOf({ status, headers }, isNearest, ms) {
+/** @param {Response} response @param {boolean} prefersNearest @param {number} rttMs @returns {ProbeResult} */
+function toProbeResult({ status, headers }, prefersNearest, rttMs) {
   // A proxy may not forward /readyz, and may answer the probe with a 4xx status. With the route "ordered", any status
   // below 500 therefore counts as ready. Otherwise the client would never fail back to such a proxy.
-  const isReady = status === 200 || (!isNearest && status < 500);
-  const health = !isReady ? "unready" : isNearest && headers["tidemark-stale"] ? "stale" : "ready";
+  const isReady = status === 200 || (!prefersNearest && status < 500);
+  const health = !isReady ? "unready" : prefersNearest && headers["tidemark-stale"] ? "stale" : "ready";
   return {
-    health, ms, cluster: headers["tidemark-cluster"]?.match(/^[0-9a-f]+$/)?.[0],
+    health, rttMs, cluster: headers["tidemark-cluster"]?.match(/^[0-9a-f]+$/)?.[0],
     hasLeader: Boolean(headers["tidemark-leader"]) && health !== "stale", isReplica: "tidemark-replica" in headers,
   };
 }
 
 /** Returns a node's verdict on a read's session token, or undefined if there is none. @param {Result} result */
-function verdictIn(result) {
+function tokenVerdictOf(result) {
   if ("error" in result) return undefined;
   if (result.status < 300 || result.status === 404) return result.headers["tidemark-session"] && "accepted";
   return /"reason":\s*"(token_\w+)"/.exec(result.body)?.[1];
 }
 
-class Routing {
+class EndpointManager {
   /** One endpoint for each address, keyed by the id that the router assigned. @type {Map<number, Endpoint>} */
   endpoints;
-  /** When the next probe or DNS lookup is due. A call made after this time must run `prepare` or `look`. */
-  lookAt = -Infinity;
-  #entries;
-  #isNearest;
+  /** When the next probe or DNS lookup is due. A call made after this time must run `awaitEndpointChoice` or `look`. */
+  nextPollAt = -Infinity;
+  #configuredHosts;
+  #prefersNearest;
   #onRoute;
   /** @type {Map<number, Endpoint>} */
-  #forProbes = new Map();
-  /** The probes in flight. @type {Map<number, import("./connection.js").Handle>} */
-  #probes = new Map();
+  #probeEndpoints = new Map();
+  /** The probes in flight. @type {Map<number, import("./connection.js").RequestHandle>} */
+  #pendingProbes = new Map();
   /**
    * For each endpoint that belongs to another cluster, the cluster id that the client last warned about, so that the
    * warning is not repeated.
    * @type {Map<number, string>}
    */
-  #warned = new Map();
+  #warnedClusters = new Map();
   /**
    * One callback for each call that waits for probes or DNS. The callback resumes the call if its wait is over.
    * @type {Set<() => void>}
    */
-  #waiting = new Set();
-  #heldUntil = -Infinity;
+  #waiters = new Set();
+  #awaitLookupUntil = -Infinity;
 
   /**
-   * @param {Endpoint[]} entries the configured hosts, used only as templates for the endpoints
-   * @param {boolean} isNearest
+   * @param {Endpoint[]} hosts the configured hosts, used only as templates for the endpoints
+   * @param {boolean} prefersNearest
    * @param {(route: Route) => unknown} [onRoute]
    */
-  constructor(entries, isNearest, onRoute) {
-    this.#entries = entries;
-    this.#isNearest = isNearest;
+  constructor(hosts, prefersNearest, onRoute) {
+    this.#configuredHosts = hosts;
+    this.#prefersNearest = prefersNearest;
     this.#onRoute = onRoute;
-    this.router = new Router(entries.length, isNearest, Math.random);
-    this.endpoints = new Map(entries.map((entry, at) => [at, entry.twin(entry.resolver.addresses[0])]));
-    entries.forEach((entry, rank) => (entry.resolver.onEnd = () => this.#follow(rank, entry)));
+    this.router = new Router(hosts.length, prefersNearest, Math.random);
+    this.endpoints = new Map(hosts.map((host, endpointId) => [endpointId, host.cloneWithAddress(host.resolver.addresses[0])]));
+    hosts.forEach((host, rank) => (host.resolver.onLookupEnd = () => this.#syncWithDns(rank, host)));
   }
 
   /** @returns {Route} */
   get route() {
-    return { endpoint: this.endpoint(this.router.home).name, reason: this.router.reason };
+    return { endpoint: this.endpointById(this.router.currentEndpoint).name, reason: this.router.reason };
   }
 
-  /** @param {number} at must be an endpoint that the router knows */
-  endpoint(at) {
-    return /** @type {Endpoint} */ (this.endpoints.get(at));
+  /** @param {number} endpointId must be an endpoint that the router knows */
+  endpointById(endpointId) {
+    return /** @type {Endpoint} */ (this.endpoints.get(endpointId));
   }
 
   /** Runs `action`, and calls `onRoute` if the route has changed. @template T @param {(now: number) => T} action */
-  change(action) {
-    const { home, reason } = this.router;
+  updateRouter(action) {
+    const { currentEndpoint: previousEndpoint, reason: previousReason } = this.router;
     const result = action(performance.now());
-    this.lookAt = Math.min(this.lookAt, this.router.probesAt);
-    if (home !== this.router.home) this.#closeSpare();
-    if (this.#onRoute && (home !== this.router.home || reason !== this.router.reason)) {
+    this.nextPollAt = Math.min(this.nextPollAt, this.router.nextProbeRoundAt);
+    if (previousEndpoint !== this.router.currentEndpoint) this.#closeSpareConnections();
+    if (this.#onRoute && (previousEndpoint !== this.router.currentEndpoint || previousReason !== this.router.reason)) {
       // Call `onRoute` asynchronously, so that an error in it cannot fail a client call.
       Promise.resolve(this.route).then(this.#onRoute)
         .catch((error) => process.emitWarning(`onRoute has failed: ${error}`, "TidemarkWarning"));
@@ -105,57 +105,57 @@ class Routing {
   }
 
   close() {
-    for (const probe of this.#probes.values()) probe.cancel?.();
-    this.#probes.clear();
-    for (const endpoint of [...this.endpoints.values(), ...this.#forProbes.values()]) endpoint.close();
+    for (const probe of this.#pendingProbes.values()) probe.cancel?.();
+    this.#pendingProbes.clear();
+    for (const endpoint of [...this.endpoints.values(), ...this.#probeEndpoints.values()]) endpoint.closeIdleConnections();
   }
 
   /** Starts the lookups and probes that are due. */
-  look() {
-    const resolvers = this.#entries.map((entry) => entry.resolver);
-    for (const resolver of resolvers) if (performance.now() >= resolver.dueAt) resolver.lookUp(false);
-    const due = this.change((now) => this.router.due(now));
-    if (due.length) this.#closeSpare();
-    for (const at of due) if (!this.#probes.has(at)) this.#probe(at);
-    this.lookAt = Math.min(this.router.probesAt, ...resolvers.map((resolver) => resolver.dueAt));
+  pollProbes() {
+    const resolvers = this.#configuredHosts.map((host) => host.resolver);
+    for (const resolver of resolvers) if (performance.now() >= resolver.nextLookupAt) resolver.lookUp(false);
+    const due = this.updateRouter((now) => this.router.takeDueProbes(now));
+    if (due.length) this.#closeSpareConnections();
+    for (const endpointId of due) if (!this.#pendingProbes.has(endpointId)) this.#sendProbe(endpointId);
+    this.nextPollAt = Math.min(this.router.nextProbeRoundAt, ...resolvers.map((resolver) => resolver.nextLookupAt));
   }
 
   /**
    * Whether to delay the next try briefly until a DNS lookup finishes. The endpoint `silent` has not answered, and its
    * host name may have a new address. Starts the lookup if one is due.
-   * @param {Endpoint} silent @param {number} patienceMs
+   * @param {Endpoint} silent @param {number} hedgeDelayMs
    */
-  awaitsLookup({ resolver }, patienceMs) {
-    resolver.hurry();
-    if (performance.now() >= resolver.dueAt) resolver.lookUp(true);
-    return resolver.isPending && performance.now() < resolver.askedAt + Math.min(patienceMs / 4, MAX_LOOKUP_WAIT_MS);
+  shouldAwaitLookup({ resolver }, hedgeDelayMs) {
+    resolver.scheduleEarlyLookup();
+    if (performance.now() >= resolver.nextLookupAt) resolver.lookUp(true);
+    return resolver.isLookingUp && performance.now() < resolver.lastLookupAt + Math.min(hedgeDelayMs / 4, MAX_LOOKUP_WAIT_MS);
   }
 
   /**
    * Handles a failure of the endpoint. Closes its idle connections, because a new connection may reach a healthy node
    * behind a load balancer. Also schedules a DNS lookup, because the host name may have new addresses.
-   * @param {number} at @param {boolean} writes
+   * @param {number} endpointId @param {boolean} isWrite
    */
-  renew(at, writes) {
-    const endpoint = this.endpoints.get(at);
+  resetConnections(endpointId, isWrite) {
+    const endpoint = this.endpoints.get(endpointId);
     if (!endpoint) return;
-    ++endpoint.failures[Number(writes)];
-    endpoint.close();
-    this.hurry(endpoint);
+    ++endpoint.failureCounts[Number(isWrite)];
+    endpoint.closeIdleConnections();
+    this.scheduleEarlyLookup(endpoint);
   }
 
   /**
    * Records a failed request, so that the host name can switch between IPv4 and IPv6 if all its endpoints fail.
-   * @param {Endpoint} endpoint @param {number} began
+   * @param {Endpoint} endpoint @param {number} startedAt
    */
-  fallBack({ resolver, address }, began) {
-    resolver.fallbacks.failed(address, began, performance.now());
+  recordAddressFailure({ resolver, address }, startedAt) {
+    resolver.fallbacks.onRequestFailed(address, startedAt, performance.now());
   }
 
   /** Schedules an early DNS lookup of the endpoint's name. @param {Endpoint} endpoint */
-  hurry({ resolver }) {
-    resolver.hurry();
-    this.lookAt = Math.min(this.lookAt, resolver.dueAt);
+  scheduleEarlyLookup({ resolver }) {
+    resolver.scheduleEarlyLookup();
+    this.nextPollAt = Math.min(this.nextPollAt, resolver.nextLookupAt);
   }
 
   /**
@@ -164,196 +164,196 @@ class Routing {
    * new connection waits briefly for the lookup.
    * @param {Endpoint} endpoint
    */
-  doubt(endpoint) {
-    this.hurry(endpoint);
-    if (performance.now() >= endpoint.resolver.dueAt) endpoint.close();
+  recheckAddress(endpoint) {
+    this.scheduleEarlyLookup(endpoint);
+    if (performance.now() >= endpoint.resolver.nextLookupAt) endpoint.closeIdleConnections();
   }
 
   /**
    * Waits, for a limited time, until DNS lookups and the first probes have shown which endpoint to use.
-   * @param {Waiter} waiter @param {boolean} writes @param {number} patienceMs @param {number} deadline
+   * @param {Waiter} waiter @param {boolean} isWrite @param {number} hedgeDelayMs @param {number} deadline
    */
-  async prepare(waiter, writes, patienceMs, deadline) {
-    const [{ router }, { resolver }, now] = [this, this.endpoint(this.router.home), performance.now()];
-    const isFirst = !router.isSettled && this.#entries.length === 1 && !resolver.addresses.length;
-    if (isFirst || resolver.isOutdated(now)) {
+  async awaitEndpointChoice(waiter, isWrite, hedgeDelayMs, deadline) {
+    const [{ router }, { resolver }, now] = [this, this.endpointById(this.router.currentEndpoint), performance.now()];
+    const isFirstLookup = !router.hasInitialEndpoint && this.#configuredHosts.length === 1 && !resolver.addresses.length;
+    if (isFirstLookup || resolver.isOutdated(now)) {
       resolver.lookUp(true);
-      this.#heldUntil = now + MAX_LOOKUP_WAIT_MS;
+      this.#awaitLookupUntil = now + MAX_LOOKUP_WAIT_MS;
     }
-    const heldMs = isFirst ? deadline - now : Math.min(patienceMs, this.#heldUntil - now);
-    if (heldMs > 0) await this.#until(() => !resolver.isPending, heldMs, waiter);
-    this.look();
-    const limitMs = Math.min(patienceMs, MAX_FIRST_WAIT_MS);
-    const limit = performance.now() + limitMs;
-    if (!router.isSettled) {
-      await this.#until(() => router.isSettled || !this.#probes.size, limitMs, waiter);
-      this.#settle();
+    const lookupWaitMs = isFirstLookup ? deadline - now : Math.min(hedgeDelayMs, this.#awaitLookupUntil - now);
+    if (lookupWaitMs > 0) await this.#waitUntil(() => !resolver.isLookingUp, lookupWaitMs, waiter);
+    this.pollProbes();
+    const probesWaitMs = Math.min(hedgeDelayMs, MAX_FIRST_PROBES_WAIT_MS);
+    const probesDeadline = performance.now() + probesWaitMs;
+    if (!router.hasInitialEndpoint) {
+      await this.#waitUntil(() => router.hasInitialEndpoint || !this.#pendingProbes.size, probesWaitMs, waiter);
+      this.#chooseInitialEndpoint();
     }
-    if (writes && !router.isAgreed) {
-      await this.#until(() => router.isAgreed || !this.#probes.size, limit - performance.now(), waiter);
-      router.agree();
-      this.#notify();
+    if (isWrite && !router.isClusterCommitted) {
+      await this.#waitUntil(() => router.isClusterCommitted || !this.#pendingProbes.size, probesDeadline - performance.now(), waiter);
+      router.commitToCluster();
+      this.#wakeWaitersAndWarn();
     }
   }
 
   /**
    * Asks the endpoint which cluster it belongs to. Returns an error unless a request may be sent there.
-   * @param {number} at @param {(target: string, headers: Record<string, string>) => Promise<Result>} get
-   * @param {Record<string, string>} access @returns {Promise<Broken | undefined>}
+   * @param {number} endpointId @param {(target: string, headers: Record<string, string>) => Promise<Result>} get
+   * @param {Record<string, string>} accessHeaders @returns {Promise<TransportFailure | undefined>}
    */
-  async check(at, get, access) {
+  async checkCluster(endpointId, get, accessHeaders) {
     const result = await get("/readyz", {});
-    if ("error" in result) return { ...result, sent: false };
+    if ("error" in result) return { ...result, wasSent: false };
     const { router } = this;
-    this.change((now) => router.checked(at, answerOf(result, true, Infinity), now));
-    if (router.needsJudging(at)) {
+    this.updateRouter((now) => router.onClusterChecked(endpointId, toProbeResult(result, true, Infinity), now));
+    if (router.needsSuccessorCheck(endpointId)) {
       // Only a cluster that was restored or forced from the client's cluster knows that cluster's tokens.
-      const [own, other] = [router.cluster, router.foreign(at)];
-      const verdict = verdictIn(await get("/v1/key?key=", { ...access, "Tidemark-Session": `${own}:1:1:00000000` }));
-      if (verdict && own === router.cluster && other === router.foreign(at)) {
-        this.change((now) => router.judged(at, verdict !== "token_other_cluster", now));
+      const [chosenCluster, otherCluster] = [router.cluster, router.otherClusterOf(endpointId)];
+      const verdict = tokenVerdictOf(await get("/v1/key?key=", { ...accessHeaders, "Tidemark-Session": `${chosenCluster}:1:1:00000000` }));
+      if (verdict && chosenCluster === router.cluster && otherCluster === router.otherClusterOf(endpointId)) {
+        this.updateRouter((now) => router.onSuccessorChecked(endpointId, verdict !== "token_other_cluster", now));
       }
     }
-    this.#notify();
-    if (this.endpoints.has(at) && !router.foreign(at)) return undefined;
-    return { error: new Error(FOREIGN), sent: false, wasKept: false, timedOut: false, untrusted: false };
+    this.#wakeWaitersAndWarn();
+    if (this.endpoints.has(endpointId) && !router.otherClusterOf(endpointId)) return undefined;
+    return { error: new Error(OTHER_CLUSTER_MESSAGE), wasSent: false, wasReused: false, timedOut: false, isUntrusted: false };
   }
 
   /**
    * Whether a reply with this session token comes from the client's cluster.
-   * @param {number} at @param {import("./session.js").Token} token
+   * @param {number} endpointId @param {import("./session.js").Token} token
    */
-  accepts(at, { text }) {
+  acceptsReply(endpointId, { text }) {
     const cluster = text.slice(0, 8);
-    if (this.router.isExpected(at, cluster)) return true;
-    this.change((now) => this.router.served(at, cluster, now));
-    this.#notify();
-    return !this.router.foreign(at);
+    if (this.router.isExpectedCluster(endpointId, cluster)) return true;
+    this.updateRouter((now) => this.router.onClusterReported(endpointId, cluster, now));
+    this.#wakeWaitersAndWarn();
+    return !this.router.otherClusterOf(endpointId);
   }
 
   /**
    * Reports to the router how long a read with a session token took, and whether the node forwarded the read.
-   * @param {number} at @param {number} began @param {Record<string, any>} headers the headers of the response
+   * @param {number} endpointId @param {number} startedAt @param {Record<string, any>} headers the headers of the response
    */
-  sample(at, began, { "tidemark-waited-ms": waitedMs, "tidemark-forwarded": mark }) {
-    this.change((now) => this.router.sampled(at, now - began, Number(waitedMs) || 0, Boolean(mark), now));
+  sampleRead(endpointId, startedAt, { "tidemark-waited-ms": waitedMs, "tidemark-forwarded": forwarded }) {
+    this.updateRouter((now) => this.router.onReadSampled(endpointId, now - startedAt, Number(waitedMs) || 0, Boolean(forwarded), now));
   }
 
   /**
    * Updates the endpoints to match the addresses that this configured name resolves to.
-   * @param {number} rank @param {Endpoint} entry
+   * @param {number} rank @param {Endpoint} host
    */
-  #follow(rank, entry) {
-    const { addresses, dueAt } = entry.resolver;
-    const own = [...this.endpoints].filter(([, one]) => one.resolver === entry.resolver);
-    for (const [, one] of own) one.address ??= addresses[0];
-    const [known, found] = [own.map(([, one]) => one.address?.address), addresses.map(({ address }) => address)];
-    const gone = own.filter(([, one]) => one.address && !found.includes(one.address.address));
+  #syncWithDns(rank, host) {
+    const { addresses, nextLookupAt } = host.resolver;
+    const hostEndpoints = [...this.endpoints].filter(([, endpoint]) => endpoint.resolver === host.resolver);
+    for (const [, endpoint] of hostEndpoints) endpoint.address ??= addresses[0];
+    const [known, found] = [hostEndpoints.map(([, endpoint]) => endpoint.address?.address), addresses.map(({ address }) => address)];
+    const gone = hostEndpoints.filter(([, endpoint]) => endpoint.address && !found.includes(endpoint.address.address));
     const added = addresses.filter(({ address }) => !known.includes(address));
-    this.change((now) => {
-      for (const one of added) this.endpoints.set(this.router.add(rank), entry.twin(one));
+    this.updateRouter((now) => {
+      for (const address of added) this.endpoints.set(this.router.addEndpoint(rank), host.cloneWithAddress(address));
       // If the endpoint in use is among the removed endpoints, remove it last. Otherwise the client could switch to an
       // endpoint that is about to be removed too.
-      for (const [at] of gone.sort(([a], [b]) => Number(a === this.router.home) - Number(b === this.router.home))) {
-        this.router.remove(at, now);
-        for (const table of [this.endpoints, this.#forProbes]) table.get(at)?.retire();
-        for (const table of [this.endpoints, this.#forProbes, this.#warned]) table.delete(at);
+      for (const [endpointId] of gone.sort(([a], [b]) => Number(a === this.router.currentEndpoint) - Number(b === this.router.currentEndpoint))) {
+        this.router.removeEndpoint(endpointId, now);
+        for (const table of [this.endpoints, this.#probeEndpoints]) table.get(endpointId)?.retire();
+        for (const table of [this.endpoints, this.#probeEndpoints, this.#warnedClusters]) table.delete(endpointId);
       }
     });
-    this.lookAt = Math.min(this.lookAt, dueAt);
-    if (this.#waiting.size) this.look();
-    this.#notify();
+    this.nextPollAt = Math.min(this.nextPollAt, nextLookupAt);
+    if (this.#waiters.size) this.pollProbes();
+    this.#wakeWaitersAndWarn();
   }
 
   /** Closes idle connections to all endpoints but the current one, so that connections do not accumulate. */
-  #closeSpare() {
-    for (const [at, endpoint] of this.endpoints) if (at !== this.router.home) endpoint.close();
+  #closeSpareConnections() {
+    for (const [endpointId, endpoint] of this.endpoints) if (endpointId !== this.router.currentEndpoint) endpoint.closeIdleConnections();
   }
 
   /** @param {() => boolean} isOver @param {number} ms @param {Waiter} waiter */
-  async #until(isOver, ms, { signal, inBackground }) {
+  async #waitUntil(isOver, ms, { signal, inBackground }) {
     await new Promise((resolve) => {
       const finish = () => {
         clearTimeout(timer);
         signal?.removeEventListener("abort", finish);
-        this.#waiting.delete(look);
+        this.#waiters.delete(finishIfOver);
         resolve(undefined);
       };
-      const look = () => isOver() && finish();
+      const finishIfOver = () => isOver() && finish();
       // If the event loop was blocked, the timer fires before Node.js reads the responses that have already arrived.
       // setImmediate lets Node.js read those responses before the wait ends.
       const timer = setTimeout(() => setImmediate(finish), Math.max(ms, 0));
       if (inBackground) timer.unref();
       signal?.addEventListener("abort", finish);
-      this.#waiting.add(look);
-      look();
+      this.#waiters.add(finishIfOver);
+      finishIfOver();
     });
     signal?.throwIfAborted();
   }
 
-  #settle() {
-    this.change((now) => this.router.settle(now));
-    this.#notify();
+  #chooseInitialEndpoint() {
+    this.updateRouter((now) => this.router.chooseInitialEndpoint(now));
+    this.#wakeWaitersAndWarn();
   }
 
   /** Resumes the calls whose wait is over, and warns of endpoints that belong to other clusters. */
-  #notify() {
-    for (const look of this.#waiting) look();
-    if (!this.router.isAgreed) return;
-    for (const [at, endpoint] of this.endpoints) {
-      const cluster = this.router.foreign(at);
-      if (!cluster || cluster === this.#warned.get(at)) continue;
-      this.#warned.set(at, cluster);
+  #wakeWaitersAndWarn() {
+    for (const wake of this.#waiters) wake();
+    if (!this.router.isClusterCommitted) return;
+    for (const [endpointId, endpoint] of this.endpoints) {
+      const cluster = this.router.otherClusterOf(endpointId);
+      if (!cluster || cluster === this.#warnedClusters.get(endpointId)) continue;
+      this.#warnedClusters.set(endpointId, cluster);
       const text = `not using ${endpoint.description}, which belongs to another cluster (${cluster})`;
       process.emitWarning(text, "TidemarkWarning");
     }
   }
 
-  /** @param {number} at @param {boolean} [isRepeated] */
-  async #probe(at, isRepeated) {
-    const endpoint = this.#forProbes.get(at) ?? this.endpoint(at).twin(undefined);
-    endpoint.address = this.endpoint(at).address;
-    this.#forProbes.set(at, endpoint);
-    const began = performance.now();
+  /** @param {number} endpointId @param {boolean} [isRetry] */
+  async #sendProbe(endpointId, isRetry) {
+    const endpoint = this.#probeEndpoints.get(endpointId) ?? this.endpointById(endpointId).cloneWithAddress(undefined);
+    endpoint.address = this.endpointById(endpointId).address;
+    this.#probeEndpoints.set(endpointId, endpoint);
+    const startedAt = performance.now();
     let sentAt = 0;
     const probe = { onSend: () => (sentAt = performance.now()) };
-    this.#probes.set(at, probe);
+    this.#pendingProbes.set(endpointId, probe);
     let result;
     try {
-      result = await endpoint.exchange(PROBE, {}, this.router.silentAfterMs(performance.now()), probe);
+      result = await endpoint.exchange(PROBE_REQUEST, {}, this.router.probeTimeoutMs(performance.now()), probe);
     } catch (error) {
-      result = { error, wasKept: false, timedOut: false }; // e.g. a bad TLS option, which the call reports
+      result = { error, wasReused: false, timedOut: false }; // e.g. a bad TLS option, which the call reports
     }
-    if (this.#probes.get(at) !== probe) return; // the client was closed
-    this.#probes.delete(at);
-    if (!this.endpoints.has(at)) return this.#notify();
+    if (this.#pendingProbes.get(endpointId) !== probe) return; // the client was closed
+    this.#pendingProbes.delete(endpointId);
+    if (!this.endpoints.has(endpointId)) return this.#wakeWaitersAndWarn();
     if (!("error" in result)) {
-      const answer = answerOf(result, this.#isNearest, performance.now() - sentAt);
-      this.#conclude(at, { ...answer, isClosed: !endpoint.hasConnection });
-      if (answer.health === "unready" && !endpoint.hasConnection) this.fallBack(this.endpoint(at), began);
-    } else if (result.wasKept && !result.timedOut && !isRepeated) {
-      this.#probe(at, true);
+      const probeResult = toProbeResult(result, this.#prefersNearest, performance.now() - sentAt);
+      this.#onProbeResult(endpointId, { ...probeResult, isClosed: !endpoint.hasIdleConnection });
+      if (probeResult.health === "unready" && !endpoint.hasIdleConnection) this.recordAddressFailure(this.endpointById(endpointId), startedAt);
+    } else if (result.wasReused && !result.timedOut && !isRetry) {
+      this.#sendProbe(endpointId, true);
     } else {
-      this.fallBack(this.endpoint(at), began);
-      if (at === this.router.home) this.hurry(endpoint);
-      this.#conclude(at, { health: "silent", ms: Infinity });
+      this.recordAddressFailure(this.endpointById(endpointId), startedAt);
+      if (endpointId === this.router.currentEndpoint) this.scheduleEarlyLookup(endpoint);
+      this.#onProbeResult(endpointId, { health: "silent", rttMs: Infinity });
     }
   }
 
-  /** @param {number} at @param {Answer} answer */
-  #conclude(at, answer) {
-    for (const needless of this.change((now) => this.router.probed(at, answer, now))) {
-      this.#forProbes.get(needless)?.close();
+  /** @param {number} endpointId @param {ProbeResult} probeResult */
+  #onProbeResult(endpointId, probeResult) {
+    for (const idToClose of this.updateRouter((now) => this.router.onProbeResult(endpointId, probeResult, now))) {
+      this.#probeEndpoints.get(idToClose)?.closeIdleConnections();
     }
-    if (!this.router.isSettled && answer.health === "ready") {
+    if (!this.router.hasInitialEndpoint && probeResult.health === "ready") {
       // One endpoint has now answered that it is ready. Wait briefly for the other probes before choosing an
       // endpoint. Wait longer if a DNS lookup is pending: lookups run one at a time, so hosts later in the list are
       // probed later. Without the longer wait, too many clients would choose the first host.
-      const lateMs = this.#entries.some(({ resolver }) => resolver.isPending) ? LOOKUP_TURNS_MS : 0;
-      setTimeout(() => setImmediate(() => this.#settle()), MARGIN_MS + lateMs).unref();
+      const extraWaitMs = this.#configuredHosts.some(({ resolver }) => resolver.isLookingUp) ? QUEUED_LOOKUPS_WAIT_MS : 0;
+      setTimeout(() => setImmediate(() => this.#chooseInitialEndpoint()), RTT_TOLERANCE_MS + extraWaitMs).unref();
     }
-    this.#notify();
+    this.#wakeWaitersAndWarn();
   }
 }
 
-module.exports = { FOREIGN, Routing };
+module.exports = { OTHER_CLUSTER_MESSAGE, EndpointManager };

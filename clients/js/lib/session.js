@@ -3,7 +3,7 @@
 
 const { AsyncLocalStorage } = require("node:async_hooks");
 const { NoEffect } = require("./errors.js");
-const { markClasses, shared } = require("./shared.js");
+const { shareClassesAcrossCopies, processWideValue } = require("./shared.js");
 
 /**
  * A parsed session token. `line` joins the cluster id, the Raft term and that term's random stamp. Indexes are
@@ -11,22 +11,22 @@ const { markClasses, shared } = require("./shared.js");
  * @typedef {{index: number, line: string, text: string}} Token
  */
 
-const TOKEN = /^([0-9a-f]{8}):(\d{1,16})(?:-(\d{1,16}))?:(\d{1,16}):([0-9a-f]{8})$/;
-const MAX_INCLUDED_LINES = 4; // limits the tokens of different terms after `include`, to keep the cookie small
+const TOKEN_PATTERN = /^([0-9a-f]{8}):(\d{1,16})(?:-(\d{1,16}))?:(\d{1,16}):([0-9a-f]{8})$/;
+const MAX_INCLUDED_LINEAGES = 4; // limits the tokens of different terms after `include`, to keep the cookie small
 
 /** @param {string} text @returns {Token} */
 function parseToken(text) {
-  const match = typeof text === "string" && TOKEN.exec(text);
+  const match = typeof text === "string" && TOKEN_PATTERN.exec(text);
   if (!match) throw new TypeError(`${JSON.stringify(String(text).slice(0, 100))} is no session token`);
-  const { 1: cluster, 2: index, 3: needs, 4: term, 5: stamp } = match;
-  // A token may name a second log index that reads must wait for (`needs`). Such a token gets a unique `line`, so that
+  const { 1: cluster, 2: index, 3: minIndex, 4: term, 5: stamp } = match;
+  // A token may name a second log index that reads must wait for (`minIndex`). Such a token gets a unique `line`, so that
   // it is never compared with other tokens.
-  const line = needs ? text : `${cluster}:${term}:${stamp}`;
-  return { index: Math.max(Number(index), Number(needs ?? 0)), line, text };
+  const line = minIndex ? text : `${cluster}:${term}:${stamp}`;
+  return { index: Math.max(Number(index), Number(minIndex ?? 0)), line, text };
 }
 
 /** @type {AsyncLocalStorage<Session>} */
-const current = shared("currentSession", () => new AsyncLocalStorage());
+const currentSessionStorage = processWideValue("currentSession", () => new AsyncLocalStorage());
 
 // Other loaded copies of this package also use the members that begin with an underscore.
 class Session {
@@ -35,7 +35,7 @@ class Session {
    * terms, which only a node can compare.
    * @type {Map<string, Token>}
    */
-  #tokens = new Map();
+  #tokensByLineage = new Map();
   // `_doubts` counts the times that the session may have missed the token of a write. `_settled` counts those that a
   // later linearizable reply has resolved.
   _doubts = 0;
@@ -55,8 +55,8 @@ class Session {
     this._onLost = onLost;
     this._isNew = token === "new";
     if (!token || this._isNew) return;
-    const [count, ...several] = String(token).split("+");
-    for (const text of several.length && count === String(several.length) ? several : [token]) {
+    const [count, ...parts] = String(token).split("+");
+    for (const text of parts.length && count === String(parts.length) ? parts : [token]) {
       this._advance([], parseToken(text));
     }
   }
@@ -70,23 +70,23 @@ class Session {
 
   /** @template T @param {() => T} body */
   run(body) {
-    return current.run(this, body);
+    return currentSessionStorage.run(this, body);
   }
 
   /** @param {unknown} other */
   include(other) {
     const text = other instanceof Session ? other.token : other;
     if (text != null && typeof text !== "string") throw new TypeError("include() takes a Session or a session token");
-    let theirs = new Session();
+    let included = new Session();
     try {
-      theirs = new Session(text);
+      included = new Session(text);
     } catch {
       // Treat a malformed token as a missing one.
     }
     // A session without a token may have lost one. If either session has none, make the next read linearizable.
-    const areKnown = this.token && theirs.token;
-    for (const token of theirs._held()) this._advance([], token);
-    if (!areKnown || this.#tokens.size > MAX_INCLUDED_LINES) this._addDoubt();
+    const bothHaveTokens = this.token && included.token;
+    for (const token of included._held()) this._advance([], token);
+    if (!bothHaveTokens || this.#tokensByLineage.size > MAX_INCLUDED_LINEAGES) this._addDoubt();
     this.wrote = true;
     this._exchange?.noteWrite();
   }
@@ -103,19 +103,19 @@ class Session {
   }
 
   _held() {
-    const held = [...this.#tokens.values()];
-    return held.length > 1 ? held.sort((one, other) => one.index - other.index) : held;
+    const tokens = [...this.#tokensByLineage.values()];
+    return tokens.length > 1 ? tokens.sort((a, b) => a.index - b.index) : tokens;
   }
 
   /**
-   * Adds `token` to the session, and drops the tokens in `covered`, which it is known to supersede.
-   * @param {Token[]} covered @param {Token} token
+   * Adds `token` to the session, and drops the tokens in `superseded`, which it is known to supersede.
+   * @param {Token[]} superseded @param {Token} token
    */
-  _advance(covered, token) {
-    for (const old of covered) {
-      if (old.line !== token.line && this.#tokens.get(old.line)?.index === old.index) this.#tokens.delete(old.line);
+  _advance(superseded, token) {
+    for (const old of superseded) {
+      if (old.line !== token.line && this.#tokensByLineage.get(old.line)?.index === old.index) this.#tokensByLineage.delete(old.line);
     }
-    if (token.index > (this.#tokens.get(token.line)?.index ?? -1)) this.#tokens.set(token.line, token);
+    if (token.index > (this.#tokensByLineage.get(token.line)?.index ?? -1)) this.#tokensByLineage.set(token.line, token);
   }
 
   /**
@@ -125,8 +125,8 @@ class Session {
    */
   async _recover(refused, error) {
     if (!this._onLost || !refused.length) return false;
-    if (refused.some((token) => this.#tokens.has(token.line))) {
-      this.#tokens.clear();
+    if (refused.some((token) => this.#tokensByLineage.has(token.line))) {
+      this.#tokensByLineage.clear();
       this._isNew = false;
       this.wrote = true;
       await this._onLost(error);
@@ -140,32 +140,32 @@ class Session {
    */
   _track(write, { isSave = false } = {}) {
     /** @param {boolean} mayHaveWritten */
-    const ended = (mayHaveWritten) => {
+    const onSettled = (mayHaveWritten) => {
       for (const set of [this._writes, this._saves]) set.delete(tracked);
       if (mayHaveWritten && this.wrote && !isSave) this._exchange?.noteWrite();
     };
     /** @type {Promise<unknown>} */
-    const tracked = write.then(() => ended(true), (error) => ended(!(error instanceof NoEffect)));
+    const tracked = write.then(() => onSettled(true), (error) => onSettled(!(error instanceof NoEffect)));
     this._writes.add(tracked);
     if (isSave) this._saves.add(tracked);
     return write.then((result) => result); // so that a rejection which nobody handles is still reported
   }
 }
 
-markClasses({ Session });
+shareClassesAcrossCopies({ Session });
 
 function currentSession() {
-  return current.getStore();
+  return currentSessionStorage.getStore();
 }
 
 /**
  * Returns the explicit session, or else the current one, or else a new one, whose first read is linearizable.
  * @param {unknown} [explicit]
  */
-function chosen(explicit) {
+function resolveSession(explicit) {
   if (explicit instanceof Session) return explicit;
   if (explicit != null) throw new TypeError("session must be a Session; new Session(token) makes one");
-  return current.getStore() ?? new Session();
+  return currentSessionStorage.getStore() ?? new Session();
 }
 
-module.exports = { Session, chosen, currentSession, parseToken };
+module.exports = { Session, resolveSession, currentSession, parseToken };

@@ -4,35 +4,35 @@
 const crypto = require("node:crypto");
 const { deletePrefix } = require("./delete_prefix.js");
 const { ConditionFailed, HistoryLost } = require("./errors.js");
-const { noOthers, numberOf } = require("./reads.js");
+const { rejectUnknownOptions, parseNumberOption } = require("./reads.js");
 const { Session } = require("./session.js");
-const { decode, encode, encodeShort, encoderOf } = require("./stored_session.js");
+const { decodeSession, encodeAsText, encodeAsObject, encoderOf } = require("./stored_session.js");
 
 /**
- * @typedef {Record<string, any>} Data
+ * @typedef {Record<string, any>} SessionData
  * @typedef {import("./stored_session.js").Encoder} Encoder
- * @typedef {{version: string, data: Data, expires: number, encoder?: Encoder, isInOldStore?: boolean}} Stored
+ * @typedef {{version: string, data: SessionData, expires: number, encoder?: Encoder, isInOldStore?: boolean}} StoredSession
  */
 
 const DEFAULT_TTL_MS = 86_400_000;
 const MAX_TTL_MS = 3650 * 86_400_000;
-const HASH = /^[0-9a-f]{64}$/;
+const HASH_PATTERN = /^[0-9a-f]{64}$/;
 // Keys contain only the hash of a session id. So `all` lists a substitute id: this prefix followed by the hash.
-const OPAQUE = "tidemark-hash-";
+const HASHED_ID_PREFIX = "tidemark-hash-";
 
 /** @param {unknown} id */
-const isOpaque = (id) => typeof id === "string" && id.startsWith(OPAQUE) && HASH.test(id.slice(OPAQUE.length));
+const isHashedId = (id) => typeof id === "string" && id.startsWith(HASHED_ID_PREFIX) && HASH_PATTERN.test(id.slice(HASHED_ID_PREFIX.length));
 
 /** Uses the faster crypto.hash where it exists (Node.js 20.12). @type {(algorithm: string, text: string) => string} */
 const hashText = /** @type {any} */ (crypto).hash ??
   ((name, text) => crypto.createHash(name).update(text).digest("hex"));
 
 /** @param {string} id a session id, or its hashed form from `all` */
-const hashOf = (id) => (isOpaque(id) ? id.slice(OPAQUE.length) : hashText("sha256", id));
+const hashOf = (id) => (isHashedId(id) ? id.slice(HASHED_ID_PREFIX.length) : hashText("sha256", id));
 
 /** Rejects a hashed id from `all`, so that a stored hash cannot be used to log in. @param {string} sid */
-function checkedId(sid) {
-  if (isOpaque(sid)) throw new TypeError("an id from all() or ids() can only be given to destroy()");
+function rejectHashedId(sid) {
+  if (isHashedId(sid)) throw new TypeError("an id from all() or ids() can only be given to destroy()");
   return sid;
 }
 
@@ -42,123 +42,123 @@ const isDataFull = (error) => error?.reason === "data_full";
 /**
  * Whether two cookies differ only in when they were renewed. `originalMaxAge` may differ by under a second, because it
  * drifts in express-session.
- * @param {Data} [one] @param {Data} [other]
+ * @param {SessionData} [cookie] @param {SessionData} [other]
  */
-function areAlike({ expires, originalMaxAge, ...rest } = {}, other = {}) {
+function areCookiesAlike({ expires, originalMaxAge, ...rest } = {}, other = {}) {
   return !expires === !other.expires && Math.abs((originalMaxAge ?? 0) - (other.originalMaxAge ?? 0)) < 1000 &&
     Object.keys(rest).every((name) => rest[name] === other[name]);
 }
 
 /** @param {unknown} error */
-function unlessConditionFailed(error) {
+function ignoreConditionFailed(error) {
   if (!(error instanceof ConditionFailed)) throw error;
   return undefined;
 }
 
 /** @param {any} db @param {import("../express.js").StoreOptions} [options] */
-function sessionKeys(db, { prefix = "sessions/", ttlMs: givenMs, compact = true, ...rest } = {}) {
-  noOthers(rest);
+function makeSessionKeys(db, { prefix = "sessions/", ttlMs: givenTtlMs, compact = true, ...rest } = {}) {
+  rejectUnknownOptions(rest);
   if (compact !== true) throw new TypeError("sessions are always compact: leave the option compact out");
-  if (typeof givenMs === "function") throw new TypeError("ttlMs must be a number; a session can set its cookie.maxAge");
-  const ttlMs = numberOf(givenMs ?? DEFAULT_TTL_MS, "ttlMs");
+  if (typeof givenTtlMs === "function") throw new TypeError("ttlMs must be a number; a session can set its cookie.maxAge");
+  const ttlMs = parseNumberOption(givenTtlMs ?? DEFAULT_TTL_MS, "ttlMs");
   if (ttlMs <= 0) throw new RangeError("ttlMs must be greater than 0");
 
   /** Returns a session's key. The id is hashed, so that listing keys reveals no session ids. @param {string} sid */
-  const keyOf = (sid) => prefix + hashOf(checkedId(sid));
+  const keyOf = (sid) => prefix + hashOf(rejectHashedId(sid));
 
   /**
-   * @param {string} sid @param {{session: Session, maxStalenessMs?: 0}} how
-   * @returns {Promise<Stored | undefined>}
+   * @param {string} sid @param {{session: Session, maxStalenessMs?: 0}} options
+   * @returns {Promise<StoredSession | undefined>}
    */
-  async function fetch(sid, how) {
+  async function read(sid, options) {
     // Overrides a node's --stale-if-error-ms, which would keep a session alive after its logout.
-    const options = how.maxStalenessMs === 0 ? how : { session: how.session, staleIfErrorMs: 0 };
-    const entry = await db.read(keyOf(sid), options);
+    const readOptions = options.maxStalenessMs === 0 ? options : { session: options.session, staleIfErrorMs: 0 };
+    const entry = await db.read(keyOf(sid), readOptions);
     // Check the expiry here too, because keys do not expire while the cluster has no leader.
     if (!(entry?.value.expires > Date.now())) return undefined;
     const { value, version } = entry;
-    return { version: version ?? "*", data: decode(value), expires: value.expires, encoder: encoderOf(value) };
+    return { version: version ?? "*", data: decodeSession(value), expires: value.expires, encoder: encoderOf(value) };
   }
 
   /** @param {string} sid @param {Session} session */
-  async function find(sid, session) {
+  async function readConfirmingMiss(sid, session) {
     // Ignore the token "new", because a user with a login cookie is not a new visitor.
     const token = session.token === "new" ? undefined : session.token;
     try {
       // Read in a separate session, so that the user's token does not advance beyond what in-memory mirrors can serve.
-      const stored = token ? await fetch(sid, { session: new Session(token) }) : undefined;
+      const stored = token ? await read(sid, { session: new Session(token) }) : undefined;
       if (stored) return stored;
     } catch (error) {
       if (!(error instanceof HistoryLost)) throw error;
     }
     // Confirm with a linearizable read that the session is missing. A write concurrent with the login may have left the
     // user an older token, and a false miss would log the user out.
-    return fetch(sid, { session, maxStalenessMs: 0 });
+    return read(sid, { session, maxStalenessMs: 0 });
   }
 
-  /** @param {Data} data */
+  /** @param {SessionData} data */
   const expiryOf = ({ cookie }) => (cookie?.expires ? new Date(cookie.expires).getTime() : Date.now() + ttlMs);
 
   /**
    * Whether a renewal would change the session's lifetime by at most a tenth.
-   * @param {Stored} stored @param {Data | undefined} cookie
+   * @param {StoredSession} stored @param {SessionData | undefined} cookie
    */
-  function isFresh(stored, cookie) {
+  function needsNoRenewal(stored, cookie) {
     const expires = expiryOf({ cookie });
     return Math.abs(expires - stored.expires) <= (expires - Date.now()) / 10;
   }
 
   /**
    * Calls `write` with the encoded session and its TTL. If the value is too large, tries again with a shorter encoding.
-   * @template T @param {Data} data @param {number} expires @param {(value: object, ttlMs: number) => Promise<T>} write
+   * @template T @param {SessionData} data @param {number} expires @param {(value: object, ttlMs: number) => Promise<T>} write
    * @param {Encoder} [encoder]
    */
-  function writeWith(data, expires, write, encoder = encode) {
-    const leftMs = Math.min(Math.max(Math.ceil(expires - Date.now()), 1), MAX_TTL_MS);
-    return write(encoder(data, expires), leftMs).catch((error) => {
+  function encodeAndWrite(data, expires, write, encoder = encodeAsText) {
+    const remainingTtlMs = Math.min(Math.max(Math.ceil(expires - Date.now()), 1), MAX_TTL_MS);
+    return write(encoder(data, expires), remainingTtlMs).catch((error) => {
       if (error.reason !== "too_large" && error.problem?.status !== 413) throw error;
-      return write(encodeShort(data, expires), leftMs);
+      return write(encodeAsObject(data, expires), remainingTtlMs);
     });
   }
 
   /**
-   * @param {string} sid @param {Data} data @param {Record<string, any>} how @param {Encoder} [encoder]
-   * @returns {Promise<Stored>}
+   * @param {string} sid @param {SessionData} data @param {Record<string, any>} options @param {Encoder} [encoder]
+   * @returns {Promise<StoredSession>}
    */
-  async function put(sid, data, how, encoder) {
+  async function put(sid, data, options, encoder) {
     const [key, expires] = [keyOf(sid), expiryOf(data)];
     if (expires <= Date.now()) {
       // Sites end a session by expiring its cookie. Delete the key, which works at once and even in a full store.
-      await db.delete(key, { session: how.session, ...(how.ifVersion && { ifVersion: how.ifVersion }) });
+      await db.delete(key, { session: options.session, ...(options.ifVersion && { ifVersion: options.ifVersion }) });
       return { version: "*", data, expires };
     }
-    const written = await writeWith(data, expires, (value, ms) => db.put(key, value, { ttlMs: ms, ...how }), encoder);
+    const written = await encodeAndWrite(data, expires, (value, ms) => db.put(key, value, { ttlMs: ms, ...options }), encoder);
     return { version: written.version, data, expires, encoder };
   }
 
   /**
    * Replaces a stored session. If the store is full, retries with the session's existing encoding, which may be
    * smaller. A save must work then, because Passport's logout begins with one.
-   * @param {string} sid @param {Stored} stored @param {Data} data @param {Session} session
+   * @param {string} sid @param {StoredSession} stored @param {SessionData} data @param {Session} session
    */
-  function update(sid, { version, encoder = encode }, data, session) {
-    const how = { ifVersion: version, session };
-    return put(sid, data, how).catch((error) => {
-      if (!isDataFull(error) || encoder === encode) throw error;
-      return put(sid, data, how, encoder);
+  function update(sid, { version, encoder = encodeAsText }, data, session) {
+    const options = { ifVersion: version, session };
+    return put(sid, data, options).catch((error) => {
+      if (!isDataFull(error) || encoder === encodeAsText) throw error;
+      return put(sid, data, options, encoder);
     });
   }
 
   /**
    * Extends a stored session to the cookie's expiry date. If the store is full, retries with only the date changed, so
    * that the value does not grow.
-   * @param {string} sid @param {Stored} stored @param {Data | undefined} cookie @param {Session} session
+   * @param {string} sid @param {StoredSession} stored @param {SessionData | undefined} cookie @param {Session} session
    */
   function extend(sid, { data, version, encoder }, cookie, session) {
-    const how = { ifVersion: version, session };
-    return put(sid, { ...data, cookie }, how).catch((error) => {
+    const options = { ifVersion: version, session };
+    return put(sid, { ...data, cookie }, options).catch((error) => {
       if (!isDataFull(error)) throw error;
-      return put(sid, { ...data, cookie: { ...data.cookie, expires: cookie?.expires } }, how, encoder);
+      return put(sid, { ...data, cookie: { ...data.cookie, expires: cookie?.expires } }, options, encoder);
     });
   }
 
@@ -170,7 +170,7 @@ function sessionKeys(db, { prefix = "sessions/", ttlMs: givenMs, compact = true,
    * belong to another store or to the application.
    * @param {string} key
    */
-  const isSessionKey = (key) => HASH.test(key.slice(prefix.length));
+  const isSessionKey = (key) => HASH_PATTERN.test(key.slice(prefix.length));
 
   /** A linearizable scan that neither uses nor advances the user's session token. @param {boolean} keysOnly */
   const scan = (keysOnly) => db.scan(prefix, { keysOnly, maxStalenessMs: 0, session: new Session() });
@@ -182,22 +182,22 @@ function sessionKeys(db, { prefix = "sessions/", ttlMs: givenMs, compact = true,
   }
 
   /** @param {string[]} sids the session ids that the caller knows. Other sessions are listed with hashed ids */
-  async function all(sids) {
-    const known = new Map(sids.map((sid) => [hashOf(sid), sid]));
-    /** @type {Data[]} */
+  async function listAll(sids) {
+    const sidsByHash = new Map(sids.map((sid) => [hashOf(sid), sid]));
+    /** @type {SessionData[]} */
     const sessions = [];
     for await (const { key, value } of scan(false)) {
       if (!isSessionKey(key) || !(value?.expires > Date.now())) continue;
       const hash = key.slice(prefix.length);
-      sessions.push(Object.assign(decode(value), { id: known.get(hash) ?? OPAQUE + hash }));
+      sessions.push(Object.assign(decodeSession(value), { id: sidsByHash.get(hash) ?? HASHED_ID_PREFIX + hash }));
     }
     return sessions;
   }
 
   /** @param {Session} session */
-  const clear = async (session) => void (await deletePrefix(db, prefix, { session, only: isSessionKey }));
+  const clear = async (session) => void (await deletePrefix(db, prefix, { session, keyFilter: isSessionKey }));
 
-  return { prefix, keyOf, fetch, find, expiryOf, isFresh, writeWith, put, update, extend, remove, count, all, clear };
+  return { prefix, keyOf, read, readConfirmingMiss, expiryOf, needsNoRenewal, encodeAndWrite, put, update, extend, remove, count, listAll, clear };
 }
 
-module.exports = { DEFAULT_TTL_MS, areAlike, checkedId, hashOf, isOpaque, sessionKeys, unlessConditionFailed };
+module.exports = { DEFAULT_TTL_MS, areCookiesAlike, rejectHashedId, hashOf, isHashedId, makeSessionKeys, ignoreConditionFailed };

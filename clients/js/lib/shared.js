@@ -3,13 +3,13 @@
 // handlers.
 //
 // The copies may be of different releases. So do not change the shape of a shared value, or the underscore members of a
-// class passed to `markClasses`.
+// class passed to `shareClassesAcrossCopies`.
 
 /**
  * Returns the process-wide value called `name`, creating it with `make` on first use.
  * @template T @param {string} name @param {() => T} make @returns {T}
  */
-function shared(name, make) {
+function processWideValue(name, make) {
   const key = Symbol.for(`tidemark.${name}`);
   if (!(key in globalThis)) Object.defineProperty(globalThis, key, { value: make() });
   return Reflect.get(globalThis, key);
@@ -19,18 +19,18 @@ function shared(name, make) {
  * Makes `instanceof` accept instances from other copies of this package, and restores minified class names.
  * @param {Record<string, Function>} classes
  */
-function markClasses(classes) {
-  for (const [name, marked] of Object.entries(classes)) {
-    const mark = Symbol.for(`tidemark.class.${name}`);
-    Object.defineProperty(marked.prototype, mark, { value: true });
-    Object.defineProperty(marked, "name", { value: name });
-    Object.defineProperty(marked, Symbol.hasInstance, {
+function shareClassesAcrossCopies(classes) {
+  for (const [name, sharedClass] of Object.entries(classes)) {
+    const brand = Symbol.for(`tidemark.class.${name}`);
+    Object.defineProperty(sharedClass.prototype, brand, { value: true });
+    Object.defineProperty(sharedClass, "name", { value: name });
+    Object.defineProperty(sharedClass, Symbol.hasInstance, {
       /** Subclasses inherit this function, and get the ordinary `instanceof` check. @param {any} value */
       value(value) {
-        return this === marked ? value?.[mark] === true : Function.prototype[Symbol.hasInstance].call(this, value);
+        return this === sharedClass ? value?.[brand] === true : Function.prototype[Symbol.hasInstance].call(this, value);
       },
     });
   }
 }
 
-module.exports = { markClasses, shared };
+module.exports = { shareClassesAcrossCopies, processWideValue };

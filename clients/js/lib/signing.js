@@ -2,15 +2,15 @@
 // Signs session tokens, because a forged token could read uncommitted data. The Python package uses the same format.
 
 const { createHmac, timingSafeEqual } = require("node:crypto");
-const { noOthers } = require("./reads.js");
+const { rejectUnknownOptions } = require("./reads.js");
 const { Session } = require("./session.js");
 
 /** @typedef {import("../index.js").Secret} Secret */
 
 /** @param {Secret} secret */
-function secretsOf(secret) {
+function toSecretList(secret) {
   const secrets = /** @type {(string | Uint8Array)[]} */ (Array.isArray(secret) ? [...secret] : [secret]);
-  if (!secrets.length || !secrets.every((one) => one?.length)) {
+  if (!secrets.length || !secrets.every((candidate) => candidate?.length)) {
     throw new TypeError("a signed token needs a secret, which is the same for all web servers");
   }
   return secrets;
@@ -25,17 +25,17 @@ function signatureOf(secret, token) {
 function signToken(session, secret) {
   session ??= new Session();
   if (!(session instanceof Session)) throw new TypeError("session must be a Session; new Session(token) makes one");
-  const [[first], { token }] = [secretsOf(secret), session];
-  return token ? `${token}.${signatureOf(first, token)}` : "";
+  const [[signingSecret], { token }] = [toSecretList(secret), session];
+  return token ? `${token}.${signatureOf(signingSecret, token)}` : "";
 }
 
 /** @param {unknown} signed @param {Secret} secret @param {{onLost?: (error: any) => unknown}} [options] */
 function verifyToken(signed, secret, { onLost, ...rest } = {}) {
-  noOthers(rest);
-  const secrets = secretsOf(secret);
+  rejectUnknownOptions(rest);
+  const secrets = toSecretList(secret);
   const [, token, signature] = (typeof signed === "string" && /^([\w:+-]+)\.([\w-]{43})$/.exec(signed)) || [];
   const isValid = token &&
-    secrets.some((one) => timingSafeEqual(Buffer.from(signature), Buffer.from(signatureOf(one, token))));
+    secrets.some((candidate) => timingSafeEqual(Buffer.from(signature), Buffer.from(signatureOf(candidate, token))));
   try {
     return new Session(isValid ? token : undefined, { onLost });
   } catch {
@@ -43,4 +43,4 @@ function verifyToken(signed, secret, { onLost, ...rest } = {}) {
   }
 }
 
-module.exports = { secretsOf, signToken, verifyToken };
+module.exports = { toSecretList, signToken, verifyToken };

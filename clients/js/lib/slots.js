@@ -3,30 +3,30 @@
 // for the node's latency.
 
 class Slots {
-  #free;
+  #freeCount;
   /**
    * One callback per waiter. It offers a slot, and returns false if the waiter has given up.
    * @type {(() => boolean)[]}
    */
-  #waiting = [];
+  #waiters = [];
 
   /** @param {number} count */
   constructor(count) {
-    this.#free = count;
+    this.#freeCount = count;
   }
 
   tryTake() {
-    if (!this.#free) return false;
-    --this.#free;
+    if (!this.#freeCount) return false;
+    --this.#freeCount;
     return true;
   }
 
   /**
    * Waits for a free slot. Returns false if none was free in time, or the request was aborted.
    * @param {{signal?: AbortSignal, inBackground?: boolean}} request @param {number} timeoutMs
-   * @param {boolean} goesFirst @returns {boolean | Promise<boolean>}
+   * @param {boolean} hasPriority @returns {boolean | Promise<boolean>}
    */
-  take({ signal, inBackground }, timeoutMs, goesFirst) {
+  take({ signal, inBackground }, timeoutMs, hasPriority) {
     if (this.tryTake()) return true;
     return new Promise((resolve) => {
       let isWaiting = true;
@@ -43,13 +43,13 @@ class Slots {
       const timer = setTimeout(giveUp, Math.max(timeoutMs, 0));
       if (inBackground) timer.unref();
       signal?.addEventListener("abort", giveUp);
-      this.#waiting[goesFirst ? "unshift" : "push"](() => finish(true));
+      this.#waiters[hasPriority ? "unshift" : "push"](() => finish(true));
     });
   }
 
   release() {
-    for (let offer; (offer = this.#waiting.shift());) if (offer()) return;
-    ++this.#free;
+    for (let offer; (offer = this.#waiters.shift());) if (offer()) return;
+    ++this.#freeCount;
   }
 }
 

@@ -5,120 +5,120 @@
 const { inspect, isDeepStrictEqual } = require("node:util");
 const { ConditionFailed, TidemarkError } = require("./errors.js");
 const { IS_STORE, openRequests } = require("./middleware.js");
-const { movingKeys } = require("./moving_keys.js");
-const { withOldOptions } = require("./old_store.js");
-const { report } = require("./report.js");
+const { makeMovingKeys } = require("./moving_keys.js");
+const { inheritOldStoreOptions } = require("./old_store.js");
+const { deliverResult } = require("./report.js");
 const { addCookieCheck } = require("./response.js");
-const { Session, chosen } = require("./session.js");
-const { areAlike, checkedId, hashOf, sessionKeys, unlessConditionFailed } = require("./session_keys.js");
-const { areEqual, copyOf } = require("./stored_session.js");
+const { Session, resolveSession } = require("./session.js");
+const { areCookiesAlike, rejectHashedId, hashOf, makeSessionKeys, ignoreConditionFailed } = require("./session_keys.js");
+const { areEqualAsJson, cloneAsJson } = require("./stored_session.js");
 
 /**
- * @typedef {import("./session_keys.js").Data} Data
+ * @typedef {import("./session_keys.js").SessionData} SessionData
  * @typedef {import("./report.js").Callback} Callback
- * @typedef {import("./session_keys.js").Stored} Stored
+ * @typedef {import("./session_keys.js").StoredSession} StoredSession
  *
- * @typedef {object} Known one request's state of its web session
+ * @typedef {object} SessionState one request's state of its web session
  * @property {string} sid
- * @property {Stored} [stored]
- * @property {Data} [base] the data last loaded or saved, against which changes are detected
+ * @property {StoredSession} [stored]
+ * @property {SessionData} [base] the data last loaded or saved, against which changes are detected
  * @property {boolean} [wasLoaded]
- * @property {Promise<unknown>} [saving]
+ * @property {Promise<unknown>} [pendingSave]
  * @property {boolean} [isDestroyed] this request has destroyed the session
- * @property {Set<string>} [reassigned] the properties that were assigned the value with which they were loaded
- * @property {Promise<Stored | undefined | null>} [latest] a linearizable read, started at the first such assignment
+ * @property {Set<string>} [reassignedNames] the properties that were assigned the value with which they were loaded
+ * @property {Promise<StoredSession | undefined | null>} [latestRead] a linearizable read, started at the first such assignment
  */
 
-const MAX_SKEW_MS = 60_000;
+const MAX_CLOCK_SKEW_MS = 60_000;
 
 /**
  * Whether another request has extended the stored cookie beyond the expiry date of `cookie`, as can happen during a
  * WebSocket. Returns false if the application has shortened the session, that is, if `cookie` expires before
  * `loadedDate` by more than a margin for clock skew.
- * @param {Data | undefined} cookie @param {string | undefined} loadedDate @param {Data | undefined} storedCookie
+ * @param {SessionData | undefined} cookie @param {string | undefined} loadedDate @param {SessionData | undefined} storedCookie
  */
-function isOvertaken(cookie, loadedDate, storedCookie) {
-  const [own, loaded, stored] = [cookie?.expires, loadedDate, storedCookie?.expires].map(Date.parse);
-  return stored > Math.max(own, loaded) && own >= loaded - Math.min((cookie?.originalMaxAge ?? 0) / 10, MAX_SKEW_MS);
+function wasExtendedElsewhere(cookie, loadedDate, storedCookie) {
+  const [ownExpiry, loadedExpiry, storedExpiry] = [cookie?.expires, loadedDate, storedCookie?.expires].map(Date.parse);
+  return storedExpiry > Math.max(ownExpiry, loadedExpiry) && ownExpiry >= loadedExpiry - Math.min((cookie?.originalMaxAge ?? 0) / 10, MAX_CLOCK_SKEW_MS);
 }
 
 /**
  * Returns the cookie to save. That is the stored one, unless this request has changed the cookie, or has more recently
  * renewed an otherwise equal cookie.
- * @param {Known} known @param {Stored} stored @param {Data} data
+ * @param {SessionState} state @param {StoredSession} stored @param {SessionData} data
  */
-function cookieOf({ base }, stored, { cookie }) {
-  if (!base || !areAlike(cookie, base.cookie)) return cookie;
-  const theirs = stored.data.cookie;
-  const isOlder = cookie?.expires === base.cookie?.expires || isOvertaken(cookie, base.cookie?.expires, theirs);
-  return isOlder || !areAlike(cookie, theirs) ? theirs : cookie;
+function chooseCookieToSave({ base }, stored, { cookie }) {
+  if (!base || !areCookiesAlike(cookie, base.cookie)) return cookie;
+  const storedCookie = stored.data.cookie;
+  const isOlder = cookie?.expires === base.cookie?.expires || wasExtendedElsewhere(cookie, base.cookie?.expires, storedCookie);
+  return isOlder || !areCookiesAlike(cookie, storedCookie) ? storedCookie : cookie;
 }
 
 /**
- * Calls `assigned` on assignments to the object's existing properties. Uses setters, because a Proxy would break
+ * Calls `onAssign` on assignments to the object's existing properties. Uses setters, because a Proxy would break
  * structuredClone.
- * @param {Data} object @param {(name: string, value: unknown) => void} assigned
+ * @param {SessionData} webSession @param {(name: string, value: unknown) => void} onAssign
  */
-function watchAssignments(object, assigned) {
-  for (let [name, value] of Object.entries(object)) {
+function watchAssignments(webSession, onAssign) {
+  for (let [name, value] of Object.entries(webSession)) {
     /** @param {unknown} next */
     const set = (next) => {
       // Ignore the reassignment of the same object, as in `cart = cart || []`.
-      if (next !== value || typeof next !== "object" || next === null) assigned(name, next);
+      if (next !== value || typeof next !== "object" || next === null) onAssign(name, next);
       value = next;
     };
-    Object.defineProperty(object, name, { get: () => value, set, enumerable: true, configurable: true });
+    Object.defineProperty(webSession, name, { get: () => value, set, enumerable: true, configurable: true });
   }
-  Object.defineProperty(object, inspect.custom, { value: () => ({ ...object }) });
+  Object.defineProperty(webSession, inspect.custom, { value: () => ({ ...webSession }) });
 }
 
 /** @param {string} sid */
-const requestsOf = (sid) => [...openRequests.values()].filter((req) => req.sessionID === sid);
+const openRequestsWithId = (sid) => [...openRequests.values()].filter((req) => req.sessionID === sid);
 
 /**
  * @param {{Store: any}} expressSession @param {any} db
- * @param {import("../express.js").ExpressStoreOptions} [given]
+ * @param {import("../express.js").ExpressStoreOptions} [givenOptions]
  */
-function sessionStore(expressSession, db, given = {}) {
-  const { move, disableTouch = false, ...options } = withOldOptions(given);
+function sessionStore(expressSession, db, givenOptions = {}) {
+  const { move, disableTouch = false, ...options } = inheritOldStoreOptions(givenOptions);
   if (typeof disableTouch !== "boolean") throw new TypeError("disableTouch must be true or false");
-  const keys = sessionKeys(db, options);
-  const moving = move === undefined ? undefined : movingKeys(db, keys, move);
-  const { fetch, find, put, update, remove, count, all, clear } = { ...keys, ...moving };
+  const keys = makeSessionKeys(db, options);
+  const movingKeys = move === undefined ? undefined : makeMovingKeys(db, keys, move);
+  const { read, readConfirmingMiss, put, update, remove, count, listAll, clear } = { ...keys, ...movingKeys };
   if (!expressSession?.Store || !db?.put) throw new TypeError("call sessionStore(require('express-session'), client)");
   /**
    * Maps a session object to what its request has loaded and saved. The same record is stored under the cookie, the
    * request and its Tidemark session, so that it is also found for a copy of the object.
-   * @type {WeakMap<object, Known>}
+   * @type {WeakMap<object, SessionState>}
    */
-  const knowledge = new WeakMap();
+  const statesByHolder = new WeakMap();
   /**
    * For each request that has begun to load its session, the id from its cookie and whether the session was missing.
    * @type {WeakMap<object, {sid: string, isMissing?: boolean}>}
    */
-  const loaders = new WeakMap();
-  let pausedUntil = 0; // after a failure, page views skip optional renewals and checks until this time
+  const loadsByRequest = new WeakMap();
+  let skipOptionalUntil = 0; // after a failure, page views skip optional renewals and checks until this time
 
-  /** @param {Known} known @param {unknown[]} holders */
-  function remember(known, ...holders) {
-    for (const holder of holders) if (holder instanceof Object) knowledge.set(holder, known);
+  /** @param {SessionState} state @param {unknown[]} holders */
+  function rememberState(state, ...holders) {
+    for (const holder of holders) if (holder instanceof Object) statesByHolder.set(holder, state);
   }
 
   /** @param {string} sid @param {any[]} holders */
-  const recall = (sid, ...holders) => holders.map((holder) => knowledge.get(holder)).find((one) => one?.sid === sid);
+  const findState = (sid, ...holders) => holders.map((holder) => statesByHolder.get(holder)).find((state) => state?.sid === sid);
 
-  /** Returns the request for which express-session loads this session. @param {string} sid @param {Session} context */
-  function loaderOf(sid, context) {
-    const own = context._exchange?.request;
-    const req = (own?.sessionID === sid ? [own] : requestsOf(sid)).find((one) => !one.session && !loaders.has(one));
-    if (req) loaders.set(req, { sid });
+  /** Returns the request for which express-session loads this session. @param {string} sid @param {Session} contextSession */
+  function claimLoadingRequest(sid, contextSession) {
+    const contextRequest = contextSession._exchange?.request;
+    const req = (contextRequest?.sessionID === sid ? [contextRequest] : openRequestsWithId(sid)).find((candidate) => !candidate.session && !loadsByRequest.has(candidate));
+    if (req) loadsByRequest.set(req, { sid });
     return req;
   }
 
-  /** @param {string} what @param {unknown} error */
-  function pause(what, error) {
-    pausedUntil = performance.now() + 30_000;
-    process.emitWarning(`a session was not ${what}: ${/** @type {Error} */ (error).message}`, "TidemarkWarning");
+  /** @param {string} failedAction @param {unknown} error */
+  function pauseAndWarn(failedAction, error) {
+    skipOptionalUntil = performance.now() + 30_000;
+    process.emitWarning(`a session was not ${failedAction}: ${/** @type {Error} */ (error).message}`, "TidemarkWarning");
     return null;
   }
 
@@ -128,193 +128,193 @@ function sessionStore(expressSession, db, given = {}) {
    * @param {string} sid
    */
   async function fetchLatest(sid) {
-    if (performance.now() < pausedUntil) return null;
-    return fetch(sid, { session: new Session() }).catch((error) => pause("checked", error));
+    if (performance.now() < skipOptionalUntil) return null;
+    return read(sid, { session: new Session() }).catch((error) => pauseAndWarn("checked", error));
   }
 
   /**
    * Detects when a property is assigned the value that it had when loaded. If the load was stale, that is a real
    * change. So a linearizable read starts at once, before another request's save can confuse the comparison.
-   * @param {Known} known @param {Data} object
+   * @param {SessionState} state @param {SessionData} webSession
    */
-  function watch(known, object) {
-    watchAssignments(object, (name, value) => {
-      // Store `known` under the new cookie too, because express-session builds the request's session around it.
-      if (name === "cookie") return remember(known, value);
-      if (!isDeepStrictEqual(value, known.base?.[name])) return;
-      (known.reassigned ??= new Set()).add(name);
-      known.latest ??= fetchLatest(known.sid);
+  function trackReassignments(state, webSession) {
+    watchAssignments(webSession, (name, value) => {
+      // Store `state` under the new cookie too, because express-session builds the request's session around it.
+      if (name === "cookie") return rememberState(state, value);
+      if (!isDeepStrictEqual(value, state.base?.[name])) return;
+      (state.reassignedNames ??= new Set()).add(name);
+      state.latestRead ??= fetchLatest(state.sid);
     });
   }
 
   /**
    * Returns the properties that were assigned their loaded value, but have a different value in the store.
-   * @param {Known} known @param {Data} data
+   * @param {SessionState} state @param {SessionData} data
    */
-  async function hiddenChanges(known, data) {
-    const { reassigned = [], latest } = known;
-    known.reassigned = known.latest = undefined;
-    const stored = await latest;
-    return stored ? [...reassigned].filter((name) => !areEqual(stored.data[name], data[name])) : [];
+  async function takeHiddenChanges(state, data) {
+    const { reassignedNames = [], latestRead } = state;
+    state.reassignedNames = state.latestRead = undefined;
+    const stored = await latestRead;
+    return stored ? [...reassignedNames].filter((name) => !areEqualAsJson(stored.data[name], data[name])) : [];
   }
 
   /**
    * Whether a response may still set the cookie of the session that its request loaded. Without this check, a slow page
    * view could put the old id back into the browser after a login replaced the session.
-   * @param {Known} known
+   * @param {SessionState} state
    */
-  async function isCurrent(known) {
-    const { stored } = known;
+  async function maySetSessionCookie(state) {
+    const { stored } = state;
     await null; // lets express-session start a save first, if it is about to
-    await known.saving;
-    return known.isDestroyed || known.stored !== stored || (await fetchLatest(known.sid)) !== undefined;
+    await state.pendingSave;
+    return state.isDestroyed || state.stored !== stored || (await fetchLatest(state.sid)) !== undefined;
   }
 
   /**
-   * Links `req.session` to `known`, the record of its load, and starts tracking changes.
-   * @param {Known | undefined} known @param {any} req
+   * Links `req.session` to `state`, the record of its load, and starts tracking changes.
+   * @param {SessionState | undefined} state @param {any} req
    */
-  function attach(known, req) {
-    if (!known || knowledge.has(req.session)) return;
-    remember(known, req.session, req.session.cookie, req, req.tidemark);
-    watch(known, req.session);
-    const value = `=${encodeURIComponent(`s:${known.sid}.`)}`;
-    addCookieCheck(req.tidemark, (line) => (line.includes(value) ? isCurrent(known) : undefined));
+  function attachState(state, req) {
+    if (!state || statesByHolder.has(req.session)) return;
+    rememberState(state, req.session, req.session.cookie, req, req.tidemark);
+    trackReassignments(state, req.session);
+    const cookiePrefix = `=${encodeURIComponent(`s:${state.sid}.`)}`;
+    addCookieCheck(req.tidemark, (line) => (line.includes(cookiePrefix) ? maySetSessionCookie(state) : undefined));
   }
 
   /** Whether the site has put a wrapper around this store, as for logs or metrics. @param {any} req */
-  const isWrapped = (req) =>
+  const isStoreWrapped = (req) =>
     ["createSession", "set", "destroy"].some((name) => req.sessionStore?.[name] !== TidemarkStore.prototype[name]);
 
   /**
-   * Calls `attach` when `req.session` is assigned, because a wrapper around the store may skip `createSession`.
-   * @param {Known} loaded @param {any} req
+   * Calls `attachState` when `req.session` is assigned, because a wrapper around the store may skip `createSession`.
+   * @param {SessionState} loaded @param {any} req
    */
   function attachBehindWrapper(loaded, req) {
-    let object = req.session;
-    /** @type {Known | undefined} */
+    let webSession = req.session;
+    /** @type {SessionState | undefined} */
     let attached;
     /** @param {any} next */
     const set = (next) => {
-      object = next;
-      let known = next?.id === loaded.sid ? recall(loaded.sid, next.cookie, req.tidemark, req) : undefined;
-      if (!known || knowledge.has(next)) return;
+      webSession = next;
+      let state = next?.id === loaded.sid ? findState(loaded.sid, next.cookie, req.tidemark, req) : undefined;
+      if (!state || statesByHolder.has(next)) return;
       // A session object without a cookie is new. So the loaded session has ended, and the site's `genid` has reused
       // its id.
-      if (!next.cookie) known.isDestroyed = true;
-      if (known.isDestroyed) return;
-      // If a wrapper around the store copied a reloaded session, `known` still describes the earlier load. Start a new
+      if (!next.cookie) state.isDestroyed = true;
+      if (state.isDestroyed) return;
+      // If a wrapper around the store copied a reloaded session, `state` still describes the earlier load. Start a new
       // record.
-      if (known === attached && !knowledge.has(next.cookie)) {
-        known = { sid: known.sid, stored: known.stored, saving: known.saving, base: copyOf(next), wasLoaded: true };
+      if (state === attached && !statesByHolder.has(next.cookie)) {
+        state = { sid: state.sid, stored: state.stored, pendingSave: state.pendingSave, base: cloneAsJson(next), wasLoaded: true };
       }
-      attach((attached = known), req);
+      attachState((attached = state), req);
     };
-    remember(loaded, req);
-    Object.defineProperty(req, "session", { get: () => object, set, enumerable: true, configurable: true });
+    rememberState(loaded, req);
+    Object.defineProperty(req, "session", { get: () => webSession, set, enumerable: true, configurable: true });
   }
 
-  /** @param {Known} known @param {Data} data @param {Session} session @returns {Promise<void>} */
-  async function renew(known, data, session, mayRetry = true) {
-    const stored = known.stored ?? (await find(known.sid, session));
-    if (stored?.isInOldStore) return moving?.touch(known.sid, data);
-    if (!stored || performance.now() < pausedUntil) return;
-    const cookie = cookieOf(known, stored, data);
-    if (keys.isFresh(stored, cookie)) return;
+  /** @param {SessionState} state @param {SessionData} data @param {Session} session @returns {Promise<void>} */
+  async function renew(state, data, session, mayRetry = true) {
+    const stored = state.stored ?? (await readConfirmingMiss(state.sid, session));
+    if (stored?.isInOldStore) return movingKeys?.touch(state.sid, data);
+    if (!stored || performance.now() < skipOptionalUntil) return;
+    const cookie = chooseCookieToSave(state, stored, data);
+    if (keys.needsNoRenewal(stored, cookie)) return;
     try {
       // Renew in a separate Tidemark session, so that a page view does not set the token cookie.
-      const renewed = await keys.extend(known.sid, stored, cookie, new Session(session.token));
-      known.stored &&= renewed;
+      const renewed = await keys.extend(state.sid, stored, cookie, new Session(session.token));
+      state.stored &&= renewed;
     } catch (error) {
       if (!(error instanceof TidemarkError)) throw error;
-      if (!(error instanceof ConditionFailed)) return void pause("renewed", error);
+      if (!(error instanceof ConditionFailed)) return void pauseAndWarn("renewed", error);
       // Another request has written the session. Reread it and retry once. During a WebSocket, that write may have
       // happened long ago, so the session may still need renewing.
-      const latest = mayRetry && (await fetchLatest(known.sid));
+      const latest = mayRetry && (await fetchLatest(state.sid));
       if (!latest) return;
-      known.stored &&= latest;
-      await renew(known, data, session, false);
+      state.stored &&= latest;
+      await renew(state, data, session, false);
     }
   }
 
-  /** @param {Known} known @param {Data} data @param {Session} session */
-  async function save(known, data, session) {
-    const { sid, base } = known;
+  /** @param {SessionState} state @param {SessionData} data @param {Session} session */
+  async function save(state, data, session) {
+    const { sid, base } = state;
     if (!base) {
-      known.stored = await put(sid, data, { ifAbsent: true, session }).catch(unlessConditionFailed) ??
-        await put(sid, data, { ifVersion: "*", session }).catch(unlessConditionFailed);
-      known.base = data;
+      state.stored = await put(sid, data, { ifAbsent: true, session }).catch(ignoreConditionFailed) ??
+        await put(sid, data, { ifVersion: "*", session }).catch(ignoreConditionFailed);
+      state.base = data;
       return;
     }
-    const names = Object.keys({ ...base, ...data })
-      .filter((name) => name !== "cookie" && !areEqual(base[name], data[name]))
-      .concat(await hiddenChanges(known, data));
+    const changedNames = Object.keys({ ...base, ...data })
+      .filter((name) => name !== "cookie" && !areEqualAsJson(base[name], data[name]))
+      .concat(await takeHiddenChanges(state, data));
     // During a migration, a session may still be in the old store. Save such a session even if it is unchanged. Some
     // stores ignore `touch`, and extend a session's lifetime only when the session is saved (the `resave` option).
-    const isSame = !names.length && areEqual(Object.keys(base), Object.keys(data)) && !known.stored?.isInOldStore;
-    return isSame && areAlike(data.cookie, base.cookie) ? renew(known, data, session) :
-      merge(known, data, names, session);
+    const isSame = !changedNames.length && areEqualAsJson(Object.keys(base), Object.keys(data)) && !state.stored?.isInOldStore;
+    return isSame && areCookiesAlike(data.cookie, base.cookie) ? renew(state, data, session) :
+      mergeAndSave(state, data, changedNames, session);
   }
 
-  /** @param {Known} known @param {Data} data @param {Session} session */
-  async function touch(known, data, session) {
-    const names = await hiddenChanges(known, data);
-    if (names.length) await merge(known, data, names, session);
-    else if (!disableTouch) await renew(known, data, session);
+  /** @param {SessionState} state @param {SessionData} data @param {Session} session */
+  async function touch(state, data, session) {
+    const changedNames = await takeHiddenChanges(state, data);
+    if (changedNames.length) await mergeAndSave(state, data, changedNames, session);
+    else if (!disableTouch) await renew(state, data, session);
   }
 
   /**
    * Whether `touch` can be skipped, which saves most page views from copying the session.
-   * @param {string} sid @param {Data} object
+   * @param {string} sid @param {SessionData} webSession
    */
-  function needsNoTouch(sid, object) {
-    const known = recall(sid, object);
-    if (!known?.stored || known.stored.isInOldStore || known.saving || known.latest) return false;
-    return disableTouch || keys.isFresh(known.stored, object.cookie);
+  function needsNoTouch(sid, webSession) {
+    const state = findState(sid, webSession);
+    if (!state?.stored || state.stored.isInOldStore || state.pendingSave || state.latestRead) return false;
+    return disableTouch || keys.needsNoRenewal(state.stored, webSession.cookie);
   }
 
   /**
    * Applies only this request's changes on top of the stored session, which other requests may have changed. If the
    * session is gone, the save is dropped, as if it had come before the logout.
-   * @param {Known} known @param {Data} data @param {string[]} names the changed properties @param {Session} session
+   * @param {SessionState} state @param {SessionData} data @param {string[]} changedNames the changed properties @param {Session} session
    */
-  async function merge(known, data, names, session) {
-    const { sid } = known;
-    for (let stored = known.stored; stored; stored = await fetch(sid, { session, maxStalenessMs: 0 })) {
-      const theirs = stored.data;
+  async function mergeAndSave(state, data, changedNames, session) {
+    const { sid } = state;
+    for (let stored = state.stored; stored; stored = await read(sid, { session, maxStalenessMs: 0 })) {
+      const storedData = stored.data;
       /** @param {string} name */
-      const valueOf = (name) => (names.includes(name) ? data : theirs)[name];
-      const merged = Object.fromEntries(Object.keys({ ...data, ...theirs }).map((name) => [name, valueOf(name)]));
-      merged.cookie = cookieOf(known, stored, data);
-      const saved = await update(sid, stored, copyOf(merged), session).catch(unlessConditionFailed);
-      if (saved) return void Object.assign(known, { stored: saved, base: data });
+      const valueOf = (name) => (changedNames.includes(name) ? data : storedData)[name];
+      const merged = Object.fromEntries(Object.keys({ ...data, ...storedData }).map((name) => [name, valueOf(name)]));
+      merged.cookie = chooseCookieToSave(state, stored, data);
+      const saved = await update(sid, stored, cloneAsJson(merged), session).catch(ignoreConditionFailed);
+      if (saved) return void Object.assign(state, { stored: saved, base: data });
     }
   }
 
   /**
    * Runs the saves of one request one after the other.
-   * @param {typeof touch} action @param {string} sid @param {Data} object
+   * @param {typeof touch} action @param {string} sid @param {SessionData} webSession
    */
-  async function inTurn(action, sid, object) {
+  async function runAfterPendingSave(action, sid, webSession) {
     // Prefer the request's session to the async context, which belongs to whatever code ends the response.
-    const session = chosen(object.req?.tidemark);
-    const data = copyOf(object);
-    let known = recall(sid, object, object.cookie, object.req, session, session._exchange?.request) ??
-      { sid: checkedId(sid) };
-    if (known.isDestroyed && recall(sid, object.req) && !recall(sid, object)) {
+    const session = resolveSession(webSession.req?.tidemark);
+    const data = cloneAsJson(webSession);
+    let state = findState(sid, webSession, webSession.cookie, webSession.req, session, session._exchange?.request) ??
+      { sid: rejectHashedId(sid) };
+    if (state.isDestroyed && findState(sid, webSession.req) && !findState(sid, webSession)) {
       // The site's `genid` has reused the id for a new session after a logout. Force a save, because express-session
       // would only call `touch` if the content is the same too.
-      [known, action] = [{ sid }, save];
+      [state, action] = [{ sid }, save];
     }
-    remember(known, object, object.cookie, object.req, session);
-    const isForeign = action === save && !known.base && !object.req;
-    const work = Promise.resolve(known.saving).then(() => (isForeign ? moving?.adopt(sid) : undefined))
-      .then(() => action(known, data, session));
-    known.saving = work.catch(() => {});
-    if (action !== save && !known.latest) return work;
+    rememberState(state, webSession, webSession.cookie, webSession.req, session);
+    const hasApplicationId = action === save && !state.base && !webSession.req;
+    const work = Promise.resolve(state.pendingSave).then(() => (hasApplicationId ? movingKeys?.migrateBeforeSave(sid) : undefined))
+      .then(() => action(state, data, session));
+    state.pendingSave = work.catch(() => {});
+    if (action !== save && !state.latestRead) return work;
     // express-session saves too late to report a failure, so change the delayed response to 500. An empty new session,
     // as with `saveUninitialized`, is no loss.
-    const isEmpty = !known.base && Object.keys(data).every((name) => name === "cookie");
+    const isEmpty = !state.base && Object.keys(data).every((name) => name === "cookie");
     if (!isEmpty) work.catch(() => session._exchange?.failHeldResponse?.());
     await session._track(work, { isSave: true });
   }
@@ -322,47 +322,47 @@ function sessionStore(expressSession, db, given = {}) {
   /** Whether express-session has made this id for this request. @param {any} req @param {string} sid */
   function hasNewId(req, sid) {
     if (req?.sessionID !== sid || !req.sessionStore || (req.session && req.session.id !== sid)) return false;
-    const isInCookie = loaders.get(req)?.sid === sid || req.headers.cookie?.includes(encodeURIComponent(`s:${sid}.`));
-    return !isInCookie && !recall(sid, req, req.tidemark)?.wasLoaded;
+    const isInCookie = loadsByRequest.get(req)?.sid === sid || req.headers.cookie?.includes(encodeURIComponent(`s:${sid}.`));
+    return !isInCookie && !findState(sid, req, req.tidemark)?.wasLoaded;
   }
 
   /** Returns the function that ends this session. @param {string} sid @param {Session} session */
-  function removalOf(sid, session) {
-    const req = moving && [session._exchange?.request, ...requestsOf(sid)].find((one) => hasNewId(one, sid));
+  function makeRemover(sid, session) {
+    const req = movingKeys && [session._exchange?.request, ...openRequestsWithId(sid)].find((candidate) => hasNewId(candidate, sid));
     const hasResponded = req?.res?.headersSent || req?.tidemark?._exchange?.outlivesResponse;
-    if (!moving || !req || (hasResponded && recall(sid, req, req.tidemark))) return () => remove(sid, session);
-    const load = loaders.get(req);
-    return () => moving.removeUnsent(sid, session, load?.isMissing ? load.sid : undefined);
+    if (!movingKeys || !req || (hasResponded && findState(sid, req, req.tidemark))) return () => remove(sid, session);
+    const load = loadsByRequest.get(req);
+    return () => movingKeys.removeUnsent(sid, session, load?.isMissing ? load.sid : undefined);
   }
 
   /** @param {string} sid */
   function destroy(sid) {
-    const context = chosen();
-    const users = requestsOf(sid).filter((req) => recall(sid, req, req.tidemark));
+    const contextSession = resolveSession();
+    const requests = openRequestsWithId(sid).filter((req) => findState(sid, req, req.tidemark));
     // Find the request that is logging out. Prefer one without `req.session`, which a logout removes first. The async
     // context is unreliable in a connection pool's callback.
-    const isDestroyed = (/** @type {any} */ req) => recall(sid, req, req.tidemark)?.isDestroyed;
-    const owner = users.find((req) => !req.session && !isDestroyed(req)) ??
-      users.find((req) => req.tidemark === context && isDestroyed(req)) ??
-      users.find((req) => !req.session) ?? users.find((req) => req.tidemark === context);
-    const session = owner?.tidemark ?? context;
-    const known = recall(sid, owner, session);
-    if (known) known.isDestroyed = true;
+    const isDestroyed = (/** @type {any} */ req) => findState(sid, req, req.tidemark)?.isDestroyed;
+    const logoutRequest = requests.find((req) => !req.session && !isDestroyed(req)) ??
+      requests.find((req) => req.tidemark === contextSession && isDestroyed(req)) ??
+      requests.find((req) => !req.session) ?? requests.find((req) => req.tidemark === contextSession);
+    const session = logoutRequest?.tidemark ?? contextSession;
+    const state = findState(sid, logoutRequest, session);
+    if (state) state.isDestroyed = true;
     // Delete only after any save in flight, which could otherwise recreate the session.
-    let work = Promise.resolve(known?.saving).then(removalOf(sid, session));
+    let work = Promise.resolve(state?.pendingSave).then(makeRemover(sid, session));
     // If the deletion fails, change the delayed response to 500. With `unset: "destroy"`, or a handler that does not
     // wait, the response would otherwise report success.
-    work.catch(() => (owner ?? requestsOf(sid).find((req) => !req.session))?.tidemark._exchange?.failHeldResponse?.());
+    work.catch(() => (logoutRequest ?? openRequestsWithId(sid).find((req) => !req.session))?.tidemark._exchange?.failHeldResponse?.());
     // If the requester is unknown, make the next read linearizable for every request that uses this session.
-    const suspects = owner ? [] : users.map((req) => req.tidemark);
-    work = work.finally(() => suspects.forEach((one) => one._addDoubt()));
-    return Promise.all([session, ...suspects].map((one) => one._track(work, { isSave: true }))).then(() => {});
+    const possibleRequesters = logoutRequest ? [] : requests.map((req) => req.tidemark);
+    work = work.finally(() => possibleRequesters.forEach((affected) => affected._addDoubt()));
+    return Promise.all([session, ...possibleRequesters].map((affected) => affected._track(work, { isSave: true }))).then(() => {});
   }
 
   /**
    * Lists all sessions. Those of open requests get their real ids, so that callers can compare with `req.sessionID`.
    */
-  const list = () => all([...openRequests.values()].map((req) => req.sessionID).filter((id) => typeof id === "string"));
+  const listSessions = () => listAll([...openRequests.values()].map((req) => req.sessionID).filter((id) => typeof id === "string"));
 
   /** @type {((req: any) => void) | undefined} */
   let generate;
@@ -376,81 +376,81 @@ function sessionStore(expressSession, db, given = {}) {
       return generate;
     }
 
-    set generate(assigned) {
-      generate = assigned;
+    set generate(newGenerate) {
+      generate = newGenerate;
     }
 
     /** @param {string} sid @param {Callback} [done] */
     get(sid, done) {
-      const context = chosen();
+      const contextSession = resolveSession();
       // Detect an async context that may be another user's, as in a connection pool's callback.
-      const isSuspect = openRequests.get(context)?.sessionID !== sid && context.token && requestsOf(sid).length;
-      const req = loaderOf(sid, context);
+      const mayBeOtherUsers = openRequests.get(contextSession)?.sessionID !== sid && contextSession.token && openRequestsWithId(sid).length;
+      const req = claimLoadingRequest(sid, contextSession);
       // Read linearizably if the token may be another user's, or dates from a WebSocket's handshake. Such a token could
       // miss a logout.
-      const session = isSuspect || (!req && context._exchange?.outlivesResponse) ? new Session() : context;
+      const session = mayBeOtherUsers || (!req && contextSession._exchange?.outlivesResponse) ? new Session() : contextSession;
       // Delay the response, because a store wrapper may forward a save or logout only after the response has begun.
-      if (req && isWrapped(req)) req.tidemark._exchange.holdUntilEnd?.();
-      return report(find(sid, session).then((stored) => {
-        if (req && !stored) loaders.set(req, { sid, isMissing: true });
+      if (req && isStoreWrapped(req)) req.tidemark._exchange.holdUntilEnd?.();
+      return deliverResult(readConfirmingMiss(sid, session).then((stored) => {
+        if (req && !stored) loadsByRequest.set(req, { sid, isMissing: true });
         if (!stored) return null;
-        const [known, object] = [{ sid, stored, base: stored.data, wasLoaded: true }, copyOf(stored.data)];
-        remember(known, object, object.cookie, session);
-        if (req && !isWrapped(req)) return object; // express-session calls `createSession` next
-        watch(known, object);
-        if (req) attachBehindWrapper(known, req);
-        return object;
+        const [state, webSession] = [{ sid, stored, base: stored.data, wasLoaded: true }, cloneAsJson(stored.data)];
+        rememberState(state, webSession, webSession.cookie, session);
+        if (req && !isStoreWrapped(req)) return webSession; // express-session calls `createSession` next
+        trackReassignments(state, webSession);
+        if (req) attachBehindWrapper(state, req);
+        return webSession;
       }, (error) => {
         // Clear the id, because with `unset: "destroy"`, express-session treats an id without a session as a logout.
-        if (loaders.delete(req)) req.sessionID = undefined;
+        if (loadsByRequest.delete(req)) req.sessionID = undefined;
         throw error;
       }), done);
     }
 
     /** @param {any} req @param {object} loaded */
     createSession(req, loaded) {
-      const known = knowledge.get(loaded) ?? recall(req.sessionID, req.tidemark);
-      const object = super.createSession(req, loaded);
-      attach(known, req);
-      return object;
+      const state = statesByHolder.get(loaded) ?? findState(req.sessionID, req.tidemark);
+      const webSession = super.createSession(req, loaded);
+      attachState(state, req);
+      return webSession;
     }
 
     /** @param {any} req @param {Callback} done */
     regenerate(req, done) {
-      const session = chosen(req.tidemark);
-      const known = recall(req.sessionID, req);
-      if (known) known.isDestroyed = true;
+      const session = resolveSession(req.tidemark);
+      const state = findState(req.sessionID, req);
+      if (state) state.isDestroyed = true;
       session.run(() => super.regenerate(req, done));
     }
 
-    /** @param {string} sid @param {Data} object @param {Callback} [done] */
-    set(sid, object, done) {
-      return report(inTurn(save, sid, object), done);
+    /** @param {string} sid @param {SessionData} webSession @param {Callback} [done] */
+    set(sid, webSession, done) {
+      return deliverResult(runAfterPendingSave(save, sid, webSession), done);
     }
 
-    /** @param {string} sid @param {Data} object @param {Callback} [done] */
-    touch(sid, object, done) {
-      return report(needsNoTouch(sid, object) ? Promise.resolve() : inTurn(touch, sid, object), done);
+    /** @param {string} sid @param {SessionData} webSession @param {Callback} [done] */
+    touch(sid, webSession, done) {
+      return deliverResult(needsNoTouch(sid, webSession) ? Promise.resolve() : runAfterPendingSave(touch, sid, webSession), done);
     }
 
     /** @param {string} sid @param {Callback} [done] */
     destroy(sid, done) {
-      return report(destroy(sid), done);
+      return deliverResult(destroy(sid), done);
     }
 
     /** @param {Callback} [done] */
     length(done) {
-      return report(count(), done);
+      return deliverResult(count(), done);
     }
 
     /** @param {Callback} [done] */
     all(done) {
-      return report(list(), done);
+      return deliverResult(listSessions(), done);
     }
 
     /** @param {Callback} [done] */
     ids(done) {
-      return report(list().then((sessions) => sessions.map(({ id }) => id)), done);
+      return deliverResult(listSessions().then((sessions) => sessions.map(({ id }) => id)), done);
     }
 
     /** @param {string} id @param {string} other */
@@ -460,8 +460,8 @@ function sessionStore(expressSession, db, given = {}) {
 
     /** @param {Callback} [done] */
     clear(done) {
-      const session = chosen();
-      return report(session._track(clear(session)), done);
+      const session = resolveSession();
+      return deliverResult(session._track(clear(session)), done);
     }
   }
   return new TidemarkStore();

@@ -7,37 +7,37 @@
 const { parse, stringify } = require("./json.js");
 
 /**
- * @typedef {Record<string, any>} Data
- * @typedef {(data: Data, expires: number) => object} Encoder
+ * @typedef {Record<string, any>} SessionData
+ * @typedef {(data: SessionData, expires: number) => object} Encoder
  */
 
 /** Serializes a session. As in other stores, NaN becomes null and a Map becomes {}. @param {unknown} data */
-const textOf = (data) => stringify(data, { isLenient: true });
+const toJson = (data) => stringify(data, { isLenient: true });
 
-/** @param {unknown} data @returns {Data} */
-const copyOf = (data) => parse(textOf(data));
+/** @param {unknown} data @returns {SessionData} */
+const cloneAsJson = (data) => parse(toJson(data));
 
-/** Compares two values as JSON, so the order of keys matters. @param {unknown} one @param {unknown} other */
-const areEqual = (one, other) => textOf({ value: one }) === textOf({ value: other });
+/** Compares two values as JSON, so the order of keys matters. @param {unknown} a @param {unknown} b */
+const areEqualAsJson = (a, b) => toJson({ value: a }) === toJson({ value: b });
 
 /** @param {any} value @returns {any} */
-function acceptable(value) {
+function replaceLoneSurrogates(value) {
   if (typeof value === "string") return value.replace(/\p{Surrogate}/gu, "\ufffd");
   if (typeof value !== "object" || value === null) return value;
-  if (Array.isArray(value)) return value.map(acceptable);
-  return Object.fromEntries(Object.entries(value).map((pair) => pair.map(acceptable)));
+  if (Array.isArray(value)) return value.map(replaceLoneSurrogates);
+  return Object.fromEntries(Object.entries(value).map((pair) => pair.map(replaceLoneSurrogates)));
 }
 
-/** @param {Data} data @param {number} expires */
-const encode = (data, expires) => ({ expires, json: textOf(data) });
+/** @param {SessionData} data @param {number} expires */
+const encodeAsText = (data, expires) => ({ expires, json: toJson(data) });
 
-/** Can be shorter than `encode`, which escapes each quote. @param {Data} data @param {number} expires */
-const encodeShort = (data, expires) => ({ data: acceptable(data), expires });
+/** Can be shorter than `encodeAsText`, which escapes each quote. @param {SessionData} data @param {number} expires */
+const encodeAsObject = (data, expires) => ({ data: replaceLoneSurrogates(data), expires });
 
 /** Returns an encoder with which this stored value does not grow. @param {any} value @returns {Encoder} */
-const encoderOf = ({ json }) => (json === undefined ? encodeShort : encode);
+const encoderOf = ({ json }) => (json === undefined ? encodeAsObject : encodeAsText);
 
-/** @param {any} value @returns {Data} */
-const decode = ({ data, json }) => (json === undefined ? data : parse(json));
+/** @param {any} value @returns {SessionData} */
+const decodeSession = ({ data, json }) => (json === undefined ? data : parse(json));
 
-module.exports = { areEqual, copyOf, decode, encode, encodeShort, encoderOf };
+module.exports = { areEqualAsJson, cloneAsJson, decodeSession, encodeAsText, encodeAsObject, encoderOf };

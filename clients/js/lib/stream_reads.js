@@ -4,7 +4,7 @@
 
 const { Unavailable } = require("./errors.js");
 
-/** @typedef {import("./reads.js").How} How */
+/** @typedef {import("./reads.js").ResolvedReadOptions} ResolvedReadOptions */
 
 const LEADER_WAIT_MS = 2000; // longer than both an election and the default staleness bound
 
@@ -18,54 +18,54 @@ class StreamReads {
     this.#caller = caller;
   }
 
-  /** @template T @param {How} how @param {(how: How) => Promise<T>} read */
-  run(how, read) {
-    const { session, maxStalenessMs } = how;
+  /** @template T @param {ResolvedReadOptions} options @param {(options: ResolvedReadOptions) => Promise<T>} read */
+  run(options, read) {
+    const { session, maxStalenessMs } = options;
     // A read without a token, or with a staleness bound of 0, is already linearizable.
-    const isDue = session._exchange?.isOutdated() && session.token && maxStalenessMs !== 0;
-    return isDue ? this.#latest(how, read) : read(how);
+    const needsLatest = session._exchange?.isOutdated() && session.token && maxStalenessMs !== 0;
+    return needsLatest ? this.#readLatest(options, read) : read(options);
   }
 
-  /** @template T @param {How} how @param {(how: How) => Promise<T>} read */
-  async #latest(how, read) {
+  /** @template T @param {ResolvedReadOptions} options @param {(options: ResolvedReadOptions) => Promise<T>} read */
+  async #readLatest(options, read) {
     if (this.#isOutage) {
-      const { result, isStale } = await this.#withToken(how, read);
+      const { result, isStale } = await this.#readWithToken(options, read);
       if (isStale) return result;
     }
     try {
-      return await this.#linearizable(how, read);
+      return await this.#readLinearizably(options, read);
     } catch (error) {
-      if (!(error instanceof Unavailable) || how.signal?.aborted) throw error;
-      return (await this.#withToken(how, read)).result;
+      if (!(error instanceof Unavailable) || options.signal?.aborted) throw error;
+      return (await this.#readWithToken(options, read)).result;
     }
   }
 
-  /** @template T @param {How} how @param {(how: How) => Promise<T>} read */
-  async #withToken(how, read) {
+  /** @template T @param {ResolvedReadOptions} options @param {(options: ResolvedReadOptions) => Promise<T>} read */
+  async #readWithToken(options, read) {
     let isStale = false;
-    const result = await read({ ...how, onStale: (ageMs) => ((isStale = true), how.onStale?.(ageMs)) });
+    const result = await read({ ...options, onStale: (ageMs) => ((isStale = true), options.onStale?.(ageMs)) });
     this.#isOutage = isStale;
     return { result, isStale };
   }
 
   /**
    * Reads linearizably. Aborts a slow read instead of letting it time out, which would count as an endpoint failure.
-   * @template T @param {How} how @param {(how: How) => Promise<T>} read
+   * @template T @param {ResolvedReadOptions} options @param {(options: ResolvedReadOptions) => Promise<T>} read
    */
-  async #linearizable(how, read) {
-    how.signal?.throwIfAborted();
-    const stop = new AbortController();
-    const abort = () => stop.abort(how.signal?.aborted ? how.signal.reason : new Unavailable("no leader has answered"));
+  async #readLinearizably(options, read) {
+    options.signal?.throwIfAborted();
+    const controller = new AbortController();
+    const abort = () => controller.abort(options.signal?.aborted ? options.signal.reason : new Unavailable("no leader has answered"));
     // At a lazy (test) replica, allow more time, so that tests do not depend on the machine's speed.
-    const lazyMs = this.#caller.isLazy ? (this.#caller.deadlineOf() - performance.now()) / 5 : 0;
-    const timer = setTimeout(abort, Math.max(LEADER_WAIT_MS, lazyMs));
-    how.signal?.addEventListener("abort", abort);
-    const { signal } = stop;
+    const lazyReplicaWaitMs = this.#caller.hasSeenLazyReplica ? (this.#caller.deadlineOf() - performance.now()) / 5 : 0;
+    const timer = setTimeout(abort, Math.max(LEADER_WAIT_MS, lazyReplicaWaitMs));
+    options.signal?.addEventListener("abort", abort);
+    const { signal } = controller;
     try {
-      return await read({ ...how, maxStalenessMs: 0, hasSoftBound: false, staleIfErrorMs: undefined, signal });
+      return await read({ ...options, maxStalenessMs: 0, omitsBoundIfLazy: false, staleIfErrorMs: undefined, signal });
     } finally {
       clearTimeout(timer);
-      how.signal?.removeEventListener("abort", abort);
+      options.signal?.removeEventListener("abort", abort);
     }
   }
 }

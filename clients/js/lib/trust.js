@@ -14,41 +14,41 @@ function readCertificates(file) {
   const text = readFileSync(file, "utf8");
   const certificates = text.split(/(?=-----BEGIN )/).filter((part) => /^-----BEGIN [A-Z0-9 ]*CERTIFICATE/.test(part));
   try {
-    for (const one of certificates.length ? certificates : [""]) new X509Certificate(one);
+    for (const certificate of certificates.length ? certificates : [""]) new X509Certificate(certificate);
   } catch (cause) {
     throw new TypeError(`the file ${file} must contain certificates in PEM`, { cause });
   }
   return text;
 }
 
-class Trust {
-  #file;
+class TrustStore {
+  #caFile;
 
   /**
    * @param {{ca?: string | Uint8Array, caFile?: string, tls?: object}} options `ca` defaults to the text of `caFile`
    */
   constructor({ ca, caFile, tls }) {
-    this.#file = caFile === undefined ? undefined : resolve(caFile);
-    if (this.#file) ca ??= readCertificates(this.#file);
+    this.#caFile = caFile === undefined ? undefined : resolve(caFile);
+    if (this.#caFile) ca ??= readCertificates(this.#caFile);
     /** The options for `tls.connect`, if any were given. @type {Record<string, any> | undefined} */
     this.options = ca ? { ...tls, ca } : tls && { ...tls };
   }
 
   /**
-   * Reloads the CA file after a node's certificate has failed verification. `refusing` is the TLS options that the
+   * Reloads the CA file after a node's certificate has failed verification. `failedOptions` is the TLS options that the
    * failed connection used. Returns true if the options have changed since then, in which case a retry may succeed.
-   * @param {object | undefined} refusing
+   * @param {object | undefined} failedOptions
    */
-  renew(refusing) {
+  reloadCa(failedOptions) {
     try {
       // Only a regular file is read again, because reopening a pipe may block.
-      const ca = this.#file && statSync(this.#file).isFile() && readCertificates(this.#file);
+      const ca = this.#caFile && statSync(this.#caFile).isFile() && readCertificates(this.#caFile);
       if (ca && ca !== this.options?.ca) this.options = { ...this.options, ca };
     } catch {
       // The CA file is unreadable or invalid, so keep using the old certificates.
     }
-    return this.options !== refusing;
+    return this.options !== failedOptions;
   }
 }
 
-module.exports = { Trust };
+module.exports = { TrustStore };

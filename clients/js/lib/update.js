@@ -8,33 +8,33 @@ const { stringifyTxn } = require("./json.js");
 const MAX_BACKOFF_MS = 200;
 const MAX_TTL_MS = 3650 * 86_400_000;
 
-/** @typedef {(body: string) => Promise<unknown>} Txn */
+/** @typedef {(body: string) => Promise<unknown>} SendTxn */
 
 /**
  * Replaces the entry's value, and leaves its expiry where it is. That operation needs cluster level 5, and a value that
  * fits into a transaction. If the cluster refuses it, calls `fallBack`.
- * @param {Txn} txn @param {import("../index.js").Entry} entry @param {unknown} value
+ * @param {SendTxn} sendTxn @param {import("../index.js").Entry} entry @param {unknown} value
  * @param {() => Promise<unknown>} fallBack a write with the same condition
  */
-async function replaceKeepingTtl(txn, { key, modIndex }, value, fallBack) {
+async function replaceKeepingTtl(sendTxn, { key, modIndex }, value, fallBack) {
   try {
-    await txn(stringifyTxn([["if_index", key, modIndex], ["w_keep_ttl", key, value]]));
+    await sendTxn(stringifyTxn([["if_index", key, modIndex], ["w_keep_ttl", key, value]]));
   } catch (error) {
     if (!(error instanceof NoEffect || error instanceof MayHaveHappened)) throw error;
     const { reason = "", problem: { status } } = error;
     if (!["level_too_low", "too_large"].includes(reason) && ![400, 413].includes(status)) throw error;
-    await fallBack().catch((later) => {
+    await fallBack().catch((fallbackError) => {
       // An earlier try, at another node, may have changed the key.
-      throw error instanceof MayHaveHappened && later instanceof NoEffect ? error : later;
+      throw error instanceof MayHaveHappened && fallbackError instanceof NoEffect ? error : fallbackError;
     });
   }
 }
 
 /**
- * @param {import("./client.js").Client} db @param {Txn} txn @param {string} key @param {(value: any) => unknown} change
+ * @param {import("./client.js").Client} db @param {SendTxn} sendTxn @param {string} key @param {(value: any) => unknown} change
  * @param {import("../index.js").UpdateOptions} options
  */
-async function update(db, txn, key, change, { ttlMs, session, signal }) {
+async function update(db, sendTxn, key, change, { ttlMs, session, signal }) {
   for (let conflicts = 0; ; ++conflicts) {
     // Read linearizably, because `change` may act on the value, and a write based on a stale value would fail.
     const entry = await db.read(key, { session, signal, maxStalenessMs: 0 });
@@ -50,7 +50,7 @@ async function update(db, txn, key, change, { ttlMs, session, signal }) {
     };
     try {
       if (ttlMs === undefined && entry?.ttlMs !== undefined && entry.version) {
-        await replaceKeepingTtl(txn, entry, value, put);
+        await replaceKeepingTtl(sendTxn, entry, value, put);
       } else {
         await put();
       }

@@ -1,11 +1,11 @@
 "use strict";
 // Sessions for Fetch API handlers, which take a Request and return a Response.
 
-const { Cookie, lineOf } = require("./cookie.js");
+const { SessionCookie, formatSetCookie } = require("./cookie.js");
 const { Exchange } = require("./exchange.js");
-const { copyOf, peek } = require("./peek.js");
-const { forOneUser } = require("./response.js");
-const { shared } = require("./shared.js");
+const { copyResponse, peekBody } = require("./peek.js");
+const { makeCacheHeaderPrivate } = require("./response.js");
+const { processWideValue } = require("./shared.js");
 
 /** @typedef {import("./session.js").Session} Session */
 
@@ -13,13 +13,13 @@ const { shared } = require("./shared.js");
  * Each request's sessions by cookie name. Nested wrappers share one session, so that the last to finish does not set an
  * older token.
  */
-const sessions = shared("requestSessions", () => /** @type {WeakMap<object, Map<string, Session>>} */ (new WeakMap()));
+const sessionsByRequest = processWideValue("requestSessions", () => /** @type {WeakMap<object, Map<string, Session>>} */ (new WeakMap()));
 
-/** @param {Cookie} cookie @param {object} request @param {ConstructorParameters<typeof Exchange>[2]} head */
-function exchangeOf(cookie, request, head) {
-  const byName = sessions.get(request) ?? new Map();
+/** @param {SessionCookie} cookie @param {object} request @param {ConstructorParameters<typeof Exchange>[2]} head */
+function makeExchange(cookie, request, head) {
+  const byName = sessionsByRequest.get(request) ?? new Map();
   const exchange = new Exchange(cookie, request, head, byName.get(cookie.name));
-  sessions.set(request, byName.set(cookie.name, exchange.session));
+  sessionsByRequest.set(request, byName.set(cookie.name, exchange.session));
   return exchange;
 }
 
@@ -33,8 +33,8 @@ const isHttps = (request) => request.url.startsWith("https:") || isForwardedHttp
 function addCookies(exchange, headers, lines) {
   for (const line of lines) headers.append("Set-Cookie", line);
   for (const name of exchange.session.wrote ? new Set(["cache-control", ...headers.keys()]) : []) {
-    const [value, own] = [headers.get(name), forOneUser(name, headers.get(name) ?? "")];
-    if (own !== value) headers.set(name, String(own));
+    const [value, privateValue] = [headers.get(name), makeCacheHeaderPrivate(name, headers.get(name) ?? "")];
+    if (privateValue !== value) headers.set(name, String(privateValue));
   }
 }
 
@@ -42,25 +42,25 @@ function addCookies(exchange, headers, lines) {
  * Returns the response with the session cookies added.
  * @param {Exchange} exchange @param {Request} request @param {any} response
  */
-async function finish(exchange, request, response) {
+async function finishResponse(exchange, request, response) {
   const { cookie, session } = exchange;
   const headers = response?.headers;
-  const [type, hasLength] = [headers?.get?.("content-type"), headers?.has?.("content-length")];
-  exchange.contentType = () => type;
+  const [contentType, hasLength] = [headers?.get?.("content-type"), headers?.has?.("content-length")];
+  exchange.contentType = () => contentType;
   const isCopyable = response?.status >= 200; // false for a WebSocket upgrade, which in Bun has no response
   // Avoid inspecting the body of a plain page view, because a server sends a string faster if its stream is untouched.
   const needsPeek = isCopyable && (!exchange.isSafe || session.wrote);
-  const peeked = needsPeek ? await session.run(() => peek(response)) : undefined;
+  const peeked = needsPeek ? await session.run(() => peekBody(response)) : undefined;
   exchange.isBodyOpen = () => (peeked ? !peeked.isFinished : exchange.isSafe && !hasLength);
   const cookieLines = () => headers?.getSetCookie?.() ?? [];
-  const lines = exchange.send(() => isHttps(request), peeked?.isFinished ?? true, cookieLines).map(lineOf);
-  const own = peeked?.copy ?? (lines.length && isCopyable ? copyOf(response, response.body) : response);
+  const lines = exchange.send(() => isHttps(request), peeked?.isFinished ?? true, cookieLines).map(formatSetCookie);
+  const result = peeked?.copy ?? (lines.length && isCopyable ? copyResponse(response, response.body) : response);
   try {
-    if (lines.length) addCookies(exchange, own.headers, lines);
+    if (lines.length) addCookies(exchange, result.headers, lines);
   } catch {
     cookie.warnOfLateWrite(); // the headers of a WebSocket upgrade may be immutable
   }
-  return own;
+  return result;
 }
 
 /** Whether `thrown` comes from SvelteKit's redirect(). @param {any} thrown */
@@ -69,10 +69,10 @@ const isRedirect = (thrown) => thrown?.status >= 300 && thrown.status < 400 && t
 /**
  * Sets the cookies through the framework's event object, if one is among the handler's arguments. The framework can
  * then handle a thrown redirect itself, and keep the application's cookies. Returns whether the cookies were set.
- * @param {Exchange} exchange @param {Request} request @param {any[]} more
+ * @param {Exchange} exchange @param {Request} request @param {any[]} extraArgs
  */
-function setThroughEvent(exchange, request, more) {
-  const jar = more.map((one) => (one?.event ?? one)?.cookies).find((one) => typeof one?.set === "function");
+function setCookiesThroughEvent(exchange, request, extraArgs) {
+  const jar = extraArgs.map((candidate) => (candidate?.event ?? candidate)?.cookies).find((candidate) => typeof candidate?.set === "function");
   if (!jar) return false;
   try {
     const cookies = exchange.send(() => isHttps(request), true);
@@ -87,12 +87,12 @@ function setThroughEvent(exchange, request, more) {
  * Converts a thrown value to a Response, because the server's own error response would lack the token cookie.
  * @param {any} thrown
  */
-function responseTo(thrown) {
+function responseFromThrown(thrown) {
   // Recognize the errors that Next.js's redirect() and notFound() throw.
   const redirect = /^NEXT_REDIRECT;\w+;(.*);(3\d\d);$/s.exec(thrown?.digest);
   if (redirect) return new Response(null, { status: Number(redirect[2]), headers: { Location: redirect[1] } });
-  const refusal = /^NEXT_HTTP_ERROR_FALLBACK;(4\d\d)$/.exec(thrown?.digest);
-  if (refusal) return new Response(null, { status: Number(refusal[1]) });
+  const httpError = /^NEXT_HTTP_ERROR_FALLBACK;(4\d\d)$/.exec(thrown?.digest);
+  if (httpError) return new Response(null, { status: Number(httpError[1]) });
   if (isRedirect(thrown)) return new Response(null, { status: thrown.status, headers: { Location: thrown.location } });
   // Do not expose an Error: its status may come from another service, and its text is not meant for users.
   if (!(thrown instanceof Error) && thrown?.status >= 400 && thrown.status < 600) {
@@ -103,36 +103,36 @@ function responseTo(thrown) {
 }
 
 /**
- * @param {Exchange} exchange @param {(request: any, ...more: any) => unknown} handler
- * @param {Request} request @param {unknown[]} more
+ * @param {Exchange} exchange @param {(request: any, ...extraArgs: any) => unknown} handler
+ * @param {Request} request @param {unknown[]} extraArgs
  */
-async function respond(exchange, handler, request, more) {
+async function runHandler(exchange, handler, request, extraArgs) {
   let response;
   try {
-    response = await exchange.run(() => handler(request, ...more));
+    response = await exchange.run(() => handler(request, ...extraArgs));
   } catch (thrown) {
-    if (thrown instanceof Response) throw await finish(exchange, request, thrown);
+    if (thrown instanceof Response) throw await finishResponse(exchange, request, thrown);
     if (exchange.outerSetsCookie || !(exchange.session.wrote || exchange.writesInFlight().length)) {
       exchange.coveredUntil = -Infinity;
       throw thrown;
     }
-    if (isRedirect(thrown) && setThroughEvent(exchange, request, more)) throw thrown;
-    response = responseTo(thrown);
+    if (isRedirect(thrown) && setCookiesThroughEvent(exchange, request, extraArgs)) throw thrown;
+    response = responseFromThrown(thrown);
   }
-  return finish(exchange, request, response);
+  return finishResponse(exchange, request, response);
 }
 
-/** @param {(request: any, ...more: any) => unknown} handler @param {import("../web.js").CookieOptions} options */
+/** @param {(request: any, ...extraArgs: any) => unknown} handler @param {import("../web.js").CookieOptions} options */
 function withSession(handler, options) {
   if (typeof handler !== "function") throw new TypeError("call withSession(handler, { secret })");
-  const cookie = new Cookie(options);
-  /** @param {Request} request @param {unknown[]} more */
-  return async (request, ...more) => {
+  const cookie = new SessionCookie(options);
+  /** @param {Request} request @param {unknown[]} extraArgs */
+  return async (request, ...extraArgs) => {
     if (typeof request?.headers?.get !== "function") throw new TypeError("the first argument must be a Request");
     const { headers, method } = request;
     const head = { cookies: headers.get("cookie"), method, upgrade: headers.get("upgrade") };
-    return respond(exchangeOf(cookie, request, head), handler, request, more);
+    return runHandler(makeExchange(cookie, request, head), handler, request, extraArgs);
   };
 }
 
-module.exports = { exchangeOf, isForwardedHttps, respond, withSession };
+module.exports = { makeExchange, isForwardedHttps, runHandler, withSession };

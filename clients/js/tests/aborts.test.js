@@ -5,7 +5,7 @@ const assert = require("node:assert/strict");
 const { test } = require("node:test");
 const { Session, Unavailable } = require("../index.js");
 const { Caller } = require("../lib/caller.js");
-const { Queue, fixture, monotonicClock, never, nodes, problem, times } = require("./support.js");
+const { Queue, fixture, monotonicClock, never, nodes, problemResponse, times } = require("./support.js");
 
 /** Returns a client whose first endpoint hangs, and a function that aborts `count` calls after `ms`. */
 async function hanging(t) {
@@ -67,7 +67,7 @@ test("a write that waits for another write's client id keeps its own deadline", 
 
 test("writes that wait for a client id share its refusal", async (t) => {
   const { through, proxy, key } = await fixture(t);
-  proxy.meddle = () => problem(403, 10, "access_denied");
+  proxy.meddle = () => problemResponse(403, 10, "access_denied");
   await Promise.all(times(50, () => assert.rejects(through.put(key, 1), { reason: "access_denied" })));
   assert.equal(proxy.seen.length, 1);
 });
@@ -81,7 +81,7 @@ test("a later write gets a client id after an earlier write has timed out", asyn
   move(50_000);
   const later = through.put(key, 1);
   move(50_000);
-  answer(problem(503, 11));
+  answer(problemResponse(503, 11));
   assert.equal((await later).value, 1);
   await earlier;
 });

@@ -8,13 +8,13 @@ const { rateLimit } = require("express-rate-limit");
 const { middleware, rateLimitStore } = require("../express.js");
 const { Session } = require("../index.js");
 const { openFeatureProvider } = require("../openfeature.js");
-const { HOUR, Queue, all, fixture, listen, never, nodes, problem, send, times, withoutOpenFeature } =
+const { HOUR_MS, Queue, collect, fixture, listen, never, nodes, problemResponse, send, times, openFeatureSkipReason } =
   require("./support.js");
 
 /** Returns a function that sends a request, and the limiter. */
 async function site(t, db, prefix, options) {
   const limiter = rateLimit({
-    windowMs: HOUR, limit: 5, keyGenerator: (req) => req.query.user, store: rateLimitStore(db, { prefix }), ...options,
+    windowMs: HOUR_MS, limit: 5, keyGenerator: (req) => req.query.user, store: rateLimitStore(db, { prefix }), ...options,
   });
   const app = express().use(middleware({ secret: "s" }), limiter, (req, res) => res.sendStatus(+req.query.status));
   const endpoint = await listen(t, app);
@@ -32,7 +32,7 @@ test("web servers share a limit, at one transaction for each hit", async (t) => 
   assert.ok(Math.abs((await one("ada")).headers["retry-after"] - 3600) < 600);
   assert.equal((await one("bob")).status, 200);
   const { totalHits, resetTime } = await limiter.getKey("ada");
-  assert.ok(totalHits === 13 && Math.abs(resetTime - Date.now() - HOUR) < HOUR / 6);
+  assert.ok(totalHits === 13 && Math.abs(resetTime - Date.now() - HOUR_MS) < HOUR_MS / 6);
   await limiter.resetKey("ada");
   assert.deepEqual([await limiter.getKey("ada"), (await other("ada")).status], [undefined, 200]);
   assert.equal(errors.mock.callCount(), 0); // the package reports what is wrong with a store
@@ -45,13 +45,13 @@ test("a window ends, and a request that does not count is taken back", async (t)
   await (await site(t, db, prefix, { windowMs: 1 }))[0]("ada");
   assert.deepEqual([(await changes.next()).value.kind, (await changes.next()).value.kind], ["write", "expire"]);
   await (await site(t, db, prefix, { skipFailedRequests: true }))[0]("ada", 500);
-  assert.deepEqual((await all(changes, 2)).map(({ value }) => value), [1, 0]);
+  assert.deepEqual((await collect(changes, 2)).map(({ value }) => value), [1, 0]);
 });
 
 test("a decrement leaves no counter below 0 or without a lifetime, and resetAll keeps to its prefix", async (t) => {
   const { db, through, proxy, prefix, key } = await fixture(t);
   const store = rateLimitStore(through, { prefix: `${prefix}limits/` });
-  store.init({ windowMs: HOUR });
+  store.init({ windowMs: HOUR_MS });
   await store.decrement("ada");
   assert.equal(await db.count(prefix), 0);
   await store.increment("ada");
@@ -61,29 +61,29 @@ test("a decrement leaves no counter below 0 or without a lifetime, and resetAll 
   assert.ok(value === 0 && ttlMs > 0);
   await db.put(key, 1);
   await store.resetAll();
-  assert.deepEqual((await all(db.scan(prefix))).map((entry) => entry.key), [key]);
+  assert.deepEqual((await collect(db.scan(prefix))).map((entry) => entry.key), [key]);
   assert.throws(() => rateLimitStore(db, { prefix: "" }), RangeError);
 });
 
 test("later hits move neither a window's expiry nor its resetTime", async (t) => {
   const { db, prefix } = await fixture(t);
   const store = rateLimitStore(db, { prefix });
-  store.init({ windowMs: 3 * HOUR });
-  await db.put(`${store.prefix}ada`, 1, { ttlMs: HOUR });
+  store.init({ windowMs: 3 * HOUR_MS });
+  await db.put(`${store.prefix}ada`, 1, { ttlMs: HOUR_MS });
   let now = Date.now();
   t.mock.method(Date, "now", () => now);
   const { resetTime } = await store.increment("ada");
   now += 900;
   assert.deepEqual([await store.increment("ada"), await store.get("ada")],
     times(2, () => ({ totalHits: 3, resetTime })));
-  assert.ok((await db.read(`${store.prefix}ada`)).ttlMs < 2 * HOUR);
+  assert.ok((await db.read(`${store.prefix}ada`)).ttlMs < 2 * HOUR_MS);
 });
 
 test("a hit is not taken back from the next window, which another web server has begun", async (t) => {
   const { db, prefix } = await fixture(t);
   const store = rateLimitStore(db, { prefix });
   await store.increment("ada");
-  await db.put(`${store.prefix}ada`, 3, { ttlMs: HOUR });
+  await db.put(`${store.prefix}ada`, 3, { ttlMs: HOUR_MS });
   await store.decrement("ada");
   assert.equal(await db.get(`${store.prefix}ada`), 3);
 });
@@ -92,7 +92,7 @@ test("a limiter with a short window leaves the counts of one with a long window 
   const { db, prefix } = await fixture(t);
   const [pages, logins] = times(2, () => rateLimitStore(db, { prefix }));
   pages.init({ windowMs: 1 });
-  logins.init({ windowMs: HOUR });
+  logins.init({ windowMs: HOUR_MS });
   await pages.increment("ada");
   assert.equal((await logins.increment("ada")).totalHits, 1);
   await Promise.all([pages.resetKey("ada"), pages.resetAll()]);
@@ -104,7 +104,7 @@ test("a failure is a warning if it concerns a hit that is taken back, or a reset
   const [store, warnings] = [rateLimitStore(through, { prefix }), new Queue()];
   t.mock.method(process, "emitWarning", (text) => warnings.put(text));
   await store.increment("ada");
-  proxy.meddle = () => problem(403, 10, "access_denied");
+  proxy.meddle = () => problemResponse(403, 10, "access_denied");
   await store.decrement("ada");
   assert.match(await warnings.get(), /not taken back/);
   store.resetKey("ada");
@@ -119,11 +119,11 @@ async function flagsOf(t, mirror) {
   return OpenFeature.getClient(mirror.prefix);
 }
 
-test("OpenFeature gets flags of each type from memory", { skip: withoutOpenFeature }, async (t) => {
+test("OpenFeature gets flags of each type from memory", { skip: openFeatureSkipReason }, async (t) => {
   const { db, prefix } = await fixture(t);
   const values = { Boolean: false, String: "blue", Number: 0.5, Object: { a: [1] } };
   await db.txn(Object.entries({ ...values, null: null }).map(([name, value]) => ["w", prefix + name, value]));
-  const mirror = db.mirror(prefix, { assumeNew: true, maxStalenessMs: HOUR });
+  const mirror = db.mirror(prefix, { assumeNew: true, maxStalenessMs: HOUR_MS });
   const flags = await flagsOf(t, mirror);
   for (const type of Object.keys(values)) {
     for (const flag of [...Object.keys(values), "null", "missing"]) {
@@ -135,9 +135,9 @@ test("OpenFeature gets flags of each type from memory", { skip: withoutOpenFeatu
   assert.equal(mirror.misses, 0);
 });
 
-test("OpenFeature shows a user's change, and an error gives the default", { skip: withoutOpenFeature }, async (t) => {
+test("OpenFeature shows a user's change, and an error gives the default", { skip: openFeatureSkipReason }, async (t) => {
   const { db, through, proxy, prefix, key } = await fixture(t);
-  const flags = await flagsOf(t, through.mirror(prefix, { maxStalenessMs: HOUR }));
+  const flags = await flagsOf(t, through.mirror(prefix, { maxStalenessMs: HOUR_MS }));
   proxy.meddle = (request) => (request.url.startsWith("/v1/changes") ? new Promise(() => {}) : request.forward());
   await new Session().run(async () => {
     for (const value of [1, 2, 3]) {
@@ -145,12 +145,12 @@ test("OpenFeature shows a user's change, and an error gives the default", { skip
       assert.equal(await flags.getNumberValue("key", 0), value);
     }
   });
-  proxy.meddle = () => problem(401, 10, "access_denied");
+  proxy.meddle = () => problemResponse(401, 10, "access_denied");
   const { value, errorCode } = await flags.getNumberDetails("key", 0);
   assert.deepEqual([value, errorCode], [0, "GENERAL"]);
 });
 
-test("OpenFeature gets flags in an outage, marked as stale", { skip: withoutOpenFeature }, async (t) => {
+test("OpenFeature gets flags in an outage, marked as stale", { skip: openFeatureSkipReason }, async (t) => {
   const { db, through, proxy, prefix, key } = await fixture(t);
   await db.put(key, true);
   const flags = await flagsOf(t, through.mirror(prefix, { assumeNew: true, staleIfErrorMs: "any" }));
@@ -163,7 +163,7 @@ test("OpenFeature gets flags in an outage, marked as stale", { skip: withoutOpen
   assert.deepEqual([details.value, details.reason], [true, "STALE"]);
 });
 
-test("OpenFeature's status follows an outage, also after a failed start", { skip: withoutOpenFeature }, async (t) => {
+test("OpenFeature's status follows an outage, also after a failed start", { skip: openFeatureSkipReason }, async (t) => {
   const { OpenFeature } = require("@openfeature/server-sdk");
   const { through, proxy, prefix } = await fixture(t);
   t.after(() => OpenFeature.clearProviders());
@@ -175,7 +175,7 @@ test("OpenFeature's status follows an outage, also after a failed start", { skip
   const reach = (status) => Promise.all(["ERROR", "STALE"].map((domain) =>
     new Promise((resolve) => OpenFeature.getClient(domain).addHandler(`PROVIDER_${status ?? domain}`, resolve))));
   await reach("READY");
-  proxy.meddle = () => problem(503, 11);
+  proxy.meddle = () => problemResponse(503, 11);
   await reach();
   proxy.script("GET");
   await reach("READY");

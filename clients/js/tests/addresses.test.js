@@ -13,11 +13,11 @@ const { tmpdir } = require("node:os");
 const { test } = require("node:test");
 const { setTimeout: sleep } = require("node:timers/promises");
 const { Client } = require("../index.js");
-const { lookUp } = require("../lib/lookups.js");
+const { queueLookup } = require("../lib/lookups.js");
 const { Tries } = require("../lib/tries.js");
-const { CUT, Queue, never, problem, virtualTime } = require("./support.js");
+const { CUT_CONNECTION, Queue, never, problemResponse, virtualTime } = require("./support.js");
 
-const BUSY = problem(503, 11);
+const BUSY = problemResponse(503, 11);
 const BODIES = { GET: "1", PUT: '{"commit_index": 2}', POST: '{"client": 1, "key": "00"}' };
 const served = ({ method }) => ({ status: 200, body: BODIES[method] });
 const overIpv6 = ({ address }) => ({ address: `::ffff:${address}`, family: 6 });
@@ -35,7 +35,7 @@ async function world(t, count) {
       node.seen.push(request);
       node.calls += request.url !== "/readyz";
       const answer = await node.answer(request);
-      if (answer === CUT) request.socket.destroy();
+      if (answer === CUT_CONNECTION) request.socket.destroy();
       else response.writeHead(answer.status, answer.headers).end(answer.body);
     }).on("connection", (socket) => (++node.open, socket.on("close", () => --node.open)));
     server.keepAliveTimeout = 0;
@@ -79,7 +79,7 @@ test("with the nearest route, a client picks the ready node among a DNS name's a
 test("with the ordered route, a client stays at a working address and sends no probes", async (t) => {
   const all = await world(t, 3);
   const [broken, working, later] = all.nodes;
-  [all.found, broken.answer] = [[broken, working], () => CUT];
+  [all.found, broken.answer] = [[broken, working], () => CUT_CONNECTION];
   await all.readsUntil(all.client("ordered", later), () => all.lookups > 3, 20_000);
   assert.deepEqual([broken.seen.length, later.seen.length, working.calls], [1, 0, working.seen.length]);
 });
@@ -102,7 +102,7 @@ test("a failed request triggers a new DNS lookup", async (t) => {
   const [[old, added], db] = [all.nodes, all.client("ordered")];
   all.found = [old];
   await db.put("k", 1);
-  [all.found, old.answer] = [[added], () => CUT];
+  [all.found, old.answer] = [[added], () => CUT_CONNECTION];
   await db.put("k", 2);
 });
 
@@ -129,7 +129,7 @@ test("the DNS name is looked up again before a closed connection is replaced", a
 test("a reply from an unrelated server triggers a new DNS lookup", async (t) => {
   const all = await world(t, 2);
   const [old, added] = all.nodes;
-  for (const answer of [problem(401, 10, "access_denied"), { status: 400, body: "a page" }]) {
+  for (const answer of [problemResponse(401, 10, "access_denied"), { status: 400, body: "a page" }]) {
     const db = all.client("ordered");
     [all.found, old.answer] = [[old], served];
     await db.get("k");
@@ -145,7 +145,7 @@ test("a token from another cluster triggers a new DNS lookup", async (t) => {
   const [[old, added], db] = [all.nodes, all.client("ordered")];
   all.found = [old];
   await db.get("k");
-  [all.found, old.answer] = [[added], () => problem(409, 22, "token_other_cluster")];
+  [all.found, old.answer] = [[added], () => problemResponse(409, 22, "token_other_cluster")];
   all.skippedMs += 2000;
   await assert.rejects(db.get("k"), { reason: "token_other_cluster" });
   await db.get("k").catch(() => {}); // this call starts the lookup
@@ -169,14 +169,14 @@ test("the client tries a third address if the IPv6 address fails and the first I
   const { wait } = Tries.prototype;
   t.mock.method(Tries.prototype, "wait", async function (until) {
     await wait.call(this, until);
-    while (this.open.some((one) => one.dial.isConnecting && !one.result)) await sleep(1);
+    while (this.pending.some((one) => one.dial.isConnecting && !one.result)) await sleep(1);
   });
   await all.client("ordered").get("k");
   assert.deepEqual([hung.calls, working.calls], [1, 1]);
 });
 
 for (const [how, answer, count, route] of [
-  ["closes the connection", () => CUT, 1, "ordered"], ["hangs", never, 1, "nearest"],
+  ["closes the connection", () => CUT_CONNECTION, 1, "ordered"], ["hangs", never, 1, "nearest"],
   ["cannot serve", () => BUSY, 3, "ordered"],
 ]) {
   test(`the client changes to IPv4 if each IPv6 address ${how}`, async (t) => {
@@ -194,11 +194,11 @@ for (const [how, answer, count, route] of [
 test("a call succeeds if an address works for the last three of its ten seconds", async (t) => {
   const all = await world(t, 2);
   const [[ipv6, ipv4], hung, { mock }] = [all.nodes, new Set(), t.mock.method(Tries.prototype, "start")];
-  const openTries = () => mock.calls.at(-1).this.open;
+  const openTries = () => mock.calls.at(-1).this.pending;
   all.found = [overIpv6(ipv6), ipv4];
   performance.now.mock.restore();
   virtualTime(t, { hangs: () => openTries().every((one) => hung.has(one)) });
-  const faults = { closes: () => CUT, isBusy: () => BUSY, hangs: () => (hung.add(openTries().at(-1)), never()) };
+  const faults = { closes: () => CUT_CONNECTION, isBusy: () => BUSY, hangs: () => (hung.add(openTries().at(-1)), never()) };
   for (const passing of Object.values(faults)) {
     for (const lasting of Object.values(faults)) {
       for (const [working, broken] of [[ipv6, ipv4], [ipv4, ipv6]]) {
@@ -217,7 +217,7 @@ test("two concurrent failures do not lead back to the failed IP family", async (
   const all = await world(t, 2);
   const [[broken, working], db, second] = [all.nodes, all.client("ordered"), new Queue()];
   all.found = [overIpv6(broken), working];
-  broken.answer = async () => (await (broken.calls === 1 ? second.get() : second.put()), CUT);
+  broken.answer = async () => (await (broken.calls === 1 ? second.get() : second.put()), CUT_CONNECTION);
   await Promise.all([db.get("k"), db.put("k", 1)]);
   assert.equal(broken.calls, 2);
 });
@@ -274,7 +274,7 @@ test("a stale reply makes the client switch to an endpoint with fresh data", asy
 test("no write goes to another cluster, even if that cluster was down at first", async (t) => {
   const { nodes: [foreign, ...ours], client, readsUntil } = await world(t, 3);
   const [db, { mock }] = [client("nearest"), t.mock.method(process, "emitWarning", () => {})];
-  foreign.answer = () => CUT;
+  foreign.answer = () => CUT_CONNECTION;
   for (const node of ours) node.answer = naming("a");
   await readsUntil(db, () => ours.every((node) => node.seen.length));
   await db.put("k", 1);
@@ -293,14 +293,14 @@ test("a read goes to the next endpoint if the first endpoint has no access to th
   all.found = [narrow];
   const db = all.client("ordered", wide);
   await db.get("k");
-  narrow.answer = () => problem(403, 10, "access_denied", "none", "the key is outside the prefixes");
+  narrow.answer = () => problemResponse(403, 10, "access_denied", "none", "the key is outside the prefixes");
   await db.get("k");
   assert.equal(wide.calls, 1);
 });
 
 test("calls succeed despite an endpoint that refuses the host name", async (t) => {
   const { nodes: [refusing], client } = await world(t, 2);
-  refusing.answer = () => problem(421, 10);
+  refusing.answer = () => problemResponse(421, 10);
   await client("ordered").put("k", 1);
 });
 
@@ -308,8 +308,8 @@ test("a timeout names each earlier refusal once", async (t) => {
   const all = await world(t, 1);
   const [[node], db] = [all.nodes, new Client(all.name)];
   t.after(() => db.close());
-  const full = problem(503, 11, "disk_full", "none", "disk full");
-  const refusals = [full, full, problem(503, 11, "no_leader", "none", "no leader")];
+  const full = problemResponse(503, 11, "disk_full", "none", "disk full");
+  const refusals = [full, full, problemResponse(503, 11, "no_leader", "none", "no leader")];
   const runOutOfTime = () => ((all.skippedMs += 60_000), never());
   node.answer = (one) => (one.method === "PUT" ? refusals.shift() ?? runOutOfTime() : served(one));
   await assert.rejects(db.put("k", 1), {
@@ -330,7 +330,7 @@ test("an unknown outcome quotes the causes of refusals, but not their advice", a
     ["n1 has as many connections as it accepts (5)", ": ask another node, or try later"],
     ["the token is unknown", " (an earlier try under the same id may have happened: send it again)"],
   ];
-  const refusals = texts.map((parts, i) => problem(503, 11, `reason_${i}`, "none", parts.join("")));
+  const refusals = texts.map((parts, i) => problemResponse(503, 11, `reason_${i}`, "none", parts.join("")));
   refusals.unshift({ status: 502 }); // after which the write may have taken effect
   const refuse = () => ((all.skippedMs += refusals.length === 1 ? 60_000 : 0), refusals.shift());
   node.answer = (one) => (one.method === "PUT" ? refuse() : served(one));
@@ -345,7 +345,7 @@ test("a queued dns.lookup starts early if a call is waiting for it or a direct D
   t.mock.method(dns.promises.Resolver.prototype, "resolve4", async (host) => assert.equal(host, "answered"));
   const alive = setInterval(() => {}, 1000);
   t.after(() => clearInterval(alive));
-  const lookups = ["silent", "waiting", "answered", "urgent"].map((host) => lookUp(host));
+  const lookups = ["silent", "waiting", "answered", "urgent"].map((host) => queueLookup(host));
   lookups[3].start();
   for (let i = 0; i < 3; ++i) await asked.get();
   assert.deepEqual(begun, ["silent", "urgent", "answered"]);

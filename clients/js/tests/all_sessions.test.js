@@ -7,9 +7,9 @@ const { test } = require("node:test");
 const { promisify } = require("node:util");
 const session = require("express-session");
 const { sessionStore } = require("../express.js");
-const { run } = require("./manual.js");
-const { clock, site } = require("./site.js");
-const { Queue, fixture, problem, times } = require("./support.js");
+const { runExample } = require("./manual.js");
+const { mockDateNow, startSite } = require("./site.js");
+const { Queue, fixture, problemResponse, times } = require("./support.js");
 
 const call = (store, method, ...all) => promisify(store[method]).call(store, ...all);
 
@@ -36,12 +36,12 @@ test("all() omits expired sessions", async (t) => {
   const { db, prefix } = await fixture(t);
   const store = sessionStore(session, db, { prefix, ttlMs: 1_000_000 });
   await call(store, "set", "id", { cookie: {} });
-  clock(t)(1001);
+  mockDateNow(t)(1001);
   assert.deepEqual(await call(store, "all"), []);
 });
 
 test("a request in flight does not undo clear()", async (t) => {
-  const { app, visit, park } = await site(t);
+  const { app, visit, park } = await startSite(t);
   app.get("/clear", (req, res) => req.sessionStore.clear(() => res.end()));
   await visit("/login");
   const slow = await park();
@@ -67,8 +67,8 @@ test("a listed id ends its session, but is no login", async (t) => {
 });
 
 test("the manual's logout everywhere spares the present browser", async (t) => {
-  const { app, visit, cookies, db, prefix, stored } = await site(t);
-  await run("/logout-others", { app, store: sessionStore(session, db, { prefix }) });
+  const { app, visit, cookies, db, prefix, stored } = await startSite(t);
+  await runExample("/logout-others", { app, store: sessionStore(session, db, { prefix }) });
   for (let browsers = 0; browsers < 3; ++browsers) {
     delete cookies["connect.sid"];
     await visit("/login");
@@ -81,7 +81,7 @@ test("a failure rejects a call that is awaited, and is only a warning if nobody 
   const { through, proxy, prefix } = await fixture(t);
   const [store, warnings] = [sessionStore(session, through, { prefix }), new Queue()];
   const { mock } = t.mock.method(process, "emitWarning", (text) => warnings.put(text));
-  proxy.meddle = () => problem(403, 10, "access_denied");
+  proxy.meddle = () => problemResponse(403, 10, "access_denied");
   for (const [method, ...all] of [
     ["get", "id"], ["set", "id", { cookie: {} }], ["touch", "id", { cookie: {} }], ["destroy", "id"], ["length"],
     ["all"], ["ids"], ["clear"],

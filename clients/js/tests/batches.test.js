@@ -5,7 +5,7 @@ const assert = require("node:assert/strict");
 const { test } = require("node:test");
 const { MayHaveHappened, Session, currentSession } = require("../index.js");
 const {
-  CUT, HOUR, Queue, bare, control, fixture, foreignToken, indexOf, monotonicClock, never, nodes, problem, send, then,
+  CUT_CONNECTION, HOUR_MS, Queue, proxyErrorPage, controlNodes, fixture, otherClusterToken, tokenIndexOf, monotonicClock, never, nodes, problemResponse, send, forwardThenAnswer,
   times,
 } = require("./support.js");
 
@@ -22,16 +22,16 @@ async function begin(t, count = 3) {
     await all.db.put(key, i, { session });
     tokens.push(session.token);
   }
-  await control("settle");
+  await controlNodes("settle");
   return { ...all, keys, tokens };
 }
 
 test("a batch gives each read the result of a single one", async (t) => {
   const { db, through, proxy, prefix } = await fixture(t);
   const values = [null, { items: [1], stale: true }, 2n ** 70n, "🌊"];
-  for (const [i, value] of values.entries()) await db.put(prefix + i, value, { ttlMs: i ? undefined : HOUR });
+  for (const [i, value] of values.entries()) await db.put(prefix + i, value, { ttlMs: i ? undefined : HOUR_MS });
   const keys = [0, 1, 1, 2, 3, 4].map((i) => prefix + i);
-  const comparable = (entry) => entry && { ...entry, ttlMs: entry.ttlMs && Math.round(entry.ttlMs / HOUR) };
+  const comparable = (entry) => entry && { ...entry, ttlMs: entry.ttlMs && Math.round(entry.ttlMs / HOUR_MS) };
   const alone = [];
   for (const key of keys) alone.push(comparable(await through.read(key)));
   assert.deepEqual(routesOf(proxy), times(6, () => "key"));
@@ -48,7 +48,7 @@ test("users with different tokens share a batch, and continue with its token", a
     const sessions = tokens.map((token) => new Session(token));
     assert.deepEqual(await Promise.all(sessions.map((one, i) => one.run(() => through.get(keys[i])))), [0, 1, 2]);
     assert.deepEqual([proxy.headers("POST", "tidemark-session"), routesOf(proxy)], [[sent], ["batch"]]);
-    assert.ok(sessions.every(({ token, wrote }) => indexOf(token) >= indexOf(tokens[2]) && !wrote));
+    assert.ok(sessions.every(({ token, wrote }) => tokenIndexOf(token) >= tokenIndexOf(tokens[2]) && !wrote));
   }
 });
 
@@ -66,13 +66,13 @@ test("reads with different demands do not share one", async (t) => {
 
 test("a follower that lacks a write answers the others, and never its writer", async (t) => {
   const { db, through, client, proxy, keys: [key], tokens: [old] } = await begin(t, 1);
-  const lateClient = () => client([...nodes.endpoints].reverse(), { maxStalenessMs: HOUR, timeoutMs: 10_000 });
+  const lateClient = () => client([...nodes.endpoints].reverse(), { maxStalenessMs: HOUR_MS, timeoutMs: 10_000 });
   const [warm, cold, writer, unsure] = [lateClient(), lateClient(), new Session(), new Session(old)];
   await warm.get(key, inSession("new"));
-  await control("hold");
-  t.after(() => control("release"));
+  await controlNodes("hold");
+  t.after(() => controlNodes("release"));
   await db.put(key, "new", { session: writer });
-  proxy.script("PUT", then(CUT), problem(401, 10, "access_denied"));
+  proxy.script("PUT", forwardThenAnswer(CUT_CONNECTION), problemResponse(401, 10, "access_denied"));
   await assert.rejects(through.put(key, "new", { session: unsure }), MayHaveHappened);
   await Promise.all([warm, cold].map(async (late) => {
     const hows = [...[old, old, writer.token, writer.token, undefined, undefined].map(inSession), { session: unsure }];
@@ -83,7 +83,7 @@ test("a follower that lacks a write answers the others, and never its writer", a
 test("a bad token fails only its own read", async (t) => {
   const { client, keys, tokens } = await begin(t);
   const future = tokens[0].replace(/:\d+/, ":999999999");
-  const bad = [await foreignToken(), future, tokens[0].replace(/\w{8}$/, "0badf00d")];
+  const bad = [await otherClusterToken(), future, tokens[0].replace(/\w{8}$/, "0badf00d")];
   const db = client(nodes.endpoints);
   for (let round = 0; round < 2; ++round) { // in the second, the client knows the cluster's line
     const reads = [...tokens, ...bad, ...bad].map((token, i) => db.get(keys[i % 3], inSession(token)));
@@ -106,7 +106,7 @@ test("a larger index of another history covers no session", async (t) => {
 
 test("tokens of an earlier term share a batch", async (t) => {
   const { through, proxy, keys, tokens } = await begin(t);
-  await control("next_term");
+  await controlNodes("next_term");
   await through.get(keys[0]);
   const sessions = tokens.map((token) => new Session(token));
   assert.deepEqual(await Promise.all(sessions.map((session, i) => through.get(keys[i], { session }))), [0, 1, 2]);
@@ -117,33 +117,33 @@ test("once each token has been seen, the users of many terms share one batch", a
   const { db, through, proxy, prefix } = await fixture(t);
   const tokens = [];
   for (let user = 0; user < 16; ++user) {
-    if (user % 2) await control("next_term");
+    if (user % 2) await controlNodes("next_term");
     const session = new Session();
     await db.put(prefix + user, user, { session });
     tokens.push(session.token);
   }
-  await control("next_term");
+  await controlNodes("next_term");
   const readAll = () => Promise.all(tokens.map((token, user) => through.get(prefix + user, inSession(token))));
   assert.deepEqual(await readAll(), times(16, (user) => user));
   routesOf(proxy);
   assert.deepEqual([await readAll(), routesOf(proxy)], [times(16, (user) => user), ["batch"]]);
-  const beyond = tokens[0].replace(/:\d+/, `:${indexOf(tokens[15])}`); // that term did not get so far
+  const beyond = tokens[0].replace(/:\d+/, `:${tokenIndexOf(tokens[15])}`); // that term did not get so far
   const reads = [tokens[0], tokens[3], beyond].map((token) => through.get(`${prefix}0`, inSession(token)));
   assert.deepEqual(await outcomesOf(reads), [0, 0, "token_lost_history"]);
 });
 
 test("a token that a restore has lost is refused, although earlier batches have served it", async (t) => {
   const { db, through, proxy, key, tokens: [kept] } = await begin(t, 1);
-  await control("back_up");
+  await controlNodes("back_up");
   const session = new Session();
   await db.put(key, "lost", { session });
-  await control("next_term");
+  await controlNodes("next_term");
   const readAll = () => outcomesOf([kept, kept, session.token, session.token].map((token) =>
     through.get(key, inSession(token))));
   await readAll();
   routesOf(proxy);
   assert.deepEqual([await readAll(), routesOf(proxy)], [times(4, () => "lost"), ["batch"]]);
-  const { body: restored } = await control("restore");
+  const { body: restored } = await controlNodes("restore");
   proxy.meddle = (request) => send(restored, request);
   for (let round = 0; round < 3; ++round) {
     const [one, other, ...refused] = await readAll();
@@ -160,10 +160,10 @@ test("values that no answer can hold are read alone, and so is a key that is too
 });
 
 for (const [who, answer, pauses] of [
-  ["a cluster below level 3", problem(503, 11, "level_too_low"), true],
-  ["a proxy that allows no POST", bare(405), true],
-  ["a node that forbids one of the keys", problem(403, 10, "access_denied"), false],
-  ["a follower that is behind", problem(503, 11, "behind"), false],
+  ["a cluster below level 3", problemResponse(503, 11, "level_too_low"), true],
+  ["a proxy that allows no POST", proxyErrorPage(405), true],
+  ["a node that forbids one of the keys", problemResponse(403, 10, "access_denied"), false],
+  ["a follower that is behind", problemResponse(503, 11, "behind"), false],
 ]) {
   test(`reads are sent alone, to the same endpoint, if ${who} refuses the batch`, async (t) => {
     const { client, proxy, keys } = await begin(t, 2);
@@ -180,7 +180,7 @@ for (const [who, answer, pauses] of [
 test("the time of a batch counts towards the timeout of its reads", async (t) => {
   const { through, proxy, key } = await fixture(t);
   const skip = monotonicClock(t);
-  proxy.script("POST", () => (skip(HOUR), bare(502)));
+  proxy.script("POST", () => (skip(HOUR_MS), proxyErrorPage(502)));
   const errors = await Promise.all(times(2, () => through.get(key).catch(String)));
   assert.ok(errors.every((error) => /^Unavailable.*502/.test(error)), String(errors));
   assert.deepEqual(routesOf(proxy), ["batch"]);

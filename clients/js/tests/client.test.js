@@ -7,9 +7,9 @@ const { readFileSync } = require("node:fs");
 const { test } = require("node:test");
 const { promisify } = require("node:util");
 const { Client, ConditionFailed, HistoryLost, NoEffect, Session, currentSession } = require("../index.js");
-const { HOUR, Queue, all, control, fixture, foreignToken, nodes, send } = require("./support.js");
+const { HOUR_MS, Queue, collect, controlNodes, fixture, otherClusterToken, nodes, send } = require("./support.js");
 
-const valuesOf = async (iterable, most) => (await all(iterable, most)).map((one) => one.value);
+const valuesOf = async (iterable, most) => (await collect(iterable, most)).map((one) => one.value);
 
 test("keys and values come back as they are", async (t) => {
   const { db } = await fixture(t);
@@ -67,14 +67,14 @@ test("conditions", async (t) => {
   await assert.rejects(db.delete(key, { ifVersion: first.version }), ConditionFailed);
   await assert.rejects(db.txn([["if_index", key, first.modIndex]]), ConditionFailed);
   await db.txn([["if_index", key, second.modIndex], ["w", key, 3]]);
-  assert.equal(await db.delete(key, { ifVersion: (await all(db.scan(prefix)))[0].version }), true);
+  assert.equal(await db.delete(key, { ifVersion: (await collect(db.scan(prefix)))[0].version }), true);
 });
 
 test("of two writers that have read the same, one wins, also if the key was missing", async (t) => {
   const { db, key } = await fixture(t);
   for (const value of [1, 2]) {
     const entry = await db.read(key);
-    assert.equal((await db.compareAndSet(key, entry, value, { ttlMs: HOUR })).value, value);
+    assert.equal((await db.compareAndSet(key, entry, value, { ttlMs: HOUR_MS })).value, value);
     await assert.rejects(db.compareAndSet(key, entry, "lost"), ConditionFailed);
     await assert.rejects(db.compareAndDelete(key, entry), ConditionFailed);
   }
@@ -151,7 +151,7 @@ test("close() ends changes, whatever they are doing", async (t) => {
   await Promise.all([idle.ready, amid.ready, waiting.ready]);
   await db.txn([["w", key, 1], ["w", prefix, 2]]);
   await amid.next();
-  const [asked, unreachable] = [new Queue(), client(nodes.dead, { timeoutMs: HOUR })];
+  const [asked, unreachable] = [new Queue(), client(nodes.dead, { timeoutMs: HOUR_MS })];
   proxy.meddle = () => new Promise(() => asked.put());
   const pending = [waiting.next(), through.changes(prefix).next(), unreachable.changes(prefix).next()];
   await Promise.all([asked.get(), asked.get()]);
@@ -182,7 +182,7 @@ test("scans go over pages", async (t) => {
   assert.deepEqual(await valuesOf(db.scan(prefix, { after: keys[2] })), [3, 4]);
   assert.deepEqual(await valuesOf(db.scan(prefix, { keysOnly: true, limit: 1 })), [undefined]);
   assert.equal(await db.count(prefix), 5);
-  await assert.rejects(all(db.scan("", { start: "b", end: "a" })), NoEffect);
+  await assert.rejects(collect(db.scan("", { start: "b", end: "a" })), NoEffect);
 });
 
 test("changes from a scan include what was written between its pages", async (t) => {
@@ -191,7 +191,7 @@ test("changes from a scan include what was written between its pages", async (t)
   const scan = db.scan(prefix, { pageSize: 1 });
   await scan.next();
   await db.put(`${prefix}a`, 2);
-  await all(scan);
+  await collect(scan);
   await db.put(`${prefix}b`, 3);
   const changes = db.changes(prefix, { since: scan.since });
   assert.deepEqual(await valuesOf(changes, 1), [2]);
@@ -202,16 +202,16 @@ test("changes follow a scan, and can be resumed and aborted", async (t) => {
   const { db, prefix } = await fixture(t);
   const [a, b, stop] = [`${prefix}a`, `${prefix}b`, new AbortController()];
   const [scan, fromNow] = [db.scan(prefix), db.changes(undefined, { key: a, signal: stop.signal })];
-  await Promise.all([all(scan), fromNow.ready]);
+  await Promise.all([collect(scan), fromNow.ready]);
   await db.txn([["w", a, null], ["w", b, 2]]);
   await db.delete(a);
   await db.put(b, 3, { ttlMs: 50 });
-  const seen = await all(db.changes(prefix, { since: scan.since }), 5);
+  const seen = await collect(db.changes(prefix, { since: scan.since }), 5);
   assert.deepEqual(seen.map(({ kind, key, value }) => [kind, key, value]), [
     ["write", a, null], ["write", b, 2], ["delete", a, undefined], ["write", b, 3], ["expire", b, undefined],
   ]);
-  assert.deepEqual(await all(db.changes(prefix, { since: seen[0].since }), 1), [seen[0]]); // the transaction again
-  assert.deepEqual(await all(db.changes(prefix, { since: seen[1].since }), 1), [seen[2]]);
+  assert.deepEqual(await collect(db.changes(prefix, { since: seen[0].since }), 1), [seen[0]]); // the transaction again
+  assert.deepEqual(await collect(db.changes(prefix, { since: seen[1].since }), 1), [seen[2]]);
   assert.deepEqual([(await fromNow.next()).value.kind, (await fromNow.next()).value.kind], ["write", "delete"]);
   const waiting = fromNow.next();
   setImmediate(() => stop.abort());
@@ -220,12 +220,12 @@ test("changes follow a scan, and can be resumed and aborted", async (t) => {
 
 test("a follower that lacks the write answers only who has forgotten it", async (t) => {
   const { db, key, client } = await fixture(t);
-  const options = { maxStalenessMs: HOUR };
+  const options = { maxStalenessMs: HOUR_MS };
   await db.put(key, "old");
-  await control("settle");
+  await controlNodes("settle");
   await client(nodes.endpoints[2], options).get(key, { session: new Session("new") });
-  await control("hold");
-  t.after(() => control("release"));
+  await controlNodes("hold");
+  t.after(() => controlNodes("release"));
   const session = new Session();
   await db.put(key, "new", { session });
   const late = client([...nodes.endpoints].reverse(), { ...options, timeoutMs: 10_000 });
@@ -256,7 +256,7 @@ test("users of one client have their own tokens, and share its id", async (t) =>
 
 test("a token of another history", async (t) => {
   const { db, key } = await fixture(t);
-  const token = await foreignToken();
+  const token = await otherClusterToken();
   let session = new Session(token);
   await assert.rejects(db.get(key, { session }), HistoryLost);
   await assert.rejects(db.put(key, 1, { session }), HistoryLost);
@@ -271,13 +271,13 @@ test("several tokens are judged", async (t) => {
   const { db, key } = await fixture(t);
   const [before, after] = [new Session(), new Session()];
   await db.put(key, 1, { session: before });
-  await control("next_term");
+  await controlNodes("next_term");
   await db.put(key, 2, { session: after });
   const session = new Session(`2+${before.token}+${after.token}`);
   assert.equal(await db.get(key, { session }), 2);
   assert.doesNotMatch(session.token, /\+/);
   // The larger index must not hide the token whose history is lost.
-  const mixed = new Session(`2+${await foreignToken()}+${after.token}`);
+  const mixed = new Session(`2+${await otherClusterToken()}+${after.token}`);
   await assert.rejects(db.put(key, 3, { session: mixed }), HistoryLost);
 });
 

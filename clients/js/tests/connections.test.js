@@ -5,7 +5,7 @@ const assert = require("node:assert/strict");
 const { test } = require("node:test");
 const { Slots } = require("../lib/slots.js");
 const {
-  CUT, HOUR, Queue, fixture, isPoll, listen, nodes, problem, send, then, times, virtualTime,
+  CUT_CONNECTION, HOUR_MS, Queue, fixture, isLongPoll, listen, nodes, problemResponse, send, forwardThenAnswer, times, virtualTime,
 } = require("./support.js");
 
 const outcomesOf = (calls) => Promise.all(calls.map((call) => call.then(() => "done", (error) => error.name)));
@@ -21,7 +21,7 @@ test("a burst of calls shares 64 connections", async (t) => {
 test("a write that has waited for a connection, and was delivered, is in doubt", async (t) => {
   const { db, client, proxy, key } = await fixture(t);
   const through = client(proxy.endpoint, { maxConnections: 1 });
-  const steps = [then(CUT), () => problem(401, 10, "access_denied")];
+  const steps = [forwardThenAnswer(CUT_CONNECTION), () => problemResponse(401, 10, "access_denied")];
   proxy.meddle = (request) => (request.body === "2" ? steps.shift()(request) : request.forward());
   const calls = [through.put(key, 1), through.put(key, 2), through.put(`${key}3`, 3)];
   assert.deepEqual([await outcomesOf(calls), await db.get(key)], [["done", "MayHaveHappened", "done"], 2]);
@@ -44,8 +44,8 @@ test("a write that never got a connection had no effect", async (t) => {
 
 test("long polls leave the connections to other calls", async (t) => {
   const { client, proxy, prefix, key } = await fixture(t);
-  const [through, polls] = [client(proxy.endpoint, { maxConnections: 1, timeoutMs: HOUR }), new Queue()];
-  proxy.meddle = (request) => (isPoll(request) ? new Promise(() => polls.put()) : request.forward());
+  const [through, polls] = [client(proxy.endpoint, { maxConnections: 1, timeoutMs: HOUR_MS }), new Queue()];
+  proxy.meddle = (request) => (isLongPoll(request) ? new Promise(() => polls.put()) : request.forward());
   times(3, () => through.changes(prefix).next());
   through.mirror(prefix);
   await Promise.all(times(4, () => polls.get()));
@@ -58,14 +58,14 @@ test("calls that wait for an endpoint leave it when it fails", async (t) => {
   let asked = 0;
   const makeOverdue = virtualTime(t);
   const silent = await listen(t, ({ url }) => url === "/readyz" || (++asked, makeOverdue()));
-  const db = client([silent, nodes.endpoints[0]], { maxConnections: 1, timeoutMs: HOUR, batchReads: false });
+  const db = client([silent, nodes.endpoints[0]], { maxConnections: 1, timeoutMs: HOUR_MS, batchReads: false });
   await Promise.all(times(20, () => db.get(key)));
   assert.equal(asked, 1);
 });
 
 test("a read that waits for a connection can be aborted, and loses none", async (t) => {
   const { client, proxy, key } = await fixture(t);
-  const through = client(proxy.endpoint, { maxConnections: 1, timeoutMs: HOUR, batchReads: false });
+  const through = client(proxy.endpoint, { maxConnections: 1, timeoutMs: HOUR_MS, batchReads: false });
   const [stop, arrived, gate] = [new AbortController(), new Queue(), new Queue()];
   proxy.script("GET", (request) => (arrived.put(), gate.get().then(request.forward)));
   const first = through.get(key);
@@ -80,9 +80,9 @@ test("a read that waits for a connection can be aborted, and loses none", async 
 
 test("slots go to retries first, and then in order", async () => {
   const [slots, order] = [new Slots(1), []];
-  slots.take({}, HOUR, false);
+  slots.take({}, HOUR_MS, false);
   const waiting = ["a", "b", "retry"].map(async (name) => {
-    await slots.take({}, HOUR, name === "retry");
+    await slots.take({}, HOUR_MS, name === "retry");
     order.push(name);
     slots.release();
   });

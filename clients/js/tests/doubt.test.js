@@ -6,20 +6,20 @@ const assert = require("node:assert/strict");
 const { test } = require("node:test");
 const { Client, Session } = require("../index.js");
 const { Endpoint } = require("../lib/endpoint.js");
-const { generator } = require("../../testing/generator.js");
-const { bare, problem, times } = require("./support.js");
+const { makeSeededRandom } = require("../../testing/generator.js");
+const { proxyErrorPage, problemResponse, times } = require("./support.js");
 
 const TIMEOUT_MS = 1000;
 const WRITTEN = { status: 200, headers: { etag: '"2"' }, body: '{"commit_index": 2}' };
-const broken = (details) => ({ error: new Error("made up"), sent: false, wasKept: false, ...details });
+const broken = (details) => ({ error: new Error("made up"), wasSent: false, wasReused: false, ...details });
 // Pairs of [how a fake HTTP exchange ends, whether the write may have been applied]. `undefined` means that no answer
 // arrives.
 const ENDS = [
-  [undefined, true], [undefined, true], [WRITTEN, true], [broken({ sent: true }), true],
-  [broken({ sent: true, wasKept: true }), true], [bare(502), true], [bare(403), true], [bare(400), true],
-  [problem(504, 13, null, "unknown"), true], [broken(), false], [broken(), false], [broken({ untrusted: true }), false],
-  [problem(503, 11), false], [problem(503, 11), false], [problem(401, 10, "access_denied"), false],
-  [problem(400, 12), false], [problem(404, 10), false], [problem(409, 13, "outcome_forgotten", "unknown"), false],
+  [undefined, true], [undefined, true], [WRITTEN, true], [broken({ wasSent: true }), true],
+  [broken({ wasSent: true, wasReused: true }), true], [proxyErrorPage(502), true], [proxyErrorPage(403), true], [proxyErrorPage(400), true],
+  [problemResponse(504, 13, null, "unknown"), true], [broken(), false], [broken(), false], [broken({ isUntrusted: true }), false],
+  [problemResponse(503, 11), false], [problemResponse(503, 11), false], [problemResponse(401, 10, "access_denied"), false],
+  [problemResponse(400, 12), false], [problemResponse(404, 10), false], [problemResponse(409, 13, "outcome_forgotten", "unknown"), false],
 ];
 
 class World {
@@ -43,7 +43,7 @@ class World {
     handle.cancel = () => ((isCancelled = true), isSent);
     this.setTimeout(handle.onTimeout, overdueMs);
     await pause();
-    if (isCancelled || end?.sent === false) return isCancelled ? broken() : end;
+    if (isCancelled || end?.wasSent === false) return isCancelled ? broken() : end;
     isSent = true;
     this.mayBeApplied ||= mayApply;
     await (end ? pause() : new Promise(() => {}));
@@ -81,7 +81,7 @@ test("a write that may have been applied is never reported as failed", async (t)
     t.after(() => (object[name] = real));
   }
   for (let seed = 0; seed < 300; ++seed) {
-    world.random = generator(seed);
+    world.random = makeSeededRandom(seed);
     const route = seed & 4 ? "nearest" : "ordered";
     const options = { timeoutMs: TIMEOUT_MS, route, maxConnections: seed & 8 ? 2 : 1 };
     const db = new Client(times(1 + (seed % 4), (i) => `127.0.0.${i + 1}`), options);

@@ -7,7 +7,7 @@ const { tmpdir } = require("node:os");
 const { join } = require("node:path");
 const { test } = require("node:test");
 const { Client } = require("../index.js");
-const { Access } = require("../lib/access.js");
+const { AccessToken } = require("../lib/access.js");
 const { Endpoint } = require("../lib/endpoint.js");
 const { fixture, monotonicClock, nodes, virtualTime } = require("./support.js");
 
@@ -74,7 +74,7 @@ test("the default is localhost, and if nothing listens there, the error says how
 
 test("a token file may have any line ends, and the error for one that is not UTF-8 names it", (t) => {
   for (const end of ["\n", "\r\n", "\r"]) {
-    const { header } = new Access(undefined, fileWith(t, `\ufeff# the shop${end}a.b${end}`));
+    const { header } = new AccessToken(undefined, fileWith(t, `\ufeff# the shop${end}a.b${end}`));
     assert.deepEqual(header, { Authorization: "Bearer a.b" });
   }
   const tokenFile = fileWith(t, Buffer.from("\ufeffa.b\r\n", "utf16le"));

@@ -8,17 +8,17 @@ const { test } = require("node:test");
 const express = require("express");
 const session = require("express-session");
 const { middleware, sessionStore } = require("../express.js");
-const { clock, site } = require("./site.js");
-const { control, fixture, foreignToken, indexOf, listen, problem, send } = require("./support.js");
+const { mockDateNow, startSite } = require("./site.js");
+const { controlNodes, fixture, otherClusterToken, tokenIndexOf, listen, problemResponse, send } = require("./support.js");
 
 // clients/python/tests/middleware_test.py has the same.
 const SIGNED = "9f3a1c20:12:2:5be1c09a.PiHiAqRF9JmIcNGQNpGHNYLmSWgfqAcTbBtpYwxV7A0";
 
 test("the headers wait for the save, so the cookie covers the login", async (t) => {
-  const { visit, proxy, stored } = await site(t);
+  const { visit, proxy, stored } = await startSite(t);
   const { set, status, headers } = await visit("/login");
   const [{ modIndex, ttlMs, key }] = await stored();
-  assert.deepEqual([status, indexOf(set.tidemark)], [302, modIndex]);
+  assert.deepEqual([status, tokenIndexOf(set.tidemark)], [302, modIndex]);
   assert.match(headers["set-cookie"][1], /; Path=\/; Max-Age=31536000; HttpOnly; SameSite=Lax$/);
   assert.ok(ttlMs > 800_000 && ttlMs <= 1_000_000 && !set["connect.sid"].includes(key.split("/")[1]));
   const me = await visit("/me");
@@ -27,7 +27,7 @@ test("the headers wait for the save, so the cookie covers the login", async (t) 
 });
 
 test("only a cookie that is ours has a token", async (t) => {
-  const { visit, cookies } = await site(t, { secret: ["newer", "secret"] });
+  const { visit, cookies } = await startSite(t, { secret: ["newer", "secret"] });
   cookies.tidemark = SIGNED;
   assert.equal((await visit("/token")).body, SIGNED.split(".")[0]);
   delete cookies.tidemark;
@@ -45,9 +45,9 @@ test("only a cookie that is ours has a token", async (t) => {
 
 test("a refused token calls the hook, and the user stays logged in", async (t) => {
   const lost = [];
-  const { visit, cookies } = await site(t, { onLost: async (req, error) => lost.push([req.url, error.reason]) });
+  const { visit, cookies } = await startSite(t, { onLost: async (req, error) => lost.push([req.url, error.reason]) });
   await visit("/login");
-  const token = await foreignToken();
+  const token = await otherClusterToken();
   const signature = createHmac("sha256", "secret").update(`tidemark-session:${token}`).digest("base64url");
   cookies.tidemark = `${token}.${signature}`;
   assert.deepEqual([(await visit("/me")).body, (await visit("/me")).body], ["ada", "ada"]);
@@ -55,7 +55,7 @@ test("a refused token calls the hook, and the user stays logged in", async (t) =
 });
 
 test("the cookie covers writes in listeners, and those that nobody awaits", async (t) => {
-  const { app, visit, through, db, key } = await site(t);
+  const { app, visit, through, db, key } = await startSite(t);
   const parts = Array(50).fill("x".repeat(20_000));
   const ways = {
     listener: (req, res) => req.resume().on("end", () => through.put(key, 1).then(() => res.end("ok"))),
@@ -66,7 +66,7 @@ test("the cookie covers writes in listeners, and those that nobody awaits", asyn
   for (const [name, handler] of Object.entries(ways)) {
     app.post(`/${name}`, handler);
     const { set, body } = await visit(`/${name}`, { method: "POST", body: name === "listener" ? parts.join("") : "" });
-    assert.equal(indexOf(set.tidemark), (await db.read(key)).modIndex, name);
+    assert.equal(tokenIndexOf(set.tidemark), (await db.read(key)).modIndex, name);
     assert.ok(body === (name === "pipe" ? parts.join("") : "ok"), name);
     assert.equal(set.own, ["object", "list"].includes(name) ? "1" : undefined);
   }
@@ -74,8 +74,8 @@ test("the cookie covers writes in listeners, and those that nobody awaits", asyn
 
 for (const resave of [false, true]) {
   test(`a page view renews only after a tenth, and sets no cookie; resave: ${resave}`, async (t) => {
-    const moveTo = clock(t);
-    const { visit, proxy } = await site(t, {}, { resave, cookie: { maxAge: 10_000_000 } });
+    const moveTo = mockDateNow(t);
+    const { visit, proxy } = await startSite(t, {}, { resave, cookie: { maxAge: 10_000_000 } });
     await visit("/login");
     for (const [seconds, writes] of [[0, 0], [500, 0], [1200, 1], [1500, 0], [10_900, 1]]) {
       proxy.seen.length = 0;
@@ -90,23 +90,23 @@ for (const resave of [false, true]) {
 }
 
 test("neither a late renewal nor a late save undoes a logout", async (t) => {
-  const { visit, park, stored, proxy } = await site(t);
+  const { visit, park, stored, proxy } = await startSite(t);
   await visit("/login");
   const [renewal, save] = [await park(), await park()];
   await visit("/logout");
-  clock(t)(500);
+  mockDateNow(t)(500);
   save.req.session.theme = "light";
   await Promise.all([renewal.end(), save.end()]);
   assert.deepEqual([await stored(), proxy.headers("PUT", "host").length], [[], 3]);
 });
 
 test("a late save adds only its own changes, also if somebody else ends the response", async (t) => {
-  const { visit, park, stored } = await site(t);
+  const { visit, park, stored } = await startSite(t);
   await visit("/login");
   const [renewal, late, logout] = [await park(), await park(), await park()];
   delete logout.req.session.user;
   await logout.end();
-  clock(t)(500);
+  mockDateNow(t)(500);
   await renewal.end();
   late.req.session.cart = [1];
   late.req.session.save();
@@ -114,29 +114,29 @@ test("a late save adds only its own changes, also if somebody else ends the resp
   const { set } = await renewal.req.tidemark.run(late.end);
   const [{ value, modIndex }] = await stored();
   assert.deepEqual({ ...JSON.parse(value.json), cookie: null }, { cookie: null, cart: [1] });
-  assert.equal(indexOf(set.tidemark), modIndex);
+  assert.equal(tokenIndexOf(set.tidemark), modIndex);
 });
 
 test("a cookie that an overlapping write has moved back does not lose the login", async (t) => {
-  const { visit, proxy } = await site(t);
+  const { visit, proxy } = await startSite(t);
   await visit("/login");
   // A follower that lacks the session may say so to any read that is not linearizable.
-  proxy.meddle = (request) => (request.url.endsWith("max_staleness_ms=0") ? request.forward() : problem(404, 20));
+  proxy.meddle = (request) => (request.url.endsWith("max_staleness_ms=0") ? request.forward() : problemResponse(404, 20));
   assert.equal((await visit("/me")).body, "ada");
 });
 
 test("loading a session leaves the token within reach of a mirror", async (t) => {
-  const { visit, park, db } = await site(t);
+  const { visit, park, db } = await startSite(t);
   const { set } = await visit("/login");
   await db.put("elsewhere", 1);
-  await control("settle");
+  await controlNodes("settle");
   const { req, end } = await park();
   assert.deepEqual([req.session.user, req.tidemark.token], ["ada", set.tidemark.split(".")[0]]);
   await end();
 });
 
 test("the save of a copy does not undo a logout", async (t) => {
-  const { visit, park, stored } = await site(t);
+  const { visit, park, stored } = await startSite(t);
   await visit("/login");
   const { req, end } = await park();
   await visit("/logout");
@@ -148,7 +148,7 @@ test("the save of a copy does not undo a logout", async (t) => {
 });
 
 test("a slow request keeps the lifetime that another one has set", async (t) => {
-  const { visit, park, stored } = await site(t);
+  const { visit, park, stored } = await startSite(t);
   await visit("/login");
   const [slow, remember] = [await park(), await park()];
   remember.req.session.cookie.maxAge = 50_000_000;
@@ -162,7 +162,7 @@ test("a slow request keeps the lifetime that another one has set", async (t) => 
 });
 
 test("a response that is held back takes no further headers", async (t) => {
-  const { app, visit, through, key } = await site(t);
+  const { app, visit, through, key } = await startSite(t);
   let refusal;
   app.get("/twice", (req, res) => {
     through.put(key, 1);
@@ -180,10 +180,10 @@ test("a response that is held back takes no further headers", async (t) => {
 });
 
 test("a page view outlives a renewal that fails", async (t) => {
-  const { visit, park, proxy } = await site(t);
+  const { visit, park, proxy } = await startSite(t);
   await visit("/login");
-  proxy.script("PUT", problem(403, 10, "access_denied"));
-  clock(t)(200);
+  proxy.script("PUT", problemResponse(403, 10, "access_denied"));
+  mockDateNow(t)(200);
   const { req, end } = await park();
   req.session.touch();
   assert.equal(await new Promise((resolve) => req.sessionStore.touch(req.sessionID, req.session, resolve)), null);

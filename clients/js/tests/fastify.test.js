@@ -9,9 +9,9 @@ const sessionPlugin = require("@fastify/session");
 const Fastify = require("fastify");
 const { plugin, sessionStore } = require("../fastify.js");
 const { Session } = require("../index.js");
-const { run, secret } = require("./manual.js");
-const { clock } = require("./site.js");
-const { HOUR, Queue, fixture, indexOf, nodes, send } = require("./support.js");
+const { runExample, secret } = require("./manual.js");
+const { mockDateNow } = require("./site.js");
+const { HOUR_MS, Queue, fixture, tokenIndexOf, nodes, send } = require("./support.js");
 
 const VERSIONS = { "11.1": require(process.env.OLD_FASTIFY_SESSION), "11.2": sessionPlugin };
 
@@ -20,7 +20,7 @@ const withVersion = (version, options) => (db) => Fastify().register(plugin, { s
 const withDefaults = withVersion("11.2");
 
 /** `visit` runs a function as the handler of a request with a body. */
-async function site(t, make = async (db) => (await run("Fastify()", { db }, "[app]"))[0]) {
+async function site(t, make = async (db) => (await runExample("Fastify()", { db }, "[app]"))[0]) {
   const { client, key } = await fixture(t);
   const [db, handlers, cookies] = [client(nodes.lazy), [], {}];
   const app = await make(db);
@@ -42,7 +42,7 @@ test("the cookie covers the handler's writes and the save of the session", async
   const { db, key, cookies, visit } = await site(t);
   for (const value of ["a", "b", "c"]) {
     const written = await visit(async (session) => (await db.put(key, (session.user = value))).modIndex);
-    assert.ok(indexOf(cookies.tidemark) > Number(written));
+    assert.ok(tokenIndexOf(cookies.tidemark) > Number(written));
     const reads = t.mock.method(db, "read");
     assert.equal(await visit(async (session) => session.user + await db.get(key)), value + value);
     assert.deepEqual(reads.mock.calls.map((call) => call.arguments[1].maxStalenessMs), [undefined]);
@@ -152,7 +152,7 @@ const ENDINGS = {
 const EARLIER_CALLS = [[], ["touch"], ["reload"], ["reload", "touch"], ["touch", "save"]];
 for (const [how, calls] of Object.keys(ENDINGS).flatMap((how) => EARLIER_CALLS.map((calls) => [how, calls]))) {
   test(`a WebSocket's late save after [${calls}] keeps the login, but ${how} ends the session`, async (t) => {
-    const [{ visit, cookies }, moveTo] = [await site(t, withDefaults), clock(t)];
+    const [{ visit, cookies }, moveTo] = [await site(t, withDefaults), mockDateNow(t)];
     let handshake;
     await visit((session) => (session.user = "ada"));
     await visit((_, request) => (handshake = request), cookies, UPGRADE);
@@ -204,7 +204,7 @@ for (const version of Object.keys(VERSIONS)) {
 }
 
 test("a WebSocket can shorten its session, although the WebSocket touches the session before the save", async (t) => {
-  const [{ visit, cookies }, moveTo] = [await site(t, withDefaults), clock(t)];
+  const [{ visit, cookies }, moveTo] = [await site(t, withDefaults), mockDateNow(t)];
   let ofSocket;
   await visit((session) => (ofSocket = session), cookies, UPGRADE);
   moveTo(5000);
@@ -217,7 +217,7 @@ test("a WebSocket can shorten its session, although the WebSocket touches the se
 });
 
 test("a second save keeps the site's own date, although a page has renewed the session in between", async (t) => {
-  const [{ visit, cookies }, moveTo] = [await site(t, withDefaults), clock(t)];
+  const [{ visit, cookies }, moveTo] = [await site(t, withDefaults), mockDateNow(t)];
   let ofSocket;
   await visit((session) => ((ofSocket = session).user = "ada"), cookies, UPGRADE);
   ofSocket.cookie.expires = new Date(Date.now() + 6_000_000);
@@ -237,7 +237,7 @@ test("a session can have a property with the name touch", async (t) => {
 });
 
 test("an event stream's late save keeps the login", async (t) => {
-  const [{ visit, cookies }, moveTo] = [await site(t, withDefaults), clock(t)];
+  const [{ visit, cookies }, moveTo] = [await site(t, withDefaults), mockDateNow(t)];
   let ofStream;
   await visit((session) => ((ofStream = session).user = "ada"), cookies, { accept: "text/event-stream" });
   moveTo(9000);
@@ -260,9 +260,9 @@ test("a set stores a session whose id the request knows to be free, and no other
     ["logged out", logOutElsewhere, undefined],
   ]) {
     await new Session().run(async () => {
-      await set(sid, until(HOUR, "ada"));
+      await set(sid, until(HOUR_MS, "ada"));
       await end(sid);
-      await set(sid, until(HOUR, "bob"));
+      await set(sid, until(HOUR_MS, "bob"));
       assert.equal((await get(sid))?.user, expected, sid);
     });
   }

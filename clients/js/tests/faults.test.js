@@ -7,19 +7,19 @@ const { Compacted, ConditionFailed, HistoryLost, MayHaveHappened, NoEffect, Sess
   require("../index.js");
 const { Endpoint } = require("../lib/endpoint.js");
 const {
-  CUT, HOUR, Queue, bare, control, fixture, foreignToken, listen, nodes, problem, send, then, virtualTime,
+  CUT_CONNECTION, HOUR_MS, Queue, proxyErrorPage, controlNodes, fixture, otherClusterToken, listen, nodes, problemResponse, send, forwardThenAnswer, virtualTime,
 } = require("./support.js");
 
-const DENIED = problem(401, 10, "access_denied");
-const BUSY = problem(503, 11);
+const DENIED = problemResponse(401, 10, "access_denied");
+const BUSY = problemResponse(503, 11);
 
 test("a write whose answers are lost happens once, and is told its first outcome", async (t) => {
   const { db, through, proxy, key } = await fixture(t);
-  proxy.script("PUT", then(CUT));
+  proxy.script("PUT", forwardThenAnswer(CUT_CONNECTION));
   await through.put(key, [], { ifAbsent: true });
-  proxy.script("PUT", then(CUT));
+  proxy.script("PUT", forwardThenAnswer(CUT_CONNECTION));
   await assert.rejects(through.put(key, 2, { ifAbsent: true }), ConditionFailed);
-  proxy.script("POST", then(CUT), then(bare(502)), BUSY, then(problem(504, 13, null, "unknown")));
+  proxy.script("POST", forwardThenAnswer(CUT_CONNECTION), forwardThenAnswer(proxyErrorPage(502)), BUSY, forwardThenAnswer(problemResponse(504, 13, null, "unknown")));
   await through.txn([["append", key, 1]]);
   assert.deepEqual([await db.get(key), proxy.headers("POST", "host").length], [[1], 6]);
 });
@@ -27,15 +27,15 @@ test("a write whose answers are lost happens once, and is told its first outcome
 test("a refusal speaks only of its own try", async (t) => {
   const { through, proxy, key } = await fixture(t);
   for (const [expected, ...steps] of [
-    [NoEffect, DENIED], [NoEffect, BUSY, DENIED], [MayHaveHappened, CUT, DENIED],
-    [MayHaveHappened, bare(504), problem(400, 12)], [MayHaveHappened, bare(502), BUSY, DENIED],
-    [MayHaveHappened, CUT, problem(409, 13, "outcome_forgotten", "unknown")], [MayHaveHappened, bare(200)],
-    [MayHaveHappened, { status: 200, body: "{}" }], [MayHaveHappened, bare(412)],
+    [NoEffect, DENIED], [NoEffect, BUSY, DENIED], [MayHaveHappened, CUT_CONNECTION, DENIED],
+    [MayHaveHappened, proxyErrorPage(504), problemResponse(400, 12)], [MayHaveHappened, proxyErrorPage(502), BUSY, DENIED],
+    [MayHaveHappened, CUT_CONNECTION, problemResponse(409, 13, "outcome_forgotten", "unknown")], [MayHaveHappened, proxyErrorPage(200)],
+    [MayHaveHappened, { status: 200, body: "{}" }], [MayHaveHappened, proxyErrorPage(412)],
   ]) {
     proxy.script("PUT", ...steps);
     await assert.rejects(through.put(key, 1), expected);
   }
-  proxy.script("GET", bare(404), bare(404));
+  proxy.script("GET", proxyErrorPage(404), proxyErrorPage(404));
   await assert.rejects(through.get(key), NoEffect);
 });
 
@@ -43,12 +43,12 @@ test("after an open outcome the next read is linearizable", async (t) => {
   const { db, through, client, proxy, key, prefix } = await fixture(t);
   const session = new Session();
   await db.put(key, "old", { session });
-  await control("settle");
-  const mirror = client([...nodes.endpoints].reverse(), { maxStalenessMs: HOUR, timeoutMs: 10_000 }).mirror(prefix);
+  await controlNodes("settle");
+  const mirror = client([...nodes.endpoints].reverse(), { maxStalenessMs: HOUR_MS, timeoutMs: 10_000 }).mirror(prefix);
   assert.ok(await mirror.wait({ session, timeoutMs: 100_000 }));
-  await control("hold");
-  t.after(() => control("release"));
-  proxy.script("PUT", then(CUT), DENIED);
+  await controlNodes("hold");
+  t.after(() => controlNodes("release"));
+  proxy.script("PUT", forwardThenAnswer(CUT_CONNECTION), DENIED);
   await assert.rejects(through.put(key, "new", { session }), MayHaveHappened);
   assert.deepEqual([session.token, session.wrote], [undefined, true]); // so the cookie is removed
   assert.equal(await mirror.get(key, { session }), "new");
@@ -57,7 +57,7 @@ test("after an open outcome the next read is linearizable", async (t) => {
 
 test("a refused position leaves the session alone", async (t) => {
   const { db, key } = await fixture(t);
-  const [lost, own, foreign] = [[], new Session(), await foreignToken()];
+  const [lost, own, foreign] = [[], new Session(), await otherClusterToken()];
   const next = (since, token) =>
     db.changes(key, { since, session: new Session(token, { onLost: (error) => lost.push(error) }) }).next();
   await db.get(key, { session: own });
@@ -70,7 +70,7 @@ test("a refused position leaves the session alone", async (t) => {
 test("when the time is over", async (t) => {
   const { client, proxy, key } = await fixture(t);
   virtualTime(t);
-  for (const [expected, answer] of [[MayHaveHappened, bare(504)], [Unavailable, BUSY]]) {
+  for (const [expected, answer] of [[MayHaveHappened, proxyErrorPage(504)], [Unavailable, BUSY]]) {
     proxy.meddle = ({ method }) => (method === "PUT" ? answer : { status: 200, body: '{"client": 1, "key": "00"}' });
     await assert.rejects(client(proxy.endpoint, { timeoutMs: 2000 }).put(key, 1), expected);
   }
@@ -161,9 +161,9 @@ test("changes are neither missed nor repeated when answers are lost", async (t) 
   const changes = through.changes(prefix);
   await changes.ready;
   await db.put(key, 0);
-  proxy.script("GET", then(CUT), () => db.put(key, 1).then(() => bare(502)));
+  proxy.script("GET", forwardThenAnswer(CUT_CONNECTION), () => db.put(key, 1).then(() => proxyErrorPage(502)));
   assert.deepEqual([(await changes.next()).value.value, (await changes.next()).value.value], [0, 1]);
-  proxy.script("GET", problem(410, 22, "compacted"));
+  proxy.script("GET", problemResponse(410, 22, "compacted"));
   await assert.rejects(changes.next(), Compacted);
 });
 

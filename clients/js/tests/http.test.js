@@ -8,7 +8,7 @@ const { createServer } = require("node:net");
 const { Endpoint } = require("../lib/endpoint.js");
 const { parse } = require("../lib/json.js");
 const { ResponseParser } = require("../lib/response_parser.js");
-const { HOUR, Queue, times } = require("./support.js");
+const { HOUR_MS, Queue, times } = require("./support.js");
 
 const OK = "HTTP/1.1 200 OK\r\n";
 const CHUNKED = `${OK}Transfer-Encoding: Chunked\r\n\r\n`;
@@ -61,12 +61,12 @@ test("responses that arrive in turns on several connections keep their own bytes
   const server = createServer((socket) => socket.on("error", () => {}).on("data", () => asked.put(socket)));
   await once(server.listen(0, "127.0.0.1"), "listening");
   const endpoint = new Endpoint(`127.0.0.1:${server.address().port}`, 1);
-  t.after(() => (endpoint.close(), server.close()));
-  const [slow, socket] = [endpoint.exchange(GET, {}, HOUR), await asked.get()];
+  t.after(() => (endpoint.closeIdleConnections(), server.close()));
+  const [slow, socket] = [endpoint.exchange(GET, {}, HOUR_MS), await asked.get()];
   const pieces = [`${OK}Content-`, "Length: 200003\r\n\r\nabc", "d".repeat(200_000)];
   for (const piece of pieces) {
     socket.setNoDelay(true).write(piece);
-    const other = new Endpoint(endpoint.name, 1).exchange(GET, {}, HOUR);
+    const other = new Endpoint(endpoint.name, 1).exchange(GET, {}, HOUR_MS);
     (await asked.get()).end(`${OK}\r\n${"x".repeat(100)}`);
     assert.equal((await other).body, "x".repeat(100));
   }
@@ -81,14 +81,14 @@ test("an answer that nobody has asked for reaches no later request", async (t) =
   const endpoint = new Endpoint(`127.0.0.1:${server.address().port}`, 1);
   const [own, extra] = [1, 2].map((body) => `${OK}Content-Length: 1\r\n\r\n${body}`);
   for (const [first, later] of [[own + extra], [own, extra]]) {
-    const [response, socket] = [endpoint.exchange(GET, {}, HOUR), await asked.get()];
+    const [response, socket] = [endpoint.exchange(GET, {}, HOUR_MS), await asked.get()];
     const closed = new Promise((resolve) => socket.on("close", resolve));
     socket.write(first);
     assert.equal((await response).body, "1");
     if (later) socket.write(later);
     await closed;
   }
-  assert.throws(() => endpoint.exchange(GET, { "If-Match": "1\r\nA: b" }, HOUR), /invalid character/);
+  assert.throws(() => endpoint.exchange(GET, { "If-Match": "1\r\nA: b" }, HOUR_MS), /invalid character/);
 });
 
 test("only a large integer needs the slow parsing with a reviver", (t) => {

@@ -8,7 +8,7 @@ const { RedisStore } = require("connect-redis");
 const session = require("express-session");
 const { sessionStore } = require("../express.js");
 const { startRedis } = require("./redis.js");
-const { HOUR, fixture, times } = require("./support.js");
+const { HOUR_MS, fixture, times } = require("./support.js");
 
 const redis = startRedis();
 const IDS = ["a", "b", "c", "é/../ 🌊"];
@@ -34,10 +34,10 @@ const ACTIONS = {
     return data && call("set", id, Object.assign(data, { other: value }));
   },
   async touch(call, id) {
-    const { cookie } = (await call("get", id)) ?? { cookie: cookieFor(HOUR) };
+    const { cookie } = (await call("get", id)) ?? { cookie: cookieFor(HOUR_MS) };
     return call("touch", id, { cookie: cookieFor(cookie.originalMaxAge) });
   },
-  expire: (call, id) => call("set", id, { cookie: cookieFor(-HOUR) }),
+  expire: (call, id) => call("set", id, { cookie: cookieFor(-HOUR_MS) }),
   destroy: (call, id) => call("destroy", id),
   length: (call) => call("length"),
   // The listed ids may be opaque, and come in another order.
@@ -65,10 +65,10 @@ for (const [number, [name, { step, ...options }]] of Object.entries({
       ids = IDS.map((id) => id + round);
       // Before a move, the old store has some sessions.
       for (const store of [theirs, step ? from : ours]) {
-        for (const id of ids.slice(1)) await store.set(id, { cookie: cookieFor(HOUR), value: id });
+        for (const id of ids.slice(1)) await store.set(id, { cookie: cookieFor(HOUR_MS), value: id });
       }
       const calls = times(25, () => [pick(Object.keys(ACTIONS)), pick(ids), pick(Object.keys(STYLES)),
-        [pick(VALUES), pick([null, HOUR, 9 * HOUR])]]);
+        [pick(VALUES), pick([null, HOUR_MS, 9 * HOUR_MS])]]);
       calls.push(["all", "", "promises"], [(call) => call("clear"), "", pick(Object.keys(STYLES))]);
       for (const [action, id, style, draws] of calls) {
         const [expected, actual] = await Promise.all([theirs, ours].map((store) =>

@@ -8,12 +8,12 @@ const { test } = require("node:test");
 const { promisify } = require("node:util");
 const { LockLost, LockTimeout, NoEffect, Session, Unavailable } = require("../index.js");
 const {
-  CUT, HOUR, Queue, all, bare, control, fixture, indexOf, isPoll, monotonicClock, never, nodes, problem, then, times,
+  CUT_CONNECTION, HOUR_MS, Queue, collect, proxyErrorPage, controlNodes, fixture, tokenIndexOf, isLongPoll, monotonicClock, never, nodes, problemResponse, forwardThenAnswer, times,
 } = require("./support.js");
 
-const LONG = { ttlMs: 3 * HOUR };
+const LONG = { ttlMs: 3 * HOUR_MS };
 /** The node carries the write out, and the client is left in doubt. */
-const inDoubt = () => [then(CUT), problem(409, 13, "outcome_forgotten", "unknown")];
+const inDoubt = () => [forwardThenAnswer(CUT_CONNECTION), problemResponse(409, 13, "outcome_forgotten", "unknown")];
 
 /** Stops the clock. `skip` moves it, and fires the timers of LONG locks that are due by then. */
 function lockClock(t) {
@@ -41,7 +41,7 @@ async function until(condition) {
 /** Returns a queue that gets an item for each long poll. */
 function pollsOf(proxy) {
   const polls = new Queue();
-  proxy.meddle = (request) => (isPoll(request) && polls.put(), request.forward());
+  proxy.meddle = (request) => (isLongPoll(request) && polls.put(), request.forward());
   return polls;
 }
 
@@ -52,7 +52,7 @@ test("holders take turns across a change of leader, and fencing tokens rise", as
   await Promise.all(nodes.endpoints.map((endpoint) => client(endpoint)).flatMap((db) => times(4, () =>
     db.lock(key, LONG, async ({ fencingToken }) => {
       assert.equal(++holders, 1);
-      if (tokens.push(fencingToken) === 3) await control("next_term");
+      if (tokens.push(fencingToken) === 3) await controlNodes("next_term");
       await db.put(`${key}/count`, ((await db.get(`${key}/count`)) ?? 0) + 1);
       --holders;
     }))));
@@ -66,9 +66,9 @@ test("a lock is the key of the recipe, and is taken and released in the caller's
   const held = await db.lock(key, { session });
   const { value, modIndex, ttlMs } = await db.read(key);
   assert.ok(typeof value === "string" && ttlMs <= 11_000 && modIndex >= held.fencingToken);
-  assert.equal(indexOf(session.token), held.fencingToken);
+  assert.equal(tokenIndexOf(session.token), held.fencingToken);
   assert.deepEqual([await held.release(), await held.release(), held.signal.aborted], [true, true, false]);
-  assert.ok(indexOf(session.token) > modIndex);
+  assert.ok(tokenIndexOf(session.token) > modIndex);
   assert.equal(await db.get(key), undefined);
 });
 
@@ -112,9 +112,9 @@ test("a release is not missed right after the attempt, nor if the changes are go
   await db.put(key, "other");
   proxy.script("PUT", (request) => request.forward().finally(() => db.delete(key)));
   await through.lock(key, LONG, () => {});
-  for (const answer of [problem(410, 22, "compacted"), problem(409, 22, "token_lost_history")]) {
+  for (const answer of [problemResponse(410, 22, "compacted"), problemResponse(409, 22, "token_lost_history")]) {
     await db.put(key, "other");
-    proxy.meddle = (request) => (isPoll(request) ? db.delete(key).then(() => answer) : request.forward());
+    proxy.meddle = (request) => (isLongPoll(request) ? db.delete(key).then(() => answer) : request.forward());
     await through.lock(key, LONG, () => {});
   }
 });
@@ -124,10 +124,10 @@ test("a waiter outlasts an outage, but not a refusal or a cluster that never ans
   await assert.rejects(client(nodes.dead, { timeoutMs: 100 }).lock(key), Unavailable);
   const skip = monotonicClock(t);
   await db.put(key, "other");
-  proxy.meddle = (request) => (isPoll(request) ? problem(401, 10, "access_denied") : request.forward());
+  proxy.meddle = (request) => (isLongPoll(request) ? problemResponse(401, 10, "access_denied") : request.forward());
   await assert.rejects(through.lock(key), { reason: "access_denied" });
-  const outage = () => db.delete(key).then(() => (skip(HOUR), bare(502)));
-  proxy.meddle = (request) => (isPoll(request) ? outage() : request.forward());
+  const outage = () => db.delete(key).then(() => (skip(HOUR_MS), proxyErrorPage(502)));
+  proxy.meddle = (request) => (isLongPoll(request) ? outage() : request.forward());
   assert.equal(await through.lock(key, LONG, () => "done"), "done");
 });
 
@@ -161,7 +161,7 @@ test("a lock that arrives after an abort is released", async (t) => {
   proxy.script("PUT", (request) => (stop.abort(), gate.get().then(request.forward)));
   await assert.rejects(through.lock(key, { ...LONG, signal: stop.signal }), { name: "AbortError" });
   gate.put();
-  assert.deepEqual((await all(changes, 2)).map(({ kind }) => kind), ["write", "delete"]);
+  assert.deepEqual((await collect(changes, 2)).map(({ kind }) => kind), ["write", "delete"]);
 });
 
 test("an attempt with an unknown outcome is taken back, and the next one succeeds", async (t) => {
@@ -171,7 +171,7 @@ test("an attempt with an unknown outcome is taken back, and the next one succeed
   monotonicClock(t);
   proxy.script("PUT", ...inDoubt());
   const held = await through.lock(key, LONG);
-  const seen = await all(changes, 3);
+  const seen = await collect(changes, 3);
   assert.deepEqual([seen.map(({ kind }) => kind), seen[2].index], [["write", "delete", "write"], held.fencingToken]);
   await held.release();
 });
@@ -179,7 +179,7 @@ test("an attempt with an unknown outcome is taken back, and the next one succeed
 test("a success that is reported late counts only after a renewal", async (t) => {
   const { db, through, proxy, key } = await fixture(t);
   const { move } = lockClock(t);
-  const late = (meanwhile) => (request) => request.forward().finally(() => (move(3 * HOUR), meanwhile?.()));
+  const late = (meanwhile) => (request) => request.forward().finally(() => (move(3 * HOUR_MS), meanwhile?.()));
   proxy.script("PUT", late());
   await through.lock(key, LONG, (held) => assert.ok(held.modIndex > held.fencingToken && !held.signal.aborted));
   proxy.script("PUT", late(() => db.put(key, "next")));
@@ -195,16 +195,16 @@ test("renewals keep the lock and its fencing token, also after one with an unkno
     const { modIndex } = held;
     if (i === 2) proxy.script("PUT", ...inDoubt());
     const timers = setTimeout.mock.calls.length;
-    skip(HOUR);
+    skip(HOUR_MS);
     if (i === 2) {
-      await until(() => setTimeout.mock.calls.slice(timers).some((call) => call.arguments[1] === HOUR / 10));
-      skip(HOUR / 10);
+      await until(() => setTimeout.mock.calls.slice(timers).some((call) => call.arguments[1] === HOUR_MS / 10));
+      skip(HOUR_MS / 10);
     }
     await until(() => held.modIndex > modIndex || held.signal.aborted);
   }
   const entry = await db.read(key);
   assert.deepEqual([held.signal.aborted, held.fencingToken, held.modIndex], [false, fencingToken, entry.modIndex]);
-  assert.ok(entry.ttlMs > 2 * HOUR);
+  assert.ok(entry.ttlMs > 2 * HOUR_MS);
 });
 
 test("a renewal does not wait for a connection, and a release does not wait for a renewal", async (t) => {
@@ -214,7 +214,7 @@ test("a renewal does not wait for a connection, and a release does not wait for 
   proxy.meddle = (request) => request.forward().then(() => arrived.put()).then(never);
   through.get(key, { signal: stop.signal }).catch(() => {});
   await arrived.get();
-  skip(HOUR);
+  skip(HOUR_MS);
   await arrived.get();
   proxy.script("GET");
   assert.deepEqual([await held.release(), await db.get(key)], [true, undefined]);
@@ -226,8 +226,8 @@ test("a renewal tells the holder that the lock is another's, and a release leave
   const { skip } = lockClock(t);
   const held = await db.lock(key, LONG);
   await db.delete(key);
-  const next = await db.lock(key, { ttlMs: 100 * HOUR });
-  skip(HOUR);
+  const next = await db.lock(key, { ttlMs: 100 * HOUR_MS });
+  skip(HOUR_MS);
   await once(held.signal, "abort");
   assert.ok(held.signal.reason instanceof LockLost);
   assert.deepEqual([await held.release(), await next.release()], [false, true]);
@@ -239,12 +239,12 @@ test("the deadline counts from before the last renewal was sent, and holds while
   const held = await through.lock(key, LONG);
   let isTold = false;
   held.signal.addEventListener("abort", () => (isTold = true));
-  proxy.script("PUT", (request) => request.forward().finally(() => move(HOUR / 2)), never);
-  skip(HOUR);
+  proxy.script("PUT", (request) => request.forward().finally(() => move(HOUR_MS / 2)), never);
+  skip(HOUR_MS);
   await until(() => held.modIndex > held.fencingToken);
-  skip(2.1 * HOUR);
+  skip(2.1 * HOUR_MS);
   assert.equal(isTold, false);
-  skip(0.2 * HOUR);
+  skip(0.2 * HOUR_MS);
   assert.equal(isTold, true);
 });
 
@@ -252,19 +252,19 @@ test("after a blocked event loop the holder knows before any timer runs, and for
   const { db, through, proxy, key } = await fixture(t);
   const { skip, move } = lockClock(t);
   for (const knows of [(one) => assert.ok(one.aborted), (one) => assert.throws(one.throwIfAborted, LockLost)]) {
-    await assert.rejects(db.lock(key, LONG, ({ signal }) => (move(2.8 * HOUR), knows(signal))), LockLost);
+    await assert.rejects(db.lock(key, LONG, ({ signal }) => (move(2.8 * HOUR_MS), knows(signal))), LockLost);
   }
-  await assert.rejects(db.lock(key, LONG, () => move(2.8 * HOUR)), LockLost);
+  await assert.rejects(db.lock(key, LONG, () => move(2.8 * HOUR_MS)), LockLost);
   const held = await through.lock(key, LONG);
-  proxy.script("PUT", (request) => request.forward().finally(() => move(1.8 * HOUR)));
-  skip(HOUR);
+  proxy.script("PUT", (request) => request.forward().finally(() => move(1.8 * HOUR_MS)));
+  skip(HOUR_MS);
   await once(held.signal, "abort");
 });
 
 test("a release that fails is a warning", async (t) => {
   const { through, proxy, key } = await fixture(t);
   const warn = t.mock.method(process, "emitWarning", () => {});
-  proxy.script("DELETE", problem(401, 10, "access_denied"));
+  proxy.script("DELETE", problemResponse(401, 10, "access_denied"));
   assert.equal(await through.lock(key, () => "result"), "result");
   assert.match(warn.mock.calls[0].arguments[0], /was not released/);
 });
@@ -279,7 +279,7 @@ test("a lock that is held does not keep the process alive", async (t) => {
 
 test("a holder is told of a suspension, during which the monotonic clock stands still", async (t) => {
   const { db, key } = await fixture(t);
-  const [asked, told, later] = [await db.lock(key, LONG), await db.lock(`${key}2`, LONG), Date.now() + 3 * HOUR];
+  const [asked, told, later] = [await db.lock(key, LONG), await db.lock(`${key}2`, LONG), Date.now() + 3 * HOUR_MS];
   const abort = once(told.signal, "abort");
   t.mock.method(Date, "now", () => later);
   assert.ok(asked.signal.aborted);
@@ -290,7 +290,7 @@ test("a key that an earlier call has left is not taken for another holder", asyn
   const { through, proxy, key } = await fixture(t);
   t.mock.method(process, "emitWarning", () => {});
   for (const timeoutMs of [0, 50_000]) {
-    proxy.script("DELETE", problem(401, 10, "access_denied"));
+    proxy.script("DELETE", problemResponse(401, 10, "access_denied"));
     await through.lock(key, LONG, () => {});
     assert.equal(await through.lock(key, { ...LONG, timeoutMs }, () => "done"), "done");
   }
@@ -302,23 +302,23 @@ test("a single attempt with an unknown outcome leaves no key", async (t) => {
   await changes.ready;
   proxy.script("PUT", ...inDoubt());
   await assert.rejects(through.lock(key, { ...LONG, timeoutMs: 0 }), { name: "MayHaveHappened" });
-  assert.deepEqual((await all(changes, 2)).map(({ kind }) => kind), ["write", "delete"]);
+  assert.deepEqual((await collect(changes, 2)).map(({ kind }) => kind), ["write", "delete"]);
 });
 
 test("a holder's transaction happens once although renewals overtake it", async (t) => {
   const { db, client, proxy, key } = await fixture(t);
-  const [patient, session] = [client(proxy.endpoint, { timeoutMs: 100 * HOUR }), new Session()];
+  const [patient, session] = [client(proxy.endpoint, { timeoutMs: 100 * HOUR_MS }), new Session()];
   const { skip } = lockClock(t);
   const held = await patient.lock(key, { ...LONG, session });
   const afterRenewal = async (request) => {
-    skip(HOUR);
+    skip(HOUR_MS);
     await until(() => held.modIndex > held.fencingToken);
     return request.forward();
   };
-  proxy.script("POST", afterRenewal, (request) => (skip(HOUR), db.get(key).then(request.forward)));
+  proxy.script("POST", afterRenewal, (request) => (skip(HOUR_MS), db.get(key).then(request.forward)));
   assert.deepEqual(await held.txn([["add", `${key}n`, 1]]), [["add", `${key}n`, 1]]);
   assert.equal(proxy.headers("PUT", "host").length, 2); // the second renewal has waited
-  assert.equal(indexOf(session.token), (await db.read(`${key}n`)).modIndex);
+  assert.equal(tokenIndexOf(session.token), (await db.read(`${key}n`)).modIndex);
   await assert.rejects(held.txn([["if_index", `${key}n`, 0]]), { name: "ConditionFailed" });
   assert.ok(await held.release());
   await assert.rejects(held.txn([]), /LockLost.*released/);

@@ -12,8 +12,8 @@ const { createGunzip } = require("node:zlib");
 const compression = require("compression");
 const { middleware } = require("../express.js");
 const { currentSession } = require("../index.js");
-const { site } = require("./site.js");
-const { CUT, Queue, fixture, foreignToken, indexOf, listen, problem, send, then } = require("./support.js");
+const { startSite } = require("./site.js");
+const { CUT_CONNECTION, Queue, fixture, otherClusterToken, tokenIndexOf, listen, problemResponse, send, forwardThenAnswer } = require("./support.js");
 
 const GZIP = { headers: { "accept-encoding": "gzip" } };
 const signed = (token, secret) =>
@@ -21,7 +21,7 @@ const signed = (token, secret) =>
 
 for (const side of ["before", "after"]) {
   test(`a response that is held back ends, with compression() ${side} the middleware`, async (t) => {
-    const { app, visit, through, db, key } = await site(t, { [side]: compression() });
+    const { app, visit, through, db, key } = await startSite(t, { [side]: compression() });
     const ways = {
       pipe: (res, parts) => Readable.from(parts).pipe(res),
       pipeline: (res, parts) => pipeline(parts, res).catch(() => {}),
@@ -40,21 +40,21 @@ for (const side of ["before", "after"]) {
         const { body, set, headers } = await visit("/", more);
         assert.ok(body === parts.join(""), name);
         assert.equal(headers["content-encoding"], more && "gzip");
-        assert.equal(indexOf(set.tidemark), (await db.read(key)).modIndex);
+        assert.equal(tokenIndexOf(set.tidemark), (await db.read(key)).modIndex);
       }
     }
   });
 }
 
 test("an event that is flushed while the response is held back passes compression()", async (t) => {
-  const { app, through, key } = await site(t, { before: compression() });
+  const { app, through, key } = await startSite(t, { before: compression() });
   app.get("/", (req, res) => (through.put(key, 1), res.type("text/event-stream").write("data: 1\n\n"), res.flush()));
   const [response] = await once(http.get(`http://${await listen(t, app)}`, GZIP), "response");
   assert.equal(String(await once(response.on("error", () => {}).pipe(createGunzip()), "data")), "data: 1\n\n");
 });
 
 test("a response waits for the writes in flight, and not for later ones", async (t) => {
-  const { app, visit, through, proxy, db, key } = await site(t);
+  const { app, visit, through, proxy, db, key } = await startSite(t);
   const gate = new Queue();
   let later;
   proxy.meddle = (request) => (request.body === "2" ? gate.get().then(request.forward) : request.forward());
@@ -64,20 +64,20 @@ test("a response waits for the writes in flight, and not for later ones", async 
     later = through.put(key, 2);
   });
   const { status, set } = await visit("/");
-  assert.deepEqual([status, indexOf(set.tidemark)], [202, (await db.read(key)).modIndex]);
+  assert.deepEqual([status, tokenIndexOf(set.tidemark)], [202, (await db.read(key)).modIndex]);
   gate.put();
   await later;
 });
 
 test("a response that is held back waits for the save at its end too", async (t) => {
-  const { app, visit, through, proxy, key, prefix, db } = await site(t);
+  const { app, visit, through, proxy, key, prefix, db } = await startSite(t);
   let first;
   proxy.meddle = (request) => (request.body.includes("ada") ? first.then(request.forward) : request.forward());
   app.get("/", (req, res) => ((first = through.put(key, 1)), (req.session.user = "ada"), res.writeHead(200).end()));
   const { set } = await visit("/");
   let last = 0;
   for await (const { modIndex } of db.scan(prefix)) last = Math.max(last, modIndex);
-  assert.deepEqual([await db.count(prefix), indexOf(set.tidemark)], [2, last]);
+  assert.deepEqual([await db.count(prefix), tokenIndexOf(set.tidemark)], [2, last]);
 });
 
 test("no shared cache may store a response with the cookie", async (t) => {
@@ -86,7 +86,7 @@ test("no shared cache may store a response with the cookie", async (t) => {
     if (req.query.late) res.writeHead = (...all) => writeHead.apply(res.set("Cache-Control", "public"), all);
     next();
   };
-  const { app, visit, through, key } = await site(t, { before: late });
+  const { app, visit, through, key } = await startSite(t, { before: late });
   const cached = {
     "cache-control": 'Public, max-age=60, s-maxage=600, private="a, b", no-transform', "cdn-cache-control": "max-age=9",
     "surrogate-control": 'max-age=9, content="ESI/1.0"', "x-accel-expires": "9",
@@ -128,23 +128,23 @@ test("the cookie has its options, and is Secure if the request was", async (t) =
     const { headers, body } = await send(endpoint, { url: "/" });
     const { cookieName = "tidemark" } = options;
     assert.deepEqual(headers["set-cookie"], [`${cookieName}=${signed(body, "newer")}; ${expected}`,
-      `${cookieName}_w${indexOf(body)}=1; ${expected.replace(/Max-Age=\d+/, "Max-Age=300")}`]);
+      `${cookieName}_w${tokenIndexOf(body)}=1; ${expected.replace(/Max-Age=\d+/, "Max-Age=300")}`]);
   }
 });
 
 test("a read sets no cookie, and a write in doubt takes its token out", async (t) => {
-  const { app, visit, through, proxy, key } = await site(t);
+  const { app, visit, through, proxy, key } = await startSite(t);
   await visit("/login");
   assert.deepEqual((await visit("/read")).set, {});
-  proxy.script("PUT", then(CUT), problem(401, 10, "access_denied"));
+  proxy.script("PUT", forwardThenAnswer(CUT_CONNECTION), problemResponse(401, 10, "access_denied"));
   app.get("/", (req, res) => through.put(key, 1).catch(() => res.end()));
   assert.match((await visit("/")).headers["set-cookie"][0], /^tidemark=none; Path=\/; Max-Age=3600;/);
 });
 
 test("a hook that throws ends the request of a refused token", async (t) => {
-  const { app, visit, cookies } = await site(t, { onLost: () => assert.fail("restored") });
+  const { app, visit, cookies } = await startSite(t, { onLost: () => assert.fail("restored") });
   app.set("env", "test");
-  cookies.tidemark = signed(await foreignToken(), "secret");
+  cookies.tidemark = signed(await otherClusterToken(), "secret");
   const { status, body } = await visit("/read");
   assert.deepEqual([status, body.includes("restored")], [500, true]);
 });

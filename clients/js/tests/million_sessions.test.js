@@ -8,7 +8,7 @@ const { promisify } = require("node:util");
 const session = require("express-session");
 const { sessionStore } = require("../express.js");
 const { Client } = require("../index.js");
-const { encode } = require("../lib/stored_session.js");
+const { encodeAsText } = require("../lib/stored_session.js");
 const { nodes, times } = require("./support.js");
 
 const [COUNT, BATCH] = [1_000_000, 2000];
@@ -19,7 +19,7 @@ test("length(), all() and clear() work with a million sessions", async (t) => {
   const store = sessionStore(session, db);
   const cookie = { originalMaxAge: null, expires: null, httpOnly: true, path: "/" };
   const keyOf = (user) => `sessions/${createHash("sha256").update(`${user}`).digest("hex")}`;
-  const write = (user) => ["w", keyOf(user), encode({ cookie, user }, Date.now() + 1e7)];
+  const write = (user) => ["w", keyOf(user), encodeAsText({ cookie, user }, Date.now() + 1e7)];
   for (let first = 0; first < COUNT; first += BATCH) await db.txn(times(BATCH, (i) => write(first + i)));
 
   const call = (method) => promisify(store[method]).call(store);

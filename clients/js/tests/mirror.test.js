@@ -6,10 +6,10 @@ const { test } = require("node:test");
 const { setFlagsFromString } = require("node:v8");
 const { runInNewContext } = require("node:vm");
 const { Client, HistoryLost, MayHaveHappened, Session } = require("../index.js");
-const { Follower } = require("../lib/follower.js");
-const { Pace } = require("../lib/pace.js");
+const { MirrorSync } = require("../lib/follower.js");
+const { PollTiming } = require("../lib/pace.js");
 const {
-  CUT, HOUR, Queue, all, control, fixture, foreignToken, indexOf, isPoll, monotonicClock, nodes, problem, then, times,
+  CUT_CONNECTION, HOUR_MS, Queue, collect, controlNodes, fixture, otherClusterToken, tokenIndexOf, isLongPoll, monotonicClock, nodes, problemResponse, forwardThenAnswer, times,
 } = require("./support.js");
 
 const fresh = () => ({ session: new Session("new") });
@@ -26,7 +26,7 @@ async function begin(t, { held = false, change = () => {}, options } = {}) {
     waiting.put();
     return (await permits.get()) ?? answer;
   };
-  const open = () => parts.through.mirror(parts.prefix, { maxStalenessMs: HOUR, ...options });
+  const open = () => parts.through.mirror(parts.prefix, { maxStalenessMs: HOUR_MS, ...options });
   const caughtUp = async () => assert.ok(await open().wait({ ...user, timeoutMs: 100_000 }));
   const ready = async () => {
     if (held) await waiting.get().then(() => permits.put());
@@ -39,7 +39,7 @@ async function begin(t, { held = false, change = () => {}, options } = {}) {
 /** Lets reads wait for a catch-up however slow the machine is. */
 function waitLong(t) {
   const real = setTimeout;
-  t.mock.method(globalThis, "setTimeout", (call, ms, ...rest) => real(call, ms === 25 ? HOUR : ms, ...rest));
+  t.mock.method(globalThis, "setTimeout", (call, ms, ...rest) => real(call, ms === 25 ? HOUR_MS : ms, ...rest));
   return monotonicClock(t);
 }
 
@@ -80,7 +80,7 @@ test("a session with a write in doubt is served by a node, though the copy cover
   const mirror = await loaded();
   await db.put(`${key}2`, 1);
   await waiting.get(); // the copy gets no further
-  proxy.script("PUT", then(CUT), problem(401, 10, "access_denied"));
+  proxy.script("PUT", forwardThenAnswer(CUT_CONNECTION), problemResponse(401, 10, "access_denied"));
   await assert.rejects(through.put(key, "new", user), MayHaveHappened);
   assert.deepEqual([await mirror.get(key, user), mirror.hits], ["new", 0]);
 });
@@ -121,7 +121,7 @@ test("the session continues with the token of the copy", async (t) => {
   await caughtUp();
   for (const session of [early, new Session("new")]) {
     assert.equal(await mirror.get(key, { session }), "new");
-    assert.ok(indexOf(session.token) >= modIndex);
+    assert.ok(tokenIndexOf(session.token) >= modIndex);
   }
   assert.equal(mirror.misses, 0);
 });
@@ -135,12 +135,12 @@ test("its age counts from the request, and includes the bound of the node", asyn
   const mirror = await loaded();
   await db.put(key, "first", user);
   await waiting.get();
-  clock = HOUR * 0.74; // the answer was long on its way
+  clock = HOUR_MS * 0.74; // the answer was long on its way
   permits.put();
   await caughtUp();
   await db.put(key, "second");
   assert.equal(await mirror.get(key, user), "first");
-  clock = HOUR * 0.76;
+  clock = HOUR_MS * 0.76;
   await mirror.get(key, user);
   assert.deepEqual([mirror.hits, mirror.misses], [1, 1]);
   assert.match(proxy.seen[1].url, /max_staleness_ms=900000$/);
@@ -150,7 +150,7 @@ test("a smaller index of another history proves nothing", async (t) => {
   const { key, user, loaded } = await begin(t);
   const mirror = await loaded();
   const [cluster, , term] = user.session.token.split(":");
-  for (const token of [await foreignToken(), `${cluster}:1:${term}:0badf00d`]) {
+  for (const token of [await otherClusterToken(), `${cluster}:1:${term}:0badf00d`]) {
     assert.deepEqual(await mirror.get(key, { session: new Session(token, { onLost() {} }) }), ["old"]);
     await assert.rejects(mirror.get(key, { session: new Session(token) }), HistoryLost);
   }
@@ -159,7 +159,7 @@ test("a smaller index of another history proves nothing", async (t) => {
 
 test("a token of an earlier term is judged once", async (t) => {
   const { key, user, loaded } = await begin(t);
-  await control("next_term");
+  await controlNodes("next_term");
   const mirror = await loaded();
   for (let i = 0; i < 3; ++i) {
     assert.deepEqual(await mirror.get(key, { session: new Session(user.session.token) }), ["old"]);
@@ -198,7 +198,7 @@ test("a change without its value is read at a node", async (t) => {
 test("it scans again if the changes or their history are gone", async (t) => {
   const { db, prefix, key, user, waiting, permits, loaded, caughtUp } = await begin(t, { held: true });
   const mirror = await loaded();
-  for (const answer of [problem(410, 22, "compacted"), problem(409, 22, "token_lost_history")]) {
+  for (const answer of [problemResponse(410, 22, "compacted"), problemResponse(409, 22, "token_lost_history")]) {
     await db.delete(key);
     await db.put(prefix, answer.status, user);
     await waiting.get();
@@ -217,10 +217,10 @@ test("with assumeNew it answers callers without a token, and gives them none", a
   const [mirror, visitor] = [await loaded(), new Session()];
   assert.deepEqual([await mirror.get(key), await mirror.get(key, { session: visitor })], [["old"], ["old"]]);
   assert.deepEqual([(await mirror.items()).size, mirror.hits, visitor.token], [1, 3, undefined]);
-  assert.notEqual(through.mirror(prefix, { maxStalenessMs: HOUR }), mirror);
-  proxy.meddle = (request) => (isPoll(request) ? new Promise(() => {}) : request.forward());
+  assert.notEqual(through.mirror(prefix, { maxStalenessMs: HOUR_MS }), mirror);
+  proxy.meddle = (request) => (isLongPoll(request) ? new Promise(() => {}) : request.forward());
   await through.put(prefix, "the poll that is in flight ends");
-  const steps = [then(CUT), () => problem(401, 10, "access_denied")];
+  const steps = [forwardThenAnswer(CUT_CONNECTION), () => problemResponse(401, 10, "access_denied")];
   const { meddle } = proxy;
   proxy.meddle = (request) => (request.method === "PUT" ? steps.shift() : meddle)(request);
   await assert.rejects(through.put(key, "new", { session: visitor }), MayHaveHappened);
@@ -236,7 +236,7 @@ test("after writes to other prefixes, reads share one request for changes, and h
     await Promise.all(sessions.map((session) => db.put(`other/${prefix}`, 1, { session })));
     proxy.seen.length = 0;
     await Promise.all(sessions.map((session, i) => (i ? mirror.get(key, { session }) : mirror.items({ session }))));
-    assert.equal(proxy.seen.filter((one) => !isPoll(one)).length, 1);
+    assert.equal(proxy.seen.filter((one) => !isLongPoll(one)).length, 1);
   }
   assert.deepEqual([mirror.hits, mirror.misses], [30, 0]);
 });
@@ -272,7 +272,7 @@ test("reads do not wait for a catch-up while the last one was slow", async (t) =
   const { db, proxy, prefix, key, user, loaded } = await begin(t);
   const [mirror, skip] = [await loaded(), waitLong(t)];
   for (const answer of [(request) => (skip(100), request.forward()), () => new Promise(() => {})]) {
-    proxy.meddle = (request) => (isPoll(request) ? new Promise(() => {}) : isCatchUp(request) ? answer(request) :
+    proxy.meddle = (request) => (isLongPoll(request) ? new Promise(() => {}) : isCatchUp(request) ? answer(request) :
       request.forward());
     await db.put(`other/${prefix}`, 1, user);
     assert.deepEqual(await mirror.get(key, user), ["old"]);
@@ -290,7 +290,7 @@ test("items are in the order of a scan, and no caller can change the copy", asyn
     const value = items.get(prefix + name);
     value.list[0].n = value.__proto__.n = 2;
     items.delete(key);
-    assert.deepEqual([...(await mirror.items(user))], (await all(db.scan(prefix))).map((one) => [one.key, one.value]));
+    assert.deepEqual([...(await mirror.items(user))], (await collect(db.scan(prefix))).map((one) => [one.key, one.value]));
   }
   assert.equal(mirror.misses, 0);
 });
@@ -299,13 +299,13 @@ const isOtherRuntime = Boolean(process.versions.bun ?? process.versions.deno);
 
 test("a mirror ends when it and its client are dropped", { skip: isOtherRuntime }, async (t) => {
   const { prefix } = await fixture(t);
-  const { close } = Follower.prototype;
+  const { close } = MirrorSync.prototype;
   const closed = [];
-  t.mock.method(Follower.prototype, "close", function () {
+  t.mock.method(MirrorSync.prototype, "close", function () {
     closed.push(this.prefix);
     close.call(this);
   });
-  const mirrorOf = (name) => new Client(nodes.endpoints, { maxStalenessMs: HOUR }).mirror(prefix + name);
+  const mirrorOf = (name) => new Client(nodes.endpoints, { maxStalenessMs: HOUR_MS }).mirror(prefix + name);
   const kept = (() => (mirrorOf("dropped"), mirrorOf("kept")))();
   setFlagsFromString("--expose-gc");
   while (!closed.includes(`${prefix}dropped`)) await new Promise(setImmediate).then(() => runInNewContext("gc")());
@@ -315,7 +315,7 @@ test("a mirror ends when it and its client are dropped", { skip: isOtherRuntime 
 
 /** Makes the node unable to prove a bound below `ms`. Long polls get no answer. */
 const proveOnly = (ms) => async (request) => {
-  const answer = await (isPoll(request) ? new Promise(() => {}) : request.forward());
+  const answer = await (isLongPoll(request) ? new Promise(() => {}) : request.forward());
   const isTooShort = Number(/max_staleness_ms=(\d+)/.exec(request.url)[1]) < ms;
   delete answer.headers["content-length"];
   return isTooShort ? { ...answer, body: answer.body.replace(/"complete": ?true/, '"complete":false') } : answer;
@@ -324,11 +324,11 @@ const proveOnly = (ms) => async (request) => {
 test("a distant node gets more of the bound, which counts for the copy's age", async (t) => {
   const { through, proxy, prefix, key } = await fixture(t);
   const skip = monotonicClock(t);
-  proxy.meddle = proveOnly(0.7 * HOUR);
-  const mirror = through.mirror(prefix, { maxStalenessMs: HOUR, assumeNew: true });
+  proxy.meddle = proveOnly(0.7 * HOUR_MS);
+  const mirror = through.mirror(prefix, { maxStalenessMs: HOUR_MS, assumeNew: true });
   assert.ok(await mirror.wait());
   await mirror.get(key);
-  skip(0.26 * HOUR);
+  skip(0.26 * HOUR_MS);
   await mirror.get(key);
   assert.deepEqual([mirror.hits, mirror.misses], [1, 1]);
 });
@@ -343,8 +343,8 @@ test("a mirror that cannot keep its bound warns once", async (t) => {
 });
 
 test("polls get shorter on a slow link, and longer again when the node no longer needs its share", (t) => {
-  const [pace, skip] = [new Pace(1000), monotonicClock(t)];
-  const after = (ms, ...reply) => (skip(ms), pace.note(...reply), [pace.nodeBoundMs, pace.waitMs]);
+  const [pace, skip] = [new PollTiming(1000), monotonicClock(t)];
+  const after = (ms, ...reply) => (skip(ms), pace.onPollFinished(...reply), [pace.nodeStalenessMs, pace.pollWaitMs]);
   assert.deepEqual([after(0, false, 0), after(9000, true, 0), after(2000, true, 0), after(0, true, 280)],
     [[500, 166], [500, 166], [250, 250], [250, 57]]);
 });

@@ -8,11 +8,11 @@ const { RedisStore } = require("connect-redis");
 const express = require("express");
 const session = require("express-session");
 const { middleware, sessionStore } = require("../express.js");
-const { run } = require("./manual.js");
+const { runExample } = require("./manual.js");
 const { startRedis } = require("./redis.js");
-const { clock } = require("./site.js");
+const { mockDateNow } = require("./site.js");
 const { WRAPPERS } = require("./store_wrappers.js");
-const { fixture, listen, problem, send, times } = require("./support.js");
+const { fixture, listen, problemResponse, send, times } = require("./support.js");
 
 // The web servers are numbered: 0 uses only Redis, 1 and 2 run migration steps 1 and 2, and 3 uses only Tidemark.
 const DAY = 86_400_000;
@@ -225,7 +225,7 @@ test("a copy keeps the lifetime that disableTouch and ttl of connect-redis have 
   const store = sessionStore(session, db, { prefix, move: { from, step: 2 } });
   await call(from, "set", "dated", { cookie: { originalMaxAge: DAY, expires: new Date(Date.now() + 1_000_000) } });
   await call(from, "set", "undated", { cookie: {} });
-  const moveTo = clock(t);
+  const moveTo = mockDateNow(t);
   for (const seconds of [0, 500, 1100]) {
     moveTo(seconds);
     for (const sid of ["dated", "undated"]) {
@@ -266,7 +266,7 @@ test("the manual's logout everywhere ends all sessions although each logout repo
     destroy: (id, done) => destroyed.push(call(stores[2], "destroy", id).then(done, done)),
   };
   let handler;
-  await run("/logout-others", { app: { post: (_, given) => (handler = given) }, store });
+  await runExample("/logout-others", { app: { post: (_, given) => (handler = given) }, store });
   await assert.rejects(handler({ session: { user: "ada" } }), /Redis is down/);
   await Promise.all(destroyed);
   for (const browser of browsers) assert.deepEqual(await browser.seenAt(2), {});
@@ -304,7 +304,7 @@ test("a session that Tidemark refuses stays in Redis", async (t) => {
   const { login, proxy } = await fleet(t);
   const ada = await login(0);
   const warn = t.mock.method(process, "emitWarning", () => {});
-  proxy.meddle = (request) => (request.url === "/v1/txn" ? problem(507, 22, "data_full") : request.forward());
+  proxy.meddle = (request) => (request.url === "/v1/txn" ? problemResponse(507, 22, "data_full") : request.forward());
   await ada.visit(2, "/set?a=1");
   assert.deepEqual([await ada.seenAt(2), await ada.seenAt(3)], [{ user: "ada", a: "1" }, {}]);
   assert.equal(warn.mock.callCount(), 1);
@@ -324,7 +324,7 @@ test("the manual's migration example finds a session in Redis", async (t) => {
 });
 
 test("at step 1, a save whose own cookie has expired keeps a session that pages have renewed in Redis", async (t) => {
-  const [{ stores: [plain, store] }, moveTo] = [await fleet(t), clock(t)];
+  const [{ stores: [plain, store] }, moveTo] = [await fleet(t), mockDateNow(t)];
   await plain.set("id", { cookie: { originalMaxAge: DAY, expires: new Date(Date.now() + DAY) } });
   const ofSocket = await store.get("id");
   moveTo(2 * DAY / 1000);

@@ -8,7 +8,7 @@ const { inspect, promisify } = require("node:util");
 const express = require("../express.js");
 const fastify = require("../fastify.js");
 const { withSession } = require("../web.js");
-const { all, fixture, nodes } = require("./support.js");
+const { collect, fixture, nodes } = require("./support.js");
 
 const [TEXT, HUGE] = ["600000", 1e30];
 const DAY_MINUTES = 1440;
@@ -63,7 +63,7 @@ test("a TTL in place of the options is refused", async (t) => {
 test("the options of reads", async (t) => {
   const { db, prefix, key } = await fixture(t);
   await db.put(key, 1);
-  const scanned = async (options) => (await all(db.scan(prefix, options))).length;
+  const scanned = async (options) => (await collect(db.scan(prefix, options))).length;
   await check(/max_staleness_ms/, (maxStalenessMs) => db.get(key, { maxStalenessMs }), [TEXT, 1], [0, 1]);
   await check(/staleIfErrorMs/, (staleIfErrorMs) => db.get(key, { staleIfErrorMs }), [0, 1]);
   await check(/limit/, (limit) => scanned({ limit }), [TEXT, 1], [null, 1], [0, 0], [HUGE, 1]);

@@ -4,7 +4,7 @@
 const assert = require("node:assert/strict");
 const { test } = require("node:test");
 const { ConditionFailed, MayHaveHappened, NoEffect, Session } = require("../index.js");
-const { CUT, HOUR, bare, fixture, problem, then, times } = require("./support.js");
+const { CUT_CONNECTION, HOUR_MS, proxyErrorPage, fixture, problemResponse, forwardThenAnswer, times } = require("./support.js");
 
 test("getMany tells a missing key from null, in one request of the session", async (t) => {
   const { db, through, proxy, prefix } = await fixture(t);
@@ -19,7 +19,7 @@ test("getMany tells a missing key from null, in one request of the session", asy
   assert.equal((await db.getMany(new Set(times(1000, String)))).length, 1000);
   await assert.rejects(db.getMany(times(1001, String)), /^NoEffect.*keys/);
   for (const keys of [a, [1], undefined]) await assert.rejects(db.getMany(keys), TypeError);
-  proxy.script("POST", CUT, { status: 200, body: "{}" });
+  proxy.script("POST", CUT_CONNECTION, { status: 200, body: "{}" });
   await assert.rejects(through.getMany([a]), /^NoEffect.*not a node's/);
 });
 
@@ -28,11 +28,11 @@ test("increment counts each call once, and keeps the first lifetime", async (t) 
   const values = await Promise.all(times(20, () => db.increment(key)));
   assert.deepEqual(values.sort((one, other) => one - other), times(20, (i) => i + 1));
   assert.equal((await db.read(key)).ttlMs, undefined);
-  assert.equal(await through.increment(key, -25, { ttlMs: HOUR }), -5);
-  proxy.script("POST", then(CUT), then(bare(502)));
-  assert.equal(await through.increment(key, 2, { ttlMs: 9 * HOUR }), -3);
+  assert.equal(await through.increment(key, -25, { ttlMs: HOUR_MS }), -5);
+  proxy.script("POST", forwardThenAnswer(CUT_CONNECTION), forwardThenAnswer(proxyErrorPage(502)));
+  assert.equal(await through.increment(key, 2, { ttlMs: 9 * HOUR_MS }), -3);
   const { value, ttlMs } = await db.read(key);
-  assert.ok(value === -3 && ttlMs > 0 && ttlMs < 2 * HOUR);
+  assert.ok(value === -3 && ttlMs > 0 && ttlMs < 2 * HOUR_MS);
 });
 
 test("increment neither rounds nor overflows", async (t) => {
@@ -50,13 +50,13 @@ test("increment neither rounds nor overflows", async (t) => {
 
 test("expire replaces the lifetime, keeps the value, and creates no key", async (t) => {
   const { db, key } = await fixture(t);
-  assert.deepEqual([await db.expire(key, { ttlMs: HOUR }), await db.read(key)], [false, undefined]);
+  assert.deepEqual([await db.expire(key, { ttlMs: HOUR_MS }), await db.read(key)], [false, undefined]);
   await db.put(key, null);
   for (const hours of [2, 5, 1]) {
     const session = new Session();
-    assert.deepEqual([await db.expire(key, { ttlMs: hours * HOUR, session }), session.wrote], [true, true]);
+    assert.deepEqual([await db.expire(key, { ttlMs: hours * HOUR_MS, session }), session.wrote], [true, true]);
     const { value, ttlMs } = await db.read(key, { session });
-    assert.deepEqual([value, Math.round(ttlMs / HOUR)], [null, hours]);
+    assert.deepEqual([value, Math.round(ttlMs / HOUR_MS)], [null, hours]);
   }
 });
 
@@ -73,8 +73,8 @@ test("expire refuses what put refuses, and a missing lifetime", async (t) => {
   for (const options of [undefined, null, 60, "60", { ttl: 60 }]) {
     await assert.rejects(db.expire(key, options), /^TypeError.*needs the option ttlMs/);
   }
-  await assert.rejects(db.expire(key, { ttlMs: HOUR }, { session: new Session() }), /^TypeError.*in one object/);
-  await assert.rejects(db.expire(1, { ttlMs: HOUR }), TypeError);
+  await assert.rejects(db.expire(key, { ttlMs: HOUR_MS }, { session: new Session() }), /^TypeError.*in one object/);
+  await assert.rejects(db.expire(1, { ttlMs: HOUR_MS }), TypeError);
   assert.equal((await db.read(key)).version, version);
 });
 
@@ -90,15 +90,15 @@ test("one caller takes a value, even null, and even if its answer is lost", asyn
   await db.put(key, null);
   assert.deepEqual((await Promise.all(times(20, () => db.take(key)))).filter((one) => one !== undefined), [null]);
   await through.put(key, "code");
-  proxy.script("POST", then(CUT));
+  proxy.script("POST", forwardThenAnswer(CUT_CONNECTION));
   assert.deepEqual([await through.take(key), await db.get(key)], ["code", undefined]);
 });
 
 test("a transaction has the same operations", async (t) => {
   const { db, key, prefix } = await fixture(t);
   assert.deepEqual(
-    await db.txn([["if_index", key, 0], ["add", key, 2n ** 60n], ["set_ttl", key, HOUR], ["delete", prefix]]),
-    [["if_index", key, 0], ["add", key, 2n ** 60n], ["set_ttl", key, HOUR], ["delete", prefix]]);
+    await db.txn([["if_index", key, 0], ["add", key, 2n ** 60n], ["set_ttl", key, HOUR_MS], ["delete", prefix]]),
+    [["if_index", key, 0], ["add", key, 2n ** 60n], ["set_ttl", key, HOUR_MS], ["delete", prefix]]);
 });
 
 test("no update is lost, also of a key that was missing", async (t) => {
@@ -117,10 +117,10 @@ test("update sees null, a deletion and a creation", async (t) => {
 
 test("update keeps the lifetime, unless it is given another", async (t) => {
   const { db, key } = await fixture(t);
-  await db.put(key, 0, { ttlMs: HOUR });
-  for (const [ttlMs, hours] of [[undefined, 1], [5 * HOUR, 5], [null, 0], [undefined, 0]]) {
+  await db.put(key, 0, { ttlMs: HOUR_MS });
+  for (const [ttlMs, hours] of [[undefined, 1], [5 * HOUR_MS, 5], [null, 0], [undefined, 0]]) {
     await db.update(key, (count) => count + 1, { ttlMs });
-    assert.equal(Math.round(((await db.read(key)).ttlMs ?? 0) / HOUR), hours);
+    assert.equal(Math.round(((await db.read(key)).ttlMs ?? 0) / HOUR_MS), hours);
   }
 });
 
@@ -132,21 +132,21 @@ test("a key expires although update keeps changing it", { timeout: 100_000 }, as
 
 test("below level 5, update writes the rest of the lifetime", async (t) => {
   const { db, through, proxy, key } = await fixture(t);
-  for (const refusal of [problem(503, 11, "level_too_low"), problem(400, 12)]) {
-    await through.put(key, 1, { ttlMs: HOUR });
+  for (const refusal of [problemResponse(503, 11, "level_too_low"), problemResponse(400, 12)]) {
+    await through.put(key, 1, { ttlMs: HOUR_MS });
     proxy.script("POST", refusal);
     await through.update(key, (count) => count + 1);
     const { value, ttlMs } = await db.read(key);
-    assert.deepEqual([value, Math.round(ttlMs / HOUR), proxy.seen.at(-1).method], [2, 1, "PUT"]);
+    assert.deepEqual([value, Math.round(ttlMs / HOUR_MS), proxy.seen.at(-1).method], [2, 1, "PUT"]);
   }
 });
 
 test("below level 5, update survives a lost reply, and is not repeated", async (t) => {
   const { db, through, proxy, key } = await fixture(t);
-  await through.put(key, 1, { ttlMs: HOUR });
-  proxy.script("POST", CUT, problem(503, 11, "level_too_low"));
+  await through.put(key, 1, { ttlMs: HOUR_MS });
+  proxy.script("POST", CUT_CONNECTION, problemResponse(503, 11, "level_too_low"));
   assert.equal(await through.update(key, (count) => count + 1), 2);
-  proxy.script("POST", then(CUT), problem(400, 12)); // the second node is behind the first
+  proxy.script("POST", forwardThenAnswer(CUT_CONNECTION), problemResponse(400, 12)); // the second node is behind the first
   await assert.rejects(through.update(key, (count) => count + 1), MayHaveHappened);
   assert.equal(await db.get(key), 3);
 });
@@ -157,7 +157,7 @@ test("update writes nothing if its function fails, and never repeats a write in 
   await assert.rejects(db.update(key, () => {}), TypeError);
   await assert.rejects(db.update(key, () => db.put(key, 1, { ifVersion: "*" })), ConditionFailed);
   await assert.rejects(db.update(key, () => (stop.abort(), 1), { signal: stop.signal }), { name: "AbortError" });
-  proxy.script("PUT", then(CUT), problem(401, 10, "access_denied"));
+  proxy.script("PUT", forwardThenAnswer(CUT_CONNECTION), problemResponse(401, 10, "access_denied"));
   await assert.rejects(through.update(key, (count = 0) => count + 1), MayHaveHappened);
   assert.equal(await db.get(key), 1);
 });
@@ -176,14 +176,14 @@ test("deletePrefix copes with values that no answer can hold", async (t) => {
   for (let i = 0; i < 3; ++i) await db.put(prefix + i, "x".repeat(800_000));
   assert.equal(await through.deletePrefix(prefix), 3);
   await db.put(key, 1);
-  proxy.script("POST", problem(413, 22, "too_large"));
+  proxy.script("POST", problemResponse(413, 22, "too_large"));
   assert.deepEqual([await through.deletePrefix(prefix), await db.count(prefix)], [1, 0]);
 });
 
 test("a deletePrefix that stops halfway does not claim that it had no effect", async (t) => {
   const { through, proxy, prefix } = await fixture(t);
   await through.txn(times(1001, (i) => ["w", prefix + i, i]));
-  const denied = problem(401, 10, "access_denied", "none", "no access; nothing was done: get a token");
+  const denied = problemResponse(401, 10, "access_denied", "none", "no access; nothing was done: get a token");
   proxy.script("POST", denied, undefined, denied, denied);
   await assert.rejects(through.deletePrefix(prefix), NoEffect);
   await assert.rejects(through.deletePrefix(prefix), /^MayHaveHappened: 1000 keys were deleted.*: no access$/);
@@ -192,7 +192,7 @@ test("a deletePrefix that stops halfway does not claim that it had no effect", a
 test("each page that deletePrefix scans is linearizable", async (t) => {
   const { db, client, proxy, prefix } = await fixture(t);
   await db.txn(times(1001, (i) => ["w", prefix + i, i]));
-  await client(proxy.endpoint, { maxStalenessMs: HOUR }).deletePrefix(prefix);
+  await client(proxy.endpoint, { maxStalenessMs: HOUR_MS }).deletePrefix(prefix);
   const scans = proxy.seen.filter(({ method }) => method === "GET");
   assert.deepEqual(scans.map(({ url }) => new URLSearchParams(url).get("max_staleness_ms")), ["0", "0"]);
 });

@@ -15,28 +15,28 @@ const { port, step, tidemark, redis, ignores, gate } = JSON.parse(process.argv.a
 const wrap = WRAPPERS[process.argv[2]] ?? ((store) => store);
 // With its offline queue, the client would treat a Redis that is down like a silent one.
 const client = createClient({ url: `redis://${redis}`, disableOfflineQueue: true, socket: { reconnectStrategy: 50 } });
-const ignoring = Object.fromEntries(["get", "set", "del", "expire"].map((name) =>
-  [name, (...all) => client[name](...all).catch(() => null)]));
-const from = new RedisStore({ client: ignores ? ignoring : client });
+const errorIgnoringClient = Object.fromEntries(["get", "set", "del", "expire"].map((name) =>
+  [name, (...args) => client[name](...args).catch(() => null)]));
+const from = new RedisStore({ client: ignores ? errorIgnoringClient : client });
 // The servers differ in their options. The one that first stores a session in Tidemark has the shorter encoding.
 const options = step < 3 ? { move: { from, step } } : {};
 const store = step ? wrap(sessionStore(session, new Client(tidemark), options)) : from;
-const call = (object, method) =>
+const callAsync = (object, method) =>
   new Promise((resolve, reject) => object[method]((error) => (error ? reject(error) : resolve())));
 
-async function replace(req, user) {
-  await call(req.session, "regenerate");
-  await call(Object.assign(req.session, { passport: { user } }), "save");
+async function regenerateSession(req, user) {
+  await callAsync(req.session, "regenerate");
+  await callAsync(Object.assign(req.session, { passport: { user } }), "save");
 }
 
 const OPERATIONS = {
   view() {},
-  change: (req) => call(Object.assign(req.session, { theme: "dark" }), "save"),
-  login: (req) => replace(req, "ada"),
-  new_id: (req) => replace(req, req.session.passport?.user),
-  logout: (req) => call(req.session, "destroy"),
+  change: (req) => callAsync(Object.assign(req.session, { theme: "dark" }), "save"),
+  login: (req) => regenerateSession(req, "ada"),
+  new_id: (req) => regenerateSession(req, req.session.passport?.user),
+  logout: (req) => callAsync(req.session, "destroy"),
   logout_by_unset: (req) => (req.session = null),
-  logout_by_passport: (req) => call(req, "logout"),
+  logout_by_passport: (req) => callAsync(req, "logout"),
 };
 
 const app = express();

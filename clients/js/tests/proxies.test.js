@@ -5,13 +5,13 @@ const assert = require("node:assert/strict");
 const { posix } = require("node:path");
 const { test } = require("node:test");
 const { MayHaveHappened, NoEffect, Session } = require("../index.js");
-const { CUT, all, bare, fixture, problem, then } = require("./support.js");
+const { CUT_CONNECTION, collect, proxyErrorPage, fixture, problemResponse, forwardThenAnswer } = require("./support.js");
 
 test("keys and pages pass a proxy that has a path, and normalizes it", async (t) => {
   const { db, client, proxy, prefix } = await fixture(t);
   proxy.meddle = (request) => {
     const [, path, query] = /^\/kv(\/[^?]*)(.*)/.exec(request.url) ?? [];
-    if (!path) return bare(404);
+    if (!path) return proxyErrorPage(404);
     request.url = encodeURI(posix.normalize(decodeURIComponent(path))) + query;
     return request.forward();
   };
@@ -19,7 +19,7 @@ test("keys and pages pass a proxy that has a path, and normalizes it", async (t)
   const keys = ["a+b &key=%41", "a/../b", "a/./b", "a//b"].map((key) => prefix + key);
   for (const key of keys) await through.put(key, key);
   for (const one of [db, through]) {
-    assert.deepEqual((await all(one.scan(prefix, { pageSize: 1 }))).map(({ key }) => key), keys);
+    assert.deepEqual((await collect(one.scan(prefix, { pageSize: 1 }))).map(({ key }) => key), keys);
   }
   for (const key of keys) {
     assert.deepEqual([await through.get(key), await through.mirror(prefix).get(key)], [key, key]);
@@ -29,7 +29,7 @@ test("keys and pages pass a proxy that has a path, and normalizes it", async (t)
 
 test("a proxy's 404 is an error, and the key stays out of the path", async (t) => {
   const { through, proxy, key } = await fixture(t);
-  proxy.script("GET", bare(404));
+  proxy.script("GET", proxyErrorPage(404));
   await assert.rejects(through.get(key), NoEffect);
   assert.deepEqual(proxy.seen.map(({ url }) => url.split("?")[0]), ["/v1/key"]);
 });
@@ -48,7 +48,7 @@ test("no request leaves the prefix of its call, except the read of the empty key
   const { through, proxy, prefix, key } = await fixture(t);
   const session = new Session();
   await through.put(key, 1, { session });
-  proxy.script("PUT", then(CUT), problem(401, 10, "access_denied"));
+  proxy.script("PUT", forwardThenAnswer(CUT_CONNECTION), problemResponse(401, 10, "access_denied"));
   await assert.rejects(through.put(key, 2, { session }), MayHaveHappened);
   assert.equal(await through.get(key, { session }), 2); // its token is judged first
   await through.lock(`${key}2`, () => {});

@@ -11,15 +11,15 @@ const { Endpoint } = require("../lib/endpoint.js");
 const { Router } = require("../lib/router.js");
 const { Tries } = require("../lib/tries.js");
 const {
-  HOUR, Queue, bare, fixture, listen, monotonicClock, never, nodes, problem, virtualTime,
+  HOUR_MS, Queue, proxyErrorPage, fixture, listen, monotonicClock, never, nodes, problemResponse, virtualTime,
 } = require("./support.js");
 
-const DENIED = problem(401, 10, "access_denied");
-const BUSY = problem(503, 11);
+const DENIED = problemResponse(401, 10, "access_denied");
+const BUSY = problemResponse(503, 11);
 const READ = { method: "GET", target: "/v1/key?key=k" };
 
 function callerOf(t, endpoints, options) {
-  const caller = new Caller(endpoints, { timeoutMs: HOUR, ...options });
+  const caller = new Caller(endpoints, { timeoutMs: HOUR_MS, ...options });
   t.after(() => caller.close());
   return caller;
 }
@@ -28,7 +28,7 @@ test("a plain list returns even to a proxy that hides the health check, and repo
   const { proxy } = await fixture(t);
   const [skip, routes, failures] = [monotonicClock(t), [], [BUSY]];
   const caller = callerOf(t, [proxy.endpoint, nodes.endpoints[0]], { onRoute: (route) => routes.push(route) });
-  proxy.meddle = (request) => (request.url === "/readyz" ? bare(404) : failures.pop() ?? request.forward());
+  proxy.meddle = (request) => (request.url === "/readyz" ? proxyErrorPage(404) : failures.pop() ?? request.forward());
   assert.deepEqual(caller.route, { endpoint: proxy.endpoint, reason: "first" });
   for (let reads = 0; routes.length < 2 && reads < 10_000; ++reads, skip(500)) await caller.call(READ, new Session());
   assert.deepEqual(routes, [
@@ -53,8 +53,8 @@ test("an error of onRoute fails no call, and wrong options are refused", async (
 
 test("only token reads that a node should serve by itself are sampled", async (t) => {
   const [caller, session] = [callerOf(t, nodes.endpoints, { route: "nearest" }), new Session("new")];
-  const { mock } = t.mock.method(Router.prototype, "sampled", () => {});
-  await caller.call({ ...READ, method: "PUT", body: "1", writes: true }, session);
+  const { mock } = t.mock.method(Router.prototype, "onReadSampled", () => {});
+  await caller.call({ ...READ, method: "PUT", body: "1", isWrite: true }, session);
   await caller.call(READ, new Session());
   await caller.call({ ...READ, target: `${READ.target}&max_staleness_ms=0` }, session);
   await caller.call({ ...READ, target: "/v1/keys?prefix=k" }, session);
@@ -82,10 +82,10 @@ test("a refusal by the next endpoint does not fail a slow try", async (t) => {
 
 test("a slow try is not closed only to be sent again when all connections are busy", async (t) => {
   const [{ client, proxy, key }, overdue] = [await fixture(t), new Queue()];
-  const [{ choose }, makeOverdue] = [Tries.prototype, virtualTime(t)];
-  t.mock.method(Tries.prototype, "choose", function (now) {
-    if (this.open.length) overdue.put();
-    return choose.call(this, now);
+  const [{ chooseEndpoint }, makeOverdue] = [Tries.prototype, virtualTime(t)];
+  t.mock.method(Tries.prototype, "chooseEndpoint", function (now) {
+    if (this.pending.length) overdue.put();
+    return chooseEndpoint.call(this, now);
   });
   proxy.script("GET", (request) => (makeOverdue(), overdue.get().then(request.forward)));
   await client(proxy.endpoint, { timeoutMs: 10_000, maxConnections: 1 }).get(key);

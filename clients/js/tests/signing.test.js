@@ -5,7 +5,7 @@ const assert = require("node:assert/strict");
 const { readFileSync } = require("node:fs");
 const { test } = require("node:test");
 const { Session, signToken, verifyToken } = require("../index.js");
-const { fixture, foreignToken } = require("./support.js");
+const { fixture, otherClusterToken } = require("./support.js");
 
 const TOKEN = "9f3a1c20:12:2:5be1c09a";
 
@@ -47,6 +47,6 @@ test("anything else gives a session without a token, and a missing secret is an 
 test("the session takes onLost", async (t) => {
   const { db, key } = await fixture(t);
   const onLost = t.mock.fn();
-  await db.get(key, { session: verifyToken(signToken(new Session(await foreignToken()), "a"), "a", { onLost }) });
+  await db.get(key, { session: verifyToken(signToken(new Session(await otherClusterToken()), "a"), "a", { onLost }) });
   assert.equal(onLost.mock.callCount(), 1);
 });

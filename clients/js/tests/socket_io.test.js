@@ -11,8 +11,8 @@ const session = require("express-session");
 const { io: connect } = require("socket.io-client");
 const { middleware, sessionStore } = require("../express.js");
 const { openRequests } = require("../lib/middleware.js");
-const { run, secret } = require("./manual.js");
-const { HOUR, fixture, nodes, send } = require("./support.js");
+const { runExample, secret } = require("./manual.js");
+const { HOUR_MS, fixture, nodes, send } = require("./support.js");
 
 const SERVERS = {
   "a current engine.io": require("socket.io").Server,
@@ -41,7 +41,7 @@ async function site(t, Server) {
     Object.assign(cookies, Object.fromEntries(pairs));
   }
   function open(transports) {
-    const options = { transports, extraHeaders: { cookie: cookie() }, reconnection: false, timeout: HOUR };
+    const options = { transports, extraHeaders: { cookie: cookie() }, reconnection: false, timeout: HOUR_MS };
     const socket = connect(`http://${endpoint}`, options);
     t.after(() => socket.close());
     return socket;
@@ -96,7 +96,7 @@ for (const transports of TRANSPORTS) {
     const { client, proxy } = await fixture(t);
     const { app, io, post, open, writer, prefix } = await site(t, SERVERS["a current engine.io"]);
     const db = client(proxy.endpoint);
-    await run("io.engine.use", { app, io, db, store: sessionStore(session, writer, { prefix }) });
+    await runExample("io.engine.use", { app, io, db, store: sessionStore(session, writer, { prefix }) });
     app.post("/login", (req, res) => res.json((req.session.user = "ada")));
     await post("/login");
     const socket = open(transports);

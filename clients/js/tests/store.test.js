@@ -8,8 +8,8 @@ const { inspect, promisify } = require("node:util");
 const session = require("express-session");
 const { sessionStore } = require("../express.js");
 const { Session } = require("../index.js");
-const { clock, site } = require("./site.js");
-const { HOUR, Queue, fixture, indexOf, problem } = require("./support.js");
+const { mockDateNow, startSite } = require("./site.js");
+const { HOUR_MS, Queue, fixture, tokenIndexOf, problemResponse } = require("./support.js");
 
 async function bareStore(t, options) {
   const given = await fixture(t);
@@ -27,13 +27,13 @@ function freeze(proxy) {
   proxy.meddle = (request) => {
     const token = request.headers["tidemark-session"];
     const mayLag = request.method === "GET" && token && !request.url.endsWith("max_staleness_ms=0");
-    return mayLag && indexOf(token) <= indexOf(frozen.headers["tidemark-session"]) ? frozen : request.forward();
+    return mayLag && tokenIndexOf(token) <= tokenIndexOf(frozen.headers["tidemark-session"]) ? frozen : request.forward();
   };
   return answer;
 }
 
 test("a session comes back as from express-session's own store", async (t) => {
-  const { app, visit } = await site(t);
+  const { app, visit } = await startSite(t);
   const deep = JSON.parse(`${"[".repeat(200)}1${"]".repeat(200)}`);
   const values = {
     z: { z: 1, a: [{ b: 1, a: 2 }] }, nan: NaN, far: [-Infinity],
@@ -47,7 +47,7 @@ test("a session comes back as from express-session's own store", async (t) => {
 });
 
 test("a change of order alone is saved, and a loaded session behaves as a plain object", async (t) => {
-  const { visit, park } = await site(t);
+  const { visit, park } = await startSite(t);
   await visit("/login");
   const change = async (how) => {
     const { req, end } = await park();
@@ -69,7 +69,7 @@ test("each stored shape of a session is read, and is saved as text alone", async
   const data = { cookie: { httpOnly: true, originalMaxAge: null, path: "/" }, user: "ada" };
   const json = JSON.stringify(data);
   for (const shape of [{ data }, { data, json }, { json }]) {
-    await db.put(keyOf("sid"), { ...shape, expires: Date.now() + HOUR });
+    await db.put(keyOf("sid"), { ...shape, expires: Date.now() + HOUR_MS });
     const loaded = await get("sid");
     assert.deepEqual(loaded, data);
     await set("sid", Object.assign(loaded, { name: "\ud83d" }));
@@ -80,10 +80,10 @@ test("each stored shape of a session is read, and is saved as text alone", async
 
 test("a full store saves a session whose stored shape is shorter than its text", async (t) => {
   const { db, get, set, keyOf, proxy } = await bareStore(t);
-  const value = { data: { cookie: {}, user: "ada", visits: 1 }, expires: Date.now() + HOUR };
+  const value = { data: { cookie: {}, user: "ada", visits: 1 }, expires: Date.now() + HOUR_MS };
   await db.put(keyOf("sid"), value);
   const { length } = JSON.stringify(value);
-  proxy.meddle = (request) => (request.body.length > length ? problem(507, 22, "data_full") : request.forward());
+  proxy.meddle = (request) => (request.body.length > length ? problemResponse(507, 22, "data_full") : request.forward());
   await set("sid", Object.assign(await get("sid"), { visits: 2 }));
   assert.equal((await get("sid")).visits, 2);
 });
@@ -93,17 +93,17 @@ test("a full store renews a session whose usual renewal would be longer", async 
   const cookieOf = (originalMaxAge) => ({ originalMaxAge, expires: new Date(Date.now() + originalMaxAge) });
   await (await bareStore(t, { prefix, compact: true })).set("sid", { cookie: cookieOf(999_999) });
   const { length } = JSON.stringify(await db.get(keyOf("sid")));
-  proxy.meddle = (request) => (request.body.length > length ? problem(507, 22, "data_full") : request.forward());
-  clock(t)(500);
+  proxy.meddle = (request) => (request.body.length > length ? problemResponse(507, 22, "data_full") : request.forward());
+  mockDateNow(t)(500);
   await touch("sid", Object.assign(await get("sid"), { cookie: cookieOf(1_000_000) }));
   assert.equal((await db.get(keyOf("sid"))).expires, Date.now() + 1_000_000);
 });
 
 test("a response gets status 500 if its session cannot be saved, unless the session is new and empty", async (t) => {
-  const { app, visit, proxy, cookies } = await site(t, {}, { saveUninitialized: true });
+  const { app, visit, proxy, cookies } = await startSite(t, {}, { saveUninitialized: true });
   t.mock.method(console, "error", () => {});
   app.post("/login", (req, res) => ((req.session.user = "ada"), res.send("welcome")));
-  proxy.meddle = (request) => (request.method === "PUT" ? problem(507, 22, "data_full") : request.forward());
+  proxy.meddle = (request) => (request.method === "PUT" ? problemResponse(507, 22, "data_full") : request.forward());
   for (const [method, url, status] of [["POST", "/login", 500], ["GET", "/login", 500], ["GET", "/me", 200]]) {
     delete cookies["connect.sid"];
     assert.equal((await visit(url, { method })).status, status, `${method} ${url}`);
@@ -113,7 +113,7 @@ test("a response gets status 500 if its session cannot be saved, unless the sess
 test("with disableTouch, a save extends a session, and a page view does not", async (t) => {
   const { get, set, touch } = await bareStore(t, { disableTouch: true, ttlMs: 1_000_000 });
   for (const sid of ["viewed", "saved"]) await set(sid, { cookie: {} });
-  const moveTo = clock(t);
+  const moveTo = mockDateNow(t);
   moveTo(500);
   await touch("viewed", await get("viewed"));
   await set("saved", await get("saved"));
@@ -135,7 +135,7 @@ test("a session may be nearly as large as a value", async (t) => {
 });
 
 test("a session without maxAge lives for ttlMs, under sessions/ by default", async (t) => {
-  for (const [options, ttlMs] of [[{}, 24 * HOUR], [{ ttlMs: HOUR, prefix: undefined }, HOUR]]) {
+  for (const [options, ttlMs] of [[{}, 24 * HOUR_MS], [{ ttlMs: HOUR_MS, prefix: undefined }, HOUR_MS]]) {
     const { db, set, destroy, prefix, keyOf } = await bareStore(t, options);
     await set(prefix, { cookie: {} });
     const key = options.ttlMs ? keyOf(prefix).replace(prefix, "sessions/") : keyOf(prefix);
@@ -155,7 +155,7 @@ const LOGOUTS = {
 for (const [name, logout] of Object.entries(LOGOUTS)) {
   for (const context of ["its own", "none", "another request's"]) {
     test(`the cookie covers a logout by ${name}; context: ${context}`, async (t) => {
-      const { visit, park, proxy } = await site(t, {}, { unset: "destroy" });
+      const { visit, park, proxy } = await startSite(t, {}, { unset: "destroy" });
       await visit("/login");
       const [other, { req, res, response }] = [await park(), await park()];
       await freeze(proxy);
@@ -168,7 +168,7 @@ for (const [name, logout] of Object.entries(LOGOUTS)) {
 }
 
 test("a logout that names only the id, outside of any context, holds too", async (t) => {
-  const { visit, park, proxy } = await site(t);
+  const { visit, park, proxy } = await startSite(t);
   await visit("/login");
   const { req, end } = await park();
   await freeze(proxy);
@@ -179,7 +179,7 @@ test("a logout that names only the id, outside of any context, holds too", async
 test("a session is not loaded with the token of another request", async (t) => {
   let foreign;
   const pool = (req, res, next) => (foreign ? foreign.run(next) : next());
-  const { visit, proxy } = await site(t, { after: pool });
+  const { visit, proxy } = await startSite(t, { after: pool });
   const { set } = await visit("/login");
   await visit("/me");
   await freeze(proxy);
@@ -189,7 +189,7 @@ test("a session is not loaded with the token of another request", async (t) => {
 });
 
 test("a logout follows the save that its request has begun", async (t) => {
-  const { park, proxy, through, stored } = await site(t);
+  const { park, proxy, through, stored } = await startSite(t);
   const deletion = t.mock.method(through, "delete");
   const [{ req, end }, arrived, gate] = [await park(), new Queue(), new Queue()];
   proxy.script("PUT", (request) => (arrived.put(), gate.get().then(request.forward)));
@@ -204,7 +204,7 @@ test("a logout follows the save that its request has begun", async (t) => {
 });
 
 test("regenerate keeps the login if the id is repeated", async (t) => {
-  const { app, visit, stored } = await site(t, {}, { genid: () => "same" });
+  const { app, visit, stored } = await startSite(t, {}, { genid: () => "same" });
   app.get("/as/:user", (req, res) => req.session.regenerate(() => ((req.session.user = req.params.user), res.end())));
   await visit("/login");
   for (const user of ["bob", "bob", "ada"]) {
@@ -215,7 +215,7 @@ test("regenerate keeps the login if the id is repeated", async (t) => {
 });
 
 test("the object of a session that its own request has destroyed is not saved", async (t) => {
-  const { visit, park, stored } = await site(t);
+  const { visit, park, stored } = await startSite(t);
   await visit("/login");
   const { req, end } = await park();
   const old = Object.assign(req.session, { seen: 1 });
@@ -226,7 +226,7 @@ test("the object of a session that its own request has destroyed is not saved", 
 
 for (const rolling of [true, false]) {
   test(`a slow ${rolling ? "page view" : "save"} does not put the id from before a login back`, async (t) => {
-    const { app, visit, park } = await site(t, {}, { rolling });
+    const { app, visit, park } = await startSite(t, {}, { rolling });
     app.get("/bob", (req, res) => req.session.regenerate(() => ((req.session.user = "bob"), res.end())));
     await visit("/login");
     const [early, slow] = [await park(), await park()];
@@ -241,17 +241,17 @@ for (const rolling of [true, false]) {
 }
 
 test("a rolling page view outlives a check that fails", async (t) => {
-  const { visit, park, proxy } = await site(t, {}, { rolling: true });
+  const { visit, park, proxy } = await startSite(t, {}, { rolling: true });
   await visit("/login");
   const { end } = await park();
-  proxy.script("GET", problem(403, 10, "access_denied"));
+  proxy.script("GET", problemResponse(403, 10, "access_denied"));
   const { status, set } = await end();
   assert.deepEqual([status, Object.keys(set)], [200, ["connect.sid"]]);
 });
 
 for (const [name, more] of [["alone", {}], ["beside a change", { cart: [1] }]]) {
   test(`a value that equals a stale one is saved, ${name}`, async (t) => {
-    const { app, visit, proxy, cookies, stored } = await site(t);
+    const { app, visit, proxy, cookies, stored } = await startSite(t);
     app.get("/light", (req, res) => ((req.session.theme = "light"), res.end()));
     app.get("/dark", (req, res) => (Object.assign(req.session, { theme: "dark", ...more }), res.end()));
     const older = (await visit("/login")).set.tidemark;
@@ -261,12 +261,12 @@ for (const [name, more] of [["alone", {}], ["beside a change", { cart: [1] }]]) 
     cookies.tidemark = older; // as after writes that overlap
     const { set } = await visit("/dark");
     const [{ value, modIndex }] = await stored();
-    assert.deepEqual([JSON.parse(value.json).theme, indexOf(set.tidemark)], ["dark", modIndex]);
+    assert.deepEqual([JSON.parse(value.json).theme, tokenIndexOf(set.tidemark)], ["dark", modIndex]);
   });
 }
 
 test("an assignment that changes nothing writes nothing, and does not undo a later save", async (t) => {
-  const { visit, park, proxy, stored } = await site(t);
+  const { visit, park, proxy, stored } = await startSite(t);
   await visit("/login");
   const [slow, other, answered] = [await park(), await park(), new Queue()];
   proxy.script("GET", (request) => request.forward().finally(() => answered.put()));
@@ -278,12 +278,12 @@ test("an assignment that changes nothing writes nothing, and does not undo a lat
 });
 
 test("a renewal keeps the session's exact text", async (t) => {
-  const { visit, park, stored } = await site(t);
+  const { visit, park, stored } = await startSite(t);
   const { req, end } = await park();
   req.session.user = "\ud83d";
   await end();
   const [{ modIndex }] = await stored();
-  clock(t)(500);
+  mockDateNow(t)(500);
   await visit("/me");
   assert.ok((await stored())[0].modIndex > modIndex);
   const again = await park();
@@ -298,14 +298,14 @@ test("a touch renews a session that a lagging node lacks", async (t) => {
   await db.get(keyOf("id"), { session: earlier });
   await get("id");
   await freeze(proxy);
-  await set("id", { cookie: cookieFor(HOUR) });
-  await earlier.run(() => touch("id", { cookie: cookieFor(9 * HOUR) }));
-  assert.ok((await db.read(keyOf("id"))).ttlMs > 8 * HOUR);
+  await set("id", { cookie: cookieFor(HOUR_MS) });
+  await earlier.run(() => touch("id", { cookie: cookieFor(9 * HOUR_MS) }));
+  assert.ok((await db.read(keyOf("id"))).ttlMs > 8 * HOUR_MS);
 });
 
 test("a save keeps another request's renewal, although its own cookie has expired", async (t) => {
   const { set, touch, get } = await bareStore(t);
-  const [cookie, move] = [() => ({ originalMaxAge: HOUR, expires: new Date(Date.now() + HOUR) }), clock(t)];
+  const [cookie, move] = [() => ({ originalMaxAge: HOUR_MS, expires: new Date(Date.now() + HOUR_MS) }), mockDateNow(t)];
   await set("id", { cookie: cookie() });
   const ofSocket = await get("id");
   move(3000);
@@ -316,7 +316,7 @@ test("a save keeps another request's renewal, although its own cookie has expire
 });
 
 test("a save after the response keeps another request's later renewal", async (t) => {
-  const [{ visit, park }, moveTo] = [await site(t), clock(t)];
+  const [{ visit, park }, moveTo] = [await startSite(t), mockDateNow(t)];
   await visit("/login");
   moveTo(10);
   const { req, end } = await park();
@@ -331,9 +331,9 @@ test("a save after the response keeps another request's later renewal", async (t
 });
 
 test("a site can shorten a session, also while another request renews it", async (t) => {
-  const moveTo = clock(t);
+  const moveTo = mockDateNow(t);
   for (const method of ["get", "load"]) { // only the cookie of `load` adjusts its originalMaxAge
-    const { visit, park, stored } = await site(t);
+    const { visit, park, stored } = await startSite(t);
     moveTo(0);
     await visit("/login");
     const { req: { sessionID, sessionStore: store }, end } = await park();

@@ -10,13 +10,13 @@ const { Session, Unavailable, currentSession, signToken } = require("../index.js
 const { nextSessions } = require("../next.js");
 const { withSession } = require("../web.js");
 const {
-  HOUR, Queue, all, fixture, foreignToken, isMarker, listen, monotonicClock, never, nodes, problem, send,
+  HOUR_MS, Queue, collect, fixture, otherClusterToken, isMarkerCookie, listen, monotonicClock, never, nodes, problemResponse, send,
 } = require("./support.js");
 
 const secret = "secret";
 const SSE = { "Content-Type": "text/event-stream" };
 const cookieOf = (session) => `tidemark=${signToken(session, secret)}`;
-const namesIn = (lines) => (lines ?? []).map((line) => line.split("=")[0]).filter((name) => !isMarker(name));
+const namesIn = (lines) => (lines ?? []).map((line) => line.split("=")[0]).filter((name) => !isMarkerCookie(name));
 const open = (headers) => new Response(new ReadableStream(), { headers });
 const visit = (handler, cookie = "", { method, headers, more = [], ...options } = {}) =>
   withSession(handler, { secret, ...options })(
@@ -47,10 +47,10 @@ async function sessionInNode(t, respond, headers) {
 test("each kind of read in an event stream sees a later write, whatever its bound", async (t) => {
   const { db, key, prefix, cookie } = await lazy(t);
   const session = await sessionAfter(() => open(SSE), cookie);
-  const how = { session, maxStalenessMs: HOUR };
+  const how = { session, maxStalenessMs: HOUR_MS };
   const reads = [
     () => db.get(key, how), async () => (await db.getMany([key], how))[0],
-    async () => (await all(db.scan(prefix, how)))[0].value, () => db.mirror(prefix).get(key, { session }),
+    async () => (await collect(db.scan(prefix, how)))[0].value, () => db.mirror(prefix).get(key, { session }),
   ];
   for (const [i, read] of reads.entries()) assert.equal(await db.put(key, i).then(read), i);
   await db.put(`${key}2`, 1);
@@ -89,7 +89,7 @@ test("a mirror serves a stream from memory", async (t) => {
   const { db, key, prefix } = await fixture(t);
   const user = new Session();
   await db.put(key, 1, { session: user });
-  const mirror = db.mirror(prefix, { maxStalenessMs: HOUR });
+  const mirror = db.mirror(prefix, { maxStalenessMs: HOUR_MS });
   assert.ok(await mirror.wait({ session: user, timeoutMs: 100_000 }));
   const session = await sessionAfter(() => open(SSE), cookieOf(user));
   assert.deepEqual([await mirror.get(key, { session }), mirror.hits], [1, 1]);
@@ -103,7 +103,7 @@ test("without a leader a stream reads with its token, and waits for a leader onl
   const isLinearizable = ({ url }) => url.includes("max_staleness_ms=0");
   const read = async () => {
     proxy.seen.length = 0;
-    assert.equal(await through.get(key, { session, staleIfErrorMs: HOUR, onStale: (ms) => ages.push(ms) }), 1);
+    assert.equal(await through.get(key, { session, staleIfErrorMs: HOUR_MS, onStale: (ms) => ages.push(ms) }), 1);
     return proxy.seen.map(isLinearizable);
   };
   proxy.meddle = (request) => (isLinearizable(request) ? never() :
@@ -112,7 +112,7 @@ test("without a leader a stream reads with its token, and waits for a leader onl
   assert.deepEqual([await read(), ages], [[false], [5000, 5000]]);
   proxy.meddle = (request) => request.forward();
   assert.deepEqual((await read()).slice(0, 2), [false, true]);
-  proxy.meddle = () => problem(503, 11, "stale");
+  proxy.meddle = () => problemResponse(503, 11, "stale");
   await assert.rejects(client(proxy.endpoint, { timeoutMs: 50 }).get(key, { session }), Unavailable);
 });
 
@@ -122,7 +122,7 @@ test("the second cookie is short-lived, and a lost write is still reported under
   assert.equal(line, "tidemark_pending=1; Path=/; Max-Age=30; HttpOnly; SameSite=Lax");
   assert.deepEqual((await visit(() => open(SSE))).headers.getSetCookie(), []);
   const onLost = t.mock.fn();
-  await visit(() => db.get(key), `${cookieOf(new Session(await foreignToken()))}; tidemark_pending=1`, { onLost });
+  await visit(() => db.get(key), `${cookieOf(new Session(await otherClusterToken()))}; tidemark_pending=1`, { onLost });
   assert.equal(onLost.mock.callCount(), 1);
   assert.equal((await sessionAfter(() => open(), "tidemark_pending=1", { assumeNew: true })).token, undefined);
 });
@@ -183,7 +183,7 @@ test("a response waits for deletePrefix, but not for the body of a lock", async 
   assert.equal(await (await visit(async () => Response.json(await db.count(prefix)), line)).json(), 0);
   const tidemark = middleware({ secret });
   const endpoint = await listen(t, (req, res) => tidemark(req, res, () =>
-    db.lock(key, { ttlMs: HOUR }, () => once(res.end(), "finish")).then(() => released.put())));
+    db.lock(key, { ttlMs: HOUR_MS }, () => once(res.end(), "finish")).then(() => released.put())));
   const released = new Queue();
   assert.deepEqual(namesIn((await send(endpoint, { method: "POST", url: "/" })).headers["set-cookie"]), ["tidemark"]);
   await released.get();

@@ -9,27 +9,27 @@ const { Client, Session } = require("../index.js");
 const { Tries } = require("../lib/tries.js");
 
 const nodes = JSON.parse(process.env.NODES);
-const HOUR = 3_600_000;
-const CUT = "cut";
-const withoutOpenFeature = parseInt(process.versions.node) < 20 && "SKIPPED: the SDK of OpenFeature needs Node.js 20";
+const HOUR_MS = 3_600_000;
+const CUT_CONNECTION = "cut";
+const openFeatureSkipReason = parseInt(process.versions.node) < 20 && "SKIPPED: the SDK of OpenFeature needs Node.js 20";
 
 function send(endpoint, { method = "GET", url, headers, body }) {
   const [host, port] = endpoint.split(":");
   return new Promise((resolve, reject) => {
     http.request({ host, port, method, path: url, headers, agent: false }, (response) => {
       const body = response.headers["content-encoding"] === "gzip" ? response.pipe(createGunzip()) : response;
-      resolve(whole(body).then((text) => ({ status: response.statusCode, headers: response.headers, body: text })));
+      resolve(readText(body).then((text) => ({ status: response.statusCode, headers: response.headers, body: text })));
     }).on("error", reject).end(body);
   });
 }
 
-async function whole(stream) {
-  return Buffer.concat(await all(stream)).toString();
+async function readText(stream) {
+  return Buffer.concat(await collect(stream)).toString();
 }
 
-async function all(iterable, most = Infinity) {
+async function collect(iterable, maxCount = Infinity) {
   const items = [];
-  for await (const item of iterable) if (items.push(item) === most) break;
+  for await (const item of iterable) if (items.push(item) === maxCount) break;
   return items;
 }
 
@@ -37,29 +37,29 @@ const times = (count, make) => Array.from({ length: count }, (_, i) => make(i));
 
 const never = () => new Promise(() => {});
 
-const isPoll = (request) => /max_wait_ms=[1-9]/.test(request.url);
+const isLongPoll = (request) => /max_wait_ms=[1-9]/.test(request.url);
 
-const control = (action) => send(`127.0.0.1:${nodes.control}`, { url: `/${action}` });
+const controlNodes = (action) => send(`127.0.0.1:${nodes.control}`, { url: `/${action}` });
 
-const problem = (status, code, reason = null, effect = "none", detail = "made up") => ({
+const problemResponse = (status, code, reason = null, effect = "none", detail = "made up") => ({
   status, headers: { "content-type": "application/problem+json" },
   body: JSON.stringify({ status, detail, effect, code, reason, retry_after_ms: 1 }),
 });
 
-const bare = (status) => ({ status, headers: {}, body: "<h1>A proxy's page</h1>" });
+const proxyErrorPage = (status) => ({ status, headers: {}, body: "<h1>A proxy's page</h1>" });
 
 /** The node carries the request out, but this answer comes back. */
-const then = (answer) => (request) => request.forward().then(() => answer);
+const forwardThenAnswer = (answer) => (request) => request.forward().then(() => answer);
 
 class Queue {
   #items = [];
-  #takers = [];
+  #waiters = [];
   put(item) {
-    if (this.#takers.length) this.#takers.shift()(item);
+    if (this.#waiters.length) this.#waiters.shift()(item);
     else this.#items.push(item);
   }
   get() {
-    return new Promise((resolve) => (this.#items.length ? resolve(this.#items.shift()) : this.#takers.push(resolve)));
+    return new Promise((resolve) => (this.#items.length ? resolve(this.#items.shift()) : this.#waiters.push(resolve)));
   }
 }
 
@@ -92,24 +92,24 @@ async function fixture(t) {
         return typeof step === "function" ? step(request) : step || request.forward();
       };
     },
-    headers: (method, name) => proxy.seen.filter((one) => one.method === method).map((one) => one.headers[name]),
+    headers: (method, name) => proxy.seen.filter((request) => request.method === method).map((request) => request.headers[name]),
   };
   proxy.endpoint = await listen(t, async (incoming, response) => {
     const { method, url, headers, socket } = incoming;
-    const request = { method, url, headers, port: socket.remotePort, body: await whole(incoming).catch(() => {}) };
+    const request = { method, url, headers, port: socket.remotePort, body: await readText(incoming).catch(() => {}) };
     if (request.body === undefined) return; // the client has given up
     request.forward = () => send(nodes.endpoints[0], request);
     const isIgnored = proxy.ignoresProbes && url === "/readyz";
     if (!isIgnored) proxy.seen.push(request);
     const answer = await (isIgnored ? request.forward() : proxy.meddle(request));
-    if (answer === CUT) socket.destroy();
+    if (answer === CUT_CONNECTION) socket.destroy();
     else response.writeHead(answer.status, { ...answer.headers, connection: "keep-alive" }).end(answer.body);
   });
   const prefix = `${randomUUID()}/`;
   return { prefix, key: `${prefix}key`, client, proxy, db: client(nodes.endpoints), through: client(proxy.endpoint) };
 }
 
-async function foreignToken() {
+async function otherClusterToken() {
   const session = new Session();
   await new Client(nodes.other, { timeoutMs: 100_000 }).get("", { session });
   return session.token;
@@ -128,16 +128,16 @@ function monotonicClock(t) {
  * Returns a function that makes the waiting call's latest try overdue. A proxy calls it when it holds a request back.
  */
 function virtualTime(t, { hangs = () => false, earlyMs = 0 } = {}) {
-  const [move, { wait }] = [monotonicClock(t), Tries.prototype];
+  const [advanceClock, { wait }] = [monotonicClock(t), Tries.prototype];
   let isOverdue = false;
   t.mock.method(Tries.prototype, "wait", async function (until) {
-    while (!this.open.some((one) => one.result)) {
-      if (this.open.every((one) => hangs(one.endpoint.name))) {
-        return void move(Math.max(until - earlyMs - performance.now(), 0));
+    while (!this.pending.some((pendingTry) => pendingTry.result)) {
+      if (this.pending.every((pendingTry) => hangs(pendingTry.endpoint.name))) {
+        return void advanceClock(Math.max(until - earlyMs - performance.now(), 0));
       }
       if (isOverdue) {
         isOverdue = false;
-        return void move(Math.ceil(this.open.at(-1).attempt.overdueAt - performance.now()));
+        return void advanceClock(Math.ceil(this.pending.at(-1).attempt.overdueAt - performance.now()));
       }
       await wait.call(this, performance.now() + 10);
     }
@@ -145,12 +145,12 @@ function virtualTime(t, { hangs = () => false, earlyMs = 0 } = {}) {
   return () => void (isOverdue = true);
 }
 
-const indexOf = (token) => Number(token.split(":")[1]);
+const tokenIndexOf = (token) => Number(token.split(":")[1]);
 
 /** Most tests ignore the markers among the cookies, which testing/cookies_test.py tests. */
-const isMarker = (name) => /^tidemark_w\d/.test(name);
+const isMarkerCookie = (name) => /^tidemark_w\d/.test(name);
 
 module.exports = {
-  CUT, HOUR, Queue, all, bare, control, fixture, foreignToken, indexOf, isMarker, isPoll, listen, monotonicClock, never,
-  nodes, problem, send, then, times, virtualTime, withoutOpenFeature,
+  CUT_CONNECTION, HOUR_MS, Queue, collect, proxyErrorPage, controlNodes, fixture, otherClusterToken, tokenIndexOf, isMarkerCookie, isLongPoll, listen, monotonicClock, never,
+  nodes, problemResponse, send, forwardThenAnswer, times, virtualTime, openFeatureSkipReason,
 };

@@ -8,7 +8,7 @@ const express = require("express");
 const expressSession = require("express-session");
 const { middleware, sessionStore } = require("../express.js");
 const { Session, currentSession, signToken } = require("../index.js");
-const { CUT, fixture, listen, nodes, problem, send } = require("./support.js");
+const { CUT_CONNECTION, fixture, listen, nodes, problemResponse, send } = require("./support.js");
 
 test("assumeNew applies neither after a write in doubt nor to a wrong signature, which warns once", async (t) => {
   const { through, proxy, key } = await fixture(t);
@@ -17,7 +17,7 @@ test("assumeNew applies neither after a write in doubt nor to a wrong signature,
     .get("/", (req, res) => res.end(req.tidemark.token))
     .post("/", (req, res) => through.put(key, 1).catch(() => res.end())));
   const tokenOf = async (cookie) => (await send(site, { url: "/", headers: { cookie } })).body;
-  proxy.script("PUT", CUT, problem(401, 10, "access_denied"));
+  proxy.script("PUT", CUT_CONNECTION, problemResponse(401, 10, "access_denied"));
   const [cookie] = (await send(site, { method: "POST", url: "/" })).headers["set-cookie"];
   assert.doesNotMatch(cookie, /Max-Age=0/);
   assert.deepEqual([await tokenOf("a=1"), await tokenOf(cookie.split(";")[0]), warn.mock.callCount()], ["new", "", 0]);

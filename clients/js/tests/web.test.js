@@ -6,7 +6,7 @@ const { test } = require("node:test");
 const { Session, currentSession } = require("../index.js");
 const { nextSessions } = require("../next.js");
 const { withSession } = require("../web.js");
-const { fixture, indexOf, nodes } = require("./support.js");
+const { fixture, tokenIndexOf, nodes } = require("./support.js");
 
 const secret = "secret";
 const visit = (handler, headers, options) =>
@@ -18,7 +18,7 @@ test("the cookie covers a write that was not awaited, and the handler's headers 
   const response = await visit(() => (db.put(key, 1), new Response("body", { status: 201, headers: own })),
     { "X-Forwarded-Proto": "https" });
   const [first, ours] = response.headers.getSetCookie();
-  assert.deepEqual([first, indexOf(ours), ours.endsWith("; Secure")], ["a=1", (await db.read(key)).modIndex, true]);
+  assert.deepEqual([first, tokenIndexOf(ours), ours.endsWith("; Secure")], ["a=1", (await db.read(key)).modIndex, true]);
   assert.deepEqual([response.status, await response.text()], [201, "body"]);
   assert.deepEqual(own.slice(1).map(([name]) => response.headers.get(name)), ["private, no-store", "private"]);
 });
@@ -56,7 +56,7 @@ test("an action that ends last keeps the token of a later write, and a page that
   const jar = { get: () => cookie, set: (fields) => fields.name === "tidemark" && (cookie = fields) };
   const { action, page } = nextSessions({ headers: async () => headers, cookies: async () => jar }, { secret });
   const { modIndex } = await action(() => db.put(key, 1).then(action(() => db.put(key, 2))))();
-  assert.deepEqual([indexOf(cookie.value), await page(() => db.get(key))(), warn.mock.callCount()], [modIndex, 2, 0]);
+  assert.deepEqual([tokenIndexOf(cookie.value), await page(() => db.get(key))(), warn.mock.callCount()], [modIndex, 2, 0]);
   headers = new Headers();
   await page(() => db.put(key, 3))();
   assert.match(warn.mock.calls[0].arguments[0], /a page cannot set the cookie/);
@@ -69,7 +69,7 @@ test("a mounted application sees the outer one's write, and the last cookie cove
     const inner = async () => Response.json([await db.get(key), (await db.put(key, "inner")).modIndex]);
     const outer = () => db.put(key, "outer").then(() => visit(inner, {}, { assumeNew: !headers.cookie }));
     const response = await visit(outer, headers);
-    assert.deepEqual(await response.json(), ["outer", indexOf(response.headers.getSetCookie().at(-2))]);
+    assert.deepEqual(await response.json(), ["outer", tokenIndexOf(response.headers.getSetCookie().at(-2))]);
   }
 });
 

@@ -4,9 +4,9 @@
 const assert = require("node:assert/strict");
 const { test } = require("node:test");
 const { promisify } = require("node:util");
-const { clock, site } = require("./site.js");
+const { mockDateNow, startSite } = require("./site.js");
 const { WRAPPERS } = require("./store_wrappers.js");
-const { problem } = require("./support.js");
+const { problemResponse } = require("./support.js");
 
 const call = (object, method, ...all) => promisify(object[method]).call(object, ...all);
 
@@ -25,7 +25,7 @@ const LOADS = {
 
 for (const [kind, wrap] of Object.entries(WRAPPERS)) {
   test(`behind a wrapper that ${kind}, no save undoes a logout`, async (t) => {
-    const { visit, park } = await site(t, { wrap });
+    const { visit, park } = await startSite(t, { wrap });
     for (const [how, logout] of Object.entries(LOGOUTS)) {
       for (const [what, load] of Object.entries(LOADS)) {
         await visit("/login");
@@ -44,7 +44,7 @@ for (const [kind, wrap] of Object.entries(WRAPPERS)) {
   });
 
   test(`behind a wrapper that ${kind}, a slow page view does not undo a login`, async (t) => {
-    const { app, visit, park } = await site(t, { wrap }, { rolling: true });
+    const { app, visit, park } = await startSite(t, { wrap }, { rolling: true });
     app.get("/bob", (req, res) => req.session.regenerate(() => ((req.session.user = "bob"), res.end())));
     await visit("/login");
     const slow = await park();
@@ -54,17 +54,17 @@ for (const [kind, wrap] of Object.entries(WRAPPERS)) {
   });
 
   test(`behind a wrapper that ${kind}, a login may repeat the id`, async (t) => {
-    const { app, visit } = await site(t, { wrap }, { genid: () => "same" });
+    const { app, visit } = await startSite(t, { wrap }, { genid: () => "same" });
     app.get("/bob", (req, res) => req.session.regenerate(() => ((req.session.user = "bob"), res.end())));
     for (const url of ["/login", "/bob", "/bob"]) await visit(url);
     assert.equal((await visit("/me")).body, "bob");
   });
 
   test(`behind a wrapper that ${kind}, the response waits for a logout at its end`, async (t) => {
-    const { app, visit, proxy } = await site(t, { wrap }, { unset: "destroy" });
+    const { app, visit, proxy } = await startSite(t, { wrap }, { unset: "destroy" });
     app.set("env", "test").get("/unset", (req, res) => ((req.session = null), res.send("x".repeat(100_000))));
     await visit("/login");
-    const refused = () => (proxy.script("DELETE", problem(403, 10, "access_denied")), visit("/unset"));
+    const refused = () => (proxy.script("DELETE", problemResponse(403, 10, "access_denied")), visit("/unset"));
     assert.equal((await refused()).status, 500);
     const { set, body } = await visit("/unset");
     assert.deepEqual([Object.keys(set), body.length], [["tidemark"], 100_000]);
@@ -75,7 +75,7 @@ for (const [kind, wrap] of Object.entries(WRAPPERS)) {
 // As in a WebSocket, these calls run outside of the request's context.
 for (const [kind, wrap] of Object.entries({ ...WRAPPERS, "is absent": undefined })) {
   test(`if the wrapper ${kind}, a reloaded session can undo a page's change`, async (t) => {
-    const { app, visit, park } = await site(t, { wrap });
+    const { app, visit, park } = await startSite(t, { wrap });
     app.get("/admin", (req, res) => res.json((req.session.isAdmin = true)));
     await visit("/login");
     const { req, end } = await park();
@@ -89,7 +89,7 @@ for (const [kind, wrap] of Object.entries({ ...WRAPPERS, "is absent": undefined 
 
   for (const method of ["set", "touch"]) {
     test(`if the wrapper ${kind}, ${method} renews a session that a page has saved meanwhile`, async (t) => {
-      const [{ app, visit, park }, moveTo] = [await site(t, { wrap }), clock(t)];
+      const [{ app, visit, park }, moveTo] = [await startSite(t, { wrap }), mockDateNow(t)];
       app.get("/bob", (req, res) => res.json((req.session.user = "bob")));
       await visit("/login");
       const { req, end } = await park();
@@ -103,7 +103,7 @@ for (const [kind, wrap] of Object.entries({ ...WRAPPERS, "is absent": undefined 
   }
 
   test(`if the wrapper ${kind}, a login outside of the request's context may repeat the id`, async (t) => {
-    const { visit, park } = await site(t, { wrap }, { genid: () => "same" });
+    const { visit, park } = await startSite(t, { wrap }, { genid: () => "same" });
     await visit("/login");
     const { req, end } = await park();
     await call(req.session, "regenerate");
@@ -115,7 +115,7 @@ for (const [kind, wrap] of Object.entries({ ...WRAPPERS, "is absent": undefined 
 
 test("the store can make a new id behind a wrapper that inherits from the store", async (t) => {
   const wrap = (store) => Object.assign(Object.create(store), { regenerate: store.regenerate.bind(store) });
-  const { req, end } = await (await site(t, { wrap })).park();
+  const { req, end } = await (await startSite(t, { wrap })).park();
   const { sessionID } = req;
   await call(req.session, "regenerate");
   assert.notEqual(req.sessionID, sessionID);
@@ -123,7 +123,7 @@ test("the store can make a new id behind a wrapper that inherits from the store"
 });
 
 test("behind a wrapper, a response with its own writeHead arrives although the handler then closes", async (t) => {
-  const { app, visit } = await site(t, { wrap: WRAPPERS["is a proxy"] });
+  const { app, visit } = await startSite(t, { wrap: WRAPPERS["is a proxy"] });
   app.get("/close", (req, res) => (res.writeHead(201), res.end("hi"), req.socket.end()));
   await visit("/login");
   const { status, body } = await visit("/close");
@@ -131,7 +131,7 @@ test("behind a wrapper, a response with its own writeHead arrives although the h
 });
 
 test("behind a wrapper, a session that is loaded outside of any request does not undo a logout", async (t) => {
-  const { visit, park, stored } = await site(t, { wrap: WRAPPERS["forwards later"] });
+  const { visit, park, stored } = await startSite(t, { wrap: WRAPPERS["forwards later"] });
   await visit("/login");
   const { req, end } = await park();
   await end();
@@ -142,7 +142,7 @@ test("behind a wrapper, a session that is loaded outside of any request does not
 });
 
 test("a server can close a connection whose response waits for a wrapper that hangs", async (t) => {
-  const { visit, park } = await site(t, { wrap: (store) => Object.assign(WRAPPERS.forwards(store), { touch() {} }) });
+  const { visit, park } = await startSite(t, { wrap: (store) => Object.assign(WRAPPERS.forwards(store), { touch() {} }) });
   await visit("/login");
   const { req, res, response } = await park();
   res.send("page");

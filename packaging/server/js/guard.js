@@ -7,9 +7,9 @@ const path = require("node:path");
 
 class Guard {
   /** How the guard has ended, or undefined while it runs. @type {string | undefined} */
-  ending;
+  exitDescription;
   #process;
-  #ended;
+  #exited;
 
   /**
    * @param {string[]} args
@@ -22,9 +22,9 @@ class Guard {
     // Detached, the guard survives a SIGKILL for the test's process group.
     this.#process = spawn("/bin/sh", [path.join(__dirname, "guard.sh"), ...args],
       { stdio: ["pipe", stdout, stderr], env, detached: true });
-    this.#ended = new Promise((resolve) => {
-      this.#process.on("error", (error) => resolve(this.ending = `could not be started (${error.message})`));
-      this.#process.on("exit", (status, signal) => resolve(this.ending = `has exited with status ${status ?? signal}`));
+    this.#exited = new Promise((resolve) => {
+      this.#process.on("error", (error) => resolve(this.exitDescription = `could not be started (${error.message})`));
+      this.#process.on("exit", (status, signal) => resolve(this.exitDescription = `has exited with status ${status ?? signal}`));
     });
     const stdin = this.#process.stdin?.on("error", () => {}); // the guard has ended already
     // On Bun it is no socket, and cannot be given to another process.
@@ -36,7 +36,7 @@ class Guard {
   async close() {
     this.#process.ref();
     this.#process.stdin?.end();
-    await this.#ended;
+    await this.#exited;
   }
 }
 

@@ -18,7 +18,7 @@ const clientProgram = path.join(__dirname, "bin/tidemark");
 const nodeProgram = path.join(__dirname, "bin/tidemark-node");
 const HOST = "127.0.0.1";
 const POLL_INTERVAL_MS = 10;
-const ANY_READ = "/v1/keys?limit=1&prefix=%00&if_behind=wait";
+const CATCH_UP_READ = "/v1/keys?limit=1&prefix=%00&if_behind=wait";
 
 class ClusterError extends Error {
   name = "ClusterError";
@@ -51,7 +51,7 @@ async function reserveAddress(sockets) {
  * @param {http.RequestOptions} [options]
  * @returns {Promise<{body: string, token: string} | undefined>}
  */
-function ask(node, route, options) {
+function sendRequest(node, route, options) {
   return new Promise((resolve) => {
     const fail = () => resolve(undefined);
     const request = http.request(`http://${node.endpoint}${route}`, { agent: false, timeout: 1000, ...options }, (response) => {
@@ -63,26 +63,26 @@ function ask(node, route, options) {
 }
 
 /** @type {(node: Node, route: string) => Promise<any>} */
-const get = async (node, route) => JSON.parse((await ask(node, route))?.body ?? "null");
+const getJson = async (node, route) => JSON.parse((await sendRequest(node, route))?.body ?? "null");
 
 class Node {
   /** @type {Guard | undefined} */
   _guard;
   #cluster;
-  #log;
+  #logPath;
 
   /**
    * @param {Cluster} cluster
    * @param {string} name
    * @param {string[]} addresses
    */
-  constructor(cluster, name, [endpoint, address, peer]) {
+  constructor(cluster, name, [endpoint, address, peerAddress]) {
     this.name = name;
     this.endpoint = endpoint;
     this.address = address;
-    this._peer = peer;
+    this._peerAddress = peerAddress;
     this.#cluster = cluster;
-    this.#log = path.join(cluster._directory, `${name}.log`);
+    this.#logPath = path.join(cluster._directory, `${name}.log`);
   }
 
   async kill() {
@@ -92,31 +92,31 @@ class Node {
 
   async start() {
     if (!this._guard) this._spawn();
-    await this.#cluster._wait(`${this.name} does not listen`, () => get(this, "/livez"));
+    await this.#cluster._waitUntil(`${this.name} does not listen`, () => getJson(this, "/livez"));
   }
 
   log() {
-    return fs.readFileSync(this.#log, "utf8");
+    return fs.readFileSync(this.#logPath, "utf8");
   }
 
-  #command() {
-    const { nodes, replicas, _lazy, _directory, _flags } = this.#cluster;
-    const own = ["--id", this.name, "--http-listen", this.endpoint, "--client-listen", this.address];
+  #commandLine() {
+    const { nodes, replicas, _lazyReplicas, _directory, _flags } = this.#cluster;
+    const commonFlags = ["--id", this.name, "--http-listen", this.endpoint, "--client-listen", this.address];
     if (replicas.includes(this)) {
-      const lazy = _lazy.includes(this) ? ["--lazy"] : [];
-      return ["replica", ...own, "--from", nodes.map((node) => node.address).join(","), ...lazy];
+      const lazyFlag = _lazyReplicas.includes(this) ? ["--lazy"] : [];
+      return ["replica", ...commonFlags, "--from", nodes.map((node) => node.address).join(","), ...lazyFlag];
     }
-    const members = nodes.map((node) => `${node.name}=${node._peer}`).join(",");
-    return ["serve", ...own, "--cluster", members, "--bootstrap", "--data-dir", _directory, "--peer-listen", this._peer,
+    const members = nodes.map((node) => `${node.name}=${node._peerAddress}`).join(",");
+    return ["serve", ...commonFlags, "--cluster", members, "--bootstrap", "--data-dir", _directory, "--peer-listen", this._peerAddress,
       ..._flags];
   }
 
   _spawn() {
     const cluster = this.#cluster;
     cluster._requireOpen();
-    const log = fs.openSync(this.#log, "a");
+    const log = fs.openSync(this.#logPath, "a");
     try {
-      this._guard = new Guard(["run", nodeProgram, ...this.#command()], cluster._remover.pipe, log);
+      this._guard = new Guard(["run", nodeProgram, ...this.#commandLine()], cluster._directoryGuard.pipe, log);
     } finally {
       fs.closeSync(log);
     }
@@ -129,14 +129,14 @@ class Cluster {
   /** @type {Node[]} */
   replicas = [];
   /** @type {Node[]} */
-  _lazy = [];
+  _lazyReplicas = [];
   /** @type {string[]} */
   endpoints = [];
   /** @type {string[]} */
   addresses = [];
   /** @type {net.Socket[]} */
-  #sockets = [];
-  #closed = false;
+  #portReservations = [];
+  #isClosed = false;
   #timeoutMs;
 
   /**
@@ -147,43 +147,43 @@ class Cluster {
     this._flags = flags;
     this.#timeoutMs = timeoutMs;
     this._directory = path.resolve(os.tmpdir(), `tidemark-${randomBytes(8).toString("hex")}`);
-    this._remover = new Guard(["remove", this._directory]);
+    this._directoryGuard = new Guard(["remove", this._directory]);
   }
 
   async close() {
-    this.#closed = true;
+    this.#isClosed = true;
     // Test runners have no common way to say that a test has failed.
     const report = await this.report();
     if (/^ /m.test(report)) console.warn(report);
-    await Promise.all(this.#running().map((node) => node.kill()));
-    await this._remover.close();
-    for (const socket of this.#sockets) socket.destroy();
+    await Promise.all(this.#runningNodes().map((node) => node.kill()));
+    await this._directoryGuard.close();
+    for (const socket of this.#portReservations) socket.destroy();
   }
 
   async waitUntilReady() {
-    await this._wait("the cluster is not ready", async () => {
-      const replies = await Promise.all(this.#running().map((node) => get(node, "/readyz")));
+    await this._waitUntil("the cluster is not ready", async () => {
+      const replies = await Promise.all(this.#runningNodes().map((node) => getJson(node, "/readyz")));
       return replies.length > 0 && replies.every(Boolean);
     });
   }
 
   leader() {
-    return this._wait("there is no leader", async () => {
-      for (const node of this.#running()) {
-        if ((await get(node, "/v1/status"))?.role === "leader") return node;
+    return this._waitUntil("there is no leader", async () => {
+      for (const node of this.#runningNodes()) {
+        if ((await getJson(node, "/v1/status"))?.role === "leader") return node;
       }
     });
   }
 
   async catchUp() {
-    const { token } = await this._wait("there is no leader", async () => ask(await this.leader(), ANY_READ));
-    const read = (/** @type {Node} */ node) => ask(node, ANY_READ, { headers: { "Tidemark-Session": token } });
-    await this._wait("a replica is behind", async () => (await Promise.all(this.#running().map(read))).every(Boolean));
+    const { token } = await this._waitUntil("there is no leader", async () => sendRequest(await this.leader(), CATCH_UP_READ));
+    const read = (/** @type {Node} */ node) => sendRequest(node, CATCH_UP_READ, { headers: { "Tidemark-Session": token } });
+    await this._waitUntil("a replica is behind", async () => (await Promise.all(this.#runningNodes().map(read))).every(Boolean));
   }
 
   async report({ clear = false } = {}) {
     const method = clear ? "DELETE" : "GET";
-    const replies = this._lazy.filter((replica) => replica._guard).map((replica) => ask(replica, "/lazy-report", { method }));
+    const replies = this._lazyReplicas.filter((replica) => replica._guard).map((replica) => sendRequest(replica, "/lazy-report", { method }));
     return (await Promise.all(replies)).map((reply) => reply?.body ?? "").join("");
   }
 
@@ -191,67 +191,67 @@ class Cluster {
     return [...this.nodes, ...this.replicas].map((node) => `${node.name}:\n${node.log()}`).join("");
   }
 
-  #running() {
+  #runningNodes() {
     return [...this.nodes, ...this.replicas].filter((node) => node._guard);
   }
 
   _requireOpen() {
-    if (this.#closed) throw new ClusterError("the cluster is closed");
+    if (this.#isClosed) throw new ClusterError("the cluster is closed");
   }
 
   /** @param {{nodes: number, replicas: number, lazyReplicas: number}} counts */
   async _start({ nodes, replicas, lazyReplicas }) {
     fs.mkdirSync(this._directory, { mode: 0o700 });
-    this.nodes = await this.#reserve("n", nodes);
-    await this.#run(this.nodes);
-    this.replicas = await this.#reserve("r", replicas + lazyReplicas);
-    this._lazy = this.replicas.slice(replicas);
-    if (this.replicas.length > 0) await this.#run(this.replicas);
+    this.nodes = await this.#reserveNodes("n", nodes);
+    await this.#startGroup(this.nodes);
+    this.replicas = await this.#reserveNodes("r", replicas + lazyReplicas);
+    this._lazyReplicas = this.replicas.slice(replicas);
+    if (this.replicas.length > 0) await this.#startGroup(this.replicas);
   }
 
   /**
-   * @param {string} letter
+   * @param {string} namePrefix
    * @param {number} count
    */
-  async #reserve(letter, count) {
+  async #reserveNodes(namePrefix, count) {
     const group = [];
     for (let i = 1; i <= count; i++) {
       const addresses = [];
-      while (addresses.length < 3) addresses.push(await reserveAddress(this.#sockets));
-      group.push(new Node(this, `${letter}${i}`, addresses));
+      while (addresses.length < 3) addresses.push(await reserveAddress(this.#portReservations));
+      group.push(new Node(this, `${namePrefix}${i}`, addresses));
     }
     return group;
   }
 
   /** @param {Node[]} group */
-  async #run(group) {
+  async #startGroup(group) {
     // A client that could reach an ordinary replica would pass a wrong test there.
-    const served = group.map((node) => (this._lazy.includes(node) ? node : this._lazy[0] ?? node));
-    this.endpoints = served.map((node) => node.endpoint);
-    this.addresses = served.map((node) => node.address);
+    const clientTargets = group.map((node) => (this._lazyReplicas.includes(node) ? node : this._lazyReplicas[0] ?? node));
+    this.endpoints = clientTargets.map((node) => node.endpoint);
+    this.addresses = clientTargets.map((node) => node.address);
     for (const node of group) node._spawn();
     await this.waitUntilReady();
   }
 
   /**
    * @template T
-   * @param {string} failure
+   * @param {string} timeoutMessage
    * @param {() => Promise<T | undefined>} condition
    * @returns {Promise<T>}
    */
-  async _wait(failure, condition) {
+  async _waitUntil(timeoutMessage, condition) {
     const deadline = performance.now() + this.#timeoutMs;
     for (;;) {
       const result = await condition();
       this._requireOpen();
       if (result) return result;
-      const ended = this.#running().find((node) => node._guard?.ending);
-      if (ended) {
-        const message = `${ended.name} ${ended._guard?.ending}:\n${ended.log()}`;
-        await ended.kill();
+      const exitedNode = this.#runningNodes().find((node) => node._guard?.exitDescription);
+      if (exitedNode) {
+        const message = `${exitedNode.name} ${exitedNode._guard?.exitDescription}:\n${exitedNode.log()}`;
+        await exitedNode.kill();
         throw new ClusterError(message);
       }
-      if (performance.now() > deadline) throw new ClusterError(`${failure} after ${this.#timeoutMs} ms:\n${this.log()}`);
+      if (performance.now() > deadline) throw new ClusterError(`${timeoutMessage} after ${this.#timeoutMs} ms:\n${this.log()}`);
       await sleep(POLL_INTERVAL_MS);
     }
   }
