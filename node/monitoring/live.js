@@ -12,18 +12,18 @@
  */
 /** @typedef {{replicas: Replica[], unlisted: Rates & {replicas: number}, unanswered: string[]}} Fleet */
 
-const POLL_MS = 1000;
+const POLL_INTERVAL_MS = 1000;
 const STARTUP_POLLS = 4; // after this many polls, each member has answered or counts as silent
-const LISTED_MS = 120_000; // how long a silent replica stays in the list
+const KEEP_SILENT_REPLICA_MS = 120_000; // how long a silent replica stays in the list
 // A proxy may serve several clusters under different paths of one origin, and each must get only its own token.
-const TOKEN_ITEM = `tidemark access token for ${location.pathname}`;
-const WINDOW_S = 5;
-const POINTS = 61;
+const TOKEN_STORAGE_KEY = `tidemark access token for ${location.pathname}`;
+const RATE_WINDOW_S = 5;
+const MAX_CURVE_POINTS = 61;
 
-const READS = { type: "read|ryw_read|scan|batch_read", outcome: "ok|key_missing" };
-const WRITES = { type: "write|cas|delete|txn", outcome: "ok" };
-const ERRORS = { type: "(?!probe).*", outcome: "unavailable|indefinite" };
-const SERVED = {
+const READ_LABELS = { type: "read|ryw_read|scan|batch_read", outcome: "ok|key_missing" };
+const WRITE_LABELS = { type: "write|cas|delete|txn", outcome: "ok" };
+const ERROR_LABELS = { type: "(?!probe).*", outcome: "unavailable|indefinite" };
+const SERVED_BY_TEXTS = {
   at_once: "itself, at once",
   proved: "itself, proved by the token",
   waited: "itself, after waiting",
@@ -43,11 +43,11 @@ class Metrics {
       ),
       value: Number(value),
     }));
-    this.time = this.sum("uptime_seconds");
+    this.uptimeSeconds = this.sum("uptime_seconds");
   }
 
   /** @param {string} name */
-  all(name) {
+  samplesNamed(name) {
     return this.samples.filter((sample) => sample.name === `tidemark_${name}`);
   }
 
@@ -56,117 +56,117 @@ class Metrics {
    * @param {Record<string, string>} patterns that the labels must match
    */
   sum(name, patterns = {}) {
-    const wanted = Object.entries(patterns);
-    const fits = (/** @type {Sample} */ { labels }) => wanted.every(([label, one]) => RegExp(`^(?:${one})$`).test(labels[label]));
-    return total(this.all(name).filter(fits).map(({ value }) => value));
+    const labelPatterns = Object.entries(patterns);
+    const matches = (/** @type {Sample} */ { labels }) => labelPatterns.every(([label, pattern]) => RegExp(`^(?:${pattern})$`).test(labels[label]));
+    return sumOf(this.samplesNamed(name).filter(matches).map(({ value }) => value));
   }
 
   get role() {
-    return this.all("role")[0]?.labels.role ?? "";
+    return this.samplesNamed("role")[0]?.labels.role ?? "";
   }
 }
 
 /** One node's recent metrics. Rates use that node's clock, so delayed responses do not distort them. */
-class Recent {
+class MetricsWindow {
   /** @type {Metrics[]} */
-  seen = [];
+  snapshots = [];
 
   /** @param {Metrics} metrics */
   add(metrics) {
-    if (metrics.time < (this.last?.time ?? 0)) this.seen = []; // the node was restarted
-    if (metrics.time > (this.last?.time ?? 0)) this.seen.push(metrics);
+    if (metrics.uptimeSeconds < (this.latest?.uptimeSeconds ?? 0)) this.snapshots = []; // the node was restarted
+    if (metrics.uptimeSeconds > (this.latest?.uptimeSeconds ?? 0)) this.snapshots.push(metrics);
     // The polls are a little over a second apart.
-    this.seen = this.seen.filter(({ time }) => metrics.time - time <= WINDOW_S + 0.5);
+    this.snapshots = this.snapshots.filter(({ uptimeSeconds }) => metrics.uptimeSeconds - uptimeSeconds <= RATE_WINDOW_S + 0.5);
   }
 
-  get last() {
-    return this.seen.at(-1);
+  get latest() {
+    return this.snapshots.at(-1);
   }
 
   /** @param {(metrics: Metrics) => number} counter */
-  rise(counter) {
-    return this.last ? Math.max(0, counter(this.last) - counter(this.seen[0])) : 0;
+  increaseOf(counter) {
+    return this.latest ? Math.max(0, counter(this.latest) - counter(this.snapshots[0])) : 0;
   }
 
   /** @param {Record<string, string>} patterns that the labels of the counted requests must match */
-  rate(patterns) {
-    const seconds = this.rise((metrics) => metrics.time);
-    return seconds > 0 ? this.rise((metrics) => metrics.sum("requests_total", patterns)) / seconds : 0;
+  requestRate(patterns) {
+    const seconds = this.increaseOf((metrics) => metrics.uptimeSeconds);
+    return seconds > 0 ? this.increaseOf((metrics) => metrics.sum("requests_total", patterns)) / seconds : 0;
   }
 
-  /** @param {number} share the quantile of the session reads' wait times, from 0 to 1 */
-  wait(share) {
+  /** @param {number} quantile the quantile of the session reads' wait times, from 0 to 1 */
+  formatWaitQuantile(quantile) {
     const buckets = "session_read_wait_seconds_bucket";
-    const within = (/** @type {string} */ le) => this.rise((one) => one.all(buckets).find(({ labels }) => labels.le === le)?.value ?? 0);
-    const bounds = this.last?.all(buckets).map(({ labels }) => labels.le) ?? [];
-    const bound = bounds.find((le) => within(le) >= share * within("+Inf"));
+    const countUpTo = (/** @type {string} */ le) => this.increaseOf((metrics) => metrics.samplesNamed(buckets).find(({ labels }) => labels.le === le)?.value ?? 0);
+    const bounds = this.latest?.samplesNamed(buckets).map(({ labels }) => labels.le) ?? [];
+    const bound = bounds.find((le) => countUpTo(le) >= quantile * countUpTo("+Inf"));
     if (bound === "+Inf") return "over 1 s";
-    return Number(bound) === 0 ? "0 ms" : `≤ ${number(Number(bound) * 1000)} ms`;
+    return Number(bound) === 0 ? "0 ms" : `≤ ${formatNumber(Number(bound) * 1000)} ms`;
   }
 }
 
 /** @param {number[]} values */
-const total = (values) => values.reduce((sum, value) => sum + value, 0);
+const sumOf = (values) => values.reduce((sum, value) => sum + value, 0);
 /** @param {number} value */
-const number = (value) => value.toLocaleString("en", { maximumFractionDigits: value < 10 ? 1 : 0 });
+const formatNumber = (value) => value.toLocaleString("en", { maximumFractionDigits: value < 10 ? 1 : 0 });
 
 /** @param {string} text */
 const capitalized = (text) => text.replace(/^(it|its|the|there)\b/, (word) => word[0].toUpperCase() + word.slice(1));
 
 /** @param {number} bytes */
-function size(bytes) {
+function formatBytes(bytes) {
   const power = Math.min(3, Math.floor(Math.log2(Math.max(bytes, 1)) / 10));
-  return `${number(bytes / 1024 ** power)} ${["bytes", "KiB", "MiB", "GiB"][power]}`;
+  return `${formatNumber(bytes / 1024 ** power)} ${["bytes", "KiB", "MiB", "GiB"][power]}`;
 }
 
 /** @param {number} ms */
-function duration(ms) {
+function formatDuration(ms) {
   const seconds = Math.floor(ms / 1000);
   if (seconds < 120) return `${seconds} s`;
-  return seconds < 7200 ? `${Math.floor(seconds / 60)} min` : `${number(Math.floor(seconds / 3600))} h`;
+  return seconds < 7200 ? `${Math.floor(seconds / 60)} min` : `${formatNumber(Math.floor(seconds / 3600))} h`;
 }
 
 /**
  * @param {string} selector
- * @param {ParentNode} within
+ * @param {ParentNode} root
  */
-const find = (selector, within = document) => /** @type {HTMLElement} */ (within.querySelector(selector));
+const findElement = (selector, root = document) => /** @type {HTMLElement} */ (root.querySelector(selector));
 
 /**
  * Sets an element's text. Unchanged text is not rewritten, so that the user's selection survives.
  * @param {string} selector
  * @param {string} text
- * @param {ParentNode} within
+ * @param {ParentNode} root
  */
-function say(selector, text, within = document) {
-  const element = find(selector, within);
+function setText(selector, text, root = document) {
+  const element = findElement(selector, root);
   if (element.textContent !== text) element.textContent = text;
   element.hidden = text === "";
 }
 
-/** @type {Map<string, {recent: Recent, card: HTMLElement}>} */
-let nodes = new Map();
+/** @type {Map<string, {recent: MetricsWindow, card: HTMLElement}>} */
+let nodesByName = new Map();
 /** @type {{reads: number, writes: number}[]} */
-const rates = [];
-let polls = 0;
-let token = "";
+const rateHistory = [];
+let pollCount = 0;
+let accessToken = "";
 /** @type {number | undefined} when the figures on the page arrived */
 let drawnAt;
 /** @type {Fleet} */
 const NO_FLEET = { replicas: [], unlisted: { replicas: 0, reads_per_second: 0, forwarded_per_second: 0 }, unanswered: [] };
 let fleet = NO_FLEET;
-let fleetAt = 0;
-let whyNoFleet = "";
-let awaitsFleet = false;
+let fleetReceivedAt = 0;
+let fleetError = "";
+let isFetchingFleet = false;
 
 /**
  * @param {Member} member
  * @param {Metrics | undefined} metrics
  */
-function troubleOf(member, metrics) {
-  const silence = member.silent_ms < 1000 ? "No answer" : `No answer for at least ${duration(member.silent_ms)}`;
+function describeProblems(member, metrics) {
+  const noAnswerText = member.silent_ms < 1000 ? "No answer" : `No answer for at least ${formatDuration(member.silent_ms)}`;
   return [
-    member.silent ? silence : capitalized(member.not_ready),
+    member.silent ? noAnswerText : capitalized(member.not_ready),
     metrics?.sum("disk_full") && "Its disk is full",
     metrics?.sum("reload_failed") && "It cannot reload its certificates or access tokens: see its log",
   ].filter(Boolean).join(". ");
@@ -177,18 +177,18 @@ function troubleOf(member, metrics) {
  * @param {string} text
  * @param {string} warning about the replicas, which does not change the cluster's state
  */
-function sayVerdict(state, text, warning = "") {
-  find("#verdict").dataset.state = state;
-  find("#verdict").hidden = text === "";
-  say("#verdict span", text);
-  say("#verdict strong", warning);
+function showVerdict(state, text, warning = "") {
+  findElement("#verdict").dataset.state = state;
+  findElement("#verdict").hidden = text === "";
+  setText("#verdict span", text);
+  setText("#verdict strong", warning);
 }
 
 /** Returns the counts of the replicas that are silent or stale, to be appended to the verdict. */
 function fleetWarning() {
-  return ["silent", "stale"].flatMap((trouble) => {
-    const { length } = fleet.replicas.filter((replica) => replica.state === trouble);
-    return length ? `; ${number(length)} read ${length === 1 ? "replica is" : "replicas are"} ${trouble}` : [];
+  return ["silent", "stale"].flatMap((state) => {
+    const { length } = fleet.replicas.filter((replica) => replica.state === state);
+    return length ? `; ${formatNumber(length)} read ${length === 1 ? "replica is" : "replicas are"} ${state}` : [];
   }).join("");
 }
 
@@ -198,87 +198,87 @@ function fleetWarning() {
  * @param {Metrics} metrics
  */
 function drawReplica(member, metrics) {
-  const upstream = metrics.all("replica_upstream")[0]?.labels.upstream;
-  const [age] = metrics.all("replica_age_seconds");
+  const upstream = metrics.samplesNamed("replica_upstream")[0]?.labels.upstream;
+  const [age] = metrics.samplesNamed("replica_age_seconds");
   const state = member.not_ready ? "unavailable" : upstream ? "healthy" : "degraded";
-  sayVerdict(state, `${member.not_ready ? "not ready" : "ready"}: ${upstream ? `fed by ${upstream}` : "no upstream feeds this replica"}`);
+  showVerdict(state, `${member.not_ready ? "not ready" : "ready"}: ${upstream ? `fed by ${upstream}` : "no upstream feeds this replica"}`);
   // The age is an upper bound, so round it up.
-  say("#age", age ? `${number(age.value < 10 ? Math.max(1, Math.ceil(10 * age.value)) / 10 : Math.ceil(age.value))} s` : "unknown");
+  setText("#age", age ? `${formatNumber(age.value < 10 ? Math.max(1, Math.ceil(10 * age.value)) / 10 : Math.ceil(age.value))} s` : "unknown");
 }
 
 /**
  * @param {HTMLElement} card
- * @param {Recent} recent
+ * @param {MetricsWindow} recent
  */
-function drawShares(card, recent) {
-  const isReplica = recent.last?.role === "replica";
-  const shares = Object.entries(isReplica ? { ...SERVED, redirected: "its upstream" } : SERVED).map(([served, text]) => ({
+function drawReadShares(card, recent) {
+  const isReplica = recent.latest?.role === "replica";
+  const shares = Object.entries(isReplica ? { ...SERVED_BY_TEXTS, redirected: "its upstream" } : SERVED_BY_TEXTS).map(([served, text]) => ({
     served,
     text,
-    count: recent.rise((metrics) => metrics.sum("session_reads_total", { served })),
+    count: recent.increaseOf((metrics) => metrics.sum("session_reads_total", { served })),
   }));
-  const inSession = total(shares.map(({ count }) => count));
-  const linearizable = recent.rise((metrics) => metrics.sum("requests_total", { ...READS, type: "read" }));
-  shares.push({ served: "linearizable", text: isReplica ? "linearizably, confirmed or served upstream" : "itself, confirmed by a majority", count: linearizable });
-  find(".bar", card).replaceChildren();
-  find(".shares", card).replaceChildren();
+  const sessionReads = sumOf(shares.map(({ count }) => count));
+  const linearizableReads = recent.increaseOf((metrics) => metrics.sum("requests_total", { ...READ_LABELS, type: "read" }));
+  shares.push({ served: "linearizable", text: isReplica ? "linearizably, confirmed or served upstream" : "itself, confirmed by a majority", count: linearizableReads });
+  findElement(".bar", card).replaceChildren();
+  findElement(".shares", card).replaceChildren();
   for (const { served, text, count } of shares.filter((share) => share.count > 0)) {
-    const part = find(".bar", card).appendChild(document.createElement("span"));
-    const line = find(".shares", card).appendChild(document.createElement("li"));
-    const percent = (100 * count) / (inSession + linearizable);
+    const part = findElement(".bar", card).appendChild(document.createElement("span"));
+    const line = findElement(".shares", card).appendChild(document.createElement("li"));
+    const percent = (100 * count) / (sessionReads + linearizableReads);
     part.style.flexGrow = String(count);
     line.textContent = `${percent < 1 ? "< 1" : Math.round(percent)} % ${text}`;
     for (const element of [part, line]) element.style.setProperty("--share", `var(--${served})`);
   }
-  const idle = inSession + linearizable > 0 ? "" : "No reads";
+  const idleText = sessionReads + linearizableReads > 0 ? "" : "No reads";
   // A replica records no wait times for the reads that it forwards.
-  const timed = recent.rise((metrics) => metrics.sum("session_read_wait_seconds_count"));
-  say(".wait", timed > 0 ? `Wait: ${recent.wait(0.5)} median, ${recent.wait(0.99)} p99` : idle, card);
+  const timedReads = recent.increaseOf((metrics) => metrics.sum("session_read_wait_seconds_count"));
+  setText(".wait", timedReads > 0 ? `Wait: ${recent.formatWaitQuantile(0.5)} median, ${recent.formatWaitQuantile(0.99)} p99` : idleText, card);
 }
 
 /**
  * @param {Member} member
- * @param {{recent: Recent, card: HTMLElement}} node
+ * @param {{recent: MetricsWindow, card: HTMLElement}} node
  * @param {Metrics | undefined} leader
  */
 function drawNode(member, { recent, card }, leader) {
-  const metrics = recent.last;
-  const ofPeer = (/** @type {string} */ name) => leader?.all(name).find(({ labels }) => labels.peer === member.node);
+  const metrics = recent.latest;
+  const peerSample = (/** @type {string} */ name) => leader?.samplesNamed(name).find(({ labels }) => labels.peer === member.node);
   // A new leader has no match index for a member that has not answered it yet, and so does not know its lag.
-  const isKnown = leader && (leader === metrics || ofPeer("peer_match_index"));
+  const isLagKnown = leader && (leader === metrics || peerSample("peer_match_index"));
   const role = !metrics || (metrics.role === "leader" && metrics !== leader) ? "unknown" : metrics.role;
-  say(".name", member.node, card);
-  say(".role", role, card);
-  find(".role", card).dataset.role = role;
+  setText(".name", member.node, card);
+  setText(".role", role, card);
+  findElement(".role", card).dataset.role = role;
   // If a member hangs with its connection open, only the leader can tell how long it has been silent.
-  const silenceAtLeader = member.silent ? 1000 * (ofPeer("peer_silence_seconds")?.value ?? 0) : 0;
-  say(".trouble", troubleOf({ ...member, silent_ms: Math.max(member.silent_ms, silenceAtLeader) }, metrics), card);
-  say(".term", metrics ? number(metrics.sum("term")) : "–", card);
-  say(".applied", metrics ? number(metrics.sum("applied_index")) : "–", card);
-  say(".loads", number(metrics?.sum("replica_loads_total") ?? 0), card);
-  if (metrics?.all("replica_upstream").length) say(".lag", number(metrics.sum("replica_lag_entries")), card);
-  else say(".lag", isKnown ? number(ofPeer("peer_lag_entries")?.value ?? 0) : "–", card);
+  const silenceAtLeader = member.silent ? 1000 * (peerSample("peer_silence_seconds")?.value ?? 0) : 0;
+  setText(".trouble", describeProblems({ ...member, silent_ms: Math.max(member.silent_ms, silenceAtLeader) }, metrics), card);
+  setText(".term", metrics ? formatNumber(metrics.sum("term")) : "–", card);
+  setText(".applied", metrics ? formatNumber(metrics.sum("applied_index")) : "–", card);
+  setText(".loads", formatNumber(metrics?.sum("replica_loads_total") ?? 0), card);
+  if (metrics?.samplesNamed("replica_upstream").length) setText(".lag", formatNumber(metrics.sum("replica_lag_entries")), card);
+  else setText(".lag", isLagKnown ? formatNumber(peerSample("peer_lag_entries")?.value ?? 0) : "–", card);
   const subscribers = metrics?.sum("subscribers") ?? 0;
-  say(".subscribers", subscribers ? `Feeds ${number(subscribers)} read replica${subscribers === 1 ? "" : "s"}` : "", card);
-  for (const [field, requests] of Object.entries({ reads: READS, writes: WRITES, errors: ERRORS })) {
-    say(`.${field}`, recent.seen.length > 1 ? number(recent.rate(requests)) : "–", card);
+  setText(".subscribers", subscribers ? `Feeds ${formatNumber(subscribers)} read replica${subscribers === 1 ? "" : "s"}` : "", card);
+  for (const [field, requests] of Object.entries({ reads: READ_LABELS, writes: WRITE_LABELS, errors: ERROR_LABELS })) {
+    setText(`.${field}`, recent.snapshots.length > 1 ? formatNumber(recent.requestRate(requests)) : "–", card);
   }
-  drawShares(card, recent);
-  if (!metrics) say(".wait", "", card);
+  drawReadShares(card, recent);
+  if (!metrics) setText(".wait", "", card);
 }
 
 /** @param {Replica} replica */
 function cellsOf({ name, state, upstream, prefix, lag, age_ms, reads_per_second: reads, forwarded_per_second, reported_ms_ago }) {
-  const place = [upstream || "–", prefix ? JSON.stringify(prefix) : "all keys"];
-  if (state === "silent") return [name, `silent for ${Math.round(reported_ms_ago / 1000)} s`, ...place, "–", "–", "–", "–"];
-  const forwarded = reads ? `${number(Math.min(100, (100 * forwarded_per_second) / reads))} %` : "–";
-  return [name, state, ...place, number(lag), age_ms === null ? "unknown" : `${number(age_ms)} ms`, number(reads), forwarded];
+  const sourceCells = [upstream || "–", prefix ? JSON.stringify(prefix) : "all keys"];
+  if (state === "silent") return [name, `silent for ${Math.round(reported_ms_ago / 1000)} s`, ...sourceCells, "–", "–", "–", "–"];
+  const forwarded = reads ? `${formatNumber(Math.min(100, (100 * forwarded_per_second) / reads))} %` : "–";
+  return [name, state, ...sourceCells, formatNumber(lag), age_ms === null ? "unknown" : `${formatNumber(age_ms)} ms`, formatNumber(reads), forwarded];
 }
 
-/** @param {boolean} isFeeding whether any of the shown members has subscribers */
-function drawFleet(isFeeding) {
+/** @param {boolean} hasSubscribers whether any of the shown members has subscribers */
+function drawFleet(hasSubscribers) {
   const { replicas, unlisted, unanswered } = fleet;
-  const table = /** @type {HTMLTableSectionElement} */ (find("#replicas tbody"));
+  const table = /** @type {HTMLTableSectionElement} */ (findElement("#replicas tbody"));
   while (table.rows.length > replicas.length) table.deleteRow(-1);
   for (const [i, replica] of replicas.entries()) {
     const row = table.rows[i] ?? table.insertRow();
@@ -289,76 +289,76 @@ function drawFleet(isFeeding) {
     row.dataset.state = replica.state;
     row.cells[0].style.paddingLeft = `${Math.min(replica.tier - 1, 8)}rem`;
   }
-  say("#missing", [
-    whyNoFleet || (replicas.length + unanswered.length === 0 && "No replica has sent a report."),
-    unlisted.replicas && `There are ${number(unlisted.replicas)} more, with ${number(unlisted.reads_per_second)} reads a second.`,
+  setText("#missing", [
+    fleetError || (replicas.length + unanswered.length === 0 && "No replica has sent a report."),
+    unlisted.replicas && `There are ${formatNumber(unlisted.replicas)} more, with ${formatNumber(unlisted.reads_per_second)} reads a second.`,
     unanswered.length && `No reports have come from ${unanswered.join(", ")}.`,
   ].filter(Boolean).join(" "));
-  find("#replicas").hidden = replicas.length === 0;
-  find("#fleet").hidden = !isFeeding && replicasBelow().length + unanswered.length === 0;
+  findElement("#replicas").hidden = replicas.length === 0;
+  findElement("#fleet").hidden = !hasSubscribers && replicasBelow().length + unanswered.length === 0;
 }
 
 /** Returns the replicas in the fleet, except the replica that serves this page, which lists itself too. */
 function replicasBelow() {
-  const isReplica = (/** @type {string} */ name) => nodes.get(name)?.recent.last?.role === "replica";
+  const isReplica = (/** @type {string} */ name) => nodesByName.get(name)?.recent.latest?.role === "replica";
   return fleet.replicas.filter(({ name, tier }) => tier > 1 || !isReplica(name));
 }
 
-/** @param {Recent[]} all the metrics of the members that respond */
-function drawTotals(all) {
+/** @param {MetricsWindow[]} windows the metrics of the members that respond */
+function drawTotals(windows) {
   // Subtract forwarded reads, because the upstream node counts them too.
-  const ofReplicas = [...replicasBelow().filter(({ state }) => state !== "silent"), fleet.unlisted]
-    .map((one) => Math.max(0, one.reads_per_second - one.forwarded_per_second));
+  const replicaReadRates = [...replicasBelow().filter(({ state }) => state !== "silent"), fleet.unlisted]
+    .map((rates) => Math.max(0, rates.reads_per_second - rates.forwarded_per_second));
   // A rate needs two samples. Wait until every node has them, or the curve would start falsely low.
-  const measured = all.filter(({ seen }) => seen.length > 1).length;
-  const isComplete = measured === all.length && (fleet !== NO_FLEET || whyNoFleet !== "");
-  const isMeasured = isComplete || (measured > 0 && polls > STARTUP_POLLS);
+  const measuredCount = windows.filter(({ snapshots }) => snapshots.length > 1).length;
+  const isComplete = measuredCount === windows.length && (fleet !== NO_FLEET || fleetError !== "");
+  const isMeasured = isComplete || (measuredCount > 0 && pollCount > STARTUP_POLLS);
   if (isMeasured) {
-    rates.push({ reads: total([...all.map((one) => one.rate(READS)), ...ofReplicas]), writes: total(all.map((one) => one.rate(WRITES))) });
+    rateHistory.push({ reads: sumOf([...windows.map((recent) => recent.requestRate(READ_LABELS)), ...replicaReadRates]), writes: sumOf(windows.map((recent) => recent.requestRate(WRITE_LABELS))) });
   }
-  if (rates.length > POINTS) rates.shift();
+  if (rateHistory.length > MAX_CURVE_POINTS) rateHistory.shift();
   for (const kind of /** @type {const} */ (["reads", "writes"])) {
-    const values = rates.map((rate) => rate[kind]);
-    const top = Math.max(1, ...values);
-    say(`#${kind}`, isMeasured ? number(values[values.length - 1]) : "–");
-    const points = values.map((value, i) => `${(60 * i) / Math.max(1, values.length - 1)},${20 - (20 * value) / top}`);
-    find(`#${kind}-line`).setAttribute("points", points.join(" "));
+    const values = rateHistory.map((rate) => rate[kind]);
+    const maxRate = Math.max(1, ...values);
+    setText(`#${kind}`, isMeasured ? formatNumber(values[values.length - 1]) : "–");
+    const points = values.map((value, i) => `${(60 * i) / Math.max(1, values.length - 1)},${20 - (20 * value) / maxRate}`);
+    findElement(`#${kind}-line`).setAttribute("points", points.join(" "));
   }
-  say("#prevented", number(total(all.map((one) => one.last?.sum("stale_reads_prevented_total") ?? 0))));
+  setText("#prevented", formatNumber(sumOf(windows.map((recent) => recent.latest?.sum("stale_reads_prevented_total") ?? 0))));
 }
 
 /** @param {Cluster} cluster */
-function draw({ node: self, members, state = "", verdict = "", advice = [] }) {
-  polls += 1;
-  const before = nodes;
-  nodes = new Map();
+function drawCluster({ node: self, members, state = "", verdict = "", advice = [] }) {
+  pollCount += 1;
+  const previousNodes = nodesByName;
+  nodesByName = new Map();
   const shown = members.map((member) => {
-    const template = /** @type {HTMLTemplateElement} */ (find("#node"));
-    const node = before.get(member.node) ?? { recent: new Recent(), card: find("article", document.importNode(template.content, true)) };
+    const template = /** @type {HTMLTemplateElement} */ (findElement("#node"));
+    const node = previousNodes.get(member.node) ?? { recent: new MetricsWindow(), card: findElement("article", document.importNode(template.content, true)) };
     if (member.metrics) node.recent.add(new Metrics(member.metrics));
-    else node.recent = new Recent();
-    nodes.set(member.node, node);
+    else node.recent = new MetricsWindow();
+    nodesByName.set(member.node, node);
     return { member, node };
   });
-  const latest = shown.flatMap(({ node }) => node.recent.last ?? []);
+  const latest = shown.flatMap(({ node }) => node.recent.latest ?? []);
   // A former leader may not know yet that the others have gone on to a later term.
   const term = Math.max(...latest.map((metrics) => metrics.sum("term")));
   const leader = latest.find((metrics) => metrics.role === "leader" && metrics.sum("term") === term);
   for (const { member, node } of shown) drawNode(member, node, leader);
-  if (JSON.stringify([...before.keys()]) !== JSON.stringify([...nodes.keys()])) {
-    find("#nodes").replaceChildren(...shown.map(({ node }) => node.card));
+  if (JSON.stringify([...previousNodes.keys()]) !== JSON.stringify([...nodesByName.keys()])) {
+    findElement("#nodes").replaceChildren(...shown.map(({ node }) => node.card));
   }
   drawTotals(shown.filter(({ member }) => !member.silent).map(({ node }) => node.recent));
   drawFleet(latest.some((metrics) => metrics.sum("subscribers") > 0));
-  const own = nodes.get(self)?.recent.last;
-  find("main").classList.toggle("replica", own?.role === "replica");
-  if (own?.role === "replica") drawReplica(members[0], own);
-  else sayVerdict(state, verdict, fleetWarning());
-  say("#advice", advice.join("\n"));
-  const { cluster_id: cluster = "", version = "" } = own?.all("info")[0]?.labels ?? {};
-  say("#about", `${cluster ? `cluster ${cluster}` : "no cluster"}, seen from ${self}, release ${version}`);
-  say("#keys", number((leader ?? own)?.sum("keys") ?? 0));
-  say("#bytes", size((leader ?? own)?.sum("state_bytes") ?? 0));
+  const ownMetrics = nodesByName.get(self)?.recent.latest;
+  findElement("main").classList.toggle("replica", ownMetrics?.role === "replica");
+  if (ownMetrics?.role === "replica") drawReplica(members[0], ownMetrics);
+  else showVerdict(state, verdict, fleetWarning());
+  setText("#advice", advice.join("\n"));
+  const { cluster_id: cluster = "", version = "" } = ownMetrics?.samplesNamed("info")[0]?.labels ?? {};
+  setText("#about", `${cluster ? `cluster ${cluster}` : "no cluster"}, seen from ${self}, release ${version}`);
+  setText("#keys", formatNumber((leader ?? ownMetrics)?.sum("keys") ?? 0));
+  setText("#bytes", formatBytes((leader ?? ownMetrics)?.sum("state_bytes") ?? 0));
 }
 
 /** Returns the storage that ends with this tab, unless the browser blocks it, as it does where cookies are forbidden. */
@@ -372,19 +372,19 @@ function tabStorage() {
 
 /** Resolves when the user has entered an access token. */
 async function askForToken() {
-  const input = /** @type {HTMLInputElement} */ (find("#token"));
-  find("main").hidden = true;
-  find("#login").hidden = false;
+  const input = /** @type {HTMLInputElement} */ (findElement("#token"));
+  findElement("main").hidden = true;
+  findElement("#login").hidden = false;
   input.focus();
-  await new Promise((resolve) => find("#login").addEventListener("submit", resolve, { once: true }));
+  await new Promise((resolve) => findElement("#login").addEventListener("submit", resolve, { once: true }));
   // Replace everything but printable ASCII, so that the token is valid in an HTTP header.
-  token = input.value.trim().replace(/[^!-~]/g, "?") || "?";
+  accessToken = input.value.trim().replace(/[^!-~]/g, "?") || "?";
   input.value = "";
-  find("#login").hidden = true;
+  findElement("#login").hidden = true;
 }
 
 /** @param {string} path */
-const get = (path) => fetch(path, { headers: token ? { Authorization: `Bearer ${token}` } : {}, signal: AbortSignal.timeout(5 * POLL_MS) });
+const fetchWithToken = (path) => fetch(path, { headers: accessToken ? { Authorization: `Bearer ${accessToken}` } : {}, signal: AbortSignal.timeout(5 * POLL_INTERVAL_MS) });
 
 /**
  * Returns the replicas of the previous list whose reports came through a member that no longer answers, as silent ones.
@@ -395,79 +395,79 @@ function replicasCutOff({ replicas, unanswered }) {
   let member = "";
   return fleet.replicas.flatMap((replica) => {
     if (replica.tier === 1) member = replica.upstream; // each replica is followed by those below it
-    const ago = replica.reported_ms_ago + performance.now() - fleetAt;
-    const isCutOff = unanswered.includes(member) && !listed.has(replica.name) && ago < LISTED_MS;
-    return isCutOff ? [{ ...replica, state: "silent", reported_ms_ago: ago }] : [];
+    const reportAgeMs = replica.reported_ms_ago + performance.now() - fleetReceivedAt;
+    const isCutOff = unanswered.includes(member) && !listed.has(replica.name) && reportAgeMs < KEEP_SILENT_REPLICA_MS;
+    return isCutOff ? [{ ...replica, state: "silent", reported_ms_ago: reportAgeMs }] : [];
   });
 }
 
 /** Fetches the list of read replicas. The page does not await this, because a silent member delays it. */
 async function refreshFleet() {
-  if (awaitsFleet) return;
-  awaitsFleet = true;
+  if (isFetchingFleet) return;
+  isFetchingFleet = true;
   try {
-    const response = await get("v1/replicas");
+    const response = await fetchWithToken("v1/replicas");
     if (!response.ok) throw Error(response.status === 403 ? "this access token may not read all keys" : `status ${response.status}`);
     const reported = await response.json();
     fleet = { ...reported, replicas: [...reported.replicas, ...replicasCutOff(reported)] };
-    fleetAt = performance.now();
-    whyNoFleet = "";
+    fleetReceivedAt = performance.now();
+    fleetError = "";
   } catch (error) {
     fleet = NO_FLEET;
-    whyNoFleet = `The replicas are not shown or counted: ${error instanceof Error ? error.message : error}.`;
+    fleetError = `The replicas are not shown or counted: ${error instanceof Error ? error.message : error}.`;
   }
-  awaitsFleet = false;
+  isFetchingFleet = false;
 }
 
 /** Fetches and draws the metrics. Returns the milliseconds to wait before the next call. */
 async function refresh() {
-  const response = await get("live.json");
+  const response = await fetchWithToken("live.json");
   if (response.status === 401 || response.status === 403) {
-    say("#problem", token ? "The node does not accept this access token." : "");
-    tabStorage()?.removeItem(TOKEN_ITEM);
+    setText("#problem", accessToken ? "The node does not accept this access token." : "");
+    tabStorage()?.removeItem(TOKEN_STORAGE_KEY);
     await askForToken();
     return 0;
   }
   if (!response.ok) throw Error(`status ${response.status}`);
-  if (token) tabStorage()?.setItem(TOKEN_ITEM, token);
+  if (accessToken) tabStorage()?.setItem(TOKEN_STORAGE_KEY, accessToken);
   /** @type {Cluster} */
   const cluster = await response.json();
   refreshFleet();
   // The first responses only trigger the collection of the other members' answers. Old figures stay grey until then.
   const isPending = cluster.verdict === "";
-  if (isPending && find("main").classList.contains("old")) return POLL_MS / 3;
-  draw(cluster);
+  if (isPending && findElement("main").classList.contains("old")) return POLL_INTERVAL_MS / 3;
+  drawCluster(cluster);
   drawnAt = Date.now();
-  say("#problem", "");
-  find("main").hidden = false;
-  find("main").classList.remove("old");
-  return isPending || polls === 1 ? POLL_MS / 3 : POLL_MS;
+  setText("#problem", "");
+  findElement("main").hidden = false;
+  findElement("main").classList.remove("old");
+  return isPending || pollCount === 1 ? POLL_INTERVAL_MS / 3 : POLL_INTERVAL_MS;
 }
 
 /** Greys the figures, and removes the verdict, until there are new ones. */
 function markAsOld() {
-  sayVerdict("", "");
-  say("#advice", "");
-  find("main").classList.add("old");
+  showVerdict("", "");
+  setText("#advice", "");
+  findElement("main").classList.add("old");
   // The curves have no way to show a gap.
-  rates.length = polls = 0;
+  rateHistory.length = pollCount = 0;
 }
 
-async function run() {
-  find("#login").addEventListener("submit", (event) => event.preventDefault());
-  token = tabStorage()?.getItem(TOKEN_ITEM) ?? "";
+async function pollForever() {
+  findElement("#login").addEventListener("submit", (event) => event.preventDefault());
+  accessToken = tabStorage()?.getItem(TOKEN_STORAGE_KEY) ?? "";
   for (;;) {
-    let pause = POLL_MS;
+    let pauseMs = POLL_INTERVAL_MS;
     try {
       if (document.hidden) markAsOld();
-      else pause = await refresh();
+      else pauseMs = await refresh();
     } catch (error) {
-      const age = drawnAt === undefined ? "" : ` The figures below are ${duration(Date.now() - drawnAt)} old.`;
-      say("#problem", `This node does not answer (${error instanceof Error ? error.message : error}).${age} The page keeps trying.`);
+      const age = drawnAt === undefined ? "" : ` The figures below are ${formatDuration(Date.now() - drawnAt)} old.`;
+      setText("#problem", `This node does not answer (${error instanceof Error ? error.message : error}).${age} The page keeps trying.`);
       markAsOld();
     }
-    await new Promise((resolve) => setTimeout(resolve, pause));
+    await new Promise((resolve) => setTimeout(resolve, pauseMs));
   }
 }
 
-run();
+pollForever();

@@ -1,19 +1,19 @@
 // Handles user input: pan, zoom, select, step, filter and search.
-import {describeDiff, element, paragraph} from './details.js';
-import {GROUPS, NONE, OTHER, firstFrom, kindOf} from './run.js';
-import {nextMatch, search} from './search.js';
-import {$, filter, look, neighbour, pan, picture, redraw, run, select, selectEvent, selectOperation} from './view.js';
+import {describeDiff, makeElement, makeParagraph} from './details.js';
+import {GROUPS, NONE, OTHER_GROUP, lowerBound, kindOf} from './run.js';
+import {goToNextMatch, runSearch} from './search.js';
+import {$, changeFilter, showPositionRange, findShownEvent, pan, picture, scheduleRedraw, run, select, selectEvent, selectOperation} from './view.js';
 import {showBeginning, showProblem, showWholeRun, strip, zoom} from './view.js';
 
 // --- Stepping ---
 
 /** @param {number} direction */
-function step(direction, sameLane = false) {
+function stepEvents(direction, sameLane = false) {
   const {at, to} = run.events;
   if (!at.length) return stepOperations(direction);
-  const after = firstFrom(at, picture.moment + (direction > 0 ? 1e-9 : 0));
-  const place = picture.event === NONE ? (direction > 0 ? after : after - 1) : picture.event + direction;
-  selectEvent(neighbour(place, direction, sameLane && picture.event !== NONE ? to[picture.event] : NONE));
+  const firstLater = lowerBound(at, picture.stepOrigin + (direction > 0 ? 1e-9 : 0));
+  const startIndex = picture.selectedEvent === NONE ? (direction > 0 ? firstLater : firstLater - 1) : picture.selectedEvent + direction;
+  selectEvent(findShownEvent(startIndex, direction, sameLane && picture.selectedEvent !== NONE ? to[picture.selectedEvent] : NONE));
 }
 
 /**
@@ -21,17 +21,17 @@ function step(direction, sameLane = false) {
  * @param {number} direction
  */
 function stepOperations(direction) {
-  const next = picture.operation === NONE ? firstFrom(run.operations.at, picture.moment) - Number(direction < 0) : picture.operation + direction;
+  const next = picture.selectedOperation === NONE ? lowerBound(run.operations.at, picture.stepOrigin) - Number(direction < 0) : picture.selectedOperation + direction;
   const {operations} = picture.shown;
-  const shown = direction > 0 ? operations.indexOf(1, next) : next < 0 ? NONE : operations.lastIndexOf(1, next);
-  if (shown !== NONE) selectOperation(shown);
+  const nextShown = direction > 0 ? operations.indexOf(1, next) : next < 0 ? NONE : operations.lastIndexOf(1, next);
+  if (nextShown !== NONE) selectOperation(nextShown);
 }
 
 // --- Violations ---
 
-/** @param {number} number */
-function goToProblem(number) {
-  if (run.problems.length) showProblem(run.problems[number % run.problems.length]);
+/** @param {number} index */
+function goToProblem(index) {
+  if (run.problems.length) showProblem(run.problems[index % run.problems.length]);
 }
 
 // --- The page around the picture ---
@@ -41,51 +41,51 @@ function fillHeader() {
   document.title = title;
   $('title').textContent = title;
   /** @type {(number: number, what: string) => string} */
-  const count = (number, what) => `${number.toLocaleString('en')} ${what}${number === 1 ? '' : 's'}`;
-  const parts = [run.title && run.source, run.nodes ? count(run.nodes - run.services, 'node') : '',
-    run.services ? count(run.services, 'service') : '', count(run.lanes.length - run.nodes, 'session'),
-    run.groups.length ? count(run.groups.length, 'event') : '', count(run.operations.at.length, 'operation')];
-  const times = run.hasTimes ? '' : ' The file has no timestamps, so the picture shows only the order of events.';
-  $('about').textContent = `${parts.filter(Boolean).join(' · ')}.${times} ${run.leftOut}`;
-  run.problems.forEach(({check, text, diff}, number) => {
-    const item = element('li');
-    item.append(element('button', `✖ ${check}: ${text}`, {onclick: () => goToProblem(number)}));
+  const formatCount = (amount, noun) => `${amount.toLocaleString('en')} ${noun}${amount === 1 ? '' : 's'}`;
+  const parts = [run.title && run.source, run.nodeCount ? formatCount(run.nodeCount - run.serviceCount, 'node') : '',
+    run.serviceCount ? formatCount(run.serviceCount, 'service') : '', formatCount(run.lanes.length - run.nodeCount, 'session'),
+    run.eventGroups.length ? formatCount(run.eventGroups.length, 'event') : '', formatCount(run.operations.at.length, 'operation')];
+  const timesNote = run.hasTimes ? '' : ' The file has no timestamps, so the picture shows only the order of events.';
+  $('about').textContent = `${parts.filter(Boolean).join(' · ')}.${timesNote} ${run.omissionNote}`;
+  run.problems.forEach(({check, text, diff}, amount) => {
+    const item = makeElement('li');
+    item.append(makeElement('button', `✖ ${check}: ${text}`, {onclick: () => goToProblem(amount)}));
     if (diff.length) item.append(describeDiff(diff));
     $('problems').append(item);
   });
 }
 
 // Returns the legend's label for unclassified messages: their types if that list is short, else a generic name.
-function otherMessages() {
+function otherMessagesLabel() {
   const kinds = new Set();
-  run.groups.forEach((group, i) => { if (group === OTHER) kinds.add(kindOf(run, i)); });
+  run.eventGroups.forEach((group, i) => { if (group === OTHER_GROUP) kinds.add(kindOf(run, i)); });
   const names = [...kinds].join(', ');
-  return names && names.length <= 32 ? names : GROUPS[OTHER].name;
+  return names && names.length <= 32 ? names : GROUPS[OTHER_GROUP].name;
 }
 
-function fillGroups() {
+function fillGroupFilters() {
   const {shown} = picture;
-  GROUPS.forEach((group, number) => {
-    if (!run.groups.includes(number)) return;
-    const label = element('label');
-    const box = element('input', '', {type: 'checkbox', checked: shown.groups[number]});
-    box.onchange = () => {
-      filter(() => { shown.groups[number] = !shown.groups[number]; });
-      search();
+  GROUPS.forEach((group, index) => {
+    if (!run.eventGroups.includes(index)) return;
+    const label = makeElement('label');
+    const checkbox = makeElement('input', '', {type: 'checkbox', checked: shown.groups[index]});
+    checkbox.onchange = () => {
+      changeFilter(() => { shown.groups[index] = !shown.groups[index]; });
+      runSearch();
     };
-    const dot = element('span', '', {className: 'dot'});
+    const dot = makeElement('span', '', {className: 'dot'});
     dot.style.background = `var(${group.colour})`;
-    label.append(box, dot, number === OTHER ? otherMessages() : group.name);
+    label.append(checkbox, dot, index === OTHER_GROUP ? otherMessagesLabel() : group.name);
     $('groups').append(label);
   });
 }
 
-const KEYS = [
+const KEY_HELP = [
   ['← →', 'the event before or after; with Shift, on the same lane'], ['A D', 'earlier, later'],
   ['+ −', 'zoom; or turn the wheel'], ['0', 'the whole run'], ['V', 'the next violation'],
   ['/', 'search; Enter finds the next one'], ['Home End', 'the beginning, the end'], ['Esc', 'select nothing'],
 ];
-const SYMBOLS = [
+const SYMBOL_HELP = [
   'Each node and each session of a client has a line. Time runs to the right.',
   'Time is folded: short steps are widened, and a grey strip stands for idle time, whose length is above it.',
   'An arrow is a message. One that ends in a red ✖ was lost. A diamond is a fault, a note or a line of a log.',
@@ -97,60 +97,60 @@ const SYMBOLS = [
   'Above: the slowest answers of the whole run, and below them the share of the requests that were answered. Drag there to move.',
 ];
 
-function fillKey() {
-  for (const text of SYMBOLS) $('key').append(paragraph(text));
-  for (const [keys, text] of KEYS) {
-    const line = element('p');
-    for (const key of keys.split(' ')) line.append(element('kbd', key), ' ');
+function fillHelp() {
+  for (const text of SYMBOL_HELP) $('key').append(makeParagraph(text));
+  for (const [keys, text] of KEY_HELP) {
+    const line = makeElement('p');
+    for (const key of keys.split(' ')) line.append(makeElement('kbd', key), ' ');
     line.append(text);
     $('key').append(line);
   }
 }
 
-function toggleKey() {
+function toggleHelp() {
   $('key').hidden = !$('key').hidden;
   $('help').setAttribute('aria-expanded', String(!$('key').hidden));
-  redraw();
+  scheduleRedraw();
 }
 
 /** @type {Record<string, (event: KeyboardEvent) => void>} */
-const ACTIONS = {
-  'ArrowLeft': (event) => step(-1, event.shiftKey),
-  'ArrowRight': (event) => step(1, event.shiftKey),
+const ACTIONS_BY_KEY = {
+  'ArrowLeft': (event) => stepEvents(-1, event.shiftKey),
+  'ArrowRight': (event) => stepEvents(1, event.shiftKey),
   'a': () => pan(-0.25), 'd': () => pan(0.25),
   '+': () => zoom(0.6), '=': () => zoom(0.6), '-': () => zoom(1 / 0.6),
   '0': showWholeRun,
-  'v': () => goToProblem(run.problems.findIndex((one) => one === picture.shown.problem) + 1),
-  'n': () => nextMatch(1), 'N': () => nextMatch(-1),
-  '/': () => $('search').focus(), '?': toggleKey,
-  'Home': () => { picture.event = picture.operation = NONE; picture.cursor = run.begin - 0.5; step(1); },
-  'End': () => { picture.event = picture.operation = NONE; picture.cursor = run.end + 1; step(-1); },
+  'v': () => goToProblem(run.problems.findIndex((problem) => problem === picture.shown.problem) + 1),
+  'n': () => goToNextMatch(1), 'N': () => goToNextMatch(-1),
+  '/': () => $('search').focus(), '?': toggleHelp,
+  'Home': () => { picture.selectedEvent = picture.selectedOperation = NONE; picture.cursor = run.begin - 0.5; stepEvents(1); },
+  'End': () => { picture.selectedEvent = picture.selectedOperation = NONE; picture.cursor = run.end + 1; stepEvents(-1); },
   'Escape': () => select(NONE, NONE, picture.cursor),
 };
 
-function listen() {
+function addEventListeners() {
   document.addEventListener('keydown', (event) => {
     if (event.ctrlKey || event.metaKey || event.altKey) return;
     if (event.target === $('search')) {
-      if (event.key === 'Enter') nextMatch(event.shiftKey ? -1 : 1);
+      if (event.key === 'Enter') goToNextMatch(event.shiftKey ? -1 : 1);
       if (event.key === 'Escape') $('search').blur();
       return;
     }
-    const action = ACTIONS[event.key] ?? ACTIONS[event.key.toLowerCase()];
+    const action = ACTIONS_BY_KEY[event.key] ?? ACTIONS_BY_KEY[event.key.toLowerCase()];
     if (!action) return;
     event.preventDefault();
     action(event);
   });
-  $('search').oninput = search;
-  $('in').onclick = ACTIONS['+'];
-  $('out').onclick = ACTIONS['-'];
-  $('all').onclick = ACTIONS['0'];
-  $('help').onclick = toggleKey;
-  $('fold').onchange = () => filter(() => { picture.shown.folds = $('fold').checked; });
+  $('search').oninput = runSearch;
+  $('in').onclick = ACTIONS_BY_KEY['+'];
+  $('out').onclick = ACTIONS_BY_KEY['-'];
+  $('all').onclick = ACTIONS_BY_KEY['0'];
+  $('help').onclick = toggleHelp;
+  $('fold').onchange = () => changeFilter(() => { picture.shown.foldsIdleTime = $('fold').checked; });
   $('only').onchange = () => picture.shown.problem && showProblem(picture.shown.problem, $('only').checked);
-  listenToPointer();
-  new ResizeObserver(redraw).observe($('pictures'));
-  matchMedia('(prefers-color-scheme: dark)').addEventListener('change', redraw);
+  addPointerListeners();
+  new ResizeObserver(scheduleRedraw).observe($('pictures'));
+  matchMedia('(prefers-color-scheme: dark)').addEventListener('change', scheduleRedraw);
   for (const name of ['beforeprint', 'afterprint']) {
     addEventListener(name, () => {
       document.documentElement.classList.toggle('print', name === 'beforeprint');
@@ -160,55 +160,55 @@ function listen() {
   }
 }
 
-function listenToPointer() {
+function addPointerListeners() {
   const {canvas} = picture;
   /** @type {number[] | null} */
-  let before = null;
-  let moved = 0;
+  let lastPointer = null;
+  let draggedPx = 0;
   canvas.onpointerdown = (event) => {
-    before = [event.clientX, event.clientY];
-    moved = 0;
+    lastPointer = [event.clientX, event.clientY];
+    draggedPx = 0;
     canvas.setPointerCapture(event.pointerId);
   };
   canvas.onpointermove = (event) => {
-    if (!before) return;
-    const [dx, dy] = [event.clientX - before[0], event.clientY - before[1]];
-    moved += Math.abs(dx) + Math.abs(dy);
-    picture.top -= dy;
-    before = [event.clientX, event.clientY];
-    if (moved > 4) pan(-dx / picture.room);
+    if (!lastPointer) return;
+    const [dx, dy] = [event.clientX - lastPointer[0], event.clientY - lastPointer[1]];
+    draggedPx += Math.abs(dx) + Math.abs(dy);
+    picture.scrollTop -= dy;
+    lastPointer = [event.clientX, event.clientY];
+    if (draggedPx > 4) pan(-dx / picture.plotWidth);
   };
-  canvas.onpointercancel = () => { before = null; };
+  canvas.onpointercancel = () => { lastPointer = null; };
   canvas.onpointerup = (event) => {
-    before = null;
-    if (moved > 4) return;
-    const {operation, event: found} = picture.at(event.offsetX, event.offsetY);
+    lastPointer = null;
+    if (draggedPx > 4) return;
+    const {operation, event: hitEvent} = picture.hitTest(event.offsetX, event.offsetY);
     if (operation !== NONE) return selectOperation(operation);
-    if (found !== NONE) return selectEvent(found);
-    select(NONE, NONE, Math.max(run.begin, picture.time(event.offsetX)));
+    if (hitEvent !== NONE) return selectEvent(hitEvent);
+    select(NONE, NONE, Math.max(run.begin, picture.timeAtX(event.offsetX)));
   };
   canvas.addEventListener('wheel', (event) => {
     event.preventDefault();
     if (event.shiftKey || Math.abs(event.deltaX) > Math.abs(event.deltaY)) return pan((event.deltaX || event.deltaY) / 1000);
-    zoom(1.0015 ** event.deltaY, (event.offsetX - picture.gutter) / picture.room);
+    zoom(1.0015 ** event.deltaY, (event.offsetX - picture.gutterWidth) / picture.plotWidth);
   }, {passive: false});
   const scrub = (/** @type {PointerEvent} */ event) => {
     if (!event.buttons) return;
-    const half = (picture.right - picture.left) / 2;
-    const middle = strip.place(event.offsetX);
-    picture.cursor = Math.max(run.begin, Math.min(run.end, picture.scale.time(middle)));
-    look(middle - half, middle + half);
+    const halfSpan = (picture.right - picture.left) / 2;
+    const middle = strip.positionAtX(event.offsetX);
+    picture.cursor = Math.max(run.begin, Math.min(run.end, picture.scale.timeAt(middle)));
+    showPositionRange(middle - halfSpan, middle + halfSpan);
   };
   strip.canvas.onpointerdown = (event) => { strip.canvas.setPointerCapture(event.pointerId); scrub(event); };
   strip.canvas.onpointermove = scrub;
-  strip.canvas.onpointerup = () => select(NONE, picture.operation, picture.cursor);
+  strip.canvas.onpointerup = () => select(NONE, picture.selectedOperation, picture.cursor);
 }
 
-document.body.style.setProperty('--least', `${picture.leastHeight}px`);
+document.body.style.setProperty('--least', `${picture.minHeight}px`);
 fillHeader();
-fillGroups();
-fillKey();
-listen();
+fillGroupFilters();
+fillHelp();
+addEventListeners();
 if (run.problems.length) goToProblem(0);
 else showBeginning();
 picture.draw();

@@ -1,40 +1,40 @@
 // An offscreen canvas that caches a drawing. Panning shifts it, so that only the newly exposed edge has to be drawn.
-export class Layer {
+export class CachedLayer {
   constructor() {
     this.canvas = document.createElement('canvas');
-    this.former = document.createElement('canvas');
-    this.looks = '';
-    this.place = 0;  // the time-axis position at the left edge
-    this.pixel = 1;  // time-axis units per device pixel
+    this.previousCanvas = document.createElement('canvas');
+    this.cacheKey = '';
+    this.position = 0;  // the time-axis position at the left edge
+    this.unitsPerPixel = 1;  // time-axis units per device pixel
   }
 
-  /** @param {number} pixel */
-  fits(pixel) { return Math.abs(pixel - this.pixel) < pixel * 1e-9; }
+  /** @param {number} unitsPerPixel */
+  hasSameZoom(unitsPerPixel) { return Math.abs(unitsPerPixel - this.unitsPerPixel) < unitsPerPixel * 1e-9; }
 
   /**
-   * Returns the offset to add to the axis position `place` so that the cached image shifts by whole pixels.
-   * @param {number} place @param {number} pixel
+   * Returns the offset to add to the axis position `position` so that the cached image shifts by whole pixels.
+   * @param {number} position @param {number} unitsPerPixel
    */
-  misfit(place, pixel) {
-    const shift = (place - this.place) / pixel;
-    return this.fits(pixel) ? (Math.round(shift) - shift) * pixel : 0;
+  snapOffset(position, unitsPerPixel) {
+    const shift = (position - this.position) / unitsPerPixel;
+    return this.hasSameZoom(unitsPerPixel) ? (Math.round(shift) - shift) * unitsPerPixel : 0;
   }
 
   /**
    * Copies the cached image to `target`, after calling `draw` for the pixel columns that panning has exposed. If the
-   * zoom or the cache key `looks` has changed, redraws all columns right of `edge`.
-   * @param {CanvasRenderingContext2D} target @param {{looks: string, place: number, pixel: number, edge: number}} view
+   * zoom or the cache key `cacheKey` has changed, redraws all columns right of `leftEdge`.
+   * @param {CanvasRenderingContext2D} target @param {{cacheKey: string, position: number, unitsPerPixel: number, leftEdge: number}} view
    * @param {(context: CanvasRenderingContext2D, from: number, to: number) => void} draw
    */
-  show(target, {looks, place, pixel, edge}, draw) {
+  drawOnto(target, {cacheKey, position, unitsPerPixel, leftEdge}, draw) {
     const {width, height} = target.canvas;
-    const shift = Math.round((place - this.place) / pixel);
-    const keeps = looks === this.looks && this.fits(pixel) && Math.abs(shift) < width - edge;
-    if (!keeps || shift !== 0) {
-      [this.canvas, this.former] = [this.former, this.canvas];
+    const shift = Math.round((position - this.position) / unitsPerPixel);
+    const canReuse = cacheKey === this.cacheKey && this.hasSameZoom(unitsPerPixel) && Math.abs(shift) < width - leftEdge;
+    if (!canReuse || shift !== 0) {
+      [this.canvas, this.previousCanvas] = [this.previousCanvas, this.canvas];
       const context = this.clear(width, height);
-      if (keeps) context.drawImage(this.former, -shift, 0);
-      const [from, to] = !keeps ? [edge, width] : shift > 0 ? [width - shift, width] : [edge, edge - shift];
+      if (canReuse) context.drawImage(this.previousCanvas, -shift, 0);
+      const [from, to] = !canReuse ? [leftEdge, width] : shift > 0 ? [width - shift, width] : [leftEdge, leftEdge - shift];
       context.save();
       context.beginPath();
       context.rect(from, 0, to - from, height);
@@ -42,7 +42,7 @@ export class Layer {
       context.clearRect(from, 0, to - from, height);
       draw(context, from, to);
       context.restore();
-      Object.assign(this, {looks, place, pixel});
+      Object.assign(this, {cacheKey, position, unitsPerPixel});
     }
     target.save();
     target.setTransform(1, 0, 0, 1, 0, 0);
