@@ -2,17 +2,17 @@
 // Runs a client's calls: adds the session token and the write id, and retries across the endpoints.
 
 const { setTimeout: sleep } = require("node:timers/promises");
-const { AccessToken } = require("./access.js");
+const { AccessToken } = require("./access_token.js");
 const { Attempts } = require("./attempts.js");
 const { Endpoint } = require("./endpoint.js");
 const { HistoryLost, MayHaveHappened, NoEffect, TidemarkError, Unavailable, errorFromProblem } = require("./errors.js");
-const { Dial } = require("./fallbacks.js");
-const { CallErrors } = require("./findings.js");
+const { Dial } = require("./family_fallbacks.js");
+const { CallErrors } = require("./call_errors.js");
 const { parse } = require("./json.js");
-const { OTHER_CLUSTER_MESSAGE, EndpointManager } = require("./routing.js");
+const { OTHER_CLUSTER_MESSAGE, EndpointManager } = require("./endpoint_manager.js");
 const { Session, parseToken } = require("./session.js");
 const { Tries } = require("./tries.js");
-const { TrustStore } = require("./trust.js");
+const { TrustStore } = require("./trust_store.js");
 
 /**
  * @typedef {import("./session.js").Token} Token

@@ -2,7 +2,7 @@
 // Keeps a client at one cluster, even if its endpoints belong to several. With the route "nearest", the endpoints vote.
 // With "ordered", the client keeps to the cluster that first serves it.
 
-const { sortedBy } = require("./evidence.js");
+const { sortedBy } = require("./endpoint_stats.js");
 
 const GONE_AFTER_MISSED_PROBES = 2;
 // The client chooses a cluster again if its cluster has had no leader for more than this many rounds of probes, which
@@ -132,7 +132,7 @@ class ClusterChoice {
     this.#leaderlessRounds = hasLeader ? 0 : this.#leaderlessRounds + 1;
   }
 
-  /** @param {number} endpointId @param {import("./evidence.js").ProbeResult} result */
+  /** @param {number} endpointId @param {import("./endpoint_stats.js").ProbeResult} result */
   onProbeResult(endpointId, { health, cluster, hasLeader }) {
     const vote = this.#voteOf(endpointId);
     vote.wasProbed = true;

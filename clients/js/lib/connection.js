@@ -16,7 +16,7 @@ const { ResponseParser } = require("./response_parser.js");
  * @typedef {object} RequestHandle lets the caller observe and cancel a request
  * @property {() => unknown} [onSend] if given, the timeout restarts when the request is sent
  * @property {() => unknown} [onTimeout] if given, the request stays open after its timeout
- * @property {import("./fallbacks.js").Dial} [dial] receives the address and state of the connection
+ * @property {import("./family_fallbacks.js").Dial} [dial] receives the address and state of the connection
  * @property {() => boolean} [cancel] set by `exchange`; returns whether the request may have arrived
  *
  * @typedef {object} PendingRequest the request that the connection carries

@@ -4,8 +4,8 @@
 const net = require("node:net");
 const { connect: connectTls } = require("node:tls");
 const { Connection } = require("./connection.js");
-const { HangDetector } = require("./evidence.js");
-const { Dial } = require("./fallbacks.js");
+const { HangDetector } = require("./endpoint_stats.js");
+const { Dial } = require("./family_fallbacks.js");
 const { Resolver } = require("./resolver.js");
 const { Slots } = require("./slots.js");
 
@@ -42,7 +42,7 @@ class Endpoint {
   checkedSwitchCount = 0;
 
   /**
-   * @param {string} name @param {number} maxConnections @param {import("./trust.js").TrustStore} [trustStore]
+   * @param {string} name @param {number} maxConnections @param {import("./trust_store.js").TrustStore} [trustStore]
    * @param {boolean} [hasToken] the client has an access token, which only http:// sends in plain text
    */
   constructor(name, maxConnections, trustStore, hasToken = false) {

@@ -2,7 +2,7 @@
 // Configures a client from environment variables. The token and CA files use the same variables as the command line.
 
 const { readFileSync } = require("node:fs");
-const { readTokenFile } = require("./access.js");
+const { readTokenFile } = require("./access_token.js");
 const { Caller, LOCAL_ENDPOINT } = require("./caller.js");
 
 const LOCAL_LINE_ADDRESS = /^(127\.0\.0\.1|localhost)(:7411)?$/;

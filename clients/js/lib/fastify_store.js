@@ -3,14 +3,14 @@
 
 const { isCookieUnchanged } = require("./fastify_renewals.js");
 const { openRequests } = require("./middleware.js");
-const { deliverResult } = require("./report.js");
+const { deliverResult } = require("./deliver_result.js");
 const { Session, resolveSession } = require("./session.js");
 const { areCookiesAlike, makeSessionKeys, ignoreConditionFailed } = require("./session_keys.js");
 const { areEqualAsJson, cloneAsJson } = require("./stored_session.js");
 
 /**
  * @typedef {import("./session_keys.js").SessionData} SessionData
- * @typedef {import("./report.js").Callback} Callback
+ * @typedef {import("./deliver_result.js").Callback} Callback
  */
 
 /** @param {string} sid @param {SessionData} data */

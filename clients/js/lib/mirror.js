@@ -3,7 +3,7 @@
 
 const { shareClassesAcrossCopies } = require("./shared.js");
 
-/** @typedef {import("./follower.js").MirrorSync} MirrorSync */
+/** @typedef {import("./mirror_sync.js").MirrorSync} MirrorSync */
 
 const closeWhenCollected = new FinalizationRegistry((/** @type {MirrorSync} */ sync) => sync.close());
 

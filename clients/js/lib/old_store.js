@@ -56,7 +56,7 @@ function inheritOldStoreOptions(options) {
 function callStore(store, method, ...args) {
   return new Promise((resolve, reject) => {
     if (!store[method]) throw new TypeError(`the store in move.from has no ${method}()`);
-    /** @type {import("./report.js").Callback} */
+    /** @type {import("./deliver_result.js").Callback} */
     const done = (error, result) => (error ? reject(error) : resolve(result));
     const returned = store[method](...args, done);
     if (returned instanceof Promise) returned.catch(reject);

@@ -6,9 +6,9 @@
 // the client stops watching the least useful one. The "home" is the endpoint that currently receives the client's
 // calls.
 
-const { Backoff, RTT_TOLERANCE_MS, sortedBy } = require("./evidence.js");
+const { Backoff, RTT_TOLERANCE_MS, sortedBy } = require("./endpoint_stats.js");
 
-/** @typedef {import("./evidence.js").EndpointStats} EndpointStats */
+/** @typedef {import("./endpoint_stats.js").EndpointStats} EndpointStats */
 
 const MAX_WATCHED = 5;
 const CONNECT_INTERVAL_MS = 11_000;
@@ -65,7 +65,7 @@ class ProbePlan {
 
   /**
    * Records the result of a probe of `endpoint`. Returns the endpoints whose probe connections the caller should close.
-   * @param {EndpointStats} endpoint @param {import("./evidence.js").ProbeResult} result @param {EndpointStats} current
+   * @param {EndpointStats} endpoint @param {import("./endpoint_stats.js").ProbeResult} result @param {EndpointStats} current
    * @param {(endpoint: EndpointStats) => boolean} isUsable @param {number} now
    */
   onProbeResult(endpoint, result, current, isUsable, now) {
@@ -82,7 +82,7 @@ class ProbePlan {
   /**
    * Whether to reconnect to an endpoint that is not ready. Behind a load balancer, a new connection may reach a healthy
    * node. Reconnects back off, because a handshake costs a node far more than a probe.
-   * @param {EndpointStats} endpoint @param {import("./evidence.js").ProbeResult} result @param {number} now
+   * @param {EndpointStats} endpoint @param {import("./endpoint_stats.js").ProbeResult} result @param {number} now
    */
   #isReconnectDue(endpoint, { health }, now) {
     let backoff = this.#reconnectBackoffs.get(endpoint);

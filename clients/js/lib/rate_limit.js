@@ -4,7 +4,7 @@
 const { TidemarkError } = require("./errors.js");
 const { RateWindows } = require("./rate_windows.js");
 const { rejectUnknownOptions, checkString } = require("./reads.js");
-const { deliverResult } = require("./report.js");
+const { deliverResult } = require("./deliver_result.js");
 const { Session } = require("./session.js");
 
 // Count hits outside the user's session. Otherwise every request would advance the user's token, which sets the cookie

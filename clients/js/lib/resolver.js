@@ -3,7 +3,7 @@
 
 const { isIP } = require("node:net");
 const { setTimeout: sleep } = require("node:timers/promises");
-const { FamilyFallbacks } = require("./fallbacks.js");
+const { FamilyFallbacks } = require("./family_fallbacks.js");
 const { queueLookup } = require("./lookups.js");
 
 /** @typedef {import("node:dns").LookupAddress} Address */

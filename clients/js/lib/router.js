@@ -3,12 +3,12 @@
 // docs/internals/clients.md explains the rules.
 
 const { ClusterChoice } = require("./cluster_choice.js");
-const { Backoff, EndpointStats, RTT_TOLERANCE_MS, STALE_PENALTY_MS, sortedBy } = require("./evidence.js");
+const { Backoff, EndpointStats, RTT_TOLERANCE_MS, STALE_PENALTY_MS, sortedBy } = require("./endpoint_stats.js");
 const { ProbePlan } = require("./probe_plan.js");
 
 /**
  * @typedef {import("../index.js").Route["reason"]} Reason
- * @typedef {import("./evidence.js").ProbeResult} ProbeResult
+ * @typedef {import("./endpoint_stats.js").ProbeResult} ProbeResult
  */
 
 const PROBE_INTERVAL_MS = 2000;

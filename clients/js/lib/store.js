@@ -7,7 +7,7 @@ const { ConditionFailed, TidemarkError } = require("./errors.js");
 const { IS_STORE, openRequests } = require("./middleware.js");
 const { makeMovingKeys } = require("./moving_keys.js");
 const { inheritOldStoreOptions } = require("./old_store.js");
-const { deliverResult } = require("./report.js");
+const { deliverResult } = require("./deliver_result.js");
 const { addCookieCheck } = require("./response.js");
 const { Session, resolveSession } = require("./session.js");
 const { areCookiesAlike, rejectHashedId, hashOf, makeSessionKeys, ignoreConditionFailed } = require("./session_keys.js");
@@ -15,7 +15,7 @@ const { areEqualAsJson, cloneAsJson } = require("./stored_session.js");
 
 /**
  * @typedef {import("./session_keys.js").SessionData} SessionData
- * @typedef {import("./report.js").Callback} Callback
+ * @typedef {import("./deliver_result.js").Callback} Callback
  * @typedef {import("./session_keys.js").StoredSession} StoredSession
  *
  * @typedef {object} SessionState one request's state of its web session

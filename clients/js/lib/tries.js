@@ -12,7 +12,7 @@
  * @property {import("./slots.js").Slots} [slots] the endpoint's connection slots, if this try holds one
  * @property {boolean} hadSeenLazyReplica
  * @property {boolean} mustVerifyReply the reply must show that the endpoint belongs to the client's cluster
- * @property {import("./fallbacks.js").Dial} dial
+ * @property {import("./family_fallbacks.js").Dial} dial
  * @property {boolean} isFallback the try runs in parallel with a slow one, and goes to the other IP family
  * @property {Result} [result]
  *
@@ -41,7 +41,7 @@ class Tries {
   #lastHedgedTry;
 
   /**
-   * @param {import("./routing.js").EndpointManager} endpointManager @param {import("./attempts.js").Attempts} attempts
+   * @param {import("./endpoint_manager.js").EndpointManager} endpointManager @param {import("./attempts.js").Attempts} attempts
    * @param {Request} request
    */
   constructor(endpointManager, attempts, request) {

@@ -7,7 +7,7 @@ const { tmpdir } = require("node:os");
 const { join } = require("node:path");
 const { test } = require("node:test");
 const { Client } = require("../index.js");
-const { AccessToken } = require("../lib/access.js");
+const { AccessToken } = require("../lib/access_token.js");
 const { Endpoint } = require("../lib/endpoint.js");
 const { fixture, monotonicClock, nodes, virtualTime } = require("./support.js");
 

@@ -6,8 +6,8 @@ const { test } = require("node:test");
 const { setFlagsFromString } = require("node:v8");
 const { runInNewContext } = require("node:vm");
 const { Client, HistoryLost, MayHaveHappened, Session } = require("../index.js");
-const { MirrorSync } = require("../lib/follower.js");
-const { PollTiming } = require("../lib/pace.js");
+const { MirrorSync } = require("../lib/mirror_sync.js");
+const { PollTiming } = require("../lib/poll_timing.js");
 const {
   CUT_CONNECTION, HOUR_MS, Queue, collect, controlNodes, fixture, otherClusterToken, tokenIndexOf, isLongPoll, monotonicClock, nodes, problemResponse, forwardThenAnswer, times,
 } = require("./support.js");

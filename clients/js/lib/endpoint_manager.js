@@ -3,13 +3,13 @@
 // lookups are started only during API calls, so an idle client sends nothing.
 
 const { setImmediate } = require("node:timers");
-const { RTT_TOLERANCE_MS } = require("./evidence.js");
+const { RTT_TOLERANCE_MS } = require("./endpoint_stats.js");
 const { Router } = require("./router.js");
 
 /**
  * @typedef {import("../index.js").Route} Route
  * @typedef {import("./endpoint.js").Endpoint} Endpoint
- * @typedef {import("./evidence.js").ProbeResult} ProbeResult
+ * @typedef {import("./endpoint_stats.js").ProbeResult} ProbeResult
  * @typedef {import("./connection.js").Response} Response
  * @typedef {import("./connection.js").TransportFailure} TransportFailure
  * @typedef {Response | TransportFailure} Result

@@ -3,11 +3,11 @@
 
 const { setTimeout: sleep } = require("node:timers/promises");
 const { msSince, readClocks } = require("./clock.js");
-const { LocalCopy } = require("./copy.js");
+const { LocalCopy } = require("./local_copy.js");
 const { Compacted, HistoryLost, NoEffect, Unavailable } = require("./errors.js");
 const { stringify } = require("./json.js");
-const { OutageDetector } = require("./outage.js");
-const { PollTiming } = require("./pace.js");
+const { OutageDetector } = require("./outage_detector.js");
+const { PollTiming } = require("./poll_timing.js");
 const { checkOnStale, rejectUnknownOptions, parseNumberOption, checkString } = require("./reads.js");
 const { Session, resolveSession, currentSession, parseToken } = require("./session.js");
 
