@@ -140,8 +140,8 @@ class Batches {
     for (const read of reads) {
       const { key, tokens: [token], options } = read;
       const kind = token && !this.#isInKnownHistory(token) ? "highest" : token || options.session._isNew ? "new" : "none";
-      const matchingPrefixes = this.#replicaPrefixes.filter((prefix) => key.startsWith(prefix));
-      const groupKey = `${kind === "highest" ? token.line : kind} ${options.maxStalenessMs} ${options.staleIfErrorMs} ${matchingPrefixes}`;
+      const prefixes = this.#replicaPrefixes.filter((prefix) => key.startsWith(prefix));
+      const groupKey = `${kind === "highest" ? token.line : kind} ${options.maxStalenessMs} ${options.staleIfErrorMs} ${prefixes}`;
       const group = groups.get(groupKey) ?? { kind, reads: [] };
       groups.set(groupKey, group);
       group.reads.push(read);

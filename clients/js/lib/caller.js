@@ -49,7 +49,7 @@ const { TrustStore } = require("./trust_store.js");
  * @typedef {{stale: true, ageMs: number | undefined}} Staleness
  *
  * @typedef {import("./attempts.js").AttemptOutcome} AttemptOutcome
- * @typedef {import("./tries.js").Try & {result: import("./tries.js").Result}} FinishedTry
+ * @typedef {import("./tries.js").Try & {result: import("./tries.js").HttpResult}} FinishedTry
  *
  * The request for a client id, with the latest deadline of the writes that wait for that id.
  * @typedef {{deadline: number, errors: CallErrors, waiters: Set<(error: unknown) => void>}} WriterRegistration
@@ -264,8 +264,8 @@ class Caller {
    * @param {Token | undefined} knownToken @param {Request} request @param {number} deadline
    */
   async #fetchLatestToken(knownToken, { signal, inBackground, urgentTimeoutMs }, deadline) {
-    const probe = { ...BARRIER_READ, signal, inBackground, urgentTimeoutMs };
-    const { token } = await this.#sendWithRetries(probe, knownToken ? { "Tidemark-Session": knownToken.text } : {}, deadline);
+    const read = { ...BARRIER_READ, signal, inBackground, urgentTimeoutMs };
+    const { token } = await this.#sendWithRetries(read, knownToken ? { "Tidemark-Session": knownToken.text } : {}, deadline);
     if (!token) throw new NoEffect("the answer lacks the header Tidemark-Session");
     return token;
   }
@@ -508,7 +508,7 @@ class Caller {
    * @param {Endpoint} endpoint @param {import("./connection.js").TransportFailure} result @param {CallErrors} errors
    * @returns {AttemptOutcome}
    */
-  #classifyTransportFailure(endpoint, { error, wasSent, wasReused, isUntrusted }, errors) {
+  #classifyTransportFailure(endpoint, { error, wasSent, shouldReconnect, isUntrusted }, errors) {
     const { message, code } = /** @type {any} */ (error);
     errors.mayHaveEffect = wasSent;
     errors.lastCause = `${endpoint.name}: ${message || code}`;
@@ -518,7 +518,7 @@ class Caller {
     if (endpoint.isTlsImplied && (isUntrusted || /SSL|EPROTO|ECONNRESET/.test(code))) {
       errors.lastCause += ` (an access token turns TLS on: give caFile, or write http://${endpoint.name} for plain text)`;
     }
-    if (!wasReused) return isUntrusted ? "untrusted" : "broken";
+    if (!shouldReconnect) return isUntrusted ? "untrusted" : "broken";
     endpoint.closeIdleConnections();
     return "again";
   }

@@ -8,7 +8,7 @@ const { ResponseParser } = require("./response_parser.js");
  * @typedef {object} TransportFailure
  * @property {Error} error
  * @property {boolean} wasSent the request may have arrived
- * @property {boolean} wasReused a new connection may succeed: this one was reused, and the peer may have closed it while
+ * @property {boolean} shouldReconnect a new connection may succeed: this one was reused, and the peer may have closed it while
  *   idle. `Endpoint` also sets this after the CA file has changed.
  * @property {boolean} timedOut
  * @property {boolean} isUntrusted the certificate was refused
@@ -134,7 +134,7 @@ class Connection {
     // Detect a failed certificate check. Deno lacks `authorizationError`, so also test the error code.
     const certificateError = Reflect.get(this.#socket, "authorizationError") || /CERT|_VERIFY_/.test(Reflect.get(error, "code"));
     const isUntrusted = !wasSent && Boolean(certificateError);
-    this.#finish({ error, wasSent, wasReused: this.idleSince > 0, timedOut: false, isUntrusted, ...details });
+    this.#finish({ error, wasSent, shouldReconnect: this.idleSince > 0, timedOut: false, isUntrusted, ...details });
     this.close();
   }
 }

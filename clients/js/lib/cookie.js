@@ -116,7 +116,7 @@ class SessionCookie {
       const hasToken = value !== NO_TOKEN;
       cookies.push([this.name, value, hasToken || assumeNew ? maxAgeMs : NO_TOKEN_MAX_AGE_MS]);
       const index = String(hasToken ? highestIndexOf(session) : UNKNOWN_INDEX + BigInt(randomInt(2 ** 47)));
-      if (this.#countWriteInBurst(header)) mayWriteLater = true;
+      if (this.#exceedsBurstLimit(header)) mayWriteLater = true;
       else if (index !== "0") cookies.push([`${this.name}_w${index}`, "1", MARKER_MAX_AGE_MS]);
       const obsoleteMarkers = this.#findMarkerIndexes(header).filter((marker) => marker !== index).slice(0, MAX_REMOVED_MARKERS);
       for (const marker of obsoleteMarkers) cookies.push([`${this.name}_w${marker}`, "", 0]);
@@ -147,7 +147,7 @@ class SessionCookie {
   }
 
   /** @param {string} header */
-  #countWriteInBurst(header) {
+  #exceedsBurstLimit(header) {
     if (performance.now() >= this.#burstWindowEndsAt || this.#writeCountByHeader.size >= MAX_TRACKED_BURSTS) {
       [this.#writeCountByHeader, this.#burstWindowEndsAt] = [new Map(), performance.now() + BURST_WINDOW_MS];
     }

@@ -118,11 +118,11 @@ class Endpoint {
     if (pooled && handle.dial) handle.dial.address = () => pooled.address;
     if (pooled) return pooled.exchange(requestText, request, timeoutMs, handle);
     const tls = this.#trustStore?.options;
-    // If the node's certificate fails verification, reload the CA file. If the file has changed, set `wasReused`, which
+    // If the node's certificate fails verification, reload the CA file. If the file has changed, set `shouldReconnect`, which
     // makes the caller retry on a new connection.
     const connection = this.#connect(!request.isProbe, timeoutMs, handle.dial ?? new Dial(), tls);
     return connection.exchange(requestText, request, timeoutMs, handle).then((result) =>
-      ("error" in result && result.isUntrusted && this.#trustStore?.reloadCa(tls) ? { ...result, wasReused: true } : result));
+      ("error" in result && result.isUntrusted && this.#trustStore?.reloadCa(tls) ? { ...result, shouldReconnect: true } : result));
   }
 
   #takeIdleConnection() {

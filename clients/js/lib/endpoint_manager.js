@@ -12,8 +12,8 @@ const { Router } = require("./router.js");
  * @typedef {import("./endpoint_stats.js").ProbeResult} ProbeResult
  * @typedef {import("./connection.js").Response} Response
  * @typedef {import("./connection.js").TransportFailure} TransportFailure
- * @typedef {Response | TransportFailure} Result
- * @typedef {{signal?: AbortSignal, inBackground?: boolean}} Waiter
+ * @typedef {Response | TransportFailure} HttpResult
+ * @typedef {{signal?: AbortSignal, inBackground?: boolean}} WaitOptions
  */
 
 const PROBE_REQUEST = { method: "GET", target: "/readyz", inBackground: true, isProbe: true };
@@ -34,7 +34,7 @@ function toProbeResult({ status, headers }, prefersNearest, rttMs) {
   };
 }
 
-/** Returns a node's verdict on a read's session token, or undefined if there is none. @param {Result} result */
+/** Returns a node's verdict on a read's session token, or undefined if there is none. @param {HttpResult} result */
 function tokenVerdictOf(result) {
   if ("error" in result) return undefined;
   if (result.status < 300 || result.status === 404) return result.headers["tidemark-session"] && "accepted";
@@ -121,14 +121,14 @@ class EndpointManager {
   }
 
   /**
-   * Whether to delay the next try briefly until a DNS lookup finishes. The endpoint `silent` has not answered, and its
+   * Whether to delay the next try briefly until a DNS lookup finishes. The endpoint `silentEndpoint` has not answered, and its
    * host name may have a new address. Starts the lookup if one is due.
-   * @param {Endpoint} silent @param {number} hedgeDelayMs
+   * @param {Endpoint} silentEndpoint @param {number} waitedMs
    */
-  shouldAwaitLookup({ resolver }, hedgeDelayMs) {
+  shouldAwaitLookup({ resolver }, waitedMs) {
     resolver.scheduleEarlyLookup();
     if (performance.now() >= resolver.nextLookupAt) resolver.lookUp(true);
-    return resolver.isLookingUp && performance.now() < resolver.lastLookupAt + Math.min(hedgeDelayMs / 4, MAX_LOOKUP_WAIT_MS);
+    return resolver.isLookingUp && performance.now() < resolver.lastLookupAt + Math.min(waitedMs / 4, MAX_LOOKUP_WAIT_MS);
   }
 
   /**
@@ -171,9 +171,9 @@ class EndpointManager {
 
   /**
    * Waits, for a limited time, until DNS lookups and the first probes have shown which endpoint to use.
-   * @param {Waiter} waiter @param {boolean} isWrite @param {number} hedgeDelayMs @param {number} deadline
+   * @param {WaitOptions} waitOptions @param {boolean} isWrite @param {number} hedgeDelayMs @param {number} deadline
    */
-  async awaitEndpointChoice(waiter, isWrite, hedgeDelayMs, deadline) {
+  async awaitEndpointChoice(waitOptions, isWrite, hedgeDelayMs, deadline) {
     const [{ router }, { resolver }, now] = [this, this.endpointById(this.router.currentEndpoint), performance.now()];
     const isFirstLookup = !router.hasInitialEndpoint && this.#configuredHosts.length === 1 && !resolver.addresses.length;
     if (isFirstLookup || resolver.isOutdated(now)) {
@@ -181,16 +181,16 @@ class EndpointManager {
       this.#awaitLookupUntil = now + MAX_LOOKUP_WAIT_MS;
     }
     const lookupWaitMs = isFirstLookup ? deadline - now : Math.min(hedgeDelayMs, this.#awaitLookupUntil - now);
-    if (lookupWaitMs > 0) await this.#waitUntil(() => !resolver.isLookingUp, lookupWaitMs, waiter);
+    if (lookupWaitMs > 0) await this.#waitUntil(() => !resolver.isLookingUp, lookupWaitMs, waitOptions);
     this.pollProbes();
     const probesWaitMs = Math.min(hedgeDelayMs, MAX_FIRST_PROBES_WAIT_MS);
     const probesDeadline = performance.now() + probesWaitMs;
     if (!router.hasInitialEndpoint) {
-      await this.#waitUntil(() => router.hasInitialEndpoint || !this.#pendingProbes.size, probesWaitMs, waiter);
+      await this.#waitUntil(() => router.hasInitialEndpoint || !this.#pendingProbes.size, probesWaitMs, waitOptions);
       this.#chooseInitialEndpoint();
     }
     if (isWrite && !router.isClusterCommitted) {
-      await this.#waitUntil(() => router.isClusterCommitted || !this.#pendingProbes.size, probesDeadline - performance.now(), waiter);
+      await this.#waitUntil(() => router.isClusterCommitted || !this.#pendingProbes.size, probesDeadline - performance.now(), waitOptions);
       router.commitToCluster();
       this.#wakeWaitersAndWarn();
     }
@@ -198,7 +198,7 @@ class EndpointManager {
 
   /**
    * Asks the endpoint which cluster it belongs to. Returns an error unless a request may be sent there.
-   * @param {number} endpointId @param {(target: string, headers: Record<string, string>) => Promise<Result>} get
+   * @param {number} endpointId @param {(target: string, headers: Record<string, string>) => Promise<HttpResult>} get
    * @param {Record<string, string>} accessHeaders @returns {Promise<TransportFailure | undefined>}
    */
   async checkCluster(endpointId, get, accessHeaders) {
@@ -216,7 +216,7 @@ class EndpointManager {
     }
     this.#wakeWaitersAndWarn();
     if (this.endpoints.has(endpointId) && !router.otherClusterOf(endpointId)) return undefined;
-    return { error: new Error(OTHER_CLUSTER_MESSAGE), wasSent: false, wasReused: false, timedOut: false, isUntrusted: false };
+    return { error: new Error(OTHER_CLUSTER_MESSAGE), wasSent: false, shouldReconnect: false, timedOut: false, isUntrusted: false };
   }
 
   /**
@@ -270,8 +270,8 @@ class EndpointManager {
     for (const [endpointId, endpoint] of this.endpoints) if (endpointId !== this.router.currentEndpoint) endpoint.closeIdleConnections();
   }
 
-  /** @param {() => boolean} isOver @param {number} ms @param {Waiter} waiter */
-  async #waitUntil(isOver, ms, { signal, inBackground }) {
+  /** @param {() => boolean} isOver @param {number} timeoutMs @param {WaitOptions} waitOptions */
+  async #waitUntil(isOver, timeoutMs, { signal, inBackground }) {
     await new Promise((resolve) => {
       const finish = () => {
         clearTimeout(timer);
@@ -282,7 +282,7 @@ class EndpointManager {
       const finishIfOver = () => isOver() && finish();
       // If the event loop was blocked, the timer fires before Node.js reads the responses that have already arrived.
       // setImmediate lets Node.js read those responses before the wait ends.
-      const timer = setTimeout(() => setImmediate(finish), Math.max(ms, 0));
+      const timer = setTimeout(() => setImmediate(finish), Math.max(timeoutMs, 0));
       if (inBackground) timer.unref();
       signal?.addEventListener("abort", finish);
       this.#waiters.add(finishIfOver);
@@ -322,7 +322,7 @@ class EndpointManager {
     try {
       result = await endpoint.exchange(PROBE_REQUEST, {}, this.router.probeTimeoutMs(performance.now()), probe);
     } catch (error) {
-      result = { error, wasReused: false, timedOut: false }; // e.g. a bad TLS option, which the call reports
+      result = { error, shouldReconnect: false, timedOut: false }; // e.g. a bad TLS option, which the call reports
     }
     if (this.#pendingProbes.get(endpointId) !== probe) return; // the client was closed
     this.#pendingProbes.delete(endpointId);
@@ -331,7 +331,7 @@ class EndpointManager {
       const probeResult = toProbeResult(result, this.#prefersNearest, performance.now() - sentAt);
       this.#onProbeResult(endpointId, { ...probeResult, isClosed: !endpoint.hasIdleConnection });
       if (probeResult.health === "unready" && !endpoint.hasIdleConnection) this.recordAddressFailure(this.endpointById(endpointId), startedAt);
-    } else if (result.wasReused && !result.timedOut && !isRetry) {
+    } else if (result.shouldReconnect && !result.timedOut && !isRetry) {
       this.#sendProbe(endpointId, true);
     } else {
       this.recordAddressFailure(this.endpointById(endpointId), startedAt);

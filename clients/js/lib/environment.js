@@ -44,10 +44,10 @@ function callerFromEnvironment(options) {
   try {
     return new Caller(urls || LOCAL_ENDPOINT, { ...options, ...accessOptions, ...caOptions, route });
   } catch (error) {
-    const setVariables = ["TIDEMARK_URL", "TIDEMARK_ROUTE", "TIDEMARK_CA", "TIDEMARK_TOKEN_FILE"]
+    const definedVariables = ["TIDEMARK_URL", "TIDEMARK_ROUTE", "TIDEMARK_CA", "TIDEMARK_TOKEN_FILE"]
       .filter((variable) => process.env[variable]);
-    if (!setVariables.length) throw error;
-    throw new TypeError(`${/** @type {Error} */ (error).message} (the environment has ${setVariables.join(", ")})`);
+    if (!definedVariables.length) throw error;
+    throw new TypeError(`${/** @type {Error} */ (error).message} (the environment has ${definedVariables.join(", ")})`);
   }
 }
 

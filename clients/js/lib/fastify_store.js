@@ -20,7 +20,7 @@ const generationOf = (sid, data) => data.__fastifySessionMetadata?.generation ??
  * Whether the request's login cookie definitely refers to the same login (generation) as the stored `data`.
  * @param {Session} session @param {string} sid @param {SessionData} data
  */
-function cookieNamesGeneration(session, sid, data) {
+function isGenerationInCookie(session, sid, data) {
   const encodedId = Buffer.from(JSON.stringify([sid, generationOf(sid, data)])).toString("base64url");
   return Boolean(openRequests.get(session)?.headers.cookie?.includes(encodedId));
 }
@@ -55,7 +55,7 @@ function sessionStore(db, options) {
     const { token } = session;
     let stored = await readConfirmingMiss(sid, session);
     // Reread linearizably, because @fastify/session would log the user out if it got data from before the login.
-    if (stored && token && !cookieNamesGeneration(session, sid, stored.data)) {
+    if (stored && token && !isGenerationInCookie(session, sid, stored.data)) {
       stored = await read(sid, { session, maxStalenessMs: 0 });
     }
     const base = basesBySession.get(session)?.get(sid);

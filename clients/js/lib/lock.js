@@ -254,8 +254,8 @@ class Lock {
         this._markLost(error.message, error);
       } else if (!(error instanceof ConditionFailed)) {
         this._abandon();
-        const what = `the lock ${stringify(this.name)} was not released, and will expire`;
-        process.emitWarning(`${what}: ${error.message}`, "TidemarkWarning");
+        const message = `the lock ${stringify(this.name)} was not released, and will expire`;
+        process.emitWarning(`${message}: ${error.message}`, "TidemarkWarning");
       } else if (this.#remainingTrustMs() > 0) {
         this._markLost("its key was deleted or changed", error); // the key cannot have expired yet
       }

@@ -236,9 +236,9 @@ class Locks {
    */
   async #pollChanges(key, since, signal) {
     const longPollMs = since ? LONG_POLL_MS : 0;
-    const how = { session: new Session(since), maxStalenessMs: WATCH_STALENESS_MS, signal };
+    const options = { session: new Session(since), maxStalenessMs: WATCH_STALENESS_MS, signal };
     const query = { key, since, keys_only: true, max_wait_ms: longPollMs };
-    return (await this.#reads.readPage("/v1/changes", query, how, longPollMs)).body;
+    return (await this.#reads.readPage("/v1/changes", query, options, longPollMs)).body;
   }
 }
 

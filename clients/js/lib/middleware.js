@@ -8,7 +8,7 @@ const { Session } = require("./session.js");
 const { processWideValue } = require("./shared.js");
 
 /** The property that identifies Tidemark's session store. */
-const IS_STORE = Symbol.for("tidemark.store");
+const STORE_BRAND = Symbol.for("tidemark.store");
 
 /**
  * The requests in progress. The store searches them, because express-session passes only a session id.
@@ -70,11 +70,11 @@ function middleware(options) {
   const cookie = new SessionCookie(options);
   /** @param {any} req @param {any} res @param {(error?: unknown) => void} next */
   return function tidemark(req, res, next) {
-    if (req.sessionStore?.[IS_STORE] && !(req.tidemark instanceof Session)) {
+    if (req.sessionStore?.[STORE_BRAND] && !(req.tidemark instanceof Session)) {
       return next(new Error("Tidemark's middleware must stand before express-session"));
     }
     return attachSession(cookie, req, res).run(next);
   };
 }
 
-module.exports = { IS_STORE, attachSession, isHttps, middleware, openRequests };
+module.exports = { STORE_BRAND, attachSession, isHttps, middleware, openRequests };

@@ -122,8 +122,8 @@ function holdResponse(res, exchange, isHttps) {
     awaitsEnd = isFinished = true;
   });
   /** @type {CookieCheck[]} */
-  const cookieChecksHere = [];
-  cookieChecks.set(session, cookieChecksHere);
+  const checks = [];
+  cookieChecks.set(session, checks);
   const { writeHead, write, end, flushHeaders, flush } = res;
   /** @type {Record<string, (...args: any[]) => unknown>} */
   const originals = { writeHead, write, end, flushHeaders, ...(flush && { flush }) }; // compression() adds `flush`
@@ -150,16 +150,16 @@ function holdResponse(res, exchange, isHttps) {
 
   function beginBody() {
     hasBodyBegun = true;
-    const cookieCheckResults = (cookieChecksHere.length ? setCookieLinesOf(res) : []).flatMap((line) =>
-      cookieChecksHere.flatMap((check) => check(line)?.then((isValid) => (isValid ? undefined : line)) ?? []));
-    if (!mustWait() && !cookieCheckResults.length) return void held.release(sendingMethods);
+    const checkResults = (checks.length ? setCookieLinesOf(res) : []).flatMap((line) =>
+      checks.flatMap((check) => check(line)?.then((isValid) => (isValid ? undefined : line)) ?? []));
+    if (!mustWait() && !checkResults.length) return void held.release(sendingMethods);
     held.deferClose();
-    return releaseLater(cookieCheckResults).catch((error) => res.destroy(error)); // no caller is left to get the error
+    return releaseLater(checkResults).catch((error) => res.destroy(error)); // no caller is left to get the error
   }
 
-  /** @param {Promise<string | undefined>[]} cookieCheckResults each resolves to a Set-Cookie line to drop, or to undefined */
-  async function releaseLater(cookieCheckResults) {
-    const [obsoleteLines] = await Promise.all([Promise.all(cookieCheckResults), exchange.awaitWrites(), nextTurn()]);
+  /** @param {Promise<string | undefined>[]} checkResults each resolves to a Set-Cookie line to drop, or to undefined */
+  async function releaseLater(checkResults) {
+    const [obsoleteLines] = await Promise.all([Promise.all(checkResults), exchange.awaitWrites(), nextTurn()]);
     await Promise.all(session._saves); // express-session saves only in res.end, which may follow the headers
     isFinished ||= held.queuedBytes >= Number(res.getHeader("Content-Length") ?? Infinity);
     held.release(sendingMethods, () => {
@@ -182,7 +182,7 @@ function holdResponse(res, exchange, isHttps) {
       if (wouldNodeThrow(res, name, args)) return originals[name].apply(res, args);
       // Call writeHead implicitly, as Node.js does, so that other middleware adds its headers in time.
       if (!res.headersSent && ["write", "flushHeaders"].includes(name)) res.writeHead(res.statusCode);
-      if (!hasResponseBegun && !res.headersSent && (mustWait() || cookieChecksHere.length || awaitsEnd)) {
+      if (!hasResponseBegun && !res.headersSent && (mustWait() || checks.length || awaitsEnd)) {
         if (name === "writeHead") args = applyHeaderArgs(res, args);
         held.beginHolding();
         // If the connection is closed, stop waiting for res.end, which never comes if a session store's wrapper hangs.

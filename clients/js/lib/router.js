@@ -177,7 +177,7 @@ class Router {
       const isUsable = endpoint.isUsable(now);
       const distance = !this.#prefersNearest ? endpoint.rank : isUsable ? endpoint.bestLatencyMs : endpoint.minRttMs;
       return [endpoint.id !== this.currentEndpoint, !isUsable, distance];
-    }).concat([...this.#statsById.values()].filter((endpoint) => this.#isLastResort(endpoint, now))).map(({ id: endpointId }) => endpointId);
+    }).concat([...this.#statsById.values()].filter((endpoint) => this.#isLastResort(endpoint, now))).map(({ id }) => id);
   }
 
   /**
@@ -252,7 +252,7 @@ class Router {
         this.#switchToBestOf("spread", this.#watchedEndpoints(now), now);
       }
     }
-    return this.#probePlan.planRound(candidates, this.#currentStats, now).map(({ id: endpointId }) => endpointId);
+    return this.#probePlan.planRound(candidates, this.#currentStats, now).map(({ id }) => id);
   }
 
   /**
@@ -265,8 +265,8 @@ class Router {
     // ignore the result if the client no longer probes this endpoint.
     if (!endpoint || !(this.#prefersNearest || this.#shouldProbe(endpoint, now))) return [endpointId];
     endpoint.recordProbe(result, now);
-    const hasQueue = endpointId === this.currentEndpoint && endpoint.isReady && result.rttMs > endpoint.minRttMs + OVERLOAD_QUEUE_DELAY_MS;
-    if (this.#prefersNearest && hasQueue) this.recordOverload(now);
+    const hasLongQueue = endpointId === this.currentEndpoint && endpoint.isReady && result.rttMs > endpoint.minRttMs + OVERLOAD_QUEUE_DELAY_MS;
+    if (this.#prefersNearest && hasLongQueue) this.recordOverload(now);
     this.#clusterChoice.onProbeResult(endpointId, result);
     this.#leaveIfOtherCluster(now);
     if (this.#prefersNearest) {
@@ -280,7 +280,7 @@ class Router {
     } else if (result.health === "unready" && this.#isCurrentEndpointAGuess(now) && !this.otherClusterOf(endpointId)) {
       this.#switchTo(endpoint, "failed", now);
     }
-    return this.#probePlan.onProbeResult(endpoint, result, this.#currentStats, (other) => this.#isUsable(other, now), now).map(({ id: endpointId }) => endpointId);
+    return this.#probePlan.onProbeResult(endpoint, result, this.#currentStats, (other) => this.#isUsable(other, now), now).map(({ id }) => id);
   }
 
   /** Makes the client's initial choice of endpoint, after the wait for the first probes. @param {number} now */
@@ -399,7 +399,7 @@ class Router {
   confirmingEndpoints(kind, now) {
     const alive = this.#endpointsInChosenCluster().filter((endpoint) => endpoint.acceptedCallKinds.has(kind) || now >= endpoint.unansweredAt + SKIP_SILENT_MS);
     return sortedBy(alive, (endpoint) => [!endpoint.acceptedCallKinds.has(kind), endpoint.deniedAt, endpoint.isReplica, !endpoint.isReady, endpoint.rank])
-      .map(({ id: endpointId }) => endpointId);
+      .map(({ id }) => id);
   }
 
   /** Forgets which endpoints accepted the access token and which refusals were confirmed, because the token changed. */

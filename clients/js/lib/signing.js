@@ -10,7 +10,7 @@ const { Session } = require("./session.js");
 /** @param {Secret} secret */
 function toSecretList(secret) {
   const secrets = /** @type {(string | Uint8Array)[]} */ (Array.isArray(secret) ? [...secret] : [secret]);
-  if (!secrets.length || !secrets.every((candidate) => candidate?.length)) {
+  if (!secrets.length || !secrets.every((key) => key?.length)) {
     throw new TypeError("a signed token needs a secret, which is the same for all web servers");
   }
   return secrets;
@@ -35,7 +35,7 @@ function verifyToken(signed, secret, { onLost, ...rest } = {}) {
   const secrets = toSecretList(secret);
   const [, token, signature] = (typeof signed === "string" && /^([\w:+-]+)\.([\w-]{43})$/.exec(signed)) || [];
   const isValid = token &&
-    secrets.some((candidate) => timingSafeEqual(Buffer.from(signature), Buffer.from(signatureOf(candidate, token))));
+    secrets.some((key) => timingSafeEqual(Buffer.from(signature), Buffer.from(signatureOf(key, token))));
   try {
     return new Session(isValid ? token : undefined, { onLost });
   } catch {

@@ -4,7 +4,7 @@
 
 const { inspect, isDeepStrictEqual } = require("node:util");
 const { ConditionFailed, TidemarkError } = require("./errors.js");
-const { IS_STORE, openRequests } = require("./middleware.js");
+const { STORE_BRAND, openRequests } = require("./middleware.js");
 const { makeMovingKeys } = require("./moving_keys.js");
 const { inheritOldStoreOptions } = require("./old_store.js");
 const { deliverResult } = require("./deliver_result.js");
@@ -355,8 +355,8 @@ function sessionStore(expressSession, db, givenOptions = {}) {
     work.catch(() => (logoutRequest ?? openRequestsWithId(sid).find((req) => !req.session))?.tidemark._exchange?.failHeldResponse?.());
     // If the requester is unknown, make the next read linearizable for every request that uses this session.
     const possibleRequesters = logoutRequest ? [] : requests.map((req) => req.tidemark);
-    work = work.finally(() => possibleRequesters.forEach((affected) => affected._addDoubt()));
-    return Promise.all([session, ...possibleRequesters].map((affected) => affected._track(work, { isSave: true }))).then(() => {});
+    work = work.finally(() => possibleRequesters.forEach((requester) => requester._addDoubt()));
+    return Promise.all([session, ...possibleRequesters].map((requester) => requester._track(work, { isSave: true }))).then(() => {});
   }
 
   /**
@@ -369,7 +369,7 @@ function sessionStore(expressSession, db, givenOptions = {}) {
 
   // No method is declared `async`, because express-openid-connect checks for that to choose how to call it.
   class TidemarkStore extends expressSession.Store {
-    [IS_STORE] = true;
+    [STORE_BRAND] = true;
 
     /** Creates a session. express-session sets this, perhaps on a wrapper, so an accessor shares it with the store. */
     get generate() {
@@ -384,11 +384,11 @@ function sessionStore(expressSession, db, givenOptions = {}) {
     get(sid, done) {
       const contextSession = resolveSession();
       // Detect an async context that may be another user's, as in a connection pool's callback.
-      const mayBeOtherUsers = openRequests.get(contextSession)?.sessionID !== sid && contextSession.token && openRequestsWithId(sid).length;
+      const mayBeWrongContext = openRequests.get(contextSession)?.sessionID !== sid && contextSession.token && openRequestsWithId(sid).length;
       const req = claimLoadingRequest(sid, contextSession);
       // Read linearizably if the token may be another user's, or dates from a WebSocket's handshake. Such a token could
       // miss a logout.
-      const session = mayBeOtherUsers || (!req && contextSession._exchange?.outlivesResponse) ? new Session() : contextSession;
+      const session = mayBeWrongContext || (!req && contextSession._exchange?.outlivesResponse) ? new Session() : contextSession;
       // Delay the response, because a store wrapper may forward a save or logout only after the response has begun.
       if (req && isStoreWrapped(req)) req.tidemark._exchange.holdUntilEnd?.();
       return deliverResult(readConfirmingMiss(sid, session).then((stored) => {

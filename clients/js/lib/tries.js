@@ -2,7 +2,7 @@
 // Runs the HTTP requests (tries) of one call. `Attempts` decides where and when to send them.
 
 /**
- * @typedef {import("./connection.js").Response | import("./connection.js").TransportFailure} Result
+ * @typedef {import("./connection.js").Response | import("./connection.js").TransportFailure} HttpResult
  * @typedef {import("./caller.js").Request} Request
  * @typedef {import("./endpoint.js").Endpoint} Endpoint
  *
@@ -14,7 +14,7 @@
  * @property {boolean} mustVerifyReply the reply must show that the endpoint belongs to the client's cluster
  * @property {import("./family_fallbacks.js").Dial} dial
  * @property {boolean} isFallback the try runs in parallel with a slow one, and goes to the other IP family
- * @property {Result} [result]
+ * @property {HttpResult} [result]
  *
  * @typedef {TryState & import("./connection.js").RequestHandle} Try
  */
@@ -193,15 +193,15 @@ class Tries {
     const finished = this.pending.splice(index, 1)[0];
     if (this.#timerTry === finished) this.#timerTry = undefined;
     finished.slots?.release();
-    return /** @type {Try & {result: Result}} */ (finished);
+    return /** @type {Try & {result: HttpResult}} */ (finished);
   }
 
   /**
-   * @param {Try} pendingTry @param {import("./attempts.js").AttemptOutcome} outcome @param {boolean} mayHaveEffect
+   * @param {Try} finishedTry @param {import("./attempts.js").AttemptOutcome} outcome @param {boolean} mayHaveEffect
    * @param {number} retryAfterMs
    */
-  onTryEnded(pendingTry, outcome, mayHaveEffect, retryAfterMs) {
-    const { attempt, endpoint } = pendingTry;
+  onTryEnded(finishedTry, outcome, mayHaveEffect, retryAfterMs) {
+    const { attempt, endpoint } = finishedTry;
     const attempts = this.#attempts;
     const slowTry = this.pending.at(-1);
     this.#hangDetectorOf(endpoint).reset(performance.now());
@@ -210,7 +210,7 @@ class Tries {
       for (const other of this.pending) {
         if (other.dial.isConnecting && other.attempt.startedAt < attempt.startedAt) this.#reportAddressFailure(other);
       }
-    } else if (pendingTry.isFallback && slowTry && performance.now() < slowTry.attempt.overdueAt &&
+    } else if (finishedTry.isFallback && slowTry && performance.now() < slowTry.attempt.overdueAt &&
         (outcome === "broken" || (outcome === "busy" && this.#hasOneEndpoint && !retryAfterMs))) {
       // Only the fallback address has failed. Do not blame the endpoint while its first address may still answer.
       const now = performance.now();
@@ -222,7 +222,7 @@ class Tries {
       if (!isFirstHere || this.pending[0] === slowTry) this.#scheduleDialCheck(slowTry, now);
       return;
     } else if (["broken", "untrusted", "busy"].includes(outcome)) {
-      this.#reportAddressFailure(pendingTry);
+      this.#reportAddressFailure(finishedTry);
     }
     this.#resetConnections(this.#endpointManager.updateRouter((now) => attempts.onAttemptEnded(attempt, outcome, mayHaveEffect, retryAfterMs, now)));
   }
@@ -310,10 +310,10 @@ class Tries {
   /**
    * Asks /readyz first, and sends the request unless the endpoint reports that it belongs to another cluster.
    * @param {Try} pendingTry @param {Request} request @param {Record<string, string>} headers @param {number} overdueMs
-   * @returns {Promise<Result>}
+   * @returns {Promise<HttpResult>}
    */
   async #sendAfterClusterCheck(pendingTry, request, headers, overdueMs) {
-    const unsent = { wasSent: false, wasReused: false, timedOut: false, isUntrusted: false };
+    const unsent = { wasSent: false, shouldReconnect: false, timedOut: false, isUntrusted: false };
     /** @type {import("./connection.js").RequestHandle} */
     const checkHandle = { onTimeout: pendingTry.onTimeout, dial: pendingTry.dial };
     pendingTry.cancel = () => (checkHandle.cancel?.(), false);

@@ -72,7 +72,7 @@ const isRedirect = (thrown) => thrown?.status >= 300 && thrown.status < 400 && t
  * @param {Exchange} exchange @param {Request} request @param {any[]} extraArgs
  */
 function setCookiesThroughEvent(exchange, request, extraArgs) {
-  const jar = extraArgs.map((candidate) => (candidate?.event ?? candidate)?.cookies).find((candidate) => typeof candidate?.set === "function");
+  const jar = extraArgs.map((arg) => (arg?.event ?? arg)?.cookies).find((cookies) => typeof cookies?.set === "function");
   if (!jar) return false;
   try {
     const cookies = exchange.send(() => isHttps(request), true);

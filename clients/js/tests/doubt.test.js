@@ -11,12 +11,12 @@ const { proxyErrorPage, problemResponse, times } = require("./support.js");
 
 const TIMEOUT_MS = 1000;
 const WRITTEN = { status: 200, headers: { etag: '"2"' }, body: '{"commit_index": 2}' };
-const broken = (details) => ({ error: new Error("made up"), wasSent: false, wasReused: false, ...details });
+const broken = (details) => ({ error: new Error("made up"), wasSent: false, shouldReconnect: false, ...details });
 // Pairs of [how a fake HTTP exchange ends, whether the write may have been applied]. `undefined` means that no answer
 // arrives.
 const ENDS = [
   [undefined, true], [undefined, true], [WRITTEN, true], [broken({ wasSent: true }), true],
-  [broken({ wasSent: true, wasReused: true }), true], [proxyErrorPage(502), true], [proxyErrorPage(403), true], [proxyErrorPage(400), true],
+  [broken({ wasSent: true, shouldReconnect: true }), true], [proxyErrorPage(502), true], [proxyErrorPage(403), true], [proxyErrorPage(400), true],
   [problemResponse(504, 13, null, "unknown"), true], [broken(), false], [broken(), false], [broken({ isUntrusted: true }), false],
   [problemResponse(503, 11), false], [problemResponse(503, 11), false], [problemResponse(401, 10, "access_denied"), false],
   [problemResponse(400, 12), false], [problemResponse(404, 10), false], [problemResponse(409, 13, "outcome_forgotten", "unknown"), false],
