@@ -14,7 +14,8 @@ function nextSessions(next, options) {
     const [headers, jar] = [await next.headers(), await next.cookies()];
     // Check `jar` too, because the Cookie header lacks a cookie that a server action set during this request.
     const latestCookie = jar.get(cookie.name);
-    const cookies = `${headers.get("cookie") ?? ""}${latestCookie ? `; ${cookie.name}=${latestCookie.value || "none"}` : ""}`;
+    const cookies =
+      `${headers.get("cookie") ?? ""}${latestCookie ? `; ${cookie.name}=${latestCookie.value || "none"}` : ""}`;
     return { headers, jar, exchange: makeExchange(cookie, headers, { cookies, method }) };
   }
 

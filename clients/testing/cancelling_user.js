@@ -32,7 +32,8 @@ async function runCalls(db, otherCall) {
   for (const { db } of cases) await db.put("k", 1);
   console.log("ready");
   await once(process.stdin, "data");
-  const results = cases.map(async ({ route, name, db }) => [`${route}, ${name}`, await runCalls(db, OTHER_CALLS[name])]);
+  const results = cases.map(async ({ route, name, db }) =>
+    [`${route}, ${name}`, await runCalls(db, OTHER_CALLS[name])]);
   console.log(JSON.stringify(Object.fromEntries(await Promise.all(results))));
   process.exit();
 })();

@@ -54,7 +54,8 @@ function examplesOf(page) {
 
 const entryPoints = Object.entries(PACKAGES).flatMap(entryPointsOf);
 const checkedFiles = [
-  writeFile("given.d.ts", EXAMPLE_GLOBALS), writeFile("session_data.d.ts", SESSION_DATA), ...entryPoints.map(({ types }) => types),
+  writeFile("given.d.ts", EXAMPLE_GLOBALS), writeFile("session_data.d.ts", SESSION_DATA),
+  ...entryPoints.map(({ types }) => types),
   writeFile("store_calls.mts", fs.readFileSync("clients/js/tests/store_calls.mts")),
   ...fs.readdirSync(path.join(root, "docs")).filter((page) => page.endsWith(".md")).flatMap(examplesOf),
 ];
@@ -67,18 +68,20 @@ const checker = program.getTypeChecker();
 const host = { getCanonicalFileName: String, getCurrentDirectory: () => tempDir, getNewLine: () => "" };
 const problems = checkedFiles.map((file) => program.getSourceFile(file))
   .flatMap((file) => [...program.getSyntacticDiagnostics(file), ...program.getSemanticDiagnostics(file)])
-  .map((one) => ts.formatDiagnostic(one, host));
+  .map((diagnostic) => ts.formatDiagnostic(diagnostic, host));
 
-const isDeclaredByUs = (symbol) => symbol?.declarations?.some((one) => one.getSourceFile().fileName.startsWith(tempDir));
-const membersOf = (type) => type.getProperties().filter((one) => isDeclaredByUs(one) && !/^([_#]|prototype$)/.test(one.name));
+const isDeclaredByUs = (symbol) =>
+  symbol?.declarations?.some((node) => node.getSourceFile().fileName.startsWith(tempDir));
+const membersOf = (type) =>
+  type.getProperties().filter((member) => isDeclaredByUs(member) && !/^([_#]|prototype$)/.test(member.name));
 const isUnconstrained = (type) => type.flags & (ts.TypeFlags.Any | ts.TypeFlags.Unknown | ts.TypeFlags.Instantiable) ||
   (type.isIntersection() && type.types.some(isUnconstrained));
 const unionMembersOf = (type) => (type.isUnion() ? type.types : [type]);
 const comparedPairs = new Set();
 
 /**
- * Reports where a value of the type `sourceType` is not what `targetType` promises. The compiler's own comparison is of no use
- * for classes with private members, and accepts parameters and optional members that the code lacks.
+ * Reports where a value of `sourceType` is not what `targetType` promises. The compiler's own comparison is of
+ * no use for classes with private members, and accepts parameters and optional members that the code lacks.
  */
 function compareTypes(location, sourceType, targetType) {
   const pair = `${sourceType.id} ${targetType.id}`;
@@ -88,21 +91,29 @@ function compareTypes(location, sourceType, targetType) {
     problems.push(`${location}: ${checker.typeToString(sourceType)} does not fit ${checker.typeToString(targetType)}`);
   const [source, target] = [sourceType.getNonNullableType(), targetType.getNonNullableType()];
   const [nullable, isObject] = [ts.TypeFlags.Undefined | ts.TypeFlags.Null, target.flags & ts.TypeFlags.Object];
-  if (unionMembersOf(sourceType).some((one) => one.flags & nullable && !checker.isTypeAssignableTo(one, targetType))) reportMismatch();
-  else if (isObject && isDeclaredByUs(target.symbol)) unionMembersOf(source).forEach((one) => compareMembers(location, one, target));
-  else if (isObject && target.target && target.target === source.target) {
-    checker.getTypeArguments(target).forEach((one, i) => compareTypes(location, checker.getTypeArguments(source)[i], one));
+  if (unionMembersOf(sourceType)
+      .some((type) => type.flags & nullable && !checker.isTypeAssignableTo(type, targetType))) {
+    reportMismatch();
+  } else if (isObject && isDeclaredByUs(target.symbol)) {
+    unionMembersOf(source).forEach((type) => compareMembers(location, type, target));
+  } else if (isObject && target.target && target.target === source.target) {
+    checker.getTypeArguments(target)
+      .forEach((type, i) => compareTypes(location, checker.getTypeArguments(source)[i], type));
   } else if (!checker.isTypeAssignableTo(source, target)) reportMismatch();
 }
 
 function compareMembers(location, sourceType, targetType) {
   for (const member of membersOf(targetType)) {
     const found = sourceType.getProperty(member.name);
-    if (found) compareTypes(`${location}.${member.name}`, checker.getTypeOfSymbol(found), checker.getTypeOfSymbol(member));
-    else if (!(member.flags & ts.SymbolFlags.Optional)) problems.push(`${location}.${member.name} is missing`);
+    if (found) {
+      compareTypes(`${location}.${member.name}`, checker.getTypeOfSymbol(found), checker.getTypeOfSymbol(member));
+    } else if (!(member.flags & ts.SymbolFlags.Optional)) {
+      problems.push(`${location}.${member.name} is missing`);
+    }
   }
   // All that a module or an exported class has is public.
-  for (const { name } of targetType.symbol.flags & (ts.SymbolFlags.Class | ts.SymbolFlags.Module) ? membersOf(sourceType) : []) {
+  for (const { name } of targetType.symbol.flags & (ts.SymbolFlags.Class | ts.SymbolFlags.Module)
+      ? membersOf(sourceType) : []) {
     if (!targetType.getProperty(name)) problems.push(`${location}.${name} is not declared`);
   }
   for (const kind of [ts.SignatureKind.Call, ts.SignatureKind.Construct]) {
@@ -116,9 +127,12 @@ function compareMembers(location, sourceType, targetType) {
 
 function compareSignatures(location, actual, promised) {
   compareTypes(`${location}()`, actual.getReturnType(), promised.getReturnType());
-  if (!isDeclaredByUs(promised.declaration?.symbol) || (actual.declaration && ts.hasRestParameter(actual.declaration))) return;
+  if (!isDeclaredByUs(promised.declaration?.symbol) ||
+      (actual.declaration && ts.hasRestParameter(actual.declaration))) {
+    return;
+  }
   for (const [i, { name }] of promised.parameters.entries()) {
-    const [sourceType, targetType] = [promised, actual].map((one) => one.getTypeParameterAtPosition(i));
+    const [sourceType, targetType] = [promised, actual].map((signature) => signature.getTypeParameterAtPosition(i));
     // An instance of a declared type is one of the code's class, with which it is compared elsewhere.
     const isInstance = targetType.isClass() && sourceType.symbol?.name === targetType.symbol.name;
     if (i >= actual.parameters.length) problems.push(`${location} has no parameter ${name}`);
@@ -136,11 +150,13 @@ for (const { name, types } of entryPoints) {
   for (const declared of program.getSourceFile(types).statements.filter(ts.isInterfaceDeclaration)) {
     // A function with overloads, such as lock(), hides the class of its result.
     const actual = sources.flatMap((file) => file.statements.filter(ts.isClassDeclaration))
-      .find((one) => one.name.text === declared.name.text);
+      .find((node) => node.name.text === declared.name.text);
     if (actual) compareTypes(`${name}.${actual.name.text}`, ...[actual, declared].map(checker.getTypeAtLocation));
     // The code takes the types of its options from the .d.ts file, so they agree even about one that does not exist.
     for (const memberName of declared.members.map((member) => member.name?.text).filter(Boolean)) {
-      if (!sources.some((file) => file.identifiers.has(memberName))) problems.push(`${name}: the code never uses ${memberName}`);
+      if (!sources.some((file) => file.identifiers.has(memberName))) {
+        problems.push(`${name}: the code never uses ${memberName}`);
+      }
     }
   }
 }

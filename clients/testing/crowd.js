@@ -7,8 +7,12 @@ const { Attempts } = require("../js/lib/attempts.js");
 const { Router } = require("../js/lib/router.js");
 const { makeSeededRandom } = require("./generator.js");
 
-const [CALL_TIMEOUT_MS, MAX_BACKLOG_MS, CROSS_REGION_RTT_MS] = [10_000, 5000, 60];
-const [DISTURBANCE_START_MS, RECOVERY_MS, MEASUREMENT_MS] = [8000, 90_000, 60_000];
+const CALL_TIMEOUT_MS = 10_000;
+const MAX_BACKLOG_MS = 5000;
+const CROSS_REGION_RTT_MS = 60;
+const DISTURBANCE_START_MS = 8000;
+const RECOVERY_MS = 90_000;
+const MEASUREMENT_MS = 60_000;
 const SILENT_PROBE = { health: "silent", rttMs: Infinity };
 
 class EventQueue {
@@ -90,7 +94,8 @@ class Client {
       const [outcome, ms] = this.nodes[endpointId].handleRequest(this, 0.01, events.now);
       const timeoutMs = this.router.probeTimeoutMs(events.now);
       const health = outcome === "served" ? "ready" : "unready";
-      const result = outcome === "broken" || ms > timeoutMs ? SILENT_PROBE : { health, rttMs: ms, cluster: "1", hasLeader: true };
+      const result = outcome === "broken" || ms > timeoutMs ? SILENT_PROBE
+        : { health, rttMs: ms, cluster: "1", hasLeader: true };
       events.schedule(events.now + Math.min(ms, timeoutMs), () => {
         this.#pendingProbes.delete(endpointId);
         this.router.onProbeResult(endpointId, result, events.now);
@@ -103,14 +108,20 @@ class Client {
     const [startedAt, current] = [events.now, this.router.currentEndpoint];
     const firstResult = this.nodes[current].handleRequest(this, 1, startedAt);
     // A quick success needs no retry logic, so skip Attempts. This speeds up the simulation.
-    if (firstResult[0] === "served" && firstResult[1] < CALL_TIMEOUT_MS / 5) return this.world.recordRead(startedAt, firstResult[1]);
-    const plan = { kind: "read", deadline: startedAt + CALL_TIMEOUT_MS, hedgeDelayMs: CALL_TIMEOUT_MS / 5, longPollMs: 0, hasFallback: false };
+    if (firstResult[0] === "served" && firstResult[1] < CALL_TIMEOUT_MS / 5) {
+      return this.world.recordRead(startedAt, firstResult[1]);
+    }
+    const plan = {
+      kind: "read", deadline: startedAt + CALL_TIMEOUT_MS, hedgeDelayMs: CALL_TIMEOUT_MS / 5, longPollMs: 0,
+      hasFallback: false,
+    };
     const attempts = new Attempts(this.router, plan, random);
     let isOver = false;
     const send = (endpointId, [outcome, ms]) => {
       const attempt = attempts.beginAttempt(endpointId, events.now);
       if (ms === Infinity) return;
-      events.schedule(events.now + ms, () => isOver || (attempts.onAttemptEnded(attempt, outcome, false, 500, events.now), advance()));
+      events.schedule(events.now + ms,
+        () => isOver || (attempts.onAttemptEnded(attempt, outcome, false, 500, events.now), advance()));
     };
     const advance = () => {
       if (isOver) return;
@@ -139,13 +150,16 @@ class World {
     const regions = nodeCount % 2 === 0 && random() < 0.4 ? 2 : 1;
     const clientsPerNode = nodeCount === 50 ? 20 : 20 + Math.floor(random() * 6);
     this.nodes = Array.from({ length: nodeCount }, (_, i) => new Node(i % regions, 0));
-    this.nearestClients = Array.from({ length: nodeCount * clientsPerNode }, (_, i) => new Client(this, i % regions, true, this.nodes));
+    this.nearestClients =
+      Array.from({ length: nodeCount * clientsPerNode }, (_, i) => new Client(this, i % regions, true, this.nodes));
     const readsPerMs = this.nearestClients.reduce((sum, client) => sum + 1 / client.readIntervalMs, 0);
     for (const node of this.nodes) node.readCostMs = load * nodeCount / readsPerMs;
     // These two clients use the route "ordered". They read too rarely to add noticeable load.
     this.orderedClients = [this.nodes, [...this.nodes].reverse()].map((nodes) => new Client(this, 0, false, nodes));
     for (const client of this.orderedClients) client.readIntervalMs = 2000;
-    for (const client of [...this.nearestClients, ...this.orderedClients]) this.events.schedule(random() * 5000, client.tick);
+    for (const client of [...this.nearestClients, ...this.orderedClients]) {
+      this.events.schedule(random() * 5000, client.tick);
+    }
   }
 
   recordRead(startedAt, ms) {
@@ -166,9 +180,12 @@ class World {
       const node = nodes[(first + i) % nodes.length];
       if (kind === "added") {
         const added = new Node(node.region, node.readCostMs);
-        for (const client of this.nearestClients) events.schedule(DISTURBANCE_START_MS + random() * ms, () => client.addNode(added));
+        for (const client of this.nearestClients) {
+          events.schedule(DISTURBANCE_START_MS + random() * ms, () => client.addNode(added));
+        }
       } else {
-        events.schedule(DISTURBANCE_START_MS, () => Object.assign(node, kind === "hiccup" ? { extraDelayMs } : { state: kind }));
+        events.schedule(DISTURBANCE_START_MS,
+          () => Object.assign(node, kind === "hiccup" ? { extraDelayMs } : { state: kind }));
         events.schedule(DISTURBANCE_START_MS + ms, () => Object.assign(node, { extraDelayMs: 0, state: "well" }));
       }
     }
@@ -184,10 +201,13 @@ function simulate(seed, load) {
   const latenciesMs = Float64Array.from(world.latenciesMs).sort();
   const p90 = Math.min(latenciesMs[Math.floor(latenciesMs.length * 0.9)], CALL_TIMEOUT_MS);
   return {
-    seed, what: disturbance, clients: world.nearestClients.length, p90: Math.round(p90), failed: latenciesMs.filter((ms) => ms === Infinity).length,
+    seed, what: disturbance, clients: world.nearestClients.length, p90: Math.round(p90),
+    failed: latenciesMs.filter((ms) => ms === Infinity).length,
     strayed: world.orderedClients.filter((client) => client.router.currentEndpoint !== 0).length,
   };
 }
 
 const [firstSeed, count, loadPercent = 70] = process.argv.slice(2).map(Number);
-for (let seed = firstSeed; seed < firstSeed + count; ++seed) console.log(JSON.stringify(simulate(seed, loadPercent / 100)));
+for (let seed = firstSeed; seed < firstSeed + count; ++seed) {
+  console.log(JSON.stringify(simulate(seed, loadPercent / 100)));
+}

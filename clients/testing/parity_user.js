@@ -13,7 +13,8 @@ const commands = {
   get: (key) => describeOutcome(db.get(key)),
   put: (key) => describeOutcome(db.put(key, 1)),
   hurried_get: (key) => describeOutcome(db.get(key, withShortTimeout())),
-  hurried_gets: (key) => describeOutcome(Promise.all([db.get(key, withShortTimeout()), db.get(key, withShortTimeout())])),
+  hurried_gets: (key) =>
+    describeOutcome(Promise.all([db.get(key, withShortTimeout()), db.get(key, withShortTimeout())])),
   hurried_put: (key) => describeOutcome(db.update(key, () => 1, withShortTimeout())), // put takes no signal
   async hurried_watch(prefix) {
     const changes = db.changes(prefix, { since, ...(since && withShortTimeout()) });

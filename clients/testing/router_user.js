@@ -36,14 +36,16 @@ const COMMANDS = {
   wrote: (now) => void (router.lastWriteAt = now),
   lazy: (now, endpointId) => router.onLazyReply(endpointId),
   stale: (now, endpointId) => router.onStaleReply(endpointId, now),
-  read: (now, endpointId, ms, waitedMs, servedBy) => router.onReadSampled(endpointId, ms, waitedMs, servedBy === "forwarded", now),
+  read: (now, endpointId, ms, waitedMs, servedBy) =>
+    router.onReadSampled(endpointId, ms, waitedMs, servedBy === "forwarded", now),
   new_token: () => router.onAccessTokenChanged(),
   call(now, kind, ms) {
     const plan = { kind, deadline: now + ms, hedgeDelayMs: ms / 5, longPollMs: 0, hasFallback: false };
     attempts = new Attempts(router, plan, () => randomValue);
   },
   next(now) {
-    const endpointId = !attempts.isOver(now) && now >= attempts.nextAttemptAt ? attempts.chooseEndpoint(now) : undefined;
+    const endpointId = !attempts.isOver(now) && now >= attempts.nextAttemptAt
+      ? attempts.chooseEndpoint(now) : undefined;
     return endpointId === undefined ? [] : [attempts.beginAttempt(endpointId, now).endpointId];
   },
   ended(now, endpointId, outcome) {

@@ -52,7 +52,8 @@ class Socket extends EventEmitter {
   write(data) {
     // Node.js may move a slow socket to the address of its fallback, which the package cannot count.
     if (!data.includes("/readyz") && this.autoSelectFamilyAttemptedAddresses.length === 1) waitingSockets.add(this);
-    assert.ok([...waitingSockets].filter((socket) => socket.remoteAddress === this.remoteAddress).length <= scenario.connections);
+    assert.ok([...waitingSockets]
+      .filter((socket) => socket.remoteAddress === this.remoteAddress).length <= scenario.connections);
     const { answer, reply } = this.#behaviour;
     this.#timer = setTimeout(() => {
       waitingSockets.delete(this);
@@ -67,7 +68,8 @@ class Socket extends EventEmitter {
 }
 
 net.connect = (options) => new Socket(options);
-dns.lookup = (name, _, done) => done(null, scenario.names[name].map((address) => ({ address, family: net.isIP(address) })));
+dns.lookup = (name, _, done) =>
+  done(null, scenario.names[name].map((address) => ({ address, family: net.isIP(address) })));
 performance.now = () => now;
 globalThis.setTimeout = (callback, ms, ...args) => new Timer(() => callback(...args), ms);
 globalThis.clearTimeout = (timer) => timers.delete(timer);

@@ -14,7 +14,7 @@
 
 const POLL_INTERVAL_MS = 1000;
 const STARTUP_POLLS = 4; // after this many polls, each member has answered or counts as silent
-const KEEP_SILENT_REPLICA_MS = 120_000; // how long a silent replica stays in the list
+const KEEP_SILENT_REPLICA_MS = 120_000;
 // A proxy may serve several clusters under different paths of one origin, and each must get only its own token.
 const TOKEN_STORAGE_KEY = `tidemark access token for ${location.pathname}`;
 const RATE_WINDOW_S = 5;
@@ -39,7 +39,8 @@ class Metrics {
     this.samples = [...text.matchAll(/^(\w+)(?:\{(.*)\})? (\S+)$/gm)].map(([, name, labels = "", value]) => ({
       name,
       labels: Object.fromEntries(
-        [...labels.matchAll(/(\w+)="((?:[^"\\]|\\.)*)"/g)].map(([, label, escaped]) => [label, escaped.replace(/\\(.)/g, "$1")]),
+        [...labels.matchAll(/(\w+)="((?:[^"\\]|\\.)*)"/g)]
+          .map(([, label, escaped]) => [label, escaped.replace(/\\(.)/g, "$1")]),
       ),
       value: Number(value),
     }));
@@ -57,7 +58,8 @@ class Metrics {
    */
   sum(name, patterns = {}) {
     const labelPatterns = Object.entries(patterns);
-    const matches = (/** @type {Sample} */ { labels }) => labelPatterns.every(([label, pattern]) => RegExp(`^(?:${pattern})$`).test(labels[label]));
+    const matches = (/** @type {Sample} */ { labels }) =>
+      labelPatterns.every(([label, pattern]) => RegExp(`^(?:${pattern})$`).test(labels[label]));
     return sumOf(this.samplesNamed(name).filter(matches).map(({ value }) => value));
   }
 
@@ -76,7 +78,8 @@ class MetricsWindow {
     if (metrics.uptimeSeconds < (this.latest?.uptimeSeconds ?? 0)) this.snapshots = []; // the node was restarted
     if (metrics.uptimeSeconds > (this.latest?.uptimeSeconds ?? 0)) this.snapshots.push(metrics);
     // The polls are a little over a second apart.
-    this.snapshots = this.snapshots.filter(({ uptimeSeconds }) => metrics.uptimeSeconds - uptimeSeconds <= RATE_WINDOW_S + 0.5);
+    this.snapshots = this.snapshots.filter(({ uptimeSeconds }) =>
+      metrics.uptimeSeconds - uptimeSeconds <= RATE_WINDOW_S + 0.5);
   }
 
   get latest() {
@@ -94,10 +97,11 @@ class MetricsWindow {
     return seconds > 0 ? this.increaseOf((metrics) => metrics.sum("requests_total", patterns)) / seconds : 0;
   }
 
-  /** @param {number} quantile the quantile of the session reads' wait times, from 0 to 1 */
+  /** @param {number} quantile of the session reads' wait times, from 0 to 1 */
   formatWaitQuantile(quantile) {
     const buckets = "session_read_wait_seconds_bucket";
-    const countUpTo = (/** @type {string} */ le) => this.increaseOf((metrics) => metrics.samplesNamed(buckets).find(({ labels }) => labels.le === le)?.value ?? 0);
+    const countUpTo = (/** @type {string} */ le) =>
+      this.increaseOf((metrics) => metrics.samplesNamed(buckets).find(({ labels }) => labels.le === le)?.value ?? 0);
     const bounds = this.latest?.samplesNamed(buckets).map(({ labels }) => labels.le) ?? [];
     const bound = bounds.find((le) => countUpTo(le) >= quantile * countUpTo("+Inf"));
     if (bound === "+Inf") return "over 1 s";
@@ -153,7 +157,9 @@ let accessToken = "";
 /** @type {number | undefined} when the figures on the page arrived */
 let drawnAt;
 /** @type {Fleet} */
-const NO_FLEET = { replicas: [], unlisted: { replicas: 0, reads_per_second: 0, forwarded_per_second: 0 }, unanswered: [] };
+const NO_FLEET = {
+  replicas: [], unlisted: { replicas: 0, reads_per_second: 0, forwarded_per_second: 0 }, unanswered: [],
+};
 let fleet = NO_FLEET;
 let fleetReceivedAt = 0;
 let fleetError = "";
@@ -164,7 +170,8 @@ let isFetchingFleet = false;
  * @param {Metrics | undefined} metrics
  */
 function describeProblems(member, metrics) {
-  const noAnswerText = member.silent_ms < 1000 ? "No answer" : `No answer for at least ${formatDuration(member.silent_ms)}`;
+  const noAnswerText = member.silent_ms < 1000 ? "No answer"
+    : `No answer for at least ${formatDuration(member.silent_ms)}`;
   return [
     member.silent ? noAnswerText : capitalized(member.not_ready),
     metrics?.sum("disk_full") && "Its disk is full",
@@ -201,9 +208,12 @@ function drawReplica(member, metrics) {
   const upstream = metrics.samplesNamed("replica_upstream")[0]?.labels.upstream;
   const [age] = metrics.samplesNamed("replica_age_seconds");
   const state = member.not_ready ? "unavailable" : upstream ? "healthy" : "degraded";
-  showVerdict(state, `${member.not_ready ? "not ready" : "ready"}: ${upstream ? `fed by ${upstream}` : "no upstream feeds this replica"}`);
+  showVerdict(state,
+    `${member.not_ready ? "not ready" : "ready"}: ${upstream ? `fed by ${upstream}` : "no upstream feeds this replica"}`);
   // The age is an upper bound, so round it up.
-  setText("#age", age ? `${formatNumber(age.value < 10 ? Math.max(1, Math.ceil(10 * age.value)) / 10 : Math.ceil(age.value))} s` : "unknown");
+  setText("#age", age
+    ? `${formatNumber(age.value < 10 ? Math.max(1, Math.ceil(10 * age.value)) / 10 : Math.ceil(age.value))} s`
+    : "unknown");
 }
 
 /**
@@ -212,14 +222,20 @@ function drawReplica(member, metrics) {
  */
 function drawReadShares(card, recent) {
   const isReplica = recent.latest?.role === "replica";
-  const shares = Object.entries(isReplica ? { ...SERVED_BY_TEXTS, redirected: "its upstream" } : SERVED_BY_TEXTS).map(([served, text]) => ({
-    served,
-    text,
-    count: recent.increaseOf((metrics) => metrics.sum("session_reads_total", { served })),
-  }));
+  const shares = Object.entries(isReplica ? { ...SERVED_BY_TEXTS, redirected: "its upstream" } : SERVED_BY_TEXTS)
+    .map(([served, text]) => ({
+      served,
+      text,
+      count: recent.increaseOf((metrics) => metrics.sum("session_reads_total", { served })),
+    }));
   const sessionReads = sumOf(shares.map(({ count }) => count));
-  const linearizableReads = recent.increaseOf((metrics) => metrics.sum("requests_total", { ...READ_LABELS, type: "read" }));
-  shares.push({ served: "linearizable", text: isReplica ? "linearizably, confirmed or served upstream" : "itself, confirmed by a majority", count: linearizableReads });
+  const linearizableReads = recent.increaseOf((metrics) =>
+    metrics.sum("requests_total", { ...READ_LABELS, type: "read" }));
+  shares.push({
+    served: "linearizable",
+    text: isReplica ? "linearizably, confirmed or served upstream" : "itself, confirmed by a majority",
+    count: linearizableReads,
+  });
   findElement(".bar", card).replaceChildren();
   findElement(".shares", card).replaceChildren();
   for (const { served, text, count } of shares.filter((share) => share.count > 0)) {
@@ -233,7 +249,8 @@ function drawReadShares(card, recent) {
   const idleText = sessionReads + linearizableReads > 0 ? "" : "No reads";
   // A replica records no wait times for the reads that it forwards.
   const timedReads = recent.increaseOf((metrics) => metrics.sum("session_read_wait_seconds_count"));
-  setText(".wait", timedReads > 0 ? `Wait: ${recent.formatWaitQuantile(0.5)} median, ${recent.formatWaitQuantile(0.99)} p99` : idleText, card);
+  setText(".wait", timedReads > 0
+    ? `Wait: ${recent.formatWaitQuantile(0.5)} median, ${recent.formatWaitQuantile(0.99)} p99` : idleText, card);
 }
 
 /**
@@ -243,7 +260,8 @@ function drawReadShares(card, recent) {
  */
 function drawNode(member, { recent, card }, leader) {
   const metrics = recent.latest;
-  const peerSample = (/** @type {string} */ name) => leader?.samplesNamed(name).find(({ labels }) => labels.peer === member.node);
+  const peerSample = (/** @type {string} */ name) =>
+    leader?.samplesNamed(name).find(({ labels }) => labels.peer === member.node);
   // A new leader has no match index for a member that has not answered it yet, and so does not know its lag.
   const isLagKnown = leader && (leader === metrics || peerSample("peer_match_index"));
   const role = !metrics || (metrics.role === "leader" && metrics !== leader) ? "unknown" : metrics.role;
@@ -252,14 +270,19 @@ function drawNode(member, { recent, card }, leader) {
   findElement(".role", card).dataset.role = role;
   // If a member hangs with its connection open, only the leader can tell how long it has been silent.
   const silenceAtLeader = member.silent ? 1000 * (peerSample("peer_silence_seconds")?.value ?? 0) : 0;
-  setText(".trouble", describeProblems({ ...member, silent_ms: Math.max(member.silent_ms, silenceAtLeader) }, metrics), card);
+  setText(".trouble",
+    describeProblems({ ...member, silent_ms: Math.max(member.silent_ms, silenceAtLeader) }, metrics), card);
   setText(".term", metrics ? formatNumber(metrics.sum("term")) : "–", card);
   setText(".applied", metrics ? formatNumber(metrics.sum("applied_index")) : "–", card);
   setText(".loads", formatNumber(metrics?.sum("replica_loads_total") ?? 0), card);
-  if (metrics?.samplesNamed("replica_upstream").length) setText(".lag", formatNumber(metrics.sum("replica_lag_entries")), card);
-  else setText(".lag", isLagKnown ? formatNumber(peerSample("peer_lag_entries")?.value ?? 0) : "–", card);
+  if (metrics?.samplesNamed("replica_upstream").length) {
+    setText(".lag", formatNumber(metrics.sum("replica_lag_entries")), card);
+  } else {
+    setText(".lag", isLagKnown ? formatNumber(peerSample("peer_lag_entries")?.value ?? 0) : "–", card);
+  }
   const subscribers = metrics?.sum("subscribers") ?? 0;
-  setText(".subscribers", subscribers ? `Feeds ${formatNumber(subscribers)} read replica${subscribers === 1 ? "" : "s"}` : "", card);
+  setText(".subscribers",
+    subscribers ? `Feeds ${formatNumber(subscribers)} read replica${subscribers === 1 ? "" : "s"}` : "", card);
   for (const [field, requests] of Object.entries({ reads: READ_LABELS, writes: WRITE_LABELS, errors: ERROR_LABELS })) {
     setText(`.${field}`, recent.snapshots.length > 1 ? formatNumber(recent.requestRate(requests)) : "–", card);
   }
@@ -268,11 +291,16 @@ function drawNode(member, { recent, card }, leader) {
 }
 
 /** @param {Replica} replica */
-function cellsOf({ name, state, upstream, prefix, lag, age_ms, reads_per_second: reads, forwarded_per_second, reported_ms_ago }) {
+function cellsOf({
+  name, state, upstream, prefix, lag, age_ms, reads_per_second: reads, forwarded_per_second, reported_ms_ago,
+}) {
   const sourceCells = [upstream || "–", prefix ? JSON.stringify(prefix) : "all keys"];
-  if (state === "silent") return [name, `silent for ${Math.round(reported_ms_ago / 1000)} s`, ...sourceCells, "–", "–", "–", "–"];
+  if (state === "silent") {
+    return [name, `silent for ${Math.round(reported_ms_ago / 1000)} s`, ...sourceCells, "–", "–", "–", "–"];
+  }
   const forwarded = reads ? `${formatNumber(Math.min(100, (100 * forwarded_per_second) / reads))} %` : "–";
-  return [name, state, ...sourceCells, formatNumber(lag), age_ms === null ? "unknown" : `${formatNumber(age_ms)} ms`, formatNumber(reads), forwarded];
+  return [name, state, ...sourceCells, formatNumber(lag), age_ms === null ? "unknown" : `${formatNumber(age_ms)} ms`,
+    formatNumber(reads), forwarded];
 }
 
 /** @param {boolean} hasSubscribers whether any of the shown members has subscribers */
@@ -291,7 +319,8 @@ function drawFleet(hasSubscribers) {
   }
   setText("#missing", [
     fleetError || (replicas.length + unanswered.length === 0 && "No replica has sent a report."),
-    unlisted.replicas && `There are ${formatNumber(unlisted.replicas)} more, with ${formatNumber(unlisted.reads_per_second)} reads a second.`,
+    unlisted.replicas &&
+      `There are ${formatNumber(unlisted.replicas)} more, with ${formatNumber(unlisted.reads_per_second)} reads a second.`,
     unanswered.length && `No reports have come from ${unanswered.join(", ")}.`,
   ].filter(Boolean).join(" "));
   findElement("#replicas").hidden = replicas.length === 0;
@@ -314,17 +343,22 @@ function drawTotals(windows) {
   const isComplete = measuredCount === windows.length && (fleet !== NO_FLEET || fleetError !== "");
   const isMeasured = isComplete || (measuredCount > 0 && pollCount > STARTUP_POLLS);
   if (isMeasured) {
-    rateHistory.push({ reads: sumOf([...windows.map((recent) => recent.requestRate(READ_LABELS)), ...replicaReadRates]), writes: sumOf(windows.map((recent) => recent.requestRate(WRITE_LABELS))) });
+    rateHistory.push({
+      reads: sumOf([...windows.map((recent) => recent.requestRate(READ_LABELS)), ...replicaReadRates]),
+      writes: sumOf(windows.map((recent) => recent.requestRate(WRITE_LABELS))),
+    });
   }
   if (rateHistory.length > MAX_CURVE_POINTS) rateHistory.shift();
   for (const kind of /** @type {const} */ (["reads", "writes"])) {
     const values = rateHistory.map((rate) => rate[kind]);
     const maxRate = Math.max(1, ...values);
     setText(`#${kind}`, isMeasured ? formatNumber(values[values.length - 1]) : "–");
-    const points = values.map((value, i) => `${(60 * i) / Math.max(1, values.length - 1)},${20 - (20 * value) / maxRate}`);
+    const points = values.map((value, i) =>
+      `${(60 * i) / Math.max(1, values.length - 1)},${20 - (20 * value) / maxRate}`);
     findElement(`#${kind}-line`).setAttribute("points", points.join(" "));
   }
-  setText("#prevented", formatNumber(sumOf(windows.map((recent) => recent.latest?.sum("stale_reads_prevented_total") ?? 0))));
+  setText("#prevented",
+    formatNumber(sumOf(windows.map((recent) => recent.latest?.sum("stale_reads_prevented_total") ?? 0))));
 }
 
 /** @param {Cluster} cluster */
@@ -334,7 +368,8 @@ function drawCluster({ node: self, members, state = "", verdict = "", advice = [
   nodesByName = new Map();
   const shown = members.map((member) => {
     const template = /** @type {HTMLTemplateElement} */ (findElement("#node"));
-    const node = previousNodes.get(member.node) ?? { recent: new MetricsWindow(), card: findElement("article", document.importNode(template.content, true)) };
+    const node = previousNodes.get(member.node) ??
+      { recent: new MetricsWindow(), card: findElement("article", document.importNode(template.content, true)) };
     if (member.metrics) node.recent.add(new Metrics(member.metrics));
     else node.recent = new MetricsWindow();
     nodesByName.set(member.node, node);
@@ -361,7 +396,9 @@ function drawCluster({ node: self, members, state = "", verdict = "", advice = [
   setText("#bytes", formatBytes((leader ?? ownMetrics)?.sum("state_bytes") ?? 0));
 }
 
-/** Returns the storage that ends with this tab, unless the browser blocks it, as it does where cookies are forbidden. */
+/**
+ * Returns the storage that ends with this tab, unless the browser blocks it, as it does where cookies are forbidden.
+ */
 function tabStorage() {
   try {
     return sessionStorage;
@@ -384,7 +421,10 @@ async function askForToken() {
 }
 
 /** @param {string} path */
-const fetchWithToken = (path) => fetch(path, { headers: accessToken ? { Authorization: `Bearer ${accessToken}` } : {}, signal: AbortSignal.timeout(5 * POLL_INTERVAL_MS) });
+const fetchWithToken = (path) => fetch(path, {
+  headers: accessToken ? { Authorization: `Bearer ${accessToken}` } : {},
+  signal: AbortSignal.timeout(5 * POLL_INTERVAL_MS),
+});
 
 /**
  * Returns the replicas of the previous list whose reports came through a member that no longer answers, as silent ones.
@@ -407,7 +447,9 @@ async function refreshFleet() {
   isFetchingFleet = true;
   try {
     const response = await fetchWithToken("v1/replicas");
-    if (!response.ok) throw Error(response.status === 403 ? "this access token may not read all keys" : `status ${response.status}`);
+    if (!response.ok) {
+      throw Error(response.status === 403 ? "this access token may not read all keys" : `status ${response.status}`);
+    }
     const reported = await response.json();
     fleet = { ...reported, replicas: [...reported.replicas, ...replicasCutOff(reported)] };
     fleetReceivedAt = performance.now();
@@ -463,7 +505,8 @@ async function pollForever() {
       else pauseMs = await refresh();
     } catch (error) {
       const age = drawnAt === undefined ? "" : ` The figures below are ${formatDuration(Date.now() - drawnAt)} old.`;
-      setText("#problem", `This node does not answer (${error instanceof Error ? error.message : error}).${age} The page keeps trying.`);
+      setText("#problem",
+        `This node does not answer (${error instanceof Error ? error.message : error}).${age} The page keeps trying.`);
       markAsOld();
     }
     await new Promise((resolve) => setTimeout(resolve, pauseMs));

@@ -33,7 +33,7 @@ class AccessToken {
   }
 
   /**
-   * Reloads the token file. Returns whether the token differs from the one in the `refusedHeaders` headers.
+   * Reloads the token file. Returns whether the token differs from the one in `refusedHeaders`.
    * @param {Record<string, string>} refusedHeaders
    */
   reload(refusedHeaders) {

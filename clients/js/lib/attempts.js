@@ -13,7 +13,8 @@
  * - "denied": the endpoint refused access.
  * - "outside": the endpoint refused access to these keys. It may be a replica that can access only one key prefix.
  * - "refused": the try got any other error.
- * @typedef {"served" | "again" | "broken" | "untrusted" | "busy" | "lacks" | "denied" | "outside" | "refused"} AttemptOutcome
+ * @typedef {"served" | "again" | "broken" | "untrusted" | "busy" | "lacks" | "denied" | "outside" | "refused"}
+ *   AttemptOutcome
  *
  * The result of the whole call. "unknown" is the only failure after which a write may have taken effect.
  * @typedef {"served" | "unknown" | "refused" | "lacks" | "unavailable"} CallOutcome
@@ -42,7 +43,6 @@ const LAST_ROUND_FACTOR = 1.4;
 class Attempts {
   /** The tries in flight, oldest first. @type {Attempt[]} */
   pending = [];
-  /** When to send the next try. */
   nextAttemptAt = -Infinity;
   /** @type {Attempt | undefined} */
   latest;
@@ -58,7 +58,7 @@ class Attempts {
   #fallBackAt = Infinity;
   #pauseCount = 0;
   #busyCount = 0;
-  /** The endpoints asked in the current pass through the list. @type {number[]} */
+  /** The endpoints' ids. @type {number[]} */
   #triedThisRound = [];
   /** @type {number | undefined} */
   #retryEndpoint;
@@ -67,7 +67,7 @@ class Attempts {
    * @type {Map<number, Attempt> | undefined}
    */
   #suspectTries;
-  /** The endpoints that have refused access. @type {Set<number> | undefined} */
+  /** @type {Set<number> | undefined} */
   #denyingEndpoints;
   #deniedAt = Infinity;
   /**
@@ -112,13 +112,15 @@ class Attempts {
   }
 
   /**
-   * Call this once `nextAttemptAt` is reached. Returns the endpoint to ask, which the caller must pass to `beginAttempt` or `skipEndpoint`.
-   * Returns undefined if the call is over or should wait for the tries in flight.
+   * Call this once `nextAttemptAt` is reached. Returns the endpoint to ask, which the caller must pass to
+   * `beginAttempt` or `skipEndpoint`. Returns undefined if the call is over or should wait for the tries in flight.
    * @param {number} now
    */
   chooseEndpoint(now) {
     if (!this.#triedThisRound.length) return this.#router.currentEndpoint;
-    if (this.#retryEndpoint !== undefined && !this.#router.otherClusterOf(this.#retryEndpoint)) return this.#retryEndpoint;
+    if (this.#retryEndpoint !== undefined && !this.#router.otherClusterOf(this.#retryEndpoint)) {
+      return this.#retryEndpoint;
+    }
     const slowAttempt = this.pending.at(-1);
     this.#isOver ||= slowAttempt !== undefined && now >= this.#fallBackAt;
     if (this.#isOver) return undefined;
@@ -127,7 +129,8 @@ class Attempts {
       [this.#isOver, this.nextAttemptAt] = [now >= confirmBy, confirmBy];
       return undefined;
     }
-    if (slowAttempt && this.#isFirstHedge() && !this.#plan.isUrgent && !this.#router.tryStartHedge(slowAttempt.endpointId, now)) {
+    if (slowAttempt && this.#isFirstHedge() && !this.#plan.isUrgent &&
+        !this.#router.tryStartHedge(slowAttempt.endpointId, now)) {
       this.nextAttemptAt = now + this.#hedgeDelayMs / 4;
       return undefined;
     }
@@ -135,7 +138,8 @@ class Attempts {
     const isSlow = this.latest !== undefined && this.pending.includes(this.latest);
     if (isSlow) this.#hedgeDelayMs *= 2 ** (1 / Math.max(candidates.length, 1));
     const next = candidates.find((endpointId) => !this.#triedThisRound.includes(endpointId));
-    this.#isOver = next === undefined && (Boolean(this.#compactedEndpoints) || !(candidates.length || this.pending.length));
+    this.#isOver = next === undefined &&
+      (Boolean(this.#compactedEndpoints) || !(candidates.length || this.pending.length));
     this.nextAttemptAt = Infinity;
     if (this.#isOver) return undefined;
     if (next === undefined && candidates.length) this.#triedThisRound = [candidates[0]];
@@ -171,7 +175,9 @@ class Attempts {
     const { deadline, hedgeDelayMs, longPollMs } = this.#plan;
     const overdueAt = Math.max(this.lastRoundAt, now + hedgeDelayMs / 2);
     if (longPollMs || overdueAt >= Math.min(attempt.overdueAt, deadline - hedgeDelayMs / 4)) return;
-    if (despiteOverload || !this.#router.isOverloaded(now)) this.nextAttemptAt = Math.min(this.nextAttemptAt, attempt.overdueAt = overdueAt);
+    if (despiteOverload || !this.#router.isOverloaded(now)) {
+      this.nextAttemptAt = Math.min(this.nextAttemptAt, attempt.overdueAt = overdueAt);
+    }
   }
 
   /**
@@ -183,7 +189,7 @@ class Attempts {
   }
 
   /**
-   * Skips this endpoint in the current pass through the list, and delays the next try until `until`.
+   * Skips this endpoint in the current round, and delays the next try until `until`.
    * @param {number} endpointId @param {number} until
    */
   skipEndpoint(endpointId, until) {
@@ -194,7 +200,8 @@ class Attempts {
 
   /**
    * Records how a try ended. Returns the endpoints that have failed, so that the caller replaces their connections.
-   * @param {Attempt} attempt @param {AttemptOutcome} outcome @param {boolean} mayHaveEffect whether this try may have been applied
+   * @param {Attempt} attempt @param {AttemptOutcome} outcome
+   * @param {boolean} mayHaveEffect whether this try may have been applied
    * @param {number} retryAfterMs @param {number} now @returns {number[]}
    */
   onAttemptEnded(attempt, outcome, mayHaveEffect, retryAfterMs, now) {
@@ -213,7 +220,8 @@ class Attempts {
       this.nextAttemptAt = this.#confirmationDeadline();
     } else if (outcome === "again") {
       [this.#retryEndpoint, this.nextAttemptAt] = [attempt.endpointId, now];
-    } else if (untrusted && !this.pending.length && this.#candidateEndpoints(now).every((endpointId) => untrusted.has(endpointId))) {
+    } else if (untrusted && !this.pending.length &&
+        this.#candidateEndpoints(now).every((endpointId) => untrusted.has(endpointId))) {
       this.#isOver = true;
     } else if (attempt === this.latest || !this.pending.length) {
       this.nextAttemptAt = now + this.#nextPauseMs(outcome, retryAfterMs, now);
@@ -228,7 +236,9 @@ class Attempts {
   onAttemptReplaced(attempt, wasSent) {
     this.pending.splice(this.pending.indexOf(attempt), 1);
     this.#mayHaveEffect ||= wasSent;
-    if (!this.#suspectTries?.has(attempt.endpointId)) (this.#suspectTries ??= new Map()).set(attempt.endpointId, attempt);
+    if (!this.#suspectTries?.has(attempt.endpointId)) {
+      (this.#suspectTries ??= new Map()).set(attempt.endpointId, attempt);
+    }
   }
 
   /**
@@ -255,7 +265,8 @@ class Attempts {
     const { kind } = this.#plan;
     if (kind === "write" || !this.pending.length || this.pending[0].startedAt < this.#deniedAt) return Infinity;
     const isAwaited = this.pending.some(({ endpointId }) => this.#router.hasGrantedAccess(endpointId, kind));
-    return Math.max(this.#deniedAt + (isAwaited ? CONFIRM_DENIAL_WAIT_MS : 0), ...this.pending.map((attempt) => attempt.overdueAt));
+    return Math.max(this.#deniedAt + (isAwaited ? CONFIRM_DENIAL_WAIT_MS : 0),
+      ...this.pending.map((attempt) => attempt.overdueAt));
   }
 
   /**
@@ -272,7 +283,8 @@ class Attempts {
   #recordOutcome(attempt, outcome, now) {
     if (outcome === "broken" || outcome === "untrusted") {
       this.#reportFailure(attempt, "broken", now);
-      const isAwaited = this.#router.hasGrantedAccess(attempt.endpointId, this.#plan.kind) && now < this.#deniedAt + CONFIRM_DENIAL_WAIT_MS;
+      const isAwaited = this.#router.hasGrantedAccess(attempt.endpointId, this.#plan.kind) &&
+        now < this.#deniedAt + CONFIRM_DENIAL_WAIT_MS;
       if (this.#denyingEndpoints && !isAwaited) (this.#unreachableEndpoints ??= new Set()).add(attempt.endpointId);
     }
     const isDenial = outcome === "denied" || outcome === "outside";
@@ -287,8 +299,11 @@ class Attempts {
       // A refusal is normally final if this endpoint has accepted the access token before. But after "outside" (the
       // keys lack an allowed prefix), ask a second endpoint. This one may be a replica that can access fewer keys than
       // the client can.
-      const needsConfirmation = outcome === "outside" && !isConfirmation && this.#router.hasGrantedAccess(attempt.endpointId, this.#plan.kind);
-      if (this.#router.onAccessDenied(attempt.endpointId, this.#plan.kind, isConfirmation, now) && !needsConfirmation) this.#isRefused = true;
+      const needsConfirmation = outcome === "outside" && !isConfirmation &&
+        this.#router.hasGrantedAccess(attempt.endpointId, this.#plan.kind);
+      if (this.#router.onAccessDenied(attempt.endpointId, this.#plan.kind, isConfirmation, now) && !needsConfirmation) {
+        this.#isRefused = true;
+      }
       (this.#denyingEndpoints ??= new Set()).add(attempt.endpointId);
       this.#deniedAt = Math.min(this.#deniedAt, now);
     }
@@ -302,11 +317,14 @@ class Attempts {
     const { kind, longPollMs, hedgeDelayMs } = this.#plan;
     if (kind === "read" && now > winner.startedAt + longPollMs + hedgeDelayMs) this.#router.recordOverload(now);
     if (!this.pending.length && !this.#suspectTries && !this.#hasReportedFailure) return [];
-    const overtaken = this.pending.filter((attempt) => attempt.startedAt < winner.startedAt && attempt.endpointId !== winner.endpointId);
+    const overtaken = this.pending.filter((attempt) =>
+      attempt.startedAt < winner.startedAt && attempt.endpointId !== winner.endpointId);
     for (const attempt of overtaken) this.#reportFailure(attempt, "slow", now);
     // Report the endpoints that returned errors to the router as failed. Skip this if the endpoint that finally served
     // the call had returned an error too, because the problem was then probably cluster-wide.
-    if (!this.#suspectTries?.has(winner.endpointId)) this.#suspectTries?.forEach((attempt) => this.#reportFailure(attempt, "error", now));
+    if (!this.#suspectTries?.has(winner.endpointId)) {
+      this.#suspectTries?.forEach((attempt) => this.#reportFailure(attempt, "error", now));
+    }
     if (this.#hasReportedFailure) this.#router.onCallRescued(winner.endpointId, now);
     return overtaken.map(({ endpointId }) => endpointId);
   }
@@ -322,8 +340,10 @@ class Attempts {
     if (!this.#denyingEndpoints || (this.#plan.kind === "write" && this.#mayHaveEffect)) {
       return this.#router.rankEndpoints(now).filter((endpointId) => !this.#denyingEndpoints?.has(endpointId));
     }
-    const excluded = [...this.#denyingEndpoints, ...(this.#unreachableEndpoints ?? []), ...this.pending.map(({ endpointId }) => endpointId)];
-    return this.#router.confirmingEndpoints(this.#plan.kind, now).filter((endpointId) => !excluded.includes(endpointId));
+    const excluded = [...this.#denyingEndpoints, ...(this.#unreachableEndpoints ?? []),
+      ...this.pending.map(({ endpointId }) => endpointId)];
+    return this.#router.confirmingEndpoints(this.#plan.kind, now)
+      .filter((endpointId) => !excluded.includes(endpointId));
   }
 
   /**

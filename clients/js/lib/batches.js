@@ -21,11 +21,11 @@ const { Session } = require("./session.js");
  * @property {Token[]} tokens
  * @property {ResolvedReadOptions} options
  * @property {number} deadline
- * @property {(answer?: BatchedResult) => void} resolve without an answer, the read is sent alone
+ * @property {(result?: BatchedResult) => void} resolve without a result, the read is sent alone
  * @property {(error: Error) => void} reject
  * @property {(() => void) | undefined} onAbort the listener on the read's abort signal
  *
- * A Group holds reads that can share a batch. `kind` selects the batch's session token:
+ * A ReadGroup holds reads that can share a batch. `kind` selects the batch's session token:
  * - "none": no token, so the batch is linearizable.
  * - "new": the token "new", for reads whose tokens are in the current log history. A read whose token is ahead of
  *   the reply is resent alone. So a forged or very recent token does not delay the other reads.
@@ -37,7 +37,7 @@ const MAX_BATCH_KEYS = 100;
 const MAX_KEY_LENGTH = 1000; // so that a batch fits into a request
 const MAX_PREFIXES = 16;
 const MAX_EARLIER_LINEAGES = 10_000;
-const UNSUPPORTED_PAUSE_MS = 60_000; // how long batching stays off after a refusal, as by a proxy that allows no POST
+const UNSUPPORTED_PAUSE_MS = 60_000; // batching stays off after a refusal, as by a proxy that allows no POST
 
 /** Whether the error means that the cluster or a proxy does not support batch reads. @param {unknown} error */
 function isBatchUnsupported(error) {
@@ -56,7 +56,8 @@ function finishRead({ options, deadline, resolve, reject, onAbort }, result, err
 /** @param {ReadGroup["kind"]} kind @param {QueuedRead[]} reads */
 function makeBatchSession(kind, reads) {
   if (kind !== "highest") return new Session(kind === "new" ? "new" : undefined);
-  return new Session(reads.map(({ tokens }) => tokens[0]).reduce((max, token) => (token.index > max.index ? token : max)).text);
+  return new Session(reads.map(({ tokens }) => tokens[0])
+    .reduce((max, token) => (token.index > max.index ? token : max)).text);
 }
 
 class Batches {
@@ -88,9 +89,13 @@ class Batches {
   recordPosition(position, validatedTokens) {
     if (!position) return;
     // Forget the earlier terms when the term changes, because the cluster may have been restored from a backup.
-    if (position.line !== this.#lineage || this.#earlierIndexByLineage.size >= MAX_EARLIER_LINEAGES) this.#earlierIndexByLineage.clear();
+    if (position.line !== this.#lineage || this.#earlierIndexByLineage.size >= MAX_EARLIER_LINEAGES) {
+      this.#earlierIndexByLineage.clear();
+    }
     this.#lineage = position.line;
-    for (const token of validatedTokens) if (!this.#isInKnownHistory(token)) this.#earlierIndexByLineage.set(token.line, token.index);
+    for (const token of validatedTokens) {
+      if (!this.#isInKnownHistory(token)) this.#earlierIndexByLineage.set(token.line, token.index);
+    }
   }
 
   /** Whether the token is known to belong to the same log history as the last reply. @param {Token} token */
@@ -101,7 +106,9 @@ class Batches {
   /** @param {string} [header] a reply's Tidemark-Prefix header */
   recordPrefix(header) {
     const prefix = header && unescape(header);
-    if (prefix && !this.#replicaPrefixes.includes(prefix)) this.#replicaPrefixes = [prefix, ...this.#replicaPrefixes].slice(0, MAX_PREFIXES);
+    if (prefix && !this.#replicaPrefixes.includes(prefix)) {
+      this.#replicaPrefixes = [prefix, ...this.#replicaPrefixes].slice(0, MAX_PREFIXES);
+    }
   }
 
   /**
@@ -112,7 +119,8 @@ class Batches {
   enqueue(key, options, deadline) {
     const { session, signal } = options;
     const tokens = session._held();
-    const isBatchable = tokens.length < 2 && tokens[0]?.index !== 0 && !session._isUnsure() && key.length <= MAX_KEY_LENGTH;
+    const isBatchable = tokens.length < 2 && tokens[0]?.index !== 0 && !session._isUnsure() &&
+      key.length <= MAX_KEY_LENGTH;
     if (!isBatchable || signal?.aborted || performance.now() < this.#pausedUntil) return undefined;
     if (!this.#queuedReads.length) setImmediate(this.#flush);
     return new Promise((resolve, reject) => {
@@ -139,9 +147,11 @@ class Batches {
     const groups = new Map();
     for (const read of reads) {
       const { key, tokens: [token], options } = read;
-      const kind = token && !this.#isInKnownHistory(token) ? "highest" : token || options.session._isNew ? "new" : "none";
+      const kind = token && !this.#isInKnownHistory(token) ? "highest"
+        : token || options.session._isNew ? "new" : "none";
       const prefixes = this.#replicaPrefixes.filter((prefix) => key.startsWith(prefix));
-      const groupKey = `${kind === "highest" ? token.line : kind} ${options.maxStalenessMs} ${options.staleIfErrorMs} ${prefixes}`;
+      const groupKey =
+        `${kind === "highest" ? token.line : kind} ${options.maxStalenessMs} ${options.staleIfErrorMs} ${prefixes}`;
       const group = groups.get(groupKey) ?? { kind, reads: [] };
       groups.set(groupKey, group);
       group.reads.push(read);
@@ -177,8 +187,12 @@ class Batches {
   #requestBatch(kind, reads) {
     const { maxStalenessMs, staleIfErrorMs } = reads[0].options;
     const isAborted = () => reads.some((read) => read.options.signal?.aborted);
-    const options = { session: makeBatchSession(kind, reads), maxStalenessMs, staleIfErrorMs, hasFallback: true, isAborted };
-    const query = { meta: reads.some((read) => read.options.withMeta), if_behind: kind === "highest" ? "fail" : undefined };
+    const options = {
+      session: makeBatchSession(kind, reads), maxStalenessMs, staleIfErrorMs, hasFallback: true, isAborted,
+    };
+    const query = {
+      meta: reads.some((read) => read.options.withMeta), if_behind: kind === "highest" ? "fail" : undefined,
+    };
     return this.#sendBatch(reads.map(({ key }) => key), options, query);
   }
 }

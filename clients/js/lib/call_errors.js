@@ -25,7 +25,7 @@ class CallErrors {
   denial;
   /** @type {TidemarkError | undefined} */
   compactedError;
-  /** Whether an unchecked try may have reached another cluster. */
+  /** Set by a try that skipped the cluster check, so that later tries make that check. */
   mayHaveMetOtherCluster = false;
   /**
    * The latest error response for each endpoint and reason. The final error lists them, because the last try may be a

@@ -24,11 +24,12 @@ const { TrustStore } = require("./trust_store.js");
  * @property {string} [body]
  * @property {boolean} [isWrite]
  * @property {Headers} [condition]
- * @property {boolean} [resumesStream] the request resumes a change stream, so a HistoryLost error may concern the
- *   stream's position instead of the session
- * @property {number} [longPollMs] how long the node may hold the request, as in a long poll
+ * @property {boolean} [resumesStream] a HistoryLost error may then concern the change stream's position instead of
+ *   the session
+ * @property {number} [longPollMs] how long the node may hold the request
  * @property {number | "any"} [staleIfErrorMs] sent as `stale_if_error_ms`
- * @property {number} [urgentTimeoutMs] an upper limit on the timeout; such a request also never waits for a free connection
+ * @property {number} [urgentTimeoutMs] an upper limit on the timeout; such a request also never waits for a free
+ *   connection
  * @property {AbortSignal} [signal] never set for users' writes, because the session would not record that an aborted
  *   write may have been applied
  * @property {boolean} [hasFallback] give up after a failed or slow try, because the caller has a fallback
@@ -36,14 +37,14 @@ const { TrustStore } = require("./trust_store.js");
  * @property {() => boolean} [isAborted] whether the application has aborted a read of this batch, which goes on
  * @property {number} [deadline] the call's original deadline, if the call began with an earlier request
  * @property {boolean} [inBackground] the request does not keep the process alive
- * @property {boolean} [omitsBoundIfLazy] omit the staleness bound at a lazy replica, which lags on purpose to expose the
- *   application's mistakes
+ * @property {boolean} [omitsBoundIfLazy] send no staleness bound to a lazy replica, which lags on purpose to expose
+ *   the application's mistakes
  * @property {boolean} [isRegistration] the request asks for a client id, which writes need
- * @property {boolean} [isReregistration] the request asks for a new client id, because a node refused the previous one
+ * @property {boolean} [isReregistration] a node has refused the previous client id
  * @property {Writer} [writer] use this writer instead of the client's current one
  *
- * In a reply, `validatedTokens` holds the tokens that the session had before the call. `token` covers all of those tokens.
- * `Reads` sets `staleness` if the reply is older than its staleness bound.
+ * In a reply, `validatedTokens` holds the tokens that the session had before the call. `token` covers all of those
+ * tokens. `Reads` sets `staleness` if the reply is older than its staleness bound.
  * @typedef {{found: boolean, headers: Record<string, any>, body: any, token?: Token, validatedTokens: Token[],
  *   staleness?: Staleness}} Reply
  * @typedef {{stale: true, ageMs: number | undefined}} Staleness
@@ -58,10 +59,10 @@ const { TrustStore } = require("./trust_store.js");
  * @property {number} client
  * @property {string} key
  * @property {number} lastSeq
- * @property {Set<number>} pendingSeqs the sequence numbers of the writes in flight, in ascending order
+ * @property {Set<number>} pendingSeqs in ascending order
  * @property {number} forgottenSeq the cluster has discarded the results of all writes up to this sequence number, and
  *   refuses late duplicates of those writes
- * @property {number} lastDeletionSeq the sequence number of the last write whose result contains deleted values
+ * @property {number} lastDeletionSeq of the last write whose result contains deleted values
  * @property {boolean} [isForgetScheduled]
  */
 
@@ -116,7 +117,7 @@ const isLocalRead = ({ target }) => /^\/v1\/(key\?|batch-read)/.test(target) && 
 const isDenial = ({ hasFallback }, status) => !hasFallback && [401, 403, 421].includes(status);
 
 class Caller {
-  /** Whether a lazy replica, which lags on purpose for tests, has answered. */
+  /** A lazy replica lags on purpose, for tests. */
   hasSeenLazyReplica = false;
   #accessToken;
   #timeoutMs;
@@ -133,7 +134,9 @@ class Caller {
   constructor(endpoints, options) {
     const { accessToken, tokenFile, timeoutMs = 10_000, maxConnections = 64, route, onRoute } = options;
     const endpointNames = typeof endpoints === "string" ? endpoints.split(",") : endpoints;
-    if (!Array.isArray(endpointNames) || !endpointNames.length) throw new TypeError("endpoints must be a string or a list of strings");
+    if (!Array.isArray(endpointNames) || !endpointNames.length) {
+      throw new TypeError("endpoints must be a string or a list of strings");
+    }
     if (!(typeof timeoutMs === "number" && timeoutMs > 0 && timeoutMs < 2 ** 30)) {
       throw new TypeError("timeoutMs must be a positive number");
     }
@@ -208,7 +211,9 @@ class Caller {
    * then sends an empty write if needed.
    */
   async forgetWrites() {
-    for (const writer of [this.#closedWriter, this.#writer]) if (writer) await this.#forgetWritesUpTo(writer, writer.lastSeq);
+    for (const writer of [this.#closedWriter, this.#writer]) {
+      if (writer) await this.#forgetWritesUpTo(writer, writer.lastSeq);
+    }
   }
 
   /** @param {Writer} writer @param {number} upToSeq */
@@ -245,7 +250,7 @@ class Caller {
   }
 
   /**
-   * Merges the session tokens `tokens` into one. Linearizable reads exchange old tokens for one of the current term.
+   * Merges several session tokens into one. Linearizable reads exchange old tokens for one of the current term.
    * @param {Token[]} tokens @param {Request} request @param {number} deadline
    */
   async #mergeTokens(tokens, request, deadline) {
@@ -265,7 +270,8 @@ class Caller {
    */
   async #fetchLatestToken(knownToken, { signal, inBackground, urgentTimeoutMs }, deadline) {
     const read = { ...BARRIER_READ, signal, inBackground, urgentTimeoutMs };
-    const { token } = await this.#sendWithRetries(read, knownToken ? { "Tidemark-Session": knownToken.text } : {}, deadline);
+    const { token } =
+      await this.#sendWithRetries(read, knownToken ? { "Tidemark-Session": knownToken.text } : {}, deadline);
     if (!token) throw new NoEffect("the answer lacks the header Tidemark-Session");
     return token;
   }
@@ -304,7 +310,9 @@ class Caller {
 
   /** @param {WriterRegistration} registration @returns {Promise<void>} */
   async #register(registration) {
-    const request = { method: "POST", target: "/v1/clients", body: "{}", isRegistration: true, isReregistration: this.#wasIdRefused };
+    const request = {
+      method: "POST", target: "/v1/clients", body: "{}", isRegistration: true, isReregistration: this.#wasIdRefused,
+    };
     const { deadline, errors } = registration;
     let body;
     try {
@@ -317,7 +325,9 @@ class Caller {
     if (!Number.isInteger(body?.client) || !/^\w+$/.test(body.key ?? "")) {
       throw new NoEffect("the answer to POST /v1/clients is not a node's");
     }
-    this.#writer = { client: body.client, key: body.key, lastSeq: 0, pendingSeqs: new Set(), forgottenSeq: 0, lastDeletionSeq: 0 };
+    this.#writer = {
+      client: body.client, key: body.key, lastSeq: 0, pendingSeqs: new Set(), forgottenSeq: 0, lastDeletionSeq: 0,
+    };
   }
 
   /** @param {Request} request @param {Headers} headers @param {number} deadline */
@@ -357,7 +367,8 @@ class Caller {
     const kind = request.isWrite ? "write" : request.isRegistration ? "open" : "read";
     signal?.throwIfAborted();
     let now = performance.now();
-    if (now >= manager.nextPollAt || !manager.router.hasInitialEndpoint || (kind !== "read" && !manager.router.isClusterCommitted)) {
+    if (now >= manager.nextPollAt || !manager.router.hasInitialEndpoint ||
+        (kind !== "read" && !manager.router.isClusterCommitted)) {
       await manager.awaitEndpointChoice(request, kind !== "read", hedgeDelayMs, deadline);
       now = performance.now();
     }
@@ -396,12 +407,16 @@ class Caller {
       }
       signal?.throwIfAborted();
       const latestTry = tries.pending.find((pendingTry) => pendingTry.attempt === attempts.latest);
-      if (latestTry) [errors.lastCause, errors.lastProblem] = [`${latestTry.endpoint.name}: no answer in time`, undefined];
+      if (latestTry) {
+        [errors.lastCause, errors.lastProblem] = [`${latestTry.endpoint.name}: no answer in time`, undefined];
+      }
       if (request.isAborted?.()) tries.onCallAborted(hedgeDelayMs);
       if (!errors.finalError) tries.giveUp();
     } finally {
       // An abort with a TidemarkError is the package's own, and says nothing about the endpoint.
-      if (signal?.aborted && !longPollMs && !(signal.reason instanceof TidemarkError)) tries.onCallAborted(hedgeDelayMs);
+      if (signal?.aborted && !longPollMs && !(signal.reason instanceof TidemarkError)) {
+        tries.onCallAborted(hedgeDelayMs);
+      }
       tries.cancelAll();
     }
     if (errors.compactedError) Object.assign(errors.compactedError, { _isPartial: attempts.mayFindChanges(now) });
@@ -419,29 +434,39 @@ class Caller {
     const dial = new Dial(tries.takenAddresses(startedAt));
     // A node may have refused the client id because the address now belongs to another cluster. So before asking for a
     // new client id, check which cluster the endpoint belongs to. Do the same after a change of the IP family.
-    const mayBeOtherCluster = request.isReregistration || isFallback || endpoint.checkedSwitchCount !== endpoint.resolver.fallbacks.switchCount;
-    const needsClusterCheck = router.needsClusterCheck(endpointId, startedAt) || (mayBeOtherCluster && router.hasCluster);
+    const mayBeOtherCluster = request.isReregistration || isFallback ||
+      endpoint.checkedSwitchCount !== endpoint.resolver.fallbacks.switchCount;
+    const needsClusterCheck = router.needsClusterCheck(endpointId, startedAt) ||
+      (mayBeOtherCluster && router.hasCluster);
     // A node that is not ready answers a check late, but may serve a read with a session token at once. That read's
     // reply names the cluster too.
-    const mustVerifyReply = Boolean(needsClusterCheck) && !(request.isWrite || errors.mayHaveMetOtherCluster || router.otherClusterOf(endpointId)) &&
+    const mustVerifyReply = Boolean(needsClusterCheck) &&
+      !(request.isWrite || errors.mayHaveMetOtherCluster || router.otherClusterOf(endpointId)) &&
       "Tidemark-Session" in headers && !request.longPollMs;
-    const pendingTry = { attempt, endpoint, slots, hadSeenLazyReplica: this.hasSeenLazyReplica, dial, isFallback, mustVerifyReply };
+    const pendingTry = {
+      attempt, endpoint, slots, hadSeenLazyReplica: this.hasSeenLazyReplica, dial, isFallback, mustVerifyReply,
+    };
     tries.start(pendingTry, this.#requestForTry(request, pendingTry), headers, needsClusterCheck && !mustVerifyReply);
   }
 
   /**
    * Reports the try's result to `Attempts` and the router. Returns the reply if the try has succeeded.
-   * @param {Request} request @param {Headers} headers @param {FinishedTry} finished @param {Tries} tries @param {CallErrors} errors
+   * @param {Request} request @param {Headers} headers @param {FinishedTry} finished @param {Tries} tries
+   * @param {CallErrors} errors
    */
   #finishTry(request, headers, finished, tries, errors) {
     const replyOrOutcome = this.#classifyResult(request, headers, finished, errors);
     const isReply = typeof replyOrOutcome === "object";
-    const isSuspicious = replyOrOutcome === "refused" && (!errors.lastProblem || UNUSABLE_ID_REASONS.includes(errors.lastProblem.reason));
+    const isSuspicious = replyOrOutcome === "refused" &&
+      (!errors.lastProblem || UNUSABLE_ID_REASONS.includes(errors.lastProblem.reason));
     if (replyOrOutcome === "denied" || isSuspicious) this.#endpointManager.recheckAddress(finished.endpoint);
     // The node says that the session token is from another cluster. The host name may point to a different cluster now,
     // so repeat the DNS lookup. Keep the connections open, because the cause may just be one user's old cookie.
-    if (errors.lastProblem?.reason === "token_other_cluster") this.#endpointManager.scheduleEarlyLookup(finished.endpoint);
-    tries.onTryEnded(finished, isReply ? "served" : replyOrOutcome, errors.mayHaveEffect, errors.lastProblem?.retry_after_ms ?? 0);
+    if (errors.lastProblem?.reason === "token_other_cluster") {
+      this.#endpointManager.scheduleEarlyLookup(finished.endpoint);
+    }
+    tries.onTryEnded(finished, isReply ? "served" : replyOrOutcome, errors.mayHaveEffect,
+      errors.lastProblem?.retry_after_ms ?? 0);
     if (!isReply) return undefined;
     const { endpointId, startedAt } = finished.attempt;
     const { router } = this.#endpointManager;
@@ -498,7 +523,8 @@ class Caller {
     if (!problem) {
       errors.addErrorResponse(endpoint, `an answer with status ${result.status} that is not a node's`);
       if (result.status >= 500 || [408, 429].includes(result.status)) return "busy";
-      return errors.addRefusal(new NoEffect(errors.lastCause, { status: result.status }), isDenial(request, result.status));
+      return errors.addRefusal(new NoEffect(errors.lastCause, { status: result.status }),
+        isDenial(request, result.status));
     }
     errors.addErrorResponse(endpoint, String(problem.detail), problem);
     return this.#classifyProblem(request, headers, result.status, problem, errors);
@@ -516,7 +542,8 @@ class Caller {
       errors.lastCause += "; to start a node there, run `tidemark-node serve --dev`";
     }
     if (endpoint.isTlsImplied && (isUntrusted || /SSL|EPROTO|ECONNRESET/.test(code))) {
-      errors.lastCause += ` (an access token turns TLS on: give caFile, or write http://${endpoint.name} for plain text)`;
+      errors.lastCause +=
+        ` (an access token turns TLS on: give caFile, or write http://${endpoint.name} for plain text)`;
     }
     if (!shouldReconnect) return isUntrusted ? "untrusted" : "broken";
     endpoint.closeIdleConnections();

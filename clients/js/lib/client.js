@@ -9,7 +9,9 @@ const { MirrorSync } = require("./mirror_sync.js");
 const { stringify, stringifyTxn } = require("./json.js");
 const { Locks } = require("./locks.js");
 const { Mirror } = require("./mirror.js");
-const { Reads, checkOnStale, checkStaleIfError, entryFromHeaders, keyTarget, rejectUnknownOptions, checkString } = require("./reads.js");
+const {
+  Reads, checkOnStale, checkStaleIfError, entryFromHeaders, keyTarget, rejectUnknownOptions, checkString,
+} = require("./reads.js");
 const { Session, resolveSession } = require("./session.js");
 const { shareClassesAcrossCopies } = require("./shared.js");
 const { update } = require("./update.js");
@@ -36,7 +38,8 @@ function conditionHeadersOf(options) {
   // An explicit undefined, as in `{ifVersion: entry?.version}`, requires a missing key, unless `ifAbsent` is given.
   if (ifVersion === undefined && "ifVersion" in options && !("ifAbsent" in options)) {
     ifAbsent = true;
-    const message = "ifVersion: undefined demands that the key is missing; leave the option out, or use compareAndSet()";
+    const message =
+      "ifVersion: undefined demands that the key is missing; leave the option out, or use compareAndSet()";
     if (!hasWarnedOfIfVersion) process.emitWarning(message, "TidemarkWarning");
     hasWarnedOfIfVersion = true;
   }
@@ -100,7 +103,8 @@ class Client {
     if (ca !== undefined && caFile !== undefined) throw new TypeError("give ca or caFile, not both");
     if (typeof batchReads !== "boolean") throw new TypeError("batchReads must be true or false");
     const callerOptions = { accessToken, tokenFile, ca, caFile, tls, timeoutMs, maxConnections, route, onRoute };
-    this.#caller = endpoints === undefined ? callerFromEnvironment(callerOptions) : new Caller(endpoints, callerOptions);
+    this.#caller = endpoints === undefined ? callerFromEnvironment(callerOptions)
+      : new Caller(endpoints, callerOptions);
     this.#reads = new Reads(this.#caller, { maxStalenessMs, batchReads });
     this.#locks = new Locks(this.#caller, this.#reads);
     this.#maxStalenessMs = maxStalenessMs;
@@ -298,9 +302,10 @@ class Client {
   }
 
   /**
-   * Runs the transaction of `increment` or `expire`. If the operation at `ttlOperationIndex` has an invalid TTL, rewords the
-   * error to name `ttl_ms`, as `put` does.
-   * @param {unknown[][]} operations @param {number} ttlOperationIndex @param {import("../index.js").SessionOption} [options]
+   * Runs the transaction of `increment` or `expire`. If the operation at `ttlOperationIndex` has an invalid TTL,
+   * rewords the error to name `ttl_ms`, as `put` does.
+   * @param {unknown[][]} operations @param {number} ttlOperationIndex
+   * @param {import("../index.js").SessionOption} [options]
    */
   async #txnWithTtl(operations, ttlOperationIndex, options) {
     try {
@@ -315,7 +320,9 @@ class Client {
   /** @param {Request} request @param {unknown} givenSession */
   #write({ method, target, body, condition, failsOnLowLevel }, givenSession) {
     const session = resolveSession(givenSession);
-    return session._track(this.#caller.call({ method, target, body, condition, failsOnLowLevel, isWrite: true }, session));
+    return session._track(this.#caller.call({
+      method, target, body, condition, failsOnLowLevel, isWrite: true,
+    }, session));
   }
 }
 

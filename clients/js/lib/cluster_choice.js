@@ -8,7 +8,7 @@ const GONE_AFTER_MISSED_PROBES = 2;
 // The client chooses a cluster again if its cluster has had no leader for more than this many rounds of probes, which
 // is about 30 s for an active client. The limit counts rounds instead of time, because an idle client sends no probes.
 const MAX_LEADERLESS_ROUNDS = 15;
-const PINNED_VOTE_WEIGHT = 1_000_000;
+const PINNED_VOTE_WEIGHT = 1_000_000; // more than all other endpoints together
 
 /**
  * @typedef {object} EndpointVote
@@ -18,9 +18,9 @@ const PINNED_VOTE_WEIGHT = 1_000_000;
  * @property {string} [cluster] the cluster id that the endpoint last reported
  * @property {boolean} [hasLeader]
  * @property {boolean} [hasNoClusterId] the endpoint is ready but reports no cluster id, as a proxy may
- * @property {number} missedProbes the number of consecutive unanswered probes
- * @property {boolean} [servedChosenCluster] the chosen cluster has answered here, so another that answers here later has taken
- *   its place
+ * @property {number} missedProbes in a row
+ * @property {boolean} [servedChosenCluster] the chosen cluster has answered here, so another that answers here later
+ *   has taken its place
  */
 
 class ClusterChoice {
@@ -63,8 +63,8 @@ class ClusterChoice {
   }
 
   /**
-   * The client chooses its cluster by a vote among its endpoints. Call this when the client's only endpoint, `endpointId`, is
-   * about to be joined by a second. If no cluster is chosen yet, `endpointId` gets so many votes that new endpoints cannot
+   * The client chooses its cluster by a vote among its endpoints. Call this when the client's only endpoint is
+   * about to be joined by a second. If no cluster is chosen yet, its vote gets such a weight that new endpoints cannot
    * outvote it.
    * @param {number} endpointId
    */
@@ -72,7 +72,7 @@ class ClusterChoice {
     if (!this.cluster) this.#voteOf(endpointId).weight = PINNED_VOTE_WEIGHT;
   }
 
-  /** Returns the endpoint's cluster id if that id differs from the chosen cluster's. @param {number} endpointId */
+  /** Returns undefined unless the endpoint's cluster differs from the chosen one. @param {number} endpointId */
   otherClusterOf(endpointId) {
     const cluster = this.#votesById.get(endpointId)?.cluster;
     return this.cluster && cluster !== this.cluster ? cluster : undefined;
@@ -93,10 +93,14 @@ class ClusterChoice {
     return cluster === this.cluster && (!vote || Boolean(vote.servedChosenCluster && vote.cluster === cluster));
   }
 
-  /** Whether the endpoint has another cluster, which the client should ask if it is a successor. @param {number} endpointId */
+  /**
+   * Whether the endpoint has another cluster, which the client should ask if it is a successor.
+   * @param {number} endpointId
+   */
   needsSuccessorCheck(endpointId) {
     const otherCluster = this.otherClusterOf(endpointId);
-    return otherCluster !== undefined && !this.#isSuccessorByCluster.has(otherCluster) && !this.#mayReplaceChosen(otherCluster) && this.#mayLeaveChosen();
+    return otherCluster !== undefined && !this.#isSuccessorByCluster.has(otherCluster) &&
+      !this.#mayReplaceChosen(otherCluster) && this.#mayLeaveChosen();
   }
 
   /** Whether the endpoint has another cluster, which the client may follow. @param {number} endpointId */
@@ -138,7 +142,7 @@ class ClusterChoice {
     vote.wasProbed = true;
     vote.hasNoClusterId = !cluster && health === "ready";
     vote.hasLeader = Boolean(cluster && hasLeader);
-    // Only unanswered probes count as misses. An overloaded node may answer without a cluster id, but it is still up.
+    // Only unanswered probes count as missed. An overloaded node may answer without a cluster id, but it is still up.
     vote.missedProbes = health === "silent" ? vote.missedProbes + 1 : 0;
     if (cluster || (vote.hasNoClusterId && this.#prefersNearest)) this.#recordCluster(vote, cluster);
     if (this.isCommitted && vote.hasLeader && cluster === this.cluster) this.#leaderlessRounds = 0;
@@ -165,7 +169,8 @@ class ClusterChoice {
   /** With "nearest", the client stays with its cluster until that is gone or has long had no leader. */
   #mayLeaveChosen() {
     const votes = [...this.#votesById.values()];
-    const isStillReported = votes.some((vote) => vote.cluster === this.cluster && vote.missedProbes < GONE_AFTER_MISSED_PROBES);
+    const isStillReported = votes.some((vote) =>
+      vote.cluster === this.cluster && vote.missedProbes < GONE_AFTER_MISSED_PROBES);
     return !this.#prefersNearest || !isStillReported || this.#leaderlessRounds > MAX_LEADERLESS_ROUNDS;
   }
 
@@ -173,7 +178,9 @@ class ClusterChoice {
   #switchToCluster(cluster) {
     [this.cluster, this.#leaderlessRounds] = [cluster, 0];
     this.#isSuccessorByCluster.clear();
-    for (const vote of this.#votesById.values()) vote.servedChosenCluster = cluster !== undefined && vote.cluster === cluster;
+    for (const vote of this.#votesById.values()) {
+      vote.servedChosenCluster = cluster !== undefined && vote.cluster === cluster;
+    }
   }
 
   #updateChoice() {
@@ -194,12 +201,15 @@ class ClusterChoice {
     /** @param {string | undefined} cluster */
     const weightFor = (cluster) => weightWhere((vote) => vote.hasLeader && vote.cluster === cluster);
     // Sort by position in the endpoint list, so that all clients with the same list break a tie in the same way.
-    const withLeader = sortedBy(votes.filter((vote) => vote.hasLeader && (!hasChosen || this.#mayReplaceChosen(vote.cluster))),
+    const withLeader = sortedBy(
+      votes.filter((vote) => vote.hasLeader && (!hasChosen || this.#mayReplaceChosen(vote.cluster))),
       ({ rank, cluster = "" }) => [rank, cluster]);
-    const [winner, runnerUp] = sortedBy(new Set(withLeader.map((vote) => vote.cluster)), (cluster) => [-weightFor(cluster)]);
+    const [winner, runnerUp] = sortedBy(new Set(withLeader.map((vote) => vote.cluster)),
+      (cluster) => [-weightFor(cluster)]);
     if (winner && winner !== this.cluster) this.#switchToCluster(winner);
     const unprobedWeight = weightWhere((vote) => !vote.wasProbed);
-    this.isCommitted ||= !unprobedWeight || weightFor(winner) + weightWhere((vote) => vote.hasNoClusterId) > weightFor(runnerUp) + unprobedWeight;
+    this.isCommitted ||= !unprobedWeight ||
+      weightFor(winner) + weightWhere((vote) => vote.hasNoClusterId) > weightFor(runnerUp) + unprobedWeight;
   }
 }
 

@@ -8,8 +8,8 @@ const { ResponseParser } = require("./response_parser.js");
  * @typedef {object} TransportFailure
  * @property {Error} error
  * @property {boolean} wasSent the request may have arrived
- * @property {boolean} shouldReconnect a new connection may succeed: this one was reused, and the peer may have closed it while
- *   idle. `Endpoint` also sets this after the CA file has changed.
+ * @property {boolean} shouldReconnect a new connection may succeed: this one was reused, and the peer may have closed
+ *   it while idle. `Endpoint` also sets this after the CA file has changed.
  * @property {boolean} timedOut
  * @property {boolean} isUntrusted the certificate was refused
  *
@@ -34,7 +34,7 @@ class Connection {
   isClosed = false;
   /** The connected IP address, if it came from a DNS lookup. @type {string | undefined} */
   address;
-  /** The count of address switches (`Fallbacks.switchCount`) when the connection was opened or last worked. */
+  /** The value of `FamilyFallbacks.switchCount` when the connection was opened or last worked. */
   switchCount = 0;
   #socket;
   #onIdle;
@@ -132,7 +132,8 @@ class Connection {
   #fail(error, details) {
     const wasSent = this.#isConnected;
     // Detect a failed certificate check. Deno lacks `authorizationError`, so also test the error code.
-    const certificateError = Reflect.get(this.#socket, "authorizationError") || /CERT|_VERIFY_/.test(Reflect.get(error, "code"));
+    const certificateError = Reflect.get(this.#socket, "authorizationError") ||
+      /CERT|_VERIFY_/.test(Reflect.get(error, "code"));
     const isUntrusted = !wasSent && Boolean(certificateError);
     this.#finish({ error, wasSent, shouldReconnect: this.idleSince > 0, timedOut: false, isUntrusted, ...details });
     this.close();

@@ -10,7 +10,7 @@ const { toSecretList, signToken, verifyToken } = require("./signing.js");
 // The cookie value for a user who has written but has no session token. Deleting the cookie could make that
 // user look like a new visitor.
 const NO_TOKEN = "none";
-const NO_TOKEN_MAX_AGE_MS = 3_600_000; // a NO_TOKEN cookie's lifetime without `assumeNew`, when only mirrors need it
+const NO_TOKEN_MAX_AGE_MS = 3_600_000; // applies without `assumeNew`, when only mirrors need the cookie
 // The lifetime of the "_pending" cookie, which says that an earlier request may still write. That cookie needs no
 // signature, because it only makes reads linearizable.
 const PENDING_MAX_AGE_MS = 30_000;
@@ -20,8 +20,11 @@ const PENDING_MAX_AGE_MS = 30_000;
 const MARKER_MAX_AGE_MS = 300_000;
 const UNKNOWN_INDEX = 10n ** 16n; // above every log index
 // Markers of overlapping requests pile up, and a browser with too many cookies drops the login's. So after this many
-// writes whose requests had the same cookies, "_pending" stands in. Requests without cookies may be of many users.
-const [MAX_BURST_WRITES, MAX_COOKIELESS_BURST_WRITES, BURST_WINDOW_MS, MAX_TRACKED_BURSTS] = [16, 64, 10_000, 1024];
+// writes within BURST_WINDOW_MS whose requests had the same cookies, "_pending" stands in.
+const MAX_BURST_WRITES = 16;
+const MAX_COOKIELESS_BURST_WRITES = 64; // higher, because requests without cookies may be of many users
+const BURST_WINDOW_MS = 10_000;
+const MAX_TRACKED_BURSTS = 1024;
 const MAX_REMOVED_MARKERS = 16; // keeps a response's headers within a proxy's buffer
 // Removes a cookie even if Max-Age=0 gets lost, as in Next.js when a route handler sets a cookie of its own.
 const EXPIRED_ATTRIBUTE = "Expires=Thu, 01 Jan 1970 00:00:00 GMT; ";
@@ -93,7 +96,8 @@ class SessionCookie {
     const session = new Session(isNew ? "new" : this.#findValidToken(values), { onLost: reportLoss });
     // These cookies mean that the session token may not cover the user's last write, so make the next read
     // linearizable. The "_pending" cookie leaves the token in place, so that a node can still detect lost writes.
-    const hasNewerMarker = this.#findMarkerIndexes(header ?? "").some((marker) => Number(marker) > highestIndexOf(session));
+    const hasNewerMarker = this.#findMarkerIndexes(header ?? "")
+      .some((marker) => Number(marker) > highestIndexOf(session));
     if (values.includes(NO_TOKEN) || header?.includes(`${this.name}_pending=1`) || hasNewerMarker) ++session._doubts;
     return session;
   }
@@ -118,7 +122,8 @@ class SessionCookie {
       const index = String(hasToken ? highestIndexOf(session) : UNKNOWN_INDEX + BigInt(randomInt(2 ** 47)));
       if (this.#exceedsBurstLimit(header)) mayWriteLater = true;
       else if (index !== "0") cookies.push([`${this.name}_w${index}`, "1", MARKER_MAX_AGE_MS]);
-      const obsoleteMarkers = this.#findMarkerIndexes(header).filter((marker) => marker !== index).slice(0, MAX_REMOVED_MARKERS);
+      const obsoleteMarkers = this.#findMarkerIndexes(header).filter((marker) => marker !== index)
+        .slice(0, MAX_REMOVED_MARKERS);
       for (const marker of obsoleteMarkers) cookies.push([`${this.name}_w${marker}`, "", 0]);
     }
     if (mayWriteLater) cookies.push([`${this.name}_pending`, "1", PENDING_MAX_AGE_MS]);
@@ -141,12 +146,12 @@ class SessionCookie {
     };
   }
 
-  /** Returns the markers' indexes. @param {string} header */
+  /** @param {string} header */
   #findMarkerIndexes(header) {
     return header.includes(`${this.name}_w`) ? [...header.matchAll(this.#markerPattern)].map(([, index]) => index) : [];
   }
 
-  /** @param {string} header */
+  /** Counts a write with this Cookie header, and returns whether there are too many. @param {string} header */
   #exceedsBurstLimit(header) {
     if (performance.now() >= this.#burstWindowEndsAt || this.#writeCountByHeader.size >= MAX_TRACKED_BURSTS) {
       [this.#writeCountByHeader, this.#burstWindowEndsAt] = [new Map(), performance.now() + BURST_WINDOW_MS];

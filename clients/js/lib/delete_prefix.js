@@ -58,7 +58,8 @@ async function deletePrefix(db, prefix, { session, signal, keyFilter = () => tru
     }
   } catch (error) {
     if (!deletedCount || !(error instanceof NoEffect)) throw error;
-    throw new MayHaveHappened(`${deletedCount} keys were deleted, but not all: ${stripAdvice(error.message)}`, error.problem);
+    throw new MayHaveHappened(`${deletedCount} keys were deleted, but not all: ${stripAdvice(error.message)}`,
+      error.problem);
   }
   return deletedCount;
 }

@@ -9,10 +9,11 @@ const { Dial } = require("./family_fallbacks.js");
 const { Resolver } = require("./resolver.js");
 const { Slots } = require("./slots.js");
 
-const MAX_IDLE_MS = 60_000; // how long an idle connection is reused; a node closes it after 120 s
-// How long net.connect tries one address before the next, for calls and for health probes. A call does not wait that
-// long: it starts a second try in parallel.
-const [CALL_DIAL_TIMEOUT_MS, PROBE_DIAL_TIMEOUT_MS] = [5000, 250];
+const MAX_IDLE_MS = 60_000; // a node closes an idle connection after 120 s
+// How long net.connect tries one address before the next. A call does not wait that long: it starts a second try in
+// parallel.
+const CALL_DIAL_TIMEOUT_MS = 5000;
+const PROBE_DIAL_TIMEOUT_MS = 250; // short, because a probe starts no second try
 // Except on Deno, all sockets read into this buffer, which avoids the overhead of a readable stream.
 const READ_BUFFER = Buffer.allocUnsafe(1 << 16);
 // Deno before 2.8 throws if a socket has the option `onread`, so on Deno responses arrive as "data" events.
@@ -38,7 +39,7 @@ class Endpoint {
   failureCounts = [0, 0];
   /** For reads and for writes. */
   hangDetectors = [new HangDetector(), new HangDetector()];
-  /** The count of address switches (`Fallbacks.switchCount`) when a call last checked the endpoint's cluster. */
+  /** The value of `FamilyFallbacks.switchCount` when a call last checked the endpoint's cluster. */
   checkedSwitchCount = 0;
 
   /**
@@ -83,7 +84,8 @@ class Endpoint {
    */
   cloneWithAddress(address) {
     const { name, resolver, isTlsImplied } = this;
-    return Object.assign(new Endpoint(name, this.#maxConnections, this.#trustStore, isTlsImplied), { resolver, address });
+    return Object.assign(new Endpoint(name, this.#maxConnections, this.#trustStore, isTlsImplied),
+      { resolver, address });
   }
 
   closeIdleConnections() {
@@ -112,17 +114,20 @@ class Endpoint {
       if (/[^ -~]/.test(headers[name])) throw new TypeError(`the header ${name} has an invalid character`);
       requestText += `${name}: ${headers[name]}\r\n`;
     }
-    if (body !== undefined) requestText += `Content-Type: application/json\r\nContent-Length: ${Buffer.byteLength(body)}\r\n`;
+    if (body !== undefined) {
+      requestText += `Content-Type: application/json\r\nContent-Length: ${Buffer.byteLength(body)}\r\n`;
+    }
     requestText += `\r\n${body ?? ""}`;
     const pooled = this.#takeIdleConnection();
     if (pooled && handle.dial) handle.dial.address = () => pooled.address;
     if (pooled) return pooled.exchange(requestText, request, timeoutMs, handle);
     const tls = this.#trustStore?.options;
-    // If the node's certificate fails verification, reload the CA file. If the file has changed, set `shouldReconnect`, which
-    // makes the caller retry on a new connection.
+    // If the node's certificate fails verification, reload the CA file. If the file has changed, set `shouldReconnect`,
+    // which makes the caller retry on a new connection.
     const connection = this.#connect(!request.isProbe, timeoutMs, handle.dial ?? new Dial(), tls);
     return connection.exchange(requestText, request, timeoutMs, handle).then((result) =>
-      ("error" in result && result.isUntrusted && this.#trustStore?.reloadCa(tls) ? { ...result, shouldReconnect: true } : result));
+      ("error" in result && result.isUntrusted && this.#trustStore?.reloadCa(tls)
+        ? { ...result, shouldReconnect: true } : result));
   }
 
   #takeIdleConnection() {
@@ -137,7 +142,9 @@ class Endpoint {
   #returnToPool = (connection, status) => {
     // Mark a working connection as reusable, even if the client has meanwhile switched between IPv4 and IPv6.
     if (status < 500) connection.switchCount = this.resolver.fallbacks.switchCount;
-    if (this.#idleConnections.push(connection) > this.#maxConnections || this.#isRetired) this.#idleConnections.shift()?.close();
+    if (this.#idleConnections.push(connection) > this.#maxConnections || this.#isRetired) {
+      this.#idleConnections.shift()?.close();
+    }
   };
 
   /** @param {boolean} isUrgent @param {number} timeoutMs @param {Dial} dial @param {object} [tls] */

@@ -19,8 +19,8 @@ const { Router } = require("./router.js");
 const PROBE_REQUEST = { method: "GET", target: "/readyz", inBackground: true, isProbe: true };
 const OTHER_CLUSTER_MESSAGE = "it is not of this client's cluster";
 const MAX_FIRST_PROBES_WAIT_MS = 1000;
-const MAX_LOOKUP_WAIT_MS = 250;
-const QUEUED_LOOKUPS_WAIT_MS = 60;
+const MAX_LOOKUP_WAIT_MS = 250; // then a call uses the cached addresses
+const QUEUED_LOOKUPS_WAIT_MS = 60; // delays the first choice of an endpoint while hosts are still being looked up
 
 /** @param {Response} response @param {boolean} prefersNearest @param {number} rttMs @returns {ProbeResult} */
 function toProbeResult({ status, headers }, prefersNearest, rttMs) {
@@ -44,14 +44,14 @@ function tokenVerdictOf(result) {
 class EndpointManager {
   /** One endpoint for each address, keyed by the id that the router assigned. @type {Map<number, Endpoint>} */
   endpoints;
-  /** When the next probe or DNS lookup is due. A call made after this time must run `awaitEndpointChoice` or `look`. */
+  /** When the next probe or DNS lookup is due. A later call must run `awaitEndpointChoice` or `pollProbes`. */
   nextPollAt = -Infinity;
   #configuredHosts;
   #prefersNearest;
   #onRoute;
   /** @type {Map<number, Endpoint>} */
   #probeEndpoints = new Map();
-  /** The probes in flight. @type {Map<number, import("./connection.js").RequestHandle>} */
+  /** @type {Map<number, import("./connection.js").RequestHandle>} */
   #pendingProbes = new Map();
   /**
    * For each endpoint that belongs to another cluster, the cluster id that the client last warned about, so that the
@@ -67,7 +67,7 @@ class EndpointManager {
   #awaitLookupUntil = -Infinity;
 
   /**
-   * @param {Endpoint[]} hosts the configured hosts, used only as templates for the endpoints
+   * @param {Endpoint[]} hosts used only as templates for the endpoints
    * @param {boolean} prefersNearest
    * @param {(route: Route) => unknown} [onRoute]
    */
@@ -76,7 +76,8 @@ class EndpointManager {
     this.#prefersNearest = prefersNearest;
     this.#onRoute = onRoute;
     this.router = new Router(hosts.length, prefersNearest, Math.random);
-    this.endpoints = new Map(hosts.map((host, endpointId) => [endpointId, host.cloneWithAddress(host.resolver.addresses[0])]));
+    this.endpoints =
+      new Map(hosts.map((host, endpointId) => [endpointId, host.cloneWithAddress(host.resolver.addresses[0])]));
     hosts.forEach((host, rank) => (host.resolver.onLookupEnd = () => this.#syncWithDns(rank, host)));
   }
 
@@ -107,7 +108,9 @@ class EndpointManager {
   close() {
     for (const probe of this.#pendingProbes.values()) probe.cancel?.();
     this.#pendingProbes.clear();
-    for (const endpoint of [...this.endpoints.values(), ...this.#probeEndpoints.values()]) endpoint.closeIdleConnections();
+    for (const endpoint of [...this.endpoints.values(), ...this.#probeEndpoints.values()]) {
+      endpoint.closeIdleConnections();
+    }
   }
 
   /** Starts the lookups and probes that are due. */
@@ -121,14 +124,15 @@ class EndpointManager {
   }
 
   /**
-   * Whether to delay the next try briefly until a DNS lookup finishes. The endpoint `silentEndpoint` has not answered, and its
+   * Whether to delay the next try briefly until a DNS lookup finishes. `silentEndpoint` has not answered, and its
    * host name may have a new address. Starts the lookup if one is due.
    * @param {Endpoint} silentEndpoint @param {number} waitedMs
    */
   shouldAwaitLookup({ resolver }, waitedMs) {
     resolver.scheduleEarlyLookup();
     if (performance.now() >= resolver.nextLookupAt) resolver.lookUp(true);
-    return resolver.isLookingUp && performance.now() < resolver.lastLookupAt + Math.min(waitedMs / 4, MAX_LOOKUP_WAIT_MS);
+    return resolver.isLookingUp &&
+      performance.now() < resolver.lastLookupAt + Math.min(waitedMs / 4, MAX_LOOKUP_WAIT_MS);
   }
 
   /**
@@ -152,7 +156,7 @@ class EndpointManager {
     resolver.fallbacks.onRequestFailed(address, startedAt, performance.now());
   }
 
-  /** Schedules an early DNS lookup of the endpoint's name. @param {Endpoint} endpoint */
+  /** @param {Endpoint} endpoint */
   scheduleEarlyLookup({ resolver }) {
     resolver.scheduleEarlyLookup();
     this.nextPollAt = Math.min(this.nextPollAt, resolver.nextLookupAt);
@@ -175,7 +179,8 @@ class EndpointManager {
    */
   async awaitEndpointChoice(waitOptions, isWrite, hedgeDelayMs, deadline) {
     const [{ router }, { resolver }, now] = [this, this.endpointById(this.router.currentEndpoint), performance.now()];
-    const isFirstLookup = !router.hasInitialEndpoint && this.#configuredHosts.length === 1 && !resolver.addresses.length;
+    const isFirstLookup = !router.hasInitialEndpoint && this.#configuredHosts.length === 1 &&
+      !resolver.addresses.length;
     if (isFirstLookup || resolver.isOutdated(now)) {
       resolver.lookUp(true);
       this.#awaitLookupUntil = now + MAX_LOOKUP_WAIT_MS;
@@ -190,7 +195,8 @@ class EndpointManager {
       this.#chooseInitialEndpoint();
     }
     if (isWrite && !router.isClusterCommitted) {
-      await this.#waitUntil(() => router.isClusterCommitted || !this.#pendingProbes.size, probesDeadline - performance.now(), waitOptions);
+      await this.#waitUntil(() => router.isClusterCommitted || !this.#pendingProbes.size,
+        probesDeadline - performance.now(), waitOptions);
       router.commitToCluster();
       this.#wakeWaitersAndWarn();
     }
@@ -209,14 +215,18 @@ class EndpointManager {
     if (router.needsSuccessorCheck(endpointId)) {
       // Only a cluster that was restored or forced from the client's cluster knows that cluster's tokens.
       const [chosenCluster, otherCluster] = [router.cluster, router.otherClusterOf(endpointId)];
-      const verdict = tokenVerdictOf(await get("/v1/key?key=", { ...accessHeaders, "Tidemark-Session": `${chosenCluster}:1:1:00000000` }));
+      const verdict = tokenVerdictOf(await get("/v1/key?key=",
+        { ...accessHeaders, "Tidemark-Session": `${chosenCluster}:1:1:00000000` }));
       if (verdict && chosenCluster === router.cluster && otherCluster === router.otherClusterOf(endpointId)) {
         this.updateRouter((now) => router.onSuccessorChecked(endpointId, verdict !== "token_other_cluster", now));
       }
     }
     this.#wakeWaitersAndWarn();
     if (this.endpoints.has(endpointId) && !router.otherClusterOf(endpointId)) return undefined;
-    return { error: new Error(OTHER_CLUSTER_MESSAGE), wasSent: false, shouldReconnect: false, timedOut: false, isUntrusted: false };
+    return {
+      error: new Error(OTHER_CLUSTER_MESSAGE), wasSent: false, shouldReconnect: false, timedOut: false,
+      isUntrusted: false,
+    };
   }
 
   /**
@@ -233,10 +243,12 @@ class EndpointManager {
 
   /**
    * Reports to the router how long a read with a session token took, and whether the node forwarded the read.
-   * @param {number} endpointId @param {number} startedAt @param {Record<string, any>} headers the headers of the response
+   * @param {number} endpointId @param {number} startedAt
+   * @param {Record<string, any>} headers the headers of the response
    */
   sampleRead(endpointId, startedAt, { "tidemark-waited-ms": waitedMs, "tidemark-forwarded": forwarded }) {
-    this.updateRouter((now) => this.router.onReadSampled(endpointId, now - startedAt, Number(waitedMs) || 0, Boolean(forwarded), now));
+    this.updateRouter((now) =>
+      this.router.onReadSampled(endpointId, now - startedAt, Number(waitedMs) || 0, Boolean(forwarded), now));
   }
 
   /**
@@ -247,14 +259,16 @@ class EndpointManager {
     const { addresses, nextLookupAt } = host.resolver;
     const hostEndpoints = [...this.endpoints].filter(([, endpoint]) => endpoint.resolver === host.resolver);
     for (const [, endpoint] of hostEndpoints) endpoint.address ??= addresses[0];
-    const [known, found] = [hostEndpoints.map(([, endpoint]) => endpoint.address?.address), addresses.map(({ address }) => address)];
+    const [known, found] =
+      [hostEndpoints.map(([, endpoint]) => endpoint.address?.address), addresses.map(({ address }) => address)];
     const gone = hostEndpoints.filter(([, endpoint]) => endpoint.address && !found.includes(endpoint.address.address));
     const added = addresses.filter(({ address }) => !known.includes(address));
     this.updateRouter((now) => {
       for (const address of added) this.endpoints.set(this.router.addEndpoint(rank), host.cloneWithAddress(address));
       // If the endpoint in use is among the removed endpoints, remove it last. Otherwise the client could switch to an
       // endpoint that is about to be removed too.
-      for (const [endpointId] of gone.sort(([a], [b]) => Number(a === this.router.currentEndpoint) - Number(b === this.router.currentEndpoint))) {
+      for (const [endpointId] of gone.sort(([a], [b]) =>
+          Number(a === this.router.currentEndpoint) - Number(b === this.router.currentEndpoint))) {
         this.router.removeEndpoint(endpointId, now);
         for (const table of [this.endpoints, this.#probeEndpoints]) table.get(endpointId)?.retire();
         for (const table of [this.endpoints, this.#probeEndpoints, this.#warnedClusters]) table.delete(endpointId);
@@ -267,7 +281,9 @@ class EndpointManager {
 
   /** Closes idle connections to all endpoints but the current one, so that connections do not accumulate. */
   #closeSpareConnections() {
-    for (const [endpointId, endpoint] of this.endpoints) if (endpointId !== this.router.currentEndpoint) endpoint.closeIdleConnections();
+    for (const [endpointId, endpoint] of this.endpoints) {
+      if (endpointId !== this.router.currentEndpoint) endpoint.closeIdleConnections();
+    }
   }
 
   /** @param {() => boolean} isOver @param {number} timeoutMs @param {WaitOptions} waitOptions */
@@ -330,7 +346,9 @@ class EndpointManager {
     if (!("error" in result)) {
       const probeResult = toProbeResult(result, this.#prefersNearest, performance.now() - sentAt);
       this.#onProbeResult(endpointId, { ...probeResult, isClosed: !endpoint.hasIdleConnection });
-      if (probeResult.health === "unready" && !endpoint.hasIdleConnection) this.recordAddressFailure(this.endpointById(endpointId), startedAt);
+      if (probeResult.health === "unready" && !endpoint.hasIdleConnection) {
+        this.recordAddressFailure(this.endpointById(endpointId), startedAt);
+      }
     } else if (result.shouldReconnect && !result.timedOut && !isRetry) {
       this.#sendProbe(endpointId, true);
     } else {
@@ -349,7 +367,8 @@ class EndpointManager {
       // One endpoint has now answered that it is ready. Wait briefly for the other probes before choosing an
       // endpoint. Wait longer if a DNS lookup is pending: lookups run one at a time, so hosts later in the list are
       // probed later. Without the longer wait, too many clients would choose the first host.
-      const extraWaitMs = this.#configuredHosts.some(({ resolver }) => resolver.isLookingUp) ? QUEUED_LOOKUPS_WAIT_MS : 0;
+      const extraWaitMs = this.#configuredHosts.some(({ resolver }) => resolver.isLookingUp)
+        ? QUEUED_LOOKUPS_WAIT_MS : 0;
       setTimeout(() => setImmediate(() => this.#chooseInitialEndpoint()), RTT_TOLERANCE_MS + extraWaitMs).unref();
     }
     this.#wakeWaitersAndWarn();

@@ -2,14 +2,14 @@
 // What a client knows about one endpoint. Each address of a configured host is a separate endpoint.
 
 const RTT_TOLERANCE_MS = 15; // endpoints whose round trips differ by at most this much count as equally near
-const STALE_PENALTY_MS = 60_000; // a latency penalty so large that any endpoint with fresh data is preferred
-const [MAX_BACKOFF_MS, BACKOFF_RESET_AFTER_MS] = [32_000, 60_000];
+const STALE_PENALTY_MS = 60_000; // so large that any endpoint with fresh data is preferred
+const MAX_BACKOFF_MS = 32_000;
+const BACKOFF_RESET_AFTER_MS = 60_000; // a backoff that ended this long ago starts again at its shortest delay
 
 /**
- * The result of a probe.
  * @typedef {object} ProbeResult
  * @property {"ready" | "stale" | "unready" | "silent"} health "stale" means that the node can serve only stale reads
- * @property {number} rttMs the round trip, or Infinity if there was no answer
+ * @property {number} rttMs Infinity if there was no answer
  * @property {string} [cluster]
  * @property {boolean} [hasLeader]
  * @property {boolean} [isReplica]
@@ -28,14 +28,15 @@ class Backoff {
 
   /** @param {number} now */
   start(now) {
-    this.#delayMs = now < this.endsAt + BACKOFF_RESET_AFTER_MS ? Math.min(2 * this.#delayMs, MAX_BACKOFF_MS) : this.#minDelayMs;
+    this.#delayMs = now < this.endsAt + BACKOFF_RESET_AFTER_MS ? Math.min(2 * this.#delayMs, MAX_BACKOFF_MS)
+      : this.#minDelayMs;
     this.endsAt = now + this.#delayMs;
   }
 }
 
 class EndpointStats {
   wasProbed = false;
-  /** The shortest round trip of any probe so far. */
+  /** Of all probes so far. */
   minRttMs = Infinity;
   /** Whether the last probe was answered with "unready", and no try has been reported as failed since. */
   isLagging = false;
@@ -43,7 +44,6 @@ class EndpointStats {
   isReplica = false;
   answeredAt = -Infinity;
   servedAt = -Infinity;
-  /** When a call last asked which cluster the endpoint belongs to. */
   clusterCheckedAt = -Infinity;
   /** When a probe or a try last went unanswered. An answered probe resets this to -Infinity. */
   unansweredAt = -Infinity;
@@ -51,8 +51,8 @@ class EndpointStats {
   failureBackoff = new Backoff(2000);
   /**
    * A latency penalty for an endpoint that answers probes quickly but serves reads late or with stale data. The router
-   * adds the penalty to the endpoint's round trips. The first probe after `penaltyBackoff.endsAt` clears the penalty, and
-   * so does a sampled read that is served promptly.
+   * adds the penalty to the endpoint's round trips. The first probe after `penaltyBackoff.endsAt` clears the penalty,
+   * and so does a sampled read that is served promptly.
    */
   readPenaltyMs = 0;
   penaltyBackoff = new Backoff(16_000);
@@ -62,7 +62,7 @@ class EndpointStats {
 
   /**
    * @param {number} id @param {number} rank the position of the endpoint's host in the configured list
-   * @param {number} tieBreaker a fixed random tie-breaker, so that different clients probe different endpoints
+   * @param {number} tieBreaker fixed and random, so that different clients probe different endpoints
    * @param {number} initialRttMs
    */
   constructor(id, rank, tieBreaker, initialRttMs) {

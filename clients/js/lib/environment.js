@@ -36,9 +36,11 @@ function callerFromEnvironment(options) {
     if (!lineAddresses.split(",").some((address) => LOCAL_LINE_ADDRESS.test(address.trim()))) throw new Error(advice);
     process.emitWarning(`${advice}; using ${LOCAL_ENDPOINT}`, "TidemarkWarning");
   }
-  const token = (options.accessToken ?? options.tokenFile) === undefined && readFileFromEnv("TIDEMARK_TOKEN_FILE", readTokenFile);
+  const token = (options.accessToken ?? options.tokenFile) === undefined &&
+    readFileFromEnv("TIDEMARK_TOKEN_FILE", readTokenFile);
   const accessOptions = token ? { accessToken: token, tokenFile: process.env.TIDEMARK_TOKEN_FILE } : {};
-  const ca = (options.ca ?? options.caFile ?? /** @type {any} */ (options.tls)?.ca) ? undefined : readFileFromEnv("TIDEMARK_CA");
+  const ca = (options.ca ?? options.caFile ?? /** @type {any} */ (options.tls)?.ca) ? undefined
+    : readFileFromEnv("TIDEMARK_CA");
   const caOptions = ca ? { ca, caFile: process.env.TIDEMARK_CA } : {};
   const route = options.route ?? /** @type {any} */ (process.env.TIDEMARK_ROUTE || undefined);
   try {

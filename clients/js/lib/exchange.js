@@ -12,7 +12,7 @@ const { currentSession } = require("./session.js");
  */
 
 const LONG_STREAM_MS = 1000; // if a body streams for longer, the user may have sent another request
-const MAX_WRITE_WAIT_MS = 10_000; // limits a response's wait for writes: deletePrefix or update can take very long
+const MAX_WRITE_WAIT_MS = 10_000; // deletePrefix or update can take too long to hold a response for
 const LATE_WRITE_MS = PENDING_MAX_AGE_MS - 5000; // leaves 5 s for the write to reach the replicas
 const EVENT_STREAM_TYPE = /^\s*text\/event-stream/i;
 const PAGE_TYPE = /^\s*(text\/html|application\/xhtml\+xml|text\/x-component)/i; // x-component: React Server Components
@@ -121,7 +121,8 @@ class Exchange {
     const writes = this.writesInFlight();
     if (!writes.length) return;
     let timer;
-    await Promise.race([Promise.all(writes), new Promise((resolve) => (timer = setTimeout(resolve, MAX_WRITE_WAIT_MS)))]);
+    await Promise.race([Promise.all(writes),
+      new Promise((resolve) => (timer = setTimeout(resolve, MAX_WRITE_WAIT_MS)))]);
     clearTimeout(timer);
     await nextTurn(); // lets a follow-up write start, so that it counts as in flight
   }

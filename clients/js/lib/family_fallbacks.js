@@ -47,13 +47,14 @@ class FamilyFallbacks {
   }
 
   /**
-   * Whether the endpoint `primary` may reuse a connection to `address`. It may not if the endpoints have switched addresses
-   * since `switchCount`.
+   * Whether the endpoint `primary` may reuse a connection to `address`. It may not if the endpoints have switched
+   * addresses since `switchCount`.
    * @param {Address | undefined} primary @param {{address?: string, switchCount: number}} connection
    */
   mayReuse(primary, { address, switchCount }) {
     if (!this.#choicesByEndpoint.size) return true;
-    return switchCount === this.switchCount && (!primary || !address || this.addressesToTry(primary).some((choice) => choice.address === address));
+    return switchCount === this.switchCount &&
+      (!primary || !address || this.addressesToTry(primary).some((choice) => choice.address === address));
   }
 
   /** @param {number} switchCount */
@@ -76,7 +77,8 @@ class FamilyFallbacks {
     if (!primary || !this.#choicesByEndpoint.has(primary.address) || startedAt < this.#switchedAt) return;
     this.#failedEndpoints.add(primary.address);
     if (![...this.#choicesByEndpoint.keys()].every((address) => this.#failedEndpoints.has(address))) return;
-    [this.switchCount, this.#switchedAt, this.#failedEndpoints, this.#isFamilyReachable] = [this.switchCount + 1, now, new Set(), false];
+    [this.switchCount, this.#switchedAt, this.#failedEndpoints, this.#isFamilyReachable] =
+      [this.switchCount + 1, now, new Set(), false];
   }
 }
 

@@ -9,11 +9,13 @@
 const unchangedCookies = new WeakMap();
 
 /** Whether the application is known not to have changed the cookie. @param {SessionData} webSession */
-const isCookieUnchanged = (webSession) => unchangedCookies.has(webSession) && unchangedCookies.get(webSession) === JSON.stringify(webSession.cookie);
+const isCookieUnchanged = (webSession) =>
+  unchangedCookies.has(webSession) && unchangedCookies.get(webSession) === JSON.stringify(webSession.cookie);
 
 /** @param {SessionData} webSession */
 function watchTouch(webSession) {
-  const [originalTouch, rememberCookie] = [webSession.touch, () => unchangedCookies.set(webSession, JSON.stringify(webSession.cookie))];
+  const [originalTouch, rememberCookie] =
+    [webSession.touch, () => unchangedCookies.set(webSession, JSON.stringify(webSession.cookie))];
   function touch() {
     const wasUnchanged = isCookieUnchanged(webSession);
     originalTouch.call(webSession);

@@ -38,7 +38,8 @@ function sessionStore(db, options) {
   const endedBases = new WeakSet();
 
   /** @param {string} sid @param {SessionData} data @param {Session} session */
-  const rememberBase = (sid, data, session) => basesBySession.set(session, (basesBySession.get(session) ?? new Map()).set(sid, data));
+  const rememberBase = (sid, data, session) =>
+    basesBySession.set(session, (basesBySession.get(session) ?? new Map()).set(sid, data));
 
   /** Lets the request's next `set` create a session with this id. @param {string} sid @param {Session} session */
   const forgetBase = (sid, session) => basesBySession.get(session)?.delete(sid);
@@ -84,10 +85,12 @@ function sessionStore(db, options) {
 
   /** @param {string} sid @param {string} generation @param {SessionData} webSession @param {Session} session */
   async function replaceIfSameGeneration(sid, generation, webSession, session) {
-    const [data, loaded, isSameCookie] = [cloneAsJson(webSession), basesBySession.get(session)?.get(sid), isCookieUnchanged(webSession)];
+    const [data, loaded, isSameCookie] =
+      [cloneAsJson(webSession), basesBySession.get(session)?.get(sid), isCookieUnchanged(webSession)];
     const base = loaded && generationOf(sid, loaded) === generationOf(sid, data) ? loaded : undefined;
     const changes = Object.keys({ ...base, ...data })
-      .filter((name) => name !== "cookie" && !areEqualAsJson(base?.[name], data[name])).map((name) => [name, data[name]]);
+      .filter((name) => name !== "cookie" && !areEqualAsJson(base?.[name], data[name]))
+      .map((name) => [name, data[name]]);
     // Detect a save that only renews the expiry date. By default, @fastify/session saves at each page view.
     const isRenewal = base && !changes.length &&
       areCookiesAlike({ ...data.cookie, originalExpires: base.cookie?.originalExpires }, base.cookie);
@@ -99,10 +102,12 @@ function sessionStore(db, options) {
       }
       // If another request has extended the cookie further, keep its date. `originalExpires` is the date as loaded.
       const storedCookie = stored.data.cookie;
-      const isOlder = storedCookie?.expires > data.cookie?.expires && storedCookie.expires !== data.cookie.originalExpires;
+      const isOlder = storedCookie?.expires > data.cookie?.expires &&
+        storedCookie.expires !== data.cookie.originalExpires;
       const cookie = isSameCookie && isOlder ? storedCookie : data.cookie;
       if (isRenewal && needsNoRenewal(stored, cookie)) return;
-      const merged = base ? cloneAsJson({ ...stored.data, ...Object.fromEntries(changes), cookie }) : { ...data, cookie };
+      const merged = base ? cloneAsJson({ ...stored.data, ...Object.fromEntries(changes), cookie })
+        : { ...data, cookie };
       // A renewal uses a separate Tidemark session, so that a page view does not set the token cookie.
       const write = isRenewal ? extend(sid, stored, cookie, new Session()) : update(sid, stored, merged, session);
       saved = await write.catch(ignoreConditionFailed);

@@ -41,12 +41,14 @@ class HeldResponse {
     const { on } = res;
     res.on = (/** @type {string} */ event, /** @type {Function} */ listener) => {
       const result = on.call(res, event, listener);
-      if (event === "drain" && !res.writableEnded && this.#isDiverted(listener)) this.#divertedDrainListeners?.push(listener);
+      if (event === "drain" && !res.writableEnded && this.#isDiverted(listener)) {
+        this.#divertedDrainListeners?.push(listener);
+      }
       return result;
     };
   }
 
-  /** Stops collecting "drain" listeners, which only a held response needs. */
+  /** Also stops collecting them, because only a held response needs them. */
   forgetDrainListeners() {
     this.#divertedDrainListeners = undefined;
   }
@@ -71,7 +73,8 @@ class HeldResponse {
     this.#queuedCalls.push([name, args]);
     if (name === "end") this.#pretendEnded();
     if (name !== "write") return res;
-    this.queuedBytes += Buffer.byteLength(args[0], typeof args[1] === "string" ? /** @type {any} */ (args[1]) : undefined);
+    this.queuedBytes +=
+      Buffer.byteLength(args[0], typeof args[1] === "string" ? /** @type {any} */ (args[1]) : undefined);
     this.#owesDrain = this.queuedBytes >= (res.writableHighWaterMark || HIGH_WATER_BYTES);
     return !this.#owesDrain;
   }
@@ -139,7 +142,8 @@ class HeldResponse {
    */
   #pretendEnded() {
     const isLambdaAdapter = this.#res.socket && !(this.#res.socket instanceof Stream);
-    this.#overrideProperty(this.#res, "writableEnded", { get: () => !isLambdaAdapter || currentSession() === this.#session });
+    this.#overrideProperty(this.#res, "writableEnded",
+      { get: () => !isLambdaAdapter || currentSession() === this.#session });
   }
 
   /** @param {object} target @param {string} name @param {unknown} value */
@@ -151,7 +155,8 @@ class HeldResponse {
   #overrideProperty(target, name, property) {
     const original = Object.getOwnPropertyDescriptor(target, name);
     Object.defineProperty(target, name, { ...property, configurable: true });
-    this.#overrideUndos.push(() => (original ? Object.defineProperty(target, name, original) : Reflect.deleteProperty(target, name)));
+    this.#overrideUndos.push(() =>
+      (original ? Object.defineProperty(target, name, original) : Reflect.deleteProperty(target, name)));
   }
 }
 

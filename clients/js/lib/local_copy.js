@@ -18,7 +18,10 @@ function clone(value) {
 
 /** The result of one scan plus the later changes, all from the same log history. */
 class LocalCopy {
-  /** The copy has all writes from before this time, which is in the format of `now()`. @type {number[] | undefined} */
+  /**
+   * The copy has all writes from before this time, which is in the format of `readClocks`.
+   * @type {number[] | undefined}
+   */
   freshAt;
   #values;
   #isSorted = true;
@@ -80,14 +83,16 @@ class LocalCopy {
   }
 
   /**
-   * Records which session tokens the copy is recent enough for. A node has confirmed that the tokens `validatedTokens` are in
+   * Records which session tokens the copy is recent enough for. A node has confirmed that `validatedTokens` are in
    * the log history of its reply's `token`.
    * @param {{token?: Token, validatedTokens: Token[]}} reply
    */
   recordValidatedTokens({ token, validatedTokens }) {
     const includedIndex = (token && this.indexByLineage.get(token.line)) ?? 0;
     for (const validated of validatedTokens) {
-      if (validated.index <= includedIndex && !this.includes(validated)) this.indexByLineage.set(validated.line, validated.index);
+      if (validated.index <= includedIndex && !this.includes(validated)) {
+        this.indexByLineage.set(validated.line, validated.index);
+      }
     }
   }
 }

@@ -71,7 +71,7 @@ class Lock {
   #isSessionGiven;
   #callbacks;
   #txnRetryCount = 0;
-  /** When the last successful write was first sent. */
+  /** Of the first try of the last successful write. */
   #lastWriteSentAt = readClocks();
   #lostController = new AbortController();
   /** Aborted when the lock is lost or released. */
@@ -164,8 +164,11 @@ class Lock {
    * Reads the lock key's index from the cluster, since a renewal's reply may be late or lost. @param {number} deadline
    */
   async #readOwnModIndex(deadline) {
-    const entry = await readLockKey(this.name, (read) => this.#caller.call({ ...read, deadline }, this.#renewalSession));
-    if (entry?.value !== this.#holderId && !this.#releaseResult) this._markLost("its key has expired, or was deleted or changed");
+    const entry = await readLockKey(this.name,
+      (read) => this.#caller.call({ ...read, deadline }, this.#renewalSession));
+    if (entry?.value !== this.#holderId && !this.#releaseResult) {
+      this._markLost("its key has expired, or was deleted or changed");
+    }
     this.#requireHeld();
     return Number(entry?.modIndex);
   }
@@ -191,7 +194,9 @@ class Lock {
   }
 
   #checkDeadline() {
-    if (!this.#renewalController.signal.aborted && this.#remainingTrustMs() <= 0) this._markLost("it was not renewed in time");
+    if (!this.#renewalController.signal.aborted && this.#remainingTrustMs() <= 0) {
+      this._markLost("it was not renewed in time");
+    }
   }
 
   #scheduleTimers() {
@@ -222,15 +227,21 @@ class Lock {
   async #renew() {
     const { signal } = this.#renewalController;
     this.#checkDeadline();
-    if (this.#txnRetryCount && this.#ageMs() < this.#ttlMs * YIELD_TO_TXN_TTL_FRACTION) return this.#renewAfter(this.#ttlMs / 30);
+    if (this.#txnRetryCount && this.#ageMs() < this.#ttlMs * YIELD_TO_TXN_TTL_FRACTION) {
+      return this.#renewAfter(this.#ttlMs / 30);
+    }
     try {
       await this.#extendTtl({ signal, inBackground: true });
       if (!signal.aborted) this.#scheduleTimers();
     } catch (error) {
       if (signal.aborted) return;
-      if (error instanceof Unavailable || error instanceof MayHaveHappened) this.#renewAfter(this.#ttlMs / 30);
-      else if (error instanceof ConditionFailed) this._markLost("its key has expired, or was deleted or changed", error);
-      else this._markLost(`its renewal failed: ${/** @type {Error} */ (error).message}`, error);
+      if (error instanceof Unavailable || error instanceof MayHaveHappened) {
+        this.#renewAfter(this.#ttlMs / 30);
+      } else if (error instanceof ConditionFailed) {
+        this._markLost("its key has expired, or was deleted or changed", error);
+      } else {
+        this._markLost(`its renewal failed: ${/** @type {Error} */ (error).message}`, error);
+      }
     }
   }
 
@@ -279,7 +290,8 @@ class Lock {
    */
   async #writeIfStillHeld(write, options) {
     /** @param {Request} request */
-    const call = (request) => this.#caller.call({ ...request, ...options, urgentTimeoutMs: this.#ttlMs }, this.#renewalSession);
+    const call = (request) =>
+      this.#caller.call({ ...request, ...options, urgentTimeoutMs: this.#ttlMs }, this.#renewalSession);
     const read = () => readLockKey(this.name, call);
     for (let index = this.modIndex; ;) {
       try {

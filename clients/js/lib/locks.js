@@ -19,14 +19,15 @@ const WATCH_STALENESS_MS = 1000;
 const RETRY_DELAY_MS = 100;
 // After the wait times out, the cluster gets this much extra time to report whether the lock is held.
 const FINAL_READ_TIMEOUT_MS = 3000;
-const MAX_ACQUIRE_ATTEMPTS = 3; // the limit on attempts to acquire a lock that nobody else holds
+const MAX_ACQUIRE_ATTEMPTS = 3; // for a lock that nobody else holds
 const MAX_ABANDONED_KEYS = 1000;
 
 /** @param {unknown} error */
 const isOutage = (error) => error instanceof Unavailable || error instanceof MayHaveHappened;
 
 /** @param {AbortSignal} signal @returns {Promise<never>} */
-const rejectOnAbort = (signal) => new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
+const rejectOnAbort = (signal) =>
+  new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
 
 class Locks {
   #caller;
@@ -73,7 +74,8 @@ class Locks {
     this.#pendingAcquires.add(callController);
     /** @type {Acquisition} */
     const acquisition = { ...options, callSignal: callController.signal };
-    const work = timeoutMs ? this.#waitThenCheckOnce(acquisition, waitController.signal) : this.#tryAcquire(acquisition);
+    const work = timeoutMs ? this.#waitThenCheckOnce(acquisition, waitController.signal)
+      : this.#tryAcquire(acquisition);
     try {
       const lock = await Promise.race([work, rejectOnAbort(callController.signal)]);
       callController.signal.throwIfAborted();
@@ -101,7 +103,8 @@ class Locks {
     }
     // The wait has timed out. Read the lock once more, so that a timeout is reported only if the lock is held.
     const { name } = acquisition;
-    const finalRead = this.#finalReadsByName.get(name) ?? this.#checkFreeOrReclaim(name, FINAL_READ_TIMEOUT_MS).finally(() => this.#finalReadsByName.delete(name));
+    const finalRead = this.#finalReadsByName.get(name) ??
+      this.#checkFreeOrReclaim(name, FINAL_READ_TIMEOUT_MS).finally(() => this.#finalReadsByName.delete(name));
     this.#finalReadsByName.set(name, finalRead);
     return (await finalRead) ? this.#tryAcquire(acquisition) : undefined;
   }
@@ -116,7 +119,8 @@ class Locks {
     // If no node answers this first request, the call fails. Later outages only prolong the wait for the lock.
     const { since } = await this.#pollChanges(name, undefined, signal);
     const previous = this.#lastWaiterByName.get(name);
-    const work = previous?.then(() => this.#acquireWhenFree(acquisition, undefined, signal)) ?? this.#acquireWhenFree(acquisition, since, signal);
+    const work = previous?.then(() => this.#acquireWhenFree(acquisition, undefined, signal)) ??
+      this.#acquireWhenFree(acquisition, since, signal);
     const leaveQueue = () => this.#lastWaiterByName.get(name) === done && this.#lastWaiterByName.delete(name);
     /** @type {Promise<unknown>} */
     const done = work.then(leaveQueue, leaveQueue);
@@ -168,7 +172,10 @@ class Locks {
           throw error;
         }
         if (lock.fencingToken) continue; // the lock was acquired, but expired before the reply arrived
-        if (attempts === MAX_ACQUIRE_ATTEMPTS || !this.#hasAbandonedKey(name) || !(await this.#checkFreeOrReclaim(name))) return undefined;
+        if (attempts === MAX_ACQUIRE_ATTEMPTS || !this.#hasAbandonedKey(name) ||
+            !(await this.#checkFreeOrReclaim(name))) {
+          return undefined;
+        }
       }
     }
     throw new Unavailable(`the cluster answers too slowly for the ttlMs of the lock ${stringify(name)}`);
@@ -208,7 +215,8 @@ class Locks {
   async #deleteAbandonedKey({ name, mayHaveCreatedKey }) {
     if (!mayHaveCreatedKey) return;
     await this.#caller.forgetWrites(); // the write that creates the key may still be on its way
-    await this.#checkFreeOrReclaim(name, FINAL_READ_TIMEOUT_MS); // a short timeout, because the request keeps the process alive
+    // A short timeout, because the request keeps the process alive.
+    await this.#checkFreeOrReclaim(name, FINAL_READ_TIMEOUT_MS);
   }
 
   /**

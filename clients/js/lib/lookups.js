@@ -5,12 +5,12 @@
 
 const dns = require("node:dns");
 
-const SLOW_QUEUE_MS = 50;
+const SLOW_QUEUE_MS = 50; // after this time in the queue, a lookup tries `startIfAnswered`
 
 /** @typedef {{result: Promise<dns.LookupAddress[]>, start: () => void}} Lookup */
 
 let runningCount = 0;
-/** The start functions of the queued lookups. @type {Set<() => void>} */
+/** @type {Set<() => void>} */
 const queuedStarts = new Set();
 
 /**
@@ -42,7 +42,8 @@ function queueLookup(host, family) {
       ++runningCount;
       const hints = family || process.platform === "win32" ? 0 : dns.ADDRCONFIG; // as in net.connect
       new Promise((resolveLookup, rejectLookup) => {
-        dns.lookup(host, { all: true, family, hints }, (error, addresses) => (error ? rejectLookup(error) : resolveLookup(addresses)));
+        dns.lookup(host, { all: true, family, hints },
+          (error, addresses) => (error ? rejectLookup(error) : resolveLookup(addresses)));
       }).finally(() => --runningCount || queuedStarts.values().next().value?.()).then(resolve, reject);
     };
   });

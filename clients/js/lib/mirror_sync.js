@@ -19,7 +19,7 @@ const { Session, resolveSession, currentSession, parseToken } = require("./sessi
 
 // How long a read waits for the in-memory copy to reach the read's session token. After that, it asks a node.
 const MAX_CATCH_UP_MS = 25;
-const LATE_POLLS_BEFORE_WARNING = 8; // after this many late polls in a row, warn that the staleness bound is too short
+const LATE_POLLS_BEFORE_WARNING = 8; // so many in a row mean that the staleness bound is too short
 
 /**
  * Maps each session without a token to the substitute in which its mirror reads run, if `assumeNew` is set. The
@@ -109,7 +109,9 @@ class MirrorSync {
       if (this.#bypassesCopy()) return true;
       const copy = this.#freshCopy();
       // Do not wait for an older token from another term, because only a read at a node can validate it.
-      if (copy && session._held().every((token) => copy.includes(token) || token.index < copy.position.index)) return true;
+      if (copy && session._held().every((token) => copy.includes(token) || token.index < copy.position.index)) {
+        return true;
+      }
       if (this.#stopController.signal.aborted || performance.now() >= deadline) return false;
     }
   }
@@ -152,7 +154,8 @@ class MirrorSync {
   #tokenAheadOfCopy(session) {
     const [token, secondToken] = session._held();
     const copy = this.#freshCopy();
-    return copy && token && !secondToken && token.index > copy.position.index && !session._isUnsure() ? token : undefined;
+    return copy && token && !secondToken && token.index > copy.position.index && !session._isUnsure()
+      ? token : undefined;
   }
 
   /**
@@ -164,7 +167,8 @@ class MirrorSync {
     let timer;
     const timeout = new Promise((resolve) => (timer = setTimeout(resolve, MAX_CATCH_UP_MS, true)));
     // Allow a second request if one is already in flight, because that one may predate this token.
-    for (let requestsLeft = this.#pendingCatchUp ? 2 : 1, token; requestsLeft-- && (token = this.#tokenAheadOfCopy(session));) {
+    for (let requestsLeft = this.#pendingCatchUp ? 2 : 1, token;
+      requestsLeft-- && (token = this.#tokenAheadOfCopy(session));) {
       if (token.index > (this.#catchUpToken?.index ?? 0)) this.#catchUpToken = token;
       this.#pendingCatchUp ??= this.#requestCatchUp().finally(() => (this.#pendingCatchUp = undefined));
       if (this.#isCatchUpSlow || (await Promise.race([this.#pendingCatchUp, timeout]))) break;
@@ -176,7 +180,8 @@ class MirrorSync {
     await null; // lets the other waiting reads add their tokens to #catchUpToken first
     const [copy, session, startedAt] = [this.#copy, new Session(this.#catchUpToken?.text), performance.now()];
     this.#catchUpToken = undefined;
-    // Ignore errors: the waiting reads then go to a node with their own tokens, and #runSyncLoop reports lasting failures.
+    // Ignore errors: the waiting reads then go to a node with their own tokens, and #runSyncLoop reports lasting
+    // failures.
     if (copy) await this.#pollChanges(copy, session, 0).catch(() => {});
     this.#isCatchUpSlow = performance.now() - startedAt > MAX_CATCH_UP_MS;
   }
@@ -199,7 +204,8 @@ class MirrorSync {
 
   /**
    * @template T @param {Options} options
-   * @param {{isInCopy: (copy: LocalCopy) => boolean, readCopy: (copy: LocalCopy) => T, readNode: (readOptions: ResolvedReadOptions) => Promise<T>}} read
+   * @param {{isInCopy: (copy: LocalCopy) => boolean, readCopy: (copy: LocalCopy) => T, readNode: (readOptions:
+   *   ResolvedReadOptions) => Promise<T>}} read
    */
   async #read({ session: givenSession, onStale, ...rest }, { isInCopy, readCopy, readNode }) {
     rejectUnknownOptions(rest);
@@ -208,7 +214,8 @@ class MirrorSync {
     if (this.#tokenAheadOfCopy(session)) await this.#waitForCatchUp(session);
     // Never answer a session without a token from memory, because it may have lost the token of a write.
     const ifUsable = (/** @type {LocalCopy | undefined} */ copy) =>
-      (copy && session.token && session._held().every((token) => copy.includes(token)) && isInCopy(copy) ? copy : undefined);
+      (copy && session.token && session._held().every((token) => copy.includes(token)) && isInCopy(copy)
+        ? copy : undefined);
     const fresh = ifUsable(this.#freshCopy());
     const usableStaleCopy = () => ifUsable(this.#staleCopyForOutage());
     /** @param {LocalCopy} copy */
@@ -221,7 +228,9 @@ class MirrorSync {
     ++this[copy ? "hits" : "misses"];
     if (copy) return answerFromCopy(copy);
     const omitsBoundIfLazy = Boolean(givenSession ?? currentSession());
-    const readOptions = { session, maxStalenessMs: this.#maxStalenessMs, omitsBoundIfLazy, staleIfErrorMs: this.#staleIfErrorMs, onStale };
+    const readOptions = {
+      session, maxStalenessMs: this.#maxStalenessMs, omitsBoundIfLazy, staleIfErrorMs: this.#staleIfErrorMs, onStale,
+    };
     if (!usableStaleCopy()) return readNode(readOptions);
     try {
       return await this.#outage.abortOnOutage(usableStaleCopy, (signal) => readNode({ ...readOptions, signal }));
@@ -265,7 +274,8 @@ class MirrorSync {
   async #pollAndAdaptTiming(copy, session) {
     // After a scan, fetch the changes at once instead of long polling. The scan's pages may show different states, so
     // the copy is consistent only after it has caught up.
-    const [longPollMs, startedAt, ageMs] = [copy.freshAt ? this.#pollTiming.pollWaitMs : 0, performance.now(), this.#ageMsOf(copy)];
+    const [longPollMs, startedAt, ageMs] =
+      [copy.freshAt ? this.#pollTiming.pollWaitMs : 0, performance.now(), this.#ageMsOf(copy)];
     this.#outage.onRequestSent(longPollMs);
     const isComplete = await this.#pollChanges(copy, session, longPollMs);
     const tookMs = performance.now() - startedAt;
@@ -281,7 +291,10 @@ class MirrorSync {
 
   /** @param {Session} session */
   #pollOptionsOf(session) {
-    return { session, maxStalenessMs: this.#pollTiming.nodeStalenessMs, signal: this.#stopController.signal, inBackground: true };
+    return {
+      session, maxStalenessMs: this.#pollTiming.nodeStalenessMs, signal: this.#stopController.signal,
+      inBackground: true,
+    };
   }
 
   /**

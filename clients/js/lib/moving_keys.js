@@ -66,7 +66,10 @@ function makeMovingKeys(db, keys, { from, step }) {
   /** @param {SessionData} data */
   const withExpiry = (data) => (hasFixedExpiry(data) ? data : withRenewedCookie(data));
 
-  /** Wraps a session from the old store. Its JSON serves as its version. @param {SessionData} data @returns {StoredSession} */
+  /**
+   * Wraps a session from the old store. Its JSON serves as its version.
+   * @param {SessionData} data @returns {StoredSession}
+   */
   const wrapOldSession = (data) => ({
     version: stringify(data), expires: 0, isInOldStore: true,
     // Compute the expiry date on each access. A WebSocket may save long after the load, while other requests have kept
@@ -79,7 +82,8 @@ function makeMovingKeys(db, keys, { from, step }) {
   /** @param {string} sid @returns {Promise<SessionData | undefined>} */
   async function loadFromOldStore(sid) {
     // express-session treats ENOENT as a missing session.
-    const data = await callOldStore("get", sid).catch((error) => (error.code === "ENOENT" ? undefined : Promise.reject(error)));
+    const data = await callOldStore("get", sid)
+      .catch((error) => (error.code === "ENOENT" ? undefined : Promise.reject(error)));
     return data ? cloneAsJson(data) : undefined;
   }
 
@@ -100,7 +104,8 @@ function makeMovingKeys(db, keys, { from, step }) {
    */
   async function fetchOrMigrate(sid) {
     for (;;) {
-      const [marker, clearedMarker] = await Promise.all([readMarker(sid), step === 2 && db.read(clearedKey, linearizableOptions())]);
+      const [marker, clearedMarker] =
+        await Promise.all([readMarker(sid), step === 2 && db.read(clearedKey, linearizableOptions())]);
       if (marker?.value) return keys.read(sid, linearizableOptions());
       const data = await loadFromOldStore(sid);
       if (!data || step === 1) return data && wrapOldSession(data);
@@ -138,7 +143,9 @@ function makeMovingKeys(db, keys, { from, step }) {
    */
   async function saveToOldStore(sid, data, marker, session) {
     await callOldStore("set", sid, cloneAsJson(data));
-    if (session ? await abortConcurrentCopies(sid, marker, session) : !(await readMarker(sid))?.value) return wrapOldSession(data);
+    if (session ? await abortConcurrentCopies(sid, marker, session) : !(await readMarker(sid))?.value) {
+      return wrapOldSession(data);
+    }
     // If the session ended meanwhile, the `set` above has recreated it in the old store. Delete it again, or servers
     // that use only the old store would still find the session.
     if (!(await keys.read(sid, linearizableOptions()))) await callOldStore("destroy", sid);
@@ -148,7 +155,8 @@ function makeMovingKeys(db, keys, { from, step }) {
   /** @type {typeof keys.update} */
   async function update(sid, stored, data, session) {
     if (!stored.isInOldStore) return keys.update(sid, stored, data, session);
-    const loadUnchanged = () => loadFromOldStore(sid).then((loaded) => loaded && wrapOldSession(loaded).version === stored.version && loaded);
+    const loadUnchanged = () =>
+      loadFromOldStore(sid).then((loaded) => loaded && wrapOldSession(loaded).version === stored.version && loaded);
     /**
      * Saves to the old store even if Tidemark fails, then rethrows. Passport's logout begins with a save, which must
      * reach the old store.
@@ -185,7 +193,8 @@ function makeMovingKeys(db, keys, { from, step }) {
     if (!entry || marker) return false;
     // Write a temporary marker key, so that a repeated logout does not write a permanent one.
     return Boolean(await db.txn([
-      ["if_index", markerKey, 0], ["w", markerKey, true], ["set_ttl", markerKey, TEMPORARY_MARKER_TTL_MS], ["delete", key],
+      ["if_index", markerKey, 0], ["w", markerKey, true], ["set_ttl", markerKey, TEMPORARY_MARKER_TTL_MS],
+      ["delete", key],
     ], { session }).catch(ignoreConditionFailed));
   }
 
@@ -210,7 +219,8 @@ function makeMovingKeys(db, keys, { from, step }) {
   /**
    * Deletes a session whose id no browser has received. No other server can be migrating it, so no marker key is
    * written. Otherwise anonymous requests could fill the store with markers.
-   * @param {string} sid @param {Session} session @param {string} [missedSid] the cookie's session id, if no store had it
+   * @param {string} sid @param {Session} session
+   * @param {string} [missedSid] the cookie's session id, if no store had it
    */
   async function removeUnsent(sid, session, missedSid) {
     // Also log out the session that the request's cookie names (`missedSid`). The old store may have reported it as

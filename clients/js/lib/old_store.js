@@ -32,7 +32,9 @@ function inheritOldStoreOptions(options) {
   const expiryRule = "a session in Tidemark expires with its cookie, or else after ttlMs";
   if (disableTTL) warnOfOldOption(`disableTTL, which does not carry over: ${expiryRule}`);
   else if (typeof ttl === "function") warnOfOldOption(`a function as ttl, which does not carry over: ${expiryRule}`);
-  if (serializer !== JSON) warnOfOldOption("a serializer, which does not carry over: sessions are plain JSON from now on");
+  if (serializer !== JSON) {
+    warnOfOldOption("a serializer, which does not carry over: sessions are plain JSON from now on");
+  }
   if (disableTTL) return options;
 
   const merged = { ...options };

@@ -4,7 +4,7 @@
 const { clearTimeout, setTimeout } = require("node:timers");
 
 const MAX_READ_AHEAD_CHUNKS = 16; // a stream may produce chunks for ever without waiting
-const COMPRESSION_WAIT_MS = 25; // how long to wait for a compressed body, which another thread produces
+const COMPRESSION_WAIT_MS = 25; // another thread produces a compressed body
 
 /**
  * Reads the chunks that are available at once. Returns an equivalent body, and whether the stream has ended.
@@ -25,7 +25,8 @@ async function readAhead(stream, headers) {
   let result;
   do {
     pendingRead = reader.read();
-    result = await Promise.race([pendingRead.catch(() => undefined), timeout]); // the server gets the error from `pendingRead`
+    // The server gets the error from `pendingRead`.
+    result = await Promise.race([pendingRead.catch(() => undefined), timeout]);
     if (result && !result.done) {
       chunks.push(result.value);
       pendingRead = undefined;

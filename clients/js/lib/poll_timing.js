@@ -2,9 +2,11 @@
 // Divides a mirror's staleness bound between the lag allowed to the node and the duration of the long polls. The
 // mirror's data can be as old as that lag plus two polls and two round trips.
 
-const MAX_NODE_QUARTERS = 3;
+const MAX_NODE_QUARTERS = 3; // the polls need the last quarter of the staleness bound
 const MAX_POLL_WAIT_MS = 5000;
-const [MIN_COOLDOWN_MS, MAX_COOLDOWN_MS] = [10_000, 600_000];
+// After a change, the node's share is not reduced for a while. That time grows if the node needs more again.
+const MIN_COOLDOWN_MS = 10_000;
+const MAX_COOLDOWN_MS = 600_000;
 
 class PollTiming {
   #maxStalenessMs;
@@ -24,7 +26,8 @@ class PollTiming {
 
   get pollWaitMs() {
     const pollBudgetMs = this.#maxStalenessMs - this.nodeStalenessMs;
-    return Math.floor(Math.min(Math.max(pollBudgetMs * 0.45 - this.#roundTripMs, this.#maxStalenessMs / 32), pollBudgetMs / 3, MAX_POLL_WAIT_MS));
+    return Math.floor(Math.min(Math.max(pollBudgetMs * 0.45 - this.#roundTripMs, this.#maxStalenessMs / 32),
+      pollBudgetMs / 3, MAX_POLL_WAIT_MS));
   }
 
   /**

@@ -2,16 +2,15 @@
 // Chooses which endpoints to probe, so that the cost of probing stays bounded however many endpoints there are.
 //
 // An endpoint is "watched" while the client keeps a probe connection to it. Watched endpoints are probed in every
-// round. Occasionally the client also probes ("visits") an unwatched endpoint. If too many endpoints are then watched,
-// the client stops watching the least useful one. The "home" is the endpoint that currently receives the client's
-// calls.
+// round. Occasionally the client sends an extra probe to an unwatched endpoint. If too many endpoints are then watched,
+// the client stops watching the least useful one.
 
 const { Backoff, RTT_TOLERANCE_MS, sortedBy } = require("./endpoint_stats.js");
 
 /** @typedef {import("./endpoint_stats.js").EndpointStats} EndpointStats */
 
 const MAX_WATCHED = 5;
-const CONNECT_INTERVAL_MS = 11_000;
+const CONNECT_INTERVAL_MS = 11_000; // between extra probes, each of which needs a new connection
 const MIN_RECONNECT_DELAY_MS = 4000;
 
 class ProbePlan {
@@ -65,7 +64,8 @@ class ProbePlan {
 
   /**
    * Records the result of a probe of `endpoint`. Returns the endpoints whose probe connections the caller should close.
-   * @param {EndpointStats} endpoint @param {import("./endpoint_stats.js").ProbeResult} result @param {EndpointStats} current
+   * @param {EndpointStats} endpoint @param {import("./endpoint_stats.js").ProbeResult} result
+   * @param {EndpointStats} current
    * @param {(endpoint: EndpointStats) => boolean} isUsable @param {number} now
    */
   onProbeResult(endpoint, result, current, isUsable, now) {
@@ -96,23 +96,27 @@ class ProbePlan {
 
   /**
    * Picks an endpoint to probe from `others`, the endpoints that have no probe connection. The least recently probed
-   * endpoint is picked. Every second pick prefers endpoints that might be better than the one in use, `current`.
+   * endpoint is picked. Every second pick prefers endpoints that might be better than the current one.
    * @param {EndpointStats[]} others @param {EndpointStats} current
    */
   #chooseExtraProbe(others, current) {
     const wantsBetter = ++this.#extraProbeCount % 2 === 1;
     return sortedBy(others, (endpoint) => {
-      const potentialRank = this.#prefersNearest ? Number(endpoint.minRttMs + RTT_TOLERANCE_MS >= current.bestLatencyMs) : endpoint.rank;
-      return [wantsBetter ? potentialRank : 0, this.#probedAt.get(endpoint) ?? -Infinity, endpoint.tieBreaker, endpoint.id];
+      const potentialRank = this.#prefersNearest ? Number(endpoint.minRttMs + RTT_TOLERANCE_MS >= current.bestLatencyMs)
+        : endpoint.rank;
+      return [wantsBetter ? potentialRank : 0, this.#probedAt.get(endpoint) ?? -Infinity,
+        endpoint.tieBreaker, endpoint.id];
     })[0];
   }
 
   /** @param {EndpointStats} current @param {(endpoint: EndpointStats) => boolean} isUsable */
   #findLeastUseful(current, isUsable) {
     const others = [...this.watched].filter((endpoint) => endpoint !== current);
-    const nearLimitMs = Math.min(...others.filter(isUsable).map((endpoint) => endpoint.bestLatencyMs)) + RTT_TOLERANCE_MS;
+    const nearLimitMs =
+      Math.min(...others.filter(isUsable).map((endpoint) => endpoint.bestLatencyMs)) + RTT_TOLERANCE_MS;
     return sortedBy(others, (endpoint) => this.#prefersNearest
-      ? [!isUsable(endpoint), isUsable(endpoint) ? Math.max(endpoint.bestLatencyMs, nearLimitMs) : endpoint.minRttMs, endpoint.tieBreaker, endpoint.id]
+      ? [!isUsable(endpoint), isUsable(endpoint) ? Math.max(endpoint.bestLatencyMs, nearLimitMs) : endpoint.minRttMs,
+        endpoint.tieBreaker, endpoint.id]
       : [endpoint.rank, endpoint.id])[others.length - 1];
   }
 }

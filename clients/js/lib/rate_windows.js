@@ -8,7 +8,7 @@
  */
 
 const MAX_TTL_ERROR_MS = 1500; // a reported TTL may be a second too high, plus the network delay
-const LATE_EXPIRY_MS = 250;
+const LATE_EXPIRY_MS = 250; // a counter that still grows may outlive its window's computed end by this much
 
 class RateWindows {
   /** The current window of each key, oldest first. @type {Map<string, Window>} */
@@ -18,7 +18,8 @@ class RateWindows {
   recordHit(key, reading) {
     let window = this.#windowsByKey.get(key);
     const isFirstHit = reading.hits === 1;
-    if (!window || this.#hasWindowEnded(key, reading) || (isFirstHit && !window.hasSeenStart && reading.sentAt > window.seenAt)) {
+    if (!window || this.#hasWindowEnded(key, reading) ||
+        (isFirstHit && !window.hasSeenStart && reading.sentAt > window.seenAt)) {
       this.forget(key);
       this.#dropEndedWindows();
       const now = Date.now();
@@ -33,24 +34,29 @@ class RateWindows {
 
   /** @param {string} key @param {CounterReading} reading */
   resetTimeOf(key, reading) {
-    return new Date((!this.#hasWindowEnded(key, reading) && this.#windowsByKey.get(key)?.endsAt) || Date.now() + reading.ttlMs);
+    return new Date((!this.#hasWindowEnded(key, reading) && this.#windowsByKey.get(key)?.endsAt) ||
+      Date.now() + reading.ttlMs);
   }
 
   /**
-   * Whether the hit to be undone may belong to an earlier window than `reading` does. express-rate-limit checks that too,
-   * but it uses the reported end, which can be too late if another process began the window.
+   * Whether the hit to be undone may belong to an earlier window than `reading` does. express-rate-limit checks that
+   * too, but it uses the reported end, which can be too late if another process began the window.
    * @param {string} key @param {CounterReading} reading
    */
   mayBeOfEarlierWindow(key, reading) {
     return this.#hasWindowEnded(key, reading) || reading.sentAt < (this.#windowsByKey.get(key)?.previousEndsAt ?? 0);
   }
 
-  /** Whether `reading` is from a later window than this process's last hit. @param {string} key @param {CounterReading} reading */
+  /**
+   * Whether `reading` is from a later window than this process's last hit.
+   * @param {string} key @param {CounterReading} reading
+   */
   #hasWindowEnded(key, { hits, ttlMs, sentAt }) {
     const window = this.#windowsByKey.get(key);
     if (!window) return false;
     const { endsAt } = window;
-    return sentAt + ttlMs > endsAt + MAX_TTL_ERROR_MS || Date.now() >= endsAt + (hits > window.hits ? LATE_EXPIRY_MS : 0);
+    return sentAt + ttlMs > endsAt + MAX_TTL_ERROR_MS ||
+      Date.now() >= endsAt + (hits > window.hits ? LATE_EXPIRY_MS : 0);
   }
 
   /** @param {string} key */

@@ -19,7 +19,7 @@ const { StreamReads } = require("./stream_reads.js");
  * @typedef {Record<string, string | number | boolean | undefined>} Query
  */
 
-const LONG_POLL_MS = 5000; // the length of a long poll; a node that hangs is noticed only after this time
+const LONG_POLL_MS = 5000; // a node that hangs is noticed only after this time
 const RETRY_DELAY_MS = 200;
 
 /** @param {unknown} value @param {string} name */
@@ -34,7 +34,9 @@ function checkString(value, name) {
  * @param {object} options @param {string[]} knownNames
  */
 function rejectUnknownOptions(options, ...knownNames) {
-  for (const name of Object.keys(options)) if (!knownNames.includes(name)) throw new TypeError(`there is no option ${name}`);
+  for (const name of Object.keys(options)) {
+    if (!knownNames.includes(name)) throw new TypeError(`there is no option ${name}`);
+  }
 }
 
 /**
@@ -101,7 +103,7 @@ function entryFromItem({ key, value, mod_index: modIndex, mod_stamp: stamp, ttl_
 }
 
 /**
- * Removes the items up to the key `lastKey`. A node sends some again if the key at which the last page ended was deleted.
+ * Removes the items up to `lastKey`. A node sends some again if the key at which the last page ended was deleted.
  * @param {{items: any[], count: number}} page @param {unknown} lastKey @param {boolean} isReversed
  */
 function dropRepeated(page, lastKey, isReversed) {
@@ -116,7 +118,7 @@ class Reads {
   #streamReads;
   #maxStalenessMs;
   #closeCount = 0;
-  /** One abort controller for each poll for changes in flight. @type {Set<AbortController>} */
+  /** @type {Set<AbortController>} */
   #pendingPolls = new Set();
 
   /** @param {import("./caller.js").Caller} caller @param {{maxStalenessMs?: number, batchReads: boolean}} options */
@@ -139,7 +141,8 @@ class Reads {
 
   /**
    * Reads one key. Without `options.withMeta`, the entry may contain only `value`.
-   * @param {string} key @param {ResolvedReadOptions} options @returns {Promise<{entry?: Entry, token?: Token, validatedTokens: Token[]}>}
+   * @param {string} key @param {ResolvedReadOptions} options
+   * @returns {Promise<{entry?: Entry, token?: Token, validatedTokens: Token[]}>}
    */
   get(key, options) {
     return this.#streamReads.run(options, (adjusted) => this.#readKey(key, adjusted));
@@ -157,19 +160,23 @@ class Reads {
       return { entry: "value" in item ? entryFromItem(item, reply) : undefined, token: reply.token, validatedTokens };
     }
     const request = { method: "GET", target: keyTarget(key, this.#stalenessQueryOf(options)), deadline };
-    const { found, body, headers, staleness, token, validatedTokens } = this.#processReplyHeaders(await this.#call(request, options), options);
+    const { found, body, headers, staleness, token, validatedTokens } =
+      this.#processReplyHeaders(await this.#call(request, options), options);
     this.#batches?.recordPosition(token, validatedTokens);
     if (!found) return { entry: undefined, token, validatedTokens };
     if (!options.withMeta) return { entry: /** @type {Entry} */ ({ value: body }), token, validatedTokens };
     const ttl = headers["tidemark-ttl-ms"];
-    return { entry: Object.assign(entryFromHeaders(key, body, headers, ttl && Number(ttl)), staleness), token, validatedTokens };
+    return {
+      entry: Object.assign(entryFromHeaders(key, body, headers, ttl && Number(ttl)), staleness), token, validatedTokens,
+    };
   }
 
   /** @param {string[]} keys @param {ResolvedReadOptions} options @param {Query} [query] */
   async readBatch(keys, options, query) {
     const reply = await this.#streamReads.run(options, async (adjusted) => {
       const target = appendQuery("/v1/batch-read", { ...query, ...this.#stalenessQueryOf(adjusted) });
-      return this.#processReplyHeaders(await this.#call({ method: "POST", target, body: JSON.stringify({ keys }) }, adjusted), adjusted);
+      return this.#processReplyHeaders(
+        await this.#call({ method: "POST", target, body: JSON.stringify({ keys }) }, adjusted), adjusted);
     });
     if (reply.body?.items?.length !== keys.length) throw new NoEffect("the answer to a batch read is not a node's");
     return reply;
@@ -219,9 +226,12 @@ class Reads {
     return scan;
   }
 
-  /** @param {Query} query @param {ResolvedReadOptions} options @param {string} [since] @returns {import("../index.js").Changes} */
+  /**
+   * @param {Query} query @param {ResolvedReadOptions} options @param {string} [since]
+   * @returns {import("../index.js").Changes}
+   */
   changes(query, options, since) {
-    let pollSince = since === undefined ? undefined : parseToken(since).text; // the position of the next poll
+    let pollSince = since === undefined ? undefined : parseToken(since).text;
     const closeCount = this.#closeCount;
     const isClosed = () => this.#closeCount !== closeCount;
     let hasReceivedReply = false; // until a node has answered, outages are errors, since the endpoints may be wrong
@@ -231,7 +241,8 @@ class Reads {
       for (let givesUpAt = Infinity; ;) {
         const longPollMs = hasReceivedReply && givesUpAt === Infinity ? LONG_POLL_MS : 0;
         try {
-          const page = await this.#pollChanges({ ...query, since: pollSince, max_wait_ms: longPollMs, meta: true }, options, longPollMs);
+          const page = await this.#pollChanges({ ...query, since: pollSince, max_wait_ms: longPollMs, meta: true },
+            options, longPollMs);
           hasReceivedReply = true;
           return page;
         } catch (error) {
@@ -323,5 +334,6 @@ class Reads {
 }
 
 module.exports = {
-  LONG_POLL_MS, Reads, checkOnStale, checkStaleIfError, entryFromHeaders, keyTarget, rejectUnknownOptions, parseNumberOption, appendQuery, checkString,
+  LONG_POLL_MS, Reads, checkOnStale, checkStaleIfError, entryFromHeaders, keyTarget, rejectUnknownOptions,
+  parseNumberOption, appendQuery, checkString,
 };

@@ -8,17 +8,17 @@ const { queueLookup } = require("./lookups.js");
 
 /** @typedef {import("node:dns").LookupAddress} Address */
 
-const [LOOKUP_INTERVAL_MS, MIN_LOOKUP_INTERVAL_MS] = [50_000, 1000];
-const MAX_LOOKUP_WAIT_MS = 250;
+const LOOKUP_INTERVAL_MS = 50_000;
+const MIN_LOOKUP_INTERVAL_MS = 1000; // for the early lookups after a failure or before a new connection
+const MAX_LOOKUP_WAIT_MS = 250; // then a call uses the cached addresses
 
 class Resolver {
   /** The host's addresses, all of one IP family. A failed lookup leaves them unchanged. @type {Address[]} */
   addresses = [];
   fallbacks = new FamilyFallbacks();
-  /** When the next lookup is due. Initially never, because the first lookup happens on demand. */
+  /** Initially never, because the first lookup happens on demand. */
   nextLookupAt = Infinity;
   lastLookupAt = -Infinity;
-  /** Called after each lookup. */
   onLookupEnd = () => {};
   #host;
   #family;
@@ -54,13 +54,15 @@ class Resolver {
 
   /** Schedules the next lookup sooner, because an address has failed and the name may point elsewhere by now. */
   scheduleEarlyLookup() {
-    if (this.addresses.length && !this.isIpLiteral) this.nextLookupAt = Math.min(this.nextLookupAt, this.lastLookupAt + MIN_LOOKUP_INTERVAL_MS);
+    if (this.addresses.length && !this.isIpLiteral) {
+      this.nextLookupAt = Math.min(this.nextLookupAt, this.lastLookupAt + MIN_LOOKUP_INTERVAL_MS);
+    }
   }
 
   /**
-   * Refreshes the host's addresses before a call opens a new connection to the address `endpointAddress`. Waits only briefly for
-   * the lookup, and starts none if the last one began within MIN_LOOKUP_INTERVAL_MS. Throws if `endpointAddress` is no longer among the
-   * addresses, because a node of another cluster may have taken over that address.
+   * Refreshes the host's addresses before a call opens a new connection to `endpointAddress`. Waits only briefly for
+   * the lookup, and starts none if the last one began within MIN_LOOKUP_INTERVAL_MS. Throws if `endpointAddress` is no
+   * longer among the addresses, because a node of another cluster may have taken over that address.
    * @param {Address | undefined} endpointAddress @param {number} timeoutMs
    */
   async confirmAddress(endpointAddress, timeoutMs) {
@@ -77,7 +79,7 @@ class Resolver {
   }
 
   /**
-   * Returns the addresses to try for a new connection of the endpoint `endpointAddress`, by default the host's first one.
+   * Returns the addresses to try for a new connection to `endpointAddress`, by default the host's first one.
    * @param {Address | undefined} endpointAddress @param {boolean} isUrgent whether a call is waiting for the result
    */
   async addressesToTry(endpointAddress, isUrgent) {

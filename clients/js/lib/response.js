@@ -34,10 +34,14 @@ function makeCacheHeaderPrivate(name, value) {
   if (!isSurrogate && !/(^|cdn-)cache-control$/i.test(name)) return value;
   const directives = (String(value).match(/(?:"[^"]*"|[^,])+/g) ?? []).map((directive) => directive.trim());
   const sharedDirective = isSurrogate ? /^(max-age|no-store)\b/i : /^(public|private|s-maxage)\b/i;
-  return [isSurrogate ? "no-store" : "private", ...directives.filter((directive) => directive && !sharedDirective.test(directive))].join(", ");
+  return [isSurrogate ? "no-store" : "private",
+    ...directives.filter((directive) => directive && !sharedDirective.test(directive))].join(", ");
 }
 
-/** Returns the names and values of the headers among the arguments of writeHead. @param {any[]} args @returns {any[]} */
+/**
+ * Returns the names and values of the headers among the arguments of writeHead.
+ * @param {any[]} args @returns {any[]}
+ */
 function headerPairsOf(args) {
   const headers = args.find((arg) => arg && typeof arg === "object") ?? {};
   if (!Array.isArray(headers)) return Object.entries(headers);
@@ -163,7 +167,9 @@ function holdResponse(res, exchange, isHttps) {
     await Promise.all(session._saves); // express-session saves only in res.end, which may follow the headers
     isFinished ||= held.queuedBytes >= Number(res.getHeader("Content-Length") ?? Infinity);
     held.release(sendingMethods, () => {
-      if (obsoleteLines.some(Boolean)) res.setHeader("Set-Cookie", setCookieLinesOf(res).filter((line) => !obsoleteLines.includes(line)));
+      if (obsoleteLines.some(Boolean)) {
+        res.setHeader("Set-Cookie", setCookieLinesOf(res).filter((line) => !obsoleteLines.includes(line)));
+      }
     });
   }
 

@@ -7,7 +7,8 @@ const MAX_HEAD_BYTES = 1 << 17;
 const STATUS_LINE = /^HTTP\/1\.([01]) (\d{3})(?: |\r\n|$)/;
 const NOT_HTTP_MESSAGE = "the answer is no HTTP";
 const EMPTY_BUFFER = Buffer.alloc(0);
-const [LINE_END, HEAD_END] = [Buffer.from("\r\n"), Buffer.from("\r\n\r\n")];
+const LINE_END = Buffer.from("\r\n");
+const HEAD_END = Buffer.from("\r\n\r\n");
 const MAX_CACHED_NAMES = 16;
 
 /** The header names of the last response, by position. @type {{rawName: string, name: string}[]} */
@@ -38,7 +39,7 @@ class ResponseParser {
   /** @type {Buffer} */
   #input = EMPTY_BUFFER;
   #offset = 0;
-  #remainingBytes = 0; // bytes left in the body or chunk; Infinity if the body ends when the connection closes
+  #remainingBytes = 0; // of the body or chunk; Infinity if the body ends when the connection closes
   /** @type {Buffer[]} */
   #bodyParts = [];
   #status = 0;
@@ -47,7 +48,8 @@ class ResponseParser {
 
   /** Returns the response once it is complete. Throws if it is malformed. @param {Buffer} bytes */
   push(bytes) {
-    this.#input = this.#offset < this.#input.length ? Buffer.concat([this.#input.subarray(this.#offset), bytes]) : bytes;
+    this.#input = this.#offset < this.#input.length
+      ? Buffer.concat([this.#input.subarray(this.#offset), bytes]) : bytes;
     this.#offset = 0;
     while (this.#state !== "done") if (!this.#parseNextPart()) return undefined;
     this.keepsAlive &&= this.#offset === this.#input.length;
@@ -72,7 +74,8 @@ class ResponseParser {
     const state = this.#state;
     if (state === "head") return this.#parseHead();
     if (state === "body" || state === "chunk") {
-      const part = this.#input.subarray(this.#offset, Math.min(this.#offset + this.#remainingBytes, this.#input.length));
+      const part = this.#input.subarray(this.#offset,
+        Math.min(this.#offset + this.#remainingBytes, this.#input.length));
       this.#bodyParts.push(part);
       this.#offset += part.length;
       this.#remainingBytes -= part.length;
@@ -105,7 +108,9 @@ class ResponseParser {
 
   #parseHead() {
     const head = this.#takeUntil(HEAD_END);
-    if (head === undefined && "HTTP/".startsWith(this.#input.toString("latin1", this.#offset, this.#offset + 5))) return false;
+    if (head === undefined && "HTTP/".startsWith(this.#input.toString("latin1", this.#offset, this.#offset + 5))) {
+      return false;
+    }
     const match = head && STATUS_LINE.exec(head);
     if (!head || !match) throw new Error(NOT_HTTP_MESSAGE);
     this.#status = Number(match[2]);

@@ -12,18 +12,28 @@ const { ProbePlan } = require("./probe_plan.js");
  */
 
 const PROBE_INTERVAL_MS = 2000;
-const [REBALANCE_INTERVAL_MS, REBALANCE_TRIAL_MS] = [60_000, 10_000];
-const QUIET_AFTER_WRITE_MS = 1000;
-const [SAMPLE_INTERVAL_MS, SAMPLES_PER_WINDOW, BAD_SAMPLES_TO_LEAVE] = [100, 20, 12];
-const [LONG_WAIT_MS, LONG_WAITS_FOR_PENALTY] = [100, 5];
+const REBALANCE_INTERVAL_MS = 60_000; // the average time between the random switches that spread the load
+const REBALANCE_TRIAL_MS = 10_000; // how long a random switch may be corrected, since many may pick one node
+const QUIET_AFTER_WRITE_MS = 1000; // postpones a random switch, because the next read may need the write
+const SAMPLE_INTERVAL_MS = 100;
+const SAMPLES_PER_WINDOW = 20;
+const BAD_SAMPLES_TO_LEAVE = 12; // the forwarded reads, or the slow ones, among SAMPLES_PER_WINDOW
+const LONG_WAIT_MS = 100; // a read's wait at the node for the session's writes
+const LONG_WAITS_FOR_PENALTY = 5; // in a row
 const AVOID_FORWARDER_MS = 10_000;
-const [INITIAL_LEAVE_PROBABILITY, LEAVE_PROBABILITY_GROWTH, SHRINKING_RTT_RATIO] = [0.04, 1.5, 0.9];
-const [OVERLOAD_QUEUE_DELAY_MS, OVERLOAD_DURATION_MS] = [500, 30_000];
-const OVERLOAD_HEDGE_INTERVAL_MS = 5000;
-const [PROBE_TIMEOUT_MS, OVERLOAD_PROBE_TIMEOUT_MS] = [1500, 10_000];
+const INITIAL_LEAVE_PROBABILITY = 0.04; // small, because a crowd that left at once would overload the next node
+const LEAVE_PROBABILITY_GROWTH = 1.5; // the factor for each further slow probe
+const SHRINKING_RTT_RATIO = 0.9; // below this fraction of the previous round trip, a queue is draining
+const OVERLOAD_QUEUE_DELAY_MS = 500; // a probe this much slower than the endpoint's fastest shows an overload
+const OVERLOAD_DURATION_MS = 30_000;
+const OVERLOAD_HEDGE_INTERVAL_MS = 5000; // more hedged requests would make the queues longer
+const PROBE_TIMEOUT_MS = 1500;
+const OVERLOAD_PROBE_TIMEOUT_MS = 10_000; // a probe may wait in a long queue too
 const UNREADY_PROBE_TIMEOUT_MS = 3000; // a voter waits two seconds for a leader before it says that it is not ready
-const [CLUSTER_CHECK_VALID_MS, SUSPECT_HANG_MS] = [10_000, 10_000];
-const [REMEMBER_DENIAL_MS, SKIP_SILENT_MS] = [30_000, 5000];
+const CLUSTER_CHECK_VALID_MS = 10_000; // after this time, an address may belong to another cluster
+const SUSPECT_HANG_MS = 10_000; // how long all endpoints are probed after aborted calls have waited
+const REMEMBER_DENIAL_MS = 30_000; // how long a confirmed refusal of access makes further ones final
+const SKIP_SILENT_MS = 5000; // how long an endpoint that did not answer is not asked to confirm a refusal
 
 /**
  * Whether the endpoint has answered a probe of the latest round, be it ready or not.
@@ -56,7 +66,7 @@ class Router {
   #overloadedUntil = -Infinity;
   /** The base probability of leaving the current endpoint if its next probe is slow. */
   #leaveProbability = INITIAL_LEAVE_PROBABILITY;
-  /** Whether the client left its previous endpoint because that endpoint was slow. */
+  /** Applies only to the latest switch. */
   #hasLeftSlowEndpoint = false;
   /**
    * If the network path to its endpoint is congested, the client may switch to a nearer endpoint that lags. This
@@ -86,12 +96,12 @@ class Router {
     this.#random = random;
     this.#probePlan = new ProbePlan(prefersNearest);
     this.#clusterChoice = new ClusterChoice(prefersNearest);
-    /** Whether the client has made its initial choice of endpoint. Until then, calls wait for probes. */
+    /** Until this is set, calls wait for probes. */
     this.hasInitialEndpoint = !prefersNearest;
     for (let rank = 0; rank < hostCount; ++rank) this.addEndpoint(rank);
   }
 
-  /** Whether the client has decided which cluster to use. Until it has, writes wait for probe results. */
+  /** Until this is true, writes wait for probe results. */
   get isClusterCommitted() {
     return !this.#shouldProbeAll || this.#clusterChoice.isCommitted;
   }
@@ -119,9 +129,12 @@ class Router {
    * @param {number} rank
    */
   addEndpoint(rank) {
-    if (this.#prefersNearest && this.hasInitialEndpoint && this.#statsById.size === 1) this.#clusterChoice.pinClusterOf(this.currentEndpoint);
+    if (this.#prefersNearest && this.hasInitialEndpoint && this.#statsById.size === 1) {
+      this.#clusterChoice.pinClusterOf(this.currentEndpoint);
+    }
     const endpointId = this.#nextId++;
-    this.#statsById.set(endpointId, new EndpointStats(endpointId, rank, this.#random(), this.#prefersNearest ? Infinity : 0));
+    this.#statsById.set(endpointId,
+      new EndpointStats(endpointId, rank, this.#random(), this.#prefersNearest ? Infinity : 0));
     this.#clusterChoice.addEndpoint(endpointId, rank);
     if (this.#shouldProbeAll) this.nextProbeRoundAt = -Infinity;
     return endpointId;
@@ -132,10 +145,12 @@ class Router {
     this.#probePlan.removeEndpoint(/** @type {EndpointStats} */ (this.#statsById.get(endpointId)));
     this.#statsById.delete(endpointId);
     this.#clusterChoice.removeEndpoint(endpointId);
-    if (endpointId === this.currentEndpoint || this.otherClusterOf(this.currentEndpoint)) this.#leaveCurrentEndpoint(now);
+    if (endpointId === this.currentEndpoint || this.otherClusterOf(this.currentEndpoint)) {
+      this.#leaveCurrentEndpoint(now);
+    }
   }
 
-  /** Returns the endpoint's cluster id if that id differs from the id of the client's cluster. @param {number} endpointId */
+  /** Returns undefined unless the endpoint's cluster differs from the client's. @param {number} endpointId */
   otherClusterOf(endpointId) {
     return this.#clusterChoice.otherClusterOf(endpointId);
   }
@@ -154,7 +169,7 @@ class Router {
     this.#overloadedUntil = now + OVERLOAD_DURATION_MS;
   }
 
-  /** How long to wait for a probe that is sent now. @param {number} now */
+  /** @param {number} now */
   probeTimeoutMs(now) {
     if (this.isOverloaded(now)) return OVERLOAD_PROBE_TIMEOUT_MS;
     return now < this.#suspectsHangUntil ? UNREADY_PROBE_TIMEOUT_MS : PROBE_TIMEOUT_MS;
@@ -177,7 +192,8 @@ class Router {
       const isUsable = endpoint.isUsable(now);
       const distance = !this.#prefersNearest ? endpoint.rank : isUsable ? endpoint.bestLatencyMs : endpoint.minRttMs;
       return [endpoint.id !== this.currentEndpoint, !isUsable, distance];
-    }).concat([...this.#statsById.values()].filter((endpoint) => this.#isLastResort(endpoint, now))).map(({ id }) => id);
+    }).concat([...this.#statsById.values()].filter((endpoint) => this.#isLastResort(endpoint, now)))
+      .map(({ id }) => id);
   }
 
   /**
@@ -203,7 +219,8 @@ class Router {
   }
 
   /**
-   * Whether to ask the endpoint if its cluster is a successor of the client's, and to pass that to `onSuccessorChecked`.
+   * Whether to ask the endpoint if its cluster is a successor of the client's, and to pass that to
+   * `onSuccessorChecked`.
    * @param {number} endpointId
    */
   needsSuccessorCheck(endpointId) {
@@ -219,7 +236,10 @@ class Router {
     this.#leaveIfOtherCluster(now);
   }
 
-  /** Whether a reply of `cluster` there is no news for `onClusterReported`. @param {number} endpointId @param {string} cluster */
+  /**
+   * If true, a reply of `cluster` from this endpoint need not be passed to `onClusterReported`.
+   * @param {number} endpointId @param {string} cluster
+   */
   isExpectedCluster(endpointId, cluster) {
     return this.#prefersNearest || this.#clusterChoice.isConfirmed(endpointId, cluster);
   }
@@ -235,7 +255,7 @@ class Router {
   }
 
   /**
-   * Returns the endpoints to probe now. May switch the current endpoint (`home`), so call this before reading `home`.
+   * Returns the endpoints to probe now. May change `currentEndpoint`, so call this before reading that.
    * @param {number} now
    */
   takeDueProbes(now) {
@@ -246,7 +266,8 @@ class Router {
       this.#clusterChoice.beginProbeRound();
       // To spread load, the client periodically switches to a random nearby endpoint. The switch is postponed just
       // after a write. The next read may have to see that write, and the current endpoint is likely to have it first.
-      const isQuiet = now >= Math.min(this.lastWriteAt + QUIET_AFTER_WRITE_MS, this.#nextRebalanceAt + REBALANCE_INTERVAL_MS);
+      const isQuiet =
+        now >= Math.min(this.lastWriteAt + QUIET_AFTER_WRITE_MS, this.#nextRebalanceAt + REBALANCE_INTERVAL_MS);
       if (now >= this.#nextRebalanceAt && isQuiet && this.#maySwitch(now) && this.#currentStats.isReady) {
         this.#scheduleRebalance(now);
         this.#switchToBestOf("spread", this.#watchedEndpoints(now), now);
@@ -265,7 +286,8 @@ class Router {
     // ignore the result if the client no longer probes this endpoint.
     if (!endpoint || !(this.#prefersNearest || this.#shouldProbe(endpoint, now))) return [endpointId];
     endpoint.recordProbe(result, now);
-    const hasLongQueue = endpointId === this.currentEndpoint && endpoint.isReady && result.rttMs > endpoint.minRttMs + OVERLOAD_QUEUE_DELAY_MS;
+    const hasLongQueue = endpointId === this.currentEndpoint && endpoint.isReady &&
+      result.rttMs > endpoint.minRttMs + OVERLOAD_QUEUE_DELAY_MS;
     if (this.#prefersNearest && hasLongQueue) this.recordOverload(now);
     this.#clusterChoice.onProbeResult(endpointId, result);
     this.#leaveIfOtherCluster(now);
@@ -276,14 +298,18 @@ class Router {
       this.#switchTo(endpoint, "returned", now);
       // The client has failed back to this endpoint, and now probes only the endpoints listed before it. Mark this
       // endpoint and those listed after it as ready, because no probe will clear their earlier failures.
-      for (const later of this.#statsById.values()) if (later.rank >= endpoint.rank) later.previousRttMs = later.latestRttMs = 0;
+      for (const later of this.#statsById.values()) {
+        if (later.rank >= endpoint.rank) later.previousRttMs = later.latestRttMs = 0;
+      }
     } else if (result.health === "unready" && this.#isCurrentEndpointAGuess(now) && !this.otherClusterOf(endpointId)) {
       this.#switchTo(endpoint, "failed", now);
     }
-    return this.#probePlan.onProbeResult(endpoint, result, this.#currentStats, (other) => this.#isUsable(other, now), now).map(({ id }) => id);
+    return this.#probePlan
+      .onProbeResult(endpoint, result, this.#currentStats, (other) => this.#isUsable(other, now), now)
+      .map(({ id }) => id);
   }
 
-  /** Makes the client's initial choice of endpoint, after the wait for the first probes. @param {number} now */
+  /** Call this after the wait for the first probes. @param {number} now */
   chooseInitialEndpoint(now) {
     if (this.hasInitialEndpoint) return;
     this.hasInitialEndpoint = true;
@@ -302,7 +328,8 @@ class Router {
   /**
    * Records that a try at this endpoint has failed. Either the try got no answer, or the try got an error and another
    * endpoint then served the call.
-   * @param {number} endpointId @param {number} startedAt @param {"broken" | "slow" | "error"} failure @param {number} now
+   * @param {number} endpointId @param {number} startedAt @param {"broken" | "slow" | "error"} failure
+   * @param {number} now
    */
   onAttemptFailed(endpointId, startedAt, failure, now) {
     const endpoint = this.#statsById.get(endpointId);
@@ -313,17 +340,21 @@ class Router {
     if (failure === "slow" && endpointId !== this.currentEndpoint) this.#onLeftSilentEndpoint(now);
   }
 
-  /** Records that aborted calls have waited for a while, and starts the probes for `onHangDetected`. @param {number} now */
+  /**
+   * Records that aborted calls have waited for a while, and starts the probes for `onHangDetected`.
+   * @param {number} now
+   */
   onHangSuspected(now) {
     if (this.#statsById.size === 1) return;
-    this.nextProbeRoundAt = Math.min(this.nextProbeRoundAt, now + (now < this.#suspectsHangUntil ? PROBE_INTERVAL_MS : 0));
+    this.nextProbeRoundAt =
+      Math.min(this.nextProbeRoundAt, now + (now < this.#suspectsHangUntil ? PROBE_INTERVAL_MS : 0));
     this.#suspectsHangUntil = now + SUSPECT_HANG_MS;
   }
 
   /**
    * Records that aborted calls have waited too long at this endpoint. Such calls end before they try another endpoint,
-   * so the client must move for them. It prefers an endpoint that is ready, then one that answers but is not ready, and
-   * then a silent one.
+   * so the client must switch for them. It prefers an endpoint that is ready, then one that answers but is not ready,
+   * and then a silent one.
    * @param {number} endpointId @param {number} startedAt @param {number} now
    */
   onHangDetected(endpointId, startedAt, now) {
@@ -343,8 +374,9 @@ class Router {
       this.#switchTo(this.#findNearest(answering), "failed", now);
     } else if (usable.length) {
       this.#switchToBestOf("failed", usable, now);
-    } else if (!this.#prefersNearest) { // with "nearest", overloaded clients would all move from node to node
-      this.#switchTo(this.#endpointsInChosenCluster().reduce((best, other) => (other.unansweredAt < best.unansweredAt ? other : best)), "failed", now);
+    } else if (!this.#prefersNearest) { // with "nearest", overloaded clients would all switch from node to node
+      this.#switchTo(this.#endpointsInChosenCluster()
+        .reduce((best, other) => (other.unansweredAt < best.unansweredAt ? other : best)), "failed", now);
     }
   }
 
@@ -354,7 +386,9 @@ class Router {
    */
   onCallRescued(endpointId, now) {
     const endpoint = this.#statsById.get(endpointId);
-    if (endpoint && !this.#currentStats.isReady && !this.otherClusterOf(endpointId)) this.#switchTo(endpoint, "failed", now);
+    if (endpoint && !this.#currentStats.isReady && !this.otherClusterOf(endpointId)) {
+      this.#switchTo(endpoint, "failed", now);
+    }
   }
 
   /**
@@ -368,7 +402,7 @@ class Router {
     this.#denialConfirmedAt.delete(kind);
   }
 
-  /** Records that the endpoint has served a call. @param {number} endpointId @param {number} now */
+  /** @param {number} endpointId @param {number} now */
   onCallServed(endpointId, now) {
     const endpoint = this.#statsById.get(endpointId);
     if (endpoint) endpoint.servedAt = now;
@@ -381,7 +415,8 @@ class Router {
 
   /**
    * Records a refusal of access. Returns whether the refusal is final, so that no other endpoint needs to be asked.
-   * @param {number} endpointId @param {string} kind @param {boolean} isConfirmation whether another endpoint has refused this call
+   * @param {number} endpointId @param {string} kind
+   * @param {boolean} isConfirmation whether another endpoint has refused this call
    * @param {number} now
    */
   onAccessDenied(endpointId, kind, isConfirmation, now) {
@@ -397,8 +432,10 @@ class Router {
    * @param {string} kind @param {number} now
    */
   confirmingEndpoints(kind, now) {
-    const alive = this.#endpointsInChosenCluster().filter((endpoint) => endpoint.acceptedCallKinds.has(kind) || now >= endpoint.unansweredAt + SKIP_SILENT_MS);
-    return sortedBy(alive, (endpoint) => [!endpoint.acceptedCallKinds.has(kind), endpoint.deniedAt, endpoint.isReplica, !endpoint.isReady, endpoint.rank])
+    const alive = this.#endpointsInChosenCluster()
+      .filter((endpoint) => endpoint.acceptedCallKinds.has(kind) || now >= endpoint.unansweredAt + SKIP_SILENT_MS);
+    return sortedBy(alive, (endpoint) =>
+      [!endpoint.acceptedCallKinds.has(kind), endpoint.deniedAt, endpoint.isReplica, !endpoint.isReady, endpoint.rank])
       .map(({ id }) => id);
   }
 
@@ -422,13 +459,16 @@ class Router {
    * @param {number} endpointId @param {number} now
    */
   onStaleReply(endpointId, now) {
-    if (endpointId === this.currentEndpoint && this.#shouldProbeAll && this.#maySwitch(now)) this.#penalizeCurrentEndpoint(STALE_PENALTY_MS, now);
+    if (endpointId === this.currentEndpoint && this.#shouldProbeAll && this.#maySwitch(now)) {
+      this.#penalizeCurrentEndpoint(STALE_PENALTY_MS, now);
+    }
   }
 
   /**
    * Records the latency of a read that had a session token and returned fresh data. `ms` is the total latency, and
    * `waitedMs` is the part that the read spent waiting at the node.
-   * @param {number} endpointId @param {number} ms @param {number} waitedMs @param {boolean} isForwarded @param {number} now
+   * @param {number} endpointId @param {number} ms @param {number} waitedMs @param {boolean} isForwarded
+   * @param {number} now
    */
   onReadSampled(endpointId, ms, waitedMs, isForwarded, now) {
     if (endpointId !== this.currentEndpoint || now < this.nextSampleAt) return;
@@ -438,8 +478,11 @@ class Router {
     const isSlow = !isForwarded && ms - waitedMs > 2 * current.minRttMs + RTT_TOLERANCE_MS;
     if (this.#readSamples.push({ ms, isForwarded, isSlow }) === SAMPLES_PER_WINDOW) this.#evaluateReadSamples(now);
     if (endpointId !== this.currentEndpoint) return;
-    if (waitedMs < LONG_WAIT_MS) [this.#longWaitsMs, current.readPenaltyMs] = [[], 0];
-    else if (this.#longWaitsMs.push(waitedMs) === LONG_WAITS_FOR_PENALTY) this.#penalizeCurrentEndpoint(Math.min(...this.#longWaitsMs.splice(0)), now);
+    if (waitedMs < LONG_WAIT_MS) {
+      [this.#longWaitsMs, current.readPenaltyMs] = [[], 0];
+    } else if (this.#longWaitsMs.push(waitedMs) === LONG_WAITS_FOR_PENALTY) {
+      this.#penalizeCurrentEndpoint(Math.min(...this.#longWaitsMs.splice(0)), now);
+    }
   }
 
   /** @param {number} now */
@@ -452,8 +495,9 @@ class Router {
       current.avoidAsForwarderUntil = now + AVOID_FORWARDER_MS;
       this.#switchToBestOf("forwards", others, now);
     } else if (samples.filter((sample) => sample.isSlow).length >= BAD_SAMPLES_TO_LEAVE) {
-      const lagging = this.#endpointsInChosenCluster().filter((other) => other.minRttMs + RTT_TOLERANCE_MS < current.minRttMs &&
-        now >= other.failureBackoff.endsAt && (other.isLagging || (other.isReady && now < other.avoidAsForwarderUntil)));
+      const lagging = this.#endpointsInChosenCluster().filter((other) =>
+        other.minRttMs + RTT_TOLERANCE_MS < current.minRttMs && now >= other.failureBackoff.endsAt &&
+        (other.isLagging || (other.isReady && now < other.avoidAsForwarderUntil)));
       if (!lagging.length) return;
       this.#switchTo(sortedBy(lagging, (other) => [other.minRttMs])[0], "congested", now);
       this.#currentStats.avoidAsForwarderUntil = -Infinity;
@@ -469,7 +513,7 @@ class Router {
     if (this.#hasFasterEndpoint(now)) this.#switchToBestOf("unready", this.#watchedEndpoints(now), now);
   }
 
-  /** Decides whether to switch endpoints, after a probe of `endpoint`. @param {EndpointStats} endpoint @param {number} now */
+  /** @param {EndpointStats} endpoint the one that was probed @param {number} now */
   #maybeSwitchAfterProbe(endpoint, now) {
     const current = this.#currentStats;
     if (current.bestLatencyMs === Infinity || current.latencyPenaltyMs) {
@@ -478,8 +522,11 @@ class Router {
       this.#switchToBestOf("unready", usable, now);
       if (!current.isLagging && !current.isReady) this.#onLeftSilentEndpoint(now);
     } else if (endpoint !== current) {
-      const isNearer = endpoint.minRttMs + RTT_TOLERANCE_MS < current.minRttMs && endpoint.worstLatencyMs + RTT_TOLERANCE_MS < current.bestLatencyMs;
-      if (isNearer && !this.#hasLeftSlowEndpoint && this.#isUsable(endpoint, now)) this.#switchToBestOf("faster", this.#watchedEndpoints(now, endpoint), now);
+      const isNearer = endpoint.minRttMs + RTT_TOLERANCE_MS < current.minRttMs &&
+        endpoint.worstLatencyMs + RTT_TOLERANCE_MS < current.bestLatencyMs;
+      if (isNearer && !this.#hasLeftSlowEndpoint && this.#isUsable(endpoint, now)) {
+        this.#switchToBestOf("faster", this.#watchedEndpoints(now, endpoint), now);
+      }
     } else if (this.#fasterAfterRebalance(now).length) {
       this.#switchToBestOf("faster", this.#fasterAfterRebalance(now), now);
     } else if (!this.#hasFasterEndpoint(now)) {
@@ -508,13 +555,14 @@ class Router {
     const current = this.#currentStats;
     if (this.reason !== "spread" || now >= this.#switchedAt + REBALANCE_TRIAL_MS || !current.isReady) return [];
     return this.#watchedEndpoints(now)
-      .filter((endpoint) => endpoint.worstLatencyMs + RTT_TOLERANCE_MS < current.latestRttMs && endpoint.minRttMs <= current.minRttMs + RTT_TOLERANCE_MS);
+      .filter((endpoint) => endpoint.worstLatencyMs + RTT_TOLERANCE_MS < current.latestRttMs &&
+        endpoint.minRttMs <= current.minRttMs + RTT_TOLERANCE_MS);
   }
 
   /**
    * Records that the client has left an endpoint because the endpoint did not answer. If this happens twice within
-   * OVERLOAD_DURATION_MS, the client treats the cluster as overloaded. Two nodes rarely hang one after the other. It is more
-   * likely that many clients are switching at the same time and overloading one node after another.
+   * OVERLOAD_DURATION_MS, the client treats the cluster as overloaded. Two nodes rarely hang one after the other. It is
+   * more likely that many clients are switching at the same time and overloading one node after another.
    * @param {number} now
    */
   #onLeftSilentEndpoint(now) {
@@ -524,7 +572,9 @@ class Router {
 
   /** @param {EndpointStats} endpoint @param {"broken" | "slow" | "error"} failure @param {number} now */
   #markFailed(endpoint, failure, now) {
-    if (endpoint.id === this.currentEndpoint && endpoint.isReady && now >= endpoint.failureBackoff.endsAt) endpoint.failureBackoff.start(now);
+    if (endpoint.id === this.currentEndpoint && endpoint.isReady && now >= endpoint.failureBackoff.endsAt) {
+      endpoint.failureBackoff.start(now);
+    }
     Object.assign(endpoint, { previousRttMs: Infinity, latestRttMs: Infinity, wasProbed: true, isLagging: false });
     if (failure !== "error") [endpoint.unansweredAt, endpoint.answeredAt] = [now, -Infinity];
   }
@@ -535,12 +585,13 @@ class Router {
   }
 
   /**
-   * Whether aborted calls have moved the client to an endpoint that has shown no sign of life since.
+   * Whether aborted calls have made the client switch to an endpoint that has shown no sign of life since.
    * @param {number} now
    */
   #isCurrentEndpointAGuess(now) {
     const hasSwitched = now < this.#suspectsHangUntil && this.reason === "failed";
-    return hasSwitched && this.#currentStats.servedAt < this.#switchedAt && !hasAnsweredRecently(this.#currentStats, now);
+    return hasSwitched && this.#currentStats.servedAt < this.#switchedAt &&
+      !hasAnsweredRecently(this.#currentStats, now);
   }
 
   /** @param {EndpointStats[]} candidates */
@@ -560,13 +611,16 @@ class Router {
   #isLastResort({ id: endpointId, clusterCheckedAt }, now) {
     if (this.#prefersNearest || !this.otherClusterOf(endpointId)) return this.needsSuccessorCheck(endpointId);
     // "ordered" may not probe this endpoint, so only a check can notice that its cluster has changed.
-    return now >= clusterCheckedAt + CLUSTER_CHECK_VALID_MS || this.needsSuccessorCheck(endpointId) || this.#clusterChoice.hasReplacementCluster(endpointId);
+    return now >= clusterCheckedAt + CLUSTER_CHECK_VALID_MS || this.needsSuccessorCheck(endpointId) ||
+      this.#clusterChoice.hasReplacementCluster(endpointId);
   }
 
   /** @param {number} now */
   #hasFasterEndpoint(now) {
     const limitMs = this.#currentStats.bestLatencyMs - RTT_TOLERANCE_MS;
-    for (const endpoint of this.#probePlan.watched) if (endpoint.worstLatencyMs < limitMs && this.#isUsable(endpoint, now)) return true;
+    for (const endpoint of this.#probePlan.watched) {
+      if (endpoint.worstLatencyMs < limitMs && this.#isUsable(endpoint, now)) return true;
+    }
     return false;
   }
 
@@ -589,7 +643,8 @@ class Router {
    * @param {number} now @param {EndpointStats} [justProbed]
    */
   #watchedEndpoints(now, justProbed) {
-    return this.#usableEndpoints(now).filter((endpoint) => endpoint === justProbed || endpoint.id === this.currentEndpoint || this.#probePlan.watched.has(endpoint));
+    return this.#usableEndpoints(now).filter((endpoint) =>
+      endpoint === justProbed || endpoint.id === this.currentEndpoint || this.#probePlan.watched.has(endpoint));
   }
 
   /** @param {number} now */
@@ -614,13 +669,14 @@ class Router {
   }
 
   /**
-   * Switches to the best endpoint in `candidates`, choosing at random if several are about equally good. Does nothing if
-   * `candidates` is empty.
+   * Switches to the best endpoint in `candidates`, choosing at random if several are about equally good. Does nothing
+   * if `candidates` is empty.
    * @param {Reason} reason @param {EndpointStats[]} candidates @param {number} now
    */
   #switchToBestOf(reason, candidates, now) {
     if (!candidates.length) return;
-    const distanceOf = (/** @type {EndpointStats} */ endpoint) => (this.#prefersNearest ? endpoint.bestLatencyMs : endpoint.rank);
+    const distanceOf = (/** @type {EndpointStats} */ endpoint) =>
+      (this.#prefersNearest ? endpoint.bestLatencyMs : endpoint.rank);
     const limit = Math.min(...candidates.map(distanceOf)) + (this.#prefersNearest ? RTT_TOLERANCE_MS : 0);
     const near = candidates.filter((endpoint) => distanceOf(endpoint) <= limit);
     const watched = near.filter((endpoint) => this.#probePlan.watched.has(endpoint));
@@ -631,7 +687,8 @@ class Router {
   /** @param {EndpointStats} target @param {Reason} reason @param {number} now */
   #switchTo(target, reason, now) {
     if (target.id === this.currentEndpoint) return;
-    [this.currentEndpoint, this.reason, this.#switchedAt, this.#leaveProbability] = [target.id, reason, now, INITIAL_LEAVE_PROBABILITY];
+    [this.currentEndpoint, this.reason, this.#switchedAt, this.#leaveProbability] =
+      [target.id, reason, now, INITIAL_LEAVE_PROBABILITY];
     this.#isAtLazyReplica = this.#hasLeftSlowEndpoint = false;
     [this.#readSamples, this.#longWaitsMs] = [[], []];
     this.#stayBackoff.endsAt = Math.min(this.#stayBackoff.endsAt, now);

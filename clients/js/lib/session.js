@@ -6,8 +6,8 @@ const { NoEffect } = require("./errors.js");
 const { shareClassesAcrossCopies, processWideValue } = require("./shared.js");
 
 /**
- * A parsed session token. `line` joins the cluster id, the Raft term and that term's random stamp. Indexes are
- * comparable only between tokens with the same `line`.
+ * A parsed session token. `line` is its lineage: the cluster id, the Raft term and that term's random stamp. Indexes
+ * are comparable only within a lineage. Other loaded copies of this package read these fields.
  * @typedef {{index: number, line: string, text: string}} Token
  */
 
@@ -19,8 +19,8 @@ function parseToken(text) {
   const match = typeof text === "string" && TOKEN_PATTERN.exec(text);
   if (!match) throw new TypeError(`${JSON.stringify(String(text).slice(0, 100))} is no session token`);
   const { 1: cluster, 2: index, 3: minIndex, 4: term, 5: stamp } = match;
-  // A token may name a second log index that reads must wait for (`minIndex`). Such a token gets a unique `line`, so that
-  // it is never compared with other tokens.
+  // A token may name a second log index that reads must wait for (`minIndex`). Such a token gets a lineage of its own,
+  // so that it is never compared with other tokens.
   const line = minIndex ? text : `${cluster}:${term}:${stamp}`;
   return { index: Math.max(Number(index), Number(minIndex ?? 0)), line, text };
 }
@@ -108,14 +108,18 @@ class Session {
   }
 
   /**
-   * Adds `token` to the session, and drops the tokens in `superseded`, which it is known to supersede.
+   * Adds `token` to the session, and drops the tokens that it is known to supersede.
    * @param {Token[]} superseded @param {Token} token
    */
   _advance(superseded, token) {
     for (const old of superseded) {
-      if (old.line !== token.line && this.#tokensByLineage.get(old.line)?.index === old.index) this.#tokensByLineage.delete(old.line);
+      if (old.line !== token.line && this.#tokensByLineage.get(old.line)?.index === old.index) {
+        this.#tokensByLineage.delete(old.line);
+      }
     }
-    if (token.index > (this.#tokensByLineage.get(token.line)?.index ?? -1)) this.#tokensByLineage.set(token.line, token);
+    if (token.index > (this.#tokensByLineage.get(token.line)?.index ?? -1)) {
+      this.#tokensByLineage.set(token.line, token);
+    }
   }
 
   /**

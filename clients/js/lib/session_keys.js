@@ -11,17 +11,19 @@ const { decodeSession, encodeAsText, encodeAsObject, encoderOf } = require("./st
 /**
  * @typedef {Record<string, any>} SessionData
  * @typedef {import("./stored_session.js").Encoder} Encoder
- * @typedef {{version: string, data: SessionData, expires: number, encoder?: Encoder, isInOldStore?: boolean}} StoredSession
+ * @typedef {{version: string, data: SessionData, expires: number, encoder?: Encoder, isInOldStore?: boolean}}
+ *   StoredSession
  */
 
-const DEFAULT_TTL_MS = 86_400_000;
-const MAX_TTL_MS = 3650 * 86_400_000;
+const DEFAULT_TTL_MS = 86_400_000; // a day
+const MAX_TTL_MS = 3650 * 86_400_000; // ten years
 const HASH_PATTERN = /^[0-9a-f]{64}$/;
 // Keys contain only the hash of a session id. So `all` lists a substitute id: this prefix followed by the hash.
 const HASHED_ID_PREFIX = "tidemark-hash-";
 
 /** @param {unknown} id */
-const isHashedId = (id) => typeof id === "string" && id.startsWith(HASHED_ID_PREFIX) && HASH_PATTERN.test(id.slice(HASHED_ID_PREFIX.length));
+const isHashedId = (id) =>
+  typeof id === "string" && id.startsWith(HASHED_ID_PREFIX) && HASH_PATTERN.test(id.slice(HASHED_ID_PREFIX.length));
 
 /** Uses the faster crypto.hash where it exists (Node.js 20.12). @type {(algorithm: string, text: string) => string} */
 const hashText = /** @type {any} */ (crypto).hash ??
@@ -59,7 +61,9 @@ function ignoreConditionFailed(error) {
 function makeSessionKeys(db, { prefix = "sessions/", ttlMs: givenTtlMs, compact = true, ...rest } = {}) {
   rejectUnknownOptions(rest);
   if (compact !== true) throw new TypeError("sessions are always compact: leave the option compact out");
-  if (typeof givenTtlMs === "function") throw new TypeError("ttlMs must be a number; a session can set its cookie.maxAge");
+  if (typeof givenTtlMs === "function") {
+    throw new TypeError("ttlMs must be a number; a session can set its cookie.maxAge");
+  }
   const ttlMs = parseNumberOption(givenTtlMs ?? DEFAULT_TTL_MS, "ttlMs");
   if (ttlMs <= 0) throw new RangeError("ttlMs must be greater than 0");
 
@@ -110,7 +114,8 @@ function makeSessionKeys(db, { prefix = "sessions/", ttlMs: givenTtlMs, compact 
 
   /**
    * Calls `write` with the encoded session and its TTL. If the value is too large, tries again with a shorter encoding.
-   * @template T @param {SessionData} data @param {number} expires @param {(value: object, ttlMs: number) => Promise<T>} write
+   * @template T @param {SessionData} data @param {number} expires
+   * @param {(value: object, ttlMs: number) => Promise<T>} write
    * @param {Encoder} [encoder]
    */
   function encodeAndWrite(data, expires, write, encoder = encodeAsText) {
@@ -132,7 +137,8 @@ function makeSessionKeys(db, { prefix = "sessions/", ttlMs: givenTtlMs, compact 
       await db.delete(key, { session: options.session, ...(options.ifVersion && { ifVersion: options.ifVersion }) });
       return { version: "*", data, expires };
     }
-    const written = await encodeAndWrite(data, expires, (value, ms) => db.put(key, value, { ttlMs: ms, ...options }), encoder);
+    const written = await encodeAndWrite(data, expires,
+      (value, ms) => db.put(key, value, { ttlMs: ms, ...options }), encoder);
     return { version: written.version, data, expires, encoder };
   }
 
@@ -197,7 +203,12 @@ function makeSessionKeys(db, { prefix = "sessions/", ttlMs: givenTtlMs, compact 
   /** @param {Session} session */
   const clear = async (session) => void (await deletePrefix(db, prefix, { session, keyFilter: isSessionKey }));
 
-  return { prefix, keyOf, read, readConfirmingMiss, expiryOf, needsNoRenewal, encodeAndWrite, put, update, extend, remove, count, listAll, clear };
+  return {
+    prefix, keyOf, read, readConfirmingMiss, expiryOf, needsNoRenewal, encodeAndWrite, put, update, extend, remove,
+    count, listAll, clear,
+  };
 }
 
-module.exports = { DEFAULT_TTL_MS, areCookiesAlike, rejectHashedId, hashOf, isHashedId, makeSessionKeys, ignoreConditionFailed };
+module.exports = {
+  DEFAULT_TTL_MS, areCookiesAlike, rejectHashedId, hashOf, isHashedId, makeSessionKeys, ignoreConditionFailed,
+};

@@ -27,7 +27,8 @@ function shareClassesAcrossCopies(classes) {
     Object.defineProperty(sharedClass, Symbol.hasInstance, {
       /** Subclasses inherit this function, and get the ordinary `instanceof` check. @param {any} value */
       value(value) {
-        return this === sharedClass ? value?.[brand] === true : Function.prototype[Symbol.hasInstance].call(this, value);
+        return this === sharedClass ? value?.[brand] === true
+          : Function.prototype[Symbol.hasInstance].call(this, value);
       },
     });
   }

@@ -10,7 +10,9 @@ const { inheritOldStoreOptions } = require("./old_store.js");
 const { deliverResult } = require("./deliver_result.js");
 const { addCookieCheck } = require("./response.js");
 const { Session, resolveSession } = require("./session.js");
-const { areCookiesAlike, rejectHashedId, hashOf, makeSessionKeys, ignoreConditionFailed } = require("./session_keys.js");
+const {
+  areCookiesAlike, rejectHashedId, hashOf, makeSessionKeys, ignoreConditionFailed,
+} = require("./session_keys.js");
 const { areEqualAsJson, cloneAsJson } = require("./stored_session.js");
 
 /**
@@ -26,7 +28,8 @@ const { areEqualAsJson, cloneAsJson } = require("./stored_session.js");
  * @property {Promise<unknown>} [pendingSave]
  * @property {boolean} [isDestroyed] this request has destroyed the session
  * @property {Set<string>} [reassignedNames] the properties that were assigned the value with which they were loaded
- * @property {Promise<StoredSession | undefined | null>} [latestRead] a linearizable read, started at the first such assignment
+ * @property {Promise<StoredSession | undefined | null>} [latestRead] a linearizable read, started at the first such
+ *   assignment
  */
 
 const MAX_CLOCK_SKEW_MS = 60_000;
@@ -35,11 +38,13 @@ const MAX_CLOCK_SKEW_MS = 60_000;
  * Whether another request has extended the stored cookie beyond the expiry date of `cookie`, as can happen during a
  * WebSocket. Returns false if the application has shortened the session, that is, if `cookie` expires before
  * `loadedDate` by more than a margin for clock skew.
- * @param {SessionData | undefined} cookie @param {string | undefined} loadedDate @param {SessionData | undefined} storedCookie
+ * @param {SessionData | undefined} cookie @param {string | undefined} loadedDate
+ * @param {SessionData | undefined} storedCookie
  */
 function wasExtendedElsewhere(cookie, loadedDate, storedCookie) {
   const [ownExpiry, loadedExpiry, storedExpiry] = [cookie?.expires, loadedDate, storedCookie?.expires].map(Date.parse);
-  return storedExpiry > Math.max(ownExpiry, loadedExpiry) && ownExpiry >= loadedExpiry - Math.min((cookie?.originalMaxAge ?? 0) / 10, MAX_CLOCK_SKEW_MS);
+  return storedExpiry > Math.max(ownExpiry, loadedExpiry) &&
+    ownExpiry >= loadedExpiry - Math.min((cookie?.originalMaxAge ?? 0) / 10, MAX_CLOCK_SKEW_MS);
 }
 
 /**
@@ -50,7 +55,8 @@ function wasExtendedElsewhere(cookie, loadedDate, storedCookie) {
 function chooseCookieToSave({ base }, stored, { cookie }) {
   if (!base || !areCookiesAlike(cookie, base.cookie)) return cookie;
   const storedCookie = stored.data.cookie;
-  const isOlder = cookie?.expires === base.cookie?.expires || wasExtendedElsewhere(cookie, base.cookie?.expires, storedCookie);
+  const isOlder = cookie?.expires === base.cookie?.expires ||
+    wasExtendedElsewhere(cookie, base.cookie?.expires, storedCookie);
   return isOlder || !areCookiesAlike(cookie, storedCookie) ? storedCookie : cookie;
 }
 
@@ -87,7 +93,7 @@ function sessionStore(expressSession, db, givenOptions = {}) {
   const { read, readConfirmingMiss, put, update, remove, count, listAll, clear } = { ...keys, ...movingKeys };
   if (!expressSession?.Store || !db?.put) throw new TypeError("call sessionStore(require('express-session'), client)");
   /**
-   * Maps a session object to what its request has loaded and saved. The same record is stored under the cookie, the
+   * Maps a session object to what its request has loaded and saved. The same state is stored under the cookie, the
    * request and its Tidemark session, so that it is also found for a copy of the object.
    * @type {WeakMap<object, SessionState>}
    */
@@ -105,12 +111,17 @@ function sessionStore(expressSession, db, givenOptions = {}) {
   }
 
   /** @param {string} sid @param {any[]} holders */
-  const findState = (sid, ...holders) => holders.map((holder) => statesByHolder.get(holder)).find((state) => state?.sid === sid);
+  const findState = (sid, ...holders) =>
+    holders.map((holder) => statesByHolder.get(holder)).find((state) => state?.sid === sid);
 
-  /** Returns the request for which express-session loads this session. @param {string} sid @param {Session} contextSession */
+  /**
+   * Returns the request for which express-session loads this session.
+   * @param {string} sid @param {Session} contextSession
+   */
   function claimLoadingRequest(sid, contextSession) {
     const contextRequest = contextSession._exchange?.request;
-    const req = (contextRequest?.sessionID === sid ? [contextRequest] : openRequestsWithId(sid)).find((candidate) => !candidate.session && !loadsByRequest.has(candidate));
+    const req = (contextRequest?.sessionID === sid ? [contextRequest] : openRequestsWithId(sid))
+      .find((candidate) => !candidate.session && !loadsByRequest.has(candidate));
     if (req) loadsByRequest.set(req, { sid });
     return req;
   }
@@ -118,7 +129,8 @@ function sessionStore(expressSession, db, givenOptions = {}) {
   /** @param {string} failedAction @param {unknown} error */
   function pauseAndWarn(failedAction, error) {
     skipOptionalUntil = performance.now() + 30_000;
-    process.emitWarning(`a session was not ${failedAction}: ${/** @type {Error} */ (error).message}`, "TidemarkWarning");
+    process.emitWarning(`a session was not ${failedAction}: ${/** @type {Error} */ (error).message}`,
+      "TidemarkWarning");
     return null;
   }
 
@@ -171,7 +183,7 @@ function sessionStore(expressSession, db, givenOptions = {}) {
   }
 
   /**
-   * Links `req.session` to `state`, the record of its load, and starts tracking changes.
+   * Links `req.session` to the state of its load, and starts tracking changes.
    * @param {SessionState | undefined} state @param {any} req
    */
   function attachState(state, req) {
@@ -204,9 +216,12 @@ function sessionStore(expressSession, db, givenOptions = {}) {
       if (!next.cookie) state.isDestroyed = true;
       if (state.isDestroyed) return;
       // If a wrapper around the store copied a reloaded session, `state` still describes the earlier load. Start a new
-      // record.
+      // one.
       if (state === attached && !statesByHolder.has(next.cookie)) {
-        state = { sid: state.sid, stored: state.stored, pendingSave: state.pendingSave, base: cloneAsJson(next), wasLoaded: true };
+        state = {
+          sid: state.sid, stored: state.stored, pendingSave: state.pendingSave, base: cloneAsJson(next),
+          wasLoaded: true,
+        };
       }
       attachState((attached = state), req);
     };
@@ -251,7 +266,8 @@ function sessionStore(expressSession, db, givenOptions = {}) {
       .concat(await takeHiddenChanges(state, data));
     // During a migration, a session may still be in the old store. Save such a session even if it is unchanged. Some
     // stores ignore `touch`, and extend a session's lifetime only when the session is saved (the `resave` option).
-    const isSame = !changedNames.length && areEqualAsJson(Object.keys(base), Object.keys(data)) && !state.stored?.isInOldStore;
+    const isSame = !changedNames.length && areEqualAsJson(Object.keys(base), Object.keys(data)) &&
+      !state.stored?.isInOldStore;
     return isSame && areCookiesAlike(data.cookie, base.cookie) ? renew(state, data, session) :
       mergeAndSave(state, data, changedNames, session);
   }
@@ -276,7 +292,7 @@ function sessionStore(expressSession, db, givenOptions = {}) {
   /**
    * Applies only this request's changes on top of the stored session, which other requests may have changed. If the
    * session is gone, the save is dropped, as if it had come before the logout.
-   * @param {SessionState} state @param {SessionData} data @param {string[]} changedNames the changed properties @param {Session} session
+   * @param {SessionState} state @param {SessionData} data @param {string[]} changedNames @param {Session} session
    */
   async function mergeAndSave(state, data, changedNames, session) {
     const { sid } = state;
@@ -308,7 +324,8 @@ function sessionStore(expressSession, db, givenOptions = {}) {
     }
     rememberState(state, webSession, webSession.cookie, webSession.req, session);
     const hasApplicationId = action === save && !state.base && !webSession.req;
-    const work = Promise.resolve(state.pendingSave).then(() => (hasApplicationId ? movingKeys?.migrateBeforeSave(sid) : undefined))
+    const work = Promise.resolve(state.pendingSave)
+      .then(() => (hasApplicationId ? movingKeys?.migrateBeforeSave(sid) : undefined))
       .then(() => action(state, data, session));
     state.pendingSave = work.catch(() => {});
     if (action !== save && !state.latestRead) return work;
@@ -322,13 +339,15 @@ function sessionStore(expressSession, db, givenOptions = {}) {
   /** Whether express-session has made this id for this request. @param {any} req @param {string} sid */
   function hasNewId(req, sid) {
     if (req?.sessionID !== sid || !req.sessionStore || (req.session && req.session.id !== sid)) return false;
-    const isInCookie = loadsByRequest.get(req)?.sid === sid || req.headers.cookie?.includes(encodeURIComponent(`s:${sid}.`));
+    const isInCookie = loadsByRequest.get(req)?.sid === sid ||
+      req.headers.cookie?.includes(encodeURIComponent(`s:${sid}.`));
     return !isInCookie && !findState(sid, req, req.tidemark)?.wasLoaded;
   }
 
   /** Returns the function that ends this session. @param {string} sid @param {Session} session */
   function makeRemover(sid, session) {
-    const req = movingKeys && [session._exchange?.request, ...openRequestsWithId(sid)].find((candidate) => hasNewId(candidate, sid));
+    const req = movingKeys &&
+      [session._exchange?.request, ...openRequestsWithId(sid)].find((candidate) => hasNewId(candidate, sid));
     const hasResponded = req?.res?.headersSent || req?.tidemark?._exchange?.outlivesResponse;
     if (!movingKeys || !req || (hasResponded && findState(sid, req, req.tidemark))) return () => remove(sid, session);
     const load = loadsByRequest.get(req);
@@ -352,17 +371,20 @@ function sessionStore(expressSession, db, givenOptions = {}) {
     let work = Promise.resolve(state?.pendingSave).then(makeRemover(sid, session));
     // If the deletion fails, change the delayed response to 500. With `unset: "destroy"`, or a handler that does not
     // wait, the response would otherwise report success.
-    work.catch(() => (logoutRequest ?? openRequestsWithId(sid).find((req) => !req.session))?.tidemark._exchange?.failHeldResponse?.());
+    work.catch(() =>
+      (logoutRequest ?? openRequestsWithId(sid).find((req) => !req.session))?.tidemark._exchange?.failHeldResponse?.());
     // If the requester is unknown, make the next read linearizable for every request that uses this session.
     const possibleRequesters = logoutRequest ? [] : requests.map((req) => req.tidemark);
     work = work.finally(() => possibleRequesters.forEach((requester) => requester._addDoubt()));
-    return Promise.all([session, ...possibleRequesters].map((requester) => requester._track(work, { isSave: true }))).then(() => {});
+    return Promise.all([session, ...possibleRequesters].map((requester) => requester._track(work, { isSave: true })))
+      .then(() => {});
   }
 
   /**
    * Lists all sessions. Those of open requests get their real ids, so that callers can compare with `req.sessionID`.
    */
-  const listSessions = () => listAll([...openRequests.values()].map((req) => req.sessionID).filter((id) => typeof id === "string"));
+  const listSessions = () =>
+    listAll([...openRequests.values()].map((req) => req.sessionID).filter((id) => typeof id === "string"));
 
   /** @type {((req: any) => void) | undefined} */
   let generate;
@@ -384,11 +406,13 @@ function sessionStore(expressSession, db, givenOptions = {}) {
     get(sid, done) {
       const contextSession = resolveSession();
       // Detect an async context that may be another user's, as in a connection pool's callback.
-      const mayBeWrongContext = openRequests.get(contextSession)?.sessionID !== sid && contextSession.token && openRequestsWithId(sid).length;
+      const mayBeWrongContext = openRequests.get(contextSession)?.sessionID !== sid && contextSession.token &&
+        openRequestsWithId(sid).length;
       const req = claimLoadingRequest(sid, contextSession);
       // Read linearizably if the token may be another user's, or dates from a WebSocket's handshake. Such a token could
       // miss a logout.
-      const session = mayBeWrongContext || (!req && contextSession._exchange?.outlivesResponse) ? new Session() : contextSession;
+      const session = mayBeWrongContext || (!req && contextSession._exchange?.outlivesResponse) ? new Session()
+        : contextSession;
       // Delay the response, because a store wrapper may forward a save or logout only after the response has begun.
       if (req && isStoreWrapped(req)) req.tidemark._exchange.holdUntilEnd?.();
       return deliverResult(readConfirmingMiss(sid, session).then((stored) => {
@@ -430,7 +454,8 @@ function sessionStore(expressSession, db, givenOptions = {}) {
 
     /** @param {string} sid @param {SessionData} webSession @param {Callback} [done] */
     touch(sid, webSession, done) {
-      return deliverResult(needsNoTouch(sid, webSession) ? Promise.resolve() : runAfterPendingSave(touch, sid, webSession), done);
+      return deliverResult(
+        needsNoTouch(sid, webSession) ? Promise.resolve() : runAfterPendingSave(touch, sid, webSession), done);
     }
 
     /** @param {string} sid @param {Callback} [done] */

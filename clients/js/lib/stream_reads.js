@@ -55,7 +55,8 @@ class StreamReads {
   async #readLinearizably(options, read) {
     options.signal?.throwIfAborted();
     const controller = new AbortController();
-    const abort = () => controller.abort(options.signal?.aborted ? options.signal.reason : new Unavailable("no leader has answered"));
+    const abort = () =>
+      controller.abort(options.signal?.aborted ? options.signal.reason : new Unavailable("no leader has answered"));
     // At a lazy (test) replica, allow more time, so that tests do not depend on the machine's speed.
     const lazyReplicaWaitMs = this.#caller.hasSeenLazyReplica ? (this.#caller.deadlineOf() - performance.now()) / 5 : 0;
     const timer = setTimeout(abort, Math.max(LEADER_WAIT_MS, lazyReplicaWaitMs));

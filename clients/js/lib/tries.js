@@ -41,7 +41,8 @@ class Tries {
   #lastHedgedTry;
 
   /**
-   * @param {import("./endpoint_manager.js").EndpointManager} endpointManager @param {import("./attempts.js").Attempts} attempts
+   * @param {import("./endpoint_manager.js").EndpointManager} endpointManager
+   * @param {import("./attempts.js").Attempts} attempts
    * @param {Request} request
    */
   constructor(endpointManager, attempts, request) {
@@ -68,7 +69,9 @@ class Tries {
         this.#lastHedgedTry = slowTry;
         return { endpointId, isFallback: true };
       }
-      if (!hasOtherMachine || !dial.isConnecting) return dial.address() ? undefined : void this.#scheduleDialCheck(slowTry, now);
+      if (!hasOtherMachine || !dial.isConnecting) {
+        return dial.address() ? undefined : void this.#scheduleDialCheck(slowTry, now);
+      }
     }
     if (slowTry && this.#endpointManager.shouldAwaitLookup(slowTry.endpoint, now - slowTry.attempt.startedAt)) {
       return void (this.#attempts.nextAttemptAt = now + 5);
@@ -79,7 +82,9 @@ class Tries {
     if (!this.#endpointManager.endpoints.has(endpointId)) return void this.#attempts.skipEndpoint(endpointId, now);
     this.#reportOverdueAddresses(now);
     // If an earlier try at this endpoint is still unanswered, its connection may be dead, so use a new connection.
-    if (this.pending.some((pendingTry) => pendingTry.attempt.endpointId === endpointId)) this.#resetConnections([endpointId]);
+    if (this.pending.some((pendingTry) => pendingTry.attempt.endpointId === endpointId)) {
+      this.#resetConnections([endpointId]);
+    }
     return { endpointId, isFallback: false };
   }
 
@@ -94,12 +99,15 @@ class Tries {
    * @param {number} endpointId @param {number} timeoutMs @param {number} deadline
    */
   async acquireSlot(endpointId, timeoutMs, deadline) {
-    const [{ router, endpoints }, endpoint, now] = [this.#endpointManager, this.#endpointManager.endpointById(endpointId), performance.now()];
+    const [{ router, endpoints }, endpoint, now] =
+      [this.#endpointManager, this.#endpointManager.endpointById(endpointId), performance.now()];
     const triesHere = this.pending.filter((pendingTry) => pendingTry.endpoint === endpoint);
     const slotHolders = triesHere.flatMap((pendingTry, index) => (pendingTry.slots ? [index] : []));
     const oldest = triesHere.slice(0, slotHolders[1]); // a try and its fallbacks share one slot
     const replaceableAt = oldest.length ? this.#replaceableAt(oldest, timeoutMs) : now;
-    if (now < replaceableAt) return void this.#attempts.skipEndpoint(endpointId, Math.min(now + timeoutMs / 5, replaceableAt));
+    if (now < replaceableAt) {
+      return void this.#attempts.skipEndpoint(endpointId, Math.min(now + timeoutMs / 5, replaceableAt));
+    }
     if (slotHolders.length) { // take over the oldest try's slot, and keep the call's other tries open
       for (const pendingTry of oldest) {
         this.pending.splice(this.pending.indexOf(pendingTry), 1);
@@ -135,7 +143,8 @@ class Tries {
   }
 
   /**
-   * Starts a try. If `needsClusterCheck` is set, the try first checks that the endpoint belongs to the client's cluster.
+   * Starts a try. If `needsClusterCheck` is set, the try first checks that the endpoint belongs to the client's
+   * cluster.
    * @param {Try} pendingTry @param {Request} request
    * @param {Record<string, string>} headers @param {boolean} needsClusterCheck
    */
@@ -156,7 +165,8 @@ class Tries {
     const response = needsClusterCheck ? this.#sendAfterClusterCheck(pendingTry, request, headers, overdueMs)
       : pendingTry.endpoint.exchange(request, headers, overdueMs, pendingTry);
     if (pendingTry.dial.isConnecting && !resolver.isIpLiteral) {
-      this.#scheduleDialCheck(pendingTry, (slowTry && this.#hasOtherMachine(slowTry) ? slowTry : pendingTry).attempt.startedAt);
+      this.#scheduleDialCheck(pendingTry,
+        (slowTry && this.#hasOtherMachine(slowTry) ? slowTry : pendingTry).attempt.startedAt);
     }
     response.then((result) => {
       pendingTry.result = result;
@@ -224,7 +234,8 @@ class Tries {
     } else if (["broken", "untrusted", "busy"].includes(outcome)) {
       this.#reportAddressFailure(finishedTry);
     }
-    this.#resetConnections(this.#endpointManager.updateRouter((now) => attempts.onAttemptEnded(attempt, outcome, mayHaveEffect, retryAfterMs, now)));
+    this.#resetConnections(this.#endpointManager.updateRouter((now) =>
+      attempts.onAttemptEnded(attempt, outcome, mayHaveEffect, retryAfterMs, now)));
   }
 
   /** Cancels all tries, and reports the overdue ones as failed unless the request has a fallback. */
@@ -243,9 +254,12 @@ class Tries {
       const { endpoint, attempt: { endpointId, startedAt } } = pendingTry;
       const hangDetector = this.#hangDetectorOf(endpoint);
       const isHung = hangDetector.addAbortedTry(startedAt, hedgeDelayMs, performance.now());
-      if (isHung || hangDetector.isSuspicious(hedgeDelayMs)) this.#endpointManager.updateRouter((now) => this.#endpointManager.router.onHangSuspected(now));
+      if (isHung || hangDetector.isSuspicious(hedgeDelayMs)) {
+        this.#endpointManager.updateRouter((now) => this.#endpointManager.router.onHangSuspected(now));
+      }
       if (!isHung) continue;
-      this.#endpointManager.updateRouter((now) => this.#endpointManager.router.onHangDetected(endpointId, startedAt, now));
+      this.#endpointManager.updateRouter((now) =>
+        this.#endpointManager.router.onHangDetected(endpointId, startedAt, now));
       this.#reportAddressFailure(pendingTry);
       this.#resetConnections([endpointId]);
     }
@@ -259,14 +273,18 @@ class Tries {
   /** Cancels all tries in flight. Returns whether any of them may have reached a node. */
   cancelAll() {
     let wasSent = false;
-    for (let pendingTry; (pendingTry = this.pending.pop()); pendingTry.slots?.release()) wasSent = (pendingTry.cancel?.() ?? true) || wasSent;
+    for (let pendingTry; (pendingTry = this.pending.pop()); pendingTry.slots?.release()) {
+      wasSent = (pendingTry.cancel?.() ?? true) || wasSent;
+    }
     this.#timerTry = undefined;
     return wasSent;
   }
 
   /** @param {number} now */
   #reportOverdueAddresses(now) {
-    for (const pendingTry of this.pending) if (now >= pendingTry.attempt.overdueAt) this.#reportAddressFailure(pendingTry);
+    for (const pendingTry of this.pending) {
+      if (now >= pendingTry.attempt.overdueAt) this.#reportAddressFailure(pendingTry);
+    }
   }
 
   /** @param {Try} failedTry */
@@ -299,12 +317,15 @@ class Tries {
   #hasFreeAddress({ endpoint: { resolver, address }, attempt, dial }, now) {
     if (!dial.address() || !this.#endpointManager.endpoints.has(attempt.endpointId)) return false;
     const taken = this.takenAddresses(now);
-    return resolver.fallbacks.addressesToTry(address ?? resolver.addresses[0]).some((candidate) => !taken.includes(candidate.address));
+    return resolver.fallbacks.addressesToTry(address ?? resolver.addresses[0])
+      .some((candidate) => !taken.includes(candidate.address));
   }
 
   /** @param {number[]} endpointIds */
   #resetConnections(endpointIds) {
-    for (const endpointId of endpointIds) this.#endpointManager.resetConnections(endpointId, Boolean(this.#request.isWrite));
+    for (const endpointId of endpointIds) {
+      this.#endpointManager.resetConnections(endpointId, Boolean(this.#request.isWrite));
+    }
   }
 
   /**
@@ -322,10 +343,12 @@ class Tries {
     /** @param {string} target @param {Record<string, string>} checkHeaders */
     const get = (target, checkHeaders) => {
       if (!this.pending.includes(pendingTry) || signal?.aborted) throw new Error("the call has ended");
-      return pendingTry.endpoint.exchange({ method: "GET", target, signal, inBackground }, checkHeaders, overdueMs, checkHandle);
+      return pendingTry.endpoint.exchange({ method: "GET", target, signal, inBackground }, checkHeaders,
+        overdueMs, checkHandle);
     };
     try {
-      const failure = await this.#endpointManager.checkCluster(pendingTry.attempt.endpointId, get, Authorization ? { Authorization } : {});
+      const failure = await this.#endpointManager.checkCluster(pendingTry.attempt.endpointId, get,
+        Authorization ? { Authorization } : {});
       if (failure) return failure;
       pendingTry.endpoint.checkedSwitchCount = switchCount;
       if (!this.pending.includes(pendingTry) || signal?.aborted) throw new Error("the call has ended");

@@ -6,7 +6,7 @@ const { ConditionFailed, MayHaveHappened, NoEffect } = require("./errors.js");
 const { stringifyTxn } = require("./json.js");
 
 const MAX_BACKOFF_MS = 200;
-const MAX_TTL_MS = 3650 * 86_400_000;
+const MAX_TTL_MS = 3650 * 86_400_000; // ten years
 
 /** @typedef {(body: string) => Promise<unknown>} SendTxn */
 
@@ -31,7 +31,8 @@ async function replaceKeepingTtl(sendTxn, { key, modIndex }, value, fallBack) {
 }
 
 /**
- * @param {import("./client.js").Client} db @param {SendTxn} sendTxn @param {string} key @param {(value: any) => unknown} change
+ * @param {import("./client.js").Client} db @param {SendTxn} sendTxn @param {string} key
+ * @param {(value: any) => unknown} change
  * @param {import("../index.js").UpdateOptions} options
  */
 async function update(db, sendTxn, key, change, { ttlMs, session, signal }) {

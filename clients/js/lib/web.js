@@ -13,7 +13,8 @@ const { processWideValue } = require("./shared.js");
  * Each request's sessions by cookie name. Nested wrappers share one session, so that the last to finish does not set an
  * older token.
  */
-const sessionsByRequest = processWideValue("requestSessions", () => /** @type {WeakMap<object, Map<string, Session>>} */ (new WeakMap()));
+const sessionsByRequest = processWideValue("requestSessions",
+  () => /** @type {WeakMap<object, Map<string, Session>>} */ (new WeakMap()));
 
 /** @param {SessionCookie} cookie @param {object} request @param {ConstructorParameters<typeof Exchange>[2]} head */
 function makeExchange(cookie, request, head) {
@@ -72,7 +73,8 @@ const isRedirect = (thrown) => thrown?.status >= 300 && thrown.status < 400 && t
  * @param {Exchange} exchange @param {Request} request @param {any[]} extraArgs
  */
 function setCookiesThroughEvent(exchange, request, extraArgs) {
-  const jar = extraArgs.map((arg) => (arg?.event ?? arg)?.cookies).find((cookies) => typeof cookies?.set === "function");
+  const jar = extraArgs.map((arg) => (arg?.event ?? arg)?.cookies)
+    .find((cookies) => typeof cookies?.set === "function");
   if (!jar) return false;
   try {
     const cookies = exchange.send(() => isHttps(request), true);

@@ -14,7 +14,8 @@ const { HOUR_MS, Queue, collect, fixture, listen, never, nodes, problemResponse,
 /** Returns a function that sends a request, and the limiter. */
 async function site(t, db, prefix, options) {
   const limiter = rateLimit({
-    windowMs: HOUR_MS, limit: 5, keyGenerator: (req) => req.query.user, store: rateLimitStore(db, { prefix }), ...options,
+    windowMs: HOUR_MS, limit: 5, keyGenerator: (req) => req.query.user,
+    store: rateLimitStore(db, { prefix }), ...options,
   });
   const app = express().use(middleware({ secret: "s" }), limiter, (req, res) => res.sendStatus(+req.query.status));
   const endpoint = await listen(t, app);
@@ -135,7 +136,9 @@ test("OpenFeature gets flags of each type from memory", { skip: openFeatureSkipR
   assert.equal(mirror.misses, 0);
 });
 
-test("OpenFeature shows a user's change, and an error gives the default", { skip: openFeatureSkipReason }, async (t) => {
+test("OpenFeature shows a user's change, and an error gives the default", {
+  skip: openFeatureSkipReason,
+}, async (t) => {
   const { db, through, proxy, prefix, key } = await fixture(t);
   const flags = await flagsOf(t, through.mirror(prefix, { maxStalenessMs: HOUR_MS }));
   proxy.meddle = (request) => (request.url.startsWith("/v1/changes") ? new Promise(() => {}) : request.forward());
@@ -163,7 +166,9 @@ test("OpenFeature gets flags in an outage, marked as stale", { skip: openFeature
   assert.deepEqual([details.value, details.reason], [true, "STALE"]);
 });
 
-test("OpenFeature's status follows an outage, also after a failed start", { skip: openFeatureSkipReason }, async (t) => {
+test("OpenFeature's status follows an outage, also after a failed start", {
+  skip: openFeatureSkipReason,
+}, async (t) => {
   const { OpenFeature } = require("@openfeature/server-sdk");
   const { through, proxy, prefix } = await fixture(t);
   t.after(() => OpenFeature.clearProviders());

@@ -198,7 +198,9 @@ test("a call succeeds if an address works for the last three of its ten seconds"
   all.found = [overIpv6(ipv6), ipv4];
   performance.now.mock.restore();
   virtualTime(t, { hangs: () => openTries().every((one) => hung.has(one)) });
-  const faults = { closes: () => CUT_CONNECTION, isBusy: () => BUSY, hangs: () => (hung.add(openTries().at(-1)), never()) };
+  const faults = {
+    closes: () => CUT_CONNECTION, isBusy: () => BUSY, hangs: () => (hung.add(openTries().at(-1)), never()),
+  };
   for (const passing of Object.values(faults)) {
     for (const lasting of Object.values(faults)) {
       for (const [working, broken] of [[ipv6, ipv4], [ipv4, ipv6]]) {

@@ -5,7 +5,8 @@ const assert = require("node:assert/strict");
 const { test } = require("node:test");
 const { MayHaveHappened, Session, currentSession } = require("../index.js");
 const {
-  CUT_CONNECTION, HOUR_MS, Queue, proxyErrorPage, controlNodes, fixture, otherClusterToken, tokenIndexOf, monotonicClock, never, nodes, problemResponse, send, forwardThenAnswer,
+  CUT_CONNECTION, HOUR_MS, Queue, proxyErrorPage, controlNodes, fixture, otherClusterToken, tokenIndexOf,
+  monotonicClock, never, nodes, problemResponse, send, forwardThenAnswer,
   times,
 } = require("./support.js");
 

@@ -5,7 +5,8 @@ const assert = require("node:assert/strict");
 const { test } = require("node:test");
 const { Slots } = require("../lib/slots.js");
 const {
-  CUT_CONNECTION, HOUR_MS, Queue, fixture, isLongPoll, listen, nodes, problemResponse, send, forwardThenAnswer, times, virtualTime,
+  CUT_CONNECTION, HOUR_MS, Queue, fixture, isLongPoll, listen, nodes, problemResponse, send, forwardThenAnswer,
+  times, virtualTime,
 } = require("./support.js");
 
 const outcomesOf = (calls) => Promise.all(calls.map((call) => call.then(() => "done", (error) => error.name)));

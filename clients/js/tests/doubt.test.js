@@ -16,10 +16,14 @@ const broken = (details) => ({ error: new Error("made up"), wasSent: false, shou
 // arrives.
 const ENDS = [
   [undefined, true], [undefined, true], [WRITTEN, true], [broken({ wasSent: true }), true],
-  [broken({ wasSent: true, shouldReconnect: true }), true], [proxyErrorPage(502), true], [proxyErrorPage(403), true], [proxyErrorPage(400), true],
-  [problemResponse(504, 13, null, "unknown"), true], [broken(), false], [broken(), false], [broken({ isUntrusted: true }), false],
-  [problemResponse(503, 11), false], [problemResponse(503, 11), false], [problemResponse(401, 10, "access_denied"), false],
-  [problemResponse(400, 12), false], [problemResponse(404, 10), false], [problemResponse(409, 13, "outcome_forgotten", "unknown"), false],
+  [broken({ wasSent: true, shouldReconnect: true }), true], [proxyErrorPage(502), true], [proxyErrorPage(403), true],
+  [proxyErrorPage(400), true],
+  [problemResponse(504, 13, null, "unknown"), true], [broken(), false], [broken(), false],
+  [broken({ isUntrusted: true }), false],
+  [problemResponse(503, 11), false], [problemResponse(503, 11), false],
+  [problemResponse(401, 10, "access_denied"), false],
+  [problemResponse(400, 12), false], [problemResponse(404, 10), false],
+  [problemResponse(409, 13, "outcome_forgotten", "unknown"), false],
 ];
 
 class World {

@@ -9,7 +9,9 @@ const express = require("express");
 const session = require("express-session");
 const { middleware, sessionStore } = require("../express.js");
 const { mockDateNow, startSite } = require("./site.js");
-const { controlNodes, fixture, otherClusterToken, tokenIndexOf, listen, problemResponse, send } = require("./support.js");
+const {
+  controlNodes, fixture, otherClusterToken, tokenIndexOf, listen, problemResponse, send,
+} = require("./support.js");
 
 // clients/python/tests/middleware_test.py has the same.
 const SIGNED = "9f3a1c20:12:2:5be1c09a.PiHiAqRF9JmIcNGQNpGHNYLmSWgfqAcTbBtpYwxV7A0";
@@ -121,7 +123,8 @@ test("a cookie that an overlapping write has moved back does not lose the login"
   const { visit, proxy } = await startSite(t);
   await visit("/login");
   // A follower that lacks the session may say so to any read that is not linearizable.
-  proxy.meddle = (request) => (request.url.endsWith("max_staleness_ms=0") ? request.forward() : problemResponse(404, 20));
+  proxy.meddle =
+    (request) => (request.url.endsWith("max_staleness_ms=0") ? request.forward() : problemResponse(404, 20));
   assert.equal((await visit("/me")).body, "ada");
 });
 

@@ -7,7 +7,8 @@ const { Compacted, ConditionFailed, HistoryLost, MayHaveHappened, NoEffect, Sess
   require("../index.js");
 const { Endpoint } = require("../lib/endpoint.js");
 const {
-  CUT_CONNECTION, HOUR_MS, Queue, proxyErrorPage, controlNodes, fixture, otherClusterToken, listen, nodes, problemResponse, send, forwardThenAnswer, virtualTime,
+  CUT_CONNECTION, HOUR_MS, Queue, proxyErrorPage, controlNodes, fixture, otherClusterToken, listen, nodes,
+  problemResponse, send, forwardThenAnswer, virtualTime,
 } = require("./support.js");
 
 const DENIED = problemResponse(401, 10, "access_denied");
@@ -19,7 +20,8 @@ test("a write whose answers are lost happens once, and is told its first outcome
   await through.put(key, [], { ifAbsent: true });
   proxy.script("PUT", forwardThenAnswer(CUT_CONNECTION));
   await assert.rejects(through.put(key, 2, { ifAbsent: true }), ConditionFailed);
-  proxy.script("POST", forwardThenAnswer(CUT_CONNECTION), forwardThenAnswer(proxyErrorPage(502)), BUSY, forwardThenAnswer(problemResponse(504, 13, null, "unknown")));
+  proxy.script("POST", forwardThenAnswer(CUT_CONNECTION), forwardThenAnswer(proxyErrorPage(502)), BUSY,
+    forwardThenAnswer(problemResponse(504, 13, null, "unknown")));
   await through.txn([["append", key, 1]]);
   assert.deepEqual([await db.get(key), proxy.headers("POST", "host").length], [[1], 6]);
 });
@@ -28,8 +30,10 @@ test("a refusal speaks only of its own try", async (t) => {
   const { through, proxy, key } = await fixture(t);
   for (const [expected, ...steps] of [
     [NoEffect, DENIED], [NoEffect, BUSY, DENIED], [MayHaveHappened, CUT_CONNECTION, DENIED],
-    [MayHaveHappened, proxyErrorPage(504), problemResponse(400, 12)], [MayHaveHappened, proxyErrorPage(502), BUSY, DENIED],
-    [MayHaveHappened, CUT_CONNECTION, problemResponse(409, 13, "outcome_forgotten", "unknown")], [MayHaveHappened, proxyErrorPage(200)],
+    [MayHaveHappened, proxyErrorPage(504), problemResponse(400, 12)],
+    [MayHaveHappened, proxyErrorPage(502), BUSY, DENIED],
+    [MayHaveHappened, CUT_CONNECTION, problemResponse(409, 13, "outcome_forgotten", "unknown")],
+    [MayHaveHappened, proxyErrorPage(200)],
     [MayHaveHappened, { status: 200, body: "{}" }], [MayHaveHappened, proxyErrorPage(412)],
   ]) {
     proxy.script("PUT", ...steps);

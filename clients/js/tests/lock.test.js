@@ -8,7 +8,8 @@ const { test } = require("node:test");
 const { promisify } = require("node:util");
 const { LockLost, LockTimeout, NoEffect, Session, Unavailable } = require("../index.js");
 const {
-  CUT_CONNECTION, HOUR_MS, Queue, collect, proxyErrorPage, controlNodes, fixture, tokenIndexOf, isLongPoll, monotonicClock, never, nodes, problemResponse, forwardThenAnswer, times,
+  CUT_CONNECTION, HOUR_MS, Queue, collect, proxyErrorPage, controlNodes, fixture, tokenIndexOf, isLongPoll,
+  monotonicClock, never, nodes, problemResponse, forwardThenAnswer, times,
 } = require("./support.js");
 
 const LONG = { ttlMs: 3 * HOUR_MS };

@@ -13,7 +13,9 @@ const compression = require("compression");
 const { middleware } = require("../express.js");
 const { currentSession } = require("../index.js");
 const { startSite } = require("./site.js");
-const { CUT_CONNECTION, Queue, fixture, otherClusterToken, tokenIndexOf, listen, problemResponse, send, forwardThenAnswer } = require("./support.js");
+const {
+  CUT_CONNECTION, Queue, fixture, otherClusterToken, tokenIndexOf, listen, problemResponse, send, forwardThenAnswer,
+} = require("./support.js");
 
 const GZIP = { headers: { "accept-encoding": "gzip" } };
 const signed = (token, secret) =>

@@ -9,7 +9,8 @@ const { Client, HistoryLost, MayHaveHappened, Session } = require("../index.js")
 const { MirrorSync } = require("../lib/mirror_sync.js");
 const { PollTiming } = require("../lib/poll_timing.js");
 const {
-  CUT_CONNECTION, HOUR_MS, Queue, collect, controlNodes, fixture, otherClusterToken, tokenIndexOf, isLongPoll, monotonicClock, nodes, problemResponse, forwardThenAnswer, times,
+  CUT_CONNECTION, HOUR_MS, Queue, collect, controlNodes, fixture, otherClusterToken, tokenIndexOf, isLongPoll,
+  monotonicClock, nodes, problemResponse, forwardThenAnswer, times,
 } = require("./support.js");
 
 const fresh = () => ({ session: new Session("new") });
@@ -290,7 +291,8 @@ test("items are in the order of a scan, and no caller can change the copy", asyn
     const value = items.get(prefix + name);
     value.list[0].n = value.__proto__.n = 2;
     items.delete(key);
-    assert.deepEqual([...(await mirror.items(user))], (await collect(db.scan(prefix))).map((one) => [one.key, one.value]));
+    assert.deepEqual([...(await mirror.items(user))],
+      (await collect(db.scan(prefix))).map((one) => [one.key, one.value]));
   }
   assert.equal(mirror.misses, 0);
 });

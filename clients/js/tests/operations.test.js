@@ -4,7 +4,9 @@
 const assert = require("node:assert/strict");
 const { test } = require("node:test");
 const { ConditionFailed, MayHaveHappened, NoEffect, Session } = require("../index.js");
-const { CUT_CONNECTION, HOUR_MS, proxyErrorPage, fixture, problemResponse, forwardThenAnswer, times } = require("./support.js");
+const {
+  CUT_CONNECTION, HOUR_MS, proxyErrorPage, fixture, problemResponse, forwardThenAnswer, times,
+} = require("./support.js");
 
 test("getMany tells a missing key from null, in one request of the session", async (t) => {
   const { db, through, proxy, prefix } = await fixture(t);
@@ -146,7 +148,8 @@ test("below level 5, update survives a lost reply, and is not repeated", async (
   await through.put(key, 1, { ttlMs: HOUR_MS });
   proxy.script("POST", CUT_CONNECTION, problemResponse(503, 11, "level_too_low"));
   assert.equal(await through.update(key, (count) => count + 1), 2);
-  proxy.script("POST", forwardThenAnswer(CUT_CONNECTION), problemResponse(400, 12)); // the second node is behind the first
+  // The second node is behind the first.
+  proxy.script("POST", forwardThenAnswer(CUT_CONNECTION), problemResponse(400, 12));
   await assert.rejects(through.update(key, (count) => count + 1), MayHaveHappened);
   assert.equal(await db.get(key), 3);
 });

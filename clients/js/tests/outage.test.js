@@ -29,7 +29,8 @@ async function begin(t, options) {
   const mirror = parts.through.mirror(parts.prefix, { maxStalenessMs: HOUR_MS, ...options });
   await polls.get();
   const ages = [];
-  const how = (session = new Session(user.token)) => ({ session, onStale: (ms) => ages.push(Math.round(ms / HOUR_MS)) });
+  const how = (session = new Session(user.token)) =>
+    ({ session, onStale: (ms) => ages.push(Math.round(ms / HOUR_MS)) });
   const beginOutage = () => (elapse(), elapse());
   return { ...parts, mirror, user, ages, how, age, elapse, beginOutage, answer: (one) => answers.put(one) };
 }
@@ -107,7 +108,8 @@ for (const [what, refusal, isKept] of [
   test(`the copy ${what}`, async (t) => {
     const { proxy, key, mirror, how, age, beginOutage, answer } = await begin(t, { staleIfErrorMs: "any" });
     const asked = new Queue();
-    proxy.meddle = ({ url }) => (url.startsWith("/v1/key?") ? problemResponse(400, 12, "asked") : (asked.put(), never()));
+    proxy.meddle =
+      ({ url }) => (url.startsWith("/v1/key?") ? problemResponse(400, 12, "asked") : (asked.put(), never()));
     t.mock.method(process, "emitWarning", () => {});
     answer(refusal);
     await asked.get();

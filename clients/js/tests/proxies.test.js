@@ -5,7 +5,9 @@ const assert = require("node:assert/strict");
 const { posix } = require("node:path");
 const { test } = require("node:test");
 const { MayHaveHappened, NoEffect, Session } = require("../index.js");
-const { CUT_CONNECTION, collect, proxyErrorPage, fixture, problemResponse, forwardThenAnswer } = require("./support.js");
+const {
+  CUT_CONNECTION, collect, proxyErrorPage, fixture, problemResponse, forwardThenAnswer,
+} = require("./support.js");
 
 test("keys and pages pass a proxy that has a path, and normalizes it", async (t) => {
   const { db, client, proxy, prefix } = await fixture(t);

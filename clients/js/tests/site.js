@@ -7,7 +7,9 @@ const { middleware, sessionStore } = require("../express.js");
 const { Queue, collect, fixture, isMarkerCookie, listen, send } = require("./support.js");
 
 /** `before` and `after` are middleware on either side of Tidemark's. `wrap` wraps the store. */
-async function startSite(t, { before = [], after = [], wrap = (store) => store, ...options } = {}, sessionOptions = {}) {
+async function startSite(
+  t, { before = [], after = [], wrap = (store) => store, ...options } = {}, sessionOptions = {},
+) {
   const base = await fixture(t);
   const { through, prefix, key } = base;
   const [app, parked] = [express(), new Queue()];

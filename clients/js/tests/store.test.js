@@ -27,7 +27,8 @@ function freeze(proxy) {
   proxy.meddle = (request) => {
     const token = request.headers["tidemark-session"];
     const mayLag = request.method === "GET" && token && !request.url.endsWith("max_staleness_ms=0");
-    return mayLag && tokenIndexOf(token) <= tokenIndexOf(frozen.headers["tidemark-session"]) ? frozen : request.forward();
+    return mayLag && tokenIndexOf(token) <= tokenIndexOf(frozen.headers["tidemark-session"]) ? frozen
+      : request.forward();
   };
   return answer;
 }
@@ -83,7 +84,8 @@ test("a full store saves a session whose stored shape is shorter than its text",
   const value = { data: { cookie: {}, user: "ada", visits: 1 }, expires: Date.now() + HOUR_MS };
   await db.put(keyOf("sid"), value);
   const { length } = JSON.stringify(value);
-  proxy.meddle = (request) => (request.body.length > length ? problemResponse(507, 22, "data_full") : request.forward());
+  proxy.meddle =
+    (request) => (request.body.length > length ? problemResponse(507, 22, "data_full") : request.forward());
   await set("sid", Object.assign(await get("sid"), { visits: 2 }));
   assert.equal((await get("sid")).visits, 2);
 });
@@ -93,7 +95,8 @@ test("a full store renews a session whose usual renewal would be longer", async 
   const cookieOf = (originalMaxAge) => ({ originalMaxAge, expires: new Date(Date.now() + originalMaxAge) });
   await (await bareStore(t, { prefix, compact: true })).set("sid", { cookie: cookieOf(999_999) });
   const { length } = JSON.stringify(await db.get(keyOf("sid")));
-  proxy.meddle = (request) => (request.body.length > length ? problemResponse(507, 22, "data_full") : request.forward());
+  proxy.meddle =
+    (request) => (request.body.length > length ? problemResponse(507, 22, "data_full") : request.forward());
   mockDateNow(t)(500);
   await touch("sid", Object.assign(await get("sid"), { cookie: cookieOf(1_000_000) }));
   assert.equal((await db.get(keyOf("sid"))).expires, Date.now() + 1_000_000);

@@ -10,7 +10,8 @@ const { Session, Unavailable, currentSession, signToken } = require("../index.js
 const { nextSessions } = require("../next.js");
 const { withSession } = require("../web.js");
 const {
-  HOUR_MS, Queue, collect, fixture, otherClusterToken, isMarkerCookie, listen, monotonicClock, never, nodes, problemResponse, send,
+  HOUR_MS, Queue, collect, fixture, otherClusterToken, isMarkerCookie, listen, monotonicClock, never, nodes,
+  problemResponse, send,
 } = require("./support.js");
 
 const secret = "secret";

@@ -11,7 +11,8 @@ const { Tries } = require("../lib/tries.js");
 const nodes = JSON.parse(process.env.NODES);
 const HOUR_MS = 3_600_000;
 const CUT_CONNECTION = "cut";
-const openFeatureSkipReason = parseInt(process.versions.node) < 20 && "SKIPPED: the SDK of OpenFeature needs Node.js 20";
+const openFeatureSkipReason = parseInt(process.versions.node) < 20 &&
+  "SKIPPED: the SDK of OpenFeature needs Node.js 20";
 
 function send(endpoint, { method = "GET", url, headers, body }) {
   const [host, port] = endpoint.split(":");
@@ -92,7 +93,8 @@ async function fixture(t) {
         return typeof step === "function" ? step(request) : step || request.forward();
       };
     },
-    headers: (method, name) => proxy.seen.filter((request) => request.method === method).map((request) => request.headers[name]),
+    headers: (method, name) => proxy.seen.filter((request) => request.method === method)
+      .map((request) => request.headers[name]),
   };
   proxy.endpoint = await listen(t, async (incoming, response) => {
     const { method, url, headers, socket } = incoming;
@@ -151,6 +153,7 @@ const tokenIndexOf = (token) => Number(token.split(":")[1]);
 const isMarkerCookie = (name) => /^tidemark_w\d/.test(name);
 
 module.exports = {
-  CUT_CONNECTION, HOUR_MS, Queue, collect, proxyErrorPage, controlNodes, fixture, otherClusterToken, tokenIndexOf, isMarkerCookie, isLongPoll, listen, monotonicClock, never,
+  CUT_CONNECTION, HOUR_MS, Queue, collect, proxyErrorPage, controlNodes, fixture, otherClusterToken, tokenIndexOf,
+  isMarkerCookie, isLongPoll, listen, monotonicClock, never,
   nodes, problemResponse, send, forwardThenAnswer, times, virtualTime, openFeatureSkipReason,
 };

@@ -18,7 +18,8 @@ test("the cookie covers a write that was not awaited, and the handler's headers 
   const response = await visit(() => (db.put(key, 1), new Response("body", { status: 201, headers: own })),
     { "X-Forwarded-Proto": "https" });
   const [first, ours] = response.headers.getSetCookie();
-  assert.deepEqual([first, tokenIndexOf(ours), ours.endsWith("; Secure")], ["a=1", (await db.read(key)).modIndex, true]);
+  assert.deepEqual([first, tokenIndexOf(ours), ours.endsWith("; Secure")],
+    ["a=1", (await db.read(key)).modIndex, true]);
   assert.deepEqual([response.status, await response.text()], [201, "body"]);
   assert.deepEqual(own.slice(1).map(([name]) => response.headers.get(name)), ["private, no-store", "private"]);
 });
@@ -56,7 +57,8 @@ test("an action that ends last keeps the token of a later write, and a page that
   const jar = { get: () => cookie, set: (fields) => fields.name === "tidemark" && (cookie = fields) };
   const { action, page } = nextSessions({ headers: async () => headers, cookies: async () => jar }, { secret });
   const { modIndex } = await action(() => db.put(key, 1).then(action(() => db.put(key, 2))))();
-  assert.deepEqual([tokenIndexOf(cookie.value), await page(() => db.get(key))(), warn.mock.callCount()], [modIndex, 2, 0]);
+  assert.deepEqual([tokenIndexOf(cookie.value), await page(() => db.get(key))(), warn.mock.callCount()],
+    [modIndex, 2, 0]);
   headers = new Headers();
   await page(() => db.put(key, 3))();
   assert.match(warn.mock.calls[0].arguments[0], /a page cannot set the cookie/);

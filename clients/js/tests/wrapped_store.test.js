@@ -142,7 +142,8 @@ test("behind a wrapper, a session that is loaded outside of any request does not
 });
 
 test("a server can close a connection whose response waits for a wrapper that hangs", async (t) => {
-  const { visit, park } = await startSite(t, { wrap: (store) => Object.assign(WRAPPERS.forwards(store), { touch() {} }) });
+  const { visit, park } =
+    await startSite(t, { wrap: (store) => Object.assign(WRAPPERS.forwards(store), { touch() {} }) });
   await visit("/login");
   const { req, res, response } = await park();
   res.send("page");

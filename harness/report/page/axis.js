@@ -2,7 +2,7 @@
 import {LABEL_RANK, SMALL_FONT} from './labels.js';
 import {durationText, lowerBound, timeText} from './run.js';
 
-export const AXIS_HEIGHT = 36;  // the height of the time axis, in pixels
+export const AXIS_HEIGHT = 36;  // in pixels
 const TICK_SPACING_PX = 130;
 
 /** @param {import('./picture.js').Picture} picture */
@@ -17,7 +17,10 @@ export function drawAxis(picture) {
     if (x < firstFreeX || labelEnd > picture.width || time < run.begin || time > run.end) continue;
     firstFreeX = labelEnd;
     picture.drawLine(x, 3, x, AXIS_HEIGHT);
-    labels.add({texts: [timeText(run, time)], positions: () => [[x + 4, 10]], colour: '--faint', font: SMALL_FONT, rank: LABEL_RANK.name});
+    labels.add({
+      texts: [timeText(run, time)], positions: () => [[x + 4, 10]], colour: '--faint', font: SMALL_FONT,
+      rank: LABEL_RANK.name,
+    });
   }
   if (run.hasTimes) drawFolds(picture);
 }
@@ -34,7 +37,9 @@ function tickTimesOf({scale, left, right, plotWidth, run}) {
     const wantedStep = Math.max(minStep, scale.timeAt(spacing) - scale.timeAt(0));
     const power = 10 ** Math.floor(Math.log10(wantedStep));
     const step = power * ([1, 2, 5].find((factor) => factor * power >= wantedStep) ?? 10);
-    for (let time = Math.ceil(scale.timeAt(left) / step) * step; time < scale.timeAt(right); time += step) ticks.add(time);
+    for (let time = Math.ceil(scale.timeAt(left) / step) * step; time < scale.timeAt(right); time += step) {
+      ticks.add(time);
+    }
     return ticks;
   }
   // Use a grid that does not depend on the scroll position, so that the ticks move with the picture.

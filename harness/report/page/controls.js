@@ -2,7 +2,8 @@
 import {describeDiff, makeElement, makeParagraph} from './details.js';
 import {GROUPS, NONE, OTHER_GROUP, lowerBound, kindOf} from './run.js';
 import {goToNextMatch, runSearch} from './search.js';
-import {$, changeFilter, showPositionRange, findShownEvent, pan, picture, scheduleRedraw, run, select, selectEvent, selectOperation} from './view.js';
+import {$, changeFilter, showPositionRange, findShownEvent, pan, picture, scheduleRedraw, run, select} from './view.js';
+import {selectEvent, selectOperation} from './view.js';
 import {showBeginning, showProblem, showWholeRun, strip, zoom} from './view.js';
 
 // --- Stepping ---
@@ -12,8 +13,10 @@ function stepEvents(direction, sameLane = false) {
   const {at, to} = run.events;
   if (!at.length) return stepOperations(direction);
   const firstLater = lowerBound(at, picture.stepOrigin + (direction > 0 ? 1e-9 : 0));
-  const startIndex = picture.selectedEvent === NONE ? (direction > 0 ? firstLater : firstLater - 1) : picture.selectedEvent + direction;
-  selectEvent(findShownEvent(startIndex, direction, sameLane && picture.selectedEvent !== NONE ? to[picture.selectedEvent] : NONE));
+  const startIndex = picture.selectedEvent === NONE ? (direction > 0 ? firstLater : firstLater - 1)
+    : picture.selectedEvent + direction;
+  selectEvent(findShownEvent(startIndex, direction,
+    sameLane && picture.selectedEvent !== NONE ? to[picture.selectedEvent] : NONE));
 }
 
 /**
@@ -21,7 +24,8 @@ function stepEvents(direction, sameLane = false) {
  * @param {number} direction
  */
 function stepOperations(direction) {
-  const next = picture.selectedOperation === NONE ? lowerBound(run.operations.at, picture.stepOrigin) - Number(direction < 0) : picture.selectedOperation + direction;
+  const next = picture.selectedOperation === NONE
+    ? lowerBound(run.operations.at, picture.stepOrigin) - Number(direction < 0) : picture.selectedOperation + direction;
   const {operations} = picture.shown;
   const nextShown = direction > 0 ? operations.indexOf(1, next) : next < 0 ? NONE : operations.lastIndexOf(1, next);
   if (nextShown !== NONE) selectOperation(nextShown);
@@ -43,8 +47,10 @@ function fillHeader() {
   /** @type {(number: number, what: string) => string} */
   const formatCount = (amount, noun) => `${amount.toLocaleString('en')} ${noun}${amount === 1 ? '' : 's'}`;
   const parts = [run.title && run.source, run.nodeCount ? formatCount(run.nodeCount - run.serviceCount, 'node') : '',
-    run.serviceCount ? formatCount(run.serviceCount, 'service') : '', formatCount(run.lanes.length - run.nodeCount, 'session'),
-    run.eventGroups.length ? formatCount(run.eventGroups.length, 'event') : '', formatCount(run.operations.at.length, 'operation')];
+    run.serviceCount ? formatCount(run.serviceCount, 'service') : '',
+    formatCount(run.lanes.length - run.nodeCount, 'session'),
+    run.eventGroups.length ? formatCount(run.eventGroups.length, 'event') : '',
+    formatCount(run.operations.at.length, 'operation')];
   const timesNote = run.hasTimes ? '' : ' The file has no timestamps, so the picture shows only the order of events.';
   $('about').textContent = `${parts.filter(Boolean).join(' · ')}.${timesNote} ${run.omissionNote}`;
   run.problems.forEach(({check, text, diff}, amount) => {
@@ -123,8 +129,16 @@ const ACTIONS_BY_KEY = {
   'v': () => goToProblem(run.problems.findIndex((problem) => problem === picture.shown.problem) + 1),
   'n': () => goToNextMatch(1), 'N': () => goToNextMatch(-1),
   '/': () => $('search').focus(), '?': toggleHelp,
-  'Home': () => { picture.selectedEvent = picture.selectedOperation = NONE; picture.cursor = run.begin - 0.5; stepEvents(1); },
-  'End': () => { picture.selectedEvent = picture.selectedOperation = NONE; picture.cursor = run.end + 1; stepEvents(-1); },
+  'Home': () => {
+    picture.selectedEvent = picture.selectedOperation = NONE;
+    picture.cursor = run.begin - 0.5;
+    stepEvents(1);
+  },
+  'End': () => {
+    picture.selectedEvent = picture.selectedOperation = NONE;
+    picture.cursor = run.end + 1;
+    stepEvents(-1);
+  },
   'Escape': () => select(NONE, NONE, picture.cursor),
 };
 
@@ -189,7 +203,9 @@ function addPointerListeners() {
   };
   canvas.addEventListener('wheel', (event) => {
     event.preventDefault();
-    if (event.shiftKey || Math.abs(event.deltaX) > Math.abs(event.deltaY)) return pan((event.deltaX || event.deltaY) / 1000);
+    if (event.shiftKey || Math.abs(event.deltaX) > Math.abs(event.deltaY)) {
+      return pan((event.deltaX || event.deltaY) / 1000);
+    }
     zoom(1.0015 ** event.deltaY, (event.offsetX - picture.gutterWidth) / picture.plotWidth);
   }, {passive: false});
   const scrub = (/** @type {PointerEvent} */ event) => {

@@ -1,5 +1,6 @@
 // Builds the text panels around the diagram: details of the selection, and message diffs.
-import {NONE, OUTCOME_UNANSWERED, TEXT_GROUP, replyText, requestText, durationText, endTimeOf, eventText, isLost, kindOf, serviceText} from './run.js';
+import {NONE, OUTCOME_UNANSWERED, TEXT_GROUP, replyText, requestText, durationText, endTimeOf} from './run.js';
+import {eventText, isLost, kindOf, serviceText} from './run.js';
 import {timeText, stalenessText, transitTimeOf} from './run.js';
 
 /** @typedef {import('./run.js').Run} Run */
@@ -26,18 +27,28 @@ export function describeOperation(run, i) {
   if (answer) parts.push(makeParagraph(answer));
   if (serviceText(run, i)) parts.push(makeParagraph(`It was ${serviceText(run, i)}.`));
   const staleness = stalenessText(run, i);
-  if (staleness) parts.push(makeParagraph(`✖ Stale: ${staleness}. The session had seen index ${need[i]}, and this answer is older.`, 'wrong'));
-  if (need[i] && !staleness) parts.push(makeParagraph(`The session had seen index ${need[i]}, so the answer must not be older.`));
-  if (index[i]) parts.push(makeParagraph(writes[i] ? `Committed at index ${index[i]}.` : `The answer is as of index ${index[i]}.`));
+  if (staleness) {
+    parts.push(makeParagraph(`✖ Stale: ${staleness}. The session had seen index ${need[i]}, and this answer is older.`,
+      'wrong'));
+  }
+  if (need[i] && !staleness) {
+    parts.push(makeParagraph(`The session had seen index ${need[i]}, so the answer must not be older.`));
+  }
+  if (index[i]) {
+    parts.push(makeParagraph(writes[i] ? `Committed at index ${index[i]}.` : `The answer is as of index ${index[i]}.`));
+  }
   const endNote = took[i] < 0 ? '' : ` to ${timeText(run, endTimeOf(run, i))}`;
-  parts.push(makeParagraph(`${node[i] === NONE ? '' : `At ${run.lanes[node[i]]}, `}${timeText(run, at[i])}${endNote}`, 'faint'));
+  parts.push(makeParagraph(`${node[i] === NONE ? '' : `At ${run.lanes[node[i]]}, `}${timeText(run, at[i])}${endNote}`,
+    'faint'));
   return parts;
 }
 
 /** @param {Run} run @param {number} i */
 export function eventTitle(run, i) {
   const {from, to} = run.events;
-  if (run.eventGroups[i] !== TEXT_GROUP) return `${laneName(run, from[i])} → ${laneName(run, to[i])}: ${kindOf(run, i)}`;
+  if (run.eventGroups[i] !== TEXT_GROUP) {
+    return `${laneName(run, from[i])} → ${laneName(run, to[i])}: ${kindOf(run, i)}`;
+  }
   const text = eventText(run, i);
   return to[i] === NONE || text.startsWith(`${run.lanes[to[i]]} `) ? text : `${run.lanes[to[i]]}: ${text}`;
 }
@@ -47,8 +58,10 @@ export function describeEvent(run, i) {
   const {at, line} = run.events;
   const parts = [makeParagraph(eventTitle(run, i), 'heading')];
   if (isLost(run, i)) parts.push(makeParagraph('✖ This message was lost.', 'wrong'));
-  const transitNote = transitTimeOf(run, i) && !isLost(run, i) ? `, ${durationText(transitTimeOf(run, i))} after it was sent` : '';
-  parts.push(makeParagraph(`${timeText(run, at[i])}${transitNote}.${line[i] ? ` Line ${line[i]} of ${run.source}.` : ''}`, 'faint'));
+  const transitNote = transitTimeOf(run, i) && !isLost(run, i)
+    ? `, ${durationText(transitTimeOf(run, i))} after it was sent` : '';
+  parts.push(makeParagraph(
+    `${timeText(run, at[i])}${transitNote}.${line[i] ? ` Line ${line[i]} of ${run.source}.` : ''}`, 'faint'));
   if (run.eventGroups[i] !== TEXT_GROUP) parts.push(makeElement('pre', splitFieldsIntoLines(eventText(run, i))));
   return parts;
 }

@@ -5,15 +5,15 @@
 /**
  * @typedef {object} Label
  * @property {string[]} texts alternatives; the first that fits is drawn
- * @property {(width: number) => number[][]} positions candidate positions for a text of this width: the x and y
+ * @property {(width: number) => number[][]} positions the candidates for a text of this width: the x and y
  *     of the middle of its left edge, and optionally an x to draw a leader line to
  * @property {string} colour
  * @property {number} rank labels with a lower rank are placed first
  * @property {string} [font]
  * @property {string} [background]
- * @property {boolean} [mayCoverBoxes] whether the label may cover operations' boxes
- * @property {Label} [previousLine] the previous line; if that is omitted, so is this label
- * @property {number} [maxHiddenLines] how many lines the label may hide
+ * @property {boolean} [mayCoverBoxes]
+ * @property {Label} [previousLine] if that is omitted, so is this label
+ * @property {number} [maxHiddenLines]
  */
 
 export const FONT = '12px system-ui, "DejaVu Sans", sans-serif';
@@ -27,12 +27,16 @@ const HALF_LABEL_HEIGHT = 7;
 const areasOverlap = (a, b) => a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom;
 
 /** @type {(area: Area & {leaderX?: number}) => Area} */
-const includeLeaderLine = (area) => ({...area, left: Math.min(area.left, area.leaderX ?? Infinity), right: Math.max(area.right, area.leaderX ?? 0)});
+const includeLeaderLine = (area) => ({
+  ...area, left: Math.min(area.left, area.leaderX ?? Infinity), right: Math.max(area.right, area.leaderX ?? 0),
+});
 
 /** @param {number[]} line @param {Area} area */
 function lineCrossesArea(line, {left, top, right, bottom}) {
   const x1 = line[0], y1 = line[1], x2 = line[2], y2 = line[3];
-  if (Math.max(x1, x2) < left || Math.min(x1, x2) > right || Math.max(y1, y2) < top || Math.min(y1, y2) > bottom) return false;
+  if (Math.max(x1, x2) < left || Math.min(x1, x2) > right || Math.max(y1, y2) < top || Math.min(y1, y2) > bottom) {
+    return false;
+  }
   if (y1 === y2) return true;
   const xAtTop = x1 + (x2 - x1) * (top - y1) / (y2 - y1);
   const xAtBottom = x1 + (x2 - x1) * (bottom - y1) / (y2 - y1);
@@ -59,7 +63,7 @@ export class Labels {
     this.textWidths = new Map();
     /** @type {Label[]} */ this.requested = [];
     /** @type {Area[]} areas that labels must avoid */ this.reservedAreas = [];
-    /** @type {Area[]} the operations' boxes */ this.operationBoxes = [];
+    /** @type {Area[]} */ this.operationBoxes = [];
     /** @type {number[][]} segments [x1, y1, x2, y2] that labels avoid if possible */ this.linesToAvoid = [];
     /** @type {Area[]} */ this.drawnAreas = [];
   }
@@ -140,14 +144,21 @@ export class Labels {
     let fewestHidden = (label.maxHiddenLines ?? Infinity) + 1;
     for (const position of label.positions(textWidth)) {
       const [x, y, leaderX] = position.map(Math.round);
-      const area = {left: x - 2, top: y - HALF_LABEL_HEIGHT, right: x + textWidth + 2, bottom: y + HALF_LABEL_HEIGHT, leaderX};
+      const area = {
+        left: x - 2, top: y - HALF_LABEL_HEIGHT, right: x + textWidth + 2, bottom: y + HALF_LABEL_HEIGHT, leaderX,
+      };
       if (area.left < 0 || area.top < 0 || area.right > width || area.bottom > height) continue;
       const overlapsArea = (/** @type {Area} */ other) => areasOverlap(area, other);
-      if (label.rank >= LABEL_RANK.problem && (this.reservedAreas.some(overlapsArea) || (!label.mayCoverBoxes && this.operationBoxes.some(overlapsArea)))) continue;
+      if (label.rank >= LABEL_RANK.problem &&
+          (this.reservedAreas.some(overlapsArea) || (!label.mayCoverBoxes && this.operationBoxes.some(overlapsArea)))) {
+        continue;
+      }
       const {left, right} = includeLeaderLine(area);
       if (this.drawnAreas.some((other) => areasOverlap({...area, left: left - 3, right: right + 3}, other))) continue;
       let hiddenLines = 0;
-      for (let i = 0; i < this.linesToAvoid.length && hiddenLines < fewestHidden; ++i) hiddenLines += Number(lineCrossesArea(this.linesToAvoid[i], area));
+      for (let i = 0; i < this.linesToAvoid.length && hiddenLines < fewestHidden; ++i) {
+        hiddenLines += Number(lineCrossesArea(this.linesToAvoid[i], area));
+      }
       if (hiddenLines < fewestHidden) [best, fewestHidden] = [area, hiddenLines];
       if (hiddenLines === 0) break;
     }

@@ -24,7 +24,8 @@ export function drawLaneNames(picture) {
     picture.setPen('--faint');
     picture.drawLine(gutterWidth - 8, y, picture.width, y);
     labels.reservedAreas.push({left: gutterWidth, top: y - 2, right: picture.width, bottom: y + 2});
-    const lines = [run.lanes[lane], ...(lane < run.nodeCount - run.serviceCount && picture.showsStates ? stateLinesOf(picture, lane) : [])];
+    const lines = [run.lanes[lane],
+      ...(lane < run.nodeCount - run.serviceCount && picture.showsStates ? stateLinesOf(picture, lane) : [])];
     lines.forEach((text, line) => {
       if (line && 14 * line + 22 > picture.nodeHeight) return;
       labels.add({
@@ -35,20 +36,29 @@ export function drawLaneNames(picture) {
   }
 }
 
-/** Draws hints about how many events and sessions are out of view. @param {Picture} picture */
+/** Says how many events and sessions are out of view. @param {Picture} picture */
 export function drawOutOfViewHints(picture) {
   const {run, shown, labels, hiddenSessionCount} = picture;
   const y = picture.height - 8;
   const style = {colour: '--faint', font: SMALL_FONT, rank: LABEL_RANK.name};
-  const laterCount = run.eventGroups.length ? shown.shownCountBefore[run.eventGroups.length] - shown.shownCountBefore[lowerBound(run.events.at, picture.toTime)]
-    : shown.operations.subarray(lowerBound(run.operations.at, picture.toTime)).reduce((sum, isShown) => sum + isShown, 0);
+  const laterCount = run.eventGroups.length
+    ? shown.shownCountBefore[run.eventGroups.length] - shown.shownCountBefore[lowerBound(run.events.at, picture.toTime)]
+    : shown.operations.subarray(lowerBound(run.operations.at, picture.toTime))
+      .reduce((sum, isShown) => sum + isShown, 0);
   if (laterCount) {
     const more = `${laterCount.toLocaleString('en')} more`;
-    const texts = [`${more} ${run.eventGroups.length ? 'event' : 'operation'}${laterCount === 1 ? '' : 's'}: drag, or press D →`, `${more} →`];
-    labels.add({...style, texts: texts.slice(picture.width < 600 ? 1 : 0), positions: (width) => [[picture.width - 8 - width, y]], colour: '--ink'});
+    const texts = [
+      `${more} ${run.eventGroups.length ? 'event' : 'operation'}${laterCount === 1 ? '' : 's'}: drag, or press D →`,
+      `${more} →`,
+    ];
+    labels.add({
+      ...style, texts: texts.slice(picture.width < 600 ? 1 : 0), positions: (width) => [[picture.width - 8 - width, y]],
+      colour: '--ink',
+    });
   }
   if (!picture.hasRowsOutOfView) return;
-  const more = hiddenSessionCount ? `${hiddenSessionCount} more session${hiddenSessionCount === 1 ? '' : 's'}` : 'more requests';
+  const more = hiddenSessionCount ? `${hiddenSessionCount} more session${hiddenSessionCount === 1 ? '' : 's'}`
+    : 'more requests';
   labels.add({...style, texts: [`${more}: drag up or down`, more], positions: () => [[picture.gutterWidth + 4, y]]});
 }
 
@@ -56,7 +66,8 @@ export function drawOutOfViewHints(picture) {
 function abbreviationsOf(name) {
   const letters = [...name];
   const keptLengths = [16, 8, 4, 2].filter((length) => 2 * length < letters.length - 1);
-  return [name, ...keptLengths.map((length) => `${letters.slice(0, length).join('')}…${letters.slice(-length).join('')}`)];
+  return [name,
+    ...keptLengths.map((length) => `${letters.slice(0, length).join('')}…${letters.slice(-length).join('')}`)];
 }
 
 /**
@@ -89,7 +100,8 @@ function drawTerms(picture, lane) {
     context.fillStyle = picture.colour('--ink');
     if (leads[state]) context.fillRect(left, y - 2, right - left, 4);
     picture.labels.add({
-      texts: [`${leads[state] ? 'leads ' : ''}term ${term[state]}`], positions: positionsAlong(left + 5, right - 2, y - 15),
+      texts: [`${leads[state] ? 'leads ' : ''}term ${term[state]}`],
+      positions: positionsAlong(left + 5, right - 2, y - 15),
       colour: leads[state] ? '--ink' : '--faint', font: SMALL_FONT, rank: LABEL_RANK.term,
     });
   }
@@ -108,7 +120,8 @@ function drawFaultBands(picture) {
     if (right - left < 14) continue;
     picture.labels.add({
       texts: [text, text.split(/ from |[:;]/)[0]],
-      positions: (width) => positionsAlong(left + 6, Math.max(right, left + 6 + Math.min(width, 3 * (right - left))), lane === NONE ? y : y + 15)(width),
+      positions: (width) => positionsAlong(
+        left + 6, Math.max(right, left + 6 + Math.min(width, 3 * (right - left))), lane === NONE ? y : y + 15)(width),
       colour: '--fault', font: `bold ${SMALL_FONT}`, rank: LABEL_RANK.fault,
     });
   }
@@ -158,7 +171,8 @@ function drawIndexCurves(picture) {
   const curveHeight = Math.min(30, picture.nodeHeight - 38);
   for (let lane = 0; lane < run.nodeCount; ++lane) {
     const baseY = picture.laneY(lane) + 13 + curveHeight;
-    const yOfIndex = (/** @type {number} */ index) => index ? baseY - 3 - (index - minIndex) * curveHeight / Math.max(1, maxIndex - minIndex) : baseY;
+    const yOfIndex = (/** @type {number} */ index) =>
+      index ? baseY - 3 - (index - minIndex) * curveHeight / Math.max(1, maxIndex - minIndex) : baseY;
     // Draw the commit index as a filled area, because a curve could be mistaken for the node's own horizontal line.
     const steps = traceStepCurve(picture, run.commitChanges[lane], commit, yOfIndex);
     context.lineTo(picture.width, baseY);

@@ -5,14 +5,14 @@ export class CachedLayer {
     this.previousCanvas = document.createElement('canvas');
     this.cacheKey = '';
     this.position = 0;  // the time-axis position at the left edge
-    this.unitsPerPixel = 1;  // time-axis units per device pixel
+    this.unitsPerPixel = 1;  // in time-axis units and device pixels
   }
 
   /** @param {number} unitsPerPixel */
   hasSameZoom(unitsPerPixel) { return Math.abs(unitsPerPixel - this.unitsPerPixel) < unitsPerPixel * 1e-9; }
 
   /**
-   * Returns the offset to add to the axis position `position` so that the cached image shifts by whole pixels.
+   * Returns the offset to add to `position` so that the cached image shifts by whole pixels.
    * @param {number} position @param {number} unitsPerPixel
    */
   snapOffset(position, unitsPerPixel) {
@@ -22,19 +22,22 @@ export class CachedLayer {
 
   /**
    * Copies the cached image to `target`, after calling `draw` for the pixel columns that panning has exposed. If the
-   * zoom or the cache key `cacheKey` has changed, redraws all columns right of `leftEdge`.
-   * @param {CanvasRenderingContext2D} target @param {{cacheKey: string, position: number, unitsPerPixel: number, leftEdge: number}} view
+   * zoom or `cacheKey` has changed, redraws all columns right of `leftEdge`.
+   * @param {CanvasRenderingContext2D} target
+   * @param {{cacheKey: string, position: number, unitsPerPixel: number, leftEdge: number}} view
    * @param {(context: CanvasRenderingContext2D, from: number, to: number) => void} draw
    */
   drawOnto(target, {cacheKey, position, unitsPerPixel, leftEdge}, draw) {
     const {width, height} = target.canvas;
     const shift = Math.round((position - this.position) / unitsPerPixel);
-    const canReuse = cacheKey === this.cacheKey && this.hasSameZoom(unitsPerPixel) && Math.abs(shift) < width - leftEdge;
+    const canReuse = cacheKey === this.cacheKey && this.hasSameZoom(unitsPerPixel) &&
+      Math.abs(shift) < width - leftEdge;
     if (!canReuse || shift !== 0) {
       [this.canvas, this.previousCanvas] = [this.previousCanvas, this.canvas];
       const context = this.clear(width, height);
       if (canReuse) context.drawImage(this.previousCanvas, -shift, 0);
-      const [from, to] = !canReuse ? [leftEdge, width] : shift > 0 ? [width - shift, width] : [leftEdge, leftEdge - shift];
+      const [from, to] = !canReuse ? [leftEdge, width]
+        : shift > 0 ? [width - shift, width] : [leftEdge, leftEdge - shift];
       context.save();
       context.beginPath();
       context.rect(from, 0, to - from, height);

@@ -1,7 +1,8 @@
 // Draws messages as arrows, and logs, faults and notes as diamonds.
 import {AXIS_HEIGHT} from './axis.js';
 import {BOLD_FONT, LABEL_RANK, SMALL_FONT} from './labels.js';
-import {CLIENTS_GROUP, GROUPS, NONE, REPLICATION_GROUP, TEXT_GROUP, eventText, isLost, kindOf, operationOf, wrongMessageOf} from './run.js';
+import {CLIENTS_GROUP, GROUPS, NONE, REPLICATION_GROUP, TEXT_GROUP, eventText, isLost, kindOf} from './run.js';
+import {operationOf, wrongMessageOf} from './run.js';
 
 /** @typedef {import('./picture.js').Picture} Picture */
 
@@ -25,7 +26,9 @@ export function drawMessages(picture) {
   drawTestBorders(picture);
   const {run, shown} = picture;
   const wrongMessage = shown.problem ? wrongMessageOf(run, shown.problem) : NONE;
-  if (picture.selectedEvent !== NONE && !shown.involvedEvents.includes(picture.selectedEvent)) highlightEvent(picture, picture.selectedEvent, '--ink');
+  if (picture.selectedEvent !== NONE && !shown.involvedEvents.includes(picture.selectedEvent)) {
+    highlightEvent(picture, picture.selectedEvent, '--ink');
+  }
   for (const i of shown.involvedEvents) {
     highlightEvent(picture, i, i === wrongMessage || run.operations.wrong[operationOf(run, i)] ? '--wrong' : '--ink');
   }
@@ -35,14 +38,19 @@ export function drawMessages(picture) {
 function drawCachedMessages(picture, count) {
   const {context, pixelRatio, unitsPerPixel} = picture;
   if (!(Math.abs(count / picture.cachedMessageCount - 1) < 0.2)) picture.cachedMessageCount = count;
-  const minSpacing = picture.cachedMessageCount > MAX_DRAWN_MESSAGES ? picture.cachedMessageCount / MAX_DRAWN_MESSAGES * unitsPerPixel * pixelRatio : 0;
-  const cacheKey = [picture.cachedMessageCount, picture.colour('--paper'), picture.shown.version, picture.height, ...picture.laneTop].join();
+  const minSpacing = picture.cachedMessageCount > MAX_DRAWN_MESSAGES
+    ? picture.cachedMessageCount / MAX_DRAWN_MESSAGES * unitsPerPixel * pixelRatio : 0;
+  const cacheKey = [picture.cachedMessageCount, picture.colour('--paper'), picture.shown.version, picture.height,
+    ...picture.laneTop].join();
   const leftEdge = Math.floor(picture.gutterWidth * pixelRatio);
-  picture.messageLayer.drawOnto(context, {cacheKey, position: picture.left + picture.snapOffset, unitsPerPixel, leftEdge}, (layer, from, to) => {
+  picture.messageLayer.drawOnto(context, {
+    cacheKey, position: picture.left + picture.snapOffset, unitsPerPixel, leftEdge,
+  }, (layer, from, to) => {
     layer.setTransform(pixelRatio, 0, 0, pixelRatio, 0, 0);
     picture.context = layer;
     const margin = 12;  // pixels that an event's drawing may extend beyond its time
-    drawMessagesBetween(picture, picture.timeAtX(from / pixelRatio - margin), picture.timeAtX(to / pixelRatio + margin), minSpacing, 2);
+    drawMessagesBetween(picture, picture.timeAtX(from / pixelRatio - margin), picture.timeAtX(to / pixelRatio + margin),
+      minSpacing, 2);
     picture.context = context;
   });
 }
@@ -50,7 +58,8 @@ function drawCachedMessages(picture, count) {
 /**
  * Draws the events between times `begin` and `end`. A nonzero `minSpacing` thins them to one message per link in each
  * stretch of that many axis units. `crossSize` is the size of a lost message's cross; at 2, arrowheads are omitted.
- * @param {Picture} picture @param {number} begin @param {number} end @param {number} minSpacing @param {number} crossSize
+ * @param {Picture} picture @param {number} begin @param {number} end @param {number} minSpacing
+ * @param {number} crossSize
  */
 function drawMessagesBetween(picture, begin, end, minSpacing, crossSize) {
   const {run, context, scale} = picture;
@@ -107,7 +116,7 @@ function addCross(path, x, y, size) {
   }
 }
 
-/** A small diamond. @param {Path2D} path @param {number} x @param {number} y */
+/** @param {Path2D} path @param {number} x @param {number} y */
 function addDiamond(path, x, y) {
   path.moveTo(x, y - 5);
   path.lineTo(x + 5, y);
@@ -140,7 +149,10 @@ function drawTestBorders(picture) {
   }
 }
 
-/** Draws an event once more, so that it stands out. @param {Picture} picture @param {number} i @param {string} colour */
+/**
+ * Draws an event once more, so that it stands out.
+ * @param {Picture} picture @param {number} i @param {string} colour
+ */
 function highlightEvent(picture, i, colour) {
   const {run, context} = picture;
   if (picture.isLaneHidden(run.events.from[i]) || picture.isLaneHidden(run.events.to[i])) return;
@@ -152,11 +164,14 @@ function highlightEvent(picture, i, colour) {
   if (run.eventGroups[i] === TEXT_GROUP) addDiamond(head, x2, y2);
   else if (!isLost(run, i)) addArrowhead(head, arrow, 6);
   context.fill(head);
-  if (run.eventGroups[i] !== TEXT_GROUP) labelMessage(picture, i, {colour, font: `bold ${SMALL_FONT}`, rank: LABEL_RANK.operation});
+  if (run.eventGroups[i] !== TEXT_GROUP) {
+    labelMessage(picture, i, {colour, font: `bold ${SMALL_FONT}`, rank: LABEL_RANK.operation});
+  }
 }
 
 /**
- * Labels event `i` and keeps other labels off it. Logs and test borders get no label here, and messages only if `shouldLabelMessages`.
+ * Labels event `i` and keeps other labels off it. Logs and test borders get no label here, and messages only if
+ * `shouldLabelMessages`.
  * @param {Picture} picture @param {number} i @param {boolean} shouldLabelMessages
  */
 function labelEvent(picture, i, shouldLabelMessages) {
@@ -165,7 +180,9 @@ function labelEvent(picture, i, shouldLabelMessages) {
   const [, y1, x, y] = arrow;
   if (run.eventGroups[i] === TEXT_GROUP) {
     labels.reservedAreas.push({left: x - 5, top: y - 5, right: x + 5, bottom: y + 5});
-    if (!['log', 'border'].includes(kindOf(run, i))) labelTextEvent(picture, i, SMALL_FONT, kindOf(run, i) === 'note' ? LABEL_RANK.term : LABEL_RANK.fault);
+    if (!['log', 'border'].includes(kindOf(run, i))) {
+      labelTextEvent(picture, i, SMALL_FONT, kindOf(run, i) === 'note' ? LABEL_RANK.term : LABEL_RANK.fault);
+    }
     return;
   }
   labels.linesToAvoid.push(arrow);
@@ -173,7 +190,10 @@ function labelEvent(picture, i, shouldLabelMessages) {
   const [top, bottom] = isLost(run, i) ? [y - 5, y + 5] : y1 < y ? [y - 8, y] : [y, y + 8];
   labels.reservedAreas.push({left: x - 3, top, right: x + 3, bottom});
   if (i === picture.selectedEvent || picture.shown.involvedEvents.includes(i)) return;
-  labelMessage(picture, i, {colour: GROUPS[run.eventGroups[i]].colour, font: SMALL_FONT, rank: LABEL_RANK.message, maxHiddenLines: Number(run.eventGroups[i] > REPLICATION_GROUP || isLost(run, i))});
+  labelMessage(picture, i, {
+    colour: GROUPS[run.eventGroups[i]].colour, font: SMALL_FONT, rank: LABEL_RANK.message,
+    maxHiddenLines: Number(run.eventGroups[i] > REPLICATION_GROUP || isLost(run, i)),
+  });
 }
 
 /** @param {Picture} picture @param {number} i @param {string} font @param {number} rank */
@@ -185,7 +205,8 @@ function labelTextEvent(picture, i, font, rank) {
   if (picture.bandTexts.has(text)) return;  // a fault's band already shows this text
   picture.labels.add({
     texts: [text, text.split(/[:;] /)[0]], colour: '--log', font, rank,
-    positions: (width) => rows.flatMap((row) => [[x + 9, row], [x - 9 - width, row]]).filter(([left]) => left > picture.gutterWidth),
+    positions: (width) => rows.flatMap((row) => [[x + 9, row], [x - 9 - width, row]])
+      .filter(([left]) => left > picture.gutterWidth),
   });
 }
 
@@ -203,11 +224,14 @@ function labelMessage(picture, i, style) {
   // For client messages, prefer label positions below the nodes, where there is more space.
   if (run.eventGroups[i] === CLIENTS_GROUP && !isLost(run, i)) {
     const lowestY = Math.min(Math.max(y1, y2) - 28, picture.sessionsTop - 10);
-    fractions = [...[0, 16, 32].map((up) => (lowestY - up - y1) / (y2 - y1)).filter((fraction) => fraction > 0 && fraction < 1), ...fractions];
+    fractions = [...[0, 16, 32].map((up) => (lowestY - up - y1) / (y2 - y1))
+      .filter((fraction) => fraction > 0 && fraction < 1), ...fractions];
   }
-  const points = fractions.map((fraction) => [x1 + (x2 - x1) * fraction, y1 + (y2 - y1) * fraction]).filter(([x]) => x > picture.gutterWidth && x < picture.width);
+  const points = fractions.map((fraction) => [x1 + (x2 - x1) * fraction, y1 + (y2 - y1) * fraction])
+    .filter(([x]) => x > picture.gutterWidth && x < picture.width);
   picture.labels.add({
     texts: [kindOf(run, i)], ...style,
-    positions: (width) => points.flatMap(([x, y]) => [[x + gap, y, x], [x - gap - width, y, x]]).filter(([left]) => left > picture.gutterWidth),
+    positions: (width) => points.flatMap(([x, y]) => [[x + gap, y, x], [x - gap - width, y, x]])
+      .filter(([left]) => left > picture.gutterWidth),
   });
 }

@@ -21,10 +21,14 @@ export function drawOperations(picture) {
     bar.colour = '';
   };
   picture.forEachVisibleOperation((i) => {
-    if (wrong[i] || i === picture.selectedOperation || picture.shown.involvedOperations.includes(i)) return void highlighted.push(i);
+    if (wrong[i] || i === picture.selectedOperation || picture.shown.involvedOperations.includes(i)) {
+      return void highlighted.push(i);
+    }
     const box = picture.boxOf(i);
     const isNarrow = box.right - box.left < 6;
-    if (box.right < picture.gutterWidth || (isNarrow && box.right < (rightEdgeByRow.get(box.top) ?? -Infinity) + 1)) return;
+    if (box.right < picture.gutterWidth || (isNarrow && box.right < (rightEdgeByRow.get(box.top) ?? -Infinity) + 1)) {
+      return;
+    }
     rightEdgeByRow.set(box.top, box.right);
     const colour = isNarrow ? picture.colour(writes[i] ? '--write' : '--read') : '';
     if (colour) picture.drawnBoxes.push([i, box]);
@@ -49,7 +53,8 @@ function drawOperation(picture, i, isHighlighted) {
   const {left, right, top, bottom} = box;
   const colour = wrong[i] ? '--wrong' : writes[i] ? '--write' : '--read';
   const background = `${colour}-ground`;
-  picture.setPen(isHighlighted && !wrong[i] ? '--ink' : colour, isHighlighted ? 2 : 1, outcome[i] === OUTCOME_OK ? [] : [3, 3]);
+  picture.setPen(isHighlighted && !wrong[i] ? '--ink' : colour, isHighlighted ? 2 : 1,
+    outcome[i] === OUTCOME_OK ? [] : [3, 3]);
   context.fillStyle = picture.colour(background);
   context.fillRect(left, top, right - left, bottom - top);
   context.strokeRect(left, top, right - left, bottom - top);
@@ -59,7 +64,8 @@ function drawOperation(picture, i, isHighlighted) {
   /** @param {number} width */
   const positionsOutside = (width) => {
     const x = Math.max(picture.gutterWidth + 3, Math.min(begin + 5, picture.width - width - 3));
-    const positions = [[x, bottom + 9], [end + 8, top + 11], [x, bottom + 23], [begin - 8 - width, top + 11], [x, top - 12]];
+    const positions = [[x, bottom + 9], [end + 8, top + 11], [x, bottom + 23], [begin - 8 - width, top + 11],
+      [x, top - 12]];
     return positions.filter(([left]) => left > picture.gutterWidth);
   };
   const rank = wrong[i] ? LABEL_RANK.problem : LABEL_RANK.operation - Number(isHighlighted) / 2;
@@ -67,23 +73,31 @@ function drawOperation(picture, i, isHighlighted) {
   const style = {colour: '--ink', font: SMALL_FONT, rank};
   // The label may wrap onto rows below the box. A highlighted operation's label is not wrapped: if too long, it moves
   // outside the box.
-  const maxLines = isHighlighted || run.lastRowByLane[lane[i]] ? 1 : 1 + Math.max(0, Math.floor((picture.sessionHeight - 38) / 14));
-  const lines = (isHighlighted ? texts.slice(0, 1) : texts).map((text) => labels.wrap(text, SMALL_FONT, end - begin - 8, maxLines)).find((wrapped) => wrapped.length);
+  const maxLines = isHighlighted || run.lastRowByLane[lane[i]] ? 1
+    : 1 + Math.max(0, Math.floor((picture.sessionHeight - 38) / 14));
+  const lines = (isHighlighted ? texts.slice(0, 1) : texts)
+    .map((text) => labels.wrap(text, SMALL_FONT, end - begin - 8, maxLines)).find((wrapped) => wrapped.length);
   if (!lines && isHighlighted) labels.add({...style, texts, positions: positionsOutside});
   /** @type {import('./labels.js').Label | undefined} */
   let previousLabel;
   lines?.forEach((line, row) => {
     const positions = () => [[begin + 5, row ? bottom + 14 * row - 5 : top + 11]];
-    previousLabel = labels.add({...style, texts: [line], positions, ...(row ? {previousLine: previousLabel} : {background, mayCoverBoxes: true})});
+    previousLabel = labels.add({
+      ...style, texts: [line], positions, ...(row ? {previousLine: previousLabel} : {background, mayCoverBoxes: true}),
+    });
   });
   if (!wrong[i]) return;
   const check = run.problems.find((problem) => problem.operations.includes(i))?.check;
-  labels.add({texts: [`✖ ${stalenessText(run, i) || check || 'violation'}`, '✖'], positions: positionsOutside, colour: '--wrong', font: BOLD_FONT, rank});
+  labels.add({
+    texts: [`✖ ${stalenessText(run, i) || check || 'violation'}`, '✖'], positions: positionsOutside, colour: '--wrong',
+    font: BOLD_FONT, rank,
+  });
 }
 
 /**
- * Draws the token of each session in `picture.sessionsWithTokenLine()` as a line. The line starts where the session first has a log
- * index, runs along its lane, and branches to the node that receives each request which demands an index.
+ * Draws the token of each session in `picture.sessionsWithTokenLine()` as a line. The line starts where the session
+ * first has a log index, runs along its lane, and branches to the node that receives each request which demands an
+ * index.
  * @param {Picture} picture
  */
 export function drawTokenLines(picture) {
@@ -92,14 +106,16 @@ export function drawTokenLines(picture) {
   /** @type {(text: string, x: number, rows: number[]) => unknown} */
   const addLabel = (text, x, rows) => labels.add({
     texts: [text], colour: '--token', font: `bold ${SMALL_FONT}`, rank: LABEL_RANK.token,
-    positions: (width) => rows.flatMap((y) => [[x + 8, y], [x - 8 - width, y]]).filter(([left]) => left > picture.gutterWidth),
+    positions: (width) => rows.flatMap((y) => [[x + 8, y], [x - 8 - width, y]])
+      .filter(([left]) => left > picture.gutterWidth),
   });
   for (const session of picture.sessionsWithTokenLine()) {
     const first = run.operationsByLane[session].rows.find((i) => need[i] > 0 || (index[i] > 0 && took[i] >= 0));
     if (picture.isLaneHidden(session) || first === undefined) continue;
     const y = picture.laneY(session);
     picture.setPen('--token', 3);
-    picture.drawLine(Math.max(picture.gutterWidth, picture.xOfTime(need[first] ? at[first] : endTimeOf(run, first))), y, picture.width, y);
+    picture.drawLine(Math.max(picture.gutterWidth, picture.xOfTime(need[first] ? at[first] : endTimeOf(run, first))), y,
+      picture.width, y);
     const operations = picture.operationsInView(session);
     // With too many operations in view, skip the token's lines to the nodes, which would hide the messages.
     if (operations.length > picture.plotWidth / 16) continue;

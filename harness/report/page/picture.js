@@ -26,23 +26,25 @@ export class Picture {
     this.scrollTop = 0;  // the sessions' vertical scroll offset, in pixels
     /** @type {Uint8Array | null} 1 for each event that matches the search; null without a search */
     this.matches = null;
-    this.selectedEvent = NONE;  // the selected event
+    this.selectedEvent = NONE;
     this.selectedOperation = NONE;
     this.cursor = NONE;  // the time that is selected
     /** @type {[operation: number, box: import('./labels.js').Area][]} the boxes on the canvas, the topmost last */
     this.drawnBoxes = [];
     this.labels = new Labels(this.context);
-    this.messageLayer = new CachedLayer();  // caches the drawn messages
+    this.messageLayer = new CachedLayer();
     this.cachedMessageCount = 0;  // the message count that `messageLayer` was drawn for
     this.snapOffset = 0;  // shifts the view so that the cached layer moves by whole pixels
     /** @type {Map<string, string>} */
     this.colourCache = new Map();
     this.sessionLanes = run.lanes.map((_, lane) => lane).slice(run.nodeCount);
-    this.testBorders = [...run.eventGroups.keys()].filter((i) => run.events.to[i] === NONE && kindOf(run, i) === 'border');
+    this.testBorders = [...run.eventGroups.keys()]
+      .filter((i) => run.events.to[i] === NONE && kindOf(run, i) === 'border');
     this.hasTerms = run.states.term.some((term) => term > 0);
     this.bandTexts = new Set(run.bands.map(([, , , text]) => text));
     this.maxNameWidth = run.lanes.reduce((widest, name) => Math.max(widest, this.labels.widthOf(name, BOLD_FONT)), 0);
-    this.minHeight = LANES_TOP + run.nodeCount * MIN_NODE_HEIGHT + Math.min(3, this.sessionLanes.length) * MIN_SESSION_HEIGHT + 30;
+    this.minHeight =
+      LANES_TOP + run.nodeCount * MIN_NODE_HEIGHT + Math.min(3, this.sessionLanes.length) * MIN_SESSION_HEIGHT + 30;
 
     // The fields below are set by measure() and layOut().
     this.width = this.height = this.gutterWidth = this.plotWidth = this.pixelRatio = this.unitsPerPixel = 1;
@@ -63,22 +65,31 @@ export class Picture {
   /** @param {number} time */
   xOfTime(time) { return this.xOfPosition(this.scale.positionOf(time)); }
   /** @param {number} position */
-  xOfPosition(position) { return this.gutterWidth + (position - this.left - this.snapOffset) / (this.right - this.left) * this.plotWidth; }
+  xOfPosition(position) {
+    return this.gutterWidth + (position - this.left - this.snapOffset) / (this.right - this.left) * this.plotWidth;
+  }
   /** @param {number} x */
-  timeAtX(x) { return this.scale.timeAt(this.left + this.snapOffset + (x - this.gutterWidth) / this.plotWidth * (this.right - this.left)); }
+  timeAtX(x) {
+    return this.scale.timeAt(this.left + this.snapOffset +
+      (x - this.gutterWidth) / this.plotWidth * (this.right - this.left));
+  }
 
   /**
    * Returns the x range of a time span, clipped to the view.
    * @param {number} from @param {number} to NONE: open-ended
    */
-  xRangeOf(from, to) { return [Math.max(this.gutterWidth, this.xOfTime(from)), to === NONE ? this.width : Math.min(this.width, this.xOfTime(to))]; }
+  xRangeOf(from, to) {
+    return [Math.max(this.gutterWidth, this.xOfTime(from)),
+      to === NONE ? this.width : Math.min(this.width, this.xOfTime(to))];
+  }
 
   measure() {
     this.width = this.canvas.clientWidth;
     this.height = this.canvas.clientHeight;
     this.pixelRatio = devicePixelRatio || 1;
     this.showsStates = this.width >= 600 && this.hasTerms;
-    this.gutterWidth = Math.round(Math.max(this.showsStates ? 104 : 0, Math.min(this.maxNameWidth + 22, this.width / 3)));
+    this.gutterWidth =
+      Math.round(Math.max(this.showsStates ? 104 : 0, Math.min(this.maxNameWidth + 22, this.width / 3)));
     this.plotWidth = Math.max(1, this.width - this.gutterWidth);
   }
 
@@ -94,12 +105,15 @@ export class Picture {
     // The nodes' height does not depend on which sessions are in view, so it is stable while panning.
     const lanesHeight = this.height - LANES_TOP;
     const sessionCount = this.shown.onlyProblem ? this.shown.involvedOperations.length : this.sessionLanes.length;
-    const nodesHeight = lanesHeight - Math.min(sessionCount * 72 + this.extraRowsHeight(this.sessionLanes), lanesHeight * 0.55);
-    this.nodeHeight = run.nodeCount && Math.floor(Math.max(MIN_NODE_HEIGHT, Math.min(140, nodesHeight / run.nodeCount)));
+    const nodesHeight =
+      lanesHeight - Math.min(sessionCount * 72 + this.extraRowsHeight(this.sessionLanes), lanesHeight * 0.55);
+    this.nodeHeight = run.nodeCount &&
+      Math.floor(Math.max(MIN_NODE_HEIGHT, Math.min(140, nodesHeight / run.nodeCount)));
     this.sessionsTop = LANES_TOP + run.nodeCount * this.nodeHeight;
     const sessions = this.chooseSessions();
     const sessionsHeight = this.height - this.sessionsTop - 16 - this.extraRowsHeight(sessions);
-    this.sessionHeight = Math.floor(Math.max(MIN_SESSION_HEIGHT, Math.min(84, sessionsHeight / Math.max(1, sessions.length))));
+    this.sessionHeight =
+      Math.floor(Math.max(MIN_SESSION_HEIGHT, Math.min(84, sessionsHeight / Math.max(1, sessions.length))));
     this.scrollTop = Math.max(0, Math.min(this.scrollTop, sessions.length * this.sessionHeight - sessionsHeight));
     this.laneTop.fill(-1e6);
     for (let node = 0; node < run.nodeCount; ++node) this.laneTop[node] = LANES_TOP + node * this.nodeHeight;
@@ -109,7 +123,8 @@ export class Picture {
       top += this.sessionHeight + this.extraRowsHeight([lane]);
     }
     this.hiddenSessionCount = sessions.filter((lane) => this.isLaneHidden(lane)).length;
-    this.hasRowsOutOfView = sessions.some((lane) => this.isRowHidden(lane, 0) || this.isRowHidden(lane, run.lastRowByLane[lane]));
+    this.hasRowsOutOfView =
+      sessions.some((lane) => this.isRowHidden(lane, 0) || this.isRowHidden(lane, run.lastRowByLane[lane]));
   }
 
   /** Returns the height that the lanes need for their rows after the first. @param {number[]} lanes */
@@ -124,14 +139,15 @@ export class Picture {
     if (this.sessionLanes.length <= 8) return [...involved, ...others];
     const followed = this.sessionsWithTokenLine();
     const isInView = (/** @type {number} */ i) => run.operations.took[i] < 0 || endTimeOf(run, i) >= fromTime;
-    const isBusy = (/** @type {number} */ lane) => !run.operationsByLane[lane].rows.length || this.operationsNearView(lane).some(isInView);
+    const isBusy = (/** @type {number} */ lane) =>
+      !run.operationsByLane[lane].rows.length || this.operationsNearView(lane).some(isInView);
     return [...involved, ...others.filter((lane) => followed.includes(lane) || isBusy(lane))];
   }
 
-  // Returns the sessions whose tokens are drawn.
   sessionsWithTokenLine() {
     const {involvedOperations} = this.shown;
-    const followed = involvedOperations.includes(this.selectedOperation) ? involvedOperations : [this.selectedOperation];
+    const followed = involvedOperations.includes(this.selectedOperation) ? involvedOperations
+      : [this.selectedOperation];
     if (this.selectedOperation !== NONE) return [...new Set(followed.map((i) => this.run.operations.lane[i]))];
     return this.sessionLanes.length <= 3 ? this.sessionLanes : [];
   }
@@ -142,11 +158,14 @@ export class Picture {
    * Returns the y of the lane's horizontal line, on which message arrows begin and end.
    * @param {number} lane
    */
-  laneY(lane) { return lane === NONE ? AXIS_HEIGHT + 11 : Math.round(this.visibleTop(lane)) + (this.isNode(lane) ? 24.5 : 18.5); }
+  laneY(lane) {
+    return lane === NONE ? AXIS_HEIGHT + 11 : Math.round(this.visibleTop(lane)) + (this.isNode(lane) ? 24.5 : 18.5);
+  }
   /** A session's name and line stay in view while its rows scroll. @param {number} lane */
   visibleTop(lane) {
     const top = this.laneTop[lane];
-    return this.isNode(lane) ? top : Math.max(top, Math.min(this.sessionsTop, top + this.run.lastRowByLane[lane] * ROW_HEIGHT));
+    return this.isNode(lane) ? top
+      : Math.max(top, Math.min(this.sessionsTop, top + this.run.lastRowByLane[lane] * ROW_HEIGHT));
   }
   /** @param {number} lane @param {number} row */
   rowTop(lane, row) { return Math.round(this.laneTop[lane]) + 18.5 + row * ROW_HEIGHT; }
@@ -157,7 +176,8 @@ export class Picture {
   }
   /** @param {number} lane */
   isLaneHidden(lane) {
-    return !this.isNode(lane) && (this.visibleTop(lane) < this.sessionsTop - 10 || this.laneY(lane) + BOX_HEIGHT > this.height - 14);
+    return !this.isNode(lane) &&
+      (this.visibleTop(lane) < this.sessionsTop - 10 || this.laneY(lane) + BOX_HEIGHT > this.height - 14);
   }
 
   /**
@@ -184,7 +204,8 @@ export class Picture {
     if (took[i] < 0) {
       const startTimes = this.run.operationsByLane[lane[i]].at;
       const next = startTimes[lowerBound(startTimes, at[i] + 1)];
-      right = next === undefined ? Math.max(left + 190, this.shown.involvedOperations.includes(i) ? this.width : 0) : this.xOfTime(next);
+      right = next === undefined ? Math.max(left + 190, this.shown.involvedOperations.includes(i) ? this.width : 0)
+        : this.xOfTime(next);
     }
     return {left, right: Math.max(right, left + 3), top, bottom: top + BOX_HEIGHT};
   }
@@ -200,14 +221,18 @@ export class Picture {
     const {at, from, to} = run.events;
     const last = lowerBound(at, end + run.maxTransitTime);
     for (let i = lowerBound(at, begin); i < last; ++i) {
-      if (this.shown.events[i] && at[i] - transitTimeOf(run, i) <= end && !this.isLaneHidden(from[i]) && !this.isLaneHidden(to[i])) visit(i);
+      if (this.shown.events[i] && at[i] - transitTimeOf(run, i) <= end && !this.isLaneHidden(from[i]) &&
+          !this.isLaneHidden(to[i])) {
+        visit(i);
+      }
     }
   }
 
-  // Returns the number of events in view that are not filtered out.
+  // Does not count the events that are filtered out.
   countEventsInView() {
     const {at} = this.run.events;
-    return this.shown.shownCountBefore[lowerBound(at, this.toTime)] - this.shown.shownCountBefore[lowerBound(at, this.fromTime)];
+    return this.shown.shownCountBefore[lowerBound(at, this.toTime)] -
+      this.shown.shownCountBefore[lowerBound(at, this.fromTime)];
   }
 
   /**
@@ -218,7 +243,8 @@ export class Picture {
   operationsNearView(lane) {
     const {rows, at} = this.run.operationsByLane[lane];
     const first = lowerBound(at, this.fromTime - this.run.maxOperationTime);
-    const includesPrevious = first > 0 && (first < at.length || this.shown.involvedOperations.includes(rows[first - 1]));
+    const includesPrevious = first > 0 &&
+      (first < at.length || this.shown.involvedOperations.includes(rows[first - 1]));
     return rows.subarray(includesPrevious ? first - 1 : first, lowerBound(at, this.toTime));
   }
 
@@ -227,7 +253,9 @@ export class Picture {
     const {operations, endPositions} = this.shown;
     const {took} = this.run.operations;
     const inView = [];
-    for (const i of this.operationsNearView(lane)) if (operations[i] && (took[i] < 0 || endPositions[i] >= this.left)) inView.push(i);
+    for (const i of this.operationsNearView(lane)) {
+      if (operations[i] && (took[i] < 0 || endPositions[i] >= this.left)) inView.push(i);
+    }
     return inView;
   }
 
@@ -235,7 +263,9 @@ export class Picture {
   forEachVisibleOperation(visit) {
     const {row} = this.run.operations;
     for (const lane of this.sessionLanes) {
-      if (!this.isLaneHidden(lane)) for (const i of this.operationsInView(lane)) if (!this.isRowHidden(lane, row[i])) visit(i);
+      if (!this.isLaneHidden(lane)) {
+        for (const i of this.operationsInView(lane)) if (!this.isRowHidden(lane, row[i])) visit(i);
+      }
     }
   }
 
@@ -243,7 +273,8 @@ export class Picture {
   hitTest(x, y) {
     const topmostFirst = [...this.drawnBoxes].reverse();
     for (const margin of x < this.gutterWidth ? [] : [0, 2]) {
-      const hit = topmostFirst.find(([, box]) => x >= box.left - margin && x <= box.right + margin && y >= box.top && y <= box.bottom);
+      const hit = topmostFirst.find(([, box]) =>
+        x >= box.left - margin && x <= box.right + margin && y >= box.top && y <= box.bottom);
       if (hit) return {operation: hit[0], event: NONE};
     }
     let event = NONE;
@@ -251,7 +282,8 @@ export class Picture {
     this.forEachVisibleEvent((i) => {
       const [x1, y1, x2, y2] = this.arrowOf(i);
       const squaredLength = (x2 - x1) ** 2 + (y2 - y1) ** 2;
-      const fraction = squaredLength ? Math.max(0, Math.min(1, ((x - x1) * (x2 - x1) + (y - y1) * (y2 - y1)) / squaredLength)) : 0;
+      const fraction = squaredLength
+        ? Math.max(0, Math.min(1, ((x - x1) * (x2 - x1) + (y - y1) * (y2 - y1)) / squaredLength)) : 0;
       const distance = Math.hypot(x - x1 - fraction * (x2 - x1), y - y1 - fraction * (y2 - y1));
       if (distance < nearestDistance) [nearestDistance, event] = [distance, i];
     });
@@ -288,7 +320,9 @@ export class Picture {
   /** @param {string} name a property in page.css */
   colour(name) {
     let colour = this.colourCache.get(name);
-    if (colour === undefined) this.colourCache.set(name, colour = getComputedStyle(document.documentElement).getPropertyValue(name).trim());
+    if (colour === undefined) {
+      this.colourCache.set(name, colour = getComputedStyle(document.documentElement).getPropertyValue(name).trim());
+    }
     return colour;
   }
 

@@ -23,7 +23,6 @@ export const OTHER_GROUP = 4;
 export const HEARTBEATS_GROUP = 5;
 export const TEXT_GROUP = 6;
 
-// Outcomes of operations.
 export const OUTCOME_OK = 0;
 export const OUTCOME_UNANSWERED = 2;
 
@@ -43,7 +42,9 @@ export class Run {
     /** @type {Problem[]} */ this.problems = data.problems;
     /** @type {Record<string, string[]>} */
     this.templateWords = {text: data.events.textWords};
-    for (const name of ['asked', 'answered', 'service', 'serviceLabel']) this.templateWords[name] = data.operations[name + 'Words'];
+    for (const name of ['asked', 'answered', 'service', 'serviceLabel']) {
+      this.templateWords[name] = data.operations[name + 'Words'];
+    }
     const events = this.events = decodeColumns(data.events);
     const operations = this.operations = decodeColumns(data.operations);
     const states = this.states = decodeColumns(data.states);
@@ -51,7 +52,7 @@ export class Run {
 
     this.begin = Math.min(events.at[0] ?? Infinity, operations.at[0] ?? Infinity, states.at[0] ?? Infinity);
     this.end = 1;
-    this.maxTransitTime = 0;  // the longest transit time of any message
+    this.maxTransitTime = 0;  // of any message
     events.at.forEach((at, i) => {
       this.begin = Math.min(this.begin, at - transitTimeOf(this, i));
       this.end = Math.max(this.end, at);
@@ -64,11 +65,14 @@ export class Run {
 
     this.operationsByLane = groupByLane(this.lanes, operations);
     // Operations of one session that overlap have different rows.
-    this.lastRowByLane = this.operationsByLane.map(({rows}) => rows.reduce((last, i) => Math.max(last, operations.row[i]), 0));
+    this.lastRowByLane =
+      this.operationsByLane.map(({rows}) => rows.reduce((last, i) => Math.max(last, operations.row[i]), 0));
     /** @type {Set<number>} the reply events of operations that took no time */
     this.instantReplies = new Set();
     operations.took.forEach((took, i) => {
-      for (const event of took === 0 ? messagesOf(this, i) : []) if (events.from[event] < this.nodeCount) this.instantReplies.add(event);
+      for (const event of took === 0 ? messagesOf(this, i) : []) {
+        if (events.from[event] < this.nodeCount) this.instantReplies.add(event);
+      }
     });
     this.statesByLane = groupByLane(this.lanes, states);
     const {term, leads, commit, applied} = states;
@@ -92,7 +96,8 @@ function decodeColumns(stored) {
 }
 
 /** @type {(columns: Columns, rows: number[] | Int32Array) => Series} */
-const makeSeries = (columns, rows) => ({rows: Int32Array.from(rows), at: Float64Array.from(rows, (row) => columns.at[row])});
+const makeSeries = (columns, rows) =>
+  ({rows: Int32Array.from(rows), at: Float64Array.from(rows, (row) => columns.at[row])});
 
 /** @param {string[]} lanes @param {Columns} columns */
 function groupByLane(lanes, columns) {
@@ -107,7 +112,8 @@ function groupByLane(lanes, columns) {
  * @param {Columns} columns @param {Series} all @param {Float64Array[]} watched
  */
 function findChanges(columns, {rows}, watched) {
-  return makeSeries(columns, rows.filter((row, i) => i === 0 || watched.some((values) => values[rows[i - 1]] !== values[row])));
+  return makeSeries(columns,
+    rows.filter((row, i) => i === 0 || watched.some((values) => values[rows[i - 1]] !== values[row])));
 }
 
 /** Returns a message's transit time in microseconds. @param {Run} run @param {number} i @returns {number} */
@@ -219,7 +225,10 @@ export function durationText(us) {
   return us < 999_500 ? `${THREE_DIGITS_FORMAT.format(us / 1000)} ms` : `${THREE_DIGITS_FORMAT.format(us / 1e6)} s`;
 }
 
-/** The operation whose request or answer this message is; NONE if there is none. @param {Run} run @param {number} event */
+/**
+ * The operation whose request or answer this message is; NONE if there is none.
+ * @param {Run} run @param {number} event
+ */
 export function operationOf(run, event) {
   if (run.eventGroups[event] !== CLIENTS_GROUP) return NONE;
   const {from, to, at} = run.events;
@@ -229,7 +238,8 @@ export function operationOf(run, event) {
   // If no operation starts or ends exactly at the message's time, use one in progress: a client may record an operation
   // as starting slightly before its request and ending slightly after its reply.
   let inProgress = NONE;
-  for (let n = lastAtMost(sessionOperations.at, at[event]); n >= 0 && sessionOperations.at[n] >= at[event] - run.maxOperationTime; --n) {
+  for (let n = lastAtMost(sessionOperations.at, at[event]);
+    n >= 0 && sessionOperations.at[n] >= at[event] - run.maxOperationTime; --n) {
     const i = sessionOperations.rows[n];
     if (node[i] !== (isRequest ? to[event] : from[event]) || (!isRequest && took[i] < 0)) continue;
     if (at[event] === (isRequest ? sessionOperations.at[n] : endTimeOf(run, i))) return i;
@@ -249,10 +259,15 @@ export function messagesOf(run, operation) {
   return messages;
 }
 
-/** The message that came in place of the expected one; NONE if there is none. @param {Run} run @param {Problem} problem */
+/**
+ * The message that came in place of the expected one; NONE if there is none.
+ * @param {Run} run @param {Problem} problem
+ */
 export function wrongMessageOf(run, {at, diff}) {
   if (!diff.some((line) => line.label === 'actual')) return NONE;
-  for (let i = lowerBound(run.events.at, at); run.events.at[i] === at; ++i) if (run.eventGroups[i] !== TEXT_GROUP) return i;
+  for (let i = lowerBound(run.events.at, at); run.events.at[i] === at; ++i) {
+    if (run.eventGroups[i] !== TEXT_GROUP) return i;
+  }
   return NONE;
 }
 

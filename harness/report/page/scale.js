@@ -1,4 +1,4 @@
-// Maps each time to a position ("place") on the horizontal axis. One unit is meant to be about one pixel.
+// Maps each time to a position on the horizontal axis. One unit is meant to be about one pixel.
 import {NONE, drawnEndTimeOf, lowerBound, serviceLabel, transitTimeOf, operationLabelsOf} from './run.js';
 
 // An idle interval at least this long is compressed to a fixed width, as in timeline.cc for SVG.
@@ -7,7 +7,7 @@ const FOLD_WIDTH = 44;
 
 export class TimeScale {
   /**
-   * Maps each of `times` to the matching axis position in `positions`, and interpolates linearly between them.
+   * Maps each of `times` to the matching one of `positions`, and interpolates linearly between them.
    * @param {Float64Array} times at least two, sorted @param {Float64Array} positions @param {boolean} isLinear
    */
   constructor(times, positions, isLinear) {
@@ -38,7 +38,8 @@ export class TimeScale {
   foldsBetween(left, right) {
     const {times, positions} = this;
     const folds = [];
-    for (let i = Math.max(1, lowerBound(positions, left)); !this.isLinear && i < positions.length && positions[i - 1] < right; ++i) {
+    for (let i = Math.max(1, lowerBound(positions, left));
+      !this.isLinear && i < positions.length && positions[i - 1] < right; ++i) {
       if (times[i] - times[i - 1] >= MIN_FOLDED_IDLE_US) folds.push([times[i - 1], times[i]]);
     }
     return folds;
@@ -60,11 +61,12 @@ export function makeLinearScale(run) {
 
 /**
  * Returns a scale that widens short intervals, compresses idle ones, and leaves space for each operation's label.
- * @param {import('./run.js').Run} run @param {Uint8Array} shownEvents which are shown @param {Uint8Array} shownOperations
+ * @param {import('./run.js').Run} run @param {Uint8Array} shownEvents
+ * @param {Uint8Array} shownOperations
  */
 export function makeFoldedScale(run, shownEvents, shownOperations) {
   const times = shownTimesOf(run, shownEvents, shownOperations);
-  // Until the prefix sum below, places[i] holds the width of the interval that ends at moments[i].
+  // Until the prefix sum below, positions[i] holds the width of the interval that ends at times[i].
   const positions = times.map((time, i) => {
     const step = i && time - times[i - 1];
     return step >= MIN_FOLDED_IDLE_US ? FOLD_WIDTH : step && 3 + 13 * Math.log10(1 + step / 100);
@@ -79,7 +81,8 @@ export function makeFoldedScale(run, shownEvents, shownOperations) {
     let width = 0;
     for (let i = first; i <= last && width < maxWidth; ++i) width += positions[i];
     if (width >= maxWidth) return;
-    const minWidth = operationLabelsOf(run, operation).map((label) => label.length * 7 + 16).find((labelWidth) => labelWidth <= maxWidth) ?? 0;
+    const minWidth = operationLabelsOf(run, operation).map((label) => label.length * 7 + 16)
+      .find((labelWidth) => labelWidth <= maxWidth) ?? 0;
     for (let i = first; i <= last && width < minWidth; ++i) {
       positions[i] += (minWidth - width) * (times[i] - times[i - 1]) / (times[last] - times[first - 1]);
     }
@@ -95,5 +98,6 @@ function shownTimesOf(run, shownEvents, shownOperations) {
   run.operations.at.forEach((at, i) => { if (shownOperations[i]) times.push(at, drawnEndTimeOf(run, i)); });
   for (const [, from, to] of run.bands) times.push(from, to === NONE ? run.end : to);
   for (const {at} of run.problems) times.push(at);
-  return Float64Array.from(times).sort().filter((time, i, all) => time >= run.begin && time <= run.end && time !== all[i - 1]);
+  return Float64Array.from(times).sort()
+    .filter((time, i, all) => time >= run.begin && time <= run.end && time !== all[i - 1]);
 }

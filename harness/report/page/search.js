@@ -24,7 +24,9 @@ function findMatches(isMatch) {
   const {from, to, at} = run.events;
   const eventMatches = picture.matches = new Uint8Array(run.eventGroups.length);
   for (let i = 0; i < run.eventGroups.length; ++i) {
-    if (!isMatch(`${laneName(run, from[i])} → ${laneName(run, to[i])} ${kindOf(run, i)} ${eventText(run, i)}`)) continue;
+    if (!isMatch(`${laneName(run, from[i])} → ${laneName(run, to[i])} ${kindOf(run, i)} ${eventText(run, i)}`)) {
+      continue;
+    }
     eventMatches[i] = 1;
     matches.push({at: at[i], isShown: () => Boolean(picture.shown.events[i]), goTo: () => selectEvent(i)});
   }
@@ -35,13 +37,21 @@ function findMatches(isMatch) {
   });
   /** @type {(text: string, time: number, lane: number) => void} */
   const addIfMatch = (text, time, lane) => {
-    if (isMatch(text)) matches.push({at: time, isShown: () => true, goTo: () => { select(NONE, NONE, time); scrollIntoView(time, lane); }});
+    if (isMatch(text)) {
+      matches.push({
+        at: time, isShown: () => true, goTo: () => { select(NONE, NONE, time); scrollIntoView(time, lane); },
+      });
+    }
   };
   for (const [lane, begin, , text] of run.bands) addIfMatch(text, begin, lane);
   const {term, leads, commit} = run.states;
   for (let lane = 0; lane < run.nodeCount; ++lane) {
-    for (const i of run.termChanges[lane].rows) if (term[i]) addIfMatch(`${leads[i] ? 'leads ' : ''}term ${term[i]}`, run.states.at[i], lane);
-    for (const i of run.commitChanges[lane].rows) if (commit[i]) addIfMatch(`commit ${commit[i]}`, run.states.at[i], lane);
+    for (const i of run.termChanges[lane].rows) {
+      if (term[i]) addIfMatch(`${leads[i] ? 'leads ' : ''}term ${term[i]}`, run.states.at[i], lane);
+    }
+    for (const i of run.commitChanges[lane].rows) {
+      if (commit[i]) addIfMatch(`commit ${commit[i]}`, run.states.at[i], lane);
+    }
   }
   matches.sort((a, b) => a.at - b.at);
 }
@@ -52,7 +62,8 @@ export function runSearch() {
   matches = [];
   if (query) findMatches((text) => text.toLowerCase().includes(query));
   const hiddenCount = matches.filter((match) => !match.isShown()).length;
-  const summary = `${matches.length.toLocaleString('en')} found${hiddenCount ? `, ${hiddenCount.toLocaleString('en')} of them hidden` : ''}`;
+  const summary =
+    `${matches.length.toLocaleString('en')} found${hiddenCount ? `, ${hiddenCount.toLocaleString('en')} of them hidden` : ''}`;
   $('found').textContent = query ? summary : '';
   scheduleRedraw();
 }
@@ -60,7 +71,8 @@ export function runSearch() {
 /** @param {number} direction */
 export function goToNextMatch(direction) {
   const earlierCount = matches.filter(({at}) => at < picture.stepOrigin).length;
-  const first = lastVisited?.selection === selectionKey() ? lastVisited.match + direction : earlierCount - Number(direction < 0);
+  const first = lastVisited?.selection === selectionKey() ? lastVisited.match + direction
+    : earlierCount - Number(direction < 0);
   for (let n = 0; n < matches.length; ++n) {
     const match = (first + n * direction + 2 * matches.length) % matches.length;
     if (!matches[match].isShown()) continue;

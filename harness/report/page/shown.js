@@ -1,5 +1,6 @@
 // Holds the user's filters, and which events and operations pass them.
-import {GROUPS, HEARTBEATS_GROUP, NONE, TEXT_GROUP, drawnEndTimeOf, operationsInvolvedIn, kindOf, messagesOf, wrongMessageOf} from './run.js';
+import {GROUPS, HEARTBEATS_GROUP, NONE, TEXT_GROUP, drawnEndTimeOf, operationsInvolvedIn, kindOf} from './run.js';
+import {messagesOf, wrongMessageOf} from './run.js';
 import {makeLinearScale, makeFoldedScale} from './scale.js';
 
 export class ShownItems {
@@ -14,15 +15,16 @@ export class ShownItems {
     this.onlyProblem = false;
 
     // update() derives the fields below from the filters.
-    /** @type {number[]} the operations involved in the selected problem */
+    /** @type {number[]} of the selected problem */
     this.involvedOperations = [];
     /** @type {number[]} */
     this.involvedEvents = [];
     this.events = new Uint8Array(run.eventGroups.length);
     this.operations = new Uint8Array(run.operations.at.length);
-    this.shownCountBefore = new Uint32Array(run.eventGroups.length + 1);  // the number of shown events before each event
+    // For each event.
+    this.shownCountBefore = new Uint32Array(run.eventGroups.length + 1);
     this.scale = makeLinearScale(run);
-    /** @type {Float64Array} each operation's start position on the time axis */
+    /** @type {Float64Array} for each operation */
     this.startPositions = new Float64Array(0);
     this.endPositions = new Float64Array(0);
     this.version = 0;
@@ -36,7 +38,8 @@ export class ShownItems {
     this.involvedEvents = this.involvedOperations.flatMap((operation) => messagesOf(run, operation));
     if (wrongMessage !== NONE && !this.involvedEvents.includes(wrongMessage)) this.involvedEvents.push(wrongMessage);
     run.eventGroups.forEach((group, i) => {
-      events[i] = Number(this.groups[group] && (!this.onlyProblem || (group === TEXT_GROUP && kindOf(run, i) !== 'log')));
+      events[i] =
+        Number(this.groups[group] && (!this.onlyProblem || (group === TEXT_GROUP && kindOf(run, i) !== 'log')));
     });
     for (const i of this.involvedEvents) events[i] = 1;
     events.forEach((isShown, i) => { this.shownCountBefore[i + 1] = this.shownCountBefore[i] + isShown; });

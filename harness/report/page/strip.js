@@ -9,7 +9,8 @@ export class OverviewStrip {
   constructor(canvas, picture) {
     this.canvas = canvas;
     this.picture = picture;
-    this.cachedCanvas = document.createElement('canvas');  // the cached strip, without the frame around the visible part
+    // The cached strip, without the frame around the visible part.
+    this.cachedCanvas = document.createElement('canvas');
     this.cacheKey = '';
     this.caption = '';
   }
@@ -17,17 +18,22 @@ export class OverviewStrip {
   /** @param {number} x */
   positionAtX(x) { return (x - this.picture.gutterWidth) / this.picture.plotWidth * this.picture.scale.width; }
   /** @param {number} position */
-  xOfPosition(position) { return this.picture.gutterWidth + position / this.picture.scale.width * this.picture.plotWidth; }
+  xOfPosition(position) {
+    return this.picture.gutterWidth + position / this.picture.scale.width * this.picture.plotWidth;
+  }
 
   draw() {
     const {picture, canvas} = this;
     const {pixelRatio, width, gutterWidth} = picture;
     const height = canvas.clientHeight;
     if (!width || !height) return;
-    const [context, cachedContext] = /** @type {CanvasRenderingContext2D[]} */ ([canvas.getContext('2d'), this.cachedCanvas.getContext('2d')]);
+    const [context, cachedContext] =
+      /** @type {CanvasRenderingContext2D[]} */ ([canvas.getContext('2d'), this.cachedCanvas.getContext('2d')]);
     const cacheKey = [width, height, pixelRatio, picture.colour('--paper'), picture.shown.version].join();
     if (cacheKey !== this.cacheKey) {
-      for (const target of [canvas, this.cachedCanvas]) Object.assign(target, {width: Math.round(width * pixelRatio), height: Math.round(height * pixelRatio)});
+      for (const target of [canvas, this.cachedCanvas]) {
+        Object.assign(target, {width: Math.round(width * pixelRatio), height: Math.round(height * pixelRatio)});
+      }
       cachedContext.scale(pixelRatio, pixelRatio);
       this.drawBins(cachedContext, height);
       this.cacheKey = cacheKey;
@@ -51,10 +57,12 @@ export class OverviewStrip {
   binOperations() {
     const {run, scale, plotWidth, shown} = this.picture;
     const {at, took, outcome} = run.operations;
-    const bins = Array.from({length: Math.ceil(plotWidth / BIN_WIDTH)}, () => ({requestCount: 0, replyCount: 0, maxLatency: 0}));
+    const bins = Array.from({length: Math.ceil(plotWidth / BIN_WIDTH)},
+      () => ({requestCount: 0, replyCount: 0, maxLatency: 0}));
     for (let i = 0; i < at.length; ++i) {
       if (!shown.operations[i]) continue;
-      const bin = bins[Math.min(bins.length - 1, Math.max(0, Math.floor(scale.positionOf(at[i]) / scale.width * bins.length)))];
+      const bin =
+        bins[Math.min(bins.length - 1, Math.max(0, Math.floor(scale.positionOf(at[i]) / scale.width * bins.length)))];
       ++bin.requestCount;
       if (outcome[i] !== OUTCOME_UNANSWERED) ++bin.replyCount;
       bin.maxLatency = Math.max(bin.maxLatency, took[i]);
@@ -82,9 +90,12 @@ export class OverviewStrip {
       context.fillRect(x, height - 9, BIN_WIDTH - 1, 7 - answeredHeight);
     });
     context.fillStyle = picture.colour('--wrong');
-    for (const {at} of run.problems) if (at !== NONE) context.fillRect(this.xOfPosition(picture.scale.positionOf(at)) - 2, 14, 3, height);
+    for (const {at} of run.problems) {
+      if (at !== NONE) context.fillRect(this.xOfPosition(picture.scale.positionOf(at)) - 2, 14, 3, height);
+    }
     const title = `The whole run${run.hasTimes ? `, ${durationText(run.end - run.begin)}` : ''}`;
-    const latency = `${title}. Blue: latency${run.hasTimes && overallMaxLatency ? `, up to ${durationText(overallMaxLatency)}` : ''}`;
+    const latency =
+      `${title}. Blue: latency${run.hasTimes && overallMaxLatency ? `, up to ${durationText(overallMaxLatency)}` : ''}`;
     const captions = overallMaxLatency ? [`${latency}. Green: answered. Red: not answered`, latency, title] : [title];
     this.caption = captions.find((text) => picture.labels.widthOf(text, SMALL_FONT) < picture.plotWidth) ?? '';
     context.font = SMALL_FONT;

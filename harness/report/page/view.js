@@ -25,13 +25,15 @@ export function scheduleRedraw() {
     strip.draw();
     // While nothing is selected, refresh the list of nearby events once the view has stopped moving.
     clearTimeout(nearbyListTimer);
-    if (picture.cursor === NONE && nearbyListOrigin !== picture.stepOrigin) nearbyListTimer = window.setTimeout(fillNearbyEvents, 150);
+    if (picture.cursor === NONE && nearbyListOrigin !== picture.stepOrigin) {
+      nearbyListTimer = window.setTimeout(fillNearbyEvents, 150);
+    }
   });
 }
 
 // --- Moving ---
 
-/** @param {number} left @param {number} right the time-axis positions to show */
+/** @param {number} left @param {number} right */
 export function showPositionRange(left, right) {
   const axisWidth = picture.scale.width;
   const span = Math.max(0.5, Math.min(right - left, Math.max(axisWidth * 2, picture.plotWidth)));
@@ -40,13 +42,16 @@ export function showPositionRange(left, right) {
   scheduleRedraw();
 }
 
-/** @param {number} from @param {number} to the time range to show */
-export function showTimeRange(from, to) { showPositionRange(picture.scale.positionOf(from), picture.scale.positionOf(to)); }
+/** @param {number} from @param {number} to */
+export function showTimeRange(from, to) {
+  showPositionRange(picture.scale.positionOf(from), picture.scale.positionOf(to));
+}
 
 /** Shows this range of axis positions, with margins for labels. @param {number} left @param {number} right */
 function showWithMargins(left, right) {
   const [leftMargin, rightMargin] = [16, Math.min(110, picture.plotWidth / 5)];
-  const unitsPerPixel = Math.max(picture.scale.isLinear ? 0 : 0.4, (right - left) / Math.max(1, picture.plotWidth - leftMargin - rightMargin));
+  const unitsPerPixel = Math.max(picture.scale.isLinear ? 0 : 0.4,
+    (right - left) / Math.max(1, picture.plotWidth - leftMargin - rightMargin));
   showPositionRange(left - leftMargin * unitsPerPixel, left + (picture.plotWidth - leftMargin) * unitsPerPixel);
 }
 
@@ -77,10 +82,13 @@ export function pan(fraction) {
 export function scrollIntoView(time, lane, row = 0) {
   const position = picture.scale.positionOf(time);
   const span = picture.right - picture.left;
-  if (position < picture.left + span * 0.01 || position > picture.right - span * 0.02) showPositionRange(position - span / 2, position + span / 2);
+  if (position < picture.left + span * 0.01 || position > picture.right - span * 0.02) {
+    showPositionRange(position - span / 2, position + span / 2);
+  }
   picture.layOut();
   if (picture.isNode(lane) || !picture.isRowHidden(lane, row)) return;
-  picture.scrollTop += picture.rowTop(lane, row) - picture.rowTop(lane, 0) + picture.laneTop[lane] - picture.sessionsTop;
+  picture.scrollTop +=
+    picture.rowTop(lane, row) - picture.rowTop(lane, 0) + picture.laneTop[lane] - picture.sessionsTop;
 }
 
 /** Applies a filter change, keeping the same time range in view. @param {() => void} change */
@@ -122,15 +130,20 @@ function fillDetails() {
   const parts = [];
   if (selectedOperation !== NONE) parts.push(...describeOperation(run, selectedOperation));
   if (selectedEvent !== NONE) parts.push(...describeEvent(run, selectedEvent));
-  const others = shown.involvedOperations.includes(selectedOperation) ? shown.involvedOperations.filter((i) => i !== selectedOperation) : [];
-  if (others.length) parts.push(makeElement('h2', 'Also involved'), ...others.slice(0, 5).flatMap((i) => describeOperation(run, i)));
-  if (!parts.length) parts.push(makeParagraph('Select something in the picture, or step through the events with ← and →.'));
+  const others = shown.involvedOperations.includes(selectedOperation)
+    ? shown.involvedOperations.filter((i) => i !== selectedOperation) : [];
+  if (others.length) {
+    parts.push(makeElement('h2', 'Also involved'), ...others.slice(0, 5).flatMap((i) => describeOperation(run, i)));
+  }
+  if (!parts.length) {
+    parts.push(makeParagraph('Select something in the picture, or step through the events with ← and →.'));
+  }
   $('details').replaceChildren(...parts);
   fillNearbyEvents();
 }
 
 /**
- * Returns the first shown event from index `startIndex` in `direction`, on `lane` if given; NONE if there is none.
+ * Returns the first shown event from `startIndex` in `direction`, on `lane` if given; NONE if there is none.
  * @param {number} startIndex @param {number} direction
  */
 export function findShownEvent(startIndex, direction, lane = NONE) {
@@ -146,12 +159,17 @@ function fillNearbyEvents() {
   const middle = picture.selectedEvent === NONE ? lowerBound(at, picture.stepOrigin) : picture.selectedEvent;
   nearbyListOrigin = picture.stepOrigin;
   const listed = [];
-  for (let i = findShownEvent(middle - 1, -1); i !== NONE && listed.length < 12; i = findShownEvent(i - 1, -1)) listed.unshift(i);
-  for (let i = findShownEvent(middle, 1), n = 0; i !== NONE && n < 18; i = findShownEvent(i + 1, 1), ++n) listed.push(i);
+  for (let i = findShownEvent(middle - 1, -1); i !== NONE && listed.length < 12; i = findShownEvent(i - 1, -1)) {
+    listed.unshift(i);
+  }
+  for (let i = findShownEvent(middle, 1), n = 0; i !== NONE && n < 18; i = findShownEvent(i + 1, 1), ++n) {
+    listed.push(i);
+  }
   $('nearby').hidden = !listed.length;
   $('around').replaceChildren(...listed.map((i) => {
     const item = makeElement('li', '', {onclick: () => selectEvent(i)});
-    item.append(makeElement('time', timeText(run, at[i])), makeElement('span', `${eventTitle(run, i)}${isLost(run, i) ? ' ✖ lost' : ''}`));
+    item.append(makeElement('time', timeText(run, at[i])),
+      makeElement('span', `${eventTitle(run, i)}${isLost(run, i) ? ' ✖ lost' : ''}`));
     if (i === picture.selectedEvent) item.setAttribute('aria-current', 'true');
     return item;
   }));
@@ -179,12 +197,14 @@ function problemPositionRange(operations) {
   const {problem, scale} = picture.shown;
   const times = operations.flatMap((i) => [run.operations.at[i], endTimeOf(run, i)]);
   if (!times.length) times.push(problem && problem.at !== NONE ? Math.min(problem.at, run.end) : run.end);
-  return [times.reduce((a, b) => Math.min(a, b)), times.reduce((a, b) => Math.max(a, b))].map((time) => scale.positionOf(time));
+  return [times.reduce((a, b) => Math.min(a, b)), times.reduce((a, b) => Math.max(a, b))]
+    .map((time) => scale.positionOf(time));
 }
 
 /**
  * @param {import('./run.js').Problem} problem
- * @param {boolean} [hidesOthers] whether to hide everything else; by default, only if the problem's operations are too far
+ * @param {boolean} [hidesOthers] whether to hide everything else; by default, only if the problem's operations are too
+ *   far
  * apart
  */
 export function showProblem(problem, hidesOthers) {
@@ -193,7 +213,8 @@ export function showProblem(problem, hidesOthers) {
   shown.update();
   // Update the controls and the diff before measuring, because they change the canvas size.
   $('only').parentElement.hidden = !shown.involvedOperations.length;
-  run.problems.forEach((other, index) => $('problems').children[index].toggleAttribute('aria-current', other === problem));
+  run.problems.forEach((other, index) =>
+    $('problems').children[index].toggleAttribute('aria-current', other === problem));
   picture.measure();
   const message = wrongMessageOf(run, problem);
   const operation = problem.operations.find((i) => run.operations.wrong[i]) ?? problem.operations[0];
@@ -218,6 +239,7 @@ export function showBeginning() {
   const {plotWidth, scale} = picture;
   const hasOperations = run.operations.at.length > 0;
   const left = hasOperations ? scale.positionOf(run.operations.at[0]) : 0;
-  if (scale.width <= plotWidth * 2) fitToWidth(); else showWithMargins(left, left + plotWidth * (run.nodeCount > 3 ? 0.5 : 1));
+  if (scale.width <= plotWidth * 2) fitToWidth();
+  else showWithMargins(left, left + plotWidth * (run.nodeCount > 3 ? 0.5 : 1));
   select(NONE, NONE, NONE);
 }

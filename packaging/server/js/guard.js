@@ -24,7 +24,8 @@ class Guard {
       { stdio: ["pipe", stdout, stderr], env, detached: true });
     this.#exited = new Promise((resolve) => {
       this.#process.on("error", (error) => resolve(this.exitDescription = `could not be started (${error.message})`));
-      this.#process.on("exit", (status, signal) => resolve(this.exitDescription = `has exited with status ${status ?? signal}`));
+      this.#process.on("exit",
+        (status, signal) => resolve(this.exitDescription = `has exited with status ${status ?? signal}`));
     });
     const stdin = this.#process.stdin?.on("error", () => {}); // the guard has ended already
     // On Bun it is no socket, and cannot be given to another process.

@@ -54,7 +54,9 @@ async function reserveAddress(sockets) {
 function sendRequest(node, route, options) {
   return new Promise((resolve) => {
     const fail = () => resolve(undefined);
-    const request = http.request(`http://${node.endpoint}${route}`, { agent: false, timeout: 1000, ...options }, (response) => {
+    const request = http.request(`http://${node.endpoint}${route}`, {
+      agent: false, timeout: 1000, ...options,
+    }, (response) => {
       const token = String(response.headers["tidemark-session"]);
       text(response).then((body) => resolve(response.statusCode === 200 ? { body, token } : undefined), fail);
     });
@@ -107,8 +109,8 @@ class Node {
       return ["replica", ...commonFlags, "--from", nodes.map((node) => node.address).join(","), ...lazyFlag];
     }
     const members = nodes.map((node) => `${node.name}=${node._peerAddress}`).join(",");
-    return ["serve", ...commonFlags, "--cluster", members, "--bootstrap", "--data-dir", _directory, "--peer-listen", this._peerAddress,
-      ..._flags];
+    return ["serve", ...commonFlags, "--cluster", members, "--bootstrap", "--data-dir", _directory,
+      "--peer-listen", this._peerAddress, ..._flags];
   }
 
   _spawn() {
@@ -176,14 +178,18 @@ class Cluster {
   }
 
   async catchUp() {
-    const { token } = await this._waitUntil("there is no leader", async () => sendRequest(await this.leader(), CATCH_UP_READ));
-    const read = (/** @type {Node} */ node) => sendRequest(node, CATCH_UP_READ, { headers: { "Tidemark-Session": token } });
-    await this._waitUntil("a replica is behind", async () => (await Promise.all(this.#runningNodes().map(read))).every(Boolean));
+    const { token } = await this._waitUntil("there is no leader",
+      async () => sendRequest(await this.leader(), CATCH_UP_READ));
+    const read = (/** @type {Node} */ node) =>
+      sendRequest(node, CATCH_UP_READ, { headers: { "Tidemark-Session": token } });
+    await this._waitUntil("a replica is behind",
+      async () => (await Promise.all(this.#runningNodes().map(read))).every(Boolean));
   }
 
   async report({ clear = false } = {}) {
     const method = clear ? "DELETE" : "GET";
-    const replies = this._lazyReplicas.filter((replica) => replica._guard).map((replica) => sendRequest(replica, "/lazy-report", { method }));
+    const replies = this._lazyReplicas.filter((replica) => replica._guard)
+      .map((replica) => sendRequest(replica, "/lazy-report", { method }));
     return (await Promise.all(replies)).map((reply) => reply?.body ?? "").join("");
   }
 
@@ -226,7 +232,8 @@ class Cluster {
   /** @param {Node[]} group */
   async #startGroup(group) {
     // A client that could reach an ordinary replica would pass a wrong test there.
-    const clientTargets = group.map((node) => (this._lazyReplicas.includes(node) ? node : this._lazyReplicas[0] ?? node));
+    const clientTargets = group.map((node) =>
+      (this._lazyReplicas.includes(node) ? node : this._lazyReplicas[0] ?? node));
     this.endpoints = clientTargets.map((node) => node.endpoint);
     this.addresses = clientTargets.map((node) => node.address);
     for (const node of group) node._spawn();
@@ -251,7 +258,9 @@ class Cluster {
         await exitedNode.kill();
         throw new ClusterError(message);
       }
-      if (performance.now() > deadline) throw new ClusterError(`${timeoutMessage} after ${this.#timeoutMs} ms:\n${this.log()}`);
+      if (performance.now() > deadline) {
+        throw new ClusterError(`${timeoutMessage} after ${this.#timeoutMs} ms:\n${this.log()}`);
+      }
       await sleep(POLL_INTERVAL_MS);
     }
   }
@@ -262,9 +271,13 @@ async function startCluster(options = {}) {
   if (typeof options !== "object") throw new TypeError("the options must be an object, such as { nodes: 1 }");
   const { nodes = 3, replicas = 0, lazyReplicas = 0, flags = [], timeoutMs = 30_000, ...others } = options;
   for (const name of Object.keys(others)) throw new TypeError(`unknown option: ${name}`);
-  if (!Number.isInteger(nodes) || nodes < 1) throw new TypeError(`nodes must be an integer of at least 1, not ${nodes}`);
+  if (!Number.isInteger(nodes) || nodes < 1) {
+    throw new TypeError(`nodes must be an integer of at least 1, not ${nodes}`);
+  }
   for (const [name, count] of Object.entries({ replicas, lazyReplicas })) {
-    if (!Number.isInteger(count) || count < 0) throw new TypeError(`${name} must be an integer of at least 0, not ${count}`);
+    if (!Number.isInteger(count) || count < 0) {
+      throw new TypeError(`${name} must be an integer of at least 0, not ${count}`);
+    }
   }
   if (!Array.isArray(flags)) throw new TypeError("flags must be an array of arguments");
   if (!(timeoutMs > 0)) throw new TypeError(`timeoutMs must be above 0, not ${timeoutMs}`);
