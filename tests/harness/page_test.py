@@ -20,7 +20,7 @@ PICTURES = os.environ.get("TEST_UNDECLARED_OUTPUTS_DIR", TMP)
 # Scrolls for a second. Returns the frames in this second, and how long drawing one took.
 SCROLL = """
 const done = arguments[1];
-show(run.end * 0.3, run.end * (0.3 + arguments[0]));
+showTimeRange(run.end * 0.3, run.end * (0.3 + arguments[0]));
 let frames = 0;
 let drawing = 0;
 for (const one of [picture, strip]) {
@@ -50,14 +50,14 @@ const pixels = () => {
   context.drawImage(picture.canvas, 0, 0);
   return context.getImageData(0, 0, width, height).data;
 };
-show(run.end * 0.3, run.end * 0.4);
+showTimeRange(run.end * 0.3, run.end * 0.4);
 picture.draw();
 for (const part of [0.031, 0.2, -0.4, 0.0123]) {
   pan(part);
   picture.draw();
 }
 const shifted = pixels();
-picture.layer.looks = '';
+picture.messageLayer.cacheKey = '';
 picture.draw();
 const anew = pixels();
 return shifted.filter((value, i) => Math.abs(value - anew[i]) > 3).length;
@@ -82,9 +82,9 @@ return texts.map((one) => {
 # Returns the straight lines that are drawn.
 LINES = """
 const lines = [];
-picture.line = (...ends) => lines.push(ends);
+picture.drawLine = (...ends) => lines.push(ends);
 picture.draw();
-delete picture.line;
+delete picture.drawLine;
 return lines;
 """
 
@@ -248,7 +248,7 @@ class Pages(unittest.TestCase):
     def test_idle_time_is_folded(self):
         self.open(self.gossip)
         self.assertLessEqual({"broadcast 1 → ok", "broadcast 2 → ok", "+5 s", "+3,600 s"}, set(self.labels()))
-        width = "picture.box(0).right - picture.box(0).left"
+        width = "picture.boxOf(0).right - picture.boxOf(0).left"
         self.assertGreater(self.value(width), 100)
         self.toggle("fold idle time")
         self.assertLess(self.value(width), 5)
@@ -270,11 +270,11 @@ class Pages(unittest.TestCase):
     def test_heartbeats_are_hidden_at_first(self):
         self.open(self.failed)
         self.press("0")
-        few = self.value("picture.count()")
+        few = self.value("picture.countEventsInView()")
         self.assertLess(few, 40)
         self.assertIn("append_entries", self.text("around"))
         self.toggle("heartbeats")
-        self.assertGreater(self.value("picture.count()"), few + 100)
+        self.assertGreater(self.value("picture.countEventsInView()"), few + 100)
 
     def test_arrows_end_on_the_line_of_the_name(self):
         self.open(self.gossip)
@@ -303,7 +303,7 @@ class Pages(unittest.TestCase):
                         texts = self.browser.execute_script(f"{move}; {TEXTS}")
                         self.assert_legible(texts, *self.value("[picture.width, picture.height]"))
                         self.assertEqual([one for one in texts if not one["plain"]], [])
-                        names = self.value("run.lanes.filter((_, lane) => !picture.hidden(lane))")
+                        names = self.value("run.lanes.filter((_, lane) => !picture.isLaneHidden(lane))")
                         self.assertLessEqual(set(names), {one["text"] for one in texts})
 
     def test_no_label_of_an_image_is_cut_or_covered(self):
@@ -347,11 +347,11 @@ class Pages(unittest.TestCase):
         self.open(self.stale)
         self.press("0")
         self.await_frame()  # after the frame that the key asked for
-        self.click_at(*self.value("[picture.box(0).left + 5, picture.box(0).top + 5]"))
+        self.click_at(*self.value("[picture.boxOf(0).left + 5, picture.boxOf(0).top + 5]"))
         self.assertIn("Committed at index 42", self.text("details"))
         reply = self.value("run.events.kind.findIndex((kind) => run.texts[kind] === 'append_reply')")
-        at = "run.events.at[%d] - tookOf(run, %d) / 2" % (reply, reply)
-        self.click_at(*self.value(f"[picture.x({at}), (picture.wire(0) + picture.wire(1)) / 2]"))
+        at = "run.events.at[%d] - transitTimeOf(run, %d) / 2" % (reply, reply)
+        self.click_at(*self.value(f"[picture.xOfTime({at}), (picture.laneY(0) + picture.laneY(1)) / 2]"))
         self.assertIn("n2 → n1: append_reply", self.text("details"))
         self.assertIn("match_index", self.text("details"))
 
@@ -365,7 +365,7 @@ class Pages(unittest.TestCase):
         self.browser.execute_async_script("requestAnimationFrame(arguments[0])")
 
     def click_operation(self, number, share=0.5):
-        box = self.value(f"picture.box({number})")
+        box = self.value(f"picture.boxOf({number})")
         self.click_at(box["left"] + share * (box["right"] - box["left"]), box["top"] + 10)
 
     def test_a_read_says_who_served_it_after_what_wait_and_why(self):
@@ -386,7 +386,7 @@ class Pages(unittest.TestCase):
             self.open(page_of(transcript("rows", [
                 *(sent("c1", "n1", "write", msg_id=i, key="k", value=i) for i in range(count)),
                 *(sent("n1", "c1", "write_ok", in_reply_to=i) for i in range(count))]), "rows.html"))
-            self.assertEqual(self.value("new Set([...run.operations.at.keys()].map((i) => picture.box(i).top)).size"), count)
+            self.assertEqual(self.value("new Set([...run.operations.at.keys()].map((i) => picture.boxOf(i).top)).size"), count)
             self.assertEqual("more requests: drag up or down" in self.labels(), count == 60)
             for i in 0, count - 1, 3:
                 self.browser.execute_script(f"selectOperation({i}); select(NONE, NONE, NONE)")  # scrolls to its row
@@ -418,9 +418,9 @@ class Pages(unittest.TestCase):
         self.assertIn("c1 → n1: write", self.text("details"))
         self.press(Keys.ARROW_LEFT)
         self.assertEqual(self.text("details"), first)
-        span = self.value("picture.to - picture.from")
+        span = self.value("picture.toTime - picture.fromTime")
         self.press("+")
-        self.assertLess(self.value("picture.to - picture.from"), span)
+        self.assertLess(self.value("picture.toTime - picture.fromTime"), span)
         self.press("/", "append_entries", Keys.ENTER)
         self.assertEqual(self.text("found"), "2 found")
         self.assertIn("n1 → n3: append_entries", self.text("details"))
@@ -460,7 +460,7 @@ class Pages(unittest.TestCase):
         begin = time.monotonic()
         self.open(path)
         print(f"100,000 events: {size:,} bytes, opened in {time.monotonic() - begin:.1f} s", flush=True)
-        self.assertEqual(self.value("run.groups.length"), 100_000)
+        self.assertEqual(self.value("run.eventGroups.length"), 100_000)
         for share in (0.98, 0.1, 0.01, 0.001):
             frames, drawing = self.browser.execute_async_script(SCROLL, share)
             print(f"  with {share:.1%} of the run in view: {frames} frames/s, {drawing:.1f} ms to draw one", flush=True)
