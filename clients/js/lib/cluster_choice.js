@@ -118,6 +118,7 @@ class ClusterChoice {
   onClusterReported(endpointId, cluster) {
     this.#recordCluster(this.#voteOf(endpointId), cluster);
     this.onCallReached(endpointId);
+    this.#updateChoice(); // this endpoint may have been the last one that could belong to the chosen cluster
   }
 
   /**

@@ -123,3 +123,11 @@ test("a process waits for its first probes, and ends although one is unanswered"
   env.TIDEMARK_ROUTE = "near";
   await assert.rejects(promisify(execFile)(process.execPath, ["-e", script], { env }), /"nearest".*TIDEMARK_ROUTE/);
 });
+
+test("a reply may show that no endpoint of the chosen cluster is left", () => {
+  const router = new Router(2, false, () => 0);
+  router.onClusterReported(0, "aaaaaaaa", 0);
+  router.removeEndpoint(0, 0);
+  router.onClusterReported(1, "bbbbbbbb", 0);
+  assert.deepEqual(router.rankEndpoints(0), [1]);
+});
