@@ -1,7 +1,7 @@
 // Maps each time to a position on the horizontal axis. One unit is meant to be about one pixel.
 import {NONE, drawnEndTimeOf, lowerBound, serviceLabel, transitTimeOf, operationLabelsOf} from './run.js';
 
-// An idle interval at least this long is compressed to a fixed width, as in timeline.cc for SVG.
+// An idle interval at least this long is compressed to a fixed width, as in time_scale.cc for SVG.
 const MIN_FOLDED_IDLE_US = 20_000;
 const FOLD_WIDTH = 44;
 
