@@ -329,7 +329,7 @@ python_test(
         data = DATA + [
             "//client_cli:testing/client_cli",
             "//client_cli:without_harness",
-            "//docs:operations.md",
+            "//docs:security.md",
         ],
         needs = [],
         tags = tags + ["external"],  # a part may have been skipped

@@ -1,7 +1,11 @@
-"""Runs each scenario of the table in docs/locks.md against each client.
+"""Checks that all clients treat a lock alike (docs/locks.md), by running each scenario against each client.
 
 Each client is a process that behaves like `tidemark lock`: it prints its fencing token, holds the lock until its input
-ends, and reports the result in its exit status.
+ends, and reports the result in its exit status. A scenario is named for its situation, and `Run.finish` takes what must
+come of it: the exit status, and the value that is left in the lock's key.
+
+The TTL and the wait are an hour unless a scenario sets them. So a client fails if it waits for an expiry, as for that
+of a key which it has created itself. Callers of one client must queue in that client, which the count of writes shows.
 """
 
 import concurrent.futures

@@ -88,7 +88,7 @@ class Secrets(unittest.TestCase):
                    *map(start, javascript("process.stdin.on('data', () => db.get('shop/x').then(console.log))")),
                    start([CLIENT, "--json", "watch", "shop/x", "--since", db.changes("shop/").since])]
         assert_all_read("before")
-        recipe = (ROOT / "docs/operations.md").read_text().split("# Rotating an access token")[1]
+        recipe = (ROOT / "docs/security.md").read_text().split("# Rotating an access token")[1]
         add, hand_out, revoke = re.findall(r"```\n(.*?)```", recipe, re.DOTALL)[:3]
         old = (folder / "shop.token").read_text()
         shell(add)

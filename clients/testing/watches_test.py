@@ -1,7 +1,11 @@
-"""Runs each scenario of the table in docs/watching.md against each client.
+"""Checks that all clients keep a watch alike (docs/watching.md), by running each scenario against each client.
 
 Each client is a process that behaves like `tidemark watch`: it prints a line for each change, and reports a failure on
-stderr and in its exit status.
+stderr and in its exit status. A scenario is named for its situation. `Run.sees` takes the changes that must come next,
+without a gap or a repeat, and `Run.ends` takes the failure with which the watch must end.
+
+Both of a client's endpoints lead to a node that has all changes, unless a scenario links one to `forgetful`. That node
+no longer has the changes after the watch's position.
 """
 
 import concurrent.futures

@@ -129,7 +129,7 @@ class Deployment(unittest.TestCase):
 
     def use_cluster(self, *later_addresses: str) -> None:
         self.assertIn('"new"', self.own.type(section("install#use-it")))
-        self.own.type(block("operations#rights-per-prefix"))
+        self.own.type(block("security#rights-per-prefix"))
         self.install_tokens("shop.token")
         self.start_shop(*later_addresses)
 
@@ -140,7 +140,7 @@ class Deployment(unittest.TestCase):
         hosts = [*self.nodes.values(), *replicas]
         for host in hosts:
             self.own.copy("tokens", host)
-            host.type(block("operations#renewing-and-revoking", " tokens"))
+            host.type(block("security#renewing-and-revoking", " tokens"))
         for host in hosts:
             wait_for(lambda host=host: self.accepts(host, token_file) == is_valid, f"the reload at {host.name}")
         self.check_secrets()

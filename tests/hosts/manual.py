@@ -5,7 +5,8 @@ import textwrap
 
 from rig.pages import TOP
 
-PAGES = ("install", "operations", "members", "backup", "recover", "growing", "upgrading", "proxies", "regions", "monitor")
+PAGES = ("install", "operations", "security", "members", "backup", "recover", "growing", "upgrading", "proxies", "regions",
+         "monitor", "metrics")
 BLOCK = r"^ *```[^\n]*\n(.*?)^ *```$"
 
 

@@ -115,21 +115,22 @@ class Running(Deployment):
         return replica
 
     def rotate_the_token(self, replica):
-        self.own.type(block("operations#rotating-an-access-token", "shop-2"))
+        self.own.type(block("security#rotating-an-access-token", "shop-2"))
         self.install_tokens("shop.token.new", replica)
         self.own.copy("shop.token.new", self.shop.host)
-        self.shop.host.type(block("operations#rotating-an-access-token", "mv "))
-        self.own.type(block("operations#rotating-an-access-token", "sed "))
+        self.shop.host.type(block("security#rotating-an-access-token", "mv "))
+        self.own.type(block("security#rotating-an-access-token", "sed "))
         self.install_tokens("shop.token", replica, is_valid=False)
         self.shop.works_at(*self.nodes.values(), replica)
 
-        self.own.type(block("operations#tls-and-access", "umask"))
+        self.own.type(block("security#certificates-and-access-tokens", "umask"))
         self.install_tokens("shop.token", replica)
-        self.own.type(block("operations#tls-and-access", "--connect"))
+        self.own.type(block("security#certificates-and-access-tokens", "--connect"))
 
     def renew_the_certificates(self):
         tokens = self.own.type("cat tokens")
-        for renew in block("install#certificates-and-access-tokens", "certs certs"), block("operations#tls-and-access", "certs certs"):
+        for renew in (block("install#certificates-and-access-tokens", "certs certs"),
+                      block("security#certificates-and-access-tokens", "certs certs")):
             self.own.type(renew)
         self.assertEqual(self.own.type("cat tokens"), tokens)
         self.install_certificates(*self.nodes)
@@ -137,15 +138,15 @@ class Running(Deployment):
     def change_the_cas(self):
         own = self.own
         own.type("cp certs/client-ca.pem former-ca.pem")
-        own.type(block("operations#changing-a-ca", "certs new"))
+        own.type(block("security#changing-a-ca", "certs new"))
         self.roll_out_a_step()
 
         own.type(block("members#a-fourth-node-with-tls", "certs certs"))  # n4's certificates are from the old CAs
-        own.type(block("operations#changing-a-ca", "cp "))
+        own.type(block("security#changing-a-ca", "cp "))
         own.type(block("install#certificates-and-access-tokens", "certs certs"))  # a renewal during the change
         self.roll_out_a_step()
 
-        own.type(filled(block("operations#changing-a-ca", "rm "), {" n3=": " n4=10.0.0.4 n3="}))
+        own.type(filled(block("security#changing-a-ca", "rm "), {" n3=": " n4=10.0.0.4 n3="}))
         self.roll_out_a_step()
         own.type("openssl verify -CAfile certs/peer-ca.pem certs/n4.pem")
         self.assertFalse(own.succeeds("tidemark --ca former-ca.pem members"))
@@ -167,7 +168,7 @@ class Running(Deployment):
         for node in nodes:
             host = self.nodes[node]
             self.own.copy(f"certs/peer-ca.pem certs/{node}.* certs/{node}-client.*", host)
-            host.type(filled(block("operations#renewing-and-revoking", "certs/"), {"id=n1": f"id={node}"}))
+            host.type(filled(block("security#renewing-and-revoking", "certs/"), {"id=n1": f"id={node}"}))
             host.type(inline("install#the-service", "reload"))
             renewed = self.own.type(f"openssl x509 -in certs/{node}-client.pem")
             self.await_output(self.own, f"openssl s_client {host.address}:7410", renewed)

@@ -167,8 +167,9 @@ class Alerts(unittest.TestCase):
         manual = pathlib.Path("docs/monitor.md").read_text()
         self.assertEqual(re.findall(r"^### (Tidemark\w+)", manual, re.MULTILINE), ALERTS)
         self.assertEqual(re.findall(r"monitor\.md#(\w+)", RULES.read_text()), [alert.lower() for alert in ALERTS])
+        metrics_page = pathlib.Path("docs/metrics.md").read_text()
         for name in re.findall(r"tidemark_(\w+)", RULES.read_text()):
-            self.assertIn(f"`{name.removesuffix('_bucket')}`", manual)
+            self.assertIn(f"`{name.removesuffix('_bucket')}`", metrics_page)
 
     def test_prometheus_sees_a_full_disk_a_lagging_follower_and_a_lost_leader(self):
         if subprocess.run([*ON_A_SMALL_DISK, os.environ.get("TEST_TMPDIR", "/mnt"), "true"], check=False).returncode:

@@ -22,6 +22,7 @@ from rig.watched import HAPROXY, Cluster, own_address
 from rig.web import ask
 
 MANUAL = pathlib.Path("docs/monitor.md").read_text()
+METRICS_PAGE = pathlib.Path("docs/metrics.md").read_text()
 
 
 def why_not_ready(node):
@@ -344,7 +345,7 @@ class Metrics(unittest.TestCase):
         def listed(section):
             return set(re.findall(r"`(\w+)`", "".join(re.findall(r"^\| (`.*?) \|", section, re.MULTILINE))))
 
-        _, for_nodes, for_replicas, _ = re.split(r"(?m)^#+ Metrics.*", MANUAL)
+        _, for_nodes, for_replicas, _ = re.split(r"(?m)^## Metrics.*", METRICS_PAGE)
         self.assertEqual({*exposed(of_node), "disk_free_bytes", "disk_size_bytes"}, listed(for_nodes))
         self.assertEqual(exposed(of_replica) - exposed(of_node), listed(for_replicas))
         # Grafana shows each description alone.
