@@ -330,8 +330,9 @@ function sessionStore(expressSession, db, givenOptions = {}) {
     state.pendingSave = work.catch(() => {});
     if (action !== save && !state.latestRead) return work;
     // express-session saves too late to report a failure, so change the delayed response to 500. An empty new session,
-    // as with `saveUninitialized`, is no loss.
-    const isEmpty = !state.base && Object.keys(data).every((name) => name === "cookie");
+    // as with `saveUninitialized`, is no loss. Nor is the `{}` that connect-flash adds when a page asks for messages.
+    const isEmpty = !state.base && Object.entries(data).every(([name, value]) =>
+      name === "cookie" || areEqualAsJson(value, {}) || areEqualAsJson(value, []));
     if (!isEmpty) work.catch(() => session._exchange?.failHeldResponse?.());
     await session._track(work, { isSave: true });
   }

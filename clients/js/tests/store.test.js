@@ -106,8 +106,13 @@ test("a response gets status 500 if its session cannot be saved, unless the sess
   const { app, visit, proxy, cookies } = await startSite(t, {}, { saveUninitialized: true });
   t.mock.method(console, "error", () => {});
   app.post("/login", (req, res) => ((req.session.user = "ada"), res.send("welcome")));
+  app.get("/no-messages", (req, res) => (Object.assign(req.session, { flash: {}, messages: [] }), res.end()));
+  app.get("/user-0", (req, res) => ((req.session.user = 0), res.end()));
   proxy.meddle = (request) => (request.method === "PUT" ? problemResponse(507, 22, "data_full") : request.forward());
-  for (const [method, url, status] of [["POST", "/login", 500], ["GET", "/login", 500], ["GET", "/me", 200]]) {
+  for (const [method, url, status] of [
+    ["POST", "/login", 500], ["GET", "/login", 500], ["GET", "/user-0", 500], ["GET", "/me", 200],
+    ["GET", "/no-messages", 200],
+  ]) {
     delete cookies["connect.sid"];
     assert.equal((await visit(url, { method })).status, status, `${method} ${url}`);
   }
