@@ -151,6 +151,18 @@ class Table(unittest.TestCase):
 
         self.for_each_adapter(case)
 
+    def test_removing_many_markers_takes_little_room_in_each_response(self):
+        def case(browser, site):
+            old = {f"tidemark_w{index}": "1" for index in range(1, 17)}
+            browser.cookies |= old
+            responses = [browser.send(site, "write", key=new_key()) for _ in range(16)]
+            # nginx answers with status 502 if all headers together exceed 4 KiB.
+            self.assertLess(max(len("".join(lines)) for _, lines in responses), 1000)
+            browser.keep(*responses)
+            self.assertLess(len(old.keys() & browser.cookies.keys()), 8)
+
+        self.for_each_adapter(case)
+
     def test_a_gateway_that_writes_keeps_the_write_of_its_backend(self):
         def case(browser, site):
             for key in new_key(), f"lost{new_key()}":

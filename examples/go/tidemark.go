@@ -895,8 +895,12 @@ func (r *response) setCookies() bool {
 		} else {
 			set(fmt.Sprint(markerPrefix, index), "1", 300)
 		}
-		for i, covered := range markersOf(r.request) {
-			if covered != index && i < 16 { // the limit keeps the headers within a proxy's buffer
+		// Remove only four markers, so that the headers fit into a proxy's buffer. Choose them at random, so that
+		// overlapping requests remove different ones.
+		markers := markersOf(r.request)
+		rand.Shuffle(len(markers), func(i, j int) { markers[i], markers[j] = markers[j], markers[i] })
+		for i, covered := range markers {
+			if covered != index && i < 4 {
 				set(fmt.Sprint(markerPrefix, covered), "", -1)
 			}
 		}

@@ -25,7 +25,9 @@ const MAX_BURST_WRITES = 16;
 const MAX_COOKIELESS_BURST_WRITES = 64; // higher, because requests without cookies may be of many users
 const BURST_WINDOW_MS = 10_000;
 const MAX_TRACKED_BURSTS = 1024;
-const MAX_REMOVED_MARKERS = 16; // keeps a response's headers within a proxy's buffer
+// The limit keeps a response's headers within a proxy's buffer, which is 4 KiB in nginx. The markers are chosen at
+// random, so that overlapping requests remove different ones.
+const MAX_REMOVED_MARKERS = 4;
 // Removes a cookie even if Max-Age=0 gets lost, as in Next.js when a route handler sets a cookie of its own.
 const EXPIRED_ATTRIBUTE = "Expires=Thu, 01 Jan 1970 00:00:00 GMT; ";
 const MAX_CACHED_TOKENS = 1024;
@@ -122,8 +124,8 @@ class SessionCookie {
       const index = String(hasToken ? highestIndexOf(session) : UNKNOWN_INDEX + BigInt(randomInt(2 ** 47)));
       if (this.#exceedsBurstLimit(header)) mayWriteLater = true;
       else if (index !== "0") cookies.push([`${this.name}_w${index}`, "1", MARKER_MAX_AGE_MS]);
-      const obsoleteMarkers = this.#findMarkerIndexes(header).filter((marker) => marker !== index)
-        .slice(0, MAX_REMOVED_MARKERS);
+      const obsoleteMarkers = this.#findMarkerIndexes(header).filter((marker) => marker !== index);
+      while (obsoleteMarkers.length > MAX_REMOVED_MARKERS) obsoleteMarkers.splice(randomInt(obsoleteMarkers.length), 1);
       for (const marker of obsoleteMarkers) cookies.push([`${this.name}_w${marker}`, "", 0]);
     }
     if (mayWriteLater) cookies.push([`${this.name}_pending`, "1", PENDING_MAX_AGE_MS]);

@@ -38,7 +38,9 @@ _MAX_BURST_WRITES = 16
 _MAX_BURST_WRITES_WITHOUT_COOKIES = 64  # such requests may be of many users
 _BURST_WINDOW_SECONDS = 10
 _MAX_TRACKED_BURSTS = 1024  # bounds the memory for the counts
-_MAX_REMOVED_MARKERS = 16  # keeps a response's headers within a proxy's buffer
+# The limit keeps a response's headers within a proxy's buffer, which is 4 KiB in nginx. The markers are chosen at
+# random, so that overlapping requests remove different ones.
+_MAX_REMOVED_MARKERS = 4
 # The default login cookie names of common frameworks and libraries.
 LOGIN_COOKIES = (
     "connect.sid", "sessionId", "sessionid", "session", "__session", "authjs.session-token", "next-auth.session-token",
@@ -196,6 +198,7 @@ class SessionCookie:
             elif index:
                 cookies.append((f"{self.name}_w{index}", "1", _MARKER_COOKIE_SECONDS))
             superseded_markers = [marker for marker in self._marker_indexes_in(cookie_header) if marker != index]
+            random.SystemRandom().shuffle(superseded_markers)
             cookies += [(f"{self.name}_w{marker}", "", 0) for marker in superseded_markers[:_MAX_REMOVED_MARKERS]]
         return [*cookies, (f"{self.name}_pending", "1", PENDING_COOKIE_SECONDS)] if is_pending else cookies
 
