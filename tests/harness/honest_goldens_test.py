@@ -183,6 +183,10 @@ class Replays(GoldenCase):
         self.harness(1, "replay", forgets, "small.jsonl")
         self.harness(0, "replay", "small.jsonl")
 
+    def test_shrinking_does_not_call_a_transcript_with_a_warning_a_pass(self):
+        self.assertIn("used nowhere else", self.replay(1, [ONE, ask("echo", echo=1), reply(echo="$unused")]))
+        self.assertIn("apart from any warnings", run(HARNESS, "shrink", self.file, status=1).stderr)
+
 
 class Recordings(GoldenCase):
     def test_a_recording_has_only_the_faults_that_did_something(self):
