@@ -89,8 +89,12 @@ void AwaitMembershipChange(AwaitedChange awaited_change, const ShellOptions& opt
   MembershipWaiter waiter(
       sender.caller(), &sender.endpoint_names(),
       [&](Duration waited, const std::string& remaining_work) {
-        if (!options.is_interactive && !options.is_stderr_terminal) return;
-        out->PrintNote(Concat("waiting for ", waited.ToMillis() / 1000, " s: ", remaining_work));
+        // A script may wait for a node that it would start next, so its log must show a long wait.
+        constexpr Duration kQuietInScripts = Duration::Millis(4'000);
+        const bool is_watched = options.is_interactive || options.is_stderr_terminal;
+        if (!is_watched && waited < kQuietInScripts) return;
+        out->PrintNote(Concat("waiting for ", waited.ToMillis() / 1000, " s: ", remaining_work,
+                              awaited_change.change ? " (--no-wait skips this wait)" : ""));
       });
   const MembershipWaiter::WaitResult result =
       waiter.Await(awaited_change, sender.EndpointsInOrder());

@@ -1,8 +1,9 @@
 """A change after which a machine may be switched off succeeds only when it is complete."""
 
+import subprocess
 import unittest
 
-from rig.programs import CLIENT, run
+from rig.programs import CLIENT, ENVIRONMENT, run
 from rig.watched import Cluster
 
 
@@ -16,6 +17,14 @@ class Changes(unittest.TestCase):
         self.members(node, "replace", "n1", "n3", f"{node.host}:7498", "--no-wait")
         listed = {member["node"]: member for member in node.ask(type="members")["members"]}
         self.assertEqual((listed["n1"]["role"], listed["n2"]["peer"]), ("voter", f"{node.host}:7499"))
+
+    def test_a_script_is_told_why_it_waits_and_how_to_go_on(self):
+        (node,) = self.enterContext(Cluster(["n1"])).nodes
+        command = [CLIENT, "--connect", node.client, "--timeout-ms=30000", "members", "replace", "n1", f"n2={node.host}:7499"]
+        with subprocess.Popen(command, env=ENVIRONMENT, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as client:
+            said = next((line for line in client.stderr if "--no-wait" in line), "")
+            client.kill()
+        self.assertIn("n2 has not joined yet", said)
 
     def test_a_demotion_and_a_removal_are_complete_when_they_succeed(self):
         node = self.enterContext(Cluster()).nodes[0]
