@@ -386,7 +386,10 @@ void TakeCommandAndValidate(const CLI::App& app, Flags* flags) {
       ThrowUsageError(
           Concat(flag,
                  " is for a cluster that the client starts, not with --connect or "
-                 "TIDEMARK_CONNECT: leave out one of the two, as in `env -u TIDEMARK_CONNECT …`"));
+                 "TIDEMARK_CONNECT: leave out one of the two, as in `env -u TIDEMARK_CONNECT …`",
+                 std::string_view(flag) == "--node"
+                     ? ". To check backups with --node, run `backup` as a single command"
+                     : ""));
     }
     return CheckTlsFlags(*flags);
   }

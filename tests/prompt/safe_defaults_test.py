@@ -39,6 +39,11 @@ class Scripts(WithAKey):
             self.assertIn("TIDEMARK_CONNECT", done.stderr)
         self.assertEqual(self.value(), "precious")
 
+    def test_a_script_of_backups_is_told_where_the_node_flag_works(self):
+        flags, file = ["--connect", self.connect, f"--node={NODE}"], self.stack.dir / "backup"
+        self.assertIn("`backup` as a single command", run(CLIENT, *flags, "-c", f"backup {file}", status=2).stderr)
+        run(CLIENT, *flags, "backup", file)
+
     def test_a_script_stops_at_a_failure_if_its_cluster_keeps_data(self):
         script = f"export {self.stack.dir}/none/keys\ndelete-prefix x\n"
         for words, given in (["-c", script], ""), ([], script):
