@@ -172,10 +172,11 @@ std::string TerminalInput::FindLineCorruption(const std::string& line) const {
 }
 
 void TerminalInput::AddToHistory(const std::string& line) {
-  if (line.find_first_not_of(" \t") == std::string::npos || MayHoldAccessToken(line)) return;
+  if (line.find_first_not_of(" \t") == std::string::npos) return;
   HistEvent event;
   history(history_.get(), &event, H_ENTER, line.c_str());
-  if (!history_file_.empty()) DisableHistoryOnError(AppendToHistory(history_file_, line));
+  if (history_file_.empty() || MayHoldAccessToken(line)) return;
+  DisableHistoryOnError(AppendToHistory(history_file_, line));
 }
 
 TerminalInput* TerminalInput::FromEditLine(EditLine* edit) {

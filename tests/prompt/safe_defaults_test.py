@@ -178,6 +178,14 @@ class AtATerminal(WithAKey):
         history = (self.stack.dir / ".tidemark_history").read_text()
         self.assertEqual(("secret" in history, "author" in history), (False, True))
 
+    def test_the_up_arrow_recalls_a_request_that_only_looks_like_auth(self):
+        terminal = self.terminal()
+        terminal.until("> ")
+        for keys in "increment author", '{"type": "read", "key": "author"}', "\x1b[A":
+            terminal.press(keys + "\r")
+            terminal.until(r"(ok at index|read_ok)[\s\S]*@\d+> ")
+        self.assertEqual(self.value("author"), 1)
+
     def test_a_tab_that_is_typed_during_a_command_completes(self):
         self.client("write", "theme", "dark")
         terminal = self.terminal(controlling=True)
