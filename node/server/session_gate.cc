@@ -71,7 +71,7 @@ bool IsPollWithoutPosition(const RequestBody& body) {
 Error SkippedIndexError(const NodeView& node, Index index) {
   return {.code = ErrorCode::kPreconditionFailed,
           .text = Concat("the request needs index ", index.value(),
-                         ", which was lost when this cluster was restored from a backup; begin a "
+                         ", which was lost when this cluster was restored or forced; begin a "
                          "new session to use the data that is here now"),
           .reason = Reason::kTokenLostHistory,
           .leader = node.leader(),
@@ -127,7 +127,7 @@ SessionGate::Admission SessionGate::ValidateSession(ClientRequest* request, Step
   }
   const kv::TermHistory& history = node_.state().history();
   for (protocol::Session* token : tokens) *token = history.TranslateParentToken(*token);
-  // Refuse a request that names a log index which was lost in a restore from a backup. A request
+  // Refuse a request that names a log index which was lost in a restore or a force. A request
   // with another cluster's token gets a different error later.
   const bool is_other_cluster = request->session && request->session->cluster != history.cluster();
   for (const Index index :

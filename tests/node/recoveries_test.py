@@ -114,6 +114,15 @@ class Table(unittest.TestCase):
     def test_a_restore_fences_nobody(self):
         self.check(Recovery.restore, old_nodes_serve=True)
 
+    def test_the_error_for_a_write_that_a_force_has_lost_names_the_force(self):
+        with loopback.Stack() as stack:
+            recovery = Recovery(stack, has_learner=False)
+            lost = recovery.lose_majority()
+            recovery.force()
+            reply = decided(recovery.n3, type="ryw_read", key="x", last_write_index=lost)
+            self.assertEqual(reply["reason"], "token_lost_history")
+            self.assertIn("forced", reply["text"])
+
 
 if __name__ == "__main__":
     unittest.main()
