@@ -151,6 +151,17 @@ class Table(unittest.TestCase):
 
         self.for_each_adapter(case)
 
+    def test_a_burst_leaves_few_cookies_although_they_change_while_it_is_sent(self):
+        for site in SITES["express"], SITES["wsgi"]:
+            browser, responses = Browser(), []
+            for number in range(120):
+                responses.append(browser.send(site, "write", key=(key := new_key())))
+                if number % 8 == 7:
+                    browser.keep(responses.pop(0))
+            browser.keep(*responses)
+            self.assertLess(len(browser.cookies), 90)  # the count of a burst starts again every ten seconds
+            self.assertEqual(browser.read(site, key)[0], "saved")
+
     def test_removing_many_markers_takes_little_room_in_each_response(self):
         def case(browser, site):
             old = {f"tidemark_w{index}": "1" for index in range(1, 17)}

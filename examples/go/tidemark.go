@@ -790,7 +790,16 @@ type bursts struct {
 	endAt  time.Time
 }
 
-func (b *bursts) isLong(header string) bool {
+func (b *bursts) isLong(request *http.Request) bool {
+	// Each response of a burst changes our own cookies, so only the others tell which requests belong to it.
+	_, err := request.Cookie("tidemark_pending")
+	hasBegun := err == nil || len(markersOf(request)) > 1
+	header := ""
+	for _, cookie := range request.Cookies() {
+		if !hasBegun || !strings.HasPrefix(cookie.Name, "tidemark") {
+			header += cookie.String() + ";"
+		}
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if time.Now().After(b.endAt) || len(b.counts) >= 1024 {
@@ -890,7 +899,7 @@ func (r *response) setCookies() bool {
 		if value == "none" {
 			index = 1e16 + uint64(time.Now().UnixNano())%1e16 // unique, and above every log index
 		}
-		if r.bursts.isLong(strings.Join(r.request.Header.Values("Cookie"), "; ")) {
+		if r.bursts.isLong(r.request) {
 			needsPending = true
 		} else {
 			set(fmt.Sprint(markerPrefix, index), "1", 300)

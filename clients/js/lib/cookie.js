@@ -155,6 +155,10 @@ class SessionCookie {
 
   /** Counts a write with this Cookie header, and returns whether there are too many. @param {string} header */
   #exceedsBurstLimit(header) {
+    // Each response of a burst changes our own cookies, so only the others tell which requests belong to it.
+    if (this.#findMarkerIndexes(header).length > 1 || header.includes(`${this.name}_pending=1`)) {
+      header = header.split(";").map((pair) => pair.trim()).filter((pair) => !pair.startsWith(this.name)).join("; ");
+    }
     if (performance.now() >= this.#burstWindowEndsAt || this.#writeCountByHeader.size >= MAX_TRACKED_BURSTS) {
       [this.#writeCountByHeader, this.#burstWindowEndsAt] = [new Map(), performance.now() + BURST_WINDOW_MS];
     }

@@ -206,6 +206,10 @@ class SessionCookie:
         return sorted(map(int, self._marker_pattern.findall(cookie_header)))
 
     def _count_write_and_check_burst(self, cookie_header: str) -> bool:
+        # Each response of a burst changes our own cookies, so only the others tell which requests belong to it.
+        if len(self._marker_indexes_in(cookie_header)) > 1 or f"{self.name}_pending=1" in cookie_header:
+            pairs = map(str.strip, cookie_header.split(";"))
+            cookie_header = "; ".join(pair for pair in pairs if not pair.startswith(self.name))
         if ((now := time.monotonic()) >= self._burst_window_ends_at
                 or len(self._burst_write_counts) >= _MAX_TRACKED_BURSTS):
             self._burst_write_counts, self._burst_window_ends_at = {}, now + _BURST_WINDOW_SECONDS
