@@ -9,6 +9,7 @@
 #include "common/base/concat.h"
 #include "harness/transcript/lines.h"
 #include "harness/transcript/match/bipartite_matching.h"
+#include "harness/transcript/match/difference_text.h"
 #include "harness/transcript/match/pairing.h"
 #include "harness/transcript/report.h"
 
