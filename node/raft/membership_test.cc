@@ -274,7 +274,7 @@ TEST_F(LeavingLeader, HandsOverWhenItsRemovalIsCommitted) {
   Beat({});
   EXPECT_EQ(n1_.CountMessages<TimeoutNow>(), 1u);
   n1_.ClearMessages();
-  n1_.Receive(kN2, MakeAppendEntries(3, At(2, removal), {Noop(3, removal + 1)}, removal));
+  n1_.Receive(kN2, MakeAppendEntries(3, At(2, removal), {NoOpEntry(3, removal + 1)}, removal));
   EXPECT_EQ(n1_.events().back(), Event(RemovedFromCluster{kCluster, Index(removal)}));
   n1_.AdvanceTime(10'000);
   n1_.Persist();

@@ -10,23 +10,23 @@ namespace tidemark::raft {
 namespace {
 
 TEST(Figure2, AFollowerTruncatesOnlyWhereTermsConflict) {
-  NodeUnderTest node(2, {BootstrapEntry(), Noop(2, 2), Noop(2, 3)});
-  node.Receive(kN2,
-               MakeAppendEntries(2, At(1, 1), {Noop(2, 2)}));  // an older message that comes late
+  NodeUnderTest node(2, {BootstrapEntry(), NoOpEntry(2, 2), NoOpEntry(2, 3)});
+  node.Receive(
+      kN2, MakeAppendEntries(2, At(1, 1), {NoOpEntry(2, 2)}));  // an older message that comes late
   EXPECT_EQ(node.raft().log().last_index(), Index(3));
-  node.Receive(kN2, MakeAppendEntries(3, At(2, 2), {Noop(3, 3)}));
+  node.Receive(kN2, MakeAppendEntries(3, At(2, 2), {NoOpEntry(3, 3)}));
   EXPECT_EQ(node.raft().log().TermAt(Index(3)), Term(3));
 }
 
 TEST(Figure2, CommitsNoFurtherThanTheMessageReaches) {
-  NodeUnderTest node(2, {BootstrapEntry(), Noop(2, 2), Noop(2, 3)});
+  NodeUnderTest node(2, {BootstrapEntry(), NoOpEntry(2, 2), NoOpEntry(2, 3)});
   node.Receive(kN2, MakeAppendEntries(3, At(1, 1), {}, /*commit_index=*/3));
   EXPECT_EQ(node.raft().commit_index(), Index(1));
 }
 
 TEST(Figure2, RejectsAppendFromAStaleTerm) {
   NodeUnderTest node(5, {BootstrapEntry()});
-  node.Receive(kN2, MakeAppendEntries(4, At(1, 1), {Noop(4, 2)}));
+  node.Receive(kN2, MakeAppendEntries(4, At(1, 1), {NoOpEntry(4, 2)}));
   EXPECT_EQ(node.raft().log().last_index(), Index(1));
   EXPECT_EQ(*node.LastMessage<NewerTerm>(), NewerTerm{Term(5)});
   EXPECT_EQ(node.CountMessages<AppendReply>(), 0u) << "it says nothing of the log, and no round";
@@ -53,7 +53,7 @@ TEST(Figure2, AVoteWaitsForTheDisk) {
 }
 
 TEST(Section541, NoVoteForALogThatIsLessUpToDate) {
-  NodeUnderTest node(2, {BootstrapEntry(), Noop(2, 2)});
+  NodeUnderTest node(2, {BootstrapEntry(), NoOpEntry(2, 2)});
   node.Receive(kN2, RequestVote{ElectionKind::kElection, Term(3), At(1, 9)});
   EXPECT_FALSE(node.LastMessage<Vote>()->granted);
   node.Receive(kN3, RequestVote{ElectionKind::kElection, Term(3), At(2, 2)});
@@ -61,7 +61,7 @@ TEST(Section541, NoVoteForALogThatIsLessUpToDate) {
 }
 
 TEST(Section542, OnlyEntriesOfItsOwnTermAreCommittedByCounting) {
-  NodeUnderTest node(2, {BootstrapEntry(), Noop(2, 2)});
+  NodeUnderTest node(2, {BootstrapEntry(), NoOpEntry(2, 2)});
   node.Elect();
   node.Persist();
   node.Receive(kN2, MakeAppendReply(node.raft().term(), 1, AppendAccepted{Index(2)}));
@@ -213,7 +213,8 @@ TEST(Cluster, MessageFromAnotherClusterIsRejectedAndReported) {
 }
 
 TEST(Conflict, BacksUpAWholeTermAtATime) {
-  NodeUnderTest node(4, {BootstrapEntry(), Noop(2, 2), Noop(2, 3), Noop(2, 4), Noop(4, 5)});
+  NodeUnderTest node(
+      4, {BootstrapEntry(), NoOpEntry(2, 2), NoOpEntry(2, 3), NoOpEntry(2, 4), NoOpEntry(4, 5)});
   node.Receive(kN2, MakeAppendEntries(9, At(8, 9), {}));
   const auto* shorter = std::get_if<AppendConflict>(&node.LastMessage<AppendReply>()->result);
   ASSERT_NE(shorter, nullptr);

@@ -18,7 +18,7 @@ const Member kStrangerAsN3{"n3", Incarnation(99)};
 // appended index 4, which is on no other disk.
 class RollbackLeader : public testing::Test {
  protected:
-  RollbackLeader() : n1_(1, {BootstrapEntry(), Noop(1, 2)}) {
+  RollbackLeader() : n1_(1, {BootstrapEntry(), NoOpEntry(1, 2)}) {
     n1_.Elect();
     n1_.Persist();
     n1_.Receive(kN2, MakeAppendReply(Term(2), 1, AppendAccepted{Index(3)}));
@@ -313,7 +313,7 @@ TEST_F(RollbackLeader, LowersTheMatchIndexOfAnUnlistedNode) {
 class RollbackTransfer : public testing::Test {
  protected:
   RollbackTransfer()
-      : n1_(RestoredState{{Term(1), {}}, {}, {}, {BootstrapEntry(), Noop(1, 2)}}, Keeps0()) {
+      : n1_(RestoredState{{Term(1), {}}, {}, {}, {BootstrapEntry(), NoOpEntry(1, 2)}}, Keeps0()) {
     n1_.Elect();
     n1_.Persist();
     n1_.Receive(kN2, MakeAppendReply(Term(2), 1, AppendAccepted{Index(3)}));
@@ -372,7 +372,7 @@ RollbackNotice Word(uint64_t term, LogPosition lost) { return {Term(term), 9, lo
 // n1 follows n2 in term 2, up to index 3.
 class RollbackFollower : public testing::Test {
  protected:
-  RollbackFollower() : n1_(2, {BootstrapEntry(), Noop(1, 2), Noop(2, 3)}) {
+  RollbackFollower() : n1_(2, {BootstrapEntry(), NoOpEntry(1, 2), NoOpEntry(2, 3)}) {
     n1_.Receive(kN2, AppendEntries{Term(2), At(2, 3), {}, Index(2), 1, BootId(5)});
     n1_.Persist();
     n1_.ClearMessages();
@@ -387,7 +387,7 @@ TEST_F(RollbackFollower, StopsAndStaysSilent) {
   n1_.Receive(kN2, Word(2, At(2, 4)));
   EXPECT_EQ(n1_.raft().lost_entry(), At(2, 4));
   EXPECT_EQ(n1_.raft().deadline(), Time::Never());
-  n1_.Receive(kN2, AppendEntries{Term(2), At(2, 3), {Noop(2, 4)}, Index(2), 10, BootId(5)});
+  n1_.Receive(kN2, AppendEntries{Term(2), At(2, 3), {NoOpEntry(2, 4)}, Index(2), 10, BootId(5)});
   n1_.Receive(kN3, RequestVote{ElectionKind::kElection, Term(3), At(2, 9)});
   n1_.AdvanceTime(10'000);
   EXPECT_EQ(n1_.message_count(), 0u);
@@ -440,7 +440,7 @@ TEST(RollbackOfANewMember, IsAcceptedIfTheLogPredatesItsJoining) {
 // n1 has voted for nobody in term 4 and follows n2. Then n3 asks for its vote. To forget the vote
 // for its leader, n1 would have to forget the term, too.
 TEST(FollowedLeader, IsPersistedAsTheVoteOfItsTerm) {
-  NodeUnderTest n1(2, {BootstrapEntry(), Noop(1, 2)});
+  NodeUnderTest n1(2, {BootstrapEntry(), NoOpEntry(1, 2)});
   n1.Receive(kN2, AppendEntries{Term(4), At(1, 2), {}, Index(2), 1, BootId(5)});
   ASSERT_EQ(n1.last_ready().records.size(), 1u) << "with the term, in one record";
   EXPECT_EQ(std::get<HardState>(n1.last_ready().records.front()), (HardState{Term(4), kN2}));
@@ -449,13 +449,13 @@ TEST(FollowedLeader, IsPersistedAsTheVoteOfItsTerm) {
 }
 
 TEST(FollowedLeader, IsPersistedEvenIfTheTermIsUnchanged) {
-  NodeUnderTest n1(4, {BootstrapEntry(), Noop(1, 2)});
+  NodeUnderTest n1(4, {BootstrapEntry(), NoOpEntry(1, 2)});
   n1.Receive(kN2, AppendEntries{Term(4), At(1, 2), {}, Index(2), 1, BootId(5)});
   EXPECT_EQ(n1.raft().hard_state(), (HardState{Term(4), kN2}));
 }
 
 TEST(FollowedLeader, DoesNotChangeAVote) {
-  NodeUnderTest n1(HardState{Term(4), kN3}, {BootstrapEntry(), Noop(1, 2)});
+  NodeUnderTest n1(HardState{Term(4), kN3}, {BootstrapEntry(), NoOpEntry(1, 2)});
   n1.Receive(kN2, AppendEntries{Term(4), At(1, 2), {}, Index(2), 1, BootId(5)});
   EXPECT_EQ(n1.raft().hard_state(), (HardState{Term(4), kN3}));
 }
@@ -472,7 +472,7 @@ TEST_F(RollbackFollower, RejectsADifferentEntryWithTheSameTermAndIndex) {
   ASSERT_EQ(n1_.events().size(), 1u);
   EXPECT_EQ(n1_.events().front(), Event(RefusedConflictingEntry{"n2", At(2, 3)}));
   EXPECT_FALSE(n1_.last_ready().contradicted_index);
-  n1_.Receive(kN2, AppendEntries{Term(2), At(1, 2), {Noop(2, 3)}, Index(2), 2, BootId(5)});
+  n1_.Receive(kN2, AppendEntries{Term(2), At(1, 2), {NoOpEntry(2, 3)}, Index(2), 2, BootId(5)});
   EXPECT_EQ(n1_.CountMessages<AppendReply>(), 1u);
 }
 
@@ -483,7 +483,7 @@ TEST_F(RollbackFollower, DetectsDifferentContentAtACommittedIndex) {
 }
 
 TEST_F(RollbackFollower, DetectsADifferentTermAtACommittedIndex) {
-  n1_.Receive(kN3, AppendEntries{Term(3), At(1, 1), {Noop(3, 2)}, Index(2), 2, BootId(5)});
+  n1_.Receive(kN3, AppendEntries{Term(3), At(1, 1), {NoOpEntry(3, 2)}, Index(2), 2, BootId(5)});
   EXPECT_EQ(n1_.message_count(), 0u);
   EXPECT_EQ(n1_.last_ready().contradicted_index, Index(2));
 }

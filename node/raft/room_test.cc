@@ -10,7 +10,7 @@
 namespace tidemark::raft {
 namespace {
 
-const uint64_t kOne = DiskBytes(*Noop(1, 1));
+const uint64_t kOne = DiskBytes(*NoOpEntry(1, 1));
 
 void SetSpace(NodeUnderTest* node, uint64_t sequence, uint64_t bytes) {
   node->Perform([&](Raft* raft, Time) { raft->SetFreeSpace(sequence, bytes); });
@@ -38,14 +38,15 @@ TEST(Room, SubtractsEntriesAppendedSinceTheDisksReport) {
 TEST(Room, AFollowerTakesAsManyEntriesAsFitAndAcknowledgesThose) {
   NodeUnderTest n1(1, {BootstrapEntry()});
   SetSpace(&n1, 0, 2 * kOne);
-  n1.Receive(kN2, MakeAppendEntries(1, At(1, 1), {Noop(1, 2), Noop(1, 3), Noop(1, 4)}, 4));
+  n1.Receive(
+      kN2, MakeAppendEntries(1, At(1, 1), {NoOpEntry(1, 2), NoOpEntry(1, 3), NoOpEntry(1, 4)}, 4));
   EXPECT_EQ(Acknowledged(n1), Index(3));
   EXPECT_EQ(n1.raft().log().last_index(), Index(3));
   EXPECT_EQ(n1.raft().commit_index(), Index(3));
-  n1.Receive(kN2, MakeAppendEntries(1, At(1, 3), {Noop(1, 4)}, 4));
+  n1.Receive(kN2, MakeAppendEntries(1, At(1, 3), {NoOpEntry(1, 4)}, 4));
   EXPECT_EQ(Acknowledged(n1), Index(3));
   SetSpace(&n1, 1, uint64_t{1} << 20);
-  n1.Receive(kN2, MakeAppendEntries(1, At(1, 3), {Noop(1, 4)}, 4));
+  n1.Receive(kN2, MakeAppendEntries(1, At(1, 3), {NoOpEntry(1, 4)}, 4));
   EXPECT_EQ(Acknowledged(n1), Index(4));
 }
 
@@ -58,14 +59,15 @@ TEST(Room, ReserveIsOnlyForEntriesUpToATermsFirst) {
   SetSpace(&n1, 0, kReservedDiskBytes + DiskBytes(*CommandAt(1, 2)));
   n1.Receive(kN2, MakeAppendEntries(1, At(1, 1), {CommandAt(1, 2), CommandAt(1, 3)}));
   EXPECT_EQ(Acknowledged(n1), Index(2));
-  n1.Receive(kN3, MakeAppendEntries(2, At(1, 2), {CommandAt(1, 3), Noop(2, 4), CommandAt(2, 5)}));
+  n1.Receive(kN3,
+             MakeAppendEntries(2, At(1, 2), {CommandAt(1, 3), NoOpEntry(2, 4), CommandAt(2, 5)}));
   EXPECT_EQ(Acknowledged(n1), Index(4));
 }
 
 TEST(Room, FullDiskPreventsTruncation) {
-  NodeUnderTest n1(1, {BootstrapEntry(), Noop(1, 2)});
+  NodeUnderTest n1(1, {BootstrapEntry(), NoOpEntry(1, 2)});
   SetSpace(&n1, 0, 0);
-  n1.Receive(kN2, MakeAppendEntries(2, At(1, 1), {Noop(2, 2)}));
+  n1.Receive(kN2, MakeAppendEntries(2, At(1, 1), {NoOpEntry(2, 2)}));
   EXPECT_EQ(Acknowledged(n1), Index(1));
   EXPECT_EQ(n1.raft().log().last_position(), At(1, 2));
 }
@@ -240,8 +242,9 @@ TEST(Tail, TakesOneCommandHoweverLarge) {
 TEST(Tail, CountsInheritedEntriesUntilTheTermsFirstCommit) {
   Options options;
   options.max_uncommitted_entries = 4;
-  NodeUnderTest n1(RestoredState{{Term(1), {}}, {}, {}, {BootstrapEntry(), Noop(1, 2), Noop(1, 3)}},
-                   options);
+  NodeUnderTest n1(
+      RestoredState{{Term(1), {}}, {}, {}, {BootstrapEntry(), NoOpEntry(1, 2), NoOpEntry(1, 3)}},
+      options);
   n1.Elect();
   EXPECT_TRUE(n1.raft().UncommittedTailHasSpaceFor(8));
   n1.Propose();
@@ -274,7 +277,7 @@ TEST(Quarantine, VotesAndAcknowledgesButNeverCampaigns) {
   EXPECT_EQ(n1.raft().role(), Raft::Role::kFollower);
   n1.Receive(kN2, RequestVote{ElectionKind::kElection, Term(5), At(1, 1)});
   EXPECT_TRUE(n1.LastMessage<Vote>()->granted);
-  n1.Receive(kN2, MakeAppendEntries(5, At(1, 1), {Noop(5, 2)}));
+  n1.Receive(kN2, MakeAppendEntries(5, At(1, 1), {NoOpEntry(5, 2)}));
   EXPECT_EQ(Acknowledged(n1), Index(2));
 }
 
@@ -284,7 +287,7 @@ TEST(Unlisted, ReportsOnceThatItAwaitsAdmission) {
   n1.Receive(kN2, MakeAppendEntries(1, {}, {BootstrapEntry()}));
   EXPECT_EQ(n1.events(),
             (Events{SelfIsUnlisted{kCluster, Incarnation(99)}, StartedFollowing{"n2", Term(1)}}));
-  n1.Receive(kN2, MakeAppendEntries(1, At(1, 1), {Noop(1, 2)}));
+  n1.Receive(kN2, MakeAppendEntries(1, At(1, 1), {NoOpEntry(1, 2)}));
   EXPECT_EQ(n1.events(), Events{});
 }
 

@@ -19,7 +19,7 @@ namespace {
 class SnapshotLeader : public testing::Test {
  protected:
   SnapshotLeader()
-      : n1_(RestoredState{{Term(2), {}}, MakeSnapshot(), At(1, 5), {Noop(1, 6)}},
+      : n1_(RestoredState{{Term(2), {}}, MakeSnapshot(), At(1, 5), {NoOpEntry(1, 6)}},
             SmallChunkOptions()) {
     n1_.Elect();
     n1_.Persist();
@@ -415,7 +415,7 @@ TEST_F(CompactionOfMuch, KeepsNoMoreForASlowFollowerThanItsLimit) {
 
 TEST(CompactionOfALongLog, TakesManySteps) {
   std::vector<EntryRef> log{BootstrapEntry()};
-  for (uint64_t i = 2; i <= 20'000; ++i) log.push_back(Noop(1, i));
+  for (uint64_t i = 2; i <= 20'000; ++i) log.push_back(NoOpEntry(1, i));
   NodeUnderTest n1(RestoredState{{Term(1), {}}, MakeSnapshot(1, 19'900), {}, std::move(log)},
                    SmallChunkOptions());
   EXPECT_EQ(n1.raft().log().base(), At(1, 4'000));

@@ -78,7 +78,7 @@ Pong PongFor(const Ping& ping) { return {ping.term, ping.boot_id, ping.sent_at, 
 
 TEST(Pings, AreAnsweredWithoutTheDiskAndPostponeTheElection) {
   NodeUnderTest n1(1, {BootstrapEntry()});
-  n1.Receive(kN2, MakeAppendEntries(2, At(1, 1), {Noop(2, 2)}));
+  n1.Receive(kN2, MakeAppendEntries(2, At(1, 1), {NoOpEntry(2, 2)}));
   for (int i = 0; i < 20; ++i) {
     n1.AdvanceTime(100);
     const Ping ping{Term(2), BootId(7), Second(i), {}};

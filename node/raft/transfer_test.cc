@@ -152,7 +152,7 @@ TEST_F(TransferringLeader, VotesForItsSuccessor) {
 class Successor : public testing::Test {
  protected:
   explicit Successor(Member self = kN1) : n1_({Term(2), {}}, {BootstrapEntry()}, self) {
-    n1_.Receive(kN2, MakeAppendEntries(2, At(1, 1), {Noop(2, 2)}, 1));
+    n1_.Receive(kN2, MakeAppendEntries(2, At(1, 1), {NoOpEntry(2, 2)}, 1));
     n1_.Persist();
     n1_.ClearMessages();
   }
@@ -193,7 +193,8 @@ TEST_F(Successor, IgnoresARepeatedTimeoutNow) {
 TEST_F(Successor, DoesNotCampaignIfItsLogDiffersFromTheLeaders) {
   TimeOut(2, At(2, 3));  // n1's disk was rolled back
   ExpectFollowsOn();
-  n1_.Receive(kN2, MakeAppendEntries(2, At(2, 2), {Noop(2, 3)}, 2));  // n2 has given up and gone on
+  n1_.Receive(kN2,
+              MakeAppendEntries(2, At(2, 2), {NoOpEntry(2, 3)}, 2));  // n2 has given up and gone on
   n1_.Persist();
   TimeOut(2, At(2, 2));
   ExpectFollowsOn();

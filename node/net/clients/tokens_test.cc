@@ -46,9 +46,9 @@ class TokensFileTest : public ::testing::Test {
     std::ofstream(path_ + ".new") << text;
     std::filesystem::rename(path_ + ".new", path_);
   }
-  Reloaded ReloadAfter(int64_t ms, bool always = false) {
+  Reloaded ReloadAfter(int64_t ms, bool force = false) {
     now_ = now_ + Duration::Millis(ms);
-    return tokens_->Reload(always, now_);
+    return tokens_->Reload(force, now_);
   }
   // A character for each of a, b and c: + if it is valid, - if it is denied, ? if it is suspended.
   std::string States() const {
