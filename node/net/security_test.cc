@@ -169,7 +169,7 @@ TEST(SecurityFilesTest, ACertificateThatIsRevokedDuringTheHandshakeIsRefused) {
   const std::unique_ptr<Transport> node = (*node_tls)->Accept(fds[0]);
   const std::unique_ptr<Transport> client = client_tls->Connect(fds[1]);
   copy("client-ca-with-revocation.pem");
-  ASSERT_THAT((*node_tls)->Reload(/*force=*/true).problems, IsEmpty());
+  ASSERT_THAT((*node_tls)->Reload(/*always=*/true).problems, IsEmpty());
   IoResult last{IoResult::State::kAwaitsReadable};
   while (last.state == IoResult::State::kAwaitsReadable) {
     (void)client->Handshake();
