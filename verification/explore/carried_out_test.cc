@@ -77,7 +77,7 @@ class HostedNode final : private host::Ports {
     host_->Step(now_, {});
   }
   void Give(server::Input input) { host_->Step(now_, absl::MakeSpan(&input, 1)); }
-  void PassDeadlines(Time now) {
+  void ProcessTimeouts(Time now) {
     now_ = now;
     Give(server::DeadlinePassed{});
   }
@@ -209,14 +209,14 @@ class NodePair {
     // The twins draw different timeouts, but must measure the same round trips and syncs.
     if (!hosted_[n]->raft().is_leader()) explored_[n]->WaitUntil(hosted_[n]->raft().deadline());
     explored_[n]->TimeOut(&out);
-    hosted_[n]->PassDeadlines(explored_[n]->now());
+    hosted_[n]->ProcessTimeouts(explored_[n]->now());
     Compare(n, "times out", std::move(out));
   }
 
   void Heartbeat(size_t n) {
     StepOutput out;
     explored_[n]->SendHeartbeat(&out);
-    hosted_[n]->PassDeadlines(explored_[n]->now());
+    hosted_[n]->ProcessTimeouts(explored_[n]->now());
     Compare(n, "sends a heartbeat", std::move(out));
   }
 

@@ -62,9 +62,9 @@ class Subject {
 
   void TimeOut() {
     now_ = raft_.deadline();
-    PassDeadlines();
+    ProcessTimeouts();
   }
-  void PassDeadlines() {
+  void ProcessTimeouts() {
     raft_.ProcessTimeouts(now_);
     Take();
   }
@@ -195,11 +195,11 @@ TEST(Fingerprint, DependsOnWhenALeaderLastAdaptedTheTimeout) {
   leader.Lead();
   leader.Hear(kN2, Pong{Term(2), kBootId, leader.now() - Duration::Millis(1'000), Duration()});
   // A round trip counts from the second deadline on.
-  leader.PassDeadlines();
-  leader.PassDeadlines();
+  leader.ProcessTimeouts();
+  leader.ProcessTimeouts();
   EXPECT_TRUE(DependsOn(leader, [](Subject& node, Duration ago) {
     node.Wait(Duration::Millis(10) - ago);
-    node.PassDeadlines();
+    node.ProcessTimeouts();
     node.Wait(ago);
   }));
 }
