@@ -410,3 +410,20 @@ func TestATokenFromAnotherClusterReturnsErrLostAndResetsTheCookie(t *testing.T) 
 	fails(t, err, ErrLost)
 	equal(t, cookies["tidemark"], "none")
 }
+
+func TestABurstIsCountedAlthoughItsResponsesChangeOurCookies(t *testing.T) {
+	recent := new(bursts)
+	// The cookies of the nth write. `%[1]d` in `ours` stands for n.
+	becomesLong := func(user, ours string) bool {
+		isLong := false
+		for n := 1; n <= 17; n++ {
+			request := httptest.NewRequest("POST", "/", nil)
+			request.Header.Set("Cookie", "login="+user+"; "+fmt.Sprintf(ours, n))
+			isLong = recent.isLong(request)
+		}
+		return isLong
+	}
+	equal(t, becomesLong("ada", "tidemark=%[1]d; tidemark_w%[1]d=1; tidemark_w99=1"), true)
+	equal(t, becomesLong("bob", "tidemark=%[1]d; tidemark_pending=1"), true)
+	equal(t, becomesLong("eve", "tidemark=%[1]d; tidemark_w%[1]d=1"), false) // writes that do not overlap
+}
