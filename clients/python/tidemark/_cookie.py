@@ -193,11 +193,12 @@ class SessionCookie:
             cookies.append((self.name, value,
                             self.max_age if has_token or self._assume_new else _NO_TOKEN_COOKIE_SECONDS))
             index = _max_index_of(session) if has_token else _UNKNOWN_INDEX + random.SystemRandom().getrandbits(48)
-            if self._count_write_and_check_burst(cookie_header):
+            markers = self._marker_indexes_in(cookie_header)
+            if self._count_write_and_check_burst(cookie_header, len(markers)):
                 is_pending = True
             elif index:
                 cookies.append((f"{self.name}_w{index}", "1", _MARKER_COOKIE_SECONDS))
-            superseded_markers = [marker for marker in self._marker_indexes_in(cookie_header) if marker != index]
+            superseded_markers = [marker for marker in markers if marker != index]
             random.SystemRandom().shuffle(superseded_markers)
             cookies += [(f"{self.name}_w{marker}", "", 0) for marker in superseded_markers[:_MAX_REMOVED_MARKERS]]
         return [*cookies, (f"{self.name}_pending", "1", PENDING_COOKIE_SECONDS)] if is_pending else cookies
@@ -205,9 +206,9 @@ class SessionCookie:
     def _marker_indexes_in(self, cookie_header: str) -> list[int]:
         return sorted(map(int, self._marker_pattern.findall(cookie_header)))
 
-    def _count_write_and_check_burst(self, cookie_header: str) -> bool:
+    def _count_write_and_check_burst(self, cookie_header: str, marker_count: int) -> bool:
         # Each response of a burst changes our own cookies, so only the others tell which requests belong to it.
-        if len(self._marker_indexes_in(cookie_header)) > 1 or f"{self.name}_pending=1" in cookie_header:
+        if marker_count > 1 or f"{self.name}_pending=1" in cookie_header:
             pairs = map(str.strip, cookie_header.split(";"))
             cookie_header = "; ".join(pair for pair in pairs if not pair.startswith(self.name))
         if ((now := time.monotonic()) >= self._burst_window_ends_at
