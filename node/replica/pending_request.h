@@ -18,7 +18,7 @@ struct Poll : server::Poll {
   // A fallback start point for a long poll that names none (no `since`). It is used if the
   // cluster's latest log index is still unknown at `fallback_start_at`. It is the replica's last
   // entry when the poll arrived, or the client's session token if that is newer. Unset if the
-  // replica's data was stale, due for a reload, or in conflict with that token.
+  // replica's data was stale, or in conflict with that token.
   server::Token position_at_arrival;
   Time fallback_start_at = Time::Never();
   // The latest time at which a long poll may still lack a start point. It then starts at

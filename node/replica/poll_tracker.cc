@@ -15,10 +15,7 @@ void PollTracker::OnRequestArrived(PendingRequest* pending) {
   if (!std::holds_alternative<protocol::ChangesRequest>(request.body)) return;
   Poll& poll = *(pending->poll = std::make_unique<Poll>(&request, &writes_after_polls_, &store_));
   pending->expires_at = poll.wait_deadline + options_.request_timeout;
-  if (!poll.start_tracker || subscription_.may_reload() ||
-      !freshness_.IsFreshAsOf(store_.now() - kFailoverTime)) {
-    return;
-  }
+  if (!poll.start_tracker || !freshness_.IsFreshAsOf(store_.now() - kFailoverTime)) return;
   const std::optional<Index> min_index =
       MinIndexAtReplica(store_, request, server::AsRead(pending->changes_request()));
   if (!min_index) return;

@@ -189,6 +189,20 @@ TEST_F(PollAtReplica, DoesNotWaitForACopyThatIsBeingReplaced) {
       << "in an outage there is nothing better";
 }
 
+TEST_F(PollAtReplica, ThatGetsNoPositionInASecondSkipsNoChangeAlthoughAReloadIsDue) {
+  options_.upstreams = {"a", "b"};
+  scripts_["b"].ignored_kinds = {kSubscribe};
+  Start();
+  upstream_index_ = 20;
+  SendOnFeed(Unavailable(Reason::kCompacted));
+  AwaitNextSent(kSubscribe);
+  const int64_t poll = Send(Poll({}, 1'500));
+  Advance(1'000);
+  Answer(LastSent(kForward), ChangesUpTo(30));
+  Advance(500);
+  EXPECT_EQ(ReplySummary(poll), "[] to 10");
+}
+
 TEST_F(PollAtReplica, DoesNotWaitAfterAPageThatHasGivenUp) {
   protocol::FeedOk many{10, TokenAt(11)};
   many.changes.assign(100'000, {.index = 11, .key = "1", .value = "1"});
