@@ -16,7 +16,7 @@ Inbox::Inbox(WakeCallback wake_callback)
       wake_fd_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
       collector_thread_(std::this_thread::get_id()) {
   if (wake_fd_ < 0) {
-    throw std::system_error(errno, std::generic_category(), "no descriptor for the disk's news");
+    throw std::system_error(errno, std::generic_category(), "cannot create an eventfd");
   }
 }
 

@@ -151,7 +151,7 @@ void Feeds::AddFreshnessQuery(ClientRef&& from, FeedRequest&& request) {
   if (freshness_queries_.size() >= kMaxFreshnessQueries) {
     return reply_port_.Reply(
         std::move(from),
-        UnavailableError(Reason::kOverloaded, "has too many open questions of replicas"));
+        UnavailableError(Reason::kOverloaded, "has too many pending queries from replicas"));
   }
   freshness_queries_.push_back({std::move(from), store_.now(), store_.now() - request.max_age});
   if (request.wants_confirmation) {

@@ -146,7 +146,7 @@ std::string Network::Isolate(int node) {
   for (int other = 0; other < node_count_; ++other) {
     links_[node][other].is_cut = links_[other][node].is_cut = other != node;
   }
-  return absl::StrCat("the leader, ", NodeName(node), ", is cut off");
+  return absl::StrCat(NodeName(node), " is cut off");
 }
 
 void Network::Clog(int from, int to, int64_t until_us) {
