@@ -225,7 +225,9 @@ RequestContext ReplyPrinter::CompleteContext(RequestContext context,
   context.is_role_unknown =
       node_implementation_.is_third_party() && reply.body.Find("reason") == nullptr;
   context.has_third_party_nodes = node_implementation_.is_third_party();
-  context.has_staleness_bound = HasStalenessBound(*line_.command);
+  // The first read of a session has a bound that the user did not give. The reply repeats it.
+  context.has_staleness_bound =
+      HasStalenessBound(*line_.command) || reply.body.Find("max_staleness_ms") != nullptr;
   context.has_if_behind = HasIfBehind(*line_.command);
   context.session_index = session_.min_index();
   context.awaits_membership_change = AwaitsMembershipChange(*line_.command);

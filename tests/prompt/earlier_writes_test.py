@@ -108,6 +108,13 @@ class EarlierWrites(unittest.TestCase):
         self.change()
         self.read_all(self.follower, 60_000, must_succeed=True)
 
+    def test_explain_says_why_a_follower_with_all_entries_waits(self):
+        self.start()
+        self.await_copy(self.follower)
+        for key in "a/x", "a/none":
+            shown = run(*self.command(self.follower, "-c", f"get {key} --explain")).stdout
+            self.assertIn("because its data was not known to be fresh enough", shown)
+
     def test_with_an_access_token_for_one_prefix(self):
         tokens, files = self.stack.dir / "tokens", {name: self.stack.dir / name for name in ("app", "replica")}
         for name, access in ("app", "write:a"), ("replica", "write"):
