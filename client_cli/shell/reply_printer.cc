@@ -8,6 +8,7 @@
 #include "client_cli/output/keys.h"
 #include "client_cli/output/render.h"
 #include "common/base/concat.h"
+#include "protocol/error_phrases.h"
 
 namespace tidemark::cli {
 namespace {
@@ -68,7 +69,10 @@ void ReplyPrinter::ReportResult(const client::AttemptsResult& attempts, uint64_t
        client::SummarizeProblems(attempts, sender_.endpoint_names())},
       *attempts.reply);
   if (is_key_missing) WarnOfTrailingSemicolon();
-  if (client::IsNodeFailure(attempts.reply->decoded)) SuggestStaleRead();
+  // A fenced node refuses stale reads too.
+  const bool is_fenced =
+      error != nullptr && error->text.find(protocol::phrases::kForcedCluster) != std::string::npos;
+  if (client::IsNodeFailure(attempts.reply->decoded) && !is_fenced) SuggestStaleRead();
 }
 
 void ReplyPrinter::ReportAdminChange(const client::AttemptsResult& attempts,

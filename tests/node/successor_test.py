@@ -102,7 +102,9 @@ class Successor(Deployment):
                 response = n1.web.ask(method, target, body)
                 self.assertEqual((response.status, response.headers["Retry-After"]), (503, "1"))
                 self.assert_refusal(response.json, new)
-        self.assertIn("n1 is fenced", run(CLIENT, "--connect", n1.client, "get", "x", status=1).stderr)
+        refusal = run(CLIENT, "--connect", n1.client, "get", "x", status=1).stderr
+        self.assertIn("n1 is fenced", refusal)
+        self.assertNotIn("to accept old data", refusal)
         self.assertEqual(run(CLIENT, "--connect", f"{n1.client},{n3.client}", "get", "x").stdout, '"new"\n')
         for kind in "status", "members":
             self.assertEqual(n1.ask(type=kind)["type"], f"{kind}_ok")
