@@ -542,8 +542,7 @@ class Caller {
       errors.lastCause += "; to start a node there, run `tidemark-node serve --dev`";
     }
     if (endpoint.isTlsImplied && (isUntrusted || /SSL|EPROTO|ECONNRESET/.test(code))) {
-      errors.lastCause +=
-        ` (an access token turns TLS on: give caFile, or write http://${endpoint.name} for plain text)`;
+      errors.lastCause += ` (an access token turns TLS on: give caFile, or write ${endpoint.plainUrl} for plain text)`;
     }
     if (!shouldReconnect) return isUntrusted ? "untrusted" : "broken";
     endpoint.closeIdleConnections();

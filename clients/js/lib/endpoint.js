@@ -74,6 +74,11 @@ class Endpoint {
     return this.address && !this.resolver.isIpLiteral ? `${this.name} at ${this.address.address}` : this.name;
   }
 
+  /** The endpoint's URL without TLS. It names the port, because the default of http:// is 80. */
+  get plainUrl() {
+    return `http://${this.#url.hostname}:${this.#port}${this.#basePath}`;
+  }
+
   get hasIdleConnection() {
     return this.#idleConnections.length > 0;
   }

@@ -3,6 +3,7 @@
 
 const assert = require("node:assert/strict");
 const { mkdtempSync, rmSync, writeFileSync } = require("node:fs");
+const { Socket } = require("node:net");
 const { tmpdir } = require("node:os");
 const { join } = require("node:path");
 const { test } = require("node:test");
@@ -90,6 +91,18 @@ test("an access token leaves without TLS only for an endpoint with http://", asy
   virtualTime(t);
   await assert.rejects(client(proxy.endpoint, { accessToken: "a.b", timeoutMs: 1000 }).get(key), /write http:\/\/127/);
   assert.deepEqual(proxy.headers("GET", "authorization"), ["Bearer a.b"]);
+});
+
+test("the advice to write http:// keeps the default port", async (t) => {
+  t.mock.method(Socket.prototype, "connect", function reset() {
+    return this.destroy(Object.assign(new Error("reset"), { code: "ECONNRESET" }));
+  });
+  virtualTime(t);
+  for (const [endpoint, url] of [["127.0.0.1", "127.0.0.1:7410"], ["[::1]/kv", "[::1]:7410/kv"]]) {
+    const db = new Client(endpoint, { accessToken: "a.b", timeoutMs: 1000 });
+    t.after(() => db.close());
+    await assert.rejects(db.get("key"), ({ message }) => message.includes(`write http://${url} for`));
+  }
 });
 
 test("at another port of a node, the error names the HTTP port", async (t) => {

@@ -72,6 +72,13 @@ class Environment(Case):
             self.client(proxy.endpoint, timeout=1, access_token="a.b").get(self.key)
         self.assertEqual(set(first_bytes), {22})  # a handshake of TLS
 
+    def test_the_advice_to_write_http_keeps_the_default_port(self):
+        for endpoint, url in ("127.0.0.1", "127.0.0.1:7410"), ("[::1]/kv", "[::1]:7410/kv"):
+            with (mock.patch("socket.socket.connect_ex", return_value=errno.ECONNRESET), virtual_time(),
+                  self.assertRaises(tidemark.Unavailable) as raised):
+                self.client(endpoint, timeout=1, access_token="a.b").get(self.key)
+            self.assertIn(f"write http://{url} for", str(raised.exception))
+
     def test_at_the_port_for_the_line_protocol_the_right_port_is_named(self):
         db = self.client(self.cluster._nodes[0].client)
         for call in lambda: db.get(self.key), lambda: db.put(self.key, 1):

@@ -535,7 +535,7 @@ class Caller:
             errors.last_message += "; start a node with `tidemark-node serve --dev`, or set TIDEMARK_URL"
         if endpoint.is_tls_implied and isinstance(result.error, ssl.SSLError | ConnectionResetError):
             errors.last_message += (" (an access token turns TLS on: "
-                                    f"give `ca`, or write http://{endpoint.name} for plain text)")
+                                    f"give `ca`, or write {endpoint.plain_url} for plain text)")
         if result.was_reused and not isinstance(result.error, TimeoutError):
             endpoint.close_idle_connections()
             return "again"

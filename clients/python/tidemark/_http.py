@@ -231,6 +231,12 @@ class Endpoint:
         return f"{self.name} at {self.address[1][0]}" if self.address and not self.resolver.is_ip_literal else self.name
 
     @property
+    def plain_url(self) -> str:
+        """The endpoint's URL without TLS. It names the port, because the default of http:// is 80."""
+        host = f"[{self._host}]" if ":" in self._host else self._host
+        return f"http://{host}:{self._port}{self._path_prefix}"
+
+    @property
     def has_idle_connection(self) -> bool:
         return bool(self._idle_connections)
 
