@@ -94,10 +94,10 @@ int PrintGolden(const recording::Schedule& schedule, const MergeArguments& argum
   return FailMerge(
       kExitNoGolden,
       "the transcript has lost a wait or a redirect, so a node that ignores last_write_index may "
-      "pass "
-      R"(it. It was printed anyway. To keep a follower behind, add a line such as {"hold_entries": "n2", "until_read": true} )"
-      "above the write, and run replay --update. Without until_read, the follower redirects the "
-      "read");
+      "pass it. It was printed anyway. To keep a follower behind, add a line such as "
+      R"({"hold_entries": "n2", "until_read": true} above the write. Without until_read, the )"
+      "follower redirects the read. Delete any retry_ms above the read, because a retry hides a "
+      "stale answer. Then run replay --update");
 }
 
 std::set<std::string> UnrecordedNodes(const recording::Timeline& test) {

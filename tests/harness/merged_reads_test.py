@@ -42,6 +42,10 @@ class MergedReads(HarnessCase):
             self.assertIn("hold_entries", self.errors)
             self.assertIn("waited or were redirected in the run, but not here: 1.", transcript.splitlines()[0])
 
+    def test_the_advice_names_the_retry_that_would_hide_a_stale_answer(self):
+        self.assertIn('{"retry_ms": ', self.merge(3, WAITED, AT_ONCE))
+        self.assertIn("Delete any retry_ms above the read", self.errors)
+
     def test_a_wait_may_take_another_time_and_a_redirect_may_meet_another_leader(self):
         self.merge(0, WAITED, WAITED | {"waited_ms": 20})
         self.merge(0, REDIRECTED, REDIRECTED | {"served_by": "n3"})
