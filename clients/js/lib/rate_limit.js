@@ -16,6 +16,7 @@ class TidemarkRateLimitStore {
   #db;
   #givenPrefix;
   #windowMs = 60_000;
+  #hasLimiter = false;
   #windows = new RateWindows();
 
   /** @param {import("./client.js").Client} db @param {string} prefix */
@@ -32,12 +33,16 @@ class TidemarkRateLimitStore {
   /** @param {{windowMs: number}} options */
   init({ windowMs }) {
     this.#windowMs = Math.ceil(windowMs);
+    this.#hasLimiter = true;
   }
 
   /** @param {string} key */
   async get(key) {
-    const counter = await this.#readCounter(key);
-    return counter && { totalHits: counter.hits, resetTime: this.#windows.resetTimeOf(key, counter) };
+    for (const prefix of await this.#counterPrefixes()) {
+      const counter = await this.#readCounter(prefix + key);
+      if (counter) return { totalHits: counter.hits, resetTime: this.#windows.resetTimeOf(key, counter) };
+    }
+    return undefined;
   }
 
   /** @param {string} key */
@@ -58,11 +63,29 @@ class TidemarkRateLimitStore {
 
   /** Applications need not await this, because its type in express-rate-limit has no result. @param {string} key */
   resetKey(key) {
-    return deliverResult(this.#db.delete(this.prefix + key, inSeparateSession()).then(() => this.#windows.forget(key)));
+    return deliverResult(this.#counterPrefixes().then(async (prefixes) => {
+      for (const prefix of prefixes) await this.#db.delete(prefix + key, inSeparateSession());
+      this.#windows.forget(key);
+    }));
   }
 
   resetAll() {
-    return deliverResult(this.#db.deletePrefix(this.prefix, inSeparateSession()).then(() => this.#windows.forgetAll()));
+    return deliverResult(this.#counterPrefixes().then(async (prefixes) => {
+      for (const prefix of prefixes) await this.#db.deletePrefix(prefix, inSeparateSession());
+      this.#windows.forgetAll();
+    }));
+  }
+
+  /** A store without a limiter, as in a script that unblocks a user, stands for the limiters of all windows. */
+  async #counterPrefixes() {
+    if (this.#hasLimiter) return [this.prefix];
+    /** @type {Set<string>} */
+    const prefixes = new Set();
+    for await (const { key } of this.#db.scan(this.#givenPrefix, { keysOnly: true, ...inSeparateSession() })) {
+      const [windowPart] = /^\d+\//.exec(key.slice(this.#givenPrefix.length)) ?? [];
+      if (windowPart) prefixes.add(this.#givenPrefix + windowPart);
+    }
+    return [...prefixes];
   }
 
   /**
@@ -71,17 +94,17 @@ class TidemarkRateLimitStore {
    * @param {string} key
    */
   async #undoHit(key) {
-    const counter = await this.#readCounter(key);
+    const counter = await this.#readCounter(this.prefix + key);
     if (!counter || !(counter.hits > 0) || this.#windows.mayBeOfEarlierWindow(key, counter)) return;
     // Undo the decrement if the counter went negative, as when the window has just ended. A conditional write instead
     // would mostly fail for a busy client.
     if ((await this.#addHits(key, -1)).hits < 0) await this.#addHits(key, 1);
   }
 
-  /** @param {string} key */
-  async #readCounter(key) {
+  /** @param {string} counterKey */
+  async #readCounter(counterKey) {
     const sentAt = Date.now();
-    const entry = await this.#db.read(this.prefix + key, inSeparateSession());
+    const entry = await this.#db.read(counterKey, inSeparateSession());
     return entry && { hits: Number(entry.value), ttlMs: entry.ttlMs ?? this.#windowMs, sentAt };
   }
 

@@ -100,6 +100,20 @@ test("a limiter with a short window leaves the counts of one with a long window 
   assert.equal((await logins.increment("ada")).totalHits, 2);
 });
 
+test("a store without a limiter reads and resets the counts of the limiters with its prefix", async (t) => {
+  const { db, prefix, key } = await fixture(t);
+  const [hourly, daily, admin] = times(3, () => rateLimitStore(db, { prefix }));
+  hourly.init({ windowMs: HOUR_MS });
+  daily.init({ windowMs: 24 * HOUR_MS });
+  await db.put(key, 1);
+  await Promise.all([hourly.increment("ada"), daily.increment("ada"), daily.increment("bob")]);
+  await admin.resetKey("ada");
+  assert.deepEqual([await hourly.get("ada"), await daily.get("ada")], [undefined, undefined]);
+  assert.equal((await admin.get("bob")).totalHits, 1);
+  await admin.resetAll();
+  assert.deepEqual((await collect(db.scan(prefix))).map((entry) => entry.key), [key]);
+});
+
 test("a failure is a warning if it concerns a hit that is taken back, or a reset that nobody awaits", async (t) => {
   const { through, proxy, prefix } = await fixture(t);
   const [store, warnings] = [rateLimitStore(through, { prefix }), new Queue()];
