@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_replace.h"
 #include "common/base/concat.h"
+#include "common/json/scan.h"
 #include "common/process/typed_values.h"
 #include "common/text/one_line.h"
 
@@ -16,7 +17,7 @@ namespace {
 std::string Excerpt(const Word& word) { return OneLine(word.text, 40); }
 
 bool IsUnquoted(const Word& word) {
-  return !word.is_single_quoted && word.text.find_first_of("\"[{") != 0;
+  return !word.is_single_quoted && word.text.substr(0, 1).find_first_of("\"[{") != 0;
 }
 
 // Finds a word that begins with a curly quote. Curly quotes later in a word are ignored here,
@@ -76,6 +77,8 @@ std::string FindSemicolonOrBrokenJson(const std::vector<Word>& words) {
     }
     // The first argument is a key, which may well look like {user}:1.
     if (i == 1 || !word.is_single_quoted || word.text.find_first_of("[{") != 0) continue;
+    // Unlike ParseJson, this builds no tree.
+    if (json::ScanJson(word.text, json::ParseLimits().max_depth)) continue;
     json::ParseError error;
     if (!json::ParseJson(word.text, {}, &error).ok()) {
       return Concat(Excerpt(word), " is not JSON: ", error.what);
