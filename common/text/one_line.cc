@@ -8,9 +8,11 @@
 namespace tidemark {
 namespace {
 
+bool IsPrintableAsciiByte(char c) { return c >= ' ' && c <= '~'; }
+
 // A fast path: most texts are printable ASCII, and need no UTF-8 decoding.
 bool IsPrintableAscii(std::string_view text) {
-  return std::all_of(text.begin(), text.end(), [](char c) { return c >= ' ' && c <= '~'; });
+  return std::all_of(text.begin(), text.end(), [](char c) { return IsPrintableAsciiByte(c); });
 }
 
 void AppendShown(const Character& character, std::string* out) {
@@ -38,15 +40,18 @@ std::string OneLine(std::string_view text, size_t max_bytes) {
 }
 
 std::string ManyLines(std::string_view text) {
-  if (IsPrintableAscii(text)) return std::string(text);
   std::string out;
-  while (!text.empty()) {
+  while (true) {
+    size_t ascii_bytes = 0;
+    while (ascii_bytes < text.size() && IsPrintableAsciiByte(text[ascii_bytes])) ++ascii_bytes;
+    out.append(text.substr(0, ascii_bytes));
+    text.remove_prefix(ascii_bytes);
+    if (text.empty()) return out;
     if (text.starts_with("\r\n")) text.remove_prefix(1);
     Character next = TakeCharacter(&text);
     next.plain = next.plain || next.code == '\n' || next.code == '\t';
     AppendShown(next, &out);
   }
-  return out;
 }
 
 std::string OneLineOfJson(std::string_view json) {
