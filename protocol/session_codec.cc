@@ -27,6 +27,8 @@ namespace {
 
 void RejectMissingFields(const Checked& session) {
   std::string missing_keys;
+  // Every token read runs this, and a key that is a constant is compared without a call.
+#pragma GCC unroll 4
   for (std::string_view key : {"cluster", "index", "term", "stamp"}) {
     if (!session.Field(key).present()) {
       ConcatTo(&missing_keys, missing_keys.empty() ? "" : ", ", key);
