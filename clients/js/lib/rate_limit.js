@@ -79,13 +79,16 @@ class TidemarkRateLimitStore {
   /** A store without a limiter, as in a script that unblocks a user, stands for the limiters of all windows. */
   async #counterPrefixes() {
     if (this.#hasLimiter) return [this.prefix];
-    /** @type {Set<string>} */
-    const prefixes = new Set();
-    for await (const { key } of this.#db.scan(this.#givenPrefix, { keysOnly: true, ...inSeparateSession() })) {
-      const [windowPart] = /^\d+\//.exec(key.slice(this.#givenPrefix.length)) ?? [];
-      if (windowPart) prefixes.add(this.#givenPrefix + windowPart);
+    const prefixes = [];
+    for (let after = `${this.#givenPrefix}0`; ;) {
+      const options = { after, limit: 1, maxStalenessMs: 0, ...inSeparateSession() };
+      const { value: entry } = await this.#db.scan(this.#givenPrefix, options).next();
+      const [, windowMs, slash] = /^(\d*)(\/?)/.exec(entry?.key.slice(this.#givenPrefix.length) ?? "") ?? [];
+      if (!entry || !windowMs) return prefixes;
+      if (slash) prefixes.push(`${this.#givenPrefix}${windowMs}/`);
+      // "0" sorts right after "/", so this skips the window's other counters.
+      after = slash ? `${this.#givenPrefix}${windowMs}0` : entry.key;
     }
-    return [...prefixes];
   }
 
   /**

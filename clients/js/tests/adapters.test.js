@@ -101,17 +101,18 @@ test("a limiter with a short window leaves the counts of one with a long window 
 });
 
 test("a store without a limiter reads and resets the counts of the limiters with its prefix", async (t) => {
-  const { db, prefix, key } = await fixture(t);
-  const [hourly, daily, admin] = times(3, () => rateLimitStore(db, { prefix }));
-  hourly.init({ windowMs: HOUR_MS });
-  daily.init({ windowMs: 24 * HOUR_MS });
-  await db.put(key, 1);
-  await Promise.all([hourly.increment("ada"), daily.increment("ada"), daily.increment("bob")]);
+  const { db, prefix } = await fixture(t);
+  const [shorter, longer, admin] = times(3, () => rateLimitStore(db, { prefix }));
+  shorter.init({ windowMs: HOUR_MS });
+  longer.init({ windowMs: 10 * HOUR_MS });
+  const otherKeys = [`${prefix}10.0.0.1`, `${prefix}logins/60000/ada`];
+  await Promise.all(otherKeys.map((key) => db.put(key, 1)));
+  await Promise.all([shorter.increment("ada"), longer.increment("ada"), longer.increment("bob")]);
   await admin.resetKey("ada");
-  assert.deepEqual([await hourly.get("ada"), await daily.get("ada")], [undefined, undefined]);
+  assert.deepEqual([await shorter.get("ada"), await longer.get("ada")], [undefined, undefined]);
   assert.equal((await admin.get("bob")).totalHits, 1);
   await admin.resetAll();
-  assert.deepEqual((await collect(db.scan(prefix))).map((entry) => entry.key), [key]);
+  assert.deepEqual((await collect(db.scan(prefix))).map((entry) => entry.key), otherKeys);
 });
 
 test("a failure is a warning if it concerns a hit that is taken back, or a reset that nobody awaits", async (t) => {
