@@ -5,7 +5,10 @@
 //   bazel run --config=opt //bench/node:throughput
 //   bazel run --config=opt //bench/node:throughput -- --record /tmp/recorded/
 //
-// Further arguments are the node's.
+// Further arguments are the node's. For a steadier figure for the cost of --record, put these
+// requests into a file, and count the node's instructions with and without that flag:
+//
+//   valgrind --tool=cachegrind --cache-sim=no bazel-bin/node/node --record /tmp/recorded/ <requests
 #include <fcntl.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
