@@ -159,6 +159,8 @@ TEST_F(TokensFileTest, AMissingFileSuspendsAllTokensUntilItIsBack) {
   EXPECT_EQ(States(), "+++");
 }
 
+// The sanitizers need file descriptors themselves.
+#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
 TEST_F(TokensFileTest, AFailedReadOfAnUnchangedFileRevokesNothing) {
   rlimit descriptors = {};
   ASSERT_EQ(getrlimit(RLIMIT_NOFILE, &descriptors), 0);
@@ -171,6 +173,7 @@ TEST_F(TokensFileTest, AFailedReadOfAnUnchangedFileRevokesNothing) {
   EXPECT_EQ(States(), "+++");
   EXPECT_THAT(ReloadAfter(0).problems, IsEmpty());
 }
+#endif
 
 }  // namespace
 }  // namespace tidemark::net
