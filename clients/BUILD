@@ -154,6 +154,7 @@ SEPARATE = [
         ],
         [
             "js/tests/fastify.test.js",
+            "js/tests/hono.test.js",
             "js/tests/wrappers.test.js",
             "js/tests/write_places.test.js",
         ],

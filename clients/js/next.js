@@ -5,7 +5,7 @@ const { AsyncLocalStorage } = require("node:async_hooks");
 const { subscribe } = require("node:diagnostics_channel");
 const { finished } = require("node:stream/promises");
 const { SessionCookie } = require("./lib/cookie.js");
-const { sessionlessOrigins } = require("./lib/late_writes.js");
+const { sessionlessOrigins } = require("./lib/sessionless_writes.js");
 const { processWideValue } = require("./lib/shared.js");
 const { makeExchange, isForwardedHttps, runHandler } = require("./lib/web.js");
 

@@ -2,10 +2,9 @@
 // Makes a write wait if its user may hear of it, although no cookie can carry its token. A replica cannot tell that
 // user's next request from one without a write. But after the staleness bound, every read sees the write.
 
-const { AsyncLocalStorage } = require("node:async_hooks");
 const { clearTimeout, setTimeout } = require("node:timers");
 const { Session } = require("./session.js");
-const { processWideValue } = require("./shared.js");
+const { currentSessionlessOrigin } = require("./sessionless_writes.js");
 
 /**
  * The web request for which a write is made. Other loaded copies of this package use these members.
@@ -25,20 +24,9 @@ const CATCH_UP_READ = { method: "GET", target: "/v1/key?key=%00&if_behind=wait" 
 /** An internal option of a write, with which it returns at once even if it is too late for the cookie. */
 const WITHOUT_WAIT = Symbol.for("tidemark.withoutWait");
 
-/**
- * The origin of the writes that have no session. `connection` is set for the handlers of a WebSocket or a stream, and
- * `framework` is for Next.js.
- */
-const sessionlessOrigins = processWideValue("sessionlessOrigins", () => ({
-  /** @type {AsyncLocalStorage<Origin>} */
-  connection: new AsyncLocalStorage(),
-  /** @type {Origin | undefined} */
-  framework: undefined,
-}));
-
 /** @param {Session} session @returns {Origin | undefined} */
 function originOf(session) {
-  if (session._isImplicit) return sessionlessOrigins.connection.getStore() ?? sessionlessOrigins.framework;
+  if (session._isImplicit) return currentSessionlessOrigin();
   // A copy of the package from release 0.16 makes requests without these members.
   return session._exchange?.mustWriteWait && session._exchange;
 }
@@ -96,4 +84,4 @@ class LateWrites {
   }
 }
 
-module.exports = { DEFAULT_MAX_STALENESS_MS, LateWrites, WITHOUT_WAIT, sessionlessOrigins };
+module.exports = { DEFAULT_MAX_STALENESS_MS, LateWrites, WITHOUT_WAIT };

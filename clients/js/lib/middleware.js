@@ -3,9 +3,9 @@
 
 const { SessionCookie } = require("./cookie.js");
 const { Exchange } = require("./exchange.js");
-const { sessionlessOrigins } = require("./late_writes.js");
 const { ResponseGate } = require("./response.js");
 const { Session } = require("./session.js");
+const { bindWebSocket } = require("./sessionless_writes.js");
 const { processWideValue } = require("./shared.js");
 
 /** The property that identifies Tidemark's session store. */
@@ -25,24 +25,6 @@ const openRequests = processWideValue("openRequests", () => new Map());
 function bindEventsToSession(emitter, session) {
   const emit = emitter.emit;
   emitter.emit = (/** @type {unknown[]} */ ...args) => session.run(() => emit.apply(emitter, args));
-}
-
-/** The handshake's request for each socket of a WebSocket. @type {WeakMap<object, Exchange>} */
-const exchangesBySocket = new WeakMap();
-
-/**
- * Tells the writes of a WebSocket's handlers that they are made for this request, even if they have no session. The
- * handlers do not get the session, because a library may call them in the async context of another user's socket.
- * @param {any} socket @param {Exchange} exchange
- */
-function bindWebSocket(socket, exchange) {
-  exchange.isConnectionOpen = () => !socket.destroyed;
-  if (!exchangesBySocket.has(socket)) { // after a refused handshake, the socket can bring another one
-    const emit = socket.emit;
-    socket.emit = (/** @type {unknown[]} */ ...args) => sessionlessOrigins.connection.run(
-      /** @type {Exchange} */ (exchangesBySocket.get(socket)), () => emit.apply(socket, args));
-  }
-  exchangesBySocket.set(socket, exchange);
 }
 
 /** @param {any} req @param {any} request the framework's own object */

@@ -15,7 +15,12 @@ const mayBeStream = (type) => (type ? STREAM_TYPE.test(type) : !process.versions
 
 /** Whether the server has yet to read the rest of a streamed body. @param {any} response */
 function isBeingSent(response) {
-  const body = response?.body;
+  let body;
+  try {
+    body = response?.body;
+  } catch {
+    return true; // the Response of @hono/node-server throws once the server has taken its stream
+  }
   // A server may send a string without ever reading its stream.
   const isStream = body?.locked || STREAM_TYPE.test(response?.headers?.get?.("content-type") ?? "");
   return Boolean(body && isStream) && isReadable(body) !== false;
@@ -78,7 +83,7 @@ function copyResponse({ status, statusText, headers }, body) {
 }
 
 /**
- * Consumes the response, and returns a copy and whether its body is complete. Returns undefined if there is no readable
+ * Consumes the response. Returns a copy, its body, and whether that is complete, or undefined if there is no readable
  * body.
  * @param {Response} response @param {ReadWrapper} wrapRead
  */
@@ -88,9 +93,9 @@ async function peekBody(response, wrapRead) {
   const clone = hasImplicitType ? response.clone() : undefined;
   if (!response.body || response.body.locked || response.bodyUsed) return undefined;
   const { body, isFinished } = await readAhead(response.body, response.headers, wrapRead);
-  if (clone && isFinished) return { copy: clone, isFinished };
+  if (clone && isFinished) return { copy: clone, body, isFinished };
   clone?.body?.cancel().catch(() => {});
-  return { copy: copyResponse(response, body), isFinished };
+  return { copy: copyResponse(response, body), body, isFinished };
 }
 
 module.exports = { bodyEnd, copyResponse, isBeingSent, mayBeStream, peekBody };

@@ -4,9 +4,9 @@
 
 const { SessionCookie, formatSetCookie } = require("./cookie.js");
 const { Exchange } = require("./exchange.js");
-const { sessionlessOrigins } = require("./late_writes.js");
 const { bodyEnd, copyResponse, isBeingSent, mayBeStream, peekBody } = require("./peek.js");
 const { makeCacheHeaderPrivate } = require("./response_headers.js");
+const { bindWebSocket, sessionlessOrigins } = require("./sessionless_writes.js");
 const { processWideValue } = require("./shared.js");
 const { isSvelteKitRedirect, responseFromThrown } = require("./thrown_responses.js");
 
@@ -26,6 +26,13 @@ const isForwardedHttps = (headers) => /^https/i.test(headers.get("x-forwarded-pr
 /** @param {Request} request */
 const isHttps = (request) => request.url.startsWith("https:") || isForwardedHttps(request.headers);
 
+/**
+ * Returns the request and the response of node:http, which @hono/node-server passes after the Request.
+ * @param {any[]} extraArgs
+ * @returns {{incoming?: import("node:http").IncomingMessage, outgoing?: import("node:http").ServerResponse}}
+ */
+const nodeHttpObjects = (extraArgs) => extraArgs[0] ?? {};
+
 /** @param {Handler} handler @param {import("../web.js").CookieOptions} options */
 function withSession(handler, options) {
   if (typeof handler !== "function") throw new TypeError("call withSession(handler, { secret })");
@@ -35,8 +42,26 @@ function withSession(handler, options) {
     if (typeof request?.headers?.get !== "function") throw new TypeError("the first argument must be a Request");
     const { headers, method } = request;
     const head = { cookies: headers.get("cookie"), method, upgrade: headers.get("upgrade") };
-    return runHandler(makeExchange(cookie, request, head), handler, request, extraArgs);
+    const exchange = makeExchange(cookie, request, head);
+    const socket = nodeHttpObjects(extraArgs).incoming?.socket;
+    if (exchange.isWebSocket && socket) bindWebSocket(socket, exchange);
+    else if (exchange.isSafe) bindServer(exchange);
+    return runHandler(exchange, handler, request, extraArgs);
   };
+}
+
+/**
+ * Tells the writes in a stream's `pull` that they are made for this request. A stream that looks like a page reaches
+ * the server untouched, so `pull` runs in the server's async context. Call this before any `await`, to reach it.
+ * @param {Exchange} exchange
+ */
+function bindServer(exchange) {
+  sessionlessOrigins.server.enterWith({
+    cookie: exchange.cookie,
+    isTooLateForCookie: () => false, // the server's other writes are not the user's, and need no warning
+    mustWriteWait: () => !mayBeStream(/** @type {string} */ (exchange.contentType())) && exchange.mustWriteWait(),
+    responseEnd: async () => exchange.responseEnd?.(),
+  });
 }
 
 /** @param {SessionCookie} cookie @param {object} request @param {ConstructorParameters<typeof Exchange>[2]} head */
@@ -54,7 +79,7 @@ async function runHandler(exchange, handler, request, extraArgs) {
   try {
     response = await exchange.run(() => handler(request, ...extraArgs));
   } catch (thrown) {
-    if (thrown instanceof Response) throw await finishResponse(exchange, request, thrown);
+    if (thrown instanceof Response) throw await finishResponse(exchange, request, extraArgs, thrown);
     const mayHaveWritten = exchange.session.wrote || exchange.writesInFlight().length > 0;
     if (!mayHaveWritten || exchange.outerSetsCookie) {
       exchange.coveredUntil = -Infinity; // no cookie of this wrapper will cover a later write
@@ -67,7 +92,7 @@ async function runHandler(exchange, handler, request, extraArgs) {
     }
     response = responseFromThrown(thrown); // the server's own response would lack the token cookie
   }
-  return finishResponse(exchange, request, response);
+  return finishResponse(exchange, request, extraArgs, response);
 }
 
 /**
@@ -89,9 +114,10 @@ function setCookiesThroughEvent(exchange, request, extraArgs) {
 
 /**
  * Returns the response with the session cookies added, and tells the exchange how long its body stays open.
- * @param {Exchange} exchange @param {Request} request @param {any} response whatever the handler has returned
+ * @param {Exchange} exchange @param {Request} request @param {unknown[]} extraArgs
+ * @param {any} response whatever the handler has returned
  */
-async function finishResponse(exchange, request, response) {
+async function finishResponse(exchange, request, extraArgs, response) {
   const head = {
     contentType: response?.headers?.get?.("content-type"),
     hasLength: Boolean(response?.headers?.has?.("content-length")),
@@ -117,8 +143,11 @@ async function finishResponse(exchange, request, response) {
   }
 
   if (!exchange.outlivesResponse) {
-    exchange.isConnectionOpen = () => exchange.isBodyOpen() && isBeingSent(result);
-    exchange.responseEnd = () => bodyEnd(result);
+    const sent = peeked ? { body: peeked.body, headers: result.headers } : result;
+    const { outgoing } = nodeHttpObjects(extraArgs);
+    const hasEnded = () => Boolean(outgoing?.writableEnded || outgoing?.destroyed);
+    exchange.isConnectionOpen = () => isBodyOpen && !hasEnded() && isBeingSent(sent);
+    exchange.responseEnd = () => bodyEnd(sent);
   }
   return result;
 }

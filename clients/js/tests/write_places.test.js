@@ -33,7 +33,7 @@ async function* partsAround(work) {
 }
 
 // Each site calls `works[ID]` for /view/ID before the response, for /stream/ID in its body, and for a message on
-// /socket/ID. It returns its endpoint.
+// /socket/ID. /html/ID is a stream that looks like a page. The site returns its endpoint.
 
 async function expressSite(t, works) {
   const [app, sockets] = [express().use(middleware({ secret })), new WebSocketServer({ noServer: true })];
@@ -57,12 +57,14 @@ async function fastifySite(t, works) {
   return new URL(await app.listen({ host: "127.0.0.1", port: 0 })).host;
 }
 
-const serveFetch = (t, handler) => listen(t, async ({ url, method, headers }, res) => {
-  const response = await handler(new Request(`http://site${url}`, { method, headers }));
+const toRequest = ({ url, method, headers }) => new Request(`http://site${url}`, { method, headers });
+
+const respondWith = (handler) => async (req, res) => {
+  const response = await handler(toRequest(req));
   res.writeHead(response.status, [...response.headers].flat());
   for await (const part of response.body) res.write(part);
   res.end();
-});
+};
 
 const fetchHandler = (works) => async ({ url }) => {
   const [, kind, id] = new URL(url).pathname.split("/");
@@ -70,10 +72,28 @@ const fetchHandler = (works) => async ({ url }) => {
   const parts = partsAround(works[id]);
   const pull = (out) => parts.next().then(({ done, value }) => (done ? out.close() : out.enqueue(value)));
   return new Response(new ReadableStream({ pull }, { highWaterMark: 0 }),
-    { headers: { "content-type": "application/x-ndjson" } });
+    { headers: { "content-type": kind === "html" ? "text/html" : "application/x-ndjson" } });
 };
 
-const webSite = (t, works) => serveFetch(t, withSession(fetchHandler(works), { secret }));
+/** Upgrades a connection as @hono/node-server does. */
+async function webSite(t, works) {
+  const sockets = new WebSocketServer({ noServer: true });
+  const handler = withSession((request, env) => {
+    if (!env) return fetchHandler(works)(request);
+    env.session = currentSession();
+    return new Response();
+  }, { secret });
+  const server = http.createServer(respondWith(handler));
+  server.on("upgrade", async (req, connection, head) => {
+    const env = { incoming: req };
+    await handler(toRequest(req), env);
+    sockets.handleUpgrade(req, connection, head, (socket) =>
+      socket.on("message", async () => socket.send(String(await works[req.url.split("/")[2]](env.session)))));
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => server.close());
+  return `127.0.0.1:${server.address().port}`;
+}
 
 function nextSite(t, works) {
   const storage = new AsyncLocalStorage();
@@ -81,18 +101,18 @@ function nextSite(t, works) {
   const jar = { get() {}, set: () => assert.fail("Cookies can only be modified in a Server Action or Route Handler") };
   const { route, page, action } = nextSessions({ headers, cookies: () => jar }, { secret });
   const wrappers = { page, action, bare: (work) => work };
-  return serveFetch(t, (request) => storage.run(request.headers, async () => {
+  return listen(t, respondWith((request) => storage.run(request.headers, async () => {
     const [, kind, id] = new URL(request.url).pathname.split("/");
     if (!wrappers[kind]) return route(fetchHandler(works))(request);
     return new Response(String(await wrappers[kind](works[id])()));
-  }));
+  })));
 }
 
 /** Each site, with the places in which no cookie can carry a write. */
 const SITES = {
   Express: [expressSite, "GET stream", "GET socket"],
   Fastify: [fastifySite, "GET stream", "GET socket"],
-  withSession: [webSite, "GET stream"],
+  withSession: [webSite, "GET stream", "GET html", "GET socket"],
   "Next.js": [nextSite, "GET stream", "GET page", "GET action", "POST bare"],
 };
 
@@ -103,7 +123,8 @@ async function browserFor(t, serve) {
   return async (place, work, jar = new Map()) => {
     const [method, kind] = place.split(" ");
     const hasHeaders = new Queue();
-    const url = `/${kind}/${works.push(kind === "stream" ? () => hasHeaders.get().then(work) : work) - 1}`;
+    const isStream = kind === "stream" || kind === "html";
+    const url = `/${kind}/${works.push(isStream ? () => hasHeaders.get().then(work) : work) - 1}`;
     const headers = { cookie: [...jar].map((pair) => pair.join("=")).join("; ") };
     if (kind === "socket") {
       const socket = new WebSocket(`ws://${endpoint}${url}`, { headers });
@@ -187,6 +208,22 @@ for (const [name, [serve, ...latePlaces]] of Object.entries(SITES)) {
     assert.match(warnings.calls.map((call) => call.arguments[0]).join("\n"), /^a write came too late .*$/);
   });
 }
+
+test("withSession: the server's own write does not wait unless it is reading a page", async (t) => {
+  const { through: db, proxy, key } = await fixture(t);
+  const warnings = muteWarnings(t);
+  reportBound(proxy, ENDLESS_MS);
+  const answer = (body, type) =>
+    withSession(() => new Response(body, { headers: { "content-type": type } }), { secret })(new Request("http://site/"));
+  const page = await answer("page", "text/html");
+  await db.put(key, "before the body");
+  assert.equal(await page.text(), "page");
+  await db.put(key, "after the body");
+  const reader = (await answer(new ReadableStream(), "text/event-stream")).body.getReader();
+  await db.put(key, "beside an event stream");
+  await reader.cancel();
+  assert.equal(warnings.callCount(), 0);
+});
 
 test("each kind of late write waits once", async (t) => {
   const { through: db, proxy, key, prefix } = await fixture(t);
