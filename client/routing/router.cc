@@ -187,9 +187,7 @@ std::vector<size_t> Router::TakeDueProbes(Time now) {
   if (now < next_probe_round_at_) return {};
   Endpoints candidates;
   for (const auto& [endpoint_id, endpoint] : stats_by_id_) {
-    if (probes_all_endpoints() || endpoint.rank < CurrentStats().rank) {
-      candidates.push_back(&endpoint);
-    }
+    if (ShouldProbe(endpoint)) candidates.push_back(&endpoint);
   }
   next_probe_round_at_ = candidates.empty() ? Time::Never() : now + kProbeInterval;
   if (probes_all_endpoints()) {
@@ -222,9 +220,7 @@ std::vector<size_t> Router::OnProbeResult(size_t endpoint_id, const ProbeResult&
   EndpointStats* const endpoint = FindStats(endpoint_id);
   // Ignore the probe if its endpoint was removed. With Route::kOrdered, only endpoints listed
   // before the current endpoint matter, so ignore probes of the others too.
-  if (endpoint == nullptr || (!prefers_nearest_ && endpoint->rank >= CurrentStats().rank)) {
-    return {endpoint_id};
-  }
+  if (endpoint == nullptr || (!prefers_nearest_ && !ShouldProbe(*endpoint))) return {endpoint_id};
   endpoint->RecordProbe(result, now);
   if (prefers_nearest_) {
     if (endpoint_id == current_endpoint_ && endpoint->is_ready() &&
@@ -278,25 +274,14 @@ void Router::MaybeSwitchAfterProbe(const EndpointStats& probed_endpoint, Time no
 // probability. The faster the latency rises, the higher that probability is. While the latency is
 // clearly falling, the probability is zero.
 void Router::MaybeLeaveSlowEndpoint(Time now) {
-  const EndpointStats& current = CurrentStats();
-  // To spread the load, clients periodically switch to a random endpoint. By chance, too many
-  // clients may pick the same node. So shortly after a random switch, one slow probe is enough to
-  // make the client leave again. This keeps the node's queue from growing long.
-  if (switch_reason_ == SwitchReason::kSpread && now < switched_at_ + kRebalanceTrialPeriod &&
-      current.is_ready()) {
-    Endpoints faster_endpoints = WatchedEndpoints(now);
-    std::erase_if(faster_endpoints, [&current](const EndpointStats* endpoint) {
-      return AddRttTolerance(endpoint->worst_latency()) >= current.latest_rtt ||
-             endpoint->min_rtt > AddRttTolerance(current.min_rtt);
-    });
-    if (!faster_endpoints.empty()) {
-      return SwitchToBestOf(SwitchReason::kFaster, std::move(faster_endpoints), now);
-    }
+  if (Endpoints faster = FasterAfterRebalance(now); !faster.empty()) {
+    return SwitchToBestOf(SwitchReason::kFaster, std::move(faster), now);
   }
   if (!HasFasterEndpoint(now)) {
     leave_probability_ = kInitialLeaveProbability;
     return;
   }
+  const EndpointStats& current = CurrentStats();
   const auto rtt_growth_us = static_cast<double>(
       current.is_ready() ? std::max<int64_t>(current.latest_rtt.us - current.previous_rtt.us, 0)
                          : 0);
@@ -307,6 +292,22 @@ void Router::MaybeLeaveSlowEndpoint(Time now) {
   if (is_rtt_falling || random_() >= probability) return;
   SwitchToBestOf(SwitchReason::kFaster, WatchedEndpoints(now), now);
   has_left_slow_endpoint_ = true;
+}
+
+// To spread the load, clients periodically switch to a random endpoint. By chance, too many clients
+// may pick the same node. So shortly after a random switch, one slow probe is enough to make the
+// client leave again. This keeps the node's queue from growing long.
+Router::Endpoints Router::FasterAfterRebalance(Time now) const {
+  const EndpointStats& current = CurrentStats();
+  const bool is_on_trial =
+      switch_reason_ == SwitchReason::kSpread && now < switched_at_ + kRebalanceTrialPeriod;
+  if (!is_on_trial || !current.is_ready()) return {};
+  Endpoints faster = WatchedEndpoints(now);
+  std::erase_if(faster, [&current](const EndpointStats* endpoint) {
+    return AddRttTolerance(endpoint->worst_latency()) >= current.latest_rtt ||
+           endpoint->min_rtt > AddRttTolerance(current.min_rtt);
+  });
+  return faster;
 }
 
 // Called when the client leaves an endpoint that did not answer. If this happens twice in a short
@@ -336,21 +337,24 @@ void Router::OnAttemptFailed(size_t endpoint_id, Time started_at, FailureKind fa
   if (endpoint == nullptr || (endpoint_id == current_endpoint_ && started_at < switched_at_)) {
     return;
   }
-  if (endpoint_id == current_endpoint_ && endpoint->is_ready() &&
-      now >= endpoint->failure_backoff.ends_at()) {
-    endpoint->failure_backoff.StartWait(now);
-  }
-  endpoint->previous_rtt = endpoint->latest_rtt = kInfiniteDuration;
-  endpoint->was_probed = true;
-  endpoint->is_lagging = false;
-  if (failure != FailureKind::kError) {
-    endpoint->unanswered_at = now;
-    endpoint->last_answer_at = kDistantPast;
-    cluster_choice_.OnCallUnanswered(endpoint_id);
-  }
+  MarkFailed(*endpoint, failure, now);
   if (endpoint_id != current_endpoint_) return;
   SwitchToBestOf(SwitchReason::kFailed, UsableEndpoints(now), now);
   if (failure == FailureKind::kSlow && endpoint_id != current_endpoint_) OnLeftSilentEndpoint(now);
+}
+
+void Router::MarkFailed(EndpointStats& endpoint, FailureKind failure, Time now) {
+  const bool was_serving = endpoint.id == current_endpoint_ && endpoint.is_ready();
+  if (was_serving && now >= endpoint.failure_backoff.ends_at()) {
+    endpoint.failure_backoff.StartWait(now);
+  }
+  endpoint.previous_rtt = endpoint.latest_rtt = kInfiniteDuration;
+  endpoint.was_probed = true;
+  endpoint.is_lagging = false;
+  if (failure == FailureKind::kError) return;
+  endpoint.unanswered_at = now;
+  endpoint.last_answer_at = kDistantPast;
+  cluster_choice_.OnCallUnanswered(endpoint.id);
 }
 
 void Router::OnCallRescued(size_t endpoint_id, Time now) {
@@ -377,14 +381,9 @@ void Router::OnReadSampled(size_t endpoint_id, Duration latency, Duration catch_
   } else if (latency - catch_up_wait > AddRttTolerance(CurrentStats().min_rtt * 2)) {
     ++read_samples_.slow_count;
   }
-  if (++read_samples_.total_count == kSamplesPerWindow) {
-    const ReadSamples samples = std::exchange(read_samples_, {});
-    if (samples.forwarded_count >= kBadSamplesToLeave) {
-      MaybeLeaveForwarder(samples.min_forwarded_latency, now);
-    }
-    if (samples.slow_count >= kBadSamplesToLeave) MaybeLeaveCongestedLink(now);
-    if (endpoint_id != current_endpoint_) return;
-  }
+  ++read_samples_.total_count;
+  if (read_samples_.total_count == kSamplesPerWindow) EvaluateReadSamples(now);
+  if (endpoint_id != current_endpoint_) return;
   if (catch_up_wait < kLongCatchUpWait) {
     CurrentStats().read_penalty = {};
     return long_catch_up_waits_.clear();
@@ -393,6 +392,14 @@ void Router::OnReadSampled(size_t endpoint_id, Duration latency, Duration catch_
   if (long_catch_up_waits_.size() == kLongWaitsForPenalty) {
     PenalizeCurrentEndpoint(std::ranges::min(std::exchange(long_catch_up_waits_, {})), now);
   }
+}
+
+void Router::EvaluateReadSamples(Time now) {
+  const ReadSamples samples = std::exchange(read_samples_, {});
+  if (samples.forwarded_count >= kBadSamplesToLeave) {
+    MaybeLeaveForwarder(samples.min_forwarded_latency, now);
+  }
+  if (samples.slow_count >= kBadSamplesToLeave) MaybeLeaveCongestedLink(now);
 }
 
 void Router::PenalizeCurrentEndpoint(Duration penalty, Time now) {

@@ -168,12 +168,18 @@ class Router {
   // round-trip times.
   Endpoints WatchedEndpoints(Time now, const EndpointStats* just_probed = nullptr) const;
   bool HasFasterEndpoint(Time now) const;
+  bool ShouldProbe(const EndpointStats& endpoint) const {
+    return probes_all_endpoints() || endpoint.rank < CurrentStats().rank;
+  }
   bool MaySwitch(Time now) const { return now >= stay_backoff_.ends_at(); }
 
   void UpdateClusterChoice(size_t endpoint_id, const ProbeResult& result, Time now);
   void MaybeSwitchAfterProbe(const EndpointStats& probed_endpoint, Time now);
   void MaybeLeaveSlowEndpoint(Time now);
+  Endpoints FasterAfterRebalance(Time now) const;
   void OnLeftSilentEndpoint(Time now);
+  void MarkFailed(EndpointStats& endpoint, FailureKind failure, Time now);
+  void EvaluateReadSamples(Time now);
   void PenalizeCurrentEndpoint(Duration penalty, Time now);
   void MaybeLeaveForwarder(Duration min_forwarded_latency, Time now);
   void MaybeLeaveCongestedLink(Time now);

@@ -76,16 +76,9 @@ class Router {
   #stayBackoff = new Backoff(2000);
   /** @type {{ms: number, isForwarded: boolean, isSlow: boolean}[]} */
   #readSamples = [];
-  /**
-   * How long each of the latest sampled reads waited at the node. Any wait shorter than LONG_WAIT_MS clears the list,
-   * so the list holds only consecutive long waits.
-   * @type {number[]}
-   */
+  /** The waits at the node of the latest sampled reads, as long as each reached LONG_WAIT_MS. @type {number[]} */
   #longWaitsMs = [];
-  /**
-   * For each kind of call, when a second endpoint last confirmed a refusal of the access token.
-   * @type {Map<string, number>}
-   */
+  /** For each kind of call, when a second endpoint last confirmed a refusal of access. @type {Map<string, number>} */
   #denialConfirmedAt = new Map();
 
   /**
@@ -383,22 +376,32 @@ class Router {
       if (isNearer && !this.#hasLeftSlowEndpoint && this.#isUsable(endpoint, now)) {
         this.#switchToBestOf("faster", this.#watchedEndpoints(now, endpoint), now);
       }
-    } else if (this.#fasterAfterRebalance(now).length) {
-      this.#switchToBestOf("faster", this.#fasterAfterRebalance(now), now);
-    } else if (!this.#hasFasterEndpoint(now)) {
-      this.#leaveProbability = INITIAL_LEAVE_PROBABILITY;
     } else {
-      // The current node is slower than another node, probably because requests are queuing. If all clients left at
-      // once, they would overload the next node. So each client leaves only with some probability. The faster the
-      // probes' round trips are growing, the more clients have to leave, so the higher the probability is.
-      const rttGrowthMs = current.isReady ? Math.max(current.latestRttMs - current.previousRttMs, 0) : 0;
-      const probability = this.#leaveProbability + rttGrowthMs / (rttGrowthMs + PROBE_INTERVAL_MS);
-      this.#leaveProbability = Math.min(this.#leaveProbability * LEAVE_PROBABILITY_GROWTH, 1);
-      const isShrinking = current.latestRttMs + RTT_TOLERANCE_MS < SHRINKING_RTT_RATIO * current.previousRttMs;
-      if (isShrinking || this.#random() >= probability) return;
-      this.#switchToBestOf("faster", this.#watchedEndpoints(now), now);
-      this.#hasLeftSlowEndpoint = true;
+      this.#maybeLeaveSlowEndpoint(now);
     }
+  }
+
+  /**
+   * Requests are probably queuing at a node that is slower than another. If all clients left at once, they would
+   * overload the next node. So each client leaves only with some probability. The faster the probes' round trips are
+   * growing, the more clients have to leave, so the higher the probability is.
+   * @param {number} now
+   */
+  #maybeLeaveSlowEndpoint(now) {
+    const faster = this.#fasterAfterRebalance(now);
+    if (faster.length) return this.#switchToBestOf("faster", faster, now);
+    if (!this.#hasFasterEndpoint(now)) {
+      this.#leaveProbability = INITIAL_LEAVE_PROBABILITY;
+      return;
+    }
+    const current = this.#currentStats;
+    const rttGrowthMs = current.isReady ? Math.max(current.latestRttMs - current.previousRttMs, 0) : 0;
+    const probability = this.#leaveProbability + rttGrowthMs / (rttGrowthMs + PROBE_INTERVAL_MS);
+    this.#leaveProbability = Math.min(this.#leaveProbability * LEAVE_PROBABILITY_GROWTH, 1);
+    const isShrinking = current.latestRttMs + RTT_TOLERANCE_MS < SHRINKING_RTT_RATIO * current.previousRttMs;
+    if (isShrinking || this.#random() >= probability) return;
+    this.#switchToBestOf("faster", this.#watchedEndpoints(now), now);
+    this.#hasLeftSlowEndpoint = true;
   }
 
   /**
@@ -564,33 +567,43 @@ class Router {
     if (!this.#probesAllEndpoints || !this.#maySwitch(now)) return;
     const current = this.#currentStats;
     const isSlow = !isForwarded && ms - waitedMs > 2 * current.minRttMs + RTT_TOLERANCE_MS;
-    if (this.#readSamples.push({ ms, isForwarded, isSlow }) === SAMPLES_PER_WINDOW) this.#evaluateReadSamples(now);
+    this.#readSamples.push({ ms, isForwarded, isSlow });
+    if (this.#readSamples.length === SAMPLES_PER_WINDOW) this.#evaluateReadSamples(now);
     if (endpointId !== this.currentEndpoint) return;
     if (waitedMs < LONG_WAIT_MS) {
       [this.#longWaitsMs, current.readPenaltyMs] = [[], 0];
-    } else if (this.#longWaitsMs.push(waitedMs) === LONG_WAITS_FOR_PENALTY) {
-      this.#penalizeCurrentEndpoint(Math.min(...this.#longWaitsMs.splice(0)), now);
+      return;
     }
+    this.#longWaitsMs.push(waitedMs);
+    if (this.#longWaitsMs.length < LONG_WAITS_FOR_PENALTY) return;
+    this.#penalizeCurrentEndpoint(Math.min(...this.#longWaitsMs.splice(0)), now);
   }
 
   /** @param {number} now */
   #evaluateReadSamples(now) {
-    const [current, samples] = [this.#currentStats, this.#readSamples.splice(0)];
+    const samples = this.#readSamples.splice(0);
     const forwardedMs = samples.filter((sample) => sample.isForwarded).map((sample) => sample.ms);
-    if (forwardedMs.length >= BAD_SAMPLES_TO_LEAVE) {
-      const others = this.#usableEndpoints(now).filter((other) => other !== current);
-      if (!others.some((other) => other.bestLatencyMs <= Math.min(...forwardedMs) + RTT_TOLERANCE_MS)) return;
-      current.avoidAsForwarderUntil = now + AVOID_FORWARDER_MS;
-      this.#switchToBestOf("forwards", others, now);
-    } else if (samples.filter((sample) => sample.isSlow).length >= BAD_SAMPLES_TO_LEAVE) {
-      const lagging = this.#endpointsInChosenCluster().filter((other) =>
-        other.minRttMs + RTT_TOLERANCE_MS < current.minRttMs && now >= other.failureBackoff.endsAt &&
-        (other.isLagging || (other.isReady && now < other.avoidAsForwarderUntil)));
-      if (!lagging.length) return;
-      this.#switchTo(sortedBy(lagging, (other) => [other.minRttMs])[0], "congested", now);
-      this.#currentStats.avoidAsForwarderUntil = -Infinity;
-      this.#stayBackoff.start(now);
-    }
+    if (forwardedMs.length >= BAD_SAMPLES_TO_LEAVE) this.#maybeLeaveForwarder(Math.min(...forwardedMs), now);
+    if (samples.filter((sample) => sample.isSlow).length >= BAD_SAMPLES_TO_LEAVE) this.#maybeLeaveCongestedLink(now);
+  }
+
+  /** @param {number} minForwardedMs @param {number} now */
+  #maybeLeaveForwarder(minForwardedMs, now) {
+    const others = this.#usableEndpoints(now).filter((other) => other !== this.#currentStats);
+    if (!others.some((other) => other.bestLatencyMs <= minForwardedMs + RTT_TOLERANCE_MS)) return;
+    this.#currentStats.avoidAsForwarderUntil = now + AVOID_FORWARDER_MS;
+    this.#switchToBestOf("forwards", others, now);
+  }
+
+  /** A nearer endpoint may lag only because this client's own reads congest the link. @param {number} now */
+  #maybeLeaveCongestedLink(now) {
+    const lagging = this.#endpointsInChosenCluster().filter((other) =>
+      other.minRttMs + RTT_TOLERANCE_MS < this.#currentStats.minRttMs && now >= other.failureBackoff.endsAt &&
+      (other.isLagging || (other.isReady && now < other.avoidAsForwarderUntil)));
+    if (!lagging.length) return;
+    this.#switchTo(sortedBy(lagging, (other) => [other.minRttMs])[0], "congested", now);
+    this.#currentStats.avoidAsForwarderUntil = -Infinity;
+    this.#stayBackoff.start(now);
   }
 
   /** @param {number} penaltyMs @param {number} now */
