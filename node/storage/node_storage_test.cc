@@ -57,15 +57,16 @@ TEST_F(NodeStorageTest, AFreshOneRemembersNothingAndIsTheGivenIncarnation) {
   EXPECT_GT(storage.log->free_space(), 3u << 20);
 }
 
-TEST_F(NodeStorageTest, OnlyACommandChangesTheTimeOfTheLog) {
+TEST_F(NodeStorageTest, ACommandDatesTheLogAndOtherRecordsMoveItsTimeJustEnoughForRsync) {
   Store(Open(), {HardStateRecord(1, "n1"), TermStartRecord(1, 1), EntryRecord(2, 1)});
   const uint64_t recent_us = Open().log->WrittenByUs();
   const std::string segment = dir_ + "/n1/log-0000000000000001";
   constexpr std::chrono::microseconds kDay = std::chrono::hours(24);
   std::filesystem::last_write_time(segment, std::filesystem::last_write_time(segment) - kDay);
 
-  Store(Open(), {HardStateRecord(2, "n2"), TermStartRecord(3, 2), MakeRegistrationRecord(1)});
   EXPECT_EQ(Open().log->WrittenByUs(), recent_us - kDay.count());
+  Store(Open(), {HardStateRecord(2, "n2"), TermStartRecord(3, 2), MakeRegistrationRecord(1)});
+  EXPECT_EQ(Open().log->WrittenByUs(), recent_us - kDay.count() + 1'000'000);
   Store(Open(), {EntryRecord(4, 2)});
   EXPECT_GE(Open().log->WrittenByUs(), recent_us);
 }

@@ -30,6 +30,8 @@ constexpr uint64_t kMaxDropBytesPerCall = uint64_t{8} << 20;
 // If a segment fills up within this many syncs, the next one is prepared with fallocate instead of
 // by writing zeros. Written zeros make each sync cheaper, which does not pay off for so few syncs.
 constexpr uint64_t kMaxSyncsForFallocate = 16;
+// rsync and similar tools skip a file whose size is unchanged, and whose time has the same second.
+constexpr uint64_t kMinVisibleTimeStepUs = 1'000'000;
 constexpr uint64_t kMinSegmentBytes = uint64_t{16} << 10;
 constexpr uint64_t kMinReserveBytes = uint64_t{16} << 10;
 constexpr uint64_t kMaxReserveBytes = uint64_t{256} << 10;
@@ -455,7 +457,7 @@ class SegmentedLog final : public LogStore {
   }
 
   // The newest segment's modification time dates the last command. So other records, such as the
-  // votes during an outage, are written with `keeps_time`.
+  // votes during an outage, are written with `keeps_time`, which moves the time only a little.
   absl::Status WriteAndSync(bool keeps_time) {
     if (!has_final_name_) {
       active_header_.synced_at_rename = active_header_.start_position + write_buffer_.size();
@@ -463,7 +465,10 @@ class SegmentedLog final : public LogStore {
     }
     const uint64_t modified_at_us = keeps_time ? active_file_->ModifiedAtUs() : 0;
     if (absl::Status status = WriteBuffer(); !status.ok()) return status;
-    if (keeps_time) active_file_->RestoreModifiedAtUs(modified_at_us);
+    if (modified_at_us != 0) {
+      active_file_->RestoreModifiedAtUs(
+          std::min(modified_at_us + kMinVisibleTimeStepUs, active_file_->ModifiedAtUs()));
+    }
     const uint64_t end = active_header_.start_position + written_bytes_;
     if (end == synced_position_) return absl::OkStatus();
     if (absl::Status sync_status = SyncActiveSegment(); !sync_status.ok()) return sync_status;
