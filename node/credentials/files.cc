@@ -143,10 +143,10 @@ absl::StatusOr<std::string> DescribeValidity(const std::string& directory,
     ConcatTo(&expiring_paths, expiring_paths.empty() ? "" : " and ", path);
   }
   if (expiring_paths.empty()) return "for a year";
-  const std::string advice = Concat(
-      ". To renew a CA, move its certificate (", expiring_paths,
-      ") away, keep its key, and repeat this command. Then copy the new file to all nodes and "
-      "clients that have the old one");
+  const std::string advice =
+      Concat(". To renew a CA, move its certificate (", expiring_paths,
+             ") away, keep its key, and repeat this command. Append any revocation list to the new "
+             "file. Then copy it to all nodes and clients that have the old one");
   if (valid_until > now) {
     return Concat("only until ", FormatDate(valid_until), ", when a CA expires", advice);
   }
