@@ -20,6 +20,7 @@ bundled_library(
         "//common/text:spelling",
         "//harness/check:checkers",
         "//harness/workload",
+        "//protocol:codec",
         "//third_party:absl",
     ],
 )

@@ -73,7 +73,10 @@ HARMFUL: dict[str, Change] = {
     "a txn does not write": replaces("txn", '["w", "y", 1]', '["w", "other", 1]'),
     "a txn adds twice": replaces("txn", '["add", "n", 2]', '["add", "n", 4]'),
 }
-OTHERS: dict[str, Change] = {"a refused write is acknowledged": becomes("write_ok", 22, commit_index=99)}
+OTHERS: dict[str, Change] = {
+    "a missing key is 0": becomes("read_ok", 20, value=0),
+    "a refused write is acknowledged": becomes("write_ok", 22, commit_index=99),
+}
 
 
 def forward(source: int, target: int, change: Change) -> None:

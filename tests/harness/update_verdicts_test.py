@@ -91,6 +91,20 @@ class Updates(GoldenCase):
         self.replay(0, lines, "--update")
         self.replay(1, lines, "--update", altered("read_ok is stale"))
 
+    def test_a_stale_read_is_found_however_the_request_asks_for_fresh_data(self):
+        self.replay(0, in_turn(self.OLD, ("write", self.NEW[1] | {"session": {}})), "--update")
+        token = "{cluster}:{index}:{term}:{stamp}".format(**self.lines()[-1]["body"]["session"])
+        for fields in {"max_staleness_ms": 0}, {"linearizable": True, "last_write_index": 0}, {"session": token}:
+            with self.subTest(fields):
+                lines = in_turn(self.OLD, self.NEW, ("ryw_read", {"key": "x"} | fields))
+                self.replay(0, lines, "--update")
+                self.assertIn("a stale read", self.replay(1, lines, "--update", altered("ryw_read_ok is stale")))
+
+    def test_a_page_of_a_scan_may_end_at_the_key_null(self):
+        writes = [("write", {"key": key, "value": 1}) for key in (None, True, "a")]
+        pages = [("scan", {"limit": 2}), ("scan", {"after": None}), ("scan", {"end": None})]
+        self.replay(0, in_turn(*writes, *pages), "--update")
+
     def test_a_stale_read_is_found_in_a_long_transcript(self):
         lines = in_turn(*[self.OLD, self.READ] * 300, self.NEW, self.READ)
         self.assertIn(f":{len(lines)}: warning: the change records a stale", self.replay(1, lines, "--update", altered("read_ok is stale")))
@@ -124,6 +138,13 @@ class Updates(GoldenCase):
 
     def test_a_typed_stale_read_lets_the_other_replies_be_filled_in(self):
         self.replay(0, [*in_turn(self.OLD, self.NEW, self.READ), reply(in_reply_to=3, value="old")], "--update", altered("read_ok is stale"))
+
+    def test_a_typed_default_value_lets_the_later_replies_of_its_key_be_filled_in(self):
+        node, read = altered("a missing key is 0"), ask("read", 2, key="x")
+        self.replay(1, [*in_turn(self.READ), read], "--update", node)
+        typed = {"src": "n1", "dest": "c1", "body": {"type": "read_ok", "in_reply_to": 1, "value": 0}}
+        self.replay(0, [*in_turn(self.READ), typed, read], "--update", node)
+        self.replay(1, [*in_turn(self.READ), typed, ask("read", 2, key="y")], "--update", node)
 
     def test_a_scan_may_list_the_keys_that_the_harness_has_written(self):
         self.replay(0, [ONE, {"roles": ["$L"]}, ask("scan")], "--update")

@@ -292,8 +292,8 @@ std::map<size_t, WrongReply> FindNewWrongReplies(const Script& before, const Scr
     const size_t line = request_lines[reply.request_index];
     if (reply.old_reply != nullptr && new_results.contains(line)) changed_results.insert(line);
   }
-  WrongReplies wrong =
-      FindWrongReplies(updated.script, updated.playback_result.round_trips, changed_results);
+  WrongReplies wrong = FindWrongReplies(updated.script, updated.playback_result.round_trips,
+                                        new_results, changed_results);
   std::erase_if(wrong.by_line, [&](const auto& one) {
     return !(one.second.has_right_value ? new_indexes : new_results).contains(one.first);
   });

@@ -18,6 +18,7 @@
 #include "harness/check/versions/key_log.h"
 #include "harness/transcript/lines.h"
 #include "harness/workload/clients.h"
+#include "protocol/session_text.h"
 
 namespace tidemark::transcript {
 namespace {
@@ -75,6 +76,19 @@ struct Exchange {
   const Json& Answered(std::string_view name) const { return Field(*call.reply, name); }
   bool IsRead() const { return IsOneOf(type, {"read", "ryw_read", "batch_read", "scan"}); }
   bool IsUpdate() const { return IsOneOf(type, {"write", "cas", "delete", "txn"}); }
+  bool AsksForLatestData() const {
+    if (type == "read" || Asked("linearizable") == Json::Bool(true)) return true;
+    if (Has("stale_if_error_ms")) return false;
+    if (Has("max_staleness_ms")) return Integer(Asked("max_staleness_ms")) == 0;
+    return type != "ryw_read" && !Has("session") && !Has("last_write_index");
+  }
+  // Returns the index up to which the read must see all writes, or -1.
+  int64_t RequiredIndex() const {
+    const int64_t index = MinIndexOf(call.request).value_or(-1);
+    if (!Asked("session").is_string()) return index;
+    const auto token = protocol::ParseSessionText(Asked("session").string_value());
+    return token.ok() ? std::max(index, static_cast<int64_t>(token->index)) : index;
+  }
   // Returns false if the request has a field that may change its meaning in an unknown way.
   bool HasOnlyKnownFields() const {
     return call.request.is_object() &&
@@ -156,7 +170,7 @@ class HistoryTranslator {
     } else if (!TranslateUpdate(exchange, &op)) {
       TranslateUnknown(exchange, &op);
     }
-    if (exchange.Has("once")) {
+    if (!exchange.type.empty() && exchange.Has("once")) {
       // A retry may report the effect of an earlier attempt, and has none after one has ended.
       const Json& once = exchange.Asked("once");
       auto& [first_invoked, has_ended] =
@@ -203,14 +217,11 @@ class HistoryTranslator {
     } else if (!TranslateScan(read, &details)) {
       return false;
     }
-    const bool may_be_stale = read.type == "ryw_read" || read.Has("session") ||
-                              read.Has("last_write_index") || read.Has("max_staleness_ms") ||
-                              read.Has("stale_if_error_ms");
-    if (read.type == "read" || !may_be_stale) details.max_staleness = 0;
+    if (read.AsksForLatestData()) details.max_staleness = 0;
     // The read must see each key's last write up to the index that it sends.
     const auto require_last_write = [&](TextId key) {
       const std::map<int64_t, uint32_t>& writes = writes_by_key_[key];
-      const auto next = writes.upper_bound(MinIndexOf(read.call.request).value_or(-1));
+      const auto next = writes.upper_bound(read.RequiredIndex());
       if (next == writes.begin()) return;
       options_.dependencies.emplace(exchanges_.size(), std::prev(next)->second);
     };
@@ -226,14 +237,17 @@ class HistoryTranslator {
   bool TranslateScan(const Exchange& scan, check::OperationDetails* page) {
     if (!scan.Answered("more").is_bool()) return false;
     if (scan.Asked("count_only") == Json::Bool(true)) return false;
-    const auto bound = [this](const Json& key) {
-      return key.is_null() ? check::kMissing : KeyId(key);
+    // A bound that is absent differs from the key null.
+    const auto bound = [this](const Json& message, std::string_view name) {
+      return message.Find(name) == nullptr ? check::kMissing : KeyId(Field(message, name));
     };
-    *page = {.prefix = bound(scan.Asked("prefix")),
-             .start = bound(scan.Asked("start")),
-             .end = bound(scan.Asked("end")),
-             .after = bound(scan.Asked("after")),
-             .next = bound(scan.Answered("next")),
+    const Json& request = scan.call.request;
+    *page = {.prefix = bound(request, "prefix"),
+             .start = bound(request, "start"),
+             .end = bound(request, "end"),
+             .after = bound(request, "after"),
+             .next = scan.Answered("more") == Json::Bool(true) ? bound(*scan.call.reply, "next")
+                                                               : check::kMissing,
              .reverse = scan.Asked("reverse") == Json::Bool(true)};
     for (const Json& item : Items(scan.Answered("items"))) {
       if (!keys_.contains(KeyId(Field(item, "key")))) continue;
@@ -343,6 +357,16 @@ bool AdmitsStaleIndex(const Exchange& read) {
          !call.ReplyString("served_by").empty();
 }
 
+// Returns a request of an unknown type that precedes all others, and so may write anything.
+Exchange InitialWriteToKeysOf(Exchange exchange) {
+  static const RoundTrip kAtStart = {.request = "", .reply_position = 0};
+  exchange.trip = &kAtStart;
+  exchange.type = "";
+  exchange.call.reply = Json();
+  exchange.call.succeeded = true;
+  return exchange;
+}
+
 // Returns whether the line may change the data without making a RoundTrip.
 bool MayChangeDataUntracked(const ScriptLine& line) {
   const auto* const input = std::get_if<NodeInput>(&line.step);
@@ -380,6 +404,7 @@ std::string ResultOf(const Json& message) {
 }
 
 WrongReplies FindWrongReplies(const Script& script, const std::vector<RoundTrip>& trips,
+                              const std::set<size_t>& new_lines,
                               const std::set<size_t>& suspect_lines) {
   WrongReplies wrong_replies;
   std::vector<Exchange> exchanges;
@@ -416,6 +441,18 @@ WrongReplies FindWrongReplies(const Script& script, const std::vector<RoundTrip>
   const bool has_roles = std::ranges::any_of(script.lines, [](const ScriptLine& line) {
     return std::holds_alternative<RolesDirective>(line.step);  // it writes keys of its own
   });
+  WrongReplies from_empty_store = wrong_replies;
+  HistoryTranslator(exchanges, has_roles).AddImpossibleReplies(suspect_lines, &from_empty_store);
+
+  // An impossible reply that the transcript already expects may show a node's initial data.
+  std::vector<Exchange> initial_writes;
+  for (const Exchange& exchange : exchanges) {
+    const size_t line = exchange.trip->line_index;
+    if (!from_empty_store.by_line.contains(line) || new_lines.contains(line)) continue;
+    initial_writes.push_back(InitialWriteToKeysOf(exchange));
+  }
+  if (initial_writes.empty()) return from_empty_store;
+  exchanges.insert_range(exchanges.begin(), initial_writes);
   HistoryTranslator(exchanges, has_roles).AddImpossibleReplies(suspect_lines, &wrong_replies);
   return wrong_replies;
 }

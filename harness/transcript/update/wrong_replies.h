@@ -38,8 +38,10 @@ struct WrongReplies {
   bool is_complete = false;              // the checker did not give up
 };
 
-// If replies contradict each other, blames those to the requests in `suspect_lines` if possible.
+// The requests in `new_lines` have results that the transcript did not expect. If replies
+// contradict each other, blames those to the requests in `suspect_lines` if possible.
 WrongReplies FindWrongReplies(const Script& script, const std::vector<RoundTrip>& trips,
+                              const std::set<size_t>& new_lines,
                               const std::set<size_t>& suspect_lines);
 
 }  // namespace tidemark::transcript
