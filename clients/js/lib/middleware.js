@@ -38,6 +38,13 @@ function trackOpenRequest(req, socket, emitter, events) {
   for (const event of events) emitter.on(event, forget);
 }
 
+/** @param {any} req a request of Socket.IO @param {Exchange} exchange */
+function followSocketIoConnection(req, exchange) {
+  // Its later requests only carry packets, but a timer that a handler starts inherits their session for good.
+  if (req._query.sid) exchange.isConnectionOpen = () => false;
+  else if (exchange.isWebSocket) exchange.isConnectionOpen = () => !req.socket?.destroyed;
+}
+
 /**
  * Returns the session of a request of node:http, whose response then gets the cookie.
  * @param {SessionCookie} cookie @param {any} req @param {any} res @param {any} [request] the framework's own object
@@ -55,7 +62,8 @@ function attachSession(cookie, req, res, request = req) {
   const hasResponse = Boolean(res.on) && !(isSocketIo && !res.flushHeaders);
   exchange.outlivesResponse ||= isSocketIo || !hasResponse;
   if (exchange.isWebSocket || !hasResponse) exchange.coveredUntil = -Infinity; // `res` cannot set a cookie here
-  if (exchange.isWebSocket && !isSocketIo && req.socket?.emit) bindWebSocket(req.socket, exchange);
+  if (isSocketIo) followSocketIoConnection(req, exchange);
+  else if (exchange.isWebSocket && req.socket?.emit) bindWebSocket(req.socket, exchange);
   else if (!exchange.outlivesResponse) exchange.isConnectionOpen = () => !res.writableEnded && !res.destroyed;
   if (!hasResponse) {
     if (exchange.isWebSocket) trackOpenRequest(req, req.socket, req.socket, ["close"]);

@@ -105,3 +105,20 @@ for (const transports of TRANSPORTS) {
     assert.match(proxy.seen.at(-1).url, /max_staleness_ms=0/);
   });
 }
+
+for (const transports of TRANSPORTS) {
+  test(`a job that a handler over ${transports} has started does not wait after the socket has closed`, async (t) => {
+    const { client, key } = await fixture(t);
+    const { io, open } = await site(t, SERVERS["a current engine.io"]);
+    const db = client(nodes.endpoints[0], { maxStalenessMs: 1 });
+    const warnings = t.mock.method(process, "emitWarning", () => {}).mock;
+    io.engine.use(middleware({ secret }));
+    const job = new Promise((resolve) => io.on("connection", (socket) =>
+      resolve(once(socket, "disconnect").then(() => db.put(key, 1)))));
+    const socket = open(transports);
+    await once(socket, "connect");
+    socket.close();
+    await job;
+    assert.deepEqual(warnings.calls.filter((call) => /waits/.test(call.arguments[0])), []);
+  });
+}

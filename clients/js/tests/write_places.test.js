@@ -191,6 +191,7 @@ for (const [name, [serve, ...latePlaces]] of Object.entries(SITES)) {
         await new Session().run(() => db.put(key, 1));
         await db.put(key, 1, { ifAbsent: true }).catch(() => {});
         await db.get(key);
+        await db.txn([["if_index", `${key}missing`, 0], ["r", key, null]]);
       });
     }
     await visit("GET stream", () => db.lock(`${key}lock`, () => {}));

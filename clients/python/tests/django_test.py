@@ -459,6 +459,16 @@ class Places(write_places_test.Places, Case):
         list(response)
         return [one.OutputString() for one in response.cookies.values()]
 
+    def test_a_generator_sees_the_write_of_its_thread_pool(self):
+        db, seen = self.client(lazy_replica()), []
+        for method in "GET", "POST":
+            def late(method=method):
+                self.in_pool(db.put, self.key, method)
+                seen.append(db.get(self.key))
+
+            self.visit(self.user(db), method, late=late)
+        self.assertEqual(seen, ["GET", "POST"])
+
     def test_a_generator_keeps_its_own_session_between_parts_and_leaks_none_if_it_is_closed_early(self):
         seen = []
 

@@ -115,7 +115,8 @@ class Places:
                 pass
 
         for write in (lambda: db.put(self.key, 1, session=Session()), in_own_session, refused, only_lock,
-                      lambda: db.get(self.key), lambda: self.in_pool(db.put, self.key, 1)):
+                      lambda: db.get(self.key), lambda: self.in_pool(db.put, self.key, 1),
+                      lambda: db.txn([("if_index", self.key + "missing", 0), ("r", self.key, None)])):
             for method in self.open_connections:
                 self.visit({}, method, late=write)
         self.assertEqual((waits, self.log.warning.call_count), ([], 0))
@@ -221,6 +222,23 @@ class Asgi(Places, Case):
             asyncio.run(tidemark.asgi.Middleware(app, "secret", **self.options)(
                 scope | {"headers": [(b"cookie", cookie.encode())]}, None, send))
         return lines
+
+    def test_a_write_after_the_connection_has_ended_does_not_wait(self):
+        waits, accept = self.record_waits(), {"type": "websocket.accept"}
+
+        async def receive():
+            return {"type": "websocket.disconnect"}
+
+        for kind, messages in [
+                ("websocket", [accept, None]), ("websocket", [accept, {"type": "websocket.close"}]),
+                ("http", [{"type": "http.response.start", "status": 200}, {"type": "http.response.pathsend"}])]:
+            async def app(_, receive, send, messages=messages):
+                for message in messages:
+                    await (send(message) if message else receive())
+                await asyncio.to_thread(self.db.put, self.key, 1)
+
+            asyncio.run(tidemark.asgi.Middleware(app, "secret")({"type": kind}, receive, mock.AsyncMock()))
+            self.assertEqual(waits, [], messages)
 
 
 if __name__ == "__main__":
