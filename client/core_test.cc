@@ -6,6 +6,8 @@
 
 #include "client/describe.h"
 #include "client/reply.h"
+#include "client/request_text.h"
+#include "client/session_state.h"
 #include "client/testing/fake_endpoints.h"
 #include "common/base/concat.h"
 #include "gmock/gmock.h"
@@ -513,6 +515,32 @@ TEST_F(CoreTest, OfAllRepliesTheUnknownOutcomeIsKept) {
   const CallResult result = Write();
   EXPECT_TRUE(result.attempts.is_outcome_uncertain);
   EXPECT_EQ(result.attempts.reply->endpoint, 0u);
+}
+
+TEST_F(CoreTest, OnlyAReadThatWasServedShowsThatASessionHasCaughtUp) {
+  SessionState session;
+  for (const bool is_served : {false, true}) {
+    endpoints_.AddReactions(
+        "n1", {ReplyReaction{0, is_served ? kReadOk : R"({"type": "error", "code": 10})"}});
+    Call read = CallFor(kRead);
+    read.session = &session;
+    read.freshness = Freshness::kLatest;
+    EXPECT_TRUE(endpoints_.Run(std::move(read)).attempts.has_final_reply);
+    EXPECT_EQ(session.is_caught_up(), is_served);
+  }
+}
+
+TEST_F(CoreTest, AReleaseOfDeletedValuesThatGetsNoAnswerHoldsBackNoLaterOutcome) {
+  OpenClientId();
+  endpoints_.AddReactions("n1",
+                          {ReplyReaction{0, R"({"type": "txn_ok", "txn": [["delete", "x", 1]]})"},
+                           SilentReaction{}, ReplyReaction{0, kWriteOk}});
+  Write();
+  Call release = MakeValueReleaseCall();
+  release.plan = {{0}, endpoints_.TimeAfter(10), Duration::Millis(10)};
+  EXPECT_TRUE(endpoints_.Run(std::move(release)).attempts.is_outcome_uncertain);
+  Write();
+  EXPECT_THAT(endpoints_.TakeSentRequests().back(), HasSubstr(R"("first_unanswered": 4)"));
 }
 
 // Leaves the first write unsettled: n1 got it and is silent.

@@ -772,6 +772,49 @@ TEST_F(RoutedCalls, AWatchEndsIfThatEndpointStaysAway) {
   EXPECT_EQ(result.duration.ToMillis(), 12'000);
 }
 
+TEST_F(RoutedCalls, ASecondEndpointWithoutTheChangesDoesNotProlongAWatch) {
+  Begin(kOrdered,
+        {{.error = kNoHistory}, {.round_trip_ms = 100, .error = kNoHistory}, {.is_down = true}});
+  EXPECT_EQ(Await(StartWatch()).duration.ToMillis(), 12'000);
+}
+
+TEST_F(RoutedCalls, ACallWithFewEndpointsRetriesThemAllAfterOnePause) {
+  Begin(kOrdered, std::vector<ModelNode>(3, {.error = kUnavailableNow}));
+  EXPECT_FALSE(Get(/*timeout_ms=*/30).has_final_reply);
+  for (const ModelNode& node : nodes_) EXPECT_EQ(node.calls, 2);
+}
+
+TEST(RoutedAttempts, ARevokedTokenAtOneEndpointDoesNotEndAWriteThatMayHaveTakenEffect) {
+  Router router(3, /*prefers_nearest=*/false, [] { return 0.0; });
+  router.OnAccessGranted(1, CallKind::kWrite);
+  const Time now = {};
+  Attempts attempts({.endpoints = {0},
+                     .deadline = now + Duration::Millis(9'000),
+                     .attempt_timeout = Duration::Millis(1'000),
+                     .is_write = true,
+                     .is_routed = true},
+                    now, &router, CallKind::kWrite);
+  ASSERT_EQ(attempts.TakeNextEndpoint(now), 0u);
+  attempts.OnSent(0);
+  attempts.OnFailure({0, EndpointProblem::Kind::kDisconnected, ""}, now);
+  ASSERT_EQ(attempts.TakeNextEndpoint(now), 1u);
+  attempts.OnFailure({1, EndpointProblem::Kind::kDenied, ""}, now);
+  EXPECT_EQ(attempts.TakeNextEndpoint(now), 2u);
+}
+
+TEST(RoutedAttempts, AnEndpointThatFailedOnlyAsAFallbackIsUsableAfterItsNextProbe) {
+  Router router(3, /*prefers_nearest=*/true, [] { return 0.0; });
+  const Time now = {};
+  const auto probe = [&](size_t endpoint, int64_t ms) {
+    router.OnProbeResult(endpoint, {ProbeResult::Health::kReady, Duration::Millis(ms)}, now);
+  };
+  for (const size_t endpoint : {0, 1, 2}) probe(endpoint, 1 + 50 * static_cast<int64_t>(endpoint));
+  router.ChooseInitialEndpoint(now);
+  router.OnAttemptFailed(1, now, Router::FailureKind::kBroken, now);
+  probe(1, 51);
+  EXPECT_EQ(router.RankEndpoints(now), (std::vector<size_t>{0, 1, 2}));
+}
+
 TEST_F(RoutedCalls, AWatchEndsAtOnceIfNoEndpointHasTheChanges) {
   Begin(kOrdered, {{.error = kNoHistory}, {.error = kNoHistory}});
   EXPECT_EQ(Await(StartWatch()).duration.ToMillis(), 0);
