@@ -201,10 +201,10 @@ class Names(Case):
         self.client(NAME, timeout=10).get(self.key)
         self.assertEqual(calls(hung), 1)
 
-    def test_a_call_succeeds_if_an_address_works_for_the_last_three_of_its_ten_seconds(self):
+    def hanging_in_virtual_time(self):
+        """Returns a proxy handler that never answers. The clock jumps whenever all of a call's tries hang."""
         added = self.enterContext(mock.patch.object(Tries, "add", autospec=True, side_effect=Tries.add))
-        never, hung, ipv6, ipv4 = self.gate(), threading.Semaphore(0), self.proxy(), self.proxy()
-        self.found, hung_tries = [over_ipv6(ipv6), ipv4], set()
+        never, hung, hung_tries = self.gate(), threading.Semaphore(0), set()
 
         def all_tries_hang(_):
             tries, latest = added.call_args.args
@@ -213,9 +213,22 @@ class Names(Case):
             return hung_tries.issuperset(tries.pending)
 
         self.enterContext(virtual_time(hangs=all_tries_hang))
-        clock = tidemark._caller.time.monotonic
+        return lambda _: hung.release() or (never.wait() and CUT)
+
+    def test_an_endpoint_that_is_first_tried_near_the_deadline_is_tried_over_both_ip_families(self):
+        others, ipv6, hang = [self.proxy() for _ in range(4)], self.proxy(), self.hanging_in_virtual_time()
+        self.found = [over_ipv6(ipv6), self.proxy()]
+        for proxy in *others, ipv6:
+            proxy.meddle = hang
+        self.client([*(proxy.endpoint for proxy in others), NAME], timeout=10).get(self.key)
+        self.assertEqual(calls(ipv6), 1)
+
+    def test_a_call_succeeds_if_an_address_works_for_the_last_three_of_its_ten_seconds(self):
+        ipv6, ipv4 = self.proxy(), self.proxy()
+        self.found = [over_ipv6(ipv6), ipv4]
         faults = {"closes": lambda _: CUT, "is busy": lambda _: problem(503, 11),
-                  "hangs": lambda _: hung.release() or (never.wait() and CUT)}
+                  "hangs": self.hanging_in_virtual_time()}
+        clock = tidemark._caller.time.monotonic
 
         def for_seven_seconds(fault):
             end = clock() + 7

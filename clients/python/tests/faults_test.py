@@ -24,6 +24,7 @@ from support import (
     problem,
     virtual_time,
 )
+from tidemark._call_errors import CallErrors
 
 DENIED = problem(401, 10, "access_denied")
 FORGOTTEN = problem(409, 13, "outcome_forgotten", "unknown")
@@ -62,6 +63,12 @@ class Faults(Case):
             self.faults.script("PUT", *steps)
             with self.subTest(steps), self.assertRaises(expected):
                 self.through.put(self.key, 1)
+
+    def test_an_open_outcome_names_a_refusal_rather_than_a_later_failure(self):
+        errors = CallErrors()
+        errors.record_refusal(tidemark.NoEffect("the value is too large"))
+        errors.record_failure(mock.Mock(), "no answer in time")
+        self.assertRegex(str(errors.to_error("unknown")), "may have taken effect; last, the value is too large")
 
     def test_after_an_open_outcome_the_next_read_is_linearizable(self):
         session = tidemark.Session()
