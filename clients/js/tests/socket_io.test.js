@@ -119,6 +119,6 @@ for (const transports of TRANSPORTS) {
     await once(socket, "connect");
     socket.close();
     await job;
-    assert.deepEqual(warnings.calls.filter((call) => /waits/.test(call.arguments[0])), []);
+    assert.deepEqual(warnings.calls.map((call) => call.arguments[0]).filter((text) => /waits/.test(text)), []);
   });
 }
