@@ -63,10 +63,13 @@ class LateWrites {
 
   /** @param {Session} session @param {Origin} origin */
   async #waitUntilVisible(session, origin) {
-    const [boundMs, responseEnd] = [this.#stalenessBoundMs(), origin.responseEnd?.()];
+    const boundMs = this.#stalenessBoundMs();
+    if (!boundMs) return;
+    const responseEnd = origin.responseEnd?.();
     // Warn only after a first part of the wait, because the write may turn out to be a job's.
     const firstMs = Math.min(boundMs, DEFAULT_MAX_STALENESS_MS);
-    if (!boundMs || !(await waitUnlessEnded(firstMs, responseEnd))) return;
+    const isStillOpen = await waitUnlessEnded(firstMs, responseEnd);
+    if (!isStillOpen) return;
     let totalMs = boundMs;
     if (boundMs >= LAZY_MAX_STALENESS_MS) {
       // A read with the write's token makes a lazy replica catch up, so a test waits only as long as usual.

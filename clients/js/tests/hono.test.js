@@ -87,3 +87,12 @@ test("a write without a session in a WebSocket waits", async (t) => {
   socket.close();
   assert.equal(String(answer), "waited");
 });
+
+test("a write in a streamed page needs no wait if the staleness bound is zero", async (t) => {
+  const { client, key } = await fixture(t);
+  const [db, hasHeaders] = [client(nodes.endpoints[0], { maxStalenessMs: 0 }), new Queue()];
+  const write = () => hasHeaders.get().then(() => db.put(key, 1)).then(() => "b");
+  const response = await fetch(`http://${await serveApp(t, new Hono().get("/", () => streamOf("text/html", write)))}/`);
+  hasHeaders.put();
+  assert.equal(await response.text(), "ab");
+});
