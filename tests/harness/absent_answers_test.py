@@ -252,7 +252,8 @@ class Warnings(Transcribing):
         self.assertNotIn("warning: t.jsonl", said)
 
     def test_a_line_of_a_scenario_that_touches_nothing_is_named_by_its_place_in_the_file(self):
-        path = self.transcript(write("x", "new"), request("c1", "n1", "ryw_read", key="x"), {"hold_entries": "n2"})
+        # The leader never gets entries. A slow follower may, because the leader repeats them until it answers.
+        path = self.transcript(write("x", "new"), request("c1", "n1", "ryw_read", key="x"), {"hold_entries": "n1"})
         file = self.folder / path
         file.write_text("\n" + file.read_text())
         said = self.verdict(1, self.variant("    pass"), *RYW, f"--scenario={path}", f"--only={path}", "--latency=1",
