@@ -147,6 +147,14 @@ class DataDirAtTheWrongLevel(Case):
         self.assert_refused("a", "a/n1")
         self.assert_serves("a/n1")
 
+    def test_a_restore_that_failed_on_another_level_is_not_called_data(self):
+        self.exits(3, NODE, "restore", self.dir / "missing", "--id=n1", f"--data-dir={self.dir}/a/n1")
+        self.assert_refused("a", "a/n1")
+        self.assertIn(f"{self.dir}/a/n1/n1 has an unfinished restore, but", self.restore("a", status=3).stderr)
+        (self.dir / "a/n1/n1").rename(self.dir / "moved")
+        self.restore("a")
+        self.assert_serves("a")
+
     def test_a_node_with_data_on_both_levels_starts_and_warns(self):
         self.restore("a")
         (self.dir / "a/n1").rename(self.dir / "n1/n1/n1")
