@@ -74,6 +74,7 @@ HARMFUL: dict[str, Change] = {
     "a txn adds twice": replaces("txn", '["add", "n", 2]', '["add", "n", 4]'),
 }
 OTHERS: dict[str, Change] = {
+    "a follower reports too low an index": sets("ryw_read_ok", follower_applied_index=1, reason="fresh"),
     "a missing key is 0": becomes("read_ok", 20, value=0),
     "a refused write is acknowledged": becomes("write_ok", 22, commit_index=99),
 }

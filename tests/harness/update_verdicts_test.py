@@ -100,6 +100,16 @@ class Updates(GoldenCase):
                 self.replay(0, lines, "--update")
                 self.assertIn("a stale read", self.replay(1, lines, "--update", altered("ryw_read_ok is stale")))
 
+    def test_a_followers_index_is_compared_with_a_token_in_either_form(self):
+        self.replay(0, in_turn(self.OLD, ("write", self.NEW[1] | {"session": {}})), "--update")
+        token = self.lines()[-1]["body"]["session"]
+        for session in token, "{cluster}:{index}:{term}:{stamp}".format(**token):
+            with self.subTest(session):
+                lines = in_turn(self.OLD, self.NEW, ("ryw_read", {"key": "x", "session": session}))
+                self.replay(0, lines, "--update")
+                said = self.replay(1, lines, "--update", altered("a follower reports too low an index"))
+                self.assertIn("had not applied the index", " ".join(said.split()))
+
     def test_a_page_of_a_scan_may_end_at_the_key_null(self):
         writes = [("write", {"key": key, "value": 1}) for key in (None, True, "a")]
         pages = [("scan", {"limit": 2}), ("scan", {"after": None}), ("scan", {"end": None})]

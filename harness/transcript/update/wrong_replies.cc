@@ -83,12 +83,7 @@ struct Exchange {
     return type != "ryw_read" && !Has("session") && !Has("last_write_index");
   }
   // Returns the index up to which the read must see all writes, or -1.
-  int64_t RequiredIndex() const {
-    const int64_t index = MinIndexOf(call.request).value_or(-1);
-    if (!Asked("session").is_string()) return index;
-    const auto token = protocol::ParseSessionText(Asked("session").string_value());
-    return token.ok() ? std::max(index, static_cast<int64_t>(token->index)) : index;
-  }
+  int64_t RequiredIndex() const { return MinIndexOf(call.request).value_or(-1); }
   // Returns false if the request has a field that may change its meaning in an unknown way.
   bool HasOnlyKnownFields() const {
     return call.request.is_object() &&
@@ -383,8 +378,13 @@ std::optional<int64_t> MinIndexOf(const Json& request) {
   const auto index_in = [](const Json& object, std::string_view name) {
     return Integer(Field(cluster::NormalizeReply(object), name));
   };
-  return std::max(index_in(request, "last_write_index"),
-                  index_in(Field(request, "session"), "index"));
+  const auto index_of_token = [&](const Json& token) -> std::optional<int64_t> {
+    if (!token.is_string()) return index_in(token, "index");
+    const auto parsed = protocol::ParseSessionText(token.string_value());
+    if (!parsed.ok()) return std::nullopt;
+    return static_cast<int64_t>(parsed->index);
+  };
+  return std::max(index_in(request, "last_write_index"), index_of_token(Field(request, "session")));
 }
 
 bool IsResultField(std::string_view name) {
