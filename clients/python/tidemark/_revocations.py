@@ -4,6 +4,7 @@ OpenSSL's own check would refuse every node once a list is outdated, or if a CA 
 """
 
 import base64
+import functools
 import re
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
@@ -88,7 +89,12 @@ class Revocations:
             self._lists = [_parse_list(base64.b64decode(text)) for text in _LIST.findall(pem)]
         except (ValueError, IndexError) as error:
             raise ValueError(f"a revocation list in the CA file cannot be read: {error}") from error
-        self._cas = list(map(_parse_certificate, cas)) if self._lists else []
+        self._unparsed_cas = list(cas) if self._lists else []
+
+    @functools.cached_property
+    def _cas(self) -> list[_Certificate]:
+        """A chain that ends at a root does not need them, and a system's bundle has more than a hundred."""
+        return list(map(_parse_certificate, self._unparsed_cas))
 
     @property
     def has_lists(self) -> bool:
