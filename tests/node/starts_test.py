@@ -153,6 +153,9 @@ class DataDirAtTheWrongLevel(Case):
         self.assertIn(f"{self.dir}/a/n1/n1 has an unfinished restore, but", self.restore("a", status=3).stderr)
         (self.dir / "a/n1/n1").rename(self.dir / "moved")
         self.restore("a")
+        (self.dir / "a/n1/restored.new").touch()
+        self.assertIn("has the data of a node", self.restore("a/n1", status=3).stderr)
+        self.restore("a")
         self.assert_serves("a")
 
     def test_a_node_with_data_on_both_levels_starts_and_warns(self):
