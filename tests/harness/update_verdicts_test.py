@@ -93,8 +93,11 @@ class Updates(GoldenCase):
 
     def test_a_stale_read_is_found_however_the_request_asks_for_fresh_data(self):
         self.replay(0, in_turn(self.OLD, ("write", self.NEW[1] | {"session": {}})), "--update")
-        token = "{cluster}:{index}:{term}:{stamp}".format(**self.lines()[-1]["body"]["session"])
-        for fields in {"max_staleness_ms": 0}, {"linearizable": True, "last_write_index": 0}, {"session": token}:
+        session = self.lines()[-1]["body"]["session"]
+        token = "{cluster}:{index}:{term}:{stamp}".format(**session)
+        older_token_with_index = "{cluster}:2-{index}:{term}:{stamp}".format(**session)
+        for fields in ({"max_staleness_ms": 0}, {"linearizable": True, "last_write_index": 0}, {"session": token},
+                       {"session": older_token_with_index}):
             with self.subTest(fields):
                 lines = in_turn(self.OLD, self.NEW, ("ryw_read", {"key": "x"} | fields))
                 self.replay(0, lines, "--update")

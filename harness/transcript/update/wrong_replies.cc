@@ -380,9 +380,10 @@ std::optional<int64_t> MinIndexOf(const Json& request) {
   };
   const auto index_of_token = [&](const Json& token) -> std::optional<int64_t> {
     if (!token.is_string()) return index_in(token, "index");
-    const auto parsed = protocol::ParseSessionText(token.string_value());
+    uint64_t seen_index = 0;
+    const auto parsed = protocol::ParseSessionText(token.string_value(), &seen_index);
     if (!parsed.ok()) return std::nullopt;
-    return static_cast<int64_t>(parsed->index);
+    return static_cast<int64_t>(std::max<uint64_t>(parsed->index, seen_index));
   };
   return std::max(index_in(request, "last_write_index"), index_of_token(Field(request, "session")));
 }
