@@ -161,7 +161,9 @@ class Silence(Case):
     def serve(self, read, waited):
         if json.dumps(read["key"]) in self.values:
             super().serve(read, waited)""")
-        said = self.verdict(1, node, *CALM, "--nodes=1", "--scenario", self.file("one.jsonl", ONE_NODE))
+        # The harness waits longer for a leader if --hold is long, so a stalled node does not end the search.
+        flags = [flag for flag in CALM if not flag.startswith("--hold")]
+        said = self.verdict(1, node, *flags, "--hold=2s", "--nodes=1", "--scenario", self.file("one.jsonl", ONE_NODE))
         self.assertIn("ryw_read of a missing key unanswered", said)
         self.assertNotIn("one cluster", self.progress)
 

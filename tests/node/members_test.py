@@ -50,7 +50,9 @@ class Machines(Case):
                          [("n1", "voter"), ("n4", "voter")])
 
     def test_a_removed_machine_that_starts_empty_gets_no_data_until_it_is_added(self):
-        n1, n2, n3 = nodes = self.cluster(3)
+        # The leader refuses a removal or a transfer if it has not heard from n2 within an election timeout.
+        patient = "--election-timeout-ms", 4000, 8000
+        n1, n2, n3 = nodes = self.cluster(3, *patient)
         for changes_leader in False, True:
             with self.subTest(changes_leader=changes_leader):
                 self.client(n1, "--timeout-ms=100000", "transfer", "n1")
@@ -59,7 +61,7 @@ class Machines(Case):
                 if changes_leader:
                     self.client(n1, "--timeout-ms=100000", "transfer", "n2")
                 connections = [node.log().count("connected to n3") for node in (n1, n2)]
-                self.serve(n3, nodes)
+                self.serve(n3, nodes, *patient)
                 for node, count in zip((n1, n2), connections):
                     loopback.wait_for(lambda node=node, count=count: node.log().count("connected to n3") > count)
                 for value in range(20):
