@@ -46,6 +46,7 @@ script_tests(
         },
         command_line_test = {"data": FAKE_NODE},
         directives_test = {"tags": ["slow"]},
+        edited_goldens_test = {"tags": ["extended"]},
         edited_sessions_test = {"data": CLIENT},
         edited_testdata_test = {
             "data": ["//testdata:transcripts_files"],
@@ -54,7 +55,10 @@ script_tests(
         end_of_input_test = {"data": CLIENT},
         flags_test = {"data": CLIENT + ["//:tools/token"]},
         golden_demands_test = {"tags": ["slow"]},
-        golden_promises_test = {"data": CLIENT},
+        golden_promises_test = {
+            "data": CLIENT,
+            "tags": ["extended"],
+        },
         honest_goldens_test = {"data": CLIENT},
         # It also limits the time for drawing.
         page_benchmark = {

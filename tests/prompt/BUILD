@@ -42,7 +42,10 @@ script_tests(
         },
         "timeouts_test": {
             "data": ["//common/testing:idle_clock"],
-            "tags": ["no-sanitizers"],
+            "tags": [
+                "no-sanitizers",
+                "slow",
+            ],
         },
         "tools_run_test": {"data": ["//:tool_files"]},
     },
