@@ -44,7 +44,7 @@ python_test(
         "testing/lying_node.py",
         ":modules",
     ] + PROGRAMS,
-    tags = ["slow"],
+    tags = ["full"],
 )
 
 python_test(
