@@ -65,7 +65,8 @@ class Recovery:
 
     def await_contact(self, node):
         refusal = f"{node.name} is in cluster {self.old} or is to join it, and n3 in cluster {self.new}"
-        wait_for(lambda: refusal in (log := node.log()) or "is fenced" in log, f"the answer of n3 to {node.name}")
+        fenced = f"{node.name} is fenced"  # the log also quotes the refusals of fenced peers
+        wait_for(lambda: refusal in (log := node.log()) or fenced in log, f"the answer of n3 to {node.name}")
 
     def return_before_an_election(self):
         for node in self.n1, self.n2:
