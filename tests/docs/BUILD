@@ -62,7 +62,7 @@ script_tests(
             "args": ["c++"],
             "tags": [
                 "external",
-                "slow",
+                "full",
             ],
             "timeout": "long",  # it compiles many files, on cores that it shares with other tests
         },
