@@ -1,18 +1,12 @@
 """Today's Python and JavaScript packages have the names of the releases, and use their web sessions and locks."""
 
-import os
 import unittest
 import urllib.parse
 
 import offered
 from nodes import Served
 from packages import SITES, run_script, visit
-from samples import NODE, RELEASES, InFolder, for_releases, releases_from
-
-
-def since(first):
-    """Each visit starts a web framework, so only --config=full tries the releases between `first` and the last."""
-    return for_releases(releases_from(first) if "ALL_RELEASES" in os.environ else [first, RELEASES[-1]])
+from samples import NODE, InFolder, since
 
 
 class Package(InFolder):

@@ -29,14 +29,10 @@ def releases_from(first: str) -> list[str]:
 
 
 def since(first: str) -> Callable[[Callable[[Any, str], None]], Callable[[Any], None]]:
-    return for_releases(releases_from(first))
-
-
-def for_releases(releases: list[str]) -> Callable[[Callable[[Any, str], None]], Callable[[Any], None]]:
-    """Runs a test of InFolder for each release, each time in an empty folder."""
+    """Runs a test of InFolder for the release `first` and for each later one, each time in an empty folder."""
     def decorate(test: Callable[[Any, str], None]) -> Callable[[Any], None]:
         def for_each_release(case: InFolder) -> None:
-            for release in releases:
+            for release in releases_from(first):
                 with case.subTest(release=release):
                     case.setUp()
                     test(case, release)
