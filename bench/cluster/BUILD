@@ -47,40 +47,6 @@ cc_binary(
 )
 
 sh_binary(
-    name = "limits",
-    srcs = ["limits.py"],
-    data = [
-        ":load",
-        ":nodes",
-        "//:tools/certs",
-        "//node",
-    ],
-)
-
-sh_binary(
-    name = "promises",
-    srcs = ["promises.py"],
-    data = [
-        "lines.py",
-        "slow_links.py",
-        ":nodes",
-        "//node",
-    ],
-)
-
-sh_binary(
-    name = "watching",
-    srcs = ["watching.py"],
-    data = [
-        ":load",
-        ":nodes",
-        "//docs:manual",
-        "//node",
-        "//tests/rig",
-    ],
-)
-
-sh_binary(
     name = "typical_work",
     srcs = ["typical_work.py"],
     data = [
@@ -101,59 +67,4 @@ python_test(
     ],
     imports = ["cluster"],
     tags = ["slow"],
-)
-
-cc_binary(
-    name = "slow_sync.so",
-    srcs = ["slow_sync.cc"],
-    linkshared = True,
-)
-
-sh_binary(
-    name = "slow",
-    srcs = ["slow.py"],
-    data = [
-        "slow_links.py",
-        ":nodes",
-        ":slow_sync.so",
-        "//node",
-    ],
-)
-
-cc_binary(
-    name = "snapshot_benchmark",
-    testonly = True,
-    srcs = ["snapshot_benchmark.cc"],
-    data = ["//node"],
-    deps = [
-        "//cluster/testing:served_cluster",
-        "//common/base",
-        "//common/net:connection",
-        "//common/process:flags",
-        "//common/testing:await",
-        "//third_party:absl",
-        "//verification/network:fill",
-        "//verification/network:times",
-    ],
-)
-
-sh_binary(
-    name = "backup",
-    srcs = ["backup.py"],
-    data = [
-        ":load",
-        ":nodes",
-        "//client_cli:without_harness",
-    ],
-)
-
-sh_binary(
-    name = "scans",
-    srcs = ["scans.py"],
-    data = [
-        "backup.py",
-        ":load",
-        ":nodes",
-        "//node",
-    ],
 )

@@ -13,24 +13,18 @@ from loopback import Node, Stack, members
 class Cluster:
     """Its nodes have accepted a write when the constructor returns. They end with the `with` statement."""
 
-    def __init__(self, size, *flags, ask=None, relay=None, env=None):
-        """`relay` returns the port at which the others reach a node that listens for them at the given one."""
+    def __init__(self, size):
         with contextlib.ExitStack() as on_failure:
             self.stack = on_failure.enter_context(Stack())
             self.nodes = [Node(self.stack, f"n{i + 1}", http=False) for i in range(size)]
-            for node in self.nodes if relay else []:
-                node.peer = f"{node.host}:{relay(node.peer_port)}"
             self.ports = [node.client_port for node in self.nodes]
-            self.flags = ["--cluster", members(self.nodes), "--bootstrap", "--data-dir", self.stack.dir / "data", *flags]
-            self.env = env
-            self.ask = ask or (lambda port, body: self.nodes[self.ports.index(port)].ask(**body))
-            for number in range(size):
-                self.start(number)
+            for node in self.nodes:
+                node.start("--cluster", members(self.nodes), "--bootstrap", "--data-dir", self.stack.dir / "data")
             self.until("write_ok", type="write", key="first", value=1)
             on_failure.pop_all()
 
-    def start(self, number):
-        self.nodes[number].start(*self.flags, env=self.env)
+    def ask(self, port, body):
+        return self.nodes[self.ports.index(port)].ask(**body)
 
     def __enter__(self):
         return self

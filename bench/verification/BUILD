@@ -1,21 +1,9 @@
-# How fast the checkers, the simulator and the explorer are.
+# How fast the simulator and the explorer are.
 
 load("@rules_cc//cc:cc_binary.bzl", "cc_binary")
 load("@rules_cc//cc:cc_test.bzl", "cc_test")
 
 package(default_visibility = ["//visibility:private"])
-
-# Run it with: bazel run --config=opt //bench/verification:check_benchmark
-cc_binary(
-    name = "check_benchmark",
-    testonly = True,
-    srcs = ["check_benchmark.cc"],
-    deps = [
-        "//harness/check:checkers",
-        "//harness/check:testing",
-        "//third_party:benchmark_main",
-    ],
-)
 
 # Run it with: bazel test --config=opt --config=full --test_output=all
 cc_test(
@@ -40,12 +28,4 @@ cc_binary(
         "//verification/simulation",
         "//verification/simulation:campaign",
     ],
-)
-
-# Run it with: bazel run --config=opt //bench/verification:waited
-cc_binary(
-    name = "waited",
-    testonly = True,
-    srcs = ["waited.cc"],
-    deps = ["//verification/simulation:waits"],
 )

@@ -237,7 +237,6 @@ cc_library(
     testonly = True,
     srcs = ["fill.cc"],
     hdrs = ["fill.h"],
-    visibility = ["//bench/cluster:__pkg__"],
     deps = [
         "//common/base",
         "//common/testing:client",
