@@ -264,7 +264,7 @@ class Packages(unittest.TestCase):
         for name in "docs", "README.md", "LICENSE":
             (checkout / name).symlink_to(TOP / name)
         bazel = f'[ "$1" != info ] || exec echo "{TOP}"; echo "bazel $*"; mkdir -p ~/.cache/tidemark/release-counts'
-        for name, text in {"setup": "", "which_bazel": "echo tools/bazel", "bazel": bazel}.items():
+        for name, text in {"setup": "", "bazel": bazel}.items():
             (checkout / "tools" / name).write_text(f"#!/bin/sh\n{text}\n")
         for tool, profiles in ("install", [[]]), ("release", [["generate"], ["use"]]):
             builds = re.findall(r"^bazel .*--config=opt.*", self.call(checkout / "tools" / tool, "built"), re.MULTILINE)

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# How the tools start a build. They set `root` and `bazel`, and source this file.
-: "${root:?}" "${bazel:?}"
+# How the tools start a build. They set `root`, and source this file.
+: "${root:?}"
 # shellcheck source=toolchain.sh
 . "$root/tools/toolchain.sh"
 
@@ -42,9 +42,9 @@ run_bazel() {
   cores=$(env -u OMP_NUM_THREADS -u OMP_THREAD_LIMIT nproc)  # nproc obeys these variables, and Bazel does not
   grep -qsE '^[^#]*--jobs' "$root/user.bazelrc" "${HOME:-}/.bazelrc" || jobs=$(job_limit "$cores" "$(available_memory_mib '')")
   if [ -t 2 ]; then
-    "$bazel" "$1" ${jobs:+"$jobs"} "${@:2}" || status=$?
+    "$root/tools/bazel" "$1" ${jobs:+"$jobs"} "${@:2}" || status=$?
   else
-    { "$bazel" "$1" ${jobs:+"$jobs"} --color=no --curses=no "${@:2}" 2>&1 >&3 3>&- |
+    { "$root/tools/bazel" "$1" ${jobs:+"$jobs"} --color=no --curses=no "${@:2}" 2>&1 >&3 3>&- |
       python3 "$root/tools/progress.py" "$@" >&2; } 3>&1 || status=$?
   fi
   # tools/test reports a failed build below its summary.

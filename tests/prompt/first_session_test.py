@@ -49,8 +49,7 @@ class FirstSessionTest(unittest.TestCase):
     def start_client(self):
         top = Path(self.enterContext(tempfile.TemporaryDirectory(dir=os.environ.get("TEST_TMPDIR"))))
         shutil.copytree("tools", top / "tools")
-        for name, text in {"tools/setup": "", "tools/which_bazel": f"echo '{top}/bazel'",
-                           "bazel": f"[ $1 != info ] || echo '{Path.cwd()}'"}.items():
+        for name, text in {"tools/setup": "", "tools/bazel": f"[ $1 != info ] || echo '{Path.cwd()}'"}.items():
             write_program(top / name, f"#!/bin/sh\n{text}\n")
         self.clock = IdleClock(top, step_ms=1)
         env = {"PATH": os.environ["PATH"], "HOME": top, "TMPDIR": top, "TERM": "dumb", **self.clock.env}

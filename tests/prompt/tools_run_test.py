@@ -12,8 +12,8 @@ class ToolsRun(unittest.TestCase):
     def setUp(self):
         self.top = top = temporary_folder(self)
         shutil.copytree("tools", top / "tools")
-        for name, text in {"tools/setup": "", "tools/which_bazel": f"echo {top}/bazel", "node/without_serve/node": "",
-                           "bazel": f'if [ "$1" = info ]; then echo {top}; else echo "$@" >{top}/built; fi',
+        for name, text in {"tools/setup": "", "node/without_serve/node": "",
+                           "tools/bazel": f'if [ "$1" = info ]; then echo {top}; else echo "$@" >{top}/built; fi',
                            "client_cli/client_cli": 'echo "$@"', "client_cli/replayable/client_cli": 'echo replayable "$@"'}.items():
             write_program(top / name, f"#!/bin/sh\n{text}\n")
 

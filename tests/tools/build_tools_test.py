@@ -28,9 +28,12 @@ class InFolder(unittest.TestCase):
         write_program(path, f"{text}\n")
         return path
 
+    def write_bazel(self, commands):
+        self.write("bin/bazel", f'#!/bin/sh\n[ "$1" != --version ] || exec echo bazel 8.7.0\n{commands}')
+
     def shell(self, command):
         environment = {"PATH": f"{self.dir}/bin:{os.environ['PATH']}", "HOME": self.dir}
-        return subprocess.run(["bash", "-euo", "pipefail", "-c", f"root=$PWD bazel=bazel; . tools/build.sh; {command}"],
+        return subprocess.run(["bash", "-euo", "pipefail", "-c", f"root=$PWD; . tools/build.sh; {command}"],
                               env=environment, capture_output=True, text=True, check=False)
 
 
@@ -63,7 +66,7 @@ class WithoutATerminal(InFolder):
 
     def test_the_tests_are_counted_in_the_file_that_bazel_is_given(self):
         (self.dir / "events").write_text(THREE_TESTS_AND_A_LIBRARY + finished("PASSED"))
-        self.write("bin/bazel", "#!/bin/sh\necho '[7 / 9] Testing //a' >&2")
+        self.write_bazel("echo '[7 / 9] Testing //a' >&2")
         self.write("sitecustomize.py", "import itertools, time\ntime.monotonic = itertools.count(step=30).__next__")
         done = self.shell('PYTHONPATH=$HOME run_bazel test --build_event_json_file="$HOME/events" -- //a')
         self.assertIn(" 1 of 3 tests finished; [7 / 9] Testing //a\n", done.stderr)
@@ -74,7 +77,7 @@ class WithoutATerminal(InFolder):
         self.assertEqual(Progress().feed(said, 5), b"")
 
     def test_errors_and_the_exit_status_pass_through(self):
-        self.write("bin/bazel", "#!/bin/sh\necho result; printf 'Loading: \\nERROR: a.cc\\nno newline' >&2; exit 3")
+        self.write_bazel("echo result; printf 'Loading: \\nERROR: a.cc\\nno newline' >&2; exit 3")
         done = self.shell("run_bazel test")
         self.assertEqual((done.returncode, done.stdout, done.stderr), (3, "result\n", "ERROR: a.cc\nno newline"))
 
@@ -85,7 +88,7 @@ class FailedBuild(InFolder):
         checkout = self.dir / "checkout"
         shutil.copytree("tools", checkout / "tools", dirs_exist_ok=True)
         self.write("checkout/tools/setup", "#!/bin/sh")
-        self.write("bin/bazel", f'#!/bin/sh\n[ "$1" != --version ] || exec echo bazel 8.7.0\necho ERROR >&2\nexit {status}')
+        self.write_bazel(f"echo ERROR >&2; exit {status}")
         done = self.shell(f"cd {checkout}; tools/{tool} 2>&1")
         self.assertNotEqual(done.returncode, 0)
         return done.stdout.splitlines()[-1]
@@ -109,14 +112,14 @@ class Jobs(InFolder):
             self.assertEqual(self.shell(f"job_limit {cores} {mib}").stdout.strip(), option)
 
     def test_the_limit_gives_way_to_the_users_own(self):
-        self.write("bin/bazel", '#!/bin/sh\necho "$@"')
+        self.write_bazel('echo "$@"')
         self.write("bin/nproc", "#!/bin/sh\necho 100000")
         self.assertRegex(self.shell("run_bazel build --jobs=auto").stdout, r"^build --jobs=\d+ .*--jobs=auto$")
         self.write(".bazelrc", "build --jobs=1")
         self.assertEqual(self.shell("run_bazel build").stdout, "build --color=no --curses=no\n")
 
     def test_the_variables_of_openmp_hide_no_cores(self):
-        self.write("bin/bazel", '#!/bin/sh\necho "$@"')
+        self.write_bazel('echo "$@"')
         self.write("bin/nproc", '#!/bin/sh\necho "${OMP_NUM_THREADS:-${OMP_THREAD_LIMIT:-100000}}"')
         self.assertIn("--jobs=", self.shell("export OMP_NUM_THREADS=1 OMP_THREAD_LIMIT=1; run_bazel build").stdout)
 

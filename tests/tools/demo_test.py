@@ -31,8 +31,7 @@ class Demo(unittest.TestCase):
         shutil.copytree("tools", self.top / "tools")
         script = pathlib.Path("tools/demo").read_text(encoding="utf-8")
         write_program(self.top / "tools/demo", script.replace("127.0.0.1:74", f"127.0.0.1:{self.hundred}"))
-        for name, text in {"tools/setup": "", "tools/which_bazel": f"echo '{self.top}/bazel'",
-                           "bazel": f"[ $1 != info ] || echo '{os.getcwd()}'"}.items():
+        for name, text in {"tools/setup": "", "tools/bazel": f"[ $1 != info ] || echo '{os.getcwd()}'"}.items():
             write_program(self.top / name, f"#!/bin/sh\n{text}\n")
         self.addCleanup(self.demo, "stop")
 

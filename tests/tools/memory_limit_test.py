@@ -12,8 +12,8 @@ class MemoryLimit(unittest.TestCase):
         top = temporary_folder(self)
         for name in "tools", "examples/web":
             shutil.copytree(name, top / name)
-        for name, text in {"tools/setup": "", "tools/which_bazel": f"echo '{top}/bazel'", "bin/nproc": "echo 100000",
-                           "bazel": f"echo \"$@\" >>'{top}/calls'; exit 1"}.items():
+        for name, text in {"tools/setup": "", "bin/nproc": "echo 100000",
+                           "tools/bazel": f"echo \"$@\" >>'{top}/calls'; exit 1"}.items():
             write_program(top / name, f"#!/bin/sh\n{text}\n")
         (top / "tools/functions.py").touch()  # tools/coverage imports this module, and uses it only after the build
         commands = ["tools/run", "tools/demo", "tools/coverage", "examples/web/run"]

@@ -86,7 +86,6 @@ takes apt-get 0 old-apt gcc-17
 for in_path in '' gcc-15.2.0; do
   takes 'apt-get micromamba' 0 old-apt micromamba $in_path
   [[ $(grep micromamba machine/calls) =~ \ gxx_impl_[^\ ]*=16[0-9.]*$ ]] || fail 'expected only GCC 16 from conda-forge'
-  [ "$(run which_bazel)" = "$tools/bazel" ] || fail 'the tools do not use tools/bazel'
   stand_in bazel <<'BAZEL'
 if [ "$1" = --version ]; then echo bazel 4.2.3; else cat "${1#*=}"; fi
 BAZEL
@@ -105,7 +104,6 @@ takes micromamba 1000 micromamba bazel-9.0.0
 
 takes micromamba 1000 apt sudo micromamba
 unpinned=$(cut -d' ' -f10- machine/calls | tr ' ' '\n' | grep -v '=[0-9]') && fail "no version: $unpinned"
-[ "$(run which_bazel)" = "$tools/bazel" ] || fail 'the tools do not use tools/bazel'
 [[ $(run bazel build) == *"CC=$PWD/machine/.cache/tidemark/"*/gcc* ]] || fail 'the compiler is not used'
 : >machine/calls
 run setup

@@ -10,7 +10,6 @@ from rig.programs import temporary_folder, write_program
 
 STAND_INS = {
     "setup": 'echo "setup $*" >>calls',
-    "which_bazel": "echo tools/bazel",
     "bazel": '[ "$1" != query ] || case $3 in *"${RENAMED:-none}"*) echo "no such target $RENAMED" >&2; exit 7 ;; esac\n'
              '[ "$1" != query ] || if [ "$3" = //... ]; then exec cat rules; else exec cat tests; fi\n'
              'echo "$*" >arguments; for word; do case $word in --build_event_json_file=*) cp events "${word#*=}" ;; esac; done',

@@ -42,20 +42,32 @@ with_bazel() {
 if [ "\$1" = --version ]; then echo "bazel $1"; else printf '%s\n' "\$@"; fi
 BAZEL
   chmod +x bin/bazel
-  PATH=$PWD/bin:$PATH "$tools/which_bazel" 2>said || true
+  PATH=$PWD/bin:$PATH "$tools/bazel" --version 2>said || true
 }
 for version in 4.2.3 8.4.1 9.0.0; do
-  [ "$(with_bazel $version)" = "$PWD/bin/bazel" ] || fail "Bazel $version in PATH is not used"
+  [ "$(with_bazel $version)" = "bazel $version" ] || fail "Bazel $version in PATH is not used"
   [ ! -s said ] || fail "a complaint about Bazel $version: $(cat said)"
   [ "$(PATH=$PWD/bin:$PATH "$tools/bazel" build 'a b')" = $'build\na b' ] || fail "Bazel $version gets other arguments"
 done
-[ "$(with_bazel 6.5.0)" != "$PWD/bin/bazel" ] || fail "Bazel 6 is used"
+[ "$(with_bazel 6.5.0)" != "bazel 6.5.0" ] || fail "Bazel 6 is used"
 [[ $(cat said) == "Tidemark needs Bazel 4, 7, 8 or 9, but $PWD/bin/bazel is version 6.5.0"* ]] || fail "about Bazel 6: $(cat said)"
+for real in /bin/false "$PWD/missing"; do
+  BAZEL_REAL=$real "$tools/bazel" --nosuch_option >/dev/null 2>said || true
+  [[ $(cat said) == "Tidemark needs Bazel 4, 7, 8 or 9, but $real "* ]] || fail "BAZEL_REAL=$real is ignored: $(cat said)"
+done
+
+# The launcher of conda-forge is passed over.
+mkdir -p conda/{bin,conda-meta}
+with_bazel 9.0.0 >/dev/null
+cp bin/bazel conda/bin/bazel-real
+cp /bin/false conda/bin/bazel
+[ "$(BAZEL_REAL=$PWD/conda/bin/bazel "$tools/bazel" info)" = "--output_user_root=$PWD/conda/share/bazel"$'\ninfo' ] ||
+  fail "Bazel 9 from conda-forge is not used"
 
 # Bazel 7 gets stand-ins for its modules, and the links that Bazel 4 has left are removed.
 ln -s /cache/execroot/tidemark "bazel-${PWD##*/}"
-bazel=$(with_bazel 7.7.1)
-mapfile -t arguments < <(PATH=$PWD/bin:$PATH "$bazel" build 'a b')
+with_bazel 7.7.1 >/dev/null
+mapfile -t arguments < <(PATH=$PWD/bin:$PATH "$tools/bazel" build 'a b')
 [ "${arguments[*]:1}" = 'build a b' ] || fail "Bazel 7 gets ${arguments[*]}"
 module=$(sed -n "s/.*--override_module=rules_cc=\(.*\)'/\1/p" "${arguments[0]#--bazelrc=}")
 [ -e "$module/cc/cc_library.bzl" ] || fail "there is no stand-in for rules_cc in $module"
