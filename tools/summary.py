@@ -22,7 +22,7 @@ from unrun_tests import unrun_tests
 
 # How our scripts, GoogleTest, unittest and Node.js say that they have skipped something.
 SKIP = re.compile(r"SKIPPED: |^\[  SKIPPED \] \S+ \(|^OK \(.*skipped=|^[#ℹ] skipped [1-9]")
-SLOW_TAGS = {"extended", "full", "mutant", "slow"}
+SLOW_TAGS = {"extended", "full", "slow"}
 OTHER_FILTERS = ["--test_size_filters", "--test_timeout_filters", "--test_lang_filters", "--build_tag_filters"]
 
 

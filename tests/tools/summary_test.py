@@ -60,8 +60,8 @@ class Summary(unittest.TestCase):
                          "(?s)^skipped: //a:test: no Django\n.*tools/test --clients.*\n1 skipped\n0 passed, 0 failed\n$")
 
     def test_the_slow_tests_are_counted_with_a_way_to_run_them(self):
-        options = ["--test_tag_filters=-full", "--test_tag_filters=-slow,-mutant"]
-        self.assertRegex(self.summary("", not_run=["slow", "mutant", "replayed-by-suite"], options=options),
+        options = ["--test_tag_filters=-full", "--test_tag_filters=-slow,-extended"]
+        self.assertRegex(self.summary("", not_run=["slow", "extended", "replayed-by-suite"], options=options),
                          "^2 tests were left out.*--config=full.*\n1 passed, 0 failed\n$")
 
     def test_the_tests_beyond_the_main_ones_are_counted_with_the_ways_to_run_them(self):
@@ -75,7 +75,7 @@ class Summary(unittest.TestCase):
         """Returns whether Bazel is told to leave out the slow tests, and the targets."""
         self.summary("", *arguments)
         options, _, targets = (self.dir / "arguments").read_text().partition(" -- ")
-        return "--test_tag_filters=-extended,-full,-mutant,-slow" in options, targets.split()
+        return "--test_tag_filters=-extended,-full,-slow" in options, targets.split()
 
     def test_only_the_main_tests_run_by_default(self):
         for arguments in [], ["--jobs=1"], ["--config=ci", "--test_output=all"]:
@@ -104,7 +104,7 @@ class Summary(unittest.TestCase):
 
     def test_options_that_choose_tests_choose_among_all_tests(self):
         for option in ("--clients", "--config=full", "--config full", "--config=asan", "--config=tsan", "--config=hosts",
-                       "--test_filter=Log.*", "--test_tag_filters=mutant", "--test_size_filters small"):
+                       "--test_filter=Log.*", "--test_tag_filters=slow", "--test_size_filters small"):
             self.assertEqual(self.selection("--jobs=1", *option.split()), (True, ["//..."]), option)
 
     def test_named_targets_run_even_if_they_are_slow(self):

@@ -11,7 +11,7 @@ cc_test(
     name = "reads_test",
     size = "medium",
     srcs = ["reads_test.cc"],
-    tags = ["slow"],
+    tags = ["full"],
     deps = [
         ":model",
         "//third_party:gtest_main",

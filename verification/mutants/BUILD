@@ -62,7 +62,7 @@ cc_library(
         "//node/wire/disk:tests_lib",
         "//node/wire/peer:tests_lib",
         "//protocol:tests_lib",
-        "//verification/mutants/scripted",
+        "//verification/mutants/scripted:tests_lib",
         "//verification/restore:tests_lib",
     ],
 )
@@ -109,7 +109,7 @@ sh_test(
     size = "medium",
     srcs = [":catch"],
     args = ["--control"],
-    tags = ["slow"],
+    tags = ["full"],
 )
 
 # Does the steps of a recorded node again with a mutant of its state machine.
@@ -140,7 +140,7 @@ sh_test(
         ":rerun",
         "//node",
     ],
-    tags = ["slow"],
+    tags = ["full"],
 )
 
 sh_binary(

@@ -97,7 +97,7 @@ def mutant_tests(name, program, tables, shards):
             srcs = [program],
             args = ["--area=" + area],
             shard_count = shards,
-            tags = ["mutant"],
+            tags = ["full"],
         )
     native.test_suite(
         name = name,

@@ -1,13 +1,11 @@
-load("//:tools/bundle.bzl", "bundled_library")
+# Tests that trigger a mutant's bug message by message. Without the mutant, they pass.
 
-package(
-    default_testonly = True,
-    default_visibility = ["//verification/mutants:__pkg__"],
-)
+load("//:tools/bundle.bzl", "bundled_tests")
 
-bundled_library(
-    name = "scripted",
-    srcs = glob(["*_test.cc"]),
+bundled_tests(
+    name = "tests",
+    size = "small",
+    visibility = ["//verification/mutants:__pkg__"],
     deps = [
         "//node/kv:command",
         "//node/raft:types",
@@ -16,5 +14,4 @@ bundled_library(
         "//node/server/testing:cluster",
         "//third_party:gtest_main",
     ],
-    alwayslink = True,
 )
