@@ -345,14 +345,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, StatusOk> status) {
   visit.Identity("incarnation", node.incarnation);
   visit.IdentityOrNull("cluster", cluster);
   DescribeIfKnown(visit, "role", role);
-  const bool is_format_3 = !HasVersion(visit, 2);
-  if constexpr (Visitor::kFills) {
-    visit.Bool("unlisted", is_unlisted);
-  } else {
-    // In version 3 of the recording format, `is_unlisted` is set only for a node whose log is not
-    // empty.
-    visit.Bool("unlisted", is_unlisted && (!is_format_3 || last_index));
-  }
+  visit.Bool("unlisted", is_unlisted);
   if (IsClientJson<Visitor>) visit.Bool("learner", is_learner);
   visit.Count("term", term);
   visit.NameOrNull("leader", leader);
@@ -360,8 +353,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, StatusOk> status) {
   visit.Count("commit_index", commit_index);
   visit.Count("applied_index", applied_index);
   visit.Rows("peers", peers);
-  // Only clients get the version. Recordings of a node's outputs omit it, so that later releases
-  // can replay them.
+  // The format of recordings has no version.
   if (IsClientJson<Visitor>) visit.Name("version", version);
   AsSigned{}(visit, "uptime_ms", uptime_ms);
   visit.Count("rejected_messages", rejected_messages);

@@ -1,5 +1,5 @@
-// Tests the exceptions that `serve` makes to the limits on pending requests. Transcripts and older
-// recordings depend on not having these exceptions.
+// Tests the exceptions that `serve` makes to the limits on pending requests. Golden
+// transcripts depend on not having these exceptions.
 #include <string>
 
 #include "gtest/gtest.h"
