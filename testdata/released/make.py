@@ -554,9 +554,11 @@ SAMPLES_OF_0_9 = {**SAMPLES_OF_0_8, "moving": expiring_markers,
                   "compact": functools.partial(web_sessions, sites=("express", "fastify"), compact=True)}
 SAMPLES_OF_0_10 = {**SAMPLES_OF_0_9, "deletions": waiting_deletions, "lagging": lagging_follower}
 SAMPLES_OF_0_14 = {**SAMPLES_OF_0_10, "changes": changing_members}
+SAMPLES_OF_0_16 = {**SAMPLES_OF_0_14, "forced": forced_single,
+                   "tokens": functools.partial(prefix_tokens, remark="# shop/ and others")}
 SAMPLES: dict[str, dict[str, Callable[[Path, Path], Body]]] = {
-    "1f85c316": {**SAMPLES_OF_0_14, "forced": forced_single,
-                 "tokens": functools.partial(prefix_tokens, remark="# shop/ and others")},
+    "66259eb1": SAMPLES_OF_0_16,
+    "1f85c316": SAMPLES_OF_0_16,
     "effe706a": SAMPLES_OF_0_14,
     "05b83ef8": SAMPLES_OF_0_14,
     "492a44cc": SAMPLES_OF_0_10,

@@ -20,7 +20,7 @@ HARNESS = Path("harness/harness").absolute()
 THREE = ["n1", "n2", "n3"]
 # The commits of 0.1, 0.2 and so on.
 RELEASES = ["2ea0cca", "3293cd5b", "1d17fce3", "ab4b5c65", "b30c5f9d", "426d0031", "fbbc2ba5", "316dc22c", "e8bb32c7",
-            "fbb5706c", "79f7e9b0", "4135b40f", "492a44cc", "05b83ef8", "effe706a", "1f85c316"]
+            "fbb5706c", "79f7e9b0", "4135b40f", "492a44cc", "05b83ef8", "effe706a", "1f85c316", "66259eb1"]
 NEWEST_LEVEL = 5
 
 

@@ -182,7 +182,9 @@ class Backups(InFolder):
         with Served(NODE, self.folder, ["n1"]) as cluster:
             cluster.start_all("--bootstrap")
             self.run_program(CLIENT, "--connect", cluster.address("n1"), "import", file)
-            expect_items(self, cluster, "n1", known, fields=["key", "value"])
+            # From 0.17 on, a file says when its keys expire, so they have aged since it was written.
+            age_s = time.time() - known["backup_time"] - 60 if release in releases_from("66259eb1") else 0
+            expect_items(self, cluster, "n1", known, fields=["key", "value"], age_ms=age_s * 1000)
 
     @since("b30c5f9d")
     def test_the_newest_backup_of_a_folder_is_restored(self, release):
@@ -227,7 +229,7 @@ class Configurations(InFolder):
 class Transcripts(InFolder):
     def test_the_templates_and_scenarios_still_pass(self):
         transcripts = sorted(HERE.glob("*/transcripts/*.jsonl"))
-        self.assertIn("32 passed, 0 failed", self.run_program(HARNESS, "replay", "--strict", "--node", NODE, *transcripts))
+        self.assertIn("33 passed, 0 failed", self.run_program(HARNESS, "replay", "--strict", "--node", NODE, *transcripts))
 
 
 class Recordings(InFolder):
