@@ -19,10 +19,10 @@ jobs:
       - name: Allow user namespaces, which Ubuntu restricts
         run: sysctl -e -w kernel.apparmor_restrict_unprivileged_userns=0
       - run: git config --system safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       # Tests look for the installed tools in root's real home.
