@@ -188,6 +188,20 @@ class Packages(unittest.TestCase):
             self.assertEqual([symbol for minor, symbol in symbols if int(minor) > 34], [],
                              f"{name} needs these: replace them in packaging/glibc")
 
+    def test_the_packaged_programs_keep_their_cpp_runtime_from_a_preloaded_library(self):
+        self.call("dpkg-deb", "--extract", self.package(), "preloaded")
+        libraries = [*pathlib.Path("/usr/lib").glob("*/libstdc++.so.6.*[0-9]"), *pathlib.Path("/usr/lib").glob("*/libjemalloc.so.2")]
+        self.assertTrue(libraries)
+        for name in NAMES:
+            program = self.dir / "preloaded/usr/bin" / name
+            # Two runtimes must not share the ids of the locale's facets, but not every version crashes if they do.
+            self.assertNotRegex(self.call("nm", "-DC", "--defined-only", program), r"std::.*::id\n")
+            for library in libraries:
+                self.assertIn("--help", self.call("env", f"LD_PRELOAD={library}", program, "--help"))
+        for library in libraries:
+            said = self.call("env", f"LD_PRELOAD={library}", "preloaded/usr/bin/tidemark", typed="write x new\nget x\n")
+            self.assertIn('"new"', said)
+
     def test_the_programs_load_no_function_of_openssl_after_3_0(self):
         self.package()
         libraries = self.call("bash", "-c", "objdump -T /usr/lib/$(uname -m)-linux-gnu/lib{ssl,crypto}.so.3")
