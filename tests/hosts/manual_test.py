@@ -51,12 +51,13 @@ class Running(Deployment):
         self.renew_the_certificates()
         self.upgrade(replica)
         replica.power_off()
+        self.revoke_a_certificate()
         self.change_the_cas()
         self.finish()
 
     def monitor_and_balance(self):
         own, proxy = self.own, self.host("proxy", "10.0.0.9")
-        own.type(section("monitor#"))
+        self.assertIn('"n1"', own.type(section("monitor#")))
         own.type(block("monitor#probing-without-curl", "https"))
         own.type(block("monitor#metrics", "curl"))
 
@@ -125,19 +126,27 @@ class Running(Deployment):
 
         self.own.type(block("security#certificates-and-access-tokens", "umask"))
         self.install_tokens("shop.token", replica)
+        self.own.type("tidemark write x old")
         self.own.type(block("security#certificates-and-access-tokens", "--connect"))
+        self.assertEqual(self.own.type("tidemark get x"), '"new"\n')
 
     def renew_the_certificates(self):
         tokens = self.own.type("cat tokens")
         for renew in (block("install#certificates-and-access-tokens", "certs certs"),
                       block("security#certificates-and-access-tokens", "certs certs")):
+            former = self.own.type("cat certs/n1-client.pem")
             self.own.type(renew)
+            self.assertNotEqual(self.own.type("cat certs/n1-client.pem"), former)
         self.assertEqual(self.own.type("cat tokens"), tokens)
         self.install_certificates(*self.nodes)
 
+    def revoke_a_certificate(self):
+        self.own.type(block("security#creating-a-revocation-list"))
+        self.assertIn("revoked", self.own.attempt("openssl verify -crl_check -CAfile certs/client-ca.pem certs/admin.pem")[1])
+
     def change_the_cas(self):
         own = self.own
-        own.type("cp certs/client-ca.pem former-ca.pem")
+        own.type("cp -r certs former")
         own.type(block("security#changing-a-ca", "certs new"))
         self.roll_out_a_step()
 
@@ -149,8 +158,10 @@ class Running(Deployment):
         own.type(filled(block("security#changing-a-ca", "rm "), {" n3=": " n4=10.0.0.4 n3="}))
         self.roll_out_a_step()
         own.type("openssl verify -CAfile certs/peer-ca.pem certs/n4.pem")
-        self.assertFalse(own.succeeds("tidemark --ca former-ca.pem members"))
-        self.assertFalse(own.succeeds("openssl verify -CAfile certs/client-ca.pem former-ca.pem"))
+        self.assertFalse(own.succeeds("tidemark --ca former/client-ca.pem members"))
+        for ca, certificate in ("client-ca", "write"), ("peer-ca", "n1"):
+            own.type(f"openssl verify -CAfile former/{ca}.pem former/{certificate}.pem")
+            self.assertFalse(own.succeeds(f"openssl verify -CAfile certs/{ca}.pem former/{certificate}.pem"))
 
     def roll_out_a_step(self):
         """The cluster must work while only one node has the step's files, and when all nodes and clients have them."""
@@ -188,7 +199,7 @@ class Running(Deployment):
         self.await_health()
 
         for host, service in services.items():
-            self.assertRegex(host.type(recipe), r"\nhealthy.*\n\Z")
+            self.assertRegex(host.type(recipe), r"\nhealthy(.*\n)+healthy.*\n\Z")  # before and after the restart
             self.assertEqual(program_of(host, service), "/usr/bin/tidemark-node")
         self.shop.works_at(replica)
 
@@ -224,12 +235,14 @@ class Members(Deployment):
         self.assertFalse(new.succeeds(block("members#move-a-node-with-its-data", "enable")))  # the copy was forgotten
         old.copy("n3.tar", new)
         new.type(block("members#move-a-node-with-its-data", "enable"))
+        new.type("test ! -e n3.tar")
         self.await_health()
         old.reboot()
         self.assertEqual(old.attempt("sudo systemctl is-active tidemark")[1], "inactive\n")
         old.copy("n3.tar", new)  # a second attempt must not roll the node back
         self.assertIn("File exists", new.type(block("members#move-a-node-with-its-data", "enable"), status=1))
         old.type(inline("members#move-a-node-with-its-data", "sudo rm"))
+        old.type("test ! -e n3.tar && sudo test ! -e /var/lib/tidemark/n3")
 
     def add_remove_and_replace(self):
         own, fourth = self.own, self.host("db4", "10.0.0.4")
@@ -241,7 +254,9 @@ class Members(Deployment):
         self.shop.works_at(fourth)
 
         own.type(filled(block("members#remove-a-node"), {"n3": "n4"}))
+        self.assertNotRegex(own.type("tidemark members"), r"n4 +voter")
         fourth.type(inline("members#remove-a-node", "systemctl"))
+        self.assertEqual(fourth.attempt("sudo systemctl is-active tidemark")[1], "inactive\n")
         fourth.type(filled(linked("members#remove-a-node", "move its data"), {"id=n1": "id=n4"}))
         fourth.type(block("members#a-fourth-node-with-tls", "systemctl"))
         own.type(block("members#with-a-new-node"))
@@ -295,6 +310,7 @@ class Backups(Deployment):
         own, (number, token) = self.own, min(self.shop.written().items())
         for recipe in block("backup#"), block("backup#take-a-backup", "gzip"), block("backup#take-a-backup", "curl"):
             self.assertIn("is intact", own.type(recipe))
+        self.assertRegex(own.type("echo tidemark-*.backup*"), r"\Atidemark-\w+\.backup(\.gz)? tidemark-\w+\.backup(\.gz)?\n\Z")
         self.assertIn("/var/backups/tidemark/tidemark-", own.type(block("backup#scheduled-backups")))
         self.assertIn("will be honoured", own.type(filled(block("backup#check-a-backup"), {"$TOKEN": token})))
         own.type(f"tidemark delete shop/{number}")
@@ -373,13 +389,14 @@ class Recovery(Deployment):
         host.type(inline("install#the-service", "tidemark-node check"))
         self.assertIn("File exists", host.type(block("recover#putting-a-directory-back"), status=1))
         host.type(linked("recover#putting-a-directory-back", "move the existing"))
-        host.type(block("recover#putting-a-directory-back"))
+        self.assertIn("last entry", host.type(block("recover#putting-a-directory-back")))
         host.type(inline("recover#putting-a-directory-back", "systemctl"))
         self.await_health()
 
     def empty_a_node(self):
         self.nodes["n1"].type("sudo systemctl disable tidemark")
         self.nodes["n1"].type(block("recover#moving-a-directory-away"))
+        self.nodes["n1"].type("sudo test ! -e /var/lib/tidemark/n1")
         self.nodes["n1"].type(inline("recover#moving-a-directory-away", "systemctl"))
         self.await_health()
 
