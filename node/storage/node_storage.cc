@@ -98,6 +98,7 @@ absl::Status OpenStores(FileSystem* file_system, LogConfig log_config,
   if (!snapshots.ok()) return snapshots.status();
   AppendNotices(std::move(snapshots->notices), &storage->notices);
   log_config.snapshot_bytes = snapshots->installed_bytes;
+  log_config.wall_clock = options.wall_clock;
   absl::StatusOr<std::unique_ptr<LogStore>> log =
       OpenLog(file_system, log_config, *recovered_log, &storage->notices);
   if (!log.ok()) return log.status();

@@ -71,6 +71,22 @@ TEST_F(NodeStorageTest, ACommandDatesTheLogAndOtherRecordsMoveItsTimeJustEnoughF
   EXPECT_GE(Open().log->WrittenByUs(), recent_us);
 }
 
+TEST_F(NodeStorageTest, TheLogIsDatedLaterByAsMuchAsTheClockOfTheFilesIsBehind) {
+  constexpr uint64_t kLagUs = 600'500'000;
+  Store(Open(), {HardStateRecord(1, "n1"), TermStartRecord(1, 1), EntryRecord(2, 1)});
+  const uint64_t by_the_files_us = Open().log->WrittenByUs();
+  const auto written_by_us = [this](WallClock clock) {
+    return OpenNodeStorage(PosixFileSystem(), dir_, OwnerOf("n1"), kFirst, {.wall_clock = clock})
+        .value()
+        .log->WrittenByUs();
+  };
+
+  const uint64_t corrected_us = written_by_us([] { return SystemWallClock() + kLagUs; });
+  EXPECT_GE(corrected_us, by_the_files_us + kLagUs);
+  EXPECT_LT(corrected_us, by_the_files_us + 2 * kLagUs);
+  EXPECT_EQ(written_by_us([] { return SystemWallClock() - kLagUs; }), by_the_files_us);
+}
+
 TEST_F(NodeStorageTest, ASegmentThatBeginsWithoutACommandIsNotDatedBeforeTheLastCommand) {
   const NodeStorage storage = Open();
   while (storage.log->PreallocateStep().value()) continue;

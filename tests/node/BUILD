@@ -1,6 +1,14 @@
 # The node's commands, and what an operator or an orchestrator does with them.
 
+load("@rules_cc//cc:cc_binary.bzl", "cc_binary")
 load("//:tools/script_tests.bzl", "script_tests")
+
+cc_binary(
+    name = "libshifted_clock.so",
+    testonly = True,
+    srcs = ["shifted_clock.cc"],
+    linkshared = True,
+)
 
 script_tests(
     data = [
@@ -8,6 +16,7 @@ script_tests(
         "//node",
     ],
     special = {
+        "ca_recipes_test": {"data": ["//docs:security.md"]},
         "check_test": {
             "data": ["//testdata/released:2ea0cca/cluster.tar.xz"],
             "size": "medium",
@@ -21,6 +30,10 @@ script_tests(
             "//docs:tutorial.md",
         ]},
         "health_test": {"data": ["//:tools/certs"]},
+        "outages_test": {
+            "data": [":libshifted_clock.so"],
+            "tags": ["no-sanitizers"],  # it preloads a library
+        },
         "recoveries_test": {"tags": ["slow"]},
         "revocations_test": {
             "size": "medium",

@@ -4,6 +4,7 @@ node/server/writes/outage_expiry_test.cc has the rules, and the outages in which
 """
 
 import os
+import re
 import time
 import unittest
 
@@ -15,7 +16,13 @@ HOUR_MS = 3_600_000
 KEY_MISSING = 20
 
 
+def clock_ahead_of_the_files(hours):
+    return {"LD_PRELOAD": os.path.abspath("tests/node/libshifted_clock.so"), "CLOCK_SHIFT_S": str(hours * 3600)}
+
+
 class Outage(unittest.TestCase):
+    environment = None
+
     def start_and_stop(self, size):
         """Leaves a stopped cluster with a code that lives for an hour, and a login that lives for a week."""
         self.stack = self.enterContext(loopback.Stack())
@@ -31,7 +38,7 @@ class Outage(unittest.TestCase):
             node.kill()
 
     def start(self, node, *flags):
-        node.start("--cluster", loopback.members(self.nodes), "--data-dir", self.stack.dir / "data", *flags)
+        node.start("--cluster", loopback.members(self.nodes), "--data-dir", self.stack.dir / "data", *flags, env=self.environment)
 
     def date_back(self, node, hours):
         then = time.time() - hours * 3600
@@ -49,6 +56,33 @@ class Outage(unittest.TestCase):
         self.start(node)
         self.assertEqual(self.keys_at(node), ["login"])
         self.assertLess(decided(node, type="read", key="login", meta=True)["ttl_ms"], (7 * 24 - 1.9) * HOUR_MS)
+        (seconds,) = wait_for(lambda: re.findall(r"an outage of (\d+) s, in which 1 key has expired", node.log()))
+        self.assertAlmostEqual(int(seconds), 7200, delta=600)
+
+    def test_files_whose_clock_is_behind_shorten_no_lifetime(self):
+        self.environment = clock_ahead_of_the_files(2)
+        for size in 1, 3:
+            with self.subTest(size=size):
+                began = time.monotonic()
+                self.start_and_stop(size)
+                for node in self.nodes:
+                    self.start(node)
+                self.assertEqual(self.keys_at(self.nodes[0]), ["code", "login"])
+                lost_ms = HOUR_MS - decided(self.nodes[0], type="read", key="code", meta=True)["ttl_ms"]
+                self.assertLessEqual(lost_ms, 1000 * (time.monotonic() - began))
+
+    def test_files_whose_clock_is_behind_still_show_an_outage(self):
+        self.environment = clock_ahead_of_the_files(30 * 24)
+        self.start_and_stop(1)
+        self.date_back(self.nodes[0], 2)
+        self.start(self.nodes[0])
+        self.assertEqual(self.keys_at(self.nodes[0]), ["login"])
+
+    def test_a_process_does_not_believe_a_clock_that_its_files_deny(self):
+        self.start_and_stop(1)
+        self.environment = clock_ahead_of_the_files(365 * 24)
+        self.start(self.nodes[0])
+        self.assertEqual(self.keys_at(self.nodes[0]), ["code", "login"])
 
     def test_starts_without_a_majority_do_not_erase_the_outage(self):
         self.start_and_stop(3)

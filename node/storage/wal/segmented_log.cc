@@ -172,8 +172,8 @@ absl::Status WriteTrailer(File* file, const SegmentHeader& header) {
 
 class SegmentedLog final : public LogStore {
  public:
-  SegmentedLog(FileSystem* file_system, const LogConfig& config)
-      : file_system_(file_system), config_(config) {}
+  SegmentedLog(FileSystem* file_system, const LogConfig& config, uint64_t file_clock_lag_us)
+      : file_system_(file_system), config_(config), file_clock_lag_us_(file_clock_lag_us) {}
 
   // Resumes appending to `recovered_log`. REQUIRES: all of it is on disk, and only zeros follow it.
   absl::Status Resume(std::unique_ptr<File> active_file, const RecoveredLog& recovered_log) {
@@ -263,7 +263,8 @@ class SegmentedLog final : public LogStore {
   // A further second covers the coarse clock of a file system, and a peer that lags a little.
   uint64_t WrittenByUs() const override {
     const uint64_t modified_at_us = active_file_->ModifiedAtUs();
-    return modified_at_us == 0 ? 0 : modified_at_us + kMaxModificationTimeLagUs + 1'000'000;
+    if (modified_at_us == 0) return 0;
+    return modified_at_us + file_clock_lag_us_ + kMaxModificationTimeLagUs + 1'000'000;
   }
 
   bool is_disk_full() const override { return is_disk_full_; }
@@ -572,7 +573,8 @@ class SegmentedLog final : public LogStore {
 
   FileSystem* file_system_;
   LogConfig config_;
-  std::deque<Segment> segments_;  // the last one is the active one
+  const uint64_t file_clock_lag_us_;  // see FileClockLagUs
+  std::deque<Segment> segments_;      // the last one is the active one
   std::unique_ptr<File> active_file_;
   SegmentHeader active_header_;
   // The previous segment, until the active one has its final name.
@@ -613,11 +615,20 @@ absl::Status WriteZeros(File* file, uint64_t from, uint64_t to) {
   return absl::OkStatus();
 }
 
+// Returns how far the clock that dates the files, which may be a file server's, is behind this
+// machine's. A clock that is ahead is not corrected, because it may have jumped since the last
+// write. REQUIRES: `file` was just written.
+uint64_t FileClockLagUs(const File& file, const LogConfig& config) {
+  const uint64_t file_now_us = file.ModifiedAtUs();
+  return std::max(config.wall_clock(), file_now_us) - file_now_us;
+}
+
 // Makes the newest segment durable by rewriting it from memory: its verified records, then zeros
 // over the rest. A sync alone is not enough. After an earlier failed sync, Linux treats the
 // unwritten pages as clean, and may even drop them.
-absl::Status RewriteNewestSegment(File* file, const RecoveredLog& recovered_log,
-                                  std::vector<std::string>* notices) {
+absl::Status RewriteNewestSegment(File* file, const LogConfig& config,
+                                  const RecoveredLog& recovered_log,
+                                  std::vector<std::string>* notices, uint64_t* file_clock_lag_us) {
   if (recovered_log.torn_tail_end > recovered_log.records_end) {
     notices->push_back(Concat("cut ", recovered_log.torn_tail_end - recovered_log.records_end,
                               " bytes from the records in ", file->path(), ", at byte ",
@@ -633,6 +644,7 @@ absl::Status RewriteNewestSegment(File* file, const RecoveredLog& recovered_log,
   if (absl::Status status = WriteZeros(file, recovered_log.records_end, size); !status.ok()) {
     return status;
   }
+  *file_clock_lag_us = FileClockLagUs(*file, config);
   file->RestoreModifiedAtUs(modified_at_us);  // a start adds no command
   return file->SyncAll();
 }
@@ -701,8 +713,9 @@ absl::StatusOr<std::unique_ptr<LogStore>> OpenLog(FileSystem* file_system, const
   absl::StatusOr<std::unique_ptr<File>> active_file =
       file_system->Open(path, FileSystem::OpenMode::kReadWrite);
   if (!active_file.ok()) return active_file.status();
-  if (absl::Status rewrite_status =
-          RewriteNewestSegment(active_file->get(), recovered_log, notices);
+  uint64_t file_clock_lag_us = 0;
+  if (absl::Status rewrite_status = RewriteNewestSegment(active_file->get(), config, recovered_log,
+                                                         notices, &file_clock_lag_us);
       !rewrite_status.ok()) {
     return rewrite_status;
   }
@@ -719,7 +732,7 @@ absl::StatusOr<std::unique_ptr<LogStore>> OpenLog(FileSystem* file_system, const
       !trailer_status.ok()) {
     return trailer_status;
   }
-  auto log = std::make_unique<SegmentedLog>(file_system, config);
+  auto log = std::make_unique<SegmentedLog>(file_system, config, file_clock_lag_us);
   if (absl::Status spare_status = log->ReopenPreallocated(); !spare_status.ok()) {
     return spare_status;
   }

@@ -26,6 +26,8 @@ struct LogConfig {
   // The installed snapshot's size, used to estimate the disk space that the next one needs. May be
   // null.
   std::shared_ptr<const std::atomic<uint64_t>> snapshot_bytes = nullptr;
+  // Returns this machine's time of day in microseconds since 1970, or zero if it is unknown.
+  uint64_t (*wall_clock)() = [] { return uint64_t{0}; };
 };
 
 // Durably creates an empty first segment, and the reserve file that holds terms and votes when the
