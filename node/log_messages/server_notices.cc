@@ -43,6 +43,15 @@ struct ServerEventFormatter {
                                           ", which is not a voter of this cluster. ", self,
                                           " ignores that name until it is one")};
   }
+  Notice operator()(const server::KeysExpiredInOutage& e) const {
+    // In a busy cluster, some keys expire during each ordinary change of the leader.
+    const int64_t ms = e.length.ToMillis();
+    const bool is_brief = ms < 2'000;
+    return {is_brief ? Level::kInfo : Level::kWarning,
+            absl::StrCat(self, " has counted an outage of ", is_brief ? ms : ms / 1'000,
+                         is_brief ? " ms" : " s", ", in which ", e.key_count,
+                         e.key_count == 1 ? " key has expired" : " keys have expired")};
+  }
   Notice operator()(const server::OwnLogUnreadable& e) const {
     return {Level::kError,
             absl::StrCat(self, " cannot read its log from entry ", e.first_index.value(),

@@ -139,6 +139,10 @@ std::vector<Case> MakeCases() {
       "the snapshot at index 9 that n1 was sent is damaged (too short)");
   add(server::PreferredLeaderNotVoter{"n9"}, Level::kWarning,
       "--prefer-leader names n9, which is not a voter");
+  add(server::KeysExpiredInOutage{Duration::Millis(7'200'500), 3}, Level::kWarning,
+      "n1 has counted an outage of 7200 s, in which 3 keys have expired");
+  add(server::KeysExpiredInOutage{Duration::Millis(400), 1}, Level::kInfo,
+      "n1 has counted an outage of 400 ms, in which 1 key has expired");
   add(server::OwnLogUnreadable{Index(9), "it is damaged"}, Level::kError,
       "n1 cannot read its log from entry 9 on, and sends a new snapshot instead: it is damaged");
   add(server::LoadingSnapshotInPlace{Index(9)}, Level::kInfo,

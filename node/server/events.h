@@ -7,6 +7,7 @@
 #include <string>
 #include <variant>
 
+#include "common/base/time.h"
 #include "node/raft/events.h"
 #include "node/raft/types.h"
 
@@ -113,11 +114,20 @@ struct PreferredLeaderNotVoter {
   bool operator==(const PreferredLeaderNotVoter&) const = default;
 };
 
-using Event =
-    std::variant<raft::Event, DiskIsFull, DiskHasSpace, SnapshotNotWritten, SnapshotDamaged,
-                 RegistrationNotOnDisk, PeerStateDiffers, StateDiffers, NoStateMajority,
-                 StateMajorityFound, ImpossibleWriteOutcome, OwnSnapshotDamaged, OwnLogUnreadable,
-                 PreferredLeaderNotVoter, LoadingSnapshotInPlace, LoadInPlaceFailed>;
+// --- Expiry --------------------------------------------------------------------------------------
+
+// This leader has deleted the keys whose lifetime ended in an outage.
+struct KeysExpiredInOutage {
+  Duration length;  // as counted against the lifetimes
+  uint64_t key_count = 0;
+  bool operator==(const KeysExpiredInOutage&) const = default;
+};
+
+using Event = std::variant<raft::Event, DiskIsFull, DiskHasSpace, SnapshotNotWritten,
+                           SnapshotDamaged, RegistrationNotOnDisk, PeerStateDiffers, StateDiffers,
+                           NoStateMajority, StateMajorityFound, ImpossibleWriteOutcome,
+                           OwnSnapshotDamaged, OwnLogUnreadable, PreferredLeaderNotVoter,
+                           LoadingSnapshotInPlace, LoadInPlaceFailed, KeysExpiredInOutage>;
 
 }  // namespace tidemark::server
 

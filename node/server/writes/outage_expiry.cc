@@ -14,15 +14,21 @@ constexpr Duration kMaxStall = Duration::Millis(5'000);
 
 }  // namespace
 
-OutageExpiry::OutageExpiry(NodeView* node, const LogPort* log_port, const LogTimes* log_times,
-                           Ticker* ticker)
-    : node_(*node), log_port_(*log_port), log_times_(*log_times), ticker_(*ticker) {}
+OutageExpiry::OutageExpiry(NodeView* node, const LogPort* log_port, EventPort* event_port,
+                           const LogTimes* log_times, Ticker* ticker)
+    : node_(*node),
+      log_port_(*log_port),
+      event_port_(*event_port),
+      log_times_(*log_times),
+      ticker_(*ticker) {}
 
 void OutageExpiry::DetectSuspension() {
   if (std::min(ticker_.deadline(), deadline()) < node_.now() - kMinSuspension) Begin();
 }
 
 void OutageExpiry::Begin() {
+  // A suspension while keys expire prolongs the same outage.
+  if (term_ != node_.raft().term()) counted_.reset();
   term_ = node_.raft().term();
   is_finished_ = false;
   awaited_index_ = node_.log().last_index();
@@ -59,6 +65,8 @@ bool OutageExpiry::CountOutage() {
   const std::optional<uint64_t> elapsed_ms =
       ticker_.AppendTickUpTo(lacks_deadlines ? log_times_.proposed_by() : node_.now());
   if (!elapsed_ms) return false;
+  if (!counted_) counted_ = CountedOutage{.expiring_keys_before = state.expiring_count()};
+  counted_->length = counted_->length + Duration::Millis(static_cast<int64_t>(*elapsed_ms));
   if (lacks_deadlines) {
     awaited_index_ = node_.log().last_index();
   } else {
@@ -90,6 +98,16 @@ void OutageExpiry::Finish() {
   min_read_index_ = node_.applied_index();
   ticker_.set_paused(false);
   node_.set_outage_expired_in(term_);
+  ReportExpiredKeys();
+}
+
+// Only ticks have been applied since the first one, so every key that is gone has expired.
+void OutageExpiry::ReportExpiredKeys() {
+  const std::optional<CountedOutage> outage = std::exchange(counted_, std::nullopt);
+  const size_t remaining_keys = node_.state().expiring_count();
+  if (!outage || remaining_keys >= outage->expiring_keys_before) return;
+  event_port_.Report(
+      KeysExpiredInOutage{outage->length, outage->expiring_keys_before - remaining_keys});
 }
 
 void OutageExpiry::HoldOrReleaseReads(std::vector<raft::ConfirmedRead>* confirmed,

@@ -4,6 +4,7 @@
 #ifndef TIDEMARK_NODE_SERVER_WRITES_OUTAGE_EXPIRY_H_
 #define TIDEMARK_NODE_SERVER_WRITES_OUTAGE_EXPIRY_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <vector>
@@ -19,7 +20,8 @@ namespace tidemark::server {
 
 class OutageExpiry {
  public:
-  OutageExpiry(NodeView* node, const LogPort* log_port, const LogTimes* log_times, Ticker* ticker);
+  OutageExpiry(NodeView* node, const LogPort* log_port, EventPort* event_port,
+               const LogTimes* log_times, Ticker* ticker);
   OutageExpiry(const OutageExpiry&) = delete;
   OutageExpiry& operator=(const OutageExpiry&) = delete;
 
@@ -38,17 +40,24 @@ class OutageExpiry {
   Time deadline() const { return node_.is_expiring_after_outage() ? give_up_at_ : Time::Never(); }
 
  private:
+  struct CountedOutage {
+    size_t expiring_keys_before = 0;
+    Duration length;
+  };
+
   void Begin();
   void PostponeGivingUp();
   bool CountOutage();
   bool HasExpiredAllDueKeys() const;
   bool MustGiveUp() const;
   void Finish();
+  void ReportExpiredKeys();
   void HoldOrReleaseReads(std::vector<raft::ConfirmedRead>* confirmed,
                           std::vector<uint64_t>* failed);
 
   NodeView& node_;
   const LogPort& log_port_;
+  EventPort& event_port_;
   const LogTimes& log_times_;
   Ticker& ticker_;
 
@@ -59,6 +68,7 @@ class OutageExpiry {
   Index awaited_index_;
   // What the replicated clock shows once it has counted the outage. Unset until that tick exists.
   std::optional<uint64_t> clock_ms_after_outage_;
+  std::optional<CountedOutage> counted_;  // set from the outage's first tick until its report
   Index last_seen_applied_index_;
   Time give_up_at_ = Time::Never();
   std::vector<raft::ConfirmedRead> held_reads_;

@@ -115,6 +115,30 @@ TEST_F(Outages, AWriteFindsALockFreeBehindThousandsOfDueKeys) {
   EXPECT_NE(CommitIndexOf(cluster_.Ask("n2", take)), 0u);
 }
 
+TEST_F(Outages, OneEventCountsTheKeysThatAnOutageHasExpired) {
+  std::vector<KeysExpiredInOutage> reports;
+  cluster_.on_output = [&](const Output& out) {
+    for (const Event& event : out.events) {
+      if (const auto* report = std::get_if<KeysExpiredInOutage>(&event)) reports.push_back(*report);
+    }
+  };
+  for (int i = 0; i < 2'500; ++i) cluster_.Send("n1", Expiring(30'000, std::to_string(i)));
+  cluster_.Ask("n1", Expiring(600'000));
+  cluster_.AdvanceTime(100);
+  // The first outage expires no key.
+  for (const int64_t outage_ms : {5'000, 60'000}) {
+    Stop({"n1", "n2", "n3"});
+    cluster_.AdvanceTime(outage_ms);
+    Start({"n1", "n2", "n3"});
+    EXPECT_FALSE(IsMissing("n1"));
+    cluster_.AdvanceTime(100);
+  }
+  cluster_.on_output = nullptr;
+  ASSERT_EQ(reports.size(), 1u);
+  EXPECT_EQ(reports[0].key_count, 2'500u);
+  EXPECT_NEAR(reports[0].length.ToMillis(), 60'000, 2'000);
+}
+
 TEST_F(Outages, AFollowerThatHasHungDatesOldEntriesBeforeItsHang) {
   cluster_.Ask("n1", Expiring(3'000));
   cluster_.AdvanceTime(900);  // the next tick is due before the leader steps down
