@@ -212,6 +212,12 @@ void Replica::OnCopyReplaced() {
   read_handler_.RedispatchAll();
 }
 
+// Without a report, the cluster would list this replica as silent until an upstream feeds it.
+void Replica::OnSubscriptionRefused(Upstream* upstream) {
+  const Limits* const limits = subscription_.limits();
+  reporter_.SendReports(upstream, limits != nullptr ? limits->line_bytes : Limits().line_bytes);
+}
+
 void Replica::Handle(ClientRequest& request) {
   ++requests_received_;
   ClientRef& from = request.from;

@@ -59,6 +59,35 @@ TEST_F(ReplicaReports, OneThatMovesOrRestartsAppearsOnceAndASilentOneIsMarked) {
       cluster_.node("n2").replica_reports(fleet_.now() + Duration::Millis(125'000)).empty());
 }
 
+TEST_F(ReplicaReports, OneWhoseUpstreamIsLoadingAsksRarelyAndIsNotSilent) {
+  fleet_.Kill("r2");
+  StartAndAwaitReady({.name = "r2", .upstreams = {"r1"}});
+  fleet_.Kill("r1");
+  // The first page arrives, but never the end of the load.
+  fleet_.on_reply = [](const ConnectionEnds& ends, Reply* reply) {
+    auto* const page = std::get_if<protocol::FeedOk>(&reply->body);
+    if (ends.replica == "r1" && page != nullptr) page->ends_load = page->is_caught_up = false;
+    return true;
+  };
+  fleet_.Start({.name = "r1", .upstreams = {"n2"}});
+  fleet_.Start({.name = "r3", .upstreams = {"r1"}});
+  fleet_.Advance(2'000);
+  int feed_requests = 0;
+  fleet_.on_request = [&](const ConnectionEnds& ends, const protocol::ClientRequest& request) {
+    feed_requests += ends.replica == "r3" && std::holds_alternative<FeedRequest>(request.body);
+  };
+  fleet_.Advance(10'000);
+  fleet_.on_request = nullptr;
+  ASSERT_EQ(CopyOf("r1"), nullptr);
+  EXPECT_LT(feed_requests, 100);
+  EXPECT_EQ(Tree(), "n2>r1 r1>r2 r1>r3 ");
+
+  fleet_.on_reply = nullptr;
+  fleet_.Kill("r1");
+  StartAndAwaitReady({.name = "r1", .upstreams = {"n2"}});
+  for (const char* value : {"1", "2"}) EXPECT_TRUE(AwaitCopyIncludes("r3", Set("x", value), 2'000));
+}
+
 TEST_F(ReplicaReports, BeyondTheSizeLimitOnlyTotalsArePassedOn) {
   for (uint64_t i = 1; i <= 300; ++i) {
     const ReplicaReport report{

@@ -192,6 +192,7 @@ void Subscription::HandleFeedReply(const protocol::FeedOk& page) {
   }
   upstreams_.OnAccessGranted();
   upstreams_.current_upstream()->has_fed_copy = true;
+  was_refused_ = false;
   if (credits_.pages_received() == 1) {
     port_.ReportEvent(Event::Kind::kFollowing, Concat("follows ", upstreams_.current_name()));
   }
@@ -272,6 +273,11 @@ void Subscription::HandleFeedReply(int64_t request_id, protocol::FreshnessOk&& r
 
 void Subscription::HandleFeedReply(const protocol::Error& error) {
   if (error.reason == Reason::kAccessDenied) return upstreams_.OnAccessDenied(error.text);
+  const bool awaits_first_page = feed_connection_ != 0 && !has_received_page();
+  if (awaits_first_page && error.code == protocol::ErrorCode::kUnavailable) {
+    was_refused_ = true;
+    listener_.OnSubscriptionRefused(upstreams_.current_upstream());
+  }
   const bool is_compacted = error.reason == Reason::kCompacted;
   if (is_compacted && !compacted_at_attempt_) compacted_at_attempt_ = upstreams_.attempt_count();
   const bool needs_operator = error.code == protocol::ErrorCode::kNotSupported ||
@@ -400,6 +406,8 @@ bool Subscription::HasJustAdvanced() const {
 }
 
 void Subscription::SendDueCredits() {
+  // An upstream that refuses the subscription again would also refuse dozens of credits.
+  if (was_refused_) return;
   const bool is_urgent = store_.now() < urgent_until_;
   for (uint64_t due = credits_.TakeDueCredits(freshness_.round_trip(), is_urgent); due > 0; --due) {
     upstreams_.current_upstream()->Send(Channel::kFeed,

@@ -30,6 +30,8 @@ class Subscription {
     virtual void OnCopyAdvanced(const protocol::FeedOk& page) = 0;
     // Called after the replica's data was replaced or dropped.
     virtual void OnCopyReplaced() = 0;
+    // Called before the replica leaves `upstream`, which runs but cannot feed it yet.
+    virtual void OnSubscriptionRefused(Upstream* upstream) = 0;
   };
 
   // The arguments must outlive this object, which keeps `store` and `change_history` in sync with
@@ -126,6 +128,7 @@ class Subscription {
   // Upstreams::attempt_count() at that time, to tell when all upstreams have been tried.
   std::optional<uint64_t> compacted_at_attempt_;
   bool must_reload_ = false;
+  bool was_refused_ = false;  // an upstream has refused a subscription since the last page
   uint64_t memory_for_copies_ = UINT64_MAX;
   uint64_t loads_completed_ = 0;
   Time urgent_until_;

@@ -75,6 +75,10 @@ Feeds::Feeds(NodeId name, const StoreView* store, ChangeHistory* change_history,
 Feeds::~Feeds() = default;
 
 void Feeds::Add(ClientRef&& from, FeedRequest&& request) {
+  // Take reports even without data, or the replicas that wait for it would look silent.
+  if (request.kind == FeedRequest::Kind::kFreshness && !request.reports.empty()) {
+    replica_reports_.Add(store_.now(), std::exchange(request.reports, {}));
+  }
   if (!store_.has_versions() || !store_.has_keys()) {
     return reply_port_.Reply(std::move(from),
                              UnavailableError(Reason::kBehind, "has no data for a replica yet"));
@@ -147,7 +151,6 @@ void Feeds::AddCredit(ClientRef&& from, const FeedRequest& request) {
 }
 
 void Feeds::AddFreshnessQuery(ClientRef&& from, FeedRequest&& request) {
-  if (!request.reports.empty()) replica_reports_.Add(store_.now(), std::move(request.reports));
   if (freshness_queries_.size() >= kMaxFreshnessQueries) {
     return reply_port_.Reply(
         std::move(from),
