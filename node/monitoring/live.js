@@ -355,7 +355,7 @@ function drawFleet(hasSubscribers) {
   }
   setText("#missing", describeMissingReplicas(replicas));
   findElement("#replicas").hidden = replicas.length === 0;
-  findElement("#fleet").hidden = !hasSubscribers && replicas.length === 0;
+  findElement("#fleet").hidden = !hasSubscribers && replicas.length === 0 && !fleetError;
 }
 
 /** Returns the replicas in the fleet, except the replica that serves this page, which lists itself too. */

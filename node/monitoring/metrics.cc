@@ -56,7 +56,23 @@ void ExposeRaftState(const server::Server& server, Exposition* out) {
       .AddSample(raft.snapshot() ? raft.snapshot()->last_included.index.value() : 0);
 }
 
-void ExposePeers(const raft::Raft& raft, Time now, Exposition* out) {
+// Counts the entries after `after` up to `last`, without the indexes that a restore or a force has
+// skipped. Those reach from a parent cluster's last entry to the next term.
+uint64_t CountEntries(const kv::TermHistory& history, uint64_t after, uint64_t last) {
+  if (last <= after) return 0;
+  uint64_t count = last - after;
+  for (const kv::ParentCluster& parent : history.parents()) {
+    const auto next_term =
+        std::ranges::upper_bound(history.terms(), parent.last_index, {}, &kv::TermRun::first_index);
+    if (next_term == history.terms().end()) continue;
+    count -= std::clamp(next_term->first_index - 1, after, last) -
+             std::clamp(parent.last_index, after, last);
+  }
+  return count;
+}
+
+void ExposePeers(const server::Server& server, Time now, Exposition* out) {
+  const raft::Raft& raft = server.raft();
   if (!raft.is_leader()) return;
   out->BeginMetric("tidemark_peer_match_index", "The last entry that a peer has acknowledged.");
   for (const raft::Progress& peer : raft.peers()) {
@@ -65,8 +81,8 @@ void ExposePeers(const raft::Raft& raft, Time now, Exposition* out) {
   out->BeginMetric("tidemark_peer_lag_entries",
                    "Committed entries that a peer has not acknowledged.");
   for (const raft::Progress& peer : raft.peers()) {
-    const uint64_t commit_index = raft.commit_index().value();
-    out->AddSample(commit_index - std::min(commit_index, peer.match_index().value()),
+    out->AddSample(CountEntries(server.machine().history(), peer.match_index().value(),
+                                raft.commit_index().value()),
                    {{"peer", peer.member().id}});
   }
   out->BeginMetric("tidemark_peer_silence_seconds", "The time since a peer has last answered.");
@@ -213,7 +229,7 @@ void ExposeKeys(const kv::Keyspace& keyspace, Exposition* out) {
 
 void ExposeServer(const server::Server& server, Time now, Exposition* out) {
   ExposeRaftState(server, out);
-  ExposePeers(server.raft(), now, out);
+  ExposePeers(server, now, out);
   ExposeReads(server.read_counters(), out);
   ExposeLink(server.link_status(), out);
   const kv::StateMachine& state = server.machine();

@@ -12,7 +12,7 @@ import threading
 import unittest
 
 from loopback import Relay, wait_for
-from rig.programs import CLIENT, NODE, run
+from rig.programs import CLIENT, NODE, new_token, run
 from rig.watched import Cluster, Node
 
 try:
@@ -194,6 +194,17 @@ class Page(unittest.TestCase):
                 self.assertLessEqual(self.browser.execute_script("return document.documentElement.scrollWidth"), width)
                 self.save_picture(f"restored_{node.name}_{width}")
 
+    def test_the_lag_of_an_empty_member_leaves_out_the_indexes_that_restores_have_skipped(self):
+        cluster = self.enterContext(Cluster(["n1"], on_disk=True))
+        (node,) = cluster.nodes
+        entry_count = json.loads(node.put("x", 1)[1])["commit_index"]
+        for _ in range(2):
+            restore_from_backup(cluster)
+        run(CLIENT, "--connect", node.client, "members", "add", f"n2={node.host}:7499")
+        metrics = node.metrics()
+        self.assertGreater(metrics["commit_index"], 1e15)
+        self.assertIn(metrics['peer_lag_entries{peer="n2"}'], range(entry_count + 1, entry_count + 30))
+
     def test_a_replica_without_a_copy_has_no_lag(self):
         cluster = self.enterContext(Cluster(["n1"], on_disk=True))
         (node,) = cluster.nodes
@@ -323,6 +334,17 @@ class Page(unittest.TestCase):
         self.open(own)
         wait_for(lambda: "n2" in self.browser.find_element("id", "missing").get_property("textContent"))
         self.assertEqual(self.texts("#fleet"), [""])
+
+    def test_a_token_that_may_not_list_replicas_is_told_so_even_if_none_is_connected(self):
+        cluster = self.enterContext(Cluster(["n1"], tokens=True))
+        (node,) = cluster.nodes
+        node.token = new_token(cluster.dir / "tokens", "monitor", "read:tidemark-monitor/")
+        wait_for(lambda: node.get("/v1/status")[0] == 200)
+        self.open(node)
+        field = self.browser.find_element("id", "token")
+        wait_for(field.is_displayed)
+        field.send_keys(f"{node.token}\n")
+        wait_for(lambda: self.texts("#missing")[0].startswith("The replicas are not shown"))
 
     def test_an_old_report_at_a_former_upstream_does_not_replace_a_newer_one(self):
         own, other = self.enterContext(Cluster(["n1", "n2"], one_voter=True)).nodes
