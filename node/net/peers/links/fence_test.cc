@@ -272,8 +272,8 @@ TEST_F(FenceOfOneNodeTest, TheLogNamesTheSuccessorAndTheWaysOut) {
   Start();
   links_.OnIncomingHello(now_, Successor());
   EXPECT_THAT(Logged(), ::testing::AllOf(
-                            ::testing::HasSubstr("n3 has forced the new cluster "
-                                                 "000004e3 in place of 0000001d"),
+                            ::testing::HasSubstr("an operator has forced the new cluster "
+                                                 "000004e3 in place of 0000001d, as n3 reports"),
                             ::testing::HasSubstr("--join=000004e3"),
                             ::testing::HasSubstr("restart all fenced nodes of cluster 0000001d")));
 }
