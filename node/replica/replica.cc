@@ -35,6 +35,15 @@ server::StoreView EmptyStore(const kv::Keyspace* empty_keyspace, Time now) {
   return store;
 }
 
+// Returns an upstream that answers but has no data yet, or null.
+Upstream* FindLoadingUpstream(Upstreams* upstreams) {
+  for (Candidate& candidate : upstreams->candidates()) {
+    if (candidate.is_suitable && candidate.status() && !candidate.status()->cluster)
+      return &candidate;
+  }
+  return nullptr;
+}
+
 }  // namespace
 
 Replica::Replica(Options options, uint64_t seed, Time now)
@@ -120,10 +129,10 @@ void Replica::PropagateUpstreamChanges() {
 
 void Replica::ReportStatus() {
   const Statistics stats = statistics(store_.now());
-  Upstream* const current_upstream =
-      subscription_.has_received_page() ? upstreams_.current_upstream() : nullptr;
-  const Member upstream_member =
-      current_upstream != nullptr ? current_upstream->status()->node : Member();
+  // Report through a loading upstream too, or the cluster would list this replica as silent.
+  Upstream* const upstream = subscription_.has_received_page() ? upstreams_.current_upstream()
+                                                               : FindLoadingUpstream(&upstreams_);
+  const Member upstream_member = upstream != nullptr ? upstream->status()->node : Member();
   protocol::ReplicaReport report{
       .name = self_.id,
       .incarnation = self_.incarnation,
@@ -138,9 +147,9 @@ void Replica::ReportStatus() {
   reporter_.RecordOwnReport(std::move(report), read_handler_.total_reads(),
                             std::accumulate(stats.forwards_by_reason.begin(),
                                             stats.forwards_by_reason.end(), uint64_t{0}));
-  if (current_upstream != nullptr) {
-    reporter_.SendReports(current_upstream, subscription_.limits()->line_bytes);
-  }
+  if (upstream == nullptr) return;
+  const Limits* const limits = subscription_.limits();
+  reporter_.SendReports(upstream, limits != nullptr ? limits->line_bytes : Limits().line_bytes);
 }
 
 void Replica::Handle(UpstreamReply& reply) {
@@ -210,12 +219,6 @@ void Replica::OnCopyReplaced() {
   if (lazy_copy_ != nullptr) lazy_copy_->ResetTo(copy());
   if (copy() == nullptr) feeds_.CancelAll("has dropped its copy");
   read_handler_.RedispatchAll();
-}
-
-// Without a report, the cluster would list this replica as silent until an upstream feeds it.
-void Replica::OnSubscriptionRefused(Upstream* upstream) {
-  const Limits* const limits = subscription_.limits();
-  reporter_.SendReports(upstream, limits != nullptr ? limits->line_bytes : Limits().line_bytes);
 }
 
 void Replica::Handle(ClientRequest& request) {

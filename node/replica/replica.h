@@ -130,7 +130,6 @@ class Replica final : private Subscription::Listener {
   // Subscription::Listener overrides:
   void OnCopyAdvanced(const protocol::FeedOk& page) override;
   void OnCopyReplaced() override;
-  void OnSubscriptionRefused(Upstream* upstream) override;
 
   const Options options_;
   const Time started_at_;

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <functional>
-#include <optional>
 #include <utility>
 #include <variant>
 
@@ -39,7 +38,6 @@ void Reporter::RecordOwnReport(ReplicaReport report, uint64_t read_count, uint64
       std::min(per_second(forward_count - std::exchange(last_forward_count_, forward_count)),
                report.reads_per_second);
   own_report_ = std::move(report);
-  is_own_report_unsent_ = true;
   reports_.Add(port_.now(), {own_report_});
   if (is_signing_off_) protocol::MarkAsShutdownNotice(&own_report_);
   next_report_at_ = is_signing_off_ ? Time::Never() : port_.now() + kReportInterval;
@@ -48,14 +46,8 @@ void Reporter::RecordOwnReport(ReplicaReport report, uint64_t read_count, uint64
 
 // Sends the status reports, as a field of a freshness query.
 void Reporter::SendReports(Upstream* upstream, uint64_t max_line_bytes) {
-  // The report was recorded without an upstream if none feeds this replica.
-  if (const std::optional<protocol::StatusOk>& status = upstream->status()) {
-    own_report_.upstream = status->node.id;
-    own_report_.upstream_incarnation = status->node.incarnation;
-  }
   size_t bytes = 2 * MaxReportBytes(own_report_);  // doubled to allow for the rest of the request
-  if (!is_own_report_unsent_ || pending_request_id_ != 0 || bytes > max_line_bytes) return;
-  is_own_report_unsent_ = false;
+  if (pending_request_id_ != 0 || bytes > max_line_bytes) return;
   protocol::FeedRequest request{.kind = protocol::FeedRequest::Kind::kFreshness,
                                 .prefix = own_report_.prefix,
                                 .max_age = kUnboundedMaxAge,

@@ -22,7 +22,7 @@ class Reporter {
   // `read_count` and `forward_count`.
   void RecordOwnReport(protocol::ReplicaReport report, uint64_t read_count, uint64_t forward_count);
   // Sends `upstream` as many status reports as fit into a request of `max_line_bytes`, unless the
-  // previous request is unanswered, or this replica's latest report was already sent.
+  // previous request is unanswered.
   void SendReports(Upstream* upstream, uint64_t max_line_bytes);
   // Saves the shutdown notices among a downstream replica's `reports`, to forward each once.
   void QueueSignOffs(const std::vector<protocol::ReplicaReport>& reports);
@@ -44,7 +44,6 @@ class Reporter {
   server::ReplicaReports& reports_;
   OutputPort& port_;
   protocol::ReplicaReport own_report_;
-  bool is_own_report_unsent_ = false;
   std::deque<protocol::ReplicaReport> queued_sign_offs_;
   bool is_signing_off_ = false;
   Time next_report_at_;

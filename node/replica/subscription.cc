@@ -274,10 +274,7 @@ void Subscription::HandleFeedReply(int64_t request_id, protocol::FreshnessOk&& r
 void Subscription::HandleFeedReply(const protocol::Error& error) {
   if (error.reason == Reason::kAccessDenied) return upstreams_.OnAccessDenied(error.text);
   const bool awaits_first_page = feed_connection_ != 0 && !has_received_page();
-  if (awaits_first_page && error.code == protocol::ErrorCode::kUnavailable) {
-    was_refused_ = true;
-    listener_.OnSubscriptionRefused(upstreams_.current_upstream());
-  }
+  if (awaits_first_page && error.code == protocol::ErrorCode::kUnavailable) was_refused_ = true;
   const bool is_compacted = error.reason == Reason::kCompacted;
   if (is_compacted && !compacted_at_attempt_) compacted_at_attempt_ = upstreams_.attempt_count();
   const bool needs_operator = error.code == protocol::ErrorCode::kNotSupported ||

@@ -30,8 +30,6 @@ class Subscription {
     virtual void OnCopyAdvanced(const protocol::FeedOk& page) = 0;
     // Called after the replica's data was replaced or dropped.
     virtual void OnCopyReplaced() = 0;
-    // Called before the replica leaves `upstream`, which runs but cannot feed it yet.
-    virtual void OnSubscriptionRefused(Upstream* upstream) = 0;
   };
 
   // The arguments must outlive this object, which keeps `store` and `change_history` in sync with

@@ -1,12 +1,15 @@
 #!/usr/bin/env python3
 """What GET /v1/replicas and the command line show of read replicas."""
+import base64
+import contextlib
 import json
+import os
 import subprocess
 import unittest
 
-from loopback import wait_for
+from loopback import Relay, wait_for
 from rig.programs import new_token
-from rig.watched import Cluster
+from rig.watched import Cluster, Node
 
 
 def fleet(node):
@@ -37,6 +40,25 @@ class Listing(unittest.TestCase):
         for endpoint in n1, west:
             done = client(endpoint, "--json", "replicas")
             self.assertEqual((done.returncode, rows(json.loads(done.stdout), "name")), (0, [("east",), ("west",), ("app",)]))
+
+    def test_replicas_that_wait_for_a_restarted_hub_keep_reporting(self):
+        cluster = self.enterContext(Cluster(["n1"]))
+        (node,) = cluster.nodes
+        for page in range(20):
+            writes = [["w", f"{page}/{i}", base64.b64encode(os.urandom(3000)).decode()] for i in range(100)]
+            self.assertEqual(node.ask(type="txn", txn=writes)["type"], "txn_ok")
+        hub = cluster.replica(node, name="hub")
+        old = cluster.replica(hub, name="old")
+        hub.kill()
+        uptime_at_kill_ms = 1000 * old.metrics()["uptime_seconds"]
+        link = cluster.enter_context(contextlib.closing(Relay(node.client_port, node.host)))
+        link.bytes_per_s = 30_000  # so the load takes longer than a test waits
+        hub.start_replica([f"{node.host}:{link.port}"])
+        Node(cluster, "new", cluster.dir / "new").start_replica([hub.client])
+
+        wait_for(lambda: {("hub", "n1", "loading"), ("new", "hub", "loading")} <= set(rows(fleet(node), "name", "upstream", "state")))
+        wait_for(lambda: dict(rows(fleet(node), "name", "uptime_ms")).get("old", 0) > uptime_at_kill_ms + 1000)
+        self.assertFalse(hub.is_ready())
 
     def test_a_member_that_does_not_answer_is_named(self):
         n1, n2 = self.enterContext(Cluster(["n1", "n2"], one_voter=True)).nodes
