@@ -199,7 +199,7 @@ class Packages(unittest.TestCase):
             for library in libraries:
                 self.assertIn("--help", self.call("env", f"LD_PRELOAD={library}", program, "--help"))
         for library in libraries:
-            said = self.call("env", f"LD_PRELOAD={library}", "preloaded/usr/bin/tidemark", typed="write x new\nget x\n")
+            said = self.call("env", f"LD_PRELOAD={library}", "preloaded/usr/bin/tidemark", "--nodes", "3", typed="write x new\nget x\n")
             self.assertIn('"new"', said)
 
     def test_the_programs_load_no_function_of_openssl_after_3_0(self):
