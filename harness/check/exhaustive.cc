@@ -277,7 +277,10 @@ class LogSearch {
       }
     }
     const uint64_t new_version = op.index != 0 ? op.index : kAnyIndex;
-    for (const TxnStep& step : access.steps) {
+    for (TxnStep step : access.steps) {
+      const bool reads_empty =
+          step.kind == TxnStep::Kind::kRead && step.value == options_.empty_string;
+      if (reads_empty && content.value != step.value) step.value = kMissing;
       if (!model_.ApplyStep(step, Succeeded(op), &content.value)) return std::nullopt;
       if (OnlyReads(step)) continue;
       if (step.value != kMissing && step.value == options_.wildcard) content.value = kUnknownState;

@@ -26,6 +26,8 @@ struct ExhaustiveOptions {
   std::set<uint32_t> suspects = {};
   // After a transaction has written this value to a key, the key may hold anything.
   TextId wildcard = kMissing;
+  // A read may return this value for a missing key too, as nodes in typed languages do.
+  TextId empty_string = kMissing;
 };
 
 struct ExhaustiveResult {

@@ -75,6 +75,10 @@ HARMFUL: dict[str, Change] = {
 }
 OTHERS: dict[str, Change] = {
     "a follower reports too low an index": sets("ryw_read_ok", follower_applied_index=1, reason="fresh"),
+    "an empty string is null": replaces("read_ok", '"value": ""', '"value": null'),
+    "an empty string is missing": fails("read_ok", 20),
+    "a read finds an empty string": becomes("read_ok", 20, value=""),
+    "1.0 is 1": replaces("read_ok", "1.0", "1"),
     "a missing key is 0": becomes("read_ok", 20, value=0),
     "a refused write is acknowledged": becomes("write_ok", 22, commit_index=99),
 }
@@ -85,7 +89,7 @@ def forward(source: int, target: int, change: Change) -> None:
     with open(source, encoding="utf-8") as lines:
         for line in lines:
             message = json.loads(line)
-            is_changed = message["body"]["type"] == kind and "c1" in (message["src"], message["dest"])
+            is_changed = message["body"]["type"] == kind and {"c1", "c2"} & {message["src"], message["dest"]}
             changed = [json.dumps(message | {"body": body}) + "\n" for body in make_bodies(message["body"])] if is_changed else [line]
             os.write(target, "".join(changed).encode())
 

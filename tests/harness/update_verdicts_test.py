@@ -1,4 +1,6 @@
 """Checks that an update records every harmless change of a node, and no wrong result."""
+import json
+import re
 import subprocess
 import unittest
 
@@ -82,6 +84,8 @@ class Updates(GoldenCase):
         lines = [*in_turn(self.OLD, self.NEW, self.READ), {"restart": "n1", "wipe": True}, ask("read", 9, key="x")]
         self.replay(0, lines, "--update")
         self.replay(1, lines, "--update", altered("read_ok is stale"))
+        lines[-1:] = [ask("write", 8, key="x", value=1), lines[-1]]
+        self.assertIn("a read that could not be judged", self.replay(0, lines, "--update"))
 
     def test_a_retry_has_no_second_effect(self):
         self.replay(0, in_turn(("open", {})), "--update")
@@ -112,6 +116,8 @@ class Updates(GoldenCase):
                 self.replay(0, lines, "--update")
                 said = self.replay(1, lines, "--update", altered("a follower reports too low an index"))
                 self.assertIn("had not applied the index", " ".join(said.split()))
+                any_value = reply(in_reply_to=3, value="<any>", follower_applied_index=9)
+                self.replay(1, [*lines, any_value], "--update", "--accept-weaker", altered("a follower reports too low an index"))
 
     def test_a_page_of_a_scan_may_end_at_the_key_null(self):
         writes = [("write", {"key": key, "value": 1}) for key in (None, True, "a")]
@@ -122,11 +128,11 @@ class Updates(GoldenCase):
         lines = in_turn(*[self.OLD, self.READ] * 300, self.NEW, self.READ)
         self.assertIn(f":{len(lines)}: warning: the change records a stale", self.replay(1, lines, "--update", altered("read_ok is stale")))
 
-    def test_a_typed_stale_read_may_gain_a_field_but_hides_no_other(self):
+    def test_a_typed_stale_read_may_gain_a_field_with_a_flag_but_hides_no_other(self):
         lines = [*in_turn(self.OLD, self.NEW, self.READ), {"src": "n1", "dest": "c1", "body": {"type": "read_ok", "in_reply_to": 3, "value": "old"}}]
-        self.replay(0, lines, "--update", altered("read_ok is stale"))
+        self.replay(0, lines, "--update", "--accept-weaker", altered("read_ok is stale"))
         self.assertIn("msg_id", self.lines()[-1]["body"])
-        self.replay(1, [*lines, ask("read", 4, key="x")], "--update", altered("read_ok is stale"))
+        self.replay(1, [*lines, ask("read", 4, key="x")], "--update", "--accept-weaker", altered("read_ok is stale"))
 
     def test_only_a_second_reply_without_a_wrong_value_can_be_accepted(self):
         for status, change in (0, "a write is acknowledged and then refused"), (1, "read_ok comes again, stale"):
@@ -150,7 +156,32 @@ class Updates(GoldenCase):
         self.assertRegex(said, "records a wrong result.*write_ok")
 
     def test_a_typed_stale_read_lets_the_other_replies_be_filled_in(self):
-        self.replay(0, [*in_turn(self.OLD, self.NEW, self.READ), reply(in_reply_to=3, value="old")], "--update", altered("read_ok is stale"))
+        for value, *flags in ("old", "--accept-weaker"), ("<any>",):
+            lines = [*in_turn(self.OLD, self.NEW, self.READ), reply(in_reply_to=3, value=value)]
+            self.replay(0, lines, "--update", *flags, altered("read_ok is stale"))
+
+    def test_a_read_that_an_edit_has_made_stale_stays_only_with_a_flag(self):
+        stale = altered("read_ok is stale")
+        old, new = ([ask("write", i, **write[1]), reply(type="write_ok")] for i, write in ((1, self.OLD), (2, self.NEW)))
+        read = [ask("read", 3, key="x"), reply(value="old")]
+        self.replay(0, [ONE, *old, *read], "--update", stale)
+        for inserted in new, [new[0], WAIT]:  # the first leaves the update nothing to change
+            with self.subTest(inserted):
+                lines = [ONE, *old, *inserted, *read]
+                self.assertRegex(self.replay(1, lines, "--update", stale), ":6: warning: .*a stale read.*--accept-weaker")
+                self.assertEqual(self.lines(), lines)
+                self.replay(0, lines, "--update", "--accept-weaker", stale)
+        self.replay(1, lines, stale)
+        self.assertIn("a stale read", self.harness(1, "review", "--accept", "t"))
+        self.assertEqual(self.lines(), lines)
+        self.harness(0, "review", "--accept-weaker", "t")
+        self.harness(0, "replay", "t", stale)
+
+    def test_an_empty_string_may_stand_for_a_missing_key_but_not_the_reverse(self):
+        empty = "write", {"key": "x", "value": ""}
+        self.replay(0, in_turn(self.READ, empty, self.READ, ("delete", {"key": "x"}), self.READ), "--update", altered("a read finds an empty string"))
+        for change in "an empty string is null", "an empty string is missing":
+            self.assertIn("rule out", self.replay(1, in_turn(empty, self.READ), "--update", altered(change)))
 
     def test_a_typed_default_value_lets_the_later_replies_of_its_key_be_filled_in(self):
         node, read = altered("a missing key is 0"), ask("read", 2, key="x")
@@ -181,6 +212,66 @@ class Updates(GoldenCase):
         said = self.harness(0, "replay", "--update", "t", altered("read_ok has another order"))
         self.assertIn("order of fields is new: 1 line.", said)
         self.assertNotIn("^", said)
+
+
+class Numbers(GoldenCase):
+    def update(self, status, requests, *flags):
+        """Each string that begins with # stands for a number with that spelling."""
+        self.file.write_text(re.sub(r'"#(.*?)"', r"\1", "".join(json.dumps(line) + "\n" for line in in_turn(*requests))))
+        return self.harness(status, "replay", "--update", "t", *flags)
+
+    def test_a_node_may_return_a_number_in_its_own_spelling(self):
+        prices = ["#19.90", "#1e3", "#-0", {"item": "tea", "prices": ["#2.50"]}, "#19.900", "#19.9"]
+        requests = [request for price in prices for request in (("write", {"key": "x", "value": price}), REQUESTS[3])]
+        self.update(0, requests, altered("read_ok gains a field"))
+        self.assertIn('"prices": [2.5]', self.file.read_text())
+        self.update(0, [("txn", {"txn": [["append", "x", "#2.50"], ["r", "x", None]]})], altered("txn_ok gains a field"))
+        self.update(0, [requests[0], ("scan", {})], altered("scan_ok gains a field"))
+
+    def test_a_node_that_respells_numbers_is_still_judged(self):
+        requests = [("write", {"key": "x", "value": ["#19.90", value]}) for value in ("old", "new")]
+        self.assertIn("a stale read", self.update(1, [*requests, REQUESTS[3]], altered("read_ok is stale")))
+
+    def test_a_node_may_tell_spellings_apart(self):
+        writes = [("write", {"key": "x", "value": value}) for value in (1, "#1.0")]
+        self.update(0, [*writes, ("cas", {"key": "x", "from": 1, "to": 2}), ("txn", {"txn": [["add", "n", 1]]}), REQUESTS[3]])
+        self.assertIn("a stale read", self.update(1, [*writes, REQUESTS[3]], altered("1.0 is 1")))
+
+
+class OwnRequests(GoldenCase):
+    """The node answers each request that it does not know with `pong`, and its reads return a given value."""
+    OLD, NEW = REQUESTS[:2]
+    READ = "ryw_read", {"key": "x", "last_write_index": 2}
+    PING = "ping", {}
+
+    def update(self, status, value, requests, *flags):
+        node = self.node(VARIANT % f"""def reply(self, request, **body):
+        if body.get("code") == 10:
+            body = {{"type": "pong"}}
+        super().reply(request, **body | ({{"value": {value!r}}} if "value" in body else {{}}))""")
+        return self.replay(status, in_turn(*requests), "--update", node, *flags)
+
+    def test_a_request_that_has_been_answered_excuses_no_read_of_a_later_write(self):
+        for request in self.PING, ("touch", {"key": "x"}), ("put", {"key": "x", "value": "other"}):
+            with self.subTest(request):
+                requests = [request, self.OLD, self.NEW, self.READ]
+                self.assertNotIn("warning", self.update(0, "new", requests))
+                self.assertIn("records a stale read", self.update(1, "old", requests, "--accept-weaker"))
+
+    def test_a_read_that_only_a_request_without_keys_could_explain_needs_a_flag(self):
+        requests = [self.OLD, self.NEW, self.PING, self.READ]
+        self.assertNotIn("warning", self.update(0, "new", requests))
+        self.assertRegex(self.update(1, "old", requests), ":6: warning: .*could not be judged.* line 5 ")
+        self.update(0, None, requests, "--accept-weaker")
+        self.harness(0, "replay", "--update", "t", self.node((self.folder / "node.py").read_text()))
+
+    def test_a_read_of_a_key_that_a_request_names_is_said_not_to_be_judged(self):
+        for request in ("increment", {"key": "x"}), ("increment", {"name": "x"}):
+            said = self.update(0, "other", [self.OLD, self.NEW, request, self.READ])
+            self.assertRegex(said, r"warning: .*a read that could not be judged, because line \d")
+
+    def test_a_write_may_take_effect_after_its_custom_reply(self):
+        self.update(0, "late", [("put_later", {"key": "x", "value": "late"}), self.OLD, self.NEW, self.READ], "--accept-weaker")
 
 
 class Replays(GoldenCase):

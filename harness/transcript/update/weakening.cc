@@ -14,6 +14,7 @@
 #include "harness/transcript/lines.h"
 #include "harness/transcript/match/match.h"
 #include "harness/transcript/match/pairing.h"
+#include "harness/transcript/script/pattern.h"
 #include "harness/transcript/update/weaker_lines.h"
 #include "harness/transcript/update/wrong_replies.h"
 #include "harness/transcript/warning_list.h"
@@ -22,6 +23,9 @@ namespace tidemark::transcript {
 namespace {
 
 using json::Json;
+
+constexpr std::string_view kChangeAdvice =
+    ". If you do not mean that, leave this change out, and check your edit and the node";
 
 // Returns the named field of the message body, or JSON null if it is missing.
 const Json& BodyFieldOrNull(const Json& message, std::string_view name) {
@@ -278,12 +282,13 @@ std::set<size_t> FindRequestsWithNew(std::string (*aspect)(const Json&), const S
   return lines;
 }
 
-// Leaves out a wrong reply that `before` already expects, because that was typed on purpose.
-std::map<size_t, WrongReply> FindNewWrongReplies(const Script& before, const Script& after,
-                                                 const UpdatedTranscript& updated) {
+// A wrong reply that `before` already expects needs --accept-weaker, because one that was typed on
+// purpose looks just like one that an edit of the requests has made wrong. A line that accepts any
+// value does not, because a repaired node passes it too.
+std::vector<Warning> WarnOfWrongReplies(const Script& before, const Script& after,
+                                        const UpdatedTranscript& updated) {
   const std::set<size_t> new_results = FindRequestsWithNew(ResultOf, before, after, updated),
                          new_indexes = FindRequestsWithNew(ReportedIndexOf, before, after, updated);
-  if (new_results.empty() && new_indexes.empty()) return {};
   // A changed result may contradict a later one that stays, as when a refused write is now
   // acknowledged but still has no effect.
   const std::vector<size_t> request_lines = RequestLines(updated.script);
@@ -294,15 +299,36 @@ std::map<size_t, WrongReply> FindNewWrongReplies(const Script& before, const Scr
   }
   WrongReplies wrong = FindWrongReplies(updated.script, updated.playback_result.round_trips,
                                         new_results, changed_results);
-  std::erase_if(wrong.by_line, [&](const auto& one) {
-    return !(one.second.has_right_value ? new_indexes : new_results).contains(one.first);
-  });
-  if (!wrong.is_complete && !new_results.empty() && wrong.by_line.empty()) {
-    wrong.by_line[*new_results.begin()] = {
-        WarningKind::kSuspiciousLine,
-        "replies that could not be judged, because too many requests overlap"};
+  for (const auto& [reply, request] : PairReplies(updated.script).request_by_reply) {
+    const Json& expected = std::get<ExpectedLine>(updated.script.lines[reply].step).json;
+    const bool is_new = new_results.contains(request) || new_indexes.contains(request);
+    if (!is_new && IsAny(BodyFieldOrNull(expected, "value"))) wrong.by_line.erase(request);
   }
-  return wrong.by_line;
+  std::vector<Warning> warnings;
+  for (const auto& [line, reply] : wrong.by_line) {
+    Warning warning = {reply.kind, updated.script.lines[line].number,
+                       Concat("the change records ", reply.text, kChangeAdvice),
+                       reply.cited_line ? updated.script.lines[*reply.cited_line].number : 0};
+    if (!(reply.has_right_value ? new_indexes : new_results).contains(line)) {
+      // A reply that an unknown request may explain is questioned only along with new results.
+      const bool is_in_doubt =
+          reply.kind == WarningKind::kSuspiciousLine && reply.cited_line && !new_results.empty();
+      if (reply.kind != WarningKind::kStaleRead && !is_in_doubt) continue;
+      warning.kind = WarningKind::kSuspiciousLine;
+      warning.text =
+          Concat("the transcript already accepts ", reply.text,
+                 ". Check your edit and the node. If you mean that reply, add --accept-weaker");
+    }
+    warnings.push_back(std::move(warning));
+  }
+  if (!wrong.is_complete && !new_results.empty() && MaxSeverity(warnings) == Severity::kAdvice) {
+    warnings.push_back({WarningKind::kSuspiciousLine,
+                        updated.script.lines[*new_results.begin()].number,
+                        Concat("the change records replies that could not be judged, because too "
+                               "many requests overlap",
+                               kChangeAdvice)});
+  }
+  return warnings;
 }
 
 }  // namespace
@@ -334,27 +360,17 @@ bool ChangesReadValue(const Script& before, const Script& after) {
 }
 
 std::vector<Warning> WarnOfWeakenedReplies(const Script& before, const UpdatedTranscript& updated) {
-  if (updated.text == before.source) return {};
   const Script after = *ParseScript(updated.text);
-  const std::string advice =
-      ". If you do not mean that, leave this change out, and check your edit and the node";
-  std::map<size_t, Warning> read_warnings;  // by line index
-  const auto warn = [&](WarningKind kind, size_t line, std::string text) {
-    read_warnings.insert_or_assign(
-        line, Warning{kind, updated.script.lines[line].number, std::move(text)});
-  };
+  std::vector<Warning> warnings = WarnOfWrongReplies(before, after, updated);
+  if (updated.text == before.source) return warnings;
   for (const auto& [line, text] : FindReadsWithTooLowIndex(before, after, updated)) {
-    warn(WarningKind::kWeakerLine, line, text);
+    warnings.push_back({WarningKind::kWeakerLine, updated.script.lines[line].number, text});
   }
-  for (const auto& [line, wrong] : FindNewWrongReplies(before, after, updated)) {
-    warn(wrong.kind, line, Concat("the change records ", wrong.text, advice));
+  for (Warning& warning : WarnOfWeakenedLines(before, after, updated.script)) {
+    warning.text += kChangeAdvice;
+    warnings.push_back(std::move(warning));
   }
-  std::vector<Warning> weaker_warnings = WarnOfWeakenedLines(before, after, updated.script);
-  for (Warning& warning : weaker_warnings) warning.text += advice;
-  std::vector<Warning> warnings;
-  warnings.reserve(read_warnings.size());
-  for (const auto& [line, warning] : read_warnings) warnings.push_back(warning);
-  return ConcatWarnings(warnings, weaker_warnings);
+  return warnings;
 }
 
 }  // namespace tidemark::transcript

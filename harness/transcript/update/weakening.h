@@ -18,9 +18,9 @@ std::set<size_t> FindWritesAheadOfReads(const PlaybackResult& playback_result);
 // Returns whether a reply that both versions expect has another `value` in `after`.
 bool ChangesReadValue(const Script& before, const Script& after);
 
-// Warns if a changed expected reply records a wrong result, if a read no longer sends the index of
-// its client's write, or if a line demands less than before (weaker_lines.h). Uses the line numbers
-// of `updated.script`.
+// Warns if an expected reply has a wrong result, if a read no longer sends the index of its
+// client's write, or if a line demands less than before (weaker_lines.h). Uses the line numbers of
+// `updated.script`.
 std::vector<Warning> WarnOfWeakenedReplies(const Script& before, const UpdatedTranscript& updated);
 
 }  // namespace tidemark::transcript

@@ -12,6 +12,7 @@
 #include "cluster/envelope.h"
 #include "cluster/third_party_reply.h"
 #include "common/base/concat.h"
+#include "common/base/parse_number.h"
 #include "common/json/excerpt.h"
 #include "harness/check/exhaustive.h"
 #include "harness/check/operation.h"
@@ -45,6 +46,16 @@ std::optional<int64_t> Integer(const Json& number) {
   return number.is_number() ? number.AsInt64() : std::nullopt;
 }
 
+// Calls `visit(number, amount)` at any depth. A long double holds all 64-bit integers exactly.
+void ForEachNumber(Json* value, const auto& visit) {
+  if (value->is_number()) visit(value, ParseNumber<long double>(value->number_text()));
+  if (value->is_array()) {
+    for (Json& item : value->mutable_items()) ForEachNumber(&item, visit);
+  } else if (value->is_object()) {
+    for (auto& [name, member] : value->mutable_members()) ForEachNumber(&member, visit);
+  }
+}
+
 // The history's clock counts milliseconds, and within each the messages.
 constexpr int64_t kTicksPerMilli = 1 << 24;
 int64_t TicksOf(Time time, size_t position) {
@@ -69,6 +80,10 @@ struct Exchange {
     call.reply = Field(messages[1], "body");
     call.succeeded = call.ReplyString("type") == type + "_ok";
     result = ResultOf(messages[1]);
+    if (!call.request.is_object()) return;
+    for (const auto& [name, value] : call.request.members()) {
+      if (!IsOneOf(name, {"type", "msg_id"})) ConcatTo(&arguments, value.Canonical(), " ");
+    }
   }
 
   bool Has(std::string_view name) const { return call.request.Find(name) != nullptr; }
@@ -76,6 +91,10 @@ struct Exchange {
   const Json& Answered(std::string_view name) const { return Field(*call.reply, name); }
   bool IsRead() const { return IsOneOf(type, {"read", "ryw_read", "batch_read", "scan"}); }
   bool IsUpdate() const { return IsOneOf(type, {"write", "cas", "delete", "txn"}); }
+  // Returns whether the reply is neither an error nor named after the request, as `pong` is.
+  bool HasCustomReply() const {
+    return !call.succeeded && !IsOneOf(call.ReplyString("type"), {"", "error"});
+  }
   bool AsksForLatestData() const {
     if (type == "read" || Asked("linearizable") == Json::Bool(true)) return true;
     if (Has("stale_if_error_ms")) return false;
@@ -99,7 +118,14 @@ struct Exchange {
   std::string type;
   workload::Call call;
   std::string result;
+  std::string arguments;  // the request's values, except those that could be mistaken for keys
 };
+
+WrongReply UnjudgedRead(size_t cause_line) {
+  return {.kind = WarningKind::kUpdateNote,
+          .text = "a read that could not be judged, because line $0 may have changed its data",
+          .cited_line = cause_line};
+}
 
 // Gives each request a session of its own, because a transcript may send any index on purpose.
 // Leaves out log indexes, because a node may acknowledge a write with any later index.
@@ -110,6 +136,8 @@ class HistoryTranslator {
   HistoryTranslator(const std::vector<Exchange>& exchanges, bool has_other_keys) {
     options_.max_steps = 2'000'000 + 100 * std::ssize(exchanges);
     options_.wildcard = history_.Intern("any value");
+    options_.empty_string = ValueId(Json::String(""));
+    CollectSpellings(exchanges);
     for (const Exchange& exchange : exchanges) {
       if (exchange.Has("key")) keys_.insert(KeyId(exchange.Asked("key")));
       for (const Json& key : Items(exchange.Asked("keys"))) keys_.insert(KeyId(key));
@@ -132,18 +160,51 @@ class HistoryTranslator {
     wrong_replies->is_complete = result.is_complete;
     for (const uint32_t i : result.offenders) {
       const Exchange& wrong = *exchanges_[i];
+      if (const auto excuse = excuses_.find(i); excuse != excuses_.end()) {
+        wrong_replies->by_line[wrong.trip->line_index] = {
+            .kind = WarningKind::kSuspiciousLine,
+            .text =
+                "a reply that could not be judged: it is stale or wrong, unless the request in "
+                "line $0 has changed the data",
+            .cited_line = excuse->second};
+        continue;
+      }
       wrong_replies->by_line[wrong.trip->line_index] = {
           WarningKind::kStaleRead,
           Concat(wrong.IsRead() ? "a stale read or a wrong value" : "a wrong result",
                  ": the requests and the other replies rule out ",
                  json::Shortened(wrong.call.reply->ToMessageText(), 200))};
     }
+    wrong_replies->by_line.merge(unjudged_reads_);
   }
 
  private:
   TextId KeyId(const Json& key) { return history_.Intern(key.Canonical()); }
-  // Nodes answer null or "" for a missing key, and the checker lets a null stand for one.
-  TextId ValueId(const Json& value) { return KeyId(value == Json::String("") ? Json() : value); }
+  TextId ValueId(Json value) {
+    ForEachNumber(&value, [this](Json* number, std::optional<long double> amount) {
+      if (!respells_numbers_ || !spellings_.contains(amount)) return;
+      *number = Json::NumberText(*spellings_[amount].begin());
+    });
+    return KeyId(value);
+  }
+
+  // Tidemark's node tells 1 from 1.0, but most JSON libraries return 19.9 for 19.90. So equal
+  // numbers count as one value only if the node returns one in a spelling that nobody wrote.
+  void CollectSpellings(const std::vector<Exchange>& exchanges) {
+    for (const bool is_reply : {false, true}) {
+      for (const Exchange& one : exchanges) {
+        const Json matched = one.call.succeeded ? one.Asked("from") : Json();
+        Json values = is_reply
+                          ? Json::Array({one.Answered("value"), one.Answered("txn"),
+                                         one.Answered("items"), matched})
+                          : Json::Array({one.Asked("value"), one.Asked("to"), one.Asked("txn")});
+        ForEachNumber(&values, [&](Json* number, std::optional<long double> amount) {
+          const bool is_new = spellings_[amount].insert(number->number_text()).second;
+          respells_numbers_ |= is_reply && is_new && spellings_[amount].size() > 1;
+        });
+      }
+    }
+  }
 
   void Add(const Exchange& exchange) {
     const RoundTrip& trip = *exchange.trip;
@@ -164,6 +225,11 @@ class HistoryTranslator {
       return;
     } else if (!TranslateUpdate(exchange, &op)) {
       TranslateUnknown(exchange, &op);
+    } else if (exchange.HasCustomReply()) {
+      unknown_writes_[op.key] = {trip.line_index, check::kNever, /*names_key=*/true};
+    } else if (op.function == Function::kWrite && Succeeded(op) &&
+               unknown_writes_.contains(op.key) && unknown_writes_[op.key].returned < op.invoked) {
+      unknown_writes_.erase(op.key);
     }
     if (!exchange.type.empty() && exchange.Has("once")) {
       // A retry may report the effect of an earlier attempt, and has none after one has ended.
@@ -184,8 +250,25 @@ class HistoryTranslator {
       if (op.function != Function::kTxn) writes_by_key_[op.key][*index] = number;
       for (const TxnStep& step : StepsOf(history_, op)) writes_by_key_[step.key][*index] = number;
     }
+    NoteUnknownWritesSeenBy(exchange, op);
     history_.Add(op);
     exchanges_.push_back(&exchange);
+  }
+
+  // Notes which unknown request may explain the reply, or keeps it from being judged.
+  void NoteUnknownWritesSeenBy(const Exchange& exchange, const check::Operation& op) {
+    std::set<TextId> keys = op.function == Function::kScan ? keys_ : std::set{op.key};
+    for (const TxnStep& step : StepsOf(history_, op)) keys.insert(step.key);
+    for (const TextId key : keys) {
+      if (!unknown_writes_.contains(key)) continue;
+      const UnknownWrite& write = unknown_writes_[key];
+      excuses_[exchanges_.size()] = write.line;
+      if (write.names_key && exchange.IsRead()) {
+        unjudged_reads_[exchange.trip->line_index] = UnjudgedRead(write.line);
+      }
+    }
+    const auto late_write = late_writes_.find(ValueId(exchange.Answered("value")));
+    if (late_write != late_writes_.end()) excuses_[exchanges_.size()] = late_write->second;
   }
 
   // Returns false if the reply shows no data, or is not understood.
@@ -271,11 +354,13 @@ class HistoryTranslator {
     if (update.type == "cas") {
       op->function = Function::kCas;
       op->from = ValueId(update.Asked("from"));
-      // A null may stand for a missing key, so such a cas may go either way.
-      const bool is_ambiguous = op->from == ValueId(Json());
+      // A null or "" may stand for a missing key, so such a cas may go either way.
+      const bool is_ambiguous = op->from == ValueId(Json()) || op->from == options_.empty_string;
       op->create_if_not_exists =
           is_ambiguous || update.Asked("create_if_not_exists") == Json::Bool(true);
-      op->observed = !is_ambiguous && code == workload::kErrorPreconditionFailed &&
+      // A node that respells numbers may still refuse a cas from 1 if the key holds 1.0.
+      op->observed = !is_ambiguous && !respells_numbers_ &&
+                     code == workload::kErrorPreconditionFailed &&
                      update.call.ReplyString("reason").empty();
       if (!op->observed) op->value = ValueId(update.Asked("to"));
     }
@@ -308,8 +393,7 @@ class HistoryTranslator {
       if (Succeeded(*op) && Items(answered[i]).size() > 2) {
         step.value = ValueId(answered[i].items()[2]);
       }
-      if (step.kind == kWrite) step.value = ValueId(parts.back());
-      if (step.kind == kAppend) step.value = KeyId(parts.back());
+      if (step.kind == kWrite || step.kind == kAppend) step.value = ValueId(parts.back());
       if (step.kind == kAdd) step.operand = Integer(parts.back()).value_or(0);
       if (SetsTtl(step)) step.operand = TtlOf(parts.back());
       steps.push_back(step);
@@ -319,18 +403,38 @@ class HistoryTranslator {
     return true;
   }
 
-  // Such a request may write anything to the keys that occur in it, or to all if it names none.
+  // Until its reply, such a request may write anything to the keys that occur in it. If it has no
+  // field for keys, it probably leaves the others alone, but may excuse a reply about any of them.
   void TranslateUnknown(const Exchange& exchange, check::Operation* op) {
+    const RoundTrip& trip = *exchange.trip;
+    if (exchange.HasCustomReply()) {
+      op->outcome = Outcome::kOk;
+      op->returned = std::max(op->invoked, TicksOf(trip.replied_at, trip.reply_position));
+      // A custom write may be acknowledged before it takes effect.
+      if (exchange.Has("value")) late_writes_[ValueId(exchange.Asked("value"))] = trip.line_index;
+    }
     const bool names_keys = exchange.Has("key") || exchange.Has("keys") || exchange.Has("txn");
-    const std::string request = exchange.call.request.Canonical();
+    const bool is_initial_data = exchange.type.empty();
     check::Transaction steps;
     for (const TextId key : keys_) {
-      if (names_keys && request.find(history_.Text(key)) == std::string::npos) continue;
-      steps.push_back({TxnStep::Kind::kWrite, key, options_.wildcard});
+      const bool names_key = exchange.arguments.contains(history_.Text(key));
+      if (names_key || (is_initial_data && !names_keys))
+        steps.push_back({TxnStep::Kind::kWrite, key, options_.wildcard});
+      if (is_initial_data || op->outcome == Outcome::kFailed || (names_keys && !names_key))
+        continue;
+      UnknownWrite& write = unknown_writes_[key];
+      if (names_key || !write.names_key) write = {trip.line_index, write.returned, names_key};
+      write.returned = std::max(write.returned, op->returned);
     }
     op->function = Function::kTxn;
     op->txn_id = history_.AddTxn(std::move(steps));
   }
+
+  struct UnknownWrite {
+    size_t line = 0;
+    int64_t returned = 0;
+    bool names_key = false;
+  };
 
   check::History history_;
   std::vector<const Exchange*> exchanges_;  // one for each operation of `history_`
@@ -339,6 +443,12 @@ class HistoryTranslator {
   std::map<TextId, std::map<int64_t, uint32_t>> writes_by_key_;  // operations, by commit_index
   // For each idempotency id: when it was first sent, and whether an attempt has got the result.
   std::map<std::string, std::pair<int64_t, bool>> attempts_;
+  std::map<TextId, UnknownWrite> unknown_writes_;  // by key, until it is written again
+  std::map<TextId, size_t> late_writes_;           // the lines of custom writes, by value
+  std::map<size_t, size_t> excuses_;  // by operation: the line of a request that may explain it
+  std::map<size_t, WrongReply> unjudged_reads_;  // by line
+  std::map<std::optional<long double>, std::set<std::string>> spellings_;
+  bool respells_numbers_ = false;
 };
 
 // Returns whether a follower says that it has served the read from too old an index.
@@ -436,6 +546,9 @@ WrongReplies FindWrongReplies(const Script& script, const std::vector<RoundTrip>
                                    : static_cast<size_t>(untracked - script.lines.begin());
   for (Exchange& exchange : exchanges) {
     if (exchange.trip->reply_line_index < tracked_lines) continue;
+    if (exchange.IsRead() && exchange.call.succeeded && !script.checked_workload) {
+      wrong_replies.by_line.emplace(exchange.trip->line_index, UnjudgedRead(tracked_lines));
+    }
     exchange.call.reply = Json();  // it may show such a change, so it counts as unanswered
     exchange.call.succeeded = false;
   }
@@ -450,6 +563,7 @@ WrongReplies FindWrongReplies(const Script& script, const std::vector<RoundTrip>
   for (const Exchange& exchange : exchanges) {
     const size_t line = exchange.trip->line_index;
     if (!from_empty_store.by_line.contains(line) || new_lines.contains(line)) continue;
+    if (from_empty_store.by_line[line].kind == WarningKind::kUpdateNote) continue;
     initial_writes.push_back(InitialWriteToKeysOf(exchange));
   }
   if (initial_writes.empty()) return from_empty_store;

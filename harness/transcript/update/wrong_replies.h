@@ -31,6 +31,8 @@ struct WrongReply {
   WarningKind kind = WarningKind::kStaleRead;
   std::string text;              // such as "a stale read: ..."
   bool has_right_value = false;  // only the index that it reports is wrong
+  // The script line index of the request that keeps this reply from being judged: "$0" in `text`.
+  std::optional<size_t> cited_line = {};
 };
 
 struct WrongReplies {
