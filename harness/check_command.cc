@@ -40,6 +40,9 @@ enum class CheckVerdict : int { kPassed = 0, kViolated = 1, kUnreadable = 2 };
 constexpr std::string_view kCheckNames[] = {"indexes", "values",   "lists",     "witness",
                                             "search",  "versions", "exhaustive"};
 
+constexpr std::string_view kGuaranteesOfCarriedReads[] = {
+    "monotonic reads", "monotonic writes", "writes-follow-reads", "session guarantees"};
+
 constexpr size_t kMaxDrawnOperations = 12;  // per violation
 
 struct CheckArguments {
@@ -119,6 +122,13 @@ void PrintViolations(const std::vector<check::Violation>& violations, const repo
         run, report::FindRelatedOperations(run, problem, kMaxDrawnOperations));
     std::printf("  %s: %s\n%s", problem.check.c_str(), ManyLines(violations[i].text).c_str(),
                 bars.c_str());
+  }
+  if (std::ranges::find_first_of(violations, kGuaranteesOfCarriedReads, {},
+                                 &check::Violation::check) != violations.end()) {
+    std::puts(
+        "  If your client remembers only the indexes of its writes, it can expect only "
+        "read-your-writes.\n  In JSON Lines, log the reads of such a client with \"carried\": "
+        "false.");
   }
 }
 

@@ -116,6 +116,17 @@ class Verdicts(HarnessCase):
         for passes, histories in verdicts.items():
             self.expect(passes, histories)
 
+    def test_a_client_that_remembers_only_its_writes_is_told_how_to_say_so(self):
+        def check(status, last_value, **fields):
+            reads = [ryw_read(value, session=1, need=1, index=value, **fields) for value in (2, last_value)]
+            history = in_turn(write(1, session=1, index=1), write(2, index=2), *reads)
+            (self.folder / "history").write_text("".join(json.dumps(op) + "\n" for op in history))
+            return self.harness(status, "check", "history")
+
+        self.assertRegex(check(1, 1), '(?s)monotonic reads.*"carried": false')
+        check(0, 1, carried=False)
+        self.assertNotIn("carried", check(1, 3, carried=False))
+
     def test_a_short_fault_is_found_among_many_operations_on_other_keys(self):
         others = [write(1, key=f"k{i % 5}") for i in range(5000)]
         start = [write(1, returned=25), ryw_read(1, session=1), write(2, session=1)]
