@@ -55,6 +55,12 @@ absl::Status ReplayAndDraw(const TestCaseResult& result, const transcript::PlayO
     }
     // Put the mismatch first, because the page opens at the first problem.
     run->problems.insert(run->problems.begin(), std::move(mismatch));
+  } else if (mismatch.time_us != report::kNone) {
+    run->title = Concat("Passed, but the second replay in this picture failed: ", result.path);
+  } else {
+    const bool is_unsuitable =
+        run->title.empty() || run->title.starts_with(report::kFailureNotePrefix);
+    run->title = Concat("Passed: ", is_unsuitable ? result.path : run->title);
   }
   return WritePage(*run, path);
 }

@@ -110,6 +110,8 @@ class PageDataEncoder {
     };
     AppendColumn("took", events, transit_us, &out_);
     AppendColumn(
+        "held", events, [](const Event& event) { return int64_t{event.is_held}; }, &out_);
+    AppendColumn(
         "from", events, [](const Event& event) { return event.from; }, &out_);
     AppendColumn(
         "to", events, [](const Event& event) { return event.to; }, &out_);

@@ -9,6 +9,8 @@
 #include "common/base/concat.h"
 #include "common/json/json.h"
 #include "common/json/nested_limits.h"
+#include "harness/check/exhaustive.h"
+#include "harness/check/report.h"
 #include "harness/report/message_summary.h"
 #include "harness/report/read_transcript.h"
 #include "harness/transcript/recording.h"
@@ -85,13 +87,35 @@ void LocateViolation(const workload::TrialResult& result, Run* run, Problem* pro
     if (!position) return;
     problem->operations.push_back(*position);
     if (problem->operations.size() > 1) continue;
-    Operation& wrong = run->operations[*position];
-    wrong.is_wrong = true;
+    const Operation& wrong = run->operations[*position];
     problem->time_us = std::max(wrong.invoked_us, wrong.returned_us);
+    for (const size_t wrong_call : FindWrongCalls(result, call_index)) {
+      if (const auto other = FindOperation(result, wrong_call, *run))
+        run->operations[*other].is_wrong = true;
+    }
   }
 }
 
 }  // namespace
+
+std::vector<size_t> FindWrongCalls(const workload::TrialResult& result, size_t first_wrong_call) {
+  std::vector<size_t> calls = {first_wrong_call};
+  if (result.workload == workload::Workload::kLinKv) {
+    const check::ExhaustiveOptions options = {
+        .max_steps = 200'000,
+        .max_offenders = 20,
+        .suspects = {static_cast<uint32_t>(first_wrong_call)}};
+    calls.append_range(SearchExhaustively(result.history, options).offenders);
+    return calls;
+  }
+  for (const check::Violation& violation :
+       CheckHistory(result.history, {.search_for_order = false})) {
+    if (violation.check == "unknown") continue;
+    calls.append_range(violation.offenders);
+    calls.append_range(violation.omitted_offenders);
+  }
+  return calls;
+}
 
 absl::StatusOr<Run> ReadReplay(std::string_view transcript, transcript::PlayOptions options,
                                Problem* mismatch) {

@@ -198,6 +198,9 @@ class TranscriptReader {
     event.text = body->ToMessageText();
     event.line = line_number_;
     if (IsNode(from) && IsNode(to)) {
+      event.is_held =
+          event.is_lost && !faults_.state().IsCut({from, to}) &&
+          faults_.state().HoldStateOf({from, to}) != cluster::FaultState::HoldState::kNone;
       event.is_lost |= IsDown(to);
       MoveStopAfter(event, from);
       state_tracker_.InferFromMessage(event, *body);

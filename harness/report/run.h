@@ -37,6 +37,8 @@ struct Event {
   std::string kind;  // a message's type, or "log", "fault", "note" or "border" (between tests)
   std::string text;  // a message's body, or the event's description
   size_t line = 0;   // the line in the source file, from 1; 0: none
+  // The message counts as `is_lost` only because a hold lasted until the end.
+  bool is_held = false;
 };
 
 // How a read was served, as far as its reply says.

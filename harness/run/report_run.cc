@@ -8,6 +8,7 @@
 #include "cluster/third_party_reply.h"
 #include "common/base/concat.h"
 #include "harness/report/message_summary.h"
+#include "harness/report/read_replay.h"
 #include "harness/report/service.h"
 #include "harness/report/time_scale.h"
 
@@ -66,9 +67,19 @@ class ReportRunBuilder {
     op.reply_index = op.is_write ? report::FieldNumber(reply, "commit_index") : history_op.index;
   }
 
+  // Returns whether the link is held at the end, and no other fault can have lost the message.
+  bool IsStillHeld(const Trace::Message& message) const {
+    const auto is_lag = [](const auto* period) { return period->kind == FaultKind::kLag; };
+    return result_.faults.state().HoldStateOf({message.from, message.to}) !=
+               cluster::FaultState::HoldState::kNone &&
+           std::ranges::all_of(result_.faults.PeriodsDuring(message.sent_at, Time::Never()),
+                               is_lag);
+  }
+
   void AddMessage(const Trace::Message& message) {
     report::Event& event = run_.events.emplace_back();
     event.is_lost = message.arrived_at == Time::Never();
+    event.is_held = event.is_lost && IsStillHeld(message);
     event.sent_us = message.sent_at.us;
     event.time_us = event.is_lost ? message.sent_at.us : message.arrived_at.us;
     event.from = FindOrAddLane(message.from);
@@ -102,7 +113,9 @@ class ReportRunBuilder {
     if (verdict.call_indexes.empty()) {
       problem.time_us = run_.end_us();
     } else {
-      run_.operations[verdict.call_indexes.front()].is_wrong = true;
+      for (const size_t call : report::FindWrongCalls(result_, verdict.call_indexes.front())) {
+        run_.operations[call].is_wrong = true;
+      }
     }
   }
 

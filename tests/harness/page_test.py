@@ -406,7 +406,8 @@ class Pages(unittest.TestCase):
 
     def test_the_search_finds_the_texts_of_the_picture(self):
         for page, text, details in ((page_of(session_reads(), "reads.html"), "waited 30 ms", "ryw_read x"),
-                                    (self.stale, "needed ≥ 42", "Stale"), (self.gossip, "down", "Select something")):
+                                    (self.stale, "needed ≥ 42", "Stale"), (self.stale, "stale", "Stale"),
+                                    (self.failed, "stale", "stale, or otherwise wrong"), (self.gossip, "down", "Select something")):
             self.open(page)
             self.press("/", text, Keys.ENTER)
             self.assertEqual(self.text("found"), "1 found")

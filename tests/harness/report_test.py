@@ -12,6 +12,11 @@ def message(src, dest, ms, **body):
     return {"src": src, "dest": dest, "body": body, "us": ms * 1000}
 
 
+def request(client, kind, **body):
+    return {"src": client, "dest": "n1", "body": {"type": kind, **body}}
+
+
+CLIENTS = "c1", "c2"
 RUN = [
     message("n1", "n2", 0, type="request_vote", term=1, ballot="vote"),
     message("n2", "n1", 1, type="vote_reply", term=1, granted=True),
@@ -32,6 +37,9 @@ class Report(HarnessCase):
 
     def page(self, *words):
         self.harness(0, "report", self.file.name, *words)
+        return self.page_data()
+
+    def page_data(self):
         return json.loads(re.search(r'id="run">(.*?)</script>', (self.folder / "run.html").read_text(), re.DOTALL)[1])
 
     def test_a_run_is_drawn_without_any_one_field(self):
@@ -53,11 +61,39 @@ class Report(HarnessCase):
         writes = [write | {"body": write["body"] | {"value": value}} for value in ("old", "new")]
         self.file.write_text("".join(json.dumps(line) + "\n" for line in [{"start": ["n1"]}, {"check": "ryw"}, *writes, read]))
         self.harness(1, "replay", "t", "--report=run.html", altered("ryw_read_ok is stale"))
-        page = json.loads(re.search(r'id="run">(.*?)</script>', (self.folder / "run.html").read_text(), re.DOTALL)[1])
-        problem = page["problems"][0]
+        problem = self.page_data()["problems"][0]
         self.assertEqual(problem["operations"], [2, 1])
         self.assertIn("did not read its own write", problem["text"])
         self.assertNotIn("(at ", problem["text"])
+
+    def replayed_page(self, status, lines, *flags):
+        self.save(lines)
+        self.harness(status, "replay", "t", "--report=run.html", *flags)
+        return self.page_data()
+
+    def test_the_page_of_a_replay_marks_every_stale_read(self):
+        for check, kind, fields in ("ryw", "ryw_read", {"prefer_follower": False}), ("lin-kv", "read", {}):
+            with self.subTest(check):
+                old, new = ([request(client, "write", key=client, value=value) for client in CLIENTS] for value in ("old", "new"))
+                reads = [request(client, kind, key=client, **fields) | {"dest": "n2"} for client in CLIENTS]
+                lines = [{"check": check}, *old, *new, {"advance_ms": 1}, *reads]
+                page = self.replayed_page(1, lines, altered(f"{kind}_ok is stale"))
+                self.assertEqual(page["operations"]["wrong"][:6], [0] * 4 + [1] * 2)
+
+    def test_the_page_of_a_passing_replay_says_so_in_its_title(self):
+        lines = [{"start": ["n1"]}, {"check": "ryw"}, request("c1", "write", key="x", value=1), request("c1", "ryw_read", key="x")]
+        for note, title in ("What went wrong in one replay: a stale read.", "t.jsonl"), ("A read.", "A read."):
+            self.file.write_text("".join(json.dumps(line) + "\n" for line in [{"note": note}, *lines]))
+            self.harness(0, "replay", "t.jsonl", "--report=run.html")
+            self.assertRegex(self.page_data()["title"], f"^Passed: [^ ]*{title}$")
+
+    def test_a_message_that_is_still_held_is_told_from_a_lost_one(self):
+        page = self.replayed_page(0, [{"check": "ryw"}, {"roles": ["$L", "$A", "$B"]}, {"hold": ["$L", "$A"]}, {"drop": ["$B", "$A"]},
+                                      {"drop": ["$A", "$L"]}, request("c1", "write", key="x", value=1), {"advance_ms": 1000},
+                                      request("c1", "ryw_read", key="x")])
+        events = page["events"]
+        fates = {(page["lanes"][sender], held) for sender, took, held in zip(events["from"], events["took"], events["held"]) if took < 0}
+        self.assertEqual(sorted(held for _, held in fates)[-2:], [0, 1], fates)
 
     def test_a_window_after_the_end_of_the_run_is_refused(self):
         self.save(RUN)

@@ -94,7 +94,7 @@ const KEY_HELP = [
 const SYMBOL_HELP = [
   'Each node and each session of a client has a line. Time runs to the right.',
   'Time is folded: short steps are widened, and a grey strip stands for idle time, whose length is above it.',
-  'An arrow is a message. One that ends in a red ✖ was lost. A diamond is a fault, a note or a line of a log.',
+  'An arrow is a message. One that ends in a red ✖ was lost, or held until the end. A diamond is a fault, a note or a line of a log.',
   'The colour around the line of a node is its term. The line is thick while the node leads.',
   'The grey steps below a node are the index up to which it knows entries to be committed, the dotted ones what it has applied. All nodes have the same scale, so a node with lower steps is behind.',
   'Hatched: a fault, such as a node that is down or cut off.',

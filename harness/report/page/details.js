@@ -18,6 +18,15 @@ export const makeParagraph = (text, className = '') => makeElement('p', text, {c
 /** @type {(run: Run, lane: number) => string} */
 export const laneName = (run, lane) => lane === NONE ? 'the cluster' : run.lanes[lane];
 
+/** Is '' unless the operation is a read with a wrong answer. @param {Run} run @param {number} i */
+export function wrongAnswerText(run, i) {
+  const {need, outcome, writes, wrong} = run.operations;
+  const staleness = stalenessText(run, i);
+  if (staleness) return `✖ Stale: ${staleness}. The session had seen index ${need[i]}, and this answer is older.`;
+  const isAnsweredRead = !writes[i] && outcome[i] !== OUTCOME_UNANSWERED;
+  return wrong[i] && isAnsweredRead ? '✖ This answer is stale, or otherwise wrong.' : '';
+}
+
 /** @param {Run} run @param {number} i */
 export function describeOperation(run, i) {
   const {lane, at, took, node, outcome, need, index, writes} = run.operations;
@@ -26,12 +35,8 @@ export function describeOperation(run, i) {
   const answer = outcome[i] === OUTCOME_UNANSWERED ? noAnswer : replyText(run, i) ? `Answer: ${replyText(run, i)}` : '';
   if (answer) parts.push(makeParagraph(answer));
   if (serviceText(run, i)) parts.push(makeParagraph(`It was ${serviceText(run, i)}.`));
-  const staleness = stalenessText(run, i);
-  if (staleness) {
-    parts.push(makeParagraph(`✖ Stale: ${staleness}. The session had seen index ${need[i]}, and this answer is older.`,
-      'wrong'));
-  }
-  if (need[i] && !staleness) {
+  if (wrongAnswerText(run, i)) parts.push(makeParagraph(wrongAnswerText(run, i), 'wrong'));
+  if (need[i] && !stalenessText(run, i)) {
     parts.push(makeParagraph(`The session had seen index ${need[i]}, so the answer must not be older.`));
   }
   if (index[i]) {
@@ -53,11 +58,14 @@ export function eventTitle(run, i) {
   return to[i] === NONE || text.startsWith(`${run.lanes[to[i]]} `) ? text : `${run.lanes[to[i]]}: ${text}`;
 }
 
+/** @type {(run: Run, undeliveredMessage: number) => string} */
+export const fateOf = (run, i) => run.events.held[i] ? 'held until the end' : 'lost';
+
 /** @param {Run} run @param {number} i */
 export function describeEvent(run, i) {
   const {at, line} = run.events;
   const parts = [makeParagraph(eventTitle(run, i), 'heading')];
-  if (isLost(run, i)) parts.push(makeParagraph('✖ This message was lost.', 'wrong'));
+  if (isLost(run, i)) parts.push(makeParagraph(`✖ This message was ${fateOf(run, i)}.`, 'wrong'));
   const transitNote = transitTimeOf(run, i) && !isLost(run, i)
     ? `, ${durationText(transitTimeOf(run, i))} after it was sent` : '';
   parts.push(makeParagraph(

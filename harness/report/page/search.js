@@ -1,6 +1,6 @@
 // Finds a text in the events, the operations, the faults and the states of the nodes.
-import {laneName} from './details.js';
-import {NONE, eventText, kindOf, messagesOf, serviceText, stalenessText, operationLabelsOf} from './run.js';
+import {laneName, wrongAnswerText} from './details.js';
+import {NONE, eventText, kindOf, messagesOf, serviceText, operationLabelsOf} from './run.js';
 import {$, picture, scheduleRedraw, scrollIntoView, run, select, selectEvent, selectOperation} from './view.js';
 
 /** @typedef {{at: number, isShown: () => boolean, goTo: () => void}} Match */
@@ -15,7 +15,7 @@ const selectionKey = () => [picture.selectedEvent, picture.selectedOperation, pi
 /** Returns all that the picture may write at an operation. @param {number} i */
 function textsOfOperation(i) {
   const {lane, need, index, writes} = run.operations;
-  return [`${run.lanes[lane[i]]} ${operationLabelsOf(run, i).join('\n')}`, serviceText(run, i), stalenessText(run, i),
+  return [`${run.lanes[lane[i]]} ${operationLabelsOf(run, i).join('\n')}`, serviceText(run, i), wrongAnswerText(run, i),
     need[i] ? `needs ≥ ${need[i]}` : '', writes[i] && index[i] ? `token ${index[i]}` : ''].join('\n');
 }
 

@@ -1,5 +1,5 @@
 // The run of this page, which part of it is in view, and what is selected.
-import {describeEvent, describeOperation, makeElement, eventTitle, makeParagraph} from './details.js';
+import {describeEvent, describeOperation, makeElement, eventTitle, fateOf, makeParagraph} from './details.js';
 import {Picture} from './picture.js';
 import {NONE, Run, endTimeOf, lowerBound, isLost, operationOf, timeText, wrongMessageOf} from './run.js';
 import {OverviewStrip} from './strip.js';
@@ -169,7 +169,7 @@ function fillNearbyEvents() {
   $('around').replaceChildren(...listed.map((i) => {
     const item = makeElement('li', '', {onclick: () => selectEvent(i)});
     item.append(makeElement('time', timeText(run, at[i])),
-      makeElement('span', `${eventTitle(run, i)}${isLost(run, i) ? ' ✖ lost' : ''}`));
+      makeElement('span', `${eventTitle(run, i)}${isLost(run, i) ? ` ✖ ${fateOf(run, i)}` : ''}`));
     if (i === picture.selectedEvent) item.setAttribute('aria-current', 'true');
     return item;
   }));
