@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/base/concat.h"
+#include "harness/report/read_replay.h"
 #include "harness/run/repro_transcript.h"
 #include "harness/transcript/lines.h"
 #include "harness/transcript/update/shrink.h"
@@ -27,15 +28,16 @@ class RegressionTestSearch {
   }
 
   bool IsDone() const {
-    return runner_.IsOutOfTime() ||
-           (best_test_ && best_test_->failure_count == best_test_->replay_count);
+    return runner_.IsOutOfTime() || (best_test_ && !is_best_test_long_ &&
+                                     best_test_->failure_count == best_test_->replay_count);
   }
   const std::optional<RegressionTest>& best_test() const { return best_test_; }
 
   // Replays the scenario a few times, and keeps it if it fails at least as often as the best so
-  // far. Skips a long scenario, unless `even_if_long`.
+  // far. Skips a long scenario, unless `even_if_long`. Any short one that fails replaces it.
   void TryScenario(const Scenario& scenario, bool even_if_long = false) {
-    if (!even_if_long && ExceedsLineLimit(scenario, runner_)) return;
+    const bool is_long = ExceedsLineLimit(scenario, runner_);
+    if (is_long && !even_if_long) return;
     const std::vector<Scenario> copies(std::clamp<size_t>(runner_.MaxParallelJobs(), 2, 6),
                                        scenario);
     RegressionTest test;
@@ -47,13 +49,14 @@ class RegressionTestSearch {
       }
       const workload::Explanation explanation = Explain(played_scenario.outcome.trial_result);
       const std::string note =
-          Concat("What went wrong in one replay: ", explanation.headline,
+          Concat(report::kFailureNotePrefix, explanation.headline,
                  explanation.cause_text.empty() ? "" : " ", explanation.cause_text);
       test.text = Concat(R"({"note": )", json::Json::String(note).ToMessageText(), "}\n",
                          runner_.AdaptedTextOf(scenario));
     }
     if (test.failure_count > 0 &&
-        (!best_test_ || test.failure_count >= best_test_->failure_count)) {
+        (!best_test_ || is_best_test_long_ || test.failure_count >= best_test_->failure_count)) {
+      is_best_test_long_ = is_long;
       best_test_ = std::move(test);
     }
   }
@@ -90,6 +93,7 @@ class RegressionTestSearch {
  private:
   ScenarioRunner& runner_;
   std::optional<RegressionTest> best_test_;
+  bool is_best_test_long_ = false;
 };
 
 }  // namespace
@@ -99,19 +103,18 @@ std::optional<RegressionTest> FindRegressionTest(const workload::TrialResult& fa
                                                  std::vector<Scenario> other_scenarios,
                                                  ScenarioRunner* runner) {
   RegressionTestSearch search(runner);
-  if (origin != nullptr) search.TryScenario(*origin);
-  search.TryFailingScenarios(std::move(other_scenarios));
-  // If no short test fails, accept a scenario that exceeds the line limit.
-  if (origin != nullptr && !search.best_test() && ExceedsLineLimit(*origin, *runner)) {
+  // What has already failed goes first, because the other scenarios can use up the time.
+  if (origin != nullptr) {
     search.TryScenario(*origin, /*even_if_long=*/true);
+    if (!search.best_test()) search.TryShrunk(*origin);
+  } else {
+    for (const bool adds_write_burst : {false, true}) {
+      const std::string text =
+          search.IsDone() ? "" : MakeReproTranscript(failed_trial, adds_write_burst);
+      if (!text.empty()) search.TryShrunk({"", text, failed_trial.workload});
+    }
   }
-  if (origin != nullptr && !search.best_test()) search.TryShrunk(*origin);
-  for (const bool adds_write_burst : {false, true}) {
-    const std::string text = origin != nullptr || search.IsDone()
-                                 ? ""
-                                 : MakeReproTranscript(failed_trial, adds_write_burst);
-    if (!text.empty()) search.TryShrunk({"", text, failed_trial.workload});
-  }
+  search.TryFailingScenarios(std::move(other_scenarios));
   return search.best_test();
 }
 

@@ -87,6 +87,14 @@ class Regression(Case):
         super().apply(index)
         self.values.update(before)"""), "--nemesis=none")
 
+    def test_the_failed_requests_are_tried_before_the_scenarios_can_use_up_the_time(self) -> None:
+        node = self.variant("""
+    def serve(self, read, waited):
+        self.values = {key: value or None for key, value in self.values.items()}
+        super().serve(read, waited)""")
+        self.assertIn(LEFT_A_TEST, self.verdict(1, node, "--jobs=1"))
+        self.assertIn('"value": ""', (self.folder / "harness-run/failure.jsonl").read_text())
+
     def test_a_failure_that_does_not_come_again_leaves_no_test(self) -> None:
         (self.folder / "harness-run").mkdir()
         old = self.folder / self.file("harness-run/failure.jsonl", "of an earlier run")
