@@ -261,7 +261,8 @@ class OwnRequests(GoldenCase):
     def test_a_read_that_only_a_request_without_keys_could_explain_needs_a_flag(self):
         requests = [self.OLD, self.NEW, self.PING, self.READ]
         self.assertNotIn("warning", self.update(0, "new", requests))
-        self.assertRegex(self.update(1, "old", requests), ":6: warning: .*could not be judged.* line 5 ")
+        self.assertIn("records a stale read", self.update(1, "old", requests, "--accept-weaker"))
+        self.assertRegex(self.update(1, "other", requests), ":6: warning: .*could not be judged.* line 5 ")
         self.update(0, None, requests, "--accept-weaker")
         self.harness(0, "replay", "--update", "t", self.node((self.folder / "node.py").read_text()))
 

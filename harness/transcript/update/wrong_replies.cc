@@ -121,6 +121,17 @@ struct Exchange {
   std::string arguments;  // the request's values, except those that could be mistaken for keys
 };
 
+// Returns whether a follower says that it has served the read from too old an index.
+bool AdmitsStaleIndex(const Exchange& read) {
+  const workload::Call& call = read.call;
+  const int64_t applied_index =
+      std::max(call.ReplyInteger("follower_applied_index"), call.ReplyInteger("proved_index"))
+          .value_or(0);
+  return read.type == "ryw_read" && call.succeeded && applied_index > 0 &&
+         applied_index < MinIndexOf(call.request) && !call.SuggestsRedirect() &&
+         !call.ReplyString("served_by").empty();
+}
+
 WrongReply UnjudgedRead(size_t cause_line) {
   return {.kind = WarningKind::kUpdateNote,
           .text = "a read that could not be judged, because line $0 may have changed its data",
@@ -161,6 +172,7 @@ class HistoryTranslator {
     for (const uint32_t i : result.offenders) {
       const Exchange& wrong = *exchanges_[i];
       if (const auto excuse = excuses_.find(i); excuse != excuses_.end()) {
+        if (AdmitsStaleIndex(wrong)) continue;  // it is already listed, and has no excuse
         wrong_replies->by_line[wrong.trip->line_index] = {
             .kind = WarningKind::kSuspiciousLine,
             .text =
@@ -250,6 +262,9 @@ class HistoryTranslator {
       if (op.function != Function::kTxn) writes_by_key_[op.key][*index] = number;
       for (const TxnStep& step : StepsOf(history_, op)) writes_by_key_[step.key][*index] = number;
     }
+    for (const char* const field : {"value", "to"}) {
+      if (exchange.Has(field)) written_values_.emplace(op.key, ValueId(exchange.Asked(field)));
+    }
     NoteUnknownWritesSeenBy(exchange, op);
     history_.Add(op);
     exchanges_.push_back(&exchange);
@@ -259,15 +274,18 @@ class HistoryTranslator {
   void NoteUnknownWritesSeenBy(const Exchange& exchange, const check::Operation& op) {
     std::set<TextId> keys = op.function == Function::kScan ? keys_ : std::set{op.key};
     for (const TxnStep& step : StepsOf(history_, op)) keys.insert(step.key);
+    const TextId value = ValueId(exchange.Answered("value"));
     for (const TextId key : keys) {
       if (!unknown_writes_.contains(key)) continue;
       const UnknownWrite& write = unknown_writes_[key];
+      // A request that does not name the key is no excuse for the return of an old value.
+      if (!write.names_key && written_values_.contains({key, value})) continue;
       excuses_[exchanges_.size()] = write.line;
       if (write.names_key && exchange.IsRead()) {
         unjudged_reads_[exchange.trip->line_index] = UnjudgedRead(write.line);
       }
     }
-    const auto late_write = late_writes_.find(ValueId(exchange.Answered("value")));
+    const auto late_write = late_writes_.find(value);
     if (late_write != late_writes_.end()) excuses_[exchanges_.size()] = late_write->second;
   }
 
@@ -443,24 +461,14 @@ class HistoryTranslator {
   std::map<TextId, std::map<int64_t, uint32_t>> writes_by_key_;  // operations, by commit_index
   // For each idempotency id: when it was first sent, and whether an attempt has got the result.
   std::map<std::string, std::pair<int64_t, bool>> attempts_;
-  std::map<TextId, UnknownWrite> unknown_writes_;  // by key, until it is written again
-  std::map<TextId, size_t> late_writes_;           // the lines of custom writes, by value
+  std::set<std::pair<TextId, TextId>> written_values_;  // each with its key first
+  std::map<TextId, UnknownWrite> unknown_writes_;       // by key, until it is written again
+  std::map<TextId, size_t> late_writes_;                // the lines of custom writes, by value
   std::map<size_t, size_t> excuses_;  // by operation: the line of a request that may explain it
   std::map<size_t, WrongReply> unjudged_reads_;  // by line
   std::map<std::optional<long double>, std::set<std::string>> spellings_;
   bool respells_numbers_ = false;
 };
-
-// Returns whether a follower says that it has served the read from too old an index.
-bool AdmitsStaleIndex(const Exchange& read) {
-  const workload::Call& call = read.call;
-  const int64_t applied_index =
-      std::max(call.ReplyInteger("follower_applied_index"), call.ReplyInteger("proved_index"))
-          .value_or(0);
-  return read.type == "ryw_read" && call.succeeded && applied_index > 0 &&
-         applied_index < MinIndexOf(call.request) && !call.SuggestsRedirect() &&
-         !call.ReplyString("served_by").empty();
-}
 
 // Returns a request of an unknown type that precedes all others, and so may write anything.
 Exchange InitialWriteToKeysOf(Exchange exchange) {
