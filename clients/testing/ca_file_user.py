@@ -1,9 +1,17 @@
 """Reads a key for each line `ENDPOINT CA_FILE`, and prints the value or the error. Equal lines share a client."""
 
 import functools
+import ssl
 import sys
 
 import tidemark
+
+
+def refuse(*_, **__):
+    raise NotImplementedError
+
+
+ssl.SSLContext.get_ca_certs = refuse  # as after truststore.inject_into_ssl()
 
 
 @functools.cache
