@@ -225,6 +225,7 @@ export interface Mirror<T = any> {
   wait(options?: SessionOption & { timeoutMs?: number }): Promise<boolean>;
   /** Discards the in-memory copy. Later reads go to a node. */
   close(): void;
+  [Symbol.dispose](): void;
   /** How many reads were answered from memory. */
   readonly hits: number;
   /** How many reads went to a node. */
@@ -313,6 +314,7 @@ export class Client {
   members(): Promise<Record<string, any>>;
   /** Stops mirrors, `changes` iterators, lock waits and lock renewals, and closes idle connections. */
   close(): void;
+  [Symbol.dispose](): void;
 }
 
 export class TidemarkError extends Error {

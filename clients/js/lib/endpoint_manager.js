@@ -10,8 +10,7 @@ const { Router } = require("./router.js");
  * @typedef {import("../index.js").Route} Route
  * @typedef {import("./endpoint.js").Endpoint} Endpoint
  * @typedef {import("./endpoint_stats.js").ProbeResult} ProbeResult
- * @typedef {import("./connection.js").Response} Response
- * @typedef {import("./connection.js").TransportFailure} TransportFailure
+ * @import { Response, TransportFailure } from "./connection.js"
  * @typedef {Response | TransportFailure} HttpResult
  * @typedef {{signal?: AbortSignal, inBackground?: boolean}} WaitOptions
  */

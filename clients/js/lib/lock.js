@@ -11,8 +11,7 @@ const { Session, resolveSession } = require("./session.js");
 
 /**
  * @typedef {import("./caller.js").Caller} Caller
- * @typedef {import("./messages.js").Reply} Reply
- * @typedef {import("./messages.js").Request} Request
+ * @import { Reply, Request } from "./messages.js"
  * @typedef {{name: string, ttlMs: number, session: Session, isSessionGiven: boolean,
  *   lateWrites: import("./late_writes.js").LateWrites}} LockSpec
  */

@@ -4,6 +4,7 @@
 // run a lookup of its own.
 
 const dns = require("node:dns");
+const { promisify } = require("node:util");
 
 const SLOW_QUEUE_MS = 50; // after this time in the queue, a lookup tries `startIfAnswered`
 
@@ -34,19 +35,14 @@ async function startIfAnswered(host, start) {
  * @param {string} host @param {number} [family] @returns {Lookup}
  */
 function queueLookup(host, family) {
-  let start = () => {};
-  /** @type {Lookup["result"]} */
-  const result = new Promise((resolve, reject) => {
-    start = () => {
-      if (!queuedStarts.delete(start)) return;
-      ++runningCount;
-      const hints = family || process.platform === "win32" ? 0 : dns.ADDRCONFIG; // as in net.connect
-      new Promise((resolveLookup, rejectLookup) => {
-        dns.lookup(host, { all: true, family, hints },
-          (error, addresses) => (error ? rejectLookup(error) : resolveLookup(addresses)));
-      }).finally(() => --runningCount || queuedStarts.values().next().value?.()).then(resolve, reject);
-    };
-  });
+  const { promise: result, resolve, reject } = Promise.withResolvers();
+  const start = () => {
+    if (!queuedStarts.delete(start)) return;
+    ++runningCount;
+    const hints = family || process.platform === "win32" ? 0 : dns.ADDRCONFIG; // as in net.connect
+    promisify(dns.lookup)(host, { all: true, family, hints })
+      .finally(() => --runningCount || queuedStarts.values().next().value?.()).then(resolve, reject);
+  };
   queuedStarts.add(start);
   if (runningCount) setTimeout(startIfAnswered, SLOW_QUEUE_MS, host, start).unref();
   else start();

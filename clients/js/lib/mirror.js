@@ -52,6 +52,10 @@ class Mirror {
     this.#onClose = undefined;
   }
 
+  [Symbol.dispose]() {
+    this.close();
+  }
+
   _status() {
     return this.#sync.status();
   }

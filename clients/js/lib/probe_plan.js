@@ -150,9 +150,8 @@ class ProbePlan {
     if (result.health === "ready") {
       this.#reconnectBackoffs.delete(endpoint);
     } else if (answersButIsNotReady(result)) {
-      const backoff = this.#reconnectBackoffs.get(endpoint) ?? new Backoff(MIN_RECONNECT_DELAY_MS);
+      const backoff = this.#reconnectBackoffs.getOrInsert(endpoint, new Backoff(MIN_RECONNECT_DELAY_MS));
       if (now >= backoff.endsAt) backoff.start(now);
-      this.#reconnectBackoffs.set(endpoint, backoff);
     }
   }
 

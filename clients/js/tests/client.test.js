@@ -291,3 +291,17 @@ test("TLS and access tokens", async (t) => {
   await assert.rejects(client(endpoint, { ca }).put("k", 2), { name: "NoEffect", reason: "access_denied" });
   await assert.rejects(client(`https://${endpoint}`, { accessToken }).put("k", 2), /^Unavailable.*certificate/);
 });
+
+test("the end of a block closes a client and a mirror", async (t) => {
+  const { client, prefix } = await fixture(t);
+  const db = client(nodes.endpoints);
+  const closes = [db.mirror(prefix), db].map((resource) => {
+    const { mock } = t.mock.method(resource, "close");
+    {
+      using disposed = resource;
+      assert.equal(disposed.close.mock.callCount(), 0);
+    }
+    return mock.callCount();
+  });
+  assert.deepEqual(closes, [1, 1]);
+});
