@@ -40,9 +40,9 @@ async function site(t, Server) {
     const pairs = (headers["set-cookie"] ?? []).map((line) => line.split(";")[0].split("="));
     Object.assign(cookies, Object.fromEntries(pairs));
   }
-  function open(transports) {
+  function open(transports, more) {
     const options = { transports, extraHeaders: { cookie: cookie() }, reconnection: false, timeout: HOUR_MS };
-    const socket = connect(`http://${endpoint}`, options);
+    const socket = connect(`http://${endpoint}`, { ...options, ...more });
     t.after(() => socket.close());
     return socket;
   }
@@ -104,6 +104,26 @@ for (const transports of TRANSPORTS) {
     assert.equal(await socket.emitWithAck("theme"), prefix);
     assert.match(proxy.seen.at(-1).url, /max_staleness_ms=0/);
   });
+}
+
+for (const [idiom, use] of Object.entries({ ...IDIOMS, "no middleware of its own": () => {} })) {
+  for (const transports of TRANSPORTS) {
+    test(`with ${idiom}, the handshake over ${transports} sets the socket cookie, and no write waits`, async (t) => {
+      const { client, key } = await fixture(t);
+      const { io, open } = await site(t, SERVERS["a current engine.io"]);
+      const db = client(nodes.endpoints[0], { maxStalenessMs: 3_000_000 }); // a wait would hang the test
+      use(io, middleware({ secret }));
+      io.on("connection", (socket) =>
+        socket.on("save", (done) => db.put(key, 1, { session: socket.request.tidemark }).then(() => done())));
+      const socket = open(transports, { withCredentials: true });
+      // This client keeps only the cookies of polls.
+      const { engine } = socket.io;
+      const handshake = engine.transport.ws && once(engine.transport.ws, "upgrade");
+      await socket.emitWithAck("save");
+      const cookies = handshake ? (await handshake)[0].headers["set-cookie"] : [...engine._cookieJar.cookies];
+      assert.match(cookies.join(), /^tidemark_ws\b/);
+    });
+  }
 }
 
 for (const transports of TRANSPORTS) {
