@@ -5,6 +5,7 @@ python_test(
     name = "pages_test",
     size = "large",
     data = glob(["app/**"]) + [
+        "instrumentation.ts",
         "package.json",
         "//clients:files",
         "//node",
