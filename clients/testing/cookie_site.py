@@ -58,9 +58,10 @@ def as_wsgi(app):
         async def send(message):
             sent.append(message)
 
+        headers = [(name[5:].lower().replace("_", "-").encode(), value.encode())
+                   for name, value in environ.items() if name in ("HTTP_COOKIE", "HTTP_SEC_FETCH_SITE")]
         asyncio.run(app({"type": "http", "method": environ["REQUEST_METHOD"], "path": environ["PATH_INFO"],
-                         "query_string": environ["QUERY_STRING"],
-                         "headers": [(b"cookie", environ.get("HTTP_COOKIE", "").encode())]}, None, send))
+                         "query_string": environ["QUERY_STRING"], "headers": headers}, None, send))
         start_response("200 OK", [(name.decode(), value.decode()) for name, value in sent[0]["headers"]])
         return [sent[1]["body"]]
 
