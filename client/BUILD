@@ -91,12 +91,12 @@ cc_library(
     ],
 )
 
-# It wraps two functions of the C library, to see which thread calls them.
+# It wraps functions of the C and C++ libraries, to see which thread calls them.
 cc_test(
     name = "blocking_call_test",
     size = "small",
     srcs = ["blocking_call_test.cc"],
-    linkopts = ["-Wl,--wrap=send,--wrap=getaddrinfo"],
+    linkopts = ["-Wl,--wrap=send,--wrap=getaddrinfo,--wrap=__cxa_guard_acquire"],
     deps = [
         ":client",
         "//client/testing:fake_node",

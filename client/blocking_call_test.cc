@@ -7,6 +7,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <csignal>
 #include <fstream>
 #include <functional>
 #include <future>
@@ -30,13 +31,16 @@
 
 namespace tidemark::client {
 
-// The linker sends each call of send and getaddrinfo to these wrappers (--wrap, in BUILD).
+// The linker sends each call of these functions to its wrapper (--wrap, in BUILD).
 ssize_t SystemSend(int fd, const void* bytes, size_t size, int flags) asm("__real_send");
 ssize_t WrappedSend(int fd, const void* bytes, size_t size, int flags) asm("__wrap_send");
 int SystemLookUp(const char* host, const char* port, const addrinfo* hints,
                  addrinfo** found) asm("__real_getaddrinfo");
 int WrappedLookUp(const char* host, const char* port, const addrinfo* hints,
                   addrinfo** found) asm("__wrap_getaddrinfo");
+// The compiler calls this one to lock a function's static variable for its initialization.
+int SystemLockStatic(int64_t* guard) asm("__real___cxa_guard_acquire");
+int WrappedLockStatic(int64_t* guard) asm("__wrap___cxa_guard_acquire");
 
 namespace {
 
@@ -44,6 +48,8 @@ thread_local int sends_of_this_thread = 0;
 thread_local std::function<void()> before_next_send;
 thread_local std::function<void()> after_next_send;
 std::atomic<bool> last_lookup_blocked_signals = false;
+std::atomic<int> statics_of_other_threads = 0;
+std::function<void()> on_signal;
 
 }  // namespace
 
@@ -62,6 +68,11 @@ int WrappedLookUp(const char* host, const char* port, const addrinfo* hints, add
   return SystemLookUp(host, port, hints, found);
 }
 
+int WrappedLockStatic(int64_t* guard) {
+  if (gettid() != getpid()) ++statics_of_other_threads;
+  return SystemLockStatic(guard);
+}
+
 namespace {
 
 using ::testing::HasSubstr;
@@ -75,10 +86,17 @@ Result Await(std::future<Result> future) {
   return future.get();
 }
 
-// The clock stands still, so no call times out.
+std::string WriteNewCa() {
+  const std::string path = ::testing::TempDir() + "ca.pem";
+  std::ofstream(path) << net::NewAuthority("test", net::NewKey().value()).value();
+  return path;
+}
+
+// The clock stands still, so no call times out, and no loan of the loop ends early.
 class BlockingCall : public ::testing::Test {
  protected:
   BlockingCall() {
+    std::signal(SIGUSR1, [](int) { on_signal(); });
     std::future<ReadResult> read = ReadInThread();
     connection_.emplace(node_.Accept());
     Answer(kReadOne);
@@ -91,6 +109,11 @@ class BlockingCall : public ::testing::Test {
   void Answer(const std::string& reply) {
     connection_->Receive();
     connection_->Reply(reply);
+  }
+  void GrantLock() {
+    Answer(R"({"type": "error", "code": 20})");
+    Answer(R"({"type": "open_ok", "client": 37, "key": "00000000000000ab"})");
+    Answer(R"({"type": "write_ok", "commit_index": 4})");
   }
 
   // Starts a read in a thread that borrows the loop, and returns once the node has the request.
@@ -174,7 +197,40 @@ TEST_F(BlockingCall, DestroyingTheClientEndsTheCallsOfTheBorrowerAndOfOthers) {
   EXPECT_THAT(ErrorText(Await(std::move(other))), HasSubstr("stopped waiting for "));
 }
 
-// That happens to a static client if a signal handler calls exit.
+// As when a handler of SIGTERM calls exit, and the program cleans up.
+TEST_F(BlockingCall, ASignalHandlerThatInterruptsTheBorrowerCanMakeCallsAndReleaseALock) {
+  std::future<LockResult> locking =
+      std::async(std::launch::async, [&] { return session_.Lock("lock", {.ttl = kHangTimeout}); });
+  GrantLock();
+  LockResult locked = Await(std::move(locking));
+  std::promise<std::string> cleaned_up;
+  on_signal = [&] {
+    std::string errors = ErrorText(session_.Call(Delete{"worker"}));
+    errors += ErrorText(ReadInThread().get());
+    cleaned_up.set_value(errors + std::get<HeldLock>(locked).Release());
+  };
+  std::future<ReadResult> borrower = ReadInBorrower([] { raise(SIGUSR1); });
+  clock_.Advance(Duration::Millis(100));
+  Answer(R"({"type": "delete_ok", "commit_index": 5})");
+  Answer(kReadOne);
+  EXPECT_THAT(connection_->Receive(), HasSubstr(R"("type": "delete", "key": "lock")"));
+  connection_->Reply(R"({"type": "delete_ok", "commit_index": 6})");
+  EXPECT_EQ(Await(cleaned_up.get_future()), "");
+  AnswerBorrower();
+  EXPECT_EQ(ErrorText(Await(std::move(borrower))), "");
+}
+
+TEST_F(BlockingCall, ACallInASignalHandlerEndsAtItsTimeout) {
+  std::promise<ReadResult> in_handler;
+  on_signal = [&] { in_handler.set_value(session_.Call(Read{"y"}, std::chrono::milliseconds(5))); };
+  std::future<ReadResult> borrower = ReadInBorrower([] { raise(SIGUSR1); });
+  clock_.Resume();
+  EXPECT_EQ(std::get<Failure>(Await(in_handler.get_future())).kind, Failure::Kind::kUnavailable);
+  client_.reset();
+  Await(std::move(borrower));
+}
+
+// That happens to a static client if a handler of SIGABRT calls exit.
 TEST_F(BlockingCall, DestroyingTheClientFromWithinTheLoopDoesNotHang) {
   std::future<ReadResult> borrower = ReadInBorrower([this] { client_.reset(); });
   AnswerBorrower();
@@ -209,9 +265,7 @@ TEST_F(BlockingCall, ASuspendedBorrowerDoesNotHideTheLossOfALock) {
     return session_.Lock("lock", {.ttl = std::chrono::milliseconds(300),
                                   .on_lost = [&](const std::string& why) { loss.set_value(why); }});
   });
-  Answer(R"({"type": "error", "code": 20})");
-  Answer(R"({"type": "open_ok", "client": 37, "key": "00000000000000ab"})");
-  Answer(R"({"type": "write_ok", "commit_index": 4})");
+  GrantLock();
   const LockResult locked = Await(std::move(locking));
   ASSERT_EQ(ErrorText(locked), "");
   std::promise<void> resumed;
@@ -263,8 +317,7 @@ TEST_F(BlockingCall, AForkedChildFailsAtOnceAndLeavesItsParentsConnectionAlone) 
 
 // OpenSSL keeps a queue of errors for each thread, and a handshake clears it.
 TEST_F(BlockingCall, TlsLeavesTheApplicationsOpenSslErrorsAlone) {
-  const std::string ca = ::testing::TempDir() + "ca.pem";
-  std::ofstream(ca) << net::NewAuthority("test", net::NewKey().value()).value();
+  const std::string ca = WriteNewCa();
   clock_.Resume();
   for (int round = 0; round < 5; ++round) {
     FakeNode silent;
@@ -277,6 +330,31 @@ TEST_F(BlockingCall, TlsLeavesTheApplicationsOpenSslErrorsAlone) {
     EXPECT_NE(net::ERR_peek_error(), 0U);
     net::ERR_clear_error();
   }
+}
+
+// Lets a client's thread look up a name, connect with and without TLS, and handle a reply.
+int CountStaticsOfClientThreads() {
+  FakeNode node;
+  const std::string port = node.endpoint().substr(node.endpoint().find(':'));
+  for (const std::optional<Tls>& tls : {std::optional<Tls>(), std::optional(Tls{WriteNewCa()})}) {
+    std::promise<void> finished;
+    Client client({.endpoints = {"localhost" + port}, .tls = tls});
+    client.NewSession().Start(Write{"x", 1}, [&](const auto&) { finished.set_value(); });
+    FakeConnection connection = node.Accept();
+    if (tls) continue;
+    connection.Receive();
+    connection.Reply(R"({"type": "open_ok", "client": 37, "key": "00000000000000ab"})");
+    connection.Receive();
+    connection.Reply(R"({"type": "write_ok", "commit_index": 4})");
+    Await(finished.get_future());
+  }
+  return statics_of_other_threads;
+}
+
+// A child that is forked during an initialization inherits its lock, and hangs at that variable.
+TEST(Fork, TheThreadsOfAClientInitializeNoStaticVariable) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");  // a new process, in which none is initialized
+  EXPECT_EXIT(_exit(CountStaticsOfClientThreads()), ::testing::ExitedWithCode(0), "");
 }
 
 TEST(LookUpThread, TakesNoSignalsFromTheApplication) {

@@ -2,6 +2,7 @@
 #ifndef TIDEMARK_COMMON_NET_CLOCK_H_
 #define TIDEMARK_COMMON_NET_CLOCK_H_
 
+#include <atomic>
 #include <cstdint>
 #include <ctime>
 
@@ -17,7 +18,10 @@ inline Time Now() {
     clock_gettime(CLOCK_BOOTTIME, &now);
     return int64_t{now.tv_sec} * 1'000'000 + now.tv_nsec / 1'000;
   };
-  static const int64_t start = since_boot();
+  // An initializer would run under a lock, which a child inherits if another thread forks just
+  // then.
+  static constinit std::atomic<int64_t> start = 0;
+  if (int64_t unset = 0; start == unset) start.compare_exchange_strong(unset, since_boot());
   return Time{since_boot() - start};
 }
 

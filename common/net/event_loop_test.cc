@@ -92,7 +92,8 @@ class BorrowedLoop : public ::testing::Test {
  protected:
   // Waits until the loop is free, and borrows it for `task`.
   void Borrow(const std::function<void()>& task, bool is_done = true) {
-    while (!loop_->Borrow(task, [is_done] { return is_done; })) std::this_thread::yield();
+    while (!loop_->Borrow(max_time_, task, [is_done] { return is_done; }))
+      std::this_thread::yield();
   }
   std::function<void()> NoteThread() {
     return [this] { noted_.set_value(std::this_thread::get_id()); };
@@ -103,6 +104,7 @@ class BorrowedLoop : public ::testing::Test {
     EXPECT_NE(noted.get(), std::this_thread::get_id());
   }
 
+  Duration max_time_ = Duration::Millis(3'600'000);
   std::promise<std::thread::id> noted_;
   IoThread thread_{EventLoop::Borrowing::kAllowed};
   EventLoop* const loop_ = thread_.loop();
@@ -124,11 +126,19 @@ TEST_F(BorrowedLoop, ATaskForTheOwnThreadEndsTheLoan) {
   ExpectOwnThreadWasNoted();
 }
 
+TEST_F(BorrowedLoop, ALoanEndsAfterItsTime) {
+  max_time_ = Duration::Millis(1);
+  Borrow([] {}, /*is_done=*/false);
+  loop_->Post(NoteThread());
+  ExpectOwnThreadWasNoted();
+}
+
 TEST_F(BorrowedLoop, NobodyBorrowsAheadOfAnOwnThreadThatIsNeeded) {
   for (int round = 0; round < 100; ++round) {
     std::promise<void> tried;
     Borrow([&] { loop_->RunInOwnThread([done = tried.get_future().share()] { done.wait(); }); });
-    const bool has_borrowed = loop_->Borrow([] {}, [] { return true; });
+    const bool has_borrowed = loop_->Borrow(
+        max_time_, [] {}, [] { return true; });
     tried.set_value();
     ASSERT_FALSE(has_borrowed);
   }

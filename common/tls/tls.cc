@@ -474,6 +474,8 @@ absl::StatusOr<std::unique_ptr<Tls>> Tls::Load(const TlsFiles& files, TlsUse use
   std::unique_ptr<Tls> tls(new Tls(std::make_shared<Shared>(files, std::move(use))));
   const Reloaded loaded = tls->Reload(/*always=*/true);
   if (!loaded.problems.empty()) return loaded.problems.back();
+  // If an I/O thread initialized this static while the application forks, the child would hang.
+  SocketWriter();
   return tls;
 }
 
