@@ -145,17 +145,24 @@ bool EmplaceReplyOfType(std::string_view type, ReplyBody* body) {
   return false;
 }
 
-std::optional<Reply> ParseReplyBody(const JsonView& body) {
+// Returns whether `body` is valid.
+bool ReadReply(const JsonView& body, Reply* reply) {
   Problem ignored_problem;
   const Checked json(body, &ignored_problem);
-  Reply reply;
-  bool is_valid = EmplaceReplyOfType(json.Field("type").Text(), &reply.body);
-  if (!is_valid) return std::nullopt;
+  bool is_valid = EmplaceReplyOfType(json.Field("type").Text(), &reply->body);
+  if (!is_valid) return false;
   ReplyReader fields(json, &is_valid);
-  std::visit([&fields](auto& part) { Describe(fields, part); }, reply.body);
-  DescribeOptional(fields, "explain", reply.explanation, AsObject{});
-  DescribeOptional(fields, "session", reply.session, AsObject{});
-  return is_valid ? std::optional(std::move(reply)) : std::nullopt;
+  std::visit([&fields](auto& part) { Describe(fields, part); }, reply->body);
+  DescribeOptional(fields, "explain", reply->explanation, AsObject{});
+  DescribeOptional(fields, "session", reply->session, AsObject{});
+  return is_valid;
+}
+
+// Fills the result in place, because moving a reply is expensive.
+std::optional<Reply> ParseReplyBody(const JsonView& body) {
+  std::optional<Reply> reply(std::in_place);
+  if (!ReadReply(body, &*reply)) reply.reset();
+  return reply;
 }
 
 }  // namespace
@@ -168,7 +175,9 @@ std::optional<Reply> ParseReply(const Json& body) {
 ReplyLine ParseReplyLine(std::string_view line) {
   // A value is nested up to 8 levels deeper in a reply than in the request that wrote it.
   constexpr int kMaxReplyDepth = json::ParseLimits().max_depth + 8;
-  const std::optional<json::JsonScan> scan = json::ScanJsonKeeping("value", line, kMaxReplyDepth);
+  JsonView storage[512];  // enough for a line of 1 kB
+  const std::optional<json::JsonScan> scan =
+      json::ScanJsonKeeping("value", line, kMaxReplyDepth, absl::MakeSpan(storage));
   if (!scan) return {};
   const JsonView* const envelope_body = scan->root().Find("body");
   const JsonView& body = envelope_body != nullptr ? *envelope_body : scan->root();

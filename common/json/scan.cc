@@ -189,6 +189,8 @@ class Scanner {
   char Next(const char** at) const {
     const char c = CharAt(*at);
     if (static_cast<unsigned char>(c) > ' ') return c;  // the common case
+    // Messages have one space after each comma and colon.
+    if (c == ' ' && static_cast<unsigned char>(CharAt(++*at)) > ' ') return **at;
     *at = SkipBlanks(*at);
     return CharAt(*at);
   }
@@ -466,10 +468,10 @@ std::optional<JsonScan> ScanJson(std::string_view text, int max_depth, BrokenSca
   return std::nullopt;
 }
 
-std::optional<JsonScan> ScanJsonKeeping(std::string_view name, std::string_view text,
-                                        int max_depth) {
+std::optional<JsonScan> ScanJsonKeeping(std::string_view name, std::string_view text, int max_depth,
+                                        absl::Span<JsonView> storage) {
   if (text.size() > kMaxBytes) return std::nullopt;
-  std::optional<JsonScan> scan(std::in_place, text.size());
+  std::optional<JsonScan> scan(std::in_place, text.size(), storage);
   Scanner scanner(text, max_depth, &*scan);
   scanner.Keep(name);
   if (!scanner.TakeAll()) scan.reset();

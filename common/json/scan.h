@@ -16,7 +16,8 @@ namespace tidemark::json {
 struct JsonScan {
   // Reserves space for the most values that `bytes` bytes of JSON can contain. Each value takes at
   // least two bytes, counting its separator or brackets. The extra slots allow for truncated text.
-  explicit JsonScan(size_t bytes) : views(bytes / 2 + 3) {}
+  explicit JsonScan(size_t bytes, absl::Span<JsonView> storage = {})
+      : views(bytes / 2 + 3, storage) {}
   // Returns the top-level value. It points into the scanned text, which must outlive this object.
   const JsonView& root() const { return views.root(); }
 
@@ -44,8 +45,9 @@ std::optional<JsonScan> ScanJson(std::string_view text, int max_depth,
 
 // Like ScanJson, but faster if members called `name` hold canonical arrays or objects. Those are
 // validated but kept as text (JsonView::Verbatim), and do not count towards JsonScan::depth.
-std::optional<JsonScan> ScanJsonKeeping(std::string_view name, std::string_view text,
-                                        int max_depth);
+// `storage` is passed to JsonViews.
+std::optional<JsonScan> ScanJsonKeeping(std::string_view name, std::string_view text, int max_depth,
+                                        absl::Span<JsonView> storage = {});
 
 // Skips the characters of a string up to a quote, a backslash, an invalid byte, or `end`.
 const char* SkipUnescaped(const char* at, const char* end);

@@ -93,9 +93,12 @@ char* WriteSmallInteger(uint32_t number, char* at) {
 }
 
 void AppendQuoted(std::string_view text, std::string* out) {
+  out->reserve(out->size() + text.size() + 2);
   out->push_back('"');
   size_t copied = 0;
-  for (size_t i = 0; i < text.size(); ++i) {
+  size_t i = 0;
+  while (i + 8 <= text.size() && NotPlain(EightBytesAt(text.data() + i)) == 0) i += 8;
+  for (; i < text.size(); ++i) {
     if (!NeedsEscape(text[i])) continue;
     out->append(text, copied, i - copied);
     AppendEscape(text[i], out);

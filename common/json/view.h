@@ -153,10 +153,13 @@ class JsonView {
 // one contiguous block, and the array or object itself becomes a pending value.
 class JsonViews {
  public:
-  // `max` is the highest possible number of values, including keys.
-  explicit JsonViews(size_t max)
-      : values_(std::make_unique_for_overwrite<JsonView[]>(max)),
-        end_(values_.get()),
+  // `max` is the highest possible number of values, including keys. If they fit into `storage`, it
+  // saves an allocation, and must outlive this object.
+  explicit JsonViews(size_t max, absl::Span<JsonView> storage = {})
+      : allocated_(max > storage.size() ? std::make_unique_for_overwrite<JsonView[]>(max)
+                                        : nullptr),
+        values_(allocated_ != nullptr ? allocated_.get() : storage.data()),
+        end_(values_),
         closed_(end_ + max) {}
 
   void Add(JsonView value) {
@@ -178,7 +181,7 @@ class JsonViews {
 
   // Returns the top-level value. REQUIRES: all arrays and objects are closed.
   const JsonView& root() const {
-    TM_ASSERT(end_ == values_.get() + 1);
+    TM_ASSERT(end_ == values_ + 1);
     return values_[0];
   }
 
@@ -190,7 +193,8 @@ class JsonViews {
   // or a sorted copy of them.
   void Close(Json::Type type, JsonView* begin, const JsonView* parts, size_t size);
 
-  std::unique_ptr<JsonView[]> values_;
+  std::unique_ptr<JsonView[]> allocated_;
+  JsonView* values_;
   JsonView* end_;     // the end of the pending values
   JsonView* closed_;  // the start of the closed containers' contents
   std::unique_ptr<MemberSort> sort_;
