@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures the CPU time that a blocking call of the C++ library costs the application, beside hiredis.
+"""Measures the CPU time that a call of the C++ library costs the application, beside hiredis.
 
 Prints the rows for C++ in docs/performance.md. It needs redis-server and hiredis.
 
@@ -17,6 +17,7 @@ loopback = importlib.import_module("loopback")
 
 ROUNDS = 5
 READS = 20_000
+PIPELINED_READS = 200_000
 WRITES = 2_000
 
 
@@ -46,6 +47,8 @@ def main() -> None:
                      "--appendonly", "yes", "--appendfsync", "always"], redis_port, cwd=stack.dir)
         ports = loopback.wait_for(lambda: ports_by_role(nodes), "a leader")
         print_row("a read", "hiredis", ports["follower"], redis_port, f"--calls={READS}")
+        print_row("a read, with 32 in flight", "hiredis, pipelined", ports["follower"], redis_port,
+                  f"--calls={PIPELINED_READS}", "--pipelined")
         print_row("a write", "hiredis, with fsync", ports["leader"], redis_port, f"--calls={WRITES}", "--writes")
 
 
