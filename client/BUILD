@@ -15,10 +15,12 @@ CLIENT = sources([
     "endpoint_host.*",
     "endpoint_link.*",
     "environment.*",
+    "fork_detector.h",
     "lock.cc",
     "lock_table.h",
     "network.*",
     "operations.cc",
+    "pending_call.h",
     "seq_gap.*",
 ])
 

@@ -42,7 +42,7 @@ Duration RetryAfterOf(const protocol::Reply& reply) {
 
 }  // namespace
 
-Attempts::Attempts(AttemptsPlan plan, Time now, Router* router, CallKind kind)
+Attempts::Attempts(AttemptsPlan&& plan, Time now, Router* router, CallKind kind)
     : plan_(std::move(plan)),
       started_at_(now),
       router_(router),
@@ -143,7 +143,7 @@ std::vector<size_t> Attempts::PendingEndpoints() const {
   return endpoints;
 }
 
-std::vector<Attempts::PendingAttempt>::iterator Attempts::FindPendingAttempt(size_t endpoint) {
+Attempts::PendingAttempt* Attempts::FindPendingAttempt(size_t endpoint) {
   const auto found = std::find_if(
       pending_attempts_.begin(), pending_attempts_.end(),
       [endpoint](const PendingAttempt& attempt) { return attempt.candidate.endpoint == endpoint; });
@@ -178,7 +178,7 @@ bool Attempts::WriteMayTakeEffect() const {
          std::ranges::any_of(pending_attempts_, &PendingAttempt::was_sent);
 }
 
-void Attempts::OnReply(Reply reply, Time now) {
+void Attempts::OnReply(Reply&& reply, Time now) {
   const bool has_earlier_pending = FindPendingAttempt(reply.endpoint) != pending_attempts_.begin();
   const PendingAttempt attempt = TakePendingAttempt(reply.endpoint, now);
   std::erase_if(result_.problems, [&reply](const EndpointProblem& problem) {
@@ -310,9 +310,9 @@ void Attempts::RecordError(const Reply& reply) {
   result_.errors.push_back({reply.endpoint, error->reason, error->text});
 }
 
-AttemptsResult Attempts::Finish(Time now, bool was_cancelled) {
+AttemptsResult&& Attempts::Finish(Time now, bool was_cancelled) {
   if (router_ != nullptr && !was_cancelled) ReportOverdueAttempts(now);
-  for (const PendingAttempt& attempt : std::exchange(pending_attempts_, {})) {
+  for (const PendingAttempt& attempt : pending_attempts_) {
     const size_t endpoint = attempt.candidate.endpoint;
     if (attempt.was_sent) {
       AddProblem({endpoint, EndpointProblem::Kind::kSilent, ""});
@@ -321,6 +321,7 @@ AttemptsResult Attempts::Finish(Time now, bool was_cancelled) {
       AddProblem({endpoint, EndpointProblem::Kind::kUnreachable, "no answer"});
     }
   }
+  pending_attempts_.clear();
   if (!deferred_refusal_) deferred_refusal_ = std::move(denial_reply_);
   if (!was_cancelled) MaybeAcceptDeferredRefusal();
   result_.was_cancelled = was_cancelled;

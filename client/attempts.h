@@ -9,16 +9,20 @@
 #include <string>
 #include <vector>
 
+#include "client/reply.h"
 #include "client/routing/router.h"
+#include "client/small_vector.h"
 #include "common/base/time.h"
 #include "common/json/json.h"
 #include "protocol/requests.h"
 
 namespace tidemark::client {
 
+using EndpointList = SmallVector<size_t, 4>;
+
 struct AttemptsPlan {
-  std::vector<size_t> endpoints;  // the endpoints to try, in order
-  Time deadline;                  // when the call gives up, for all endpoints together
+  EndpointList endpoints;  // the endpoints to try, in order
+  Time deadline;           // when the call gives up, for all endpoints together
   // How long to wait for the latest attempt before also trying the next endpoint. The wait is
   // shortened if the deadline would not leave time for every endpoint.
   Duration attempt_timeout;
@@ -48,12 +52,13 @@ struct AttemptsPlan {
 
 struct Reply {
   size_t endpoint = 0;
-  // The raw body, including fields that only later releases know. See ClientCore::OmitReplyBodies.
-  json::Json body;
+  std::string line;  // as received, but see ClientCore::DropReplyLines
   protocol::Reply decoded;
-  std::optional<json::Json> original_body = {};  // the body as received, if `body` was normalized
+  std::optional<json::Json> normalized_body = {};  // as in LineReceived
 
-  const json::Json& body_as_received() const { return original_body ? *original_body : body; }
+  // These build a JSON tree, which also has the fields that only later releases know.
+  json::Json ParseBody() const { return normalized_body ? *normalized_body : ParseReceivedBody(); }
+  json::Json ParseReceivedBody() const { return ParseMessageBody(line).value_or(json::Json()); }
 };
 
 // Why an endpoint has not answered.
@@ -96,7 +101,8 @@ class Attempts {
  public:
   // REQUIRES: the plan names at least one endpoint, and no endpoint twice. `router` is non-null
   // exactly if `plan.is_routed` is set. The router chooses every endpoint after the first.
-  Attempts(AttemptsPlan plan, Time now, Router* router = nullptr, CallKind kind = CallKind::kRead);
+  Attempts(AttemptsPlan&& plan, Time now, Router* router = nullptr,
+           CallKind kind = CallKind::kRead);
 
   // Adds an endpoint that the call may try. REQUIRES: `endpoint` is new, or the plan is routed.
   void AddEndpoint(size_t endpoint, Time now);
@@ -108,7 +114,7 @@ class Attempts {
   // Reports that the client has closed the connection of a sent request, and will send it again.
   void OnWithdrawn(size_t endpoint);
   // REQUIRES: no earlier reply has decided the call.
-  void OnReply(Reply reply, Time now);
+  void OnReply(Reply&& reply, Time now);
   // Reports that an endpoint will not answer. After kDenied, the endpoint is not retried.
   // REQUIRES: `problem.kind` is not kSilent, and is kDisconnected only if OnSent was called.
   void OnFailure(EndpointProblem problem, Time now);
@@ -119,8 +125,9 @@ class Attempts {
   Time NextWakeupTime() const;
   // The endpoints whose replies are still awaited.
   std::vector<size_t> PendingEndpoints() const;
-  // Ends the attempts. REQUIRES: Finish has not been called before.
-  AttemptsResult Finish(Time now, bool was_cancelled);
+  // Ends the attempts. The result stays in this object until the caller moves it. REQUIRES: Finish
+  // has not been called before.
+  AttemptsResult&& Finish(Time now, bool was_cancelled);
   // The endpoints that this call has reported to the router for slowness or an error. The client
   // should close its connections to them and reconnect.
   const std::vector<size_t>& endpoints_to_reconnect() const { return endpoints_to_reconnect_; }
@@ -145,7 +152,7 @@ class Attempts {
   // Returns when some endpoint is ready to be tried, or Time::Never() if none is left.
   Time NextCandidateTime() const;
   bool MayStartAttempt(Time now) const;
-  std::vector<PendingAttempt>::iterator FindPendingAttempt(size_t endpoint);
+  PendingAttempt* FindPendingAttempt(size_t endpoint);
   PendingAttempt TakePendingAttempt(size_t endpoint, Time now);
   bool WriteMayTakeEffect() const;
   void CountNodeError(Time now);
@@ -184,13 +191,13 @@ class Attempts {
 
   AttemptsPlan plan_;
   const Time started_at_;
-  std::vector<Candidate> candidates_;
+  SmallVector<Candidate, 1> candidates_;
   // Endpoints that failed and are not retried, because `plan_.should_retry` is false.
   std::vector<Candidate> abandoned_candidates_;
   // A refusal that becomes the call's result, unless an earlier attempt that is still pending
   // decides the call.
   std::optional<Reply> deferred_refusal_;
-  std::vector<PendingAttempt> pending_attempts_;  // oldest first
+  SmallVector<PendingAttempt, 1> pending_attempts_;  // oldest first
   Time next_attempt_at_;  // when to try the next endpoint even though attempts are pending
   AttemptsResult result_;
 

@@ -111,8 +111,8 @@ void ClientCore::CloseConnection(size_t endpoint) {
 // Moves the requests of a connection that the client has closed to a new connection. The calls see
 // no failure, so they report no endpoint to the router.
 void ClientCore::Reconnect(size_t endpoint) {
-  const std::set<uint64_t>& msg_ids = endpoints_.at(endpoint).pending_msg_ids;
-  for (const uint64_t msg_id : std::set<uint64_t>(msg_ids)) {
+  const std::pmr::set<uint64_t>& msg_ids = endpoints_.at(endpoint).pending_msg_ids;
+  for (const uint64_t msg_id : std::pmr::set<uint64_t>(msg_ids)) {
     PendingRequest& request = pending_requests_.at(msg_id);
     if (request.unsettled_write) {
       ForgetRequest(msg_id);

@@ -40,6 +40,7 @@ class HostTest : public ::testing::Test {
                      }},
           event));
     };
+    context_.on_line = [this](size_t /*link*/, std::string_view line) { told_.emplace_back(line); };
     context_.resolve = [this](const net::Address&, net::EventLoop::ResolveCallback done) {
       questions_.push_back(std::move(done));
     };

@@ -319,18 +319,15 @@ LockHolder::BoolOrFailure LockHolder::ReadLockKey(Time deadline) {
 }
 
 WriteResult LockHolder::CallUrgently(const WriteRequest& request, Time deadline) {
-  ClientImpl* const client = session_.client_;
   Call call = MakeCall(request, session_.state_.get());
   call.plan.is_urgent = true;
-  // The callbacks share ownership of the promise, because set_value may still be using it after
+  // The callback shares ownership of the promise, because set_value may still be using it after
   // this function has returned.
   auto promise = std::make_shared<std::promise<WriteResult>>();
   std::future<WriteResult> future = promise->get_future();
-  client->Start(std::move(call), TimeUntil(deadline), session_.state_,
-                {[=](const CallResult& call_result) {
-                   promise->set_value(ToWriteResult(call_result, client->endpoint_names()));
-                 },
-                 [=](Failure failure) { promise->set_value(std::move(failure)); }});
+  session_.client_->Start(std::make_unique<PendingCallFor<WriteResult>>(
+      std::move(call), TimeUntil(deadline), session_.state_, ToWriteResult,
+      [promise](WriteResult result) { promise->set_value(std::move(result)); }));
   return AwaitWhileHolding(std::move(future), deadline);
 }
 

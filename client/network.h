@@ -22,12 +22,13 @@ namespace tidemark::client {
 // destroying the Network.
 class Network {
  public:
-  // `on_event` must not call the network. Returns InvalidArgument if an endpoint or a file in
-  // `options` cannot be used; the message says why. `token_file` is read whenever a node refuses
-  // the access token.
+  // `on_line` gets the lines that arrive, and `on_event` all other events. Neither may call the
+  // network. Returns InvalidArgument if an endpoint or a file in `options` cannot be used; the
+  // message says why. `token_file` is read whenever a node refuses the access token.
   static absl::StatusOr<std::unique_ptr<Network>> Create(const net::IoContext& io,
                                                          const Options& options,
                                                          const std::function<void(Event)>& on_event,
+                                                         const LineHandler& on_line,
                                                          const std::string& token_file = "");
 
   // Adds an endpoint with this address, which leads to an EndpointFound event.

@@ -44,10 +44,12 @@ class HostNameTest : public ::testing::Test {
     std::promise<Event> first;
     bool reported = false;
     net::IoThread thread;
-    const std::unique_ptr<Network> network =
-        *Network::Create(thread.io(), OptionsFor(host), [&](Event event) {
+    const std::unique_ptr<Network> network = *Network::Create(
+        thread.io(), OptionsFor(host),
+        [&](Event event) {
           if (!std::exchange(reported, true)) first.set_value(std::move(event));
-        });
+        },
+        [](size_t, std::string_view) {});
     thread.loop()->Post([&network] { network->Connect(0); });
     const Event event = first.get_future().get();
     thread.Stop();

@@ -58,6 +58,13 @@ uint64_t CommitIndexOf(const protocol::Reply& reply) {
       reply.body);
 }
 
+const protocol::ServedByNode* FindServingNode(const protocol::Reply& reply) {
+  if (const auto* const ok = std::get_if<protocol::RywReadOk>(&reply.body)) return &ok->served;
+  if (const auto* const ok = std::get_if<protocol::ScanOk>(&reply.body)) return &ok->served;
+  const protocol::Error* const error = FindError(reply);
+  return error != nullptr && error->served ? &*error->served : nullptr;
+}
+
 std::optional<protocol::Staleness> StalenessOf(const protocol::Reply& reply) {
   return std::visit(
       [](const auto& body) -> std::optional<protocol::Staleness> {

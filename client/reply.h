@@ -26,6 +26,8 @@ inline bool IsError(const protocol::Reply& reply) { return FindError(reply) != n
 std::string ErrorTextOf(const protocol::Reply& reply);
 // Returns the log index of the write that the reply reports, or 0 if there is none.
 uint64_t CommitIndexOf(const protocol::Reply& reply);
+// Returns how the read was served, or null if the reply does not say.
+const protocol::ServedByNode* FindServingNode(const protocol::Reply& reply);
 // If the reply contains stale data (which a request allows with stale_if_error_ms), returns how
 // stale it is. Otherwise returns nullopt.
 std::optional<protocol::Staleness> StalenessOf(const protocol::Reply& reply);

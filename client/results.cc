@@ -120,7 +120,7 @@ Change::Kind ToPublicChangeKind(protocol::Change::Kind kind) {
 
 // Returns the body of the call's final reply if it has the type `Body`; otherwise null.
 template <typename Body>
-const Body* FinalReplyAs(const AttemptsResult& attempts) {
+auto* FinalReplyAs(auto& attempts) {
   TM_ASSERT(!attempts.has_final_reply || attempts.reply);
   return attempts.has_final_reply ? std::get_if<Body>(&attempts.reply->decoded.body) : nullptr;
 }
@@ -159,15 +159,15 @@ WriteResult ToWriteResult(const CallResult& result, const EndpointNames& endpoin
   return ok;
 }
 
-ReadResult ToReadResult(const CallResult& result, const EndpointNames& endpoint_names) {
-  const AttemptsResult& attempts = result.attempts;
+ReadResult ToReadResult(CallResult&& result, const EndpointNames& endpoint_names) {
+  AttemptsResult& attempts = result.attempts;
   ReadOk ok;
   const auto* const error = FinalReplyAs<protocol::Error>(attempts);
-  if (const auto* read = FinalReplyAs<protocol::ReadOk>(attempts)) {
-    ok.value = Json::FromText(read->value);
+  if (auto* read = FinalReplyAs<protocol::ReadOk>(attempts)) {
+    ok.value = Json::FromText(std::move(read->value));
     ok.meta = ToPublicMeta(read->meta);
-  } else if (const auto* ryw_read = FinalReplyAs<protocol::RywReadOk>(attempts)) {
-    ok.value = Json::FromText(ryw_read->value);
+  } else if (auto* ryw_read = FinalReplyAs<protocol::RywReadOk>(attempts)) {
+    ok.value = Json::FromText(std::move(ryw_read->value));
     ok.served_by = ServingNodeOf(ryw_read->served);
     ok.meta = ToPublicMeta(ryw_read->meta);
   } else if (error != nullptr && error->code == protocol::ErrorCode::kKeyMissing) {
@@ -176,8 +176,10 @@ ReadResult ToReadResult(const CallResult& result, const EndpointNames& endpoint_
   } else {
     return ToFailure(attempts, endpoint_names, "");
   }
-  if (const json::Json* explanation = attempts.reply->body.Find("explain")) {
-    ok.explanation = explanation->Canonical();
+  if (attempts.reply->decoded.explanation) {
+    const json::Json body = attempts.reply->ParseBody();
+    if (const json::Json* explanation = body.Find("explain"))
+      ok.explanation = explanation->Canonical();
   }
   return ok;
 }

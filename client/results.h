@@ -13,7 +13,7 @@
 namespace tidemark::client {
 
 WriteResult ToWriteResult(const CallResult& result, const EndpointNames& endpoint_names);
-ReadResult ToReadResult(const CallResult& result, const EndpointNames& endpoint_names);
+ReadResult ToReadResult(CallResult&& result, const EndpointNames& endpoint_names);
 FateResult ToFateResult(const CallResult& result, const EndpointNames& endpoint_names);
 MembersResult ToMembersResult(const CallResult& result, const EndpointNames& endpoint_names);
 TransferResult ToTransferResult(const CallResult& result, const EndpointNames& endpoint_names);

@@ -8,10 +8,6 @@
 namespace tidemark::client {
 namespace {
 
-bool Contains(const std::vector<Token>& tokens, const Token& token) {
-  return std::find(tokens.begin(), tokens.end(), token) != tokens.end();
-}
-
 // Returns whether the tokens may come from the same cluster, or from a cluster and a copy restored
 // from its backup. A restore skips 2^32 indexes, so such tokens differ in the upper 32 index bits.
 // Unlike MaySupersede, this also accepts a token that was issued after the backup.
@@ -25,10 +21,8 @@ uint64_t SessionState::TokenSet::index() const {
   return std::max(last_write_index, tokens.empty() ? 0 : tokens.back().index);
 }
 
-void SessionState::TokenSet::Add(const std::vector<Token>& new_tokens) {
-  if (new_tokens.empty()) return;
-  tokens.insert(tokens.end(), new_tokens.begin(), new_tokens.end());
-  tokens = SessionPosition(std::move(tokens)).tokens;
+void SessionState::TokenSet::Add(std::span<const Token> new_tokens) {
+  for (const Token& token : new_tokens) AddToken(token, &tokens);
 }
 
 void SessionState::TokenSet::Add(const SessionPosition& position) {
@@ -43,7 +37,7 @@ void SessionState::TokenSet::DropIfSuperseded(const Token& old_token, const Toke
                                               bool accepts_restored) {
   if (MaySupersede(new_token, old_token) &&
       (accepts_restored || new_token.cluster == old_token.cluster)) {
-    std::erase(tokens, old_token);
+    tokens.Remove(old_token);
   }
 }
 
@@ -81,10 +75,10 @@ void SessionState::UpdateFromReply(const protocol::Reply& reply,
   active_tokens_.last_write_index = std::max(active_tokens_.last_write_index, CommitIndexOf(reply));
   if (!token) return;
   if (sent_token) active_tokens_.DropIfSuperseded(*sent_token, *token, accepts_restored);
-  active_tokens_.Add(std::vector{*token});
+  AddToken(*token, &active_tokens_.tokens);
 }
 
-void SessionState::MergeValidated(const std::vector<Token>& tokens, bool accepts_restored) {
+void SessionState::MergeValidated(std::span<const Token> tokens, bool accepts_restored) {
   const MutexLock lock(mutex_);
   active_tokens_.Add(tokens);
   for (const Token& token : tokens) {
@@ -127,12 +121,13 @@ bool SessionState::ContinueFrom(const SessionPosition& other) {
 void SessionState::Merge(const SessionPosition& other,
                          const std::optional<SessionPosition>& common) {
   const MutexLock lock(mutex_);
-  const std::vector<Token> our_tokens = active_tokens_.tokens;
+  const Tokens our_tokens = active_tokens_.tokens;
   active_tokens_.Add(other);
   if (!common) return;
   for (const Token& token : common->tokens) {
-    if (Contains(our_tokens, token) && Contains(other.tokens, token)) continue;
-    std::erase(active_tokens_.tokens, token);
+    if (std::ranges::contains(our_tokens, token) && std::ranges::contains(other.tokens, token))
+      continue;
+    active_tokens_.tokens.Remove(token);
   }
 }
 

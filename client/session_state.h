@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <vector>
+#include <span>
 
 #include "client/token.h"
 #include "common/base/mutex.h"
@@ -43,7 +43,7 @@ class SessionState {
   // Adds the last of `tokens` to the session, in place of the earlier ones. Replaces another
   // cluster's tokens only with `accepts_restored`. REQUIRES: `tokens` is ordered by index, and
   // nodes have confirmed that all belong to one history.
-  void MergeValidated(const std::vector<Token>& tokens, bool accepts_restored = false);
+  void MergeValidated(std::span<const Token> tokens, bool accepts_restored = false);
 
   // Adds what another session has seen, and returns false if that is nothing new. Tokens of
   // clusters unrelated to `other` are stored separately, until a later ContinueFrom brings a token
@@ -61,11 +61,11 @@ class SessionState {
 
  private:
   struct TokenSet {
-    std::vector<Token> tokens;  // ordered by index, as in SessionPosition
+    Tokens tokens;  // ordered by index, as in SessionPosition
     uint64_t last_write_index = 0;
 
     uint64_t index() const;
-    void Add(const std::vector<Token>& new_tokens);
+    void Add(std::span<const Token> new_tokens);
     void Add(const SessionPosition& position);
     void DropIfSuperseded(const Token& old_token, const Token& new_token, bool accepts_restored);
   };

@@ -8,9 +8,9 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "absl/status/statusor.h"
+#include "client/small_vector.h"
 #include "common/json/json.h"
 #include "protocol/session_text.h"
 
@@ -21,6 +21,7 @@ namespace tidemark::client {
 inline constexpr uint64_t kMaxIndex = (uint64_t{1} << 53) - 1;
 
 using Token = protocol::Session;
+using Tokens = SmallVector<Token, 2>;
 
 // Returns whether both tokens name entries that one leader appended in one term. If so, the token
 // with the larger index covers the other token.
@@ -30,16 +31,19 @@ bool AreFromSameTerm(const Token& a, const Token& b);
 // same cluster, or may come from a cluster restored from its backup.
 bool MaySupersede(const Token& later, const Token& earlier);
 
+// Adds `token` to `tokens`, which stay ordered by index and keep only the newest of each term.
+void AddToken(const Token& token, Tokens* tokens);
+
 // The tokens and highest index that a session has seen, from which another session can continue.
 struct SessionPosition {
   SessionPosition(const Token& token, uint64_t seen_index = 0)
       : tokens({token}), index(std::max(token.index, seen_index)) {}
   // Keeps only the newest token of each term. REQUIRES: `seen_tokens` is not empty.
-  explicit SessionPosition(std::vector<Token> seen_tokens, uint64_t seen_index = 0);
+  explicit SessionPosition(const Tokens& seen_tokens, uint64_t seen_index = 0);
 
   // Ordered by index. A session holds several tokens until a node confirms that they belong to one
   // history.
-  std::vector<Token> tokens;
+  Tokens tokens;
   uint64_t index = 0;  // the highest log index seen; may exceed the tokens' indexes
   bool operator==(const SessionPosition&) const = default;
 };

@@ -86,6 +86,7 @@ void CallDriver::ExecuteOutput() {
   }
   std::move(output.late_replies.begin(), output.late_replies.end(),
             std::back_inserter(late_replies_));
+  core_.Recycle(std::move(output));
 }
 
 }  // namespace tidemark::cli

@@ -8,9 +8,11 @@
 #include <map>
 #include <optional>
 #include <string_view>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
+#include "client/block_cache.h"
 #include "client/core.h"
 #include "client_cli/node_links.h"
 #include "client_cli/terminal/background_work.h"
@@ -54,7 +56,8 @@ class CallDriver final : public BackgroundWork {
   NodeLinks* const node_links_;
   client::ClientCore core_;
   Tracer tracer_;  // may be null
-  std::map<uint64_t, client::CallResult> results_by_call_id_;
+  client::BlockCache block_cache_;
+  std::pmr::unordered_map<uint64_t, client::CallResult> results_by_call_id_{&block_cache_};
   std::vector<client::LateReply> late_replies_;
   std::map<size_t, Time> connect_times_by_endpoint_;
 };

@@ -65,7 +65,7 @@ class WaitingCallerTest : public ::testing::Test {
 TEST_F(WaitingCallerTest, ResultsCanBeAwaitedInAnyOrder) {
   const uint64_t slow = Remind(0, 30);
   const uint64_t quick = Start(1, R"({"type": "echo", "echo": "quick"})");
-  EXPECT_EQ(client::StringField(caller_.Await(quick).attempts.reply->body, "echo"), "quick");
+  EXPECT_EQ(client::StringField(caller_.Await(quick).attempts.reply->ParseBody(), "echo"), "quick");
   EXPECT_TRUE(caller_.Await(slow).attempts.has_final_reply);
 }
 

@@ -70,7 +70,7 @@ void Attempts::ReplaceCandidates(const std::vector<size_t>& ranked_endpoints, Ti
         std::ranges::contains(ranked_endpoints, candidate.endpoint)) {
       retries.push_back(candidate);
     } else {
-      std::erase(plan_.endpoints, candidate.endpoint);
+      plan_.endpoints.Remove(candidate.endpoint);
     }
   }
   for (const size_t endpoint : ranked_endpoints) {

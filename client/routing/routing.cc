@@ -25,13 +25,6 @@ std::string ReadProbeFields(uint64_t applied_index) {
                 R"(, "max_staleness_ms": 1000, "if_behind": "wait")");
 }
 
-const protocol::ServedByNode* FindServingNode(const protocol::Reply& reply) {
-  if (const auto* const ok = std::get_if<protocol::RywReadOk>(&reply.body)) return &ok->served;
-  if (const auto* const ok = std::get_if<protocol::ScanOk>(&reply.body)) return &ok->served;
-  const protocol::Error* const error = FindError(reply);
-  return error != nullptr && error->served ? &*error->served : nullptr;
-}
-
 // Converts the reply to `status`, a probe's first step, to a preliminary result. The node counts as
 // unready until it has also served the probe's read.
 ProbeResult ToProbeResult(const protocol::StatusOk& status) {
@@ -179,11 +172,11 @@ void Routing::OnEvent(const Disconnected& event, Time now, ClientCore::Output* o
   if (probe.step != Probe::Step::kIdle) FinishProbe(endpoint, /*is_ready=*/false, now, out);
 }
 
-void Routing::OnEvent(const LineReceived& event, Time now, ClientCore::Output* out) {
-  const size_t endpoint = EndpointOf(event.endpoint);
+void Routing::OnLine(size_t link, std::string_view line, Time now, ClientCore::Output* out) {
+  const size_t endpoint = EndpointOf(link);
   Probe& probe = probes_.at(endpoint);
   if (probe.step == Probe::Step::kIdle) return;
-  const std::optional<json::Json> body = ParseMessageBody(event.line);
+  const std::optional<json::Json> body = ParseMessageBody(line);
   const std::optional<uint64_t> msg_id = body ? UintField(*body, "in_reply_to") : std::nullopt;
   if (msg_id && *msg_id != probe.last_msg_id) return;  // a late reply to an earlier probe
   const std::optional<protocol::Reply> reply = msg_id ? protocol::ParseReply(*body) : std::nullopt;

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "client/core.h"
@@ -57,10 +58,10 @@ class Routing {
                Time now);
   void OnStatus(size_t endpoint, const protocol::StatusOk& status, Time now);
 
-  // REQUIRES: `event` belongs to a probe connection.
+  // REQUIRES: the event or line belongs to a probe connection.
   void OnEvent(const Connected& event, Time now, ClientCore::Output* out);
   void OnEvent(const Disconnected& event, Time now, ClientCore::Output* out);
-  void OnEvent(const LineReceived& event, Time now, ClientCore::Output* out);
+  void OnLine(size_t link, std::string_view line, Time now, ClientCore::Output* out);
   // Must be called at NextDeadline().
   void ProcessTimeouts(Time now, ClientCore::Output* out);
   Time NextDeadline() const;

@@ -35,7 +35,7 @@ void RunListKeys(const ListKeys& command, const ShellOptions& options, const Sen
     const bool has_more = next_scan->after && listed_count < limit;
     std::string lines;
     if (out->format() == OutputFormat::kJson) {
-      lines = page.body.ToMessageText();
+      lines = page.reply.ParseBody().ToMessageText();
     } else {
       for (const protocol::PageItem& item : page.scan_ok.page.items) {
         AppendLine(RenderItem(item, is_bare), &lines);
@@ -108,7 +108,7 @@ void RunBatchRead(const client::BatchRead& request, const Sender& sender,
     out->RaiseExitStatus(kFailed);
   }
   if (out->format() == OutputFormat::kJson) {
-    return out->PrintLine(attempts.reply->body.ToMessageText());
+    return out->PrintLine(attempts.reply->ParseBody().ToMessageText());
   }
   const RequestContext context = reply_printer->MakeReadContext(attempts, min_index);
   if (!is_bare) AppendLine(RenderServed(FormatKeyCount(found_count), context, ok->served), &lines);

@@ -95,7 +95,7 @@ void RunStatus(const ShowStatus& status, const Sender& sender, const NodeFinder&
     if (status.node.empty()) endpoints = sender.EndpointsStartingAt(0);
     if (out->format() != OutputFormat::kJson) continue;
     out->PrintLine(attempts.reply
-                       ? attempts.reply->body_as_received().ToMessageText()
+                       ? attempts.reply->ParseReceivedBody().ToMessageText()
                        : RenderClientJson({TypeField("no_status"), TextField("node", row.node),
                                            TextField("text", row.no_reply_reason)}));
   }

@@ -48,10 +48,11 @@ bool IsTokenRejected(const client::AttemptsResult& attempts) {
          error->reason == protocol::Reason::kTokenFromFuture;
 }
 
-void PrintChanges(const std::vector<protocol::Change>& changes, const json::Json& body,
+void PrintChanges(const std::vector<protocol::Change>& changes, const client::Reply& reply,
                   Printer* out) {
   if (changes.empty()) return;
-  if (out->format() == OutputFormat::kJson) return out->PrintLine(body.ToMessageText());
+  if (out->format() == OutputFormat::kJson)
+    return out->PrintLine(reply.ParseBody().ToMessageText());
   std::string lines;
   for (const protocol::Change& change : changes) {
     AppendLine(RenderChange(change, out->format() == OutputFormat::kBare), &lines);
@@ -165,7 +166,7 @@ class ChangeFollower {
     request_.since = client::ToText(page.since);
     last_endpoint_ = reply.endpoint;
     changes_left_ -= std::min<uint64_t>(page.changes.size(), changes_left_);
-    PrintChanges(page.changes, reply.body, out_);
+    PrintChanges(page.changes, reply, out_);
     print_events_();
   }
 
@@ -205,7 +206,7 @@ class ChangeFollower {
                "`scan` shows the present state, and `watch` without --since begins now");
     out_->RaiseExitStatus(kFailed);
     if (out_->format() == OutputFormat::kJson) {
-      out_->PrintLine(attempts.reply->body.ToMessageText());
+      out_->PrintLine(attempts.reply->ParseBody().ToMessageText());
     }
     if (out_->format() == OutputFormat::kText) {
       out_->PrintLine(text, TextStyle::kError);

@@ -36,7 +36,11 @@ absl::StatusOr<std::unique_ptr<RemoteNodes>> RemoteNodes::Create(const client::O
   std::unique_ptr<RemoteNodes> nodes(new RemoteNodes(cluster));
   absl::StatusOr<std::unique_ptr<client::Network>> network = client::Network::Create(
       nodes->thread_.io(), options,
-      [self = nodes.get()](client::Event event) { self->OnEvent(std::move(event)); }, token_file);
+      [self = nodes.get()](client::Event event) { self->OnEvent(std::move(event)); },
+      [self = nodes.get()](size_t link, std::string_view line) {
+        self->OnEvent(client::LineReceived{link, std::string(line)});
+      },
+      token_file);
   if (!network.ok()) return network.status();
   nodes->network_ = *std::move(network);
   return nodes;

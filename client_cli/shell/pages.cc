@@ -64,7 +64,7 @@ bool ForEachPage(client::Scan scan, bool count_only, const PageHandler& handler,
       scan.after = client::Json::FromText(scan_ok->page.next_key);
     }
     const RequestContext context = reply_printer->MakeReadContext(attempts, min_index);
-    if (!handler({*scan_ok, attempts.reply->body, context}, &scan)) break;
+    if (!handler({*scan_ok, *attempts.reply, context}, &scan)) break;
   } while (scan.after);
   return true;
 }
@@ -79,9 +79,9 @@ std::optional<KeyPage> FetchKeysForCompletion(const std::string& prefix,
       sender.Run(sender.WithReadPlan(client::MakeCall(scan, session), kCompletionTimeout));
   const auto* const scan_ok = ReplyAs<protocol::ScanOk>(attempts);
   if (scan_ok == nullptr) {
-    return attempts.reply
-               ? FetchKeysInAllowedPrefixes(prefix, attempts.reply->body, options, sender, session)
-               : std::nullopt;
+    return attempts.reply ? FetchKeysInAllowedPrefixes(prefix, attempts.reply->ParseBody(), options,
+                                                       sender, session)
+                          : std::nullopt;
   }
   options.on_reply();
   KeyPage page{.has_more = !scan_ok->page.next_key.empty()};

@@ -17,7 +17,7 @@ namespace tidemark::cli {
 
 struct ScanPage {
   const protocol::ScanOk& scan_ok;
-  const json::Json& body;
+  const client::Reply& reply;
   const RequestContext& context;
 };
 // Handles one page, and may modify `next_scan`, whose `after` is unset on the last page.

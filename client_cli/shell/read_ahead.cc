@@ -57,6 +57,16 @@ std::optional<client::AttemptsResult> ReadAhead::TakeNextReply() {
   return attempts;
 }
 
+ParsedLine ReadAhead::TakeParsedLine(std::string_view text, ClusterMode mode) {
+  if (lines_ahead_.empty() || lines_ahead_.front().text != text) {
+    lines_ahead_.clear();
+    return ParseLine(text, mode);
+  }
+  ParsedLine parsed = std::move(lines_ahead_.front().parsed);
+  lines_ahead_.pop_front();
+  return parsed;
+}
+
 // Whether the prefetched reply is at least as recent as all that the session has seen. Returns
 // false if their terms differ, because their indexes are then not comparable.
 bool ReadAhead::IsRecentEnough(const client::AttemptsResult& attempts) const {
@@ -82,6 +92,7 @@ void ReadAhead::DiscardPrefetched() {
     caller_->Cancel(call_id);
     caller_->Await(call_id);
   }
+  lines_ahead_.clear();
   window_size_ = 0;
 }
 

@@ -7,10 +7,13 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <string>
+#include <string_view>
 #include <vector>
 
 #include "client/core.h"
 #include "client/session_state.h"
+#include "client_cli/parse/line.h"
 #include "client_cli/waiting_caller.h"
 
 namespace tidemark::cli {
@@ -36,7 +39,19 @@ class ReadAhead {
     return !prefetched_call_ids_.empty() && caller_->HasEnded(prefetched_call_ids_.front());
   }
 
+  // Parses the next of the script's later lines, and keeps the result for TakeParsedLine.
+  const ParsedLine& ParseAhead(const std::string& text, ClusterMode mode) {
+    return lines_ahead_.emplace_back(text, ParseLine(text, mode)).parsed;
+  }
+  // Like ParseLine, but does not repeat the work of ParseAhead.
+  ParsedLine TakeParsedLine(std::string_view text, ClusterMode mode);
+
  private:
+  struct LineAhead {
+    std::string text;
+    ParsedLine parsed;
+  };
+
   bool IsRecentEnough(const client::AttemptsResult& attempts) const;
   void RecordValueSize(const client::AttemptsResult& attempts);
   void DiscardPrefetched();
@@ -47,6 +62,7 @@ class ReadAhead {
   // real one.
   client::SessionState scratch_session_;
   std::deque<uint64_t> prefetched_call_ids_;
+  std::deque<LineAhead> lines_ahead_;
   size_t window_size_ = 0;
   size_t max_value_bytes_ = 0;  // the largest value read since the last SendReads
 };

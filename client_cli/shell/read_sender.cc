@@ -64,7 +64,7 @@ std::vector<client::Call> ReadSender::MakePipelinedCalls(const client::ReadReque
   const size_t max_reads_ahead = must_send_singly ? 0 : read_ahead_->max_reads_ahead();
   for (size_t i = 0;
        input_ != nullptr && calls.size() <= max_reads_ahead && input_->Peek(i) != nullptr; ++i) {
-    const ParsedLine line = ParseLine(*input_->Peek(i), options_.cluster_mode);
+    const ParsedLine& line = read_ahead_->ParseAhead(*input_->Peek(i), options_.cluster_mode);
     if (!line.command.ok() || line.trace) break;
     if (std::holds_alternative<EmptyCommand>(*line.command)) continue;
     const auto* const read = std::get_if<client::ReadRequest>(&*line.command);

@@ -46,6 +46,24 @@ bool HasStalenessBound(const Command& command) {
   return read != nullptr && read->max_staleness;
 }
 
+bool RepeatsStalenessBound(const protocol::Reply& reply) {
+  return std::visit(
+      [](const auto& body) {
+        if constexpr (requires { body.bounds; }) return body.bounds.max_staleness.has_value();
+        return false;
+      },
+      reply.body);
+}
+
+// Returns false for an ordinary reply, so that IndexOfStaleRead's JSON tree need not be built.
+bool MayBeStale(const RequestContext& context, const protocol::Reply& reply) {
+  if (context.min_index == 0 || !client::WasEvaluated(reply)) return false;
+  const protocol::ServedByNode* const served = client::FindServingNode(reply);
+  if (served == nullptr) return true;
+  const auto* const follower = std::get_if<protocol::ServedByFollower>(served);
+  return follower != nullptr && follower->follower_applied_index.value() < context.min_index;
+}
+
 bool HasIfBehind(const Command& command) {
   const RywRead* const read = RywReadIn(command);
   return read != nullptr && read->if_behind;
@@ -131,13 +149,14 @@ void ReplyPrinter::ReportNoReply(const client::AttemptsResult& attempts,
 void ReplyPrinter::ReportReply(const RequestContext& context, const client::Reply& reply) {
   SaveSession();
   WarnIfStale(reply.decoded);
-  const std::optional<uint64_t> stale_index =
-      client::WasEvaluated(reply.decoded) ? IndexOfStaleRead(context, reply.body) : std::nullopt;
+  const std::optional<uint64_t> stale_index = MayBeStale(context, reply.decoded)
+                                                  ? IndexOfStaleRead(context, reply.ParseBody())
+                                                  : std::nullopt;
   if (stale_index) ReportStaleRead(*stale_index, context.min_index);
 
   if (std::holds_alternative<SingleKeyTxn>(*line_.command)) {
     const auto* const txn = std::get_if<protocol::TxnOk>(&reply.decoded.body);
-    if (txn != nullptr && !txn->ops.empty()) return ReportSingleKeyTxn(context, *txn, reply.body);
+    if (txn != nullptr && !txn->ops.empty()) return ReportSingleKeyTxn(context, *txn, reply);
   }
 
   const bool is_stale = stale_index.has_value();
@@ -149,7 +168,7 @@ void ReplyPrinter::ReportReply(const RequestContext& context, const client::Repl
       if (has_failed) return PrintError(RenderText(context, reply, is_stale));
       return out_->PrintLine(RenderBare(context, reply.decoded, PositionText(reply)));
     case OutputFormat::kJson:
-      out_->PrintLine(reply.body_as_received().ToMessageText());
+      out_->PrintLine(reply.ParseReceivedBody().ToMessageText());
       if (has_failed && !options_.is_interactive) PrintError(RenderText(context, reply, is_stale));
       return;
   }
@@ -201,11 +220,12 @@ std::string ReplyPrinter::PositionText(const client::Reply& reply) const {
 }
 
 void ReplyPrinter::ReportSingleKeyTxn(const RequestContext& context, const protocol::TxnOk& ok,
-                                      const json::Json& body) {
+                                      const client::Reply& reply) {
   const protocol::TxnOp& first_op = ok.ops.front();
   const bool is_key_missing = first_op.value.empty();
   if (is_key_missing && fails_on_missing()) out_->RaiseExitStatus(kFailed);
-  if (out_->format() == OutputFormat::kJson) return out_->PrintLine(body.ToMessageText());
+  if (out_->format() == OutputFormat::kJson)
+    return out_->PrintLine(reply.ParseBody().ToMessageText());
 
   const bool is_bare = out_->format() == OutputFormat::kBare;
   if (is_key_missing) {
@@ -277,11 +297,11 @@ void ReplyPrinter::SuggestStaleRead() const {
 RequestContext ReplyPrinter::CompleteContext(RequestContext context,
                                              const client::Reply& reply) const {
   context.is_role_unknown =
-      node_implementation_.is_third_party() && reply.body.Find("reason") == nullptr;
+      node_implementation_.is_third_party() && reply.ParseBody().Find("reason") == nullptr;
   context.has_third_party_nodes = node_implementation_.is_third_party();
   // The first read of a session has a bound that the user did not give. The reply repeats it.
   context.has_staleness_bound =
-      HasStalenessBound(*line_.command) || reply.body.Find("max_staleness_ms") != nullptr;
+      HasStalenessBound(*line_.command) || RepeatsStalenessBound(reply.decoded);
   context.has_if_behind = HasIfBehind(*line_.command);
   context.session_index = session_.min_index();
   context.awaits_membership_change = AwaitsMembershipChange(*line_.command);

@@ -73,7 +73,7 @@ class ReplyPrinter final : public OutcomeReporter {
                          bool is_stale) const;
   std::string PositionText(const client::Reply& reply) const;
   void ReportSingleKeyTxn(const RequestContext& context, const protocol::TxnOk& ok,
-                          const json::Json& body);
+                          const client::Reply& reply);
 
   const ParsedLine& line_;
   const ShellOptions& options_;

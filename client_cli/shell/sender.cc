@@ -177,7 +177,7 @@ client::CallResult Sender::CallAtMember(client::Call call) const {
     }
     call.plan.then_try_all_endpoints = call.plan.is_routed = false;
     call.plan.endpoints = EndpointsInOrder();
-    for (const size_t replica : replica_endpoints) std::erase(call.plan.endpoints, replica);
+    for (const size_t replica : replica_endpoints) call.plan.endpoints.Remove(replica);
     if (call.plan.endpoints.empty() || caller_->Now() >= call.plan.deadline) return result;
   }
 }

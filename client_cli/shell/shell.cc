@@ -125,7 +125,7 @@ bool Shell::Execute(std::string_view line, const LineSource* input, bool is_trun
   PrintNodeEvents();
   out_.AdvanceLineNumber();
   cluster_->OnCommandTyped(line);
-  ParsedLine parsed = ParseLine(line, mode());
+  ParsedLine parsed = read_ahead_.TakeParsedLine(line, mode());
   if (is_truncated) {
     parsed = {.command = absl::OutOfRangeError(
                   Concat("nothing was done, because ", kLineTruncatedMessage)),
