@@ -15,9 +15,12 @@
 #include <optional>
 #include <string>
 #include <thread>
+#include <tuple>
 #include <utility>
 #include <variant>
 
+#include "absl/status/status.h"
+#include "absl/time/time.h"
 #include "client/client.h"
 #include "client/testing/fake_node.h"
 #include "common/base/assert.h"
@@ -348,6 +351,11 @@ int CountStaticsOfClientThreads() {
     connection.Reply(R"({"type": "write_ok", "commit_index": 4})");
     Await(finished.get_future());
   }
+  // The client's thread does this to report a missing file or an expired certificate.
+  std::thread([] {
+    std::ignore =
+        absl::ErrnoToStatus(ENOENT, absl::FormatTime(absl::UnixEpoch(), absl::UTCTimeZone()));
+  }).join();
   return statics_of_other_threads;
 }
 
