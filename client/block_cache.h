@@ -3,8 +3,6 @@
 #ifndef TIDEMARK_CLIENT_BLOCK_CACHE_H_
 #define TIDEMARK_CLIENT_BLOCK_CACHE_H_
 
-#include <sanitizer/asan_interface.h>
-
 #include <cstddef>
 #include <memory_resource>
 #include <new>
@@ -15,8 +13,6 @@ namespace tidemark::client {
 // Not thread-safe. Must outlive its containers.
 class BlockCache final : public std::pmr::memory_resource {
  public:
-  static constexpr size_t kMaxBlocksPerSize = 256;
-
   BlockCache() = default;
   BlockCache(const BlockCache&) = delete;
   BlockCache& operator=(const BlockCache&) = delete;
@@ -27,6 +23,12 @@ class BlockCache final : public std::pmr::memory_resource {
   }
 
  private:
+#ifdef __SANITIZE_ADDRESS__
+  static constexpr size_t kMaxBlocksPerSize = 0;  // reuse would hide a use after free
+#else
+  static constexpr size_t kMaxBlocksPerSize = 256;
+#endif
+
   struct FreeList {
     size_t block_bytes = 0;
     std::vector<void*> blocks = {};
@@ -43,13 +45,11 @@ class BlockCache final : public std::pmr::memory_resource {
     if (blocks.empty()) return operator new(bytes);
     void* const block = blocks.back();
     blocks.pop_back();
-    ASAN_UNPOISON_MEMORY_REGION(block, bytes);
     return block;
   }
   void do_deallocate(void* block, size_t bytes, size_t /*alignment*/) override {
     std::vector<void*>& blocks = FreeBlocksOf(bytes);
     if (blocks.size() == kMaxBlocksPerSize) return operator delete(block);
-    ASAN_POISON_MEMORY_REGION(block, bytes);
     blocks.push_back(block);
   }
   bool do_is_equal(const memory_resource& other) const noexcept override { return this == &other; }
