@@ -3,11 +3,33 @@ load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 
 package(default_visibility = ["//:harness_users"])
 
+PATTERNS = sources([
+    "script/fill_in.*",
+    "script/pattern.*",
+    "script/regex.*",
+])
+
+# The prompt's `record` needs these to escape values, and is built without the rest of the harness.
+bundled_library(
+    name = "patterns",
+    srcs = PATTERNS,
+    visibility = [
+        "//:harness_users",
+        "//client_cli:__pkg__",
+    ],
+    deps = [
+        "//common/base",
+        "//common/json",
+        "//third_party:absl",
+    ],
+)
+
 # Reads, replays, reports, updates, reviews and shrinks transcripts.
 bundled_library(
     name = "transcript",
-    srcs = sources(),
+    srcs = sources(exclude = PATTERNS),
     deps = [
+        ":patterns",
         "//cluster",
         "//common/base",
         "//common/base:status_text",

@@ -53,7 +53,8 @@ Json MakeRequestBody(const Request& request, const Client& client, int64_t msg_i
     body.emplace_back("to", request.value);
   }
   if (request.function == Function::kRywRead) {
-    body.emplace_back("last_write_index", Json::Number(client.last_write_index));
+    body.emplace_back("last_write_index",
+                      Json::Number(request.min_index.value_or(client.last_write_index)));
     body.emplace_back("prefer_follower", Json::Bool(request.prefer_follower));
   }
   if (client.session_token) body.emplace_back("session", *client.session_token);
@@ -123,10 +124,10 @@ const Call& Clients::SendRequest(Client* client, const std::string& node, const 
   op.function = request.function;
   op.node = history_.Intern(Json::String(node).Canonical());
   op.key = history_.Intern(request.key.Canonical());
-  if (!IsReadFunction(op.function)) op.value = history_.Intern(request.value.Canonical());
+  if (check::WritesValue(op)) op.value = history_.Intern(request.value.Canonical());
   if (op.function == Function::kCas) op.from = history_.Intern(request.from.Canonical());
   if (op.function == Function::kRywRead) {
-    op.min_index = static_cast<uint64_t>(client->last_write_index);
+    op.min_index = static_cast<uint64_t>(request.min_index.value_or(client->last_write_index));
   }
   op.invoked = call.invoked_at.us;
   op.returned = check::kNever;
@@ -213,7 +214,7 @@ void Clients::ApplyReply(Client* client, size_t call_index) {
       HasStringField(reply, "type", Concat(check::FunctionName(op->function), "_ok"));
   call->succeeded = (is_acknowledged && (op->function != Function::kRead || value != nullptr)) ||
                     (IsReadFunction(op->function) && code == kErrorKeyDoesNotExist);
-  op->observed = op->function == Function::kCas &&
+  op->observed = (op->function == Function::kCas || op->function == Function::kDelete) &&
                  (code == kErrorKeyDoesNotExist || code == kErrorPreconditionFailed);
   call->was_served = call->succeeded || op->observed;
   if (op->observed) {
@@ -237,7 +238,7 @@ void Clients::ApplyReply(Client* client, size_t call_index) {
     op->carried = has_new_token;
   }
   const std::optional<int64_t> commit_index = call->ReplyInteger("commit_index");
-  if (op->function == Function::kWrite && commit_index >= client->last_write_index &&
+  if (!call->IsRead() && commit_index >= client->last_write_index &&
       commit_index <= json::kMaxSafeInteger) {
     client->last_write_index = commit_index.value_or(0);
     client->index_source_call = call_index;

@@ -16,6 +16,7 @@ namespace tidemark::workload {
 namespace {
 
 std::string FormatCallValue(const Call& call) {
+  if (call.function == check::Function::kDelete) return "nothing";
   if (!call.IsRead()) {
     return OneLine(
         call.request.Find(call.function == check::Function::kCas ? "to" : "value")->ToMessageText(),

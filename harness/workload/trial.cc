@@ -69,7 +69,12 @@ TrialResult Trial::Finish() {
 void Trial::RunChecker(uint64_t max_steps) {
   last_checked_served_count_ = served_count_;
   check::CheckOptions options;
-  options.search_for_order = workload_ == Workload::kLinKv;
+  // The session guarantees suffice to judge writes and ryw_reads.
+  options.search_for_order =
+      workload_ == Workload::kLinKv || std::ranges::any_of(clients_.calls(), [](const Call& call) {
+        return call.function != check::Function::kWrite &&
+               call.function != check::Function::kRywRead;
+      });
   options.max_search_steps = max_steps;
   violations_.clear();
   no_verdict_reason_.clear();

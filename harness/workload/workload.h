@@ -28,12 +28,13 @@ constexpr check::Function ReadFunctionOf(Workload workload) {
 }
 
 struct Request {
-  check::Function function = check::Function::kRead;  // read, ryw_read, write or cas
+  check::Function function = check::Function::kRead;  // read, ryw_read, write, cas or delete
   json::Json key;
   json::Json value;  // the value to write, for a write or cas
   json::Json from;
   bool prefer_follower = true;
-  std::optional<int64_t> msg_id = std::nullopt;  // nullopt: generate a new id
+  std::optional<int64_t> msg_id = std::nullopt;     // nullopt: generate a new id
+  std::optional<int64_t> min_index = std::nullopt;  // nullopt: that of the client's last write
 };
 
 }  // namespace tidemark::workload

@@ -93,6 +93,18 @@ class Transcripts(HarnessCase):
         lines.append(ask("$A", "ryw_read", key="x", last_write_index=999))
         self.assertRegex(self.replay(1, lines), "t.jsonl:6: warning: .*last_write_index is not sent")
 
+    def test_a_typed_index_is_sent_if_the_reply_is_expected(self):
+        self.replay(0, [*BEHIND[:3], WRITE, READ, ask("$L", "ryw_read", key="x", last_write_index=999), expect("$L", code=22)])
+
+    def test_a_ryw_read_carries_the_index_of_a_cas_or_a_delete(self):
+        for update, reply in (ask("$L", "cas", key="x", to=2, **{"from": "new"}), {"value": 2}), (ask("$L", "delete", key="x"), {"code": 20}):
+            self.replay(0, [*BEHIND[:3], WRITE, {"advance_ms": 500}, {"hold_entries": "$A"}, update,
+                            ask("$A", "ryw_read", key="x"), expect("$A", served_by="$L", **reply), ask("$B", "read", key="x")])
+
+    def test_a_failure_names_the_line_of_the_wrong_read(self):
+        lines = [*AWAITS_THE_READ, ask("$L", "write", key="y", value=1), {"release": True}]
+        self.assertIn("t.jsonl:6: the checker has found", self.replay(1, lines, *example("ignores_index.py")))
+
     def test_a_verdict_does_not_call_a_fault_active_that_has_ended_in_another_way(self):
         ended = [{"hold": ["$L", "$B"]}, {"pause": "$B"}, {"release": "$B"}, {"resume": "$B"}]
         said = self.replay(1, [*BEHIND[:3], *ended, *AWAITS_THE_READ[3:]], *example("ignores_index.py"))
@@ -206,7 +218,8 @@ class Transcripts(HarnessCase):
 
     def test_what_the_checker_would_misjudge_is_refused(self):
         again = ask("$L", "write", key="x", value=1, msg_id=1)
-        for line, words in [(ask("$L", "delete", key="x"), "knows only"), (ask("$L", "write", key="x", value=None), "null"),
+        for line, words in [(ask("$L", "txn", txn=[]), "knows only"), (ask("$L", "write", key="x", value=None), "null"),
+                            (ask("$L", "write", key="x", value="$L"), "twice"),
                             (ask("$L", "write", key="x", value=1, ttl_ms=5), "ttl_ms"), (again, "msg_id 1 already"),
                             (CHECK, "once"), ({"roles": ["L"]}, "captures"), ({"hold": "n9"}, "not a node"),
                             ({"if_served": "c9"}, "no request"), ({"drop": ["$L", "$A"], "after_writes": 0}, "at least 1"),

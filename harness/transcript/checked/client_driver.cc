@@ -116,6 +116,7 @@ Time ClientDriver::Send(const std::string& client, const std::string& node, cons
           .ToMessageText();
   const Time now = Now();
   const size_t line_index = std::min(playback_.line_index(), script_.lines.size() - 1);
+  line_index_by_call_.push_back(line_index);
   harness_requests_[{client, body.Find("msg_id")->AsInt64().value_or(0)}] = {
       script_.lines[line_index].number, world_.faults().applied_faults().size()};
   playback_.message_log().RecordSent(now, line, true);
@@ -185,7 +186,9 @@ absl::Status ClientDriver::SendCheckedRequest(const CheckedRequest& step, const 
   if (!client->session_token && (step.has_session || probes_.needs_tokens())) {
     client->session_token = Json::Object();
   }
-  const Call& call = trial_.clients().SendRequest(client, node, step.request, workload::kNoTimeout);
+  workload::Request request = step.request;
+  if (!step.SendsOwnIndex()) request.min_index.reset();
+  const Call& call = trial_.clients().SendRequest(client, node, request, workload::kNoTimeout);
   last_request = {&call, call.invoked_at + (step.wait_ms ? Duration::Millis(*step.wait_ms)
                                                          : probes_.reply_timeout())};
   awaited_clients_.insert(step.client);

@@ -38,6 +38,9 @@ class ClientDriver final : private workload::Transport {
   // writes that the harness adds to the transcript do not count.
   absl::Status CheckAnyServed();
 
+  // Returns the index of the transcript's line that sent the trial's call `call_index`.
+  size_t LineOfCall(size_t call_index) const { return line_index_by_call_[call_index]; }
+
   workload::Trial& trial() { return trial_; }
   ElectionController& elections() { return elections_; }
 
@@ -83,6 +86,7 @@ class ClientDriver final : private workload::Transport {
   int64_t last_client_number_ = 100;
   // The requests whose replies need no expected line, by client and msg_id.
   std::map<std::pair<std::string, int64_t>, HarnessRequest> harness_requests_;
+  std::vector<size_t> line_index_by_call_;
   std::map<std::string, LastRequest> last_request_by_client_;
   // Clients that have sent a request since the last AwaitReplies.
   std::set<std::string> awaited_clients_;

@@ -10,6 +10,7 @@
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "harness/transcript/script/warnings.h"
+#include "harness/workload/explanation.h"
 
 namespace tidemark::transcript {
 namespace {
@@ -223,12 +224,14 @@ void CheckedSteps::Finish() {
   const workload::TrialResult& result =
       playback_.result().check_result.emplace(client_driver().trial().Finish());
   if (!result.violations.empty()) {
-    playback_.result().mismatch = {Mismatch::Kind::kViolation,
-                                   playback_.line_index(),
-                                   result.violations[0].check,
-                                   "",
-                                   now,
-                                   {}};
+    const std::vector<size_t> calls = workload::Explain(result).call_indexes;
+    playback_.result().mismatch = {
+        Mismatch::Kind::kViolation,
+        calls.empty() ? playback_.line_index() : client_driver().LineOfCall(calls.front()),
+        result.violations[0].check,
+        "",
+        now,
+        {}};
   } else if (!playback_.is_stopped()) {
     playback_.set_line_index(playback_.script().lines.size() - 1);
     SkipRestOnError(result.no_verdict_reason.empty()

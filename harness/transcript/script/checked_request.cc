@@ -1,6 +1,7 @@
 #include "harness/transcript/script/checked_request.h"
 
 #include <algorithm>
+#include <array>
 #include <functional>
 #include <map>
 #include <optional>
@@ -9,7 +10,9 @@
 #include <variant>
 
 #include "common/base/concat.h"
+#include "common/json/nested_limits.h"
 #include "common/json/object_reader.h"
+#include "harness/check/describe.h"
 #include "harness/transcript/script/fill_in.h"
 
 namespace tidemark::transcript {
@@ -24,25 +27,26 @@ Json ReadMember(Fields& body, std::string_view key) {
 }
 
 absl::Status ParseOperation(Fields& body, workload::Workload workload, workload::Request* request) {
+  using enum check::Function;
   const bool is_ryw = workload == workload::Workload::kRyw;
-  const std::string type = body.String("type");
-  if (type == (is_ryw ? "ryw_read" : "read")) {
-    request->function = ReadFunctionOf(workload);
-    if (is_ryw && body.Has("prefer_follower")) {
-      request->prefer_follower = body.Bool("prefer_follower");
-    }
-    // Accept last_write_index, but ignore it: the harness sends its own value.
-    if (is_ryw && body.Has("last_write_index")) body.Anything("last_write_index");
-    return absl::OkStatus();
+  const std::array functions = {kWrite, kRead, kCas, kDelete, ReadFunctionOf(workload)};
+  const auto function = std::ranges::find(functions, body.String("type"), check::FunctionName);
+  if (function == functions.end()) {
+    return absl::InvalidArgumentError(Concat("the check \"", NameOf(workload),
+                                             "\" knows only the requests write, ",
+                                             is_ryw ? "ryw_read, " : "", "read, cas and delete"));
   }
-  if (type != "write" && (is_ryw || type != "cas")) {
-    return absl::InvalidArgumentError(
-        Concat("the check \"", NameOf(workload), "\" knows only the requests ",
-               is_ryw ? "write and ryw_read" : "write, read and cas"));
+  request->function = *function;
+  if (*function == kRywRead && body.Has("prefer_follower")) {
+    request->prefer_follower = body.Bool("prefer_follower");
   }
-  request->function = type == "cas" ? check::Function::kCas : check::Function::kWrite;
-  request->value = ReadMember(body, type == "cas" ? "to" : "value");
-  if (type == "cas") request->from = ReadMember(body, "from");
+  if (*function == kRywRead && body.Has("last_write_index")) {
+    const Json index = ReadMember(body, "last_write_index");
+    if (index.is_number()) request->min_index = index.AsInt64();
+  }
+  if (*function != kWrite && *function != kCas) return absl::OkStatus();
+  request->value = ReadMember(body, *function == kCas ? "to" : "value");
+  if (*function == kCas) request->from = ReadMember(body, "from");
   if (!request->value.is_null()) return absl::OkStatus();
   return absl::InvalidArgumentError(
       "write a value other than null, which the checker takes for a missing key");
@@ -78,8 +82,13 @@ absl::StatusOr<Step> ParseCheckedRequest(const Json& message, workload::Workload
     return absl::InvalidArgumentError(
         R"(write "session": {}, because the harness carries each client's token)");
   }
-  if (MayHaveCaptures(Json::Array({request.key, request.value, request.from}).ToMessageText())) {
-    return absl::InvalidArgumentError(R"(with "check", keys and values cannot begin with $)");
+  for (Json* const field : {&request.key, &request.value, &request.from}) {
+    const absl::StatusOr<std::string> unescaped = FillInCaptures(field->ToMessageText(), {});
+    if (!unescaped.ok()) {
+      return absl::InvalidArgumentError(
+          R"(with "check", keys and values cannot be captures. If you mean the text, write $ twice)");
+    }
+    *field = json::ParseJson(*unescaped, json::kNestedLimits).value_or(*field);
   }
   return step;
 }

@@ -117,7 +117,10 @@ struct CheckedRequest {
   bool has_session = false;
   std::optional<int64_t> wait_ms;  // how long later lines wait for the reply
   bool has_expected_line = false;
-  bool has_last_write_index = false;  // the harness ignores last_write_index
+  bool has_last_write_index = false;
+
+  // A fixed index fits no correct node in general, so only an expected reply gives it a meaning.
+  bool SendsOwnIndex() const { return request.min_index && has_expected_line; }
 };
 // Sends `write_count` writes of new keys to `node`, without waiting for the replies.
 struct BurstDirective {

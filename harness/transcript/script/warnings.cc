@@ -165,16 +165,18 @@ void WarnOfCheckedRequests(const Script& script, Warnings* warnings) {
     }
     const auto* const checked_request = std::get_if<CheckedRequest>(&line.step);
     if (checked_request == nullptr) continue;
-    if (checked_request->has_last_write_index) {
+    const workload::Request& request = checked_request->request;
+    if (checked_request->has_last_write_index && !checked_request->SendsOwnIndex()) {
       warnings->push_back({WarningKind::kLooseLine, line.number,
                            R"(with "check", this last_write_index is not sent. )"
                            "The harness sends the index of the client's last write instead"});
     }
-    const workload::Request& request = checked_request->request;
-    if (request.function == check::Function::kCas) last_write_by_key.erase(request.key.Canonical());
+    if (request.function == check::Function::kCas || request.function == check::Function::kDelete) {
+      last_write_by_key.erase(request.key.Canonical());
+    }
     if (request.function != check::Function::kWrite) continue;
     LastWrite& last_write = last_write_by_key[request.key.Canonical()];
-    if (last_write.value == request.value) {
+    if (last_write.value == request.value && !checked_request->has_expected_line) {
       warnings->push_back(
           {WarningKind::kLooseLine, line.number,
            "line $0 writes the same value, so no read can show that this write is missing. "
