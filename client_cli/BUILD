@@ -55,7 +55,7 @@ cc_library(
     alwayslink = True,
 )
 
-# All that the client needs except for `record` and `diagram`. It compiles much less.
+# All that the client needs except for --replayable. It compiles much less.
 programs(
     name = "without_harness",
     srcs = [
@@ -75,7 +75,7 @@ programs(
     visibility = ["//tests:__subpackages__"],
 )
 
-# The same with `record` and `diagram`, for `tools/run --replayable`. The client looks for the harness in its own folder, so a
+# The same with the harness, for `tools/run --replayable`. The client looks for the harness in its own folder, so a
 # second client stands beside a harness that lacks the simulator and the model checker.
 programs(
     name = "for_recording",
@@ -197,17 +197,35 @@ bundled_library(
     ],
 )
 
+# Turns a session with real clocks into a checked transcript.
+bundled_library(
+    name = "record",
+    srcs = sources(["record/**"]),
+    deps = [
+        "//cluster",
+        "//common/base",
+        "//common/base:status_text",
+        "//common/json",
+        "//common/text",
+        "//common/text:files",
+        "//harness/transcript:patterns",
+        "//third_party:absl",
+    ],
+)
+
 # A session from its first command to its last, with a cluster here or elsewhere.
 bundled_library(
     name = "shell",
     srcs = sources(exclude = LANGUAGE + CALLS + [
         "flags.*",
         "main.cc",
+        "record/**",
     ]),
     deps = [
         ":calls",
         ":flags",
         ":language",
+        ":record",
         "//client",
         "//client:core",
         "//cluster",
@@ -218,6 +236,7 @@ bundled_library(
         "//common/net:connection",
         "//common/posix",
         "//common/process",
+        "//common/text",
         "//common/text:files",
         "//protocol",
         "//protocol:codec",

@@ -44,7 +44,7 @@ absl::Status ClusterControl::Hold(const std::string& /*node*/, bool /*until_read
 
 absl::Status ClusterControl::Heal() { return LocalClusterOnlyError("heal"); }
 
-absl::Status ClusterControl::RecordTranscript(const std::string& /*path*/) {
+absl::StatusOr<std::string> ClusterControl::RecordTranscript(const std::string& /*path*/) {
   return LocalClusterOnlyError("record");
 }
 

@@ -54,8 +54,9 @@ class ClusterControl {
 
   // Called with each input line, and with a note for the client's own first read.
   virtual void OnCommandTyped(std::string_view /*command*/) {}
-  // Writes a transcript of this session, from its beginning to its end, to a new file.
-  virtual absl::Status RecordTranscript(const std::string& path);
+  // Writes a transcript of this session, from its beginning to its end, to a new file. Returns the
+  // command that replays it.
+  virtual absl::StatusOr<std::string> RecordTranscript(const std::string& path);
   // Writes a diagram of the session so far, as an HTML page.
   virtual absl::Status DrawDiagram(const std::string& path);
 

@@ -160,7 +160,7 @@ void AddLocalClusterFlags(CLI::App* app, Flags* flags) {
       ->type_name("DIR")
       ->group(group);
   app->add_flag("--replayable", flags->replayable,
-                "Give the nodes virtual time, so that the commands `record` and `diagram` work")
+                "Give the nodes virtual time, so that `diagram` works and `record` is exact")
       ->group(group);
 }
 

@@ -7,12 +7,12 @@ namespace tidemark::cli {
 
 void RunRecord(const RecordSession& record, ClusterControl* cluster, Printer* out) {
   if (!out->ClaimOutputFile(record.file, /*is_backup=*/false)) return;
-  if (const absl::Status status = cluster->RecordTranscript(record.file); !status.ok()) {
-    return out->Fail("cannot_record", status);
-  }
-  out->PrintResult(
-      Concat("this session is recorded from its beginning to its end in ", record.file),
-      {TypeField("record_ok"), TextField("file", record.file)});
+  const absl::StatusOr<std::string> replay_command = cluster->RecordTranscript(record.file);
+  if (!replay_command.ok()) return out->Fail("cannot_record", replay_command.status());
+  out->PrintResult(Concat("this session is recorded from its beginning to its end in ", record.file,
+                          "\nto run it as a test: ", *replay_command),
+                   {TypeField("record_ok"), TextField("file", record.file),
+                    TextField("replay", *replay_command)});
 }
 
 void RunDiagram(const SaveDiagram& diagram, ClusterControl* cluster, Printer* out) {

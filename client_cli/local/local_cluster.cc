@@ -1,6 +1,7 @@
 #include "client_cli/local/local_cluster.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <utility>
 
 #include "client_cli/local/harness_program.h"
@@ -8,11 +9,14 @@
 #include "client_cli/output/render.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
+#include "common/process/names.h"
+#include "common/text/shell_word.h"
 
 namespace tidemark::cli {
 
 LocalCluster::LocalCluster(cluster::World* world, LocalNodes* nodes, SessionTranscript* transcript,
-                           std::vector<std::string> names, std::string program, std::string log_dir,
+                           std::vector<std::string> names, std::string program,
+                           std::string node_flag, std::string log_dir,
                            PersistentCluster* persistent_cluster)
     : ClusterControl({std::move(names), "is not running", "ended"}),
       world_(world),
@@ -20,6 +24,7 @@ LocalCluster::LocalCluster(cluster::World* world, LocalNodes* nodes, SessionTran
       transcript_(transcript),
       persistent_cluster_(persistent_cluster),
       node_program_(std::move(program)),
+      node_flag_(std::move(node_flag)),
       log_dir_(std::move(log_dir)) {
   if (!IsResumed()) SetVoters(this->node_names());
 }
@@ -67,6 +72,21 @@ absl::Status LocalCluster::StartNewNode(const std::string& node) {
 void LocalCluster::OnCommandTyped(std::string_view command) {
   local_nodes_->BeginCommand();
   transcript_->OnCommandTyped(command);
+  if (SessionRecorder* const recorder = local_nodes_->recorder()) recorder->OnCommandTyped(command);
+}
+
+absl::StatusOr<std::string> LocalCluster::RecordTranscript(const std::string& path) {
+  SessionRecorder* const recorder = local_nodes_->recorder();
+  const absl::Status status =
+      recorder != nullptr ? recorder->StartRecordingTo(path) : transcript_->StartRecordingTo(path);
+  if (!status.ok()) return status;
+  const bool is_checkout = std::getenv("BUILD_WORKSPACE_DIRECTORY") != nullptr;
+  // tools/run passes its smaller build of the harness's default node.
+  const bool is_default_node = node_flag_.empty() || node_flag_.ends_with("/without_serve/node");
+  return Concat(is_checkout ? "bazel run //harness --" : NameOf(Program::kHarness), " replay ",
+                recorder == nullptr || recorder->is_tidemark() ? "" : "--clock real ",
+                is_default_node ? "" : Concat("--node ", ShellWord(node_flag_), " "),
+                ShellPath(path));
 }
 
 absl::Status LocalCluster::DrawDiagram(const std::string& path) {
@@ -218,6 +238,9 @@ std::vector<std::string> LocalCluster::TakeNodeEvents() {
   std::vector<std::string> events = local_nodes_->TakeWarnings();
   if (std::string failure = transcript_->TakeFailure(); !failure.empty()) {
     events.push_back(std::move(failure));
+  }
+  if (SessionRecorder* const recorder = local_nodes_->recorder()) {
+    events.append_range(recorder->Save(/*has_ended=*/false));
   }
   for (const cluster::NodeExit& exit : local_nodes_->TakeExits()) {
     std::string text = DescribeExit(exit);

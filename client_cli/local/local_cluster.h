@@ -19,11 +19,11 @@ namespace tidemark::cli {
 
 class LocalCluster final : public ClusterControl {
  public:
-  // `program` is the node command. `log_dir` receives the nodes' stderr. `persistent_cluster` may
-  // be null.
+  // `program` is the node command, and `node_flag` the user's --node. `log_dir` receives the nodes'
+  // stderr. `persistent_cluster` may be null.
   LocalCluster(cluster::World* world, LocalNodes* nodes, SessionTranscript* transcript,
-               std::vector<std::string> names, std::string program, std::string log_dir,
-               PersistentCluster* persistent_cluster);
+               std::vector<std::string> names, std::string program, std::string node_flag,
+               std::string log_dir, PersistentCluster* persistent_cluster);
 
   bool IsRunning(const std::string& node) const override { return world_->IsRunning(node); }
   bool AreEntriesWithheld(const std::string& node) const override;
@@ -35,9 +35,7 @@ class LocalCluster final : public ClusterControl {
   absl::Status Heal() override;
   absl::Status StartNewNode(const std::string& node) override;
   void OnCommandTyped(std::string_view command) override;
-  absl::Status RecordTranscript(const std::string& path) override {
-    return transcript_->StartRecordingTo(path);
-  }
+  absl::StatusOr<std::string> RecordTranscript(const std::string& path) override;
   absl::Status DrawDiagram(const std::string& path) override;
   void OnMembershipChangeAccepted(const client::ChangeMember& change) override;
   bool AreVotersUnknown() const override { return IsResumed() && voters_.empty(); }
@@ -85,6 +83,7 @@ class LocalCluster final : public ClusterControl {
   SessionTranscript* const transcript_;
   PersistentCluster* const persistent_cluster_;
   const std::string node_program_;
+  const std::string node_flag_;
   const std::string log_dir_;
   // The voters once all accepted membership changes complete, except the nodes in `removed_nodes_`.
   // Empty if they are unknown, and then no message says that a majority is missing.

@@ -30,8 +30,15 @@ MessageHeader ParseMessageHeader(const std::string& message, std::string_view id
 
 }  // namespace
 
-void LocalNodes::AllowThirdPartyNodes() {
-  reply_normalizer_.emplace();
+LocalNodes::LocalNodes(cluster::World* world, ClusterClock* clock, std::vector<std::string> names,
+                       Duration delay, SessionTranscript* transcript, SessionRecorder* recorder)
+    : world_(world),
+      clock_(clock),
+      transcript_(transcript),
+      recorder_(recorder),
+      network_delay_(delay),
+      node_names_(std::move(names)),
+      is_endpoint_connected_(node_names_.size()) {
   world_->network().set_tap(
       [this](const cluster::Link& link, std::string_view line) { OnPeerMessage(link, line); });
 }
@@ -40,7 +47,8 @@ void LocalNodes::AllowThirdPartyNodes() {
 // no role, so a node that sends log entries is taken to be the leader.
 void LocalNodes::OnPeerMessage(const cluster::Link& link, std::string_view line) {
   const auto& [from, to] = link;
-  if (are_tidemark_nodes_ || !holds_not_yet_warned_.contains(from)) return;
+  if (recorder_ != nullptr) recorder_->OnPeerMessage(link, line);
+  if (!reply_normalizer_ || are_tidemark_nodes_ || !holds_not_yet_warned_.contains(from)) return;
   const cluster::EntryHolds& holds = world_->network().entry_holds();
   if (!holds.IsHolding(from) || holds.IsHolding(to) || !world_->IsRunning(to)) return;
   const std::optional<cluster::Envelope> message = cluster::ParseEnvelope(line);
@@ -72,6 +80,7 @@ absl::Status LocalNodes::Inject(const cluster::Fault& fault) {
   if (kill == nullptr || world_->IsRunning(kill->node)) {
     CollectNodeOutput();
     transcript_->AddDirective(world_->Now(), FormatFault(fault));
+    if (recorder_ != nullptr) recorder_->OnFault(fault);
   }
   if (const auto* const hold = std::get_if<cluster::HoldEntries>(&fault)) {
     holds_not_yet_warned_.insert(hold->node);
@@ -85,6 +94,8 @@ absl::Status LocalNodes::StartNewNode(const std::string& name) {
   is_endpoint_connected_.push_back(false);
   CollectNodeOutput();
   transcript_->OnNodeStarted(world_->Now(), name);
+  if (recorder_ != nullptr)
+    recorder_->EndAt(Concat(name, " was started. To save that, use --replayable"));
   world_->AddJoiningNode(name);
   if (absl::Status status = world_->Start(name); !status.ok()) return status;
   if (absl::Status status = world_->Init(name); !status.ok()) return status;
@@ -133,6 +144,7 @@ std::vector<client::Event> LocalNodes::TakeEvents() {
 
 void LocalNodes::OnLine(const cluster::OutputLine& line) {
   if (line.to != kClientName) return;
+  if (recorder_ != nullptr) recorder_->OnReply(line.text);
   const MessageHeader reply = ParseMessageHeader(line.text, "in_reply_to");
   are_tidemark_nodes_ |=
       reply.type == "open_ok" || reply.type == "status_ok" || reply.type == "scan_ok";
@@ -170,6 +182,7 @@ std::string LocalNodes::DescribeUnansweredRequests(const std::string& name) cons
 
 void LocalNodes::OnExit(const cluster::NodeExit& exit) {
   exits_.push_back(exit);
+  if (recorder_ != nullptr) recorder_->EndAt(Concat(exit.node, " ", exit.status.ToString()));
   Disconnect(EndpointOf(exit.node));
 }
 
@@ -200,6 +213,7 @@ void LocalNodes::SendRequest(size_t endpoint, const std::string& body) {
   line.append(body).push_back('}');
   CollectNodeOutput();
   transcript_->OnMessageSent(world_->Now(), node_names_[endpoint], line);
+  if (recorder_ != nullptr) recorder_->OnRequest(node_names_[endpoint], line);
   MessageHeader request = ParseMessageHeader(line, "msg_id");
   pending_requests_[request.id] = {endpoint, std::move(request.type)};
   if (reply_normalizer_) {

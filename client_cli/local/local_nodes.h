@@ -18,6 +18,7 @@
 #include "client_cli/local/session_transcript.h"
 #include "client_cli/local/third_party_reply_normalizer.h"
 #include "client_cli/node_links.h"
+#include "client_cli/record/session_recorder.h"
 #include "cluster/world.h"
 
 namespace tidemark::cli {
@@ -27,19 +28,15 @@ inline constexpr char kClientName[] = "c1";
 
 class LocalNodes final : public NodeLinks {
  public:
-  // Endpoint i is the node names[i]. `delay` is the simulated network delay.
+  // Endpoint i is the node names[i]. `delay` is the simulated network delay. `recorder` may be
+  // null.
   LocalNodes(cluster::World* world, ClusterClock* clock, std::vector<std::string> names,
-             Duration delay, SessionTranscript* transcript)
-      : world_(world),
-        clock_(clock),
-        transcript_(transcript),
-        network_delay_(delay),
-        node_names_(std::move(names)),
-        is_endpoint_connected_(node_names_.size()) {}
+             Duration delay, SessionTranscript* transcript, SessionRecorder* recorder = nullptr);
   ~LocalNodes() override { world_->network().set_tap(nullptr); }
 
   // Allows nodes that run a program other than Tidemark.
-  void AllowThirdPartyNodes();
+  void AllowThirdPartyNodes() { reply_normalizer_.emplace(); }
+  SessionRecorder* recorder() const { return recorder_; }
 
   // Injects the fault and records it in the transcript. Sends `init` to a restarted node.
   absl::Status Inject(const cluster::Fault& fault);
@@ -92,6 +89,7 @@ class LocalNodes final : public NodeLinks {
   cluster::World* const world_;
   ClusterClock* const clock_;
   SessionTranscript* const transcript_;
+  SessionRecorder* const recorder_;
   const Duration network_delay_;
   std::map<std::string, Duration> lags_by_node_;
   std::vector<std::string> node_names_;

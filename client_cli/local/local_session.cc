@@ -22,6 +22,7 @@
 #include "client_cli/local/persistent_cluster.h"
 #include "client_cli/local/session_transcript.h"
 #include "client_cli/parse/help.h"
+#include "client_cli/record/session_recorder.h"
 #include "client_cli/terminal/signals.h"
 #include "cluster/node_command.h"
 #include "cluster/real_world.h"
@@ -29,7 +30,6 @@
 #include "cluster/virtual_world.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
-#include "common/process/names.h"
 #include "common/text/one_line.h"
 
 namespace tidemark::cli {
@@ -45,27 +45,17 @@ std::string DescribeStartFailure(const absl::Status& status, const cluster::Worl
   return text;
 }
 
-std::string RecordWithoutClockAdvice() {
-  const char* const harness = NameOf(Program::kHarness);
-  return Concat(
-      "\n--replayable needs a node with the virtual clock. To get a transcript with any other "
-      "node,\n",
-      "leave out --replayable, and record the node itself:\n", "  --node '", harness,
-      " record --out DIR/ -- PROGRAM'\n", "After the session, run:\n  ", harness,
-      " merge --golden --node PROGRAM DIR/ >FILE");
-}
+constexpr char kRecordWithoutClockAdvice[] =
+    "\n--replayable needs a node with the virtual clock. Leave it out: `record` works with any "
+    "node";
 
 std::string NoTranscriptReason(const Flags& flags) {
   if (!flags.data_dir.empty()) return kNoTranscriptWithDataDir;
   if (!IsHarnessObtainable()) return MessageOf(FindHarness().status());
   return Concat(
-      "the nodes of this session have real clocks, so it cannot be replayed: start the client with "
+      "the nodes of this session have real clocks, so it cannot be drawn: start the client with "
       "--replayable",
-      flags.node_program.empty()
-          ? ""
-          : Concat(". If your node has no virtual clock, record it with --node '",
-                   NameOf(Program::kHarness),
-                   " record --out DIR/ -- PROGRAM', and use `merge --golden`"));
+      flags.node_program.empty() ? "" : ", and give your node the virtual clock");
 }
 
 void PrintGreeting(const Flags& flags, const std::vector<std::string>& nodes,
@@ -134,9 +124,17 @@ int RunInRealTime(const Flags& flags, const std::vector<std::string>& node_comma
   SessionTranscript transcript({}, nullptr);
   transcript.DiscardText(NoTranscriptReason(flags));
   RealClusterClock clock(&world);
-  LocalNodes nodes(&world, &clock, options.node_names, options.message_delay, &transcript);
+  const bool has_arguments = !options.data_dir.empty();
+  SessionRecorder recorder(
+      &world, {.nodes = options.node_names,
+               .node_args = has_arguments ? timeouts.node_flags : std::vector<std::string>(),
+               .delay = options.message_delay,
+               .is_tidemark = flags.node_program.empty()});
+  LocalNodes nodes(&world, &clock, options.node_names, options.message_delay, &transcript,
+                   persistent_cluster == nullptr ? &recorder : nullptr);
   LocalCluster cluster(&world, &nodes, &transcript, options.node_names,
-                       JoinCommandLine(node_command), options.stderr_dir, persistent_cluster);
+                       JoinCommandLine(node_command), flags.node_program, options.stderr_dir,
+                       persistent_cluster);
   for (const std::string& node : persistent_cluster == nullptr
                                      ? std::vector<std::string>()
                                      : persistent_cluster->joined_nodes()) {
@@ -144,9 +142,12 @@ int RunInRealTime(const Flags& flags, const std::vector<std::string>& node_comma
       PrintError(MessageOf(status));  // continue, since the other nodes may form a majority
     }
   }
-  return RunUserCommands(flags, timeouts,
-                         persistent_cluster != nullptr && !persistent_cluster->is_new(), &nodes,
-                         &cluster, &signals);
+  const int status = RunUserCommands(flags, timeouts,
+                                     persistent_cluster != nullptr && !persistent_cluster->is_new(),
+                                     &nodes, &cluster, &signals);
+  for (const std::string& note : recorder.Save(/*has_ended=*/true))
+    std::fprintf(stderr, "%s\n", OneLine(note).c_str());
+  return recorder.has_failed() ? std::max<int>(status, kFailed) : status;
 }
 
 int RunReplayable(const Flags& flags, const std::vector<std::string>& node_command,
@@ -161,7 +162,7 @@ int RunReplayable(const Flags& flags, const std::vector<std::string>& node_comma
     const bool may_lack_clock =
         !flags.node_program.empty() && !world.follows_clock() && !absl::IsNotFound(status);
     return ReportStartFailure(Concat(DescribeStartFailure(status, options),
-                                     may_lack_clock ? RecordWithoutClockAdvice() : ""));
+                                     may_lack_clock ? kRecordWithoutClockAdvice : ""));
   }
   world.Inject(cluster::Delay{delay}).IgnoreError();
   // Report a missing harness now, rather than at the end of the session.
@@ -175,7 +176,7 @@ int RunReplayable(const Flags& flags, const std::vector<std::string>& node_comma
   VirtualClusterClock clock(&world, &transcript);
   LocalNodes nodes(&world, &clock, options.node_names, delay, &transcript);
   LocalCluster cluster(&world, &nodes, &transcript, options.node_names,
-                       JoinCommandLine(node_command), options.stderr_dir,
+                       JoinCommandLine(node_command), flags.node_program, options.stderr_dir,
                        /*persistent_cluster=*/nullptr);
   const int status =
       RunUserCommands(flags, timeouts, /*is_cluster_resumed=*/false, &nodes, &cluster, &signals);

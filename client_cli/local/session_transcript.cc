@@ -1,6 +1,5 @@
 #include "client_cli/local/session_transcript.h"
 
-#include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -12,6 +11,7 @@
 #include <variant>
 
 #include "client_cli/local/session_captures.h"
+#include "client_cli/record/session_recorder.h"
 #include "cluster/envelope.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
@@ -117,21 +117,16 @@ void SessionTranscript::FlushTimeAndNote(Time now) {
 }
 
 absl::Status SessionTranscript::StartRecordingTo(const std::string& path) {
-  if (file_ != nullptr) {
-    return absl::FailedPreconditionError(
-        Concat("this session is being recorded already, from its beginning, in ", path_));
-  }
-  if (!discard_reason_.empty()) return absl::FailedPreconditionError(discard_reason_);
+  if (file_ == nullptr && !discard_reason_.empty())
+    return absl::FailedPreconditionError(discard_reason_);
   const absl::StatusOr<std::string> text = escape_(text_);
   if (!text.ok()) return text.status();
   // Do not use AtomicFile, because the transcript is useful while it grows.
-  const int fd = OpenOutput(path, O_CREAT | O_EXCL, 0666);
-  if (fd >= 0) file_.reset(fdopen(fd, "w"));
-  if (fd >= 0 && file_ == nullptr) close(fd);
-  if (file_ == nullptr && errno == EEXIST) {
-    return absl::AlreadyExistsError(Concat(path, " exists already: choose another name"));
-  }
+  const absl::StatusOr<int> fd = CreateTranscriptFile(path, file_ == nullptr ? "" : path_);
+  if (!fd.ok()) return fd.status();
+  file_.reset(fdopen(*fd, "w"));
   if (file_ == nullptr) {
+    close(*fd);
     return absl::UnavailableError(Concat("cannot write ", path, ": ", std::strerror(errno)));
   }
   path_ = path;

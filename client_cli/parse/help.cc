@@ -455,13 +455,11 @@ const std::vector<CommandHelp>& AllCommands() {
        "record FILE",
        "Write this session to a new file, as a test to replay",
        "  The file is a transcript of the whole session, from its first command to its\n"
-       "  last, with the nodes' answers and with all faults. The client must have been\n"
-       "  started with --replayable. Replay the file with the harness, installed or in\n"
-       "  a checkout:\n"
-       "    tidemark-harness replay FILE    bazel run //harness -- replay FILE\n"
-       "  It passes as long as the nodes answer in the same way. docs/transcripts.md\n"
-       "  explains it.\n",
-       ClusterRequirement::kVirtualTime},
+       "  last. It has the faults, writes and reads, and the answers that do not depend\n"
+       "  on timing. If the client was started with --replayable, it has every request\n"
+       "  and every answer. Replay it with the command that `record` prints.\n"
+       "  docs/golden.md explains it.\n",
+       ClusterRequirement::kNewLocalCluster},
       {"diagram",
        {},
        "diagram [FILE]",
@@ -503,6 +501,8 @@ bool WorksInMode(const CommandHelp& command, ClusterMode mode) {
       break;
     case ClusterRequirement::kLocalCluster:
       return mode != ClusterMode::kRemote;
+    case ClusterRequirement::kNewLocalCluster:
+      return mode != ClusterMode::kRemote && mode != ClusterMode::kPersistent;
     case ClusterRequirement::kVirtualTime:
       return mode == ClusterMode::kAny || mode == ClusterMode::kReplayable;
   }
@@ -536,10 +536,11 @@ std::string HelpForTerminal(std::string_view topic, ClusterMode mode) {
 }
 
 std::string HelpForThirdPartyNodes() {
-  return Concat(
-      "Commands for nodes that have `write` and `ryw_read`:\n",
-      FormatShortEntries("write get use hold lag partition heal kill restart session help exit"),
-      "\nName a node as n1, n2, …. The other commands need more of the nodes.\n", kMoreHelpHint);
+  return Concat("Commands for nodes that have `write` and `ryw_read`:\n",
+                FormatShortEntries(
+                    "write get use hold lag partition heal kill restart session record help exit"),
+                "\nName a node as n1, n2, …. The other commands need more of the nodes.\n",
+                kMoreHelpHint);
 }
 
 std::string WrapWithLabel(std::string_view label, std::string_view words) {

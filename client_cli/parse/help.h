@@ -11,7 +11,7 @@
 namespace tidemark::cli {
 
 // The kind of cluster that a command requires.
-enum class ClusterRequirement { kNone, kLocalCluster, kVirtualTime };
+enum class ClusterRequirement { kNone, kLocalCluster, kNewLocalCluster, kVirtualTime };
 enum class ClusterMode {
   kAny,
   kRemote,
@@ -30,7 +30,7 @@ struct CommandHelp {
 };
 
 inline constexpr char kRecordingHint[] =
-    "To `record` or `diagram` a session, start the client with --replayable.";
+    "`record FILE` saves this session as a test. `diagram` needs --replayable.";
 inline constexpr char kNoTranscriptWithDataDir[] =
     "a session with --data-dir has no transcript, because that begins with empty nodes";
 

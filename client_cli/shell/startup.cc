@@ -152,7 +152,7 @@ void Startup::SuggestFirstCommands() const {
   std::fflush(stdout);
 }
 
-// Does not suggest recording for non-Tidemark nodes, which rarely support virtual time.
+// The hint names --replayable, which non-Tidemark nodes rarely support.
 bool ShouldSuggestRecording(const ShellOptions& options,
                             const NodeImplementation& node_implementation) {
   return options.cluster_mode == ClusterMode::kLocal && !node_implementation.is_third_party() &&

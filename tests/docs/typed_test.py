@@ -115,10 +115,12 @@ class Pages(unittest.TestCase):
         """A page may begin at the prompt of tools/run without showing that command again.
 
         In virtual time, a busy machine cannot change the replies. //tests/prompt:first_session_test types the
-        openings at a plain tools/run, which starts the node without `serve`.
+        openings at a plain tools/run, which starts the node without `serve`. //tests/prompt:record_test records the
+        tutorial's session with real clocks.
         """
         starts_client = self.terminal.prompt == "$ " and block.startswith("n1 @0> ")
-        self.type_session(f"$ tools/run --replayable\n…\n{block}" if starts_client else block)
+        block = f"$ tools/run\n…\n{block}" if starts_client else block
+        self.type_session(block.replace("$ tools/run\n", "$ tools/run --replayable\n"))
 
     def type_page(self, name, left_out=()):
         """Returns the other blocks that were not typed."""

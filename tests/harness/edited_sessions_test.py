@@ -175,8 +175,8 @@ class EditedSessions(HarnessCase):
         def failure(node):
             return run(CLIENT, "--replayable", "--node", node, "-c", "write x 1", status=3).stderr
 
-        self.assertRegex(failure(TOP / "examples/ryw_nodes/right.py"), "(?s)harness record .*merge --golden")
-        self.assertNotIn("merge", failure("/no/such/node"))
+        self.assertRegex(failure(TOP / "examples/ryw_nodes/right.py"), "Leave it out: `record` works with any node")
+        self.assertNotIn("record", failure("/no/such/node"))
 
     def test_an_interrupted_recording_keeps_its_numbers(self):
         with Terminal([CLIENT, "--replayable", "--node", NODE, "--timeout-ms=60000"], cwd=self.folder,

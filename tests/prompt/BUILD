@@ -36,6 +36,16 @@ script_tests(
         "lock_test": {"data": ["//clients:files"]},
         "lookalikes_test": {"data": ["//clients:files"]},
         "plain_node_test": {"data": ["//examples/ryw_nodes:nodes"]},
+        "record_test": {
+            "data": [
+                "//common/testing:idle_clock",
+                "//docs:golden.md",
+                "//docs:tutorial.md",
+                "//examples/ryw_nodes:nodes",
+                "//harness",
+            ],
+            "tags": ["no-sanitizers"],
+        },
         "split_session_test": {
             "data": ["//examples/ryw_nodes:nodes"],
             "tags": ["extended"],

@@ -436,6 +436,7 @@ heal
 read x
 COMMANDS
 line 2 'this session is recorded from its beginning to its end in session.jsonl'
+line 3 'to run it as a test: .*harness.* replay .*session.jsonl'
 grep -q '^line 17: this session is being recorded already, from its beginning, in session.jsonl$' <<<"$output" ||
   fail 'recorded twice?' "$output"
 replayed=$("$harness" replay --match=bytes --node "$node" session.jsonl) || fail "$replayed" "$(cat session.jsonl)"
@@ -454,7 +455,7 @@ line 4 '1   served by n2 at index 4, waited 5[0-9] ms until it had index 4'
 line 8 '2   served by n1 .*: n3 was behind and forwarded the read, .*'
 replayed=$("$harness" replay --match=bytes --node "$node" held.jsonl) || fail "$replayed" "$(cat held.jsonl)"
 grep -q 'gets no entries' held.html || fail 'the hold is not drawn'
-session 1 --nodes 1 <<<'record real.jsonl'
+session 1 --nodes 1 <<<'diagram real.html'
 line 1 'line 1: the nodes of this session have real clocks, .* --replayable'
 session 1 --nodes 1 --replayable <<'COMMANDS'
 record session.jsonl

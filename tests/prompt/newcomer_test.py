@@ -58,7 +58,7 @@ class Newcomer(unittest.TestCase):
 
     def test_a_system_without_a_shell_is_not_told_to_install_anything(self):
         folder = self.copy_of_client()
-        shown = self.prompt(folder, "help", f"record {folder}/saved", hidden="/bin")
+        shown = self.prompt(folder, "help", f"diagram {folder}/saved", hidden="/bin")
         self.assertIn("which this system does not have", shown)
         self.assertNotRegex(shown, "(?i)install|bazel|--replayable")
 

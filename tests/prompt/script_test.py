@@ -102,10 +102,10 @@ class Commands(Case):
     def test_help_lists_what_works(self) -> None:
         def listed(*flags: str) -> set[str]:
             names = re.findall(r"^  ([a-z]+) ", self.local(*flags, "-c", "help"), re.MULTILINE)
-            return set(names) & {"get", "kill", "hold", "record"}
+            return set(names) & {"get", "kill", "hold", "record", "diagram"}
 
-        self.assertEqual(listed("--nodes=1"), {"get", "kill", "hold"})
-        self.assertEqual(listed("--nodes=1", "--replayable"), {"get", "kill", "hold", "record"})
+        self.assertEqual(listed("--nodes=1"), {"get", "kill", "hold", "record"})
+        self.assertEqual(listed("--nodes=1", "--replayable"), {"get", "kill", "hold", "record", "diagram"})
         with socket.socket() as closed:
             closed.bind(("127.0.0.1", 0))
             self.assertEqual(listed("--connect", f"127.0.0.1:{closed.getsockname()[1]}"), {"get"})
