@@ -15,6 +15,7 @@
 #include "common/base/status_text.h"
 #include "common/text/atomic_file.h"
 #include "common/text/streams.h"
+#include "common/text/trimmed.h"
 #include "common/text/whole_file.h"
 
 namespace tidemark::cli {
@@ -38,7 +39,7 @@ void SessionRecorder::OnCommandTyped(std::string_view command) {
   const bool is_last_in_use =
       !log_.events.empty() && log_.events.back().command + 1 == log_.commands.size();
   if (is_last_in_use || log_.commands.empty()) log_.commands.emplace_back();
-  log_.commands.back() = command;
+  log_.commands.back() = Trimmed(command);
 }
 
 void SessionRecorder::OnFault(const cluster::Fault& fault) {
