@@ -144,8 +144,8 @@ std::vector<size_t> Attempts::PendingEndpoints() const {
 }
 
 Attempts::PendingAttempt* Attempts::FindPendingAttempt(size_t endpoint) {
-  const auto found = std::find_if(
-      pending_attempts_.begin(), pending_attempts_.end(),
+  const auto found = std::ranges::find_if(
+      pending_attempts_,
       [endpoint](const PendingAttempt& attempt) { return attempt.candidate.endpoint == endpoint; });
   TM_ASSERT(found != pending_attempts_.end());
   return found;

@@ -165,7 +165,7 @@ TEST_F(ClientTest, ANewSessionReadsLinearizablyUntilItHasSeenAllEarlierWrites) {
   for (const bool is_linearizable : {true, false}) {
     std::future<ReadResult> read = Start<ReadResult>(&*session_, RywRead{"x"});
     const std::string request = connection.Receive();
-    EXPECT_EQ(request.find(R"("max_staleness_ms": 0)") != request.npos, is_linearizable) << request;
+    EXPECT_EQ(request.contains(R"("max_staleness_ms": 0)"), is_linearizable) << request;
     connection.Reply(served);
     read.wait();
   }

@@ -74,7 +74,7 @@ std::map<int64_t, int> CountsIn(Session* session, const std::string& key) {
   const ReadResult read = session->Call(Read{key});
   EXPECT_EQ(ErrorText(read), "");
   std::string numbers = std::get<ReadOk>(read).value.value_or("[]").text();
-  std::replace(numbers.begin(), numbers.end(), ',', ' ');
+  std::ranges::replace(numbers, ',', ' ');
   std::istringstream words(numbers.substr(1, numbers.size() - 2));
   std::map<int64_t, int> counts;
   for (int64_t number; words >> number;) ++counts[number];

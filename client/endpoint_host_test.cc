@@ -27,7 +27,7 @@ class HostTest : public ::testing::Test {
     for (const char* number : {"127.0.2.1", "127.0.2.2", "127.0.2.3"}) {
       sockets_.push_back(*net::Listen({number, 0}));
     }
-    context_.io = {&loop_, absl::MakeSpan(buffer_)};
+    context_.io = {&loop_, buffer_};
     context_.options.max_reply_bytes = 1'000;
     context_.on_event = [this](const Event& event) {
       told_.push_back(std::visit(

@@ -28,7 +28,7 @@ void EndpointLink::ConnectTo(std::vector<net::Endpoint> addresses) {
   TM_ASSERT(is_idle());
   is_connecting_ = true;
   untried_addresses_ = std::move(addresses);
-  std::reverse(untried_addresses_.begin(), untried_addresses_.end());
+  std::ranges::reverse(untried_addresses_);
   TryNextAddress("");
 }
 

@@ -41,8 +41,7 @@ class LockTable {
   }
   bool IsAbandoned(const std::string& value) {
     const MutexLock lock(mutex_);
-    return std::find(abandoned_values_.begin(), abandoned_values_.end(), value) !=
-           abandoned_values_.end();
+    return std::ranges::contains(abandoned_values_, value);
   }
 
  private:

@@ -117,8 +117,7 @@ TEST_F(OperationsTest, UpdateLeavesAKeysExpiryWhereItWas) {
 
 TEST_F(OperationsTest, UpdateWithATtlReplacesTheOldOne) {
   Succeeded(session_.Call(Write{.key = "k", .value = 1, .ttl = hours(1)}));
-  Succeeded(session_.Update(
-      "k", [](const auto& old) { return old; }, hours(3)));
+  Succeeded(session_.Update("k", [](const auto& old) { return old; }, hours(3)));
   EXPECT_GT(Look("k").meta->ttl, hours(2));
 }
 

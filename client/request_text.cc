@@ -104,7 +104,7 @@ struct OperationConverter {
     const auto names = protocol::kTxnOpKinds.words().names;
     protocol::Txn converted;
     for (const auto& [f, key, value] : txn.operations) {
-      const auto found = std::find(names.begin(), names.end(), f);
+      const auto found = std::ranges::find(names, f);
       if (found == names.end()) {
         *request_error = "an operation must be one of ";
         for (const std::string_view name : names) ConcatTo(request_error, "\"", name, "\", ");

@@ -21,7 +21,8 @@ class Json {
   Json(std::nullptr_t) {}
   Json(bool value) : text_(value ? "true" : "false") {}
   template <std::integral Integer>
-  requires(!std::same_as<Integer, bool>) Json(Integer value) : text_(std::to_string(value)) {}
+    requires(!std::same_as<Integer, bool>)
+  Json(Integer value) : text_(std::to_string(value)) {}
   // Deleted because 1 and 1.0 are different values in Tidemark. Use Parse("1.0") instead.
   Json(double) = delete;
   // Strings must be UTF-8; the cluster refuses others.

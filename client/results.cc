@@ -68,10 +68,8 @@ Failure ToFailure(const AttemptsResult& result, const EndpointNames& endpoint_na
     }
     return failure;
   }
-  const bool is_access_denied = std::any_of(result.problems.begin(), result.problems.end(),
-                                            [](const EndpointProblem& problem) {
-                                              return problem.kind == EndpointProblem::Kind::kDenied;
-                                            });
+  const bool is_access_denied = std::ranges::contains(
+      result.problems, EndpointProblem::Kind::kDenied, &EndpointProblem::kind);
   return {is_access_denied ? Failure::Kind::kAccessDenied : Failure::Kind::kUnavailable,
           Concat(FailureTextOf(result, endpoint_names), suffix_if_no_reply)};
 }

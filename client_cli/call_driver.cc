@@ -84,8 +84,7 @@ void CallDriver::ExecuteOutput() {
   for (client::CallResult& result : output.results) {
     results_by_call_id_.emplace(result.call_id, std::move(result));
   }
-  std::move(output.late_replies.begin(), output.late_replies.end(),
-            std::back_inserter(late_replies_));
+  std::ranges::move(output.late_replies, std::back_inserter(late_replies_));
   core_.Recycle(std::move(output));
 }
 

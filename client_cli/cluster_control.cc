@@ -19,7 +19,7 @@ absl::Status LocalClusterOnlyError(std::string_view command) {
 void ClusterControl::SetNodeName(size_t endpoint, const std::string& name) {
   std::vector<std::string>& names = endpoint_names_.names;
   if (endpoint == names.size()) return AddNode(name);
-  if (std::find(names.begin(), names.end(), name) == names.end()) names.at(endpoint) = name;
+  if (!std::ranges::contains(names, name)) names.at(endpoint) = name;
 }
 
 absl::StatusOr<std::string> ClusterControl::Kill(const std::string& /*node*/) {

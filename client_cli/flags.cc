@@ -316,7 +316,7 @@ std::vector<std::string> MoveFlagsBeforeCommand(int argc, char** argv) {
   }
   if (trailing_flags.empty()) return args;
   args.resize(args.size() - command.size());
-  args.insert(args.end(), trailing_flags.begin(), trailing_flags.end());
+  args.append_range(trailing_flags);
   for (const Word& word : words) args.push_back(word.text);
   return args;
 }

@@ -63,13 +63,11 @@ bool IsContinuation(const std::optional<SessionPosition>& before,
                     const std::optional<SessionPosition>& after) {
   if (!before) return true;
   if (!after || after->index < before->index) return false;
-  return std::all_of(
-      before->tokens.begin(), before->tokens.end(), [&](const client::Token& old_token) {
-        return std::any_of(after->tokens.begin(), after->tokens.end(),
-                           [&](const client::Token& token) {
-                             return token == old_token || client::MaySupersede(token, old_token);
-                           });
-      });
+  return std::ranges::all_of(before->tokens, [&](const client::Token& old_token) {
+    return std::ranges::any_of(after->tokens, [&](const client::Token& token) {
+      return token == old_token || client::MaySupersede(token, old_token);
+    });
+  });
 }
 
 // Writes without fsync, because a script saves its session after every command.

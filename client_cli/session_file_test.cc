@@ -153,8 +153,8 @@ bool IsAwaited(int fd) {
   EXPECT_EQ(fstat(fd, &file), 0);
   std::ifstream locks("/proc/locks");
   for (std::string line; std::getline(locks, line);) {
-    const bool waits = line.find("->") != std::string::npos;
-    if (waits && line.find(Concat(":", file.st_ino, " ")) != std::string::npos) return true;
+    const bool waits = line.contains("->");
+    if (waits && line.contains(Concat(":", file.st_ino, " "))) return true;
   }
   return false;
 }

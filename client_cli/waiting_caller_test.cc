@@ -96,7 +96,7 @@ TEST_F(WaitingCallerTest, TheDeadlineEndsTheWait) {
 TEST_F(WaitingCallerTest, ASlowCallIsReportedOnce) {
   std::vector<size_t> slow;
   caller_.set_slow_call_callback([&](const std::vector<size_t>& endpoints) {
-    slow.insert(slow.end(), endpoints.begin(), endpoints.end());
+    slow.append_range(endpoints);
     // The callback may carry out calls itself.
     EXPECT_TRUE(
         caller_.Await(Start(1, R"({"type": "echo", "echo": "?"})")).attempts.has_final_reply);

@@ -72,7 +72,7 @@ std::string_view Unquoted(std::string_view value) {
 // Returns a node's or client's name, unescaped, because many JSON libraries escape non-ASCII
 // letters.
 std::string UnescapeName(std::string_view value) {
-  if (value.find('\\') == value.npos) return std::string(Unquoted(value));
+  if (!value.contains('\\')) return std::string(Unquoted(value));
   const absl::StatusOr<json::Json> name = json::ParseJson(value);
   return name.ok() && name->is_string() ? name->string_value() : "";
 }

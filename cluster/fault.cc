@@ -133,9 +133,7 @@ std::vector<std::string*> NodeNamesIn(Fault* fault) {
   };
   std::visit(Overloaded{
                  [](Heal&) {},
-                 [&](Drop& drop) {
-                   names = {&drop.from, &drop.to};
-                 },
+                 [&](Drop& drop) { names = {&drop.from, &drop.to}; },
                  [&](Partition& partition) {
                    for (std::vector<std::string>& group : partition.groups) add_names(group);
                  },
@@ -180,9 +178,7 @@ std::string FormatFault(const Fault& fault) {
             }
             return DirectiveText("partition", std::move(groups));
           },
-          [](const Drop& drop) {
-            return DirectiveText("drop", NamesJson({drop.from, drop.to}));
-          },
+          [](const Drop& drop) { return DirectiveText("drop", NamesJson({drop.from, drop.to})); },
           [](const HoldEntries& hold) {
             return DirectiveText("hold_entries", Json::String(hold.node), "until_read",
                                  hold.until_read);

@@ -20,7 +20,7 @@ void AddToList(std::string_view item, std::string* list, std::string_view separa
 std::vector<std::string> NodeAndServiceNames(const FaultState& state) {
   std::vector<std::string> names;
   for (const auto& [node, condition] : state.nodes()) names.push_back(node);
-  names.insert(names.end(), state.services().begin(), state.services().end());
+  names.append_range(state.services());
   return names;
 }
 

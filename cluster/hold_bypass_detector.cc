@@ -30,7 +30,7 @@ void HoldBypassDetector::OnClientRequest(std::string_view line) {
 void HoldBypassDetector::OnPeerMessage(const std::string& from, const std::string& to,
                                        std::string_view line) {
   if (has_seen_entries_) return;
-  if (line.find(R"("entries")") != line.npos) {
+  if (line.contains(R"("entries")")) {
     const std::optional<Envelope> message = ParseEnvelope(line);
     has_seen_entries_ = message && message->HasItems("entries");
   }

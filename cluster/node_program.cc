@@ -44,14 +44,14 @@ std::optional<std::string> FindOwnProgram(const std::string& name) {
   }
   // Try the bare name last, because `node` could also be Node.js.
   if (!error) candidates.push_back(own_path.parent_path() / name);
-  const auto found = std::find_if(candidates.begin(), candidates.end(), IsProgram);
+  const auto found = std::ranges::find_if(candidates, IsProgram);
   return found == candidates.end() ? std::nullopt : std::optional(*found);
 }
 
 absl::StatusOr<std::string> FindNodeProgram(const std::string& program_flag) {
   // A name without a slash is a program in the current directory, or else in PATH.
   if (!program_flag.empty()) {
-    if (program_flag.find('/') != std::string::npos) return WorkspacePath(program_flag);
+    if (program_flag.contains('/')) return WorkspacePath(program_flag);
     return IsProgram(program_flag) ? Concat("./", program_flag) : program_flag;
   }
   if (std::optional<std::string> found = FindOwnProgram("node")) return *found;

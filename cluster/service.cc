@@ -36,7 +36,7 @@ Json MemberOrNull(const Json& object, std::string_view name) {
 
 bool IsServiceName(std::string_view name) {
   constexpr std::array<std::string_view, 4> kNames = {"lin-kv", "seq-kv", "lww-kv", "lin-tso"};
-  return std::find(kNames.begin(), kNames.end(), name) != kNames.end();
+  return std::ranges::contains(kNames, name);
 }
 
 std::optional<std::string> Service::HandleLine(std::string_view line) {

@@ -83,7 +83,7 @@ absl::Status ExecError(const std::string& program, int error) {
     return absl::PermissionDeniedError(
         Concat(prefix, ": it is not executable; use chmod +x ", ShellPath(program)));
   }
-  if (exists && error == ENOENT && program.find('/') != std::string::npos) {
+  if (exists && error == ENOENT && program.contains('/')) {
     return absl::NotFoundError(Concat(
         prefix,
         ": its interpreter does not exist; check the line with #!, which must not end in CR LF"));

@@ -107,7 +107,7 @@ std::vector<const char*> CandidateBaseDirs() {
   for (const char* base_dir : base_dirs) {
     RemoveLeftovers(base_dir);  // removing leftovers may free enough space
   }
-  std::stable_partition(base_dirs.begin(), base_dirs.end(), HasEnoughSpace);
+  std::ranges::stable_partition(base_dirs, HasEnoughSpace);
   return base_dirs;
 }
 

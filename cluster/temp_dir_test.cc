@@ -76,7 +76,9 @@ TEST(TempDir, AForkKeepsItInUseAndDoesNotRemoveIt) {
     delete dir;
     _exit(fs::exists(path) ? 0 : 1);
   }
-  { const TempDir next = *TempDir::Create(); }
+  {
+    const TempDir next = *TempDir::Create();
+  }
   EXPECT_TRUE(fs::exists(path));
   close(hold[1]);
   close(hold[0]);
@@ -104,7 +106,9 @@ class LeftoversTest : public ::testing::Test {
 TEST_F(LeftoversTest, ANameDoesNotMakeADirectoryOurs) {
   for (const char* name : {"tidemark.backup", "tidemark.4711.aB3xYz", "tidemark-new-aB3xYz"}) {
     fs::create_directories(base_ / name / "files");
-    { const TempDir next = *TempDir::Create(); }
+    {
+      const TempDir next = *TempDir::Create();
+    }
     EXPECT_TRUE(fs::exists(base_ / name / "files")) << name;
   }
 }
@@ -121,7 +125,9 @@ TEST_F(LeftoversTest, WhatAUserHasCopiedOrRenamedStays) {
     renamed = top.string() + ".kept";
     fs::rename(top, renamed);
   }
-  { const TempDir next = *TempDir::Create(); }
+  {
+    const TempDir next = *TempDir::Create();
+  }
   EXPECT_TRUE(fs::exists(copy));
   EXPECT_GT(fs::remove_all(renamed), 0u);
 }

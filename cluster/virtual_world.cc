@@ -46,7 +46,7 @@ absl::Status BrokenClockError(const std::string& name, std::string_view problem,
 int64_t ParseNextMs(const Envelope& reply) {
   constexpr double kNeverMs = 1e15;  // still fits into a Duration
   auto ms = static_cast<double>(reply.IntegerField("next_ms").value_or(-1));
-  if (ms < 0 && reply.body.find("next_ms") != std::string_view::npos) {
+  if (ms < 0 && reply.body.contains("next_ms")) {
     const json::Json body = json::ParseJson(reply.body).value_or(json::Json());
     const json::Json* const next = body.Find("next_ms");
     if (next != nullptr && next->is_number()) {

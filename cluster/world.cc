@@ -70,8 +70,8 @@ absl::Status ValidateInitReply(const std::string& name, const std::string& text)
 }  // namespace
 
 absl::Status CheckNodeName(const std::string& name) {
-  const bool is_path = name == "." || name == ".." || name.find('/') != std::string::npos;
-  if (!name.empty() && !is_path && name.find('\0') == std::string::npos) return absl::OkStatus();
+  const bool is_path = name == "." || name == ".." || name.contains('/');
+  if (!name.empty() && !is_path && !name.contains('\0')) return absl::OkStatus();
   return absl::InvalidArgumentError(
       Concat(json::Json::String(name).Canonical(),
              " is not a valid name for a node: its folder has the same name"));
@@ -91,7 +91,7 @@ World::World(WorldOptions options, Duration init_timeout)
 absl::Status World::Start(const std::string& name, const std::vector<std::string>& args) {
   if (absl::Status name_status = CheckNodeName(name); !name_status.ok()) return name_status;
   const std::vector<std::string> names = InitNodeIds(name);
-  if (std::find(names.begin(), names.end(), name) == names.end()) {
+  if (!std::ranges::contains(names, name)) {
     return absl::InvalidArgumentError(Concat(
         name, " is not one of the cluster's nodes: ", absl::StrJoin(options_.node_names, ", ")));
   }
@@ -137,7 +137,7 @@ SpawnOptions World::MakeSpawnOptions(const Node& node) const {
   if (!options_.data_dir.empty()) {
     spawn_options.command.insert(spawn_options.command.end(), {"--data-dir", options_.data_dir});
   }
-  spawn_options.command.insert(spawn_options.command.end(), node.args.begin(), node.args.end());
+  spawn_options.command.append_range(node.args);
   spawn_options.stderr_file = options_.stderr_dir.empty()
                                   ? "/dev/null"
                                   : Concat(options_.stderr_dir, "/", node.name, ".stderr");
@@ -266,8 +266,8 @@ std::string_view World::UnfinishedLine(const std::string& name) const {
 }
 
 bool World::IsAnyRunning() const {
-  return std::any_of(nodes_.begin(), nodes_.end(),
-                     [](const auto& node) { return node.second.process != nullptr; });
+  return std::ranges::any_of(nodes_,
+                             [](const auto& node) { return node.second.process != nullptr; });
 }
 
 bool World::HasStarted(std::string_view name) const { return nodes_.contains(std::string(name)); }
@@ -321,8 +321,7 @@ void World::RouteLine(const Node& node, std::string_view to, std::string_view li
   const bool is_to_peer = HasStarted(to) || services_.contains(std::string(to));
   if (!services_.contains(std::string(to))) network_.EndNodeStart(node.name);
   const auto& names = options_.node_names;
-  const bool is_to_unstarted_node =
-      !is_to_peer && std::find(names.begin(), names.end(), to) != names.end();
+  const bool is_to_unstarted_node = !is_to_peer && std::ranges::contains(names, to);
   if (is_to_unstarted_node && options_.mutes_early_senders) muted_nodes_.insert(node.name);
   if (IsMuted(node.name)) return;
   if (is_to_peer) {

@@ -62,8 +62,7 @@ check::CheckOptions ToCheckOptions(const CheckArguments& arguments) {
   for (size_t i = 0; i < std::size(kCheckNames); ++i) {
     const auto& requested_checks = arguments.check_names;
     *enabled_flags[i] =
-        requested_checks.empty() || std::find(requested_checks.begin(), requested_checks.end(),
-                                              kCheckNames[i]) != requested_checks.end();
+        requested_checks.empty() || std::ranges::contains(requested_checks, kCheckNames[i]);
   }
   return options;
 }
@@ -136,7 +135,7 @@ bool IsTranscript(const std::string& path) {
   std::error_code error;
   if (!std::filesystem::is_regular_file(path, error)) return false;  // a pipe can be read only once
   const absl::StatusOr<std::string> text = ReadTextFile(path);
-  return text.ok() && text->find('{') != text->npos && transcript::ParseScript(*text).ok();
+  return text.ok() && text->contains('{') && transcript::ParseScript(*text).ok();
 }
 
 CheckVerdict CheckFile(const std::string& path, const check::CheckOptions& options,

@@ -25,7 +25,7 @@ Ran RunCheck(std::vector<std::string> arguments) {
   CLI::App app;
   AddCheckCommand(&app, &ran.exit_status);
   arguments.insert(arguments.begin(), "check");
-  std::reverse(arguments.begin(), arguments.end());  // in the order in which CLI11 takes them
+  std::ranges::reverse(arguments);  // in the order in which CLI11 takes them
   testing::internal::CaptureStdout();
   testing::internal::CaptureStderr();
   try {

@@ -70,11 +70,10 @@ absl::Status ReplayAndDraw(const TestCaseResult& result, const transcript::PlayO
 absl::Status DrawReplay(const std::vector<TestCaseResult>& results, transcript::PlayOptions options,
                         const std::string& path) {
   const bool is_only_result = results.size() == 1;
-  const auto result_to_draw =
-      std::find_if(results.begin(), results.end(), [=](const TestCaseResult& result) {
-        if (result.verdict == ReplayVerdict::kUnreadable) return false;
-        return is_only_result || result.verdict != ReplayVerdict::kPassed;
-      });
+  const auto result_to_draw = std::ranges::find_if(results, [=](const TestCaseResult& result) {
+    if (result.verdict == ReplayVerdict::kUnreadable) return false;
+    return is_only_result || result.verdict != ReplayVerdict::kPassed;
+  });
   options.records_trace = false;
   return result_to_draw == results.end() ? absl::OkStatus()
                                          : ReplayAndDraw(*result_to_draw, options, path);

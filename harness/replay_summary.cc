@@ -49,7 +49,7 @@ void ReplaySummary::AddSkippedFile(const transcript::SkippedFile& file) {
 
 std::vector<TestCaseResult> ReplaySummary::AllResults() const {
   std::vector<TestCaseResult> all_results = results_;
-  all_results.insert(all_results.end(), skipped_files_.begin(), skipped_files_.end());
+  all_results.append_range(skipped_files_);
   return all_results;
 }
 

@@ -58,7 +58,7 @@ int ReportNoMatch(const std::string& name) {
   }
   const bool is_part_of_path =
       std::ranges::any_of(all_updates, [&](const PendingUpdate& pending_update) {
-        return pending_update.transcript_path.find(name) != std::string::npos;
+        return pending_update.transcript_path.contains(name);
       });
   std::error_code error;
   const std::string path = transcript::ResolveTranscriptPath(name);

@@ -60,7 +60,7 @@ void AddDurationOption(CLI::App* command, const std::string& name, Duration* dur
 std::set<run::FaultKind> ParseFaultKinds(const std::vector<std::string>& names) {
   std::set<run::FaultKind> faults;
   for (const auto& [name, fault] : run::kFaultNames) {
-    if (std::find(names.begin(), names.end(), name) != names.end()) faults.insert(fault);
+    if (std::ranges::contains(names, name)) faults.insert(fault);
   }
   return faults;
 }

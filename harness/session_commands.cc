@@ -27,7 +27,7 @@ namespace tidemark {
 namespace {
 
 std::string QuoteSessionLine(const std::string& line) {
-  if (line.find("\"<") == std::string::npos && !transcript::MayHaveCaptures(line)) return line;
+  if (!line.contains("\"<") && !transcript::MayHaveCaptures(line)) return line;
   const std::optional<cluster::Envelope> message = cluster::ParseEnvelope(line);
   if (!message) return line;
   if (message->src == "c1") return transcript::EscapeCaptures(line);
@@ -38,7 +38,7 @@ std::string QuoteSessionLine(const std::string& line) {
 // Makes a status_ok line accept any version and additional fields. Skips a line that is not spaced
 // as the harness prints JSON, because its pattern would fail with --match=bytes.
 std::string WildcardStatusLine(const std::string& line) {
-  if (line.find("\"status_ok\"") == std::string::npos) return line;
+  if (!line.contains("\"status_ok\"")) return line;
   const absl::StatusOr<json::Json> json = json::ParseJson(line, json::kNestedLimits);
   return json.ok() && json->ToMessageText() == line
              ? recording::WithStatusWildcards(*json).ToMessageText()

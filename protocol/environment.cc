@@ -37,7 +37,7 @@ constexpr char kLockVariables[] = "FENCING_TOKEN SESSION_TOKEN";
 std::vector<std::string> SplitNames(const char* list) { return absl::StrSplit(list, ' '); }
 
 bool ListContains(const char* list, std::string_view name) {
-  return Concat(" ", list, " ").find(Concat(" ", name, " ")) != std::string::npos;
+  return Concat(" ", list, " ").contains(Concat(" ", name, " "));
 }
 
 // Returns whether this looks like a variable that Kubernetes generates for a service, which may be
@@ -45,7 +45,7 @@ bool ListContains(const char* list, std::string_view name) {
 // …_PORT_7411_TCP_ADDR.
 bool IsKubernetesServiceVariable(std::string_view variable) {
   if (variable.ends_with("_SERVICE_HOST") || variable.ends_with("_PORT")) return true;
-  if (variable.find("_SERVICE_PORT_") != std::string_view::npos) return true;
+  if (variable.contains("_SERVICE_PORT_")) return true;
   constexpr std::string_view kPortInfix = "_PORT_";
   const size_t port_offset = variable.rfind(kPortInfix);
   if (port_offset == std::string_view::npos) return false;
@@ -88,8 +88,8 @@ std::vector<std::string> UnknownVariableWarnings(ProgramKind program) {
     if (ListContains(kLockVariables, name)) continue;
     const std::vector<std::string> known_names =
         SplitNames(program == ProgramKind::kNode ? kNodeVariables : kClientVariables);
-    const auto nearest_name = std::max_element(
-        known_names.begin(), known_names.end(),
+    const auto nearest_name = std::ranges::max_element(
+        known_names,
         [name](const auto& a, const auto& b) { return Similarity(name, a) < Similarity(name, b); });
     warnings.push_back(Concat("the variable ", OneLine(variable, 100),
                               " is unknown and has no effect; the nearest name is ",

@@ -30,13 +30,11 @@ int ConsumeUnescapedByte(std::string_view* text) {
 }
 
 int CompareStringContents(std::string_view a, std::string_view b) {
-  auto common_bytes =
-      static_cast<size_t>(std::mismatch(a.begin(), a.end(), b.begin(), b.end()).first - a.begin());
+  auto common_bytes = static_cast<size_t>(std::ranges::mismatch(a, b).in1 - a.begin());
   // If the first difference may be inside an escape sequence, compare again from the string's first
   // backslash.
   const size_t lookback_bytes = std::min(common_bytes, kMaxEscapeBytes - 1);
-  if (a.substr(common_bytes - lookback_bytes, lookback_bytes).find('\\') !=
-      std::string_view::npos) {
+  if (a.substr(common_bytes - lookback_bytes, lookback_bytes).contains('\\')) {
     common_bytes = a.find('\\');
   }
   a.remove_prefix(common_bytes);

@@ -38,9 +38,7 @@ struct Membership {
 
   // Returns the member with this name, or null.
   const TargetMember* Find(std::string_view node) const {
-    const auto it = std::lower_bound(
-        members.begin(), members.end(), node,
-        [](const TargetMember& member, std::string_view id) { return member.node < id; });
+    const auto it = std::ranges::lower_bound(members, node, {}, &TargetMember::node);
     return it == members.end() || it->node != node ? nullptr : &*it;
   }
   bool operator==(const Membership&) const = default;

@@ -39,7 +39,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, Membership> membership) {
   constexpr auto kIsOutOfOrder = [](const TargetMember& a, const TargetMember& b) {
     return a.node >= b.node;
   };
-  if (std::adjacent_find(members.begin(), members.end(), kIsOutOfOrder) != members.end()) {
+  if (std::ranges::adjacent_find(members, kIsOutOfOrder) != members.end()) {
     visit.Refuse("members", "members sorted by name, each once");
   }
 }

@@ -362,7 +362,8 @@ void Describe(Visitor& visit, FieldRef<Visitor, StatusOk> status) {
   }
   DescribeFlag(visit, "diverged", is_diverged);
   DescribeNodeNames(visit, "bootstrap_awaits", bootstrap_awaited_nodes);
-  if (!IsClientJson<Visitor> && !is_format_3) visit.Bool("learner", is_learner);
+  // Recordings of format 3 lack this field.
+  if (!IsClientJson<Visitor> && HasVersion(visit, 2)) visit.Bool("learner", is_learner);
   if constexpr (IsClientJson<Visitor>) {  // only clients get these fields; recordings omit them
     if (visit.Has("level", level != 0)) visit.Count("level", level);
     if (visit.Has("knows_level", max_supported_level != 0)) {

@@ -129,7 +129,7 @@ class ReplyReader : public JsonFieldReader {
 // Sets `body` to an empty reply of this type. Returns false if the type is unknown.
 bool EmplaceReplyOfType(std::string_view type, ReplyBody* body) {
   const auto names = kReplies.words().names;
-  if (const auto it = std::find(names.begin(), names.end(), type); it != names.end()) {
+  if (const auto it = std::ranges::find(names, type); it != names.end()) {
     kReplies.Emplace(static_cast<size_t>(it - names.begin()), body);
     return true;
   }
@@ -177,7 +177,7 @@ ReplyLine ParseReplyLine(std::string_view line) {
   constexpr int kMaxReplyDepth = json::ParseLimits().max_depth + 8;
   JsonView storage[512];  // enough for a line of 1 kB
   const std::optional<json::JsonScan> scan =
-      json::ScanJsonKeeping("value", line, kMaxReplyDepth, absl::MakeSpan(storage));
+      json::ScanJsonKeeping("value", line, kMaxReplyDepth, storage);
   if (!scan) return {};
   const JsonView* const envelope_body = scan->root().Find("body");
   const JsonView& body = envelope_body != nullptr ? *envelope_body : scan->root();

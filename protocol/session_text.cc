@@ -90,8 +90,7 @@ std::vector<std::string_view> SplitAtColons(std::string_view text) {
 // Returns `part` as a JSON number if it is digits without a leading zero, and otherwise as a JSON
 // string.
 Json ToJsonNumberOrString(std::string_view part) {
-  bool is_all_digits =
-      std::all_of(part.begin(), part.end(), [](char c) { return c >= '0' && c <= '9'; });
+  bool is_all_digits = std::ranges::all_of(part, [](char c) { return c >= '0' && c <= '9'; });
   bool is_number = is_all_digits && !part.empty() && (part[0] != '0' || part.size() == 1);
   return is_number ? Json::NumberText(std::string(part)) : Json::String(std::string(part));
 }
@@ -116,7 +115,7 @@ absl::Status InvalidSessionError(std::string_view reason) {
 // Returns why `text` is not a valid token. Uses the JSON decoder, so that the text and JSON forms
 // get the same errors.
 absl::Status DiagnoseSessionText(std::string_view text) {
-  const auto part_count = std::count(text.begin(), text.end(), ':') + 1;
+  const auto part_count = std::ranges::count(text, ':') + 1;
   if (part_count != 4) {
     return InvalidSessionError(Concat("got ", part_count, part_count == 1 ? " part: " : " parts: ",
                                       Shortened(Json::String(std::string(text)).Canonical())));

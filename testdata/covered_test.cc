@@ -60,7 +60,7 @@ const Said& AllSaid() {
 Words Missing(std::string_view text, const Words& fields) {
   Words missing;
   for (const std::string& field : fields) {
-    if (text.find(field) == std::string_view::npos) missing.push_back(field);
+    if (!text.contains(field)) missing.push_back(field);
   }
   return missing;
 }

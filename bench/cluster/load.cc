@@ -62,7 +62,7 @@ class Connection {
     TM_ASSERT(got > 0);
     answer_.append(bytes, static_cast<size_t>(got));
     if (answer_.back() != '\n') return false;
-    if (answer_.find("\"type\": \"error\"") != std::string::npos) {
+    if (answer_.contains("\"type\": \"error\"")) {
       ++results->errors;
     } else {
       results->times_us.push_back((net::Now() - sent_at_).us);
@@ -101,7 +101,7 @@ Results Run(const Options& options) {
 
 void Print(Results results, int64_t seconds) {
   std::vector<int64_t>& times = results.times_us;
-  std::sort(times.begin(), times.end());
+  std::ranges::sort(times);
   const auto percentile = [&times](size_t percent) {
     return times.empty() ? 0 : static_cast<long long>(times[(times.size() - 1) * percent / 100]);
   };

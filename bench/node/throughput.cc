@@ -21,7 +21,7 @@
 #include <string>
 #include <vector>
 
-#include "absl/strings/str_cat.h"
+#include "common/base/concat.h"
 #include "common/base/random.h"
 
 namespace tidemark {
@@ -32,17 +32,17 @@ constexpr int kKeys = 1'000;
 constexpr int kRuns = 5;
 
 std::string Write(int64_t key, int value) {
-  return absl::StrCat("\"type\":\"write\",\"key\":", key, ",\"value\":", value);
+  return Concat("\"type\":\"write\",\"key\":", key, ",\"value\":", value);
 }
 
-std::string Read(int64_t key) { return absl::StrCat("\"type\":\"read\",\"key\":", key); }
+std::string Read(int64_t key) { return Concat("\"type\":\"read\",\"key\":", key); }
 
 std::string RywRead(int64_t key) {
-  return absl::StrCat("\"type\":\"ryw_read\",\"key\":", key, ",\"last_write_index\":", kKeys);
+  return Concat("\"type\":\"ryw_read\",\"key\":", key, ",\"last_write_index\":", kKeys);
 }
 
 std::string Cas(int64_t key, int64_t from, int to) {
-  return absl::StrCat("\"type\":\"cas\",\"key\":", key, ",\"from\":", from, ",\"to\":", to);
+  return Concat("\"type\":\"cas\",\"key\":", key, ",\"from\":", from, ",\"to\":", to);
 }
 
 struct Workload {
@@ -73,9 +73,8 @@ std::string Input(const Workload& workload) {
   std::string all = Init();
   for (int i = 0; i < kKeys + kRequests; ++i) {
     const std::string body = i < kKeys ? Write(i, i) : workload.body(i - kKeys, &random);
-    absl::StrAppend(&all, "{\"id\":", i,
-                    ",\"src\":\"c1\",\"dest\":\"n1\",\"body\":{\"msg_id\":", i + 2, ",", body,
-                    "}}\n");
+    ConcatTo(&all, "{\"id\":", i, ",\"src\":\"c1\",\"dest\":\"n1\",\"body\":{\"msg_id\":", i + 2,
+             ",", body, "}}\n");
   }
   return all;
 }

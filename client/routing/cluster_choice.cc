@@ -168,10 +168,9 @@ void ClusterChoice::CountVotes() {
   }
   // Ties are broken by list position, so clients with the same endpoint list and the same probe
   // results choose the same cluster.
-  std::sort(votes_per_cluster.begin(), votes_per_cluster.end(),
-            [](const ClusterVotes& a, const ClusterVotes& b) {
-              return std::tie(b.votes, a.rank, a.cluster) < std::tie(a.votes, b.rank, b.cluster);
-            });
+  std::ranges::sort(votes_per_cluster, [](const ClusterVotes& a, const ClusterVotes& b) {
+    return std::tie(b.votes, a.rank, a.cluster) < std::tie(a.votes, b.rank, b.cluster);
+  });
   if (votes_per_cluster[0].cluster && votes_per_cluster[0].cluster != chosen_cluster_) {
     SwitchToCluster(votes_per_cluster[0].cluster);
   }

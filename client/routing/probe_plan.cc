@@ -48,7 +48,7 @@ std::vector<size_t> ProbePlan::PlanRound(const Endpoints& candidates, const Endp
     std::erase(unwatched, extra);
   }
   for (const size_t endpoint_id : ids_to_probe) last_probed_at_[endpoint_id] = now;
-  std::sort(ids_to_probe.begin(), ids_to_probe.end());
+  std::ranges::sort(ids_to_probe);
   return ids_to_probe;
 }
 

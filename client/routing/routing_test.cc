@@ -172,7 +172,7 @@ class RoutedCalls : public ::testing::Test {
                        R"("waited_ms": )", node.lags_ms, R"(, "served_by": ")",
                        forwards ? "leader" : name, "\"");
     }
-    const bool is_served = members.find("_ok") != std::string::npos;
+    const bool is_served = members.contains("_ok");
     if (is_served && !node.cluster.empty() && request.Find("session") != nullptr) {
       ConcatTo(&members, R"(, "session": {"cluster": ")", node.cluster,
                R"(", "index": 7, "term": 1, "stamp": "00000001"})");

@@ -89,7 +89,7 @@ class Simulation {
       now_ = event.key();
       event.mapped()();
     }
-    std::sort(latencies_.begin(), latencies_.end());
+    std::ranges::sort(latencies_);
     return latencies_;
   }
 
@@ -234,7 +234,7 @@ class Crowd {
     for (int i = 0; i < 2; ++i) {
       ordered_clients_.emplace_back(&simulation_, 0, /*prefers_nearest=*/false, node_list,
                                     /*mean_read_interval_s=*/2);
-      std::reverse(node_list.begin(), node_list.end());
+      std::ranges::reverse(node_list);
     }
   }
 

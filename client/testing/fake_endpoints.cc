@@ -15,7 +15,7 @@ size_t FakeEndpoints::EndpointIdOf(const std::string& name) {
 
 void FakeEndpoints::AddReactions(const std::string& name, const std::vector<Reaction>& reactions) {
   std::deque<Reaction>& script = reactions_by_endpoint_.at(EndpointIdOf(name));
-  script.insert(script.end(), reactions.begin(), reactions.end());
+  script.append_range(reactions);
 }
 
 void FakeEndpoints::SetReachable(const std::string& name, bool reachable) {
@@ -100,19 +100,18 @@ void FakeEndpoints::ReactToRequest(const ClientCore::Message& message) {
   if (script.empty()) return;
   const Reaction reaction = std::move(script.front());
   script.pop_front();
-  std::visit(
-      Overloaded{
-          [&](const ReplyReaction& reply) {
-            std::string line =
-                Concat(R"({"body": {"in_reply_to": )", msg_id, ", ", reply.body.substr(1), "}");
-            events_.insert(
-                {TimeAfter(reply.after_ms), LineReceived{message.endpoint, std::move(line)}});
-          },
-          [&](const DisconnectReaction& disconnect) {
-            events_.insert({TimeAfter(disconnect.after_ms), Disconnected{message.endpoint, ""}});
-          },
-          [](const SilentReaction&) {}},
-      reaction);
+  std::visit(Overloaded{[&](const ReplyReaction& reply) {
+                          std::string line = Concat(R"({"body": {"in_reply_to": )", msg_id, ", ",
+                                                    reply.body.substr(1), "}");
+                          events_.insert({TimeAfter(reply.after_ms),
+                                          LineReceived{message.endpoint, std::move(line)}});
+                        },
+                        [&](const DisconnectReaction& disconnect) {
+                          events_.insert(
+                              {TimeAfter(disconnect.after_ms), Disconnected{message.endpoint, ""}});
+                        },
+                        [](const SilentReaction&) {}},
+             reaction);
 }
 
 }  // namespace tidemark::client

@@ -83,7 +83,7 @@ void RunReplicas(const NodeFinder& finder, const client::EndpointNames& endpoint
   for (size_t i = 0; i < probes.size(); ++i) {
     if (const auto* const ok =
             ReplyAs<protocol::FreshnessOk>(probe_result.extra_request_results[i])) {
-      reports.insert(reports.end(), ok->replicas.begin(), ok->replicas.end());
+      reports.append_range(ok->replicas);
     } else {
       probes[i].problem =
           ReportsFailureReason(probe_result.extra_request_results[i], endpoint_names);

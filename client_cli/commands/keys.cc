@@ -53,7 +53,7 @@ void RunListKeys(const ListKeys& command, const ShellOptions& options, const Sen
       ForEachPage(scan, /*count_only=*/false, print_page, sender, session, reply_printer);
   if (!was_listed || listed_count > 0 || !options.has_prompt) return;
   reply_printer->WarnOfTrailingSemicolon();
-  if (command.scan.prefix.value_or("").find('*') != std::string::npos) {
+  if (command.scan.prefix.value_or("").contains('*')) {
     out->PrintHint(
         "* is no wildcard: `keys` lists all keys, and `keys user` those that begin with user");
   }

@@ -39,7 +39,7 @@ void PrintSession(const Sender& sender, const client::SessionState& session, Pri
                                 {"token", position ? json::Json::String(token) : json::Json()},
                                 {"last_write_index", json::Json::Number(index)},
                                 TextField("node", sender.current_node_name())};
-  fields.insert(fields.end(), extra_fields.begin(), extra_fields.end());
+  fields.append_range(extra_fields);
   out->PrintResult(text, std::move(fields));
 }
 

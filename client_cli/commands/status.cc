@@ -58,9 +58,8 @@ std::vector<NodeStatus> RowsForOtherMembers(const std::vector<NodeStatus>& rows,
   const client::AttemptsResult attempts = sender.Run(std::move(list_call));
   const auto* const members_reply = ReplyAs<protocol::MembersOk>(attempts);
   if (members_reply == nullptr) return {};
-  const bool have_all_answered =
-      std::all_of(probes.begin(), probes.end(),
-                  [](const HealthProbe& probe) { return probe.status.has_value(); });
+  const bool have_all_answered = std::ranges::all_of(
+      probes, [](const HealthProbe& probe) { return probe.status.has_value(); });
   std::vector<NodeStatus> other_rows;
   for (const protocol::MemberState& member : members_reply->members) {
     if (FindProbeFor(member, probes) != nullptr) continue;
@@ -107,7 +106,7 @@ void RunStatus(const ShowStatus& status, const Sender& sender, const NodeFinder&
     }
     return;
   }
-  rows.insert(rows.end(), other_rows.begin(), other_rows.end());
+  rows.append_range(other_rows);
   out->PrintLine(RenderStatus(rows));
   const std::string partition = cluster->DescribePartition();
   if (!partition.empty()) out->PrintLine(Concat("partition: ", partition));

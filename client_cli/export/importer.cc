@@ -306,8 +306,7 @@ void Importer::RecordSkipped(size_t endpoint, size_t count) {
 void Importer::PreferEndpoint(size_t endpoint) {
   has_any_success_ = true;
   if (std::ranges::count(endpoints_, endpoint) == 0) endpoints_.push_back(endpoint);
-  std::rotate(endpoints_.begin(), std::find(endpoints_.begin(), endpoints_.end(), endpoint),
-              endpoints_.end());
+  std::ranges::rotate(endpoints_, std::ranges::find(endpoints_, endpoint));
 }
 
 void Importer::RecordWriteFailure(const Location& location, const client::AttemptsResult& attempts,

@@ -117,8 +117,7 @@ absl::StatusOr<ImportedKey> ParseKeyLine(std::string_view line) {
     // TTL.
     constexpr std::string_view kKnownFields[] = {"key",           "value",     "ttl_ms",
                                                  "expires_at_ms", "mod_index", "mod_stamp"};
-    if (std::find(std::begin(kKnownFields), std::end(kKnownFields), name) !=
-        std::end(kKnownFields)) {
+    if (std::ranges::contains(kKnownFields, name)) {
       continue;
     }
     if (const std::string advice = AdviceForOtherTool(*json); !advice.empty()) {

@@ -70,8 +70,7 @@ bool KeyReader::ConsumeWithinObject(char c) {
     case ParseState::kInOtherFormat:
       // Skip a BOM, even mid-file after `cat a b`.
       if (object_text_ == "\xEF\xBB\xBF") state_ = ParseState::kBetweenObjects;
-      return object_text_.size() >= kFormatBytes ||
-             (c == '\n' && object_text_.find('\0') == std::string::npos);
+      return object_text_.size() >= kFormatBytes || (c == '\n' && !object_text_.contains('\0'));
   }
   if (IsJsonSpace(c)) return false;
   const bool expects_value = last_token_ == ':' || last_token_ == ',' || last_token_ == '[';

@@ -49,7 +49,7 @@ absl::StatusOr<std::string> TranscriptEscaper::Escape(std::string_view lines) {
   }
   harness_->Write(lines);
   std::string escaped_lines;
-  for (auto lines_left = std::count(lines.begin(), lines.end(), '\n'); lines_left > 0;) {
+  for (auto lines_left = std::ranges::count(lines, '\n'); lines_left > 0;) {
     if (const std::optional<std::string_view> line = harness_->NextLine()) {
       ConcatTo(&escaped_lines, *line, "\n");
       --lines_left;

@@ -49,7 +49,7 @@ absl::StatusOr<std::string> LocalCluster::Restart(const std::string& node, bool 
 }
 
 absl::Status LocalCluster::StartNewNode(const std::string& node) {
-  if (std::find(node_names().begin(), node_names().end(), node) != node_names().end()) {
+  if (std::ranges::contains(node_names(), node)) {
     return absl::OkStatus();
   }
   if (node == kClientName) {
@@ -199,9 +199,8 @@ bool LocalCluster::IsUnrecoverable() const {
 }
 
 size_t LocalCluster::CountUnwipedVoters() const {
-  return static_cast<size_t>(
-      std::count_if(voters_.begin(), voters_.end(),
-                    [this](const std::string& node) { return !wiped_nodes_.contains(node); }));
+  return static_cast<size_t>(std::ranges::count_if(
+      voters_, [this](const std::string& node) { return !wiped_nodes_.contains(node); }));
 }
 
 std::string LocalCluster::DescribeWipeEffect() const {

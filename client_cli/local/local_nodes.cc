@@ -68,7 +68,7 @@ void LocalNodes::CollectNodeOutput() {
 }
 
 size_t LocalNodes::EndpointOf(const std::string& name) const {
-  const auto found = std::find(node_names_.begin(), node_names_.end(), name);
+  const auto found = std::ranges::find(node_names_, name);
   TM_ASSERT(found != node_names_.end());
   return static_cast<size_t>(found - node_names_.begin());
 }

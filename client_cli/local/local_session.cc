@@ -209,8 +209,7 @@ int RunLocalSession(const Flags& flags) {
                                           : flags.node_count.value_or(kDefaultNodeCount));
   const ClusterTimeouts timeouts = TimeoutsForDelay(Duration::Millis(flags.delay_ms));
   options.command = *node_command;
-  options.command.insert(options.command.end(), timeouts.node_flags.begin(),
-                         timeouts.node_flags.end());
+  options.command.append_range(timeouts.node_flags);
   options.message_delay = Duration::Millis(flags.delay_ms);
   options.data_dir = persistent_cluster ? flags.data_dir : Concat(dir->path(), "/data");
   options.stderr_dir = flags.log_dir.empty() ? dir->path() : flags.log_dir;

@@ -47,8 +47,7 @@ std::string ClientAdviceFor(const protocol::Error& error, const RequestContext& 
   }
   // Keep the node's advice if it already names the `limit` command, since the node knows its free
   // memory.
-  if (error.reason == Reason::kDataFull &&
-      error.text.find(protocol::phrases::kLimitCommand) != std::string::npos) {
+  if (error.reason == Reason::kDataFull && error.text.contains(protocol::phrases::kLimitCommand)) {
     return "";
   }
   // Do not advise a session reset if the rejected index is above the session's own. The user must

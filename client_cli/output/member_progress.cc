@@ -13,8 +13,7 @@ using protocol::MemberState;
 
 MemberState FindMemberState(const std::string& node,
                             const std::vector<MemberState>& member_states) {
-  const auto found = std::find_if(member_states.begin(), member_states.end(),
-                                  [&](const MemberState& member) { return member.node == node; });
+  const auto found = std::ranges::find(member_states, node, &MemberState::node);
   return found == member_states.end() ? MemberState{node} : *found;
 }
 
@@ -78,8 +77,7 @@ MemberProgress ProgressOf(const std::optional<client::ChangeMember>& change,
   }
   // During joint consensus, all members have their new roles, but a majority of the old voters is
   // still needed.
-  if (members.is_changing &&
-      std::all_of(member_states.begin(), member_states.end(), has_target_role)) {
+  if (members.is_changing && std::ranges::all_of(member_states, has_target_role)) {
     remaining_work = "the former voters are still needed";
   }
   if (remaining_work.empty()) return {MemberProgress::State::kComplete, ""};

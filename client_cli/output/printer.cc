@@ -115,7 +115,7 @@ void Printer::ReportError(std::string_view reason, const std::string& text,
                           JsonFields extra_fields) const {
   JsonFields json_fields = {TypeField("client_error"), TextField("reason", std::string(reason))};
   if (!LinePrefix().empty()) json_fields.emplace_back("line", Json::Number(int64_t{line_number_}));
-  json_fields.insert(json_fields.end(), extra_fields.begin(), extra_fields.end());
+  json_fields.append_range(extra_fields);
   json_fields.push_back(TextField("text", text));
   if (format_ == OutputFormat::kBare) {
     PrintError(LinePrefix() + OneLine(text));

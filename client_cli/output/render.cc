@@ -349,8 +349,8 @@ Row ToRow(const NodeStatus& node, bool with_version) {
 }
 
 bool HasReadResults(const protocol::TxnOk& ok) {
-  return std::any_of(ok.ops.begin(), ok.ops.end(),
-                     [](const protocol::TxnOp& op) { return protocol::HasResult(op.kind); });
+  return std::ranges::any_of(
+      ok.ops, [](const protocol::TxnOp& op) { return protocol::HasResult(op.kind); });
 }
 
 }  // namespace

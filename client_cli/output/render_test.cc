@@ -132,8 +132,7 @@ TEST(Render, EstimatesAreShownOnlyIfTheDecisionFollowsThem) {
       explain.expected_wait = Duration::Millis(wait_ms);
       explain.expected_redirect = Duration::Millis(2);
       const std::string shown = RenderExplanation(explain);
-      EXPECT_EQ(shown.find("expected") != shown.npos, (kind == Choice::kWait) == (wait_ms == 1))
-          << shown;
+      EXPECT_EQ(shown.contains("expected"), (kind == Choice::kWait) == (wait_ms == 1)) << shown;
     }
   }
 }

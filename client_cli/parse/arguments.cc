@@ -34,7 +34,7 @@ bool LooksRemote(std::string_view path) {
 // Guesses what the user meant by a word after the command's last argument.
 std::string_view HintForExtraWord(const CommandHelp& help, const std::string& word) {
   const auto usage_mentions = [&help](std::string_view description) {
-    return help.usage.find(description) != std::string_view::npos;
+    return help.usage.contains(description);
   };
   if (word.starts_with("--")) return "";
   if (uint64_t index = 0;
@@ -113,27 +113,27 @@ void Arguments::TreatFirstAsValues(size_t count, std::initializer_list<std::stri
   // words as a value.
   if (std::any_of(rest, words_.end(), is_option)) {
     for (auto word = words_.begin(); word != rest; ++word) {
-      word->is_positional |= is_option(*word) && word->text.find('=') != std::string::npos;
+      word->is_positional |= is_option(*word) && word->text.contains('=');
     }
   }
   for (size_t i = count; i < words_.size(); ++i) {
     const std::string& text = words_[i].text;
     const std::string_view name = std::string_view(text).substr(0, text.find('='));
-    if (std::find(options.begin(), options.end(), name) == options.end()) return;
+    if (!std::ranges::contains(options, name)) return;
     if (name == text) ++i;  // its value is the next word
   }
   for (size_t i = 0; i < count; ++i) words_[i].is_positional |= is_option(words_[i]);
 }
 
 bool Arguments::TakeFlag(std::string_view name) {
-  auto flag = std::find(words_.begin(), words_.end(), Word{std::string(name)});
+  auto flag = std::ranges::find(words_, Word{std::string(name)});
   if (flag == words_.end()) return false;
   words_.erase(flag);
   return true;
 }
 
 std::optional<Word> Arguments::TakeOption(std::string_view name, std::string_view description) {
-  auto option = std::find(words_.begin(), words_.end(), Word{std::string(name)});
+  auto option = std::ranges::find(words_, Word{std::string(name)});
   if (option == words_.end()) return TakeJoinedOption(name);
   if (option + 1 == words_.end()) {
     ReportError(Concat("there must be ", description, " after ", name));
@@ -237,7 +237,7 @@ std::chrono::milliseconds Arguments::TakeDuration(std::string_view name) {
 }
 
 std::vector<std::string> Arguments::TakeProgram() {
-  const auto dashes = std::find(words_.begin(), words_.end(), Word{"--"});
+  const auto dashes = std::ranges::find(words_, Word{"--"});
   std::vector<std::string> program;
   for (auto word = dashes; word != words_.end(); ++word) {
     if (word != dashes) program.push_back(word->text);

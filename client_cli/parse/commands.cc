@@ -238,7 +238,7 @@ absl::StatusOr<Command> ParseSession(Arguments& arguments) {
     arguments.TakeText("reset");
     return arguments.Finish(ResetSession{});
   }
-  if (arguments.Peek()->text.find(':') == std::string::npos) {
+  if (!arguments.Peek()->text.contains(':')) {
     return arguments.Finish(SetSession{arguments.TakeNumber("the index", "an index")});
   }
   const absl::StatusOr<client::SessionPosition> position =

@@ -33,8 +33,8 @@ bool IsKeyPosition(const std::vector<Word>& words, size_t index) {
   const CommandHelp* const help = FindCommand(words.front().text);
   if (help != nullptr && help->name == "mget") return true;
   if (index != 1 || help == nullptr) return false;
-  return help->usage.find("KEY") != std::string_view::npos ||
-         help->usage.find("PREFIX") <= help->name.size() + 2 || help->name == "lock";
+  return help->usage.contains("KEY") || help->usage.find("PREFIX") <= help->name.size() + 2 ||
+         help->name == "lock";
 }
 
 // Returns where the command's own words end. For `lock`, the words after -- belong to another
@@ -54,7 +54,7 @@ bool FollowsManyOptions(const std::vector<Word>& words, size_t index,
     if (index <= count || !LooksLikeOption(words[index - count])) return false;
     const std::string& text = words[index - count].text;
     const std::optional<size_t> value_count = count_values(text.substr(0, text.find('=')));
-    return value_count && count == (text.find('=') == std::string::npos ? 1 + *value_count : 1);
+    return value_count && count == (!text.contains('=') ? 1 + *value_count : 1);
   };
   for (int option_count = 0; option_count < 8; ++option_count) {
     if (!is_option_of_length(1) && !is_option_of_length(2)) return false;
@@ -103,7 +103,7 @@ ParsedLine ParseWords(std::vector<Word>* words, ClusterMode mode, WordSource sou
                       Operands* operands) {
   const std::vector<std::string> options = TakeTrailingOptions(words, CountCommonOptionValues);
   const auto has_option = [&options](std::string_view name) {
-    return std::find(options.begin(), options.end(), name) != options.end();
+    return std::ranges::contains(options, name);
   };
   ParsedLine line{ParseCommand(*words, source, operands),
                   "",

@@ -68,7 +68,7 @@ std::string FindJoinedFileOption(const Command& command, const std::vector<Word>
 // Whether a special space beside this byte is likely to be typography, as in French or Thai.
 bool SuggestsTypography(char neighbour) {
   return !absl::ascii_isascii(static_cast<unsigned char>(neighbour)) ||
-         std::string_view("!?:;%").find(neighbour) != std::string_view::npos;
+         std::string_view("!?:;%").contains(neighbour);
 }
 
 // Names a special space or an invisible character that seems to have been pasted with a command.

@@ -14,10 +14,10 @@ namespace {
 
 constexpr std::string_view kBlanks = " \t\r\n\v\f";
 
-bool IsBlank(char c) { return kBlanks.find(c) != std::string_view::npos; }
+bool IsBlank(char c) { return kBlanks.contains(c); }
 bool IsMeantAsJson(const Word& word) {
   return !word.is_single_quoted && !word.text.empty() &&
-         std::string_view("{[\"").find(word.text[0]) != std::string_view::npos;
+         std::string_view("{[\"").contains(word.text[0]);
 }
 
 // Fast path for plain words such as most keys, for which a failing JSON parse would be slow.
@@ -35,9 +35,7 @@ size_t FindOpeningDelimiter(std::string_view line, size_t offset) {
     offset = line.find_first_not_of("-abcdefghijklmnopqrstuvwxyz", offset);
     if (offset >= line.size() - 1 || line[offset++] != '=') return std::string_view::npos;
   }
-  return std::string_view("{[\"'").find(line[offset]) == std::string_view::npos
-             ? std::string_view::npos
-             : offset;
+  return !std::string_view("{[\"'").contains(line[offset]) ? std::string_view::npos : offset;
 }
 
 // Returns the position after the word that begins at `offset`, including its quotes or brackets;

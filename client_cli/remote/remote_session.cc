@@ -58,7 +58,7 @@ bool FetchNodeNames(ClusterControl* cluster, Caller* caller) {
 bool NeedsNodeNames(const std::vector<std::string>& command) {
   if (command.empty()) return true;
   if (command.front().starts_with('{')) {
-    return command.front().find("\"dest\"") != std::string::npos;
+    return command.front().contains("\"dest\"");
   }
   constexpr std::string_view kCommandsNamingNodes[] = {"status", "kill", "restart", "partition"};
   return command.size() > 1 &&

@@ -576,8 +576,7 @@ TEST_F(SavedFile, AScript) {
 constexpr char kControls[] = R"(\u001b\u009b\u202e)";
 
 bool HasControls(const std::string& text) {
-  return std::any_of(text.begin(), text.end(),
-                     [](char c) { return (c < ' ' || c > '~') && c != '\n'; });
+  return std::ranges::any_of(text, [](char c) { return (c < ' ' || c > '~') && c != '\n'; });
 }
 
 TEST_F(RemoteTest, AValueStaysTheSameJson) {

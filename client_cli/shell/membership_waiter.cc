@@ -200,9 +200,8 @@ std::optional<MembershipWaiter::WaitResult> MembershipWaiter::EvaluateMemberList
 void MembershipWaiter::ChooseNextEndpoint(size_t last_endpoint, bool should_stay) {
   // A host name may have resolved to further addresses since the wait began.
   if (std::ranges::count(endpoints_, last_endpoint) == 0) endpoints_.push_back(last_endpoint);
-  const auto last_position = std::find(endpoints_.begin(), endpoints_.end(), last_endpoint);
-  std::rotate(endpoints_.begin(), should_stay ? last_position : last_position + 1,
-              endpoints_.end());
+  const auto last_position = std::ranges::find(endpoints_, last_endpoint);
+  std::ranges::rotate(endpoints_, should_stay ? last_position : last_position + 1);
 }
 
 // Reports progress. Repeats an unchanged message whenever the elapsed time has doubled.

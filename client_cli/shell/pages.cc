@@ -26,7 +26,7 @@ std::optional<KeyPage> FetchKeysInAllowedPrefixes(const std::string& prefix,
     const std::optional<KeyPage> page =
         FetchKeysForCompletion(allowed_prefix, options, sender, session);
     if (!page) return std::nullopt;
-    merged_page.keys.insert(merged_page.keys.end(), page->keys.begin(), page->keys.end());
+    merged_page.keys.append_range(page->keys);
     merged_page.has_more = page->has_more;
     if (merged_page.has_more) break;
   }

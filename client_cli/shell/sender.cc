@@ -103,9 +103,8 @@ std::optional<size_t> Sender::FindOtherRunningNode(size_t endpoint) const {
 
 std::vector<size_t> Sender::EndpointsStartingAt(size_t endpoint) const {
   std::vector<size_t> endpoints(node_names().size());
-  std::iota(endpoints.begin(), endpoints.end(), size_t{0});
-  std::rotate(endpoints.begin(), endpoints.begin() + static_cast<ptrdiff_t>(endpoint),
-              endpoints.end());
+  std::ranges::iota(endpoints, size_t{0});
+  std::ranges::rotate(endpoints, endpoints.begin() + static_cast<ptrdiff_t>(endpoint));
   return endpoints;
 }
 

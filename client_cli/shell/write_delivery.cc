@@ -17,17 +17,16 @@ namespace {
 void RotatePastLastTried(const client::AttemptsResult& attempts, std::vector<size_t>* endpoints) {
   const size_t last_tried =
       attempts.problems.empty() ? attempts.reply->endpoint : attempts.problems.back().endpoint;
-  const auto found = std::find(endpoints->begin(), endpoints->end(), last_tried);
-  if (found != endpoints->end()) std::rotate(endpoints->begin(), found + 1, endpoints->end());
+  const auto found = std::ranges::find(*endpoints, last_tried);
+  if (found != endpoints->end()) std::ranges::rotate(*endpoints, found + 1);
 }
 
 bool IsTxnWithReads(const client::WriteRequest& write) {
   const auto* txn = std::get_if<client::Txn>(&write);
-  return txn != nullptr && std::any_of(txn->operations.begin(), txn->operations.end(),
-                                       [](const client::Operation& operation) {
-                                         return operation.f == "r" || operation.f == "add" ||
-                                                operation.f == "delete";
-                                       });
+  return txn != nullptr &&
+         std::ranges::any_of(txn->operations, [](const client::Operation& operation) {
+           return operation.f == "r" || operation.f == "add" || operation.f == "delete";
+         });
 }
 
 // Whether any Maelstrom node understands the write. Such a node would ignore a condition or a TTL.
@@ -75,9 +74,7 @@ std::string_view NoReplyReason(const client::AttemptsResult& attempts) {
   using Kind = client::EndpointProblem::Kind;
   if (attempts.was_cancelled) return "interrupted";
   const auto has_problem = [&attempts](Kind kind) {
-    return std::any_of(
-        attempts.problems.begin(), attempts.problems.end(),
-        [kind](const client::EndpointProblem& problem) { return problem.kind == kind; });
+    return std::ranges::contains(attempts.problems, kind, &client::EndpointProblem::kind);
   };
   if (has_problem(Kind::kSilent)) return "no_answer";
   if (has_problem(Kind::kDenied)) return "denied";

@@ -37,7 +37,7 @@ std::vector<std::string> PositionalCandidates(std::string_view command,
   if (command == "session") return {"reset"};
   if (command == "members") {
     std::vector<std::string> words = {"add", "remove", "replace", "promote", "demote"};
-    words.insert(words.end(), nodes.begin(), nodes.end());
+    words.append_range(nodes);
     return words;
   }
   if (command == "txn") return {std::begin(kOperationWords), std::end(kOperationWords)};
@@ -71,7 +71,7 @@ std::string_view CanonicalCommandName(std::string_view typed) {
 }
 
 bool IsOneOf(std::string_view word, std::initializer_list<std::string_view> words) {
-  return std::find(words.begin(), words.end(), word) != words.end();
+  return std::ranges::contains(words, word);
 }
 
 // Returns how many leading bytes of `text` can be typed without quotes.
@@ -188,8 +188,7 @@ std::string LongestCommonPrefix(const std::vector<std::string>& texts) {
   if (texts.empty()) return "";
   std::string common_prefix = texts.front();
   for (const std::string& text : texts) {
-    auto [differs, unused] =
-        std::mismatch(common_prefix.begin(), common_prefix.end(), text.begin(), text.end());
+    auto [differs, unused] = std::ranges::mismatch(common_prefix, text);
     common_prefix.erase(differs, common_prefix.end());
   }
   return common_prefix;

@@ -32,7 +32,9 @@ TEST(SignalsDeathTest, NoDescriptorStaysOpen) {
       return std::distance(std::filesystem::directory_iterator("/proc/self/fd"), {});
     };
     const auto before = descriptors();
-    { const Signals signals; }
+    {
+      const Signals signals;
+    }
     _exit(static_cast<int>(descriptors() - before));
   };
   EXPECT_EXIT(exit_with_leaked_count(), testing::ExitedWithCode(0), "");

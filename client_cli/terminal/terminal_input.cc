@@ -50,7 +50,7 @@ bool IsControlInText(wchar_t key, bool is_pasted) {
 bool MayHoldAccessToken(const std::string& line) {
   const std::string lower = absl::AsciiStrToLower(absl::StripAsciiWhitespace(line));
   if (FindCommand(lower.substr(0, lower.find_first_of(" \t"))) != nullptr) return false;
-  return lower.find("auth") != lower.npos || lower.find("\"token\"") != lower.npos;
+  return lower.contains("auth") || lower.contains("\"token\"");
 }
 
 bool HasTerminalHungUp() {
@@ -63,7 +63,7 @@ bool HasTerminalHungUp() {
 bool IsSearching(EditLine* edit) {
   const LineInfoW* const info = el_wline(edit);
   const std::wstring_view line(info->buffer, info->lastchar);
-  return line.find(L"\nbck") != line.npos || line.find(L"\nfwd") != line.npos;
+  return line.contains(L"\nbck") || line.contains(L"\nfwd");
 }
 
 bool HasViKeys(EditLine* edit) {
@@ -165,10 +165,10 @@ InputLine TerminalInput::TakeLine(const char* text, int length) {
 std::string TerminalInput::FindLineCorruption(const std::string& line) const {
   // Check that the placeholder for invalid input is still there, since the user may have deleted
   // it.
-  if (!invalid_input_reason_.empty() && (!LocaleIsUtf8() || line.find("\uFFFD") != line.npos)) {
+  if (!invalid_input_reason_.empty() && (!LocaleIsUtf8() || line.contains("\uFFFD"))) {
     return Concat("the line has ", invalid_input_reason_);
   }
-  return line.find('\0') == line.npos ? "" : "libedit has lost a part of this long line";
+  return !line.contains('\0') ? "" : "libedit has lost a part of this long line";
 }
 
 void TerminalInput::AddToHistory(const std::string& line) {

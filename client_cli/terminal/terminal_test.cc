@@ -89,7 +89,7 @@ class Terminal {
   }
 
   // Searches all that was shown so far.
-  bool HasShown(std::string_view text) const { return screen_.find(text) != std::string::npos; }
+  bool HasShown(std::string_view text) const { return screen_.contains(text); }
 
   void HangUp() {
     if (fd_ >= 0) close(fd_);
@@ -289,7 +289,7 @@ TEST_F(TerminalTest, ALateAnswerIsInTheSessionFile) {
   EXPECT_TRUE(net::Await([&] {
     std::string token;
     std::getline(std::ifstream(file), token);
-    return token.find(Concat(":", index, ":")) != std::string::npos;
+    return token.contains(Concat(":", index, ":"));
   }));
 }
 

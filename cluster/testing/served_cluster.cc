@@ -93,10 +93,8 @@ void ServedCluster::Start(const std::string& name, const std::vector<std::string
                                       Concat("127.0.0.1:", node.port_for_clients->number()),
                                       "--peer-listen",
                                       Concat("127.0.0.1:", node.port_for_peers->number())};
-  command.insert(command.end(), args.begin(), args.end());
-  const auto lacks_flag = [&args](const char* flag) {
-    return std::find(args.begin(), args.end(), flag) == args.end();
-  };
+  command.append_range(args);
+  const auto lacks_flag = [&args](const char* flag) { return !std::ranges::contains(args, flag); };
   if (lacks_flag("--data-dir")) command.insert(command.end(), {"--data-dir", node.data_dir});
   if (lacks_flag("--cluster")) {
     std::vector<std::string> machines;

@@ -35,7 +35,7 @@ bool ByteFieldReader::Has(std::string_view name, bool /*present*/) {
 
 void ByteFieldReader::Choice(std::string_view name, size_t& chosen, const CaseLabels& words) {
   const uint8_t number = in_->U8(name);
-  const auto found = std::find(words.numbers.begin(), words.numbers.end(), number);
+  const auto found = std::ranges::find(words.numbers, number);
   const bool known = found != words.numbers.end();
   chosen = known ? static_cast<size_t>(found - words.numbers.begin()) : 0;
   if (!known) Refuse(name, AnyOf(words), number);
@@ -49,8 +49,7 @@ void ByteFieldReader::Name(std::string_view name, std::string& node) {
 void ByteFieldReader::Names(std::string_view name, std::vector<std::string>& nodes) {
   const size_t size = Size(name, 1, kMaxNames);
   for (size_t i = 0; i < size && in_->ok(); ++i) Name(name, nodes.emplace_back());
-  const auto out_of_order =
-      std::adjacent_find(nodes.begin(), nodes.end(), std::greater_equal<std::string>());
+  const auto out_of_order = std::ranges::adjacent_find(nodes, std::greater_equal<std::string>());
   if (out_of_order != nodes.end()) Refuse(name, "names in order, each once");
 }
 

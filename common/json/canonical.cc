@@ -28,7 +28,7 @@ constexpr std::array<bool, 256> kPlainBytes = [] {
     at = SkipUnescaped(at, end);
     if (IsAt('"', at, end)) return at + 1;
     if (is_key || end - at < 2 || *at != '\\') return nullptr;
-    if (kEscapes.find(at[1]) == std::string_view::npos) return nullptr;
+    if (!kEscapes.contains(at[1])) return nullptr;
   }
 }
 

@@ -94,7 +94,7 @@ uint64_t Checked::Identity(int digits) const {
 size_t Checked::OneOf(std::span<const std::string_view> names) const {
   TM_ASSERT(!names.empty());
   if (present() && json_->is_string()) {
-    const auto found = std::find(names.begin(), names.end(), json_->string_value());
+    const auto found = std::ranges::find(names, json_->string_value());
     if (found != names.end()) return static_cast<size_t>(found - names.begin());
   }
   Refuse(AnyOf(names));
@@ -105,8 +105,8 @@ std::vector<std::string> Checked::SortedNames() const {
   std::vector<std::string> ids;
   size_t size = Items(1, 100);
   for (size_t i = 0; i < size; ++i) ids.push_back(Item(i).Name());
-  std::sort(ids.begin(), ids.end());
-  if (std::adjacent_find(ids.begin(), ids.end()) != ids.end()) Refuse("each id once");
+  std::ranges::sort(ids);
+  if (std::ranges::adjacent_find(ids) != ids.end()) Refuse("each id once");
   return ids;
 }
 

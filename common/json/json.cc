@@ -23,8 +23,7 @@ MembersByKey SortedByKey(const std::vector<Json::Member>& members) {
   MembersByKey sorted;
   sorted.reserve(members.size());
   for (const Json::Member& member : members) sorted.push_back(&member);
-  std::sort(sorted.begin(), sorted.end(),
-            [](const Json::Member* a, const Json::Member* b) { return a->first < b->first; });
+  std::ranges::sort(sorted, {}, &Json::Member::first);
   return sorted;
 }
 

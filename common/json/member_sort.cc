@@ -4,9 +4,9 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string_view>
 
-#include "absl/types/span.h"
 #include "common/base/assert.h"
 #include "common/json/view.h"
 
@@ -33,11 +33,11 @@ const JsonView* MemberSort::Sort(const JsonView* members, size_t count) {
   members_ = members;
   keys_.resize(count);
   for (uint32_t i = 0; i < count; ++i) keys_[i].index = i;
-  const absl::Span<Key> keys = absl::MakeSpan(keys_);
+  const std::span<Key> keys = keys_;
   TakePieces(keys, 0);
   // Skip the sort if the keys are already in order, as in canonical JSON.
   const auto before = [this](const Key& a, const Key& b) { return Before(a, b); };
-  if (std::is_sorted(keys.begin(), keys.end(), before)) return members;
+  if (std::ranges::is_sorted(keys, before)) return members;
   SortRange(keys, 0);
   sorted_.clear();
   sorted_.reserve(2 * count);
@@ -57,19 +57,19 @@ bool MemberSort::Before(const Key& a, const Key& b) const {
          members_[size_t{2} * b.index].string_value();
 }
 
-void MemberSort::TakePieces(absl::Span<Key> keys, size_t offset) const {
+void MemberSort::TakePieces(std::span<Key> keys, size_t offset) const {
   for (Key& key : keys) {
     key.piece = PieceOf(members_[size_t{2} * key.index].string_value(), offset);
   }
 }
 
-void MemberSort::SortByComparing(absl::Span<Key> keys) {
-  std::sort(keys.begin(), keys.end(), [this](const Key& a, const Key& b) { return Before(a, b); });
+void MemberSort::SortByComparing(std::span<Key> keys) {
+  std::ranges::sort(keys, [this](const Key& a, const Key& b) { return Before(a, b); });
 }
 
 // Sorts keys whose first `offset` bytes are equal. Each key's `piece` must hold its next eight
 // bytes.
-void MemberSort::SortRange(absl::Span<Key> keys, size_t offset) {
+void MemberSort::SortRange(std::span<Key> keys, size_t offset) {
   if (keys.size() <= kCompared) return SortByComparing(keys);
   SortByPiece(keys);
   for (size_t begin = 0; begin < keys.size();) {
@@ -82,7 +82,7 @@ void MemberSort::SortRange(absl::Span<Key> keys, size_t offset) {
 }
 
 // Sorts keys whose first `offset` bytes are equal, counting a shorter key as padded with zeros.
-void MemberSort::SortAlike(absl::Span<Key> keys, size_t offset) {
+void MemberSort::SortAlike(std::span<Key> keys, size_t offset) {
   TM_ASSERT(!keys.empty());
   // If the previous eight bytes (`piece`) were all zero, the keys may have ended. So compare the
   // whole keys instead of continuing the radix sort.
@@ -93,7 +93,7 @@ void MemberSort::SortAlike(absl::Span<Key> keys, size_t offset) {
 
 // Sorts by `piece` with an LSD radix sort. For hundreds of thousands of keys, a comparison sort
 // would dominate the cost of parsing.
-void MemberSort::SortByPiece(absl::Span<Key> keys) {
+void MemberSort::SortByPiece(std::span<Key> keys) {
   TM_ASSERT(!keys.empty() && keys.size() <= keys_.size());
   half_sorted_.resize(keys_.size());
   for (int shift = 0; shift < 64; shift += 8) {

@@ -5,9 +5,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <vector>
-
-#include "absl/types/span.h"
 
 namespace tidemark::json {
 
@@ -27,11 +26,11 @@ class MemberSort {
   };
 
   bool Before(const Key& a, const Key& b) const;
-  void TakePieces(absl::Span<Key> keys, size_t offset) const;
-  void SortByComparing(absl::Span<Key> keys);
-  void SortRange(absl::Span<Key> keys, size_t offset);
-  void SortAlike(absl::Span<Key> keys, size_t offset);
-  void SortByPiece(absl::Span<Key> keys);
+  void TakePieces(std::span<Key> keys, size_t offset) const;
+  void SortByComparing(std::span<Key> keys);
+  void SortRange(std::span<Key> keys, size_t offset);
+  void SortAlike(std::span<Key> keys, size_t offset);
+  void SortByPiece(std::span<Key> keys);
 
   const JsonView* members_ = nullptr;
   std::vector<Key> keys_;

@@ -110,7 +110,7 @@ const Json& ObjectReader::Object(std::string_view key) {
 absl::Status ObjectReader::Finish() {
   if (!status_.ok()) return status_;
   for (const auto& [key, value] : object_.members()) {
-    if (std::ranges::find(taken_, &value) != taken_.end()) continue;
+    if (std::ranges::contains(taken_, &value)) continue;
     return absl::InvalidArgumentError(Concat("\"", key, "\" is not a known field; its value is ",
                                              Shortened(value.ToMessageText())));
   }

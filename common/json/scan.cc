@@ -469,7 +469,7 @@ std::optional<JsonScan> ScanJson(std::string_view text, int max_depth, BrokenSca
 }
 
 std::optional<JsonScan> ScanJsonKeeping(std::string_view name, std::string_view text, int max_depth,
-                                        absl::Span<JsonView> storage) {
+                                        std::span<JsonView> storage) {
   if (text.size() > kMaxBytes) return std::nullopt;
   std::optional<JsonScan> scan(std::in_place, text.size(), storage);
   Scanner scanner(text, max_depth, &*scan);

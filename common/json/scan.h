@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string_view>
 
 #include "common/json/view.h"
@@ -16,7 +17,7 @@ namespace tidemark::json {
 struct JsonScan {
   // Reserves space for the most values that `bytes` bytes of JSON can contain. Each value takes at
   // least two bytes, counting its separator or brackets. The extra slots allow for truncated text.
-  explicit JsonScan(size_t bytes, absl::Span<JsonView> storage = {})
+  explicit JsonScan(size_t bytes, std::span<JsonView> storage = {})
       : views(bytes / 2 + 3, storage) {}
   // Returns the top-level value. It points into the scanned text, which must outlive this object.
   const JsonView& root() const { return views.root(); }
@@ -47,7 +48,7 @@ std::optional<JsonScan> ScanJson(std::string_view text, int max_depth,
 // validated but kept as text (JsonView::Verbatim), and do not count towards JsonScan::depth.
 // `storage` is passed to JsonViews.
 std::optional<JsonScan> ScanJsonKeeping(std::string_view name, std::string_view text, int max_depth,
-                                        absl::Span<JsonView> storage = {});
+                                        std::span<JsonView> storage = {});
 
 // Skips the characters of a string up to a quote, a backslash, an invalid byte, or `end`.
 const char* SkipUnescaped(const char* at, const char* end);

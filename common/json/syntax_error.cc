@@ -84,7 +84,7 @@ SyntaxError ExplainSyntaxError(std::string_view exception, size_t chars_read, si
 }
 
 void AppendPathKey(std::string_view key, std::string* path) {
-  if (key.empty() || !std::all_of(key.begin(), key.end(), IsWordChar)) {
+  if (key.empty() || !std::ranges::all_of(key, IsWordChar)) {
     ConcatTo(path, "[", QuotedShort(key), "]");
   } else {
     ConcatTo(path, path->empty() ? "" : ".", Shortened(key));

@@ -6,12 +6,12 @@
 #include <cstring>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
-#include "absl/types/span.h"
 #include "common/base/assert.h"
 #include "common/base/short_text.h"
 #include "common/json/json.h"
@@ -28,7 +28,7 @@ void PutString(const JsonView& string, TextEnd* out) {
 
 void PutValue(const JsonView& view, TextEnd* out);
 
-void PutItems(absl::Span<const JsonView> items, TextEnd* out) {
+void PutItems(std::span<const JsonView> items, TextEnd* out) {
   out->Put("[");
   for (const JsonView& item : items) {
     if (&item != items.data()) out->Put(",");

@@ -8,10 +8,10 @@
 #include <cstring>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
-#include "absl/types/span.h"
 #include "common/base/assert.h"
 #include "common/json/integer.h"
 #include "common/json/json.h"
@@ -67,7 +67,7 @@ class JsonView {
     TM_ASSERT(is_string());
     return text();
   }
-  absl::Span<const JsonView> items() const {
+  std::span<const JsonView> items() const {
     TM_ASSERT(is_array());
     return {parts(), size_};
   }
@@ -155,7 +155,7 @@ class JsonViews {
  public:
   // `max` is the highest possible number of values, including keys. If they fit into `storage`, it
   // saves an allocation, and must outlive this object.
-  explicit JsonViews(size_t max, absl::Span<JsonView> storage = {})
+  explicit JsonViews(size_t max, std::span<JsonView> storage = {})
       : allocated_(max > storage.size() ? std::make_unique_for_overwrite<JsonView[]>(max)
                                         : nullptr),
         values_(allocated_ != nullptr ? allocated_.get() : storage.data()),

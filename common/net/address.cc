@@ -54,7 +54,7 @@ absl::StatusOr<Address> ParseAddress(std::string_view text, uint16_t default_por
 }
 
 std::string ToString(const Address& address) {
-  const bool bare_number = address.host.find(':') != std::string::npos;
+  const bool bare_number = address.host.contains(':');
   return bare_number ? Concat("[", address.host, "]:", address.port)
                      : Concat(address.host, ":", address.port);
 }
@@ -69,7 +69,7 @@ bool IsWildcard(const std::string& host) {
 
 std::string ProblemWithMemberAddress(const std::string& text) {
   const absl::StatusOr<Address> address = ParseAddress(text, 0);
-  if (text.find("://") != std::string::npos) return std::string(address.status().message());
+  if (text.contains("://")) return std::string(address.status().message());
   if (!IsWildcard(address.ok() ? address->host : text)) return "";
   return Concat("\"", OneLine(text, 100),
                 "\" means every machine's own addresses: name one at which others reach the node");

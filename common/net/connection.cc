@@ -125,7 +125,7 @@ void Connection::OnReadable() {
   if (!MayRead()) return;
   const size_t max_bytes = BeginRead();
   if (max_bytes == 0) return;
-  const IoResult got = transport_->Read(io_.buffer.subspan(0, max_bytes));
+  const IoResult got = transport_->Read(io_.buffer.first(std::min(max_bytes, io_.buffer.size())));
   switch (got.state) {
     case IoResult::State::kDone:
       has_read_ = true;

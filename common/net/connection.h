@@ -4,10 +4,10 @@
 #define TIDEMARK_COMMON_NET_CONNECTION_H_
 
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 
-#include "absl/types/span.h"
 #include "common/base/time.h"
 #include "common/net/event_loop.h"
 #include "common/net/outgoing.h"
@@ -18,7 +18,7 @@ namespace tidemark::net {
 // State shared by the connections of an I/O thread. All of them read into `buffer`.
 struct IoContext {
   EventLoop* loop = nullptr;
-  absl::Span<char> buffer;
+  std::span<char> buffer;
 };
 
 // Use only in the event loop's thread. REQUIRES: the object is owned by a shared_ptr.

@@ -117,7 +117,7 @@ absl::StatusOr<std::vector<Endpoint>> LookUp(const Address& address, bool only_n
   std::vector<Endpoint> all;
   for (const addrinfo* one = found; one != nullptr; one = one->ai_next) {
     const Endpoint endpoint(one->ai_addr, one->ai_addrlen);
-    if (std::find(all.begin(), all.end(), endpoint) == all.end()) all.push_back(endpoint);
+    if (!std::ranges::contains(all, endpoint)) all.push_back(endpoint);
   }
   freeaddrinfo(found);
   return all;

@@ -137,8 +137,7 @@ TEST_F(BorrowedLoop, NobodyBorrowsAheadOfAnOwnThreadThatIsNeeded) {
   for (int round = 0; round < 100; ++round) {
     std::promise<void> tried;
     Borrow([&] { loop_->RunInOwnThread([done = tried.get_future().share()] { done.wait(); }); });
-    const bool has_borrowed = loop_->Borrow(
-        max_time_, [] {}, [] { return true; });
+    const bool has_borrowed = loop_->Borrow(max_time_, [] {}, [] { return true; });
     tried.set_value();
     ASSERT_FALSE(has_borrowed);
   }

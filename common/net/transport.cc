@@ -19,7 +19,7 @@ class PlainTransport final : public Transport {
 
   IoResult Handshake() override { return {}; }
 
-  IoResult Read(absl::Span<char> into) override {
+  IoResult Read(std::span<char> into) override {
     TM_ASSERT(!into.empty());
     const ssize_t got = recv(fd_, into.data(), into.size(), 0);
     return got == 0 ? IoResult{IoResult::State::kEndOfInput}
@@ -67,7 +67,7 @@ class ConnectingTransport final : public Transport {
     return then_->Handshake();
   }
 
-  IoResult Read(absl::Span<char> into) override { return then_->Read(into); }
+  IoResult Read(std::span<char> into) override { return then_->Read(into); }
   IoResult Write(std::string_view bytes) override { return then_->Write(bytes); }
   bool HasBufferedInput() const override { return then_->HasBufferedInput(); }
   void CloseOutput() override { then_->CloseOutput(); }

@@ -4,11 +4,10 @@
 
 #include <cstddef>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
-
-#include "absl/types/span.h"
 
 namespace tidemark::net {
 
@@ -32,7 +31,7 @@ class Transport {
   virtual IoResult Handshake() = 0;
   // Whether the handshake takes milliseconds of processor time.
   virtual bool HasCostlyHandshake() const { return false; }
-  virtual IoResult Read(absl::Span<char> into) = 0;
+  virtual IoResult Read(std::span<char> into) = 0;
   virtual IoResult Write(std::string_view bytes) = 0;
   // Whether a Read may return bytes although the socket is not readable.
   virtual bool HasBufferedInput() const = 0;

@@ -7,7 +7,7 @@ namespace tidemark {
 namespace {
 
 bool Names(const std::string& list, const std::string& controller) {
-  return ("," + list + ",").find("," + controller + ",") != std::string::npos;
+  return ("," + list + ",").contains("," + controller + ",");
 }
 
 // Returns the path of this process's cgroup for `controller`; empty if there is none in this cgroup

@@ -32,7 +32,7 @@ bool HasVariable(std::string_view name) {
   const auto begins_variable = [](char sign, unsigned char next) {
     return sign == '$' && (std::isalpha(next) != 0 || next == '_' || next == '{' || next == '(');
   };
-  return std::adjacent_find(name.begin(), name.end(), begins_variable) != name.end();
+  return std::ranges::adjacent_find(name, begins_variable) != name.end();
 }
 
 // Returns what is suspicious about the path component `name`, or "". `first` and `last` give its

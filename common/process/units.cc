@@ -65,7 +65,7 @@ std::optional<absl::Duration> LengthOf(std::string_view unit) {
       {absl::Hours(24), " d day days "},
       {absl::Hours(7 * 24), " w week weeks "}};
   for (const auto& [length, spellings] : lengths) {
-    if (spellings.find(Concat(" ", unit, " ")) != std::string_view::npos) return length;
+    if (spellings.contains(Concat(" ", unit, " "))) return length;
   }
   return std::nullopt;
 }
@@ -89,7 +89,7 @@ std::optional<absl::Duration> Times(std::string number, absl::Duration length) {
   const absl::Duration base = std::min(length, absl::Hours(1));  // Abseil cannot parse days
   absl::Duration span;
   if (!absl::ParseDuration(number + absl::FormatDuration(base).substr(1), &span)) {
-    const bool overflows = !number.empty() && number.find('.') == std::string::npos;
+    const bool overflows = !number.empty() && !number.contains('.');
     return overflows ? std::optional(absl::InfiniteDuration()) : std::nullopt;
   }
   return span * (length / base);

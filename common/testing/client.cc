@@ -101,7 +101,7 @@ std::string Client::ReadUntil(const std::function<bool(std::string_view)>& is_co
 
 bool Client::ReadSome() {
   char bytes[16'384];
-  const size_t bytes_read = RetryUntilDone([&] { return transport_->Read(absl::MakeSpan(bytes)); });
+  const size_t bytes_read = RetryUntilDone([&] { return transport_->Read(bytes); });
   received_.append(bytes, bytes_read);
   return bytes_read > 0;
 }

@@ -81,14 +81,13 @@ bool IsHarmless(std::string_view text, std::wstring_view allowed = L"") {
   std::wstring wide(text.size() + 1, 0);
   const size_t size = std::mbstowcs(wide.data(), std::string(text).c_str(), wide.size());
   uselocale(before);
-  if (size > text.size() || text.find('\0') != std::string_view::npos) return false;
+  if (size > text.size() || text.contains('\0')) return false;
   wide.resize(size);
   constexpr std::wstring_view kLayout =
       L"\x061c\x200e\x200f\x2028\x2029\x202a\x202b\x202c\x202d\x202e\x2066\x2067\x2068\x2069";
-  return std::all_of(wide.begin(), wide.end(), [&](wchar_t c) {
+  return std::ranges::all_of(wide, [&](wchar_t c) {
     const bool control = c < 0x20 || (c >= 0x7F && c <= 0x9F);
-    return allowed.find(c) != allowed.npos ||
-           (!control && c <= 0x10FFFF && kLayout.find(c) == kLayout.npos);
+    return allowed.contains(c) || (!control && c <= 0x10FFFF && !kLayout.contains(c));
   });
 }
 
@@ -122,7 +121,7 @@ TEST(AnyBytes, StayTextInXml) {
       parsed += std::string_view("&<>\"")[std::string_view("algq").find(name[1])];
       at += name.size();
     }
-    if (IsHarmless(text, L"\n\t") && text.find("\xef\xbf") == text.npos) {
+    if (IsHarmless(text, L"\n\t") && !text.contains("\xef\xbf")) {
       ASSERT_EQ(parsed, text);
     }
   }

@@ -12,7 +12,7 @@ bool IsPrintableAsciiByte(char c) { return c >= ' ' && c <= '~'; }
 
 // A fast path: most texts are printable ASCII, and need no UTF-8 decoding.
 bool IsPrintableAscii(std::string_view text) {
-  return std::all_of(text.begin(), text.end(), [](char c) { return IsPrintableAsciiByte(c); });
+  return std::ranges::all_of(text, [](char c) { return IsPrintableAsciiByte(c); });
 }
 
 void AppendShown(const Character& character, std::string* out) {

@@ -10,7 +10,7 @@ namespace {
 
 bool MeansItself(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-         std::string_view("_-+./:,@").find(c) != std::string_view::npos;
+         std::string_view("_-+./:,@").contains(c);
 }
 
 // Quotes unprintable text as "$(printf ...)", because dash does not support $'...'.
@@ -37,7 +37,7 @@ std::string Printed(std::string_view text) {
 std::string ShellWord(std::string_view text) {
   // Leave "=" unquoted only in a flag, because elsewhere it could form a variable assignment.
   const auto bare = [&](char c) { return MeansItself(c) || (c == '=' && text[0] == '-'); };
-  if (!text.empty() && std::all_of(text.begin(), text.end(), bare)) return std::string(text);
+  if (!text.empty() && std::ranges::all_of(text, bare)) return std::string(text);
   if (OneLine(text) != text) return Printed(text);
   std::string word = "'";
   for (const char c : text) word += c == '\'' ? "'\\''" : std::string(1, c);

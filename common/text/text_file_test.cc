@@ -34,7 +34,7 @@ TEST(TextFileTest, EveryFormHasTheSameLines) {
     std::vector<std::string_view> texts;
     for (const TextLine& line : TextLines(form.bytes)) texts.push_back(line.text);
     EXPECT_THAT(texts, ElementsAre("# é 😀", "  two  words", "\"\xEF\xBB\xBF\"")) << form.name;
-    if (form.name.find("empty lines") == std::string::npos) {
+    if (!form.name.contains("empty lines")) {
       EXPECT_EQ(CleanText(form.bytes).value(), kSample) << form.name;
     }
   }

@@ -53,8 +53,8 @@ class PemChecker {
       awaits_list_ = false;
       return "";
     }
-    const bool is_marker = line.find("-BEGIN") != line.npos || line.find("-END") != line.npos;
-    if (is_marker && (line.find(" CRL") != line.npos || line.find("PKCS7") != line.npos)) {
+    const bool is_marker = line.contains("-BEGIN") || line.contains("-END");
+    if (is_marker && (line.contains(" CRL") || line.contains("PKCS7"))) {
       return "a revocation list must begin with -----BEGIN X509 CRL-----";
     }
     return IsBase64OfDer(line) ? "this Base64 has no BEGIN line" : "";
@@ -257,8 +257,7 @@ bool Trust::IsRevoked(STACK_OF(X509) * chain) const {
   if (lists_.empty()) return false;
   std::vector<X509*> path;
   for (int i = 0; i < sk_X509_num(chain); ++i) path.push_back(sk_X509_value(chain, i));
-  for (X509* above = IssuerOf(path.back());
-       above != nullptr && std::find(path.begin(), path.end(), above) == path.end();
+  for (X509* above = IssuerOf(path.back()); above != nullptr && !std::ranges::contains(path, above);
        above = IssuerOf(above)) {
     path.push_back(above);
   }
@@ -287,7 +286,7 @@ void Trust::Warn(std::time_t now, std::vector<std::string>* warnings) const {
     return next == nullptr || SecondsOf(next) > now;
   };
   for (const X509_CRL* const list : lists_) {
-    if (std::any_of(lists_.begin(), lists_.end(), [&](const X509_CRL* other) {
+    if (std::ranges::any_of(lists_, [&](const X509_CRL* other) {
           return is_current(other) &&
                  X509_NAME_cmp(X509_CRL_get_issuer(list), X509_CRL_get_issuer(other)) == 0;
         })) {

@@ -308,7 +308,7 @@ class Tls::Connection final : public Transport {
   bool HasCostlyHandshake() const override { return true; }
 
   // Reads several TLS records per call, because they are small.
-  IoResult Read(absl::Span<char> into) override {
+  IoResult Read(std::span<char> into) override {
     TM_ASSERT(!into.empty());
     if (end_) return *end_;
     constexpr size_t kShortRecord = 4'096;
@@ -417,7 +417,7 @@ class Tls::Connection final : public Transport {
       return {State::kFailed};
     }
     const std::string_view answer(bytes, static_cast<size_t>(got));
-    if (answer.starts_with('{') && answer.find(R"("reason": "overloaded")") != answer.npos) {
+    if (answer.starts_with('{') && answer.contains(R"("reason": "overloaded")")) {
       problem_ = "it has as many connections as it accepts";
       return {State::kFailed};
     }

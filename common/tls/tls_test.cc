@@ -452,9 +452,9 @@ TEST(Tls, AnEndThatComesWithDataIsNotLost) {
   ASSERT_EQ(pair.caller->Write("last").state, State::kDone);
   pair.caller->CloseOutput();
   char buffer[100];
-  EXPECT_EQ(pair.server->Read(absl::MakeSpan(buffer)).bytes, 4u);
+  EXPECT_EQ(pair.server->Read(buffer).bytes, 4u);
   EXPECT_TRUE(pair.server->HasBufferedInput());
-  EXPECT_EQ(pair.server->Read(absl::MakeSpan(buffer)).state, State::kEndOfInput);
+  EXPECT_EQ(pair.server->Read(buffer).state, State::kEndOfInput);
 }
 
 TEST(Tls, AWriteToAClosedConnectionRaisesNoSignal) {

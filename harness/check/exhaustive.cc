@@ -249,7 +249,7 @@ class LogSearch {
     }
     // An unanswered update has its entry in the log even if it was refused.
     if (IsIndeterminate(entry.op) && entry.IsRequired()) {
-      moves.insert(moves.end(), refusals.begin(), refusals.end());
+      moves.append_range(refusals);
     }
     if (HasIndex(entry.op)) {
       std::erase_if(moves, [&](const Move& move) { return move.index != entry.op.index; });

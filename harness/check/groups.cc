@@ -130,7 +130,7 @@ class ObservedStates {
     return ClaimDemand(op, &write_demand_by_key_[op.key]);
   }
   bool IsTxnEffectObserved(const Transaction& txn) const {
-    return std::any_of(txn.begin(), txn.end(), [this](const TxnStep& step) {
+    return std::ranges::any_of(txn, [this](const TxnStep& step) {
       if (step.kind == TxnStep::Kind::kRead) return false;
       if (fully_observed_keys_.contains(step.key) || step.kind == TxnStep::Kind::kWrite) {
         return true;
@@ -147,12 +147,11 @@ class ObservedStates {
       if (op.function == Function::kCas && IsIndeterminate(op)) unobserved.push_back(&op);
     }
     for (bool changed = true; changed;) {
-      const auto first_observed =
-          std::partition(unobserved.begin(), unobserved.end(),
-                         [this](const Operation* op) { return !IsEffectObserved(*op); });
-      changed = first_observed != unobserved.end();
-      for (auto op = first_observed; op != unobserved.end(); ++op) AddCas(**op);
-      unobserved.erase(first_observed, unobserved.end());
+      const auto observed = std::ranges::partition(
+          unobserved, [this](const Operation* op) { return !IsEffectObserved(*op); });
+      changed = !observed.empty();
+      for (const Operation* op : observed) AddCas(*op);
+      unobserved.erase(observed.begin(), unobserved.end());
     }
   }
 
@@ -236,7 +235,7 @@ std::vector<KeyGroup> SplitByKeys(const History& history) {
       for (const TxnStep& step : history.txn(operations[i].txn_id - 1)) add_key(step.key);
     }
   }
-  std::stable_sort(groups.begin(), groups.end(), [](const KeyGroup& a, const KeyGroup& b) {
+  std::ranges::stable_sort(groups, [](const KeyGroup& a, const KeyGroup& b) {
     return a.operations.size() < b.operations.size();
   });
   return groups;

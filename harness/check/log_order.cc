@@ -33,7 +33,7 @@ std::vector<PlacedOperation> SortByLogIndex(const History& history) {
       placed.push_back({op.index, i, true});
     }
   }
-  std::sort(placed.begin(), placed.end());
+  std::ranges::sort(placed, std::less());
   return placed;
 }
 

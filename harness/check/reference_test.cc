@@ -97,8 +97,7 @@ History SmallAndSpoilt(uint64_t seed) {
   Spoil(&random, &history);
   if (seed % 3 == 0) Spoil(&random, &history);
   std::vector<Operation>& operations = history.operations();
-  std::stable_sort(operations.begin(), operations.end(),
-                   [](const Operation& a, const Operation& b) { return a.invoked < b.invoked; });
+  std::ranges::stable_sort(operations, {}, &Operation::invoked);
   return history;
 }
 
@@ -186,8 +185,7 @@ TEST(Reference, WhatHasAWitnessIsFoundBySearch) {
     History history = RandomHistory(options);
     Random random(seed);
     Spoil(&random, &history);
-    std::stable_sort(history.operations().begin(), history.operations().end(),
-                     [](const Operation& a, const Operation& b) { return a.invoked < b.invoked; });
+    std::ranges::stable_sort(history.operations(), {}, &Operation::invoked);
     const std::optional<Violation> violation = SearchForOrder(history, kReferenceSteps);
     if (!violation || violation->check == "unknown") continue;
     ++broken;

@@ -24,7 +24,7 @@ namespace {
 
 template <typename Predicate>
 bool AnyOperation(const History& history, Predicate predicate) {
-  return std::any_of(history.operations().begin(), history.operations().end(), predicate);
+  return std::ranges::any_of(history.operations(), predicate);
 }
 
 bool IsSessionGuarantee(std::string_view check) {
@@ -103,9 +103,8 @@ class HistoryChecker {
   bool TryWitnessCheck() {
     if (!CanCheckWitness()) return false;
     std::vector<Violation> new_violations = CheckWitness(history_);
-    const bool is_conclusive =
-        std::none_of(new_violations.begin(), new_violations.end(),
-                     [](const Violation& v) { return v.check == "unknown"; });
+    const bool is_conclusive = std::ranges::none_of(
+        new_violations, [](const Violation& v) { return v.check == "unknown"; });
     if (is_conclusive || !options_.search_for_order) {
       AddCheckResult("witness", std::move(new_violations));
     }
@@ -113,8 +112,8 @@ class HistoryChecker {
   }
 
   bool HasViolation() const {
-    return std::any_of(violations_.begin(), violations_.end(),
-                       [](const Violation& v) { return v.check != "unknown"; });
+    return std::ranges::any_of(violations_,
+                               [](const Violation& v) { return v.check != "unknown"; });
   }
 
   void RunSearch() {

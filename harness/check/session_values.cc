@@ -52,8 +52,8 @@ class SessionKnowledge {
   }
   // Returns what the session knew when `operation` began.
   KnownWrites KnownBefore(uint32_t operation) const {
-    auto after = std::lower_bound(past_states_.begin(), past_states_.end(), operation,
-                                  [](const auto& step, uint32_t op) { return step.first < op; });
+    auto after = std::ranges::lower_bound(past_states_, operation, {},
+                                          [](const auto& step) { return step.first; });
     return after == past_states_.begin() ? KnownWrites() : std::prev(after)->second;
   }
 
@@ -145,9 +145,7 @@ class ValueChecker {
     const uint64_t writer = history_.operations()[operation].session;
     if (writer == session) return;
     std::vector<ObservedWrite>& observed_writes = observed_writes_by_session_[session];
-    auto from_same_writer =
-        std::find_if(observed_writes.begin(), observed_writes.end(),
-                     [&](const ObservedWrite& write) { return write.session == writer; });
+    auto from_same_writer = std::ranges::find(observed_writes, writer, &ObservedWrite::session);
     if (from_same_writer == observed_writes.end()) {
       observed_writes.push_back({writer, operation});
     } else {

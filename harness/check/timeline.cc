@@ -28,7 +28,7 @@ Timeline::Timeline(const History& history, const std::vector<uint32_t>& operatio
     events.push_back({op.invoked, false, i});
     if (!IsIndeterminate(op)) events.push_back({op.returned, true, i});
   }
-  std::sort(events.begin(), events.end());
+  std::ranges::sort(events, std::less());
   std::vector<uint32_t> call_entry_by_operation(operations.size());
   entries_.reserve(events.size() + 1);
   entries_.push_back({UINT32_MAX, false});

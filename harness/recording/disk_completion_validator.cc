@@ -25,8 +25,7 @@ absl::Status DiskCompletionValidator::RecordDiskRequests(const server::Output& o
   if (output.snapshot_slice && !output.snapshot_slice->is_abandoned) {
     last_taken_snapshot_ = output.snapshot_slice->snapshot;
   }
-  pending_reads_.insert(pending_reads_.end(), output.snapshot_reads.begin(),
-                        output.snapshot_reads.end());
+  pending_reads_.append_range(output.snapshot_reads);
   for (const raft::SnapshotChunk& chunk : output.snapshot_chunks) {
     if (absl::Status status = RecordDiskRequests(chunk); !status.ok()) return status;
   }
@@ -101,11 +100,10 @@ absl::Status DiskCompletionValidator::ValidateCompletion(const server::SnapshotT
 }
 
 absl::Status DiskCompletionValidator::ValidateCompletion(const server::SnapshotChunkRead& read) {
-  const auto request = std::find_if(
-      pending_reads_.begin(), pending_reads_.end(), [&](const raft::SnapshotRead& pending) {
-        return pending.snapshot == read.chunk.snapshot && pending.offset == read.chunk.offset &&
-               read.chunk.bytes.size() <= pending.bytes;
-      });
+  const auto request = std::ranges::find_if(pending_reads_, [&](const raft::SnapshotRead& pending) {
+    return pending.snapshot == read.chunk.snapshot && pending.offset == read.chunk.offset &&
+           read.chunk.bytes.size() <= pending.bytes;
+  });
   if (request != pending_reads_.end()) {
     pending_reads_.erase(request);
     return absl::OkStatus();

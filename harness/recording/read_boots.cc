@@ -82,8 +82,7 @@ bool RecognizeTidemarkNode(const json::Json& message, Boot* boot) {
   }
   const json::Json* const msg_id = body->Find("msg_id");
   return boot->node_ids.size() == 1 && type == "init_ok" && msg_id != nullptr &&
-         msg_id->Canonical() == "0" &&
-         boot->launch.command.find(" --maelstrom") != std::string::npos;
+         msg_id->Canonical() == "0" && boot->launch.command.contains(" --maelstrom");
 }
 
 std::string ProgramOf(const Boot& boot) {

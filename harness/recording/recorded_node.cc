@@ -28,7 +28,7 @@ absl::Status CheckTime(Time earliest, Time now) {
 absl::Status CheckStart(const ServerStart& start) {
   const raft::Identity& identity = start.parameters.identity;
   const raft::Options& raft = start.options.raft;
-  if (!std::is_sorted(identity.node_ids.begin(), identity.node_ids.end())) {
+  if (!std::ranges::is_sorted(identity.node_ids)) {
     return absl::DataLossError("node_ids: expected names in order");
   }
   if (!identity.self.incarnation || !identity.boot_id) {
@@ -112,7 +112,7 @@ absl::Status RecordedNode::Step(StepInputs step) {
       return install_status;
     }
   }
-  const server::Output& output = server_->Step(step.now, absl::MakeSpan(step.inputs));
+  const server::Output& output = server_->Step(step.now, std::span(step.inputs));
   output_.clear();
   AppendOutput(name_, output, &output_, format_);
   if (absl::Status request_status = disk_validator_.RecordDiskRequests(output);

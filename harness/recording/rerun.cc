@@ -45,7 +45,7 @@ std::vector<std::string> LinesOnlyIn(const std::vector<std::string>& output,
                                      std::vector<std::string> other_lines) {
   std::vector<std::string> unmatched_lines;
   for (const std::string& line : output) {
-    const auto found = std::find(other_lines.begin(), other_lines.end(), line);
+    const auto found = std::ranges::find(other_lines, line);
     if (found == other_lines.end()) {
       unmatched_lines.push_back(line);
     } else {

@@ -16,7 +16,7 @@ namespace tidemark::report {
 namespace {
 
 bool IsOneOf(std::string_view type, std::initializer_list<std::string_view> types) {
-  return std::find(types.begin(), types.end(), type) != types.end();
+  return std::ranges::contains(types, type);
 }
 
 EventGroup GroupOfType(std::string_view type) {
@@ -43,7 +43,7 @@ EventGroup GroupOfType(std::string_view type) {
 // Returns whether an append_entries body has no entries. Searching for "[]" first avoids most
 // parsing, but is not enough, because a user's value may contain "[]" too.
 bool HasNoEntries(const std::string& append_body) {
-  if (append_body.find("[]") == std::string::npos) return false;
+  if (!append_body.contains("[]")) return false;
   const absl::StatusOr<json::Json> body = json::ParseJson(append_body, json::kNestedLimits);
   return body.ok() && body->is_object() && FieldText(*body, "entries") == "[]";
 }

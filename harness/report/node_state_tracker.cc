@@ -74,8 +74,7 @@ void NodeStateTracker::ResetLane(int64_t now_us, int64_t lane) {
 std::vector<NodeState> NodeStateTracker::TakeStates() && {
   std::vector<NodeState> states =
       std::move(recorded_states_.empty() ? inferred_states_ : recorded_states_);
-  std::stable_sort(states.begin(), states.end(),
-                   [](const NodeState& a, const NodeState& b) { return a.time_us < b.time_us; });
+  std::ranges::stable_sort(states, {}, &NodeState::time_us);
   return states;
 }
 

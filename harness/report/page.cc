@@ -61,20 +61,17 @@ class PageDataEncoder {
     AppendString(run_.source, &out_);
     out_.append(",\"leftOut\":");
     AppendString(run_.notice, &out_);
-    ConcatTo(&out_, ",\"hasTimes\":", run_.has_times ? "true" : "false", ",\"nodes\":",
-             std::count_if(run_.lanes.begin(), run_.lanes.end(),
-                           [](const Lane& lane) { return lane.is_node; }));
+    ConcatTo(&out_, ",\"hasTimes\":", run_.has_times ? "true" : "false",
+             ",\"nodes\":", std::ranges::count_if(run_.lanes, &Lane::is_node));
     ConcatTo(&out_, ",\"hasReplies\":", run_.has_replies ? "true" : "false");
     ConcatTo(&out_, ",\"services\":", std::ranges::count_if(run_.lanes, &Lane::is_service));
-    AppendColumn(
-        "lanes", run_.lanes, [](const Lane& lane) { return lane.name; }, &out_);
+    AppendColumn("lanes", run_.lanes, [](const Lane& lane) { return lane.name; }, &out_);
     AppendEvents();
     AppendOperations();
     AppendStates();
     AppendBands();
     AppendProblems();
-    AppendColumn(
-        "texts", texts_.strings(), [](const std::string& text) { return text; }, &out_);
+    AppendColumn("texts", texts_.strings(), [](const std::string& text) { return text; }, &out_);
     out_.push_back('}');
     return std::move(out_);
   }
@@ -101,20 +98,16 @@ class PageDataEncoder {
   void AppendEvents() {
     const auto& events = run_.events;
     BeginTable("events");
-    AppendDeltaColumn(
-        "at", events, [](const Event& event) { return event.time_us; }, &out_);
+    AppendDeltaColumn("at", events, [](const Event& event) { return event.time_us; }, &out_);
     // A message's transit time in microseconds. A lost message is encoded as -1 minus that time.
     const auto transit_us = [](const Event& event) {
       const int64_t us = event.time_us - event.sent_us;
       return event.is_lost ? -1 - us : us;
     };
     AppendColumn("took", events, transit_us, &out_);
-    AppendColumn(
-        "held", events, [](const Event& event) { return int64_t{event.is_held}; }, &out_);
-    AppendColumn(
-        "from", events, [](const Event& event) { return event.from; }, &out_);
-    AppendColumn(
-        "to", events, [](const Event& event) { return event.to; }, &out_);
+    AppendColumn("held", events, [](const Event& event) { return int64_t{event.is_held}; }, &out_);
+    AppendColumn("from", events, [](const Event& event) { return event.from; }, &out_);
+    AppendColumn("to", events, [](const Event& event) { return event.to; }, &out_);
     const auto kind_of = [this](const Event& event) { return uint64_t{texts_.Intern(event.kind)}; };
     AppendColumn("kind", events, kind_of, &out_);
     AppendColumn(
@@ -132,15 +125,13 @@ class PageDataEncoder {
     const auto append_column = [&](std::string_view name, const auto& value_of) {
       AppendColumn(name, operations, value_of, &out_);
     };
-    AppendDeltaColumn(
-        "at", operations, [](const Operation& op) { return op.invoked_us; }, &out_);
+    AppendDeltaColumn("at", operations, [](const Operation& op) { return op.invoked_us; }, &out_);
     append_column("took", [](const Operation& op) {
       return op.returned_us == kNone ? kNone : op.returned_us - op.invoked_us;
     });
     append_column("lane", [](const Operation& op) { return op.lane; });
     append_column("node", [](const Operation& op) { return op.node; });
-    AppendColumn(
-        "row", AssignOperationRows(run_), [](int64_t row) { return row; }, &out_);
+    AppendColumn("row", AssignOperationRows(run_), [](int64_t row) { return row; }, &out_);
     append_column("outcome", [](const Operation& op) { return static_cast<int64_t>(op.outcome); });
     append_column("writes", [](const Operation& op) { return int64_t{op.is_write}; });
     append_column("wrong", [](const Operation& op) { return int64_t{op.is_wrong}; });
@@ -158,12 +149,9 @@ class PageDataEncoder {
   void AppendStates() {
     const auto& states = run_.node_states;
     BeginTable("states");
-    AppendDeltaColumn(
-        "at", states, [](const NodeState& state) { return state.time_us; }, &out_);
-    AppendColumn(
-        "lane", states, [](const NodeState& state) { return state.lane; }, &out_);
-    AppendColumn(
-        "term", states, [](const NodeState& state) { return state.term; }, &out_);
+    AppendDeltaColumn("at", states, [](const NodeState& state) { return state.time_us; }, &out_);
+    AppendColumn("lane", states, [](const NodeState& state) { return state.lane; }, &out_);
+    AppendColumn("term", states, [](const NodeState& state) { return state.term; }, &out_);
     AppendColumn(
         "leads", states, [](const NodeState& state) { return int64_t{state.is_leader}; }, &out_);
     AppendColumn(
@@ -206,8 +194,7 @@ class PageDataEncoder {
     for (const DiffLine& line : diff) {
       ConcatTo(&out_, out_.ends_with('[') ? "" : ",", "{\"label\":");
       AppendString(line.label, &out_);
-      AppendColumn(
-          "parts", line.parts, [](const std::string& part) { return part; }, &out_);
+      AppendColumn("parts", line.parts, [](const std::string& part) { return part; }, &out_);
       out_.push_back('}');
     }
     out_.push_back(']');

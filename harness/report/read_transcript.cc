@@ -35,8 +35,7 @@ using json::Json;
 constexpr int64_t kMicrosPerMilli = 1000;
 
 bool IsStringArray(const Json& json) {
-  return json.is_array() && std::all_of(json.items().begin(), json.items().end(),
-                                        [](const Json& item) { return item.is_string(); });
+  return json.is_array() && std::ranges::all_of(json.items(), &Json::is_string);
 }
 
 // Strips a prefix like "at 167 ms: " from a note, because the diagram shows the time.
@@ -102,8 +101,7 @@ class TranscriptReader {
 
   Run Finish() && {
     AddFaultBands();
-    std::stable_sort(run_.events.begin(), run_.events.end(),
-                     [](const Event& a, const Event& b) { return a.time_us < b.time_us; });
+    std::ranges::stable_sort(run_.events, {}, &Event::time_us);
     run_.node_states = std::move(state_tracker_).TakeStates();
     FlagStaleReads();
     PutNodesFirst(&run_);
@@ -585,7 +583,7 @@ class TranscriptReader {
 // Returns whether the line has a "us" timestamp field. Searching for the substring first avoids
 // most parsing, but is not enough, because a user's value may contain "us" too.
 bool HasTimestamp(const TextLine& line) {
-  if (line.text.find(R"("us")") == std::string_view::npos) return false;
+  if (!line.text.contains(R"("us")")) return false;
   const absl::StatusOr<Json> json = json::ParseJson(line.text, json::kNestedLimits);
   return json.ok() && json->is_object() && json->Find("us") != nullptr;
 }
@@ -594,7 +592,7 @@ bool HasTimestamp(const TextLine& line) {
 
 absl::StatusOr<Run> ReadTranscript(std::string_view text) {
   const std::vector<TextLine> lines = TextLines(text);
-  TranscriptReader reader(std::any_of(lines.begin(), lines.end(), HasTimestamp));
+  TranscriptReader reader(std::ranges::any_of(lines, HasTimestamp));
   for (const TextLine& line : lines) {
     if (absl::Status status = reader.ReadLine(line); !status.ok()) return status;
   }

@@ -39,7 +39,7 @@ std::vector<NodeState> StatesWithin(const Run& run, int64_t from_us, int64_t to_
     state.time_us = from_us;
     states.push_back(state);
   }
-  states.insert(states.end(), states_within.begin(), states_within.end());
+  states.append_range(states_within);
   return states;
 }
 
@@ -59,8 +59,8 @@ void PutNodesFirst(Run* run) {
     if (!lane.is_node && cluster::IsServiceName(lane.name)) lane.is_node = lane.is_service = true;
   }
   std::vector<size_t> order(run->lanes.size());
-  std::iota(order.begin(), order.end(), size_t{0});
-  std::stable_sort(order.begin(), order.end(), [run](size_t a, size_t b) {
+  std::ranges::iota(order, size_t{0});
+  std::ranges::stable_sort(order, [run](size_t a, size_t b) {
     const Lane& left = run->lanes[a];
     const Lane& right = run->lanes[b];
     if (left.is_node != right.is_node) return left.is_node;

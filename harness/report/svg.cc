@@ -80,7 +80,7 @@ std::vector<DrawnEvent> EventsToDraw(const Run& run) {
   const auto is_heartbeat = [](const DrawnEvent& event) {
     return event.group == EventGroup::kHeartbeats;
   };
-  if (!std::all_of(drawn.begin(), drawn.end(), is_heartbeat)) std::erase_if(drawn, is_heartbeat);
+  if (!std::ranges::all_of(drawn, is_heartbeat)) std::erase_if(drawn, is_heartbeat);
   return drawn;
 }
 
@@ -315,7 +315,7 @@ class SvgRenderer {
   }
 
   template <typename Height>
-  std::string StepPath(int64_t lane, uint64_t NodeState::*index, const Height& y_of_index) const {
+  std::string StepPath(int64_t lane, uint64_t NodeState::* index, const Height& y_of_index) const {
     std::string path;
     for (const NodeState& state : run_.node_states) {
       if (state.lane != lane || (path.empty() && state.*index == 0)) continue;
@@ -379,9 +379,8 @@ class SvgRenderer {
     const int64_t gap = 6 + 7 * std::abs(to.x - from.x) / std::abs(to.y - from.y);
     for (const int64_t tenths : {5, 4, 6, 3, 7, 2, 8}) {
       const int64_t y = from.y + (to.y - from.y) * tenths / 10;
-      const bool is_on_lane_line =
-          std::any_of(top_by_lane_.begin(), top_by_lane_.end(),
-                      [&](const auto& lane) { return std::abs(LaneY(lane.first) - y) < 14; });
+      const bool is_on_lane_line = std::ranges::any_of(
+          top_by_lane_, [&](const auto& lane) { return std::abs(LaneY(lane.first) - y) < 14; });
       const int64_t x = from.x + (to.x - from.x) * tenths / 10;
       if (!is_on_lane_line) {
         positions.insert(positions.end(), {{x + gap, y}, {x - gap - TextWidth(event.kind), y}});

@@ -24,14 +24,14 @@ void SvgLabels::Reserve(Point corner, int64_t width, int64_t height) {
 
 bool SvgLabels::IsFree(const Area& area) const {
   if (area.left < 0 || area.right > image_width_) return false;
-  return std::none_of(occupied_areas_.begin(), occupied_areas_.end(), [&area](const Area& other) {
+  return std::ranges::none_of(occupied_areas_, [&area](const Area& other) {
     return area.left < other.right && other.left < area.right && area.top < other.bottom &&
            other.top < area.bottom;
   });
 }
 
 bool SvgLabels::HidesArrow(const Area& area) const {
-  return std::any_of(arrows_.begin(), arrows_.end(), [&area](const auto& arrow) {
+  return std::ranges::any_of(arrows_, [&area](const auto& arrow) {
     const Point from = arrow.first;
     const Point to = arrow.second;
     const int64_t top = std::max(area.top, std::min(from.y, to.y));

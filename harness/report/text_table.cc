@@ -25,7 +25,7 @@ TextTable::EncodedText TextTable::Encode(std::string_view text) {
   std::string template_text;
   EncodedText encoded;
   while (!text.empty()) {
-    const auto end = std::find_if_not(text.begin(), text.end(), IsInWord);
+    const auto end = std::ranges::find_if_not(text, IsInWord);
     const std::string_view word = text.substr(0, static_cast<size_t>(end - text.begin()));
     if (word.empty()) {
       template_text.push_back(text.front() == kPlaceholder ? ' ' : text.front());
@@ -33,7 +33,7 @@ TextTable::EncodedText TextTable::Encode(std::string_view text) {
       continue;
     }
     text.remove_prefix(word.size());
-    if (std::none_of(word.begin(), word.end(), absl::ascii_isdigit)) {
+    if (std::ranges::none_of(word, absl::ascii_isdigit)) {
       template_text.append(word);
       continue;
     }

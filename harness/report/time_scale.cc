@@ -19,8 +19,7 @@ double WidthOfStep(int64_t us) {
 }
 
 size_t LowerBoundIndex(const std::vector<int64_t>& sorted, int64_t value) {
-  return static_cast<size_t>(std::lower_bound(sorted.begin(), sorted.end(), value) -
-                             sorted.begin());
+  return static_cast<size_t>(std::ranges::lower_bound(sorted, value) - sorted.begin());
 }
 
 }  // namespace
@@ -28,8 +27,8 @@ size_t LowerBoundIndex(const std::vector<int64_t>& sorted, int64_t value) {
 TimeScale::TimeScale(std::vector<int64_t> event_times_us, const std::vector<Span>& spans)
     : times_us_(std::move(event_times_us)) {
   for (const Span& span : spans) times_us_.insert(times_us_.end(), {span.from_us, span.to_us});
-  std::sort(times_us_.begin(), times_us_.end());
-  times_us_.erase(std::unique(times_us_.begin(), times_us_.end()), times_us_.end());
+  std::ranges::sort(times_us_);
+  times_us_.erase(std::ranges::unique(times_us_).begin(), times_us_.end());
   // Until the prefix sum below, x_positions_[i] holds the width of the interval that ends at
   // times_us_[i].
   x_positions_.resize(times_us_.size());

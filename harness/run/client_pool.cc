@@ -121,8 +121,8 @@ const Call& ClientPool::SendRead(size_t client_index, size_t key_owner, const st
 const Call& ClientPool::TryNodesInTurn(const AttemptFn& attempt, Duration time_limit) {
   const std::vector<std::string>& node_names = trial_.transport().node_names();
   const Time deadline = trial_.Now() + time_limit;
-  auto node_index = static_cast<size_t>(
-      std::find(node_names.begin(), node_names.end(), last_writer_node_) - node_names.begin());
+  auto node_index =
+      static_cast<size_t>(std::ranges::find(node_names, last_writer_node_) - node_names.begin());
   Duration timeout = timeout_;
   size_t unsupported_streak = 0;
   for (;; ++node_index) {

@@ -169,7 +169,7 @@ DroppedRequestFinder::Attempt DroppedRequestFinder::ReadAtLaggingFollower(Durati
   observer.on_send = [&, key = write.key().ToMessageText()](const std::string& node,
                                                             std::string_view line) {
     follower_sent = follower_sent || node == follower;
-    forwarded_key = forwarded_key || (node == follower && line.find(key) != line.npos);
+    forwarded_key = forwarded_key || (node == follower && line.contains(key));
   };
   const Call& read = SendRequest(client, follower, {Function::kRywRead, write.key()});
   observer.RunUntil([&] { return !read.is_pending() || forwarded_key; },

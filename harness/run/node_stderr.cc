@@ -30,7 +30,7 @@ bool BeginsException(std::string_view line) {
       " panicked at ",                  // Rust
   };
   return std::ranges::any_of(kExceptionPhrases,
-                             [line](auto phrase) { return line.find(phrase) != line.npos; });
+                             [line](auto phrase) { return line.contains(phrase); });
 }
 
 // Returns the first stack trace in the file. Traces are indented, but the message and other
@@ -79,7 +79,7 @@ std::string FindUncaughtException(const ClusterOutcome& outcome) {
 }
 
 std::string StderrForSetupError(const ClusterOutcome& outcome) {
-  if (outcome.setup_error.find(kHeadingSuffix) != std::string::npos) return "";
+  if (outcome.setup_error.contains(kHeadingSuffix)) return "";
   std::string text = outcome.uncaught_exception;
   std::set<std::string> tried_nodes;
   const auto& calls = outcome.trial_result.calls;

@@ -30,8 +30,8 @@ class ReportRunBuilder {
     for (const Trace::Message& message : trace.messages()) AddMessage(message);
     for (const cluster::FaultPeriod& period : result_.faults.periods()) AddFaultPeriod(period);
     if (!trace.has_all_messages()) run_.notice = "Only the last messages are shown.";
-    std::stable_sort(run_.events.begin(), run_.events.end(),
-                     [](const auto& a, const auto& b) { return a.time_us < b.time_us; });
+    std::ranges::stable_sort(run_.events,
+                             [](const auto& a, const auto& b) { return a.time_us < b.time_us; });
     if (verdict.status != ExitStatus::kPassed) AddProblem(verdict);
     report::PutNodesFirst(&run_);
     return std::move(run_);

@@ -64,7 +64,7 @@ transcript::ReplayVerdict ToReplayVerdict(ExitStatus status) {
 std::string ExplainIfProgramMissing(const std::string& program) {
   constexpr char kNotFoundReason[] = "there is no such file, and no such program in PATH";
   std::error_code error;
-  if (program.find('/') != std::string::npos) {
+  if (program.contains('/')) {
     const fs::file_status status = fs::status(program, error);
     if (!fs::status_known(status)) return error.message();
     return fs::is_regular_file(status) ? "" : kNotFoundReason;
@@ -425,7 +425,7 @@ class WorkloadRunner {
     if (!test.outcomes.back().trial_result.violations.empty()) return {};
     std::vector<Warning> warnings = WarningsOf(test.outcomes);
     for (const Scenario& scenario : test.scenarios) {
-      warnings.insert(warnings.end(), scenario.warnings.begin(), scenario.warnings.end());
+      warnings.append_range(scenario.warnings);
     }
     return warnings;
   }

@@ -146,7 +146,7 @@ std::vector<Warning> WarningsOf(const std::vector<ClusterOutcome>& outcomes) {
   std::vector<Warning> warnings;
   ReplyAuditor auditor;
   for (const ClusterOutcome& outcome : outcomes) {
-    warnings.insert(warnings.end(), outcome.warnings.begin(), outcome.warnings.end());
+    warnings.append_range(outcome.warnings);
     auditor.AuditOutcome(outcome);
   }
   auditor.AppendWarnings(&warnings);

@@ -29,11 +29,10 @@ std::string FormatSeconds(double ms) {
 std::string EscapeXml(std::string_view text) { return XmlText(WithoutColours(text)); }
 
 size_t CountFailed(const std::vector<TestCaseResult>& results, bool count_errors) {
-  return static_cast<size_t>(
-      std::count_if(results.begin(), results.end(), [=](const TestCaseResult& result) {
-        return result.verdict != ReplayVerdict::kPassed &&
-               (result.verdict == ReplayVerdict::kMismatch) != count_errors;
-      }));
+  return static_cast<size_t>(std::ranges::count_if(results, [=](const TestCaseResult& result) {
+    return result.verdict != ReplayVerdict::kPassed &&
+           (result.verdict == ReplayVerdict::kMismatch) != count_errors;
+  }));
 }
 
 // Returns the XML attributes `classname` and `name` for each test case. Makes them unique, because
@@ -130,8 +129,7 @@ absl::Status WritePlaceholderJunit(const std::string& path, std::string_view sui
 void ReplaceOldJunit(const std::string& path, std::string_view suite, std::string_view reason) {
   if (IsJunitStream(path)) return;
   const absl::StatusOr<std::string> old_report = ReadWholeFile(path);
-  if (old_report.ok() && old_report->starts_with('<') &&
-      old_report->find("<testsuite") != std::string::npos) {
+  if (old_report.ok() && old_report->starts_with('<') && old_report->contains("<testsuite")) {
     WriteJunitError(path, suite, reason).IgnoreError();  // the command fails anyway
   }
 }

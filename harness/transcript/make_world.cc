@@ -46,7 +46,7 @@ std::unique_ptr<cluster::World> MakeWorld(const PlayOptions& play_options,
     options.scratch_dir = std::filesystem::absolute(play_options.scratch_dir);
   }
   // Make the program's path absolute, because the nodes run in the scratch folder.
-  if (!options.scratch_dir.empty() && options.command[0].find('/') != std::string::npos) {
+  if (!options.scratch_dir.empty() && options.command[0].contains('/')) {
     options.command[0] = std::filesystem::absolute(options.command[0]);
   }
   return std::make_unique<cluster::RealWorld>(std::move(options));

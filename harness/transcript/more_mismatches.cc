@@ -149,7 +149,7 @@ std::string DescribeChanges(std::string_view path, const Script& script,
 std::vector<LineChange> WithoutReportedChanges(const Mismatch& mismatch,
                                                std::vector<LineChange> changes) {
   const auto is_reported = [&](const LineChange& change) { return IsReportedBy(mismatch, change); };
-  changes.erase(std::remove_if(changes.begin(), changes.end(), is_reported), changes.end());
+  std::erase_if(changes, is_reported);
   return changes;
 }
 

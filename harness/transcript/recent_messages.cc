@@ -28,7 +28,7 @@ std::vector<TranscriptMessage> RecentMessages::MessagesBefore(size_t position) c
     const TranscriptMessage& message = messages_[i - dropped_count_];
     if (message.kind != TranscriptMessage::Kind::kDirective) preceding_messages.push_back(message);
   }
-  std::reverse(preceding_messages.begin(), preceding_messages.end());
+  std::ranges::reverse(preceding_messages);
   return preceding_messages;
 }
 

@@ -185,7 +185,7 @@ class MismatchReporter {
     if (!message || std::ranges::none_of(script_.lines, is_roles)) return false;
     const std::string& client =
         logged_message.kind == TranscriptMessage::Kind::kToNode ? message->src : message->dest;
-    return script_.source.find(Json::String(client).ToMessageText()) == std::string::npos;
+    return !script_.source.contains(Json::String(client).ToMessageText());
   }
 
   void AppendPrecedingMessages() {

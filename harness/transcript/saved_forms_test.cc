@@ -58,7 +58,7 @@ TEST_F(SavedTranscriptTest, EveryFormGivesTheSameResult) {
   const std::string report = result_.report_text;
   for (const SavedForm& form : EquivalentSavedForms(wrong)) {
     EXPECT_EQ(Replay(form.bytes), ReplayVerdict::kMismatch) << form.name;
-    if (form.name.find("empty lines") == std::string::npos) {
+    if (!form.name.contains("empty lines")) {
       EXPECT_EQ(result_.report_text, report) << form.name;
     }
   }
@@ -83,7 +83,7 @@ TEST(SavedTranscript, TheMarkStaysFirst) {
 // As when git converts both files between a replay and its review.
 TEST_F(SavedTranscriptTest, PendingChangesSurviveAnotherForm) {
   for (const SavedForm& form : EquivalentSavedForms("a\nb\n")) {
-    if (form.name.find("empty lines") != std::string::npos || form.name.starts_with("joined")) {
+    if (form.name.contains("empty lines") || form.name.starts_with("joined")) {
       continue;
     }
     ASSERT_EQ(WriteFileAtomically(path_, form.bytes), absl::OkStatus());

@@ -17,21 +17,19 @@ namespace {
 
 using ContainsFn = std::function<bool(const std::string& file, const std::string& text)>;
 
-bool PathContains(const std::string& file, const std::string& text) {
-  return file.find(text) != std::string::npos;
-}
+bool PathContains(const std::string& file, const std::string& text) { return file.contains(text); }
 
 bool NoteContains(const std::string& file, const std::string& text) {
   const absl::StatusOr<std::string> content = ReadTextFile(file);
   if (!content.ok()) return false;
   const std::string lower_text = absl::AsciiStrToLower(text);
   for (const std::string_view line : SplitLines(*content)) {
-    if (line.find("\"note\"") == std::string_view::npos) continue;
+    if (!line.contains("\"note\"")) continue;
     const absl::StatusOr<json::Json> json = json::ParseJson(line);
     const json::Json* note = json.ok() ? json->Find("note") : nullptr;
     if (note == nullptr) continue;
     const std::string note_text = note->is_string() ? note->string_value() : note->ToMessageText();
-    if (absl::AsciiStrToLower(note_text).find(lower_text) != std::string::npos) return true;
+    if (absl::AsciiStrToLower(note_text).contains(lower_text)) return true;
   }
   return false;
 }

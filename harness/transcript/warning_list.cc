@@ -13,7 +13,7 @@ namespace tidemark::transcript {
 
 std::vector<Warning> ConcatWarnings(std::vector<Warning> warnings,
                                     const std::vector<Warning>& extra) {
-  warnings.insert(warnings.end(), extra.begin(), extra.end());
+  warnings.append_range(extra);
   return warnings;
 }
 

@@ -65,8 +65,7 @@ Json MakeRequestBody(const Request& request, const Client& client, int64_t msg_i
 
 bool IsDefiniteError(std::optional<int64_t> code) {
   constexpr int64_t kDefiniteCodes[] = {1, 10, 11, 12, 14, 20, 21, 22, 30};
-  return code && std::find(std::begin(kDefiniteCodes), std::end(kDefiniteCodes), *code) !=
-                     std::end(kDefiniteCodes);
+  return code && std::ranges::contains(kDefiniteCodes, *code);
 }
 
 bool Call::IsRead() const { return IsReadFunction(function); }
@@ -75,7 +74,7 @@ bool Call::SuggestsRedirect() const {
   if (!reply) return false;
   const std::string served_by = ReplyString("served_by");
   return replying_node != node || (!served_by.empty() && served_by != node) ||
-         NormalizedField(reply, "reason").Canonical().find("leader") != std::string::npos;
+         NormalizedField(reply, "reason").Canonical().contains("leader");
 }
 
 std::string Call::ReplyString(const char* member) const {

@@ -38,12 +38,12 @@ bool WasCutOff(const TrialResult& result, const std::string& node, Time from, Ti
       return false;
     }
     return cluster::IsServiceName(message.from) ||
-           std::count(result.node_names.begin(), result.node_names.end(), message.from) != 0;
+           std::ranges::count(result.node_names, message.from) != 0;
   };
   const bool is_fully_traced = result.trace.has_all_messages() || messages.front().sent_at < from;
   return is_fully_traced &&
          std::ranges::any_of(result.faults.PeriodsDuring(from, to), isolates_node) &&
-         std::none_of(messages.begin(), messages.end(), reached_node);
+         std::ranges::none_of(messages, reached_node);
 }
 
 // Returns a further sentence if `read` found nothing where `write` had put 0 or "", unless the
@@ -114,10 +114,12 @@ std::string DescribeStaleReadCause(const TrialResult& result, const Call& write,
 bool IsTransient(const cluster::FaultLog& faults, const cluster::FaultPeriod& period) {
   return period.kind != cluster::FaultKind::kRestart &&
          period.ends_at - period.begins_at < Duration::Millis(1) &&
-         std::ranges::any_of(faults.periods(), [&](const cluster::FaultPeriod& next) {
-           return next.kind == period.kind && next.begins_at == period.ends_at &&
-                  next.ends_at > period.ends_at;
-         });
+         std::ranges::any_of(
+             faults.periods(),
+             [&](const cluster::FaultPeriod& next) {
+               return next.kind == period.kind && next.begins_at == period.ends_at &&
+                      next.ends_at > period.ends_at;
+             });
 }
 
 std::string FormatFaultsDuring(const cluster::FaultLog& faults, Time from, Time to) {
@@ -341,11 +343,10 @@ Explanation Explain(const TrialResult& result) {
   const std::vector<check::Violation>& violations = result.violations;
   // Prefer a violation that mentions both the read and a write, since that explains more than one
   // that only compares log indexes.
-  auto best_violation =
-      std::find_if(violations.begin(), violations.end(), [&](const auto& violation) {
-        const std::vector<size_t>& involved_calls = violation.operations;
-        return involved_calls.size() > 1 && !result.calls[involved_calls.back()].IsRead();
-      });
+  auto best_violation = std::ranges::find_if(violations, [&](const auto& violation) {
+    const std::vector<size_t>& involved_calls = violation.operations;
+    return involved_calls.size() > 1 && !result.calls[involved_calls.back()].IsRead();
+  });
   if (best_violation == violations.end()) best_violation = violations.begin();
   const std::vector<size_t>& involved_calls = best_violation->operations;
   const bool is_about_read = best_violation->check != "linearizability" &&

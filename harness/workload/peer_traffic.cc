@@ -8,7 +8,7 @@
 namespace tidemark::workload {
 
 bool ReasonIsRedirect(const Call& read) {
-  return read.ReplyString("reason").find("redirected") != std::string::npos;
+  return read.ReplyString("reason").contains("redirected");
 }
 
 bool ClaimsRedirect(const Call& read) {
@@ -59,8 +59,7 @@ bool PeerTraffic::ForwardedKey(const Call& read) const {
   return std::ranges::any_of(MessagesDuring(messages_by_sender_, read.node, read),
                              [&](const Trace::Message* message) {
                                return message->sent_at >= read.invoked_at &&
-                                      message->body.find(key) != std::string::npos &&
-                                      message->body.find("read") != std::string::npos;
+                                      message->body.contains(key) && message->body.contains("read");
                              });
 }
 

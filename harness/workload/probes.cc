@@ -45,7 +45,7 @@ std::vector<std::string> FindProbeValues(std::string_view text) {
   for (size_t offset = text.find(prefix); offset != text.npos;
        offset = text.find(prefix, offset + 1)) {
     const size_t end = std::min(text.find_first_not_of(kDigits, offset), text.size());
-    const bool starts_number = offset == 0 || kDigits.find(text[offset - 1]) == kDigits.npos;
+    const bool starts_number = offset == 0 || !kDigits.contains(text[offset - 1]);
     if (starts_number && end - offset == first_value.size()) {
       values.emplace_back(text.substr(offset, end - offset));
     }
@@ -108,8 +108,7 @@ const Call* Probes::AwaitAcknowledgement(const std::vector<std::string>& group, 
   const cluster::World& world = trial_.transport().world();
   std::vector<const Call*> attempts;
   const auto find_acknowledged = [&]() -> const Call* {
-    const auto found = std::find_if(attempts.begin(), attempts.end(),
-                                    [](const Call* call) { return call->succeeded; });
+    const auto found = std::ranges::find_if(attempts, &Call::succeeded);
     return found == attempts.end() ? nullptr : *found;
   };
   for (int64_t round = 1; trial_.Now() < deadline && !trial_.is_over(); ++round) {
@@ -138,7 +137,7 @@ std::string Probes::FindLeader(const std::string& acknowledging_node,
     ProbeTraffic& sender_traffic = traffic_by_node[link.first];
     ++sender_traffic.message_count;
     sender_traffic.peers.insert(link.second);
-    if (line.find(value) != line.npos) sender_traffic.value_receivers.insert(link.second);
+    if (line.contains(value)) sender_traffic.value_receivers.insert(link.second);
   });
   const Call& write = SendWrite(acknowledging_node);
   // Limit the wait, because a write sent during an election may never be answered.
@@ -147,9 +146,8 @@ std::string Probes::FindLeader(const std::string& acknowledging_node,
   const auto talks_to_all = [&](const std::string& node) {
     return traffic_by_node[node].peers.size() + 1 >= trial_.transport().node_names().size();
   };
-  trial_.RunUntil(
-      [&] { return !write.succeeded || std::any_of(group.begin(), group.end(), talks_to_all); },
-      reply_timeout_);
+  trial_.RunUntil([&] { return !write.succeeded || std::ranges::any_of(group, talks_to_all); },
+                  reply_timeout_);
   world.network().set_tap(nullptr);
   if (!write.succeeded) return "";
   reply_timeout_ = std::max(reply_timeout_, (write.ended_at - write.invoked_at) * 3);
@@ -159,8 +157,7 @@ std::string Probes::FindLeader(const std::string& acknowledging_node,
     if (traffic_by_node[node].Rank() > traffic_by_node[leader].Rank()) leader = node;
   }
   const auto replicates = [](const auto& node) { return node.second.Replicates(); };
-  if (!traffic_by_node[leader].Replicates() &&
-      std::any_of(traffic_by_node.begin(), traffic_by_node.end(), replicates)) {
+  if (!traffic_by_node[leader].Replicates() && std::ranges::any_of(traffic_by_node, replicates)) {
     trial_.AdvanceTime(reply_timeout_);  // the leader is outside the group
     return "";
   }

@@ -42,9 +42,8 @@ std::vector<WrittenKey> CollectWrittenKeys(Trial* trial, const Probes& probes) {
   }
   // Read the probes' keys last, because a failure on the user's own requests is easier to
   // understand.
-  std::stable_partition(keys.begin(), keys.end(), [&](const WrittenKey& key) {
-    return !probes.IsProbeClient(key.client->name);
-  });
+  std::ranges::stable_partition(
+      keys, [&](const WrittenKey& key) { return !probes.IsProbeClient(key.client->name); });
   return keys;
 }
 

@@ -57,7 +57,7 @@ bool MayExist(const std::string& path) {
 
 bool IsAlphanumericOr(std::string_view text, std::string_view extra_characters) {
   return !text.empty() && std::ranges::all_of(text, [&](char c) {
-    return absl::ascii_isalnum(c) || extra_characters.find(c) != std::string_view::npos;
+    return absl::ascii_isalnum(c) || extra_characters.contains(c);
   });
 }
 
@@ -318,7 +318,7 @@ absl::Status StoreToken(const std::string& file, const std::string& id,
   }
   // If the file has CR line endings, append with CR too. A single LF would make the parser read all
   // earlier lines as one.
-  const bool has_only_cr = text->find('\n') == text->npos && text->find('\r') != text->npos;
+  const bool has_only_cr = !text->contains('\n') && text->contains('\r');
   const std::string_view line_ending = has_only_cr ? "\r" : "\n";
   // An editor may have left the last line without a line ending.
   const bool lacks_line_ending = !text->empty() && !text->ends_with(line_ending);

@@ -36,7 +36,7 @@ void LogReadThrottle::ThrottleReads(Time now, server::Output* out) {
     debt.updated_at = now;
   }
   std::erase_if(debts_by_last_index_, [](const auto& debt) { return debt.second.bytes <= 0; });
-  delayed_reads_.insert(delayed_reads_.end(), out->log_reads.begin(), out->log_reads.end());
+  delayed_reads_.append_range(out->log_reads);
   out->log_reads.clear();
   for (const raft::LogRead& read : std::exchange(delayed_reads_, {})) {
     (debts_by_last_index_.contains(read.prev.index) ? delayed_reads_ : out->log_reads)

@@ -88,7 +88,7 @@ TEST_F(WorkersTest, WorkWakesTheThreads) {
     Submit(OutputWithChunk(snapshot, i - 1, 1));
     const std::string written = "written to " + std::to_string(i);
     ASSERT_NO_FATAL_FAILURE(CollectUntil([&](const std::vector<std::string>& words) {
-      return std::find(words.begin(), words.end(), written) != words.end();
+      return std::ranges::contains(words, written);
     }));
   }
 }

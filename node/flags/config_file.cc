@@ -251,7 +251,7 @@ ConfigEntry ToConfigEntry(const toml::key& name, const toml::node& node) {
     entry.values.push_back(UnwrapBytes(value.as_string()->get()));
   };
   if (const toml::array* list = node.as_array()) {
-    std::for_each(list->begin(), list->end(), add_value);
+    std::ranges::for_each(*list, add_value);
   } else {
     add_value(node);
   }

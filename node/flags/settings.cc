@@ -50,7 +50,7 @@ std::string EnvVariableFor(const std::string& name) {
 
 bool HasFlag(const std::vector<std::string>& arguments, const std::string& name) {
   const std::string flag = Concat("--", name);
-  return std::any_of(arguments.begin(), arguments.end(), [&](const std::string& argument) {
+  return std::ranges::any_of(arguments, [&](const std::string& argument) {
     return argument == flag || argument.starts_with(Concat(flag, "="));
   });
 }
@@ -212,7 +212,7 @@ void Settings::Parse(std::vector<std::string> arguments) {
     if (option->count() > 0) sources_by_option_[option] = EnvVariableFor(name);
   }
   ProtectBracketsInLists(*app_, &arguments);
-  std::reverse(arguments.begin(), arguments.end());  // the order that CLI11 expects
+  std::ranges::reverse(arguments);  // the order that CLI11 expects
   try {
     ParseAndRewordErrors(std::move(arguments));
   } catch (const CLI::ParseError&) {

@@ -131,7 +131,7 @@ void LocalNode::Start(Time now) {
   ProcessDiskResults(now);
 }
 
-void LocalNode::Step(Time now, absl::Span<server::Input> inputs) {
+void LocalNode::Step(Time now, std::span<server::Input> inputs) {
   if (!is_running()) return;
   // Save the recording if an assertion fails, to keep the inputs that caused it. The hook is
   // installed per step, because steps may run on different threads.
@@ -150,7 +150,7 @@ void LocalNode::Step(Time now, absl::Span<server::Input> inputs) {
   }
 }
 
-void LocalNode::BeforeStep(absl::Span<const server::Input> inputs) {
+void LocalNode::BeforeStep(std::span<const server::Input> inputs) {
   if (recorder_ != nullptr) recorder_->RecordInputs(now_, inputs);
   if (!restored_backup()) return;
   for (const server::Input& input : inputs) {
@@ -177,7 +177,7 @@ void LocalNode::SendReply(protocol::Reply&& reply) {
 
 void LocalNode::ProcessDiskResults(Time now) {
   std::vector<server::Input> results = CollectFromDisk();
-  Step(now, absl::MakeSpan(results));
+  Step(now, results);
 }
 
 std::vector<server::Input> LocalNode::CollectInlineResults() {
@@ -253,7 +253,7 @@ void LocalNode::RestartAfterRemoval(Time now) {
 // start.
 void LocalNode::RestartAfterFailedLoad(Time now) {
   server::Input stopping = server::NodeStopping{};
-  host_->Step(now, absl::MakeSpan(&stopping, 1));
+  host_->Step(now, std::span(&stopping, 1));
   CloseStorage();
   RestartWithStorage(starter_->Reopen(), now);
 }
@@ -270,7 +270,7 @@ void LocalNode::RestartAsFounder(Time now) {
   front_end_->Log(logging::Level::kInfo, Concat(text, " from ", restored_backup()->description));
   workers_.reset();
   RestartWithStorage(starter_->OpenAsFounder(*first_entry, &storage_), now);
-  Step(now, absl::MakeSpan(requests));
+  Step(now, requests);
 }
 
 // Removes the restored backup once the node has a cluster's data. Warns if the node joined a

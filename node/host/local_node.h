@@ -8,12 +8,12 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/types/span.h"
 #include "common/base/time.h"
 #include "node/disk_workers/workers.h"
 #include "node/host/node_host.h"
@@ -69,7 +69,7 @@ class LocalNode final : private Ports {
   //   from a backup.
   // - The node starts from its own disk if it dropped its keys to load a received snapshot, and the
   //   load failed.
-  void Step(Time now, absl::Span<server::Input> inputs);
+  void Step(Time now, std::span<server::Input> inputs);
   // Returns whether the next Step() may restart the node, which stops the disk threads. A restart
   // first waits for the disk, so it is known at least one step ahead.
   bool may_restart() const {
@@ -139,7 +139,7 @@ class LocalNode final : private Ports {
     if (!founding_entry_) front_end_->Send(std::move(message));
   }
   void SendReply(protocol::Reply&& reply) override;
-  void BeforeStep(absl::Span<const server::Input> inputs) override;
+  void BeforeStep(std::span<const server::Input> inputs) override;
   void AfterStep(const server::Output& out) override;
   bool is_running() const override { return status_.ok() && front_end_->is_running(); }
 

@@ -49,7 +49,7 @@ class LocalNodeTest : public ::testing::Test, public FrontEnd {
     node_->Start(now_);
     return node_->status();
   }
-  void Give(server::Input input) { node_->Step(now_, absl::MakeSpan(&input, 1)); }
+  void Give(server::Input input) { node_->Step(now_, std::span(&input, 1)); }
   // Runs until the node has answered; null: it has ended.
   const protocol::ReplyBody* Ask(protocol::RequestBody body) {
     answers_.clear();

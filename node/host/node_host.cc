@@ -29,12 +29,12 @@ NodeHost::NodeHost(const server::Options& options, const server::StartParameters
   TM_ASSERT(ports_ != nullptr);
 }
 
-void NodeHost::Step(Time now, absl::Span<server::Input> inputs) {
+void NodeHost::Step(Time now, std::span<server::Input> inputs) {
   bool has_more_work = StepOnce(now, inputs);
   while (ports_->is_running()) {
     std::vector<server::Input> disk_results = ports_->CollectInlineResults();
     if (!ports_->is_running() || (disk_results.empty() && !has_more_work)) break;
-    has_more_work = StepOnce(now, absl::MakeSpan(disk_results));
+    has_more_work = StepOnce(now, disk_results);
   }
   if (server_.machine().is_fragmented()) Defragment(now);
 }
@@ -53,7 +53,7 @@ void NodeHost::Defragment(Time now) {
   deadline_ = std::min(deadline_, next_defragment_at_);
 }
 
-bool NodeHost::StepOnce(Time now, absl::Span<server::Input> inputs) {
+bool NodeHost::StepOnce(Time now, std::span<server::Input> inputs) {
   SendDurableMessages(inputs);
   ports_->BeforeStep(inputs);
   server::Output& out = server_.Step(now, inputs);
@@ -65,7 +65,7 @@ bool NodeHost::StepOnce(Time now, absl::Span<server::Input> inputs) {
 
 // Sends the messages that waited for a disk sync, if `inputs` report that sync as done. Runs before
 // the server's step, because that step's messages may depend on them.
-void NodeHost::SendDurableMessages(absl::Span<const server::Input> inputs) {
+void NodeHost::SendDurableMessages(std::span<const server::Input> inputs) {
   for (const server::Input& input : inputs) {
     const auto* report = std::get_if<server::BatchPersisted>(&input);
     if (report == nullptr) continue;
@@ -114,7 +114,7 @@ void NodeHost::QueueUntilSynced(uint64_t batch_number,
   if (messages.size() >= kMaxMessagesPerSync) {
     messages.erase(messages.begin(), messages.begin() + kMaxMessagesPerSync / 2);
   }
-  std::move(durable_messages->begin(), durable_messages->end(), std::back_inserter(messages));
+  std::ranges::move(*durable_messages, std::back_inserter(messages));
 }
 
 void NodeHost::Send(std::vector<server::PeerMessage>* messages) {

@@ -7,9 +7,9 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <span>
 #include <vector>
 
-#include "absl/types/span.h"
 #include "common/base/time.h"
 #include "node/server/io.h"
 #include "node/server/options.h"
@@ -36,7 +36,7 @@ class Ports {
 
   // Observer hooks, called before and after each step of the server. AfterStep() runs before `out`
   // is acted on.
-  virtual void BeforeStep(absl::Span<const server::Input> /*inputs*/) {}
+  virtual void BeforeStep(std::span<const server::Input> /*inputs*/) {}
   virtual void AfterStep(const server::Output& /*out*/) {}
   // Returns false once the node has stopped and must perform no more work.
   virtual bool is_running() const { return true; }
@@ -57,7 +57,7 @@ class NodeHost {
   //
   // Votes and acknowledgements wait until their step and all earlier ones are on disk. If too many
   // wait, the oldest are dropped.
-  void Step(Time now, absl::Span<server::Input> inputs);
+  void Step(Time now, std::span<server::Input> inputs);
 
   // Returns when to call Step() next if no input arrives earlier.
   Time deadline() const { return deadline_; }
@@ -79,9 +79,9 @@ class NodeHost {
   };
 
   // Runs one server step. Returns whether the server needs another step to finish its replies.
-  bool StepOnce(Time now, absl::Span<server::Input> inputs);
+  bool StepOnce(Time now, std::span<server::Input> inputs);
   void Defragment(Time now);
-  void SendDurableMessages(absl::Span<const server::Input> inputs);
+  void SendDurableMessages(std::span<const server::Input> inputs);
   void ExecuteOutput(server::Output* out);
   void QueueUntilSynced(uint64_t batch_number, std::vector<server::PeerMessage>* durable_messages);
   void Send(std::vector<server::PeerMessage>* messages);

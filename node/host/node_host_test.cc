@@ -53,7 +53,7 @@ class NodeHostTest : public ::testing::Test, public Ports {
   }
   void SendReply(protocol::Reply&& /*reply*/) override {}
 
-  void Give(server::Input input) { host_->Step(Time(), absl::MakeSpan(&input, 1)); }
+  void Give(server::Input input) { host_->Step(Time(), std::span(&input, 1)); }
   void Hear(raft::Body body) {
     Give(server::PeerMessage{{kLeader, kSelf, kCluster}, std::move(body)});
   }

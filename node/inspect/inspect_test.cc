@@ -129,9 +129,8 @@ class Inspect : public testing::Test {
 
   // How many of the lines are entries of the log.
   static size_t Entries(const std::vector<std::string>& lines) {
-    return static_cast<size_t>(std::count_if(lines.begin(), lines.end(), [](const auto& line) {
-      return line.find("\"entry\": ") != std::string::npos;
-    }));
+    return static_cast<size_t>(std::ranges::count_if(
+        lines, [](const auto& line) { return line.contains("\"entry\": "); }));
   }
 
   storage::SimulatedFileSystem files_;
@@ -551,9 +550,8 @@ TEST_F(Inspect, ShowsTheKeysBeforeTheDamageInASnapshot) {
   Flip(kSnapshot, files_.ReadContents(kSnapshot).size() - 100);  // in the last of four blocks
   const std::vector<std::string> lines = Dump(true);
   EXPECT_EQ(verdict_, DirectoryStatus::kDamaged);
-  const auto problem = std::find_if(lines.begin(), lines.end(), [](const std::string& line) {
-    return line.starts_with(R"({"problem")");
-  });
+  const auto problem = std::ranges::find_if(
+      lines, [](const std::string& line) { return line.starts_with(R"({"problem")"); });
   ASSERT_NE(problem, lines.end());
   EXPECT_THAT(*problem, HasSubstr(kSnapshot));
   EXPECT_GT(problem - lines.begin(), 500);
@@ -578,9 +576,8 @@ class InspectDamaged : public Inspect {
     }
     for (const int number : {1, 2, 3}) {
       std::vector<std::string> lines = Dump();
-      std::erase_if(lines, [&](const std::string& line) {
-        return line.find(Segment(number)) == std::string::npos;
-      });
+      std::erase_if(lines,
+                    [&](const std::string& line) { return !line.contains(Segment(number)); });
       entries_.push_back(Entries(lines));
       EXPECT_GT(entries_.back(), 5u);
     }

@@ -43,7 +43,7 @@ bool IsUpgradeDraft(const std::string& name) { return name.ends_with(storage::kU
 // Returns whether `name` has only the characters of a node's directory name. Returns false for a
 // very long name that was shortened with '~'.
 bool CanBeDirectoryName(std::string_view name) {
-  return std::all_of(name.begin(), name.end(), [](char c) {
+  return std::ranges::all_of(name, [](char c) {
     return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '_' || c == '-' || c == '%';
   });
 }

@@ -21,9 +21,7 @@ using Members = std::vector<TargetMember>;
 using Cause = MemberRefused::Cause;
 
 Members::iterator LowerBound(std::string_view node, Members* members) {
-  return std::lower_bound(
-      members->begin(), members->end(), node,
-      [](const TargetMember& member, std::string_view id) { return member.node < id; });
+  return std::ranges::lower_bound(*members, node, {}, &TargetMember::node);
 }
 
 TargetMember* FindMember(std::string_view node, Members* members) {
@@ -34,7 +32,7 @@ TargetMember* FindMember(std::string_view node, Members* members) {
 // Whether `members` has a voter. Voters that are being replaced do not count, since they will
 // leave.
 bool HasVoter(const Members& members) {
-  return std::any_of(members.begin(), members.end(), [](const TargetMember& member) {
+  return std::ranges::any_of(members, [](const TargetMember& member) {
     return member.role == MemberRole::kVoter && member.replaced_by.empty();
   });
 }

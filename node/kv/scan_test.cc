@@ -52,7 +52,7 @@ class Scanned {
     for (const auto& [key, value] : keys_) {
       if (Selects(scan, key)) expected.push_back({key, value, {}});
     }
-    if (scan.reverse) std::reverse(expected.begin(), expected.end());
+    if (scan.reverse) std::ranges::reverse(expected);
     Scan count = scan;
     count.count_only = true;
     ASSERT_EQ(store_->Scan(count), (Page{{}, expected.size(), ""}));
@@ -60,7 +60,7 @@ class Scanned {
     do {
       const Page page = store_->Scan(scan);
       ASSERT_EQ(page.count, std::min(scan.limit, expected.size() - found.size()));
-      found.insert(found.end(), page.items.begin(), page.items.end());
+      found.append_range(page.items);
       ASSERT_EQ(page.next_key.empty(), found.size() == expected.size());
       scan.after = page.next_key;
     } while (!scan.after.empty());

@@ -326,7 +326,7 @@ TEST_F(StateMachineTest, DuplicateOpeningOpensOneWriter) {
 TEST_F(StateMachineTest, EveryChangeOfTheDataChangesTheHash) {
   std::vector<uint64_t> seen;
   const auto expect_new = [&] {
-    EXPECT_EQ(std::count(seen.begin(), seen.end(), machine_.Hash()), 0);
+    EXPECT_EQ(std::ranges::count(seen, machine_.Hash()), 0);
     seen.push_back(machine_.Hash());
   };
   for (const Operation& operation :

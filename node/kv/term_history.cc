@@ -95,9 +95,7 @@ uint64_t TermHistory::Hash(uint64_t seed) const {
 
 const TermRun* TermHistory::FindRun(LogIndex index) const {
   if (!runs_.empty() && index > runs_.back().first_index) return &runs_.back();  // the common case
-  const auto next_run = std::upper_bound(
-      runs_.begin(), runs_.end(), index,
-      [](LogIndex target_index, const TermRun& run) { return target_index < run.first_index; });
+  const auto next_run = std::ranges::upper_bound(runs_, index, {}, &TermRun::first_index);
   if (next_run != runs_.begin()) return &*(next_run - 1);
   return base_ == nullptr ? nullptr : base_->FindRun(index);
 }

@@ -138,7 +138,7 @@ TEST(KeyVersions, InvalidVersionsInASnapshotAreRejected) {
         builder.Add(StateHeader{.last_applied = 9, .key_count = 1, .versioning = versions});
     if (status.ok()) status = builder.Add(KeyPart{"a", "1", version});
     const std::string message(status.message());
-    return message.substr(message.find(": ") == std::string::npos ? 0 : message.find(": ") + 2);
+    return message.substr(!message.contains(": ") ? 0 : message.find(": ") + 2);
   };
   EXPECT_EQ(problem(VersioningState{3, 0}, {9, 0, 5}), "");
   EXPECT_EQ(problem(std::nullopt, {4}), "the state has no versions");

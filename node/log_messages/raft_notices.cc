@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "common/base/concat.h"
 #include "common/process/names.h"
 #include "node/logging/notice.h"
 
@@ -16,15 +17,15 @@ using logging::Notice;
 
 template <typename... Parts>
 Notice Info(const Parts&... parts) {
-  return {logging::Level::kInfo, absl::StrCat(parts...)};
+  return {logging::Level::kInfo, Concat(parts...)};
 }
 template <typename... Parts>
 Notice Warning(const Parts&... parts) {
-  return {logging::Level::kWarning, absl::StrCat(parts...)};
+  return {logging::Level::kWarning, Concat(parts...)};
 }
 template <typename... Parts>
 Notice Error(const Parts&... parts) {
-  return {logging::Level::kError, absl::StrCat(parts...)};
+  return {logging::Level::kError, Concat(parts...)};
 }
 
 std::string LogText(const std::vector<NodeId>& nodes) { return absl::StrJoin(nodes, ", "); }
@@ -35,7 +36,7 @@ std::string LogText(Incarnation incarnation) {
   return absl::StrCat(absl::Hex(incarnation.value(), absl::kZeroPad16));
 }
 std::string LogText(const raft::LogPosition& position) {
-  return absl::StrCat("entry ", position.index.value(), " of term ", position.term.value());
+  return Concat("entry ", position.index.value(), " of term ", position.term.value());
 }
 
 const char* LogText(raft::SteppedDown::Reason reason) {
@@ -114,19 +115,18 @@ struct RaftEventFormatter {
                 "]");
   }
   Notice operator()(const raft::WaitingForBootstrap& e) const {
-    std::string text =
-        absl::StrCat("the cluster of [", LogText(e.node_ids),
-                     "] is not bootstrapped yet, which needs an answer from each node");
+    std::string text = Concat("the cluster of [", LogText(e.node_ids),
+                              "] is not bootstrapped yet, which needs an answer from each node");
     if (!e.silent_nodes.empty()) {
-      absl::StrAppend(&text, ": ", self, " has no answer from ", LogText(e.silent_nodes),
-                      "; check that they run and that messages reach them");
+      ConcatTo(&text, ": ", self, " has no answer from ", LogText(e.silent_nodes),
+               "; check that they run and that messages reach them");
     }
     if (!e.refusing_nodes.empty()) {
-      absl::StrAppend(&text, ": ", LogText(e.refusing_nodes), " refused; the log there says why");
+      ConcatTo(&text, ": ", LogText(e.refusing_nodes), " refused; the log there says why");
     }
     if (e.silent_nodes.empty() && e.refusing_nodes.empty()) {
-      absl::StrAppend(&text, ": ", self, " has agreed, and ", e.founder,
-                      " waits for another node, which its log and its status name");
+      ConcatTo(&text, ": ", self, " has agreed, and ", e.founder,
+               " waits for another node, which its log and its status name");
     }
     return Warning(text);
   }
@@ -203,7 +203,7 @@ struct RaftEventFormatter {
     const std::string failed_elections_text =
         e.failed_elections < 2
             ? ""
-            : absl::StrCat(", and ", e.failed_elections, " elections in a row have failed");
+            : Concat(", and ", e.failed_elections, " elections in a row have failed");
     return Warning(self, " lengthens its election timeouts to ", e.min_timeout.ToMillis(), " to ",
                    e.max_timeout.ToMillis(), " ms, and further if need be: round trips take up to ",
                    e.round_trip.ToMillis(), " ms, syncs of disks up to ", e.sync_latency.ToMillis(),
@@ -266,8 +266,8 @@ struct RaftEventFormatter {
   }
   Notice operator()(const raft::ChangingMembers& e) const {
     return Info(self, " changes the members with entry ", e.index.value(),
-                e.joining.empty() ? "" : absl::StrCat("; new: ", LogText(e.joining)),
-                e.leaving.empty() ? "" : absl::StrCat("; leaving: ", LogText(e.leaving)),
+                e.joining.empty() ? "" : Concat("; new: ", LogText(e.joining)),
+                e.leaving.empty() ? "" : Concat("; leaving: ", LogText(e.leaving)),
                 "; voters from then on: ", LogText(e.voters));
   }
   Notice operator()(const raft::RemovedFromCluster& e) const {

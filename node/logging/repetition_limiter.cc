@@ -13,9 +13,7 @@ void RepetitionLimiter::Submit(Time now, Notice notice, std::string_view kind,
   if (now >= next_window_end_) ProcessTimeouts(now, to_log);
   KindState& state = FindOrAddKind(now, notice, kind);
   const size_t text_hash = std::hash<std::string>()(notice.text);
-  const bool was_logged =
-      std::find(state.logged_text_hashes.begin(), state.logged_text_hashes.end(), text_hash) !=
-      state.logged_text_hashes.end();
+  const bool was_logged = std::ranges::contains(state.logged_text_hashes, text_hash);
   if (!was_logged && !state.is_flooded && state.logged_text_hashes.size() < kMaxDistinctTexts) {
     state.logged_text_hashes.push_back(text_hash);
     to_log->push_back({std::move(notice), 0, {}});

@@ -47,8 +47,7 @@ void StateNoticeLimiter::Submit(Time now, Notice notice, std::vector<LoggedNotic
   SubjectState& state = subjects_[notice.subject];
   if (!notice.is_recurring) state.logged_text_hashes.clear();
   state.has_state_change |=
-      std::find(state.logged_text_hashes.begin(), state.logged_text_hashes.end(),
-                HashNoticeText(notice)) == state.logged_text_hashes.end();
+      !std::ranges::contains(state.logged_text_hashes, HashNoticeText(notice));
   ++state.suppressed_count;
   state.last_delayed = std::move(notice);
   if (state.DueTime() <= now) state.Emit(now, 0, to_log);

@@ -99,7 +99,7 @@ void ExposeProcess(Exposition* out) {
   }
   // The second number in statm is the count of resident pages.
   const absl::StatusOr<std::string> statm = ReadWholeFile("/proc/self/statm");
-  if (!statm.ok() || statm->find(' ') == std::string::npos) return;
+  if (!statm.ok() || !statm->contains(' ')) return;
   const uint64_t resident_pages = std::strtoull(statm->c_str() + statm->find(' '), nullptr, 10);
   out->BeginMetric("process_resident_memory_bytes", "The memory in use.")
       .AddSample(resident_pages * static_cast<uint64_t>(getpagesize()));
@@ -131,7 +131,7 @@ void ExposeTokenRequests(const net::Tokens* tokens, Exposition* out) {
 void ExposeCertificates(const net::Security& security, Exposition* out) {
   using Certificate = protocol::CertificateStatus;
   std::vector<Certificate> certificates = security.CertificatesAt(std::time(nullptr));
-  const auto add_first_of_each_port = [&](int64_t Certificate::*seconds) {
+  const auto add_first_of_each_port = [&](int64_t Certificate::* seconds) {
     std::string_view port;
     for (const Certificate& certificate : certificates) {
       if (certificate.port == port) continue;

@@ -28,7 +28,7 @@ constexpr Duration kRoundTimeout = Duration::Millis(2'500);
 // Encodes `reports` as one message of limited size. Reports that do not fit are merged into totals.
 // Unhealthy replicas have priority for the space, within the limit kMaxPrioritizedSilent.
 std::string EncodeReports(std::vector<ReplicaReport> reports) {
-  std::stable_partition(reports.begin(), reports.end(), [](const ReplicaReport& report) {
+  std::ranges::stable_partition(reports, [](const ReplicaReport& report) {
     return protocol::ReplicaStateName(report) != "ok";
   });
   // At most this many unresponsive replicas get priority, so that they cannot crowd the live ones
@@ -40,7 +40,7 @@ std::string EncodeReports(std::vector<ReplicaReport> reports) {
       prioritized_silent.insert(report.incarnation);
     }
   }
-  std::stable_partition(reports.begin(), reports.end(), [&](const ReplicaReport& report) {
+  std::ranges::stable_partition(reports, [&](const ReplicaReport& report) {
     return !report.is_silent || prioritized_silent.contains(report.incarnation);
   });
   // Move a live replica's report to the front. The totals of the omitted reports are added to the

@@ -100,7 +100,7 @@ class AnyDriver : public ::testing::Test {
     std::vector<std::string> warnings;
     std::ifstream log(log_path_);
     for (std::string line; std::getline(log, line);) {
-      if (line.find("MiB of memory") != std::string::npos) warnings.push_back(line);
+      if (line.contains("MiB of memory")) warnings.push_back(line);
     }
     return warnings;
   }

@@ -24,7 +24,7 @@ void Mailbox::Put(std::vector<server::Input>* inputs, size_t bytes) {
     if (contents_.inputs.empty()) {
       contents_.inputs.swap(*inputs);
     } else {
-      std::move(inputs->begin(), inputs->end(), std::back_inserter(contents_.inputs));
+      std::ranges::move(*inputs, std::back_inserter(contents_.inputs));
     }
     is_empty_ = false;
   }

@@ -41,7 +41,7 @@ auto MakeIdentityCheck(const NodeId& node, const std::string& shared_uri, const 
 // Normalizes --peer-cert-name to the form that Transport::CertificateUris returns.
 std::string NormalizeSharedUri(std::string name) {
   if (name.starts_with("URI:") || absl::StartsWithIgnoreCase(name, "dns:")) name.erase(0, 4);
-  if (name.empty() || name.find(':') != std::string::npos) return name;
+  if (name.empty() || name.contains(':')) return name;
   if (name.ends_with('.')) name.pop_back();
   return Concat("dns:", absl::AsciiStrToLower(name));
 }

@@ -50,7 +50,7 @@ std::string ErrorOf(const SecurityOptions& options) {
 TEST(SecurityFilesTest, ErrorsNameTheFileAndSayWhatToDo) {
   const TlsFiles good = TlsFilesOf("n1-client", "client-ca");
   EXPECT_EQ(ErrorOf({.clients = good, .peers = TlsFilesOf("n1", "peer-ca")}), "none");
-  const auto with = [&good](std::string TlsFiles::*file, const std::string& name) {
+  const auto with = [&good](std::string TlsFiles::* file, const std::string& name) {
     SecurityOptions options{.clients = good};
     options.clients.*file = PathOf(name);
     return ErrorOf(options);

@@ -17,10 +17,9 @@ namespace tidemark::raft {
 // learner. If all are learners, returns the first node, because a cluster needs a voter.
 const NodeId& Raft::Founder() const {
   const auto is_learner = [this](const NodeId& id) {
-    return std::binary_search(options_.learners.begin(), options_.learners.end(), id);
+    return std::ranges::binary_search(options_.learners, id);
   };
-  const auto first_voter =
-      std::find_if_not(identity_.node_ids.begin(), identity_.node_ids.end(), is_learner);
+  const auto first_voter = std::ranges::find_if_not(identity_.node_ids, is_learner);
   return first_voter != identity_.node_ids.end() ? *first_voter : identity_.node_ids.front();
 }
 
@@ -79,8 +78,7 @@ void Raft::ReportMissingVotes(Time now) {
 void Raft::RequestBootstrapVotes() {
   const auto& votes = std::get<Candidate>(role_).votes;
   for (const NodeId& id : identity_.node_ids) {
-    const bool has_voted = std::any_of(votes.begin(), votes.end(),
-                                       [&](const Member& voter) { return voter.id == id; });
+    const bool has_voted = std::ranges::contains(votes, id, &Member::id);
     if (id == self().id || has_voted) continue;
     Send(MemberFor(id), RequestBootstrap{hard_state_.term, identity_.node_ids},
          &ready_.durable_messages);
@@ -160,7 +158,7 @@ void Raft::CountBootstrapVotes(Time now) {
   auto& candidate = std::get<Candidate>(role_);
   std::vector<Member> members = candidate.votes;
   if (HasOwnVoteOnDisk()) members.push_back(self());
-  std::sort(members.begin(), members.end());
+  std::ranges::sort(members);
   std::vector<NodeId> voter_ids;
   for (const Member& member : members) voter_ids.push_back(member.id);
   if (voter_ids != identity_.node_ids || !log_.empty()) return;
@@ -170,8 +168,7 @@ void Raft::CountBootstrapVotes(Time now) {
     configuration.level =
         std::max(std::min(configuration.level, LevelSupportedBy(member)), kFirstLevel);
     configuration.members.push_back(WithAnnouncedAddresses(member));
-    const bool is_learner =
-        std::binary_search(options_.learners.begin(), options_.learners.end(), member.id);
+    const bool is_learner = std::ranges::binary_search(options_.learners, member.id);
     if (is_learner && member != self()) configuration.members.back().role = MemberRole::kLearner;
   }
   ReportEvent(BootstrappingCluster{configuration.cluster, identity_.node_ids});

@@ -110,7 +110,7 @@ void Raft::CountVotes(Time now) {
   auto& votes = candidate.votes;
   const bool is_own_vote_durable =
       candidate.election_kind != ElectionKind::kPreVote && HasOwnVoteOnDisk();
-  if (is_own_vote_durable && std::find(votes.begin(), votes.end(), self()) == votes.end()) {
+  if (is_own_vote_durable && !std::ranges::contains(votes, self())) {
     votes.push_back(self());
     own_election_.requests_sent_at = now;
   }
@@ -263,7 +263,7 @@ void Raft::HandleVote(Time now, const Header& header, const Vote& vote) {
   const bool is_voter =
       vote.election_kind == ElectionKind::kBootstrap || voter_set().Contains(header.from);
   auto& votes = candidate->votes;
-  if (!is_voter || std::find(votes.begin(), votes.end(), header.from) != votes.end()) return;
+  if (!is_voter || std::ranges::contains(votes, header.from)) return;
   votes.push_back(header.from);
   if (vote.election_kind == ElectionKind::kBootstrap) return CountBootstrapVotes(now);
   CountVotes(now);

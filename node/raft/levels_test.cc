@@ -35,9 +35,8 @@ class Levels : public ::testing::Test {
     n1_.Receive(kN2, MakeAppendReply(Term(2), 1, AppendAccepted{Index(index)}));
   }
   void Connect(const Member& peer, uint32_t level) {
-    n1_.Perform([&](Raft* raft, Time) {
-      raft->OnPeerConnected({peer, "", "", FeatureLevel(level)});
-    });
+    n1_.Perform(
+        [&](Raft* raft, Time) { raft->OnPeerConnected({peer, "", "", FeatureLevel(level)}); });
   }
   void Disconnect(const Member& peer) {
     n1_.Perform([&](Raft* raft, Time) { raft->OnPeerDisconnected(peer.id); });

@@ -39,15 +39,15 @@ bool Log::Matches(LogPosition position) const {
 Index Log::FirstIndexOfTermAt(Index index) const {
   if (index == base_.index) return index;
   const Term term = TermAt(index);
-  auto first = std::partition_point(entries_.begin(), entries_.end(),
-                                    [&](const StoredEntry& stored) { return stored.term < term; });
+  auto first = std::ranges::partition_point(
+      entries_, [&](const StoredEntry& stored) { return stored.term < term; });
   return first->entry->position.index;
 }
 
 Index Log::LastIndexUpToTerm(Term term) const {
   if (base_.term > term) return Index();
-  auto it = std::partition_point(entries_.begin(), entries_.end(),
-                                 [&](const StoredEntry& stored) { return stored.term <= term; });
+  auto it = std::ranges::partition_point(
+      entries_, [&](const StoredEntry& stored) { return stored.term <= term; });
   return base_.index.Plus(static_cast<uint64_t>(it - entries_.begin()));
 }
 
@@ -78,8 +78,7 @@ void Log::TruncateFrom(Index index) {
 
 void Log::CompactTo(Index index) {
   const LogPosition base{TermAt(index), index};
-  const auto first_kept =
-      std::upper_bound(configuration_indexes_.begin(), configuration_indexes_.end(), index);
+  const auto first_kept = std::ranges::upper_bound(configuration_indexes_, index);
   if (first_kept != configuration_indexes_.begin()) {
     base_configuration_ = *ConfigurationAt(index);
     configuration_indexes_.erase(configuration_indexes_.begin(), first_kept);
@@ -130,7 +129,7 @@ Index Log::LastIndexWithBytesAfter(uint64_t bytes) const {
   if (entries_.empty() || total_bytes - entries_.front().cumulative_bytes < bytes) {
     return base_.index;
   }
-  auto it = std::partition_point(entries_.begin(), entries_.end(), [&](const StoredEntry& stored) {
+  auto it = std::ranges::partition_point(entries_, [&](const StoredEntry& stored) {
     return total_bytes - stored.cumulative_bytes >= bytes;
   });
   return base_.index.Plus(static_cast<uint64_t>(it - entries_.begin()));

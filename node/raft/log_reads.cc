@@ -10,7 +10,7 @@ namespace {
 
 // Returns whether `entries` is not empty, and has the same indexes and terms as the entries that
 // follow `prev` in `log`.
-bool MatchesLogAfter(const Log& log, Index prev, absl::Span<const EntryRef> entries) {
+bool MatchesLogAfter(const Log& log, Index prev, std::span<const EntryRef> entries) {
   for (const EntryRef& entry : entries) {
     prev = prev.Next();
     if (prev > log.last_index() || entry->position != log.PositionAt(prev)) return false;
@@ -42,7 +42,7 @@ void Raft::MaybeReadLogFor(Progress* peer) {
   if (peer->catch_up_tracker() == nullptr) peer->RestartCatchUpTracker(LastHeartbeatTime());
 }
 
-bool Raft::OnEntriesRead(const LogRead& read, absl::Span<const EntryRef> entries) {
+bool Raft::OnEntriesRead(const LogRead& read, std::span<const EntryRef> entries) {
   if (!is_leader()) return true;
   bool has_failed = false;
   for (Progress& peer : std::get<Leader>(role_).peers) {

@@ -26,9 +26,7 @@ std::vector<Member> MembersMissingFrom(const std::vector<ConfiguredMember>& refe
                                        const std::vector<ConfiguredMember>& members) {
   std::vector<Member> missing;
   for (const ConfiguredMember& member : members) {
-    const bool is_present = std::any_of(
-        reference.begin(), reference.end(),
-        [&](const ConfiguredMember& candidate) { return candidate.node == member.node; });
+    const bool is_present = std::ranges::contains(reference, member.node, &ConfiguredMember::node);
     if (!is_present) missing.push_back(member.node);
   }
   return missing;
@@ -38,12 +36,10 @@ std::vector<Member> MembersMissingFrom(const std::vector<ConfiguredMember>& refe
 // check, if all members are replaced, the first new voter would be the only one for a while.
 bool HasEnoughVoters(const Configuration& next_config, const Membership& target) {
   const auto target_voter_count =
-      std::count_if(target.members.begin(), target.members.end(), [](const TargetMember& member) {
+      std::ranges::count_if(target.members, [](const TargetMember& member) {
         return member.role == MemberRole::kVoter && member.replaced_by.empty();
       });
-  const auto voter_count =
-      std::count_if(next_config.members.begin(), next_config.members.end(),
-                    [](const ConfiguredMember& member) { return member.is_voter(); });
+  const auto voter_count = std::ranges::count_if(next_config.members, &ConfiguredMember::is_voter);
   return voter_count * 2 > target_voter_count;
 }
 
@@ -52,9 +48,9 @@ bool HasEnoughVoters(const Configuration& next_config, const Membership& target)
 void UndoRemovalsAndDemotions(const std::vector<ConfiguredMember>& current_members,
                               std::vector<ConfiguredMember>* next_members) {
   for (const ConfiguredMember& member : current_members) {
-    const auto it = std::lower_bound(
-        next_members->begin(), next_members->end(), member.node.id,
-        [](const ConfiguredMember& listed, const NodeId& id) { return listed.node.id < id; });
+    const auto it = std::ranges::lower_bound(
+        *next_members, member.node.id, {},
+        [](const ConfiguredMember& listed) -> const NodeId& { return listed.node.id; });
     if (it == next_members->end() || it->node.id != member.node.id) {
       next_members->insert(it, member);
     } else if (member.is_voter()) {
@@ -67,7 +63,7 @@ void AddRemovedMembers(const std::vector<Member>& members, Configuration* config
   if (members.empty()) return;
   if (!configuration->removed) configuration->removed.emplace();
   std::vector<Member>& removed = configuration->removed->members;
-  removed.insert(removed.end(), members.begin(), members.end());
+  removed.append_range(members);
   if (removed.size() <= kMaxRemovedMembers) return;
   removed.erase(removed.begin(), removed.end() - static_cast<std::ptrdiff_t>(kMaxRemovedMembers));
 }
@@ -240,7 +236,7 @@ bool Raft::IsReplacementReady(const TargetMember& target) const {
 // must append one, even if nothing changes.
 bool Raft::TargetListsReplacedNode() const {
   const std::vector<TargetMember>& targets = std::get<Leader>(role_).target_membership->members;
-  return std::any_of(targets.begin(), targets.end(), [this](const TargetMember& target) {
+  return std::ranges::any_of(targets, [this](const TargetMember& target) {
     return log_.configuration()->Find(target.node) == nullptr && IsReplacementReady(target);
   });
 }
@@ -284,9 +280,7 @@ bool Raft::HasQuorumWithout(Time now, const NodeId& voter) const {
   Configuration remaining = *log_.configuration();
   std::erase_if(remaining.members,
                 [&](const ConfiguredMember& member) { return member.node.id == voter; });
-  const bool has_voter =
-      std::any_of(remaining.members.begin(), remaining.members.end(),
-                  [](const ConfiguredMember& member) { return member.is_voter(); });
+  const bool has_voter = std::ranges::any_of(remaining.members, &ConfiguredMember::is_voter);
   // The last voter needs no check here, because the state machine refuses to remove it.
   if (!has_voter) return true;
   // A new leader counts its peers as responsive even before they reply. That is safe, because it
@@ -340,9 +334,8 @@ void Raft::AddMissingPeers(Time now) {
   auto& peers = leader.peers;
   leader.quorum_deadline.reset();
   for (const NodeId& id : peer_ids()) {
-    const auto it = std::lower_bound(
-        peers.begin(), peers.end(), id,
-        [](const Progress& peer, const NodeId& name) { return peer.member().id < name; });
+    const auto it = std::ranges::lower_bound(
+        peers, id, {}, [](const Progress& peer) -> const NodeId& { return peer.member().id; });
     if (it != peers.end() && it->member().id == id) continue;
     peers.insert(it, Progress(MemberFor(id), log_.last_index(), Time(), now));
   }

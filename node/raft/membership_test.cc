@@ -67,9 +67,8 @@ class ChangingLeader : public testing::Test {
     return does;
   }
   void Connect(const Member& node, const std::string& address, uint32_t level = 1) {
-    n1_.Perform([&](Raft* raft, Time) {
-      raft->OnPeerConnected({node, address, "", FeatureLevel(level)});
-    });
+    n1_.Perform(
+        [&](Raft* raft, Time) { raft->OnPeerConnected({node, address, "", FeatureLevel(level)}); });
   }
 
   std::string members() { return FormatMembers(*n1_.raft().log().configuration()); }
@@ -99,8 +98,8 @@ TEST_F(ChangingLeader, AddsANodeAsALearnerUntilItCatchesUp) {
 TEST_F(ChangingLeader, ForgetsANodeThatNeverAnswered) {
   const auto knows_n4 = [this] {
     const std::vector<Progress>& peers = n1_.raft().peers();
-    return std::any_of(peers.begin(), peers.end(),
-                       [](const Progress& peer) { return peer.member().id == "n4"; });
+    return std::ranges::any_of(peers,
+                               [](const Progress& peer) { return peer.member().id == "n4"; });
   };
   Want("n1 n2 n3 n4");
   Beat({kN2, kN3}, 20);

@@ -48,7 +48,7 @@ Raft::Raft(Identity identity, const Options& options, RestoredState restored, Ra
       snapshot_(std::move(restored.snapshot)),
       removal_index_(restored.removal_index),
       timeouts_({options.election_timeout_min, options.election_timeout_max}) {
-  TM_ASSERT(std::is_sorted(identity_.node_ids.begin(), identity_.node_ids.end()));
+  TM_ASSERT(std::ranges::is_sorted(identity_.node_ids));
   TM_ASSERT(identity_.self.incarnation);
   TM_ASSERT(identity_.boot_id);
   TM_ASSERT(options_.election_timeout_min <= options_.election_timeout_max);

@@ -1,5 +1,6 @@
 // The leader's code for confirming linearizable reads (ReadIndex, dissertation §6.4).
 #include <algorithm>
+#include <array>
 #include <variant>
 #include <vector>
 
@@ -43,10 +44,9 @@ void Raft::BeginReadRound(Time now) {
       responsive_peers.push_back(&peer);
     }
   }
-  std::stable_sort(responsive_peers.begin(), responsive_peers.end(),
-                   [](const Progress* a, const Progress* b) {
-                     return a->round_acked_at() < b->round_acked_at();
-                   });
+  std::ranges::stable_sort(responsive_peers, [](const Progress* a, const Progress* b) {
+    return a->round_acked_at() < b->round_acked_at();
+  });
   leader.rounds.StartRound(now);
   QuorumCounter contacted_quorum(voter_set());
   contacted_quorum.AddMember(self());
@@ -80,7 +80,7 @@ bool Raft::ConfirmsLeadership(const Member& sender, const FollowerState& state) 
   if (state.leader_boot_id != identity_.boot_id) return false;
   if (!has_committed_in_term()) return false;
   if (log_.configuration_index() > commit_index_) return false;
-  if (!voter_set().IsMajority({self(), sender})) return false;
+  if (!voter_set().IsMajority(std::array{self(), sender})) return false;
   // A sender whose disk was rolled back may have forgotten a vote for a later leader.
   const Progress* const peer = FindQuorumPeer(sender);
   if (peer == nullptr) return false;
@@ -142,9 +142,7 @@ void Raft::ConfirmReads(Time now) {
 void Raft::AbandonRead(uint64_t id) {
   if (!is_leader()) return;
   auto& reads = std::get<Leader>(role_).pending_reads;
-  const auto read = std::lower_bound(
-      reads.begin(), reads.end(), id,
-      [](const PendingRead& pending_read, uint64_t read_id) { return pending_read.id < read_id; });
+  const auto read = std::ranges::lower_bound(reads, id, {}, &PendingRead::id);
   if (read != reads.end() && read->id == id) reads.erase(read);
 }
 

@@ -32,7 +32,7 @@ bool Raft::TryNotifyCommitted(const NodeId& peer, Index index) {
 
 bool Raft::HasCatchUpRequest(const Progress& peer) const {
   const auto& ids = peers_to_catch_up_;
-  return !ids.empty() && std::find(ids.begin(), ids.end(), peer.member().id) != ids.end();
+  return !ids.empty() && std::ranges::contains(ids, peer.member().id);
 }
 
 void Raft::SendAppends() {

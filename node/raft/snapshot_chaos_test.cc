@@ -317,7 +317,7 @@ class Chaos {
 
   bool Agreed() const {
     const Index end = digests_.empty() ? Index() : digests_.rbegin()->first;
-    return end && std::all_of(nodes_.begin(), nodes_.end(), [&](const Node& node) {
+    return end && std::ranges::all_of(nodes_, [&](const Node& node) {
              return node.state.applied == end && node.raft->log().last_index() == end;
            });
   }

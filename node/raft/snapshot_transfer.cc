@@ -15,10 +15,9 @@ uint64_t SnapshotTransfer::StartProbe() {
   is_probe_due_ = false;
   // Chunks that are still being read from disk will be sent after this probe, so they do not count
   // as sent.
-  const uint64_t sent_offset =
-      pending_read_offsets_.empty()
-          ? next_read_offset_
-          : *std::min_element(pending_read_offsets_.begin(), pending_read_offsets_.end());
+  const uint64_t sent_offset = pending_read_offsets_.empty()
+                                   ? next_read_offset_
+                                   : *std::ranges::min_element(pending_read_offsets_);
   ++last_probe_number_;
   if (bytes_before_probes_.empty() || sent_offset > bytes_before_probes_.back().second) {
     bytes_before_probes_.emplace_back(last_probe_number_, sent_offset);
@@ -74,8 +73,7 @@ std::optional<SnapshotRead> SnapshotTransfer::NextRead(uint64_t chunk_bytes,
 
 bool SnapshotTransfer::FinishRead(const SnapshotChunk& chunk) {
   TM_ASSERT(chunk.snapshot == snapshot_);
-  const auto pending_offset =
-      std::find(pending_read_offsets_.begin(), pending_read_offsets_.end(), chunk.offset);
+  const auto pending_offset = std::ranges::find(pending_read_offsets_, chunk.offset);
   if (pending_offset == pending_read_offsets_.end()) return false;
   pending_read_offsets_.erase(pending_offset);
   sent_bytes_ += chunk.bytes.size();

@@ -1,10 +1,10 @@
 // The accessors for a Raft node's state.
 #include <algorithm>
 #include <set>
+#include <span>
 #include <variant>
 #include <vector>
 
-#include "absl/types/span.h"
 #include "common/base/assert.h"
 #include "common/base/overloaded.h"
 #include "node/raft/raft.h"
@@ -17,7 +17,7 @@ namespace {
 bool IsReadmitting(const Configuration* configuration, const Member& member) {
   if (configuration == nullptr || !configuration->former) return false;
   const std::vector<ConfiguredMember>& former = configuration->former->members;
-  return std::any_of(former.begin(), former.end(), [&](const ConfiguredMember& old_member) {
+  return std::ranges::any_of(former, [&](const ConfiguredMember& old_member) {
     return old_member.node.id == member.id && old_member.node != member;
   });
 }
@@ -64,8 +64,7 @@ bool Raft::IsMember() const {
 bool Raft::IsVoter() const {
   if (!IsMember() || removal_index_) return false;
   if (log_.configuration() != nullptr) return voter_set().Contains(self());
-  return IsFounder() ||
-         !std::binary_search(options_.learners.begin(), options_.learners.end(), self().id);
+  return IsFounder() || !std::ranges::binary_search(options_.learners, self().id);
 }
 
 // Returns whether a node with other data runs under the name of `member`. A follower judges only by
@@ -87,7 +86,7 @@ bool Raft::HasNewIncarnation(const Member& member) const {
 bool Raft::IsPeer(const NodeId& id) const {
   if (id == self().id) return false;
   const std::vector<NodeId>& initial_ids = identity_.node_ids;
-  if (std::binary_search(initial_ids.begin(), initial_ids.end(), id)) return true;
+  if (std::ranges::binary_search(initial_ids, id)) return true;
   const Configuration* configuration = log_.configuration();
   if (configuration != nullptr && configuration->Find(id) != nullptr) return true;
   const auto* leader = std::get_if<Leader>(&role_);
@@ -125,7 +124,7 @@ bool Raft::is_sole_voter() const {
   // Fast path for a single member, which must be a voter. Every request calls this function.
   const bool has_one_member = configuration->members.size() == 1 && !configuration->former;
   if (has_one_member) return configuration->members.front().node == self();
-  return voter_set().IsMajority(absl::MakeConstSpan(&self(), 1));
+  return voter_set().IsMajority(std::span(&self(), 1));
 }
 
 const std::vector<Progress>& Raft::peers() const { return std::get<Leader>(role_).peers; }

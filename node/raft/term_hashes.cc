@@ -36,10 +36,10 @@ std::optional<TermStamp> StampIfFirstOfTerm(Term prev_term, const Entry& entry) 
       entry.body);
 }
 
-absl::Span<const TermHash> TermsUpTo(absl::Span<const TermHash> terms, Index index) {
+std::span<const TermHash> TermsUpTo(std::span<const TermHash> terms, Index index) {
   if (terms.empty() || terms.back().first_index <= index) return terms;  // the usual case
-  const auto first_later = std::partition_point(
-      terms.begin(), terms.end(), [&](const TermHash& term) { return term.first_index <= index; });
+  const auto first_later = std::ranges::partition_point(
+      terms, [&](const TermHash& term) { return term.first_index <= index; });
   return terms.first(static_cast<size_t>(first_later - terms.begin()));
 }
 
@@ -50,8 +50,8 @@ HistoryHash HashAfter(HistoryHash prev_hash, Term prev_term, const Entry& entry)
   return stamp ? ExtendHash(prev_hash, entry.position, *stamp) : prev_hash;
 }
 
-HistoryHash HashAtIndex(absl::Span<const TermHash> terms, Index index) {
-  const absl::Span<const TermHash> started_terms = TermsUpTo(terms, index);
+HistoryHash HashAtIndex(std::span<const TermHash> terms, Index index) {
+  const std::span<const TermHash> started_terms = TermsUpTo(terms, index);
   return started_terms.empty() ? HistoryHash() : started_terms.back().hash;
 }
 
@@ -84,8 +84,8 @@ Term TermHashes::TermAt(Index index) const {
 }
 
 RecentTerms TermHashes::RecentTermsAt(Index index) const {
-  const absl::Span<const TermHash> started_terms = TermsUpTo(terms_, index);
-  const absl::Span<const TermHash> recent =
+  const std::span<const TermHash> started_terms = TermsUpTo(terms_, index);
+  const std::span<const TermHash> recent =
       started_terms.last(std::min(started_terms.size(), kMaxRecentTerms));
   return {{recent.begin(), recent.end()}};
 }

@@ -2,9 +2,9 @@
 #ifndef TIDEMARK_NODE_RAFT_TERM_HASHES_H_
 #define TIDEMARK_NODE_RAFT_TERM_HASHES_H_
 
+#include <span>
 #include <vector>
 
-#include "absl/types/span.h"
 #include "node/raft/types.h"
 
 namespace tidemark::raft {
@@ -17,7 +17,7 @@ HistoryHash HashAfter(HistoryHash prev_hash, Term prev_term, const Entry& entry)
 inline bool HashesDiffer(HistoryHash a, HistoryHash b) { return a && b && a != b; }
 
 // Returns the history hash at `index`, or zero (unknown) if `index` is before the first of `terms`.
-HistoryHash HashAtIndex(absl::Span<const TermHash> terms, Index index);
+HistoryHash HashAtIndex(std::span<const TermHash> terms, Index index);
 
 class TermHashes {
  public:

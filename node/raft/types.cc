@@ -13,15 +13,13 @@ namespace {
 using Members = std::vector<ConfiguredMember>;
 
 const ConfiguredMember* FindById(const Members& members, const NodeId& id) {
-  const auto found =
-      std::find_if(members.begin(), members.end(),
-                   [&](const ConfiguredMember& member) { return member.node.id == id; });
+  const auto found = std::ranges::find_if(
+      members, [&](const ConfiguredMember& member) { return member.node.id == id; });
   return found == members.end() ? nullptr : &*found;
 }
 
 bool ContainsMember(const Members& members, const Member& member) {
-  return std::any_of(members.begin(), members.end(),
-                     [&](const ConfiguredMember& listed) { return listed.node == member; });
+  return std::ranges::contains(members, member, &ConfiguredMember::node);
 }
 
 size_t BytesOf(const Members& members) {
@@ -53,8 +51,7 @@ bool Configuration::Contains(const Member& member) const {
 }
 
 bool Configuration::HasRemoved(const Member& member) const {
-  return removed && std::find(removed->members.begin(), removed->members.end(), member) !=
-                        removed->members.end();
+  return removed && std::ranges::contains(removed->members, member);
 }
 
 const ConfigurationEntry* ConfigurationIn(const Entry& entry) {

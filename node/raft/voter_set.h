@@ -5,11 +5,11 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <vector>
 
 #include "absl/container/inlined_vector.h"
 #include "absl/functional/function_ref.h"
-#include "absl/types/span.h"
 #include "common/base/time.h"
 #include "node/raft/types.h"
 
@@ -19,7 +19,7 @@ namespace tidemark::raft {
 class VoterSet {
  public:
   // A list of members, sorted by id, with unique ids and at least one voter. Learners are ignored.
-  using Members = absl::Span<const ConfiguredMember>;
+  using Members = std::span<const ConfiguredMember>;
 
   explicit VoterSet(const Configuration& configuration);
   explicit VoterSet(Members members);
@@ -33,7 +33,7 @@ class VoterSet {
   std::vector<Member> Voters() const;
 
   // Returns whether `votes`, which has no duplicates, is a majority (§5.2). Non-voters are ignored.
-  bool IsMajority(absl::Span<const Member> votes) const;
+  bool IsMajority(std::span<const Member> votes) const;
   // Returns whether the voters other than `member` can form a majority.
   bool HasMajorityWithout(const Member& member) const;
 
@@ -50,7 +50,7 @@ class VoterSet {
  private:
   friend class QuorumCounter;
 
-  absl::Span<const Members> member_sets() const {
+  std::span<const Members> member_sets() const {
     return {member_sets_.data(), is_joint_ ? size_t{2} : size_t{1}};
   }
 

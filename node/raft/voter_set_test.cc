@@ -1,6 +1,7 @@
 #include "node/raft/voter_set.h"
 
 #include <algorithm>
+#include <array>
 #include <cctype>
 #include <cstdint>
 #include <map>
@@ -106,8 +107,8 @@ TEST(VoterSet, IdentifiesVotersByIncarnation) {
   const VoterSet voter_set(members);
   EXPECT_TRUE(voter_set.Contains(NodeOf('b')));
   EXPECT_FALSE(voter_set.Contains(NodeOf('b', 2)));
-  EXPECT_FALSE(voter_set.IsMajority({NodeOf('a'), NodeOf('b', 2)}));
-  EXPECT_TRUE(voter_set.IsMajority({NodeOf('a'), NodeOf('b', 2), NodeOf('c')}));
+  EXPECT_FALSE(voter_set.IsMajority(std::array{NodeOf('a'), NodeOf('b', 2)}));
+  EXPECT_TRUE(voter_set.IsMajority(std::array{NodeOf('a'), NodeOf('b', 2), NodeOf('c')}));
 }
 
 TEST(VoterSet, JointCommitNeedsBothMajorities) {
@@ -156,13 +157,13 @@ class Reference {
   explicit Reference(std::vector<Set> sets) : sets_(std::move(sets)) {}
 
   bool IsMajority(const Members& members) const {
-    return std::all_of(sets_.begin(), sets_.end(), [&](const Set& set) {
+    return std::ranges::all_of(sets_, [&](const Set& set) {
       size_t voters = 0;
       size_t in_it = 0;
       for (const ConfiguredMember& one : set) {
         if (one.role == MemberRole::kLearner) continue;
         ++voters;
-        in_it += std::count(members.begin(), members.end(), one.node);
+        in_it += std::ranges::count(members, one.node);
       }
       return 2 * in_it > voters;
     });
@@ -199,7 +200,7 @@ Set SomeSet(const Members& all, Random* random) {
     set.emplace_back(one, learns ? MemberRole::kLearner : MemberRole::kVoter);
   }
   const auto votes = [](const ConfiguredMember& member) { return member.is_voter(); };
-  return std::any_of(set.begin(), set.end(), votes) ? set : Set{all[1]};
+  return std::ranges::any_of(set, votes) ? set : Set{all[1]};
 }
 
 TEST(VoterSet, MatchesTheReferenceModel) {
@@ -215,7 +216,7 @@ TEST(VoterSet, MatchesTheReferenceModel) {
     EXPECT_EQ(voter_set.IsMajority(votes), reference.IsMajority(votes));
     Members others = all;
     const Member& without = all[static_cast<size_t>(random.Between(0, 8))];
-    others.erase(std::find(others.begin(), others.end(), without));
+    others.erase(std::ranges::find(others, without));
     EXPECT_EQ(voter_set.HasMajorityWithout(without), reference.IsMajority(others));
 
     std::vector<uint64_t> values;

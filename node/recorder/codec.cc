@@ -70,7 +70,7 @@ absl::StatusOr<raft::SnapshotChunk> ReadSnapshotChunk(std::string_view bytes) {
       });
 }
 
-void AppendInputs(Time now, absl::Span<const server::Input> inputs, std::string* out) {
+void AppendInputs(Time now, std::span<const server::Input> inputs, std::string* out) {
   StringAppender appender(out);
   BasicByteWriter bytes(&appender);
   bytes.Tag(PartType::kInputs);

@@ -5,12 +5,12 @@
 #define TIDEMARK_NODE_RECORDER_CODEC_H_
 
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "absl/types/span.h"
 #include "common/base/time.h"
 #include "node/raft/snapshot.h"
 #include "node/raft/types.h"
@@ -51,7 +51,7 @@ struct StepInputs {
 void AppendStart(const ServerStart& start, std::string* out);
 void AppendRecovered(const server::Record& record, std::string* out);
 void AppendSnapshotChunk(const raft::SnapshotChunk& chunk, std::string* out);
-void AppendInputs(Time now, absl::Span<const server::Input> inputs, std::string* out);
+void AppendInputs(Time now, std::span<const server::Input> inputs, std::string* out);
 
 // The Read functions parse what the Append functions wrote, without the first byte. A kRecovered
 // part is parsed by wire::DecodeRecord instead. Errors are DataLoss and name the field.

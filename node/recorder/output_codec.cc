@@ -219,7 +219,7 @@ void AppendOutput(const NodeId& node, const server::Output& output, std::string*
 
 std::string FormatClientName(const std::string& client) {
   uint64_t connection = 0;
-  if (client.size() != sizeof connection || client.find('\0') == std::string::npos) return client;
+  if (client.size() != sizeof connection || !client.contains('\0')) return client;
   std::memcpy(&connection, client.data(), sizeof connection);
   return Concat(kConnectionPrefix, connection);
 }

@@ -25,7 +25,7 @@ constexpr size_t kFlushThresholdBytes = size_t{64} << 10;
 std::vector<server::Record> RecordsOf(const server::RecoveredState& recovered) {
   std::vector<server::Record> records = {recovered.new_incarnation, recovered.hard_state,
                                          raft::LogBase{recovered.log_base, {}}};
-  records.insert(records.end(), recovered.log.begin(), recovered.log.end());
+  records.append_range(recovered.log);
   records.insert(records.end(), {recovered.writer_registration, recovered.quarantine,
                                  server::CommitHint{recovered.commit_index}, recovered.rolled_back,
                                  recovered.removal});
@@ -111,7 +111,7 @@ void Recorder::AddSnapshot(const raft::Snapshot& snapshot, storage::SnapshotStor
   }
 }
 
-void Recorder::RecordInputs(Time now, absl::Span<const server::Input> inputs) {
+void Recorder::RecordInputs(Time now, std::span<const server::Input> inputs) {
   if (!status_.ok()) return;
   if (written_bytes_ >= options_.max_bytes / kTargetFileCount) BeginFile();
   AddPart([&](std::string* out) { AppendInputs(now, inputs, out); });

@@ -13,10 +13,10 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <span>
 #include <string>
 
 #include "absl/status/status.h"
-#include "absl/types/span.h"
 #include "common/base/time.h"
 #include "node/raft/types.h"
 #include "node/recorder/codec.h"
@@ -43,7 +43,7 @@ class Recorder {
   void RecordStart(const ServerStart& start, const server::RecoveredState& recovered,
                    storage::SnapshotStore* snapshots);
   // Call RecordInputs() before each step of the server, and RecordOutput() after it.
-  void RecordInputs(Time now, absl::Span<const server::Input> inputs);
+  void RecordInputs(Time now, std::span<const server::Input> inputs);
   void RecordOutput(const server::Output& output);
 
   // Writes the buffer to the file. Call it before any output of a step leaves the process, and

@@ -39,7 +39,7 @@ class RecorderTest : public ::testing::Test {
   void Step(int64_t us, const std::string& echo = "1") {
     const server::Input input =
         protocol::ClientRequest{{"c1", us, false}, protocol::EchoRequest{echo}, {}};
-    recorder_->RecordInputs(Time{us}, absl::MakeSpan(&input, 1));
+    recorder_->RecordInputs(Time{us}, std::span(&input, 1));
     recorder_->RecordOutput({});
   }
   // What a killed process leaves.

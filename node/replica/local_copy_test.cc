@@ -65,9 +65,7 @@ TEST_F(ReplicaCopy, IsNotChangedByAPageThatNoCorrectUpstreamSends) {
       [](FeedOk* page) { page->changes[1].value.clear(); },
       [](FeedOk* page) { page->changes[1].key.clear(); },
       [](FeedOk* page) { page->changes[1].ttl_ms = page->changes[1].deadline_ms = 5; },
-      [](FeedOk* page) {
-        page->ticks.push_back({101, UINT64_MAX});
-      },
+      [](FeedOk* page) { page->ticks.push_back({101, UINT64_MAX}); },
       [](FeedOk* page) { page->changes[1].kind = protocol::Change::Kind::kDelete; },
       [](FeedOk* page) { page->changes[1].key.resize(kMaxLimits.key_bytes + 1); },
       [](FeedOk* page) { page->changes[1].value.resize(kMaxLimits.value_bytes + 1); },
@@ -75,18 +73,12 @@ TEST_F(ReplicaCopy, IsNotChangedByAPageThatNoCorrectUpstreamSends) {
       [](FeedOk* page) { page->changes[1].deadline_ms = UINT64_MAX; },
       [](FeedOk* page) { page->ticks.push_back({103}); },
       [](FeedOk* page) { page->ticks.push_back({100}); },
-      [](FeedOk* page) {
-        page->ticks = {{102}, {101}};
-      },
+      [](FeedOk* page) { page->ticks = {{102}, {101}}; },
       [](FeedOk* page) { page->keys = page->changes; },
       [](FeedOk* page) { page->header = {.terms = {InFirstTerm(1)}, .limits = {.line_bytes = 1}}; },
       [](FeedOk* page) { page->header = {.terms = {InFirstTerm(1)}, .clock_ms = UINT64_MAX}; },
-      [](FeedOk* page) {
-        page->header = {.terms = {InFirstTerm(1), InSecondTerm(1)}};
-      },
-      [](FeedOk* page) {
-        page->header.emplace().terms = {InFirstTerm(1), InFirstTerm(2)};
-      }};
+      [](FeedOk* page) { page->header = {.terms = {InFirstTerm(1), InSecondTerm(1)}}; },
+      [](FeedOk* page) { page->header.emplace().terms = {InFirstTerm(1), InFirstTerm(2)}; }};
   for (size_t i = 0; i < faults.size(); ++i) {
     FeedOk page = good;
     faults[i](&page);

@@ -216,7 +216,7 @@ bool Upstreams::DetectQuarantine(const UpstreamReply& input) {
   // A node whose disk was rolled back gives the same reason, but its data was only old.
   const auto* const error = std::get_if<protocol::Error>(&input.reply.body);
   if (error == nullptr || error->reason != protocol::Reason::kStateDiverged ||
-      error->text.find(protocol::phrases::kDataDiffers) == std::string::npos) {
+      !error->text.contains(protocol::phrases::kDataDiffers)) {
     return false;
   }
   const Candidate* const sender = FindByConnection(input.connection).first;

@@ -289,7 +289,7 @@ TEST_F(RepliesInPieces, RepeatedOutcomeQueriesAreAnsweredInPieces) {
   ASSERT_GE(again.size(), size_t{kMany});
   cluster_.on_send = nullptr;
   const std::vector<Input> twice = again;
-  again.insert(again.end(), twice.begin(), twice.end());
+  again.append_range(twice);
   longest_ = 0;
   cluster_.DeliverTogether("n1", std::move(again));
   EXPECT_GT(longest_, 0u) << "an answer may have been lost";

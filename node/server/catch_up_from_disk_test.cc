@@ -4,7 +4,7 @@
 #include <string>
 #include <variant>
 
-#include "absl/strings/str_cat.h"
+#include "common/base/concat.h"
 #include "gtest/gtest.h"
 #include "node/kv/state_machine.h"
 #include "node/server/testing/cluster.h"
@@ -52,8 +52,8 @@ class CatchUpFromDisk : public ::testing::Test {
   const raft::Raft& Leader() const { return cluster_.node(cluster_.leader()).raft(); }
   void Write(int count) {
     for (int i = 0; i < count; ++i, ++written_) {
-      cluster_.Write("n1", absl::StrCat(written_ % 200),
-                     absl::StrCat("\"", std::string(1'000, 'v'), written_, "\""));
+      cluster_.Write("n1", Concat(written_ % 200),
+                     Concat("\"", std::string(1'000, 'v'), written_, "\""));
     }
   }
   void WriteUntilSnapshot() {
@@ -155,7 +155,7 @@ class LongReplay : public ::testing::Test {
   void ChangeKeys(int thousands) {
     protocol::Txn txn;
     for (int key = 0; key < 1'000; ++key) {
-      txn.ops.push_back({protocol::TxnOp::Kind::kWrite, absl::StrCat(key), "1"});
+      txn.ops.push_back({protocol::TxnOp::Kind::kWrite, Concat(key), "1"});
     }
     for (int i = 0; i < thousands; ++i) cluster_.Ask("n1", protocol::WriteRequest{txn, {}});
   }

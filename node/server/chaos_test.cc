@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "absl/strings/numbers.h"
-#include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "common/base/concat.h"
 #include "gtest/gtest.h"
 #include "node/server/testing/cluster.h"
 #include "protocol/requests.h"
@@ -76,7 +76,7 @@ class Chaos {
     return options;
   }
 
-  NodeId AnyNode() { return absl::StrCat("n", random_.Between(1, 5)); }
+  NodeId AnyNode() { return Concat("n", random_.Between(1, 5)); }
 
   void Disturb() {
     const NodeId node = AnyNode();
@@ -86,7 +86,7 @@ class Chaos {
       case 1:
       case 2:
         for (int i = 1; i <= 5; ++i) {
-          if (!cluster_.is_alive(absl::StrCat("n", i))) cluster_.Restart(absl::StrCat("n", i));
+          if (!cluster_.is_alive(Concat("n", i))) cluster_.Restart(Concat("n", i));
         }
         return;
       case 3:
@@ -106,7 +106,7 @@ class Chaos {
   std::vector<NodeId> Others(const NodeId& a, const NodeId& b = "") {
     std::vector<NodeId> others;
     for (int i = 1; i <= 5; ++i) {
-      const NodeId id = absl::StrCat("n", i);
+      const NodeId id = Concat("n", i);
       if (id != a && id != b) others.push_back(id);
     }
     return others;
@@ -117,7 +117,7 @@ class Chaos {
     if (!cluster_.is_alive(node)) return;
     if (random_.Between(0, 1) == 0) {
       const int number = next_number_++;
-      protocol::Txn append{{{protocol::TxnOp::Kind::kAppend, "list", absl::StrCat(number)}}};
+      protocol::Txn append{{{protocol::TxnOp::Kind::kAppend, "list", Concat(number)}}};
       // The answer may come before Send returns, because a leader may refuse at once.
       writes_[cluster_.Send(node, WriteRequest{append})] = number;
     } else if (random_.Between(0, 2) == 0) {
@@ -164,7 +164,7 @@ class Chaos {
     ++reads_;
     const std::vector<int> seen = Numbers(text);
     for (const int number : reads_expected_.at(id).at_least) {
-      EXPECT_TRUE(std::find(seen.begin(), seen.end(), number) != seen.end())
+      EXPECT_TRUE(std::ranges::contains(seen, number))
           << "a read missed " << number << ": " << text;
     }
   }
@@ -183,7 +183,7 @@ class Chaos {
   // otherwise.
   void CheckLogs() {
     for (int i = 1; i <= 5; ++i) {
-      const NodeId id = absl::StrCat("n", i);
+      const NodeId id = Concat("n", i);
       if (!cluster_.is_alive(id)) continue;
       const raft::Raft& raft = cluster_.node(id).raft();
       for (Index at(1); at <= raft.commit_index(); at = at.Next()) {
@@ -197,23 +197,23 @@ class Chaos {
   void Converge() {
     cluster_.Heal();
     for (int i = 1; i <= 5; ++i) {
-      if (!cluster_.is_alive(absl::StrCat("n", i))) cluster_.Restart(absl::StrCat("n", i));
+      if (!cluster_.is_alive(Concat("n", i))) cluster_.Restart(Concat("n", i));
     }
     cluster_.AdvanceTime(10'000);
     const ReplyBody last = cluster_.Read("n1", "list");
     ASSERT_TRUE(std::holds_alternative<ReadOk>(last)) << std::get<Error>(last).text;
     std::vector<int> list = Numbers(std::get<ReadOk>(last).value);
     for (const int number : done_) {
-      EXPECT_EQ(std::count(list.begin(), list.end(), number), 1) << number;
+      EXPECT_EQ(std::ranges::count(list, number), 1) << number;
     }
     for (const int number : never_) {
-      EXPECT_EQ(std::count(list.begin(), list.end(), number), 0) << number;
+      EXPECT_EQ(std::ranges::count(list, number), 0) << number;
     }
-    std::sort(list.begin(), list.end());
-    EXPECT_TRUE(std::adjacent_find(list.begin(), list.end()) == list.end()) << "twice";
+    std::ranges::sort(list);
+    EXPECT_TRUE(std::ranges::adjacent_find(list) == list.end()) << "twice";
     cluster_.AdvanceTime(2'000);
     for (int i = 2; i <= 5; ++i) {
-      EXPECT_EQ(cluster_.node(absl::StrCat("n", i)).machine().Hash(),
+      EXPECT_EQ(cluster_.node(Concat("n", i)).machine().Hash(),
                 cluster_.node("n1").machine().Hash());
     }
   }
@@ -241,7 +241,7 @@ TEST(Chaos, NothingAcknowledgedIsLostDoubledOrMissedByAReader) {
   int acknowledged = 0;
   int reads = 0;
   for (uint64_t seed = 1; seed <= 60; ++seed) {
-    SCOPED_TRACE(absl::StrCat("seed ", seed));
+    SCOPED_TRACE(Concat("seed ", seed));
     Chaos chaos(seed);
     chaos.Run(60);
     acknowledged += chaos.acknowledged();

@@ -1,10 +1,10 @@
 // Tests which entries a node knows to be committed when it starts, and what it serves then.
 #include <memory>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "absl/types/span.h"
 #include "gtest/gtest.h"
 #include "node/server/server.h"
 #include "node/server/testing/cluster.h"
@@ -78,10 +78,10 @@ TEST(ForcedCluster, ValidatesTokensAgainstTheCommittedLog) {
   Server server(options, start, std::move(recovered), Time{});
   std::vector<Input> inputs;
   while (server.raft().commit_index() < Index(10)) {
-    inputs = {BatchPersisted{server.Step(Time{1}, absl::MakeSpan(inputs)).batch_number}};
+    inputs = {BatchPersisted{server.Step(Time{1}, inputs).batch_number}};
   }
   inputs = {ClientRequest{{"c1", 1, true}, RywReadRequest{"x"}, protocol::Session{0xb, 99, 10, 7}}};
-  const Output& out = server.Step(Time{1}, absl::MakeSpan(inputs));
+  const Output& out = server.Step(Time{1}, inputs);
   ASSERT_LT(server.applied_index(), Index(9));
   ASSERT_EQ(out.replies.size(), 1u);
   EXPECT_EQ(AsError(out.replies[0].body).reason, Reason::kTokenFromFuture);

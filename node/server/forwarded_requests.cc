@@ -316,18 +316,18 @@ bool ForwardedRequests::OnReadConfirmed(uint64_t read_id, Index commit_index) {
   UnconfirmedRead* const unconfirmed_read = unconfirmed_reads_.Find(read_id);
   if (unconfirmed_read == nullptr) return false;
   const std::unique_ptr<UnconfirmedRead> read = unconfirmed_reads_.Remove(unconfirmed_read);
-  std::visit(
-      Overloaded{[&](const ReadIndexRequest&) {
-                   SendReply(read->requester,
-                             ReadIndexReply{commit_index, node_.log().HashAt(commit_index)});
-                 },
-                 [&](const CatchUpRequest&) {
-                   SendReply(read->requester, CatchUpReply{commit_index, node_.cluster(), true});
-                 },
-                 [&](const ForwardRead& forwarded_read) {
-                   ServeConfirmedRead(read->requester, forwarded_read, commit_index);
-                 }},
-      read->request);
+  std::visit(Overloaded{[&](const ReadIndexRequest&) {
+                          SendReply(read->requester,
+                                    ReadIndexReply{commit_index, node_.log().HashAt(commit_index)});
+                        },
+                        [&](const CatchUpRequest&) {
+                          SendReply(read->requester,
+                                    CatchUpReply{commit_index, node_.cluster(), true});
+                        },
+                        [&](const ForwardRead& forwarded_read) {
+                          ServeConfirmedRead(read->requester, forwarded_read, commit_index);
+                        }},
+             read->request);
   return true;
 }
 

@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <string>
 
-#include "absl/strings/str_cat.h"
+#include "common/base/concat.h"
 #include "gtest/gtest.h"
 #include "node/server/testing/cluster.h"
 #include "node/server/testing/sessions.h"
@@ -33,7 +33,7 @@ TEST_F(ClusterWithHungDisk, ElectsAnotherLeader) {
   EXPECT_NE(index, 0u);
   ASSERT_TRUE(AwaitAnotherLeader());
   for (int i = 2; i < 20; ++i) {
-    EXPECT_GT(CommitIndexOf(cluster_.Write("n3", "x", absl::StrCat(i))), index);
+    EXPECT_GT(CommitIndexOf(cluster_.Write("n3", "x", Concat(i))), index);
   }
   EXPECT_EQ(ValueOf(cluster_.Read("n2", "x")), "19");
   cluster_.ResumeDisk("n1");

@@ -1,9 +1,9 @@
 // A command of a kind that the cluster's level does not allow is refused, and is in no log.
 #include <memory>
+#include <span>
 #include <utility>
 #include <vector>
 
-#include "absl/types/span.h"
 #include "gtest/gtest.h"
 #include "node/server/server.h"
 #include "node/server/testing/sessions.h"
@@ -28,7 +28,7 @@ class OldCluster : public ::testing::Test {
 
   void Step(std::vector<Input> inputs) {
     for (int i = 0; i < 10; ++i) {
-      Output& out = server_.Step(now_, absl::MakeSpan(inputs));
+      Output& out = server_.Step(now_, inputs);
       for (Reply& reply : out.replies) replies_.push_back(std::move(reply));
       inputs.clear();
       inputs.emplace_back(BatchPersisted{out.batch_number});

@@ -2,12 +2,12 @@
 // that says so.
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 #include <utility>
 #include <variant>
 #include <vector>
 
-#include "absl/types/span.h"
 #include "gtest/gtest.h"
 #include "node/kv/commands/command_bytes.h"
 #include "node/server/server.h"
@@ -215,14 +215,14 @@ TEST(OpeningsInASnapshot, RevealARolledBackDisk) {
   Server server({}, {{{"n1", Incarnation(1)}, {"n1"}, raft::BootId(1)}, 1, 1}, std::move(recovered),
                 Time{});
   std::vector<Input> inputs;
-  const Output& out = server.Step(Time{1}, absl::MakeSpan(inputs));
+  const Output& out = server.Step(Time{1}, inputs);
   inputs.emplace_back(BatchPersisted{out.batch_number});
   inputs.emplace_back(ClientRequest{{"c1", 1}, Put("1"), {}});
-  server.Step(Time{1}, absl::MakeSpan(inputs));
+  server.Step(Time{1}, inputs);
   ASSERT_FALSE(out.is_rolled_back) << "it has not looked yet";
   inputs.clear();
   inputs.emplace_back(BatchPersisted{out.batch_number});
-  server.Step(Time{2}, absl::MakeSpan(inputs));
+  server.Step(Time{2}, inputs);
   EXPECT_TRUE(out.is_rolled_back);
   EXPECT_EQ(server.machine().writers().nodes().size(), 1u) << "it opens no other";
 }

@@ -48,10 +48,10 @@ std::string DescribeTokenProblem(protocol::Verdict verdict, const protocol::Sess
                                  const std::string& commit_phrase) {
   switch (verdict) {
     case protocol::Verdict::kOtherCluster:
-      return absl::StrCat("the session belongs to cluster ", FormatClusterId(token.cluster),
-                          ", and this is another one");
+      return Concat("the session belongs to cluster ", FormatClusterId(token.cluster),
+                    ", and this is another one");
     case protocol::Verdict::kLostHistory:
-      return absl::StrCat(
+      return Concat(
           "the session has seen index ", token.index, " in term ", token.term,
           ", where this cluster has another entry now: what the session has seen was lost");
     case protocol::Verdict::kFromFuture:
@@ -59,8 +59,8 @@ std::string DescribeTokenProblem(protocol::Verdict verdict, const protocol::Sess
       break;
   }
   TM_ASSERT(verdict == protocol::Verdict::kFromFuture);
-  return absl::StrCat("the session has seen index ", token.index, ", but ", commit_phrase,
-                      ": what the session has seen was lost");
+  return Concat("the session has seen index ", token.index, ", but ", commit_phrase,
+                ": what the session has seen was lost");
 }
 
 std::string LostSessionAdvice() {
@@ -69,14 +69,14 @@ std::string LostSessionAdvice() {
 }
 
 std::string FormatMissingNodes(const std::vector<NodeId>& nodes) {
-  return nodes.empty() ? "" : absl::StrCat("; missing: ", absl::StrJoin(nodes, ", "));
+  return nodes.empty() ? "" : Concat("; missing: ", absl::StrJoin(nodes, ", "));
 }
 
 Error DiskFullError(const NodeView& node) {
   const NodeId& leader = node.leader();
   return {
       .code = ErrorCode::kUnavailable,
-      .text = absl::StrCat(
+      .text = Concat(
           "the disk of the leader, ", leader, ", is full: ", phrases::kNothingDoneSentence,
           " Writes are refused until there is room again, reads still work. Free some space there"),
       .reason = Reason::kNoRoom,
@@ -87,10 +87,10 @@ Error DiskFullError(const NodeView& node) {
 Error TooManyUncommittedError(const NodeView& node) {
   const NodeId& leader = node.leader();
   return {.code = ErrorCode::kUnavailable,
-          .text = absl::StrCat("the leader, ", leader,
-                               ", waits for the disks of other nodes and accepts no more writes "
-                               "for now: nothing was done; try again. If this goes on, check "
-                               "whether the disks of the other nodes are full or slow"),
+          .text = Concat("the leader, ", leader,
+                         ", waits for the disks of other nodes and accepts no more writes "
+                         "for now: nothing was done; try again. If this goes on, check "
+                         "whether the disks of the other nodes are full or slow"),
           .reason = Reason::kOverloaded,
           .leader = leader,
           .retry_after_ms = std::max<int64_t>(1, node.retry_interval().ToMillis())};
@@ -140,8 +140,8 @@ std::string NotServingCause(const NodeView& node) {
 
 // Returns the phrase for an expired request: "within N ms", or "before NODE had to stop".
 std::string TimeLimitPhrase(const NodeView& node) {
-  if (node.is_stopping()) return absl::StrCat("before ", node.self(), " had to stop");
-  return absl::StrCat("within ", node.options().request_timeout.ToMillis(), " ms");
+  if (node.is_stopping()) return Concat("before ", node.self(), " had to stop");
+  return Concat("within ", node.options().request_timeout.ToMillis(), " ms");
 }
 
 std::string DescribeTimeoutCause(const NodeView& node, WaitReason wait_reason) {
@@ -177,17 +177,16 @@ Error TimeoutError(const NodeView& node, WaitReason wait_reason, Index min_index
   if (leader.empty() && node.raft().needs_bootstrap()) {
     error.reason = Reason::kNotBootstrapped;
     error.awaited_nodes = node.raft().bootstrap_awaited_nodes();
-    cause =
-        absl::StrCat("the cluster is not bootstrapped yet, which needs an answer from each node",
-                     FormatMissingNodes(error.awaited_nodes));
+    cause = Concat("the cluster is not bootstrapped yet, which needs an answer from each node",
+                   FormatMissingNodes(error.awaited_nodes));
   }
-  error.text = absl::StrCat(node.self(), ": ", cause);
+  error.text = Concat(node.self(), ": ", cause);
   if (min_index) {
-    absl::StrAppend(&error.text, "; this node has applied index ", node.applied_index().value(),
-                    " and the read needs ", min_index.value());
+    ConcatTo(&error.text, "; this node has applied index ", node.applied_index().value(),
+             " and the read needs ", min_index.value());
     error.min_index = min_index;
   }
-  absl::StrAppend(&error.text, "; ", phrases::kNothingDone, " try again, or ask another node");
+  ConcatTo(&error.text, "; ", phrases::kNothingDone, " try again, or ask another node");
   error.leader = leader;
   error.applied_index = node.applied_index();
   return error;
@@ -196,46 +195,45 @@ Error TimeoutError(const NodeView& node, WaitReason wait_reason, Index min_index
 Error WriteTimeoutError(const NodeView& node, const protocol::Command& write) {
   const bool is_fate_request = std::holds_alternative<protocol::Fate>(write.operation);
   Error error{.code = ErrorCode::kIndefinite,
-              .text = absl::StrCat(node.self(), ": the outcome of this ",
-                                   is_fate_request ? "fate request" : "write", " was not known ",
-                                   TimeLimitPhrase(node)),
+              .text = Concat(node.self(), ": the outcome of this ",
+                             is_fate_request ? "fate request" : "write", " was not known ",
+                             TimeLimitPhrase(node)),
               .reason = Reason::kTimedOut,
               .leader = node.leader()};
   if (is_fate_request) {
-    absl::StrAppend(&error.text, ": ask again");
+    ConcatTo(&error.text, ": ask again");
     return error;
   }
-  absl::StrAppend(&error.text, "; it may have happened, or ", phrases::kMayStillHappen,
-                  " ask for the fate of its write_id");
+  ConcatTo(&error.text, "; it may have happened, or ", phrases::kMayStillHappen,
+           " ask for the fate of its write_id");
   error.write_id = write.id.WithTag();
   return error;
 }
 
 Error OutcomeMissedError(const NodeView& node, const protocol::Command& write) {
   return {.code = ErrorCode::kIndefinite,
-          .text = absl::StrCat(node.self(),
-                               " has received a snapshot in place of the log that contains the "
-                               "outcome of this write; it ",
-                               phrases::kMayHaveHappened, " read the key to find out"),
+          .text = Concat(node.self(),
+                         " has received a snapshot in place of the log that contains the "
+                         "outcome of this write; it ",
+                         phrases::kMayHaveHappened, " read the key to find out"),
           .leader = node.leader(),
           .write_id = write.id.WithTag()};
 }
 
 Error TooManyPendingError(const NodeView& node) {
-  return {
-      .code = ErrorCode::kUnavailable,
-      .text = absl::StrCat(node.self(), " has too many open requests (at most ",
-                           node.options().max_open_requests, ", of ", node.options().max_open_bytes,
-                           " bytes); ", phrases::kNothingDone, " try later"),
-      .reason = Reason::kOverloaded,
-      .retry_after_ms = node.options().follower_wait.ToMillis()};
+  return {.code = ErrorCode::kUnavailable,
+          .text = Concat(node.self(), " has too many open requests (at most ",
+                         node.options().max_open_requests, ", of ", node.options().max_open_bytes,
+                         " bytes); ", phrases::kNothingDone, " try later"),
+          .reason = Reason::kOverloaded,
+          .retry_after_ms = node.options().follower_wait.ToMillis()};
 }
 
 Error TooManyWithSameIdError(const NodeView& node, size_t max_requests) {
   return {.code = ErrorCode::kUnavailable,
-          .text = absl::StrCat(node.self(), " has ", max_requests,
-                               " open requests with this id already; ", phrases::kNothingDone,
-                               " wait for their answers, and give each write its own seq"),
+          .text = Concat(node.self(), " has ", max_requests,
+                         " open requests with this id already; ", phrases::kNothingDone,
+                         " wait for their answers, and give each write its own seq"),
           .reason = Reason::kOverloaded,
           .retry_after_ms = node.options().follower_wait.ToMillis()};
 }
@@ -276,8 +274,8 @@ Error NotServingError(const NodeView& node) {
                                  ? ". Stop this one, or empty its directory before it joins again"
                                  : ", and see this one's log";
   return {.code = ErrorCode::kUnavailable,
-          .text = absl::StrCat(NotServingCause(node), "; ", phrases::kNothingDone,
-                               " ask another node", advice),
+          .text = Concat(NotServingCause(node), "; ", phrases::kNothingDone, " ask another node",
+                         advice),
           .reason = is_removed ? Reason::kRemoved : Reason::kStateDiverged};
 }
 
@@ -285,12 +283,11 @@ Error NotServingWriteError(const NodeView& node, const protocol::Command& write)
   Error error = NotServingError(node);
   error.code = ErrorCode::kIndefinite;
   if (std::holds_alternative<protocol::Fate>(write.operation)) {
-    error.text = absl::StrCat(NotServingCause(node), ": ask another node again");
+    error.text = Concat(NotServingCause(node), ": ask another node again");
     return error;
   }
-  error.text =
-      absl::StrCat(NotServingCause(node), "; this write may have happened, or ",
-                   phrases::kMayStillHappen, " ask another node for the fate of its write_id");
+  error.text = Concat(NotServingCause(node), "; this write may have happened, or ",
+                      phrases::kMayStillHappen, " ask another node for the fate of its write_id");
   error.write_id = write.id.WithTag();
   return error;
 }
@@ -298,9 +295,9 @@ Error NotServingWriteError(const NodeView& node, const protocol::Command& write)
 Error NotServingTransferError(const NodeView& node) {
   Error error = NotServingError(node);
   error.code = ErrorCode::kIndefinite;
-  error.text = absl::StrCat(
-      NotServingCause(node),
-      "; the leadership may still be handed over: `status` at another node shows who leads");
+  error.text =
+      Concat(NotServingCause(node),
+             "; the leadership may still be handed over: `status` at another node shows who leads");
   return error;
 }
 
@@ -331,10 +328,10 @@ Error TooManyWaitingReadsError(const NodeView& node, Index min_index,
                                std::optional<Duration> expected_wait) {
   const int64_t wait_ms = expected_wait.value_or(node.options().follower_wait).ToMillis();
   return {.code = ErrorCode::kUnavailable,
-          .text = absl::StrCat(node.self(), " has applied index ", node.applied_index().value(),
-                               "; this read needs ", min_index.value(),
-                               " or the leader, and too many reads wait here already; ",
-                               phrases::kNothingDone, " try again later, or ask another node"),
+          .text = Concat(node.self(), " has applied index ", node.applied_index().value(),
+                         "; this read needs ", min_index.value(),
+                         " or the leader, and too many reads wait here already; ",
+                         phrases::kNothingDone, " try again later, or ask another node"),
           .reason = Reason::kOverloaded,
           .leader = node.leader(),
           .applied_index = node.applied_index(),
@@ -420,16 +417,16 @@ Error RefusedReadError(protocol::Verdict verdict, const Token& token, Index min_
               .applied_index = {},
               .min_index = min_index};
   const std::string commit_phrase =
-      absl::StrCat(leader.empty() ? "the cluster" : absl::StrCat("the leader, ", leader, ","),
-                   " has committed only up to index ", commit_index.value());
+      Concat(leader.empty() ? "the cluster" : Concat("the leader, ", leader, ","),
+             " has committed only up to index ", commit_index.value());
   const bool blames_index =
       !token || (verdict == protocol::Verdict::kFromFuture && token->index <= commit_index.value());
   error.text =
       blames_index
-          ? absl::StrCat("last_write_index is ", min_index.value(), ", but ", commit_phrase,
-                         ": it is from another cluster, or what it stands for was "
-                         "lost; read without it to use the data that is here now")
-          : absl::StrCat(DescribeTokenProblem(verdict, *token, commit_phrase), LostSessionAdvice());
+          ? Concat("last_write_index is ", min_index.value(), ", but ", commit_phrase,
+                   ": it is from another cluster, or what it stands for was "
+                   "lost; read without it to use the data that is here now")
+          : Concat(DescribeTokenProblem(verdict, *token, commit_phrase), LostSessionAdvice());
   return error;
 }
 
@@ -440,7 +437,7 @@ Error RefusedWriteError(protocol::Verdict verdict) {
     problem = "has seen more than this cluster has: what it has seen was lost";
   }
   return {.code = ErrorCode::kPreconditionFailed,
-          .text = absl::StrCat("the session of this write ", problem, LostSessionAdvice()),
+          .text = Concat("the session of this write ", problem, LostSessionAdvice()),
           .reason = ReasonOf(verdict)};
 }
 
@@ -470,24 +467,23 @@ Error TooLargeError(ErrorCode code, const protocol::TooLarge& exceeded) {
 Error TransferRefusedError(const NodeView& node, const NodeId& to) {
   const NodeId& leader = node.leader();
   const std::string cause =
-      to.empty() ? absl::StrCat("no other voter answers the leader, ", leader)
-                 : absl::StrCat(to, " has no vote, or does not answer the leader, ", leader);
+      to.empty() ? Concat("no other voter answers the leader, ", leader)
+                 : Concat(to, " has no vote, or does not answer the leader, ", leader);
   return {.code = ErrorCode::kPreconditionFailed,
-          .text = absl::StrCat("the leadership was not handed over: ", cause),
+          .text = Concat("the leadership was not handed over: ", cause),
           .leader = leader};
 }
 
 Error TransferTimeoutError(const NodeView& node, const NodeId& to, bool was_requested) {
   if (!was_requested) return TimeoutError(node, WaitReason::kLeaderReply);
   const std::string successor = to.empty() ? "another voter" : to;
-  return {
-      .code = ErrorCode::kIndefinite,
-      .text = absl::StrCat(successor, " has not taken the leadership over ", TimeLimitPhrase(node),
-                           ", and may still do so: `status` shows who "
-                           "leads, and the log of ",
-                           to.empty() ? "the leader" : to, " may say what is wrong"),
-      .reason = node.leader().empty() ? Reason::kNoLeader : Reason::kTimedOut,
-      .leader = node.leader()};
+  return {.code = ErrorCode::kIndefinite,
+          .text = Concat(successor, " has not taken the leadership over ", TimeLimitPhrase(node),
+                         ", and may still do so: `status` shows who "
+                         "leads, and the log of ",
+                         to.empty() ? "the leader" : to, " may say what is wrong"),
+          .reason = node.leader().empty() ? Reason::kNoLeader : Reason::kTimedOut,
+          .leader = node.leader()};
 }
 
 Error RefusedMemberChangeError(const protocol::ChangeMember& change,
@@ -497,22 +493,21 @@ Error RefusedMemberChangeError(const protocol::ChangeMember& change,
   const auto describe_cause = [&]() -> std::string {
     switch (cause) {
       case RefusalCause::kAlreadyMember:
-        return absl::StrCat(added_node,
-                            " is a member already: remove it first, or use another name");
+        return Concat(added_node, " is a member already: remove it first, or use another name");
       case RefusalCause::kNotMember:
-        return absl::StrCat("the cluster has no member ", change.node, ": see its members");
+        return Concat("the cluster has no member ", change.node, ": see its members");
       case RefusalCause::kLastVoter:
-        return absl::StrCat(change.node, " is the only voter: add or promote another one first");
+        return Concat(change.node, " is the only voter: add or promote another one first");
       case RefusalCause::kChangedSince:
         return "the members were changed since then: see whether the change is still right, and "
                "name the present \"changed_at\"";
       case RefusalCause::kTooManyMembers:
-        return absl::StrCat("the cluster has ", kMaxMembers, " members, and cannot have more");
+        return Concat("the cluster has ", kMaxMembers, " members, and cannot have more");
     }
     return "";
   };
   return {.code = ErrorCode::kPreconditionFailed,
-          .text = absl::StrCat("the members were not changed: ", describe_cause()),
+          .text = Concat("the members were not changed: ", describe_cause()),
           .reason = Reason::kMembershipRefused};
 }
 
@@ -527,25 +522,25 @@ Error OutcomeForgottenError(const protocol::TaggedWriteName& write) {
 
 Error ReadsForgottenError(const protocol::TaggedWriteName& txn, Index index) {
   return {.code = ErrorCode::kIndefinite,
-          .text = absl::StrCat("this transaction was executed at index ", index.value(),
-                               ", but what it has read then is no longer known; read the keys to "
-                               "see their present values"),
+          .text = Concat("this transaction was executed at index ", index.value(),
+                         ", but what it has read then is no longer known; read the keys to "
+                         "see their present values"),
           .write_id = txn};
 }
 
 Error SeqReusedError(const protocol::WriteId& id) {
   return {.code = ErrorCode::kMalformed,
-          .text = absl::StrCat("body.once: seq ", id.seq, " of client ", id.writer,
-                               " was used for another command; this one ", phrases::kNotExecuted,
-                               " give each write its own seq"),
+          .text = Concat("body.once: seq ", id.seq, " of client ", id.writer,
+                         " was used for another command; this one ", phrases::kNotExecuted,
+                         " give each write its own seq"),
           .reason = Reason::kSeqReused};
 }
 
 Error CancelledError(const protocol::WriteName& write) {
   return {.code = ErrorCode::kAborted,
-          .text = absl::StrCat("write ", write.seq, " of writer ", write.writer,
-                               " was cancelled when its fate was asked for: it never happened and ",
-                               phrases::kNeverWillRun, " write it anew"),
+          .text = Concat("write ", write.seq, " of writer ", write.writer,
+                         " was cancelled when its fate was asked for: it never happened and ",
+                         phrases::kNeverWillRun, " write it anew"),
           .reason = Reason::kCancelled};
 }
 

@@ -5,8 +5,8 @@
 #include <utility>
 #include <variant>
 
-#include "absl/strings/str_cat.h"
 #include "common/base/assert.h"
+#include "common/base/concat.h"
 #include "common/base/overloaded.h"
 #include "node/kv/commands/abbreviate.h"
 #include "node/raft/types.h"
@@ -53,8 +53,8 @@ const std::string& KeyOf(const protocol::Operation& operation) {
 Error MismatchError(const protocol::Operation& operation, const protocol::CasMismatch& mismatch) {
   const auto& cas = std::get<protocol::Cas>(operation);
   return {.code = ErrorCode::kPreconditionFailed,
-          .text = absl::StrCat("key ", Abbreviate(cas.key), " holds ", mismatch.current_value,
-                               ", not ", Abbreviate(cas.from))};
+          .text = Concat("key ", Abbreviate(cas.key), " holds ", mismatch.current_value, ", not ",
+                         Abbreviate(cas.from))};
 }
 
 // Returns the error for a failed mod_index condition. REQUIRES: IsPossibleResult(operation,
@@ -62,40 +62,37 @@ Error MismatchError(const protocol::Operation& operation, const protocol::CasMis
 Error MismatchError(const protocol::Operation& operation, const protocol::IndexMismatch& mismatch) {
   const auto* txn = std::get_if<protocol::Txn>(&operation);
   const std::string& key = txn != nullptr ? txn->ops[mismatch.op_index].key : KeyOf(operation);
-  const std::string current_state = mismatch.mod_index == 0
-                                        ? "does not exist"
-                                        : absl::StrCat("has the mod_index ", mismatch.mod_index);
+  const std::string current_state =
+      mismatch.mod_index == 0 ? "does not exist" : Concat("has the mod_index ", mismatch.mod_index);
   return {.code = ErrorCode::kPreconditionFailed,
-          .text = absl::StrCat("the condition does not hold: key ", Abbreviate(key), " ",
-                               current_state, "; nothing was done"),
+          .text = Concat("the condition does not hold: key ", Abbreviate(key), " ", current_state,
+                         "; nothing was done"),
           .reason = Reason::kIndexMismatch,
           .mod_index = mismatch.mod_index,
           .key = key};
 }
 
 Error NotAListError(const protocol::NotAList& result) {
-  return {
-      .code = ErrorCode::kPreconditionFailed,
-      .text = absl::StrCat("append: key ", result.key,
-                           " has a value that is not a list; the transaction has changed nothing"),
-      .reason = Reason::kNotAList};
+  return {.code = ErrorCode::kPreconditionFailed,
+          .text = Concat("append: key ", result.key,
+                         " has a value that is not a list; the transaction has changed nothing"),
+          .reason = Reason::kNotAList};
 }
 
 Error AddRefusedError(const protocol::AddRefused& result) {
   const char* const problem = result.overflows ? " would overflow a signed integer of 64 bits"
                                                : " has a value that is not an integer of 64 bits";
   return {.code = ErrorCode::kPreconditionFailed,
-          .text = absl::StrCat("add: key ", result.key, problem,
-                               "; the transaction has changed nothing"),
+          .text = Concat("add: key ", result.key, problem, "; the transaction has changed nothing"),
           .reason = result.overflows ? Reason::kOverflow : Reason::kNotAnInteger};
 }
 
 Error DataFullError(const protocol::DataFull& data_full) {
   return {.code = ErrorCode::kPreconditionFailed,
-          .text = absl::StrCat("the data would grow beyond ", data_full.max_data_bytes,
-                               " bytes, the limit of this cluster (max_data_bytes); ",
-                               protocol::phrases::kNothingDone,
-                               " delete keys, or have the limit raised with set_limit"),
+          .text = Concat("the data would grow beyond ", data_full.max_data_bytes,
+                         " bytes, the limit of this cluster (max_data_bytes); ",
+                         protocol::phrases::kNothingDone,
+                         " delete keys, or have the limit raised with set_limit"),
           .reason = Reason::kDataFull};
 }
 
@@ -132,7 +129,7 @@ ReplyBody MakeSuccessReply(const protocol::Operation& operation, Index index) {
 Error KeyMissingError(const std::string& key) {
   TM_ASSERT(!key.empty());
   return {.code = ErrorCode::kKeyMissing,
-          .text = absl::StrCat("key ", Abbreviate(key), " does not exist")};
+          .text = Concat("key ", Abbreviate(key), " does not exist")};
 }
 
 ReplyBody MakeWriteReply(const protocol::Command& command, const protocol::Outcome& outcome) {
@@ -141,9 +138,7 @@ ReplyBody MakeWriteReply(const protocol::Command& command, const protocol::Outco
   return std::visit(
       Overloaded{
           [&](const protocol::Done&) { return MakeSuccessReply(operation, index); },
-          [&](const protocol::TxnDone& txn) -> ReplyBody {
-            return TxnOk{txn.ops, index};
-          },
+          [&](const protocol::TxnDone& txn) -> ReplyBody { return TxnOk{txn.ops, index}; },
           [&](const protocol::WriteFate& fate) -> ReplyBody { return FateOk{fate}; },
           [&](const protocol::Registered&) -> ReplyBody {
             return OpenOk{outcome.index, std::get<protocol::RegisterClient>(operation).secret};

@@ -294,7 +294,7 @@ TEST_F(RolledBack, ClientsWithTheSameReissuedNumberStayDistinct) {
   }
   cluster_.RestoreDisks(copy);
   RegisteredClient fresh = RegisterClient("n1");
-  while (old.count(fresh.client_id) == 0 && fresh.client_id < old.rbegin()->first) {
+  while (!old.contains(fresh.client_id) && fresh.client_id < old.rbegin()->first) {
     fresh = RegisterClient("n1");
   }
   ASSERT_EQ(old.count(fresh.client_id), 1u);

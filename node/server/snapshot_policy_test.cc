@@ -5,7 +5,7 @@
 #include <string>
 #include <variant>
 
-#include "absl/strings/str_cat.h"
+#include "common/base/concat.h"
 #include "gtest/gtest.h"
 #include "node/kv/state_machine.h"
 #include "node/server/testing/cluster.h"
@@ -45,10 +45,10 @@ class PacedSnapshots : public ::testing::Test {
     };
   }
 
-  static std::string Key(int number) { return absl::StrCat(number % kKeys); }
+  static std::string Key(int number) { return Concat(number % kKeys); }
   void Write(int count) {
     for (int i = 0; i < count; ++i) {
-      const std::string value = absl::StrCat("\"", std::string(1'000, 'v'), written_, "\"");
+      const std::string value = Concat("\"", std::string(1'000, 'v'), written_, "\"");
       cluster_.Write("n1", Key(written_++), value);
     }
   }

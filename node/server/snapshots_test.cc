@@ -7,7 +7,7 @@
 #include <variant>
 #include <vector>
 
-#include "absl/strings/str_cat.h"
+#include "common/base/concat.h"
 #include "gtest/gtest.h"
 #include "node/kv/state_machine.h"
 #include "node/server/io.h"
@@ -63,7 +63,7 @@ class Snapshots : public ::testing::Test {
   void Write(int count, size_t value_bytes = 0) {
     const std::string zeros(value_bytes, '0');
     for (int i = 0; i < count; ++i) {
-      cluster_.Write("n1", absl::StrCat("\"k", i % 40, "\""), absl::StrCat("1", zeros, ++written_));
+      cluster_.Write("n1", Concat("\"k", i % 40, "\""), Concat("1", zeros, ++written_));
     }
   }
   void Fill(int count = 100) {
@@ -175,10 +175,10 @@ class SnapshotsForOneFarAway : public ::testing::Test {
 
   // Writes a value of 76 bytes to one of 160 keys.
   void Write() {
-    const std::string key = absl::StrCat("\"k", written_++ % 160, "\"");
-    cluster_.Send("n1", WriteRequest{protocol::Write{key, absl::StrCat(1'000'000 + written_) +
-                                                              std::string(69, '0')},
-                                     {}});
+    const std::string key = Concat("\"k", written_++ % 160, "\"");
+    cluster_.Send(
+        "n1", WriteRequest{
+                  protocol::Write{key, Concat(1'000'000 + written_) + std::string(69, '0')}, {}});
     cluster_.AdvanceTime(2);
   }
   uint64_t Lacking() const {

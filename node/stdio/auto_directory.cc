@@ -15,8 +15,8 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/numbers.h"
-#include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "common/base/concat.h"
 #include "common/text/whole_file.h"
 #include "node/storage/files/file_system.h"
 
@@ -32,18 +32,18 @@ constexpr std::chrono::hours kRetentionTime(24);
 constexpr char kMarkerFileName[] = ".temporary";
 
 fs::path MarkerTarget(const fs::path& directory) {
-  return absl::StrCat("tidemark removes ", directory.filename().string());
+  return Concat("tidemark removes ", directory.filename().string());
 }
 
 absl::Status UnknownRunError(const std::string& reason) {
-  return absl::FailedPreconditionError(absl::StrCat(
+  return absl::FailedPreconditionError(Concat(
       "--data-dir auto cannot tell this run from others: ", reason, ". Name a directory instead"));
 }
 
-std::string StatPath(int64_t pid) { return absl::StrCat("/proc/", pid, "/stat"); }
+std::string StatPath(int64_t pid) { return Concat("/proc/", pid, "/stat"); }
 
 std::string RunDirectoryName(const ParentRun& run) {
-  return absl::StrCat(run.boot_id, "-", run.parent_pid, "-", run.parent_start_ticks);
+  return Concat(run.boot_id, "-", run.parent_pid, "-", run.parent_start_ticks);
 }
 
 // The inverse of RunDirectoryName; nullopt if `name` is not such a name.
@@ -110,8 +110,8 @@ std::vector<std::string> RemoveOldRuns(const std::string& runs_dir, const Parent
   fs::directory_iterator entry(runs_dir, error);
   for (; !error && entry != fs::directory_iterator(); entry.increment(error)) {
     if (!RemoveIfFinished(entry->path(), current_run)) continue;
-    notices.push_back(absl::StrCat("removed ", entry->path().string(), ", which --data-dir auto ",
-                                   "had made for a run that ended more than a day ago"));
+    notices.push_back(Concat("removed ", entry->path().string(), ", which --data-dir auto ",
+                             "had made for a run that ended more than a day ago"));
   }
   return notices;
 }
@@ -120,15 +120,15 @@ std::vector<std::string> RemoveOldRuns(const std::string& runs_dir, const Parent
 // it.
 absl::Status MakePrivateDirectory(const std::string& path) {
   if (mkdir(path.c_str(), 0700) != 0 && errno != EEXIST) {
-    return absl::ErrnoToStatus(errno, absl::StrCat("cannot make the directory ", path));
+    return absl::ErrnoToStatus(errno, Concat("cannot make the directory ", path));
   }
   struct stat file_stat = {};
   if (lstat(path.c_str(), &file_stat) != 0) {
-    return absl::ErrnoToStatus(errno, absl::StrCat("cannot look at ", path));
+    return absl::ErrnoToStatus(errno, Concat("cannot look at ", path));
   }
   const bool is_own_directory = S_ISDIR(file_stat.st_mode) && file_stat.st_uid == geteuid();
   if (is_own_directory && (file_stat.st_mode & (S_IWGRP | S_IWOTH)) == 0) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat(
+  return absl::FailedPreconditionError(Concat(
       path, " is not a directory that only this user can write. Remove it, or name a directory ",
       "with --data-dir"));
 }
@@ -156,12 +156,12 @@ absl::StatusOr<ParentRun> CurrentRun() {
   ParentRun run{.parent_pid = getppid()};
   const char* boot_id_path = "/proc/sys/kernel/random/boot_id";
   const absl::StatusOr<std::string> boot_id = ReadWholeFile(boot_id_path);
-  if (!boot_id.ok()) return UnknownRunError(absl::StrCat(boot_id_path, " cannot be read"));
+  if (!boot_id.ok()) return UnknownRunError(Concat(boot_id_path, " cannot be read"));
   std::copy_if(boot_id->begin(), boot_id->end(), std::back_inserter(run.boot_id),
                [](char c) { return c != '-' && c != '\n'; });
   const absl::StatusOr<std::string> stat = ReadWholeFile(StatPath(run.parent_pid));
   if (!stat.ok()) {
-    return UnknownRunError(absl::StrCat(StatPath(run.parent_pid), " (its parent) cannot be read"));
+    return UnknownRunError(Concat(StatPath(run.parent_pid), " (its parent) cannot be read"));
   }
   absl::StatusOr<uint64_t> start_ticks = ParseStartTime(*stat);
   if (!start_ticks.ok()) return start_ticks.status();
@@ -170,8 +170,8 @@ absl::StatusOr<ParentRun> CurrentRun() {
 }
 
 absl::StatusOr<AutoDirectory> MakeAutoDirectory(const std::string& temp_dir, const ParentRun& run) {
-  const std::string runs_dir = absl::StrCat(temp_dir, "/tidemark-", geteuid());
-  AutoDirectory directory{.path = absl::StrCat(runs_dir, "/", RunDirectoryName(run))};
+  const std::string runs_dir = Concat(temp_dir, "/tidemark-", geteuid());
+  AutoDirectory directory{.path = Concat(runs_dir, "/", RunDirectoryName(run))};
   for (const std::string& path : {runs_dir, directory.path}) {
     if (absl::Status status = MakePrivateDirectory(path); !status.ok()) return status;
   }

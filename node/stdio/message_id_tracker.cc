@@ -8,14 +8,14 @@
 #include <cerrno>
 
 #include "absl/status/status.h"
-#include "absl/strings/str_cat.h"
 #include "common/base/assert.h"
+#include "common/base/concat.h"
 
 namespace tidemark::stdio {
 
 absl::StatusOr<std::unique_ptr<MessageIdTracker>> MessageIdTracker::Open(const std::string& path) {
   const auto errno_error = [&](const char* action) {
-    return absl::ErrnoToStatus(errno, absl::StrCat("cannot ", action, " ", path));
+    return absl::ErrnoToStatus(errno, Concat("cannot ", action, " ", path));
   };
   const int fd = open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
   if (fd < 0) return errno_error("open");

@@ -4,8 +4,8 @@
 #include <cstring>
 #include <string>
 
-#include "absl/strings/str_cat.h"
 #include "common/base/assert.h"
+#include "common/base/concat.h"
 #include "node/stdio/stdio_driver.h"
 
 namespace tidemark::stdio {
@@ -28,8 +28,8 @@ host::ExitStatus StdioDriver::OnEndOfInput(LineReader::InputState state) {
     return exit_status_.value_or(host::kExitOk);
   }
   Log(logging::Level::kError,
-      absl::StrCat("stdin cannot be read: ", std::strerror(read_errno),
-                   "; the node stops. It reads requests from a pipe, a file or a terminal"));
+      Concat("stdin cannot be read: ", std::strerror(read_errno),
+             "; the node stops. It reads requests from a pipe, a file or a terminal"));
   return host::kExitStdinFailed;
 }
 
@@ -85,8 +85,8 @@ void StdioDriver::ReportUnanswered() {
   std::string counts_text;
   const auto append_count = [&counts_text](size_t count, const char* noun) {
     if (count == 0) return;
-    absl::StrAppend(&counts_text, counts_text.empty() ? "" : ", ", count, " ", noun,
-                    count == 1 ? "" : "s");
+    ConcatTo(&counts_text, counts_text.empty() ? "" : ", ", count, " ", noun,
+             count == 1 ? "" : "s");
   };
   append_count(pending.writes, "write");
   append_count(pending.linearizable_reads, "linearizable read");
@@ -98,12 +98,11 @@ void StdioDriver::ReportUnanswered() {
   const bool write_may_take_effect =
       pending.writes > 0 && node_->server().raft().log().configuration() != nullptr;
   Log(logging::Level::kWarning,
-      absl::StrCat(node_->server().node_id(), ": stdin has ended, and ", pending.total(),
-                   is_single_request ? " request is" : " requests are", " left unanswered (",
-                   counts_text, "): ", is_single_request ? "it waits" : "they wait", " for ",
-                   awaited,
-                   write_may_take_effect ? ". An unanswered write may still take effect" : "",
-                   TakeAdviceToRunAlone()));
+      Concat(node_->server().node_id(), ": stdin has ended, and ", pending.total(),
+             is_single_request ? " request is" : " requests are", " left unanswered (", counts_text,
+             "): ", is_single_request ? "it waits" : "they wait", " for ", awaited,
+             write_may_take_effect ? ". An unanswered write may still take effect" : "",
+             TakeAdviceToRunAlone()));
 }
 
 }  // namespace tidemark::stdio

@@ -95,7 +95,7 @@ TEST_F(StdioDriverTest, NobodyWaitsForAChangeThatWaitsForAnotherNode) {
   Say(R"("type": "echo", "echo": "meanwhile")");
   std::vector<std::string> answers = Run();
   std::erase_if(answers, [](const std::string& line) {
-    return line.find(R"("dest": "c1")") == std::string::npos;  // it is for n2
+    return !line.contains(R"("dest": "c1")");  // it is for n2
   });
   EXPECT_THAT(answers, ElementsAre(HasSubstr("init_ok"), HasSubstr("meanwhile"),
                                    HasSubstr(R"("changing": true)")));
@@ -210,7 +210,7 @@ class AdviceOnStdin : public StdioDriverTest {
     std::ifstream log(place_ + "/log");
     int count = 0;
     for (std::string line; std::getline(log, line);) {
-      count += line.find(text) != std::string::npos ? 1 : 0;
+      count += line.contains(text) ? 1 : 0;
     }
     return count;
   }
@@ -265,7 +265,7 @@ TEST_F(AdviceOnStdin, ToRunAloneIsNotForANodeThatRestartsWithALog) {
     if (node == "n1") Say(kRead);
     Say(R"("type": "advance", "ms": 60)", node);
     for (const std::string& line : printed) {
-      if (line.find(R"("dest": "c1")") == std::string::npos) ConcatTo(&input_, line, "\n");
+      if (!line.contains(R"("dest": "c1")")) ConcatTo(&input_, line, "\n");
     }
     printed = Run();
   }

@@ -46,7 +46,7 @@ class DamageTest : public testing::Test {
       storage->log->Append(batch);
       ASSERT_EQ(storage->log->Sync(), absl::OkStatus());
       ends_.push_back(Read()->records_end);
-      records_.insert(records_.end(), batch.begin(), batch.end());
+      records_.append_range(batch);
     }
     bytes_ = node_.files.ReadContents(log_);
   }

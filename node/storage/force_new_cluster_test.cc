@@ -21,7 +21,7 @@ namespace {
 class RecordingLogStore final : public LogStore {
  public:
   void Append(const std::vector<server::Record>& records) override {
-    appended.insert(appended.end(), records.begin(), records.end());
+    appended.append_range(records);
   }
   absl::Status Sync() override {
     if (sync_status.ok()) synced = appended.size();

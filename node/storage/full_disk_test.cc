@@ -147,7 +147,7 @@ TEST_F(FullDiskTest, WhatWasPromisedRoomHasItThoughTheDiskIsFullByThen) {
     batch.pop_back();
     storage_.log->Append(batch);
     ASSERT_EQ(storage_.log->Sync(), absl::OkStatus());
-    records_.insert(records_.end(), batch.begin(), batch.end());
+    records_.append_range(batch);
     Open();
     ASSERT_EQ(ToComparableState(storage_.recovered), StateAfterRecords(records_));
   }

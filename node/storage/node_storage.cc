@@ -65,7 +65,7 @@ absl::Status InitializeNodeDirectory(FileSystem* file_system, const LogConfig& l
 }
 
 void AppendNotices(std::vector<std::string> new_notices, std::vector<std::string>* notices) {
-  std::move(new_notices.begin(), new_notices.end(), std::back_inserter(*notices));
+  std::ranges::move(new_notices, std::back_inserter(*notices));
 }
 
 absl::Status OpenStores(FileSystem* file_system, LogConfig log_config,

@@ -41,7 +41,7 @@ class NodeStorageTest : public testing::Test {
     ASSERT_EQ(storage.log->Sync(), absl::OkStatus());
   }
   static bool Says(const absl::Status& status, std::string_view what) {
-    return std::string_view(std::string(status.message())).find(what) != std::string_view::npos;
+    return std::string_view(std::string(status.message())).contains(what);
   }
 
   std::string dir_ = FreshDirectory();
@@ -111,7 +111,7 @@ TEST_F(NodeStorageTest, AReopenedOneRemembersWhatWasSyncedAndWhoItIs) {
   Store(Open("n1", kSecond), second);
 
   std::vector<server::Record> all = first;
-  all.insert(all.end(), second.begin(), second.end());
+  all.append_range(second);
   const NodeStorage storage = Open("n1", kSecond);
   EXPECT_EQ(storage.incarnation, kFirst);
   EXPECT_FALSE(storage.is_new);

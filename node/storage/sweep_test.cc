@@ -143,7 +143,7 @@ class Sweep : public testing::Test {
   void ExpectExchanged(const Node& other, const std::vector<std::string>& harmless) {
     for (const std::string& name : Names()) {
       if (!other.files.Exists(other.PathOf(name))) continue;
-      const bool is = std::find(harmless.begin(), harmless.end(), name) != harmless.end();
+      const bool is = std::ranges::contains(harmless, name);
       ExpectWith(is ? Outcome::kHarmless : IfNeeded(name), name,
                  other.files.ReadContents(other.PathOf(name)), "is another one's");
     }

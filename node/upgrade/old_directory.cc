@@ -205,7 +205,7 @@ absl::Status ReadSegments(FileSystem* files, const NodeData& node, LogReader* lo
   // Start after the last gap in the segment numbers. Earlier segments were being removed when the
   // node stopped.
   uint64_t number = numbers->back();
-  while (number > 0 && std::binary_search(numbers->begin(), numbers->end(), number - 1)) --number;
+  while (number > 0 && std::ranges::binary_search(*numbers, number - 1)) --number;
   absl::StatusOr<Segment> segment = ReadSegment(files, node, number);
   while (segment.ok() && number < numbers->back()) {
     absl::StatusOr<Segment> next_segment = ReadSegment(files, node, ++number);
@@ -269,9 +269,8 @@ absl::StatusOr<std::optional<Identity>> ReadIdentity(FileSystem* files, const st
   identity.owner.incarnation = Incarnation(in.U64("incarnation"));
   identity.owner.id = in.String("node");
   for (NodeId& id : identity.node_ids) id = in.String("node");
-  std::sort(identity.node_ids.begin(), identity.node_ids.end());
-  if (!in.Finish().ok() ||
-      !std::binary_search(identity.node_ids.begin(), identity.node_ids.end(), identity.owner.id)) {
+  std::ranges::sort(identity.node_ids);
+  if (!in.Finish().ok() || !std::ranges::binary_search(identity.node_ids, identity.owner.id)) {
     return DamageError(storage::IdentityPath(path), 0, "it is no intact identity");
   }
   return std::optional(std::move(identity));

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <ranges>
 #include <variant>
 
 #include "common/base/hash.h"
@@ -144,7 +145,7 @@ void StateMachine::BeginTerm(const raft::LogPosition& position, uint32_t stamp) 
 
 bool StateMachine::IsValidToken(const Session& session, uint64_t index) const {
   if (session.cluster != cluster_ || session.index >= index) return false;
-  const auto run = std::find_if(terms_.rbegin(), terms_.rend(), [&](const TermRun& candidate) {
+  const auto run = std::ranges::find_if(std::views::reverse(terms_), [&](const TermRun& candidate) {
     return candidate.first_index <= session.index;
   });
   return run != terms_.rend() && run->term == session.term && run->stamp == session.stamp;

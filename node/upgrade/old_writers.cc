@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <ranges>
 #include <utility>
 
 namespace tidemark::upgrade::old {
@@ -20,7 +21,7 @@ void WriterTable::Add(uint64_t writer_id, Writer writer) {
 }
 
 void WriterTable::RegisterNodeWriter(uint64_t writer_id, const RegisterWriter& registration) {
-  const auto previous = std::find_if(writers_.rbegin(), writers_.rend(), [&](const auto& entry) {
+  const auto previous = std::ranges::find_if(std::views::reverse(writers_), [&](const auto& entry) {
     const RegisterWriter& other = entry.second.registration;
     return other.node == registration.node && other.incarnation == registration.incarnation;
   });

@@ -36,8 +36,7 @@ bool OverlapsEveryMajority(const std::vector<old::NodeData>& nodes,
                            const std::vector<Member>& voters) {
   size_t present_voter_count = 0;
   for (const old::NodeData& node : nodes) {
-    const bool is_voter =
-        std::find(voters.begin(), voters.end(), node.identity.owner) != voters.end();
+    const bool is_voter = std::ranges::contains(voters, node.identity.owner);
     if (is_voter && !node.is_quarantined) ++present_voter_count;
   }
   return present_voter_count > 0 && voters.size() - present_voter_count <= voters.size() / 2;
@@ -49,7 +48,7 @@ std::string MissingNodeNames(const std::vector<old::NodeData>& nodes) {
     const auto belongs_to_node = [&](const old::NodeData& node) {
       return node.identity.owner.id == id;
     };
-    if (std::none_of(nodes.begin(), nodes.end(), belongs_to_node)) {
+    if (std::ranges::none_of(nodes, belongs_to_node)) {
       ConcatTo(&names, names.empty() ? "" : ", ", id);
     }
   }
@@ -75,9 +74,8 @@ absl::StatusOr<const old::NodeData*> ChooseSource(const std::vector<old::NodeDat
   const auto rank = [](const old::NodeData& node) {
     return std::tuple(node.last_entry.index && !node.is_quarantined, node.last_entry);
   };
-  const old::NodeData& source = *std::max_element(
-      nodes.begin(), nodes.end(),
-      [&](const old::NodeData& a, const old::NodeData& b) { return rank(a) < rank(b); });
+  const old::NodeData& source = *std::ranges::max_element(
+      nodes, [&](const old::NodeData& a, const old::NodeData& b) { return rank(a) < rank(b); });
   const std::string missing_names = MissingNodeNames(nodes);
   const bool was_never_bootstrapped = !source.last_entry.index && missing_names.empty();
   if (!was_never_bootstrapped && !OverlapsEveryMajority(nodes, source.configuration.voters)) {

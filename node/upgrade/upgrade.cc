@@ -31,8 +31,8 @@ absl::Status PathInTheWayError(const std::string& path) {
 // Detects symbolic links and mount points. They cannot be moved aside, and their contents may be on
 // another disk for a reason.
 bool IsLinkOrMount(const std::string& path) {
-  struct stat info {};
-  struct stat parent_info {};
+  struct stat info{};
+  struct stat parent_info{};
   if (lstat(path.c_str(), &info) != 0 || stat((path + "/..").c_str(), &parent_info) != 0) {
     return false;
   }
@@ -153,8 +153,7 @@ class Upgrader {
   absl::StatusOr<std::vector<old::NodeData>> ReadNodes() {
     std::vector<OldDirectory> directories = old_dirs_in_place_;
     if (!draft_dirs_.empty()) {
-      directories.insert(directories.end(), old_dirs_moved_aside_.begin(),
-                         old_dirs_moved_aside_.end());
+      directories.append_range(old_dirs_moved_aside_);
     }
     for (const OldDirectory& directory : directories) {
       if (absl::Status status = LockDirectory(directory.path); !status.ok()) return status;
@@ -176,8 +175,7 @@ class Upgrader {
       const auto belongs_to_node = [&](const OldDirectory& directory) {
         return directory.identity.owner.id == id;
       };
-      const auto directory =
-          std::find_if(old_dirs_in_place_.begin(), old_dirs_in_place_.end(), belongs_to_node);
+      const auto directory = std::ranges::find_if(old_dirs_in_place_, belongs_to_node);
       const std::string aside_path = Concat(node_path, kUpgradedSuffix);
       if (directory != old_dirs_in_place_.end()) {
         planned_moves_.emplace_back(directory->path, aside_path);
@@ -208,7 +206,7 @@ class Upgrader {
       const auto belongs_to_node = [&](const NodeId& id) {
         return draft == Concat(NodePath(id), kUpgradingSuffix);
       };
-      if (std::none_of(node_ids.begin(), node_ids.end(), belongs_to_node)) {
+      if (std::ranges::none_of(node_ids, belongs_to_node)) {
         return PathInTheWayError(draft);
       }
     }
@@ -218,7 +216,7 @@ class Upgrader {
   // Locks a node's directory after checking that it has no data, as after a wipe or an interrupted
   // first start.
   absl::Status LockEmptyDirectory(const std::string& path) {
-    if (std::find(upgraded_dirs_.begin(), upgraded_dirs_.end(), path) != upgraded_dirs_.end()) {
+    if (std::ranges::contains(upgraded_dirs_, path)) {
       return RefusalError(
           Concat(path, " has format ", storage::kOldestReadableFormat,
                  " or later already, and other nodes of its cluster have format 2. Find out "

@@ -364,7 +364,7 @@ std::string MaskSecrets(std::string_view text) {
     const size_t from = begin < 2 ? 0 : text.find_last_of(kWordSeparators, begin - 2) + 1;
     const size_t to = end_of_word(begin + word.size() + 1);
     for (size_t i = from; i < to; ++i) {
-      if (kWordSeparators.find(text[i]) == std::string_view::npos) masked[i] = '*';
+      if (!kWordSeparators.contains(text[i])) masked[i] = '*';
     }
   }
   return masked;

@@ -44,9 +44,8 @@ std::string LineErrorOf(std::string_view line, bool truncated = false) {
   DecodedLine in = DecodeLine(line, truncated, {.max_line_bytes = size_t{4} << 20});
   const auto* refused = std::get_if<LineRefusal>(&in.message);
   if (refused == nullptr) return "taken";
-  EXPECT_TRUE(std::all_of(refused->log_text.begin(), refused->log_text.end(), [](char c) {
-    return c >= ' ' && c <= '~';
-  })) << refused->log_text;
+  EXPECT_TRUE(std::ranges::all_of(refused->log_text, [](char c) { return c >= ' ' && c <= '~'; }))
+      << refused->log_text;
   EXPECT_NE(refused->error.text, "");
   return refused->error.text;
 }

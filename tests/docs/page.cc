@@ -28,9 +28,7 @@ std::string TakeBlock(std::string_view* text) {
   return block;
 }
 
-bool Has(std::string_view text, std::string_view part) {
-  return text.find(part) != std::string_view::npos;
-}
+bool Has(std::string_view text, std::string_view part) { return text.contains(part); }
 
 }  // namespace
 
@@ -74,9 +72,8 @@ std::vector<std::string> Page::Unshown(std::string_view key,
   std::vector<std::string> unshown;
   for (const std::string& word : words) {
     const std::string shown = "\"" + std::string(key) + "\": \"" + word + "\"";
-    const bool is_shown =
-        std::any_of(examples_.begin(), examples_.end(),
-                    [&](const Example& example) { return Has(example.text, shown); });
+    const bool is_shown = std::ranges::any_of(
+        examples_, [&](const Example& example) { return Has(example.text, shown); });
     if (!is_shown) unshown.push_back(word);
   }
   return unshown;

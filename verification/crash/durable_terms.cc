@@ -4,8 +4,8 @@
 #include <optional>
 #include <string_view>
 
-#include "absl/strings/str_cat.h"
 #include "cluster/envelope.h"
+#include "common/base/concat.h"
 
 namespace tidemark::crash {
 namespace {
@@ -14,8 +14,7 @@ namespace {
 bool IsDurableMessage(const cluster::Envelope& message) {
   const std::string_view type = message.type();
   if (type == "append_reply") return true;
-  return (type == "request_vote" || type == "vote") &&
-         message.body.find("\"pre_vote\"") == std::string_view::npos;
+  return (type == "request_vote" || type == "vote") && !message.body.contains("\"pre_vote\"");
 }
 
 }  // namespace
@@ -26,8 +25,8 @@ absl::Status DurableTerms::CheckMessage(const cluster::OutputLine& message) {
   const int64_t term = envelope->IntegerField("term").value_or(0);
   int64_t& promised_term = promised_terms_[message.node];
   if (term < promised_term) {
-    return absl::DataLossError(absl::StrCat(message.node, " has promised term ", promised_term,
-                                            " but now sends term ", term, ": ", message.text));
+    return absl::DataLossError(Concat(message.node, " has promised term ", promised_term,
+                                      " but now sends term ", term, ": ", message.text));
   }
   promised_term = std::max(promised_term, term);
   return absl::OkStatus();

@@ -11,10 +11,10 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/str_cat.h"
 #include "cluster/node_program.h"
 #include "cluster/real_world.h"
 #include "cluster/temp_dir.h"
+#include "common/base/concat.h"
 #include "common/process/flags.h"
 #include "verification/crash/strace_log.h"
 #include "verification/crash/test_client.h"
@@ -29,10 +29,8 @@ constexpr Duration kTimeout = Duration::Millis(60'000);
 constexpr int kCannotOpen = 3;
 constexpr int kDiskFailed = 4;
 
-std::string KeyOf(int operation) { return absl::StrCat("k", operation % kKeys); }
-std::string ValueOf(int operation) {
-  return absl::StrCat(operation, ":", std::string(kValueBytes, 'v'));
-}
+std::string KeyOf(int operation) { return Concat("k", operation % kKeys); }
+std::string ValueOf(int operation) { return Concat(operation, ":", std::string(kValueBytes, 'v')); }
 int OperationOf(const std::string& value) { return std::atoi(value.c_str()); }
 
 std::string StraceLog(const std::string& dir) { return dir + "/strace"; }
@@ -46,7 +44,7 @@ cluster::WorldOptions HowToRun(const std::string& program, const std::string& di
                        "-o",     StraceLog(dir),
                        "-E",     "LSAN_OPTIONS=detect_leaks=0",  // it cannot run under strace
                        "-e",     "trace=fdatasync,fsync,write",
-                       "-e",     absl::StrCat("inject=fdatasync,fsync:error=EIO:when=", failing)};
+                       "-e",     Concat("inject=fdatasync,fsync:error=EIO:when=", failing)};
   }
   for (const char* word : {program.c_str(), "--segment-bytes=65536", "--max-line-bytes=16384",
                            "--min-snapshot-log-bytes=65536"}) {
@@ -114,8 +112,8 @@ absl::Status CheckWhatIsThere(cluster::RealWorld* world, const Outcome& outcome)
     if (!body.ok()) return body.status();
     const int found = OperationOf(StringMember(*body, "value"));
     if (found < operation || KeyOf(found) != key) {
-      return absl::DataLossError(absl::StrCat("write ", operation, " of ", key,
-                                              " was acknowledged, and there is ", found, " now"));
+      return absl::DataLossError(Concat("write ", operation, " of ", key,
+                                        " was acknowledged, and there is ", found, " now"));
     }
   }
   return absl::OkStatus();
@@ -123,16 +121,16 @@ absl::Status CheckWhatIsThere(cluster::RealWorld* world, const Outcome& outcome)
 
 absl::Status JudgeEnd(const Outcome& outcome, const std::string& dir, int window) {
   const int expected = outcome.started ? kDiskFailed : kCannotOpen;
-  const std::string output = Contents(absl::StrCat(dir, "/n1.stderr"));
-  if (outcome.end != cluster::ExitStatus{expected, 0} || output.find(dir) == std::string::npos ||
-      output.find("Input/output error") == std::string::npos) {
-    return absl::InternalError(absl::StrCat(outcome.end.ToString(), ", expected status ", expected,
-                                            "; it said: ", output));
+  const std::string output = Contents(Concat(dir, "/n1.stderr"));
+  if (outcome.end != cluster::ExitStatus{expected, 0} || !output.contains(dir) ||
+      !output.contains("Input/output error")) {
+    return absl::InternalError(
+        Concat(outcome.end.ToString(), ", expected status ", expected, "; it said: ", output));
   }
   if (window > 1) return absl::OkStatus();  // answers to earlier requests may still be on their way
   const std::string spoken = OutputAfterFailedSync(Contents(StraceLog(dir)));
   if (spoken.empty()) return absl::OkStatus();
-  return absl::DataLossError(absl::StrCat("it spoke after its disk had failed: ", spoken));
+  return absl::DataLossError(Concat("it spoke after its disk had failed: ", spoken));
 }
 
 // Returns true if the failure happened, and false if the run has fewer syncs than `failing`.

@@ -11,10 +11,10 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/str_cat.h"
 #include "cluster/node_program.h"
 #include "cluster/real_world.h"
 #include "cluster/temp_dir.h"
+#include "common/base/concat.h"
 #include "common/process/flags.h"
 #include "verification/crash/small_disk.h"
 #include "verification/crash/test_client.h"
@@ -40,7 +40,7 @@ cluster::WorldOptions HowToRun(const std::string& program, const std::string& di
                      "--max-line-bytes=16384",
                      "--min-snapshot-log-bytes=65536",
                      "--bootstrap-delay-ms=1",
-                     absl::StrCat("--request-timeout-ms=", kRequestTimeout.ToMillis()),
+                     Concat("--request-timeout-ms=", kRequestTimeout.ToMillis()),
                      "--election-timeout-ms",
                      "500",
                      "1000"};
@@ -52,7 +52,7 @@ cluster::WorldOptions HowToRun(const std::string& program, const std::string& di
 }
 
 absl::Status Wrong(const std::string& what, const json::Json& body) {
-  return absl::InternalError(absl::StrCat(what, ": ", body.ToMessageText()));
+  return absl::InternalError(Concat(what, ": ", body.ToMessageText()));
 }
 
 class FullDisks {
@@ -62,7 +62,7 @@ class FullDisks {
 
   absl::Status Run(int cycles) {
     for (const std::string& name : kNames) {
-      auto disk = SmallDisk::Mount(absl::StrCat(dir_, "/", name), kDiskBytes);
+      auto disk = SmallDisk::Mount(Concat(dir_, "/", name), kDiskBytes);
       if (!disk.ok()) return disk.status();
       disks_.emplace(name, *std::move(disk));
     }
@@ -70,7 +70,7 @@ class FullDisks {
     for (int cycle = 1; cycle <= cycles; ++cycle) {
       if (absl::Status status = Cycle(); !status.ok()) {
         return absl::InternalError(
-            absl::StrCat("in cycle ", cycle, ": ", std::string(status.message()), WhatNodesSay()));
+            Concat("in cycle ", cycle, ": ", std::string(status.message()), WhatNodesSay()));
       }
     }
     return absl::OkStatus();
@@ -84,10 +84,10 @@ class FullDisks {
     std::string output;
     for (const std::string& name : kNames) {
       const absl::StatusOr<json::Json> body = dialogue_.Ask(name, StatusBody());
-      absl::StrAppend(&output, "\n", name, ": ",
-                      body.ok() ? body->ToMessageText() : std::string(body.status().message()));
-      std::ifstream errors(absl::StrCat(dir_, "/", name, ".stderr"));
-      for (std::string line; std::getline(errors, line);) absl::StrAppend(&output, "\n  ", line);
+      ConcatTo(&output, "\n", name, ": ",
+               body.ok() ? body->ToMessageText() : std::string(body.status().message()));
+      std::ifstream errors(Concat(dir_, "/", name, ".stderr"));
+      for (std::string line; std::getline(errors, line);) ConcatTo(&output, "\n  ", line);
     }
     return output;
   }
@@ -116,8 +116,8 @@ class FullDisks {
   // unanswered write may still happen.
   absl::StatusOr<bool> WriteOnce() {
     const int number = ++last_write_;
-    const std::string key = absl::StrCat("k", number % kKeys);
-    const std::string value = absl::StrCat(number, ":", std::string(kValueBytes, 'v'));
+    const std::string key = Concat("k", number % kKeys);
+    const std::string value = Concat(number, ":", std::string(kValueBytes, 'v'));
     absl::StatusOr<json::Json> body = dialogue_.Ask(AnyNode(), WriteBody(key, value));
     if (!body.ok()) return body.status();
     open_[key].push_back(value);
@@ -163,8 +163,8 @@ class FullDisks {
       if (IsRefusal(*body) && full_at_term_) return LedByAnother(*body);
       const std::string found = StringMember(*body, "value");
       const auto& open = open_[key];
-      if (found != value && std::find(open.begin(), open.end(), found) == open.end()) {
-        return Wrong(absl::StrCat("a read of ", key, ", which was ", value.substr(0, 10)), *body);
+      if (found != value && !std::ranges::contains(open, found)) {
+        return Wrong(Concat("a read of ", key, ", which was ", value.substr(0, 10)), *body);
       }
       if (full_at_term_) ++reads_while_full_;
     }
@@ -235,7 +235,7 @@ class FullDisks {
     while (now.ok() && *now <= *before && world_.Now() < limit) now = TermOf(others[1]);
     if (absl::Status healed = world_.Inject(cluster::Heal{}); !healed.ok()) return healed;
     if (!now.ok() || *now > *before) return now.status();
-    return absl::InternalError(absl::StrCat(others[1], " does not vote with a full disk"));
+    return absl::InternalError(Concat(others[1], " does not vote with a full disk"));
   }
 
   // Frees the disks, then waits until a write is acknowledged.
@@ -268,7 +268,7 @@ class FullDisks {
     }
     if (min >= last_index_) return absl::OkStatus();
     return absl::InternalError(
-        absl::StrCat("there is space, and a node does not catch up to ", last_index_));
+        Concat("there is space, and a node does not catch up to ", last_index_));
   }
 
   const std::string& AnyNode() { return kNames[next_node_++ % kNames.size()]; }

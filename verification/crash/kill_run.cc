@@ -5,8 +5,8 @@
 #include <variant>
 
 #include "absl/status/statusor.h"
-#include "absl/strings/str_cat.h"
 #include "cluster/process.h"
+#include "common/base/concat.h"
 #include "common/json/json.h"
 
 namespace tidemark::crash {
@@ -29,7 +29,7 @@ std::vector<std::string> NodeCommandLine(const std::string& program) {
 
 std::vector<std::string> NodeNames(int count) {
   std::vector<std::string> names;
-  for (int i = 1; i <= count; ++i) names.push_back(absl::StrCat("n", i));
+  for (int i = 1; i <= count; ++i) names.push_back(Concat("n", i));
   return names;
 }
 
@@ -68,9 +68,8 @@ absl::Status KillRun::Run() {
   for (const SessionClient& client : clients_) report_.acked_writes += client.acked_writes();
   report_.duration = world_.Now() - Time{};
   if (status.ok()) return status;
-  return absl::Status(status.code(),
-                      absl::StrCat("in cycle ", report_.completed_cycles + 1, " of seed ",
-                                   options_.seed, ": ", std::string(status.message())));
+  return absl::Status(status.code(), Concat("in cycle ", report_.completed_cycles + 1, " of seed ",
+                                            options_.seed, ": ", std::string(status.message())));
 }
 
 absl::Status KillRun::RunCycle() {
@@ -145,13 +144,13 @@ absl::Status KillRun::CheckDisks() {
   }
   const cluster::ExitStatus exit_status = (*check_process)->Reap(options_.timeout);
   if (exit_status == cluster::ExitStatus{}) return absl::OkStatus();
-  return absl::DataLossError(absl::StrCat("node check ", exit_status.ToString(), ": ", output));
+  return absl::DataLossError(Concat("node check ", exit_status.ToString(), ": ", output));
 }
 
 absl::Status KillRun::HandleOutput() {
   for (const cluster::NodeOutput& output : world_.TakeOutputs()) {
     if (const auto* exit = std::get_if<cluster::NodeExit>(&output)) {
-      return absl::DataLossError(absl::StrCat(exit->node, " ", exit->status.ToString()));
+      return absl::DataLossError(Concat(exit->node, " ", exit->status.ToString()));
     }
     absl::Status take_status = HandleLine(std::get<cluster::OutputLine>(output));
     if (!take_status.ok()) return take_status;
@@ -161,13 +160,13 @@ absl::Status KillRun::HandleOutput() {
 
 absl::Status KillRun::HandleLine(const cluster::OutputLine& line) {
   if (world_.HasStarted(line.to)) return durable_terms_.CheckMessage(line);
-  const auto client = std::find_if(clients_.begin(), clients_.end(),
-                                   [&](const SessionClient& c) { return c.name() == line.to; });
+  const auto client =
+      std::ranges::find_if(clients_, [&](const SessionClient& c) { return c.name() == line.to; });
   const absl::StatusOr<json::Json> message = json::ParseJson(line.text);
   const json::Json* body = message.ok() ? message->Find("body") : nullptr;
   if (client == clients_.end() || body == nullptr) {
     return absl::DataLossError(
-        absl::StrCat(line.node, " sent a message that is for no client: ", line.text));
+        Concat(line.node, " sent a message that is for no client: ", line.text));
   }
   ++reply_count_;
   return client->HandleReply(*body);

@@ -39,7 +39,7 @@ class Launches : public ::testing::Test {
     cluster::WorldOptions options;
     options.node_names = {"n0", "n1", "n2"};
     options.command = {*FindNodeProgram("")};
-    options.command.insert(options.command.end(), args.begin(), args.end());
+    options.command.append_range(args);
     options.data_dir = dir_.path();
     options.mutes_early_senders = true;
     world_ = std::make_unique<cluster::VirtualWorld>(options);

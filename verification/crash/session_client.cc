@@ -4,8 +4,8 @@
 #include <optional>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "common/base/assert.h"
+#include "common/base/concat.h"
 #include "verification/crash/test_client.h"
 
 namespace tidemark::crash {
@@ -24,7 +24,7 @@ constexpr int64_t kKeyMissingCode = 20;
 constexpr int64_t kIndeterminateCode = 13;  // it may have happened, or may still happen
 
 Json ValueOf(uint64_t number) {
-  return Json::String(absl::StrCat(number, ":", std::string(kPaddingBytes, 'x')));
+  return Json::String(Concat(number, ":", std::string(kPaddingBytes, 'x')));
 }
 
 uint64_t NumberOf(const Json& value) {
@@ -34,7 +34,7 @@ uint64_t NumberOf(const Json& value) {
 }  // namespace
 
 SessionClient::SessionClient(int number, uint64_t seed)
-    : name_(absl::StrCat("c", number)), random_(seed) {}
+    : name_(Concat("c", number)), random_(seed) {}
 
 std::string SessionClient::NextRequest(const std::string& node) {
   TM_ASSERT(!is_waiting());
@@ -83,7 +83,7 @@ std::string SessionClient::MakeDelete(const std::string& node) {
 }
 
 std::string SessionClient::KeyOf(uint64_t list_number) const {
-  return absl::StrCat(name_, "-", list_number);
+  return Concat(name_, "-", list_number);
 }
 
 std::string SessionClient::MakeRequest(RequestKind kind, uint64_t list_number,
@@ -154,23 +154,23 @@ absl::Status SessionClient::CheckList(const Json& value) const {
   for (const Json& item : value.items()) {
     const uint64_t number = NumberOf(item);
     if (!seen_numbers.insert(number).second) {
-      return ViolationError(absl::StrCat("the list contains ", number, " twice"), value);
+      return ViolationError(Concat("the list contains ", number, " twice"), value);
     }
     if (next_expected != list.acknowledged.end() && *next_expected == number) {
       ++next_expected;
     } else if (!list.indeterminate.contains(number)) {
-      return ViolationError(absl::StrCat("the list has ", number, " in the wrong place"), value);
+      return ViolationError(Concat("the list has ", number, " in the wrong place"), value);
     }
   }
   if (next_expected == list.acknowledged.end()) return absl::OkStatus();
   return ViolationError(
-      absl::StrCat("the list lacks ", *next_expected, ", whose append was acknowledged"), value);
+      Concat("the list lacks ", *next_expected, ", whose append was acknowledged"), value);
 }
 
 absl::Status SessionClient::ViolationError(const std::string& problem, const Json& actual) const {
-  return absl::DataLossError(absl::StrCat(name_, ", list ", pending_list_number_, ", asking ",
-                                          pending_node_.empty() ? "a node" : pending_node_, ": ",
-                                          problem, ": ", actual.ToMessageText()));
+  return absl::DataLossError(Concat(name_, ", list ", pending_list_number_, ", asking ",
+                                    pending_node_.empty() ? "a node" : pending_node_, ": ", problem,
+                                    ": ", actual.ToMessageText()));
 }
 
 void SessionClient::OnNodeDied() { pending_node_.clear(); }

@@ -10,7 +10,7 @@
 #include <fstream>
 #include <vector>
 
-#include "absl/strings/str_cat.h"
+#include "common/base/concat.h"
 
 namespace tidemark::crash {
 namespace {
@@ -19,7 +19,7 @@ absl::Status WriteProcFile(const std::string& path, const std::string& text) {
   std::ofstream file(path);
   file << text;
   if (file.flush()) return absl::OkStatus();
-  return absl::PermissionDeniedError(absl::StrCat("cannot write ", path));
+  return absl::PermissionDeniedError(Concat("cannot write ", path));
 }
 
 // Maps root inside the namespace to the user that we are outside.
@@ -27,11 +27,11 @@ absl::Status MapIds(uid_t user, gid_t group) {
   if (absl::Status status = WriteProcFile("/proc/self/setgroups", "deny"); !status.ok()) {
     return status;
   }
-  const std::string uid_map = absl::StrCat("0 ", user, " 1");
+  const std::string uid_map = Concat("0 ", user, " 1");
   if (absl::Status status = WriteProcFile("/proc/self/uid_map", uid_map); !status.ok()) {
     return status;
   }
-  return WriteProcFile("/proc/self/gid_map", absl::StrCat("0 ", group, " 1"));
+  return WriteProcFile("/proc/self/gid_map", Concat("0 ", group, " 1"));
 }
 
 absl::Status MakeNamespaces() {
@@ -62,11 +62,11 @@ absl::Status EnterPrivateMountNamespace() {
 
 absl::StatusOr<SmallDisk> SmallDisk::Mount(const std::string& path, uint64_t bytes) {
   if (mkdir(path.c_str(), 0700) != 0 && errno != EEXIST) {
-    return absl::ErrnoToStatus(errno, absl::StrCat("cannot make ", path));
+    return absl::ErrnoToStatus(errno, Concat("cannot make ", path));
   }
-  const std::string mount_options = absl::StrCat("size=", bytes);
+  const std::string mount_options = Concat("size=", bytes);
   if (mount("tmpfs", path.c_str(), "tmpfs", 0, mount_options.c_str()) == 0) return SmallDisk(path);
-  return absl::ErrnoToStatus(errno, absl::StrCat("cannot mount a tmpfs of ", bytes, " at ", path));
+  return absl::ErrnoToStatus(errno, Concat("cannot mount a tmpfs of ", bytes, " at ", path));
 }
 
 SmallDisk::~SmallDisk() {
@@ -75,18 +75,18 @@ SmallDisk::~SmallDisk() {
 
 absl::Status SmallDisk::Fill() const {
   const int fd = open(FillerPath().c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
-  if (fd < 0) return absl::ErrnoToStatus(errno, absl::StrCat("cannot make ", FillerPath()));
+  if (fd < 0) return absl::ErrnoToStatus(errno, Concat("cannot make ", FillerPath()));
   const std::vector<char> page(4096, 'f');
   while (write(fd, page.data(), page.size()) > 0) continue;
   const int error = errno;
   close(fd);
   if (error == ENOSPC) return absl::OkStatus();
-  return absl::ErrnoToStatus(error, absl::StrCat("cannot fill ", FillerPath()));
+  return absl::ErrnoToStatus(error, Concat("cannot fill ", FillerPath()));
 }
 
 absl::Status SmallDisk::RemoveFiller() const {
   if (unlink(FillerPath().c_str()) == 0 || errno == ENOENT) return absl::OkStatus();
-  return absl::ErrnoToStatus(errno, absl::StrCat("cannot remove ", FillerPath()));
+  return absl::ErrnoToStatus(errno, Concat("cannot remove ", FillerPath()));
 }
 
 }  // namespace tidemark::crash

@@ -14,11 +14,11 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/str_cat.h"
 #include "cluster/node_program.h"
 #include "cluster/process.h"
 #include "cluster/real_world.h"
 #include "cluster/temp_dir.h"
+#include "common/base/concat.h"
 #include "common/json/json.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -35,15 +35,14 @@ using ::testing::UnorderedElementsAre;
 constexpr Duration kTimeout = Duration::Millis(30'000);
 
 std::string Init(const std::string& ids) {
-  return absl::StrCat(R"({"src": "c0", "dest": "n1", "body": {"type": "init", "msg_id": 1, )",
-                      R"("node_id": "n1", "node_ids": [)", ids, "]}}\n");
+  return Concat(R"({"src": "c0", "dest": "n1", "body": {"type": "init", "msg_id": 1, )",
+                R"("node_id": "n1", "node_ids": [)", ids, "]}}\n");
 }
 std::string Message(int msg_id, const std::string& body) {
-  return absl::StrCat(R"({"src": "c1", "dest": "n1", "body": {"msg_id": )", msg_id, ", ", body,
-                      "}}\n");
+  return Concat(R"({"src": "c1", "dest": "n1", "body": {"msg_id": )", msg_id, ", ", body, "}}\n");
 }
 std::string WriteOf(int msg_id, int value) {
-  return Message(msg_id, absl::StrCat(R"("type": "write", "key": "x", "value": )", value));
+  return Message(msg_id, Concat(R"("type": "write", "key": "x", "value": )", value));
 }
 std::string ReadOf(int msg_id) { return Message(msg_id, R"("type": "read", "key": "x")"); }
 
@@ -64,7 +63,7 @@ std::string NewestSegment(const std::string& directory) {
   std::string newest;
   for (const auto& file : std::filesystem::directory_iterator(directory)) {
     const std::string path = file.path().string();
-    if (path.find("/log-") != std::string::npos) newest = std::max(newest, path);
+    if (path.contains("/log-")) newest = std::max(newest, path);
   }
   std::ifstream file(newest, std::ios::binary);
   return std::string(std::istreambuf_iterator<char>(file), {});
@@ -131,9 +130,9 @@ TEST_F(StartTest, ANodeThatIsAloneAnswersAPipedFileInItsOrder) {
   std::string input = Init("\"n1\"");
   std::vector<::testing::Matcher<std::string>> expected = {HasSubstr("init_ok")};
   for (int i = 1; i <= 100; ++i) {
-    absl::StrAppend(&input, WriteOf(2 * i, i), ReadOf(2 * i + 1));
+    ConcatTo(&input, WriteOf(2 * i, i), ReadOf(2 * i + 1));
     expected.push_back(HasSubstr("write_ok"));
-    expected.push_back(HasSubstr(absl::StrCat("\"value\": ", i, "}")));
+    expected.push_back(HasSubstr(Concat("\"value\": ", i, "}")));
   }
   const Ended ended = Run(input);
   EXPECT_EQ(ended.status, cluster::ExitStatus{});
@@ -178,7 +177,7 @@ TEST_F(StartTest, ADamagedDirectoryIsNotStartedFrom) {
 TEST_F(StartTest, ANodeKeepsToTheLimitsOfItsClusterAndSaysSo) {
   Run(Init("\"n1\"") + WriteOf(2, 7), {"--max-line-bytes", "300"});
   const std::string long_one =
-      Message(2, absl::StrCat(R"("type": "echo", "echo": ")", std::string(300, 'x'), "\""));
+      Message(2, Concat(R"("type": "echo", "echo": ")", std::string(300, 'x'), "\""));
   const Ended ended = Run(Init("\"n1\"") + ReadOf(3) + long_one);
   // The refusal may come first: it does not have to wait, but the read waits for its entry to be
   // committed.
@@ -252,7 +251,7 @@ TEST_F(StartTest, ANodeServesWhatItKnewToBeCommitted) {
   const auto all_have_noted = [&] {
     for (const std::string& name : options.node_names) {
       const std::string bytes = NewestSegment(data_dir() + "/" + name);
-      if (bytes.find(HintOf(IntegerMember(written, "commit_index"))) == std::string::npos) {
+      if (!bytes.contains(HintOf(IntegerMember(written, "commit_index")))) {
         return false;
       }
     }

@@ -6,9 +6,7 @@
 namespace tidemark::crash {
 namespace {
 
-bool Contains(const std::string& line, const char* part) {
-  return line.find(part) != std::string::npos;
-}
+bool Contains(const std::string& line, const char* part) { return line.contains(part); }
 
 }  // namespace
 

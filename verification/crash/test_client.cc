@@ -4,7 +4,7 @@
 #include <variant>
 
 #include "absl/status/status.h"
-#include "absl/strings/str_cat.h"
+#include "common/base/concat.h"
 
 namespace tidemark::crash {
 
@@ -49,13 +49,13 @@ absl::StatusOr<Json> TestClient::AwaitReply(int64_t msg_id) {
   while (true) {
     if (std::optional<Json> reply = TakeReply(msg_id)) return *std::move(reply);
     if (world_->Now() >= deadline) {
-      return absl::UnavailableError(absl::StrCat(node, " has not answered request ", msg_id));
+      return absl::UnavailableError(Concat(node, " has not answered request ", msg_id));
     }
     if (const auto exit_entry = exit_statuses_.find(node);
         exit_entry != exit_statuses_.end() || !world_->IsRunning(node)) {
       const std::string state_text =
           exit_entry == exit_statuses_.end() ? "is not running" : exit_entry->second.ToString();
-      return absl::UnavailableError(absl::StrCat(node, " ", state_text));
+      return absl::UnavailableError(Concat(node, " ", state_text));
     }
     PollFor(deadline - world_->Now());
   }
@@ -65,7 +65,7 @@ absl::StatusOr<cluster::ExitStatus> TestClient::AwaitExit(const std::string& nod
   const Time deadline = world_->Now() + timeout_;
   while (!exit_statuses_.contains(node)) {
     if (world_->Now() >= deadline) {
-      return absl::UnavailableError(absl::StrCat(node, " has not ended"));
+      return absl::UnavailableError(Concat(node, " has not ended"));
     }
     PollFor(deadline - world_->Now());
   }

@@ -76,7 +76,7 @@ class HostedNode final : private host::Ports {
     host_ = std::make_unique<host::NodeHost>(options_, parameters, disk_.Recover(), now_, ports);
     host_->Step(now_, {});
   }
-  void Give(server::Input input) { host_->Step(now_, absl::MakeSpan(&input, 1)); }
+  void Give(server::Input input) { host_->Step(now_, std::span(&input, 1)); }
   void ProcessTimeouts(Time now) {
     now_ = now;
     Give(server::DeadlinePassed{});

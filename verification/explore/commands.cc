@@ -47,9 +47,8 @@ raft::Payload ChangeCommand(size_t number, const protocol::ChangeMember& change)
 
 std::optional<protocol::ChangeMember> ParseChange(std::string_view text) {
   const std::vector<std::string> words = absl::StrSplit(std::string(text), ':');
-  const auto* const kind =
-      std::find_if(std::begin(kChangeKindNames), std::end(kChangeKindNames),
-                   [&](const auto& entry) { return words[0] == entry.second; });
+  const auto* const kind = std::ranges::find_if(
+      kChangeKindNames, [&](const auto& entry) { return words[0] == entry.second; });
   if (kind == std::end(kChangeKindNames)) return std::nullopt;
   if (words.size() != (kind->first == Kind::kReplace ? 3u : 2u)) return std::nullopt;
   protocol::ChangeMember change{.kind = kind->first, .node = words[1]};
@@ -58,9 +57,8 @@ std::optional<protocol::ChangeMember> ParseChange(std::string_view text) {
 }
 
 std::string TextOf(const protocol::ChangeMember& change) {
-  const auto* const kind =
-      std::find_if(std::begin(kChangeKindNames), std::end(kChangeKindNames),
-                   [&](const auto& entry) { return change.kind == entry.first; });
+  const auto* const kind = std::ranges::find_if(
+      kChangeKindNames, [&](const auto& entry) { return change.kind == entry.first; });
   return Concat(kind->second, " ", change.node, change.replacement.empty() ? "" : " by ",
                 change.replacement);
 }

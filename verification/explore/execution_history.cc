@@ -49,7 +49,7 @@ MaybeViolation CheckElection(NodeStates nodes, size_t stepped_node, ExecutionHis
                                    " both led in term ", term.value())};
   }
   history->leaders_by_term.emplace_back(node.term, stepped_node);
-  std::sort(history->leaders_by_term.begin(), history->leaders_by_term.end());
+  std::ranges::sort(history->leaders_by_term);
   return CheckVotes(nodes, stepped_node, *history);
 }
 

@@ -22,10 +22,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <utility>
 #include <vector>
 
-#include "absl/types/span.h"
 #include "harness/check/violation.h"
 #include "verification/explore/model.h"
 
@@ -51,7 +51,7 @@ struct ExecutionHistory {
 };
 
 // The nodes as they are now, in order.
-using NodeStates = absl::Span<const NodeSummary* const>;
+using NodeStates = std::span<const NodeSummary* const>;
 
 // Adds to `history` what the last step, which was one of `nodes[stepped]`, has decided. The node
 // was `before` until then. Returns the violation if it broke one of the rules that `options` check.

@@ -239,7 +239,7 @@ std::vector<std::string> Explorer::PathTo(size_t parent) {
     choices.push_back(origin.choice);
     parent = origin.parent;
   }
-  std::reverse(choices.begin(), choices.end());
+  std::ranges::reverse(choices);
   World world = start_world_;
   std::vector<std::string> path;
   for (const uint16_t choice : choices) {

@@ -11,7 +11,7 @@ void Layer::Add(const World& world) {
   words_.push_back(world.history_id);
   words_.push_back(static_cast<uint32_t>(world.budgets.word()));
   words_.push_back(static_cast<uint32_t>(world.budgets.word() >> 32));
-  words_.insert(words_.end(), world.message_ids.begin(), world.message_ids.end());
+  words_.append_range(world.message_ids);
 }
 
 void Layer::Get(size_t i, World* world) const {

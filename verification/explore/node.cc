@@ -280,9 +280,8 @@ void Node::QueueForDisk(raft::Ready ready, StepOutput* out) {
     out->confirmed_reads.push_back(read.read_index);
   }
   if (!ready.records.empty()) {
-    const bool another_is_timed =
-        std::any_of(pending_steps_.begin(), pending_steps_.end(),
-                    [](const PendingStep& step) { return step.started_at != Time::Never(); });
+    const bool another_is_timed = std::ranges::any_of(
+        pending_steps_, [](const PendingStep& step) { return step.started_at != Time::Never(); });
     pending_steps_.push_back(
         {std::move(ready.records), {}, another_is_timed ? Time::Never() : now_});
   }

@@ -97,7 +97,7 @@ struct WorldOptions {
 
   size_t FounderCount() const { return founder_count > 0 ? founder_count : node_count; }
   bool IsRuleChecked(std::string_view rule) const {
-    return std::find(unchecked_rules.begin(), unchecked_rules.end(), rule) == unchecked_rules.end();
+    return !std::ranges::contains(unchecked_rules, rule);
   }
 };
 

@@ -268,9 +268,8 @@ std::vector<std::string> StartNames() {
 World MakeStartWorld(WorldStore* world_store) {
   const WorldOptions& options = world_store->model().options();
   TM_ASSERT(options.node_count >= 1 && options.node_count <= kMaxNodes);
-  const auto* start =
-      std::find_if(std::begin(kStarts), std::end(kStarts),
-                   [&](const NamedStart& named) { return options.start_name == named.name; });
+  const auto* start = std::ranges::find_if(
+      kStarts, [&](const NamedStart& named) { return options.start_name == named.name; });
   TM_ASSERT(start != std::end(kStarts));
   return start->make(options, world_store);
 }

@@ -74,9 +74,8 @@ void WorldStore::UpdateHistory(size_t stepped_node, const NodeSummary& before,
 
 uint32_t WorldStore::InternHistory(ExecutionHistory history) {
   const uint64_t fingerprint = history.Fingerprint();
-  return histories_.Intern(fingerprint, [&] {
-    return InternedHistory{std::move(history), fingerprint};
-  });
+  return histories_.Intern(fingerprint,
+                           [&] { return InternedHistory{std::move(history), fingerprint}; });
 }
 
 void WorldStore::AddMessage(uint32_t message, World* world) const {
@@ -84,8 +83,7 @@ void WorldStore::AddMessage(uint32_t message, World* world) const {
     return model_.message(a).fingerprint < model_.message(b).fingerprint;
   };
   auto& messages = world->message_ids;
-  messages.insert(std::upper_bound(messages.begin(), messages.end(), message, by_fingerprint),
-                  message);
+  messages.insert(std::ranges::upper_bound(messages, message, by_fingerprint), message);
 }
 
 uint64_t WorldStore::Fingerprint(const World& world) const {

@@ -64,7 +64,7 @@ constexpr wire::GatewayOptions kGatewayOptions{.is_client_connection = true};
 
 std::string EncodeRecorded(const server::Input& input) {
   std::string part;
-  recorder::AppendInputs(Time{}, absl::MakeSpan(&input, 1), &part);
+  recorder::AppendInputs(Time{}, std::span(&input, 1), &part);
   return part.substr(1);
 }
 
@@ -96,7 +96,7 @@ bool AcceptsLine(std::string_view input) {
   } else {
     protocol::AppendConnectionError(0, refusal->error, &reply);
   }
-  TM_ASSERT(reply.find('\n') == std::string::npos && json::ParseJson(reply).ok());
+  TM_ASSERT(!reply.contains('\n') && json::ParseJson(reply).ok());
   return false;
 }
 
@@ -228,7 +228,7 @@ std::vector<std::string> ValidHellos() {
 bool AcceptsTokens(std::string_view input) {
   const net::Tokens::ParsedFile tokens = net::Tokens::Parse(input, "tokens");
   for (const auto& [id, token] : tokens.table) {
-    TM_ASSERT(!id.empty() && id.find('.') == std::string::npos && token.secret_hash.size() == 64);
+    TM_ASSERT(!id.empty() && !id.contains('.') && token.secret_hash.size() == 64);
     TM_ASSERT(!tokens.IsSuspended(id));
   }
   return tokens.problem.ok() && !tokens.table.empty();

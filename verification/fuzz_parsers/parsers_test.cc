@@ -98,7 +98,7 @@ TEST(RecordedParserTest, ClientsOpenNoWritersOfNodes) {
   const server::Input input = protocol::ClientRequest{
       {"c1", 1, false}, protocol::WriteRequest{protocol::RegisterWriter{}}, {}};
   std::string part;
-  recorder::AppendInputs(Time{}, absl::MakeSpan(&input, 1), &part);
+  recorder::AppendInputs(Time{}, std::span(&input, 1), &part);
   EXPECT_FALSE(recorder::ReadInputs(part.substr(1)).ok());
 }
 

@@ -31,7 +31,7 @@ class Fuzzer::NodePorts final : public host::Ports {
  public:
   explicit NodePorts(Fuzzer* fuzzer) : fuzzer_(fuzzer) {}
 
-  void BeforeStep(absl::Span<const server::Input> inputs) override { fuzzer_->BeforeStep(inputs); }
+  void BeforeStep(std::span<const server::Input> inputs) override { fuzzer_->BeforeStep(inputs); }
   void AfterStep(const server::Output& out) override { fuzzer_->AfterStep(out); }
   void Emit(const server::Event& /*event*/) override {}
   void Submit(server::Output* out) override {
@@ -139,11 +139,9 @@ void Fuzzer::DeliverInput(server::Input input) {
   StepNode(std::move(inputs));
 }
 
-void Fuzzer::StepNode(std::vector<server::Input> inputs) {
-  host_->Step(now_, absl::MakeSpan(inputs));
-}
+void Fuzzer::StepNode(std::vector<server::Input> inputs) { host_->Step(now_, inputs); }
 
-void Fuzzer::BeforeStep(absl::Span<const server::Input> inputs) {
+void Fuzzer::BeforeStep(std::span<const server::Input> inputs) {
   for (const server::Input& input : inputs) {
     counts_.snapshots_installed += IsSnapshotInstalled(input);
     counts_.snapshots_taken += IsSnapshotTaken(input);

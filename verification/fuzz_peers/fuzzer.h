@@ -10,9 +10,9 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <vector>
 
-#include "absl/types/span.h"
 #include "common/base/random.h"
 #include "common/base/time.h"
 #include "node/host/node_host.h"
@@ -73,7 +73,7 @@ class Fuzzer {
   void Restart(bool wipe);
   void DeliverInput(server::Input input);
   void StepNode(std::vector<server::Input> inputs);
-  void BeforeStep(absl::Span<const server::Input> inputs);
+  void BeforeStep(std::span<const server::Input> inputs);
   void AfterStep(const server::Output& out);
   void RunNextEvent();
   void DeliverRandomMessage();

@@ -80,7 +80,7 @@ Term Fuzzer::DrawNearTerm() {
 void Fuzzer::BootstrapByPeers() {
   if (cluster_id_ == ClusterId()) cluster_id_ = ClusterId(random_.NextIdentity32());
   std::vector<Member> members = {self_, peers_[0], peers_[1]};
-  std::sort(members.begin(), members.end());
+  std::ranges::sort(members);
   raft::Configuration configuration{cluster_id_, {members.begin(), members.end()}};
   if (ChancePercent(80)) configuration.level = raft::kNewestLevel;
   raft::ConfigurationEntry entry{std::move(configuration),

@@ -4,7 +4,7 @@
 #include <utility>
 #include <variant>
 
-#include "absl/strings/str_cat.h"
+#include "common/base/concat.h"
 
 namespace tidemark::fuzz_peers {
 namespace {
@@ -20,7 +20,7 @@ void Remember(std::deque<T>* recent, T item) {
 }  // namespace
 
 std::string RequestGenerator::DrawKey() {
-  return RandomBelow(4) == 0 ? absl::StrCat("\"k", RandomBelow(20), "\"")
+  return RandomBelow(4) == 0 ? Concat("\"k", RandomBelow(20), "\"")
                              : std::to_string(RandomBelow(20));
 }
 
@@ -63,7 +63,7 @@ protocol::Watch RequestGenerator::DrawWatch() {
 }
 
 std::string RequestGenerator::DrawValue() {
-  if (RandomBelow(50) == 0) return absl::StrCat("\"", std::string(RandomBelow(8'000), 'v'), "\"");
+  if (RandomBelow(50) == 0) return Concat("\"", std::string(RandomBelow(8'000), 'v'), "\"");
   return std::to_string(RandomBelow(1'000));
 }
 
@@ -82,7 +82,7 @@ protocol::Txn RequestGenerator::DrawTxn() {
 
 // Of the three nodes that there are, and of one that there is not.
 protocol::ChangeMember RequestGenerator::DrawMemberChange() {
-  const auto draw_node = [this] { return absl::StrCat("n", 1 + RandomBelow(4)); };
+  const auto draw_node = [this] { return Concat("n", 1 + RandomBelow(4)); };
   protocol::ChangeMember change;
   change.kind = static_cast<protocol::ChangeMember::Kind>(RandomBelow(5));
   change.node = draw_node();
@@ -163,9 +163,7 @@ std::optional<protocol::Session> RequestGenerator::DrawToken() {
 protocol::ClientRequest RequestGenerator::DrawRequest(uint64_t applied_index) {
   const bool in_session = RandomBelow(2) == 0;
   protocol::ClientRequest request{
-      {absl::StrCat("c", 1 + RandomBelow(3)), next_msg_id_++, in_session},
-      protocol::StatusRequest{},
-      {}};
+      {Concat("c", 1 + RandomBelow(3)), next_msg_id_++, in_session}, protocol::StatusRequest{}, {}};
   if (in_session) request.session = DrawToken();
   switch (RandomBelow(10)) {
     case 0:

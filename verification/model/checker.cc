@@ -103,7 +103,7 @@ class Checker {
   std::vector<std::string> PathTo(uint32_t i, const Step& last) const {
     std::vector<Step> steps = {last};
     for (; i != 0; i = origins_[i].parent) steps.push_back(origins_[i].step);
-    std::reverse(steps.begin(), steps.end());
+    std::ranges::reverse(steps);
     std::vector<std::string> path;
     ModelState state = start_;
     for (const Step& taken_step : steps) {

@@ -13,7 +13,7 @@ bool MessageLess(const Message& a, const Message& b) { return std::memcmp(&a, &b
 
 void Send(ModelState* state, const Message& message) {
   auto& in_flight = state->in_flight;
-  const auto position = std::lower_bound(in_flight.begin(), in_flight.end(), message, MessageLess);
+  const auto position = std::ranges::lower_bound(in_flight, message, MessageLess);
   const bool is_in_flight = position != in_flight.end() && !MessageLess(message, *position);
   if (!is_in_flight) in_flight.insert(position, message);
 }
@@ -211,7 +211,7 @@ class Rules {
   // Commits up to an entry of the leader's own term that a majority has (figure 2 of the paper).
   void AdvanceCommit(size_t leader) {
     const Node& node = state_.nodes[leader];
-    const uint8_t match = *std::max_element(node.match_index.begin(), node.match_index.end());
+    const uint8_t match = *std::ranges::max_element(node.match_index);
     if (match <= node.commit_index || node.log.entries[match - 1u].term != node.term) return;
     Commit(leader, match);
     for (uint8_t i = 0; i < match; ++i) {
@@ -238,9 +238,8 @@ class Rules {
     const Node& node = state_.nodes[leader];
     const Question question = state_.question;
     if (question.phase != Question::kWaiting || question.leader != leader) return;
-    const auto ack_count =
-        static_cast<size_t>(std::count_if(node.acked_round.begin(), node.acked_round.end(),
-                                          [&](uint8_t round) { return round >= question.round; }));
+    const auto ack_count = static_cast<size_t>(std::ranges::count_if(
+        node.acked_round, [&](uint8_t round) { return round >= question.round; }));
     if (ack_count + 1 < kQuorum || node.commit_index < question.read_index) return;
     AnswerAndCheck(node, question);
   }
@@ -301,7 +300,7 @@ void DropObsoleteReplies(ModelState* state, OmittedRule omitted) {
            (message.replier_term < to.term && omitted != OmittedRule::kAnswererTerm);
   };
   auto& in_flight = state->in_flight;
-  in_flight.erase(std::remove_if(in_flight.begin(), in_flight.end(), is_obsolete), in_flight.end());
+  std::erase_if(in_flight, is_obsolete);
 }
 
 }  // namespace

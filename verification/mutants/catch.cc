@@ -16,8 +16,8 @@
 #include <vector>
 
 #include "absl/strings/numbers.h"
-#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "common/base/concat.h"
 #include "gtest/gtest.h"
 #include "verification/mutants/active.h"
 #include "verification/mutants/catch_result.h"
@@ -58,8 +58,7 @@ struct Flags {
 // Returns what is wrong with the name, or an empty text.
 std::string ValidateMutantName(const std::string& name) {
   const auto& all_mutants = AllMutants();
-  const bool exists = std::any_of(all_mutants.begin(), all_mutants.end(),
-                                  [&](const Mutant& mutant) { return mutant.name == name; });
+  const bool exists = std::ranges::contains(all_mutants, name, &Mutant::name);
   return exists ? "" : "there is no mutant " + name;
 }
 
@@ -135,7 +134,7 @@ bool IsExpectedCatch(const Mutant& mutant, const CatchResult& result) {
   if (result.caught_by.empty()) return false;
   if (result.caught_by == mutant.script || result.caught_by == mutant.search) return true;
   const auto& checks = mutant.expect;
-  return std::find(checks.begin(), checks.end(), result.caught_by) != checks.end();
+  return std::ranges::contains(checks, result.caught_by);
 }
 
 std::string ExpectedCatcherText(const Mutant& mutant) {
@@ -145,15 +144,14 @@ std::string ExpectedCatcherText(const Mutant& mutant) {
 
 std::string FormatResult(const std::string& name, const CatchResult& result, int64_t elapsed_ms) {
   const std::string seed_text =
-      result.seed > 0
-          ? absl::StrCat(" at seed ", result.seed, " (the ", result.seeds_tried, ". tried; ",
-                         std::lround(result.simulated_seconds), " simulated seconds)")
-          : std::string();
+      result.seed > 0 ? Concat(" at seed ", result.seed, " (the ", result.seeds_tried, ". tried; ",
+                               std::lround(result.simulated_seconds), " simulated seconds)")
+                      : std::string();
   if (result.caught_by.empty()) {
-    return absl::StrCat(name, ": not caught", seed_text, ", ", elapsed_ms, " ms");
+    return Concat(name, ": not caught", seed_text, ", ", elapsed_ms, " ms");
   }
-  return absl::StrCat(name, ": caught by ", result.caught_by, seed_text, ", ", elapsed_ms,
-                      " ms: ", result.message.substr(0, result.message.find('\n')));
+  return Concat(name, ": caught by ", result.caught_by, seed_text, ", ", elapsed_ms,
+                " ms: ", result.message.substr(0, result.message.find('\n')));
 }
 
 CatchResult TryToCatch(const Mutant& mutant, const Flags& flags) {
@@ -181,7 +179,7 @@ bool RunControls(const Flags& flags) {
   }
   bool all_passed = true;
   for (const std::string& script : scripts) {
-    const std::string name = absl::StrCat("control of ", script);
+    const std::string name = Concat("control of ", script);
     all_passed &= RunMutant({.name = name, .script = script}, flags).catch_result.caught_by.empty();
   }
   return RunMutant({.name = "control"}, flags).catch_result.caught_by.empty() && all_passed;
@@ -220,8 +218,7 @@ std::vector<Mutant> SelectMutants(const Flags& flags) {
   std::vector<Mutant> selected;
   for (const Mutant& mutant : AllMutants()) {
     const auto& names = flags.names;
-    const bool is_named =
-        names.empty() || std::find(names.begin(), names.end(), mutant.name) != names.end();
+    const bool is_named = names.empty() || std::ranges::contains(names, mutant.name);
     if (is_named && (flags.area.empty() || mutant.area == flags.area)) AddRunsOf(mutant, &selected);
   }
   return selected;

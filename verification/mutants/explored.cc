@@ -7,8 +7,8 @@
 #include <cstdio>
 #include <string>
 
-#include "absl/strings/str_cat.h"
 #include "common/base/assert.h"
+#include "common/base/concat.h"
 #include "verification/explore/explorer.h"
 #include "verification/explore/options.h"
 #include "verification/explore/report.h"
@@ -48,11 +48,10 @@ CatchResult FindBySearch(const std::string& name) {
     const size_t first_line_end = child.output.find('\n');
     const std::string rule = child.output.substr(0, first_line_end);
     const auto& rules = search->rules;
-    const bool is_expected_rule = std::find(rules.begin(), rules.end(), rule) != rules.end();
+    const bool is_expected_rule = std::ranges::contains(rules, rule);
     return {is_expected_rule ? name : rule, child.output.substr(first_line_end + 1), 0, 0};
   }
-  return {"no search", absl::StrCat(name, " ended with status ", child.status, ": ", child.output),
-          0, 0};
+  return {"no search", Concat(name, " ended with status ", child.status, ": ", child.output), 0, 0};
 }
 
 }  // namespace tidemark::mutants

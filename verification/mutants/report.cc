@@ -5,22 +5,21 @@
 #include <vector>
 
 #include "absl/strings/match.h"
-#include "absl/strings/str_cat.h"
+#include "common/base/concat.h"
 
 namespace tidemark::mutants {
 namespace {
 
 std::string CatcherText(const CatchResult& catch_result) {
   if (catch_result.caught_by.empty()) return "nothing";
-  return catch_result.seed > 0 ? catch_result.caught_by
-                               : absl::StrCat("`", catch_result.caught_by, "`");
+  return catch_result.seed > 0 ? catch_result.caught_by : Concat("`", catch_result.caught_by, "`");
 }
 
 std::string FormatRow(const MutantResult& result) {
   const std::string seeds_tried =
-      result.catch_result.seed > 0 ? absl::StrCat(result.catch_result.seeds_tried) : "";
-  return absl::StrCat("| ", result.mutant.name, " | ", CatcherText(result.catch_result), " | ",
-                      seeds_tried, " | ", result.elapsed_ms, " |\n");
+      result.catch_result.seed > 0 ? Concat(result.catch_result.seeds_tried) : "";
+  return Concat("| ", result.mutant.name, " | ", CatcherText(result.catch_result), " | ",
+                seeds_tried, " | ", result.elapsed_ms, " |\n");
 }
 
 std::string FormatSummary(const std::vector<MutantResult>& results) {
@@ -33,17 +32,17 @@ std::string FormatSummary(const std::vector<MutantResult>& results) {
     ++caught_count;
     if (result.catch_result.seed > 0) seed_counts.push_back(result.catch_result.seeds_tried);
   }
-  std::sort(seed_counts.begin(), seed_counts.end());
-  std::string text = absl::StrCat(caught_count, " of ", results.size(), " caught");
+  std::ranges::sort(seed_counts);
+  std::string text = Concat(caught_count, " of ", results.size(), " caught");
   if (!seed_counts.empty()) {
-    absl::StrAppend(&text, ", ", seed_counts.size(),
-                    " of them by seeds: ", seed_counts[(seed_counts.size() - 1) / 2],
-                    " in the median, ", seed_counts.back(), " at most");
+    ConcatTo(&text, ", ", seed_counts.size(),
+             " of them by seeds: ", seed_counts[(seed_counts.size() - 1) / 2], " in the median, ",
+             seed_counts.back(), " at most");
   }
   if (unexpected_count > 0) {
-    absl::StrAppend(&text, "; ", unexpected_count, " not by what was expected");
+    ConcatTo(&text, "; ", unexpected_count, " not by what was expected");
   }
-  return absl::StrCat(text, "\n");
+  return Concat(text, "\n");
 }
 
 // Lists those of `names` that were not the first to fire for any mutant. `fired_first` says whether
@@ -56,7 +55,7 @@ std::string ListNeverFirst(const std::vector<MutantResult>& results,
     const bool never_fired_first = std::none_of(
         results.begin(), results.end(),
         [&](const MutantResult& result) { return fired_first(result.catch_result, name); });
-    if (never_fired_first) absl::StrAppend(&text, "- `", name, "`\n");
+    if (never_fired_first) ConcatTo(&text, "- `", name, "`\n");
   }
   return text.empty() ? "- none\n" : text;
 }
@@ -68,21 +67,21 @@ std::string FormatNeverFirst(const std::vector<MutantResult>& results) {
   const auto by_invariant = [](const CatchResult& catch_result, const std::string& condition) {
     return absl::StrContains(catch_result.message, condition);
   };
-  return absl::StrCat("\nChecks that were the first to fire for no mutant:\n\n",
-                      ListNeverFirst(results, AllChecks(), by_check),
-                      "\nInvariants that were the first to fire for no mutant:\n\n",
-                      ListNeverFirst(results, AllInvariants(), by_invariant));
+  return Concat("\nChecks that were the first to fire for no mutant:\n\n",
+                ListNeverFirst(results, AllChecks(), by_check),
+                "\nInvariants that were the first to fire for no mutant:\n\n",
+                ListNeverFirst(results, AllInvariants(), by_invariant));
 }
 
 }  // namespace
 
 std::string FormatReport(std::vector<MutantResult> results) {
-  std::sort(results.begin(), results.end(), [](const MutantResult& a, const MutantResult& b) {
+  std::ranges::sort(results, [](const MutantResult& a, const MutantResult& b) {
     return a.mutant.name < b.mutant.name;
   });
   std::string table = "| mutant | caught by | seeds tried | ms |\n|---|---|--:|--:|\n";
-  for (const MutantResult& result : results) absl::StrAppend(&table, FormatRow(result));
-  return absl::StrCat(table, "\n", FormatSummary(results), FormatNeverFirst(results));
+  for (const MutantResult& result : results) ConcatTo(&table, FormatRow(result));
+  return Concat(table, "\n", FormatSummary(results), FormatNeverFirst(results));
 }
 
 }  // namespace tidemark::mutants

@@ -27,8 +27,7 @@ int Fail(const std::string& problem) {
 
 int Main(const std::string& name, const std::string& recording) {
   const auto& all_mutants = AllMutants();
-  const auto mutant = std::find_if(all_mutants.begin(), all_mutants.end(),
-                                   [&](const Mutant& candidate) { return candidate.name == name; });
+  const auto mutant = std::ranges::find(all_mutants, name, &Mutant::name);
   if (mutant != all_mutants.end()) {
     active = mutant->number;
   } else if (name != "none") {

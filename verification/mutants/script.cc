@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "absl/strings/match.h"
-#include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/string_view.h"
 #include "common/base/assert.h"
+#include "common/base/concat.h"
 #include "gtest/gtest.h"
 #include "verification/mutants/child.h"
 
@@ -66,7 +66,7 @@ bool HasScript(const std::string& name) {
   for (int i = 0; i < unit_test.total_test_suite_count(); ++i) {
     const testing::TestSuite& suite = *unit_test.GetTestSuite(i);
     for (int j = 0; j < suite.total_test_count(); ++j) {
-      if (absl::StrCat(suite.name(), ".", suite.GetTestInfo(j)->name()) == name) return true;
+      if (Concat(suite.name(), ".", suite.GetTestInfo(j)->name()) == name) return true;
     }
   }
   return false;
@@ -79,7 +79,7 @@ CatchResult PlayScript(const std::string& name) {
   const bool test_failed = (WIFEXITED(status) && WEXITSTATUS(status) == 1) ||
                            (WIFSIGNALED(status) && WTERMSIG(status) == SIGABRT);
   if (test_failed) return {name, FailureMessageOf(output), 0, 0};
-  return {"no script", absl::StrCat(name, " ended with status ", status, ": ", output), 0, 0};
+  return {"no script", Concat(name, " ended with status ", status, ": ", output), 0, 0};
 }
 
 }  // namespace tidemark::mutants

@@ -39,7 +39,7 @@ void FillWithKeys(uint16_t port, uint64_t key_count, size_t value_bytes) {
     }
     const std::optional<std::string> reply = client.SendAndReadLine(
         Concat(R"({"body": {"msg_id": 1, "type": "txn", "txn": [)", writes, "]}}"));
-    TM_ASSERT(reply && reply->find("txn_ok") != std::string::npos);
+    TM_ASSERT(reply && reply->contains("txn_ok"));
   }
 }
 

@@ -19,7 +19,7 @@ class LatencyDistribution {
   explicit LatencyDistribution(std::vector<int64_t> latencies_us)
       : sorted_us_(std::move(latencies_us)) {
     TM_ASSERT(!sorted_us_.empty());
-    std::sort(sorted_us_.begin(), sorted_us_.end());
+    std::ranges::sort(sorted_us_);
   }
 
   // Returns the given percentile of the times, in milliseconds.

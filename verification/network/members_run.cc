@@ -110,7 +110,7 @@ MembersRun::MembersRun(const Flags& flags)
 }
 
 void MembersRun::Start(const std::string& name, std::vector<std::string> args) {
-  args.insert(args.end(), flags_.node_flags.begin(), flags_.node_flags.end());
+  args.append_range(flags_.node_flags);
   cluster_.Start(name, args);
 }
 
@@ -132,7 +132,7 @@ void MembersRun::RequestMemberChange(const std::string& type, const std::string&
 void MembersRun::Join(const std::string& name) {
   Start(name, {"--cluster", cluster_.ClusterFlagFor({name, members_.front()})});
   RequestMemberChange("add_member", name);
-  members_.insert(std::lower_bound(members_.begin(), members_.end(), name), name);
+  members_.insert(std::ranges::lower_bound(members_, name), name);
   ExpectOk(cluster_.AwaitMembers(members_));
 }
 
@@ -166,7 +166,7 @@ void MembersRun::WipeNextNode() {
     Start(name, args);
     ExpectOk(cluster_.AwaitReadmission(name));
   });
-  std::rotate(members_.begin(), members_.begin() + 1, members_.end());
+  std::ranges::rotate(members_, members_.begin() + 1);
   RunPhase("nothing changes", [&] {
     const int64_t left_us = (next_change_at - net::Now()).us;
     if (left_us > 0) usleep(static_cast<useconds_t>(left_us));
@@ -182,7 +182,7 @@ bool MembersRun::Finish() {
     std::printf("%s: writes: %s\n", phase.name.c_str(),
                 LatencyDistribution(latencies_us).ToString().c_str());
     std::vector<int64_t>& phase_latencies = latencies_by_phase[phase.name];
-    phase_latencies.insert(phase_latencies.end(), latencies_us.begin(), latencies_us.end());
+    phase_latencies.append_range(latencies_us);
   }
   const double baseline_p99_ms =
       LatencyDistribution(latencies_by_phase.at("nothing changes")).PercentileMs(99);

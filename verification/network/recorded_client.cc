@@ -110,8 +110,8 @@ bool HistoryRecorder::AwaitWrites(uint64_t write_count, Duration timeout) {
 
 const check::History& HistoryRecorder::Finish() {
   std::vector<check::Operation>& operations = history_.operations();
-  std::stable_sort(operations.begin(), operations.end(),
-                   [](const auto& a, const auto& b) { return a.invoked < b.invoked; });
+  std::ranges::stable_sort(operations,
+                           [](const auto& a, const auto& b) { return a.invoked < b.invoked; });
   return history_;
 }
 

@@ -18,7 +18,7 @@ RecordedClients::RecordedClients(const std::vector<std::string>& endpoints, uint
   client::Options options{.endpoints = endpoints};
   for (size_t i = 0; i < endpoints.size(); ++i) {
     connections_.push_back(std::make_unique<client::Client>(options));
-    std::rotate(options.endpoints.begin(), options.endpoints.begin() + 1, options.endpoints.end());
+    std::ranges::rotate(options.endpoints, options.endpoints.begin() + 1);
   }
   for (uint32_t i = 1; i <= client_count; ++i) {
     client::Session session = connections_[i % connections_.size()]->NewSession();

@@ -137,7 +137,7 @@ void TestCluster::Send(const NodeId& name, protocol::ClientRequest request, Repl
 
 void TestCluster::Step(Machine* machine, server::Input input) {
   if (machine->node == nullptr) return;
-  machine->node->Step(now_, absl::MakeSpan(&input, 1));
+  machine->node->Step(now_, std::span(&input, 1));
   while (machine->node->status().ok() && machine->node->has_disk_results()) {
     machine->node->ProcessDiskResults(now_);
   }

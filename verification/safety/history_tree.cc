@@ -54,10 +54,9 @@ bool HistoryTree::Extends(Position history, Position prefix) const {
 }
 
 const ReferenceExecutor& HistoryTree::ExecutorFor(Position history) {
-  auto found =
-      std::find_if(executors_.begin(), executors_.end(), [&](const CachedExecutor& cached) {
-        return Extends(cached.last, history) || Extends(history, cached.last);
-      });
+  auto found = std::ranges::find_if(executors_, [&](const CachedExecutor& cached) {
+    return Extends(cached.last, history) || Extends(history, cached.last);
+  });
   CachedExecutor& cached =
       found != executors_.end()
           ? *found

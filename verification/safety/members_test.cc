@@ -33,9 +33,7 @@ raft::Configuration Joint(Members members, Members former) {
 }
 
 auto Among(std::string ids) {
-  return [ids = std::move(ids)](const Member& member) {
-    return ids.find(member.id) != std::string::npos;
-  };
+  return [ids = std::move(ids)](const Member& member) { return ids.contains(member.id); };
 }
 
 TEST(IsMajority, IsMoreThanHalfOfTheVoters) {

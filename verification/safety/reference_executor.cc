@@ -366,8 +366,7 @@ const std::vector<ReferenceExecutor::Version>& ReferenceExecutor::VersionsOf(
 const ReferenceExecutor::Version& ReferenceExecutor::VersionAt(const std::string& key,
                                                                uint64_t index) const {
   const std::vector<Version>& versions = VersionsOf(key);
-  auto after = std::upper_bound(versions.begin(), versions.end(), index,
-                                [](uint64_t i, const Version& v) { return i < v.since_index; });
+  auto after = std::ranges::upper_bound(versions, index, {}, &Version::since_index);
   TM_ASSERT(after != versions.begin());
   return *std::prev(after);
 }

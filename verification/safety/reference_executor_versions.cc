@@ -55,7 +55,7 @@ void ReferenceExecutor::ApplyTick(const protocol::Tick& tick) {
     const uint64_t deadline_ms = at(version.ttl_start_index).clock_ms + version.ttl_ms;
     if (deadline_ms < clock_ms) expired_keys.emplace_back(deadline_ms, SortKeyOf(key), key);
   }
-  std::sort(expired_keys.begin(), expired_keys.end());
+  std::ranges::sort(expired_keys);
   uint64_t change_bytes = 0;
   for (const auto& [deadline_ms, sort_key, key] : expired_keys) {
     const bool is_first = change_bytes == 0;

@@ -4,7 +4,7 @@
 #include <set>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
+#include "common/base/concat.h"
 #include "verification/safety/term_history.h"
 
 namespace tidemark::safety {
@@ -14,7 +14,7 @@ using check::Violation;
 namespace {
 
 std::string PositionText(raft::LogPosition position) {
-  return absl::StrCat("index ", position.index.value(), " of term ", position.term.value());
+  return Concat("index ", position.index.value(), " of term ", position.term.value());
 }
 
 using Members = std::vector<raft::ConfiguredMember>;
@@ -64,11 +64,11 @@ bool IsMajority(const raft::Configuration& configuration, MemberPredicate predic
 
 std::string FormatVoterCount(const raft::Configuration& configuration, MemberPredicate predicate) {
   const auto [matching, total] = CountVoters(configuration.members, predicate);
-  std::string text = absl::StrCat(matching, " of ", total, " voters");
+  std::string text = Concat(matching, " of ", total, " voters");
   if (!configuration.former) return text;
   const auto [former_matching, former_total] =
       CountVoters(configuration.former->members, predicate);
-  absl::StrAppend(&text, " and ", former_matching, " of ", former_total, " former ones");
+  ConcatTo(&text, " and ", former_matching, " of ", former_total, " former ones");
   return text;
 }
 
@@ -100,37 +100,34 @@ void SafetyChecker::OnAppend(const NodeId& node, const raft::EntryRef& entry, Te
   if (seen->prev_term != prev_term) {
     return RecordViolation(
         "Log Matching",
-        absl::StrCat(node, " has ", PositionText(position), " after an entry of term ",
-                     prev_term.value(), ", but another log has it after one of term ",
-                     seen->prev_term.value()));
+        Concat(node, " has ", PositionText(position), " after an entry of term ", prev_term.value(),
+               ", but another log has it after one of term ", seen->prev_term.value()));
   }
   if (*seen->entry == *entry) return;
-  RecordViolation("Log Matching",
-                  absl::StrCat("the entry of ", node, " at ", PositionText(position),
-                               " differs from another log's"));
+  RecordViolation("Log Matching", Concat("the entry of ", node, " at ", PositionText(position),
+                                         " differs from another log's"));
 }
 
 void SafetyChecker::OnLeaderAppend(const NodeId& node, Index index, Index last_index) {
   if (index == last_index.Next()) return;
   RecordViolation("Leader Append-Only",
-                  absl::StrCat(node, " leads with a log up to index ", last_index.value(),
-                               " but wrote index ", index.value()));
+                  Concat(node, " leads with a log up to index ", last_index.value(),
+                         " but wrote index ", index.value()));
 }
 
 void SafetyChecker::OnElected(const Member& node, Term term, const raft::Log& log) {
   const auto [term_leader, is_new] = leaders_by_term_.emplace(term, node);
   if (!is_new && term_leader->second != node) {
-    return RecordViolation("Election Safety",
-                           absl::StrCat("both ", term_leader->second.id, " and ", node.id,
-                                        " lead in term ", term.value()));
+    return RecordViolation("Election Safety", Concat("both ", term_leader->second.id, " and ",
+                                                     node.id, " lead in term ", term.value()));
   }
   if (committed_.empty()) return;
   const raft::LogPosition last_committed = committed_.back()->position;
   // The leader of an older term may lack it, because it was elected earlier.
   if (term < last_committed.term || log.Matches(last_committed)) return;
   RecordViolation("Leader Completeness",
-                  absl::StrCat(node.id, " leads in term ", term.value(), " without ",
-                               PositionText(last_committed), ", which is committed"));
+                  Concat(node.id, " leads in term ", term.value(), " without ",
+                         PositionText(last_committed), ", which is committed"));
 }
 
 bool SafetyChecker::OnCommit(const NodeId& node, const raft::EntryRef& entry) {
@@ -139,15 +136,15 @@ bool SafetyChecker::OnCommit(const NodeId& node, const raft::EntryRef& entry) {
     const raft::EntryRef& committed_entry = committed_[index - 1];
     if (committed_entry != entry && *committed_entry != *entry) {
       RecordViolation("State Machine Safety",
-                      absl::StrCat(node, " has ", PositionText(entry->position),
-                                   " as committed, but another node has committed ",
-                                   PositionText(committed_entry->position)));
+                      Concat(node, " has ", PositionText(entry->position),
+                             " as committed, but another node has committed ",
+                             PositionText(committed_entry->position)));
     }
     return false;
   }
   if (index != committed_.size() + 1) {
-    RecordViolation("State Machine Safety", absl::StrCat(node, " committed index ", index,
-                                                         " before the entries that precede it"));
+    RecordViolation("State Machine Safety", Concat(node, " committed index ", index,
+                                                   " before the entries that precede it"));
     return false;
   }
   committed_.push_back(entry);
@@ -173,9 +170,8 @@ void SafetyChecker::CheckConfigurationChange(const raft::Configuration& before,
   const Members& predecessors = after.former ? after.former->members : after.members;
   const bool is_single_change = !before.former || !after.former;
   if (!is_single_change || VotersAmong(predecessors) != VotersAmong(before.members)) {
-    RecordViolation("Joint Consensus",
-                    absl::StrCat("the configuration at index ", committed_.size(),
-                                 " has other voters than the one before it"));
+    RecordViolation("Joint Consensus", Concat("the configuration at index ", committed_.size(),
+                                              " has other voters than the one before it"));
   }
   const std::set<Member> members_after = AllMembersOf(after);
   for (const Member& member : AllMembersOf(before)) {
@@ -183,25 +179,24 @@ void SafetyChecker::CheckConfigurationChange(const raft::Configuration& before,
   }
   for (const Member& member : members_after) {
     if (!removed_members_.contains(member)) continue;
-    RecordViolation("Joint Consensus",
-                    absl::StrCat("at index ", committed_.size(), " an incarnation of ", member.id,
-                                 " is a member that had left the cluster"));
+    RecordViolation("Joint Consensus", Concat("at index ", committed_.size(), " an incarnation of ",
+                                              member.id, " is a member that had left the cluster"));
   }
 }
 
 void SafetyChecker::OnCommitBySnapshot(const NodeId& node, Index index) {
   if (index.value() <= committed_.size()) return;
   RecordViolation("State Machine Safety",
-                  absl::StrCat(node, " has a snapshot up to index ", index.value(), ", but only ",
-                               committed_.size(), " entries were ever committed"));
+                  Concat(node, " has a snapshot up to index ", index.value(), ", but only ",
+                         committed_.size(), " entries were ever committed"));
 }
 
 void SafetyChecker::OnApplied(const NodeId& node, Index applied_index, uint64_t hash) {
   const auto [hash_at_index, is_new] = state_hashes_.emplace(applied_index, hash);
   if (is_new || hash_at_index->second == hash) return;
   RecordViolation("State Machine Safety",
-                  absl::StrCat("the state of ", node, " at index ", applied_index.value(),
-                               " differs from another node's state at this index"));
+                  Concat("the state of ", node, " at index ", applied_index.value(),
+                         " differs from another node's state at this index"));
 }
 
 protocol::Session SafetyChecker::SessionOf(const raft::Entry& entry) const {
@@ -234,11 +229,10 @@ const raft::Configuration* SafetyChecker::configuration() const {
 }
 
 bool SafetyChecker::WasMajorityAlone(const Member& member) const {
-  return std::any_of(configuration_positions_.begin(), configuration_positions_.end(),
-                     [&](size_t position) {
-                       return IsMajority(ConfigurationIn(*committed_[position])->configuration,
-                                         [&](const Member& voter) { return voter == member; });
-                     });
+  return std::ranges::any_of(configuration_positions_, [&](size_t position) {
+    return IsMajority(ConfigurationIn(*committed_[position])->configuration,
+                      [&](const Member& voter) { return voter == member; });
+  });
 }
 
 std::vector<const raft::Configuration*> SafetyChecker::PossibleConfigurations() const {

@@ -11,9 +11,9 @@ namespace tidemark::safety {
 void TargetMembership::ApplyConfiguration(uint64_t index, const raft::ConfigurationEntry& entry) {
   const raft::Configuration& configuration = entry.configuration;
   const auto is_configured = [&](const std::string& node) {
-    return std::any_of(
-        configuration.members.begin(), configuration.members.end(),
-        [&](const raft::ConfiguredMember& member) { return member.node.id == node; });
+    return std::ranges::any_of(configuration.members, [&](const raft::ConfiguredMember& member) {
+      return member.node.id == node;
+    });
   };
   if (!entry.stamp) {
     const std::map<std::string, Member> previous_members = members_;
@@ -75,13 +75,11 @@ bool TargetMembership::ApplyChange(uint64_t index, const protocol::ChangeMember&
 
 bool TargetMembership::Matches(const raft::Configuration& configuration) const {
   if (configuration.former || configuration.members.size() != members_.size()) return false;
-  return std::all_of(configuration.members.begin(), configuration.members.end(),
-                     [&](const raft::ConfiguredMember& member) {
-                       const auto target = members_.find(member.node.id);
-                       return target != members_.end() &&
-                              target->second.is_voter == member.is_voter() &&
-                              target->second.replaced_by.empty();
-                     });
+  return std::ranges::all_of(configuration.members, [&](const raft::ConfiguredMember& member) {
+    const auto target = members_.find(member.node.id);
+    return target != members_.end() && target->second.is_voter == member.is_voter() &&
+           target->second.replaced_by.empty();
+  });
 }
 
 bool TargetMembership::AddMember(const std::string& node, bool is_voter) {
@@ -92,7 +90,7 @@ bool TargetMembership::AddMember(const std::string& node, bool is_voter) {
 
 // Returns whether a voter is to stay.
 bool TargetMembership::HasVoter() const {
-  return std::any_of(members_.begin(), members_.end(), [&](const auto& member) {
+  return std::ranges::any_of(members_, [&](const auto& member) {
     return member.second.is_voter && member.second.replaced_by.empty();
   });
 }

@@ -49,7 +49,7 @@ class EventQueue {
  public:
   void Push(int64_t at_us, EventKind kind, int node, uint32_t argument) {
     heap_.push_back({at_us, next_sequence_number_++, kind, static_cast<uint8_t>(node), argument});
-    std::push_heap(heap_.begin(), heap_.end(), IsLater());
+    std::ranges::push_heap(heap_, IsLater());
   }
   bool empty() const { return heap_.empty(); }
   // The time of the next event.
@@ -60,17 +60,17 @@ class EventQueue {
   // Returns whether `predicate(event)` holds for any event. Visits them in no particular order.
   template <typename Predicate>
   bool AnyMatches(const Predicate& predicate) const {
-    return std::any_of(heap_.begin(), heap_.end(), predicate);
+    return std::ranges::any_of(heap_, predicate);
   }
   // Removes the events for which `predicate(event)` holds. Visits them in no particular order.
   template <typename Predicate>
   void RemoveIf(const Predicate& predicate) {
     heap_.erase(std::remove_if(heap_.begin(), heap_.end(), predicate), heap_.end());
-    std::make_heap(heap_.begin(), heap_.end(), IsLater());
+    std::ranges::make_heap(heap_, IsLater());
   }
   Event Pop() {
     TM_ASSERT(!heap_.empty());
-    std::pop_heap(heap_.begin(), heap_.end(), IsLater());
+    std::ranges::pop_heap(heap_, IsLater());
     const Event event = heap_.back();
     heap_.pop_back();
     return event;

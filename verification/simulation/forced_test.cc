@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/str_cat.h"
+#include "common/base/concat.h"
 #include "gtest/gtest.h"
 #include "node/server/testing/cluster.h"
 #include "node/server/testing/sessions.h"
@@ -142,7 +142,7 @@ TEST_P(Forced, ClientsOfTheOldClusterGoOn) {
 
 // The old cluster's entries come first, and they are more than fit into one message.
 TEST_P(Forced, WhoJoinsTakesTheOldLogToo) {
-  for (int i = 0; i < 1'200; ++i) cluster_.Write("n1", "y", absl::StrCat(i));
+  for (int i = 0; i < 1'200; ++i) cluster_.Write("n1", "y", Concat(i));
   const NodeId survivor = AnyNode();
   cluster_.AdvanceTime(500);
   GoOnWith(survivor);

@@ -6,8 +6,8 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/numbers.h"
-#include "absl/strings/str_cat.h"
 #include "common/base/assert.h"
+#include "common/base/concat.h"
 #include "node/server/testing/cluster.h"
 #include "verification/safety/reference_executor.h"
 #include "verification/simulation/clients/clients.h"
@@ -70,7 +70,7 @@ class LeaderKillRun {
 
   NodeId RandomLiveNode() {
     for (;;) {
-      NodeId node = absl::StrCat("n", random_.Between(1, kNodeCount));
+      NodeId node = Concat("n", random_.Between(1, kNodeCount));
       if (cluster_.is_alive(node)) return node;
     }
   }
@@ -115,11 +115,11 @@ class LeaderKillRun {
                             clients_[client].secret};
       write.name = write.write_id->WithTag();
     }
-    const std::string key = absl::StrCat(random_.Between(1, 100));
-    protocol::Operation operation = protocol::Write{key, absl::StrCat(write_number)};
+    const std::string key = Concat(random_.Between(1, 100));
+    protocol::Operation operation = protocol::Write{key, Concat(write_number)};
     if (write_number % 3 == 0) {
       const auto append = protocol::TxnOp::Kind::kAppend;
-      operation = protocol::Txn{{{append, absl::StrCat("1000", key), absl::StrCat(write_number)}}};
+      operation = protocol::Txn{{{append, Concat("1000", key), Concat(write_number)}}};
     }
     // The answer may come before Send returns.
     const size_t position = writes_.size() - 1;
@@ -137,7 +137,7 @@ class LeaderKillRun {
 
   void ReportProblem(const SentWrite& write, const std::string& problem) {
     const size_t number = static_cast<size_t>(&write - writes_.data());
-    result_.problems.push_back(absl::StrCat("write ", number, ": ", problem));
+    result_.problems.push_back(Concat("write ", number, ": ", problem));
   }
 
   void CountReply(SentWrite* write) {
@@ -158,8 +158,7 @@ class LeaderKillRun {
       }
       write->name = error->write_id;
     } else {
-      ReportProblem(*write,
-                    absl::StrCat("got the unexpected error ", static_cast<int>(error->code)));
+      ReportProblem(*write, Concat("got the unexpected error ", static_cast<int>(error->code)));
     }
   }
 
@@ -213,13 +212,11 @@ class LeaderKillRun {
     }
     const bool took_effect = !effect_indexes.empty();
     if (reported_index && (!took_effect || effect_indexes[0] != *reported_index)) {
-      ReportProblem(write,
-                    absl::StrCat("was reported at index ", *reported_index, " but is not there"));
+      ReportProblem(write, Concat("was reported at index ", *reported_index, " but is not there"));
     }
     const bool is_indeterminate = IsIndeterminate(write) && !write.fate;
     if (!reported_index && !is_indeterminate && took_effect) {
-      ReportProblem(write,
-                    absl::StrCat("was reported as not done but is at index ", effect_indexes[0]));
+      ReportProblem(write, Concat("was reported as not done but is at index ", effect_indexes[0]));
     }
   }
 

@@ -88,8 +88,7 @@ TEST(FaultScript, HalfOfThemMakeOneNodeLeadTwice) {
     Random random(seed);
     const FaultScript script = DrawFaultScript(3, 1, &random);
     const auto elections =
-        std::count_if(script.stages.begin(), script.stages.end(),
-                      [](const Stage& stage) { return stage.kind == Stage::Kind::kElectTarget; });
+        std::ranges::count(script.stages, Stage::Kind::kElectTarget, &Stage::kind);
     if (elections >= 2) ++twice;
     EXPECT_FALSE(script.is_slow_node[static_cast<size_t>(script.target)]);
   }

@@ -182,7 +182,7 @@ struct Plan {
   bool limits_kept_reads = false;
 
   bool HasInjection(InjectionKind kind) const {
-    return std::find(injection_kinds.begin(), injection_kinds.end(), kind) != injection_kinds.end();
+    return std::ranges::contains(injection_kinds, kind);
   }
 };
 

@@ -6,7 +6,7 @@
 #include <variant>
 #include <vector>
 
-#include "absl/strings/str_cat.h"
+#include "common/base/concat.h"
 #include "gtest/gtest.h"
 #include "node/server/testing/cluster.h"
 
@@ -24,10 +24,10 @@ class Restored {
   void Work(const std::string& what, int operations, Tokens* given) {
     std::optional<protocol::Session> token;
     for (int i = 0; i < operations; ++i) {
-      const std::string key = absl::StrCat(random_.Between(1, 5));
+      const std::string key = Concat(random_.Between(1, 5));
       protocol::RequestBody body = protocol::ReadRequest{key};
       if (i % 3 == 0) {
-        body = protocol::WriteRequest{protocol::Write{key, absl::StrCat(what, i)}, {}};
+        body = protocol::WriteRequest{protocol::Write{key, Concat(what, i)}, {}};
       }
       if (i % 3 == 1) body = protocol::RywReadRequest{key, {}, true, {}};
       const protocol::Reply reply = cluster_.AskInSession(AnyNode(), std::move(body), token);
@@ -60,7 +60,7 @@ class Restored {
       }
       replies.push_back(cluster_.AskInSession(node, protocol::ReadRequest{"1"}, token));
       replies.push_back(cluster_.AskInSession(
-          node, protocol::WriteRequest{protocol::Write{"9", absl::StrCat(++writes_)}, {}}, token));
+          node, protocol::WriteRequest{protocol::Write{"9", Concat(++writes_)}, {}}, token));
     }
     return replies;
   }
@@ -68,7 +68,7 @@ class Restored {
   Cluster& cluster() { return cluster_; }
 
  private:
-  NodeId AnyNode() { return absl::StrCat("n", random_.Between(1, 3)); }
+  NodeId AnyNode() { return Concat("n", random_.Between(1, 3)); }
 
   Cluster cluster_;
   Random random_;

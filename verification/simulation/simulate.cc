@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "common/base/concat.h"
 #include "harness/check/report.h"
 #include "harness/check/search.h"
 #include "verification/simulation/simulation.h"
@@ -23,14 +24,13 @@ void CheckClientHistory(const check::History& history, bool uses_search, uint64_
   options.search_for_order = false;
   std::vector<check::Violation> violations = check::CheckHistory(history, options);
   // The search decides if the witness could not.
-  if (uses_search || std::any_of(violations.begin(), violations.end(), IsInconclusive)) {
+  if (uses_search || std::ranges::any_of(violations, IsInconclusive)) {
     std::optional<check::Violation> search_violation =
         check::SearchForOrder(history, max_search_steps);
-    violations.erase(std::remove_if(violations.begin(), violations.end(), IsInconclusive),
-                     violations.end());
+    std::erase_if(violations, IsInconclusive);
     if (search_violation) violations.push_back(*std::move(search_violation));
   }
-  const auto conclusive = std::find_if_not(violations.begin(), violations.end(), IsInconclusive);
+  const auto conclusive = std::ranges::find_if_not(violations, IsInconclusive);
   if (conclusive != violations.end()) {
     result->violation = std::move(*conclusive);
   } else if (!violations.empty()) {

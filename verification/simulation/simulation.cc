@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "common/base/assert.h"
+#include "common/base/concat.h"
 #include "common/base/hash.h"
 #include "verification/simulation/chance.h"
 #include "verification/simulation/clients/programs.h"
@@ -45,7 +45,7 @@ Simulation::Simulation(const Settings& settings, Recorder* recorder, ForkPolicy*
   for (int i = 0; i < plan_.node_count + plan_.spare_count; ++i) {
     Machine& machine = machines_.emplace_back(plan_.segment_bytes);
     machine.number = i;
-    machine.id = absl::StrCat("n", i + 1);
+    machine.id = Concat("n", i + 1);
     machine.is_spare = machine.is_out_of_service = i >= plan_.node_count;
     if (i < plan_.founder_count) machine.address_number = i;
     if (plan_.store && plan_.store->upgrade_at_us) machine.newest_level = raft::kFirstLevel;
@@ -126,7 +126,7 @@ int64_t Simulation::LaunchNodes() {
   for (int i = 0; i < plan_.node_count; ++i) {
     events_.Push(plan_.launch_times_us[static_cast<size_t>(i)], EventKind::kLaunch, i, 0);
   }
-  return *std::max_element(plan_.launch_times_us.begin(), plan_.launch_times_us.end());
+  return *std::ranges::max_element(plan_.launch_times_us);
 }
 
 // A slow but healthy cluster gets the time to adapt, and to show that it keeps its leader.
@@ -170,8 +170,8 @@ void Simulation::ApplyReseed(uint64_t number) {
 
 void Simulation::FailLivelock() {
   safety_checker_.RecordViolation(
-      "livelock", absl::StrCat(result_.event_count, " events happened within ", now_us_ / kSecondUs,
-                               " simulated seconds, far more than a correct run needs"));
+      "livelock", Concat(result_.event_count, " events happened within ", now_us_ / kSecondUs,
+                         " simulated seconds, far more than a correct run needs"));
 }
 
 void Simulation::AddToTraceHash(uint64_t word) {

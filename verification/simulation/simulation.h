@@ -13,10 +13,10 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
-#include "absl/types/span.h"
 #include "harness/check/violation.h"
 #include "verification/safety/history_tree.h"
 #include "verification/safety/reference_executor.h"
@@ -168,7 +168,7 @@ class Simulation {
   void QueueConnectionInputs(Machine* machine);
   class MachinePorts;
 
-  void StepNode(Machine* machine, absl::Span<server::Input> inputs);
+  void StepNode(Machine* machine, std::span<server::Input> inputs);
   // Called by the node's ports (MachinePorts): InspectOutput looks at a step's output, and
   // SubmitToDisk carries out what concerns the disk.
   void InspectOutput(Machine* machine, const server::Output& out);

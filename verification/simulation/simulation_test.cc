@@ -240,8 +240,7 @@ TEST(Simulation, SessionsAreServedOrRefusedWhereDisksGoBack) {
 
 TEST(Simulation, AMajorityGoesOnWithAChangeThatWasInterrupted) {
   const RunResult sums = RunSome({.sim_seconds = 10}, 10, [](const Plan& plan) {
-    return std::count(plan.injection_kinds.begin(), plan.injection_kinds.end(),
-                      InjectionKind::kInterruption) > 0;
+    return std::ranges::count(plan.injection_kinds, InjectionKind::kInterruption) > 0;
   });
   EXPECT_GT(sums.fault_counts[BitIndexOf(kMemberChanges)], 10u);
   EXPECT_GT(sums.election_count, 20u);

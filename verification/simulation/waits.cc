@@ -5,8 +5,8 @@
 #include <utility>
 #include <variant>
 
-#include "absl/strings/str_cat.h"
 #include "common/base/assert.h"
+#include "common/base/concat.h"
 #include "node/server/testing/cluster.h"
 
 namespace tidemark::simulation {
@@ -28,7 +28,7 @@ Cluster::Setup SetupOf(const WaitSettings& settings) {
   return setup;
 }
 
-NodeId RandomNode(Random* random) { return absl::StrCat("n", random->Between(1, kNodeCount)); }
+NodeId RandomNode(Random* random) { return Concat("n", random->Between(1, kNodeCount)); }
 
 NodeId RandomFollower(const Cluster& cluster, Random* random) {
   NodeId node = cluster.leader();
@@ -55,7 +55,7 @@ void CountRead(const protocol::Reply& reply, int64_t duration_ms, WaitStats* sta
 void ReadAfterWrite(const WaitSettings& settings, int round, Cluster* cluster, Random* random,
                     WaitStats* stats) {
   const protocol::Reply write_reply = cluster->AskInSession(
-      RandomNode(random), protocol::WriteRequest{protocol::Write{"1", absl::StrCat(round)}, {}});
+      RandomNode(random), protocol::WriteRequest{protocol::Write{"1", Concat(round)}, {}});
   const NodeId follower = RandomFollower(*cluster, random);
   const int64_t sent_at_ms = cluster->now_ms();
   const Index index = std::get<protocol::WriteOk>(write_reply.body).commit_index;
@@ -85,7 +85,7 @@ WaitStats MeasureWaits(const WaitSettings& settings) {
     cluster.AdvanceTime(random.Between(300, 600));
     ReadAfterWrite(settings, i, &cluster, &random, &stats);
   }
-  std::sort(stats.waited_ms.begin(), stats.waited_ms.end());
+  std::ranges::sort(stats.waited_ms);
   return stats;
 }
 

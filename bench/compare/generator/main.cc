@@ -51,7 +51,7 @@ double IdleSeconds() {
 void PrintTimes(const char* name, std::deque<float>& times) {
   std::printf("\"%ss\": %zu, ", name, times.size());
   if (times.empty()) return;
-  std::sort(times.begin(), times.end());
+  std::ranges::sort(times);
   for (const size_t percent : {50, 99}) {
     std::printf("\"%s_p%zu_ms\": %.4f, ", name, percent,
                 1e3 * times[(times.size() - 1) * percent / 100]);
@@ -63,7 +63,7 @@ void Measure(const Plan& plan, int warm_ms, int ms, std::vector<int> pids) {
   if (warm_ms > 0) load.Run(warm_ms / 1e3);
   pids.push_back(getpid());
   std::vector<double> cpu(pids.size());
-  std::transform(pids.begin(), pids.end(), cpu.begin(), CpuSeconds);
+  std::ranges::transform(pids, cpu.begin(), CpuSeconds);
   const double idle_before = IdleSeconds();
   const double began = Now();
   Times times = load.Run(ms / 1e3);

@@ -17,8 +17,8 @@ using testing::HasSubstr;
 
 // One operation of a session of its own, unless `members` names one. It takes five units of time.
 std::string At(int64_t time, std::string members) {
-  std::replace(members.begin(), members.end(), '\n', ' ');
-  const auto lacks = [&](std::string_view word) { return members.find(word) == members.npos; };
+  std::ranges::replace(members, '\n', ' ');
+  const auto lacks = [&](std::string_view word) { return !members.contains(word); };
   return Concat("{", members, lacks("session") ? Concat(", \"session\": ", 100 + time) : "",
                 lacks("outcome") ? ", \"outcome\": \"ok\"" : "", ", \"invoked\": ", time,
                 lacks("indeterminate") ? Concat(", \"returned\": ", time + 5) : "", "}\n");

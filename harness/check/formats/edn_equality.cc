@@ -93,7 +93,7 @@ std::string NormalizeTaggedString(std::string_view tag, const std::string& text)
 Edn QualifyKey(Edn key, std::string_view map_namespace) {
   const bool is_name = key.kind == Edn::Kind::kKeyword || key.kind == Edn::Kind::kSymbol;
   if (!is_name || key.text.starts_with('\\')) return key;
-  if (key.text.find('/') == key.text.npos) key.text = Concat(map_namespace, "/", key.text);
+  if (!key.text.contains('/')) key.text = Concat(map_namespace, "/", key.text);
   if (key.text.starts_with("_/")) key.text.erase(0, 2);
   return key;
 }
@@ -107,8 +107,8 @@ std::string ItemsText(const Edn& edn, std::string_view map_namespace) {
     if (is_map) ConcatTo(&items.back(), " ", CanonicalText(edn.items[++i]));
   }
   if (!edn.is_list()) {
-    std::sort(items.begin(), items.end());
-    items.erase(std::unique(items.begin(), items.end()), items.end());
+    std::ranges::sort(items);
+    items.erase(std::ranges::unique(items).begin(), items.end());
   }
   return absl::StrJoin(items, ",");
 }

@@ -16,9 +16,7 @@ namespace {
 bool IsSpace(char c) { return c == ',' || std::isspace(static_cast<unsigned char>(c)) != 0; }
 
 // Returns whether `c` cannot be part of an atom.
-bool EndsAtom(char c) {
-  return IsSpace(c) || std::string_view("()[]{}\";").find(c) != std::string_view::npos;
-}
+bool EndsAtom(char c) { return IsSpace(c) || std::string_view("()[]{}\";").contains(c); }
 
 // Returns the UTF-16 code unit if `text` begins with \uNNNN.
 std::optional<uint32_t> ParseCodeUnit(std::string_view text) {

@@ -43,7 +43,7 @@ bool JsonFields::BoolOr(std::string_view name, bool default_value) {
 size_t JsonFields::OneOf(std::string_view name, const std::vector<std::string_view>& names) {
   const Json* json = Take(name);
   if (json != nullptr && json->is_string()) {
-    const auto found = std::find(names.begin(), names.end(), json->string_value());
+    const auto found = std::ranges::find(names, json->string_value());
     if (found != names.end()) return found - names.begin();
   }
   std::string expected = "one of";

@@ -32,9 +32,8 @@ std::string_view LeadingRecord(std::string_view text, bool in_array) {
 
 absl::Status ErrorAtByte(std::string_view text, size_t offset, std::string_view message) {
   const std::string_view before = text.substr(0, offset);
-  return absl::InvalidArgumentError(Concat("line ",
-                                           std::count(before.begin(), before.end(), '\n') + 1,
-                                           ": byte ", offset - before.rfind('\n'), ": ", message));
+  return absl::InvalidArgumentError(Concat("line ", std::ranges::count(before, '\n') + 1, ": byte ",
+                                           offset - before.rfind('\n'), ": ", message));
 }
 
 }  // namespace

@@ -12,12 +12,11 @@
 namespace tidemark::check {
 
 inline void SortByInvocation(History* history) {
-  std::stable_sort(history->operations().begin(), history->operations().end(),
-                   [](const Operation& a, const Operation& b) {
-                     const bool a_ends_later = !IsIndeterminate(a) && a.returned > a.invoked;
-                     const bool b_ends_later = !IsIndeterminate(b) && b.returned > b.invoked;
-                     return std::tie(a.invoked, a_ends_later) < std::tie(b.invoked, b_ends_later);
-                   });
+  std::ranges::stable_sort(history->operations(), [](const Operation& a, const Operation& b) {
+    const bool a_ends_later = !IsIndeterminate(a) && a.returned > a.invoked;
+    const bool b_ends_later = !IsIndeterminate(b) && b.returned > b.invoked;
+    return std::tie(a.invoked, a_ends_later) < std::tie(b.invoked, b_ends_later);
+  });
 }
 
 }  // namespace tidemark::check

@@ -78,8 +78,7 @@ class HistoryBuilder {
   TextId Intern(std::string_view text) { return text.empty() ? kMissing : history_.Intern(text); }
   // Sorts by invocation, so tests may add the operations of one session after those of another.
   History& Build() {
-    std::stable_sort(history_.operations().begin(), history_.operations().end(),
-                     [](const Operation& a, const Operation& b) { return a.invoked < b.invoked; });
+    std::ranges::stable_sort(history_.operations(), {}, &Operation::invoked);
     return history_;
   }
 
@@ -91,8 +90,8 @@ class HistoryBuilder {
 inline std::vector<std::string> ViolatedGuarantees(const std::vector<Violation>& violations) {
   std::vector<std::string> names;
   for (const Violation& violation : violations) names.push_back(violation.check);
-  std::sort(names.begin(), names.end());
-  names.erase(std::unique(names.begin(), names.end()), names.end());
+  std::ranges::sort(names);
+  names.erase(std::ranges::unique(names).begin(), names.end());
   return names;
 }
 

@@ -235,8 +235,7 @@ class HistoryGenerator {
     const std::vector<Version>& versions = versions_by_key_[KeyNumber(op->key)];
     op->index =
         random_.Between(static_cast<int64_t>(op->min_index), static_cast<int64_t>(last_index_));
-    auto after = std::upper_bound(versions.begin(), versions.end(), op->index,
-                                  [](uint64_t index, const Version& v) { return index < v.index; });
+    auto after = std::ranges::upper_bound(versions, op->index, {}, &Version::index);
     op->value = std::prev(after)->value;
   }
 

@@ -170,8 +170,9 @@ void AddReportedChanges(const History& history, KeyLog* log, Findings* findings)
       reported_changes.emplace_back(&change, i);
     }
   }
-  std::stable_sort(reported_changes.begin(), reported_changes.end(),
-                   [](const auto& a, const auto& b) { return a.first->index < b.first->index; });
+  std::ranges::stable_sort(reported_changes, [](const auto& a, const auto& b) {
+    return a.first->index < b.first->index;
+  });
   for (const auto& report : reported_changes) {
     const ListingItem& change = *report.first;
     const MatchResult match = log->AddReportedChange(report.second, change);

@@ -172,8 +172,8 @@ class VersionChecker {
   void CheckRefusal(uint32_t i, const Operation& op) {
     const OperationDetails& details = history_.details(op);
     const KeyVersion& found_version = *details.found_version;
-    const bool is_justified = std::any_of(
-        details.conditions.begin(), details.conditions.end(), [&](const KeyVersion& condition) {
+    const bool is_justified =
+        std::ranges::any_of(details.conditions, [&](const KeyVersion& condition) {
           return condition.key == found_version.key && condition.index != found_version.index;
         });
     if (!is_justified) return Report("versions", i, " was refused although its condition held");

@@ -201,7 +201,7 @@ ReadDetour DetourOf(const Schedule& schedule, const RecordedRequest& request, co
   }
   const Json normalized = cluster::NormalizeReply(reply);
   const std::string served_by = StringField(normalized, "served_by");
-  if (StringField(normalized, "reason").find("redirected") != std::string::npos ||
+  if (StringField(normalized, "reason").contains("redirected") ||
       (!served_by.empty() && served_by != request.node)) {
     return ReadDetour::kRedirect;
   }

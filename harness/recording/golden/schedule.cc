@@ -283,7 +283,7 @@ std::string FormatRequestsAndFaults(const Schedule& schedule) {
   }
   // Allow any request to a killed node to go unanswered, since a replay may lose different requests
   // than the recording did.
-  if (text.find("\n{\"kill\"") != text.npos) text += "{\"unanswered\": \"killed\"}\n";
+  if (text.contains("\n{\"kill\"")) text += "{\"unanswered\": \"killed\"}\n";
   return text;
 }
 

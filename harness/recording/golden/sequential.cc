@@ -320,7 +320,7 @@ class SequentialGoldenBuilder {
         // Before a fault, give writes twice as long to replicate as in the learning runs. Those
         // runs showed only that the nodes that were read had caught up.
         if (std::exchange(has_recent_write, false)) append_wait(propagation_time_ * 2);
-        lines.insert(lines.end(), action.fault_lines.begin(), action.fault_lines.end());
+        lines.append_range(action.fault_lines);
         append_wait(RecoveryTimeAfter(action));
         continue;
       }
@@ -341,7 +341,7 @@ class SequentialGoldenBuilder {
         if (request.msg_id) unanswered_lines.push_back(UnansweredLine(request));
       }
     }
-    lines.insert(lines.end(), unanswered_lines.begin(), unanswered_lines.end());
+    lines.append_range(unanswered_lines);
     return absl::StrJoin(lines, "\n") + "\n";
   }
 

@@ -98,10 +98,10 @@ absl::StatusOr<std::vector<std::string>> ElectionController::FindRoles(
       }
     }
   }
-  std::stable_partition(candidates.begin(), candidates.end(),
-                        [&](const std::string& node) { return world_.IsRunning(node); });
-  std::stable_partition(candidates.begin(), candidates.end(),
-                        [&](const std::string& node) { return node == leader; });
+  std::ranges::stable_partition(candidates,
+                                [&](const std::string& node) { return world_.IsRunning(node); });
+  std::ranges::stable_partition(candidates,
+                                [&](const std::string& node) { return node == leader; });
   return candidates;
 }
 
@@ -367,7 +367,7 @@ void ElectionController::ScheduleCut(const Link& link, std::vector<std::string> 
     if (in_new_term && !probe_tracker_.HadMessageWithoutWrites(link)) return false;
     probe_values.erase(probe_values.begin(),
                        std::ranges::find_if(probe_values, [&](const std::string& probe_value) {
-                         return message.line.find(probe_value) == std::string::npos;
+                         return !message.line.contains(probe_value);
                        }));
     return probe_values.empty();
   };
@@ -406,8 +406,8 @@ absl::Status ElectionController::DropOnceElected(const Link& link, int64_t count
       was_cut = true;
       CutLink(link);
     };
-    const absl::Status win_status = AwaitWin(
-        observer, node, [&] { return was_cut || is_leader(); }, "did not lead");
+    const absl::Status win_status =
+        AwaitWin(observer, node, [&] { return was_cut || is_leader(); }, "did not lead");
     if (win_status.ok() && !was_cut) CutLink(link);
     return win_status;
   }

@@ -1,6 +1,7 @@
 #include "harness/transcript/checked/heartbeat_observer.h"
 
 #include <algorithm>
+#include <functional>
 
 namespace tidemark::transcript {
 
@@ -30,7 +31,7 @@ std::optional<Duration> HeartbeatObserver::EstimateInterval(const std::string& n
     for (size_t i = 1; i < send_times.size(); ++i) {
       gaps.push_back(send_times[i] - send_times[i - 1]);
     }
-    std::sort(gaps.rbegin(), gaps.rend());
+    std::ranges::sort(gaps, std::greater());
     const Duration longest_gap =
         std::max({gaps[0], send_times[0] - start_time_, now - send_times.back()});
     if (gaps[1] * 2 >= longest_gap || now - start_time_ >= longest_gap * 4) return gaps[1];

@@ -44,9 +44,8 @@ bool ProbeValueTracker::ContainsNewWrite(std::string_view line, const std::strin
 bool ProbeValueTracker::ContainsBurstWrite(std::string_view line, const std::string& node) const {
   const auto burst = last_burst_by_node_.find(node);
   return burst != last_burst_by_node_.end() &&
-         std::ranges::any_of(burst->second, [&](const std::string& value) {
-           return line.find(value) != line.npos;
-         });
+         std::ranges::any_of(burst->second,
+                             [&](const std::string& value) { return line.contains(value); });
 }
 
 std::vector<std::string> ProbeValueTracker::ValuesToDeliver(const cluster::Link& link,

@@ -34,7 +34,7 @@ class BipartiteMatcher {
     constexpr size_t kMaxLinesWithoutGreedy = 100;
     const bool is_long = message_by_line_.size() > kMaxLinesWithoutGreedy;
     std::vector<size_t> lines(message_by_line_.size());
-    std::iota(lines.begin(), lines.end(), 0);
+    std::ranges::iota(lines, 0);
     if (is_long) {
       std::ranges::stable_sort(lines, {},
                                [this](size_t line) { return CandidatesOf(line).size(); });

@@ -17,7 +17,7 @@ namespace {
 // Every line has every message as a candidate.
 MatchCandidates AllCandidates(size_t lines, size_t messages) {
   std::vector<size_t> all(messages);
-  std::iota(all.begin(), all.end(), 0);
+  std::ranges::iota(all, 0);
   return {messages, {all}, std::vector<size_t>(lines)};
 }
 

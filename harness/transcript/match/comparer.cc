@@ -42,7 +42,7 @@ std::vector<size_t> LineComparer::MatchLinesToMessages(
   const std::vector<Json> actual_jsons = ParseLinesAsJson({actual.begin(), actual.end()});
   const auto matches = [&](size_t line, size_t message) {
     Captures captures = CapturesUsedBy(JsonOf(lines[line]), captures_);
-    if (mode_ != MatchMode::kJson || actual[message].find("status_ok") != std::string::npos) {
+    if (mode_ != MatchMode::kJson || actual[message].contains("status_ok")) {
       return LineMatches(lines[line], actual[message], &captures);
     }
     return MatchesJson(JsonOf(lines[line]), actual_jsons[message], &captures);

@@ -201,9 +201,8 @@ Difference DiffJsonLiterally(const Json& before, const Json& after) {
 }
 
 Difference DiffBytes(std::string_view expected, std::string_view actual) {
-  const auto first_difference =
-      std::mismatch(expected.begin(), expected.end(), actual.begin(), actual.end());
-  const size_t begin = static_cast<size_t>(first_difference.first - expected.begin());
+  const auto first_difference = std::ranges::mismatch(expected, actual);
+  const size_t begin = static_cast<size_t>(first_difference.in1 - expected.begin());
   return {HighlightFrom(expected, begin),
           HighlightFrom(actual, begin),
           {Concat("the texts differ from byte ", begin + 1, " on")}};

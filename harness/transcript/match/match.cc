@@ -83,8 +83,7 @@ bool MatchesMember(const Json* expected, const Json* actual, std::string_view me
 
 bool MatchesBytes(std::string_view expected, const Json& expected_json, std::string_view actual,
                   MatchMode mode, Captures* captures) {
-  const bool may_have_patterns = expected.find("\"<") != std::string_view::npos ||
-                                 expected.find("\"$") != std::string_view::npos;
+  const bool may_have_patterns = expected.contains("\"<") || expected.contains("\"$");
   if (!may_have_patterns || !HasPattern(expected_json)) return expected == actual;
   absl::StatusOr<Json> parsed = json::ParseJson(actual, json::kNestedLimits);
   if (!parsed.ok() || !MatchesJson(expected_json, *parsed, captures)) return false;
@@ -106,9 +105,8 @@ Json KeepPatternsAndWildcard(const Json& expected, Json actual, Captures* captur
     if (expected_value == nullptr) continue;
     members.emplace_back(key, KeepMatchingPatterns(*expected_value, std::move(value), captures));
   }
-  const auto wildcard =
-      std::find_if(expected.members().begin(), expected.members().end(),
-                   [](const auto& member) { return member.first == kWildcardKey; });
+  const auto wildcard = std::ranges::find_if(
+      expected.members(), [](const auto& member) { return member.first == kWildcardKey; });
   const ptrdiff_t index =
       std::min(wildcard - expected.members().begin(), static_cast<ptrdiff_t>(members.size()));
   members.insert(members.begin() + index, *wildcard);

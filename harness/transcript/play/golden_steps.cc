@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <ranges>
 #include <utility>
 #include <variant>
 
@@ -22,7 +23,7 @@ bool MayConflict(const std::string& first, const std::string& second) {
                                          second_request = cluster::ParseEnvelope(second);
   return first_request && second_request &&
          (first_request->type() != second_request->type() ||
-          second_request->body.find("\"key\"") != std::string::npos);
+          second_request->body.contains("\"key\""));
 }
 
 // Returns the last node that was sent one of the five most recent messages, or "" if there is none.
@@ -271,7 +272,7 @@ void GoldenSteps::AwaitDisplacedMessage(size_t line) {
     return HasSameEnvelope(expected, ParseLinesAsJson({message.text})[0]);
   };
   const std::vector<ActualLine>& received = playback_.current_block().actual_lines;
-  if (std::any_of(received.rbegin(), received.rend(), is_counterpart)) return;
+  if (std::ranges::any_of(std::views::reverse(received), is_counterpart)) return;
   size_t next_index = 0;
   AwaitLineUntil(line, [&] {
     const std::deque<ReceivedOutput>& unmatched = message_log_.unmatched_output();

@@ -37,7 +37,7 @@ std::string ReplaceDollarStrings(std::string_view text, const Write& write_repla
 
 }  // namespace
 
-bool MayHaveCaptures(std::string_view text) { return text.find("\"$") != std::string_view::npos; }
+bool MayHaveCaptures(std::string_view text) { return text.contains("\"$"); }
 
 absl::StatusOr<std::string> FillInCaptures(std::string_view text, const Captures& captures) {
   absl::Status status;

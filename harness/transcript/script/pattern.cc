@@ -24,9 +24,9 @@ bool IsDecimalNumber(std::string_view text) {
   const size_t point = std::min(text.find('.'), text.size());
   const std::string_view whole = text.substr(0, point);
   const std::string_view fraction = text.substr(std::min(point + 1, text.size()));
-  return !whole.empty() && std::all_of(whole.begin(), whole.end(), absl::ascii_isdigit) &&
+  return !whole.empty() && std::ranges::all_of(whole, absl::ascii_isdigit) &&
          fraction.empty() == (point == text.size()) &&
-         std::all_of(fraction.begin(), fraction.end(), absl::ascii_isdigit);
+         std::ranges::all_of(fraction, absl::ascii_isdigit);
 }
 
 struct Range {
@@ -73,8 +73,8 @@ bool IsCapture(std::string_view text) {
   if (text.size() < 2 || text[0] != '$' || absl::ascii_isdigit(text[1])) return false;
   const auto [name, offset] = SplitCapture(text);
   constexpr size_t kMaxOffsetLength = 10;  // so that it fits into 64 bits
-  return !name.empty() && std::all_of(name.begin(), name.end(), IsNameCharacter) &&
-         offset.size() != 1 && offset.size() <= kMaxOffsetLength &&
+  return !name.empty() && std::ranges::all_of(name, IsNameCharacter) && offset.size() != 1 &&
+         offset.size() <= kMaxOffsetLength &&
          (offset.empty() || std::all_of(offset.begin() + 1, offset.end(), absl::ascii_isdigit));
 }
 

@@ -198,8 +198,7 @@ class ScriptParser {
   }
   absl::Status CheckStep(const AnyOrderDirective&) { return absl::OkStatus(); }
   absl::Status CheckStep(const RedactDirective& redact) {
-    script_.redactions.insert(script_.redactions.end(), redact.redactions.begin(),
-                              redact.redactions.end());
+    script_.redactions.append_range(redact.redactions);
     return absl::OkStatus();
   }
   absl::Status CheckStep(const AdvanceDirective&) { return absl::OkStatus(); }

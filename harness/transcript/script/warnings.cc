@@ -203,7 +203,7 @@ std::vector<Warning> FindWarnings(const Script& script) {
   WarnOfUnusedCaptures(script, &warnings);
   for (const ScriptLine& line : script.lines) {
     const auto* const expected = std::get_if<ExpectedLine>(&line.step);
-    if (expected != nullptr && line.text.find("\"</") != std::string::npos) {
+    if (expected != nullptr && line.text.contains("\"</")) {
       WarnOfLooseRegexes(line, expected->json, &warnings);
     }
   }

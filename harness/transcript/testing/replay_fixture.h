@@ -50,9 +50,7 @@ class ReplayTest : public ::testing::Test {
     result_ = ReplayFile(path_, options_);
     return result_.verdict;
   }
-  bool OutputContains(const std::string& part) const {
-    return result_.report_text.find(part) != std::string::npos;
-  }
+  bool OutputContains(const std::string& part) const { return result_.report_text.contains(part); }
 
   // Updates the transcript and returns its new lines, which must pass as they are.
   Lines UpdateAndReplay(const Lines& lines) {

@@ -54,7 +54,7 @@ std::string AdjacentPendingPath(const std::string& transcript_path) {
 // transcripts of all folders share that folder.
 std::string FallbackPendingPath(const std::string& transcript_path) {
   std::string name = CanonicalPath(transcript_path);
-  std::replace(name.begin(), name.end(), '/', '%');
+  std::ranges::replace(name, '/', '%');
   return Concat(PendingFolder(), "/", name, kPendingExtension);
 }
 
@@ -154,7 +154,7 @@ void CollectPendingUpdates(const std::string& folder, std::vector<PendingUpdate>
 }
 
 bool IsInAnyFolder(const std::string& transcript_path, const std::vector<std::string>& folders) {
-  return std::any_of(folders.begin(), folders.end(), [&](const std::string& folder) {
+  return std::ranges::any_of(folders, [&](const std::string& folder) {
     std::error_code error;
     const std::string folder_prefix = fs::canonical(folder, error).string() + "/";
     return !error && transcript_path.substr(0, folder_prefix.size()) == folder_prefix;
@@ -339,7 +339,7 @@ std::vector<PendingUpdate> FindPendingUpdatesByName(const std::string& name,
     const std::string relative_path = full_path.lexically_relative(CanonicalPath(root));
     if (has_name(relative_path) || full_path == CanonicalPath(file)) {
       exact_matches.push_back(std::move(pending));
-    } else if (relative_path.find(name) != std::string::npos) {
+    } else if (relative_path.contains(name)) {
       partial_matches.push_back(std::move(pending));
     }
   }

@@ -101,7 +101,7 @@ TEST_F(PendingTest, TheFolderOutsideMayLieBelowTheTree) {
 TEST_F(PendingTest, OfTwoKeptForATranscriptTheNewerOneCounts) {
   const std::string beside = *SavePendingUpdate(path_, kOldText, kNewText);
   std::string outside = std::filesystem::canonical(path_);
-  std::replace(outside.begin(), outside.end(), '/', '%');
+  std::ranges::replace(outside, '/', '%');
   outside = fallback_folder_ + "/" + outside + ".pending";
   mkdir(fallback_folder_.c_str(), 0700);
   std::filesystem::copy_file(beside, outside);

@@ -251,7 +251,7 @@ ReviewSummary ReviewInteractively(const std::vector<PendingUpdate>& updates,
     }
     if (should_continue) should_continue = review.PromptForDecisions();
     const std::vector<Decision>& decisions = review.decisions();
-    const auto skipped_count = std::count(decisions.begin(), decisions.end(), Decision::kSkip);
+    const auto skipped_count = std::ranges::count(decisions, Decision::kSkip);
     if (static_cast<size_t>(skipped_count) == decisions.size()) {
       CountDecisions(decisions, &summary);
     } else {

@@ -118,7 +118,7 @@ Json RoleSubstituter::SubstituteInJson(Json value, std::string_view field,
 
 std::string RoleSubstituter::SubstituteInString(const std::string& text, std::string_view field,
                                                 const RoleBindings& bindings) const {
-  const bool is_leader_field = field.find("leader") != field.npos;
+  const bool is_leader_field = field.contains("leader");
   const bool is_node_field = is_leader_field || field == "src" || field == "served_by";
   if (IsPattern(text) || (client_strings_.contains(text) && !is_node_field)) return text;
   // If this is the node that the request was sent to, name it as the request did. It may have

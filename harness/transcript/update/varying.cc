@@ -103,7 +103,7 @@ std::vector<size_t> FindCounterparts(const ExpectedLineGroup& before,
   };
   std::vector<size_t> in_order(count);
   for (size_t i = 0; i < count; ++i) in_order[i] = i;
-  if (std::all_of(in_order.begin(), in_order.end(), [&](size_t i) { return may_pair(i, i); })) {
+  if (std::ranges::all_of(in_order, [&](size_t i) { return may_pair(i, i); })) {
     return in_order;
   }
   // Ignore the senders, because any node may have sent a reply.
@@ -165,7 +165,7 @@ void MergeGroups(const ExpectedLineGroup& before, const ExpectedLineGroup& after
     const Json common_pattern = CommonPattern(JsonOf(before.lines[i]), JsonOf(line));
     if (common_pattern != JsonOf(line)) edits->Replace(line, common_pattern.ToMessageText());
   }
-  if (!std::is_sorted(counterparts.begin(), counterparts.end())) edits->AllowAnyOrder(after);
+  if (!std::ranges::is_sorted(counterparts)) edits->AllowAnyOrder(after);
 }
 
 bool HasPeersOrServices(const Script& script) {

@@ -198,8 +198,7 @@ class VersionComparer {
   // that request has probably caused its other messages too, so they get no warning.
   void CloseSection() {
     if (!section_.has_deleted_request && !is_merged_run_) {
-      other_warnings_.insert(other_warnings_.end(), section_.warnings.begin(),
-                             section_.warnings.end());
+      other_warnings_.append_range(section_.warnings);
     }
     section_ = {};
   }

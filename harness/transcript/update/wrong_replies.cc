@@ -31,7 +31,7 @@ using check::TxnStep;
 using json::Json;
 
 bool IsOneOf(std::string_view word, std::initializer_list<std::string_view> words) {
-  return std::ranges::find(words, word) != words.end();
+  return std::ranges::contains(words, word);
 }
 
 // These return null, no items or nullopt if the JSON has another shape.

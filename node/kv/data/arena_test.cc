@@ -62,7 +62,7 @@ class MovingItems : public testing::Test {
     for (const auto& [key, stored] : model_) {
       if (stored.version.expires()) due.emplace_back(stored.version.deadline_ms, key);
     }
-    std::sort(due.begin(), due.end());
+    std::ranges::sort(due);
     std::vector<std::string> keys;
     keys.reserve(due.size());
     for (const auto& [deadline, key] : due) keys.push_back(key);
@@ -73,7 +73,7 @@ class MovingItems : public testing::Test {
     std::vector<std::string> keys;
     keys.reserve(model_.size());
     for (const auto& [key, stored] : model_) keys.push_back(key);
-    if (reverse) std::reverse(keys.begin(), keys.end());
+    if (reverse) std::ranges::reverse(keys);
     Scan scan;
     scan.reverse = reverse;
     const std::vector<const Item*> items = data_.Select(scan, SIZE_MAX);

@@ -31,7 +31,7 @@ constexpr size_t kMultiHugePageThresholdBytes = 256 * kHugePageBytes;
 
 char* NewChunk(size_t bytes) {
   if (bytes < kHugePageBytes) return static_cast<char*>(::operator new(bytes));
-  void* const chunk = ::operator new (bytes, std::align_val_t{kHugePageBytes});
+  void* const chunk = ::operator new(bytes, std::align_val_t{kHugePageBytes});
   (void)madvise(chunk, bytes, MADV_HUGEPAGE);
   return static_cast<char*>(chunk);
 }
@@ -52,7 +52,7 @@ void DeleteChunk(std::span<char> chunk) {
   if (chunk.size() < kHugePageBytes) return ::operator delete(chunk.data());
   // Turn huge pages off, because the allocator may reuse this range for a few small objects.
   (void)madvise(chunk.data(), chunk.size(), MADV_NOHUGEPAGE);
-  ::operator delete (chunk.data(), std::align_val_t{kHugePageBytes});
+  ::operator delete(chunk.data(), std::align_val_t{kHugePageBytes});
 }
 
 // AddressSanitizer detects the use of a freed block only if the general allocator has freed it. So

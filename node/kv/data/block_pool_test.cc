@@ -45,7 +45,7 @@ TEST_F(BlocksTest, BlocksDoNotOverlap) {
   const size_t chunks = blocks_.chunk_count();
   std::vector<char*> taken = Fill(200);
   EXPECT_LE(blocks_.chunk_count(), chunks + 4);
-  std::sort(taken.begin(), taken.end());
+  std::ranges::sort(taken);
   for (size_t i = 1; i < taken.size(); ++i) ASSERT_GE(taken[i] - taken[i - 1], 200);
 }
 

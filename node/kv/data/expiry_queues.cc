@@ -32,7 +32,7 @@ void SortByKeys(QueuePositions positions) {
   for (const ExpiryQueues::QueuePosition& position : positions) {
     entries.push_back({SortKey::FromKeySuffix(prefix, position.item->key(), 0), position.item});
   }
-  std::sort(entries.begin(), entries.end(), [](const SortEntry& a, const SortEntry& b) {
+  std::ranges::sort(entries, [](const SortEntry& a, const SortEntry& b) {
     return a.sort_key.CanOrderAgainst(b.sort_key) ? a.sort_key.BytesLess(b.sort_key)
                                                   : StrictKeyLess(a.item->key(), b.item->key());
   });
@@ -62,7 +62,8 @@ void SortPositions(QueuePositions positions, int remaining_depth, RunBoth run_bo
   constexpr size_t kMinSizeToPartition = 32;
   constexpr size_t kMinSizeForThread = 16'384;
   if (positions.size() < kMinSizeToPartition || remaining_depth == 0) {
-    return std::sort(positions.begin(), positions.end());
+    std::ranges::sort(positions, std::less());
+    return;
   }
   const RunBoth run_halves = positions.size() >= kMinSizeForThread ? run_both : RunSequentially;
   const auto [low, high] = std::minmax(positions.front().rank, positions.back().rank);

@@ -583,10 +583,9 @@ void ItemStore::BeginSnapshotTable() {
   for (const Slot& slot : tables_[table]) slot.Prefetch();
   for (const Slot& slot : tables_[table]) add_if_pinned(*slot.item);
   snapshot_->pinned_by_table[table].ForEach(add_if_pinned);
-  std::sort(snapshot_->table_items.begin(), snapshot_->table_items.end(),
-            [](const auto& a, const auto& b) {
-              return a.first != b.first ? a.first < b.first : a.second->key() < b.second->key();
-            });
+  std::ranges::sort(snapshot_->table_items, [](const auto& a, const auto& b) {
+    return a.first != b.first ? a.first < b.first : a.second->key() < b.second->key();
+  });
   snapshot_->is_table_begun = true;
 }
 

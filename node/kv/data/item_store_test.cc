@@ -31,7 +31,7 @@ class Changer {
     const uint64_t what = Below(8);
     if (what < 2) return Erase(key);
     if (what < 5) return Put(key, std::string(Below(60) + 1, '7'));
-    if (map_.count(key) > 0 && !IsList(map_[key])) return Put(key, "[]");
+    if (map_.contains(key) && !IsList(map_[key])) return Put(key, "[]");
     Append(key, std::to_string(Below(1000)));
   }
 
@@ -186,7 +186,7 @@ class Renewer {
   void Change(const std::string& key) {
     const uint64_t what = Below(4);
     if (what == 0) return Put(key);
-    if (model_.count(key) == 0) return;
+    if (!model_.contains(key)) return;
     if (what == 1) {
       model_.erase(key);
       EXPECT_TRUE(data_.Erase(key));

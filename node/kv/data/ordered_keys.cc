@@ -30,12 +30,12 @@ constexpr size_t kMinEntriesForThread = 16'384;
 
 // Partitions `entries` around a sampled median, and returns the size of the lower part. The loop is
 // branchless, because a branch would be mispredicted half of the time.
-size_t PartitionByBytes(absl::Span<SortKey> entries) {
+size_t PartitionByBytes(std::span<SortKey> entries) {
   std::array<SortKey, 5> sample;
   for (size_t i = 0; i < sample.size(); ++i) {
     sample[i] = entries[i * entries.size() / sample.size()];
   }
-  std::sort(sample.begin(), sample.end(), kBytesLess);
+  std::ranges::sort(sample, kBytesLess);
   const auto as_integer = [](const SortKey& entry) {
     return __uint128_t{entry.high} << 64 | entry.low;
   };
@@ -52,7 +52,7 @@ size_t PartitionByBytes(absl::Span<SortKey> entries) {
 
 }  // namespace
 
-void OrderedKeys::Prefetch(absl::Span<const SortKey> entries, size_t index) const {
+void OrderedKeys::Prefetch(std::span<const SortKey> entries, size_t index) const {
   if (index + 2 * kPrefetchDistance < entries.size()) {
     __builtin_prefetch(&handle_slots_[entries[index + 2 * kPrefetchDistance].handle]);
   }
@@ -130,7 +130,7 @@ void OrderedKeys::MergeWithNextIfSmall(Leaves::iterator leaf) {
   std::vector<SortKey>& entries = leaf->second.entries;
   const std::vector<SortKey>& next_entries = next_leaf->second.entries;
   if (entries.size() + next_entries.size() > kMaxLeafSize * 3 / 4) return;
-  entries.insert(entries.end(), next_entries.begin(), next_entries.end());
+  entries.append_range(next_entries);
   leaves_.erase(next_leaf);
   UpdatePrefix(&leaf->second, /*was_merged=*/true);
 }
@@ -203,10 +203,10 @@ void OrderedKeys::EndLoad(RunBoth run_both) {
     if (!entry.has_cached_bytes() && !is_free[entry.handle]) uncached_entries.push_back(entry);
     return !entry.has_cached_bytes();
   });
-  SortEntries(absl::MakeSpan(entries), prefix.size(), run_both);
+  SortEntries(entries, prefix.size(), run_both);
   for (size_t index = 0; index < entries.size(); index += kMaxLeafSize) {
-    const absl::Span<const SortKey> leaf_entries =
-        absl::MakeSpan(entries).subspan(index, kMaxLeafSize);
+    const std::span<const SortKey> leaf_entries =
+        std::span(entries).subspan(index, std::min(kMaxLeafSize, entries.size() - index));
     leaves_.emplace_hint(leaves_.end(), KeyOf(leaf_entries.front()),
                          Leaf{{leaf_entries.begin(), leaf_entries.end()}, prefix});
   }
@@ -215,7 +215,7 @@ void OrderedKeys::EndLoad(RunBoth run_both) {
 
 // Sorts by the cached key bytes, then sorts ties by the next bytes. Each round reads an item once,
 // whereas comparing whole keys would read it about twenty times.
-void OrderedKeys::SortEntries(absl::Span<SortKey> entries, size_t key_offset,
+void OrderedKeys::SortEntries(std::span<SortKey> entries, size_t key_offset,
                               RunBoth run_both) const {
   constexpr size_t kMaxTiesToCompare = 8;
   constexpr size_t kMaxCachedKeyOffset = 20 * SortKey::kCachedBytes;
@@ -231,18 +231,18 @@ void OrderedKeys::SortEntries(absl::Span<SortKey> entries, size_t key_offset,
                         [&] { SortEntries(entries.subspan(lower_count), key_offset, run_halves); });
     }
   }
-  if (!std::is_sorted(entries.begin(), entries.end(), kBytesLess)) {
-    std::sort(entries.begin(), entries.end(), kBytesLess);
+  if (!std::ranges::is_sorted(entries, kBytesLess)) {
+    std::ranges::sort(entries, kBytesLess);
   }
   while (!entries.empty()) {
     const SortKey first = entries.front();
     size_t tie_count = 1;
     while (tie_count < entries.size() && first.HasSameBytes(entries[tie_count])) ++tie_count;
-    const absl::Span<SortKey> ties = entries.first(tie_count);
-    entries.remove_prefix(tie_count);
+    const std::span<SortKey> ties = entries.first(tie_count);
+    entries = entries.subspan(tie_count);
     if (tie_count == 1) continue;
     if (tie_count <= kMaxTiesToCompare || key_offset >= kMaxCachedKeyOffset) {
-      std::sort(ties.begin(), ties.end(), [&](const SortKey& a, const SortKey& b) {
+      std::ranges::sort(ties, [&](const SortKey& a, const SortKey& b) {
         return StrictKeyLess(KeyOf(a), KeyOf(b));
       });
       continue;

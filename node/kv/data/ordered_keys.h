@@ -11,12 +11,12 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
-#include "absl/types/span.h"
 #include "node/kv/data/item.h"
 #include "node/kv/data/sort_key.h"
 #include "node/kv/snapshot/run_both.h"
@@ -93,7 +93,7 @@ class OrderedKeys {
   std::string_view KeyOf(const SortKey& entry) const { return ItemOf(entry)->key(); }
   // Prefetches the items that a loop now at `entries[index]` will soon read. Cache misses would
   // otherwise take half of the startup time.
-  void Prefetch(absl::Span<const SortKey> entries, size_t index) const;
+  void Prefetch(std::span<const SortKey> entries, size_t index) const;
 
   void InsertIntoLeaf(const Item& item);
   void EraseFromLeaf(const Item& item);
@@ -107,7 +107,7 @@ class OrderedKeys {
   std::string_view EstimateCommonPrefix(const std::vector<bool>& is_free) const;
   // Sorts entries whose keys are equal before byte `key_offset`. Each entry must hold its key's
   // bytes from that offset on.
-  void SortEntries(absl::Span<SortKey> entries, size_t key_offset, RunBoth run_both) const;
+  void SortEntries(std::span<SortKey> entries, size_t key_offset, RunBoth run_both) const;
 
   // How many entries of `leaf` come before `bound`.
   size_t LowerBoundInLeaf(const Leaf& leaf, const Bound& bound) const;

@@ -96,7 +96,7 @@ TEST(OrderedKeys, ALoadSortsTheFewKeysThatLackThePrefixOfTheOthers) {
   data.BeginLoad();
   for (const std::string& key : keys) data.Put(key, "1");
   data.EndLoad();
-  std::sort(keys.begin(), keys.end(), protocol::KeyLess);
+  std::ranges::sort(keys, protocol::KeyLess);
   const std::vector<const Item*> items = data.Select({}, SIZE_MAX);
   ASSERT_EQ(items.size(), keys.size());
   for (size_t i = 0; i < keys.size(); ++i) ASSERT_EQ(items[i]->key(), keys[i]);

@@ -20,7 +20,7 @@ constexpr char kNonStringMarker = '\xff';
 // escapes.
 bool SortsBytewise(std::string_view key) {
   if (!IsStringKey(key)) return key.size() <= UINT8_MAX;
-  return key[1] != kNonStringMarker && key.find('\\') == std::string_view::npos;
+  return key[1] != kNonStringMarker && !key.contains('\\');
 }
 
 // Returns a string key without its quotes, or an empty view for other keys.
@@ -46,7 +46,7 @@ bool StrictKeyLess(std::string_view a, std::string_view b) {
 std::string_view CommonPrefix(std::string_view a, std::string_view b) {
   a = StringContents(a);
   b = StringContents(b);
-  return {a.begin(), std::mismatch(a.begin(), a.end(), b.begin(), b.end()).first};
+  return {a.begin(), std::ranges::mismatch(a, b).in1};
 }
 
 SortKey SortKey::FromKey(std::string_view key, uint32_t handle, size_t offset) {

@@ -138,7 +138,7 @@ void ReferenceModel::ConfigureMembers(LogIndex index, const std::vector<TargetMe
   }
   const std::map<std::string, TargetMember> old_members = members_;
   for (const auto& [node, member] : old_members) {
-    if (raft_members.count(node) == 0 && raft_members.count(member.replaced_by) > 0) {
+    if (!raft_members.contains(node) && raft_members.contains(member.replaced_by)) {
       members_.erase(node);
     }
   }
@@ -157,13 +157,13 @@ CommandResult ReferenceModel::ChangeMembers(LogIndex index, const ChangeMember& 
   if (change.if_changed_at != 0 && change.if_changed_at != membership_changed_at_) {
     return MemberRefused{Cause::kChangedSince};
   }
-  const bool is_member = members_.count(change.node) > 0;
+  const bool is_member = members_.contains(change.node);
   if (change.kind != Kind::kAdd && !is_member) return MemberRefused{Cause::kNotMember};
   std::map<std::string, TargetMember> members = members_;
   if (change.kind == Kind::kAdd || change.kind == Kind::kReplace) {
     const bool is_replacement = change.kind == Kind::kReplace;
     const std::string& new_node = is_replacement ? change.replacement : change.node;
-    if (members.count(new_node) > 0) return MemberRefused{Cause::kAlreadyMember};
+    if (members.contains(new_node)) return MemberRefused{Cause::kAlreadyMember};
     if (members.size() == kMaxMembers) return MemberRefused{Cause::kTooManyMembers};
     const MemberRole role = is_replacement ? members[change.node].role : change.role;
     members[new_node] =
@@ -276,7 +276,7 @@ std::optional<Outcome> ReferenceModel::Deduplicate(LogIndex index, const Command
   std::erase_if(writer->outcomes,
                 [&](const auto& entry) { return writer->IsDropped(entry.first); });
   if (writer->IsDropped(id.seq)) return Outcome{index, OutcomeForgotten{}};
-  if (writer->outcomes.count(id.seq) > 0) return writer->outcomes.at(id.seq).outcome;
+  if (writer->outcomes.contains(id.seq)) return writer->outcomes.at(id.seq).outcome;
   if (writer->is_closed) return Outcome{index, WriterClosed{}};
   return std::nullopt;
 }
@@ -312,7 +312,7 @@ WriteFate ReferenceModel::ResolveFate(LogIndex index, const WriteName& asking_id
     return {WriteFate::Kind::kUnknown};
   }
   if (writer->IsDropped(target.seq) || asking_id == target) return {WriteFate::Kind::kUnknown};
-  if (writer->outcomes.count(target.seq) > 0) {
+  if (writer->outcomes.contains(target.seq)) {
     return ExpectedFate(writer->outcomes.at(target.seq).outcome);
   }
   if (!writer->is_closed) {
@@ -410,7 +410,7 @@ void ReferenceModel::EvictWriter(LogIndex index) {
 bool ReferenceModel::HasReadResults(const StoredOutcome& stored) {
   const auto* txn = std::get_if<TxnDone>(&stored.outcome.result);
   if (txn == nullptr) return false;
-  return std::any_of(txn->ops.begin(), txn->ops.end(), [](const TxnOp& op) {
+  return std::ranges::any_of(txn->ops, [](const TxnOp& op) {
     using Kind = TxnOp::Kind;
     return op.kind != Kind::kWrite && op.kind != Kind::kWriteKeepTtl && op.kind != Kind::kAppend &&
            op.kind != Kind::kIfIndex;
@@ -418,10 +418,10 @@ bool ReferenceModel::HasReadResults(const StoredOutcome& stored) {
 }
 
 bool ReferenceModel::ModelWriter::IsDropped(uint64_t seq) const {
-  return std::any_of(first_unanswered_seqs.begin(), first_unanswered_seqs.end(),
-                     [seq](uint64_t first_unanswered) { return seq < first_unanswered; }) ||
-         std::any_of(dropped_seqs.begin(), dropped_seqs.end(),
-                     [seq](uint64_t dropped_seq) { return seq <= dropped_seq; });
+  return std::ranges::any_of(first_unanswered_seqs,
+                             [seq](uint64_t first_unanswered) { return seq < first_unanswered; }) ||
+         std::ranges::any_of(dropped_seqs,
+                             [seq](uint64_t dropped_seq) { return seq <= dropped_seq; });
 }
 
 void ReferenceModel::ModelWriter::DropLowest() {

@@ -61,7 +61,7 @@ void ReferenceModel::RaiseLevel(uint32_t level) {
 }
 
 std::optional<KeyMeta> ReferenceModel::MetaOf(const std::string& key) const {
-  if (versions_.count(key) == 0) return std::nullopt;
+  if (!versions_.contains(key)) return std::nullopt;
   const ModelKeyVersion& version = versions_.at(key);
   KeyMeta meta{version.mod_index, terms_by_index_[version.mod_index].stamp, version.ttl_ms};
   if (version.ttl_start_ms) {
@@ -239,7 +239,7 @@ void ReferenceModel::AdvanceTime(uint64_t elapsed_ms) {
     const uint64_t deadline = *version.ttl_start_ms + *version.ttl_ms;
     if (deadline < clock_ms_) expired_keys.emplace_back(deadline, key);
   }
-  std::sort(expired_keys.begin(), expired_keys.end());
+  std::ranges::sort(expired_keys);
   expired_keys.resize(
       std::min(expired_keys.size(), std::max<size_t>(1, cluster_limits_.answer_bytes / 161)));
   for (const auto& [deadline, key] : expired_keys) Erase(key, Change::Kind::kExpire);

@@ -21,7 +21,7 @@ std::vector<protocol::WriteId> ChooseEvictionWriteIds(const WriterSet& clients, 
   clients.ForEach([&](protocol::LogIndex index, const Writer& writer) {
     if (writer.evictable_outcomes() > 0) candidates.emplace_back(index, &writer);
   });
-  std::stable_sort(candidates.begin(), candidates.end(), [](const auto& a, const auto& b) {
+  std::ranges::stable_sort(candidates, [](const auto& a, const auto& b) {
     return a.second->evictable_outcomes() > b.second->evictable_outcomes();
   });
   std::vector<protocol::WriteId> ids;

@@ -26,8 +26,7 @@ uint64_t HashTxnOutcome(const Outcome& txn) { return HashOutcome(0, std::nullopt
 }  // namespace
 
 bool HasReadOp(const std::vector<TxnOp>& ops) {
-  return std::any_of(ops.begin(), ops.end(),
-                     [](const TxnOp& op) { return protocol::HasResult(op.kind); });
+  return std::ranges::any_of(ops, [](const TxnOp& op) { return protocol::HasResult(op.kind); });
 }
 
 TxnReadResults::TxnReadResults(const TxnReadResults* base)

@@ -35,8 +35,8 @@ class ClientBuffers : public ::testing::Test {
   // Returns the client's socket, which takes only a few kilobytes of unread answers.
   int Connect(std::string_view first_bytes, const Protocol& protocol = LineProtocol()) {
     if (!connections_) {
-      connections_.emplace(IoContext{&loop_, absl::MakeSpan(buffer_)}, thread_, options_, &limits_,
-                           &core_, &counts_);
+      connections_.emplace(IoContext{&loop_, buffer_}, thread_, options_, &limits_, &core_,
+                           &counts_);
     }
     int ends[2];
     const int free_space = 4'096;
@@ -213,9 +213,7 @@ class RefusedReads : public ClientBuffers {
     TM_ASSERT(got > 0);
     return {buffer_.data(), static_cast<size_t>(got)};
   }
-  bool RefusesLongRead() {
-    return LineFor(ValueOfSize(2'000)).find("overloaded") != std::string::npos;
-  }
+  bool RefusesLongRead() { return LineFor(ValueOfSize(2'000)).contains("overloaded"); }
 };
 
 TEST_F(RefusedReads, AreOfEveryKindAndKeepNothingOfTheirAnswers) {

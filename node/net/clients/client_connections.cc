@@ -88,8 +88,8 @@ void ClientConnections::SendReplies(std::vector<protocol::Reply> replies) {
       recipients.push_back(found->second);
     }
   }
-  std::sort(recipients.begin(), recipients.end());
-  recipients.erase(std::unique(recipients.begin(), recipients.end()), recipients.end());
+  std::ranges::sort(recipients);
+  recipients.erase(std::ranges::unique(recipients).begin(), recipients.end());
   for (const auto& connection : recipients) connection->Continue();
 }
 
@@ -285,10 +285,9 @@ void ClientConnections::DisconnectOverMemoryLimit() {
 }
 
 void ClientConnections::DisconnectLargest() {
-  const auto largest =
-      std::max_element(connections_.begin(), connections_.end(), [](const auto& a, const auto& b) {
-        return a.second->buffered_bytes() < b.second->buffered_bytes();
-      });
+  const auto largest = std::ranges::max_element(connections_, [](const auto& a, const auto& b) {
+    return a.second->buffered_bytes() < b.second->buffered_bytes();
+  });
   TM_ASSERT(largest != connections_.end());
   const std::shared_ptr<ServedConnection> connection = largest->second;
   protocol::Error error;
@@ -311,8 +310,7 @@ bool ClientConnections::CloseAfterDelivery(int fd, bool is_spare, bool client_ma
   std::atomic<size_t>* const count =
       is_spare ? &counters_->spare_connections : &counters_->lingering_sockets;
   ++*count;
-  CloseWhenDelivered(
-      io_.loop, fd, [count] { --*count; }, client_may_be_sending);
+  CloseWhenDelivered(io_.loop, fd, [count] { --*count; }, client_may_be_sending);
   return true;
 }
 

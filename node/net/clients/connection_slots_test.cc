@@ -36,7 +36,7 @@ class SlowHandshake final : public Transport {
     return hangs_ ? IoResult{IoResult::State::kAwaitsReadable} : IoResult{};
   }
   bool HasCostlyHandshake() const override { return true; }
-  IoResult Read(absl::Span<char> into) override { return plain_->Read(into); }
+  IoResult Read(std::span<char> into) override { return plain_->Read(into); }
   IoResult Write(std::string_view bytes) override { return plain_->Write(bytes); }
   bool HasBufferedInput() const override { return false; }
   void CloseOutput() override { plain_->CloseOutput(); }
@@ -65,7 +65,7 @@ class ConnectionSlots : public ::testing::Test {
   static constexpr int kSpares = 80;
 
   explicit ConnectionSlots(IoThreadIndex thread = {}, size_t max_connections = 10'000)
-      : connections_({&loop_, absl::MakeSpan(buffer_)}, thread,
+      : connections_({&loop_, buffer_}, thread,
                      {.max_connections = max_connections,
                       .reserved_connections = 2,
                       .bytes_per_connection = 1},

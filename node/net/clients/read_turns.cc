@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <ranges>
 #include <utility>
 
 #include "node/net/clients/served_connection.h"
@@ -14,7 +15,7 @@ constexpr int64_t kMaxTurnSeconds = 2;
 }  // namespace
 
 bool ReadTurns::TryTakeTurn(ServedConnection* connection, size_t max_turns) {
-  if (std::ranges::find(active_turns_, connection, &Turn::connection) != active_turns_.end()) {
+  if (std::ranges::contains(active_turns_, connection, &Turn::connection)) {
     return true;
   }
   if (active_turns_.size() >= max_turns + (extra_turn_holder_ != nullptr ? 1 : 0)) {
@@ -49,8 +50,8 @@ void ReadTurns::PassTurnOn(ServedConnection* connection) {
 
 void ReadTurns::GiveExtraTurn() {
   if (!IsExtraTurnFree()) return;
-  const auto newest = std::find_if(
-      waiters_.rbegin(), waiters_.rend(),
+  const auto newest = std::ranges::find_if(
+      std::views::reverse(waiters_),
       [this](const Waiter& waiter) { return elapsed_seconds_ <= waiter.counts_as_new_until; });
   if (newest == waiters_.rend()) return;
   extra_turn_holder_ = newest->connection;

@@ -46,7 +46,7 @@ class TurnsToRead : public ::testing::Test {
   Mailbox core_{1, [] {}};
   ClientCounters counts_;
   EventLoop loop_;
-  ClientConnections owner_{{&loop_, absl::MakeSpan(buffer_)}, {}, {}, &limits_, &core_, &counts_};
+  ClientConnections owner_{{&loop_, buffer_}, {}, {}, &limits_, &core_, &counts_};
   std::array<std::shared_ptr<ServedConnection>, 6> all_;
   ReadTurns turns_;
 };

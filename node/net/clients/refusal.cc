@@ -18,8 +18,7 @@ namespace {
 // any method, not only the standard ones.
 bool CanBeginHttpMethod(char c) {
   constexpr std::string_view kTokenSymbols = "!#$%&'*+-.^_`|~";
-  return absl::ascii_isalnum(static_cast<unsigned char>(c)) ||
-         kTokenSymbols.find(c) != kTokenSymbols.npos;
+  return absl::ascii_isalnum(static_cast<unsigned char>(c)) || kTokenSymbols.contains(c);
 }
 
 std::string DescribePort(std::string_view flag, uint16_t port) {
@@ -89,7 +88,7 @@ std::optional<WrongProtocol> DetectWrongProtocolAtPeerPort(std::string_view byte
                                                            const OwnPorts& ports) {
   constexpr std::string_view kPrefix = "this is the port for nodes: ";
   if (bytes.starts_with('{')) return MakeLineRefusal(Concat(kPrefix, AdviceForLineProtocol(ports)));
-  if (bytes.find(" HTTP/1.") == std::string_view::npos) return std::nullopt;
+  if (!bytes.contains(" HTTP/1.")) return std::nullopt;
   // Reply "unavailable", so that HTTP clients try their next endpoint.
   protocol::Error error;
   error.code = protocol::ErrorCode::kUnavailable;

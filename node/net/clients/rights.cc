@@ -29,14 +29,14 @@ absl::Status CheckForTypos(std::string_view right, std::string_view prefix) {
     return InvalidRightError(right,
                              "has a control character or is not UTF-8; write such bytes as %XX");
   }
-  if (prefix.find('*') != std::string_view::npos) {
+  if (prefix.contains('*')) {
     return InvalidRightError(right,
                              "has a *, but a prefix needs no wildcard; write an asterisk as %2A");
   }
   constexpr std::pair<std::string_view, std::string_view> kSuspiciousCharacters[] = {
       {" ", "%20"}, {"\u00A0", "%C2%A0"}, {"\"", "%22"}, {"'", "%27"}, {";", "%3B"}};
   for (const auto& [character, escaped] : kSuspiciousCharacters) {
-    if (prefix.find(character) == std::string_view::npos) continue;
+    if (!prefix.contains(character)) continue;
     return InvalidRightError(right,
                              Concat("has the character (", character,
                                     "); if it is a part of the prefix, write it as ", escaped));

@@ -28,7 +28,7 @@ std::optional<std::string> FindStrayPrefix(const std::vector<std::string>& words
   });
   for (auto word = words.begin(); word != comment; ++word) {
     if (word->starts_with("read:") || word->starts_with("write:")) return *word;
-    if (word->find("://") != std::string::npos) continue;
+    if (word->contains("://")) continue;
     // A word such as "users:" or "app." looks like a key prefix only if it is the only word.
     const bool is_alone = comment == words.begin() + 1;
     if (word->find_first_of(is_alone ? "/*:" : "/*") != std::string::npos ||
@@ -52,7 +52,7 @@ std::vector<std::string> SplitTokenLine(const TextLine& line) {
 }
 
 absl::StatusOr<Tokens::Token> ParseToken(const std::vector<std::string>& words) {
-  if (words.size() < 3 || !IsSha256Hex(words[2]) || words[0].find('.') != std::string::npos) {
+  if (words.size() < 3 || !IsSha256Hex(words[2]) || words[0].contains('.')) {
     return absl::InvalidArgumentError(
         "expected ID read|write|admin HASH, where HASH is the SHA-256 of the secret in "
         "lower-case hexadecimal digits. In place of the access there may be a list without "

@@ -62,7 +62,7 @@ Problem ParseProbeUrl(std::string url, ProbeTarget* target) {
   const bool is_http = url.starts_with("http://");
   const bool has_scheme = is_http || url.starts_with("https://");
   if (std::ranges::any_of(url, [](char c) { return c <= ' ' || c > '~'; }) ||
-      (!has_scheme && url.find("://") != std::string::npos)) {
+      (!has_scheme && url.contains("://"))) {
     return Concat("\"", OneLine(url, 100), "\" is not a URL such as http://127.0.0.1:7410/readyz");
   }
   if (is_http && !target->ca.empty()) return "--ca needs a URL with https";
@@ -119,7 +119,7 @@ absl::StatusOr<std::string> FetchFrom(const Endpoint& endpoint, const ProbeTarge
   std::string response;
   while (transferred.ok() && response.size() < kMaxProbeResponseBytes) {
     char bytes[4'096];
-    transferred = AwaitIo(*fd, *transport, [&] { return transport->Read(absl::MakeSpan(bytes)); });
+    transferred = AwaitIo(*fd, *transport, [&] { return transport->Read(bytes); });
     if (transferred.value_or(0) == 0) break;
     response.append(bytes, *transferred);
   }
@@ -146,8 +146,7 @@ absl::StatusOr<std::string> Fetch(const ProbeTarget& target) {
 
 absl::StatusOr<std::string> FetchWithTlsUpgrade(ProbeTarget target) {
   absl::StatusOr<std::string> response = Fetch(target);
-  if (!target.may_upgrade_to_tls || !response.ok() ||
-      response->find("use https") == std::string::npos) {
+  if (!target.may_upgrade_to_tls || !response.ok() || !response->contains("use https")) {
     return response;
   }
   target.uses_tls = true;

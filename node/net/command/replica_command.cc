@@ -144,7 +144,7 @@ Problem ParseUpstreams(const ReplicaFlags& flags, ReplicaOptions* options) {
   UpstreamOptions& upstreams = options->upstreams = flags.upstreams;
   upstreams.insecure_network = flags.clients.security.insecure_network;
   for (const std::string& text : flags.from) {
-    if (text.find('=') != std::string::npos) {
+    if (text.contains('=')) {
       return Concat("--from: \"", OneLine(text, 100),
                     "\" is no address: write HOST:PORT without a name, with the port for clients");
     }
@@ -188,8 +188,7 @@ std::string WarningAboutPrefix(const std::string& prefix) {
   const char* cause = nullptr;
   if (has_any_of("*")) {
     cause = "has a *, but a prefix needs no wildcard";
-  } else if (has_any_of(",;") || prefix.starts_with('[') ||
-             Trimmed(prefix).find("/ ") != std::string::npos) {
+  } else if (has_any_of(",;") || prefix.starts_with('[') || Trimmed(prefix).contains("/ ")) {
     cause = "looks like a list, but a replica has one prefix";
   } else if (prefix.starts_with('"') || prefix.starts_with('\'')) {
     cause = "has quotes, which count as a part of it";

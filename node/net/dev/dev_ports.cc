@@ -39,7 +39,7 @@ absl::Status ReservePort(size_t node_index, Address* address,
   const absl::StatusOr<std::vector<ListeningSocket>> sockets = ListenAtAll(*address, endpoints);
   if (sockets.ok()) {
     address->port = sockets->front().endpoint.port();
-    reserved_sockets->insert(reserved_sockets->end(), sockets->begin(), sockets->end());
+    reserved_sockets->append_range(*sockets);
     return absl::OkStatus();
   }
   for (const Endpoint& endpoint : endpoints.value_or(std::vector<Endpoint>())) {

@@ -35,8 +35,7 @@ bool IsSafePath(std::string_view path) {
   constexpr std::string_view kAllowedSymbols = "/-._~%!$&'()*+=:@";
   return path.starts_with('/') && !path.starts_with("//") &&
          std::ranges::all_of(path, [kAllowedSymbols](char c) {
-           return absl::ascii_isalnum(static_cast<unsigned char>(c)) ||
-                  kAllowedSymbols.find(c) != std::string_view::npos;
+           return absl::ascii_isalnum(static_cast<unsigned char>(c)) || kAllowedSymbols.contains(c);
          });
 }
 

@@ -370,7 +370,7 @@ bool HttpSession::ReadParameters(const Route& route, std::string_view query) {
   while (!query.empty()) {
     std::string_view value = TakeUntil('&', &query);
     if (value.empty()) continue;
-    const bool has_value = value.find('=') != std::string_view::npos;
+    const bool has_value = value.contains('=');
     const std::string_view name = TakeUntil('=', &value);
     const auto known_name = std::ranges::find(route.parameters, name);
     std::string problem;

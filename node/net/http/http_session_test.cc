@@ -203,7 +203,7 @@ TEST_F(ConversationTest, TheWeightsOfAcceptChooseBetweenJsonAndEvents) {
   const auto gets_events = [this](std::string_view accept) {
     Ask("GET /v1/changes", Concat("Accept: ", accept, "\r\n"));
     client_.Answer(protocol::Error{ErrorCode::kUnavailable, "none"});
-    return client_.TakeOutput().find("event: problem") != std::string::npos;
+    return client_.TakeOutput().contains("event: problem");
   };
   for (const char* accept : {"application/json, Text/Event-Stream", "text/event-stream;q=0.001",
                              "*/*;q=0.1, text/event-stream; charset=utf-8; q=0.5",

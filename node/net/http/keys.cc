@@ -50,7 +50,7 @@ std::optional<Version> ParseETag(std::string_view tag) {
   for (const std::string_view encoding : {"-gzip", "-deflate", "-br", "-zstd"}) {
     if (tag.ends_with(encoding)) tag.remove_suffix(encoding.size());
   }
-  const bool has_stamp = tag.find('-') != std::string_view::npos;
+  const bool has_stamp = tag.contains('-');
   const std::string_view index = TakeUntil('-', &tag);
   if (index.starts_with('0')) return std::nullopt;
   json::Problem problem;

@@ -39,7 +39,7 @@ JsonView ParameterToJson(const Parameter& parameter) {
   if (name.ends_with("_ms") || name == "limit" || name == "if_index") return JsonNumberView(value);
   constexpr std::string_view kFlags[] = {"reverse", "keys_only",       "count_only",
                                          "meta",    "prefer_follower", "linearizable"};
-  if (std::ranges::find(kFlags, name) != std::end(kFlags)) {
+  if (std::ranges::contains(kFlags, name)) {
     if (value == "true" || value == "1" || !has_value) return JsonView::Bool(true);
     if (value == "false" || value == "0") return JsonView::Bool(false);
   }
@@ -161,7 +161,7 @@ std::string_view InvalidJsonHint(std::string_view text) {
     return ". Its encoding is UTF-16 or UTF-32: send it as UTF-8";
   }
   // JSON begins with an ASCII character, and has no zero bytes.
-  if (!IsUtf8(text) || text.substr(0, 2).find('\0') != text.npos) {
+  if (!IsUtf8(text) || text.substr(0, 2).contains('\0')) {
     return ". Its encoding is not UTF-8: send it as UTF-8";
   }
   const bool is_word = !text.empty() && absl::ascii_isalpha(static_cast<uint8_t>(text[0]));
@@ -196,7 +196,7 @@ std::optional<protocol::ClientRequest> TranslateRequest(Exchange* exchange, std:
     views.Add(value);
   }
   for (const Parameter& parameter : exchange->parameters()) {
-    if (std::ranges::find(fields, parameter.name, &Field::first) != fields.end()) continue;
+    if (std::ranges::contains(fields, parameter.name, &Field::first)) continue;
     views.Add(JsonStringView(parameter.name));
     views.Add(ParameterToJson(parameter));
   }

@@ -151,8 +151,8 @@ void Dialer::Connect(DialRequest dial, const absl::StatusOr<std::vector<Endpoint
   // Sort the addresses, because DNS may return them in a different order each time. The preferred
   // address family stays first.
   std::vector<Endpoint> sorted = *endpoints;
-  std::sort(sorted.begin(), sorted.end());
-  std::stable_partition(sorted.begin(), sorted.end(), [&](const Endpoint& candidate) {
+  std::ranges::sort(sorted, std::less());
+  std::ranges::stable_partition(sorted, [&](const Endpoint& candidate) {
     return candidate.family() == endpoints->front().family();
   });
   const Endpoint& endpoint = sorted[dial.endpoint_index % sorted.size()];

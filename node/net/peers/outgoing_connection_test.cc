@@ -217,7 +217,7 @@ TEST_F(OutgoingTest, LargeQuestionsWaitWhileThePeerHasMuchToRead) {
   std::vector<server::PeerMessage> questions;
   for (uint64_t i = 0; i < kQuestions; ++i) questions.push_back(QuestionOf(i, 1'000'000));
   std::vector<server::PeerMessage> all;
-  for (int i = 0; i < 3; ++i) all.insert(all.end(), questions.begin(), questions.end());
+  for (int i = 0; i < 3; ++i) all.append_range(questions);
   all.push_back(QuestionOf(kQuestions, 1'000'000));
   all.push_back(ToN2(raft::Body(raft::AppendEntries{.term = Term(1)})));
   n1_.Send(all);

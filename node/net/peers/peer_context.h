@@ -73,7 +73,7 @@ inline std::string NodeUri(const NodeId& node) { return Concat("tidemark:node/",
 // valid for every node.
 inline bool IsCertificateValidFor(const NodeId& node, const std::string& shared_uri,
                                   const std::vector<std::string>& uris) {
-  return std::any_of(uris.begin(), uris.end(), [&](const std::string& uri) {
+  return std::ranges::any_of(uris, [&](const std::string& uri) {
     return uri == NodeUri(node) || (!shared_uri.empty() && uri == shared_uri);
   });
 }

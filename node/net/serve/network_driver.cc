@@ -181,7 +181,7 @@ void NetworkDriver::Step() {
       SetMemoryForClients(*client_bytes);
     }
   }
-  if (!inputs.empty()) node_->Step(started_at, absl::MakeSpan(inputs));
+  if (!inputs.empty()) node_->Step(started_at, inputs);
   if (!node_->status().ok()) return;
   knows_leader_ = !raft().leader().empty();
   UpdateLinks();

@@ -54,7 +54,7 @@ class DriverTest : public ::testing::Test {
     std::string log;
     EXPECT_TRUE(Await([&] {
       log = *ReadWholeFile(log_path_);
-      return log.find("listens for clients") != std::string::npos && log.back() == '\n';
+      return log.contains("listens for clients") && log.back() == '\n';
     }));
     return static_cast<uint16_t>(std::stoul(log.substr(log.find(text) + text.size())));
   }
@@ -101,9 +101,7 @@ TEST_F(MemoryGuardAtFeatureLevel1Test, TheNodeWarnsOfDataGrowthIfItCannotEnforce
                                       R"(, "value": ")", std::string(50'000, 'v'), R"("}})")),
         Optional(HasSubstr("write_ok")));
   }
-  EXPECT_TRUE(Await([&] {
-    return ReadWholeFile(log_path_)->find("the data has grown to") != std::string::npos;
-  }));
+  EXPECT_TRUE(Await([&] { return ReadWholeFile(log_path_)->contains("the data has grown to"); }));
 }
 
 TEST_F(FullMailboxTest, AllClientsAreHeardInTheEnd) {
@@ -143,8 +141,7 @@ TEST_F(FullMailboxTest, AllMessagesOfOtherNodesAreHeardInTheEnd) {
   EXPECT_TRUE(Await([&] {
     const std::optional<std::string> status =
         client.SendAndReadLine(R"({"body": {"type": "status", "msg_id": 1}})");
-    return status &&
-           status->find(Concat("\"rejected_messages\": ", kMessages)) != std::string::npos;
+    return status && status->contains(Concat("\"rejected_messages\": ", kMessages));
   }));
 }
 

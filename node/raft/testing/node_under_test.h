@@ -156,7 +156,7 @@ class NodeUnderTest {
 
   template <typename T>
   static void AppendAll(const std::vector<T>& items, std::vector<T>* to) {
-    to->insert(to->end(), items.begin(), items.end());
+    to->append_range(items);
   }
 
   void CollectReady() {

@@ -54,7 +54,7 @@ protocol::ChangesOk ChangesUpTo(uint64_t last, const std::vector<uint64_t>& inde
 }
 
 ::testing::AssertionResult HasSubstring(const std::string& text, const std::string& part) {
-  if (text.find(part) != std::string::npos) return ::testing::AssertionSuccess();
+  if (text.contains(part)) return ::testing::AssertionSuccess();
   return ::testing::AssertionFailure() << "\"" << part << "\" is not in: " << text;
 }
 
@@ -128,7 +128,7 @@ void Fixture::Step(std::vector<Input> inputs) {
   for (const protocol::Reply& sent_reply : out.replies) {
     TM_ASSERT(replies_.emplace(sent_reply.to.msg_id, sent_reply).second);
   }
-  events_.insert(events_.end(), out.events.begin(), out.events.end());
+  events_.append_range(out.events);
   discarded_copy_count_ += out.discarded_copies.size();
 }
 

@@ -272,9 +272,7 @@ TEST_F(Subscribing, GivesUpAFeedThatDoesNotRenewItsFreshness) {
   EXPECT_EQ(lasts([&] { PushWrite("x"); }), 1'750);
   EXPECT_EQ(lasts([&] { Deliver(BytesArrived{LastSent(kStatus).connection}); }), 1'750);
   // The answers may be waiting behind pages, or in the socket of a paused replica.
-  EXPECT_EQ(lasts([&] {
-              SendOnFeed(protocol::FeedOk{10, TokenAt(11), /*is_caught_up=*/false});
-            }),
+  EXPECT_EQ(lasts([&] { SendOnFeed(protocol::FeedOk{10, TokenAt(11), /*is_caught_up=*/false}); }),
             2'500);
   EXPECT_EQ(lasts([&] { Deliver(BytesArrived{LastSent(kCredit).connection}); }), 2'500);
   EXPECT_EQ(lasts([&] { now_ = now_ + Ms(2'000); }), 4'500);

@@ -55,7 +55,7 @@ inline std::string ServedBy(const protocol::Reply& reply) {
 }
 
 inline ::testing::AssertionResult HasSubstring(const std::string& text, const std::string& part) {
-  if (text.find(part) != std::string::npos) return ::testing::AssertionSuccess();
+  if (text.contains(part)) return ::testing::AssertionSuccess();
   return ::testing::AssertionFailure() << "\"" << part << "\" is not in: " << text;
 }
 

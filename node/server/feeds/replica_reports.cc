@@ -28,7 +28,7 @@ constexpr uint64_t kMaxUnlistedTotal = uint64_t{1} << 48;
 
 void CountAsUnlisted(const ReplicaReport& omitted, ReplicaReport* upstream) {
   if (omitted.is_silent) return;
-  const auto add_to_total = [&](uint64_t ReplicaReport::*total, uint64_t amount) {
+  const auto add_to_total = [&](uint64_t ReplicaReport::* total, uint64_t amount) {
     upstream->*total = std::min(upstream->*total + omitted.*total + amount, kMaxUnlistedTotal);
   };
   add_to_total(&ReplicaReport::unlisted_count, 1);

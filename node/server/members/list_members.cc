@@ -39,13 +39,12 @@ MembersOk ListMembers(const NodeView& node) {
       if (configuration->Find(member.node.id) == &member) add_member(member);
     }
   }
-  std::sort(reply.members.begin(), reply.members.end(),
-            [](const MemberState& a, const MemberState& b) { return a.node < b.node; });
-  reply.is_changing =
-      configuration->former.has_value() ||
-      node.log().configuration_index() > node.raft().commit_index() ||
-      std::any_of(reply.members.begin(), reply.members.end(),
-                  [](const MemberState& member) { return member.role != member.target_role; });
+  std::ranges::sort(reply.members, {}, &MemberState::node);
+  reply.is_changing = configuration->former.has_value() ||
+                      node.log().configuration_index() > node.raft().commit_index() ||
+                      std::ranges::any_of(reply.members, [](const MemberState& member) {
+                        return member.role != member.target_role;
+                      });
   return reply;
 }
 

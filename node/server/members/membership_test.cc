@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 #include <utility>
 #include <variant>
 #include <vector>
 
-#include "absl/types/span.h"
 #include "gtest/gtest.h"
 #include "node/kv/commands/command_bytes.h"
 #include "node/server/server.h"
@@ -304,7 +304,7 @@ class RecoveringLeader : public ::testing::Test {
   // Everything is on disk.
   void Step(std::vector<Input> inputs = {}) {
     inputs.insert(inputs.begin(), BatchPersisted{sequence_});
-    sequence_ = server_.Step(Time{1}, absl::MakeSpan(inputs)).batch_number;
+    sequence_ = server_.Step(Time{1}, inputs).batch_number;
   }
 
   inline static const StartParameters kStart{
@@ -380,8 +380,7 @@ TEST_F(Members, WaitingClientIsAnsweredAfterTheChange) {
 TEST_F(Members, AreStillChangingUntilTheConfigurationIsCommitted) {
   cluster_.should_drop = [](const PeerMessage& message) {
     const auto* append = RaftMessageIn<raft::AppendEntries>(message);
-    return append != nullptr &&
-           std::any_of(append->entries.begin(), append->entries.end(), [](const auto& entry) {
+    return append != nullptr && std::ranges::any_of(append->entries, [](const auto& entry) {
              const raft::ConfigurationEntry* change = raft::ConfigurationIn(*entry);
              return change != nullptr && !change->configuration.former;
            });

@@ -5,7 +5,6 @@
 #include <variant>
 #include <vector>
 
-#include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
 #include "node/server/testing/cluster.h"
 #include "node/server/testing/sessions.h"

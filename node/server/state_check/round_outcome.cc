@@ -8,7 +8,7 @@ namespace tidemark::server {
 namespace {
 
 // Returns whether a majority has the same hash and it is not `own_hash`.
-bool IsOutvoted(uint64_t own_hash, absl::Span<const MemberHash> member_hashes,
+bool IsOutvoted(uint64_t own_hash, std::span<const MemberHash> member_hashes,
                 const raft::VoterSet& voter_set) {
   std::map<uint64_t, raft::QuorumCounter> counters_by_hash;
   for (const MemberHash& member_hash : member_hashes) {
@@ -23,7 +23,7 @@ bool IsOutvoted(uint64_t own_hash, absl::Span<const MemberHash> member_hashes,
 
 }  // namespace
 
-RoundOutcome ComputeRoundOutcome(uint64_t own_hash, absl::Span<const MemberHash> member_hashes,
+RoundOutcome ComputeRoundOutcome(uint64_t own_hash, std::span<const MemberHash> member_hashes,
                                  const raft::VoterSet& voter_set) {
   TM_ASSERT(!member_hashes.empty());
   if (IsOutvoted(own_hash, member_hashes, voter_set)) return RoundOutcome::kOutvoted;

@@ -5,8 +5,8 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 
-#include "absl/types/span.h"
 #include "node/raft/types.h"
 #include "node/raft/voter_set.h"
 
@@ -31,7 +31,7 @@ enum class RoundOutcome {
 
 // `own_hash` is this node's hash, which is also among `member_hashes` if this node is a voter.
 // `member_hashes` has one element for each voter in `voter_set`.
-RoundOutcome ComputeRoundOutcome(uint64_t own_hash, absl::Span<const MemberHash> member_hashes,
+RoundOutcome ComputeRoundOutcome(uint64_t own_hash, std::span<const MemberHash> member_hashes,
                                  const raft::VoterSet& voter_set);
 
 }  // namespace tidemark::server

@@ -71,7 +71,7 @@ bool StateCheck::ShouldStartRound() const {
 }
 
 bool StateCheck::HasUndecidedRound() const {
-  return std::any_of(rounds_.begin(), rounds_.end(), [this](const Round& round) {
+  return std::ranges::any_of(rounds_, [this](const Round& round) {
     return round.own.index >= last_agreed_index_ && round.decision_deadline != Time::Never();
   });
 }
@@ -137,9 +137,7 @@ void StateCheck::StorePeerHash(const Member& peer, const StateHash& hash) {
   if (!HasDiverged(peer)) {
     diverged_peers_.erase(peer.id);  // forget a difference of the peer's earlier data
   }
-  auto duplicate =
-      std::find_if(peer_hashes.hashes.begin(), peer_hashes.hashes.end(),
-                   [&](const IndexedHash& entry) { return entry.index == hash.index; });
+  auto duplicate = std::ranges::find(peer_hashes.hashes, hash.index, &IndexedHash::index);
   if (duplicate != peer_hashes.hashes.end()) peer_hashes.hashes.erase(duplicate);
   peer_hashes.hashes.push_back({hash.index, hash.hash});
   if (peer_hashes.hashes.size() > kMaxRetainedRounds) peer_hashes.hashes.pop_front();
@@ -161,8 +159,8 @@ void StateCheck::BroadcastHash(Index index) {
   for (const NodeId& id : node_.raft().peer_ids()) {
     peer_port_.Send(id, StateHash{index, *own_hash});
   }
-  const bool has_round = std::any_of(rounds_.begin(), rounds_.end(),
-                                     [&](const Round& round) { return round.own.index == index; });
+  const bool has_round =
+      std::ranges::any_of(rounds_, [&](const Round& round) { return round.own.index == index; });
   last_sent_index_ = index;
   if (!has_round) rounds_.push_back({{index, *own_hash}});
   if (rounds_.size() > kMaxRetainedRounds) rounds_.pop_front();

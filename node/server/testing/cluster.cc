@@ -1,10 +1,10 @@
 #include "node/server/testing/cluster.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 #include <variant>
 
-#include "absl/types/span.h"
 #include "common/base/assert.h"
 
 namespace tidemark::server::testing {
@@ -56,11 +56,11 @@ void Cluster::Start(const NodeId& id) {
   Node& node = nodes_[id];
   std::vector<NodeId> ids = setup_.node_ids;
   Options options = setup_.options;
-  if (std::find(ids.begin(), ids.end(), id) == ids.end()) {
+  if (!std::ranges::contains(ids, id)) {
     ids = {id};
     options.raft.may_bootstrap = false;
   }
-  std::sort(ids.begin(), ids.end());
+  std::ranges::sort(ids);
   StartParameters start_parameters;
   start_parameters.identity = {{id, node.disk.incarnation()}, std::move(ids), {}};
   start_parameters.identity.boot_id = raft::BootId(random_.NextIdentity());
@@ -156,7 +156,7 @@ void Cluster::Resume(const NodeId& node) {
 }
 
 void Cluster::Join(const NodeId& id) {
-  TM_ASSERT(nodes_.count(id) == 0);
+  TM_ASSERT(!nodes_.contains(id));
   nodes_[id].disk = MemoryDisk(Incarnation(random_.NextIdentity()));
   Start(id);
 }
@@ -253,7 +253,7 @@ void Cluster::DeliverInput(const NodeId& id, Input input) {
 }
 
 void Cluster::Step(const NodeId& id, std::vector<Input> inputs) {
-  nodes_[id].host->Step(now_, absl::MakeSpan(inputs));
+  nodes_[id].host->Step(now_, inputs);
   if (is_alive(id) && node(id).pending_requests().total() < 100) node(id).CheckReadInvariants();
 }
 

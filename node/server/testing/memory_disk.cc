@@ -111,7 +111,7 @@ void MemoryDisk::Compact() {
   if (state.rolled_back.lost_entry.index) records_.emplace_back(state.rolled_back);
   if (state.removal.index) records_.emplace_back(state.removal);
   if (state.log_base.index) records_.emplace_back(raft::LogBase{state.log_base});
-  records_.insert(records_.end(), state.log.begin(), state.log.end());
+  records_.append_range(state.log);
   compaction_threshold_ = 2 * records_.size() + kMinRecordsToCompact;
 }
 
@@ -171,7 +171,7 @@ std::vector<Input> MemoryDisk::Perform(const Output& out) {
 
 void MemoryDisk::Write(const Output& out, std::vector<Input>* results) {
   std::vector<Record>& destination = is_hung ? unwritten_records_ : records_;
-  destination.insert(destination.end(), out.records.begin(), out.records.end());
+  destination.append_range(out.records);
   if (is_hung) {
     unwritten_batch_number_ = out.batch_number;
   } else {
@@ -183,7 +183,7 @@ void MemoryDisk::Write(const Output& out, std::vector<Input>* results) {
 std::vector<Input> MemoryDisk::Resume() {
   is_hung = false;
   if (unwritten_records_.empty()) return {};
-  records_.insert(records_.end(), unwritten_records_.begin(), unwritten_records_.end());
+  records_.append_range(unwritten_records_);
   UpdateLastIndex(unwritten_records_);
   unwritten_records_.clear();
   return {BatchPersisted{unwritten_batch_number_}};
@@ -247,13 +247,13 @@ LogEntriesRead MemoryDisk::Read(const raft::LogRead& read) const {
 
 void MemoryDisk::RetainSnapshots(const std::vector<raft::Snapshot>& snapshots) {
   const auto is_requested = [&](const raft::Snapshot& snapshot) {
-    return std::find(snapshots.begin(), snapshots.end(), snapshot) != snapshots.end();
+    return std::ranges::contains(snapshots, snapshot);
   };
   std::erase_if(retained_snapshots_,
                 [&](const auto& retained) { return !is_requested(retained.first); });
   const auto is_current = [&](const auto& retained) { return retained.first == *snapshot_; };
   if (!snapshot_ || !is_requested(*snapshot_) ||
-      std::any_of(retained_snapshots_.begin(), retained_snapshots_.end(), is_current)) {
+      std::ranges::any_of(retained_snapshots_, is_current)) {
     return;
   }
   retained_snapshots_.emplace_back(*snapshot_, snapshot_bytes_);

@@ -54,7 +54,7 @@ const protocol::Txn* AsWriteOnlyTxn(const protocol::Operation& operation, size_t
   const auto is_write = [](const protocol::TxnOp& op) {
     return op.kind == protocol::TxnOp::Kind::kWrite;
   };
-  return std::all_of(txn->ops.begin(), txn->ops.end(), is_write) ? txn : nullptr;
+  return std::ranges::all_of(txn->ops, is_write) ? txn : nullptr;
 }
 
 bool WatchMatches(const protocol::Watch& watch, std::string_view key) {
@@ -342,9 +342,8 @@ protocol::ChangePage ChangeHistory::ReadPage(const protocol::Watch& watch,
   const auto is_before_page = [after_index](const ChangeRecord& record) {
     return record.index <= after_index;
   };
-  auto chunk = std::partition_point(chunks_.begin(), chunks_.end(), [&](const Chunk& item) {
-    return is_before_page(item.records.back());
-  });
+  auto chunk = std::ranges::partition_point(
+      chunks_, [&](const Chunk& item) { return is_before_page(item.records.back()); });
   for (; chunk != chunks_.end(); ++chunk) {
     const auto end = chunk->records.end();
     for (auto it = std::partition_point(chunk->records.begin(), end, is_before_page); it != end;
@@ -373,7 +372,7 @@ std::optional<protocol::LogIndex> ChangeHistory::FillFeedPage(
   TM_ASSERT(compacted_index() <= after_index && after_index <= applied_index);
   const auto is_before_page = [after_index](const auto& item) { return item.index <= after_index; };
   const auto finish_at = [&](protocol::LogIndex end) {
-    auto tick = std::partition_point(ticks_.begin(), ticks_.end(), is_before_page);
+    auto tick = std::ranges::partition_point(ticks_, is_before_page);
     for (; tick != ticks_.end() && tick->index <= end; ++tick) {
       page->ticks.push_back(RestrictToPrefix(prefix, *tick));
     }
@@ -383,9 +382,8 @@ std::optional<protocol::LogIndex> ChangeHistory::FillFeedPage(
   const size_t max_visited = *visited_count + kMaxVisitedChanges;
   size_t page_bytes = 0;
   protocol::LogIndex entry_index = after_index;
-  auto chunk = std::partition_point(chunks_.begin(), chunks_.end(), [&](const Chunk& item) {
-    return is_before_page(item.records.back());
-  });
+  auto chunk = std::ranges::partition_point(
+      chunks_, [&](const Chunk& item) { return is_before_page(item.records.back()); });
   for (; chunk != chunks_.end(); ++chunk) {
     const auto begin = chunk->records.begin();
     const auto end = chunk->records.end();

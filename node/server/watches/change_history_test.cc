@@ -118,13 +118,13 @@ TEST_F(RecordedChanges, PagesHaveEachChangeOnce) {
     protocol::LogIndex after =
         history_.compacted_index() + below(state_.last_applied() - history_.compacted_index());
     std::vector<protocol::Change> expected;
-    std::copy_if(all_.begin(), all_.end(), std::back_inserter(expected), [&](const auto& one) {
+    std::ranges::copy_if(all_, std::back_inserter(expected), [&](const auto& one) {
       return one.index > after && (watch.key.empty() || one.key == key);
     });
     std::vector<protocol::Change> got;
     for (protocol::ChangePage page; !page.complete; after = page.since.index) {
       page = PageAfter(after, watch);
-      got.insert(got.end(), page.changes.begin(), page.changes.end());
+      got.append_range(page.changes);
     }
     ASSERT_TRUE(got == expected) << round;
   }
@@ -199,7 +199,7 @@ TEST_F(RecordedChanges, APageThatGivesUpSkipsNothing) {
     for (protocol::LogIndex after = start; !page.complete; after = page.since.index, ++pages) {
       size_t visited = 0;
       page = history.ReadPage({.key = "2"}, after, state_, last, &visited);
-      got.insert(got.end(), page.changes.begin(), page.changes.end());
+      got.append_range(page.changes);
     }
     EXPECT_EQ(pages, 2) << start;
     EXPECT_EQ(got,
@@ -251,7 +251,7 @@ TEST(WatchedKeys, MatchesALinearSearch) {
       if (watch.key.empty() ? by_prefix : watch.key == changed) expected.push_back(watcher_number);
     }
     std::vector<uint64_t> found = index.Find(changed);
-    std::sort(found.begin(), found.end());
+    std::ranges::sort(found);
     ASSERT_EQ(found, expected) << round;
   }
 }

@@ -57,9 +57,9 @@ std::vector<uint64_t> WatchedKeys::Find(std::string_view key) const {
   std::vector<uint64_t> numbers;
   for (const Node* node = &root_; node != nullptr && key.starts_with(node->edge);) {
     key.remove_prefix(node->edge.size());
-    numbers.insert(numbers.end(), node->prefix_watchers.begin(), node->prefix_watchers.end());
+    numbers.append_range(node->prefix_watchers);
     if (key.empty()) {
-      numbers.insert(numbers.end(), node->key_watchers.begin(), node->key_watchers.end());
+      numbers.append_range(node->key_watchers);
     }
     const auto child = key.empty() ? node->children.end() : node->children.find(key.front());
     node = child == node->children.end() ? nullptr : child->second.get();

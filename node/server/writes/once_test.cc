@@ -73,14 +73,13 @@ TEST_F(Once, AThousandCommandsUnderOneIdAreMostlyRefusedAtOnce) {
     cluster_.DeliverTogether(node, std::move(together));
     const size_t at_once = answers.size();
     EXPECT_TRUE(cluster_.AdvanceUntil([&] { return answers.size() == 1'000; }));
-    const auto refused = std::count_if(answers.begin(), answers.end(), [](const auto& answer) {
+    const auto refused = std::ranges::count_if(answers, [](const auto& answer) {
       return AsError(answer.second).reason == Reason::kOverloaded;
     });
     EXPECT_EQ(refused, 1'000 - 64);
     EXPECT_GE(at_once, 1'000u - 64);
-    const auto done = std::count_if(answers.begin(), answers.end(), [](const auto& answer) {
-      return CommitIndexOf(answer.second) > 0;
-    });
+    const auto done = std::ranges::count_if(
+        answers, [](const auto& answer) { return CommitIndexOf(answer.second) > 0; });
     EXPECT_EQ(done, 1);
     cluster_.on_reply = nullptr;
     EXPECT_NE(CommitIndexOf(cluster_.Ask(node, PutWithId("1", client.Id(2, 2)))), 0u);

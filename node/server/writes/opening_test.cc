@@ -5,10 +5,10 @@
 // finds the registration at index 120 in the log, takes it for its new one, and uses ids that it
 // has used before the crash. So a new write gets the outcome of an old one.
 #include <algorithm>
+#include <span>
 #include <variant>
 #include <vector>
 
-#include "absl/types/span.h"
 #include "gtest/gtest.h"
 #include "node/kv/commands/command_bytes.h"
 #include "node/server/server.h"
@@ -27,9 +27,7 @@ bool IsOpening(const Record& record) {
   return command != nullptr && kv::IsWriterRegistration(*command);
 }
 
-bool HasOpening(const Output& out) {
-  return std::any_of(out.records.begin(), out.records.end(), IsOpening);
-}
+bool HasOpening(const Output& out) { return std::ranges::any_of(out.records, IsOpening); }
 
 // A node that is alone in its cluster. Its disk answers when the test says so.
 class Alone {
@@ -39,7 +37,7 @@ class Alone {
     while (!out.records.empty()) out = Step(BatchPersisted{out.batch_number});
   }
 
-  Output Step(Input input) { return std::move(server_.Step(Time{1}, absl::MakeSpan(&input, 1))); }
+  Output Step(Input input) { return std::move(server_.Step(Time{1}, std::span(&input, 1))); }
 
  private:
   Server server_;

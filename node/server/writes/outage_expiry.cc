@@ -121,7 +121,7 @@ void OutageExpiry::HoldOrReleaseReads(std::vector<raft::ConfirmedRead>* confirme
     }
     return;
   }
-  held_reads_.insert(held_reads_.end(), confirmed->begin(), confirmed->end());
+  held_reads_.append_range(*confirmed);
   confirmed->clear();
   if (node_.is_leader()) return;
   for (const raft::ConfirmedRead& read : std::exchange(held_reads_, {})) failed->push_back(read.id);

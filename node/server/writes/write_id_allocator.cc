@@ -177,7 +177,7 @@ void WriteIdAllocator::Release(uint64_t seq) {
   if (!unreleased_seqs_.empty() && unreleased_seqs_.front() == seq) {
     return unreleased_seqs_.pop_front();
   }
-  const auto it = std::lower_bound(unreleased_seqs_.begin(), unreleased_seqs_.end(), seq);
+  const auto it = std::ranges::lower_bound(unreleased_seqs_, seq);
   if (it != unreleased_seqs_.end() && *it == seq) unreleased_seqs_.erase(it);
 }
 

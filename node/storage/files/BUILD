@@ -6,5 +6,8 @@ package(default_visibility = ["//:node_users"])
 bundled_library(
     name = "files",
     srcs = sources(),
-    deps = ["//third_party:absl"],
+    deps = [
+        "//common/base",
+        "//third_party:absl",
+    ],
 )

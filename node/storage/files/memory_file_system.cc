@@ -5,13 +5,13 @@
 #include <string_view>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
+#include "common/base/concat.h"
 
 namespace tidemark::storage {
 namespace {
 
 absl::Status MissingFileError(const std::string& path) {
-  return absl::NotFoundError(absl::StrCat("there is no file ", path));
+  return absl::NotFoundError(Concat("there is no file ", path));
 }
 
 class MemoryFile final : public File {
@@ -23,7 +23,7 @@ class MemoryFile final : public File {
 
   absl::Status ReadAt(uint64_t offset, size_t bytes, char* to) const override {
     if (offset > contents_->size() || contents_->size() - offset < bytes) {
-      return absl::DataLossError(absl::StrCat(path(), " ends before byte ", offset + bytes));
+      return absl::DataLossError(Concat(path(), " ends before byte ", offset + bytes));
     }
     std::copy_n(contents_->data() + offset, bytes, to);
     return absl::OkStatus();
@@ -31,7 +31,7 @@ class MemoryFile final : public File {
 
   absl::Status WriteAt(uint64_t offset, std::string_view bytes) override {
     if (contents_->size() < offset + bytes.size()) contents_->resize(offset + bytes.size());
-    std::copy(bytes.begin(), bytes.end(), contents_->begin() + static_cast<int64_t>(offset));
+    std::ranges::copy(bytes, contents_->begin() + static_cast<int64_t>(offset));
     return absl::OkStatus();
   }
 

@@ -18,7 +18,7 @@ namespace tidemark::storage {
 class MemoryFileSystem final : public FileSystem {
  public:
   absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override;
-  bool Exists(const std::string& path) const override { return contents_by_path_.count(path) > 0; }
+  bool Exists(const std::string& path) const override { return contents_by_path_.contains(path); }
   absl::StatusOr<std::vector<std::string>> List(const std::string& directory) const override;
   absl::Status MakeDirectories(const std::string& /*path*/) override { return absl::OkStatus(); }
   absl::Status SyncDirectory(const std::string& /*path*/) override { return absl::OkStatus(); }

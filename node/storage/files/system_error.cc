@@ -4,7 +4,7 @@
 #include <system_error>
 
 #include "absl/strings/cord.h"
-#include "absl/strings/str_cat.h"
+#include "common/base/concat.h"
 #include "node/storage/files/file_system.h"
 
 namespace tidemark::storage {
@@ -55,16 +55,16 @@ absl::StatusCode StatusCodeForErrno(int error) {
 
 absl::Status SystemError(int error, const std::string& action, const std::string& path) {
   return absl::Status(StatusCodeForErrno(error),
-                      absl::StrCat("cannot ", action, " ", path, ": ",
-                                   std::generic_category().message(error), AdviceForErrno(error)));
+                      Concat("cannot ", action, " ", path, ": ",
+                             std::generic_category().message(error), AdviceForErrno(error)));
 }
 
 absl::Status InUseError(const std::string& lock_path) {
   const std::string directory = lock_path.substr(0, lock_path.rfind('/'));
   absl::Status status = absl::FailedPreconditionError(
-      absl::StrCat(directory, " is in use by another process, which holds the lock on ", lock_path,
-                   ". Stop that process (fuser ", lock_path,
-                   " names it), or give this node another directory. Do not delete the lock"));
+      Concat(directory, " is in use by another process, which holds the lock on ", lock_path,
+             ". Stop that process (fuser ", lock_path,
+             " names it), or give this node another directory. Do not delete the lock"));
   status.SetPayload(kInUsePayloadUrl, absl::Cord());
   return status;
 }

@@ -175,8 +175,7 @@ void SnapshotDirectory::AbandonSnapshot() {
 // --- Sending a snapshot ---
 
 bool SnapshotDirectory::IsBeingSent(const raft::Snapshot& snapshot) const {
-  return std::find(snapshots_being_sent_.begin(), snapshots_being_sent_.end(), snapshot) !=
-         snapshots_being_sent_.end();
+  return std::ranges::contains(snapshots_being_sent_, snapshot);
 }
 
 void SnapshotDirectory::RetainForTransfer(std::vector<raft::Snapshot> snapshots) {

@@ -45,7 +45,7 @@ absl::StatusOr<SnapshotNames> ListSnapshots(const FileSystem& file_system,
     if (name == kTakingFileName || name == kReceivingFileName) snapshots.drafts.push_back(name);
     if (auto position = ParseSnapshotName(name)) snapshots.installed.push_back(*position);
   }
-  std::sort(snapshots.installed.begin(), snapshots.installed.end(), IsOlder);
+  std::ranges::sort(snapshots.installed, IsOlder);
   return snapshots;
 }
 

@@ -10,8 +10,8 @@
 #include <set>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "common/base/assert.h"
+#include "common/base/concat.h"
 #include "node/storage/files/system_error.h"
 #include "node/storage/testing/crashable_disk.h"
 
@@ -259,8 +259,8 @@ class SimulatedFileSystem::OpenFile final : public File {
     const std::lock_guard<std::mutex> guard(state_->mutex);
     const storage::FileContents& contents = state_->visible_image.ContentsOf(file_);
     if (offset + bytes > contents.size()) {
-      return absl::DataLossError(absl::StrCat(path(), " ended while it was read, at byte ",
-                                              std::max(offset, contents.size())));
+      return absl::DataLossError(
+          Concat(path(), " ended while it was read, at byte ", std::max(offset, contents.size())));
     }
     contents.Read(offset, bytes, to);
     return absl::OkStatus();
@@ -367,7 +367,7 @@ absl::StatusOr<std::vector<std::string>> SimulatedFileSystem::List(
   for (const auto& [path, file] : state_->visible_image.file_ids_by_path) {
     if (ParentOf(path) == directory) names.push_back(path.substr(path.rfind('/') + 1));
   }
-  std::sort(names.begin(), names.end());
+  std::ranges::sort(names);
   return names;
 }
 

@@ -139,7 +139,7 @@ inline absl::Status TakeSnapshot(SnapshotStore* store, const raft::LogPosition& 
   snapshot.last_included = position;
   snapshot.configuration = {ClusterId(0xc1), {Member{"n1", Incarnation(11)}}};
   std::vector<raft::ConfiguredMember>& members = snapshot.configuration.members;
-  members.insert(members.end(), other_members.begin(), other_members.end());
+  members.append_range(other_members);
   absl::Status status = store->BeginSnapshot(snapshot);
   std::vector<kv::StatePart> parts;
   machine.BeginSnapshot();

@@ -40,12 +40,12 @@ struct HugePageAllocator {
 
   Char* allocate(size_t size) {
     TM_ASSERT(size <= std::numeric_limits<ptrdiff_t>::max());
-    void* const bytes = operator new (size, std::align_val_t{kHugePageBytes});
+    void* const bytes = operator new(size, std::align_val_t{kHugePageBytes});
     if (size >= kHugePageBytes) (void)madvise(bytes, size, MADV_HUGEPAGE);
     return static_cast<Char*>(bytes);
   }
   void deallocate(Char* bytes, size_t /*size*/) {
-    operator delete (bytes, std::align_val_t{kHugePageBytes});
+    operator delete(bytes, std::align_val_t{kHugePageBytes});
   }
   bool operator==(const HugePageAllocator&) const = default;
 };
@@ -285,7 +285,7 @@ absl::StatusOr<std::vector<uint64_t>> ListSegments(FileSystem* file_system,
       segment_numbers.push_back(*number);
     }
   }
-  std::sort(segment_numbers.begin(), segment_numbers.end());
+  std::ranges::sort(segment_numbers);
   return segment_numbers;
 }
 

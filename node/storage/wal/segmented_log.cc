@@ -220,7 +220,7 @@ class SegmentedLog final : public LogStore {
   }
 
   void Append(const std::vector<server::Record>& records) override {
-    pending_records_.insert(pending_records_.end(), records.begin(), records.end());
+    pending_records_.append_range(records);
   }
 
   void RecordCommitIndex(Index index) override { commit_index_ = std::max(commit_index_, index); }

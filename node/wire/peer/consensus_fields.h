@@ -91,7 +91,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, RecentTerms> recent) {
   constexpr auto kIsOutOfOrder = [](const TermHash& a, const TermHash& b) {
     return a.first_index >= b.first_index;
   };
-  if (std::adjacent_find(terms.begin(), terms.end(), kIsOutOfOrder) != terms.end()) {
+  if (std::ranges::adjacent_find(terms, kIsOutOfOrder) != terms.end()) {
     visit.Refuse("terms", "terms sorted by first_index, each once");
   }
 }
@@ -120,12 +120,10 @@ void DescribeMembers(Visitor& visit, FieldRef<Visitor, std::vector<ConfiguredMem
   constexpr auto kIsOutOfOrder = [](const ConfiguredMember& a, const ConfiguredMember& b) {
     return a.node.id >= b.node.id;
   };
-  if (std::adjacent_find(members.begin(), members.end(), kIsOutOfOrder) != members.end()) {
+  if (std::ranges::adjacent_find(members, kIsOutOfOrder) != members.end()) {
     visit.Refuse("members", "members sorted by node_id, each once");
   }
-  const bool has_voter =
-      std::any_of(members.begin(), members.end(),
-                  [](const ConfiguredMember& member) { return member.is_voter(); });
+  const bool has_voter = std::ranges::any_of(members, &ConfiguredMember::is_voter);
   if (!has_voter) visit.Refuse("members", "at least one voter");
 }
 

@@ -39,7 +39,7 @@ std::string LineWith(std::string_view text, uint8_t version) {
   Random random(1);
   for (int i = 0; i < 100'000; ++i) {
     const server::PeerMessage message = RandomPeerMessage(&random);
-    if (JsonOf(message).find(text) != std::string::npos) return LineOf(message, version);
+    if (JsonOf(message).contains(text)) return LineOf(message, version);
   }
   return "none was drawn";
 }

@@ -11,7 +11,7 @@ namespace tidemark::wire {
 // The compiler writes a value without a name as a cast: "kValue = (tidemark::Limit)9".
 template <auto kValue>
 constexpr bool HasName() {
-  return std::string_view(__PRETTY_FUNCTION__).find("kValue = (") == std::string_view::npos;
+  return !std::string_view(__PRETTY_FUNCTION__).contains("kValue = (");
 }
 
 template <typename Enum, int... kNumber>

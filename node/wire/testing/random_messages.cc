@@ -17,8 +17,9 @@ namespace {
 bool ArePartsEqual(const raft::AppendEntries& a, const raft::AppendEntries& b) {
   return a.term == b.term && a.prev == b.prev && a.commit_index == b.commit_index &&
          a.round == b.round && a.boot_id == b.boot_id &&
-         std::equal(a.entries.begin(), a.entries.end(), b.entries.begin(), b.entries.end(),
-                    [](const raft::EntryRef& x, const raft::EntryRef& y) { return *x == *y; });
+         std::ranges::equal(
+             a.entries, b.entries,
+             [](const raft::EntryRef& x, const raft::EntryRef& y) { return *x == *y; });
 }
 
 template <typename T>

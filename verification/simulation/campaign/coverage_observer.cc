@@ -114,7 +114,7 @@ const protocol::ServedByNode* FindServedInfo(const protocol::ReplyBody& body) {
 }  // namespace
 
 CoverageObserver::CoverageObserver(const SimulationView& view) : view_(view) {
-  const absl::Span<const CoveragePoint> coverage_points = CoveragePoints();
+  const std::span<const CoveragePoint> coverage_points = CoveragePoints();
   TM_ASSERT(coverage_points.size() <= kMaxCoveragePoints);
   for (size_t i = 0; i < coverage_points.size(); ++i) {
     const CoveragePoint& coverage_point = coverage_points[i];
@@ -152,8 +152,7 @@ CoveragePointSet CoverageObserver::TakeNewCoveragePoints() {
 void CoverageObserver::OnNodeStarted(const Machine& machine, uint64_t raft_boot_id) {
   MachineNotes& notes = NotesOf(machine);
   notes.raft_boot_id = raft_boot_id;
-  notes.terms_led_in_earlier_boots.insert(notes.terms_led_in_earlier_boots.end(),
-                                          notes.terms_led.begin(), notes.terms_led.end());
+  notes.terms_led_in_earlier_boots.append_range(notes.terms_led);
   notes.terms_led.clear();
   notes.snapshot_in_progress_index.reset();
   notes.incoming_snapshot_index.reset();
@@ -178,7 +177,7 @@ void CoverageObserver::OnDiskLost(const Machine& machine) {
   notes.has_lost_disk = true;
 }
 
-void CoverageObserver::BeforeStep(const Machine& machine, absl::Span<const server::Input> inputs) {
+void CoverageObserver::BeforeStep(const Machine& machine, std::span<const server::Input> inputs) {
   const raft::Raft& raft = machine.server->raft();
   role_before_ = raft.role();
   NotesOf(machine).was_transferring_leadership = raft.is_transferring();

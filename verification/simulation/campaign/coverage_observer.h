@@ -6,9 +6,9 @@
 #include <array>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <vector>
 
-#include "absl/types/span.h"
 #include "node/raft/raft.h"
 #include "node/server/io.h"
 #include "verification/simulation/campaign/run_coverage.h"
@@ -94,7 +94,7 @@ class CoverageObserver {
   // Call this before any of the node's state is dropped.
   void BeforeStop(const Machine& machine);
   void OnDiskLost(const Machine& machine);
-  void BeforeStep(const Machine& machine, absl::Span<const server::Input> inputs);
+  void BeforeStep(const Machine& machine, std::span<const server::Input> inputs);
   // Call this before `machine.last_observed` is updated.
   void AfterStep(const Machine& machine, const server::Output& out);
 

@@ -29,12 +29,12 @@ bool IsLeaderNow(const Observation& obs) { return obs.raft().is_leader(); }
 bool WasLeaderBeforeStep(const Observation& obs) { return obs.machine.last_observed.is_leader; }
 
 bool ContainsTerm(const std::vector<Term>& terms, Term term) {
-  return std::find(terms.begin(), terms.end(), term) != terms.end();
+  return std::ranges::contains(terms, term);
 }
 
 // Returns whether another node leads in a newer term.
 bool HasNewerLeader(const Observation& obs) {
-  return std::any_of(obs.view.machines.begin(), obs.view.machines.end(), [&](const Machine& other) {
+  return std::ranges::any_of(obs.view.machines, [&](const Machine& other) {
     return other.is_up() && other.number != obs.machine.number &&
            other.server->raft().is_leader() && other.server->raft().term() > obs.raft().term();
   });
@@ -42,7 +42,7 @@ bool HasNewerLeader(const Observation& obs) {
 
 // Returns whether another node still believes that it leads in an older term.
 bool HasOlderLeader(const Observation& obs) {
-  return std::any_of(obs.view.machines.begin(), obs.view.machines.end(), [&](const Machine& other) {
+  return std::ranges::any_of(obs.view.machines, [&](const Machine& other) {
     return other.is_up() && other.number != obs.machine.number &&
            other.server->raft().is_leader() && other.server->raft().term() < obs.raft().term();
   });
@@ -88,7 +88,7 @@ bool IsCutOffFrom(const Observation& obs, const NodeId& other) {
 }
 
 bool IsCutOffFromAll(const Observation& obs) {
-  return std::all_of(obs.view.machines.begin(), obs.view.machines.end(), [&](const Machine& other) {
+  return std::ranges::all_of(obs.view.machines, [&](const Machine& other) {
     return other.number == obs.machine.number || IsCutOffFrom(obs, other.id);
   });
 }
@@ -585,7 +585,7 @@ const raft::Configuration* LatestConfiguration(const Observation& obs) {
 
 bool IsVoter(const Observation& obs) {
   const std::vector<raft::ConfiguredMember>& members = LatestConfiguration(obs)->members;
-  return std::any_of(members.begin(), members.end(), [&](const raft::ConfiguredMember& member) {
+  return std::ranges::any_of(members, [&](const raft::ConfiguredMember& member) {
     return member.is_voter() && member.node == obs.raft().self();
   });
 }
@@ -625,16 +625,15 @@ constexpr CoveragePoint kMembershipPoints[] = {
      [](const Observation& obs) {
        return obs.raft().removal_index() &&
               obs.raft().removal_index() == obs.raft().commit_index() &&
-              std::any_of(obs.out->records.begin(), obs.out->records.end(), [](const auto& record) {
+              std::ranges::any_of(obs.out->records, [](const auto& record) {
                 return std::holds_alternative<server::RemovalRecord>(record);
               });
      }},
     {"a member that had lost its data took its own place again", CheckMoment::kAfterStep,
      [](const Observation& obs) {
        return ChangesMembersSuchThat(obs, [](const raft::ChangingMembers& change) {
-         return std::any_of(change.joining.begin(), change.joining.end(), [&](const NodeId& id) {
-           return std::find(change.leaving.begin(), change.leaving.end(), id) !=
-                  change.leaving.end();
+         return std::ranges::any_of(change.joining, [&](const NodeId& id) {
+           return std::ranges::contains(change.leaving, id);
          });
        });
      }},
@@ -655,9 +654,7 @@ constexpr CoveragePoint kMembershipPoints[] = {
 
 std::vector<CoveragePoint> CollectCoveragePoints() {
   std::vector<CoveragePoint> points;
-  const auto add = [&](absl::Span<const CoveragePoint> group) {
-    points.insert(points.end(), group.begin(), group.end());
-  };
+  const auto add = [&](std::span<const CoveragePoint> group) { points.append_range(group); };
   add(kElectionPoints);
   add(kLogPoints);
   add(kBootstrapPoints);
@@ -675,7 +672,7 @@ std::vector<CoveragePoint> CollectCoveragePoints() {
 
 }  // namespace
 
-absl::Span<const CoveragePoint> CoveragePoints() {
+std::span<const CoveragePoint> CoveragePoints() {
   static const std::vector<CoveragePoint>* const kAllPoints =
       new std::vector<CoveragePoint>(CollectCoveragePoints());
   return *kAllPoints;

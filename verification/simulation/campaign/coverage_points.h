@@ -5,8 +5,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 
-#include "absl/types/span.h"
 #include "verification/simulation/campaign/coverage_observer.h"
 
 namespace tidemark::simulation {
@@ -32,11 +32,11 @@ struct CoveragePoint {
 };
 
 // Returns all coverage points in the order of their numbers. At most kMaxCoveragePoints.
-absl::Span<const CoveragePoint> CoveragePoints();
+std::span<const CoveragePoint> CoveragePoints();
 // These two functions return the last parts of the list in CoveragePoints(). They are defined in
 // store_coverage_points.cc and serve_coverage_points.cc.
-absl::Span<const CoveragePoint> StoreCoveragePoints();
-absl::Span<const CoveragePoint> ServeCoveragePoints();
+std::span<const CoveragePoint> StoreCoveragePoints();
+std::span<const CoveragePoint> ServeCoveragePoints();
 
 }  // namespace tidemark::simulation
 

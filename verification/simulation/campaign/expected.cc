@@ -128,7 +128,7 @@ bool IsExpectedStep(const StepKind& step) {
   const char letter = kOutcomeLetters[static_cast<size_t>(step.outcome)];
   for (const ExpectedOutcomes& row : kExpectedOutcomes) {
     if (row.kind != step.message_kind || row.relation != step.term_relation) continue;
-    return OutcomeLettersFor(row, step.role).find(letter) != std::string_view::npos;
+    return OutcomeLettersFor(row, step.role).contains(letter);
   }
   return false;
 }

@@ -149,7 +149,7 @@ absl::StatusOr<bool> StartAndPollWorkers(std::vector<Worker>* workers,
     poll_fds->push_back({worker.results_fd(), POLLIN, 0});
   }
   const bool any_running =
-      std::any_of(poll_fds->begin(), poll_fds->end(), [](const pollfd& p) { return p.fd >= 0; });
+      std::ranges::any_of(*poll_fds, [](const pollfd& p) { return p.fd >= 0; });
   if (any_running && poll(poll_fds->data(), poll_fds->size(), -1) < 0 && errno != EINTR) {
     return ErrnoError("poll");
   }

@@ -63,7 +63,7 @@ class Minimiser {
   }
 
   // Tries to leave out chunks of what remains: halves, quarters, and so on down to single ones.
-  void OmitChunks(std::vector<bool> Settings::*omitted_field, size_t count) {
+  void OmitChunks(std::vector<bool> Settings::* omitted_field, size_t count) {
     (best_.settings.*omitted_field).resize(std::max(count, (best_.settings.*omitted_field).size()));
     for (size_t chunk_size = count / 2; chunk_size > 0; chunk_size /= 2) {
       for (size_t from = 0; from < count; from += chunk_size) {

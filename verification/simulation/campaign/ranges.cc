@@ -51,7 +51,7 @@ std::string FormatRanges(const std::vector<bool>& set) {
 }
 
 size_t CountRemaining(size_t total, const std::vector<bool>& set) {
-  return total - std::min(total, static_cast<size_t>(std::count(set.begin(), set.end(), true)));
+  return total - std::min(total, static_cast<size_t>(std::ranges::count(set, true)));
 }
 
 }  // namespace tidemark::simulation

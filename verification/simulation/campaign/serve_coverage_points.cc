@@ -59,6 +59,6 @@ constexpr CoveragePoint kServePoints[] = {
 
 }  // namespace
 
-absl::Span<const CoveragePoint> ServeCoveragePoints() { return kServePoints; }
+std::span<const CoveragePoint> ServeCoveragePoints() { return kServePoints; }
 
 }  // namespace tidemark::simulation

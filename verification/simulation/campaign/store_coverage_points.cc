@@ -127,7 +127,7 @@ constexpr CoveragePoint kStorePoints[] = {
     {"the level was raised in a cluster that had keys", CheckMoment::kAfterStep,
      [](const Observation& obs) {
        return obs.machine.server->machine().size() > 0 &&
-              std::any_of(obs.out->events.begin(), obs.out->events.end(), [](const auto& event) {
+              std::ranges::any_of(obs.out->events, [](const auto& event) {
                 const auto* raft_event = std::get_if<raft::Event>(&event);
                 return raft_event != nullptr &&
                        std::holds_alternative<raft::RaisingFeatureLevel>(*raft_event);
@@ -137,6 +137,6 @@ constexpr CoveragePoint kStorePoints[] = {
 
 }  // namespace
 
-absl::Span<const CoveragePoint> StoreCoveragePoints() { return kStorePoints; }
+std::span<const CoveragePoint> StoreCoveragePoints() { return kStorePoints; }
 
 }  // namespace tidemark::simulation

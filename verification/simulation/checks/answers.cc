@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <variant>
 
-#include "absl/strings/str_cat.h"
+#include "common/base/concat.h"
 #include "common/base/overloaded.h"
 #include "verification/simulation/clients/clients.h"
 
@@ -116,9 +116,9 @@ void Clients::OnRegistrationReply(Call* call, const protocol::ReplyBody& body) {
                                        &reference_executor_->at(ok->client).command->operation)
                                  : nullptr;
   if (registration == nullptr) {
-    Fail(*call, "once", absl::StrCat("was given writer ", ok->client, ", which nobody opened"));
+    Fail(*call, "once", Concat("was given writer ", ok->client, ", which nobody opened"));
   } else if (registration->secret != ok->secret) {
-    Fail(*call, "once", absl::StrCat("was given writer ", ok->client, " but not its key"));
+    Fail(*call, "once", Concat("was given writer ", ok->client, " but not its key"));
   }
   Session& owner = WriterOwnerOf(*call);
   if (owner.writer_id != 0) return;
@@ -139,7 +139,7 @@ void Clients::OnGuessedFateReply(Call* call, const protocol::ReplyBody& body) {
 void Clients::OnWriteOk(Call* call, uint64_t index) {
   if (index == 0 || index > reference_executor_->last_index()) {
     return Fail(*call, "acknowledged is committed",
-                absl::StrCat("was acknowledged at index ", index, ", which is not committed"));
+                Concat("was acknowledged at index ", index, ", which is not committed"));
   }
   if (call->function == Function::kDelete && !call->write_id && call->effect_index == 0) {
     const safety::ReferenceExecutor::EntryResult& entry = reference_executor_->at(index);
@@ -147,27 +147,25 @@ void Clients::OnWriteOk(Call* call, uint64_t index) {
         entry.took_effect && std::holds_alternative<protocol::Delete>(entry.command->operation);
     if (!is_effective_delete) {
       Fail(*call, "acknowledged is committed",
-           absl::StrCat("was acknowledged at index ", index,
-                        ", which is not a delete that took effect"));
+           Concat("was acknowledged at index ", index, ", which is not a delete that took effect"));
     }
     if (!matched_delete_indexes_.insert(index).second) {
       Fail(*call, "at most once",
-           absl::StrCat("was acknowledged at index ", index, ", like another delete"));
+           Concat("was acknowledged at index ", index, ", like another delete"));
     }
   } else if (call->effect_index != index) {
     Fail(*call, "acknowledged is committed",
-         absl::StrCat("was acknowledged at index ", index, " but took effect at ",
-                      call->effect_index, " (0: nowhere)"));
+         Concat("was acknowledged at index ", index, " but took effect at ", call->effect_index,
+                " (0: nowhere)"));
   }
   if (index <= call->acked_index_at_invoke) {
     Fail(*call, "linearizability",
-         absl::StrCat("took effect at index ", index, ", but index ", call->acked_index_at_invoke,
-                      " had been told to a client before it began"));
+         Concat("took effect at index ", index, ", but index ", call->acked_index_at_invoke,
+                " had been told to a client before it began"));
   }
   if (call->token && index <= call->token->index) {
     Fail(*call, "writes-follow-reads",
-         absl::StrCat("took effect at index ", index, ", but its session had seen ",
-                      call->token->index));
+         Concat("took effect at index ", index, ", but its session had seen ", call->token->index));
   }
   Session& session = TokenOwnerOf(*call);
   session.highest_seen_index = std::max(session.highest_seen_index, index);
@@ -209,8 +207,8 @@ void Clients::CheckValueCurrentSince(const Call& call, const std::string* value,
   }
   if (has_match) return;
   Fail(call, check,
-       absl::StrCat("read ", value == nullptr ? "a missing key" : *value,
-                    ", which was not the state at index ", min_index, " or later"));
+       Concat("read ", value == nullptr ? "a missing key" : *value,
+              ", which was not the state at index ", min_index, " or later"));
 }
 
 void Clients::OnReadResult(Call* call, const std::string* value,
@@ -265,8 +263,8 @@ void Clients::OnServedByFollower(Call* call, const std::string* value,
     index = served.proved_index->value();
     if (!call->token || call->token->index != index) {
       Fail(*call, "proofs",
-           absl::StrCat("was served at index ", index,
-                        ", which the follower has not applied and no token proves"));
+           Concat("was served at index ", index,
+                  ", which the follower has not applied and no token proves"));
     }
   }
   CheckStateAt(*call, value, index, MinIndexOf(*call), "read-your-writes");
@@ -279,15 +277,14 @@ void Clients::OnServedByFollower(Call* call, const std::string* value,
 void Clients::CheckStateAt(const Call& call, const std::string* value, uint64_t index,
                            uint64_t min_index, const char* check) {
   if (index < min_index || index > reference_executor_->last_index()) {
-    return Fail(call, check,
-                absl::StrCat("was served at index ", index, " but needed ", min_index));
+    return Fail(call, check, Concat("was served at index ", index, " but needed ", min_index));
   }
   const std::optional<std::string>& value_at_index = reference_executor_->ValueAt(call.key, index);
   const bool matches = value == nullptr ? !value_at_index : value_at_index == *value;
   if (matches) return;
   Fail(call, check,
-       absl::StrCat("read ", value == nullptr ? "a missing key" : *value, " at index ", index,
-                    ", where the value was ", value_at_index.value_or("missing")));
+       Concat("read ", value == nullptr ? "a missing key" : *value, " at index ", index,
+              ", where the value was ", value_at_index.value_or("missing")));
 }
 
 // A refused cas or delete has read the state: some version that justifies the refusal must have
@@ -303,10 +300,10 @@ void Clients::CheckRefusal(const Call& call, bool is_missing) {
     }
     superseded_at = version->since_index;
   }
-  Fail(call, "linearizability",
-       absl::StrCat("was refused because ",
-                    is_missing ? "the key was missing" : "the value was different",
-                    ", but that was never true from index ", call.acked_index_at_invoke, " on"));
+  Fail(
+      call, "linearizability",
+      Concat("was refused because ", is_missing ? "the key was missing" : "the value was different",
+             ", but that was never true from index ", call.acked_index_at_invoke, " on"));
 }
 
 // If there are no faults, not even at the end of the run, then no outcome may stay indeterminate
@@ -318,7 +315,7 @@ void Clients::CheckFaultFreeError(const Call& call, const protocol::Error& error
       error.code == protocol::ErrorCode::kIndefinite || error.reason == Reason::kNoLeader ||
       error.reason == Reason::kNotBootstrapped || error.reason == Reason::kTimedOut;
   if (implies_fault) {
-    Fail(call, "calm", absl::StrCat("got an error although there are no faults: ", error.text));
+    Fail(call, "calm", Concat("got an error although there are no faults: ", error.text));
   }
 }
 
@@ -354,9 +351,9 @@ void Clients::CheckErrorCode(const Attempt& attempt, const protocol::Error& erro
   const Call& call = *attempt.call;
   if (RefusesSession(error)) {
     return Fail(call, "true tokens are taken",
-                absl::StrCat("carried what its session had seen, index ",
-                             call.token ? call.token->index : call.min_index,
-                             ", but got the error: ", error.text));
+                Concat("carried what its session had seen, index ",
+                       call.token ? call.token->index : call.min_index,
+                       ", but got the error: ", error.text));
   }
   const bool is_write = IsUpdate(call.function);
   const bool precondition_failed = error.code == ErrorCode::kPreconditionFailed;
@@ -374,9 +371,9 @@ void Clients::CheckErrorCode(const Attempt& attempt, const protocol::Error& erro
                             error.reason == protocol::Reason::kLevelTooLow;
   if (!is_code_allowed || is_transient != error.retry_after_ms.has_value() ||
       !HasCorrectLimit(error) || !IsReasonPossible(call, error)) {
-    Fail(call, "error codes",
-         absl::StrCat("got an error that does not fit: ", static_cast<int>(error.code), ", ",
-                      error.text));
+    Fail(
+        call, "error codes",
+        Concat("got an error that does not fit: ", static_cast<int>(error.code), ", ", error.text));
   }
 }
 
@@ -390,8 +387,8 @@ void Clients::OnAttemptRefused(const Attempt& attempt) {
   call->has_failed = true;
   if (call->effect_index != 0) {
     Fail(*call, "definite errors",
-         absl::StrCat("took effect at index ", call->effect_index,
-                      " but its client was told that nothing was done"));
+         Concat("took effect at index ", call->effect_index,
+                " but its client was told that nothing was done"));
   }
   FinishCall(call, Outcome::kFailed, 0);
 }
@@ -437,8 +434,8 @@ void Clients::OnDefiniteError(const Attempt& attempt, const protocol::Error& err
   call->has_failed = true;
   if (call->effect_index != 0) {
     Fail(*call, "definite errors",
-         absl::StrCat("took effect at index ", call->effect_index,
-                      " but its client got the error: ", error.text));
+         Concat("took effect at index ", call->effect_index,
+                " but its client got the error: ", error.text));
   }
   FinishCall(call, Outcome::kFailed, 0);
 }

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <variant>
 
-#include "absl/strings/str_cat.h"
+#include "common/base/concat.h"
 #include "verification/simulation/clients/clients.h"
 
 namespace tidemark::simulation {
@@ -39,8 +39,8 @@ void Clients::OnFateReply(const Attempt& attempt, const protocol::ReplyBody& bod
 void Clients::OnFateCommitted(Call* call, uint64_t index) {
   if (index == 0 || call->effect_index != index) {
     return Fail(*call, "fates are true",
-                absl::StrCat("has the fate committed at index ", index, " but took effect at ",
-                             call->effect_index, " (0: nowhere)"));
+                Concat("has the fate committed at index ", index, " but took effect at ",
+                       call->effect_index, " (0: nowhere)"));
   }
   highest_acked_index_ = std::max(highest_acked_index_, index);
   Session& session = TokenOwnerOf(*call);
@@ -59,8 +59,8 @@ void Clients::OnFateRefused(Call* call, protocol::WriteFate::Refusal refusal) {
   call->has_failed = true;
   if (!is_correct) {
     Fail(*call, "fates are true",
-         absl::StrCat("has the fate refused (", static_cast<int>(refusal),
-                      "), but the log does not refuse it for this reason"));
+         Concat("has the fate refused (", static_cast<int>(refusal),
+                "), but the log does not refuse it for this reason"));
   }
   FinishCall(call, Outcome::kFailed, 0);
 }
@@ -69,9 +69,8 @@ void Clients::OnFateCancelled(Call* call) {
   ++counters_.cancellations;
   call->is_cancelled = call->has_failed = true;
   if (call->effect_index != 0) {
-    return Fail(
-        *call, "fates are true",
-        absl::StrCat("has the fate cancelled but took effect at index ", call->effect_index));
+    return Fail(*call, "fates are true",
+                Concat("has the fate cancelled but took effect at index ", call->effect_index));
   }
   // Some clients send the write again all the same.
   call->is_retry_due = call->ordinal % 2 == 0 && MayRetry(*call);
@@ -88,8 +87,8 @@ void Clients::CheckLateReply(const Call& call, const protocol::ReplyBody& body) 
   const bool is_identifiable = call.function != check::Function::kDelete || call.write_id;
   if (!index || !is_identifiable || call.effect_index == *index) return;
   Fail(call, "once",
-       absl::StrCat("was acknowledged late, at index ", *index, ", but took effect at ",
-                    call.effect_index, " (0: nowhere)"));
+       Concat("was acknowledged late, at index ", *index, ", but took effect at ",
+              call.effect_index, " (0: nowhere)"));
 }
 
 }  // namespace tidemark::simulation

@@ -1,7 +1,7 @@
 // Follows each machine's log through the tree of all histories, in runs that have programs.
 #include <variant>
 
-#include "absl/strings/str_cat.h"
+#include "common/base/concat.h"
 #include "verification/simulation/simulation.h"
 
 namespace tidemark::simulation {
@@ -29,8 +29,8 @@ void Simulation::TrackLogBase(Machine* machine, Index base, const kv::StateMachi
     return;
   }
   safety_checker_.RecordViolation(
-      "Log Matching", absl::StrCat("the snapshot of ", machine->id, " up to index ", base.value(),
-                                   " belongs to no history"));
+      "Log Matching", Concat("the snapshot of ", machine->id, " up to index ", base.value(),
+                             " belongs to no history"));
 }
 
 void Simulation::TrackLogEntry(Machine* machine, const raft::EntryRef& entry) {
@@ -39,9 +39,9 @@ void Simulation::TrackLogEntry(Machine* machine, const raft::EntryRef& entry) {
     return;
   }
   safety_checker_.RecordViolation(
-      "Log Matching", absl::StrCat(machine->id, " has spliced two histories: the leader of term ",
-                                   entry->position.term.value(), " wrote index ",
-                                   entry->position.index.value(), " after other entries"));
+      "Log Matching", Concat(machine->id, " has spliced two histories: the leader of term ",
+                             entry->position.term.value(), " wrote index ",
+                             entry->position.index.value(), " after other entries"));
 }
 
 }  // namespace tidemark::simulation

@@ -30,7 +30,7 @@ check::KeyRange RangeOf(const protocol::Scan& scan) {
 std::string FindPageError(const safety::ReferenceExecutor& reference, const protocol::Scan& scan,
                           uint64_t index, const protocol::Page& page, uint64_t max_bytes) {
   std::vector<std::string> keys = reference.KeysAt(RangeOf(scan), index);
-  if (scan.reverse) std::reverse(keys.begin(), keys.end());
+  if (scan.reverse) std::ranges::reverse(keys);
   const std::string count_text = Concat(page.count, " of ", keys.size(), " keys");
   if (scan.count_only) {
     return page == protocol::Page{.count = keys.size()} ? "" : "counts " + count_text;
@@ -94,18 +94,16 @@ std::string FindChangesError(std::vector<protocol::Change> reported,
   const auto by_index = [](const protocol::Change& a, const protocol::Change& b) {
     return a.index < b.index;
   };
-  if (!std::is_sorted(reported.begin(), reported.end(), by_index)) {
+  if (!std::ranges::is_sorted(reported, by_index)) {
     return "are not in the log's order";
   }
   for (std::vector<protocol::Change>* changes : {&reported, &expected}) {
     for (protocol::Change& change : *changes) change.since.reset();
-    std::sort(changes->begin(), changes->end(),
-              [](const protocol::Change& a, const protocol::Change& b) {
-                return std::tie(a.index, a.key) < std::tie(b.index, b.key);
-              });
+    std::ranges::sort(*changes, [](const protocol::Change& a, const protocol::Change& b) {
+      return std::tie(a.index, a.key) < std::tie(b.index, b.key);
+    });
   }
-  const auto [first_reported, first_expected] =
-      std::mismatch(reported.begin(), reported.end(), expected.begin(), expected.end());
+  const auto [first_reported, first_expected] = std::ranges::mismatch(reported, expected);
   if (first_reported == reported.end()) {
     return first_expected == expected.end() ? "" : "lack " + ChangeText(*first_expected);
   }

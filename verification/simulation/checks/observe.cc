@@ -3,7 +3,7 @@
 #include <iterator>
 #include <variant>
 
-#include "absl/strings/str_cat.h"
+#include "common/base/concat.h"
 #include "common/base/overloaded.h"
 #include "verification/simulation/simulation.h"
 
@@ -45,9 +45,9 @@ void Simulation::ObserveStep(Machine* machine, const server::Output& out) {
   ObserveCommits(machine, previous_last_index);
   if (machine->server->raft().removal_index() && !safety_checker_.WasRemoved(machine->member())) {
     safety_checker_.RecordViolation(
-        "Removal", absl::StrCat(machine->id,
-                                " takes itself for removed, but no committed configuration "
-                                "says so"));
+        "Removal", Concat(machine->id,
+                          " takes itself for removed, but no committed configuration "
+                          "says so"));
   }
 }
 
@@ -68,9 +68,9 @@ void Simulation::ObserveVote(const Machine& machine, const raft::HardState& stat
                             state.voted_for != durable_state.voted_for;
   if (state.term >= durable_state.term && !changes_vote) return;
   safety_checker_.RecordViolation(
-      "One Vote", absl::StrCat(machine.id, " voted for ", durable_state.voted_for.id, " in term ",
-                               durable_state.term.value(), " and then for ", state.voted_for.id,
-                               " in term ", state.term.value()));
+      "One Vote", Concat(machine.id, " voted for ", durable_state.voted_for.id, " in term ",
+                         durable_state.term.value(), " and then for ", state.voted_for.id,
+                         " in term ", state.term.value()));
 }
 
 void Simulation::ObserveAppend(Machine* machine, const raft::EntryRef& entry) {
@@ -83,7 +83,7 @@ void Simulation::ObserveAppend(Machine* machine, const raft::EntryRef& entry) {
   if (index <= observed.base_index || index > observed.last_index().Next()) {
     return safety_checker_.RecordViolation(
         "Log Matching",
-        absl::StrCat(machine->id, " left a gap before index ", index.value(), " of its log"));
+        Concat(machine->id, " left a gap before index ", index.value(), " of its log"));
   }
   safety_checker_.OnAppend(machine->id, entry, observed.TermAt(index.Prev()));
   observed.entry_terms.resize(index.value() - observed.base_index.value() - 1);
@@ -97,31 +97,30 @@ void Simulation::ObserveLeader(const Machine& machine) {
   const bool was_elected =
       raft.is_leader() && !(observed.is_leader && observed.term == raft.term());
   if (observed.is_leader != raft.is_leader() && MustKeepLeader()) {
-    FailUnstableLeader(
-        absl::StrCat(machine.id, was_elected ? " is elected" : " loses its leadership"));
+    FailUnstableLeader(Concat(machine.id, was_elected ? " is elected" : " loses its leadership"));
   }
   if (!was_elected) return;
   ++result_.election_count;
   safety_checker_.OnElected(machine.member(), raft.term(), raft.log());
   const raft::Configuration* configuration = raft.log().configuration();
   if (configuration == nullptr) {
-    return safety_checker_.RecordViolation(
-        "Durable Votes", absl::StrCat(machine.id, " leads without a configuration"));
+    return safety_checker_.RecordViolation("Durable Votes",
+                                           Concat(machine.id, " leads without a configuration"));
   }
   const bool is_bootstrap = raft.log().last_index() == Index(1);
   if (is_bootstrap && std::ssize(configuration->members) != plan_.founder_count) {
     return safety_checker_.RecordViolation(
-        "Bootstrap", absl::StrCat(machine.id, " bootstraps a cluster of ",
-                                  configuration->members.size(), " nodes and not of all"));
+        "Bootstrap", Concat(machine.id, " bootstraps a cluster of ", configuration->members.size(),
+                            " nodes and not of all"));
   }
   const auto has_voted = [&](const Member& member) {
     return IsVoteOnDisk(member, machine.member(), raft.term());
   };
   if (safety::IsMajority(*configuration, has_voted)) return;
   safety_checker_.RecordViolation(
-      "Durable Votes", absl::StrCat(machine.id, " leads in term ", raft.term().value(),
-                                    " with the durable votes of ",
-                                    safety::FormatVoterCount(*configuration, has_voted)));
+      "Durable Votes",
+      Concat(machine.id, " leads in term ", raft.term().value(), " with the durable votes of ",
+             safety::FormatVoterCount(*configuration, has_voted)));
 }
 
 void Simulation::ObserveCommits(Machine* machine, Index previous_last_index) {
@@ -178,10 +177,9 @@ void Simulation::CheckDurableCommit(const Machine& machine, raft::LogPosition po
     return;
   }
   safety_checker_.RecordViolation(
-      "Durable Commit",
-      absl::StrCat(machine.id, " takes index ", position.index.value(), " of term ",
-                   position.term.value(), " for committed; it is on the disks of ",
-                   safety::FormatVoterCount(*latest_configuration, has_entry_on_disk)));
+      "Durable Commit", Concat(machine.id, " takes index ", position.index.value(), " of term ",
+                               position.term.value(), " for committed; it is on the disks of ",
+                               safety::FormatVoterCount(*latest_configuration, has_entry_on_disk)));
 }
 
 // A leader may only commit entries of its own term by counting (§5.4.2, figure 8).
@@ -189,16 +187,16 @@ void Simulation::CheckCommitOfOwnTerm(const Machine& machine, raft::LogPosition 
   const raft::Raft& raft = machine.server->raft();
   if (!raft.is_leader() || raft.term() == position.term) return;
   safety_checker_.RecordViolation(
-      "Commit of Own Term", absl::StrCat(machine.id, " leads in term ", raft.term().value(),
-                                         " but commits index ", position.index.value(), " of term ",
-                                         position.term.value(), " by counting copies"));
+      "Commit of Own Term",
+      Concat(machine.id, " leads in term ", raft.term().value(), " but commits index ",
+             position.index.value(), " of term ", position.term.value(), " by counting copies"));
 }
 
 bool Simulation::IsEntryOnDisk(const Member& member, raft::LogPosition position) const {
   for (const Machine& machine : machines_) {
     if (machine.member() == member) return machine.disk.Contains(position);
   }
-  return std::any_of(lost_disks_.begin(), lost_disks_.end(), [&](const auto& lost_disk) {
+  return std::ranges::any_of(lost_disks_, [&](const auto& lost_disk) {
     return lost_disk.first == member && lost_disk.second.Contains(position);
   });
 }
@@ -211,7 +209,7 @@ bool Simulation::IsVoteOnDisk(const Member& voter, const Member& leader, Term te
   for (const Machine& machine : machines_) {
     if (machine.member() == voter) return has_voted(machine.disk);
   }
-  return std::any_of(lost_disks_.begin(), lost_disks_.end(), [&](const auto& lost_disk) {
+  return std::ranges::any_of(lost_disks_, [&](const auto& lost_disk) {
     return lost_disk.first == voter && has_voted(lost_disk.second);
   });
 }

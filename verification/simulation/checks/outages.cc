@@ -25,7 +25,7 @@ bool IsStaleAnswer(const protocol::Reply& reply) {
 
 }  // namespace
 
-void OutageCheck::BeforeStep(const server::Server& node, absl::Span<const server::Input> inputs) {
+void OutageCheck::BeforeStep(const server::Server& node, std::span<const server::Input> inputs) {
   step_has_read_index_ = std::ranges::any_of(inputs, [&](const server::Input& input) {
     const auto* const message = std::get_if<server::PeerMessage>(&input);
     const auto* const peer_reply =

@@ -4,8 +4,8 @@
 #define TIDEMARK_VERIFICATION_SIMULATION_CHECKS_OUTAGES_H_
 
 #include <optional>
+#include <span>
 
-#include "absl/types/span.h"
 #include "common/base/time.h"
 #include "harness/check/violation.h"
 #include "node/server/io.h"
@@ -15,7 +15,7 @@ namespace tidemark::simulation {
 
 class OutageCheck {
  public:
-  void BeforeStep(const server::Server& node, absl::Span<const server::Input> inputs);
+  void BeforeStep(const server::Server& node, std::span<const server::Input> inputs);
   // `now` is the time of the step on the node's own clock.
   std::optional<check::Violation> AfterStep(const server::Server& node, const server::Output& out,
                                             Time now, Duration election_timeout);

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <string>
 
-#include "absl/strings/str_cat.h"
+#include "common/base/concat.h"
 #include "verification/simulation/replicas/replicas.h"
 #include "verification/simulation/simulation.h"
 #include "verification/simulation/units.h"
@@ -58,16 +58,15 @@ void Simulation::SendProbes() {
   for (int node = 0; node < plan_.node_count; ++node) {
     if (IsProbeSatisfied(node)) continue;
     all_served = false;
-    const bool has_pending_probe =
-        std::any_of(probe_ordinals_.begin(), probe_ordinals_.end(), [&](uint32_t ordinal) {
-          const Attempt& probe = clients_.attempt(ordinal);
-          // A snapshot load that began before the faults ended may still fail and restart its node.
-          // The restart loses the probe request, so a new probe must be sent.
-          const bool is_lost = plan_.is_short_of_memory &&
-                               machines_[static_cast<size_t>(node)].is_up() &&
-                               probe.boot_id != machines_[static_cast<size_t>(node)].boot_id;
-          return probe.node == node && !probe.call->is_finished && !is_lost;
-        });
+    const bool has_pending_probe = std::ranges::any_of(probe_ordinals_, [&](uint32_t ordinal) {
+      const Attempt& probe = clients_.attempt(ordinal);
+      // A snapshot load that began before the faults ended may still fail and restart its node.
+      // The restart loses the probe request, so a new probe must be sent.
+      const bool is_lost = plan_.is_short_of_memory &&
+                           machines_[static_cast<size_t>(node)].is_up() &&
+                           probe.boot_id != machines_[static_cast<size_t>(node)].boot_id;
+      return probe.node == node && !probe.call->is_finished && !is_lost;
+    });
     if (has_pending_probe) continue;
     const uint32_t ordinal = kFirstProbeOrdinal + static_cast<uint32_t>(probe_ordinals_.size());
     probe_ordinals_.push_back(ordinal);
@@ -112,8 +111,8 @@ void Simulation::CheckProbes() {
     if (IsProbeSatisfied(node)) continue;
     safety_checker_.RecordViolation(
         "liveness",
-        absl::StrCat((now_us_ - phase_began_us_) / kSecondUs, " seconds after a majority healed, n",
-                     node + 1, " has acknowledged no write: ", DescribeStall(node)));
+        Concat((now_us_ - phase_began_us_) / kSecondUs, " seconds after a majority healed, n",
+               node + 1, " has acknowledged no write: ", DescribeStall(node)));
   }
   SendProbes();
 }
@@ -122,14 +121,14 @@ std::string Simulation::DescribeStall(int node) const {
   const int leader = FindLeader();
   if (leader < 0) return "no node leads";
   const raft::Raft& raft = machines_[static_cast<size_t>(leader)].server->raft();
-  const std::string leader_name = absl::StrCat("n", leader + 1);
+  const std::string leader_name = Concat("n", leader + 1);
   if (raft.commit_index() < raft.log().last_index()) {
-    return absl::StrCat(leader_name, " leads in term ", raft.term().value(),
-                        " but finds no quorum: it has committed ", raft.commit_index().value(),
-                        " of ", raft.log().last_index().value(), " entries");
+    return Concat(leader_name, " leads in term ", raft.term().value(),
+                  " but finds no quorum: it has committed ", raft.commit_index().value(), " of ",
+                  raft.log().last_index().value(), " entries");
   }
-  return absl::StrCat(leader_name, " leads and has committed all it has; the write is stuck at n",
-                      node + 1);
+  return Concat(leader_name, " leads and has committed all it has; the write is stuck at n",
+                node + 1);
 }
 
 void Simulation::CheckFinalState() {
@@ -163,9 +162,9 @@ void Simulation::CheckFinalState() {
       continue;
     }
     safety_checker_.RecordViolation("liveness",
-                                    absl::StrCat(Describe(*attempt.call), " has had no answer for ",
-                                                 (now_us_ - attempt.sent_us) / kMillisecondUs,
-                                                 " ms, although a majority is healthy"));
+                                    Concat(Describe(*attempt.call), " has had no answer for ",
+                                           (now_us_ - attempt.sent_us) / kMillisecondUs,
+                                           " ms, although a majority is healthy"));
   }
   for (const Machine& machine : machines_) {
     if (!must_detect_divergence_[static_cast<size_t>(machine.number)] || !IsDiverged(machine)) {
@@ -173,15 +172,15 @@ void Simulation::CheckFinalState() {
     }
     if (machine.server->raft().is_quarantined()) continue;
     safety_checker_.RecordViolation(
-        "Quarantine", absl::StrCat(machine.id, " has not noticed that its state at index ",
-                                   machine.server->applied_index().value(),
-                                   " differs from that of a healthy majority which it can reach"));
+        "Quarantine", Concat(machine.id, " has not noticed that its state at index ",
+                             machine.server->applied_index().value(),
+                             " differs from that of a healthy majority which it can reach"));
   }
   // Ticks count as progress, so the run has gone on for as long as they came.
   if (!reference_executor_.expiring_keys().empty()) {
-    safety_checker_.RecordViolation(
-        "expiry", absl::StrCat("key ", *reference_executor_.expiring_keys().begin(),
-                               " never expires, although a majority is healthy"));
+    safety_checker_.RecordViolation("expiry",
+                                    Concat("key ", *reference_executor_.expiring_keys().begin(),
+                                           " never expires, although a majority is healthy"));
   }
   const Machine* first_machine = nullptr;
   for (const Machine& machine : machines_) {
@@ -194,10 +193,9 @@ void Simulation::CheckFinalState() {
       continue;
     }
     safety_checker_.RecordViolation(
-        "convergence",
-        absl::StrCat(first_machine->id, " ends at index ", first_server.applied_index().value(),
-                     " and ", machine.id, " at ", other_server.applied_index().value(),
-                     ", and their states differ"));
+        "convergence", Concat(first_machine->id, " ends at index ",
+                              first_server.applied_index().value(), " and ", machine.id, " at ",
+                              other_server.applied_index().value(), ", and their states differ"));
   }
   if (replicas_ != nullptr && result_.runs_without_quorum == 0) {
     replicas_->CheckFinalState(HealthyUpstreamNodes());
@@ -209,18 +207,17 @@ void Simulation::CheckMembers() {
   if (!HasIntactQuorum()) return EndWithoutQuorum();
   std::string target_text;
   for (const auto& [id, member] : reference_executor_.target_membership().members()) {
-    absl::StrAppend(&target_text, " ", id, member.is_voter ? "" : " (learner)",
-                    member.replaced_by.empty() ? "" : " until replaced by ", member.replaced_by);
+    ConcatTo(&target_text, " ", id, member.is_voter ? "" : " (learner)",
+             member.replaced_by.empty() ? "" : " until replaced by ", member.replaced_by);
   }
   std::string actual_text;
   for (const raft::ConfiguredMember& member : safety_checker_.configuration()->members) {
-    absl::StrAppend(&actual_text, " ", member.node.id, member.is_voter() ? "" : " (learner)");
+    ConcatTo(&actual_text, " ", member.node.id, member.is_voter() ? "" : " (learner)");
   }
   safety_checker_.RecordViolation(
-      "members",
-      absl::StrCat("a minute after the cluster served again, its members are", actual_text,
-                   safety_checker_.configuration()->former ? ", still joint" : "",
-                   "; asked for were", target_text));
+      "members", Concat("a minute after the cluster served again, its members are", actual_text,
+                        safety_checker_.configuration()->former ? ", still joint" : "",
+                        "; asked for were", target_text));
 }
 
 }  // namespace tidemark::simulation

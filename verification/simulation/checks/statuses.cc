@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <variant>
 
-#include "absl/strings/str_cat.h"
+#include "common/base/concat.h"
 #include "verification/simulation/simulation.h"
 
 namespace tidemark::simulation {
@@ -21,9 +21,8 @@ void Simulation::CheckStatus(const Machine& machine, const server::Output& out,
   const auto check_in_range = [&](const char* name, auto reported, auto low, auto high) {
     if (reported >= low && reported <= high) return;
     safety_checker_.RecordViolation(
-        "status is true",
-        absl::StrCat(machine.id, " says that its ", name, " is ", reported.value(),
-                     ", but it was from ", low.value(), " to ", high.value()));
+        "status is true", Concat(machine.id, " says that its ", name, " is ", reported.value(),
+                                 ", but it was from ", low.value(), " to ", high.value()));
   };
   Index min_last_index = before.last_index;
   Index max_last_index = std::max(before.last_index, after.last_index);

@@ -3,6 +3,7 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
+#include "common/base/concat.h"
 #include "verification/simulation/clients/clients.h"
 
 namespace tidemark::simulation {
@@ -50,17 +51,15 @@ void Clients::CheckSession(const Attempt& attempt, const protocol::Reply& reply)
   if (!reply_token || call.is_forged) return;
   ++counters_.received_tokens;
   if (!reference_executor_->term_history().WasEverValid(*reply_token)) {
-    Fail(
-        call, "sessions are true",
-        absl::StrCat("was given ", TokenText(*reply_token), ", which is not in the committed log"));
+    Fail(call, "sessions are true",
+         Concat("was given ", TokenText(*reply_token), ", which is not in the committed log"));
   } else if (call.token && reply_token->index < call.token->index) {
     Fail(call, "sessions do not fall",
-         absl::StrCat("carried ", TokenText(*call.token), " but was given ",
-                      TokenText(*reply_token)));
+         Concat("carried ", TokenText(*call.token), " but was given ", TokenText(*reply_token)));
   } else if (CommitIndexIn(reply.body).value_or(0) > reply_token->index) {
     Fail(call, "read-your-writes",
-         absl::StrCat("took effect at index ", *CommitIndexIn(reply.body), " but was given ",
-                      TokenText(*reply_token)));
+         Concat("took effect at index ", *CommitIndexIn(reply.body), " but was given ",
+                TokenText(*reply_token)));
   }
 }
 
@@ -108,15 +107,15 @@ void Clients::OnForgedTokenReply(Call* call, const protocol::Reply& reply) {
     }
     if (call->effect_index != *index) {
       Fail(*call, "acknowledged is committed",
-           absl::StrCat("was acknowledged at index ", *index, " but took effect at ",
-                        call->effect_index, " (0: nowhere)"));
+           Concat("was acknowledged at index ", *index, " but took effect at ", call->effect_index,
+                  " (0: nowhere)"));
     }
     return FinishCall(call, Outcome::kIndeterminate, *index);
   }
   call->has_failed = !is_indeterminate;
   if (call->has_failed && call->effect_index != 0) {
     Fail(*call, "definite errors",
-         absl::StrCat("took effect at index ", call->effect_index, " but was refused"));
+         Concat("took effect at index ", call->effect_index, " but was refused"));
   }
   FinishCall(call, is_indeterminate ? Outcome::kIndeterminate : Outcome::kFailed, 0);
 }
@@ -124,7 +123,7 @@ void Clients::OnForgedTokenReply(Call* call, const protocol::Reply& reply) {
 void Clients::CheckForgedTokenServed(const Call& call, const protocol::Reply& reply) {
   if (!call.token) {
     return Fail(call, "made-up tokens are refused",
-                absl::StrCat("was answered although it needed the made-up index ", call.min_index));
+                Concat("was answered although it needed the made-up index ", call.min_index));
   }
   if (reference_executor_->term_history().WasEverValid(*call.token)) return;
   const bool is_local_read = call.function == Function::kRywRead &&
@@ -132,8 +131,8 @@ void Clients::CheckForgedTokenServed(const Call& call, const protocol::Reply& re
                              reply.session == call.token;
   if (is_local_read) return;
   Fail(call, "made-up tokens are refused",
-       absl::StrCat("was answered although it carried ", TokenText(*call.token),
-                    ", which belongs to no history"));
+       Concat("was answered although it carried ", TokenText(*call.token),
+              ", which belongs to no history"));
 }
 
 // A verdict is final, so it must be right from the moment at which it is given.
@@ -154,9 +153,8 @@ void Clients::CheckTokenRefusal(const Call& call, const protocol::Error& error) 
   }
   if (is_correct) return;
   Fail(call, "verdicts are right",
-       absl::StrCat("carried ",
-                    call.token ? TokenText(*call.token) : absl::StrCat("index ", call.min_index),
-                    " and got the wrong verdict: ", error.text));
+       Concat("carried ", call.token ? TokenText(*call.token) : Concat("index ", call.min_index),
+              " and got the wrong verdict: ", error.text));
 }
 
 }  // namespace tidemark::simulation

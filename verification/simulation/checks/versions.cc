@@ -98,9 +98,8 @@ bool Clients::AcceptReportedBounds(const Call& call, const protocol::ReadBounds&
 uint64_t Clients::MinFreshIndex(const Call& call, int64_t as_of_us) const {
   if (!StalenessBoundOf(call)) return 0;
   const int64_t cutoff_us = as_of_us - StalenessBoundOf(call)->us;
-  return static_cast<uint64_t>(
-      std::lower_bound(commit_times_us_.begin(), commit_times_us_.end(), cutoff_us) -
-      commit_times_us_.begin());
+  return static_cast<uint64_t>(std::ranges::lower_bound(commit_times_us_, cutoff_us) -
+                               commit_times_us_.begin());
 }
 
 void Clients::CheckFreshness(const Call& call, uint64_t index, int64_t as_of_us) {

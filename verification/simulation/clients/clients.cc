@@ -8,7 +8,6 @@
 #include <utility>
 #include <variant>
 
-#include "absl/strings/str_cat.h"
 #include "common/base/concat.h"
 #include "common/base/overloaded.h"
 #include "harness/check/describe.h"
@@ -232,7 +231,7 @@ Attempt* Clients::InvokeDirected(uint32_t ordinal, int node, bool is_read, int64
 Attempt* Clients::InvokeProbe(uint32_t ordinal, int node, int64_t now_us) {
   Call* const call = BeginCall(ordinal, plan_.session_count + node, now_us);
   call->function = Function::kWrite;
-  call->key = absl::StrCat(kFirstListKey - 1 - node);
+  call->key = Concat(kFirstListKey - 1 - node);
   AddToHistory(call);
   call->attempts_in_doubt = 1;
   return AddAttempt(call, ordinal, node, now_us);
@@ -269,7 +268,7 @@ void Clients::OnCommitted(uint64_t index, const safety::ReferenceExecutor::Entry
   if (!entry.took_effect) return;
   if (call->effect_index != 0) {
     return Fail(*call, "at most once",
-                absl::StrCat("took effect at index ", call->effect_index, " and again at ", index));
+                Concat("took effect at index ", call->effect_index, " and again at ", index));
   }
   call->effect_index = index;
   if (!call->operator_request) HistoryOperationOf(*call).index = index;
@@ -277,12 +276,11 @@ void Clients::OnCommitted(uint64_t index, const safety::ReferenceExecutor::Entry
   if (call->write_id &&
       (!entry.command->has_client_write_id || entry.command->id.name() != call->write_id->name())) {
     Fail(*call, "once",
-         absl::StrCat("took effect at index ", index,
-                      " under an id that differs from its client's"));
+         Concat("took effect at index ", index, " under an id that differs from its client's"));
   }
   if (call->has_failed && !call->finished_in_old_history) {
     Fail(*call, "definite errors",
-         absl::StrCat("was answered with a definite error but took effect at index ", index));
+         Concat("was answered with a definite error but took effect at index ", index));
   }
 }
 
@@ -298,7 +296,7 @@ void Clients::OnWriteNameKnown(Call* call) {
 }
 
 void Clients::Fail(const Call& call, const char* check, const std::string& description) {
-  safety_checker_->RecordViolation(check, absl::StrCat(Describe(call), " ", description));
+  safety_checker_->RecordViolation(check, Concat(Describe(call), " ", description));
 }
 
 // Lifetimes and bounds need the true time. Otherwise only the order matters.
@@ -386,8 +384,8 @@ void Clients::CompleteHistory() {
     if (candidates.empty()) {
       safety_checker_->RecordViolation(
           "at most once",
-          absl::StrCat("a delete of key ", deletion->key, " takes effect at index ", index,
-                       ", but all deletes that clients asked for have already taken effect"));
+          Concat("a delete of key ", deletion->key, " takes effect at index ", index,
+                 ", but all deletes that clients asked for have already taken effect"));
       return;
     }
     HistoryOperationOf(*candidates.front()).index = index;

@@ -108,9 +108,8 @@ client::Call Programs::DrawCall(PendingCall* pending, Random* random) const {
 client::AttemptsPlan Programs::DrawAttempts(Random* random) const {
   const Plan& plan = context_.plan;
   std::vector<size_t> endpoints(static_cast<size_t>(plan.node_count));
-  std::iota(endpoints.begin(), endpoints.end(), size_t{0});
-  std::rotate(endpoints.begin(), endpoints.begin() + random->Between(0, plan.node_count - 1),
-              endpoints.end());
+  std::ranges::iota(endpoints, size_t{0});
+  std::ranges::rotate(endpoints, endpoints.begin() + random->Between(0, plan.node_count - 1));
   for (size_t i = 0; i < plan.replicas.size() && ChancePercent(random, plan.replica_percent); ++i) {
     const auto replica =
         static_cast<size_t>(kMaxNodes + random->Between(1, std::ssize(plan.replicas)) - 1);
@@ -154,8 +153,7 @@ void Programs::OnSessionRefused(Program* program, const PendingCall& pending,
                 Concat("got the error: ", client::ErrorTextOf(reply)));
   }
   if (!ChancePermille(context_.random_stream, 100)) return;
-  std::replace(program->sessions.begin(), program->sessions.end(), pending.session,
-               std::make_shared<Session>());
+  std::ranges::replace(program->sessions, pending.session, std::make_shared<Session>());
 }
 
 void Programs::OnServed(const PendingCall& pending, const protocol::Reply& reply) {
@@ -217,9 +215,8 @@ void Programs::AddSeenPosition(Position position, std::vector<Position>* seen_po
   const safety::HistoryTree& histories = *context_.history_tree;
   std::erase_if(*seen_positions,
                 [&](Position before) { return histories.Extends(position, before); });
-  const bool is_covered =
-      std::any_of(seen_positions->begin(), seen_positions->end(),
-                  [&](Position later) { return histories.Extends(later, position); });
+  const bool is_covered = std::ranges::any_of(
+      *seen_positions, [&](Position later) { return histories.Extends(later, position); });
   if (!is_covered) seen_positions->push_back(position);
 }
 

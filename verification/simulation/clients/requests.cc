@@ -6,8 +6,8 @@
 #include <variant>
 
 #include "absl/strings/numbers.h"
-#include "absl/strings/str_cat.h"
 #include "common/base/assert.h"
+#include "common/base/concat.h"
 #include "harness/check/operation.h"
 #include "verification/simulation/clients/clients.h"
 
@@ -99,7 +99,7 @@ void Clients::DrawKey(Random* random, Call* call, int64_t now_us) {
       now_us / kKeyLifetimeUs * 100 + random->Between(0, plan_.active_key_count - 1);
   const bool is_read = !IsUpdate(call->function);
   const bool is_list = call->function == Function::kTxn || (is_read && random->Between(0, 3) == 0);
-  call->key = absl::StrCat(is_list ? kFirstListKey + key_number : key_number);
+  call->key = Concat(is_list ? kFirstListKey + key_number : key_number);
   if (call->function != Function::kCas) return;
   auto newest = newest_value_by_key_.find(call->key);
   call->cas_expected = newest == newest_value_by_key_.end() ? "0" : newest->second;
@@ -157,8 +157,8 @@ void Clients::DrawValueSize(Call* call) {
 }
 
 std::string Clients::ValueOf(const Call& call) {
-  if (call.padding_bytes == 0) return absl::StrCat(call.ordinal);
-  return absl::StrCat("\"", call.ordinal, " ", std::string(call.padding_bytes, '.'), "\"");
+  if (call.padding_bytes == 0) return Concat(call.ordinal);
+  return Concat("\"", call.ordinal, " ", std::string(call.padding_bytes, '.'), "\"");
 }
 
 // Draws a token that differs from what its session has seen. It may be valid by accident.
@@ -244,11 +244,10 @@ protocol::RequestBody Clients::TxnOf(const Call& call) const {
   using Op = protocol::TxnOp::Kind;
   int64_t key_number = 0;
   TM_ASSERT(absl::SimpleAtoi(call.key, &key_number));
-  return protocol::WriteRequest{
-      protocol::Txn{{{Op::kRead, absl::StrCat(key_number - kFirstListKey), ""},
-                     {Op::kRead, call.key, ""},
-                     {Op::kAppend, call.key, absl::StrCat(call.ordinal)}}},
-      call.write_id};
+  return protocol::WriteRequest{protocol::Txn{{{Op::kRead, Concat(key_number - kFirstListKey), ""},
+                                               {Op::kRead, call.key, ""},
+                                               {Op::kAppend, call.key, Concat(call.ordinal)}}},
+                                call.write_id};
 }
 
 protocol::RequestBody Clients::BodyOf(const Call& call) const {
@@ -292,7 +291,7 @@ protocol::RequestBody Clients::BodyOf(const Call& call) const {
 protocol::ClientRequest Clients::MakeRequest(const Attempt& attempt) const {
   const Call& call = *attempt.call;
   protocol::ClientRequest request;
-  request.from = {absl::StrCat("c", SessionAt(call.session).token_owner + 1), attempt.ordinal,
+  request.from = {Concat("c", SessionAt(call.session).token_owner + 1), attempt.ordinal,
                   call.uses_token};
   if (call.is_registration) {
     request.from.has_session = false;

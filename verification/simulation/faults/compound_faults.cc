@@ -51,10 +51,9 @@ void DrawTwoNodeDiskFaults(uint32_t fault_mask, Random* random, Plan* plan) {
 void DrawRollback(const Settings& settings, Plan* plan) {
   Random random = MakeRandomStream(settings.seed, 17, 0);
   if ((settings.fault_mask & kRollback) == 0 || plan->node_count < 3) return;
-  const bool replaces_history = std::any_of(
-      plan->injection_kinds.begin(), plan->injection_kinds.end(), [](InjectionKind kind) {
-        return kind == InjectionKind::kRestoreAllDisks || kind == InjectionKind::kForceNewCluster;
-      });
+  const bool replaces_history = std::ranges::any_of(plan->injection_kinds, [](InjectionKind kind) {
+    return kind == InjectionKind::kRestoreAllDisks || kind == InjectionKind::kForceNewCluster;
+  });
   if (replaces_history) return;  // the whole history is replaced instead
   if (!ChancePercent(&random, 15) && !plan->injection_kinds.empty()) return;
   plan->injection_kinds.push_back(InjectionKind::kRollback);
@@ -76,11 +75,10 @@ void DrawTransfers(const Settings& settings, Plan* plan) {
 void DrawMembers(const Settings& settings, Plan* plan) {
   Random random = MakeRandomStream(settings.seed, 19, 0);
   if ((settings.fault_mask & kMemberChanges) == 0 || !plan->launch_times_us.empty()) return;
-  const bool is_excluded = std::any_of(
-      plan->injection_kinds.begin(), plan->injection_kinds.end(), [](InjectionKind kind) {
-        return kind == InjectionKind::kRestoreAllDisks || kind == InjectionKind::kForceNewCluster ||
-               kind == InjectionKind::kDivergedState;
-      });
+  const bool is_excluded = std::ranges::any_of(plan->injection_kinds, [](InjectionKind kind) {
+    return kind == InjectionKind::kRestoreAllDisks || kind == InjectionKind::kForceNewCluster ||
+           kind == InjectionKind::kDivergedState;
+  });
   if (is_excluded || (!ChancePercent(&random, 15) && !plan->injection_kinds.empty())) return;
   plan->has_member_changes = true;
   plan->injection_kinds.push_back(InjectionKind::kMemberChange);
@@ -94,11 +92,10 @@ void DrawMembers(const Settings& settings, Plan* plan) {
 void DrawSecondCluster(const Settings& settings, Plan* plan) {
   Random random = MakeRandomStream(settings.seed, 20, 0);
   if ((settings.fault_mask & kSecondCluster) == 0 || plan->node_count < 3) return;
-  const bool is_excluded = std::any_of(
-      plan->injection_kinds.begin(), plan->injection_kinds.end(), [](InjectionKind kind) {
-        return kind == InjectionKind::kRestoreAllDisks || kind == InjectionKind::kForceNewCluster ||
-               kind == InjectionKind::kDivergedState || kind == InjectionKind::kRollback;
-      });
+  const bool is_excluded = std::ranges::any_of(plan->injection_kinds, [](InjectionKind kind) {
+    return kind == InjectionKind::kRestoreAllDisks || kind == InjectionKind::kForceNewCluster ||
+           kind == InjectionKind::kDivergedState || kind == InjectionKind::kRollback;
+  });
   if (is_excluded || plan->has_member_changes || !plan->launch_times_us.empty()) return;
   if (!ChancePercent(&random, 15) && !plan->injection_kinds.empty()) return;
   plan->injection_kinds.push_back(InjectionKind::kSecondCluster);
@@ -173,8 +170,7 @@ void DrawLaunches(const Settings& settings, Plan* plan) {
   for (int i = 0; i < plan->node_count; ++i) {
     plan->launch_times_us.push_back(random.Between(0, 300'000));
   }
-  const int64_t last_launch_us =
-      *std::max_element(plan->launch_times_us.begin(), plan->launch_times_us.end());
+  const int64_t last_launch_us = *std::ranges::max_element(plan->launch_times_us);
   plan->launch_times_us[0] =
       std::max(plan->launch_times_us[0], last_launch_us - kFounderDelay.us + 1);
   plan->options.bootstrap_after = kFounderDelay;

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/str_cat.h"
+#include "common/base/concat.h"
 #include "verification/simulation/simulation.h"
 
 namespace tidemark::simulation {
@@ -54,7 +54,7 @@ void Simulation::BeginStage() {
   const int target = directed_fault_->script.target;
   directed_fault_->has_stage_begun = true;
   directed_fault_->stage_deadline_us = now_us_ + stage.duration_us;
-  RecordFaultEvent(absl::StrCat("directed at n", target + 1, ": ", StageName(stage.kind)));
+  RecordFaultEvent(Concat("directed at n", target + 1, ": ", StageName(stage.kind)));
   switch (stage.kind) {
     case Kind::kHoldOutgoing:
     case Kind::kHoldIncoming:
@@ -143,7 +143,7 @@ void Simulation::ReleaseHeldMessages(bool from_target, bool in_order, int64_t du
   for (size_t i = 0; i < held.size(); ++i) {
     arrival_times_us.push_back(now_us_ + 1 + directed_fault_->random.Between(0, duration_us));
   }
-  if (in_order) std::sort(arrival_times_us.begin(), arrival_times_us.end());
+  if (in_order) std::ranges::sort(arrival_times_us);
   for (size_t i = 0; i < held.size(); ++i) {
     ScheduleMessage(arrival_times_us[i], held[i].to, std::move(held[i].message));
   }
@@ -177,7 +177,7 @@ void Simulation::EndFaultScript() {
   for (const bool from_target : {true, false}) {
     ReleaseHeldMessages(from_target, /*in_order=*/true, 0);
   }
-  RecordFaultEvent(absl::StrCat("directed at n", directed_fault_->script.target + 1, ": over"));
+  RecordFaultEvent(Concat("directed at n", directed_fault_->script.target + 1, ": over"));
   directed_fault_.reset();
 }
 

@@ -3,7 +3,7 @@
 #include <string>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
+#include "common/base/concat.h"
 #include "verification/simulation/simulation.h"
 #include "verification/simulation/units.h"
 
@@ -30,7 +30,7 @@ void Simulation::InjectFullDisk(int node, uint32_t ordinal, int64_t duration_us,
 void Simulation::FillDisk(Machine* machine, uint32_t ordinal, uint64_t free_bytes) {
   machine->disk.Fill(free_bytes);
   injections_[ordinal].filled_disk_mask |= 1u << machine->number;
-  RecordFaultEvent(absl::StrCat("the disk of ", machine->id, " has ", free_bytes, " bytes left"));
+  RecordFaultEvent(Concat("the disk of ", machine->id, " has ", free_bytes, " bytes left"));
   if (machine->is_polling_free_space) return;
   machine->is_polling_free_space = true;
   events_.Push(now_us_ + kFreeSpacePollIntervalUs, EventKind::kFreeSpaceCheck, machine->number, 0);
@@ -40,7 +40,7 @@ void Simulation::FreeDisks(uint32_t machine_mask) {
   for (Machine& machine : machines_) {
     if ((machine_mask & 1u << machine.number) == 0 || !machine.disk.is_filled()) continue;
     machine.disk.Unfill();
-    RecordFaultEvent(absl::StrCat("the disk of ", machine.id, " has room again"));
+    RecordFaultEvent(Concat("the disk of ", machine.id, " has room again"));
   }
 }
 
@@ -66,8 +66,8 @@ void Simulation::InjectHungDisk(int node, uint32_t ordinal, Random* random) {
   Machine* const machine = &machines_[static_cast<size_t>(node)];
   const int64_t duration_us = DrawFaultDurationUs(random, 12'000);
   machine->disk_hung_until_us = std::max(machine->disk_hung_until_us, now_us_ + duration_us);
-  RecordFaultEvent(absl::StrCat("the disk of ", machine->id, " hangs for ",
-                                duration_us / kMillisecondUs, " ms"));
+  RecordFaultEvent(
+      Concat("the disk of ", machine->id, " hangs for ", duration_us / kMillisecondUs, " ms"));
   ScheduleFaultTimer(duration_us, ordinal);
 }
 

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <variant>
 
-#include "absl/strings/str_cat.h"
+#include "common/base/concat.h"
 #include "node/kv/data/item_store.h"
 #include "node/kv/state_machine.h"
 #include "verification/simulation/simulation.h"
@@ -47,7 +47,7 @@ void Simulation::InjectDivergedState(Machine* machine, uint32_t ordinal, Random*
   has_diverged_states_ = machine->has_diverged = true;
   DataOf(const_cast<kv::StateMachine&>(machine->server->machine())).Put(kDivergenceKey, "1");
   CountFault(kDivergedState);
-  RecordFaultEvent(absl::StrCat("the state of ", machine->id, " is corrupted in memory"));
+  RecordFaultEvent(Concat("the state of ", machine->id, " is corrupted in memory"));
   if (plan_.node_count == 3 && random->Between(0, 1) == 0) {
     CutOffThirdNode(*machine, ordinal, random);
   }
@@ -74,15 +74,13 @@ void Simulation::ObserveQuarantine(Machine* machine) {
   if (!machine->server->raft().is_quarantined() || machine->has_diverged) return;
   safety_checker_.RecordViolation(
       "Quarantine",
-      absl::StrCat(machine->id,
-                   " takes its state for wrong, but it is the one that the log produces"));
+      Concat(machine->id, " takes its state for wrong, but it is the one that the log produces"));
 }
 
 void Simulation::CheckQuarantine(const Machine& machine, const protocol::Reply& reply) {
   if (!ServesTheState(reply.body)) return;
   safety_checker_.RecordViolation(
-      "Quarantine",
-      absl::StrCat(machine.id, " knows that its state is wrong, but answers from it"));
+      "Quarantine", Concat(machine.id, " knows that its state is wrong, but answers from it"));
 }
 
 }  // namespace tidemark::simulation

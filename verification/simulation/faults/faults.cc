@@ -3,8 +3,8 @@
 #include <string>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "common/base/assert.h"
+#include "common/base/concat.h"
 #include "verification/simulation/replicas/replicas.h"
 #include "verification/simulation/simulation.h"
 #include "verification/simulation/units.h"
@@ -192,14 +192,13 @@ void Simulation::ScheduleFaultTimer(int64_t delay_us, uint32_t ordinal) {
 
 void Simulation::Crash(Machine* machine) {
   StopNode(machine);
-  RecordFaultEvent(absl::StrCat(machine->id, " crashes"),
-                   absl::StrCat(R"({"kill": ")", machine->id, R"("})"));
+  RecordFaultEvent(Concat(machine->id, " crashes"), Concat(R"({"kill": ")", machine->id, R"("})"));
 }
 
 void Simulation::StartIfDown(Machine* machine) {
   if (machine->is_up() || machine->is_out_of_service) return;
-  RecordFaultEvent(absl::StrCat(machine->id, " starts again"),
-                   absl::StrCat(R"({"restart": ")", machine->id, R"("})"));
+  RecordFaultEvent(Concat(machine->id, " starts again"),
+                   Concat(R"({"restart": ")", machine->id, R"("})"));
   StartNode(machine);
 }
 
@@ -221,8 +220,8 @@ void Simulation::InjectWipe(Machine* machine, uint32_t ordinal, int64_t duration
   CountFault(kWipe);
   if (machine->is_up()) StopNode(machine);
   WipeDisk(machine);
-  RecordFaultEvent(absl::StrCat(machine->id, " crashes and loses its disk"),
-                   absl::StrCat(R"({"kill": ")", machine->id, R"("})"));
+  RecordFaultEvent(Concat(machine->id, " crashes and loses its disk"),
+                   Concat(R"({"kill": ")", machine->id, R"("})"));
   ScheduleFaultTimer(duration_us, ordinal);
 }
 
@@ -236,15 +235,15 @@ void Simulation::InjectClog(Machine* machine, Random* random) {
   const int to = static_cast<int>(random->Between(0, plan_.node_count - 1));
   const int64_t duration_us = DrawFaultDurationUs(random, 5'000);
   network_.Clog(machine->number, to, now_us_ + duration_us);
-  RecordFaultEvent(absl::StrCat(machine->id, " to n", to + 1, " is clogged for ",
-                                duration_us / kMillisecondUs, " ms"));
+  RecordFaultEvent(Concat(machine->id, " to n", to + 1, " is clogged for ",
+                          duration_us / kMillisecondUs, " ms"));
 }
 
 void Simulation::InjectPause(Machine* machine, int64_t duration_us) {
   // A shorter pause within a longer one does not end it. Otherwise later inputs would overtake
   // those that wait.
   machine->busy_until_us = std::max(machine->busy_until_us, now_us_ + duration_us);
-  RecordFaultEvent(absl::StrCat(machine->id, " pauses for ", duration_us / kMillisecondUs, " ms"));
+  RecordFaultEvent(Concat(machine->id, " pauses for ", duration_us / kMillisecondUs, " ms"));
 }
 
 void Simulation::InjectClockFault(Machine* machine, InjectionKind kind, Random* random) {
@@ -258,15 +257,15 @@ void Simulation::InjectClockFault(Machine* machine, InjectionKind kind, Random* 
     true_time_.rates_differ = true;
   }
   RecordFaultEvent(
-      absl::StrCat("the clock of ", machine->id, is_jump ? " jumps ahead" : " changes its rate"));
+      Concat("the clock of ", machine->id, is_jump ? " jumps ahead" : " changes its rate"));
   ScheduleWake(machine);
 }
 
 void Simulation::InjectSlowDisk(Machine* machine, int64_t duration_us) {
   machine->slow_disk_until_us = now_us_ + duration_us;
   machine->max_slow_disk_delay_us = 0;
-  RecordFaultEvent(absl::StrCat("the disk of ", machine->id, " is slow for ",
-                                duration_us / kMillisecondUs, " ms"));
+  RecordFaultEvent(
+      Concat("the disk of ", machine->id, " is slow for ", duration_us / kMillisecondUs, " ms"));
 }
 
 // The leader is to hand over to `successor`, or, if that is the leader itself, to the node that has
@@ -283,8 +282,8 @@ void Simulation::InjectTransfer(Machine* successor, int leader, Random* random) 
     network_.Clog(leader, successor->number, now_us_ + duration_us);
   }
   Machine* const machine = &machines_[static_cast<size_t>(leader)];
-  RecordFaultEvent(absl::StrCat(machine->id, " is to hand its leadership over",
-                                has_successor ? absl::StrCat(" to ", successor->id) : ""));
+  RecordFaultEvent(Concat(machine->id, " is to hand its leadership over",
+                          has_successor ? Concat(" to ", successor->id) : ""));
   DeliverInput(machine, server::TransferLeadership{has_successor ? successor->id : NodeId()});
 }
 
@@ -310,8 +309,8 @@ void Simulation::OnFaultTimer(uint32_t ordinal) {
     case InjectionKind::kCatchUp:
       if (machine->is_out_of_service) return;
       if (!machine->is_up()) StartNode(machine);
-      return RecordFaultEvent(absl::StrCat(machine->id, " is back, under load"),
-                              absl::StrCat(R"({"restart": ")", machine->id, R"("})"));
+      return RecordFaultEvent(Concat(machine->id, " is back, under load"),
+                              Concat(R"({"restart": ")", machine->id, R"("})"));
     case InjectionKind::kFullDisk:
       return FreeDisks(injection.filled_disk_mask);
     case InjectionKind::kFullTail:

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/str_cat.h"
+#include "common/base/concat.h"
 #include "verification/simulation/replicas/replicas.h"
 #include "verification/simulation/simulation.h"
 
@@ -51,7 +51,7 @@ void Simulation::EndFaults(const Machine* heals_last) {
 }
 
 void Simulation::RecoverMachine(Machine* machine) {
-  if (!machine->is_spare) RecordFaultEvent(absl::StrCat(machine->id, " recovers for good"));
+  if (!machine->is_spare) RecordFaultEvent(Concat(machine->id, " recovers for good"));
   machine->busy_until_us = 0;
   machine->slow_disk_until_us = 0;
   FreeDisks(1u << machine->number);
@@ -103,8 +103,7 @@ void Simulation::ReplaceDivergedNodes() {
   for (const Machine& machine : machines_) {
     const auto number = static_cast<size_t>(machine.number);
     if (!is_healed_[number] || !machine.has_diverged || machine.is_spare) continue;
-    RecordFaultEvent(
-        absl::StrCat(machine.id, " has become corrupt, and no longer counts as healed"));
+    RecordFaultEvent(Concat(machine.id, " has become corrupt, and no longer counts as healed"));
     is_healed_[number] = false;
     must_detect_divergence_[number] = IsMember(machine);
     phase_ = Phase::kHealing;
@@ -134,27 +133,23 @@ bool Simulation::MustDetectDivergence(const Machine& machine) const {
 bool Simulation::HasIntactQuorum() const {
   const std::vector<const raft::Configuration*> configurations =
       safety_checker_.PossibleConfigurations();
-  return std::all_of(configurations.begin(), configurations.end(),
-                     [this](const raft::Configuration* configuration) {
-                       return safety::IsMajority(*configuration, [this](const Member& member) {
-                         return IsIntact(member);
-                       });
-                     });
+  return std::ranges::all_of(configurations, [this](const raft::Configuration* configuration) {
+    return safety::IsMajority(*configuration,
+                              [this](const Member& member) { return IsIntact(member); });
+  });
 }
 
 // Returns whether these machines are a majority in every configuration that may be in force.
 bool Simulation::IsQuorum(const std::vector<int>& nodes) const {
   const auto is_among_nodes = [&](const Member& member) {
-    return std::any_of(nodes.begin(), nodes.end(), [&](int node) {
-      return machines_[static_cast<size_t>(node)].member() == member;
-    });
+    return std::ranges::any_of(
+        nodes, [&](int node) { return machines_[static_cast<size_t>(node)].member() == member; });
   };
   const std::vector<const raft::Configuration*> configurations =
       safety_checker_.PossibleConfigurations();
-  return std::all_of(configurations.begin(), configurations.end(),
-                     [&](const raft::Configuration* configuration) {
-                       return safety::IsMajority(*configuration, is_among_nodes);
-                     });
+  return std::ranges::all_of(configurations, [&](const raft::Configuration* configuration) {
+    return safety::IsMajority(*configuration, is_among_nodes);
+  });
 }
 
 // There is no quorum, so nothing is promised any more.
@@ -207,7 +202,7 @@ void Simulation::BreakUnhealedNodes(const std::array<bool, kMaxNodes>& is_healed
     }
     constexpr const char* kBreakageTexts[] = {" stays down", " stays cut off",
                                               " still receives nothing", " still reaches nobody"};
-    RecordFaultEvent(absl::StrCat(machine.id, kBreakageTexts[breakage]));
+    RecordFaultEvent(Concat(machine.id, kBreakageTexts[breakage]));
   }
 }
 

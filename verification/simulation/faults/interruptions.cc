@@ -8,7 +8,7 @@
 #include <utility>
 #include <variant>
 
-#include "absl/strings/str_cat.h"
+#include "common/base/concat.h"
 #include "verification/simulation/chance.h"
 #include "verification/simulation/simulation.h"
 #include "verification/simulation/units.h"
@@ -28,9 +28,8 @@ void Simulation::InjectInterruption(uint32_t ordinal, Random* random) {
   interruption_->injection_ordinal = ordinal;
   interruption_->random = Random(random->Next());
   interruption_->waits_for_joint = ChancePercent(random, 80);
-  const auto non_member =
-      std::find_if(machines_.begin(), machines_.end(),
-                   [this](const Machine& machine) { return !IsTargetMember(machine); });
+  const auto non_member = std::ranges::find_if(
+      machines_, [this](const Machine& machine) { return !IsTargetMember(machine); });
   protocol::RequestBody operator_request = DrawOperatorRequest(random);
   if (non_member != machines_.end() && ChancePercent(random, 60)) {
     protocol::ChangeMember addition;
@@ -57,7 +56,7 @@ void Simulation::AdvanceInterruption(const Machine& machine, const server::Outpu
     return body != nullptr && (body->configuration.former || !interruption_->waits_for_joint);
   };
   if (interruption_->first_leader < 0) {
-    if (std::none_of(out.records.begin(), out.records.end(), is_awaited_configuration)) return;
+    if (std::ranges::none_of(out.records, is_awaited_configuration)) return;
     interruption_->first_leader = machine.number;
     CutFromMajority(machine, /*voters_percent=*/10, /*learners_percent=*/10);
     return SetInterruptionTimeout(kInterruptionTimeoutUs);
@@ -80,7 +79,7 @@ void Simulation::CutFromMajority(const Machine& leader, int voters_percent, int 
     network_.SetCut(leader.number, other.number, true);
     network_.SetCut(other.number, leader.number, true);
   }
-  RecordFaultEvent(absl::StrCat("the leader, ", leader.id, ", is cut off from most nodes"));
+  RecordFaultEvent(Concat("the leader, ", leader.id, ", is cut off from most nodes"));
 }
 
 void Simulation::EndInterruption(uint32_t ordinal) {

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/str_cat.h"
+#include "common/base/concat.h"
 #include "verification/simulation/chance.h"
 #include "verification/simulation/simulation.h"
 #include "verification/simulation/units.h"
@@ -24,15 +24,15 @@ constexpr uint32_t kFirstOperatorOrdinal = 5u << 28;
 
 std::string DescribeOperatorRequest(const protocol::RequestBody& operator_request) {
   if (const auto* transfer = std::get_if<protocol::TransferRequest>(&operator_request)) {
-    return absl::StrCat("to hand over", transfer->to.empty() ? "" : " to ", transfer->to);
+    return Concat("to hand over", transfer->to.empty() ? "" : " to ", transfer->to);
   }
   const auto* request = std::get_if<protocol::WriteRequest>(&operator_request);
   if (request == nullptr) return "for the members";
   constexpr const char* kKindPhrases[] = {"to add ", "to remove ", "to replace ", "to promote ",
                                           "to demote "};
   const auto& change = std::get<protocol::ChangeMember>(request->operation);
-  return absl::StrCat(kKindPhrases[static_cast<int>(change.kind)], change.node,
-                      change.replacement.empty() ? "" : " by ", change.replacement);
+  return Concat(kKindPhrases[static_cast<int>(change.kind)], change.node,
+                change.replacement.empty() ? "" : " by ", change.replacement);
 }
 
 // Returns the node that `operator_request` adds; null if it adds none.
@@ -47,7 +47,7 @@ const NodeId* NodeAddedBy(const protocol::RequestBody& operator_request) {
 }  // namespace
 
 bool Simulation::IsIntact(const Member& member) const {
-  return std::any_of(machines_.begin(), machines_.end(), [&](const Machine& machine) {
+  return std::ranges::any_of(machines_, [&](const Machine& machine) {
     return machine.member() == member && !machine.has_diverged && !machine.is_disk_rolled_back &&
            !machine.is_spare;
   });
@@ -62,10 +62,9 @@ bool Simulation::IsMember(const Machine& machine) const {
 bool Simulation::MayBeMember(const Machine& machine) const {
   const std::vector<const raft::Configuration*> configurations =
       safety_checker_.PossibleConfigurations();
-  return std::any_of(configurations.begin(), configurations.end(),
-                     [&](const raft::Configuration* configuration) {
-                       return configuration->Contains(machine.member());
-                     });
+  return std::ranges::any_of(configurations, [&](const raft::Configuration* configuration) {
+    return configuration->Contains(machine.member());
+  });
 }
 
 bool Simulation::IsTargetMember(const Machine& machine) const {
@@ -77,9 +76,7 @@ bool Simulation::IsTargetMember(const Machine& machine) const {
 // force, and in the one that operators have asked for. As long as there is a second cluster, no
 // other disk may be lost.
 bool Simulation::CanTolerateLossOf(const Machine& machine) const {
-  const bool has_second_cluster =
-      std::any_of(machines_.begin(), machines_.end(),
-                  [](const Machine& other) { return other.is_in_second_cluster; });
+  const bool has_second_cluster = std::ranges::any_of(machines_, &Machine::is_in_second_cluster);
   if (has_second_cluster) return false;
   if (safety_checker_.configuration() == nullptr) {
     // Votes for the bootstrap may be under way.
@@ -128,7 +125,7 @@ bool Simulation::StartEmptyIfNewOrRemoved(Machine* machine) {
   if (!is_new && !keeps_old_process) WipeDisk(machine);
   if (connections_ != nullptr) AssignAddress(machine, /*knows_all_addresses=*/true, &random_);
   machine->joins_existing_cluster = true;
-  RecordFaultEvent(absl::StrCat(machine->id, " starts with an empty disk"));
+  RecordFaultEvent(Concat(machine->id, " starts with an empty disk"));
   StartNode(machine);
   return true;
 }
@@ -136,10 +133,9 @@ bool Simulation::StartEmptyIfNewOrRemoved(Machine* machine) {
 // No node knows yet that a voter's disk was rolled back, or that its machine has been given up, so
 // leaders count on it. Then operators must not remove those that are well.
 bool Simulation::MayRemoveVoter(const NodeId& id) const {
-  const bool has_undetected_loss =
-      std::any_of(machines_.begin(), machines_.end(), [&](const Machine& machine) {
-        return (machine.is_disk_rolled_back || machine.is_spare) && IsMember(machine);
-      });
+  const bool has_undetected_loss = std::ranges::any_of(machines_, [&](const Machine& machine) {
+    return (machine.is_disk_rolled_back || machine.is_spare) && IsMember(machine);
+  });
   return !has_undetected_loss ||
          CanTolerateLossOf(machines_[static_cast<size_t>(MachineNumber(id))]);
 }
@@ -202,7 +198,7 @@ void Simulation::SendOperatorRequest(protocol::RequestBody operator_request, int
                                                           std::move(operator_request), now_us_);
   if (attempt == nullptr) return;
   CountFault(kMemberChanges);
-  RecordFaultEvent(absl::StrCat("an operator asks n", attempt->node + 1, " ", description));
+  RecordFaultEvent(Concat("an operator asks n", attempt->node + 1, " ", description));
   SendRequest(attempt, random);
 }
 

@@ -39,9 +39,10 @@ void MessageHolds::SetRule(const Rule& rule) {
 
 std::vector<MessageHolds::HeldMessage> MessageHolds::Release(bool from_target) {
   std::erase_if(rules_, [&](const Rule& rule) { return rule.from_target == from_target; });
-  const auto first_released = std::stable_partition(
-      held_messages_.begin(), held_messages_.end(),
-      [&](const HeldMessage& held) { return held.from_target != from_target; });
+  const auto first_released =
+      std::ranges::stable_partition(held_messages_, [&](const HeldMessage& held) {
+        return held.from_target != from_target;
+      }).begin();
   std::vector<HeldMessage> released(std::make_move_iterator(first_released),
                                     std::make_move_iterator(held_messages_.end()));
   held_messages_.erase(first_released, held_messages_.end());

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/str_cat.h"
+#include "common/base/concat.h"
 #include "verification/simulation/chance.h"
 #include "verification/simulation/machines/connections.h"
 #include "verification/simulation/simulation.h"
@@ -49,7 +49,7 @@ void Simulation::ReplaceMachine(Machine* machine, int64_t duration_us, Random* r
   ScheduleRestart(duration_us, *MoveDiskToSpare(machine, random));
   machine->joins_existing_cluster = true;
   AssignAddress(machine, /*knows_all_addresses=*/ChancePercent(random, 50), random);
-  RecordFaultEvent(absl::StrCat(machine->id, " starts with an empty disk"));
+  RecordFaultEvent(Concat(machine->id, " starts with an empty disk"));
   StartNode(machine);
 }
 
@@ -59,7 +59,7 @@ void Simulation::StartDuplicate(const Machine& machine, Random* random) {
   spare->id = machine.id;
   spare->joins_existing_cluster = true;
   AssignAddress(spare, /*knows_all_addresses=*/true, random);
-  RecordFaultEvent(absl::StrCat("a second ", spare->id, " starts with an empty disk"));
+  RecordFaultEvent(Concat("a second ", spare->id, " starts with an empty disk"));
   StartNode(spare);
 }
 
@@ -74,7 +74,7 @@ Machine* Simulation::MoveDiskToSpare(Machine* machine, Random* random) {
   spare->disk = std::move(lost_disks_.back().second);
   lost_disks_.pop_back();
   RecordFaultEvent(
-      absl::StrCat("the former ", spare->id, " stays at ", AddressOf(spare->address_number)));
+      Concat("the former ", spare->id, " stays at ", AddressOf(spare->address_number)));
   return spare;
 }
 
@@ -89,7 +89,7 @@ Machine* Simulation::TakeSpare(Random* random) {
 void Simulation::RetireSpare(Machine* spare) {
   if (spare->is_out_of_service) return;
   RecordFaultEvent(
-      absl::StrCat("the ", spare->id, " at ", AddressOf(spare->address_number), " ends for good"));
+      Concat("the ", spare->id, " at ", AddressOf(spare->address_number), " ends for good"));
   if (spare->is_up()) StopNode(spare);
   WipeDisk(spare);
   spare->is_out_of_service = true;
@@ -103,12 +103,10 @@ void Simulation::AssignAddress(Machine* machine, bool knows_all_addresses, Rando
   std::vector<int> free_addresses;
   for (int host = 0; host < kAddressCount; ++host) {
     const auto uses_address = [host](const Machine& other) { return other.address_number == host; };
-    if (std::none_of(machines_.begin(), machines_.end(), uses_address))
-      free_addresses.push_back(host);
+    if (std::ranges::none_of(machines_, uses_address)) free_addresses.push_back(host);
   }
   const bool reuses_original_address =
-      std::count(free_addresses.begin(), free_addresses.end(), machine->number) > 0 &&
-      ChancePercent(random, 40);
+      std::ranges::count(free_addresses, machine->number) > 0 && ChancePercent(random, 40);
   machine->address_number =
       reuses_original_address
           ? machine->number
@@ -122,7 +120,7 @@ void Simulation::AssignAddress(Machine* machine, bool knows_all_addresses, Rando
       return entry.first != machine->id && MachineNumber(entry.first) != known_node;
     });
   }
-  RecordFaultEvent(absl::StrCat(machine->id, " moves to ", AddressOf(machine->address_number)));
+  RecordFaultEvent(Concat(machine->id, " moves to ", AddressOf(machine->address_number)));
 }
 
 void Simulation::RefreshKnownAddresses(Machine* machine) const {
@@ -162,8 +160,8 @@ void Simulation::CheckSpares() {
                                    is_healed_[static_cast<size_t>(member.number)];
       if (!is_healed_voter || !connections_->HasConnection(spare, member)) continue;
       safety_checker_.RecordViolation(
-          "liveness", absl::StrCat("the former ", spare.id, " is connected to ", member.id,
-                                   ", but is not told that it was removed"));
+          "liveness", Concat("the former ", spare.id, " is connected to ", member.id,
+                             ", but is not told that it was removed"));
     }
   }
 }

@@ -3,8 +3,8 @@
 #include <utility>
 #include <variant>
 
-#include "absl/strings/str_cat.h"
 #include "common/base/assert.h"
+#include "common/base/concat.h"
 #include "verification/simulation/clients/clients.h"
 
 namespace tidemark::simulation {
@@ -34,7 +34,7 @@ Attempt* Clients::InvokeOperatorRequest(uint32_t ordinal, int node,
     call->function = change != nullptr ? Function::kWrite : Function::kRead;
     if (change != nullptr) {
       // The number identifies the change in the log. No node looks at this address.
-      std::get<protocol::ChangeMember>(change->operation).client_address = absl::StrCat(ordinal);
+      std::get<protocol::ChangeMember>(change->operation).client_address = Concat(ordinal);
       AssignWriteId(call);
     } else {
       call->uses_token = false;
@@ -48,7 +48,7 @@ Attempt* Clients::InvokeOperatorRequest(uint32_t ordinal, int node,
 }
 
 bool Clients::MayChangeMembers() const {
-  return std::any_of(calls_.begin(), calls_.end(), [](const Call& call) {
+  return std::ranges::any_of(calls_, [](const Call& call) {
     const bool changes_members =
         call.operator_request && IsUpdate(call.function) && !call.is_registration;
     return changes_members && !call.has_failed && call.effect_index == 0;

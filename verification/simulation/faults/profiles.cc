@@ -15,9 +15,8 @@ void KeepBasicFaults(Plan* plan) {
       InjectionKind::kPartition, InjectionKind::kClog,      InjectionKind::kCrash,
       InjectionKind::kPause,     InjectionKind::kClockRate, InjectionKind::kClockJump,
       InjectionKind::kSlowDisk,  InjectionKind::kHungDisk,  InjectionKind::kTransfer};
-  std::erase_if(plan->injection_kinds, [&](InjectionKind kind) {
-    return std::find(std::begin(kBasicKinds), std::end(kBasicKinds), kind) == std::end(kBasicKinds);
-  });
+  std::erase_if(plan->injection_kinds,
+                [&](InjectionKind kind) { return !std::ranges::contains(kBasicKinds, kind); });
   plan->has_member_changes = false;
   plan->node_count = plan->founder_count;
 }

@@ -6,8 +6,8 @@
 #include <string>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "common/base/assert.h"
+#include "common/base/concat.h"
 #include "node/storage/node_storage.h"
 #include "verification/simulation/clients/programs.h"
 #include "verification/simulation/replicas/replicas.h"
@@ -64,7 +64,7 @@ void Simulation::InjectForcedCluster(Machine* survivor) {
   const std::optional<server::RecoveredState> recovered =
       survivor->disk.ForceNewCluster(OwnerOf(*survivor), random_.Next(), &problem);
   if (!problem.empty()) {
-    safety_checker_.RecordViolation("Durability", absl::StrCat(survivor->id, ": ", problem));
+    safety_checker_.RecordViolation("Durability", Concat(survivor->id, ": ", problem));
   }
   if (recovered) {
     CountFault(kForcedCluster);
@@ -89,8 +89,8 @@ void Simulation::InjectForcedCluster(Machine* survivor) {
     for (uint64_t i = common_index + 1; i <= reference_executor_.last_index(); ++i) {
       if (reference_executor_.at(i).is_command) clients_.OnCommitted(i, reference_executor_.at(i));
     }
-    RecordFaultEvent(absl::StrCat("the disk of ", survivor->id,
-                                  " becomes a new cluster's, all others are emptied"));
+    RecordFaultEvent(
+        Concat("the disk of ", survivor->id, " becomes a new cluster's, all others are emptied"));
     for (Machine& other : machines_) {
       if (&other == survivor) continue;
       other.disk = SimulatedDisk(plan_.segment_bytes);

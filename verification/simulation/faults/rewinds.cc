@@ -8,7 +8,7 @@
 #include <memory>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
+#include "common/base/concat.h"
 #include "verification/simulation/chance.h"
 #include "verification/simulation/clients/programs.h"
 #include "verification/simulation/simulation.h"
@@ -86,9 +86,8 @@ void Simulation::RewindDisks() {
     if (is_rewound) {
       if (ChancePercent(random, 20)) saved_disk = DrawPastDisk(machine, random);
       std::swap(machine.disk, saved_disk);
-      RecordFaultEvent(absl::StrCat("the disk of ", machine.id,
-                                    " goes back; its log ends at index ",
-                                    machine.disk.durable().last().index.value()));
+      RecordFaultEvent(Concat("the disk of ", machine.id, " goes back; its log ends at index ",
+                              machine.disk.durable().last().index.value()));
     }
     KeepPastDisk(std::move(saved_disk), &machine, random);
   }
@@ -103,8 +102,7 @@ SimulatedDisk Simulation::DrawPastDisk(const Machine& machine, Random* random) {
 
 // Stands for --on-rollback=rejoin.
 void Simulation::WipeAndRejoin(Machine* machine) {
-  RecordFaultEvent(
-      absl::StrCat(machine->id, " finds that its disk was rolled back, and empties it"));
+  RecordFaultEvent(Concat(machine->id, " finds that its disk was rolled back, and empties it"));
   StopNode(machine);
   WipeDisk(machine);
   ScheduleRestart(random_.Between(1, 500) * kMillisecondUs, *machine);

@@ -9,8 +9,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "common/base/assert.h"
+#include "common/base/concat.h"
 #include "verification/simulation/simulation.h"
 #include "verification/simulation/units.h"
 
@@ -30,7 +30,7 @@ void Simulation::InjectRollback(Machine* machine, uint32_t ordinal, int64_t dura
       !machine->is_disk_rolled_back && !machine->has_diverged && !rollback_disks_.contains(ordinal);
   if (!machine->is_up() || !is_eligible || machine->server->raft().log().empty()) return;
   rollback_disks_.emplace(ordinal, machine->disk.CrashedCopy(&random_));
-  RecordFaultEvent(absl::StrCat("a copy is made of the disk of ", machine->id));
+  RecordFaultEvent(Concat("a copy is made of the disk of ", machine->id));
   ScheduleFaultTimer(duration_us, ordinal);
 }
 
@@ -72,7 +72,7 @@ void Simulation::StartOnOlderCopy(Machine* machine, uint32_t ordinal) {
   injection.retry_count = 0;
   injection.writer_registration = machine->disk.durable().writer_registration;
   CountFault(kRollback);
-  RecordFaultEvent(absl::StrCat("the disk of ", machine->id, " is rolled back"));
+  RecordFaultEvent(Concat("the disk of ", machine->id, " is rolled back"));
   const bool restores_original = random_.Between(0, 1) == 0;
   if (restores_original) {
     ScheduleFaultTimer(random_.Between(1, 3'000) * kMillisecondUs, ordinal);
@@ -91,7 +91,7 @@ void Simulation::StartOnOriginalDisk(Machine* machine, uint32_t ordinal) {
   }
   machine->is_out_of_service = false;
   rollback_disks_.erase(older_disk);
-  RecordFaultEvent(absl::StrCat(machine->id, " starts again, on its right disk"));
+  RecordFaultEvent(Concat(machine->id, " starts again, on its right disk"));
   StartNode(machine);
 }
 
@@ -121,7 +121,7 @@ bool Simulation::IsSafeToForget(const Machine& machine) const {
   // If a leader forgot that it led, it could be elected in the same term again.
   const bool is_leader = machine.is_up() && machine.server->raft().is_leader();
   if (is_leader && last_position.term != durable.hard_state.term) return false;
-  return std::all_of(machines_.begin(), machines_.end(), [&](const Machine& other) {
+  return std::ranges::all_of(machines_, [&](const Machine& other) {
     if (other.number == machine.number || (!IsMember(other) && CannotVote(other))) return true;
     if (!other.is_up() || !other.disk.Contains(last_position)) return false;
     const raft::Raft& raft = other.server->raft();
@@ -152,11 +152,11 @@ void Simulation::OnRollbackDetected(Machine* machine) {
   if (!machine->is_disk_rolled_back) {
     return safety_checker_.RecordViolation(
         "Honest",
-        absl::StrCat(
+        Concat(
             machine->id,
             " takes its disk for rolled back, but the disk has everything that it acknowledged"));
   }
-  RecordFaultEvent(absl::StrCat(machine->id, " stops, because its disk was rolled back"));
+  RecordFaultEvent(Concat(machine->id, " stops, because its disk was rolled back"));
   StopNode(machine);
   machine->is_out_of_service = true;
   if (rollback_disks_.contains(machine->rollback_fault_ordinal))
@@ -168,7 +168,7 @@ void Simulation::OnRollbackDetected(Machine* machine) {
 void Simulation::WipeAndStart(Machine* machine) {
   TM_ASSERT(machine->is_out_of_service && !machine->is_up());
   WipeDisk(machine);
-  RecordFaultEvent(absl::StrCat(machine->id, " starts again, with an empty disk"));
+  RecordFaultEvent(Concat(machine->id, " starts again, with an empty disk"));
   StartNode(machine);
 }
 

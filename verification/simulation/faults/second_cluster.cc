@@ -9,7 +9,7 @@
 #include <string>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
+#include "common/base/concat.h"
 #include "verification/simulation/simulation.h"
 
 namespace tidemark::simulation {
@@ -21,7 +21,7 @@ bool Simulation::MayForceSecondCluster(const Machine& machine) const {
   const auto has_log = [this](const Machine& other) {
     return IsMember(other) && other.disk.durable().last().index;
   };
-  return CanTolerateLossOf(machine) && std::all_of(machines_.begin(), machines_.end(), has_log);
+  return CanTolerateLossOf(machine) && std::ranges::all_of(machines_, has_log);
 }
 
 void Simulation::InjectSecondCluster(Machine* machine, uint32_t ordinal, int64_t duration_us) {
@@ -32,7 +32,7 @@ void Simulation::InjectSecondCluster(Machine* machine, uint32_t ordinal, int64_t
   const bool was_forced =
       disk.ForceNewCluster(OwnerOf(*machine), random_.Next(), &problem).has_value();
   if (!problem.empty()) {
-    safety_checker_.RecordViolation("Durability", absl::StrCat(machine->id, ": ", problem));
+    safety_checker_.RecordViolation("Durability", Concat(machine->id, ": ", problem));
   }
   if (!was_forced) return StartNode(machine);
   CountFault(kSecondCluster);
@@ -40,7 +40,7 @@ void Simulation::InjectSecondCluster(Machine* machine, uint32_t ordinal, int64_t
   machine->disk = std::move(disk);
   machine->is_in_second_cluster = true;
   RecordFaultEvent(
-      absl::StrCat("the disk of ", machine->id, " becomes a new cluster's, and the others live"));
+      Concat("the disk of ", machine->id, " becomes a new cluster's, and the others live"));
   StartNode(machine);
   ScheduleFaultTimer(duration_us, ordinal);
 }
@@ -51,7 +51,7 @@ void Simulation::EndSecondCluster(Machine* machine) {
   WipeDisk(machine);
   machine->is_in_second_cluster = false;
   clients_.ForgetForeignSession();
-  RecordFaultEvent(absl::StrCat(machine->id, " is emptied and returns to its cluster"));
+  RecordFaultEvent(Concat(machine->id, " is emptied and returns to its cluster"));
 }
 
 // Until it has applied the entry that began its cluster, the node may still say what is true in
@@ -63,11 +63,10 @@ void Simulation::CheckSecondClusterReply(const Machine& machine, const Attempt& 
   clients_.UseForeignSession(*reply.session);
   const std::optional<protocol::Session>& token = attempt.call->token;
   if (!token || token->cluster == cluster) return;
-  safety_checker_.RecordViolation(
-      "clusters trust no other's sessions",
-      absl::StrCat(machine.id,
-                   ", which is a cluster of its own, has answered a request "
-                   "that carried a session of the other cluster"));
+  safety_checker_.RecordViolation("clusters trust no other's sessions",
+                                  Concat(machine.id,
+                                         ", which is a cluster of its own, has answered a request "
+                                         "that carried a session of the other cluster"));
 }
 
 }  // namespace tidemark::simulation

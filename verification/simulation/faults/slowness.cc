@@ -1,6 +1,6 @@
 // A cluster whose links or disks become slow and stay so. It must serve all the same, and if
 // nothing else is wrong it must keep its leader once it has adapted.
-#include "absl/strings/str_cat.h"
+#include "common/base/concat.h"
 #include "verification/simulation/simulation.h"
 #include "verification/simulation/units.h"
 
@@ -15,11 +15,10 @@ void Simulation::SlowDown() {
       machine.max_extra_sync_delay_us = slowness.extra_sync_time.us;
     }
   }
-  RecordFaultEvent(absl::StrCat("from now on a round trip takes up to ",
-                                slowness.extra_round_trip.ToMillis(), " ms more, a sync up to ",
-                                slowness.extra_sync_time.ToMillis(),
-                                " ms more, and a link carries ", slowness.bytes_per_second,
-                                " bytes a second (0: any number)"));
+  RecordFaultEvent(Concat("from now on a round trip takes up to ",
+                          slowness.extra_round_trip.ToMillis(), " ms more, a sync up to ",
+                          slowness.extra_sync_time.ToMillis(), " ms more, and a link carries ",
+                          slowness.bytes_per_second, " bytes a second (0: any number)"));
 }
 
 bool Simulation::MustKeepLeader() const {
@@ -30,12 +29,11 @@ bool Simulation::MustKeepLeader() const {
 void Simulation::FailUnstableLeader(const std::string& description) {
   const SlownessPlan& slowness = *plan_.slowness;
   safety_checker_.RecordViolation(
-      "steady leader",
-      absl::StrCat(description, " ", (now_us_ - slowness.starts_at_us) / kMillisecondUs,
-                   " ms after a healthy cluster became slow (round trips of ",
-                   slowness.extra_round_trip.ToMillis(), " ms, syncs of ",
-                   slowness.extra_sync_time.ToMillis(), " ms, ", slowness.bytes_per_second,
-                   " bytes a second)"));
+      "steady leader", Concat(description, " ", (now_us_ - slowness.starts_at_us) / kMillisecondUs,
+                              " ms after a healthy cluster became slow (round trips of ",
+                              slowness.extra_round_trip.ToMillis(), " ms, syncs of ",
+                              slowness.extra_sync_time.ToMillis(), " ms, ",
+                              slowness.bytes_per_second, " bytes a second)"));
 }
 
 }  // namespace tidemark::simulation

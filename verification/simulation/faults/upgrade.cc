@@ -1,6 +1,6 @@
 // A cluster that begins at level 1. Its nodes are updated one after the other while clients work,
 // and then its leader raises the level.
-#include "absl/strings/str_cat.h"
+#include "common/base/concat.h"
 #include "verification/simulation/simulation.h"
 #include "verification/simulation/units.h"
 
@@ -15,7 +15,7 @@ void Simulation::ContinueUpgrade() {
     // A restart is a fault. Hellos go on, because a write may wait for a raise that was lost.
     if (phase_ != Phase::kFaults) return;
     machine.newest_level = raft::kNewestLevel;
-    RecordFaultEvent(absl::StrCat(machine.id, " gets the new program"));
+    RecordFaultEvent(Concat(machine.id, " gets the new program"));
     if (machine.is_up()) return CrashAndRestart(&machine);
   }
   const int leader = FindLeader();

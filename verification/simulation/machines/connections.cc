@@ -218,7 +218,7 @@ std::optional<int> Connections::Route(const Machine& from, const server::PeerMes
 
 bool Connections::HasConnection(const Machine& from, const Machine& to) const {
   const auto& sockets = processes_[static_cast<size_t>(from.number)].sockets;
-  return std::any_of(sockets.begin(), sockets.end(), [&](const auto& entry) {
+  return std::ranges::any_of(sockets, [&](const auto& entry) {
     const Socket& socket = entry.second;
     return socket.is_outgoing && socket.remote_end && socket.remote_end->machine == to.number &&
            IsOpen(*socket.remote_end);

@@ -4,7 +4,7 @@
 #include <utility>
 #include <variant>
 
-#include "absl/strings/str_cat.h"
+#include "common/base/concat.h"
 #include "node/wire/gateway.h"
 #include "node/wire/peer/peer_codec.h"
 #include "verification/simulation/chance.h"
@@ -38,7 +38,7 @@ class Simulation::MachinePorts final : public host::Ports {
   MachinePorts(Simulation* simulation, Machine* machine)
       : simulation_(simulation), machine_(machine) {}
 
-  void BeforeStep(absl::Span<const server::Input> inputs) override {
+  void BeforeStep(std::span<const server::Input> inputs) override {
     blame_check_.BeforeStep(inputs);
     outage_check_.BeforeStep(*machine_->server, inputs);
     if (machine_->is_in_second_cluster) return;
@@ -102,7 +102,7 @@ void Simulation::StartNode(Machine* machine) {
   if (plan_.is_short_of_memory) machine->disk.set_loads_in_place();
   auto [parameters, recovered] = machine->disk.Open(OwnerOf(*machine), random_.Next(), &problem);
   if (!problem.empty()) {
-    safety_checker_.RecordViolation("Durability", absl::StrCat(machine->id, ": ", problem));
+    safety_checker_.RecordViolation("Durability", Concat(machine->id, ": ", problem));
   }
   if (!machine->disk.is_open()) return;  // the node refuses to start, so the machine stays down
   // Storage adds three seconds to the log's time, of which a power loss can take away two.
@@ -149,7 +149,7 @@ void Simulation::StartNode(Machine* machine) {
     coverage_observer_.OnNodeStarted(*machine, parameters.identity.boot_id.value());
   // Like node/disk_workers, tells the node how much room there is before it takes anything else.
   server::Input free_space = machine->disk.CheckFreeSpace();
-  StepNode(machine, absl::MakeSpan(&free_space, 1));
+  StepNode(machine, std::span(&free_space, 1));
 }
 
 void Simulation::StopNode(Machine* machine) {
@@ -179,7 +179,7 @@ void Simulation::DeliverInput(Machine* machine, server::Input&& input) {
     machine->inbox.push_back(std::move(input));
     return ScheduleInboxDrain(machine, now_us_ + DrawBetween(&random_, 0, plan_.batch_window.us));
   }
-  StepNode(machine, absl::MakeSpan(&input, 1));
+  StepNode(machine, std::span(&input, 1));
 }
 
 void Simulation::ScheduleInboxDrain(Machine* machine, int64_t at_us) {
@@ -193,10 +193,10 @@ void Simulation::DrainInbox(Machine* machine) {
   if (machine->busy_until_us > now_us_) return ScheduleInboxDrain(machine, machine->busy_until_us);
   std::vector<server::Input> inputs;
   inputs.swap(machine->inbox);
-  StepNode(machine, absl::MakeSpan(inputs));
+  StepNode(machine, inputs);
 }
 
-void Simulation::StepNode(Machine* machine, absl::Span<server::Input> inputs) {
+void Simulation::StepNode(Machine* machine, std::span<server::Input> inputs) {
   machine->node_host->Step(machine->clock.Read(now_us_), inputs);
   if (machine->node_host->is_rolled_back()) {
     return was_rewound_ ? WipeAndRejoin(machine) : OnRollbackDetected(machine);
@@ -329,9 +329,9 @@ void Simulation::SendMessage(Machine* from, server::PeerMessage&& message) {
   const int to = *route;
   if (const Machine& receiver = machines_[static_cast<size_t>(to)]; !IsLaunched(receiver)) {
     safety_checker_.RecordViolation(
-        "launch", absl::StrCat(from->id, " sends a message to ", receiver.id,
-                               ", which has not been launched yet. Maelstrom would ignore ",
-                               from->id, " from then on"));
+        "launch", Concat(from->id, " sends a message to ", receiver.id,
+                         ", which has not been launched yet. Maelstrom would ignore ", from->id,
+                         " from then on"));
     return;
   }
   if (plan_.uses_json_codec && !RoundTripThroughCodec(&message)) return;
@@ -363,7 +363,7 @@ bool Simulation::RoundTripThroughCodec(server::PeerMessage* message) {
   auto* decoded = std::get_if<server::PeerMessage>(&incoming.message);
   if (decoded == nullptr) {
     safety_checker_.RecordViolation("what is sent can be read",
-                                    absl::StrCat("the gateway refuses ", line));
+                                    Concat("the gateway refuses ", line));
     return false;
   }
   *message = std::move(*decoded);

@@ -2,13 +2,13 @@
 
 #include <algorithm>
 
-#include "absl/strings/str_cat.h"
+#include "common/base/concat.h"
 #include "verification/simulation/chance.h"
 
 namespace tidemark::simulation {
 namespace {
 
-std::string NodeName(int node) { return absl::StrCat("n", node + 1); }
+std::string NodeName(int node) { return Concat("n", node + 1); }
 
 }  // namespace
 
@@ -100,7 +100,7 @@ std::string Network::PartitionInTwo(Random* random) {
   std::array<bool, kMaxNodes> is_in_first_half{};
   for (int i = 0; i < node_count_; ++i) {
     is_in_first_half[i] = random->Between(0, 1) == 0;
-    if (is_in_first_half[i]) absl::StrAppend(&description, " ", NodeName(i));
+    if (is_in_first_half[i]) ConcatTo(&description, " ", NodeName(i));
   }
   for (int a = 0; a < node_count_; ++a) {
     for (int b = 0; b < node_count_; ++b) {
@@ -117,7 +117,7 @@ std::string Network::PartitionOneWay(Random* random) {
   for (int other = 0; other < node_count_; ++other) {
     (cuts_incoming ? links_[other][node] : links_[node][other]).is_cut = other != node;
   }
-  return absl::StrCat(NodeName(node), cuts_incoming ? " receives nothing" : " reaches nobody");
+  return Concat(NodeName(node), cuts_incoming ? " receives nothing" : " reaches nobody");
 }
 
 std::string Network::PartitionAsRing() {
@@ -139,14 +139,14 @@ std::string Network::PartitionWithBridge(Random* random) {
                             (a - bridge + node_count_) % 2 != (b - bridge + node_count_) % 2;
     }
   }
-  return absl::StrCat(NodeName(bridge), " is the only bridge between two halves");
+  return Concat(NodeName(bridge), " is the only bridge between two halves");
 }
 
 std::string Network::Isolate(int node) {
   for (int other = 0; other < node_count_; ++other) {
     links_[node][other].is_cut = links_[other][node].is_cut = other != node;
   }
-  return absl::StrCat(NodeName(node), " is cut off");
+  return Concat(NodeName(node), " is cut off");
 }
 
 void Network::Clog(int from, int to, int64_t until_us) {

@@ -4,8 +4,8 @@
 #include <utility>
 #include <variant>
 
-#include "absl/strings/str_cat.h"
 #include "common/base/assert.h"
+#include "common/base/concat.h"
 #include "common/base/overloaded.h"
 #include "node/storage/force_new_cluster.h"
 
@@ -15,13 +15,13 @@ namespace {
 constexpr uint64_t kUnlimited = ~uint64_t{0};
 
 std::string ToText(raft::LogPosition position) {
-  return absl::StrCat(position.index.value(), " of term ", position.term.value());
+  return Concat(position.index.value(), " of term ", position.term.value());
 }
 
 std::string ToText(const DurableState& state) {
-  return absl::StrCat("term ", state.hard_state.term.value(), ", a vote for \"",
-                      state.hard_state.voted_for.id, "\", writer number ",
-                      state.writer_registration.number, ", a log up to ", ToText(state.last()));
+  return Concat("term ", state.hard_state.term.value(), ", a vote for \"",
+                state.hard_state.voted_for.id, "\", writer number ",
+                state.writer_registration.number, ", a log up to ", ToText(state.last()));
 }
 
 DurableState DurableStateOf(const server::RecoveredState& recovered) {
@@ -193,9 +193,8 @@ std::string SimulatedDisk::CheckRecovered(const server::RecoveredState& recovere
   const raft::LogPosition snapshot =
       recovered.snapshot ? recovered.snapshot->last_included : raft::LogPosition();
   if (snapshot < durable_snapshot_position_) {
-    return absl::StrCat("a snapshot up to ", ToText(durable_snapshot_position_),
-                        " was on disk, but after the restart there is one up to ",
-                        ToText(snapshot));
+    return Concat("a snapshot up to ", ToText(durable_snapshot_position_),
+                  " was on disk, but after the restart there is one up to ", ToText(snapshot));
   }
   DurableState actual = DurableStateOf(recovered);
   actual.ApplySnapshot(snapshot);
@@ -212,8 +211,8 @@ std::string SimulatedDisk::CheckRecovered(const server::RecoveredState& recovere
       if (matches_recovered()) return "";
     }
   }
-  return absl::StrCat("the node had synced ", ToText(durable_),
-                      ", but found after the restart: ", ToText(actual));
+  return Concat("the node had synced ", ToText(durable_),
+                ", but found after the restart: ", ToText(actual));
 }
 
 void SimulatedDisk::Write(uint64_t batch_number, std::vector<server::Record> records,

@@ -122,17 +122,17 @@ class Regions::Voter final : public Process, private host::Ports {
   }
   void OnClientLeft(server::ClientLeft&& left) override { DeliverInput(std::move(left)); }
   void DeliverInput(server::Input&& input) {
-    if (IsUp()) Step(absl::MakeSpan(&input, 1));
+    if (IsUp()) Step(std::span(&input, 1));
   }
   void set_sync_time(Duration time) { sync_time_ = time; }
 
  private:
-  void Step(absl::Span<server::Input> inputs) {
+  void Step(std::span<server::Input> inputs) {
     blame_check_.BeforeStep(inputs);
     host_->Step(now(), inputs);
     SetDeadline(host_->deadline());
   }
-  void StepWith(std::vector<server::Input> inputs) { Step(absl::MakeSpan(inputs)); }
+  void StepWith(std::vector<server::Input> inputs) { Step(inputs); }
   void OnDeadline() override { DeliverInput(server::DeadlinePassed{}); }
 
   void MaybeBeginSync() {

@@ -6,22 +6,18 @@
 namespace tidemark::net {
 
 bool KnownProcesses::HasConnectionFrom(const PeerProcess& process) const {
-  return std::any_of(processes_.begin(), processes_.end(), [&](const KnownProcess& known) {
+  return std::ranges::any_of(processes_, [&](const KnownProcess& known) {
     return known.is_connected() && known.process == process;
   });
 }
 
 size_t KnownProcesses::connected_count() const {
-  return static_cast<size_t>(
-      std::count_if(processes_.begin(), processes_.end(),
-                    [](const KnownProcess& known) { return known.is_connected(); }));
+  return static_cast<size_t>(std::ranges::count_if(processes_, &KnownProcess::is_connected));
 }
 
 bool KnownProcesses::RecordHello(const Hello& hello, ConnectionId id) {
   const PeerProcess process = ProcessOf(hello);
-  const auto known =
-      std::find_if(processes_.begin(), processes_.end(),
-                   [&](const KnownProcess& entry) { return entry.process == process; });
+  const auto known = std::ranges::find(processes_, process, &KnownProcess::process);
   const bool is_new = known == processes_.end();
   if (is_new) {
     processes_.insert(processes_.begin(), KnownProcess{process});
@@ -51,8 +47,7 @@ void KnownProcesses::PruneDisconnected() {
   std::vector<Incarnation> kept_incarnations;
   for (auto known = processes_.begin(); known != processes_.end();) {
     const Incarnation incarnation = known->process.node.incarnation;
-    const bool is_duplicate = std::find(kept_incarnations.begin(), kept_incarnations.end(),
-                                        incarnation) != kept_incarnations.end();
+    const bool is_duplicate = std::ranges::contains(kept_incarnations, incarnation);
     if (!known->is_connected() && (is_duplicate || kept_incarnations.size() == kMaxDisconnected)) {
       known = processes_.erase(known);
       continue;

@@ -288,7 +288,7 @@ TEST_F(LinksTest, ANameThatIsAddedAgainIsSoughtWhileTheRemovedProcessRuns) {
   Pass(kSecond);
   EXPECT_EQ(Receiver(kOld3, kHeartbeat), "new");
   EXPECT_EQ(Receiver(kOld3, kAcknowledgement), "old") << "it may still lead";
-  EXPECT_EQ(std::count(called_.begin(), called_.end(), "old"), 1);
+  EXPECT_EQ(std::ranges::count(called_, "old"), 1);
 }
 
 TEST_F(LinksTest, ASecondProcessGetsItsAnswersButDoesNotDisplaceTheMember) {
