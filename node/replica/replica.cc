@@ -38,8 +38,9 @@ server::StoreView EmptyStore(const kv::Keyspace* empty_keyspace, Time now) {
 // Returns an upstream that answers but has no data yet, or null.
 Upstream* FindLoadingUpstream(Upstreams* upstreams) {
   for (Candidate& candidate : upstreams->candidates()) {
-    if (candidate.is_suitable && candidate.status() && !candidate.status()->cluster)
+    if (candidate.is_suitable && candidate.status() && !candidate.status()->cluster) {
       return &candidate;
+    }
   }
   return nullptr;
 }

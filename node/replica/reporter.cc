@@ -47,6 +47,8 @@ void Reporter::RecordOwnReport(ReplicaReport report, uint64_t read_count, uint64
 // Sends the status reports, as a field of a freshness query.
 void Reporter::SendReports(Upstream* upstream, uint64_t max_line_bytes) {
   size_t bytes = 2 * MaxReportBytes(own_report_);  // doubled to allow for the rest of the request
+  // A reply that was due on another connection may never come.
+  if (upstream->connection(Channel::kControl) != pending_connection_) pending_request_id_ = 0;
   if (pending_request_id_ != 0 || bytes > max_line_bytes) return;
   protocol::FeedRequest request{.kind = protocol::FeedRequest::Kind::kFreshness,
                                 .prefix = own_report_.prefix,
@@ -80,6 +82,7 @@ void Reporter::SendReports(Upstream* upstream, uint64_t max_line_bytes) {
     if (report.is_silent) try_add(report);
   }
   pending_request_id_ = upstream->Send(Channel::kControl, {.body = std::move(request)});
+  pending_connection_ = upstream->connection(Channel::kControl);
 }
 
 void Reporter::QueueSignOffs(const std::vector<ReplicaReport>& reports) {

@@ -22,7 +22,7 @@ class Reporter {
   // `read_count` and `forward_count`.
   void RecordOwnReport(protocol::ReplicaReport report, uint64_t read_count, uint64_t forward_count);
   // Sends `upstream` as many status reports as fit into a request of `max_line_bytes`, unless the
-  // previous request is unanswered.
+  // previous request on the same connection is unanswered.
   void SendReports(Upstream* upstream, uint64_t max_line_bytes);
   // Saves the shutdown notices among a downstream replica's `reports`, to forward each once.
   void QueueSignOffs(const std::vector<protocol::ReplicaReport>& reports);
@@ -50,6 +50,7 @@ class Reporter {
   uint64_t last_read_count_ = 0;  // the running totals of reads at the last status report
   uint64_t last_forward_count_ = 0;
   int64_t pending_request_id_ = 0;  // id of the outstanding report request, or 0
+  ConnectionId pending_connection_ = 0;
   protocol::LogIndex upstream_index_ = 0;
 };
 

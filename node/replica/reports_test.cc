@@ -88,6 +88,25 @@ TEST_F(ReplicaReports, OneWhoseUpstreamIsLoadingAsksRarelyAndIsNotSilent) {
   for (const char* value : {"1", "2"}) EXPECT_TRUE(AwaitCopyIncludes("r3", Set("x", value), 2'000));
 }
 
+TEST_F(ReplicaReports, AReportThatALoadingUpstreamNeverAnswersBlocksNoLaterOne) {
+  fleet_.Kill("r1");
+  // r1 never ends its load, and answers no report. r3 waits for its first page from n3.
+  fleet_.on_reply = [](const ConnectionEnds& ends, Reply* reply) {
+    auto* const page = std::get_if<protocol::FeedOk>(&reply->body);
+    if (ends.replica == "r1" && page != nullptr) page->ends_load = page->is_caught_up = false;
+    return ends.upstream != "r1" || !std::holds_alternative<protocol::FreshnessOk>(reply->body);
+  };
+  fleet_.should_hold_reply = [](const ConnectionEnds& ends, const Reply& reply) {
+    return ends.replica == "r3" && std::holds_alternative<protocol::FeedOk>(reply.body);
+  };
+  fleet_.Start({.name = "r1", .upstreams = {"n2"}});
+  fleet_.Start({.name = "r3", .upstreams = {"r1", "n3"}});
+  fleet_.Advance(1'500);
+  fleet_.should_hold_reply = nullptr;
+  fleet_.Advance(10'000);
+  EXPECT_TRUE(Tree().contains("n3>r3 ")) << Tree();
+}
+
 TEST_F(ReplicaReports, BeyondTheSizeLimitOnlyTotalsArePassedOn) {
   for (uint64_t i = 1; i <= 300; ++i) {
     const ReplicaReport report{
