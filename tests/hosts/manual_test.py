@@ -155,7 +155,7 @@ class Running(Deployment):
         own.type(block("install#certificates-and-access-tokens", "certs certs"))  # a renewal during the change
         self.roll_out_a_step()
 
-        own.type(filled(block("security#changing-a-ca", "rm "), {" n3=": " n4=10.0.0.4 n3="}))
+        own.type(filled(block("security#changing-a-ca", "sed "), {" n3=": " n4=10.0.0.4 n3="}))
         self.roll_out_a_step()
         own.type("openssl verify -CAfile certs/peer-ca.pem certs/n4.pem")
         self.assertFalse(own.succeeds("tidemark --ca former/client-ca.pem members"))

@@ -56,6 +56,13 @@ class Recipes(unittest.TestCase):
         self.type("openssl verify -CAfile certs/peer-ca.pem certs/n1.pem certs/n4.pem")
         self.type("openssl verify -CAfile certs/peer-ca.pem former/n1.pem", status=2)
 
+    def test_a_revocation_during_a_change_of_the_cas_outlasts_it(self):
+        (revoke,) = steps("Creating a revocation list")
+        add, change, remove = steps("Changing a CA")
+        for step in revoke, add, change, "mkdir leaked && cp certs/admin.* leaked", revoke, remove:
+            self.type(step)
+        self.await_access("certs/admin", refused=["leaked/admin", "former/write"])
+
     def test_revocations_add_up_and_outlast_a_renewal_of_the_ca(self):
         (revoke,) = steps("Creating a revocation list")
         self.type(revoke)
