@@ -59,6 +59,11 @@ class Outage(unittest.TestCase):
         (seconds,) = wait_for(lambda: re.findall(r"an outage of (\d+) s, in which 1 key has expired", node.log()))
         self.assertAlmostEqual(int(seconds), 7200, delta=600)
 
+    def test_the_library_of_these_tests_shifts_the_clock_of_a_node(self):
+        self.environment = clock_ahead_of_the_files(2 * 365 * 24)
+        self.start_and_stop(1)
+        self.assertGreater(int(re.search(r"(?m)^(\d{4})-", self.nodes[0].log())[1]), time.gmtime().tm_year)
+
     def test_files_whose_clock_is_behind_shorten_no_lifetime(self):
         self.environment = clock_ahead_of_the_files(2)
         for size in 1, 3:
