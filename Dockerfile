@@ -38,7 +38,7 @@ CMD ["bash", "--norc"]
 FROM scratch
 COPY --from=build /image /
 LABEL org.opencontainers.image.title=Tidemark org.opencontainers.image.licenses=Apache-2.0
-LABEL org.opencontainers.image.version="0.17.0"
+LABEL org.opencontainers.image.version="0.18.0"
 ENV PATH=/usr/bin
 WORKDIR /var/lib/tidemark
 VOLUME /var/lib/tidemark

@@ -395,7 +395,7 @@ TEST(Status, SaysEverythingAboutAFollowerOfNoCluster) {
           R"(, "node_id": "n1", "incarnation": "00000000000000a1", "cluster": null, )"
           R"("role": "follower", "unlisted": false, "learner": false, "term": 0, "leader": null, )"
           R"("last_index": 0, "commit_index": 0, "applied_index": 0, "peers": [], )"
-          R"("version": "0.17.0", "uptime_ms": 0, "rejected_messages": 0)"));
+          R"("version": "0.18.0", "uptime_ms": 0, "rejected_messages": 0)"));
 }
 
 TEST(Status, SaysEverythingAboutALeader) {
@@ -423,7 +423,7 @@ TEST(Status, SaysEverythingAboutALeader) {
           R"("last_index": 12, "commit_index": 11, "applied_index": 10, "peers": [)"
           R"({"node_id": "n2", "incarnation": "0000000000000002", "match_index": 9, "counts": true}, )"
           R"({"node_id": "n3", "incarnation": null, "match_index": 0, "counts": false}], )"
-          R"("version": "0.17.0", "uptime_ms": 12345, "rejected_messages": 6, )"
+          R"("version": "0.18.0", "uptime_ms": 12345, "rejected_messages": 6, )"
           R"("snapshot_index": 8, "diverged": true, "bootstrap_awaits": ["n4"])"));
 }
 

@@ -6,7 +6,7 @@
 namespace tidemark::protocol {
 
 // The version that `status` and --version report.
-inline constexpr std::string_view kVersion = "0.17.0";
+inline constexpr std::string_view kVersion = "0.18.0";
 
 }  // namespace tidemark::protocol
 
