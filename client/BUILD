@@ -52,8 +52,8 @@ cc_binary(
     name = "example",
     srcs = ["example.cc"],
     visibility = [
+        "//tests/network:__pkg__",
         "//tests/node:__pkg__",
-        "//verification/network:__pkg__",
     ],
     deps = [":client"],
 )

@@ -21,7 +21,10 @@ cc_binary(
 # called `harness`, because its messages use that name.
 cc_binary(
     name = "without_verification/harness",
-    visibility = ["//testdata:__subpackages__"],
+    visibility = [
+        "//testdata:__subpackages__",
+        "//tests/transcripts:__pkg__",
+    ],
     deps = [":without_verification_main"],
 )
 

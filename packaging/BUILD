@@ -25,7 +25,7 @@ filegroup(
     visibility = [
         "//clients:__pkg__",
         "//examples/go:__pkg__",
-        "//testdata/released:__pkg__",
+        "//tests/released:__pkg__",
     ],
 )
 

@@ -42,7 +42,7 @@ cc_binary(
         "//common/base",
         "//common/net:connection",
         "//common/process:flags",
-        "//verification/network:times",
+        "//tests/network:times",
     ],
 )
 

@@ -12,7 +12,7 @@
 #include "common/base/assert.h"
 #include "common/net/clock.h"
 #include "common/process/flags.h"
-#include "verification/network/latency_distribution.h"
+#include "tests/network/latency_distribution.h"
 
 namespace tidemark::bench {
 

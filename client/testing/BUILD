@@ -82,6 +82,6 @@ cc_binary(
     name = "counter_user",
     testonly = True,
     srcs = ["counter_user.cc"],
-    visibility = ["//verification/network:__pkg__"],
+    visibility = ["//tests/network:__pkg__"],
     deps = ["//client"],
 )

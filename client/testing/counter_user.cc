@@ -1,6 +1,6 @@
 // Reads the commands `increment KEY` and `get KEY` from stdin, and runs them with the C++ client.
 // The client's options come from environment variables. Used by
-// verification/network/one_name_test.py.
+// tests/network/one_name_test.py.
 #include <chrono>
 #include <iostream>
 #include <string>

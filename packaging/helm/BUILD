@@ -4,7 +4,7 @@ load("//:tools/python_test.bzl", "python_test")
 
 exports_files(
     ["testing/helm.py"],
-    visibility = ["//testdata/released:__pkg__"],
+    visibility = ["//tests/released:__pkg__"],
 )
 
 filegroup(

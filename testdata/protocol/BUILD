@@ -1,15 +1,5 @@
-load("//:tools/python_test.bzl", "python_test")
 load("//testdata:topic.bzl", "topic_suite")
 
 # An example of each message and each reason. docs/protocol.md and docs/internals/messages.md show some:
 # //tests/docs:protocol_test keeps those equal.
 topic_suite()
-
-python_test(
-    name = "tcp_test",
-    args = ["$(location //node)"],
-    data = [
-        "//node",
-        "//testdata/released:nodes.py",
-    ],
-)

@@ -1,121 +1,13 @@
-# What the releases have stored and offered, checked with today's programs. See README.md.
+# What the releases have stored and offered. See README.md.
 
-load("//:tools/python_test.bzl", "python_test")
+package(default_visibility = ["//tests:__subpackages__"])
 
-exports_files(
-    ["nodes.py"],
-    visibility = [
-        "//testdata/protocol:__pkg__",
-        "//verification/network:__pkg__",
-    ],
-)
+exports_files([
+    "2ea0cca/cluster.tar.xz",
+    "3293cd5b/cluster.tar.xz",
+])
 
-exports_files(
-    [
-        "2ea0cca/cluster.tar.xz",
-        "3293cd5b/cluster.tar.xz",
-    ],
-    visibility = ["//tests:__subpackages__"],
-)
-
-SHARED = [
-    "nodes.py",
-    "samples.py",
-    "//node",
-]
-
-python_test(
-    name = "flags_test",
-    data = SHARED + [
-        "lists/flags.txt",
-        "//client_cli",
-        "//harness",
-    ],
-)
-
-python_test(
-    name = "stored_test",
-    data = SHARED + glob([
-        "*/*.tar.xz",
-        "*/transcripts/*.jsonl",
-    ]) + [
-        "offered.py",
-        "//client_cli",
-        "//harness",
-    ],
-)
-
-python_test(
-    name = "upgrade_test",
-    data = SHARED + glob(["*/*.tar.xz"]),
-)
-
-python_test(
-    name = "offered_test",
-    data = SHARED + glob(["lists/*.txt"]) + [
-        "offered.py",
-        "//client_cli",
-    ],
-)
-
-# It is never cached, because it may have been skipped.
-python_test(
-    name = "chart_test",
-    size = "small",
-    data = SHARED + glob([
-        "*/*.yaml",
-        "*/*chart.txt",
-        "*/secrets.json",
-    ]) + [
-        "chart.py",
-        "offered.py",
-        "//packaging/helm:files",
-        "//packaging/helm:testing/helm.py",
-    ],
-    needs = [],
-    tags = ["external"],
-)
-
-[
-    python_test(
-        name = language.lower() + "_test",
-        src = "packages_test.py",
-        args = [language],
-        data = SHARED + glob([
-            "*/*.tar.xz",
-            "lists/*.txt",
-            "*_lock.*",
-            "*_names.*",
-            "*_site.*",
-        ]) + [
-            "offered.py",
-            "packages.py",
-            "//clients:files",
-            "//packaging:server_files",
-        ],
-        needs = [framework],
-        # `tools/test --clients` does not install Fastify.
-        tags = ["slow"] if framework == "fastify" else [],
-    )
-    for language, framework in [
-        ("Python", "django"),
-        ("JavaScript", "express"),
-        ("Fastify", "fastify"),
-    ]
-]
-
-# The test itself builds the release, so it needs the repository and cannot run in a sandbox.
-python_test(
-    name = "rolling_test",
-    size = "large",
-    timeout = "eternal",
-    data = SHARED + [
-        "//client_cli",
-        "//clients:files",
-    ],
-    tags = [
-        "exclusive",
-        "full",
-        "local",
-    ],
+filegroup(
+    name = "released",
+    srcs = glob(["*/**"]),
 )

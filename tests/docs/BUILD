@@ -43,6 +43,10 @@ PAGES = [
 script_tests(
     data = PAGES + ["//:tool_files"],
     special = {
+        "backup_test": {"data": [
+            "//client_cli:without_harness",
+            "//docs:backup.md",
+        ]},
         "application_test": {"data": [
             "//clients:files",
             "//node",

@@ -16,6 +16,10 @@ script_tests(
         "//node",
     ],
     special = {
+        "protocol_over_tcp_test": {
+            "args": ["$(location //node)"],
+            "data": ["//tests/released:nodes.py"],
+        },
         "ca_recipes_test": {"data": ["//docs:security.md"]},
         "check_test": {
             "data": ["//testdata/released:2ea0cca/cluster.tar.xz"],

@@ -2,7 +2,6 @@
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("//:tools/bundle.bzl", "bundled_tests")
-load("//:tools/python_test.bzl", "python_test")
 
 package(default_visibility = ["//visibility:private"])
 
@@ -19,14 +18,6 @@ cc_library(
         "//protocol",
         "//protocol:codec",
         "//third_party:absl",
-    ],
-)
-
-python_test(
-    name = "manual_test",
-    data = [
-        "//client_cli:without_harness",
-        "//docs:backup.md",
     ],
 )
 

@@ -45,8 +45,8 @@ cc_library(
     ],
     hdrs = ["vocabulary.h"],
     visibility = [
-        "//testdata:__pkg__",
         "//tests/docs:__pkg__",
+        "//tests/transcripts:__pkg__",
     ],
     deps = [
         "//common/base",
