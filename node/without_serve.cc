@@ -5,9 +5,9 @@
 #include <utility>
 #include <vector>
 
+#include "node/commands/network_commands.h"
+#include "node/commands/operator_commands.h"
 #include "node/host/exit_status.h"
-#include "node/net/command/serve_command.h"
-#include "node/operator_commands.h"
 
 std::function<std::optional<int>()> tidemark::AddOperatorCommands(CLI::App* /*app*/) {
   return [] { return std::nullopt; };

@@ -26,7 +26,7 @@ struct AdvanceRequest {
   int64_t ms = 0;
 };
 
-// Authenticates a connection with an access token (node/net/clients/tokens.h).
+// Authenticates a connection with an access token (node/net/access/tokens.h).
 struct AuthRequest {
   ClientRef from;
   std::string token;

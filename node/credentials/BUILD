@@ -4,15 +4,9 @@ load("//:tools/bundle.bzl", "bundled_library", "sources")
 
 package(default_visibility = ["//:node_users"])
 
-# //node compiles it together with its other sources that include CLI11.
-exports_files(
-    ["commands.cc"],
-    visibility = ["//node:__pkg__"],
-)
-
 bundled_library(
     name = "credentials",
-    srcs = sources(exclude = ["commands.cc"]),
+    srcs = sources(),
     deps = [
         "//common/base",
         "//common/base:status_text",
@@ -22,8 +16,7 @@ bundled_library(
         "//common/tls",
         "//common/tls:issuer",
         "//node/host",
-        "//node/net:roles",
+        "//node/net/access",
         "//third_party:absl",
-        "//third_party:cli11",
     ],
 )

@@ -30,7 +30,7 @@
 #include "common/text/whole_file.h"
 #include "common/tls/issuer.h"
 #include "common/tls/sha256.h"
-#include "node/net/clients/tokens.h"
+#include "node/net/access/tokens.h"
 
 namespace tidemark::credentials {
 namespace {

@@ -35,7 +35,6 @@ cc_library(
 bundled_library(
     name = "monitoring",
     srcs = sources(exclude = ["page_files.h"]),
-    also_compiles = ["//node/net/dev"],
     deps = [
         ":page_files",
         "//common/base",
@@ -45,8 +44,8 @@ bundled_library(
         "//common/text",
         "//common/text:files",
         "//node/host",
-        "//node/net:connections",
-        "//node/net:memory_guard",
+        "//node/memory",
+        "//node/net",
         "//node/net/http",
         "//node/raft",
         "//node/replica",

@@ -7,11 +7,11 @@
 #include "common/base/concat.h"
 #include "common/net/clock.h"
 #include "common/text/one_line.h"
+#include "node/memory/memory_guard.h"
 #include "node/monitoring/metrics.h"
 #include "node/monitoring/probes.h"
 #include "node/net/http/problem.h"
 #include "node/net/http/translation.h"
-#include "node/net/memory/memory_guard.h"
 
 namespace tidemark::monitoring {
 namespace {

@@ -15,9 +15,9 @@
 #include "absl/status/statusor.h"
 #include "common/net/endpoint.h"
 #include "common/tls/tls.h"
+#include "node/net/access/file_snapshot.h"
+#include "node/net/access/tokens.h"
 #include "node/net/clients/client_options.h"
-#include "node/net/clients/file_snapshot.h"
-#include "node/net/clients/tokens.h"
 #include "node/net/peers/peer_context.h"
 #include "protocol/requests.h"
 

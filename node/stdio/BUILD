@@ -3,7 +3,7 @@
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 
 package(default_visibility = [
-    "//node:__pkg__",
+    "//node/commands:__pkg__",
     "//verification/mutants:__pkg__",
 ])
 

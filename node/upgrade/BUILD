@@ -1,15 +1,17 @@
 # Converts directories of format 2: the subcommand upgrade. testdata/released tests it on real ones.
 
-load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 
 package(default_visibility = ["//visibility:private"])
 
 bundled_library(
     name = "upgrade",
-    srcs = sources(exclude = ["command.*"]),
+    srcs = sources(),
     also_compiles = ["//node/inspect"],
-    visibility = ["//node/inspect:__pkg__"],
+    visibility = [
+        "//node/commands/operator:__pkg__",
+        "//node/inspect:__pkg__",
+    ],
     deps = [
         "//common/base",
         "//common/text",
@@ -24,30 +26,6 @@ bundled_library(
         "//protocol",
         "//third_party:absl",
         "//third_party:xxhash",
-    ],
-)
-
-# //node compiles it together with its other sources that include CLI11.
-exports_files(
-    ["command.cc"],
-    visibility = ["//node:__pkg__"],
-)
-
-cc_library(
-    name = "command",
-    hdrs = ["command.h"],
-    visibility = ["//node:__pkg__"],
-    deps = [
-        ":upgrade",
-        "//common/base",
-        "//common/process",
-        "//common/text",
-        "//node/host",
-        "//node/inspect:commands",
-        "//node/storage/files",
-        "//protocol",
-        "//third_party:absl",
-        "//third_party:cli11",
     ],
 )
 

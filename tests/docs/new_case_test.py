@@ -54,7 +54,7 @@ MUST_STOP = {
     "node/log_messages/raft_notices.cc": ["ProbeRaftEvent"],
     "node/log_messages/server_notices.cc": ["ProbeEvent"],
     "node/kv/writers/result_hash.cc": ["ProbeResult"],
-    "node/net/clients/authorize.cc": ["ProbeOperation", "ProbeRequest", r"KeyAuthorizer.*ProbeSelection"],
+    "node/net/access/authorize.cc": ["ProbeOperation", "ProbeRequest", r"KeyAuthorizer.*ProbeSelection"],
     "node/raft/levels.cc": ["ProbeEntry"],
     "node/raft/terms.cc": ["ProbeMessage"],
     "node/recorder/codec.cc": ["ProbeRequest"],

@@ -102,7 +102,7 @@ bundled_library(
         "//node/host",
         "//node/kv",
         "//node/log_messages",
-        "//node/net:waiting_frames",
+        "//node/net/peers/links",
         "//node/replica",
         "//node/server",
         "//node/server:interface",

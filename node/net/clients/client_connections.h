@@ -13,7 +13,7 @@
 #include "absl/container/flat_hash_set.h"
 #include "common/base/random.h"
 #include "common/net/connection.h"
-#include "node/net/clients/admission.h"
+#include "node/net/access/admission.h"
 #include "node/net/clients/client_options.h"
 #include "node/net/clients/handshake_queue.h"
 #include "node/net/clients/line_connection.h"

@@ -16,7 +16,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "node/net/clients/client_connections.h"
-#include "node/net/http/http_connection.h"
+#include "node/net/clients/http_connection.h"
 
 namespace tidemark::net {
 namespace {

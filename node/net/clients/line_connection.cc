@@ -11,7 +11,7 @@
 #include "common/base/overloaded.h"
 #include "common/json/parse.h"
 #include "common/net/clock.h"
-#include "node/net/clients/authorize.h"
+#include "node/net/access/authorize.h"
 #include "node/net/clients/client_connections.h"
 #include "node/net/clients/compressed_reply.h"
 #include "node/net/clients/refusal.h"

@@ -13,10 +13,10 @@
 
 #include "common/base/time.h"
 #include "common/text/line_splitter.h"
+#include "node/net/access/rights.h"
+#include "node/net/access/tokens.h"
 #include "node/net/clients/request_table.h"
-#include "node/net/clients/rights.h"
 #include "node/net/clients/served_connection.h"
-#include "node/net/clients/tokens.h"
 #include "node/wire/gateway.h"
 #include "protocol/requests.h"
 

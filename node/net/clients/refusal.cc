@@ -5,8 +5,8 @@
 #include "absl/strings/ascii.h"
 #include "common/base/assert.h"
 #include "common/base/concat.h"
+#include "node/net/hello/hello.h"
 #include "node/net/http/problem.h"
-#include "node/net/peers/hello.h"
 #include "protocol/reply_codec.h"
 #include "protocol/requests.h"
 

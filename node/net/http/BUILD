@@ -42,7 +42,6 @@ cc_library(
 bundled_library(
     name = "http",
     srcs = sources(exclude = [
-        "http_connection.*",
         "openapi.h",
         "parser.*",
         "request.h",
@@ -53,22 +52,10 @@ bundled_library(
         "//common/base",
         "//common/json",
         "//common/text",
-        "//node/net:roles",
+        "//node/net/access",
         "//protocol",
         "//protocol:codec",
         "//third_party:absl",
-    ],
-)
-
-bundled_library(
-    name = "connection",
-    srcs = ["http_connection.cc"],
-    hdrs = ["http_connection.h"],
-    compiled_in = "//node/net:connections",
-    deps = [
-        ":http",
-        "//common/base",
-        "//node/net:connections_headers",
     ],
 )
 

@@ -7,7 +7,7 @@
 #include "absl/strings/str_replace.h"
 #include "common/base/assert.h"
 #include "common/base/concat.h"
-#include "node/net/clients/authorize.h"
+#include "node/net/access/authorize.h"
 #include "node/net/http/head_text.h"
 #include "node/net/http/header_values.h"
 #include "node/net/http/translation.h"

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "node/net/clients/rights.h"
+#include "node/net/access/rights.h"
 #include "node/net/http/problem.h"
 #include "node/net/http/request.h"
 #include "node/net/http/routes.h"

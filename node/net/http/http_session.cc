@@ -5,7 +5,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/concat.h"
-#include "node/net/clients/authorize.h"
+#include "node/net/access/authorize.h"
 #include "node/net/http/header_values.h"
 #include "node/net/http/headers.h"
 #include "node/net/http/url.h"

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "common/base/time.h"
-#include "node/net/clients/access.h"
-#include "node/net/clients/admission.h"
+#include "node/net/access/access.h"
+#include "node/net/access/admission.h"
 #include "protocol/ids.h"
 
 namespace tidemark::http {

@@ -11,8 +11,8 @@
 
 #include "absl/status/statusor.h"
 #include "common/net/connection.h"
+#include "node/net/peers/links/waiting_frames.h"
 #include "node/net/peers/peer_context.h"
-#include "node/net/peers/waiting_frames.h"
 #include "node/server/peer_messages.h"
 
 namespace tidemark::net {

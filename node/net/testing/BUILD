@@ -10,7 +10,7 @@ cc_library(
         "//common/base",
         "//common/net:connection",
         "//common/net:doorbell",
-        "//node/net:connections",
+        "//node/net",
         "//third_party:gtest_main",
     ],
 )
@@ -22,8 +22,8 @@ cc_library(
     hdrs = ["next_release.h"],
     deps = [
         "//common/base",
-        "//node/net:connections",
-        "//node/net:hello",
+        "//node/net",
+        "//node/net/hello",
         "//node/server:interface",
         "//node/wire/peer",
         "//node/wire/testing:sealed_frame",
@@ -40,6 +40,6 @@ cc_library(
         "//common/net:connection",
         "//common/net:doorbell",
         "//common/testing:await",
-        "//node/net:connections",
+        "//node/net",
     ],
 )

@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <functional>
 
-#include "node/net/peers/waiting_frames.h"
+#include "node/net/peers/links/waiting_frames.h"
 #include "node/server/peer_messages.h"
 #include "verification/simulation/machines/bandwidth.h"
 #include "verification/simulation/steady/wire.h"

@@ -3,7 +3,9 @@
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 
 package(default_visibility = [
+    "//node/commands/network:__pkg__",
     "//node/net:__subpackages__",
+    "//node/serve:__pkg__",
     "//verification/mutants:__pkg__",
     "//verification/simulation:__subpackages__",
 ])
@@ -15,7 +17,7 @@ bundled_library(
         "//common/base",
         "//common/net:address",
         "//node/logging:notice",
-        "//node/net:hello",
+        "//node/net/hello",
         "//node/raft",
         "//node/raft:types",
         "//node/server",
@@ -32,7 +34,7 @@ bundled_tests(
     deps = [
         ":links",
         "//common/base",
-        "//node/net:hello",
+        "//node/net/hello",
         "//node/raft:types",
         "//node/server:interface",
         "//third_party:gtest_main",

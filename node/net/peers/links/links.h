@@ -23,7 +23,7 @@
 
 #include "common/base/time.h"
 #include "common/net/address.h"
-#include "node/net/peers/hello.h"
+#include "node/net/hello/hello.h"
 #include "node/net/peers/links/link_types.h"
 #include "node/net/peers/links/server_view.h"
 #include "node/server/peer_messages.h"
