@@ -7,11 +7,11 @@
 #include <string>
 
 #include "client_cli/backup/check.h"
-#include "client_cli/default_port.h"
-#include "client_cli/exit_status.h"
-#include "client_cli/flags.h"
+#include "client_cli/flags/default_port.h"
+#include "client_cli/flags/flags.h"
 #include "client_cli/local/local_session.h"
 #include "client_cli/lock/lock_command.h"
+#include "client_cli/output/exit_status.h"
 #include "client_cli/parse/help.h"
 #include "client_cli/remote/remote_session.h"
 #include "client_cli/terminal/output_watchdog.h"

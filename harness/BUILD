@@ -31,7 +31,7 @@ cc_binary(
 cc_library(
     name = "without_verification_main",
     srcs = ["without_verification.cc"],
-    visibility = ["//client_cli:__pkg__"],
+    visibility = ["//client_cli:__subpackages__"],
     deps = [":commands"],
     alwayslink = True,
 )

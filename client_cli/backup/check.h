@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "client_cli/flags.h"
+#include "client_cli/flags/flags.h"
 #include "client_cli/output/printer.h"
 #include "client_cli/parse/commands.h"
 #include "protocol/session.h"

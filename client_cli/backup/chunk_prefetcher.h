@@ -7,8 +7,8 @@
 #include <deque>
 
 #include "client/attempts.h"
-#include "client_cli/request_window.h"
-#include "client_cli/waiting_caller.h"
+#include "client_cli/calls/request_window.h"
+#include "client_cli/calls/waiting_caller.h"
 #include "common/base/time.h"
 #include "protocol/requests.h"
 

@@ -19,7 +19,7 @@
 #include "client_cli/backup/chunk_prefetcher.h"
 #include "client_cli/backup/rotation.h"
 #include "client_cli/output/progress_bar.h"
-#include "client_cli/shell/pages.h"
+#include "client_cli/session/pages.h"
 #include "client_cli/terminal/input.h"
 #include "client_cli/terminal/output_watchdog.h"
 #include "common/base/concat.h"

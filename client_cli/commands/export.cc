@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "absl/cleanup/cleanup.h"
+#include "client_cli/calls/waiting_caller.h"
 #include "client_cli/export/importer.h"
 #include "client_cli/export/key_line.h"
 #include "client_cli/export/key_reader.h"
@@ -23,11 +24,10 @@
 #include "client_cli/output/keys.h"
 #include "client_cli/output/printer.h"
 #include "client_cli/output/progress_bar.h"
-#include "client_cli/shell/pages.h"
+#include "client_cli/session/pages.h"
 #include "client_cli/terminal/input.h"
 #include "client_cli/terminal/input_reader.h"
 #include "client_cli/terminal/output_watchdog.h"
-#include "client_cli/waiting_caller.h"
 #include "common/base/concat.h"
 #include "common/text/atomic_file.h"
 #include "common/text/streams.h"

@@ -9,8 +9,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "client_cli/calls/node_status.h"
 #include "client_cli/output/render.h"
-#include "client_cli/shell/node_status.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/base/time.h"

@@ -3,12 +3,12 @@
 #ifndef TIDEMARK_CLIENT_CLI_COMMANDS_FAULTS_H_
 #define TIDEMARK_CLIENT_CLI_COMMANDS_FAULTS_H_
 
-#include "client_cli/cluster_control.h"
+#include "client_cli/calls/cluster_control.h"
+#include "client_cli/calls/node_implementation.h"
 #include "client_cli/output/printer.h"
 #include "client_cli/parse/commands.h"
-#include "client_cli/shell/node_finder.h"
-#include "client_cli/shell/node_implementation.h"
-#include "client_cli/shell/sender.h"
+#include "client_cli/session/node_finder.h"
+#include "client_cli/session/sender.h"
 
 namespace tidemark::cli {
 

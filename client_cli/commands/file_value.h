@@ -2,11 +2,11 @@
 #ifndef TIDEMARK_CLIENT_CLI_COMMANDS_FILE_VALUE_H_
 #define TIDEMARK_CLIENT_CLI_COMMANDS_FILE_VALUE_H_
 
+#include "client_cli/calls/waiting_caller.h"
 #include "client_cli/output/printer.h"
 #include "client_cli/parse/commands.h"
-#include "client_cli/shell/options.h"
-#include "client_cli/shell/write_sender.h"
-#include "client_cli/waiting_caller.h"
+#include "client_cli/session/options.h"
+#include "client_cli/session/write_sender.h"
 
 namespace tidemark::cli {
 

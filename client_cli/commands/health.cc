@@ -8,10 +8,10 @@
 
 #include "client/core.h"
 #include "client/reply.h"
+#include "client_cli/calls/cluster_prober.h"
+#include "client_cli/calls/write_delivery.h"
 #include "client_cli/output/health.h"
 #include "client_cli/output/replicas.h"
-#include "client_cli/shell/cluster_prober.h"
-#include "client_cli/shell/write_delivery.h"
 #include "common/base/concat.h"
 
 namespace tidemark::cli {

@@ -5,7 +5,7 @@
 #include "client/describe.h"
 #include "client_cli/output/printer.h"
 #include "client_cli/parse/commands.h"
-#include "client_cli/shell/node_finder.h"
+#include "client_cli/session/node_finder.h"
 
 namespace tidemark::cli {
 

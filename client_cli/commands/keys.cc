@@ -15,7 +15,7 @@
 #include "client_cli/output/keys.h"
 #include "client_cli/output/printer.h"
 #include "client_cli/output/render.h"
-#include "client_cli/shell/pages.h"
+#include "client_cli/session/pages.h"
 #include "common/base/concat.h"
 
 namespace tidemark::cli {

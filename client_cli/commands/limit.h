@@ -3,8 +3,8 @@
 #define TIDEMARK_CLIENT_CLI_COMMANDS_LIMIT_H_
 
 #include "client_cli/parse/commands.h"
-#include "client_cli/shell/reply_printer.h"
-#include "client_cli/shell/sender.h"
+#include "client_cli/session/reply_printer.h"
+#include "client_cli/session/sender.h"
 
 namespace tidemark::cli {
 

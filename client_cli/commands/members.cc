@@ -11,8 +11,8 @@
 #include "client/core.h"
 #include "client/reply.h"
 #include "client/request_text.h"
-#include "client_cli/shell/membership_waiter.h"
-#include "client_cli/waiting_caller.h"
+#include "client_cli/calls/membership_waiter.h"
+#include "client_cli/calls/waiting_caller.h"
 #include "common/base/concat.h"
 #include "common/base/time.h"
 

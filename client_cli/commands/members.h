@@ -2,14 +2,14 @@
 #ifndef TIDEMARK_CLIENT_CLI_COMMANDS_MEMBERS_H_
 #define TIDEMARK_CLIENT_CLI_COMMANDS_MEMBERS_H_
 
-#include "client_cli/cluster_control.h"
+#include "client_cli/calls/cluster_control.h"
 #include "client_cli/output/printer.h"
 #include "client_cli/parse/commands.h"
-#include "client_cli/shell/node_finder.h"
-#include "client_cli/shell/options.h"
-#include "client_cli/shell/reply_printer.h"
-#include "client_cli/shell/sender.h"
-#include "client_cli/shell/write_sender.h"
+#include "client_cli/session/node_finder.h"
+#include "client_cli/session/options.h"
+#include "client_cli/session/reply_printer.h"
+#include "client_cli/session/sender.h"
+#include "client_cli/session/write_sender.h"
 
 namespace tidemark::cli {
 

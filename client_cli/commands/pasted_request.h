@@ -3,12 +3,12 @@
 #define TIDEMARK_CLIENT_CLI_COMMANDS_PASTED_REQUEST_H_
 
 #include "client/session_state.h"
+#include "client_cli/calls/node_implementation.h"
+#include "client_cli/calls/write_delivery.h"
 #include "client_cli/parse/commands.h"
-#include "client_cli/shell/node_finder.h"
-#include "client_cli/shell/node_implementation.h"
-#include "client_cli/shell/reply_printer.h"
-#include "client_cli/shell/sender.h"
-#include "client_cli/shell/write_delivery.h"
+#include "client_cli/session/node_finder.h"
+#include "client_cli/session/reply_printer.h"
+#include "client_cli/session/sender.h"
 
 namespace tidemark::cli {
 

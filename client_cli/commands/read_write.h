@@ -5,10 +5,10 @@
 
 #include "client/session_state.h"
 #include "client_cli/parse/commands.h"
-#include "client_cli/shell/read_sender.h"
-#include "client_cli/shell/reply_printer.h"
-#include "client_cli/shell/sender.h"
-#include "client_cli/shell/write_sender.h"
+#include "client_cli/session/read_sender.h"
+#include "client_cli/session/reply_printer.h"
+#include "client_cli/session/sender.h"
+#include "client_cli/session/write_sender.h"
 
 namespace tidemark::cli {
 

@@ -2,7 +2,7 @@
 #ifndef TIDEMARK_CLIENT_CLI_COMMANDS_RECORDING_H_
 #define TIDEMARK_CLIENT_CLI_COMMANDS_RECORDING_H_
 
-#include "client_cli/cluster_control.h"
+#include "client_cli/calls/cluster_control.h"
 #include "client_cli/output/printer.h"
 #include "client_cli/parse/commands.h"
 

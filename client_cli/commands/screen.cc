@@ -5,8 +5,8 @@
 #include <cstdio>
 #include <string>
 
+#include "client_cli/commands/startup.h"
 #include "client_cli/parse/help.h"
-#include "client_cli/shell/startup.h"
 #include "common/base/concat.h"
 
 namespace tidemark::cli {

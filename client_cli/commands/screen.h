@@ -2,10 +2,10 @@
 #ifndef TIDEMARK_CLIENT_CLI_COMMANDS_SCREEN_H_
 #define TIDEMARK_CLIENT_CLI_COMMANDS_SCREEN_H_
 
+#include "client_cli/calls/node_implementation.h"
 #include "client_cli/output/printer.h"
 #include "client_cli/parse/commands.h"
-#include "client_cli/shell/node_implementation.h"
-#include "client_cli/shell/options.h"
+#include "client_cli/session/options.h"
 
 namespace tidemark::cli {
 

@@ -9,8 +9,8 @@
 #include <variant>
 
 #include "client/routing/routing.h"
+#include "client_cli/calls/waiting_caller.h"
 #include "client_cli/output/render.h"
-#include "client_cli/waiting_caller.h"
 #include "common/base/concat.h"
 #include "common/base/overloaded.h"
 #include "common/base/time.h"

@@ -12,10 +12,10 @@
 #include "client/core.h"
 #include "client/describe.h"
 #include "client/request_text.h"
+#include "client_cli/calls/cluster_prober.h"
+#include "client_cli/calls/node_status.h"
 #include "client_cli/output/health.h"
 #include "client_cli/output/render.h"
-#include "client_cli/shell/cluster_prober.h"
-#include "client_cli/shell/node_status.h"
 #include "common/base/concat.h"
 
 namespace tidemark::cli {

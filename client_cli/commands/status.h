@@ -2,12 +2,12 @@
 #ifndef TIDEMARK_CLIENT_CLI_COMMANDS_STATUS_H_
 #define TIDEMARK_CLIENT_CLI_COMMANDS_STATUS_H_
 
-#include "client_cli/cluster_control.h"
+#include "client_cli/calls/cluster_control.h"
 #include "client_cli/output/printer.h"
 #include "client_cli/parse/commands.h"
-#include "client_cli/shell/node_finder.h"
-#include "client_cli/shell/reply_printer.h"
-#include "client_cli/shell/sender.h"
+#include "client_cli/session/node_finder.h"
+#include "client_cli/session/reply_printer.h"
+#include "client_cli/session/sender.h"
 
 namespace tidemark::cli {
 

@@ -6,9 +6,9 @@
 
 #include "client/session_state.h"
 #include "client_cli/parse/commands.h"
-#include "client_cli/shell/options.h"
-#include "client_cli/shell/reply_printer.h"
-#include "client_cli/shell/sender.h"
+#include "client_cli/session/options.h"
+#include "client_cli/session/reply_printer.h"
+#include "client_cli/session/sender.h"
 
 namespace tidemark::cli {
 

@@ -22,11 +22,11 @@
 
 #include "client/describe.h"
 #include "client/session_state.h"
-#include "client_cli/caller.h"
-#include "client_cli/exit_status.h"
+#include "client_cli/calls/caller.h"
+#include "client_cli/calls/request_window.h"
 #include "client_cli/export/key_batch.h"
 #include "client_cli/export/key_reader.h"
-#include "client_cli/request_window.h"
+#include "client_cli/output/exit_status.h"
 
 namespace tidemark::cli {
 

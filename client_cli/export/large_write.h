@@ -12,7 +12,7 @@
 
 #include "client/core.h"
 #include "client/session_state.h"
-#include "client_cli/caller.h"
+#include "client_cli/calls/caller.h"
 #include "client_cli/export/key_line.h"
 
 namespace tidemark::cli {

@@ -4,8 +4,8 @@
 #include <cstdlib>
 #include <utility>
 
-#include "client_cli/local/harness_program.h"
-#include "client_cli/local/node_log.h"
+#include "client_cli/commands/harness_program.h"
+#include "client_cli/output/node_log.h"
 #include "client_cli/output/render.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"

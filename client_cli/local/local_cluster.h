@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "client_cli/cluster_control.h"
+#include "client_cli/calls/cluster_control.h"
 #include "client_cli/local/local_nodes.h"
 #include "client_cli/local/persistent_cluster.h"
 #include "client_cli/local/session_transcript.h"

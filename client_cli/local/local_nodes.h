@@ -14,10 +14,10 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "client_cli/calls/node_links.h"
 #include "client_cli/local/cluster_clock.h"
 #include "client_cli/local/session_transcript.h"
 #include "client_cli/local/third_party_reply_normalizer.h"
-#include "client_cli/node_links.h"
 #include "client_cli/record/session_recorder.h"
 #include "cluster/world.h"
 

@@ -11,18 +11,18 @@
 #include <variant>
 #include <vector>
 
-#include "client_cli/command_runner.h"
-#include "client_cli/default_port.h"
+#include "client_cli/commands/harness_program.h"
+#include "client_cli/flags/default_port.h"
 #include "client_cli/local/cluster_clock.h"
 #include "client_cli/local/cluster_timeouts.h"
-#include "client_cli/local/harness_program.h"
 #include "client_cli/local/local_cluster.h"
 #include "client_cli/local/local_nodes.h"
-#include "client_cli/local/node_log.h"
 #include "client_cli/local/persistent_cluster.h"
 #include "client_cli/local/session_transcript.h"
+#include "client_cli/output/node_log.h"
 #include "client_cli/parse/help.h"
 #include "client_cli/record/session_recorder.h"
+#include "client_cli/shell/command_runner.h"
 #include "client_cli/terminal/signals.h"
 #include "cluster/node_command.h"
 #include "cluster/real_world.h"

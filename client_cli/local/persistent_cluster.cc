@@ -6,7 +6,7 @@
 #include <system_error>
 
 #include "client/reply.h"
-#include "client_cli/flags.h"
+#include "client_cli/flags/flags.h"
 #include "cluster/world.h"
 #include "common/base/concat.h"
 #include "common/json/json.h"

@@ -7,8 +7,8 @@
 
 #include <cstdio>
 
-#include "client_cli/exit_status.h"
 #include "client_cli/lock/descendants.h"
+#include "client_cli/output/exit_status.h"
 #include "client_cli/output/printer.h"
 #include "common/posix/descriptors.h"
 #include "common/posix/signals.h"

@@ -2,7 +2,7 @@
 #ifndef TIDEMARK_CLIENT_CLI_LOCK_LOCK_COMMAND_H_
 #define TIDEMARK_CLIENT_CLI_LOCK_LOCK_COMMAND_H_
 
-#include "client_cli/flags.h"
+#include "client_cli/flags/flags.h"
 
 namespace tidemark::cli {
 

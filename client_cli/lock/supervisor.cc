@@ -14,8 +14,8 @@
 #include <string_view>
 #include <thread>
 
-#include "client_cli/exit_status.h"
 #include "client_cli/lock/descendants.h"
+#include "client_cli/output/exit_status.h"
 #include "client_cli/output/printer.h"
 #include "common/base/concat.h"
 #include "common/posix/descriptors.h"

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "client_cli/exit_status.h"
+#include "client_cli/output/exit_status.h"
 #include "common/json/json.h"
 
 namespace tidemark::cli {

@@ -3,7 +3,7 @@
 
 #include "client_cli/export/key_line.h"
 #include "client_cli/parse/commands.h"
-#include "client_cli/terminal/completion.h"
+#include "client_cli/parse/completion.h"
 #include "common/base/status_text.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"

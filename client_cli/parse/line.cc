@@ -6,10 +6,10 @@
 #include <utility>
 #include <variant>
 
+#include "client_cli/parse/completion.h"
 #include "client_cli/parse/operand_checks.h"
 #include "client_cli/parse/suggestion.h"
 #include "client_cli/parse/typos.h"
-#include "client_cli/terminal/completion.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 

@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "client_cli/parse/arguments.h"
-#include "client_cli/terminal/completion.h"
+#include "client_cli/parse/completion.h"
 #include "common/base/concat.h"
 
 namespace tidemark::cli {

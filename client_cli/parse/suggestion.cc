@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
-#include "client_cli/terminal/completion.h"
+#include "client_cli/parse/completion.h"
 #include "common/base/concat.h"
 #include "common/text/spelling.h"
 

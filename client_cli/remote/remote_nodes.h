@@ -10,8 +10,8 @@
 #include "absl/status/statusor.h"
 #include "client/client.h"
 #include "client/network.h"
-#include "client_cli/cluster_control.h"
-#include "client_cli/node_links.h"
+#include "client_cli/calls/cluster_control.h"
+#include "client_cli/calls/node_links.h"
 #include "common/base/mutex.h"
 #include "common/net/io_thread.h"
 

@@ -4,7 +4,7 @@
 
 #include "absl/status/statusor.h"
 #include "client/client.h"
-#include "client_cli/flags.h"
+#include "client_cli/flags/flags.h"
 
 namespace tidemark::cli {
 

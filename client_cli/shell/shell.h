@@ -11,21 +11,21 @@
 #include <vector>
 
 #include "client/session_state.h"
-#include "client_cli/cluster_control.h"
+#include "client_cli/calls/cluster_control.h"
+#include "client_cli/calls/node_implementation.h"
+#include "client_cli/calls/read_ahead.h"
+#include "client_cli/calls/unsettled_writes.h"
+#include "client_cli/calls/waiting_caller.h"
+#include "client_cli/commands/startup.h"
 #include "client_cli/output/printer.h"
+#include "client_cli/parse/completion.h"
 #include "client_cli/parse/help.h"
 #include "client_cli/parse/line.h"
-#include "client_cli/shell/node_finder.h"
-#include "client_cli/shell/node_implementation.h"
-#include "client_cli/shell/options.h"
-#include "client_cli/shell/read_ahead.h"
-#include "client_cli/shell/sender.h"
-#include "client_cli/shell/slow_call_reporter.h"
-#include "client_cli/shell/startup.h"
-#include "client_cli/shell/unsettled_writes.h"
-#include "client_cli/terminal/completion.h"
+#include "client_cli/session/node_finder.h"
+#include "client_cli/session/options.h"
+#include "client_cli/session/sender.h"
+#include "client_cli/session/slow_call_reporter.h"
 #include "client_cli/terminal/input.h"
-#include "client_cli/waiting_caller.h"
 
 namespace tidemark::cli {
 

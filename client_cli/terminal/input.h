@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "client_cli/terminal/completion.h"
+#include "client_cli/parse/completion.h"
 #include "client_cli/terminal/input_reader.h"
 #include "client_cli/terminal/prompt_loop.h"
 #include "common/text/text_file.h"

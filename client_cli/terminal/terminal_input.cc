@@ -14,9 +14,9 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "client_cli/parse/completion.h"
 #include "client_cli/parse/help.h"
 #include "client_cli/parse/words.h"
-#include "client_cli/terminal/completion.h"
 #include "client_cli/terminal/escapes.h"
 #include "client_cli/terminal/history_file.h"
 #include "client_cli/terminal/key_bindings.h"

@@ -15,7 +15,7 @@ bundled_library(
     srcs = PATTERNS,
     visibility = [
         "//:harness_users",
-        "//client_cli:__pkg__",
+        "//client_cli:__subpackages__",
     ],
     deps = [
         "//common/base",
