@@ -1,4 +1,4 @@
-# Converts directories of format 2: the subcommand upgrade. testdata/released tests it on real ones.
+# Converts directories of format 2: the subcommand upgrade. tests/released tries it on real ones.
 
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 
