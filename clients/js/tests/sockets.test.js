@@ -73,6 +73,17 @@ test("a handshake gets the cookies of its own server's middleware, also if it is
   assert.deepEqual(await handshakeCookies(endpoint), [SOCKET_COOKIE.replace("tidemark", "own")]);
 });
 
+test("as on Deno, the request of a handshake may be unreadable after the upgrade", async (t) => {
+  const { db, key } = await fixture(t);
+  const response = await withSession(async (request) => {
+    await db.put(key, 1);
+    for (const name of ["get", "has"]) t.mock.method(request.headers, name, () => assert.fail("Request closed"));
+    Object.defineProperty(request, "url", { get: () => assert.fail("Request closed") });
+    return { status: 101, headers: new Headers() };
+  }, { secret })(new Request("http://site/", { headers: { upgrade: "websocket" } }));
+  assert.equal(response.headers.getSetCookie()[0], SOCKET_COOKIE);
+});
+
 test("a WebSocket over HTTP/2 gets the socket cookie", async (t) => {
   const layer = middleware({ secret });
   const server = http2.createServer({ settings: { enableConnectProtocol: true } }, () => {})
