@@ -163,6 +163,26 @@ test("without a leader, a read with staleIfErrorMs falls back on the token", asy
   assert.match(await visitWithSocket(writer, key, () => db.get(key, { staleIfErrorMs: "any" })), /old|new/);
 });
 
+test("the read that falls back on the token allows no more staleness than the time that has passed", async (t) => {
+  const { db: writer, client, proxy, key } = await fixture(t);
+  const [db, startedAt] = [client(proxy.endpoint, { maxStalenessMs: HOUR_MS }), performance.now()];
+  proxy.ignoresProbes = true;
+  proxy.meddle = (request) => (isLinearizable(request) ? problemResponse(503, 11) : request.forward());
+  assert.equal(await visitWithSocket(writer, key, () => db.get(key)), "new");
+  assert.ok(/max_staleness_ms=(\d+)/.exec(proxy.seen.at(-1).url)[1] <= performance.now() - startedAt);
+});
+
+test("with socketsWrite false, an event stream sets no cookie and ends at once", async (t) => {
+  const { client, key } = await fixture(t);
+  const db = client(nodes.endpoints[0], { maxStalenessMs: ENDLESS_MS });
+  const layer = middleware({ secret, socketsWrite: false });
+  const endpoint = await listen(t, (req, res) => layer(req, res, () => {
+    res.writeHead(200, { "content-type": "text/event-stream" }).flushHeaders();
+    db.put(key, 1).then(() => res.end());
+  }));
+  assert.equal((await send(endpoint, { url: "/" })).headers["set-cookie"], undefined);
+});
+
 test("the next page sees a login session that a socket has saved", async (t) => {
   const { client, prefix } = await fixture(t);
   const [store, requests] = [sessionStore(session, client(nodes.lazy), { prefix }), new Queue()];
