@@ -316,8 +316,8 @@ class JavaScript(Language, unittest.TestCase):
       for (const node of c.nodes) await node.start();
       await c.waitUntilReady();
       console.log(await new Client(c.endpoints[1]).get("x"));
-      await c.close();
-      await c.close();
+      { await using disposed = c; }
+      await c.nodes[0].start().then(() => console.log("still open"), () => c.close());
       await c.nodes[0].start()""" + PRINT
 
     @classmethod

@@ -46,6 +46,7 @@ export interface Cluster {
   log(): string;
   /** Kills the nodes and removes their data. That also happens when this process ends in any way. */
   close(): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
 /** Starts a cluster without keys on free loopback ports, and resolves when each node serves reads. */

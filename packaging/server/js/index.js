@@ -162,6 +162,10 @@ class Cluster {
     for (const socket of this.#portReservations) socket.destroy();
   }
 
+  [Symbol.asyncDispose]() {
+    return this.close();
+  }
+
   async waitUntilReady() {
     await this._waitUntil("the cluster is not ready", async () => {
       const replies = await Promise.all(this.#runningNodes().map((node) => getJson(node, "/readyz")));
