@@ -174,10 +174,11 @@ ReadResult ToReadResult(CallResult&& result, const EndpointNames& endpoint_names
   } else {
     return ToFailure(attempts, endpoint_names, "");
   }
-  if (attempts.reply->decoded.explanation) {
+  if (!attempts.reply->line.empty()) {
     const json::Json body = attempts.reply->ParseBody();
-    if (const json::Json* explanation = body.Find("explain"))
+    if (const json::Json* explanation = body.Find("explain")) {
       ok.explanation = explanation->Canonical();
+    }
   }
   return ok;
 }
