@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <cerrno>
 #include <chrono>
 #include <csignal>
 #include <fstream>
@@ -31,6 +32,11 @@
 #include "common/tls/openssl.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+
+// Some tests allocate in a signal handler on purpose.
+extern "C" const char* __tsan_default_options() {  // NOLINT
+  return "report_signal_unsafe=0";
+}
 
 namespace tidemark::client {
 
@@ -99,7 +105,11 @@ std::string WriteNewCa() {
 class BlockingCall : public ::testing::Test {
  protected:
   BlockingCall() {
-    std::signal(SIGUSR1, [](int) { on_signal(); });
+    std::signal(SIGUSR1, [](int) {
+      const int interrupted_errno = errno;
+      on_signal();
+      errno = interrupted_errno;
+    });
     std::future<ReadResult> read = ReadInThread();
     connection_.emplace(node_.Accept());
     Answer(kReadOne);
