@@ -224,8 +224,9 @@ void ReplyPrinter::ReportSingleKeyTxn(const RequestContext& context, const proto
   const protocol::TxnOp& first_op = ok.ops.front();
   const bool is_key_missing = first_op.value.empty();
   if (is_key_missing && fails_on_missing()) out_->RaiseExitStatus(kFailed);
-  if (out_->format() == OutputFormat::kJson)
+  if (out_->format() == OutputFormat::kJson) {
     return out_->PrintLine(reply.ParseBody().ToMessageText());
+  }
 
   const bool is_bare = out_->format() == OutputFormat::kBare;
   if (is_key_missing) {
