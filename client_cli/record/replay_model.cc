@@ -12,6 +12,9 @@ namespace {
 
 // With a longer lag, a node may miss its leader's heartbeats.
 constexpr Duration kMaxHarmlessLag = Duration::Millis(100);
+// Estimates of how long a hold lasts before the follower starts an election.
+constexpr Duration kWriteTime = Duration::Millis(10), kWaitTime = Duration::Millis(100);
+constexpr Duration kShortestElectionTimeout = Duration::Millis(150);
 
 }  // namespace
 
@@ -57,11 +60,14 @@ void ReplayModel::Inject(cluster::Fault fault) {
   const bool is_partition = std::holds_alternative<cluster::Partition>(fault);
   const bool is_heal = std::holds_alternative<cluster::Heal>(fault);
   const bool is_restart = std::holds_alternative<cluster::Restart>(fault);
+  const auto* const delay = std::get_if<cluster::Delay>(&fault);
+  const bool is_lag = delay != nullptr && !delay->link.empty();
+  if (is_lag) RemovePauseAfterFault();
   const Isolation isolation = {write_count(),
                                ProvokesElections() ? std::nullopt : std::optional(AddLine(""))};
   const std::vector<std::string> old_group = GroupOf(leader_);
   const cluster::FaultState old_faults = faults_;
-  if (faults_.entry_holds().empty()) held_wait_count_ = 0;
+  if (faults_.entry_holds().empty()) held_for_ = {};
   faults_.Apply(fault);
 
   // A node that comes back may depose the leader, unless it was only held.
@@ -83,19 +89,27 @@ void ReplayModel::Inject(cluster::Fault fault) {
   for (std::string* const node : NodeNamesIn(&fault)) *node = RoleOf(*node);
   last_change_line_ = AddLine(FormatFault(fault));
   // A replay fails if nothing happens during such a fault. AddWrite removes the pause again.
-  if (is_partition || std::holds_alternative<cluster::Kill>(fault)) AddLine(PauseLine());
+  if (is_partition || is_lag || std::holds_alternative<cluster::Kill>(fault)) AddLine(PauseLine());
+}
+
+void ReplayModel::RemovePauseAfterFault() {
+  if (lines_.size() == last_change_line_ + 2 && lines_.back() == PauseLine()) lines_.pop_back();
 }
 
 size_t ReplayModel::AddWrite() {
-  const bool follows_pause = lines_.size() == last_change_line_ + 2 && lines_.back() == PauseLine();
-  if (follows_pause) lines_.pop_back();
+  RemovePauseAfterFault();
+  Spend(kWriteTime);
   write_lines_.push_back(AddLine(""));
   return write_count();
 }
 
-// One wait is shorter than a follower's election timeout, but two may not be.
 void ReplayModel::OnWait(const std::string& node) {
-  if (node != leader_ && ProvokesElections() && ++held_wait_count_ > 1) has_leader_ = false;
+  if (node != leader_) Spend(kWaitTime);
+}
+
+void ReplayModel::Spend(Duration duration) {
+  held_for_.us += duration.us;
+  if (ProvokesElections() && held_for_ > kShortestElectionTimeout) has_leader_ = false;
 }
 
 void ReplayModel::OnRead(const std::string& node) {

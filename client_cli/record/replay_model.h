@@ -66,6 +66,8 @@ class ReplayModel {
   bool CanLead(const std::string& node) const;
   // Whether a fault keeps heartbeats from a follower that will therefore depose the leader.
   bool ProvokesElections() const;
+  void Spend(Duration duration);
+  void RemovePauseAfterFault();
   void FindRoles(const std::vector<std::string>& nodes);
   std::string ListRoles(const std::vector<std::string>& nodes) const;
   std::string PauseLine() const;
@@ -78,7 +80,7 @@ class ReplayModel {
   int election_count_ = 0;
   std::string leader_;
   bool has_leader_ = true;                      // false if the replay may be amid an election
-  int held_wait_count_ = 0;                     // the reads that had to wait since the holds began
+  Duration held_for_;                           // since the holds began
   std::vector<size_t> write_lines_;             // for each write, an empty line above it
   size_t last_change_line_ = 0;                 // of the last fault or change of roles
   std::map<std::string, size_t> known_writes_;  // how many writes each node has for sure

@@ -57,7 +57,7 @@ class RecordTest(unittest.TestCase):
 
     def together(self, function, cases):
         """Calls `function` with each case, several at a time, because the programs mostly wait."""
-        with concurrent.futures.ThreadPoolExecutor(20) as pool:
+        with concurrent.futures.ThreadPoolExecutor(6) as pool:
             calls = [pool.submit(function, *case) for case in cases]
             for call in calls if "CLOCK" not in os.environ else []:
                 self.clock.run_until(call.done)
