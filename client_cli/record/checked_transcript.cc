@@ -122,6 +122,19 @@ struct KeyHistory {
   bool had_unsaved_write = false;
 };
 
+// The check "lin-kv" is for nodes that may lack ryw_read.
+bool NeedsRywCheck(const SessionLog& log) {
+  bool may_lack_ryw_read = false;
+  for (const SessionEvent& event : log.events) {
+    const Exchange exchange(event);
+    if (exchange.type == "ryw_read") return true;
+    const bool is_write = exchange.type == "write" && exchange.is_ok;
+    may_lack_ryw_read |=
+        exchange.type == "read" || (is_write && IntegerOf(exchange.reply, "commit_index") == 0);
+  }
+  return !may_lack_ryw_read;
+}
+
 class Translator {
  public:
   explicit Translator(const SessionLog& log) : log_(log), model_(log, &lines_) {}
@@ -155,8 +168,7 @@ class Translator {
     start.Strings("start", log_.nodes);
     if (!args.empty()) start.Strings("args", args);
     start.Close();
-    const bool is_ryw = has_ryw_read_ || !may_lack_ryw_read_;
-    return Concat(text, "\n{\"check\": \"", is_ryw ? "ryw" : "lin-kv", "\"}\n");
+    return Concat(text, "\n{\"check\": \"", is_ryw_ ? "ryw" : "lin-kv", "\"}\n");
   }
 
   bool NeedsDataDir() const { return log_.has_files && !log_.is_tidemark; }
@@ -204,9 +216,6 @@ class Translator {
     key.has_unsaved_value = false;
     MarkSaved();
     model_.FollowLeader(leader);
-    may_lack_ryw_read_ |=
-        exchange.type == "read" ||
-        (exchange.is_ok && !exchange.is_read && IntegerOf(exchange.reply, "commit_index") == 0);
     exchange.is_read ? AddRead(exchange, key) : AddUpdate(exchange, &key);
     OfferReadBack();
   }
@@ -267,6 +276,7 @@ class Translator {
     // Without an index, c1's reads need not see the update, so another client makes it.
     const bool is_own = index > 0 || (is_write && !update.is_ok);
     if (is_own) last_own_write_ = number;
+    has_unindexed_update_ |= has_effect && !is_own;
     const char* const client = is_own ? "c1" : "c3";
     AddRequestLine(client, node, update, {});
     if (!is_expected) return;
@@ -276,7 +286,6 @@ class Translator {
 
   void AddRead(const Exchange& read, const KeyHistory& key) {
     const bool is_ryw = read.type == "ryw_read";
-    has_ryw_read_ |= is_ryw;
     const int64_t index = IntegerOf(read.request, "last_write_index");
     const auto [session_index, last_indexed_write] = *write_by_index_.rbegin();
     if (is_ryw && index > session_index && read.code == kPreconditionFailedCode) {
@@ -424,10 +433,11 @@ class Translator {
   }
 
   // A replay fails if no read is served. So it reads all keys back at the last moment at which that
-  // must work, unless it expects a read's reply.
+  // must work, unless it expects a read's reply. The check "ryw" cannot read back an update without
+  // an index.
   void OfferReadBack() {
     std::string line = model_.ReadBackLine();
-    if (line.empty()) return;
+    if (line.empty() || (has_unindexed_update_ && is_ryw_)) return;
     read_back_ = {lines_.size(), std::move(line)};
     lines_.emplace_back();
   }
@@ -460,6 +470,7 @@ class Translator {
   };
 
   const SessionLog& log_;
+  const bool is_ryw_ = NeedsRywCheck(log_);
   std::vector<std::string> lines_;
   ReplayModel model_;
   std::map<size_t, std::string> notes_;
@@ -470,7 +481,7 @@ class Translator {
   size_t command_ = 0, last_noted_command_ = SIZE_MAX, last_saved_command_ = SIZE_MAX;
   std::map<int64_t, size_t> write_by_index_ = {{0, 0}};  // the writes' numbers, by commit_index
   size_t last_own_write_ = 0;                            // of c1, with or without a reply
-  bool expects_read_ = false, has_ryw_read_ = false, may_lack_ryw_read_ = false;
+  bool expects_read_ = false, has_unindexed_update_ = false;
   bool has_hold_ = false, has_restart_ = false, is_cut_short_ = false;
 };
 

@@ -155,6 +155,10 @@ class RecordTest(unittest.TestCase):
             self.record(RIGHT, commands)
             self.expect(passes=[RIGHT])
 
+    def test_a_cas_without_an_index_is_not_read_back(self):
+        self.record(RAFT, "write x 1; cas x 1 2; get y")
+        self.expect(passes=[RAFT])
+
     def test_a_node_with_files_keeps_them_across_a_restart(self):
         stores = self.variant("""    def write(self, request):
         with open(sys.argv[2] + "/log", "a") as file:
