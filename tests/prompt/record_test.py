@@ -190,14 +190,14 @@ class RecordTest(unittest.TestCase):
             said = self.type(node, commands, f"s{seed}")
             clock = "real" if node != NODE or "restart" not in commands else "virtual"
             replays = [self.start(HARNESS, "replay", f"--clock={clock}", "--node", node, f"s{seed}")
-                       for _ in range(int(os.environ.get("REPLAYS", 1)))]
+                       for _ in range(int(os.environ.get("REPLAYS", "1")))]
             failures = [replay.stdout for replay in replays if replay.returncode != 0]
             if failures or WRONG in said:
                 return f"seed {seed}: {commands}\n{said}{(self.folder / f's{seed}').read_text()}{''.join(failures)}"
             return ""
 
-        first = int(os.environ.get("SEED", 0))
-        failures = self.together(check, [(seed,) for seed in range(first, first + int(os.environ.get("SIZE", 6)))])
+        first = int(os.environ.get("SEED", "0"))
+        failures = self.together(check, [(seed,) for seed in range(first, first + int(os.environ.get("SIZE", "6")))])
         self.assertFalse(any(failures), "\n" + "\n".join(filter(None, failures)))
 
 
