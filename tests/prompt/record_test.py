@@ -16,7 +16,15 @@ import unittest
 
 from idle_clock import IdleClock
 from rig.pages import examples, steps
-from rig.programs import CLIENT, ENVIRONMENT, HARNESS, NODE, run, temporary_folder, write_program
+from rig.programs import (
+    CLIENT,
+    ENVIRONMENT,
+    HARNESS,
+    NODE,
+    run,
+    temporary_folder,
+    write_program,
+)
 
 EXAMPLES = pathlib.Path("examples/ryw_nodes").absolute()
 README = "hold n2 --until-read; write x old; use n2; get x; hold n2; write x new; get x; get x --last-write-index 0"
