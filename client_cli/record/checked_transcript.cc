@@ -384,11 +384,16 @@ class Translator {
   void InjectHolds() {
     for (const auto& [node, hold] : std::exchange(waiting_holds_, {})) {
       const auto& holds = model_.faults().entry_holds();
-      if (holds.contains(node) && holds.at(node) == hold.until_read) continue;
+      // The leader may have stopped sending entries to a node that is held already.
+      if (holds.contains(node)) {
+        if (holds.at(node) != hold.until_read) LeaveOut(hold.command, "`heal` the last hold first");
+        continue;
+      }
       if (!model_.CanHold(node)) {
         waiting_holds_[node] = hold;
         continue;
       }
+      if (has_hold_) model_.CatchUp(node);  // likewise just after an earlier hold
       AddNote(hold.command);
       model_.Inject(cluster::HoldEntries{node, hold.until_read});
       has_hold_ = true;

@@ -163,6 +163,11 @@ class RecordTest(unittest.TestCase):
             self.record(RIGHT, commands)
             self.expect(passes=[RIGHT])
 
+    def test_a_second_hold_of_a_node_does_not_fail_for_holding_nothing(self):
+        for between in "restart n1", "kill n3; restart n3; heal", "heal":
+            self.record(NODE, f"hold n2 --until-read; write x 1; {between}; hold n2; write x 2; heal; get x")
+            run(HARNESS, "replay", "--node", NODE, self.folder / "t")
+
     def test_a_cas_without_an_index_is_not_read_back(self):
         self.record(RAFT, "write x 1; cas x 1 2; get y")
         self.expect(passes=[RAFT])
