@@ -273,11 +273,11 @@ class Translator {
     const int64_t index = update.is_ok ? IntegerOf(update.reply, "commit_index") : 0;
     // A node that has lost writes may reuse their indexes.
     if (index > 0) write_by_index_[std::max(index, write_by_index_.rbegin()->first)] = number;
-    // Without an index, c1's reads need not see the update, so another client makes it.
+    // Without an index, c1's reads need not see the update, so a new client makes it.
     const bool is_own = index > 0 || (is_write && !update.is_ok);
     if (is_own) last_own_write_ = number;
     has_unindexed_update_ |= has_effect && !is_own;
-    const char* const client = is_own ? "c1" : "c3";
+    const std::string client = Concat("c", is_own ? 1 : ++last_client_);
     AddRequestLine(client, node, update, {});
     if (!is_expected) return;
     AddExpectedLine(client, {update.is_ok ? Json::Member("type", FieldOf(update.reply, "type"))
@@ -410,7 +410,7 @@ class Translator {
     for (const std::string& node : log_.nodes) LeaveOutHold(node);
   }
 
-  void AddRequestLine(const char* client, const std::string& node, const Exchange& exchange,
+  void AddRequestLine(std::string_view client, const std::string& node, const Exchange& exchange,
                       const std::vector<Json::Member>& more_fields) {
     if (exchange.is_read && waiting_holds_.contains(node) && waiting_holds_.at(node).until_read)
       LeaveOutHold(node);
@@ -425,7 +425,7 @@ class Translator {
                             "}"));
   }
 
-  void AddExpectedLine(const char* client, std::vector<Json::Member> fields) {
+  void AddExpectedLine(std::string_view client, std::vector<Json::Member> fields) {
     fields.emplace_back("...", Json::String("<any>"));
     lines_.push_back(Concat(R"({"src": "<any>", "dest": ")", client, R"(", "body": )",
                             Json::Object(std::move(fields)).ToMessageText(), "}"));
@@ -486,6 +486,7 @@ class Translator {
   size_t command_ = 0, last_noted_command_ = SIZE_MAX, last_saved_command_ = SIZE_MAX;
   std::map<int64_t, size_t> write_by_index_ = {{0, 0}};  // the writes' numbers, by commit_index
   size_t last_own_write_ = 0;                            // of c1, with or without a reply
+  int last_client_ = 2;
   bool expects_read_ = false, has_unindexed_update_ = false;
   bool has_hold_ = false, has_restart_ = false, is_cut_short_ = false;
 };

@@ -169,7 +169,7 @@ class RecordTest(unittest.TestCase):
             run(HARNESS, "replay", "--node", NODE, self.folder / "t")
 
     def test_a_cas_without_an_index_is_not_read_back(self):
-        self.record(RAFT, "write x 1; cas x 1 2; get y")
+        self.record(RAFT, "write x 1; cas x 1 2; cas x 2 3; get y")
         self.expect(passes=[RAFT])
 
     def test_a_node_with_files_keeps_them_across_a_restart(self):
