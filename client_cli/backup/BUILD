@@ -5,6 +5,7 @@ load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 bundled_library(
     name = "backup",
     srcs = sources(),
+    compiled_in = "//client_cli/shell",
     visibility = [
         "//client_cli:__pkg__",
         "//client_cli/commands:__pkg__",

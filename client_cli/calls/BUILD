@@ -6,6 +6,7 @@ load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 bundled_library(
     name = "calls",
     srcs = sources(),
+    compiled_in = "//client_cli/session",
     visibility = [
         "//client_cli/backup:__pkg__",
         "//client_cli/commands:__pkg__",

@@ -5,13 +5,14 @@ load("//:tools/bundle.bzl", "bundled_library", "sources")
 bundled_library(
     name = "commands",
     srcs = sources(),
+    compiled_in = "//client_cli/shell",
     visibility = [
         "//client_cli/local:__pkg__",
         "//client_cli/shell:__pkg__",
     ],
     deps = [
         "//client:core",
-        "//client_cli/backup",
+        "//client_cli/backup:backup_headers",
         "//client_cli/calls",
         "//client_cli/export",
         "//client_cli/output",

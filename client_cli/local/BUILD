@@ -5,6 +5,7 @@ load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 bundled_library(
     name = "local",
     srcs = sources(),
+    compiled_in = "//client_cli/shell",
     visibility = [
         "//client_cli:__pkg__",
         "//client_cli/calls:__pkg__",
@@ -12,12 +13,12 @@ bundled_library(
     deps = [
         "//client:core",
         "//client_cli/calls",
-        "//client_cli/commands",
+        "//client_cli/commands:commands_headers",
         "//client_cli/flags",
         "//client_cli/output",
         "//client_cli/parse",
-        "//client_cli/record",
-        "//client_cli/shell",
+        "//client_cli/record:record_headers",
+        "//client_cli/shell:shell_headers",
         "//client_cli/terminal",
         "//cluster",
         "//cluster:node_program",

@@ -5,6 +5,7 @@ load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 bundled_library(
     name = "output",
     srcs = sources(),
+    compiled_in = "//client_cli/terminal",
     visibility = [
         "//client_cli:__pkg__",
         "//client_cli/backup:__pkg__",

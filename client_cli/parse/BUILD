@@ -5,6 +5,7 @@ load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 bundled_library(
     name = "parse",
     srcs = sources(),
+    compiled_in = "//client_cli/terminal",
     visibility = [
         "//client_cli:__pkg__",
         "//client_cli/backup:__pkg__",
@@ -20,7 +21,7 @@ bundled_library(
     ],
     deps = [
         "//client:core",
-        "//client_cli/output",
+        "//client_cli/output:output_headers",
         "//common/base",
         "//common/base:status_text",
         "//common/json",

@@ -5,6 +5,7 @@ load("//:tools/bundle.bzl", "bundled_library", "sources")
 bundled_library(
     name = "record",
     srcs = sources(),
+    compiled_in = "//client_cli/shell",
     visibility = ["//client_cli/local:__pkg__"],
     deps = [
         "//cluster",

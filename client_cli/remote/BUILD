@@ -5,6 +5,7 @@ load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 bundled_library(
     name = "remote",
     srcs = sources(),
+    compiled_in = "//client_cli/shell",
     visibility = [
         "//client_cli:__pkg__",
         "//client_cli/lock:__pkg__",
@@ -15,7 +16,7 @@ bundled_library(
         "//client_cli/calls",
         "//client_cli/flags",
         "//client_cli/parse",
-        "//client_cli/shell",
+        "//client_cli/shell:shell_headers",
         "//client_cli/terminal",
         "//common/base",
         "//common/base:status_text",

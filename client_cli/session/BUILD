@@ -5,15 +5,21 @@ load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 bundled_library(
     name = "session",
     srcs = sources(),
+    also_compiles = [
+        "//client_cli/calls",
+        "//client_cli/export",
+    ],
     visibility = [
         "//client_cli/backup:__pkg__",
+        "//client_cli/calls:__pkg__",
         "//client_cli/commands:__pkg__",
+        "//client_cli/export:__pkg__",
         "//client_cli/lock:__pkg__",
         "//client_cli/shell:__pkg__",
     ],
     deps = [
         "//client:core",
-        "//client_cli/calls",
+        "//client_cli/calls:calls_headers",
         "//client_cli/output",
         "//client_cli/parse",
         "//client_cli/terminal",

@@ -5,18 +5,24 @@ load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
 bundled_library(
     name = "terminal",
     srcs = sources(),
+    also_compiles = [
+        "//client_cli/output",
+        "//client_cli/parse",
+    ],
     visibility = [
         "//client_cli:__pkg__",
         "//client_cli/calls:__pkg__",
         "//client_cli/commands:__pkg__",
         "//client_cli/local:__pkg__",
         "//client_cli/lock:__pkg__",
+        "//client_cli/output:__pkg__",
+        "//client_cli/parse:__pkg__",
         "//client_cli/remote:__pkg__",
         "//client_cli/session:__pkg__",
         "//client_cli/shell:__pkg__",
     ],
     deps = [
-        "//client_cli/parse",
+        "//client_cli/parse:parse_headers",
         "//common/base",
         "//common/base:status_text",
         "//common/posix",
