@@ -14,7 +14,7 @@ export interface NextSessions {
   ): (request: In, ...more: More) => Promise<Response>;
   /** Wraps a server action. */
   action<All extends unknown[], T>(body: (...all: All) => T): (...all: All) => Promise<Awaited<T>>;
-  /** Wraps a page, layout or other server component. It cannot set cookies, so each of its writes waits a second. */
+  /** Wraps a page, layout or other server component. */
   page<All extends unknown[], T>(component: (...all: All) => T): (...all: All) => Promise<Awaited<T>>;
 }
 
