@@ -127,7 +127,7 @@ TEST_F(WaitingCallerTest, OnlyTheUnansweredRequestsOfTheCurrentCommandAreNamed) 
   Start(1, R"({"type": "b"})");
   EXPECT_EQ(nodes_.DescribeUnansweredRequests(), "the requests `a` and `b`");
   EXPECT_EQ(nodes_.DescribeUnansweredRequests("n2"), "the request `b`");
-  LocalCluster(&world_, &nodes_, &transcript_, kNodes, "", "", nullptr)
+  LocalCluster(&world_, &nodes_, &transcript_, kNodes, "", "", "", nullptr)
       .OnCommandTyped("the next command");
   EXPECT_EQ(nodes_.DescribeUnansweredRequests(), "");
 }
