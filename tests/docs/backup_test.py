@@ -87,6 +87,7 @@ class Manual(unittest.TestCase):
         without_access = re.sub(r'--cacert .*"', "", OVER_HTTP)
         self.sh(without_access.replace("https://10.0.0.1:7410", f"http://{old[1].http}"))
         self.assertEqual([file.stat().st_mode & 0o777 for file in self.dir.glob("tidemark-2*Z.backup*")], [0o600, 0o600])
+        self.assertEqual(list(self.dir.glob("*.part")), [])
         items = old[0].ask(type="scan", meta=True)["items"]
         etag = old[0].get("/v1/keys/x")[1]["ETag"]
         lost = self.sh(f"tidemark --connect {old[0].client} write x lost")
