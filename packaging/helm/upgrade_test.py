@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Which image the helm commands of docs/containers.md ask for, once `git pull` has brought a newer chart."""
+"""What the helm commands of docs/containers.md change, and which image they ask for once `git pull` has brought a newer chart."""
 import pathlib
 import re
 import shutil
@@ -17,8 +17,13 @@ VERSION = yaml.safe_load(pathlib.Path(CHART, "Chart.yaml").read_text())["appVers
 NEXT = "99.0.0"
 INSTALL, REPLICAS, UPGRADE, PIN = (examples(PAGE, "sh", heading)[0] for heading in (
     "Install on Kubernetes", "Replicas of a cluster elsewhere", "Upgrade with Helm", "Pin the image"))
-OTHER_UPGRADES = [command for block in examples(PAGE, "sh") if block not in (UPGRADE, PIN)
-                  for command in re.findall(r"helm upgrade [^&\n]*", block.replace("\\\n", ""))]
+
+
+def upgrades_in(block):
+    return re.findall(r"helm upgrade [^&\n]*", block.replace("\\\n", ""))
+
+
+OTHER_UPGRADES = [command for block in examples(PAGE, "sh") if block not in (UPGRADE, PIN) for command in upgrades_in(block)]
 
 
 def images_of(release):
@@ -33,7 +38,11 @@ def secrets_of(release):
     return {name: one for name, one in parse(release["manifest"]).items() if one["kind"] == "Secret"}
 
 
-class AfterGitPull(unittest.TestCase):
+def voters_of(release):
+    return parse(release["manifest"])["StatefulSet/tidemark"]["spec"]
+
+
+class WithCheckout(unittest.TestCase):
     def setUp(self):
         self.checkout = temporary_folder(self)
         shutil.copytree(CHART, self.checkout / CHART, copy_function=shutil.copyfile)
@@ -50,10 +59,53 @@ class AfterGitPull(unittest.TestCase):
             secret["metadata"]["labels"]["app.kubernetes.io/managed-by"] = "Helm"
             secret["metadata"]["annotations"] |= {f"meta.helm.sh/release-{field}": "tidemark" for field in ("name", "namespace")}
             self.objects[name] = secret
-        [claim] = parse(release["manifest"])["StatefulSet/tidemark"]["spec"]["volumeClaimTemplates"]
-        self.objects.update({f"PersistentVolumeClaim/data-tidemark-{i}": claim for i in range(3)})
+        self.create_volumes(release)
         return release
 
+    def create_volumes(self, release):
+        [claim] = voters_of(release)["volumeClaimTemplates"]
+        self.objects.update({f"PersistentVolumeClaim/data-tidemark-{i}": claim for i in range(3)})
+
+
+class Recipes(WithCheckout):
+    def follow(self, heading, release, block=0):
+        """Types only the upgrades of a block, because kubectl has no cluster here."""
+        for command in upgrades_in(examples(PAGE, "sh", heading)[block]):
+            release = self.type(f"id=9f3a1c20; {command}", release)
+            self.create_volumes(release)  # after a restore, they have the new bootstrapUntil
+        return release
+
+    def test_an_application_gets_a_token(self):
+        release = self.follow("Connect an application", self.install())
+        self.assertIn("shop.token", secrets_of(release)["Secret/tidemark-tokens"]["data"])
+
+    def test_prometheus_gets_a_monitor_and_rules(self):
+        objects = parse(self.follow("Metrics and alerts", self.install())["manifest"])
+        for name in "PodMonitor/tidemark", "PrometheusRule/tidemark":
+            self.assertEqual(objects[name]["metadata"]["labels"]["release"], "prometheus")
+
+    def test_the_voters_and_the_replicas_get_more_memory(self):
+        objects = parse(self.follow("Operate the cluster", self.install())["manifest"])
+        for name in "StatefulSet/tidemark", "Deployment/tidemark-replicas":
+            [container] = objects[name]["spec"]["template"]["spec"]["containers"]
+            self.assertEqual(container["resources"]["limits"]["memory"], "2Gi")
+
+    def test_the_voters_grow_to_five_and_shrink_to_three(self):
+        grown = self.follow("Change the number of voters", self.install())
+        shrunk = self.follow("Change the number of voters", grown, block=1)
+        self.assertEqual([voters_of(release)["replicas"] for release in (grown, shrunk)], [5, 3])
+
+    def test_a_survivor_runs_alone_and_then_with_the_others(self):
+        alone = self.follow("Recover from one surviving volume", self.install())
+        joined = self.follow("Recover from one surviving volume", alone, block=1)
+        self.assertEqual([voters_of(release)["replicas"] for release in (alone, joined)], [1, 3])
+
+    def test_a_finished_restore_is_turned_off(self):
+        release = self.follow("Restore a backup", self.follow("Scheduled backups", self.install()))
+        self.assertNotIn("initContainers", voters_of(release)["template"]["spec"])
+
+
+class AfterGitPull(WithCheckout):
     def pull(self):
         chart = self.checkout / CHART / "Chart.yaml"
         chart.write_text(chart.read_text().replace(VERSION, NEXT))
