@@ -6,12 +6,12 @@
 #include <cstdint>
 #include <optional>
 #include <ranges>
-#include <set>
 #include <string_view>
 #include <utility>
 #include <variant>
 #include <vector>
 
+#include "client_cli/record/number_spellings.h"
 #include "client_cli/record/replay_model.h"
 #include "cluster/third_party_reply.h"
 #include "common/base/concat.h"
@@ -26,6 +26,7 @@ namespace {
 
 using json::Json;
 
+constexpr int64_t kNotSupportedCode = 10, kMalformedCode = 12;
 constexpr int64_t kKeyMissingCode = 20, kPreconditionFailedCode = 22;
 constexpr std::string_view kUseReplayable =
     "To save every command, use --replayable, with a node that has the virtual clock";
@@ -52,12 +53,23 @@ Json ParseBody(const std::string& text) {
   return json::ParseJson(text, json::kNestedLimits).value_or(Json::Object());
 }
 
-// A request and its reply.
+// A request and its reply. Both are empty for a fault.
 struct Exchange {
-  explicit Exchange(const SessionEvent& event)
-      : node(event.node),
-        request(ParseBody(event.request)),
-        reply(cluster::NormalizeReply(ParseBody(event.reply))) {}
+  explicit Exchange(const SessionEvent& source)
+      : event(&source),
+        request(ParseBody(source.request)),
+        reply(cluster::NormalizeReply(ParseBody(source.reply))) {}
+
+  Json NewValue() const { return FieldOf(request, type == "cas" ? "to" : "value"); }
+
+  // Whether the client sends such requests by itself, as for `use follower` or during a long wait.
+  bool IsProbe(std::string_view command) const {
+    const bool is_typed_read =
+        command.starts_with('{') ||
+        IsAmong(command.substr(0, command.find(' ')), {"get", "read", "ryw", "ryw_read"});
+    return IsAmong(type, {"open", "fate", "members", "status"}) ||
+           (is_read && key == Json::String("") && !is_typed_read);
+  }
 
   // Whether a checked transcript can send the same request.
   bool IsCheckable() const {
@@ -67,19 +79,20 @@ struct Exchange {
                       "last_write_index", "prefer_follower", "explain", "meta"}) ||
              field == Json::Member("max_staleness_ms", Json::Number(int64_t{0}));
     };
-    const bool has_operands = is_read || type == "delete" || !new_value.is_null();
+    const bool has_operands = is_read || type == "delete" || !NewValue().is_null();
     return (is_read || IsAmong(type, {"write", "cas", "delete"})) && has_operands &&
            !key.is_null() && std::ranges::all_of(request.members(), is_known);
   }
 
-  std::string node;
+  const SessionEvent* event;
+  std::string node = event->node;
   Json request;
   Json reply;
   std::string type = StringOf(request, "type");
   bool is_read = type == "read" || type == "ryw_read";
   Json key = FieldOf(request, "key");
-  Json new_value = FieldOf(request, type == "cas" ? "to" : "value");
   int64_t code = IntegerOf(reply, "code");
+  bool is_unsupported = code == kNotSupportedCode || code == kMalformedCode;
   bool is_ok = StringOf(reply, "type") == type + "_ok";
   bool is_linearizable = type == "read" || request.Find("max_staleness_ms") != nullptr;
   bool asks_leader = is_linearizable || FieldOf(request, "prefer_follower") == Json::Bool(false);
@@ -122,11 +135,52 @@ struct KeyHistory {
   bool had_unsaved_write = false;
 };
 
-// The check "lin-kv" is for nodes that may lack ryw_read.
-bool NeedsRywCheck(const SessionLog& log) {
-  bool may_lack_ryw_read = false;
+// Returns the session's faults and requests, without the client's probes.
+std::vector<Exchange> TypedExchanges(const SessionLog& log) {
+  std::vector<Exchange> exchanges;
   for (const SessionEvent& event : log.events) {
-    const Exchange exchange(event);
+    if (exchanges.emplace_back(event).IsProbe(log.commands[event.command])) exchanges.pop_back();
+  }
+  if (log.is_tidemark) return exchanges;  // it keeps each spelling
+  NumberSpellings spellings;
+  for (const Exchange& exchange : exchanges) spellings.Add(exchange.request, exchange.reply);
+  for (Exchange& exchange : exchanges) spellings.Respell(&exchange.request, &exchange.reply);
+  return exchanges;
+}
+
+// Keeps only each request's last attempt. A command that has sent only probes gets an empty list.
+std::map<size_t, std::vector<const Exchange*>> GroupByCommand(
+    const SessionLog& log, const std::vector<Exchange>& exchanges) {
+  std::map<size_t, std::vector<const Exchange*>> by_command;
+  for (const SessionEvent& event : log.events) by_command[event.command];
+  const auto share_command = [](const Exchange& first, const Exchange& second) {
+    return first.event->command == second.event->command;
+  };
+  for (const auto group : std::views::chunk_by(exchanges, share_command)) {
+    size_t command = group.front().event->command;
+    for (auto attempt = group.begin(); attempt != group.end(); ++attempt) {
+      const bool is_final =
+          attempt->event->fault || attempt->is_served || attempt->code == kPreconditionFailedCode;
+      const auto is_retry = [&](const Exchange& later) {
+        return later.type == attempt->type && later.key == attempt->key;
+      };
+      if (!is_final && std::any_of(attempt + 1, group.end(), is_retry)) continue;
+      if (attempt->is_read) {
+        // A script's read takes the reads of the next commands along. They may be sent again later.
+        by_command[command++] = {&*attempt};
+      } else {
+        by_command[command].push_back(&*attempt);
+      }
+    }
+  }
+  return by_command;
+}
+
+// The check "lin-kv" is for nodes that may lack ryw_read.
+bool NeedsRywCheck(const std::vector<Exchange>& exchanges) {
+  bool may_lack_ryw_read = false;
+  for (const Exchange& exchange : exchanges) {
+    if (exchange.is_unsupported) continue;
     if (exchange.type == "ryw_read") return true;
     const bool is_write = exchange.type == "write" && exchange.is_ok;
     may_lack_ryw_read |=
@@ -141,17 +195,18 @@ class Translator {
 
   CheckedTranscript Run(bool has_ended) && {
     OfferReadBack();
-    for (size_t i = 0; i < log_.events.size() && !is_cut_short_; ++i) {
-      const SessionEvent& event = log_.events[i];
-      command_ = event.command;
-      if (event.fault) {
-        AddFault(*event.fault, event.leader);
-      } else if (!IsRetried(i)) {
-        AddRequest(Exchange(event), event.leader);
+    for (const auto& [command, exchanges] : GroupByCommand(log_, exchanges_)) {
+      if (is_cut_short_ || command >= log_.commands.size()) break;
+      command_ = command;
+      if (exchanges.empty() && !log_.commands[command].starts_with("use ")) {
+        LeaveOut(command, kUseReplayable);
+      }
+      for (const Exchange* const exchange : exchanges) {
+        const SessionEvent& event = *exchange->event;
+        event.fault ? AddFault(*event.fault, event.leader) : AddRequest(*exchange);
       }
     }
     if (has_ended) LeaveOutIdleHolds();
-    for (const size_t command : unsaved_commands_) LeaveOut(command, kUseReplayable);
     if (!expects_read_) lines_[read_back_.first] = read_back_.second;
     std::string text = FormatHeader();
     for (const std::string& line : lines_) ConcatTo(&text, line, line.empty() ? "" : "\n");
@@ -173,15 +228,7 @@ class Translator {
 
   bool NeedsDataDir() const { return log_.has_files && !log_.is_tidemark; }
 
-  // Whether the client sent the request again. Only the last attempt is saved.
-  bool IsRetried(size_t i) const {
-    if (i + 1 == log_.events.size() || log_.events[i + 1].command != command_) return false;
-    const Exchange first(log_.events[i]), next(log_.events[i + 1]);
-    return !first.is_served && first.type == next.type && first.key == next.key;
-  }
-
   void AddFault(const cluster::Fault& fault, const std::string& leader) {
-    MarkSaved();
     if (const auto* const hold = std::get_if<cluster::HoldEntries>(&fault)) {
       LeaveOutHold(hold->node);
       waiting_holds_[hold->node] = {hold->until_read, command_};
@@ -196,26 +243,15 @@ class Translator {
     model_.Inject(fault);
   }
 
-  void AddRequest(const Exchange& exchange, const std::string& leader) {
-    if (IsAmong(exchange.type, {"open", "fate", "members"})) {
-      // The client sends these by itself too, as for `use follower`.
-      const bool is_typed =
-          last_saved_command_ != command_ && !log_.commands[command_].starts_with("use ");
-      if (is_typed) unsaved_commands_.insert(command_);
-      return;
-    }
-    constexpr int64_t kNotSupportedCode = 10, kMalformedCode = 12;
-    if (exchange.code == kNotSupportedCode || exchange.code == kMalformedCode) {
-      return LeaveOut(command_, "The node does not take this request");
-    }
+  void AddRequest(const Exchange& exchange) {
+    if (exchange.is_unsupported) return LeaveOut(command_, "The node does not take this request");
     if (!exchange.IsCheckable()) return SkipRequest(exchange);
     KeyHistory& key = keys_[exchange.key.Canonical()];
     if (key.has_unsaved_value && !(exchange.type == "write" && exchange.is_ok)) {
       return LeaveOut(command_, "It depends on a write that is left out. `write` the key first");
     }
     key.has_unsaved_value = false;
-    MarkSaved();
-    model_.FollowLeader(leader);
+    model_.FollowLeader(exchange.event->leader);
     exchange.is_read ? AddRead(exchange, key) : AddUpdate(exchange, &key);
     OfferReadBack();
   }
@@ -230,7 +266,7 @@ class Translator {
         }
       }
     } else if (!IsAmong(exchange.type, {"read", "ryw_read", "scan", "batch_read", "changes", "echo",
-                                        "status", "backup", "transfer", "set_limit"})) {
+                                        "feed", "backup", "transfer_leader", "set_limit"})) {
       if (exchange.key.is_null()) return CutShort();  // it may have changed anything
       changed_keys.push_back(exchange.key);
     }
@@ -243,15 +279,16 @@ class Translator {
 
   void AddUpdate(const Exchange& update, KeyHistory* key) {
     const bool is_write = update.type == "write";
+    const Json new_value = update.NewValue();
     const bool is_certain = update.is_served && (is_write || !key->is_uncertain);
     // A replay warns of a repeated value, unless the reply is expected.
-    const bool is_repeated = is_write && update.new_value == key->last_plain_write;
+    const bool is_repeated = is_write && new_value == key->last_plain_write;
     if (is_repeated && !(is_certain && model_.ReachesLeader(update.node))) {
       key->is_uncertain = true;
-      key->writes.push_back({update.new_value, model_.write_count(), false});
+      key->writes.push_back({new_value, model_.write_count(), false});
       return LeaveOut(command_, "No read could tell it from the last write. Write another value");
     }
-    key->last_plain_write = is_write ? update.new_value : Json();
+    key->last_plain_write = is_write ? new_value : Json();
     const Json old_value = key->ValueAfter(model_.write_count());
     const bool must_succeed =
         !old_value.is_null() &&
@@ -269,7 +306,7 @@ class Translator {
     const bool has_effect = update.is_ok || !is_expected;
     const size_t number = has_effect ? model_.AddWrite() : 0;
     const bool was_refused = update.code != 0 && update.code != 13 && update.code < 1000;
-    if (has_effect && !was_refused) key->writes.push_back({update.new_value, number, update.is_ok});
+    if (has_effect && !was_refused) key->writes.push_back({new_value, number, update.is_ok});
     const int64_t index = update.is_ok ? IntegerOf(update.reply, "commit_index") : 0;
     // A node that has lost writes may reuse their indexes.
     if (index > 0) write_by_index_[std::max(index, write_by_index_.rbegin()->first)] = number;
@@ -311,8 +348,12 @@ class Translator {
     if (is_wrong && !read.asks_leader)
       model_.HoldSince(has_wrong_value ? key.last_write_number() : indexed_writes, read.node);
 
-    // A read that demands less than the session's index becomes another client's.
-    const bool is_own = indexed_writes == last_indexed_write || is_wrong;
+    // A replay can send only c1's index, or none as c2. The first can stand for an older index that
+    // the node lacked too, and that covers the key's last write.
+    const bool lacks_index = !read.is_local || model_.LacksWrite(read.node, indexed_writes);
+    const bool is_own =
+        indexed_writes == last_indexed_write || is_wrong ||
+        (indexed_writes > 0 && lacks_index && key.last_write_number() <= indexed_writes);
     const bool is_usable = read.is_served && !is_wrong && !key.is_uncertain;
     const bool misses_own_write = is_own && model_.LacksWrite(read.node, last_own_write_);
     const bool is_old_state = read.is_local && model_.IsIsolated(read.node) && !misses_own_write;
@@ -323,6 +364,9 @@ class Translator {
     } else if (is_usable && value == key.ValueAfter(model_.write_count())) {
       server = PredictFreshRead(read, key.last_write_number() <= (is_own ? needed_writes : 0),
                                 misses_own_write);
+    }
+    if (!server && !is_own && indexed_writes > 0) {
+      return LeaveOut(command_, "A replay cannot send its index. Send the last write's, or 0");
     }
     if (!server && !read.asks_leader) model_.OnWait(read.node);
     model_.OnRead(read.node);
@@ -447,10 +491,6 @@ class Translator {
     lines_.emplace_back();
   }
 
-  void MarkSaved() {
-    unsaved_commands_.erase(command_);
-    last_saved_command_ = command_;
-  }
   std::string Quoted(size_t command) const {
     return Concat("`", OneLine(log_.commands[command], 60), "`");
   }
@@ -475,15 +515,15 @@ class Translator {
   };
 
   const SessionLog& log_;
-  const bool is_ryw_ = NeedsRywCheck(log_);
+  const std::vector<Exchange> exchanges_ = TypedExchanges(log_);
+  const bool is_ryw_ = NeedsRywCheck(exchanges_);
   std::vector<std::string> lines_;
   ReplayModel model_;
   std::map<size_t, std::string> notes_;
   std::map<std::string, KeyHistory> keys_;
   std::map<std::string, WaitingHold> waiting_holds_;  // typed, but no write has followed yet
-  std::set<size_t> unsaved_commands_;                 // those with only the client's own requests
   std::pair<size_t, std::string> read_back_;          // an empty line, and what can stand there
-  size_t command_ = 0, last_noted_command_ = SIZE_MAX, last_saved_command_ = SIZE_MAX;
+  size_t command_ = 0, last_noted_command_ = SIZE_MAX;
   std::map<int64_t, size_t> write_by_index_ = {{0, 0}};  // the writes' numbers, by commit_index
   size_t last_own_write_ = 0;                            // of c1, with or without a reply
   int last_client_ = 2;

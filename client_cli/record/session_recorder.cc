@@ -35,11 +35,11 @@ absl::StatusOr<int> CreateTranscriptFile(const std::string& path, const std::str
 
 void SessionRecorder::OnCommandTyped(std::string_view command) {
   is_in_command_ = true;
-  if (!end_note_.empty()) return;
-  const bool is_last_in_use =
-      !log_.events.empty() && log_.events.back().command + 1 == log_.commands.size();
-  if (is_last_in_use || log_.commands.empty()) log_.commands.emplace_back();
-  log_.commands.back() = Trimmed(command);
+  command = Trimmed(command);
+  if (!end_note_.empty() || command.empty() || command.starts_with('#')) return;
+  log_.commands.emplace_back(command);
+  has_news_ = true;
+  byte_count_ += sizeof(std::string) + command.size();
 }
 
 void SessionRecorder::OnFault(const cluster::Fault& fault) {
@@ -92,10 +92,10 @@ void SessionRecorder::OnPeerMessage(const cluster::Link& link, std::string_view 
 
 bool SessionRecorder::AddEvent(SessionEvent event) {
   constexpr size_t kMaxBytes = size_t{64} << 20;
-  if (!is_in_command_ || !end_note_.empty()) return false;
+  if (!is_in_command_ || log_.commands.empty() || !end_note_.empty()) return false;
   event.command = log_.commands.size() - 1;
   event.leader = leader_;
-  byte_count_ += sizeof(event) + event.request.size() + log_.commands.back().size();
+  byte_count_ += sizeof(event) + event.request.size();
   log_.events.push_back(std::move(event));
   has_news_ = true;
   if (byte_count_ > kMaxBytes) EndAt("the session reached 64 MiB. Start another one");
@@ -128,6 +128,10 @@ std::vector<std::string> SessionRecorder::Save(bool has_ended) {
   const std::string& data_dir = world_->options().data_dir;
   log_.has_files = !data_dir.empty() && !std::filesystem::is_empty(data_dir, error);
   CheckedTranscript transcript = Translate(log_, has_ended);
+  // Each call translates the whole session, so a long script saves less often.
+  constexpr size_t kLongSession = 200;
+  if (log_.events.size() > kLongSession)
+    next_save_at_ = world_->Now() + (world_->Now() - started_at) * 10;
   transcript.notes[SIZE_MAX] = end_note_;
   std::vector<std::string> news;
   for (const auto& [command, note] : transcript.notes) {
@@ -142,10 +146,6 @@ std::vector<std::string> SessionRecorder::Save(bool has_ended) {
     has_failed_ = true;
   }
   saved_text_ = std::move(transcript.text);
-  // Each call translates the whole session, so a long script saves less often.
-  constexpr size_t kLongSession = 200;
-  if (log_.events.size() > kLongSession)
-    next_save_at_ = world_->Now() + (world_->Now() - started_at) * 10;
   return news;
 }
 

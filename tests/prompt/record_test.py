@@ -38,6 +38,10 @@ def example(name):
 RIGHT, RAFT = example("right"), example("raft")
 
 
+def requests_in(lines):
+    return [(line["body"]["type"], line["body"]["key"]) for line in lines if "key" in line.get("body", {})]
+
+
 def random_session(seed):
     """Returns a node, and commands that it supports."""
     rng = random.Random(seed)
@@ -157,6 +161,61 @@ class RecordTest(unittest.TestCase):
         self.assertRegex(said, r"(?s)leaves out `increment x`.*\n7 .*ends where n4 was started")
         self.assertIn('"value": 7, "..."', (self.folder / "t").read_text())
         self.expect(passes=[NODE])
+
+    def test_a_node_may_return_a_number_in_another_spelling(self):
+        for node, commands in [(RIGHT, "write x 19.90; get x; write y [1e3]; get y; write z 19.9; write x 19.9; get x"),
+                               (RIGHT, "write x 19.90; write y 1e5"),
+                               (RAFT, "write x 1.0; cas x 1 2.50; read x"),
+                               (NODE, "write x 1; cas x 1.0 2; write x 1.0; get x")]:
+            with self.subTest(commands=commands):
+                self.assertNotRegex(self.record(node, commands)[0], "leaves out|wrong")
+                self.expect(passes=[node, NODE])
+
+    def test_an_old_value_is_wrong_even_if_it_equals_the_new_one(self):
+        said, _ = self.record(example("ignores_index"), "write x 1; hold n2; write x 1.0; use n2; get x")
+        self.assertIn(WRONG, said)
+        self.expect(passes=[RIGHT], fails=[example("ignores_index")])
+
+    def test_a_read_with_an_older_index_is_saved_with_its_reply_or_named(self):
+        for hold in "hold n2", "hold n2 --until-read":
+            said, _ = self.record(RIGHT, f"write x 1; {hold}; write x 2; write y 3; use n2; get x --last-write-index 2")
+            self.assertNotRegex(said, "leaves out|wrong")
+            self.assertIn('"value": 2, "served_by"', (self.folder / "t").read_text())
+            self.expect(passes=[RIGHT, NODE], fails=[example("ignores_index")])
+        said, lines = self.record(RIGHT, "write x 1; hold n2; write y 2; write x 3; use n2; get x --last-write-index 2")
+        self.assertIn("leaves out `get x --last-write-index 2`", said)
+        self.assertEqual(requests_in(lines), [("write", "x"), ("write", "y"), ("write", "x")])
+        self.expect(passes=[RIGHT])
+
+    def test_the_clients_own_requests_are_neither_saved_nor_named(self):
+        said, lines = self.record(NODE, 'write x 1; health; get ""; hold n2; write x 2; use n2; read x')
+        self.assertIn("has not answered for a second", said)
+        self.assertEqual(re.findall("leaves out `(.*?)`", said), ["health"])
+        self.assertEqual(requests_in(lines), [("write", "x"), ("ryw_read", ""), ("write", "x"), ("read", "x")])
+        self.expect(passes=[NODE])
+
+    def test_the_recording_goes_on_after_commands_that_change_no_known_key(self):
+        left_out = ["transfer n2", "replicas", "ping", "limit", "limit 1GiB", "count", "scan", "mget x", "watch --for 10ms",
+                    "export e", "backup b", "members --wait", "txn r x", "take y", "delete-prefix y"]
+        said, lines = self.record(NODE, f"write x 1; {'; '.join(left_out)}; write x 2; get x; hold n1; write x 3; use n1; get x")
+        self.assertEqual(re.findall("leaves out `(.*?)`", said), left_out)
+        self.assertEqual(requests_in(lines), [("write", "x"), *[("write", "x"), ("ryw_read", "x")] * 2])
+        self.assertEqual(lines[-1]["body"], {"value": 3, "served_by": "$L", "...": "<any>"})
+        self.expect(passes=[NODE, RIGHT], fails=[example("ignores_index")])
+
+    def test_reads_that_are_sent_together_keep_their_own_commands(self):
+        reads = ["get a", "get b", "get c --max-wait 5", "get d", "get x --last-write-index 99", "get x", "get e", "get f"]
+        said, lines = self.record(NODE, f"write x 1; {'; '.join(reads)}")
+        self.assertEqual(re.findall("leaves out `(.*?)`", said), [reads.pop(2)])
+        self.assertEqual([line["note"] for line in lines if "note" in line][2:], reads)
+        self.assertEqual([key for _, key in requests_in(lines)], list("xabdxxef"))
+        self.expect(passes=[NODE])
+
+    def test_a_request_that_the_node_lacks_does_not_choose_the_check(self):
+        said, lines = self.record(RIGHT, "write x 1; read x")
+        self.assertIn("leaves out `read x`", said)
+        self.assertIn({"check": "ryw"}, lines)
+        self.expect(passes=[RIGHT])
 
     def test_a_session_without_reads_passes(self):
         for commands in "help", "write x 1; kill n2; write x 2; kill n1", "kill n1; write x 1":
