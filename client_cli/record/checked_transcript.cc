@@ -246,6 +246,11 @@ class Translator {
   void AddRequest(const Exchange& exchange) {
     if (exchange.is_unsupported) return LeaveOut(command_, "The node does not take this request");
     if (!exchange.IsCheckable()) return SkipRequest(exchange);
+    const std::string reason = StringOf(exchange.reply, "reason");
+    if (!exchange.is_read && (reason == "data_full" || reason.starts_with("token_"))) {
+      return LeaveOut(command_,
+                      "A replay lacks the limit or the token that made the node refuse it");
+    }
     KeyHistory& key = keys_[exchange.key.Canonical()];
     if (key.has_unsaved_value && !(exchange.type == "write" && exchange.is_ok)) {
       return LeaveOut(command_, "It depends on a write that is left out. `write` the key first");

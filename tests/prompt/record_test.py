@@ -203,6 +203,12 @@ class RecordTest(unittest.TestCase):
         self.assertEqual(lines[-1]["body"], {"value": 3, "served_by": "$L", "...": "<any>"})
         self.expect(passes=[NODE, RIGHT], fails=[example("ignores_index")])
 
+    def test_an_update_beyond_the_limit_of_the_data_is_left_out_and_is_not_wrong(self):
+        said, lines = self.record(NODE, "write x 1; limit 1; cas x 1 222; write x 333; get x")
+        self.assertEqual(re.findall("leaves out `(.*?)`", said), ["limit 1", "cas x 1 222", "write x 333"])
+        self.assertEqual(lines[-1]["body"]["value"], 1)
+        self.expect(passes=[NODE])
+
     def test_reads_that_are_sent_together_keep_their_own_commands(self):
         reads = ["get a", "get b", "get c --max-wait 5", "get d", "get x --last-write-index 99", "get x", "get e", "get f"]
         said, lines = self.record(NODE, f"write x 1; {'; '.join(reads)}")
