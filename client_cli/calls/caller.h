@@ -18,9 +18,9 @@ class Caller {
   virtual ~Caller() = default;
 
   virtual Time Now() const = 0;
-  client::AttemptsPlan MakePlan(std::vector<size_t> endpoints, Duration timeout) const {
+  client::AttemptsPlan MakePlan(const std::vector<size_t>& endpoints, Duration timeout) const {
     const Time now = Now();
-    return {.endpoints = std::move(endpoints),
+    return {.endpoints = endpoints,
             .deadline = now + timeout,
             .attempt_timeout = timeout,
             .timeout_started_at = now};

@@ -221,7 +221,7 @@ void WriteDelivery::ReportUnsettled(const client::WriteId& write_id,
 ExitStatus WriteDelivery::QueryFate(const client::WriteId& write_id,
                                     std::vector<size_t> endpoints) {
   client::Call call = client::MakeCall(client::Fate{write_id}, session_);
-  call.plan = caller_->MakePlan(std::move(endpoints), timeout_);
+  call.plan = caller_->MakePlan(endpoints, timeout_);
   call.plan.then_try_all_endpoints = true;
   const client::AttemptsResult attempts = caller_->Run(std::move(call)).attempts;
   if (!attempts.has_final_reply) {

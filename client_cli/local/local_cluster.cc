@@ -77,7 +77,7 @@ void LocalCluster::OnCommandTyped(std::string_view command) {
 
 absl::StatusOr<std::string> LocalCluster::RecordTranscript(const std::string& path) {
   SessionRecorder* const recorder = local_nodes_->recorder();
-  const absl::Status status =
+  absl::Status status =
       recorder != nullptr ? recorder->StartRecordingTo(path) : transcript_->StartRecordingTo(path);
   if (!status.ok()) return status;
   const bool is_checkout = std::getenv("BUILD_WORKSPACE_DIRECTORY") != nullptr;

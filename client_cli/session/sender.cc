@@ -122,7 +122,7 @@ client::Call Sender::MakePlannedCall(std::string body, std::vector<size_t> endpo
 client::Call Sender::WithPlan(client::Call call, std::vector<size_t> endpoints,
                               Duration timeout) const {
   const bool is_routed = IsRouted() && endpoints == EndpointsInOrder();
-  call.plan = caller_->MakePlan(std::move(endpoints), timeout);
+  call.plan = caller_->MakePlan(endpoints, timeout);
   call.plan.is_routed = is_routed;
   call.plan.then_try_all_endpoints = call.plan.endpoints.size() == node_names().size();
   return call;

@@ -73,7 +73,7 @@ TEST_P(RecordedFrames, MeanWhatTheyMeant) {
     kinds.insert(LabelOfBody(message->body).number);
   }
   for (const PeerMessageKind& kind : PeerMessageKinds()) {
-    EXPECT_TRUE(kinds.count(kind.label.number) != 0)
+    EXPECT_TRUE(kinds.contains(kind.label.number))
         << path() << " has no " << kind.label.name << ". This is one:\n"
         << LineWith(Concat("\"type\": \"", kind.label.name, "\""), version());
   }

@@ -115,8 +115,7 @@ client::AttemptsPlan Programs::DrawAttempts(Random* random) const {
         static_cast<size_t>(kMaxNodes + random->Between(1, std::ssize(plan.replicas)) - 1);
     if (std::ranges::count(endpoints, replica) == 0) endpoints.insert(endpoints.begin(), replica);
   }
-  return {std::move(endpoints), Time{context_.now_us} + plan.client_timeout,
-          plan.programs.attempt_timeout,
+  return {endpoints, Time{context_.now_us} + plan.client_timeout, plan.programs.attempt_timeout,
           /*should_retry=*/true};
 }
 
