@@ -39,7 +39,7 @@ TEST(KnownLimit, ALeaderWhoseDiskIsMuchSlowerThanTheOthersStepsDown) {
 
 // consensus.md, "Bootstrap"
 TEST(KnownLimit, AFounderThatHasHeardOfALostClusterBootstrapsNoOtherOne) {
-  EXPECT_EQ(OutcomeOfSeed(9200486),
+  EXPECT_EQ(OutcomeOfSeed(9200486, /*serve_options=*/std::nullopt, /*operations_per_second=*/82),
             "liveness: 12 seconds after a majority healed, n1 has acknowledged no write: "
             "no node leads");
 }
