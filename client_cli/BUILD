@@ -21,7 +21,6 @@ cc_binary(
     name = "testing/client_cli",
     testonly = True,
     visibility = [
-        "//client_cli:__subpackages__",
         "//clients:__pkg__",
         "//tests:__subpackages__",
     ],
@@ -104,8 +103,5 @@ cc_binary(
 filegroup(
     name = "node_wrappers",
     srcs = glob(["testing/*_node.sh"]),
-    visibility = [
-        "//client_cli:__subpackages__",
-        "//tests:__subpackages__",
-    ],
+    visibility = ["//tests:__subpackages__"],
 )

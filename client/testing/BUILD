@@ -5,6 +5,7 @@ package(default_visibility = [
     "//client:__subpackages__",
     "//client_cli:__subpackages__",
     "//cluster:__subpackages__",
+    "//tests/prompt:__pkg__",
 ])
 
 cc_library(

@@ -1,6 +1,6 @@
 # A session with a running cluster.
 
-load("//:tools/bundle.bzl", "bundled_library", "bundled_tests", "sources")
+load("//:tools/bundle.bzl", "bundled_library", "sources")
 
 bundled_library(
     name = "remote",
@@ -25,23 +25,5 @@ bundled_library(
         "//common/text",
         "//protocol",
         "//third_party:absl",
-    ],
-)
-
-bundled_tests(
-    name = "tests",
-    size = "medium",
-    data = [
-        "//client_cli:testing/client_cli",
-        "//client_cli:without_harness",
-    ],
-    deps = [
-        "//client/testing:fake_node",
-        "//cluster",
-        "//common/base",
-        "//common/json",
-        "//common/testing:await",
-        "//common/text/testing:saved_forms",
-        "//third_party:gtest_main",
     ],
 )

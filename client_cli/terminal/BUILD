@@ -37,19 +37,13 @@ bundled_library(
 
 bundled_tests(
     name = "tests",
-    size = "medium",
-    data = [
-        "//client_cli:node_wrappers",
-        "//client_cli:testing/client_cli",
-        "//client_cli:without_harness",
-    ],
+    size = "small",
     deps = [
         ":terminal",
         "//cluster",
         "//common/base",
         "//common/base:status_text",
         "//common/process:interrupt",
-        "//common/testing:await",
         "//third_party:gtest_main",
     ],
 )

@@ -1,6 +1,6 @@
 """What only a client's own connection has, and so no transcript shows.
 
-  tcp_test.py NODE
+  protocol_over_tcp_test.py NODE
 """
 import contextlib
 import hashlib

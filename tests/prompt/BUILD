@@ -1,13 +1,32 @@
 # The client, at a terminal and in scripts.
 
+load("//:tools/bundle.bzl", "bundled_tests")
 load("//:tools/script_tests.bzl", "script_tests")
 
-script_tests(
-    data = [
-        "//client_cli:node_wrappers",
-        "//client_cli:testing/client_cli",
-        "//client_cli:without_harness",
+PROGRAMS = [
+    "//client_cli:node_wrappers",
+    "//client_cli:testing/client_cli",
+    "//client_cli:without_harness",
+]
+
+bundled_tests(
+    name = "tests",
+    size = "medium",
+    data = PROGRAMS,
+    tags = ["extended"],
+    deps = [
+        "//client/testing:fake_node",
+        "//cluster",
+        "//common/base",
+        "//common/json",
+        "//common/testing:await",
+        "//common/text/testing:saved_forms",
+        "//third_party:gtest_main",
     ],
+)
+
+script_tests(
+    data = PROGRAMS,
     imports = [
         "clients/python",
         "examples/ryw_nodes",

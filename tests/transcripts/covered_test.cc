@@ -81,7 +81,7 @@ TEST(Transcripts, ExpectEveryReply) {
 
 TEST(Transcripts, ExpectEveryReasonAndErrorCode) {
   Words reasons = wire::ReasonNames();
-  // Only connections have access, and protocol/tcp_test.py expects this one.
+  // Only connections have access, and protocol_over_tcp_test.py expects this one.
   ASSERT_EQ(std::erase(reasons, "access_denied"), 1u);
   EXPECT_EQ(Missing(AllSaid().by_nodes, Fields("reason", reasons)), Words());
   Words fields = wire::ReplyFields();
