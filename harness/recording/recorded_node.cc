@@ -42,10 +42,9 @@ absl::Status CheckStart(const ServerStart& start) {
 
 }  // namespace
 
-RecordedNode::RecordedNode(NodeId name, ServerStart start, uint32_t format)
+RecordedNode::RecordedNode(NodeId name, ServerStart start)
     : name_(std::move(name)),
       start_(std::move(start)),
-      format_(format),
       disk_(storage::NewMemoryStorage(start_.parameters.identity.self.incarnation)),
       now_(start_.now) {
   (void)record_replay_.BeginSegment({}, {});
@@ -114,7 +113,7 @@ absl::Status RecordedNode::Step(StepInputs step) {
   }
   const server::Output& output = server_->Step(step.now, std::span(step.inputs));
   output_.clear();
-  AppendOutput(name_, output, &output_, format_);
+  AppendOutput(name_, output, &output_);
   if (absl::Status request_status = disk_validator_.RecordDiskRequests(output);
       !request_status.ok()) {
     return request_status;

@@ -2,7 +2,6 @@
 #ifndef TIDEMARK_HARNESS_RECORDING_RECORDED_NODE_H_
 #define TIDEMARK_HARNESS_RECORDING_RECORDED_NODE_H_
 
-#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -26,8 +25,7 @@ namespace tidemark::recording {
 // that no node would record.
 class RecordedNode {
  public:
-  // Outputs are written in `format`, so that they can be compared with the recorded ones.
-  RecordedNode(NodeId name, recorder::ServerStart start, uint32_t format);
+  RecordedNode(NodeId name, recorder::ServerStart start);
 
   // Loads a chunk of the snapshot, or a log record, that the node had at startup. Call before the
   // first step.
@@ -47,7 +45,6 @@ class RecordedNode {
 
   const NodeId name_;
   const recorder::ServerStart start_;
-  const uint32_t format_;
   storage::NodeStorage disk_;  // stores the snapshots that the node received
   storage::RecordReplay record_replay_;
   std::optional<raft::Snapshot> initial_snapshot_;

@@ -147,7 +147,7 @@ class Rerunner {
     if (!start.ok()) return start.status();
     ++result_.start_count;
     last_inputs_ = {};
-    node_ = std::make_unique<RecordedNode>(node_name_, *std::move(start), format_);
+    node_ = std::make_unique<RecordedNode>(node_name_, *std::move(start));
     return absl::OkStatus();
   }
 
@@ -168,7 +168,7 @@ class Rerunner {
     if (expected == node_->output()) return absl::OkStatus();
     const auto expected_lines = FormatOutputLines(node_name_, expected.substr(1), format_);
     if (!expected_lines.ok()) return expected_lines.status();
-    const auto actual_lines = FormatOutputLines(node_name_, node_->output().substr(1), format_);
+    const auto actual_lines = FormatOutputLines(node_name_, node_->output().substr(1));
     if (!actual_lines.ok()) return actual_lines.status();
     result_.difference = DescribeStep();
     AppendDifference(LinesOnlyIn(*expected_lines, *actual_lines),

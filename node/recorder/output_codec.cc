@@ -203,14 +203,13 @@ class OutputReader {
 
 }  // namespace
 
-void AppendOutput(const NodeId& node, const server::Output& output, std::string* out,
-                  uint32_t format) {
+void AppendOutput(const NodeId& node, const server::Output& output, std::string* out) {
   const std::vector<std::string> notes = NotesOf(node, output);
   AppendOutputHeader(output, notes.size(), out);
   for (const server::Record& record : output.records) AppendLengthPrefixed(record, out);
   StringAppender appender(out);
   BasicByteWriter bytes(&appender);
-  FieldWriter fields(&bytes, PeerVersionOf(format));
+  FieldWriter fields(&bytes, PeerVersionOf(kFormatVersion));
   AppendAll(output.immediate_messages, &fields);
   AppendAll(output.durable_messages, &fields);
   AppendAll(output.replies, &fields);

@@ -15,8 +15,7 @@
 namespace tidemark::recorder {
 
 // Appends a PartType::kOutput. `node` is the node's name, which is used in the texts of its events.
-void AppendOutput(const NodeId& node, const server::Output& output, std::string* out,
-                  uint32_t format = kFormatVersion);
+void AppendOutput(const NodeId& node, const server::Output& output, std::string* out);
 
 // Begins the text of a client that is a connection of `node serve`. The zero byte keeps that text
 // apart from the names that clients have on stdin.

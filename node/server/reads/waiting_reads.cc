@@ -30,9 +30,8 @@ WaitingReads::WaitingReads(const NodeView* node)
     : node_(*node), by_min_index_(&table_), by_token_index_(&table_), by_wait_deadline_(&table_) {}
 
 PendingRywRead* WaitingReads::Add(PendingRywRead&& new_read) {
-  // The fixed overhead in bytes that a waiting read counts against max_waiting_bytes. It is a
-  // constant, not a sizeof, so that recorded runs replay unchanged. Long polls count no overhead,
-  // because their number is limited.
+  // The fixed overhead in bytes that a waiting read counts against max_waiting_bytes. Long polls
+  // count no overhead, because their number is limited.
   constexpr size_t kKeyReadOverheadBytes = 744;
   constexpr size_t kScanOverheadBytes = 1'056;
   const size_t overhead_bytes = new_read.poll                    ? 0
