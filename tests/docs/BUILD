@@ -60,6 +60,7 @@ script_tests(
                 "//verification/fuzz_peers",
             ],
         },
+        "layers_test": {"tags": ["external"]},
         "links_test": {"tags": ["external"]},
         "namespaces_test": {"tags": ["external"]},
         "new_case_test": {
