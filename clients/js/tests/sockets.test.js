@@ -8,8 +8,10 @@ const http2 = require("node:http2");
 const { test } = require("node:test");
 const express = require("express");
 const session = require("express-session");
+const Fastify = require("fastify");
 const { WebSocket, WebSocketServer } = require("ws");
 const { middleware, sessionStore } = require("../express.js");
+const { plugin } = require("../fastify.js");
 const { Session, currentSession, signToken } = require("../index.js");
 const { withSession } = require("../web.js");
 const { HOUR_MS, Queue, collect, fixture, listen, nodes, problemResponse, send } = require("./support.js");
@@ -71,6 +73,17 @@ test("a handshake gets the cookies of its own server's middleware, also if it is
   const endpoint = await serve(t, server);
   await send(endpoint, { url: "/" });
   assert.deepEqual(await handshakeCookies(endpoint), [SOCKET_COOKIE.replace("tidemark", "own")]);
+});
+
+test("Fastify's injectWS works at a server that has served a request", async (t) => {
+  const app = await Fastify().register(plugin, { secret }).register(require("@fastify/websocket"));
+  app.get("/", { websocket: true }, (socket) => socket.on("message", (text) => socket.send(text)));
+  t.after(() => app.close());
+  await send(new URL(await app.listen({ host: "127.0.0.1", port: 0 })).host, { url: "/" });
+  const socket = await app.injectWS("/");
+  socket.send("hello");
+  assert.equal(String((await once(socket, "message"))[0]), "hello");
+  socket.terminate();
 });
 
 test("as on Deno, the request of a handshake may be unreadable after the upgrade", async (t) => {
