@@ -123,7 +123,7 @@ class HeldResponse {
    */
   release(methods, prepare) {
     const res = this.#res;
-    this.isHeld = false;
+    [this.isHeld, this.queuedBytes] = [false, 0]; // the end may be held too
     for (const undo of this.#overrideUndos.splice(0).reverse()) undo();
     for (const close of this.#deferredCloses) setImmediate(close); // lets Node.js write the response first
     res.statusCode = this.#statusCode;
