@@ -75,6 +75,15 @@ test("a handshake gets the cookies of its own server's middleware, also if it is
   assert.deepEqual(await handshakeCookies(endpoint), [SOCKET_COOKIE.replace("tidemark", "own")]);
 });
 
+test("a copy of the package that is loaded anew, as in Jest, takes over the handshakes", async (t) => {
+  middleware({ secret, cookieName: "earlier" });
+  for (const file of ["../lib/node_http.js", "../lib/middleware.js"]) delete require.cache[require.resolve(file)];
+  require("../lib/middleware.js").middleware({ secret });
+  const server = http.createServer();
+  new WebSocketServer({ server }).on("connection", (socket) => socket.send("hello"));
+  assert.deepEqual(await handshakeCookies(await serve(t, server)), [SOCKET_COOKIE]);
+});
+
 test("Fastify's injectWS works at a server that has served a request", async (t) => {
   const app = await Fastify().register(plugin, { secret }).register(require("@fastify/websocket"));
   app.get("/", { websocket: true }, (socket) => socket.on("message", (text) => socket.send(text)));
