@@ -1,9 +1,4 @@
-declare global {
-  interface SymbolConstructor {
-    readonly asyncDispose: unique symbol;
-    readonly dispose: unique symbol;
-  }
-}
+/// <reference lib="esnext.disposable" />
 
 /** The endpoint that a client uses, and why the client chose it. */
 export interface Route {

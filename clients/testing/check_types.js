@@ -70,6 +70,13 @@ const problems = checkedFiles.map((file) => program.getSourceFile(file))
   .flatMap((file) => [...program.getSyntacticDiagnostics(file), ...program.getSemanticDiagnostics(file)])
   .map((diagnostic) => ts.formatDiagnostic(diagnostic, host));
 
+// An application may have an older `lib`, no types of Node.js, and only one of the packages.
+for (const source of Object.values(PACKAGES)) {
+  const plain = ts.createProgram([`${source}/index.d.ts`],
+    { types: [], target: ts.ScriptTarget.ES2022, skipDefaultLibCheck: true });
+  problems.push(...ts.getPreEmitDiagnostics(plain).map((diagnostic) => ts.formatDiagnostic(diagnostic, host)));
+}
+
 const isDeclaredByUs = (symbol) =>
   symbol?.declarations?.some((node) => node.getSourceFile().fileName.startsWith(tempDir));
 const membersOf = (type) =>

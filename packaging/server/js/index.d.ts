@@ -1,3 +1,5 @@
+/// <reference lib="esnext.disposable" />
+
 export interface ClusterOptions {
   /** How many nodes: 3 by default. */
   nodes?: number;
