@@ -21,12 +21,14 @@ function signatureOf(secret, token) {
   return createHmac("sha256", secret).update(`tidemark-session:${token}`).digest("base64url");
 }
 
+/** @param {string | undefined} token @param {(string | Uint8Array)[]} secrets */
+const withSignature = (token, [secret]) => (token ? `${token}.${signatureOf(secret, token)}` : "");
+
 /** @param {Session | null | undefined} session @param {Secret} secret */
 function signToken(session, secret) {
   session ??= new Session();
   if (!(session instanceof Session)) throw new TypeError("session must be a Session; new Session(token) makes one");
-  const [[signingSecret], { token }] = [toSecretList(secret), session];
-  return token ? `${token}.${signatureOf(signingSecret, token)}` : "";
+  return withSignature(session.token, toSecretList(secret));
 }
 
 /** @param {unknown} signed @param {Secret} secret @param {{onLost?: (error: any) => unknown}} [options] */
@@ -43,4 +45,4 @@ function verifyToken(signed, secret, { onLost, ...rest } = {}) {
   }
 }
 
-module.exports = { toSecretList, signToken, verifyToken };
+module.exports = { toSecretList, signToken, verifyToken, withSignature };

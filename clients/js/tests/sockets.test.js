@@ -194,6 +194,27 @@ test("the read that falls back on the token allows no more staleness than the ti
   assert.ok(/max_staleness_ms=(\d+)/.exec(proxy.seen.at(-1).url)[1] <= performance.now() - startedAt);
 });
 
+test("the stale-if-error of a node serves a user with a socket", async (t) => {
+  const { db: writer, client, proxy, key } = await fixture(t);
+  const db = client(proxy.endpoint);
+  proxy.ignoresProbes = true;
+  // The node's default applies only to a read without a bound.
+  proxy.meddle = (request) => (request.url.includes("max_staleness_ms") ? problemResponse(503, 11, "stale") :
+    request.forward().then((answer) => ({ ...answer, headers: { ...answer.headers, "tidemark-stale": "5000" } })));
+  assert.match(await visitWithSocket(writer, key, () => db.get(key)), /old|new/);
+});
+
+test("a user with a socket gets a token that includes a job's write", async (t) => {
+  const { db, key } = await fixture(t);
+  const [user, job] = [new Session(), new Session()];
+  await db.put(key, "old", { session: user });
+  await db.put(key, "new", { session: job });
+  const headers = { cookie: `tidemark=${signToken(user, secret)}; tidemark_ws=1` };
+  const handler = withSession(() => (currentSession().include(job), new Response()), { secret });
+  const [line] = (await handler(new Request("http://site/", { headers }))).headers.getSetCookie();
+  assert.equal(line.split(";")[0], `tidemark=${signToken(job, secret)}`);
+});
+
 test("with socketsWrite false, an event stream sets no cookie and ends at once", async (t) => {
   const { client, key } = await fixture(t);
   const db = client(nodes.endpoints[0], { maxStalenessMs: ENDLESS_MS });
