@@ -243,6 +243,17 @@ TEST_F(BlockingCall, ACallInASignalHandlerEndsAtItsTimeout) {
   Await(std::move(borrower));
 }
 
+TEST_F(BlockingCall, CrashHandlersAndProfilersGetTheirSignalsAtOnce) {
+  sigset_t mask;
+  std::future<ReadResult> borrower =
+      ReadInBorrower([&mask] { pthread_sigmask(SIG_BLOCK, nullptr, &mask); });
+  AnswerBorrower();
+  Await(std::move(borrower));
+  for (const int number : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGSYS, SIGPROF}) {
+    EXPECT_EQ(sigismember(&mask, number), 0) << number;
+  }
+}
+
 // That happens to a static client if a handler of SIGABRT calls exit.
 TEST_F(BlockingCall, DestroyingTheClientFromWithinTheLoopDoesNotHang) {
   std::future<ReadResult> borrower = ReadInBorrower([this] { client_.reset(); });

@@ -31,9 +31,14 @@ int BlockAndOpenSignalFd(const sigset_t& signals, int flags, sigset_t* mask_befo
 }
 
 SignalsBlocked::SignalsBlocked() {
-  sigset_t all;
-  sigfillset(&all);
-  pthread_sigmask(SIG_SETMASK, &all, &mask_before_);
+  sigset_t signals;
+  sigfillset(&signals);
+  // A fault whose signal is blocked kills the process without its handler. A profiler would count
+  // this thread's time for another thread.
+  for (const int number : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGSYS, SIGPROF}) {
+    sigdelset(&signals, number);
+  }
+  pthread_sigmask(SIG_BLOCK, &signals, &mask_before_);
 }
 
 SignalsBlocked::~SignalsBlocked() { pthread_sigmask(SIG_SETMASK, &mask_before_, nullptr); }

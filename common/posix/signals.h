@@ -19,8 +19,8 @@ int OpenSignalFd(const sigset_t& signals, int flags);
 // Blocks the signals in this thread, and returns such a descriptor or throws std::system_error.
 int BlockAndOpenSignalFd(const sigset_t& signals, int flags, sigset_t* mask_before = nullptr);
 
-// Blocks all signals in this thread for the object's lifetime. A thread that is started meanwhile
-// inherits the mask, and so takes no signal away from the other threads.
+// Blocks this thread's signals for the object's lifetime, except those of faults and of profilers.
+// A thread that is started meanwhile inherits the mask, and so takes no signal from other threads.
 class SignalsBlocked {
  public:
   SignalsBlocked();
