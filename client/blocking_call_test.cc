@@ -9,6 +9,7 @@
 #include <cerrno>
 #include <chrono>
 #include <csignal>
+#include <cstdlib>
 #include <fstream>
 #include <functional>
 #include <future>
@@ -384,6 +385,23 @@ int CountStaticsOfClientThreads() {
 TEST(Fork, TheThreadsOfAClientInitializeNoStaticVariable) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");  // a new process, in which none is initialized
   EXPECT_EXIT(_exit(CountStaticsOfClientThreads()), ::testing::ExitedWithCode(0), "");
+}
+
+[[noreturn]] void ConnectWithTlsAtExit() {
+  static std::optional<Client> client;
+  static FakeNode node;
+  std::atexit([] {  // before OpenSSL is loaded, so it runs after any handler of OpenSSL's
+    client->NewSession().Start(Read{"x"}, [](const auto&) {});
+    const FakeConnection connection = node.Accept();
+    client.reset();
+  });
+  client.emplace(Options{.endpoints = {node.endpoint()}, .tls = Tls{WriteNewCa()}});
+  std::exit(0);
+}
+
+TEST(Exit, ACallCanStillConnectWithTls) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  EXPECT_EXIT(ConnectWithTlsAtExit(), ::testing::ExitedWithCode(0), "");
 }
 
 TEST(LookUpThread, TakesNoSignalsFromTheApplication) {

@@ -19,6 +19,10 @@ void* Load() {
   // libssl depends on libcrypto, so dlsym finds the functions of both through this handle.
   void* const library = dlopen(Concat("libssl.so.", OPENSSL_SHLIB_VERSION).c_str(), RTLD_NOW);
   if (library == nullptr) Refuse();
+  // Otherwise OpenSSL would shut down at exit, before the application's last calls.
+  void* const initialize = dlsym(library, "OPENSSL_init_crypto");
+  if (initialize == nullptr) Refuse();
+  reinterpret_cast<decltype(&::OPENSSL_init_crypto)>(initialize)(OPENSSL_INIT_NO_ATEXIT, nullptr);
   return library;
 }
 
