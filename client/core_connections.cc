@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <set>
 #include <utility>
+#include <vector>
 
 #include "client/core.h"
 #include "client/reply.h"
@@ -112,7 +113,7 @@ void ClientCore::CloseConnection(size_t endpoint) {
 // no failure, so they report no endpoint to the router.
 void ClientCore::Reconnect(size_t endpoint) {
   const std::pmr::set<uint64_t>& msg_ids = endpoints_.at(endpoint).pending_msg_ids;
-  for (const uint64_t msg_id : std::pmr::set<uint64_t>(msg_ids)) {
+  for (const uint64_t msg_id : std::vector(std::from_range, msg_ids)) {
     PendingRequest& request = pending_requests_.at(msg_id);
     if (request.unsettled_write) {
       ForgetRequest(msg_id);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <map>
+#include <memory_resource>
 #include <optional>
 #include <set>
 #include <string>
@@ -525,6 +526,16 @@ TEST_F(BehindALoadBalancer, AConnectionThatIsNeverIdleIsReplaced) {
       EXPECT_EQ(connects_, 2);
     }
   }
+}
+
+// The application's default may be bounded, or not thread-safe.
+TEST_F(BehindALoadBalancer, ANewConnectionTakesNothingFromTheDefaultMemoryResource) {
+  LeaveBehind(removed_);
+  std::pmr::memory_resource* const before =
+      std::pmr::set_default_resource(std::pmr::null_memory_resource());
+  EXPECT_NO_THROW(Put());
+  std::pmr::set_default_resource(before);
+  EXPECT_EQ(connects_, 2);
 }
 
 TEST_F(BehindALoadBalancer, AWriteOnAReplacedSilentConnectionMayHaveHappened) {
