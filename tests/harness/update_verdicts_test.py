@@ -160,6 +160,25 @@ class Updates(GoldenCase):
             lines = [*in_turn(self.OLD, self.NEW, self.READ), reply(in_reply_to=3, value=value)]
             self.replay(0, lines, "--update", *flags, altered("read_ok is stale"))
 
+    def test_a_stale_reply_needs_no_flag_if_its_line_accepts_any_data(self):
+        writes = [ask("write", 1, **self.OLD[1]), reply(), ask("write", 2, **self.NEW[1]), reply()]
+        read, scan, txn = ask("read", 3, key="x"), ask("scan", 3), ask("txn", 3, txn=[["r", "x", None]])
+        for status, change, *lines in [
+            (0, "read_ok is stale", read, reply(type="read_ok")),
+            (0, "read_ok is stale", read, reply() | {"body": "<any>"}),
+            (0, "read_ok loses its value", read, reply(type="read_ok")),
+            (0, "txn_ok is stale", txn, reply(txn="<any>")),
+            (0, "scan_ok is stale", scan, reply(items="<any>")),
+            (1, "read_ok is stale", read, reply(type="<any>", value="old")),
+            (1, "read_ok loses its value", read, reply(value=None)),
+            (1, "a read finds no key", read, reply(code=20)),
+            (1, "scan_ok is stale", scan, reply(items=[{"value": "old", "...": "<any>"}])),
+            (1, "a refused cas is acknowledged", ask("cas", 3, **REQUESTS[7][1]), reply(type="cas_ok")),
+        ]:
+            with self.subTest(change=change, line=lines[1]):
+                said = self.replay(status, [ONE, *writes, *lines], "--update", altered(change))
+                self.assertEqual("already accepts" in said, bool(status))
+
     def test_a_read_that_an_edit_has_made_stale_stays_only_with_a_flag(self):
         stale = altered("read_ok is stale")
         old, new = ([ask("write", i, **write[1]), reply(type="write_ok")] for i, write in ((1, self.OLD), (2, self.NEW)))

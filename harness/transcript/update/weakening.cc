@@ -1,11 +1,13 @@
 #include "harness/transcript/update/weakening.h"
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <variant>
 
@@ -282,9 +284,19 @@ std::set<size_t> FindRequestsWithNew(std::string (*aspect)(const Json&), const S
   return lines;
 }
 
+// Returns whether the line that matches `reply` leaves its data to "<any>" or to the member "...".
+bool AcceptsAnyData(const Json& expected, const Json& reply) {
+  const Json *const expected_body = expected.Find("body"), *const body = reply.Find("body");
+  if (expected_body == nullptr || body == nullptr) return false;
+  return std::ranges::any_of(std::array{"value", "txn", "items"}, [&](const char* field) {
+    const Json* const data = expected_body->Find(field);
+    return data != nullptr ? IsAny(*data) : body->Find(field) != nullptr;
+  });
+}
+
 // A wrong reply that `before` already expects needs --accept-weaker, because one that was typed on
 // purpose looks just like one that an edit of the requests has made wrong. A line that accepts any
-// value does not, because a repaired node passes it too.
+// data does not, because a repaired node passes it too.
 std::vector<Warning> WarnOfWrongReplies(const Script& before, const Script& after,
                                         const UpdatedTranscript& updated) {
   const std::set<size_t> new_results = FindRequestsWithNew(ResultOf, before, after, updated),
@@ -299,10 +311,17 @@ std::vector<Warning> WarnOfWrongReplies(const Script& before, const Script& afte
   }
   WrongReplies wrong = FindWrongReplies(updated.script, updated.playback_result.round_trips,
                                         new_results, changed_results);
+  std::map<size_t, std::string_view> replies;
+  for (const RoundTrip& trip : updated.playback_result.round_trips) {
+    replies[trip.line_index] = trip.reply;
+  }
   for (const auto& [reply, request] : PairReplies(updated.script).request_by_reply) {
     const Json& expected = std::get<ExpectedLine>(updated.script.lines[reply].step).json;
     const bool is_new = new_results.contains(request) || new_indexes.contains(request);
-    if (!is_new && IsAny(BodyFieldOrNull(expected, "value"))) wrong.by_line.erase(request);
+    if (is_new || !wrong.by_line.contains(request)) continue;
+    if (AcceptsAnyData(expected, ParseLinesAsJson({replies[request]})[0])) {
+      wrong.by_line.erase(request);
+    }
   }
   std::vector<Warning> warnings;
   for (const auto& [line, reply] : wrong.by_line) {
