@@ -10,6 +10,13 @@ cc_binary(
     linkshared = True,
 )
 
+cc_binary(
+    name = "libfrozen_times.so",
+    testonly = True,
+    srcs = ["frozen_times.cc"],
+    linkshared = True,
+)
+
 script_tests(
     data = [
         "//client_cli:without_harness",
@@ -35,7 +42,10 @@ script_tests(
         ]},
         "health_test": {"data": ["//:tools/certs"]},
         "outages_test": {
-            "data": [":libshifted_clock.so"],
+            "data": [
+                ":libfrozen_times.so",
+                ":libshifted_clock.so",
+            ],
             "tags": ["no-sanitizers"],  # it preloads a library
         },
         "recoveries_test": {"tags": ["slow"]},

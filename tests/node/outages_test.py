@@ -83,6 +83,18 @@ class Outage(unittest.TestCase):
         self.start(self.nodes[0])
         self.assertEqual(self.keys_at(self.nodes[0]), ["login"])
 
+    def test_files_that_stop_dating_writes_once_their_time_is_set_shorten_no_lifetime(self):
+        self.environment = {"LD_PRELOAD": os.path.abspath("tests/node/libfrozen_times.so")}
+        self.start_and_stop(1)
+        (node,) = self.nodes
+        self.date_back(node, 2)
+        self.start(node)
+        self.assertEqual(self.keys_at(node), ["login"])
+        decided(node, type="write", key="code", value=2, ttl_ms=HOUR_MS)
+        node.kill()
+        self.start(node)
+        self.assertEqual(self.keys_at(node), ["code", "login"])
+
     def test_a_process_does_not_believe_a_clock_that_its_files_deny(self):
         self.start_and_stop(1)
         self.environment = clock_ahead_of_the_files(365 * 24)
