@@ -63,7 +63,10 @@ script_tests(
                 "//examples/ryw_nodes:nodes",
                 "//harness",
             ],
-            "tags": ["no-sanitizers"],
+            "tags": [
+                "no-sanitizers",
+                "slow",
+            ],
         },
         "split_session_test": {
             "data": ["//examples/ryw_nodes:nodes"],
