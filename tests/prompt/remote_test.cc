@@ -19,7 +19,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 
-namespace tidemark::cli {
+namespace tidemark {
 namespace {
 
 using client::FakeConnection;
@@ -717,4 +717,4 @@ TEST(ClientCli, WrongUseIsExplained) {
 }
 
 }  // namespace
-}  // namespace tidemark::cli
+}  // namespace tidemark

@@ -21,7 +21,7 @@
 #include "common/testing/await.h"
 #include "gtest/gtest.h"
 
-namespace tidemark::cli {
+namespace tidemark {
 namespace {
 
 constexpr char kNeverElects[] = "--node=client_cli/testing/steady_node.sh";
@@ -481,4 +481,4 @@ TEST_F(TerminalTest, ARefusedLineDoesNotCountAgainstTheNextLine) {
 }
 
 }  // namespace
-}  // namespace tidemark::cli
+}  // namespace tidemark
