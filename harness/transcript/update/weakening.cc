@@ -296,7 +296,7 @@ bool AcceptsAnyData(const Json& expected, const Json& reply) {
 
 // A wrong reply that `before` already expects needs --accept-weaker, because one that was typed on
 // purpose looks just like one that an edit of the requests has made wrong. A line that accepts any
-// data does not, because a repaired node passes it too.
+// data does not, because it names no wrong value.
 std::vector<Warning> WarnOfWrongReplies(const Script& before, const Script& after,
                                         const UpdatedTranscript& updated) {
   const std::set<size_t> new_results = FindRequestsWithNew(ResultOf, before, after, updated),
