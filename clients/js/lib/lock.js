@@ -3,7 +3,7 @@
 
 const { randomUUID } = require("node:crypto");
 const { hostname } = require("node:os");
-const { msSince, readClocks } = require("./clock.js");
+const { msSince, readClocks, timerDelay } = require("./clock.js");
 const { ConditionFailed, HistoryLost, LockLost, MayHaveHappened, TidemarkError, Unavailable } = require("./errors.js");
 const { stringify, stringifyTxn } = require("./json.js");
 const { entryFromHeaders, keyTarget, rejectUnknownOptions, appendQuery } = require("./reads.js");
@@ -208,14 +208,14 @@ class Lock {
 
   /** @param {number} delayMs */
   #renewAfter(delayMs) {
-    this.#renewalTimer = setTimeout(() => this.#renew(), Math.max(delayMs, 0)).unref();
+    this.#renewalTimer = setTimeout(() => this.#renew(), timerDelay(delayMs)).unref();
   }
 
   #watchDeadline() {
     clearTimeout(this.#deadlineTimer);
     this.#checkDeadline();
     if (this.#renewalController.signal.aborted) return;
-    this.#deadlineTimer = setTimeout(() => this.#watchDeadline(), this.#remainingTrustMs()).unref();
+    this.#deadlineTimer = setTimeout(() => this.#watchDeadline(), timerDelay(this.#remainingTrustMs())).unref();
   }
 
   #stopRenewing() {
