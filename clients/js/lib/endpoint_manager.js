@@ -3,6 +3,7 @@
 // lookups are started only during API calls, so an idle client sends nothing.
 
 const { setImmediate } = require("node:timers");
+const { timerDelay } = require("./clock.js");
 const { RTT_TOLERANCE_MS } = require("./endpoint_stats.js");
 const { Router } = require("./router.js");
 
@@ -298,7 +299,7 @@ class EndpointManager {
       const finishIfOver = () => isOver() && finish();
       // If the event loop was blocked, the timer fires before Node.js reads the responses that have already arrived.
       // setImmediate lets Node.js read those responses before the wait ends.
-      const timer = setTimeout(() => setImmediate(finish), Math.max(timeoutMs, 0));
+      const timer = setTimeout(() => setImmediate(finish), timerDelay(timeoutMs));
       if (inBackground) timer.unref();
       signal?.addEventListener("abort", finish);
       this.#waiters.add(finishIfOver);

@@ -2,6 +2,8 @@
 // Limits the requests in flight. An HTTP agent's maxSockets would not do, because its queueing time would be mistaken
 // for the node's latency.
 
+const { timerDelay } = require("./clock.js");
+
 class Slots {
   #freeCount;
   /**
@@ -40,7 +42,7 @@ class Slots {
         return true;
       };
       const giveUp = () => finish(false);
-      const timer = setTimeout(giveUp, Math.max(timeoutMs, 0));
+      const timer = setTimeout(giveUp, timerDelay(timeoutMs));
       if (inBackground) timer.unref();
       signal?.addEventListener("abort", giveUp);
       this.#waiters[hasPriority ? "unshift" : "push"](() => finish(true));

@@ -2,6 +2,7 @@
 // Runs the HTTP requests (tries) of one call. `Attempts` decides where and when to send them.
 
 const { ENDPOINT_FAILURES } = require("./attempts.js");
+const { timerDelay } = require("./clock.js");
 
 /**
  * @import { Attempt, AttemptOutcome, Attempts } from "./attempts.js"
@@ -169,7 +170,7 @@ class Tries {
         resolve(undefined);
       };
       this.#wake = finish;
-      const timer = setTimeout(finish, Math.max(until - performance.now(), 0));
+      const timer = setTimeout(finish, timerDelay(until - performance.now()));
       if (inBackground) timer.unref();
       signal?.addEventListener("abort", finish);
     });

@@ -4,6 +4,7 @@
 const { setTimeout: sleep } = require("node:timers/promises");
 const { Call, UNUSABLE_ID_REASONS, UnusableId, timeoutOf } = require("./call.js");
 const { CallErrors } = require("./call_errors.js");
+const { timerDelay } = require("./clock.js");
 const { NoEffect, TidemarkError, Unavailable } = require("./errors.js");
 
 /**
@@ -117,7 +118,7 @@ class Writes {
         if (deadline < registration.deadline) finish(registration.errors.toError("unavailable"));
         else timer = setTimeout(giveUp, 10).unref();
       };
-      let timer = setTimeout(giveUp, Math.max(deadline - performance.now(), 0)).unref();
+      let timer = setTimeout(giveUp, timerDelay(deadline - performance.now())).unref();
       registration.waiters.add(finish);
     });
   }

@@ -249,6 +249,20 @@ test("the deadline counts from before the last renewal was sent, and holds while
   assert.equal(isTold, true);
 });
 
+test("no timer gets a negative delay if the deadline passes just after it was checked", async (t) => {
+  const { through, proxy, key } = await fixture(t);
+  const { skip } = lockClock(t);
+  const held = await through.lock(key, LONG);
+  proxy.script("PUT", never);
+  skip(HOUR_MS);
+  const afterDeadline = Date.now() + LONG.ttlMs;
+  t.mock.method(Date, "now").mock.mockImplementationOnce(() => afterDeadline, 1); // the second reading
+  skip(1.7 * HOUR_MS - 0.5);
+  assert.equal(setTimeout.mock.calls.at(-1).arguments[1], 0);
+  skip(1);
+  assert.ok(held.signal.aborted);
+});
+
 test("after a blocked event loop the holder knows before any timer runs, and for good", async (t) => {
   const { db, through, proxy, key } = await fixture(t);
   const { skip, move } = lockClock(t);
