@@ -17,6 +17,8 @@ constexpr Duration kPeerLagMargin = Duration::Millis(1'000);
 constexpr uint64_t kMaxAgeDifferenceUs = 5'000'000;
 // Ticks that arrive within this time may have waited together, as in the socket of a hung node.
 constexpr Duration kMaxTickBurst = Duration::Millis(100);
+// After a suspension, a node may need this long to read what has waited in its sockets.
+constexpr Duration kMaxBacklogTime = Duration::Millis(1'000);
 
 Duration MicrosBetween(uint64_t earlier_us, uint64_t later_us) {
   return Duration{static_cast<int64_t>(later_us - std::min(earlier_us, later_us))};
@@ -44,8 +46,11 @@ LogTimes::LogTimes(const NodeView* node, const StartParameters& start_parameters
 }
 
 std::optional<Time> LogTimes::TimeForPeers() const {
-  if (has_changed_since_start_) return proposed_by() + kPeerLagMargin;
-  return stored_log_ ? std::optional(stored_log_->written_by) : std::nullopt;
+  if (!has_changed_since_start_) {
+    return stored_log_ ? std::optional(stored_log_->written_by) : std::nullopt;
+  }
+  const Time command_time = std::min(last_command_at_, estimated_last_command_at_);
+  return std::max(ticked_until_, command_time) + kPeerLagMargin;
 }
 
 // The peer's time of day reveals that this node's clock is ahead now. The age of the peer's log
@@ -65,12 +70,17 @@ void LogTimes::OnClockReport(const ClockReport& report) {
   SetAllTimes(std::min(confirmed, started_at_));
 }
 
+void LogTimes::BeginStep(Time deadline) {
+  if (deadline < node_.now() - kMinSuspension) last_suspension_ = Suspension{deadline, node_.now()};
+}
+
 void LogTimes::OnEntryAppended(const raft::Entry& entry) {
   const auto* const command = std::get_if<raft::Payload>(&entry.body);
   if (command == nullptr) return;
   has_changed_since_start_ = true;
   if (!kv::IsTick(*command)) {
     last_command_at_ = node_.now();
+    estimated_last_command_at_ = EstimateCommandTime(entry.position.term);
     return;
   }
   const bool is_own_tick = node_.is_leader() && entry.position.term == node_.raft().term();
@@ -86,6 +96,19 @@ void LogTimes::OnSnapshotInstalled() {
   has_changed_since_start_ = true;
   SetAllTimes(node_.now());
   last_tick_.reset();
+}
+
+// A command that arrives just after a suspension may have waited through it. A leader ticks while
+// keys have a TTL, so it proposed the command at about the time of the previous tick. But its clock
+// may have stood still, so the estimate is never before the suspension.
+Time LogTimes::EstimateCommandTime(Term term) const {
+  const bool may_have_waited =
+      last_suspension_ && node_.now() - last_suspension_->ended_at <= kMaxBacklogTime;
+  const bool was_leader_ticking =
+      last_tick_ && last_tick_->term == term && node_.state().expiring_count() > 0;
+  if (!may_have_waited || !was_leader_ticking) return node_.now();
+  return std::max(last_suspension_->missed_deadline,
+                  last_tick_->proposed_by + Duration::Millis(kMaxTickIntervalMs));
 }
 
 // If the leader has counted less time than has passed, the rest stays to be counted. But no time

@@ -17,6 +17,11 @@
 
 namespace tidemark::server {
 
+// The maximum interval between Tick entries, and so the most by which the replicated clock lags.
+inline constexpr uint64_t kMaxTickIntervalMs = 1'000;
+// A node that has missed a deadline by this much was suspended.
+inline constexpr Duration kMinSuspension = Duration::Millis(500);
+
 class LogTimes {
  public:
   LogTimes(const NodeView* node, const StartParameters& start_parameters, Time now);
@@ -31,6 +36,8 @@ class LogTimes {
   // lowered it for a log that was found on disk. Nullopt if the time is unknown.
   std::optional<Time> TimeForPeers() const;
 
+  // `deadline` is the time by which the previous step has asked to run again.
+  void BeginStep(Time deadline);
   void OnEntryAppended(const raft::Entry& entry);
   // This node, as the leader, has appended a tick that advances the clock up to `time`.
   void OnTickProposed(Time time);
@@ -51,7 +58,12 @@ class LogTimes {
     Time proposed_by;
     Time burst_began_at;
   };
+  struct Suspension {
+    Time missed_deadline;
+    Time ended_at;
+  };
 
+  Time EstimateCommandTime(Term term) const;
   void OnTickReceived(Term term, Duration elapsed);
   ReceivedTick DateTick(Term term, Duration elapsed) const;
   void SetAllTimes(Time time);
@@ -64,9 +76,13 @@ class LogTimes {
   // time.
   Time counted_until_;
   Time last_command_at_;  // at the latest; ticks do not count as commands here
+  // Earlier than `last_command_at_` if that command has waited for this node. It is no upper bound,
+  // so it serves only to confirm a peer's own time.
+  Time estimated_last_command_at_ = Time::Never();
   bool has_changed_since_start_ = false;
   std::optional<StoredLog> stored_log_;  // unset if its time is unknown
   std::optional<ReceivedTick> last_tick_;
+  std::optional<Suspension> last_suspension_;
 };
 
 }  // namespace tidemark::server

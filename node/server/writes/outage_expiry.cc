@@ -6,8 +6,6 @@
 namespace tidemark::server {
 namespace {
 
-// A leader that has missed the time for a tick by this much was suspended.
-constexpr Duration kMinSuspension = Duration::Millis(500);
 // If no entry is applied for this long, the leader serves although keys are due. The followers'
 // disks may be full. A limit on the whole time would let some of a million due keys be read.
 constexpr Duration kMaxStall = Duration::Millis(5'000);

@@ -1,5 +1,6 @@
 // Lifetimes keep running through an outage, and end no earlier because of it
 // (docs/internals/consensus.md, expiry through an outage).
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -48,9 +49,11 @@ class Outages : public Sessions {
       cluster_.Kill(node);
     }
   }
-  // Starts the nodes, lets them exchange their clock reports, and lets the first one be elected.
   void Start(const std::vector<NodeId>& nodes) {
     for (const NodeId& node : nodes) cluster_.Restart(node);
+    ConnectAndElectFirst(nodes);
+  }
+  void ConnectAndElectFirst(const std::vector<NodeId>& nodes) {
     for (const NodeId& node : nodes) {
       for (const NodeId& peer : nodes) {
         if (peer != node) ReportClock(peer, node);
@@ -63,8 +66,8 @@ class Outages : public Sessions {
   }
   void ReportClock(const NodeId& from, const NodeId& to) {
     const Time written_by = cluster_.node(from).log_written_by().value();
-    const ClockReport report{TimeOfDayAt(from),
-                             static_cast<uint64_t>(cluster_.now_ms() * 1000 - written_by.us)};
+    const int64_t log_age_us = std::max<int64_t>(0, cluster_.now_ms() * 1000 - written_by.us);
+    const ClockReport report{TimeOfDayAt(from), static_cast<uint64_t>(log_age_us)};
     cluster_.DeliverTogether(to, {PeerConnected{.peer = {.node = cluster_.node(from).raft().self()},
                                                 .clock_report = report}});
   }
@@ -151,6 +154,39 @@ TEST_F(Outages, AFollowerThatHasHungDatesOldEntriesBeforeItsHang) {
   cluster_.Resume("n3");
   EXPECT_TRUE(IsMissing("n2"));
   EXPECT_FALSE(IsMissing("n2", "y"));
+}
+
+TEST_F(Outages, AFollowerThatHasHungConfirmsTheOutageOfARestartedLeader) {
+  Stop({"n3"});
+  cluster_.Ask("n1", Expiring(5'000));
+  cluster_.AdvanceTime(100);
+  cluster_.Pause("n2");
+  cluster_.Send("n1", Expiring(60'000, "y"));
+  cluster_.AdvanceTime(100);
+  Stop({"n1"});
+  cluster_.AdvanceTime(10'000);
+  cluster_.Resume("n2");
+  cluster_.Restart("n1");
+  ConnectAndElectFirst({"n1", "n2"});
+  EXPECT_TRUE(IsMissing("n1"));
+  EXPECT_FALSE(IsMissing("n1", "y"));
+}
+
+TEST_F(Outages, AFollowerThatHasHungDoesNotDateAWriteByATickOfKeysThatAreGone) {
+  clock_error_ms_["n1"] = -60'000;
+  cluster_.Ask("n1", Expiring(100, "y"));
+  cluster_.AdvanceTime(1'000);
+  cluster_.Pause("n2");
+  cluster_.AdvanceTime(60'000);
+  Stop({"n3"});
+  cluster_.Send("n1", Expiring(30'000));
+  cluster_.AdvanceTime(100);
+  Stop({"n1"});
+  clock_error_ms_["n1"] = 0;
+  cluster_.Resume("n2");
+  cluster_.Restart("n1");
+  ConnectAndElectFirst({"n1", "n2"});
+  EXPECT_FALSE(IsMissing("n1"));
 }
 
 TEST_F(Outages, TimeBeforeAWriteDoesNotCountAgainstIt) {
@@ -263,6 +299,52 @@ TEST_F(Outages, ALeaderServesReadsAlthoughItsFollowersDisksTakeNoTick) {
   cluster_.disk("n2").free_bytes = raft::kReservedDiskBytes;
   Start({"n1", "n2"});
   EXPECT_EQ(ValueOf(cluster_.Read("n1", "x")), "1");
+}
+
+// To n2, and by the time of n1's log, a lock that is delayed by 15 seconds looks the same as one
+// that n1 takes after its clock has stood still for that long.
+class OutagesAfterTheLeadersClockStoodStill : public Outages {
+ protected:
+  OutagesAfterTheLeadersClockStoodStill() {
+    Stop({"n3"});
+    cluster_.Ask("n1", Expiring(60'000, "y"));
+    cluster_.AdvanceTime(100);
+    cluster_.should_drop = [this](const PeerMessage& message) {
+      if (message.header.to.id == "n2") delayed_.emplace_back(message);
+      return true;
+    };
+    cluster_.Send("n1", Expiring(5'000));
+    cluster_.AdvanceTime(100);
+    Stop({"n1"});
+    cluster_.should_drop = nullptr;
+  }
+
+  void HangFollower(int64_t ms) {
+    cluster_.Pause("n2");
+    cluster_.AdvanceTime(ms);
+    cluster_.Resume("n2");
+  }
+  void DeliverLockAndRestartLeader() {
+    cluster_.DeliverTogether("n2", std::move(delayed_));
+    cluster_.Restart("n1");
+    ConnectAndElectFirst({"n1", "n2"});
+  }
+
+  std::vector<Input> delayed_;
+};
+
+TEST_F(OutagesAfterTheLeadersClockStoodStill, AFollowerThatHungLongAgoDeniesTheOutage) {
+  HangFollower(2'000);
+  cluster_.AdvanceTime(13'000);
+  DeliverLockAndRestartLeader();
+  EXPECT_FALSE(IsMissing("n1"));
+}
+
+TEST_F(OutagesAfterTheLeadersClockStoodStill, AFollowerThatHasJustHungBrieflyDeniesTheOutage) {
+  cluster_.AdvanceTime(13'000);
+  HangFollower(2'000);
+  DeliverLockAndRestartLeader();
+  EXPECT_FALSE(IsMissing("n1"));
 }
 
 class OutagesOfASoleVoter : public Outages {
