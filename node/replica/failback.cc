@@ -25,6 +25,9 @@ constexpr Duration kTestSubscriptionTimeout = Duration::Millis(10'000);
 // While this replica is catching up, the retry of a slow upstream stays this far off. The delay is
 // long, because catching up happens in bursts, and a short stall must not trigger a retry.
 constexpr Duration kCatchUpBackoff = Duration::Millis(30'000);
+// How much longer an up-to-date replica avoids a slow upstream. It is in no hurry, and a link that
+// is still slow would make it stale.
+constexpr Duration kExtraBackoffWhileFresh = Duration::Millis(20'000);
 constexpr uint32_t kMaxBadRepliesPerConnection = 10;
 
 // Returns a key prefix that should match no key, for a test subscription (see
@@ -110,7 +113,9 @@ bool Failback::ShouldObserve(const Candidate& candidate, bool is_preferred, size
 
   // A preferred upstream that was slow must wait until the replica is up to date, so that any new
   // lag can be attributed to its link.
-  if (is_preferred && lag.is_fresh()) return true;
+  if (is_preferred && lag.is_fresh()) {
+    return port_.now() >= candidate.backoff_ends_at + kExtraBackoffWhileFresh;
+  }
   const size_t rank_after_all_others = upstreams_.size() + 3;
   return lag.stalled_seconds() >= rank_after_all_others;
 }

@@ -295,6 +295,15 @@ TEST_F(LaggingFeed, TestsASlowLinkWithTheRealFeedAndLeavesItAtTheFirstStaleSampl
   EXPECT_EQ(statistics().completed_loads, 1);
 }
 
+TEST_F(LaggingFeed, AnUpToDateReplicaAvoidsASlowLinkForOverFortySeconds) {
+  for (seed_ = 1; seed_ <= 10; ++seed_) {
+    Start();
+    rates_["a"] = 3;
+    ASSERT_LE(SecondsUntil("b"), 15);
+    EXPECT_GT(SecondsUntil("a"), 40) << "seed " << seed_;
+  }
+}
+
 TEST_F(LaggingFeed, ReplicaReturnsToASlowUpstreamIfTheOtherUpstreamSendsNoData) {
   Start();
   rates_["a"] = 5;
