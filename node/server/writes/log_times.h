@@ -1,6 +1,6 @@
 // Dates the end of the log by this node's own clock, so that the node can count an outage if it is
-// elected (docs/internals/consensus.md, expiry through an outage). Every time here is an upper
-// bound: a time that is too late lets keys live longer, and one that is too early would cut their
+// elected (docs/internals/consensus.md, expiry through an outage). The node counts from upper
+// bounds: a time that is too late lets keys live longer, and one that is too early would cut their
 // lifetimes short.
 #ifndef TIDEMARK_NODE_SERVER_WRITES_LOG_TIMES_H_
 #define TIDEMARK_NODE_SERVER_WRITES_LOG_TIMES_H_
